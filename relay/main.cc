@@ -63,9 +63,9 @@ absl::StatusOr<LaneOptions> WhereToListen(const RelayFlags& flags) {
   const absl::StatusOr<std::string> host = AdvertisedHost(flags.advertise, *listen);
   if (!host.ok()) return host.status();
   LaneOptions lanes{*listen, *host};
-  lanes.first_port = listen->port == 0 ? 0 : listen->port + (kLanePortFirst - kControlPort);
-  lanes.last_port = listen->port + (kLanePortLast - kControlPort);
-  if (!flags.lane_ports.empty()) ReadLanePorts(flags.lane_ports, lanes);
+  lanes.ports.first = listen->port == 0 ? 0 : listen->port + (kLanePortFirst - kControlPort);
+  lanes.ports.last = listen->port + (kLanePortLast - kControlPort);
+  if (!flags.lane_ports.empty()) ReadPortRange(flags.lane_ports, lanes.ports);
   return lanes;
 }
 
@@ -97,7 +97,8 @@ absl::StatusOr<RelayOptions> OptionsOf(const RelayFlags& flags, const Sockets& s
 absl::Status Announce(const RelayFlags& flags, const RelayOptions& options,
                       const OwnEndpoints& own) {
   const LaneOptions& lanes = options.lanes;
-  const size_t ports = lanes.first_port == 0 ? kWorkersMax : lanes.last_port - lanes.first_port + 1;
+  const size_t ports =
+      lanes.ports.first == 0 ? kWorkersMax : lanes.ports.last - lanes.ports.first + 1;
   spdlog::info("event=started version={} workers_max={}", Version(),
                std::min(options.workers_max, ports));
   for (const auto& [channel, endpoint] : own) {

@@ -26,7 +26,7 @@ WorkerLanes::WorkerLanes(Site& site, Gate& gate, LaneOptions options, size_t lan
       gate_(gate),
       options_(std::move(options)),
       lanes_max_(lanes_max),
-      ports_(options_.first_port, options_.last_port, RandomId()) {}
+      ports_(options_.ports.first, options_.ports.last, RandomId()) {}
 
 bool WorkerLanes::OnRequest(Queue::Peer& peer, const Frame& frame) {
   if (peer.incarnation != 0) return true;
@@ -85,7 +85,7 @@ absl::StatusOr<Entrance> WorkerLanes::Listen(uint64_t token) {
         lanes_max_));
   }
   const std::string& host = options_.listen.host;
-  if (options_.first_port == 0) return gate_.Open(Channel::kLane, {host, 0, ""}, token);
+  if (options_.ports.first == 0) return gate_.Open(Channel::kLane, {host, 0, ""}, token);
   const Instant now = Now();
   while (const std::optional<uint16_t> taken = ports_.Take(now)) {
     const uint16_t port = *taken;
@@ -95,7 +95,7 @@ absl::StatusOr<Entrance> WorkerLanes::Listen(uint64_t token) {
   }
   return absl::ResourceExhaustedError(
       fmt::format("no free port for another worker in {}-{}; widen --lane-ports of the relay",
-                  options_.first_port, options_.last_port));
+                  options_.ports.first, options_.ports.last));
 }
 
 void WorkerLanes::Sweep(const Target& ventilator) {
@@ -110,7 +110,7 @@ void WorkerLanes::Sweep(const Target& ventilator) {
 }
 
 WorkerLanes::ByIncarnation::iterator WorkerLanes::Close(ByIncarnation::iterator lane) {
-  if (options_.first_port != 0) ports_.GiveBack(lane->second.address.port, Now());
+  if (options_.ports.first != 0) ports_.GiveBack(lane->second.address.port, Now());
   return lanes_.erase(lane);
 }
 

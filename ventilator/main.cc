@@ -37,7 +37,7 @@ absl::StatusOr<int> Serve(const DaemonFlags& flags, const std::string& lane_port
   const absl::StatusOr<std::string> intake = (*daemon)->Bind(Channel::kIntake, kIntakeOffset);
   if (!intake.ok()) return intake.status();
   LaneOptions lanes = (*daemon)->LanesHere();
-  if (!lane_ports.empty()) ReadLanePorts(lane_ports, lanes);
+  if (!lane_ports.empty()) ReadPortRange(lane_ports, lanes.ports);
   (*daemon)->loop().AddLanes(lanes);
 
   DispatcherOptions options;

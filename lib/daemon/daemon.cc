@@ -214,7 +214,7 @@ LaneOptions Daemon::LanesHere() const {
   options.listen = addresses_.listen;
   options.advertise_host = addresses_.advertise_host;
   options.files_max = RaiseFileLimit();
-  if (addresses_.listen.tcp() && addresses_.listen.port == 0) options.first_port = 0;
+  if (addresses_.listen.tcp() && addresses_.listen.port == 0) options.ports.first = 0;
   return options;
 }
 

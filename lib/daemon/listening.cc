@@ -35,12 +35,4 @@ Option* AddLanePortsFlag(CommandSpec& app, std::string& ports) {
       ->Group(kClusterOptions);
 }
 
-std::string ReadLanePorts(const std::string& text, LaneOptions& lanes) {
-  PortRange range;
-  std::string error = ReadPortRange(text, range);
-  lanes.first_port = range.first;
-  lanes.last_port = range.last;
-  return error;
-}
-
 }  // namespace fanmill

@@ -7,7 +7,6 @@
 #include "absl/status/statusor.h"
 #include "lib/flags/command_spec.h"
 #include "lib/net/address.h"
-#include "lib/net/lanes.h"
 
 namespace fanmill {
 
@@ -18,8 +17,6 @@ absl::StatusOr<std::string> AdvertisedHost(const std::string& advertise, const A
 
 // Adds --lane-ports.
 Option* AddLanePortsFlag(CommandSpec& app, std::string& ports);
-// Reads "FIRST-LAST" or "any". Returns what is wrong with the text, or "".
-std::string ReadLanePorts(const std::string& text, LaneOptions& lanes);
 
 }  // namespace fanmill
 

@@ -15,6 +15,8 @@ inline constexpr uint64_t kSharedBytesMin = 1 << 20;
 // A peer has this time for its first reply, and at least kPeerSilenceMin for each later one.
 inline constexpr Duration kPeerPatience = Millis(750);
 inline constexpr Duration kPeerSilenceMin = Seconds(1);
+// After such a silence, the peer's kernel has this time to accept a new connection.
+inline constexpr Duration kPeerKnockPatience = Millis(100);
 // A worker that has files to serve reports to the sink about so often, with a heartbeat.
 inline constexpr Duration kHolderReportsEvery = Seconds(5);
 

@@ -16,8 +16,8 @@ constexpr uint64_t kFilesReserved = 128;
 constexpr uint32_t kSocketsReserved = 32;
 
 uint32_t PortCount(const LaneOptions& options) {
-  const bool any = !options.listen.tcp() || options.first_port == 0;
-  return any ? 0 : options.last_port - options.first_port + 1u;
+  const bool any = !options.listen.tcp() || options.ports.first == 0;
+  return any ? 0 : options.ports.last - options.ports.first + 1u;
 }
 
 }  // namespace
@@ -44,7 +44,7 @@ uint32_t LaneCapacity(uint64_t files_max, uint32_t sockets_max, uint32_t ports) 
 Lanes::Lanes(Sockets& sockets, LaneOptions options)
     : sockets_(sockets),
       options_(std::move(options)),
-      pool_(options_.first_port, options_.last_port),
+      pool_(options_.ports.first, options_.ports.last),
       capacity_(LaneCapacity(options_.files_max, kSocketsMax, PortCount(options_))) {}
 
 absl::Status Lanes::NoRoom() const {
@@ -68,7 +68,7 @@ absl::StatusOr<Sockets::Bound> Lanes::BindOnRange(uint64_t lane, Instant now) {
     pool_.GiveBack(*port, now);
   }
   return absl::ResourceExhaustedError(absl::StrCat(
-      "no free port for another worker in ", options_.first_port, "-", options_.last_port,
+      "no free port for another worker in ", options_.ports.first, "-", options_.ports.last,
       last.ok() ? "" : absl::StrCat(" (", last.message(), ")"),
       "; the port of a worker that left is free again after ", kPortRest.count() / 1'000'000,
       " s; if that is too long, widen --lane-ports of the ventilator"));

@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/core/instant.h"
+#include "lib/net/free_ports.h"
 #include "lib/net/line.h"
 #include "lib/net/sockets.h"
 
@@ -48,8 +49,7 @@ class PortPool {
 struct LaneOptions {
   Address listen;              // lanes are where it is, on ports (or paths) of their own
   std::string advertise_host;  // what workers are told instead of its host; empty: the same
-  uint16_t first_port = kLanePortFirst;  // 0: any free ports
-  uint16_t last_port = kLanePortLast;
+  PortRange ports = {kLanePortFirst, kLanePortLast};
   uint64_t files_max = 0;  // RLIMIT_NOFILE, as raised
 };
 

@@ -56,7 +56,14 @@ inline bool SignalWaits(int number) {
   return sigismember(&waiting, number) == 1;
 }
 
-// Holds them back, for a signalfd, and returns them.
+// A helper thread calls it first, so that signals go to the threads that handle them.
+inline void BlockAllSignals() {
+  sigset_t all;
+  sigfillset(&all);
+  pthread_sigmask(SIG_BLOCK, &all, nullptr);
+}
+
+// Holds the stop signals back, for a signalfd, and returns them.
 inline sigset_t BlockStopSignals(std::initializer_list<int> more = {}) {
   const sigset_t set = StopSignals(more);
   FANMILL_CHECK(pthread_sigmask(SIG_BLOCK, &set, nullptr) == 0);

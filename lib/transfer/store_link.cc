@@ -1,15 +1,13 @@
 #include "lib/transfer/store_link.h"
 
-#include <pthread.h>
-
 #include <algorithm>
-#include <csignal>
 #include <system_error>
 #include <utility>
 #include <vector>
 
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
+#include "lib/os/stop_signals.h"
 
 namespace fanmill {
 namespace {
@@ -106,9 +104,7 @@ std::shared_ptr<StoreLink::Request> StoreLink::Enqueue(const void* owner, uint32
 }
 
 void StoreLink::Serve() {
-  sigset_t all;
-  sigfillset(&all);
-  pthread_sigmask(SIG_BLOCK, &all, nullptr);
+  BlockAllSignals();
   absl::StatusOr<std::unique_ptr<ClientSockets>> sockets = absl::UnknownError("");
   std::unique_ptr<Dealer> dealer;
   for (Lock lock(mutex_); !is_over_;) {

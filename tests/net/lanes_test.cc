@@ -16,7 +16,7 @@ constexpr Instant kStart = Instant(Seconds(1000));
 LaneOptions AnyPorts() {
   LaneOptions options;
   options.listen = AnyPort();
-  options.first_port = 0;
+  options.ports.first = 0;
   options.files_max = 1024;
   return options;
 }
@@ -95,16 +95,16 @@ TEST(Lanes, SkipsAPortThatIsInUseAndLetsAFreedOneRest) {
   LaneOptions options = AnyPorts();
   const absl::StatusOr<Sockets::Bound> taken = sockets->Bind(Channel::kLane, AnyPort());
   ASSERT_TRUE(taken.ok());
-  options.first_port = options.last_port = taken->address.port;
+  options.ports.first = options.ports.last = taken->address.port;
   Lanes none(*sockets, options);
   const std::string why = std::string(none.Open(1, kStart).status().message());
-  EXPECT_NE(why.find("no free port for another worker in " + std::to_string(options.first_port)),
+  EXPECT_NE(why.find("no free port for another worker in " + std::to_string(options.ports.first)),
             std::string::npos)
       << why;
   EXPECT_NE(why.find("address already in use"), std::string::npos) << why;
 
   options.listen.host = OwnLoopback();
-  options.first_port = options.last_port = 21100;
+  options.ports.first = options.ports.last = 21100;
   Lanes one(*sockets, options);
   ASSERT_TRUE(one.Open(1, kStart).ok());
   one.Close(1, kStart);

@@ -53,7 +53,7 @@ TEST(Loop, TellsTheNodeWhatItCouldNotDeliver) {
   const auto sockets = Open();
   Loop loop(*sockets);
   ASSERT_TRUE(loop.Bind(Channel::kLease, AnyPort()).ok());
-  loop.AddLanes({.listen = AnyPort(), .advertise_host = "", .first_port = 0, .files_max = 1024});
+  loop.AddLanes({.listen = AnyPort(), .advertise_host = "", .ports = {}, .files_max = 1024});
   ScriptNode node;
   const PeerId nobody{Channel::kLease, 99};
   const PeerId lane{Channel::kLane, 5};
@@ -81,7 +81,7 @@ TEST(Loop, TellsTheNodeWhatItCouldNotDeliver) {
 TEST(Loop, NeverSendsAFrameThatIsTooLargeForItsReceiver) {
   const auto sockets = Open();
   Loop loop(*sockets);
-  loop.AddLanes({.listen = AnyPort(), .advertise_host = "", .first_port = 0, .files_max = 1024});
+  loop.AddLanes({.listen = AnyPort(), .advertise_host = "", .ports = {}, .files_max = 1024});
   ScriptNode node;
   node.on_start = [](Outbox& outbox) {
     outbox.Send(PeerId{Channel::kNet}, OpenLane{5});
@@ -127,7 +127,7 @@ TEST(Loop, CarriesAChunkOverALaneToItsWorker) {
   std::thread other;
 
   Loop loop(*sockets);
-  loop.AddLanes({.listen = AnyPort(), .advertise_host = "", .first_port = 0, .files_max = 1024});
+  loop.AddLanes({.listen = AnyPort(), .advertise_host = "", .ports = {}, .files_max = 1024});
   ScriptNode ventilator;
   std::atomic<bool> arrived = false;
   ventilator.tick_every = Millis(1);

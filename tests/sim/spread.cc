@@ -12,7 +12,6 @@ namespace fanmill::sim {
 namespace {
 
 constexpr int kStepsPerPiece = 4;
-constexpr Duration kKnock = Millis(100);  // of a PeerReader at a silent port
 
 // The host with the index 0 is the sink, so that an index is also the id of a source.
 class SpreadRun {
@@ -76,7 +75,8 @@ class SpreadRun {
       return;
     }
     const Host& source = hosts_[host.source];
-    if (Lives(source) && source.plan.is_open) host.gives_up = now_ + kPeerSilenceMin + kKnock;
+    if (Lives(source) && source.plan.is_open)
+      host.gives_up = now_ + kPeerSilenceMin + kPeerKnockPatience;
     if (now_ >= host.gives_up || (!source.plan.is_right && source.have > host.have)) {
       Report(id, pb::SourceRequest::SOURCE_FAILED);
     } else if (now_ >= host.reports) {
@@ -104,7 +104,7 @@ class SpreadRun {
     host.bytes = 0;
     host.took = {};
     host.speed = {};
-    host.gives_up = now_ + kPeerPatience + kKnock;
+    host.gives_up = now_ + kPeerPatience + kPeerKnockPatience;
   }
 
   // The readers of a host share its link in proportion to their own rates.

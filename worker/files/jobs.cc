@@ -1,10 +1,9 @@
 #include "worker/files/jobs.h"
 
-#include <pthread.h>
-
-#include <csignal>
 #include <system_error>
 #include <utility>
+
+#include "lib/os/stop_signals.h"
 
 namespace fanmill {
 
@@ -33,9 +32,7 @@ bool Jobs::Start(std::function<void()> job) {
 }
 
 void Jobs::Serve() {
-  sigset_t all;
-  sigfillset(&all);
-  pthread_sigmask(SIG_BLOCK, &all, nullptr);
+  BlockAllSignals();
   for (std::unique_lock lock(mutex_);; ++idle_) {
     changed_.wait(lock, [this] { return is_over_ || !waiting_.empty(); });
     if (waiting_.empty()) return;

@@ -12,7 +12,6 @@ namespace {
 
 constexpr uint64_t kGreeting = UINT64_MAX;  // the number of the first request, which names no file
 constexpr Duration kPeerWait = Millis(25);
-constexpr Duration kKnockPatience = Millis(100);
 constexpr Duration kBusyPeerSilenceMax = Seconds(3);
 // Requests share this host's link with the pieces that it serves, so a single one would leave gaps.
 constexpr size_t kAskedPiecesMin = 2;
@@ -72,7 +71,7 @@ bool PeerReader::IsGone() {
   if (Now() >= heard_ + kBusyPeerSilenceMax) return true;
   knocked_ = Now();
   const absl::StatusOr<Address> address = ParseEndpoint(endpoint_);
-  return !address.ok() || !ConnectPlain(*address, kKnockPatience).ok();
+  return !address.ok() || !ConnectPlain(*address, kPeerKnockPatience).ok();
 }
 
 void PeerReader::OnReply(pb::StoreReply reply) {

@@ -1,9 +1,7 @@
 #include "worker/peers/piece_server.h"
 
 #include <fcntl.h>
-#include <pthread.h>
 
-#include <csignal>
 #include <system_error>
 #include <vector>
 
@@ -11,6 +9,7 @@
 #include "lib/files/sharing.h"
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
+#include "lib/os/stop_signals.h"
 #include "lib/transfer/partial_file.h"
 #include "lib/transfer/pieces.h"
 
@@ -74,9 +73,7 @@ void PieceServer::Withdraw(const pb::Content& file) {
 }
 
 void PieceServer::Serve() {
-  sigset_t all;
-  sigfillset(&all);
-  pthread_sigmask(SIG_BLOCK, &all, nullptr);
+  BlockAllSignals();
   const auto sockets = ClientSockets::Open(&key_, false);
   if (!sockets.ok()) return;
   const auto router = (*sockets)->Serve(Channel::kFacts, port_);
