@@ -10,8 +10,10 @@ set(parts fanmill_client fanmill_report fanmill_net fanmill_address fanmill_os f
 list(TRANSFORM parts REPLACE ".+" "$<TARGET_FILE:\\0>")
 add_custom_command(OUTPUT libfanmill.a DEPENDS fanmill_api ${parts} VERBATIM
   # The final link must not replace inline functions by the program's copies, so their groups end here.
-  COMMAND ${CMAKE_LINKER} -r --force-group-allocation -o all.o --whole-archive $<TARGET_FILE:fanmill_api>
-          --no-whole-archive --start-group ${parts} ${absl_archives} ${fanmill_zstd_library}
+  # The tables of pointers stay apart, because one that lists all formats of libarchive would keep them all.
+  COMMAND ${CMAKE_LINKER} -r --force-group-allocation --unique=.data.rel* -o all.o
+          --whole-archive $<TARGET_FILE:fanmill_api> --no-whole-archive
+          --start-group ${parts} ${absl_archives} ${fanmill_zstd_library}
           ${fanmill_libarchive_library} --end-group
   # objcopy hides GCC's "unique" symbols only after they have become weak.
   COMMAND sh -c "'${CMAKE_NM}' -P all.o | sed -n 's/^/-W/; s/ u .*//p' >unique"
