@@ -163,7 +163,7 @@ class LocalGrantsTest(Cases, rig.ClusterTest):
     def test_without_j_the_run_has_only_slots_that_tasks_can_use(self):
         done = self.fanmill("run", "--offer", "gpu=0", "--need", "gpu=1", "--report", "json",
                             "true", ":::", "a", "b")
-        self.assertEqual(json.loads(done.stderr)["slots"], 1)
+        self.assertEqual([each["slots"] for each in json.loads(done.stderr)["per_worker"]], [1])
 
     def test_the_limit_of_an_array_holds(self):  # R163
         self.batch("--array", "1-8%1", "--shell", "mkdir one && sleep 0.02 && rmdir one # {}")
