@@ -51,6 +51,8 @@ GIT_CONFIG_GLOBAL=/dev/null "${git[@]}" -C "$root" add CMakeLists.txt build-aux 
 GIT_CONFIG_GLOBAL=/dev/null "${git[@]}" commit -qm test
 cmake -G Ninja -S "$here/fetch_content" -B fetched -D URL="file://$work/repository"
 diff fetched/before fetched/after
+# CMake takes the name of a target that this build lacks for a library of the system.
+sed -n 's/.* -l\(fanmill_[a-z0-9_]*\).*/missing target: \1/p' fetched/build.ninja | diff - /dev/null
 cmake --install fetched --prefix "$work/parent"
 test ! -e parent
 if [ "${2:-}" = --fetched-client ]; then
