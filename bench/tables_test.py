@@ -4,6 +4,7 @@ import json
 import pathlib
 import unittest
 
+import harness
 import layout
 import ring
 import rows
@@ -86,4 +87,4 @@ class Tables(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -82,4 +82,4 @@ endif()
 
 # These tests only read the sources.
 add_test(NAME layering_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/layering_test.py)
-add_test(NAME faults_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/faults_test.py ${PROJECT_SOURCE_DIR})
+add_test(NAME faults_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/faults_test.py)

@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
-"""Checks that each fault of docs/FAULTS.md names tests that exist. Usage: faults_test.py ROOT."""
+"""Checks that each fault of docs/FAULTS.md names tests that exist."""
 import pathlib
 import re
-import sys
+import unittest
 
+import harness
+
+ROOT = pathlib.Path(__file__).resolve().parents[1]
 FAULTS_MIN = 48
 
 
@@ -44,17 +47,15 @@ def wrong_with(rows, names):
     return wrong
 
 
-def main():
-    root = pathlib.Path(sys.argv[1])
-    names = tests_in(root)
-    # The check itself must be able to fail.
-    doctored = faults_in("| a | b | `Missing.Test` |\n| c | d | none |")
-    assert len(wrong_with(doctored, names)) == 3, "a false table passes"
-    rows = faults_in((root / "docs/FAULTS.md").read_text())
-    wrong = wrong_with(rows, names)
-    print("\n".join(wrong) or f"{len(rows)} faults, each shown by a test that exists")
-    return 1 if wrong else 0
+class Faults(unittest.TestCase):
+    def test_a_false_table_fails(self):
+        rows = faults_in("| a | b | `Missing.Test` |\n| c | d | none |")
+        self.assertEqual(len(wrong_with(rows, {"Other.Test"})), 3)
+
+    def test_each_fault_names_tests_that_exist(self):
+        rows = faults_in((ROOT / "docs/FAULTS.md").read_text())
+        self.assertEqual(wrong_with(rows, tests_in(ROOT)), [])
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    harness.main()

@@ -3,8 +3,9 @@
 touch, how long a file may be, and that every rule of PROTOCOL.md is cited by a test."""
 import os
 import re
-import sys
 import unittest
+
+import harness
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 ROLES = {"ventilator", "worker", "sink", "controller", "relay"}
@@ -198,6 +199,14 @@ class LayeringTest(unittest.TestCase):
             with self.subTest(path=path):
                 self.assertTrue(read(path).startswith("// "), "opens with no comment")
 
+    def test_python_tests_report_their_skips(self):
+        for path in tracked("_test.py"):
+            with self.subTest(path=path):
+                call = "report_skip|Runner" if path.endswith("_suite_test.py") else "main"
+                self.assertTrue(re.search(rf"\bharness\.({call})\(", read(path)),
+                                "the file must end with harness.main(); see tests/harness.py")
+                self.assertIsNone(re.search(r"\bunittest\.main\(", read(path)))
+
     def test_every_rule_has_a_test_that_cites_it(self):
         rules = set(re.findall(r"\*\*(R\d+)\*\*", read("proto/PROTOCOL.md")))
         self.assertGreater(len(rules), 50)
@@ -216,4 +225,4 @@ class LayeringTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1], verbosity=1)
+    harness.main()

@@ -15,6 +15,7 @@ import tempfile
 import time
 import unittest
 
+import harness
 import parts
 import work
 
@@ -446,4 +447,4 @@ class Bits(DiskTest):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)  # prints the reason of a skip
+    harness.main()

@@ -12,6 +12,8 @@ import tempfile
 import time
 import unittest
 
+import harness
+
 BIN = os.path.abspath(sys.argv.pop(1)) if len(sys.argv) > 1 else ""
 SHIM = BIN + "/libdiskfault.so"
 LUSTRE = "0x0BD00BD0"
@@ -151,4 +153,4 @@ class Errors(State):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -9,6 +9,8 @@ import sys
 import tempfile
 import unittest
 
+import harness
+
 FANMILL = sys.argv[1]
 
 # Completes the line in $1 with the cursor at its end. Words are broken as bash breaks them.
@@ -134,4 +136,4 @@ class ZshTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1], verbosity=2)  # prints the reason of a skip
+    harness.main(own_arguments=1)

@@ -12,6 +12,8 @@ import sys
 import tempfile
 import unittest
 
+import harness
+
 BUILD = os.path.abspath(sys.argv[1])
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 DOCUMENT = os.path.join(ROOT, "docs", "FROM-PARALLEL.md")
@@ -253,4 +255,4 @@ class DoctoredTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    harness.main(own_arguments=1)

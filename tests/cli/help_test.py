@@ -8,6 +8,8 @@ import subprocess
 import sys
 import unittest
 
+import harness
+
 BUILD = os.path.abspath(sys.argv[1])
 FOLDER = os.path.dirname(os.path.abspath(__file__))
 DAEMONS = ["fanmill-controller", "fanmill-ventilator", "fanmill-sink", "fanmill-worker",
@@ -219,4 +221,4 @@ class HelpTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    harness.main(own_arguments=1)

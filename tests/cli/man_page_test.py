@@ -9,6 +9,8 @@ import sys
 import tempfile
 import unittest
 
+import harness
+
 BUILD = sys.argv[1]
 DAEMONS = ["fanmill-controller", "fanmill-ventilator", "fanmill-sink", "fanmill-worker",
            "fanmill-relay"]
@@ -104,4 +106,4 @@ class ManPageTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1], verbosity=2)  # prints the reason of a skip
+    harness.main(own_arguments=1)

@@ -9,6 +9,8 @@ import sys
 import tempfile
 import unittest
 
+import harness
+
 
 def shown(text):
     """The lines that are left on a terminal that was sent this."""
@@ -125,4 +127,4 @@ class Terminal(unittest.TestCase):
 if __name__ == "__main__":
     os.environ["PATH"] = os.path.abspath(sys.argv.pop(1)) + ":" + os.environ["PATH"]
     assert subprocess.run(["fanmill", "--version"], check=True, capture_output=True)
-    unittest.main()
+    harness.main()

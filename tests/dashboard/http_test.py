@@ -7,8 +7,8 @@ import signal
 import socket
 import subprocess
 import time
-import unittest
 
+import harness
 import rig
 
 
@@ -120,4 +120,4 @@ class HttpTest(rig.DashboardTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

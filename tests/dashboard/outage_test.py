@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """`fanmill dashboard` outlives every part of its cluster."""
-import unittest
-
+import harness
 import rig
 
 
@@ -36,4 +35,4 @@ class OutageTest(rig.DashboardTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -3,9 +3,8 @@
 import os
 import shutil
 import subprocess
-import sys
-import unittest
 
+import harness
 import rig
 
 PROMTOOL = shutil.which("promtool", path=f"{os.environ['PATH']}:{rig.ROOT}/build-tools/usr/bin")
@@ -29,6 +28,5 @@ class PromtoolTest(rig.DashboardTest):
 
 if __name__ == "__main__":
     if PROMTOOL is None:
-        print("skipped: promtool is missing; .ci/run unpacks it from Debian's prometheus")
-        sys.exit(77)
-    unittest.main()
+        harness.skip_all("promtool is missing; .ci/run unpacks it from Debian's prometheus")
+    harness.main()

@@ -13,6 +13,8 @@ import time
 import unittest
 import uuid
 
+import harness
+
 BUILD = os.path.abspath(sys.argv[1])
 ROLES = ["controller", "ventilator", "sink", "worker"]
 PATIENCE_S = 60
@@ -167,4 +169,4 @@ class UnitsTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1], verbosity=2)
+    harness.main(own_arguments=1)

@@ -14,6 +14,7 @@ import unittest
 
 import zmq
 
+import harness
 from doctor_rig import PATIENT, ROOT, DoctorTest
 from rig import BUILD, PORT, RESULTS, envelope, pb
 
@@ -338,4 +339,4 @@ class Hosts(DoctorTest):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)  # prints the reason of a skip
+    harness.main()

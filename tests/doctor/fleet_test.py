@@ -3,8 +3,8 @@
 import os
 import signal
 import subprocess
-import unittest
 
+import harness
 from doctor_rig import PATIENT, DoctorTest
 from rig import PATIENCE_S
 
@@ -68,4 +68,4 @@ class Fleet(DoctorTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

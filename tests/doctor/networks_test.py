@@ -3,9 +3,8 @@
 namespaces cannot be made."""
 import os
 import subprocess
-import sys
-import unittest
 
+import harness
 from doctor_rig import PATIENT, DoctorTest
 from rig import PORT
 
@@ -171,6 +170,5 @@ class Mtu(TwoMachines):
 
 if __name__ == "__main__":
     if subprocess.run(["unshare", "--net", "--mount", "true"], capture_output=True).returncode != 0:
-        print("skipped: network namespaces cannot be made here")
-        sys.exit(77)
-    unittest.main()
+        harness.skip_all("network namespaces cannot be made here")
+    harness.main()

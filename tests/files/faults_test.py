@@ -2,8 +2,8 @@
 """Bad paths, files that change, and disks that are full or damaged. R177, R181, R183"""
 import os
 import shutil
-import unittest
 
+import harness
 import rig
 from rig import MIB, UP, noise
 
@@ -215,4 +215,4 @@ class DamageTest(rig.FilesTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

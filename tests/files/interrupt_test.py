@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Kills, cancels, pauses, drains and shutdowns in the middle of a transfer. R177, R181, R183"""
 import signal
-import unittest
 
+import harness
 import rig
 from rig import DOWN, MIB, UP, noise
 
@@ -173,4 +173,4 @@ class InterruptTest(rig.FilesTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

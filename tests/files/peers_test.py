@@ -14,6 +14,7 @@ import subprocess
 import sys
 import unittest
 
+import harness
 import rig
 from rig import DOWN, MIB, noise
 
@@ -409,4 +410,4 @@ else:
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -8,6 +8,8 @@ import tempfile
 import time
 import unittest
 
+import harness
+
 FANMILL = os.path.join(os.environ["FANMILL_BUILD"], "bin", "fanmill")
 LINES = b"".join(b"%d\n" % number for number in range(10, 50))  # 20 blocks of -n2
 # Task 3 waits for the file "go". Each task that starts leaves its number in "ran".
@@ -203,4 +205,4 @@ class Pipe(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

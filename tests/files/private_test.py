@@ -4,8 +4,8 @@ import os
 import re
 import shutil
 import subprocess
-import unittest
 
+import harness
 import rig
 from rig import MIB, noise
 
@@ -250,4 +250,4 @@ class PrivateTest(rig.FilesTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

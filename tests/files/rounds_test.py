@@ -7,6 +7,8 @@ import sys
 import tempfile
 import unittest
 
+import harness
+
 FANMILL = os.path.join(os.environ["FANMILL_BUILD"], "bin", "fanmill")
 NUMBERED = "[ -e {} ] && echo {} {#} $FANMILL_TASK_ID"
 
@@ -84,4 +86,4 @@ class Rounds(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

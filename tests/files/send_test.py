@@ -2,8 +2,8 @@
 """Files reach hosts that lack them, cross once, and come back. R175, R177, R181, R183"""
 import os
 import shlex
-import unittest
 
+import harness
 import rig
 from rig import DOWN, MIB, noise
 
@@ -181,4 +181,4 @@ class SendTest(rig.FilesTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

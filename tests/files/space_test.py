@@ -6,8 +6,8 @@ import re
 import shlex
 import shutil
 import subprocess
-import unittest
 
+import harness
 import rig
 from rig import MIB, noise
 
@@ -350,4 +350,4 @@ class RunTest(rig.FilesTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

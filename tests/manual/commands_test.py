@@ -25,6 +25,8 @@ import threading
 import time
 import unittest
 
+import harness
+
 HERE = pathlib.Path(__file__).resolve().parent
 DOCS = HERE.parents[1] / "docs"
 BUILD = pathlib.Path(sys.argv[1]).resolve()
@@ -206,6 +208,5 @@ class Checker(unittest.TestCase):
 
 if __name__ == "__main__":
     if not os.path.isdir("/usr/share/common-licenses"):
-        print("skipped: the pages use the licence texts of Debian")
-        sys.exit(77)
-    unittest.main(argv=sys.argv[:1] + sys.argv[2:])
+        harness.skip_all("the pages use the licence texts of Debian")
+    harness.main(own_arguments=1)

@@ -9,6 +9,8 @@ import subprocess
 import sys
 import unittest
 
+import harness
+
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from layering_test import ROOT, read, tracked  # noqa: E402
 
@@ -111,4 +113,4 @@ class Checker(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    harness.main(own_arguments=1)

@@ -3,10 +3,10 @@ import shutil
 import signal
 import subprocess
 import time
-import unittest
 
 import driver_rig
 import fleet_rig
+import harness
 import rig
 
 
@@ -184,4 +184,4 @@ class SupervisedDriverTest(driver_rig.Pipeline, fleet_rig.FleetTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -2,8 +2,8 @@
 import os
 import signal
 import subprocess
-import unittest
 
+import harness
 import rig
 
 # The command writes its process id, and needs a moment to stop.
@@ -143,4 +143,4 @@ class WithoutWorkersTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

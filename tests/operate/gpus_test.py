@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """A task sees only its own GPUs, and a broken GPU fails few tasks. The GPUs are only names."""
 import json
-import unittest
 
+import harness
 import rig
 
 BROKEN = ("--array", "1-40", "--shell",
@@ -137,4 +137,4 @@ class LocalGpusTest(Cases, rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

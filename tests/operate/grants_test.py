@@ -4,8 +4,8 @@ import collections
 import json
 import pathlib
 import time
-import unittest
 
+import harness
 import rig
 
 # Each tenth task holds 300 MiB. With its first size it stays until it is killed.
@@ -198,4 +198,4 @@ class LocalGrantsTest(Cases, rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -1,8 +1,8 @@
 """Commands that stop a task wait for its whole --grace, if it ignores SIGTERM."""
 import os
 import signal
-import unittest
 
+import harness
 import rig
 
 # The grace is longer than the patience of any command.
@@ -37,4 +37,4 @@ class LongGraceTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -1,7 +1,7 @@
 """The report of a real batch names the causes of its idle slots, and adds up. R165, R171"""
 import json
-import unittest
 
+import harness
 import rig
 
 
@@ -28,4 +28,4 @@ class LostTimeTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -4,9 +4,8 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
-import unittest
 
+import harness
 import rig
 
 ON_CLUSTER = ["SHELL=fanmill", ".SHELLFLAGS=exec sh -c"]
@@ -85,6 +84,5 @@ class MakeTest(rig.ClusterTest):
 
 if __name__ == "__main__":
     if not (shutil.which("make") and shutil.which("cc")):
-        print("skipped: make or cc is not installed")
-        sys.exit(77)
-    unittest.main()
+        harness.skip_all("make or cc is not installed")
+    harness.main()

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """The names of batches, their owners, and the ends of batches whose reports are gone."""
 import subprocess
-import unittest
 
+import harness
 import rig
 
 PYTHON = "/usr/bin/python3"  # Debian's interpreter has zmq and protobuf
@@ -51,4 +51,4 @@ class NamesTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -3,8 +3,8 @@
 import os
 import signal
 import subprocess
-import unittest
 
+import harness
 from rig import PATIENCE_S, ClusterTest
 
 
@@ -225,4 +225,4 @@ class Copies(OrderRig):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Pipelines with --after-each, and retries with more memory, while servers are killed."""
-import unittest
-
+import harness
 from rig import SERVERS, ClusterTest
 
 # STAGE NUMBER: each task notes its start and its success. Task 7 of the first stage fails, and the
@@ -143,4 +142,4 @@ class MoreMemoryTest(ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -7,8 +7,8 @@ import re
 import select
 import signal
 import time
-import unittest
 
+import harness
 import rig
 
 OWNER = pwd.getpwuid(os.geteuid()).pw_name
@@ -148,4 +148,4 @@ class ProgressTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """A retry knows the other retries of its batch, and keeps its order and its files."""
-import unittest
-
+import harness
 import rig
 
 MENDED = ("--shell", "test -e ok{} && echo {} > out{}")
@@ -279,4 +278,4 @@ class RetryFamilyTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

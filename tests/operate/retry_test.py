@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """fanmill retry repeats tasks with their numbers and values. R158"""
 import random
-import unittest
 
+import harness
 import rig
 
 # A task prints its numbers and its value, and fails if a file of that name is in $BAD.
@@ -159,4 +159,4 @@ class RetryTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

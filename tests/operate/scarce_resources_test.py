@@ -1,7 +1,7 @@
 """Real programs within their memory and their GPU, and the report about them."""
 import json
-import unittest
 
+import harness
 import rig
 
 # It holds 20 MiB at a time, and then as many MiB as its argument names.
@@ -65,4 +65,4 @@ class ScarceResourcesTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

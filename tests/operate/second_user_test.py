@@ -3,9 +3,9 @@ import os
 import pty
 import shutil
 import subprocess
-import unittest
 
 import fleet_rig
+import harness
 import rig
 
 # The user database lacks these ids, so the names come from $USER.
@@ -90,4 +90,4 @@ class UsersTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

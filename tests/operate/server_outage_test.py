@@ -1,8 +1,8 @@
 """A server dies during a shutdown, or the controller stalls beside a workflow engine."""
 import signal
-import unittest
 
 import fleet_rig
+import harness
 import rig
 
 
@@ -69,4 +69,4 @@ class WorkflowTest(fleet_rig.FleetTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -3,8 +3,8 @@
 import contextlib
 import os
 import pty
-import unittest
 
+import harness
 import rig
 
 
@@ -85,4 +85,4 @@ class SharedStatusTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """submit, exec and retry with the options for needs, priority, limit and order."""
-import unittest
-
+import harness
 import rig
 
 PRINT_GRANT = ("sh", "-c", "echo $OMP_NUM_THREADS/$CUDA_VISIBLE_DEVICES/$ROCR_VISIBLE_DEVICES")
@@ -92,4 +91,4 @@ class SharingOptionsTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

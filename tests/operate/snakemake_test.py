@@ -5,9 +5,8 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import sys
-import unittest
 
+import harness
 import rig
 
 DETACHED = ["--cluster", "fanmill exec --script --detach",
@@ -67,6 +66,5 @@ class SnakemakeTest(rig.ClusterTest):
 if __name__ == "__main__":
     if not SNAKEMAKE or not subprocess.check_output(
             [SNAKEMAKE, "--version"], env={**os.environ, **PYTHON}).startswith(b"7."):
-        print("skipped: Snakemake 7 is not installed")
-        sys.exit(77)
-    unittest.main()
+        harness.skip_all("Snakemake 7 is not installed")
+    harness.main()

@@ -1,9 +1,9 @@
 """The commands with --software, and submitted pipelines with that key."""
 import random
 import shutil
-import unittest
 
 import driver_rig
+import harness
 import rig
 
 ENV = ("--software", "env")
@@ -122,4 +122,4 @@ class PipelineTest(driver_rig.Pipeline, SoftwareTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -3,8 +3,8 @@
 import json
 import os
 import signal
-import unittest
 
+import harness
 import rig
 
 # The task leaves its process id in N.pid, and runs until the file `go` exists.
@@ -139,4 +139,4 @@ class SteerCommandsTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -4,6 +4,7 @@ import shutil
 import subprocess
 import unittest
 
+import harness
 import rig
 
 
@@ -125,4 +126,4 @@ class SubmitTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

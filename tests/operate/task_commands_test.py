@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """fanmill ps, logs and results, for single tasks."""
 import subprocess
-import unittest
 
+import harness
 import rig
 
 WAIT = "until [ -e go ]; do sleep 0.05; done"
@@ -154,4 +154,4 @@ class TaskCommandsTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -7,8 +7,8 @@ import pwd
 import subprocess
 import sys
 import textwrap
-import unittest
 
+import harness
 import rig
 
 MIB = 1 << 20
@@ -123,4 +123,4 @@ class UsageTest(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

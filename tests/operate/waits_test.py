@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """No task waits for ever behind a wide one or for more memory, and tools start rarely."""
 import subprocess
-import unittest
 
+import harness
 import rig
 
 UNTIL_GO = "until [ -e go ]; do sleep 0.05; done"
@@ -76,4 +76,4 @@ class SmallWorker(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -3,9 +3,9 @@
 import contextlib
 import os
 import pathlib
-import unittest
 from signal import SIGCONT, SIGINT, SIGKILL, SIGSTOP, SIGTERM, SIGUSR1, SIGUSR2, SIGXCPU
 
+import harness
 import rig
 
 # The first attempt of a task waits until the test opens the pipe `go`. Each prints its number.
@@ -141,4 +141,4 @@ class WorkerSignals(rig.ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -12,6 +12,8 @@ import tempfile
 import time
 import unittest
 
+import harness
+
 BIN = pathlib.Path(sys.argv[1]).resolve()
 SSH_MOCK = str(pathlib.Path(__file__).resolve().parent.parent / "deploy" / "ssh-mock.sh")
 PATIENCE_SECONDS = 60
@@ -188,4 +190,4 @@ class WithoutANeededCall(Case):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[2:])
+    harness.main(own_arguments=1)

@@ -14,6 +14,8 @@ import tempfile
 import time
 import unittest
 
+import harness
+
 BIN = os.path.abspath(sys.argv[1])
 PATIENCE_S = 90
 FAILS_ON_BAD = 'case {} in bad*) echo "cannot read" {} >&2; exit 3;; esac'
@@ -111,4 +113,4 @@ class ClusterTest(PageTest):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[2:])
+    harness.main(own_arguments=1)

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """The faults of a pipeline's file, and its limits."""
-import unittest
-
+import harness
 from rig import PipelineTest, stage, task
 
 # The text, the line of its fault, and a part of the message. Only the file "in" exists.
@@ -103,4 +102,4 @@ class BadInputTest(PipelineTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

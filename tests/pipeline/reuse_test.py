@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """A second run repeats what has changed, and nothing else."""
 import shutil
-import unittest
 
+import harness
 from rig import ROOT, PipelineTest, stage, task
 
 RECORD = ".fanmill/p.toml.record"
@@ -263,4 +263,4 @@ class ReuseTest(PipelineTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -2,8 +2,8 @@
 """The order of a run, its failures and interruptions, and its report."""
 import json
 import signal
-import unittest
 
+import harness
 from rig import PipelineTest, stage, task
 
 AWAIT_GO = "until [ -e $TOP/go ] || [ ! -e $TOP ]; do sleep 0.02; done"
@@ -137,4 +137,4 @@ class RunTest(PipelineTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

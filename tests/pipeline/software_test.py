@@ -1,6 +1,6 @@
 """The keys `software` and `container`, with `plan` and `run`."""
-import unittest
 
+import harness
 import rig
 from rig import stage, task
 
@@ -74,4 +74,4 @@ class SoftwareTest(rig.PipelineTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -2,9 +2,9 @@
 """submit(), and the results, the report and the cancellation of a batch."""
 import itertools
 import json
-import unittest
 
 import fanmill
+import harness
 import rig
 from functions import act, same
 
@@ -90,4 +90,4 @@ class Batch(rig.LocalTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -7,6 +7,7 @@ import unittest
 from unittest import mock
 
 import fanmill
+import harness
 import rig
 from fanmill._discovery import Access, find_cluster
 
@@ -103,4 +104,4 @@ class Connect(rig.Test):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)  # prints the reason of a skip
+    harness.main()

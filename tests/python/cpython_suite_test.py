@@ -16,6 +16,7 @@ import unittest
 
 import fanmill
 import foreign
+import harness
 import rig
 
 PACKAGE = "test.test_concurrent_futures"
@@ -110,7 +111,7 @@ def main():
                 print(f"left out: {name}.{test} {reason}")
             elif re.search("|".join(sys.argv[1:]), test):
                 suite.addTest(case(test))
-    result = unittest.TextTestRunner(verbosity=2).run(suite)
+    result = harness.Runner(verbosity=2).run(suite)
     passed = result.testsRun - len(result.skipped)
     if not result.wasSuccessful() or passed < TESTS_MIN:
         sys.exit(f"{passed} tests ran, and at least {TESTS_MIN} must run and pass")

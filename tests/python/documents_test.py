@@ -5,10 +5,10 @@ import math
 import re
 import subprocess
 import sys
-import unittest
 
 from PIL import Image
 
+import harness
 import rig
 
 
@@ -76,4 +76,4 @@ class Documents(rig.Test):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -10,6 +10,7 @@ import unittest
 from unittest import mock
 
 import fanmill
+import harness
 import rig
 
 
@@ -187,4 +188,4 @@ class Others(PoolTest):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    harness.main()

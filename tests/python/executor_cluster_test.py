@@ -14,6 +14,7 @@ import unittest.mock
 
 import fanmill
 import numpy
+import harness
 import rig
 
 
@@ -200,4 +201,4 @@ class Deaths(SharedTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

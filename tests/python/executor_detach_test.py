@@ -8,11 +8,11 @@ import signal
 import subprocess
 import textwrap
 import time
-import unittest
 
 import executor_rig
 import fanmill
 import numpy
+import harness
 import rig
 from executor_rig import call
 
@@ -294,4 +294,4 @@ class Private(executor_rig.PrivateTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -8,10 +8,10 @@ import copy
 import functools
 import os
 import random
-import unittest
 
 import executor_rig
 import fanmill
+import harness
 import rig
 
 FIRST_SEED, LAST_SEED = map(int, os.environ.get("SEEDS", "0-1").split("-"))
@@ -250,4 +250,4 @@ class TwoHosts(Stories, executor_rig.HostsTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -7,11 +7,11 @@ import os
 import random
 import time
 import types
-import unittest
 
 import executor_rig
 import fanmill
 import numpy
+import harness
 import rig
 from executor_rig import call, values
 
@@ -208,4 +208,4 @@ class SharedEnds(Ends, executor_rig.SharedTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -8,11 +8,11 @@ import socket
 import subprocess
 import sys
 import time
-import unittest
 
 import executor_rig
 import fanmill
 import numpy
+import harness
 import rig
 from executor_rig import HOSTS, call, needs, values
 
@@ -201,4 +201,4 @@ class OneMachine(executor_rig.SharedTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

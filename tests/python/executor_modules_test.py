@@ -4,11 +4,11 @@ import functools
 import importlib
 import os
 import sys
-import unittest
 
 import cloudpickle
 import executor_rig
 import fanmill
+import harness
 import rig
 from executor_rig import call, needs, values
 
@@ -426,4 +426,4 @@ class Assignments(executor_rig.PrivateTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

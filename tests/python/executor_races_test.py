@@ -10,9 +10,9 @@ import os
 import signal
 import threading
 import time
-import unittest
 
 import fanmill
+import harness
 import rig
 from executor_rig import PrivateTest, SharedTest, call, values
 
@@ -160,4 +160,4 @@ class Shared(SharedTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

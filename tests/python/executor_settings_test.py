@@ -9,10 +9,10 @@ import pickle
 import subprocess
 import sys
 import time
-import unittest
 import warnings
 
 import executor_rig
+import harness
 from executor_rig import call, needs, values
 
 
@@ -340,4 +340,4 @@ class Shared(executor_rig.SharedTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

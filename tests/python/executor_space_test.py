@@ -6,12 +6,12 @@ import gc
 import os
 import random
 import time
-import unittest
 import weakref
 
 import executor_rig
 import fanmill
 import numpy
+import harness
 import rig
 from executor_rig import bytes_in, call, needs, values
 
@@ -237,4 +237,4 @@ class LaterWorkers(executor_rig.SharedTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -16,6 +16,7 @@ import cloudpickle
 import executor_rig
 import fanmill
 import numpy
+import harness
 import rig
 from fanmill._futures.tool.writes import Witness
 from executor_rig import call, needs, values
@@ -381,4 +382,4 @@ class Surroundings(executor_rig.PrivateTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -11,11 +11,11 @@ import pathlib
 import signal
 import sys
 import time
-import unittest
 from multiprocessing import shared_memory
 
 import executor_rig
 import fanmill
+import harness
 import rig
 from executor_rig import call, needs, values
 
@@ -289,4 +289,4 @@ class LikeTheStandardPool(executor_rig.PrivateTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -23,6 +23,7 @@ import unittest.mock
 import cloudpickle
 import fanmill
 import numpy
+import harness
 import rig
 
 LIMIT = 0.5
@@ -395,4 +396,4 @@ class Ends(rig.Test):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

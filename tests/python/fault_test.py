@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """The client while parts of its cluster die."""
 import itertools
-import unittest
 
 import fanmill
+import harness
 import rig
 from functions import same
 
@@ -50,4 +50,4 @@ class Faults(rig.Test):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -6,6 +6,7 @@ import tempfile
 import unittest
 
 import fanmill
+import harness
 import rig
 from functions import read_files, same
 
@@ -84,4 +85,4 @@ class Restarts(rig.Test):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -2,14 +2,15 @@
 import importlib
 import sys
 
+import harness
+
 
 def import_or_skip(module, package):
     """Returns the module, or ends the program with the code for a skipped test."""
     try:
         return importlib.import_module(module)
     except ModuleNotFoundError as error:
-        print(f"skipped: {sys.executable} lacks {error.name}; install {package}")
-        sys.exit(77)
+        harness.skip_all(f"{sys.executable} lacks {error.name}; install {package}")
 
 
 def reason_for(exceptions, *names):

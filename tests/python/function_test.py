@@ -4,10 +4,10 @@ import importlib
 import inspect
 import os
 import sys
-import unittest
 import warnings
 
 import fanmill
+import harness
 import rig
 from functions import act, refill, same
 
@@ -171,4 +171,4 @@ class Function(rig.LocalTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

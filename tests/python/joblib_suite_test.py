@@ -9,6 +9,7 @@ import sys
 import tempfile
 
 import foreign
+import harness
 import rig
 
 pytest = foreign.import_or_skip("pytest", "python3-pytest")
@@ -54,6 +55,8 @@ class Plugin:
 
     def pytest_runtest_logreport(self, report):
         self.passed += report.when == "call" and report.passed
+        if report.skipped and not hasattr(report, "wasxfail"):
+            harness.report_skip("joblib: " + report.longrepr[2].removeprefix("Skipped: "))
 
 
 def run_script(command, timeout=None, **options):

@@ -3,9 +3,9 @@
 import json
 import os
 import pathlib
-import unittest
 
 import fanmill
+import harness
 import rig
 
 
@@ -46,4 +46,4 @@ class Keeper(rig.Test):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

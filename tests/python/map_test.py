@@ -8,10 +8,10 @@ import math
 import socket
 import sys
 import time
-import unittest
 import urllib.parse
 
 import fanmill
+import harness
 import rig
 from fanmill import fanmill_pb2 as pb
 from fanmill._result import ResultDecoder
@@ -198,4 +198,4 @@ class Bar(rig.LocalTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

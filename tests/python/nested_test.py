@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 """Tasks that call their own cluster."""
 import subprocess
-import unittest
 
 import fanmill
+import harness
 import rig
 from functions import nest
 
@@ -67,4 +67,4 @@ class Nested(rig.LocalTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

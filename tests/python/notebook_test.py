@@ -9,9 +9,9 @@ import re
 import sys
 import tempfile
 import textwrap
-import unittest
 
 import foreign
+import harness
 import rig
 
 os.environ["PYDEVD_DISABLE_FILE_VALIDATION"] = "1"  # hides a warning of the debugger
@@ -202,4 +202,4 @@ class End(rig.Test):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    harness.main()

@@ -6,10 +6,10 @@ import pathlib
 import signal
 import subprocess
 import sys
-import unittest
 import venv
 
 import fanmill
+import harness
 import rig
 import zmq
 from functions import same
@@ -182,4 +182,4 @@ class Process(rig.LocalTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -3,6 +3,7 @@
 import random
 import unittest
 
+import harness
 from fanmill._futures.messages import Style
 from fanmill._futures.receivers import MapResults
 from fanmill._futures.schedule import Calls, Job, Schedule
@@ -113,4 +114,4 @@ class Packs(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

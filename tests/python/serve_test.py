@@ -8,6 +8,7 @@ import subprocess
 import sys
 import unittest
 
+import harness
 import rig
 from fanmill._codec import codec_named
 
@@ -76,4 +77,4 @@ class Serve(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -11,6 +11,7 @@ import venv
 
 import executor_rig
 import fanmill
+import harness
 import rig
 from executor_rig import call
 
@@ -158,4 +159,4 @@ class Hosts(executor_rig.HostsTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

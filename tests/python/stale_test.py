@@ -6,6 +6,7 @@ import tempfile
 import unittest
 
 import fanmill
+import harness
 import rig
 
 CAT = fanmill.Command("sh", "-c", 'cat "$FANMILL_FILES"/{}')
@@ -63,4 +64,4 @@ class StaleInputs(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

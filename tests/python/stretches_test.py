@@ -6,6 +6,7 @@ import types
 import unittest
 import weakref
 
+import harness
 from fanmill._futures import stretches
 
 # It has as many frames as the Executor.
@@ -117,4 +118,4 @@ class Stretches(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -7,6 +7,7 @@ import unittest
 import unittest.mock
 
 import fanmill
+import harness
 import rig
 from fanmill._spec import batch_spec
 from fanmill._terms import add_terms
@@ -175,4 +176,4 @@ class Terms(rig.LocalTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -11,6 +11,7 @@ import warnings
 import executor_rig
 import fanmill
 import numpy
+import harness
 import rig
 from executor_rig import call, values
 from fanmill import _pieces, _store_wire, _window
@@ -175,4 +176,4 @@ class Results(executor_rig.SharedTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -4,10 +4,10 @@ import re
 import resource
 import socket
 import subprocess
-import unittest
 
 import zmq
 
+import harness
 from rig import CONTROL, PORT, RelayTest, own_loopback
 
 
@@ -98,4 +98,4 @@ class Access(RelayTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

@@ -8,10 +8,10 @@ import re
 import select
 import signal
 import socket
-import unittest
 
 import zmq
 
+import harness
 from rig import CONTROL, FACTS, PORT, RESULTS, SIGNAL, RelayTest, envelope, own_loopback, pb
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/ZEROMQ.md"
@@ -159,4 +159,4 @@ class Relay(RelayTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

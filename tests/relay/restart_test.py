@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """Restarts of the relay, and of the parts behind it, in the middle of a batch. R132"""
-import unittest
-
+import harness
 from rig import RelayTest
 
 TASKS = 60
@@ -42,4 +41,4 @@ class Restart(RelayTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

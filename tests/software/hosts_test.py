@@ -5,7 +5,8 @@ import pathlib
 import shutil
 import subprocess
 import sys
-import unittest
+
+import harness
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "files"))
@@ -139,4 +140,4 @@ class HostsTest(rig.FilesTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    harness.main()

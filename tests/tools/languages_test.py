@@ -9,6 +9,8 @@ import sys
 import tempfile
 import unittest
 
+import harness
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FANMILL, CXX = sys.argv[1:3]
 INTERPRETERS = {".py": sys.executable, ".sh": "bash", ".js": "node", ".pl": "perl"}
@@ -73,4 +75,4 @@ class LanguagesTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    harness.main(own_arguments=2)

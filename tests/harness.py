@@ -1,0 +1,33 @@
+"""The `main` of every Python test. Each folder of tests has a link to this file.
+
+It prints each skip as a line "skipped: REASON", which ./test and .ci/run collect.
+"""
+import sys
+import unittest
+from typing import Any, NoReturn
+
+
+def report_skip(reason: str) -> None:
+    """Reports that the caller leaves out a check, and goes on."""
+    print("\nskipped:", " ".join(reason.split()) or "no reason given", flush=True)
+
+
+def skip_all(reason: str) -> NoReturn:
+    """Ends the program with the exit code of a skipped test."""
+    report_skip(reason)
+    sys.exit(77)
+
+
+class Runner(unittest.TextTestRunner):
+    def run(self, test: Any) -> Any:
+        result = super().run(test)
+        for reason in sorted({reason for _, reason in result.skipped}):
+            report_skip(reason)
+        if not result.testsRun and not result.skipped:
+            sys.exit("no test ran")
+        return result
+
+
+def main(own_arguments: int = 0) -> None:
+    """Runs the tests of the program. The arguments after its own go to unittest."""
+    unittest.main(argv=sys.argv[:1] + sys.argv[1 + own_arguments:], testRunner=Runner, verbosity=2)
