@@ -17,7 +17,8 @@ inline constexpr uint32_t kRevisionFiles = 3;     // R175 to R183
 inline constexpr uint32_t kRevisionRepeats = 4;   // R184 to R202
 inline constexpr uint32_t kRevisionCalls = 5;     // R203 to R207
 inline constexpr uint32_t kRevisionSoftware = 6;  // R209
-inline constexpr uint32_t kRevision = kRevisionSoftware;
+inline constexpr uint32_t kRevisionMounts = 7;    // Software.mounts
+inline constexpr uint32_t kRevision = kRevisionMounts;
 
 // Frames. One frame is one message; larger ones are refused before they are parsed.
 inline constexpr size_t kControlFrameBytesMax = 4 << 20;
