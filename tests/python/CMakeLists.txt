@@ -3,7 +3,8 @@ set(names executor executor_cluster files)
 if(NOT FANMILL_SANITIZE)
   list(APPEND names batch connect cpython_suite documents ecosystem fault function joblib_suite keeper map
        nested notebook process schedule serve software stale terms)
-  list(APPEND names executor_detach executor_edits executor_futures executor_hosts executor_modules
+  list(APPEND names executor_detach executor_edits executor_futures executor_hosts executor_imports
+       executor_modules
        executor_races executor_settings executor_space executor_state executor_steer stretches
        transfer)
 endif()

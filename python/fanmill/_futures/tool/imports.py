@@ -55,7 +55,7 @@ class Imports:
     def find_spec(self, name: str, path: Sequence[str] | None,
                   target: ModuleType | None = None) -> importlib.machinery.ModuleSpec | None:
         finders: list[Any] = sys.meta_path
-        for finder in finders[finders.index(self) + 1:]:
+        for finder in finders[finders.index(self) + 1:] if self in finders else ():
             if spec := hasattr(finder, "find_spec") and finder.find_spec(name, path, target):
                 if type(spec.loader) is importlib.machinery.SourceFileLoader and (
                         is_users_file(name, spec.origin)
@@ -161,19 +161,21 @@ class _Loader(importlib.machinery.SourceFileLoader):
             exec(code or compile(source, self.path, "exec", dont_inherit=True), vars(module))
         for path, value in _variables_of(module):
             limits = FULL if self._imports.is_used(self.name, path) else BRIEF
-            record.fingerprints[path] = fingerprint(value, module, limits).checksum
-            if generators.is_generator(type(value)):
-                generators.watch_variable(f"{self.name}.{path}", value)
+            with contextlib.suppress(Exception):  # an odd value must not fail the import
+                record.fingerprints[path] = fingerprint(value, module, limits).checksum
+                if generators.is_generator(type(value)):
+                    generators.watch_variable(f"{self.name}.{path}", value)
 
 
 def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
     """Leaves out the plain functions, which seldom change after the import."""
     for name, value in list(vars(module).items()):
-        if issubclass(type(value), type) and value.__module__ == module.__name__:
-            yield from ((f"{name}.{inner}", each) for inner, each in vars(value).items()
-                        if inner[:2] != "__" and has_state(each))
-        elif name[:2] != "__" and has_state(value):
-            yield name, value
+        with contextlib.suppress(Exception):  # a metaclass may refuse any attribute
+            if issubclass(type(value), type) and value.__module__ == module.__name__:
+                yield from [(f"{name}.{inner}", each) for inner, each in vars(value).items()
+                            if inner[:2] != "__" and has_state(each)]
+            elif name[:2] != "__" and has_state(value):
+                yield name, value
 
 
 def _refusal(path: str) -> Error:

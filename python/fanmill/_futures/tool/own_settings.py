@@ -64,6 +64,7 @@ class OwnSettings:
         def run(module: ModuleType) -> None:
             vars(loader).pop("exec_module", None)
             loader.exec_module(module)
+            settings.on_imported(name)
             self._own.update(each for each in settings.changed().items() if each[0][0] == name)
             if not self._is_repeating:
                 self.apply(name)
@@ -81,7 +82,8 @@ class OwnSettings:
         if self._is_repeating:
             yield
             return
-        before, absent = settings.changed(), settings.LIBRARIES.keys() - sys.modules.keys()
+        before = settings.changed()
+        absent = {name for name in settings.LIBRARIES if not settings.is_ready(name)}
         if is_repeat:
             self._become({**self._of_imports, **self._own})
         self._is_repeating = is_repeat
@@ -90,13 +92,13 @@ class OwnSettings:
         finally:
             self._is_repeating, after = False, settings.changed()
             before.update(each for each in {**self._own, **self._wanted}.items()
-                          if each[0][0] in absent and each[0][0] in sys.modules)
+                          if each[0][0] in absent and settings.is_ready(each[0][0]))
             if is_repeat:
                 self._of_imports = after
                 self._become(before)
             else:
                 for key in settings.differences(before, after):
-                    self._own[key] = settings.read(key)
+                    self._own[key] = after.get(key, settings.defaults_of(key[0]).get(key[1]))
                     self._wanted.pop(key, None)
 
     def _become(self, values: Settings) -> None:
@@ -105,7 +107,7 @@ class OwnSettings:
 
     def _write(self, key: Key, values: Settings) -> None:
         """Writes the default if `values` lacks the key."""
-        if key[0] not in sys.modules:
+        if not settings.is_ready(key[0]):
             return
         try:
             value = values.get(key, settings.defaults_of(key[0])[key[1]])

@@ -26,10 +26,7 @@ def described() -> tuple[Filter, ...]:
         end = len(found)
         for default in reversed(_DEFAULTS):
             end -= bool(end) and found[end - 1] == default
-        last = _last = found, tuple(
-            (action, message, _name_of(each), module, line)
-            for action, message, kinds, module, line in found[:end]
-            for each in (kinds if isinstance(kinds, tuple) else [kinds]) if isinstance(each, type))
+        last = _last = found, tuple(each for one in found[:end] for each in _described(one))
     return last[1]
 
 
@@ -67,7 +64,7 @@ class ToolFilters(list[Filter]):
     def insert(self, index: SupportsIndex, new: Filter) -> None:
         """An import's filter goes behind those of the program, which has probably made it first."""
         is_behind = _is_called_by(_IMPORTS) and (new[0] != "error" or any(
-            each == (*new[:2], _name_of(new[2]), *new[3:]) for each, _ in self._programs))
+            each in _described(new) for each, _ in self._programs))
         for filters in (self, self._lasting) if _is_called_by(_OWN_WORK) else (self,):
             ends = (at + 1 for at, each in enumerate(filters) if type(each[2]) is _Category)
             list.insert(filters, max(ends, default=0) if is_behind else index, new)
@@ -105,6 +102,12 @@ def _category(module: str, name: str, is_ignored: bool) -> _Category:
 
 # scikit-learn sends the filters to its own processes.
 copyreg.pickle(_Category, lambda kind: (_category, (*_name_of(kind), kind.is_ignored)))
+
+
+def _described(one: Filter) -> list[Filter]:
+    action, message, kinds, module, line = one
+    return [(action, message, _name_of(each), module, line)
+            for each in (kinds if isinstance(kinds, tuple) else [kinds]) if isinstance(each, type)]
 
 
 def _name_of(kind: type) -> tuple[str, str]:

@@ -35,6 +35,8 @@ _OF_SCREEN = ("backend", "backend_fallback", "interactive")  # a tool has no scr
 _numpy_format = operator.itemgetter(*_NUMPY_FORMAT)
 _pandas_format = operator.itemgetter(*_PANDAS_FORMAT)
 _last_reads: dict[str, tuple[Values, Settings]] = {}  # all values, and the changed ones
+_imported: dict[str, object] = {}  # the libraries of on_imported()
+_ready: tuple[int, list[tuple[str, Any]]] = 0, []  # behind the number of all modules
 _last_style: tuple[Values, Values] = {}, {}  # the rcParams, and their values as settings
 
 
@@ -57,19 +59,31 @@ def of_program() -> Settings:
 def changed() -> Settings:
     """Returns the settings of this thread that differ from their defaults."""
     found: Settings = {}
-    for name, module, read_all in _loaded(len(sys.modules)):
+    for name, module in _ready_libraries():
         try:
-            values, last = read_all(module), _last_reads.get(name)
+            values, last = LIBRARIES[name].read(module), _last_reads.get(name)
             if not last or last[0] is not values and last[0] != values:
                 defaults = defaults_of(name)
                 last = _last_reads[name] = values, {
                     (name, each): value for each, value in values.items()
                     if value != defaults.get(each, value)}
-        except (AttributeError, KeyError):  # its import has not ended
+        except Exception:  # it is an unknown version, or another module with this name
             continue
         if last[1]:
             found.update(last[1])
     return found
+
+
+def is_ready(name: str) -> bool:
+    """Returns True if the import of a library has ended. An earlier use may crash the process."""
+    module = sys.modules.get(name)
+    return _imported.get(name, ...) is module or is_loaded(module) and not getattr(
+        vars(module).get("__spec__"), "_initializing", False)
+
+
+def on_imported(name: str) -> None:
+    """An import hook calls this, because Python marks the end of an import only after the hook."""
+    _imported[name] = sys.modules.get(name, ...)
 
 
 def differences(old: Settings, new: Settings) -> list[Key]:
@@ -101,10 +115,13 @@ def defaults_of(name: str) -> Values:
     return LIBRARIES[name].defaults(sys.modules[name])
 
 
-@functools.lru_cache(maxsize=1)
-def _loaded(module_count: int) -> list[tuple[str, Any, Callable[[Any], Values]]]:
-    return [(name, module, library.read) for name, library in LIBRARIES.items()
-            if is_loaded(module := sys.modules.get(name))]
+def _ready_libraries() -> list[tuple[str, Any]]:
+    global _ready
+    if (last := _ready)[0] != (count := len(sys.modules)):
+        present = [name for name in LIBRARIES if name in sys.modules]
+        found = [(name, sys.modules.get(name)) for name in present if is_ready(name)]
+        last = _ready = count if len(found) == len(present) else 0, found
+    return last[1]
 
 
 def _of_context(context: Any) -> Values:
