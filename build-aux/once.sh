@@ -13,7 +13,7 @@ key=$({
 } | sha256sum | cut -d ' ' -f 1)
 passed=${XDG_CACHE_HOME:-$HOME/.cache}/fanmill-passed
 if [ -e "$passed/$key" ]; then
-  echo "skipped: they are deterministic, and have passed with the same executable; ./test runs them"
+  echo "skipped: it is deterministic, and has passed with the same executable; ./test runs it"
   exit 77
 fi
 "$@"

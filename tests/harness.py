@@ -2,6 +2,7 @@
 
 It prints each skip as a line "skipped: REASON", which ./test and .ci/run collect.
 """
+import contextlib
 import sys
 import unittest
 from typing import Any, NoReturn
@@ -16,6 +17,19 @@ def skip_all(reason: str) -> NoReturn:
     """Ends the program with the exit code of a skipped test."""
     report_skip(reason)
     sys.exit(77)
+
+
+def _enter(manager: Any, add_cleanup: Any) -> Any:
+    stack = contextlib.ExitStack()
+    add_cleanup(stack.close)
+    return stack.enter_context(manager)
+
+
+if sys.version_info < (3, 11):  # The package supports Python 3.10, which lacks these methods.
+    setattr(unittest.TestCase, "enterContext",
+            lambda self, manager: _enter(manager, self.addCleanup))
+    setattr(unittest.TestCase, "enterClassContext",
+            classmethod(lambda cls, manager: _enter(manager, cls.addClassCleanup)))
 
 
 class Runner(unittest.TextTestRunner):

@@ -178,7 +178,10 @@ def can_run(command, parallel, csv):
     """Whether this machine has the peer. xargs and the shell are everywhere."""
     if re.search(r"\b(parallel|sem) ", command) is None:
         return True
-    return parallel and (csv or " --csv " not in command)
+    if parallel and (csv or " --csv " not in command):
+        return True
+    harness.report_skip("needs Perl's Text::CSV" if parallel else "needs GNU parallel")
+    return False
 
 
 def all_wrong(text):

@@ -41,9 +41,14 @@ add_test(NAME version_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/version_test.sh)
 set_tests_properties(version_test PROPERTIES SKIP_RETURN_CODE 77)
 
 add_test(NAME scripts_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py ${PROJECT_BINARY_DIR})
+add_executable(skip_samples skip_samples.cc)
+target_link_libraries(skip_samples PRIVATE GTest::gtest_main)
+add_test(NAME skips_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/skips_test.py $<TARGET_FILE:skip_samples>)
 
 # The C++ library and its examples, in the projects of a user.
 if(PROJECT_IS_TOP_LEVEL)
   add_test(NAME library_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/library_test.sh ${PROJECT_BINARY_DIR})
   set_tests_properties(library_test PROPERTIES TIMEOUT 300 LABELS cluster)
+else()
+  add_test(NAME library_test COMMAND echo "skipped: Fanmill is a part of another project")
 endif()

@@ -183,5 +183,7 @@ if [ -e "$bin/libdiskfault.so" ] && ! ldd "$bin/fanmill" | grep -q 'lib[at]san';
   kill -9 "$(pid_of sink)"
   check "a new sink uses it too" code_of 0 fanmill submit --wait true ::: 1
   check "and so does verify" code_of 0 fanmill verify 1
+else
+  echo "skipped: this build has no usable libdiskfault.so; ./test chaos builds it"
 fi
 exit $failed

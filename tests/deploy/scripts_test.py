@@ -29,12 +29,24 @@ class Scripts(unittest.TestCase):
             self.assertEqual(done.returncode, 2)
             self.assertRegex(done.stderr, f"(?s)unknown .*'{word}'.*{listed}")
 
-    def test_each_folder_is_a_part_with_all_of_its_tests(self):
+    def listed_tests(self):
         # In the build folder itself, ctest would replace the log of the running tests.
         (self.folder / "CTestTestfile.cmake").write_text(f"subdirs([[{BUILD}/tests]])")
         listing = run("ctest", "--test-dir", self.folder, "--show-only=json-v1").stdout
+        return json.loads(listing)["tests"]
+
+    def test_ctest_or_a_step_runs_each_file_of_tests(self):
+        commands = json.dumps(self.listed_tests()) + (ROOT / ".ci/run").read_text()
+        for file in *ROOT.glob("tests/**/*_test.py"), *ROOT.glob("tests/**/*_test.sh"):
+            self.assertTrue(str(file.relative_to(ROOT)) in commands, f"nothing runs {file}")
+        for listing in ROOT.glob("tests/*/CMakeLists.txt"):
+            words = listing.read_text().replace(")", " ").split()
+            for file in listing.parent.glob("**/*_test.cc"):
+                self.assertIn(str(file.relative_to(listing.parent)), words)
+
+    def test_each_folder_is_a_part_with_all_of_its_tests(self):
         parts = set()
-        for test in json.loads(listing)["tests"]:
+        for test in self.listed_tests():
             properties = {each["name"]: each["value"] for each in test["properties"]}
             part = pathlib.Path(properties["WORKING_DIRECTORY"]).name
             if part != "tests":

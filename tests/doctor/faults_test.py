@@ -269,7 +269,7 @@ class Hosts(DoctorTest):
         self.await_members(1, "joining")
         self.finds("lanes_limit", says="--lane-ports")
 
-    @unittest.skipUnless(os.geteuid() == 0, "needs another user")
+    @unittest.skipUnless(os.geteuid() == 0, "only root can become another user")
     def test_processes(self):
         self.key = []
         self.folder.chmod(0o755)

@@ -153,6 +153,8 @@ class PrivateTest(rig.FilesTest):
                 self.assertEqual([path.stat().st_mode & 0o777 for path in folders], [0o555] * 2)
             if os.geteuid() != 0 or rig.unshare():
                 self.shell("--return d", ": > d/new", code=5)
+            else:
+                harness.report_skip("root ignores the modes of files without a user namespace")
             for path in folders:
                 path.chmod(0o755)
 

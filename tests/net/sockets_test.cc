@@ -222,7 +222,10 @@ TEST(Sockets, NameTheLimitOfProcessesIfThereIsNoRoomForTheirThreads) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto check_limit = [](rlim_t room) {
     const bool is_new_user = setuid(static_cast<uid_t>(2'000'000 + getpid())) == 0;
-    if (geteuid() == 0) _exit(0);
+    if (geteuid() == 0) {
+      dprintf(STDOUT_FILENO, "skipped: root cannot become a new user here\n");
+      _exit(0);
+    }
     const rlim_t threads = static_cast<rlim_t>(std::distance(
         std::filesystem::directory_iterator("/proc/self/task"), {}));  // a sanitizer has some
     const rlim_t most = is_new_user ? threads + room : 1;

@@ -36,7 +36,7 @@ class UsersTest(rig.ClusterTest):
             subprocess.run([rig.BUILD / "bin/fanmill", "--version"], user=USERS["bob"],
                            group=USERS["bob"], extra_groups=[], capture_output=True, check=True)
         except (OSError, subprocess.CalledProcessError):
-            self.skipTest("the test cannot run fanmill as another user")
+            self.skipTest("this user may not run fanmill as another user")
         super().setUp()
         self.folder.chmod(0o755)
         for name, uid in USERS.items():

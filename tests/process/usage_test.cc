@@ -76,7 +76,7 @@ TEST_F(UsageTest, AddsUpTheProcessesOfATask) {  // R160
 }
 
 TEST_F(UsageTest, CountsSharedPagesOnce) {  // R160
-  if (!std::filesystem::exists("/proc/self/smaps_rollup")) GTEST_SKIP();
+  if (!std::filesystem::exists("/proc/self/smaps_rollup")) GTEST_SKIP() << "needs Linux 4.14";
   const pid_t pid = Start("hold 200; fork; fork; stay $$", 4);
   EXPECT_NEAR(SampleTree(pid).peak_kib, kHeldKib, kHeldKib / 10);
 }

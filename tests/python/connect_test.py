@@ -63,13 +63,15 @@ class Connect(rig.Test):
         if os.geteuid() == 0:
             os.chown(key, 65534, -1)
             refuses(key, "belongs to")
+        else:
+            harness.report_skip("only root can give files away")
 
     def test_refuses_a_state_directory_that_others_can_write_to(self):
         self.record(f"ipc://{self.folder}/none").chmod(0o770)
         with self.assertRaisesRegex(fanmill.Error, "chmod go-w"):
             fanmill.connect()
 
-    @unittest.skipUnless(os.geteuid() == 0, "needs a second user")
+    @unittest.skipUnless(os.geteuid() == 0, "only root can become another user")
     def test_refuses_an_unnamed_controller_of_another_user(self):
         os.seteuid(65534)
         try:

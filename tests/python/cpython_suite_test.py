@@ -108,7 +108,7 @@ def main():
         case = type(name, bases, {"__module__": __name__})
         for test in unittest.defaultTestLoader.getTestCaseNames(case):
             if reason := foreign.reason_for(EXCEPTIONS, f"{name}.{test}", test):
-                print(f"left out: {name}.{test} {reason}")
+                harness.report_skip(f"an unsuitable test {reason}")
             elif re.search("|".join(sys.argv[1:]), test):
                 suite.addTest(case(test))
     result = harness.Runner(verbosity=2).run(suite)

@@ -78,7 +78,7 @@ def replace_loky(item):
 
 def is_left_out(item):
     if reason := foreign.reason_for(EXCEPTIONS, item.name, item.originalname):
-        print(f"left out: {item.name} {reason}")
+        harness.report_skip(f"an unsuitable test {reason}")
     return reason
 
 

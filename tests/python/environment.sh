@@ -1,0 +1,30 @@
+#!/bin/sh
+# Runs the tests of the Executor with another Python. Exits with 77 (skipped) if it needs micromamba and lacks it.
+#   environment.sh BUILD_DIR PYTHON   with this interpreter
+#   environment.sh BUILD_DIR 3.14     with this version from conda-forge, and with PyTorch, JAX and the other libraries
+set -eu
+[ $# = 2 ] || { sed -n '2,4s/^# //p' "$0" >&2; exit 2; }
+here=$(cd "$(dirname "$0")" && pwd)
+PYTHONPATH=$(cd "$1/python" && pwd)
+export PYTHONPATH
+python=$2
+
+case $2 in
+  3.*)
+    command -v micromamba >/dev/null || { echo "skipped: micromamba is not installed"; exit 77; }
+    work=$(mktemp -d)
+    trap 'rm -rf "$work"' EXIT
+    trap 'exit 130' HUP INT TERM
+    micromamba create -qy -p "$work/conda" -c conda-forge --override-channels --no-pyc "python=$2" \
+      cloudpickle protobuf pyzmq nomkl pytorch-cpu jax 'jaxlib=*=cpu*' \
+      dask-core ipython joblib matplotlib-base mpmath pandas pyarrow scikit-learn tqdm xarray
+    python=$work/conda/bin/python
+    ;;
+esac
+
+failed=
+for test in "$here"/executor*_test.py; do
+  echo "${test##*/}"
+  timeout 1800 "$python" "$test" --quiet </dev/null || failed="$failed ${test##*/}"
+done
+[ -z "$failed" ] || { echo "FAILED with $("$python" --version):$failed"; exit 1; }
