@@ -1,27 +1,31 @@
 """Refuses a file that an earlier batch has yet to bring up to date on this machine (R194)."""
 from __future__ import annotations
 
+import bisect
 import contextlib
 import fnmatch
 import glob
 import os
 import re
 import shlex
-from typing import Any, Iterator
+from typing import Iterator
 
 from . import fanmill_pb2 as pb
 from ._connection import REVISION_FILES, Connection
 from ._errors import Error
-from ._inputs import Block, unpack
+from ._inputs import Block
+from ._named_words import Task
 from ._store import ALL_TASKS, Files, Lost, Parcel, Store
 from ._watch import ENDS, Watch, log
 
 _INDIRECT_BATCHES_MAX = 256
 _TASKS_EXPANDED_MAX = 100_000
-_GLOBS_MAX = 256
-_WORD = r"""[^\s;&|<>()`'"=\0]+"""
-_UNREAD = rf">\s*{_WORD}|(?:^|[;&|(\n]|-c )\s*(?:echo|printf|rm|mkdir) [^;&|<()`\n]*"
+_GLOBS_PER_FOLDER_MAX = 256
+_FRAGMENT = r"""[^\s;&|<>()`'"=]+"""
+_UNREAD = rf">\s*{_FRAGMENT}|(?:^|[;&|(\n])\s*(?:echo|printf|rm|mkdir) [^;&|<()`\n]*"
 _WRITES = "batch {0} has yet to write it. Wait for that batch first"
+
+_Findings = Iterator[tuple[str, str]]  # stale paths, each with its reason
 
 
 class InputCheck:
@@ -30,10 +34,9 @@ class InputCheck:
     def __init__(self, connection: Connection, spec: pb.Spec) -> None:
         self._connection, self._spec = connection, spec
         self._sends = spec.files.HasField("common") or spec.software.HasField("files")
-        # These have the reason for each stale path. A command may name those of `_sent_paths`.
-        self._paths: dict[str, str] = {}
-        self._globs: dict[str, str] = {}
-        self._sent_paths: dict[str, str] = {}
+        self._returned = _StalePaths()
+        self._unsendable = _StalePaths()  # A command may name these.
+        self._last_words: set[str] = set()  # of the previous task; they have passed
         self._unfetched = ""  # the reason for the returned files of the batch that was read last
         self._unfinished = 0
         self._has_fetch = b"--return-to" in b" ".join(spec.argv)
@@ -50,7 +53,10 @@ class InputCheck:
         for path in files.values():
             if not isinstance(path, (str, os.PathLike)):
                 continue
-            self._check(".", os.fsdecode(path), self._sent_paths)
+            real = os.fsdecode(os.path.realpath(path))
+            for stale in self._returned, self._unsendable:
+                _refuse(".", stale.at(real))
+                _refuse(".", stale.inside(real, counts_missing=True))
             if self._unfinished:
                 log.warning("fanmill: %r is read now, although batch %d has not ended. If it "
                             "changes the file, wait for it first; if not, allow_stale=True hides "
@@ -59,22 +65,31 @@ class InputCheck:
 
     def check_values(self, first: int, values: list[bytes]) -> None:
         """Checks the files that these tasks name in the shared folder."""
-        folder = os.fsdecode(self._spec.cwd)
-        for task, value in enumerate(values if self._checks_words else (), first):
-            words = _expand(self._spec, self._spec.argv, value[:4096], task + 1, str)
-            text = re.sub(_UNREAD, " ", " ".join([*words, os.fsdecode(value[:4096])]))
-            for word in re.findall(_WORD, text):
-                for path in glob.glob(os.path.join(glob.escape(folder), word)):
-                    self._check(folder, os.path.relpath(path, folder), {})
+        if not self._checks_words:
+            return
+        folder = os.fsdecode(os.path.realpath(self._spec.cwd))
+        for task, value in enumerate(values, first):
+            words = {word.text for word in Task(self._spec, value, task + 1).words()
+                     if not word.is_written}
+            for word in sorted(words - self._last_words):
+                _refuse(folder, self._named_by(folder, word))
+            self._last_words = words
 
-    def _check(self, folder: str, path: str, more: dict[str, str]) -> None:
-        above = os.path.realpath(os.path.join(folder, path))
-        while above != "/":
-            matches = (why for pattern, why in self._globs.items() if _matches(above, pattern))
-            if why := self._paths.get(above) or more.get(above) or next(matches, ""):
-                raise Error(f"{path!r} would be out of date: {why} (allow_stale=True uses the file "
-                            "as it is)")
-            above = os.path.dirname(above)
+    def _named_by(self, folder: str, word: str) -> _Findings:
+        path = os.path.join(folder, word)
+        if os.path.exists(path):
+            path = os.path.realpath(path)
+            if os.path.commonpath([path, folder]) != path:
+                yield from self._returned.at(path)
+                yield from self._returned.inside(path, counts_missing=False)
+            return
+        if re.search(r"[*?[]", word):
+            yield from self._returned.matching(os.path.realpath(path))
+        # The word may be code, as in python -c "open('data')".
+        for fragment in {word, *re.findall(_FRAGMENT, re.sub(_UNREAD, " ", word))}:
+            with contextlib.suppress(RecursionError):  # glob recurses for each slash.
+                for path in glob.iglob(os.path.join(glob.escape(folder), fragment)):
+                    yield from self._returned.at(os.path.realpath(path))
 
     def _read_batches(self) -> None:
         batches = _awaited(self._spec.order)
@@ -102,6 +117,7 @@ class InputCheck:
         spec, batch = values.spec, values.batch
         store = Store(self._connection, Watch(self._connection, batch, None, None))
         request = pb.ReadRequest(batch=batch, tasks=ALL_TASKS)  # the results stay unread
+        ends = self._connection.ask("sink", "read", pb.ReadRequest(batch=batch, only_ends=True))
         ended: set[int] = set()
         folder, why = spec.files.return_to or spec.cwd, _why_returned(values)
         while True:
@@ -112,9 +128,10 @@ class InputCheck:
                 with contextlib.suppress(Lost):
                     listed = store.get(pb.Attachment.FromString(row.attachment).files)
                     for file in pb.FileList.FromString(listed).files:
-                        path = os.fsdecode(os.path.realpath(os.path.join(folder, file.path)))
-                        if not file.is_link and not _is_fetched(path, file.content, end_us):
-                            self._paths[path] = self._unfetched = why
+                        path = os.fsdecode(os.path.join(folder, file.path))
+                        if not _is_fetched(path, file, end_us, ends.is_read):
+                            self._returned.add(path, why)
+                            self._unfetched = why
             if not page.more:
                 if page.has_gaps:
                     self._note_unlisted(values, ended)
@@ -127,13 +144,14 @@ class InputCheck:
         folder = glob.escape(os.fsdecode(spec.files.return_to or spec.cwd))
         tasks, since = zip(_numbers(spec.numbers), self._values(page)), spec.submitted_unix_us / 1e6
         patterns = {each for number, (task, value) in tasks if task not in listed
-                    for each in _expand(spec, spec.files.returned, value, number, glob.escape)}
-        for pattern in patterns:
-            paths = self._paths if pattern.strip("./*") else self._sent_paths
+                    for each in Task(spec, value, number).patterns(spec.files.returned)}
+        for pattern in map(_as_glob, patterns):
+            stale = self._returned if pattern.strip("./*") else self._unsendable
             for inside in "", "/**":
                 for path in glob.iglob(f"{folder}/{pattern}{inside}", recursive=True):
                     if os.path.isfile(path) and os.path.getctime(path) < since:
-                        paths[os.path.realpath(path)] = self._unfetched = why
+                        stale.add(path, why)
+                        self._unfetched = why
 
     def _read_tasks(self, page: pb.ValuesReply, ended: set[int]) -> None:
         spec, batch = page.spec, page.batch
@@ -147,18 +165,15 @@ class InputCheck:
         for number, (task, value) in zip(_numbers(spec.numbers), self._values(page)):
             if task in ended:
                 continue
-            for pattern in _expand(spec, patterns, value, number, glob.escape):
-                is_glob = re.search(r"[*?[]", pattern)
-                if not pattern.strip("./*") or (is_glob and len(self._globs) >= _GLOBS_MAX):
+            filled = Task(spec, value, number)
+            for pattern in filled.patterns(patterns):
+                if not (pattern.strip("./*") and self._returned.add_pattern(folder, pattern, why)):
                     self._unfinished = batch
-                elif is_glob:
-                    self._globs[os.path.normpath(os.path.join(glob.escape(folder), pattern))] = why
-                else:
-                    self._paths[os.path.realpath(f"{folder}/{pattern}")] = why
             if self._unfinished == batch:
-                script = " ".join(_expand(spec, spec.argv, value, number, str))
-                for word in re.findall(rf">\s*({_WORD})", script):
-                    self._sent_paths[os.path.realpath(os.path.join(folder, word))] = why
+                stale = self._returned if patterns else self._unsendable
+                for word in filled.words():
+                    if word.is_written and not word.text.startswith("/dev/"):
+                        stale.add(os.path.join(folder, word.text), why)
 
     def _values(self, page: pb.ValuesReply) -> Iterator[tuple[int, bytes]]:
         while True:
@@ -175,6 +190,74 @@ class InputCheck:
                 return
             page = self._connection.ask("ventilator", "values",
                                         pb.ValuesRequest(batch=page.batch, cursor=page.next))
+
+
+class _StalePaths:
+    """Paths and patterns with their reasons. The queries take real paths."""
+
+    def __init__(self) -> None:
+        self._paths: dict[str, str] = {}
+        self._sorted: list[str] = []
+        self._globs: dict[str, dict[str, str]] = {}  # by the folder before the first wildcard
+
+    def add(self, path: str, why: str) -> None:
+        self._paths[os.path.realpath(path)] = why
+
+    def add_pattern(self, folder: str, pattern: str, why: str) -> bool:
+        """Returns False if the pattern's folder has too many."""
+        parts = os.path.normpath(pattern).split("/")
+        while parts and re.fullmatch(r"(?s)(\\.|[^*?[\\])*", parts[0]):
+            folder += "/" + re.sub(r"\\(.)", r"\1", parts.pop(0))
+        if not parts:
+            self.add(folder, why)
+            return True
+        globs = self._globs.setdefault(os.path.realpath(folder), {})
+        if has_room := len(globs) < _GLOBS_PER_FOLDER_MAX:
+            globs[_as_glob("/".join(parts))] = why
+        return has_room
+
+    def at(self, path: str) -> _Findings:
+        """Yields the path if it is stale, or lies in a stale folder."""
+        for above, names in _splits(path):
+            if above in self._paths:
+                yield path, self._paths[above]
+            for pattern, why in self._globs.get(above, {}).items():
+                if _matches(names, pattern.split("/")):
+                    yield path, why
+
+    def inside(self, folder: str, counts_missing: bool) -> _Findings:
+        for path in self._starting_with(folder):
+            if path == folder or path.startswith(folder + "/"):
+                if path in self._paths and (counts_missing or os.path.exists(path)):
+                    yield path, self._paths[path]
+                for pattern, why in self._globs.get(path, {}).items():
+                    yield f"{path}/{pattern}", why
+        if any("/" in each for above, _ in _splits(folder) for each in self._globs.get(above, ())):
+            for parent, folders, files in os.walk(folder):
+                for name in folders + files:
+                    yield from self.at(f"{parent}/{name}")
+
+    def matching(self, pattern: str) -> _Findings:
+        """Yields the paths that a shell would find, if they had been fetched."""
+        for path in self._starting_with(re.split(r"[*?[]", pattern)[0]):
+            if _matches(path.split("/"), _as_glob(pattern).split("/")):
+                if path.count("/") == pattern.count("/"):
+                    yield from self.at(path)
+                    yield from self.inside(path, counts_missing=False)
+        yield from self.at(pattern)
+
+    def _starting_with(self, start: str) -> list[str]:
+        if len(self._sorted) != len(self._paths) + len(self._globs):
+            self._sorted = sorted([*self._paths, *self._globs])
+        return self._sorted[bisect.bisect_left(self._sorted, start):
+                            bisect.bisect_left(self._sorted, start + "\U0010ffff")]
+
+
+def _refuse(folder: str, findings: _Findings) -> None:
+    for path, why in findings:
+        path = path.removeprefix(os.path.realpath(folder) + "/")
+        raise Error(f"{path!r} would be out of date: {why} (allow_stale=True uses the file as it "
+                    "is)")
 
 
 def _why_returned(page: pb.ValuesReply) -> str:
@@ -194,37 +277,43 @@ def _numbers(numbers: pb.Ranges) -> Iterator[int]:  # R158
         yield from range(end - count, end)
 
 
-def _expand(spec: pb.Spec, words: Any, payload: bytes, number: int, quote: Any) -> list[str]:
-    """Returns each word with the values of a task, once for each value that {} stands for."""
-    values = [os.fsdecode(value) for value in (unpack(payload) if spec.packed else [payload])]
-    known = {**dict(zip(spec.names, values)), "#": str(number),
-             **{str(at): value for at, value in enumerate(values, 1)}}
-
-    def fill(found: re.Match[str]) -> str:
-        if (value := known.get(found[1])) is None:
-            return found[0]
-        if found[2] == "//":
-            return str(quote(os.path.dirname(value) or "."))
-        value = os.path.basename(value) if "/" in found[2] else value
-        return str(quote(os.path.splitext(value)[0] if "." in found[2] else value))
-
-    filled = []
-    for word in words:
-        for value in values:
-            known[""] = value
-            filled.append(re.sub(r"\{([^{}]*?)(//|/\.|/|\.|)\}", fill,
-                                 os.fsdecode(word).replace(spec.replace or "{}", "{}")))
-    return filled
+def _splits(path: str) -> Iterator[tuple[str, list[str]]]:
+    """Yields the path and each folder above it, with the names that lead from there to the path."""
+    names = path.split("/")
+    for count in range(len(names), 1, -1):
+        yield "/".join(names[:count]), names[count:]
 
 
-def _matches(path: str, pattern: str) -> bool:
-    is_as_deep = "**" in pattern or path.count("/") == pattern.count("/")
-    return is_as_deep and fnmatch.fnmatchcase(path, pattern.replace("**/", "*"))
+def _as_glob(pattern: str) -> str:
+    """Translates a shell's pattern to the syntax of the modules glob and fnmatch."""
+    return re.sub(r"\\(.)|\[\^", lambda found: glob.escape(found[1]) if found[1] else "[!", pattern)
 
 
-def _is_fetched(path: str, content: pb.Content, end_us: int) -> bool:
-    """A file that has changed after the end of its task was fetched, and perhaps edited since."""
+def _matches(names: list[str], parts: list[str]) -> bool:
+    """Returns True if the parts of a pattern match the first names of a path."""
+    if not parts:
+        return True
+    if parts[0] == "**":
+        return any(_matches(names[at:], parts[1:]) for at in range(len(names) + 1))
+    if not names or (names[0].startswith(".") and not parts[0].startswith(".")):
+        return False
+    return fnmatch.fnmatchcase(names[0], parts[0]) and _matches(names[1:], parts[1:])
+
+
+def _is_fetched(path: str, file: pb.FileEntry, end_us: int, is_read: bool) -> bool:
+    """A file that has changed after the end of its task was fetched, and perhaps edited since.
+
+    A missing file of a batch that was read went to another folder.
+    """
     try:
-        return os.stat(path).st_mtime_ns > end_us * 1000 or Parcel().add(path) == content
+        status = os.stat(path, follow_symlinks=not file.is_link)
+    except OSError:
+        return is_read
+    if (status.st_ctime_ns if is_read else status.st_mtime_ns) > end_us * 1000:
+        return True
+    try:
+        if file.is_link:
+            return os.readlink(os.fsencode(path)) == file.content.name
+        return Parcel().add(path) == file.content
     except (OSError, ValueError):
         return False
