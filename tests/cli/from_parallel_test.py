@@ -3,6 +3,7 @@
 print what the row says. GNU parallel is asked too where it is installed.
 Usage: from_parallel_test.py BUILD"""
 import collections
+import functools
 import os
 import re
 import shutil
@@ -174,24 +175,31 @@ def works(*command):
         return ""
 
 
-def can_run(command, parallel, csv):
-    """Whether this machine has the peer. xargs and the shell are everywhere."""
-    if re.search(r"\b(parallel|sem) ", command) is None:
-        return True
-    if parallel and (csv or " --csv " not in command):
-        return True
-    harness.report_skip("needs Perl's Text::CSV" if parallel else "needs GNU parallel")
-    return False
+@functools.cache
+def missing_programs():
+    """Returns the programs that this machine lacks, each with a pattern for its commands."""
+    missing = {}
+    if not works("parallel", "--version").startswith("GNU parallel"):
+        missing["GNU parallel"] = r"\b(parallel|sem) "
+    if works("perl", "-MText::CSV", "-e", "print 1") != "1":
+        missing["Perl's Text::CSV"] = r"\bparallel .*--csv "
+    if not shutil.which("rsync"):
+        missing["rsync"] = r"\bparallel .*--(trc|basefile) "
+    for name in missing:
+        harness.report_skip(f"needs {name}")
+    return missing
+
+
+def can_run(command):
+    return not any(re.search(pattern, command) for pattern in missing_programs().values())
 
 
 def all_wrong(text):
     """Runs a document."""
     script, cases = parse(text)
-    parallel = works("parallel", "--version").startswith("GNU parallel")
-    csv = works("perl", "-MText::CSV", "-e", "print 1") == "1"
     bench = Bench(script)
     try:
-        found = [bench.wrong(case) for case in cases if can_run(case.command, parallel, csv)]
+        found = [bench.wrong(case) for case in cases if can_run(case.command)]
     finally:
         bench.close()
     return [each for each in found if each is not None]
