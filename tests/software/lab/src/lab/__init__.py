@@ -1,0 +1,1 @@
+"""A project of a user, for training.sh."""
