@@ -4,6 +4,7 @@ from __future__ import annotations
 import base64
 import contextlib
 import dataclasses
+import functools
 import math
 import re
 import sys
@@ -104,25 +105,41 @@ def attach(home: Home, number: int, timeout: float | None,
            return_exceptions: bool) -> Iterator[Any]:
     """Yields the values in the order of the items."""
     loader = AnswerLoader(home.folder.path, home.notices)
-    early: dict[int, Result] = {}
-    repeated: dict[int, Result] | None = None
-    turn = position = 0
+    position = 0
     with home.connect() as cluster:
         connection = cluster._connection
         inputs = Inputs(connection, Watch(connection, number, None, None), bytes)
+        for task, end in enumerate(_ends_in_order(cluster, number, timeout)):
+            values, errors = (_failures(end, _count_calls(inputs, task))
+                              if isinstance(end, Cancelled)
+                              else _outcome(end, position, loader, inputs))
+            for at, value in enumerate(values):
+                if at in errors and not return_exceptions:
+                    raise errors[at]
+                yield errors.get(at, value)
+            position += len(values)
+
+
+def _ends_in_order(cluster: Cluster, number: int,
+                   timeout: float | None) -> Iterator[Result | Cancelled]:
+    """Yields the result of each task, or the cancellation that has left the task without one."""
+    repeated = functools.cache(lambda: _repeated(cluster, number, timeout))
+    early: dict[int, Result] = {}
+    turn = 0
+    try:
         for result in cluster.batch(number)._results(timeout, keeps=True):
-            if not result.ok:
-                repeated = _repeated(cluster, number, timeout) if repeated is None else repeated
-                again = repeated.pop(result.task, None)
-                result = dataclasses.replace(again, task=result.task) if again else result
-            early[result.task] = result
+            early[result.task] = result if result.ok else repeated().pop(result.task, result)
             while turn in early:
-                values, errors = _outcome(early.pop(turn), position, loader, inputs)
-                for at, value in enumerate(values):
-                    if at in errors and not return_exceptions:
-                        raise errors[at]
-                    yield errors.get(at, value)
-                turn, position = turn + 1, position + len(values)
+                yield early.pop(turn)
+                turn += 1
+    except Cancelled as error:
+        batches = cluster._connection.command(pb.Command.STATUS, number).batches
+        count = max([turn, *(each.tasks for each in batches), *(task + 1 for task in early)])
+        for task in range(turn, count):
+            found = early.pop(task, None) or repeated().pop(task, None)
+            yield found or error
+        if not any(each.sealed and not each.only_phase for each in batches):
+            raise  # the number of the calls is unknown
 
 
 def _repeated(cluster: Cluster, number: int, timeout: float | None) -> dict[int, Result]:
@@ -135,7 +152,8 @@ def _repeated(cluster: Cluster, number: int, timeout: float | None) -> dict[int,
                 numbers = numbers_in(spec.numbers)
                 with contextlib.suppress(Cancelled):
                     for result in cluster.batch(batch.batch).results(timeout=timeout):
-                        results[numbers[result.task] - 1 if numbers else result.task] = result
+                        task = numbers[result.task] - 1 if numbers else result.task
+                        results[task] = dataclasses.replace(result, task=task)
     return results
 
 
@@ -166,10 +184,18 @@ def _outcome(result: Result, position: int, loader: AnswerLoader,
         output.add(answer.output, is_last=True)
         return loader.load(answer, result.host)
     check_initializer(result, output, starts_early=False)
-    label = re.match(rb"[^\n]* \((\d+) calls\)\n", inputs.take(result.task))
     failure = TaskFailed(result)
-    failure.items = range(position, position + (int(label[1]) if label else 1))
-    return [None] * len(failure.items), dict.fromkeys(range(len(failure.items)), failure)
+    failure.items = range(position, position + _count_calls(inputs, result.task))
+    return _failures(failure, len(failure.items))
+
+
+def _failures(error: BaseException, count: int) -> tuple[list[Any], dict[int, BaseException]]:
+    return [None] * count, dict.fromkeys(range(count), error)
+
+
+def _count_calls(inputs: Inputs, task: int) -> int:
+    label = re.match(rb"[^\n]* \((\d+) calls\)\n", inputs.take(task))
+    return int(label[1]) if label else 1
 
 
 def _list_batches(connection: Connection) -> list[pb.BatchProgress]:  # R174
