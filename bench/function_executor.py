@@ -29,7 +29,7 @@ MAPPED_BYTES = 48_000_000
 LINKS = 10_000
 RESULT_BYTES = 10_000_000
 RESULTS = 50
-ROWS = "map", "submits", "call", "chain", "array", "results", "mapped", "search"
+ROWS = "map", "submits", "loops", "call", "chain", "array", "results", "mapped", "search"
 
 
 def compare(cluster: fanmill.Cluster, scale: float, names: Iterable[str] = ROWS) -> None:
@@ -43,6 +43,7 @@ def compare(cluster: fanmill.Cluster, scale: float, names: Iterable[str] = ROWS)
             measures: dict[str, Callable[[], None]] = {
                 "map": lambda: maps(ours, cluster, processes, scale),
                 "submits": lambda: many_submits(ours, pool, scale),
+                "loops": lambda: loops(private, pool, scale),
                 "call": lambda: race("one call at a time", " ms", scale,
                                      {PRIVATE: single_calls(private)}, {POOL: single_calls(pool)}),
                 "chain": lambda: race(f"a link in a chain of {int(LINKS * scale):,} calls", " ms",
@@ -79,6 +80,15 @@ def many_submits(ours: dict[str, fanmill.Executor], pool: concurrent.futures.Exe
                 [client.submit(same, item, pure=False) for item in items])), 1_000)
         race("many `submit`s", "/s", scale, {name: submits(each) for name, each in ours.items()},
              {POOL: submits(pool), "Dask": dask})
+
+
+def loops(private: fanmill.Executor, pool: concurrent.futures.Executor, scale: float) -> None:
+    if not (module := installed("function_loops")):
+        return rows.show(HEADER, "loops", "", "NumPy", rows.NOT_INSTALLED)
+    for name, (loop, work) in module.LOOPS.items():
+        ours, theirs = (per_item(functools.partial(loop, each, work), 5_000)
+                        for each in (private, pool))
+        race(name, "/s", scale, {PRIVATE: ours}, {POOL: theirs})
 
 
 def single_calls(executor: concurrent.futures.Executor, count: int = 500) -> Trial:

@@ -4,8 +4,8 @@ if(NOT FANMILL_SANITIZE)
   list(APPEND names batch connect cpython_suite documents ecosystem fault function joblib_suite keeper map
        nested notebook process schedule serve software stale terms)
   list(APPEND names executor_detach executor_edits executor_futures executor_hosts executor_imports
-       executor_modules
-       executor_races executor_settings executor_space executor_state executor_steer stretches
+       executor_assigned executor_modules executor_process
+       executor_races executor_settings executor_space executor_state executor_steer
        transfer)
 endif()
 foreach(name IN LISTS names)

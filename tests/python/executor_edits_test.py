@@ -218,9 +218,7 @@ class Story:
                 self.fail(call, repr(error))
 
     def is_reported(self, name, call):
-        if name == "code":
-            return call["may_fail"] and self.test.warned(".number", "reload")
-        return name in ASSIGNMENTS and self.test.warned(name, "register_pickle_by_value")
+        return name == "code" and call["may_fail"] and self.test.warned(".number", "reload")
 
     def fail(self, call, fault):
         cells = "\n".join(f"[{at}] {text.strip()}" for at, text in enumerate(self.cells, 1))

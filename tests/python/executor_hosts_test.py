@@ -200,5 +200,40 @@ class OneMachine(executor_rig.SharedTest):
         self.assertEqual(path.read_text(), "closed")
 
 
+class Ignored(executor_rig.SharedTest):
+    def sent(self, **options):
+        return sorted(call(self.executor(send=["src"], **options), lambda: [
+            os.path.relpath(f"{folder}/{name}", os.environ["FANMILL_FILES"])
+            for folder, _, names in os.walk(os.environ["FANMILL_FILES"] + "/src")
+            for name in names]))
+
+    def test_warns_of_the_files_that_the_command_leaves_out_or_leaves_them_out_too(self):
+        names = sorted(f"src/{name}" for name in (
+            "a.py", ".env", "d/secret.env", "tmp/x", "d/tmp", "top", "d/top", "d/e/7", "*", "#c"))
+        for name in names:
+            self.write(name, "")
+        self.write(".fanmillignore",
+                   "\ufeff*.env\r\n#c\n tmp/ \n/src/top\nsrc/**/[[:digit:]]\n\\*\nsrc\n")
+        with self.assertLogs("fanmill", "WARNING") as logs:
+            self.assertEqual(self.sent(), names)
+        self.assertRegex(logs.output[0], "'src/d/secret.env'.*fanmillignore=True")
+        with self.assertLogs("fanmill", "WARNING") as logs:
+            self.assertEqual(self.sent(fanmillignore=False), names)
+            kept = self.sent(fanmillignore=True)
+            self.executor(send=["src"])
+        self.assertEqual(sum("fanmillignore" in line for line in logs.output), 1)
+        self.assertEqual(kept, ["src/#c", "src/a.py", "src/d/tmp", "src/d/top"])
+        self.assertEqual(kept, sorted(
+            self.command("exec", "--send", "src", "find", "src", "-type", "f").split()))
+
+    def test_refuses_a_wrong_file_only_if_it_applies(self):
+        self.write("src/a", "")
+        for text in "!a", "a\0":
+            self.write(".fanmillignore", text)
+            self.assertRaisesRegex(ValueError, "fanmillignore", self.sent, fanmillignore=True)
+            self.assertEqual(self.sent(), ["src/a"])
+        self.assertRaises(TypeError, self.sent, fanmillignore="a")
+
+
 if __name__ == "__main__":
     harness.main()

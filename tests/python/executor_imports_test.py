@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """The import hooks of an Executor never fail an import. Stand-ins replace the large libraries."""
+import importlib.util
 import os
+import sys
 import warnings
 
 import executor_rig
@@ -61,6 +63,22 @@ class Imports(executor_rig.PrivateTest):
         self.assertEqual(self.output_of("""
             import fanmill, sklearn
             print(fanmill.Executor(1).submit(lambda: sklearn.N).result())"""), ["7"])
+
+    def test_a_call_returns_the_spec_of_a_library(self):
+        self.assertEqual(call(self.executor(1), importlib.util.find_spec, "numpy").name, "numpy")
+
+    def test_imports_a_module_that_lies_outside_of_the_path(self):
+        spec = importlib.util.spec_from_file_location(
+            "by_file", self.write("far/01-fit.py", "def read(): return 7"))
+        sys.modules["by_file"] = by_file = importlib.util.module_from_spec(spec)
+        spec.loader.exec_module(by_file)
+        self.write("far/pack/__init__.py", "from .inner import read")
+        self.write("far/pack/inner.py", "def read(): return 8")
+        sys.path.append(f"{self.home}/far")
+        pack = importlib.import_module("pack")
+        sys.path.pop()
+        pool = self.executor(1, initializer=by_file.read)
+        self.assertEqual([call(pool, by_file.read), call(pool, pack.read)], [7, 8])
 
     def test_imports_odd_modules(self):
         warnings.simplefilter("ignore", BytesWarning)

@@ -16,10 +16,11 @@ LOW = """
     def number(*_): return {0}
     class Thing:
         def number(self): return {0}"""
+# A computed value does not travel, so a change of it gives a warning.
 CONFIG = """
-    LIMIT, NAMES, UNUSED, CACHE = 1, {"a": [1]}, 1, {}
+    LIMIT, NAMES, UNUSED, CACHE = int(1), {"a": [int(1)]}, 1, {}
     class Model:
-        rate = 1
+        rate = int(1)
         def score(self): return self.rate
     def limit(): return LIMIT
     def square(n): return CACHE.setdefault(n, n * n)"""
@@ -186,7 +187,7 @@ class Assignments(executor_rig.PrivateTest):
         hidden = self.module("hidden", """
             import configparser, functools
             def attribute(): return attribute.k
-            attribute.k = K = 1
+            attribute.k = K = int(1)
             def indirect(): return globals().get("K")
             def closure(cell): return lambda new=None: cell.append(new) if new else len(cell)
             counted = closure([])
@@ -224,8 +225,8 @@ class Assignments(executor_rig.PrivateTest):
             def imports_name():
                 from other import FROM
                 return FROM""")
-        other, pool = self.module("other", "IMPORTED = FROM = 1"), self.executor(1)
-        config = self.module("config", "BOUND = OF_CLASS = 1")
+        other, pool = self.module("other", "IMPORTED = FROM = int(1)"), self.executor(1)
+        config = self.module("config", "BOUND = OF_CLASS = int(1)")
         for module, name, function in ((config, "BOUND", user.Thing().method),
                                        (config, "OF_CLASS", user.Thing.of_class),
                                        (other, "IMPORTED", user.imports),
@@ -264,17 +265,17 @@ class Assignments(executor_rig.PrivateTest):
         pool.shutdown()
         self.assert_warns_once_of("tables.LIST")
 
-    def test_warns_of_a_large_value_that_a_loop_changes_for_one_call(self):
+    def test_warns_of_a_large_value_that_a_loop_changes_for_one_map(self):
         tables = self.module("tables", """
             LIST = [0] * 300_000
             def first(): return LIST[0]""")
         pool, alias = self.executor(1), tables.LIST
-        for alias[0] in *[0] * 20, 1, 0:
-            pool.submit(tables.first)
+        for alias[0] in *[0] * 5, 1, 0:
+            values(pool, lambda _: tables.first(), [0])
         pool.shutdown()
         self.assert_warns_once_of("tables.LIST has another value")
 
-    def test_warns_if_a_loop_that_may_write_is_too_quick_for_the_checks(self):
+    def test_does_not_warn_of_a_large_value_in_any_quick_loop(self):
         tables = self.module("tables", """
             LIST, SMALL = [0] * 1_200_000, list(range(1000))
             def first(*_): return LIST[0] + SMALL[0]""")
@@ -285,8 +286,8 @@ class Assignments(executor_rig.PrivateTest):
         self.assertEqual(self.warned(), [])
         for state["n"] in range(3000):
             pool.submit(tables.first)
-        self.assert_warns_once_of("tables.LIST is too large")
-        self.assertEqual(self.warned("SMALL"), [])
+        pool.shutdown()
+        self.assertEqual(self.warned(), [])
 
     def test_warns_of_a_value_that_is_too_large_for_the_check(self):
         tables = self.module("tables", """
@@ -305,7 +306,7 @@ class Assignments(executor_rig.PrivateTest):
                 "text": ("io.StringIO('a')", "value.write('b')"),
                 "with_lock": ("queue.Queue()", "value.maxsize = 3"),
                 "method": ("collections.UserDict().get", "value.__self__['a'] = 1"),
-                "order": ("{'a': 1, 'b': 2}", "value['a'] = value.pop('a')"),
+                "order": ("{'a': 1, 'b': int(2)}", "value['a'] = value.pop('a')"),
                 "generator": ("random.Random(1)", "value.seed(2)"),
                 "deep": ("functools.reduce(lambda a, _: [a], range(99), [])",
                          "functools.reduce(lambda a, _: a[0], range(99), value).append(1)"),
@@ -344,7 +345,7 @@ class Assignments(executor_rig.PrivateTest):
 
     def test_warns_of_a_deleted_attribute_and_of_a_variable_with_a_computed_name(self):
         held = self.module("held", """
-            A = B = 1
+            A = B = int(1)
             class Base: k = 1
             class Child(Base): k = 2""")
         del held.Child.k
@@ -359,7 +360,7 @@ class Assignments(executor_rig.PrivateTest):
     def test_finds_a_variable_behind_a_function_in_a_large_table_or_an_object(self):
         rules = self.module("rules", """
             import collections
-            A = B = 1
+            A = B = int(1)
             TABLE = {**{n: abs for n in range(5000)}, "last": lambda: A}
             HELD = collections.UserDict(rule=lambda: B)
             def apply(): return TABLE["last"]() + HELD["rule"]()""")

@@ -254,11 +254,12 @@ class Private(executor_rig.PrivateTest):
             call(pool, lambda: setattr(decimal.getcontext(), "prec", 9))
             self.assertEqual(call(pool, seventh), "0.14")
 
-    def test_warns_once_if_a_call_leaves_a_setting_changed(self):
+    def test_a_call_may_leave_a_setting_changed(self):
         pool = self.executor(1)
         for count in 9, 10:
             call(pool, lambda n: setattr(decimal.getcontext(), "prec", n), count)
-            self.assertEqual(len(self.warned("a call has changed", "prec of decimal")), 1)
+            self.assertEqual(len(call(pool, seventh)), count + 2)
+        self.assertEqual(self.warned(), [])
 
     def test_warns_once_if_the_iterator_of_a_map_changes_a_setting(self):
         def items():

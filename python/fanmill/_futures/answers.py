@@ -65,8 +65,7 @@ class AnswerLoader:
                 errors[at - skipped] = explain(
                     error, "The client could not load the result of the call.")
         try:
-            if answer.warnings or answer.draws or answer.packages:
-                self._notices.on_answer(answer, host, is_repeat)
+            self._notices.on_answer(answer, host, is_repeat)
         except Warning as warning:
             errors = {**dict.fromkeys(range(len(values)), warning), **errors}
         return values, errors

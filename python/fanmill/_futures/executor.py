@@ -26,7 +26,7 @@ from .shapes import Shapes
 
 T = TypeVar("T")
 
-_LAUNCH_OPTIONS = ("cwd", "env", "python", "software", "container")
+_LAUNCH_OPTIONS = ("cwd", "env", "python", "software", "container", "fanmillignore")
 _CALL_OPTIONS = ("cpus", "memory", "gpus", "need", "on", "not_on", "threads", "retries",
                  "task_timeout", "grace", "priority", "min_workers", "start_timeout")
 _forks = 0  # it differs in a forked process, and is quicker to read than the pid
@@ -118,7 +118,8 @@ class Executor(_Calls):
     At most `max_workers` calls run at once; by default one for each CPU, or for each slot of
     `cluster`. Each process runs `initializer(*initargs)` once, gives its numeric libraries
     `threads` threads, and ends after `max_tasks_per_child` calls. `send` lists modules, files and
-    folders for workers that lack them. A call that fails runs again, up to `retries` times.
+    folders for workers that lack them; `fanmillignore=True` leaves out the files that
+    .fanmillignore names. A call that fails runs again, up to `retries` times.
 
     The calls run in `software`, the path of a conda environment or a venv (True: that of this
     program), which travels to the hosts; or in the image `container`.

@@ -161,6 +161,8 @@ class ItemReader:
         """While the iterator is blocked, the reading thread may still add an item."""
         with self._lock:
             if count := len(self._unsent):
+                if not self.count:
+                    self._observer.before_map(self._found.code, is_detached=self.is_strict)
                 targets = range(self.count, self.count + count)
                 calls = Calls(self._job, self._unsent[:count], targets, self._item_bytes,
                               self._observer.for_calls(self._found.code, self._settings),

@@ -20,6 +20,7 @@ from .._function import HOME
 from .._software import PACKAGE, Path, Software, package_files
 from .._spec import Tool, _module_path
 from .._store import Data, EmptyFolder
+from .ignored import IgnoreFile
 from .messages import EARLY_VARIABLE, SETUP_FILE, Setup
 from .surroundings import Observer
 from .values import settings
@@ -51,6 +52,7 @@ class Launch:
 
     def __init__(self, *, is_private: bool, initializer: object, send: Iterable[Sent],
                  calls_max: int | None, python: str | None = None,
+                 fanmillignore: bool | None = None,
                  cwd: Path | None = None, env: dict[str, str] | None = None,
                  software: bool | Path | None = None, container: Path | None = None) -> None:
         self.has_initializer = initializer is not None
@@ -60,7 +62,7 @@ class Launch:
         self._calls_max = calls_max or 0
         self._python = python
         self._cwd = cwd and os.path.abspath(cwd)
-        self._sent = _files_to_send(send)
+        self._sent = _files_to_send(send, IgnoreFile(fanmillignore))
         # A container sees the directory in which it starts.
         self._first_cwd = self._cwd or (os.getcwd() if is_private and container else "/")
         self.software = Software(software, container)
@@ -95,9 +97,10 @@ class Launch:
         if self._found.futures:
             raise TypeError("an initializer cannot take a future; pass the future's result()")
         authkey = bytes(multiprocessing.current_process().authkey) if self.shares_folder else b""
+        first = observer.for_initializer(self._found.code, self._settings)
         with open(f"{folder}/{SETUP_FILE}", "wb") as file:
-            pickle.dump(tuple(Setup(snapshot, observer.for_initializer(self._settings),
-                                    bool(self._sent), authkey, self._calls_max)), file)
+            pickle.dump(tuple(Setup(snapshot, first, bool(self._sent), authkey, self._calls_max)),
+                        file)
         self._own = {part.name: part.path for part in snapshot or () if type(part) is Blob}
         self._own[SETUP_FILE] = f"{folder}/{SETUP_FILE}"
         return observer
@@ -130,7 +133,7 @@ class Launch:
         return tool, options
 
 
-def _files_to_send(send: Iterable[Sent]) -> dict[str, Data]:
+def _files_to_send(send: Iterable[Sent], ignored: IgnoreFile) -> dict[str, Data]:
     """Returns the files by their names on the workers."""
     paths: dict[str, str] = {}
     for path in map(_path_of, [send] if isinstance(send, _ONE_SENT) else send):
@@ -139,7 +142,9 @@ def _files_to_send(send: Iterable[Sent]) -> dict[str, Data]:
             raise ValueError(f"cannot send {path} as {name!r}, because that name is taken by "
                              f"{paths.get(name, 'Fanmill')}. Send a folder that contains both, or "
                              "rename one")
-    return dict(file for path in paths.values() for file in _files_of(path))
+    files = dict(file for path in paths.values() for file in _files_of(path, ignored))
+    ignored.warn()
+    return files
 
 
 def _watched(files: dict[str, Data]) -> set[str]:
@@ -163,7 +168,7 @@ def _path_of(sent: Sent) -> str:
                             "module that a file defines")
 
 
-def _files_of(path: str) -> Iterator[tuple[str, Data]]:
+def _files_of(path: str, ignored: IgnoreFile | None = None) -> Iterator[tuple[str, Data]]:
     """Yields the name on the workers and the data of each file, without caches and histories."""
     if not os.path.isdir(path):
         yield os.path.basename(path), path
@@ -172,6 +177,10 @@ def _files_of(path: str) -> Iterator[tuple[str, Data]]:
         folders[:] = [name for name in folders if not _is_left_out(f"{folder}/{name}")]
         # An editor marks an open file with a hidden link to nowhere.
         names = [name for name in names if name[0] != "." or os.path.isfile(f"{folder}/{name}")]
+        if ignored:
+            for each in folders, names:
+                each[:] = [name for name in each
+                           if not ignored.leaves_out(f"{folder}/{name}", path)]
         for file in (f"{folder}/{name}" for name in names):
             yield os.path.relpath(file, os.path.dirname(path)), file
         if not folders and not names:

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 from .values.generators import Draw
 from .values.local_files import Place
 from .values.modules import Version
+from .values.plain import Assignments
 from .values.settings import Settings
 from .values.snapshots import Snapshot
 
@@ -63,6 +64,9 @@ class Surroundings(NamedTuple):
     fingerprints: dict[tuple[str, str], int | None]  # of the used variables; None: it is absent
     compiler: str
     settings: Settings
+    origins: dict[str, str]  # the file of each module that lies outside of the path
+    assignments: Assignments
+    argv: list[str] | None  # None: that of the Setup, because it may name thousands of files
 
 
 class Style(enum.IntEnum):
@@ -86,6 +90,7 @@ class Pack(NamedTuple):
     style: int
     items: list[Any]  # a tuple among them is a snapshot
     retries: int | None  # None: a client repeats the failed and the remaining calls
+    is_first: bool  # of the whole program
 
 
 class Answer(NamedTuple):

@@ -9,37 +9,43 @@ from typing import Iterator
 
 from .._cures import python_cure
 from .messages import Answer
-from .values import generators
+from .values import filters, generators
 from .values.modules import is_users_file, version_of
 
 _DRAWS_MAX = 1 << 16
 
 
 class Notices:
-    """Gives each warning of the answers of one executor once."""
+    """Gives each warning of the answers of one executor once, or as an error each time."""
 
     def __init__(self, option: str) -> None:
         self._has_software = bool(option)
         self._cure = python_cure(option)
         self._given: set[str] = set()
-        self._draws: set[generators.Draw] = set()
+        self._draws: dict[generators.Draw, object] = {}  # the first copy that has made each
+        self._of_hosts: dict[str, list[str]] = {}  # a process reports its packages only once
         self._place = _place_of_caller()
 
     def on_answer(self, answer: Answer, host: str, is_repeat: bool) -> None:
         """Raises the warning if the program's filters turn it into an error."""
-        for text in self._texts(answer, host, is_repeat):
-            if text not in self._given:
-                self._given.add(text)
+        if answer.packages:
+            known = self._of_hosts.setdefault(host, [])
+            known += [text for text in self._of_packages(answer, host) if text not in known]
+        texts = [*answer.warnings, *self._of_hosts.get(host, ())]
+        if answer.draws and not is_repeat and sum(map(self._is_repeated, answer.draws)):
+            texts.append(generators.WARNING)
+        for text in texts:
+            if text not in self._given or filters.is_error(text, RuntimeWarning, *self._place[1:]):
                 warnings.warn_explicit(text, RuntimeWarning, *self._place)
+                self._given.add(text)
 
-    def _texts(self, answer: Answer, host: str, is_repeat: bool) -> Iterator[str]:
-        yield from answer.warnings
-        for draw in () if is_repeat else answer.draws:
-            if draw in self._draws:
-                yield generators.WARNING
-            if len(self._draws) >= _DRAWS_MAX:
-                self._draws.clear()
-            self._draws.add(draw)
+    def _is_repeated(self, draw: generators.Draw) -> bool:
+        if len(self._draws) >= _DRAWS_MAX:
+            self._draws.clear()
+        copy = draw[2:] or object()
+        return self._draws.setdefault(draw[:2], copy) != copy
+
+    def _of_packages(self, answer: Answer, host: str) -> Iterator[str]:
         for package, theirs in answer.packages.items():
             if self._has_software and (source := _source_of(package)):
                 yield (f"{host} uses an installed copy of {package}, and the program finds "

@@ -1,13 +1,14 @@
 """Finds the variables of the user's modules that some code may use, and notices their changes.
 
-A worker imports such a module from its file, so it does not see the program's assignments. The
-search follows names: a variable counts if the code reaches its module and uses its name. All
-attributes of a class count, because a library may call any method.
+A worker imports such a module from its file, so an assignment of the program has to travel, or
+needs a warning. The search follows names: a variable counts if the code reaches its module and uses
+its name. All attributes of a class count, because a library may call any method.
 """
 from __future__ import annotations
 
 import collections
 import dis
+import operator
 import re
 import sys
 import time
@@ -16,19 +17,17 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any, Iterable, Iterator
 
 from .captures import read_code
-from .values import generators
+from .literals import Choice
+from .values import generators, plain
 from .values.fingerprints import fingerprint, plain_checksum, small_checksum
-from .values.modules import Budget, home_of, is_users
+from .values.modules import MISSING, Budget, Key, home_of, is_users
 from .values.parts import has_settings, is_code, is_fixed, is_own
 
-Key = tuple[str, str]  # the name of a module, and the path of a variable in it
-
-_QUICK_COUNT = 32  # variables that each call checks, also within a stretch
+_QUICK_COUNT = 32  # functions and contents that each call checks
 _QUICK_KINDS = ("list", "tuple", "dict", "set", "bytearray", "ndarray")
 _DYNAMIC_NAMES = {"globals", "eval", "exec", "getattr", "vars", "__dict__"}
 _FIELD = re.compile(r"\{\w*\.(\w+)")
 _LARGE_S = 0.005  # a variable that takes longer to read is large
-_MISSING = object()
 _first_values: dict[Key, tuple[object, int | None, object]] = {}  # see _is_first()
 
 
@@ -77,22 +76,28 @@ class Reach:
         self.roots = list(roots)  # their ids are the key of this object
         self.message: tuple[object, object, bytes] = None, None, b""  # a cache for the owner
         self.used_at = 0.0  # the owner notes the time of each call
-        self.stretch: object = None  # likewise that of the last call
         self.due = self.pause = 0.0  # like those of a Budget, for is_current()
         search = _Search(self.roots, large)
         variables = search.variables
         self.unread = [key for key, each in variables.items() if each.first.checksum is None]
         self.fingerprints = {**dict.fromkeys(search.inherited), **dict(_fingerprints_of(variables))}
         self._budget = Budget()
-        self._bindings = search.bindings
-        self._owners = [(vars(each), len(vars(each))) for each in search.owners]
+        self.choice = Choice({key: each.value for key, each in variables.items()}, search.functions)
+        watched = {key: variables[key].value for key in self.choice.watched
+                   if variables[key].can_change}
+        self._plain = list(watched.values())
+        self._plain_content = plain.dump(self._plain, sys.maxsize)
+        self._spaces, self._names, self._values = (
+            [each[at] for each in search.bindings] for at in range(3))
+        self._owners = list(map(vars, search.owners))
+        self._sizes = list(map(len, self._owners))
         self._codes = [(each, each.__code__, each.__defaults__, each.__kwdefaults__)
                        for each in search.functions]
-        self._quick_bindings = self._bindings[:_QUICK_COUNT]
         self._quick_codes = self._codes[:_QUICK_COUNT]
         self._quick_contents: list[tuple[Any, object]] = []
         self._contents: dict[Key, Variable] = {}  # the others
-        for at, (key, each) in enumerate(variables.items()):
+        for at, (key, each) in enumerate(each for each in variables.items()
+                                         if each[0] not in watched):
             kind, content = type(each.value), None
             if at < _QUICK_COUNT and each.can_change and (
                     kind.__name__ in _QUICK_KINDS or has_settings(kind)) and (
@@ -101,15 +106,17 @@ class Reach:
             if each.can_change and (each.budget or not (content and content[1])):
                 self._contents[key] = each
         self._large = [each for each in self._contents.values() if each.budget]
-        self.has_rest = bool(  # that seems_current() leaves out
-            self._contents or max(len(self._bindings), len(self._codes)) > _QUICK_COUNT
-            or any(isinstance(each, type) for each in search.owners))
 
     def seems_current(self) -> bool:
-        """Checks the nearest variables, and the contents of the small ones."""
-        for names, name, value in self._quick_bindings:
-            if names.get(name, _MISSING) is not value:
+        """Checks for any assignment, and the contents of the plain and the nearest small values."""
+        try:
+            if any(map(operator.is_not, map(operator.getitem, self._spaces, self._names),
+                       self._values)) or self._owners and [*map(len, self._owners)] != self._sizes:
                 return False
+        except KeyError:
+            return False
+        if self._plain and plain.dump(self._plain, sys.maxsize) != self._plain_content:
+            return False
         if not _are_unchanged(self._quick_codes):
             return False
         for value, content in self._quick_contents:
@@ -121,8 +128,8 @@ class Reach:
         """Checks the rest, as far as the budgets allow."""
         if self._budget.allows(now, pause):
             with self._budget:
-                if self._has_assignments() or any(not each.budget and each.has_changed()
-                                                  for each in self._contents.values()):
+                if not _are_unchanged(self._codes) or any(
+                        not each.budget and each.has_changed() for each in self._contents.values()):
                     return False
         self.due, self.pause = self._budget.due, self._budget.pause
         for each in self._large:
@@ -132,23 +139,9 @@ class Reach:
                 self.due = min(self.due, each.budget.due)
         return True
 
-    def has_changed(self, left_out: set[Key]) -> bool:
-        """Checks all the rest for the last call, because the next search reuses large values."""
-        changes = [each.has_changed() for key, each in self.unchecked() if key not in left_out]
-        return any(changes) or self._has_assignments()
-
-    def slowest_first(self, left_out: set[Key]) -> list[Key]:
-        return sorted(self._contents.keys() - left_out,
-                      key=lambda key: -self._contents[key].read_seconds)
-
-    def unchecked(self) -> list[tuple[Key, Variable]]:
-        """Returns the variables whose content had no check since the last call."""
-        return [each for each in self._contents.items() if each[1].checked_at < self.used_at]
-
-    def _has_assignments(self) -> bool:
-        return (any(names.get(name, _MISSING) is not value for names, name, value in self._bindings)
-                or any(len(names) != count for names, count in self._owners)
-                or not _are_unchanged(self._codes))
+    def unchecked(self, since: float) -> list[tuple[Key, Variable]]:
+        """Returns the variables whose content had no check since that time."""
+        return [each for each in self._contents.items() if each[1].checked_at < since]
 
 
 class _Search:
@@ -227,7 +220,7 @@ class _Search:
     def _watch(self, owner: Any, name: str) -> None:
         key = ((owner.__module__, f"{owner.__qualname__}.{name}") if isinstance(owner, type)
                else (owner.__name__, name))
-        if key not in self._keys and (value := vars(owner).get(name, _MISSING)) is not _MISSING:
+        if key not in self._keys and (value := vars(owner).get(name, MISSING)) is not MISSING:
             self._keys.add(key)
             module = sys.modules.get(key[0])
             # A worker has a submodule as an attribute only after it has imported that.

@@ -19,21 +19,18 @@ from typing import Any, Container, Iterable, Iterator
 
 from .._software import Software
 from .._spec import _module_path
-from . import stretches
 from .messages import Surroundings, source_file
 from .notices import warn_caller
-from .reach import Key, Reach, Variable
+from .reach import Reach, Variable
 from .values import blobs, settings
 from .values.blobs import BlobFolder
 from .values.fingerprints import COMPILER
 from .values.local_files import place_of
-from .values.modules import Budget, is_users, stamp_of
+from .values.modules import Budget, Key, is_users, stamp_of
 
 _REACHES_MAX = 128
 _QUICK_MODULES = 64
 _PATH_BYTES_MAX = 4096
-# Full checks may take this much of each call, this share of the time, and this much beyond both.
-_FREE_CHECK_S, _FREE_SHARE, _LOSS_MAX_S = 100e-6, 0.1, 2.0
 _LEVEL_PROBE = "fanmill"
 
 _getcwd = ctypes.PyDLL(None).getcwd
@@ -68,16 +65,16 @@ class Observer:
         self._retired: collections.deque[Reach] = collections.deque(maxlen=_REACHES_MAX)
         self._large: dict[Key, Variable] = {}
         self._warned: set[Key] = set()
-        self._too_slow: set[Key] = set()  # only the budgets cover these
-        self._repaid_at = 0.0  # then the full checks so far are within their share
-        self._settings: tuple[object, settings.Settings] = None, {}  # of the last stretch
+        self._first_argv = list(sys.argv)
         self._budgets = Budget(), Budget()
         self._due = self._pause = self._asked_at = 0.0
         self._read()
 
-    def for_initializer(self, values: settings.Settings) -> bytes:
+    def for_initializer(self, code: dict[int, Any], values: settings.Settings) -> bytes:
         """A process may start after an edit, so these surroundings name no versions."""
-        return pickle.dumps(tuple(self._state._replace(files={}, settings=values)))
+        return pickle.dumps(tuple(self._state._replace(
+            files={}, settings=values, argv=list(map(str, self._first_argv)),
+            assignments=Reach(code.values(), self._large).choice.assignments)))
 
     def for_calls(self, code: dict[int, Any], values: settings.Settings | None = None) -> bytes:
         """Returns the message for calls that use this code. Equal messages are mostly identical.
@@ -93,26 +90,33 @@ class Observer:
             with self._lock:
                 reach = self._check(key, code, is_stale, pause)
                 self._asked_at = time.monotonic()
-        reach.used_at, stretch = now, stretches.current()
-        if reach.has_rest and stretch and stretch is not reach.stretch:
-            with self._lock:
-                reach = self._check_fully(key, code, reach)
-                reach.stretch, self._asked_at = stretch, time.monotonic()
+        reach.used_at = now
         if values is None and (values := settings.pinned.get()) is None:
-            last, values = self._settings
-            if not stretch or stretch is not last:
-                self._settings = stretch, (values := settings.of_program())
+            values = settings.of_program()
         state, message = self._state, reach.message
         if message[0] is not state or message[1] != values:
             message = reach.message = state, values, pickle.dumps(
-                tuple(state._replace(fingerprints=reach.fingerprints, settings=values)))
+                tuple(state._replace(fingerprints=reach.fingerprints, settings=values,
+                                     assignments=reach.choice.assignments)))
         return message[2]
+
+    def before_map(self, code: dict[int, Any], is_detached: bool) -> None:
+        """Checks all contents, whatever the budgets allow, because a map needs only one check."""
+        with self._lock:
+            begun = time.monotonic()
+            reach = self._reaches.get(key := tuple(code))
+            reach = self._check(key, code, not self._seems_current() or bool(
+                reach and not reach.seems_current()), 0.0)
+            if sum(each.has_changed() for _, each in reach.unchecked(begun)):
+                reach = self._check(key, code, True, 0.0)
+            for each in reach.choice.stranded if is_detached else ():  # attach() would be too late
+                self._warn(each, "has a new value that cannot travel")
 
     def check_last_calls(self) -> None:
         """Warns of a change that the calls since the last full check may have missed."""
         with self._lock:
             self._retire()
-            keys = [key for reach in self._retired for key, each in reach.unchecked()
+            keys = [key for reach in self._retired for key, each in reach.unchecked(reach.used_at)
                     if each.has_changed()]
             self._retired.clear()
             self._large.clear()
@@ -137,7 +141,10 @@ class Observer:
         if later.files != first.files:
             return message
         fingerprints = {**later.fingerprints, **first.fingerprints}
-        return pickle.dumps(tuple(first._replace(fingerprints=fingerprints)))
+        further = {key: each for key, each in later.assignments.items()
+                   if key not in first.fingerprints}
+        return pickle.dumps(tuple(first._replace(fingerprints=fingerprints,
+                                                 assignments={**further, **first.assignments})))
 
     def _seems_current(self) -> bool:
         modules = sys.modules
@@ -145,7 +152,7 @@ class Observer:
             if modules.get(name) is not module or module.__spec__ is not spec:
                 return False
         return (len(modules) == self._module_count and sys.path == self._path
-                and _getcwd(*_cwd_buffer) == self._cwd
+                and _getcwd(*_cwd_buffer) == self._cwd and sys.argv == self._argv
                 and self._environment == self._variables and self._folder.kept == self._state.kept
                 and _level_cache().get(_LEVEL_PROBE) is self._probe)
 
@@ -158,8 +165,7 @@ class Observer:
             with of_modules:
                 is_stale = _checksums_of(self._modules) != self._state.files
         if of_files.allows(now, pause):
-            with of_files:
-                self._check_sent()
+            self._check_sent(of_files)
         if is_stale:
             self._reaches.pop(key, None)
             self._retire()
@@ -171,40 +177,25 @@ class Observer:
         self._pause = min(each.pause for each in self._budgets)
         return self._add_reach(key, code) if is_stale or not reach else reach
 
-    def _check_fully(self, key: tuple[int, ...], code: dict[int, Any], reach: Reach) -> Reach:
-        begun, now = time.thread_time(), reach.used_at
-        if (self._repaid_at - now) * _FREE_SHARE > _LOSS_MAX_S and (
-                slow := reach.slowest_first(self._too_slow)):
-            self._too_slow.update(slow)
-            self._repaid_at = now
-            others = ", and so are further variables of these calls" * (len(slow) > 1)
-            self._warn(slow[0], "is too large to check for changes before each of so many calls"
-                                f"{others}; map() needs only one check")
-        if reach.has_changed(self._too_slow):
-            reach = self._check(key, code, True, 0.0)
-            reach.used_at = now
-        self._repaid_at = max(self._repaid_at, now) + (
-            time.thread_time() - begun - _FREE_CHECK_S) / _FREE_SHARE
-        return reach
-
     def _add_reach(self, key: tuple[int, ...], code: dict[int, Any]) -> Reach:
         if len(self._reaches) >= _REACHES_MAX:
             self._retire()
-        reach = self._reaches[key] = Reach(code.values(), self._large)
+        reach = Reach(code.values(), self._large)
         for each in reach.unread:
             self._warn(each, "is too large to check for changes, or a thread is changing it")
+        self._reaches[key] = reach
         return reach
 
     def _retire(self) -> None:
-        self._retired += (each for each in self._reaches.values() if each.unchecked())
+        self._retired += (each for each in self._reaches.values() if each.unchecked(each.used_at))
         self._reaches.clear()
 
     def _warn(self, key: Key, finding: str) -> None:
         if key not in self._warned:
-            self._warned.add(key)
             warn_caller(f"{'.'.join(key)} {finding}. The calls see the value that the import of "
                         f"{key[0]} gives. If they need a later value, pass it as an argument, or "
                         f"call cloudpickle.register_pickle_by_value({key[0]})")
+            self._warned.add(key)
 
     def _read(self) -> None:
         self._module_count = len(sys.modules)
@@ -215,13 +206,16 @@ class Observer:
                                if (module := sys.modules.get(name))]
         self._probe = _level_cache().setdefault(_LEVEL_PROBE, object())
         self._path, self._variables = list(sys.path), dict(self._environment)
+        self._argv = sys.argv[:]
         self._cwd = _getcwd(*_cwd_buffer)
         cwd = "" if self._has_own_cwd else os.fsdecode(self._cwd or b"")
         changed = {name for name, _ in self._variables.items() ^ self._first_variables.items()}
         self._state = Surroundings(
             cwd, place_of(cwd), _split_path(self._software),
             {name: self._variables.get(name) for name in changed - self._own_variables}, _levels(),
-            set(self._folder.kept), _checksums_of(self._modules), {}, COMPILER, {})
+            set(self._folder.kept), _checksums_of(self._modules), {}, COMPILER, {},
+            dict(_origins_of(self._modules)), {},
+            None if self._argv == self._first_argv else list(map(str, self._argv)))
         if self._is_private:  # a process may start after the next edit
             for checksum, source in self.sources(self._saved).items():
                 with contextlib.suppress(OSError):  # that process then refuses the edited file
@@ -230,13 +224,14 @@ class Observer:
                               f"{folder}/{source_file(checksum)}")
                     self._saved.add(checksum)
 
-    def _check_sent(self) -> None:
-        for path, stamp in self._sent.items():
-            if stamp_of(path) != stamp:
-                self._sent = {}
-                warn_caller(f"{path} has changed since the executor sent it, and the calls get its "
-                            "earlier version. Make a new Executor to send it again")
-                return
+    def _check_sent(self, budget: Budget) -> None:
+        with budget:
+            changed = [path for path, stamp in self._sent.items() if stamp_of(path) != stamp]
+        if changed:
+            self._due = budget.due = 0.0  # if a filter raises the warning, the next call fails too
+            warn_caller(f"{changed[0]} has changed since the executor sent it, and the calls get "
+                        "its earlier version. Make a new Executor to send it again")
+            self._sent = {}
 
 
 def _checksums_of(names: list[str]) -> dict[str, int]:
@@ -254,6 +249,15 @@ def _checksums_of(names: list[str]) -> dict[str, int]:
         if known:
             checksums[name] = known[1]
     return checksums
+
+
+def _origins_of(names: list[str]) -> Iterator[tuple[str, str]]:
+    """A program may import a file by its path, or remove a folder from sys.path after an import."""
+    for name in names:
+        if "." not in name and (path := getattr(sys.modules.get(name), "__file__", None)):
+            folder, stem = os.path.split(str(path).removesuffix(".py").removesuffix("/__init__"))
+            if stem != name or folder not in sys.path:
+                yield name, str(path)
 
 
 def _autoreloads() -> dict[str, float]:

@@ -2,7 +2,9 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import importlib.machinery
+import importlib.util
 import os
 import sys
 import time
@@ -13,13 +15,15 @@ from typing import Any, Iterator, NamedTuple, Sequence
 from ..._cures import own_option
 from ..._errors import Error
 from ..messages import Surroundings, source_file
-from ..values import blobs, generators
+from ..values import blobs, generators, settings
 from ..values.fingerprints import BRIEF, COMPILER, FULL, fingerprint
-from ..values.modules import Budget, Version, is_users, is_users_file, stamp_of, version_of
+from ..values.modules import (MISSING, Budget, Key, Version, is_users, is_users_file, stamp_of,
+                              value_of, version_of)
 from ..values.parts import has_state, is_code
+from . import seeds
+from .assigned import Assigned
 from .own_settings import OwnSettings
 
-_MISSING = object()
 _CACHE_LAG_S = 2.0  # a cache file records the time of its source only in seconds
 
 
@@ -36,16 +40,19 @@ class Imports:
     `folder` has the client's source of each module on a private cluster, and for detached calls.
     """
 
-    def __init__(self, folder: str, settings: OwnSettings) -> None:
-        self._settings = settings
-        self._folder = folder
+    def __init__(self, folder: str, origins: dict[str, str], own_settings: OwnSettings,
+                 assigned: Assigned, own_seeds: seeds.Seeds) -> None:
+        self._settings, self._assigned, self._seeds = own_settings, assigned, own_seeds
+        self._is_initializing = False
+        self._warnings: list[str] = []
+        self._folder, self._origins = folder, origins
         # An environment or an image may have an old copy of a module that the program reads from
         # its source folder.
         self._checks_installed = bool(own_option())
         self._imports: dict[str, _Import] = {}
         self._expected: dict[str, int] = {}
         self._differing: list[str] = []
-        self._unchecked: dict[tuple[str, str], int | None] = {}
+        self._unchecked: dict[Key, int | None] = {}
         self._has_clients_compiler = True
         self._has_news = False
         self._budget = Budget()
@@ -55,18 +62,23 @@ class Imports:
     def find_spec(self, name: str, path: Sequence[str] | None,
                   target: ModuleType | None = None) -> importlib.machinery.ModuleSpec | None:
         finders: list[Any] = sys.meta_path
-        for finder in finders[finders.index(self) + 1:] if self in finders else ():
-            if spec := hasattr(finder, "find_spec") and finder.find_spec(name, path, target):
-                if type(spec.loader) is importlib.machinery.SourceFileLoader and (
-                        is_users_file(name, spec.origin)
-                        or self._checks_installed and name in self._expected):
-                    spec.loader = _Loader(name, spec.origin, self)
-                self._settings.on_found(name, spec.loader)
-                return spec  # type: ignore[no-any-return]
-        return None
+        later = finders[finders.index(self) + 1:] if self in finders else []
+        spec = next(filter(None, (each.find_spec(name, path, target)
+                                  for each in later if hasattr(each, "find_spec"))), None)
+        if not spec and os.path.isfile(self._origins.get(name, "")):
+            spec = importlib.util.spec_from_file_location(name, self._origins[name])
+        if spec and isinstance(spec.loader, importlib.machinery.SourceFileLoader):
+            if type(spec.loader) is importlib.machinery.SourceFileLoader and (
+                    is_users_file(name, spec.loader.path)
+                    or self._checks_installed and name in self._expected):
+                spec.loader = _Loader(name, spec.loader.path, self)
+            if (type(spec.loader) is _Loader or name in settings.LIBRARIES
+                    or name in seeds.LIBRARIES or self._seeds.wants(name)):
+                vars(spec.loader)["exec_module"] = _Hook(self._run, name, spec.loader)
+        return spec
 
     def expect(self, surroundings: Surroundings) -> None:
-        self._expected = surroundings.files
+        self._expected, self._origins = surroundings.files, surroundings.origins
         for name in self._expected.keys() - self._imports.keys() if self._checks_installed else ():
             path = getattr(sys.modules.get(name), "__file__", None) or ""
             with contextlib.suppress(OSError), open(path, "rb") as file:  # an earlier import
@@ -74,6 +86,7 @@ class Imports:
         self._differing = [name for name, each in self._imports.items()
                            if self._expected.get(name, each.checksum) != each.checksum]
         self._unchecked, self._has_news = dict(surroundings.fingerprints), True
+        self._warnings = []
         self._has_clients_compiler = surroundings.compiler == COMPILER
 
     def is_stale(self) -> bool:
@@ -90,25 +103,20 @@ class Imports:
         for name in self._differing:
             raise _refusal(self._imports[name].path)
 
-    def take_warnings(self) -> Iterator[str]:
+    def warnings(self) -> list[str]:
         """Compares the variables that the calls use with those of the client."""
-        if not self._has_news or self._differing:
-            return
-        self._has_news = False
-        for name, path in [key for key in self._unchecked if key[0] in self._imports]:
-            expected, module = self._unchecked.pop((name, path)), sys.modules.get(name)
-            if module is None or expected == self._imports[name].fingerprints.get(path):
-                continue
-            value: Any = module
-            for word in path.split("."):
-                value = getattr(value, "__dict__", {}).get(word, _MISSING)
-            if (self._has_clients_compiler or not is_code(value)) and (
-                    value is _MISSING or fingerprint(value, module).checksum != expected):
-                yield (f"{name}.{path} has another value in the calls than in the program, because "
-                       f"the workers import {name} from its file. After an edit of the file, "
-                       "reload the module. Otherwise pass the value as an argument, or call "
-                       f"cloudpickle.register_pickle_by_value({name}). If the value may differ, as "
-                       "that of a cache or a clock, ignore this warning")
+        if self._has_news and not self._differing:
+            self._has_news = False
+            self._warnings += (_warning(*key) for key in list(self._unchecked)
+                               if key[0] in self._imports and self._differs(key))
+        return self._warnings
+
+    @contextlib.contextmanager
+    def initializing(self) -> Iterator[None]:
+        self._is_initializing = True
+        yield
+        self._is_initializing = False
+        self._assigned.after_initializer()
 
     def is_used(self, module: str, path: str) -> bool:
         return (module, path) in self._unchecked
@@ -138,6 +146,35 @@ class Imports:
 
     def running(self, name: str) -> contextlib.AbstractContextManager[None]:
         return self._settings.setting_up(is_repeat=name in self._expected)
+
+    def _run(self, name: str, loader: Any, module: ModuleType) -> None:
+        """Replaces the loader's exec_module() once, so that a library keeps its kind of loader."""
+        vars(loader).pop("exec_module", None)
+        is_initializing = self._is_initializing and type(loader) is _Loader
+        is_repeat = is_initializing or name in self._expected
+        with self._seeds.importing(name, is_repeat), self._assigned.importing(is_repeat):
+            loader.exec_module(module)
+            self._seeds.on_imported(name)
+        self._settings.on_imported(name)
+        if is_initializing:
+            self._assigned.before_initializer((owner, path) for owner, each in list(
+                self._imports.items()) for path in list(each.fingerprints))
+
+    def _differs(self, key: Key) -> bool:
+        expected, module = self._unchecked.pop(key), sys.modules.get(key[0])
+        if module is None or key in self._assigned.applied or (
+                expected == self._imports[key[0]].fingerprints.get(key[1])):
+            return False
+        value = value_of(key)
+        return (self._has_clients_compiler or not is_code(value)) and (
+            value is MISSING or fingerprint(value, module).checksum != expected)
+
+
+class _Hook(functools.partial[None]):
+    def __reduce__(self) -> tuple[Any, ...]:
+        """A call may return the result of find_spec()."""
+        name, loader = self.args
+        return getattr, (importlib.machinery.SourceFileLoader(name, loader.path), "exec_module")
 
 
 class _Loader(importlib.machinery.SourceFileLoader):
@@ -176,6 +213,14 @@ def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
                             if inner[:2] != "__" and has_state(each)]
             elif name[:2] != "__" and has_state(value):
                 yield name, value
+
+
+def _warning(name: str, path: str) -> str:
+    return (f"{name}.{path} has another value in the calls than in the program, because each "
+            f"process gets it from its own import of {name}. After an edit of the file, reload the "
+            "module. To use the program's value, pass it as an argument, or call "
+            f"cloudpickle.register_pickle_by_value({name}). To accept each process's own value, "
+            f'call warnings.filterwarnings("ignore", "{name}.{path} has")')
 
 
 def _refusal(path: str) -> Error:

@@ -15,6 +15,7 @@ from ..values import blobs, classes, generators, snapshots
 from ..values.snapshots import ATOMS, Snapshot, collect_globals, thaw
 from .marks import mark_of
 from .own_settings import OwnSettings
+from .seeds import Seeds
 
 _DEFINITIONS = (types.FunctionType, types.ModuleType, type, *ATOMS)
 _GARBAGE_BYTES_MAX = 16 << 20
@@ -25,7 +26,7 @@ class _Kept(NamedTuple):
     """A global or an attribute of a class that the initializer has set or changed."""
 
     value: Any
-    first: object  # the mark of the program's value at the start; None: there was a warning
+    first: object  # the mark of the program's value at the start
 
 
 class Loader:
@@ -45,7 +46,7 @@ class Loader:
         return [*(each.value for kept in self._kept.values() for each in kept.values()),
                 *self._handles.values()]
 
-    def initialize(self, snapshot: Snapshot, settings: OwnSettings) -> None:
+    def initialize(self, snapshot: Snapshot, settings: OwnSettings, seeds: Seeds) -> None:
         settings.apply()
         with (collect_globals() as modules, generators.owned_by("initializer"),
               settings.setting_up(is_repeat=True)):
@@ -54,7 +55,7 @@ class Loader:
         spaces = list(self._spaces(modules))
         before = [{name: (value, self._mark(value)) for name, value in names.items()}
                   for _, names in spaces]
-        with settings.setting_up(is_repeat=False):
+        with settings.setting_up(is_repeat=False), seeds.initializing():
             function(*arguments)
         for (owner, names), old in zip(spaces, before):
             for name, value in list(names.items()):
@@ -131,8 +132,7 @@ class Loader:
         value = names.get(name, _MISSING)
         if value is kept.value:
             return
-        if value is not _MISSING and kept.first and self._mark(value) != kept.first:
-            self._kept[owner][name] = kept._replace(first=None)
+        if value is not _MISSING and self._mark(value) != kept.first:
             self.warnings.append(
                 f"the program has changed {name!r} since it made the executor, but the calls keep "
                 "the value that the initializer has set. Make a new Executor, or use another "

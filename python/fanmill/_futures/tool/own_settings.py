@@ -4,10 +4,7 @@ from __future__ import annotations
 import contextlib
 import locale  # noqa: F401  # no import hook would see its built-in part
 import os
-import sys
-from importlib.machinery import SourceFileLoader
-from types import ModuleType
-from typing import Any, Iterator
+from typing import Iterator
 
 from ..values import settings
 from ..values.filters import ToolFilters
@@ -17,20 +14,20 @@ from ..values.settings import Key, Settings
 class OwnSettings:
     """A setting that the program has left alone stays as the calls leave it, as in a plain loop."""
 
-    def __init__(self, warnings: list[str]) -> None:
-        self._warnings = warnings
+    def __init__(self) -> None:
+        self.refusals: dict[Key, str] = {}  # the warnings for the present settings
         self._programs: Settings = {}
         self._wanted: Settings = {}  # the same, without those that the process has set later
         self._own: Settings = {}  # from the initializer, the environment, or a module of the calls
         self._of_imports: Settings = {}  # as the imports of the program's modules have left them
         self._is_repeating = False
         self.filters = ToolFilters()
-        self._before_calls: Settings = {}
 
     def follow(self, new: Settings) -> None:
         new = dict(new)
         self.filters.follow(new.pop(settings.FILTERS, ()))
         for key in settings.differences(self._programs, new):
+            self.refusals.pop(key, None)
             if key in new:
                 self._wanted[key] = new[key]
             else:
@@ -45,32 +42,15 @@ class OwnSettings:
                 self._write(key, self._wanted)
 
     def before_calls(self) -> None:
-        self._before_calls = settings.changed()
-        if not self._wanted.items() <= self._before_calls.items():
+        if self._wanted and not self._wanted.items() <= settings.changed().items():
             self.apply()
-            self._before_calls = settings.changed()
 
-    def after_calls(self) -> None:
-        """Only warns of a call's change, because a function may set up its process once."""
-        present = settings.changed()
-        for key in settings.lasting_changes(self._before_calls, present):
-            if present.get(key) != self._wanted.get(key, self._own.get(key)):
-                return self._warnings.append(
-                    f"a call has changed {settings.name_of(key)}, so other calls may see either "
-                    "value. Change it in a `with` block, in the initializer, or in the program")
-
-    def on_found(self, name: str, loader: Any) -> None:
-        """Lets the loader of a library apply its settings after the import."""
-        def run(module: ModuleType) -> None:
-            vars(loader).pop("exec_module", None)
-            loader.exec_module(module)
+    def on_imported(self, name: str) -> None:
+        if name in settings.LIBRARIES:
             settings.on_imported(name)
             self._own.update(each for each in settings.changed().items() if each[0][0] == name)
             if not self._is_repeating:
                 self.apply(name)
-
-        if name in settings.LIBRARIES and isinstance(loader, SourceFileLoader):
-            vars(loader)["exec_module"] = run
 
     @contextlib.contextmanager
     def setting_up(self, is_repeat: bool) -> Iterator[None]:
@@ -117,7 +97,7 @@ class OwnSettings:
             if key in self._wanted:
                 value = self._wanted.pop(key)
                 shown = "" if type(value) is bytes else f"={value!r}"
-                self._warnings.append(
+                self.refusals[key] = (
                     f"{os.uname().nodename} refuses the program's setting {key[1]}"
                     f"{shown} of {key[0].lstrip('_')} ({error}), so results may "
                     "differ. Install the same libraries and locales there, or change the setting "

@@ -19,21 +19,25 @@ class Process:
     """It applies only the changes of the client, so that those of a call stay until then."""
 
     def __init__(self, setup: Setup, first: Surroundings) -> None:
-        self.warnings: list[str] = []
-        self.settings = OwnSettings(self.warnings)
+        self.warnings: list[str] = []  # they hold for all calls in the present directory
+        self.settings = OwnSettings()
+        self._first_argv = first.argv or []
         self._sent = [os.environ["FANMILL_FILES"]] if setup.sent_modules else []
         sys.path[:0] = self._sent
         if setup.authkey:
             multiprocessing.current_process().authkey = setup.authkey
         _leave_shared_memory()
         self._first_variables = dict(os.environb)
-        self._last = first._replace(cwd="", levels={})
-        self.follow(first)
+        self._last = first._replace(cwd="", levels={}, argv=None)
+        sys.argv[:] = self._first_argv
+        self.follow(first._replace(argv=None))
 
     def follow(self, new: Surroundings) -> None:
         old, self._last = self._last, new
         if (new.cwd, new.cwd_place) != (old.cwd, old.cwd_place) and new.cwd:
             self._enter(new)
+        if new.argv != old.argv:
+            sys.argv[:] = self._first_argv if new.argv is None else new.argv
         if new.path != old.path:
             clients = {*self._sent, *old.path[0], *old.path[1], *new.path[0], *new.path[1]}
             own = [folder for folder in sys.path if folder not in clients]
@@ -52,6 +56,7 @@ class Process:
         self.settings.follow(new.settings)
 
     def _enter(self, new: Surroundings) -> None:
+        self.warnings.clear()
         for folder in os.path.expanduser("~"), new.cwd:
             with contextlib.suppress(OSError):
                 os.chdir(folder)

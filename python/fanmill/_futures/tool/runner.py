@@ -20,11 +20,13 @@ from ..values import blobs, buffers, generators, local_files
 from ..values.errors import freeze_error
 from ..values.filters import ToolFilters
 from ..values.snapshots import ATOMS, Freezer, Snapshot, Store, explain
+from .assigned import Assigned
 from .copies import Copy, key_of
 from .imports import Imports
 from .loader import Loader
 from .printing import Printer
 from .process import Process
+from .seeds import Seeds
 from .stalls import StallWatch
 
 _PACK_STOP_S = 0.03  # the client sends the remaining calls again, so that other slots get them
@@ -143,10 +145,12 @@ class _Runner:
     def __init__(self, folder: str, is_private: bool, setup: Setup) -> None:
         self.is_over = False  # a new process has to take the next task
         self.printer = Printer(is_private)
-        self._process = Process(setup, Surroundings(*pickle.loads(setup.surroundings)))
+        first = Surroundings(*pickle.loads(setup.surroundings))
+        self._process = Process(setup, first)
+        self._assigned, self._seeds = Assigned(first.assignments), Seeds()
         self._surroundings = b""
         self._imports = Imports(os.path.dirname(folder) if is_private else folder,
-                                self._process.settings)
+                                first.origins, self._process.settings, self._assigned, self._seeds)
         sys.meta_path.insert(0, self._imports)
         self._loader = Loader(folder)
         self._is_private = is_private
@@ -163,7 +167,8 @@ class _Runner:
         if snapshot is not None:
             self.printer.send(Frame.INITIALIZING)
             try:
-                self._loader.initialize(snapshot, self._process.settings)
+                with self._imports.initializing():
+                    self._loader.initialize(snapshot, self._process.settings, self._seeds)
             except BaseException as error:
                 self._breakage = freeze_error(error, Freezer(has_no_client=True))
             self.printer.send(Frame.INITIALIZED)
@@ -180,8 +185,9 @@ class _Runner:
         else:
             answer = self._run(pack)
             self._loader.after_pack(len(message))
-        warnings = [*self._imports.take_warnings(), *self._process.warnings, *self._loader.warnings]
-        del self._process.warnings[:], self._loader.warnings[:]
+        warnings = [*self._imports.warnings(), *self._process.warnings,
+                    *self._process.settings.refusals.values(), *set(self._loader.warnings)]
+        self._loader.warnings.clear()
         chunks, large = buffers.dump((
             *answer[:5], self.printer.take(), warnings, generators.take_draws(),
             self._imports.take_packages(), answer.is_broken))
@@ -207,7 +213,10 @@ class _Runner:
             surroundings = Surroundings(*pickle.loads(pack.surroundings))
             self._process.follow(surroundings)
             self._imports.expect(surroundings)
+            self._assigned.follow(surroundings.assignments, surroundings.fingerprints)
             self._loader.keep_only(surroundings.kept)
+        if pack.is_first:
+            self._seeds.become_first()
         self._process.settings.before_calls()
         if pack.retries is not None:
             answer = self._calls.run_all(pack, pack.retries)
@@ -217,7 +226,6 @@ class _Runner:
         else:
             del pack.items[self._calls_left:]
             answer = self._calls.run_some(pack)
-        self._process.settings.after_calls()
         self._is_new = False
         self._calls_left -= len(answer.values)
         self.is_over = self._calls_left <= 0

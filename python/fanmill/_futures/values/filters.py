@@ -30,6 +30,15 @@ def described() -> tuple[Filter, ...]:
     return last[1]
 
 
+def is_error(text: str, kind: type, line: int, module: str) -> bool:
+    """Returns True if the filters turn such a warning into an exception."""
+    def matches(pattern: Any, word: str) -> bool:
+        return pattern in (None, word) or type(pattern) is not str and bool(pattern.match(word))
+    return next((action == "error" for action, texts, kinds, modules, at in warnings.filters
+                 if issubclass(kind, kinds) and matches(texts, text) and matches(modules, module)
+                 and at in (0, line)), False)
+
+
 class ToolFilters(list[Filter]):
     """Replaces `warnings.filters`. Only the filters of imports and of the initializer stay."""
 

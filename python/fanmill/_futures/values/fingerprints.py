@@ -136,7 +136,7 @@ class _Reader:
         self._depth = 0
         self._is_in_library = False
         # Paths beside the module differ on a host that has received the module as a copy.
-        root = os.path.dirname(module.__file__ or "")
+        root = os.path.dirname(vars(module).get("__file__") or "")
         for _ in range(module.__name__.count(".") + ("__path__" in vars(module))):
             root = os.path.dirname(root)
         self._root = root if len(root) > 1 else ""

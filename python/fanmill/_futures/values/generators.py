@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import os
 import pickle
 import random
 import zlib
@@ -17,7 +18,9 @@ WARNING = ("several calls get a copy of one random generator, so they draw the s
 
 NAMES = {"Generator", "RandomState", "MT19937", "PCG64", "PCG64DXSM", "Philox", "SFC64"}
 
-Draw = tuple[int, int]  # the number of the generator, and the checksum of its state
+# A draw has the number of the generator, the checksum of its first state, and the number of its
+# copy. An older detached answer lacks the last one.
+Draw = tuple[int, ...]
 
 _NUMBERED_MAX = 1024
 _numbers = itertools.count()
@@ -27,10 +30,13 @@ _numbered: dict[int, tuple[Any, int]] = {}  # by id; the entry keeps the id from
 class _Copy(NamedTuple):
     generator: Any
     draw: Draw
+    state: int  # at the last look
     owner: object  # None: it ends with its call
 
 
 _copies: list[_Copy] = []
+_copy_numbers = itertools.count(int(os.urandom(7).hex(), 16))
+_SEED = object()  # the owner of a generator of watch_seed(), until its first change
 _owners: list[object] = [None]  # the last one owns the copies that are loaded now
 
 
@@ -60,18 +66,25 @@ def reduce(generator: Any) -> tuple[Any, ...]:
 
 def watch_variable(name: str, generator: Any) -> None:
     """Each process makes this generator by itself, perhaps from the same seed."""
-    _copies.append(_Copy(generator, (-zlib.crc32(name.encode()), state_of(generator)), name))
+    _watch(generator, -zlib.crc32(name.encode()), name)
+
+
+def watch_seed(name: str, generator: Any) -> None:
+    """Calls may seed this generator again, so it counts by its state after the first of them."""
+    _watch(generator, -zlib.crc32(name.encode(), state_of(generator)), _SEED)
 
 
 def take_draws() -> list[Draw]:
-    """Returns each copy that has changed, once."""
-    draws, unused = [], []
-    for copy in _copies:
-        if state_of(copy.generator) != copy.draw[1]:
-            draws.append(copy.draw)
-        elif copy.owner is not None:
-            unused.append(copy)
-    _copies[:] = unused
+    """Returns each copy that has changed since the last look."""
+    draws, lasting = [], []
+    for generator, draw, last, owner in _copies:
+        if (state := state_of(generator)) != last:
+            if owner is _SEED:
+                draw, owner = (draw[0], state, draw[2]), "process"
+            draws.append(draw)
+        if owner is not None:
+            lasting.append(_Copy(generator, draw, state, owner))
+    _copies[:] = lasting
     return draws
 
 
@@ -94,7 +107,12 @@ def _restore(generator: Any, numbered: tuple[int, Any]) -> None:
     number, state = numbered
     if state is not None:
         generator.__setstate__(state)
-    _copies.append(_Copy(generator, (number, state_of(generator)), _owners[-1]))
+    _watch(generator, number, _owners[-1])
+
+
+def _watch(generator: Any, number: int, owner: object) -> None:
+    state = state_of(generator)
+    _copies.append(_Copy(generator, (number, state, next(_copy_numbers)), state, owner))
 
 
 def state_of(generator: Any) -> int:

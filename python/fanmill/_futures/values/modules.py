@@ -14,7 +14,9 @@ from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any
 
 Version = tuple[str, str]  # by `__version__`, and by the installer; each may be empty
+Key = tuple[str, str]  # the name of a module, and the path of a variable in it
 
+MISSING = object()
 NAMED = (FunctionType, BuiltinFunctionType, type, type(functools.cache(int)))
 
 _STDLIB = sysconfig.get_path("stdlib") + "/"
@@ -83,6 +85,14 @@ def home_of(value: Any) -> ModuleType | None:
         if found is value:
             return module
     return None
+
+
+def value_of(key: Key) -> Any:
+    """Returns MISSING if the module is not imported, or lacks the variable."""
+    value: Any = sys.modules.get(key[0])
+    for word in key[1].split("."):
+        value = getattr(value, "__dict__", {}).get(word, MISSING)
+    return value
 
 
 def stamp_of(path: str) -> object:

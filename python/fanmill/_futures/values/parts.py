@@ -144,6 +144,8 @@ def arrays_of(value: Any) -> list[Any] | None:
 def _of_function(function: FunctionType) -> Any:
     """The code of a library counts only if the library has made the function at run time."""
     name = function.__globals__.get("__name__", "")
+    if name == "functools" and "registry" in vars(function):  # singledispatch also has a cache
+        return vars(function)["registry"]
     if not is_users(sys.modules.get(name)) and (
             home_of(function) or "__wrapped__" in vars(function)):
         return function.__module__, function.__qualname__, Attributes(vars(function))

@@ -1,0 +1,173 @@
+"""Decides which of the program's assignments to a module travel to the calls.
+
+A variable qualifies if its module's source sets it once, to a literal. Every host then starts with
+the same value, so another value comes from the program. `DEVICE = find_gpu()` stays the host's own.
+"""
+from __future__ import annotations
+
+import ast
+import collections
+import contextlib
+import functools
+import importlib.util
+import sys
+from types import FunctionType
+from typing import Any, Iterable, Iterator
+
+from .values import plain
+from .values.modules import Key, is_users, stamp_of
+
+_SOURCE_BYTES_MAX = 1 << 20
+_LITERAL_BYTES_MAX = 2048  # each call checks such a variable, even if it never changes
+_ALIASES_MAX = 8
+_LITERAL = (ast.Constant, ast.Tuple, ast.List, ast.Set, ast.Dict, ast.UnaryOp, ast.BinOp,
+            ast.unaryop, ast.operator, ast.Load, ast.Call, ast.keyword)
+_MAKERS = ("dict", "list", "set", "float")
+_MAIN_GUARD = "__name__ == '__main__'"
+_FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
+
+
+class Choice:
+    """`values` are the variables that some calls use, and `functions` is their code in modules."""
+
+    def __init__(self, values: dict[Key, Any], functions: Iterable[FunctionType]) -> None:
+        self.assignments: plain.Assignments = {}
+        self.stranded: list[Key] = []  # these were assigned, but cannot travel
+        self._source_of = functools.cache(_source_of)
+        found = {key: (*literal, plain.dump(value)) for key, value in values.items()
+                 if (literal := self._literal_of(key))}
+        own = set(self._set_up_by(functions, {key for key in found if found[key][2] is None}))
+        self.watched = [key for key in found if found[key][2]]  # a change must not go unnoticed
+        for key, (origin, first, present) in found.items():
+            if present and present != first and _short(key) not in own:
+                self.assignments[key] = origin, present
+            elif present != first and "." not in key[1] and plain.is_atom(first):
+                self.stranded.append(key)
+
+    def _literal_of(self, key: Key) -> tuple[Key, bytes] | None:
+        """Follows `from config import LIMIT` to the variable that has the literal."""
+        for _ in range(_ALIASES_MAX):
+            found = self._source_of(key[0]).variables.get(key[1])
+            if not isinstance(found, tuple):
+                return (key, found) if found else None
+            key = found
+        return None
+
+    def _set_up_by(self, functions: Iterable[FunctionType], unfit: set[Key]) -> Iterator[Key]:
+        """A flag such as `_loaded = True` would keep a process from loading its own model."""
+        unfit = set(map(_short, unfit))
+        for function in functions:
+            module, name = function.__globals__["__name__"], function.__code__.co_name
+            source = self._source_of(module)
+            changed = {(module, each) for each in source.changed_by[name]}
+            yield from changed if changed & unfit else (
+                (module, each) for each in source.assigned_by[name])
+
+
+class _Source:
+    def __init__(self, text: bytes = b"", path: str = "", package: str = "") -> None:
+        self.variables: dict[str, bytes | Key | None] = {}  # a literal, an alias, or anything else
+        # These have the names of variables by the name of a function.
+        self.assigned_by: dict[str, set[str]] = collections.defaultdict(set)
+        self.changed_by: dict[str, set[str]] = collections.defaultdict(set)  # in any way
+        self._package = package
+        tree = ast.parse(text, path)
+        for node in ast.walk(tree):
+            if isinstance(node, _FUNCTIONS):
+                self._add_function(node.name, list(ast.walk(node)))
+        self._add_block(tree.body, "")
+
+    def _add_function(self, name: str, nodes: list[ast.AST]) -> None:
+        declared = {each for node in nodes if isinstance(node, ast.Global) for each in node.names}
+        counters = {node.target for node in nodes if isinstance(node, ast.AugAssign)}
+        for node in nodes:
+            if isinstance(getattr(node, "ctx", None), ast.Store) and node not in counters:
+                if isinstance(node, ast.Name) and node.id in declared:
+                    self.assigned_by[name].add(node.id)
+                elif isinstance(node, ast.Attribute) and getattr(node.value, "id", "") != "self":
+                    self.assigned_by[name].add(node.attr)
+                elif isinstance(node, ast.Subscript) and isinstance(node.slice, ast.Constant):
+                    self.assigned_by[name].add(_changed_by(node).rpartition(".")[2])
+        self.changed_by[name].update(declared, self.assigned_by[name], (
+            path.rpartition(".")[2] for path in map(_changed_by, nodes)))
+
+    def _add_block(self, statements: list[ast.stmt], prefix: str) -> None:
+        for each in statements:
+            if isinstance(each, ast.ClassDef):
+                self._add_block(each.body, f"{prefix}{each.name}.")
+            elif isinstance(each, ast.ImportFrom) and each.names[0].name != "*":
+                home = importlib.util.resolve_name("." * each.level + (each.module or ""),
+                                                   self._package)
+                for alias in each.names:
+                    self._bind(prefix + (alias.asname or alias.name), (home, alias.name))
+            elif isinstance(each, (ast.Assign, ast.AnnAssign)) and each.value:
+                self._add_effects(each.value, prefix)
+                for target in each.targets if isinstance(each, ast.Assign) else [each.target]:
+                    self._add_assignment(target, each.value, prefix)
+            elif not isinstance(each, _FUNCTIONS) and not (
+                    isinstance(each, ast.If) and ast.unparse(each.test) == _MAIN_GUARD):
+                self._add_effects(each, prefix)
+
+    def _add_assignment(self, target: ast.expr, value: ast.expr, prefix: str) -> None:
+        if isinstance(target, ast.Name):
+            self._bind(prefix + target.id, _literal(value))
+        elif isinstance(target, ast.Tuple) and isinstance(value, ast.Tuple) and (
+                len(target.elts) == len(value.elts)):
+            for pair in zip(target.elts, value.elts):
+                self._add_assignment(*pair, prefix)
+        else:
+            self._add_effects(target, prefix)
+
+    def _add_effects(self, code: ast.AST, prefix: str) -> None:
+        """Drops the variables that this code may change during the import."""
+        for node in ast.walk(code):
+            names: Iterable[str] = [_changed_by(node)]
+            if isinstance(node, ast.Name):
+                names = (self.changed_by[node.id] if isinstance(node.ctx, ast.Load)
+                         else [prefix + node.id])
+            elif isinstance(node, ast.alias):
+                names = self.variables if node.name == "*" else [node.asname or node.name]
+            self.variables.update(dict.fromkeys(names))
+
+    def _bind(self, path: str, value: bytes | Key | None) -> None:
+        self.variables[path] = None if path in self.variables else value
+
+
+def _source_of(name: str) -> _Source:
+    if not is_users(sys.modules.get(name)):
+        return _Source()
+    spec: Any = sys.modules[name].__spec__
+    return _parse(spec.origin, spec.parent, stamp_of(spec.origin))
+
+
+@functools.lru_cache(maxsize=1024)
+def _parse(path: str, package: str, stamp: object) -> _Source:
+    with contextlib.suppress(Exception), open(path, "rb") as file:  # an edit may have broken it
+        if len(text := file.read(_SOURCE_BYTES_MAX)) < _SOURCE_BYTES_MAX:
+            return _Source(text, path, package)
+    return _Source()
+
+
+def _literal(value: ast.expr) -> bytes | None:
+    """Also accepts `60 * 60` and `dict(a=1)`."""
+    if all(isinstance(node, _LITERAL) or isinstance(node, ast.Name) and node.id in _MAKERS
+           for node in ast.walk(value)):
+        return plain.dump(eval(compile(ast.Expression(value), "", "eval"), {}), _LITERAL_BYTES_MAX)
+    return None
+
+
+def _changed_by(node: ast.AST) -> str:
+    """Returns "a.b" for `a.b = 1`, `a.b[0] = 1` and `a.b.append(1)`, and otherwise ""."""
+    if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call) and isinstance(
+            node.value.func, ast.Attribute):
+        node = node.value.func.value
+    elif not isinstance(node, (ast.Attribute, ast.Subscript)) or isinstance(node.ctx, ast.Load):
+        return ""
+    while isinstance(node, ast.Subscript):
+        node = node.value
+    return ast.unparse(node)
+
+
+def _short(key: Key) -> Key:
+    """Drops the name of a class, because a method may call it `cls`."""
+    return key[0], key[1].rpartition(".")[2]

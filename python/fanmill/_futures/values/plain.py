@@ -1,0 +1,51 @@
+"""Pickles the small plain values that the program has assigned to variables of its modules."""
+from __future__ import annotations
+
+import io
+import pickle
+from typing import Any
+
+from .modules import NAMED, Key
+
+# Each value stands behind the key of its first variable, because imports give it further names.
+Assignments = dict[Key, tuple[Key, bytes]]
+
+_BYTES_MAX = 16 << 10
+_PACKAGES = ("pathlib", "datetime", "decimal", "fractions")
+_KINDS = ("builtins.complex", "builtins.range", "argparse.Namespace", "types.SimpleNamespace")
+
+
+def dump(value: Any, bytes_max: int = _BYTES_MAX) -> bytes | None:
+    """Returns None for a large value, and for one with an object that may belong to its process."""
+    pickler = _Pickler(file := _SmallFile(), 5)
+    pickler.fast = True  # equal values then give equal bytes
+    file.room = bytes_max
+    try:
+        pickler.dump(value)
+    except Exception:
+        return None
+    return file.getvalue()
+
+
+def is_atom(pickled: bytes) -> bool:
+    return isinstance(pickle.loads(pickled), (int, float, str, bytes, type(None)))
+
+
+class _SmallFile(io.BytesIO):
+    room = 0
+
+    def write(self, data: Any) -> int:
+        if self.tell() + len(data) > self.room:
+            raise ValueError("the value is too large")
+        return super().write(data)
+
+
+class _Pickler(pickle.Pickler):
+    def reducer_override(self, value: Any) -> Any:
+        kind = value if issubclass(type(value), NAMED) else type(value)
+        package = kind.__module__.partition(".")[0]
+        is_number = package == "numpy" and (  # or a part of a number's pickle
+            kind is value or any(each.__name__ in ("generic", "dtype") for each in kind.__mro__))
+        if is_number or package in _PACKAGES or f"{package}.{kind.__name__}" in _KINDS:
+            return NotImplemented
+        raise ValueError("the value is not plain")

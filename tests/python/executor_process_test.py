@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+"""The arguments and the global random generators of the processes of an Executor."""
+import random
+import sys
+import unittest.mock
+import warnings
+
+import executor_rig
+import harness
+import rig
+from executor_rig import call, needs, values
+
+OPTIONS = """
+    import argparse, sys
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--rate")
+    ARGS, SEEN = parser.parse_args(), []
+    def prepare(): SEEN.extend(sys.argv)
+    def read(*_): return ARGS.rate, parser.prog, SEEN, sys.argv"""
+ARGV = ["train.py", "--rate", "a 'b'\n\udcff"]
+SIM = """
+    import random, numpy
+    random.seed(42), numpy.random.seed(42)
+    def draw(*_): return random.random(), numpy.random.random()
+    def seeded(seed): return random.seed(seed), numpy.random.seed(seed), draw()"""
+
+
+class Arguments(executor_rig.HostsTest):
+    def test_calls_imports_and_the_initializer_have_those_of_the_program(self):
+        self.enterContext(unittest.mock.patch("sys.argv", ARGV[:]))
+        options = self.module("options", OPTIONS)
+        pool = self.executor(initializer=options.prepare, send=[options], cwd="/")
+        for sys.argv[:] in ARGV, [*ARGV, "--rate", ARGV[2]], ARGV:
+            expected = [(ARGV[2], "train.py", ARGV, sys.argv)] * 3
+            self.assertEqual(values(pool, options.read, range(3)), expected)
+        pool.detach(options.read, range(3), name="night")
+        self.assertEqual(list(pool.attach("night", timeout=rig.LONG_S)), expected)
+        self.assertEqual(self.warned(), [])
+
+
+class Seeds(executor_rig.PrivateTest):
+    def in_new_processes(self, function, **options):
+        return values(self.executor(2, max_tasks_per_child=1, **options), function, range(3))
+
+    def assert_all_differ(self, draws):
+        self.assertEqual([len(set(each)) for each in zip(*draws)], [len(draws)] * len(draws[0]))
+        self.assertEqual(self.warned(), [])
+
+    def test_a_seed_in_a_module_does_not_repeat_the_draws(self):
+        self.write("site-packages/installed.py", SIM)
+        sys.path.append(f"{self.home}/site-packages")
+        self.assert_all_differ([
+            *self.in_new_processes(self.module("sim", SIM).draw),
+            *self.in_new_processes(lambda _: __import__("installed").draw())])
+
+    def test_a_call_keeps_its_own_seed(self):
+        sim = self.module("sim", SIM)
+        self.assertEqual(self.in_new_processes(lambda _: sim.seeded(42)), [sim.seeded(42)] * 3)
+
+        def imports_later(seed):
+            random.seed(seed)
+            return __import__("sim").draw()[0]
+        self.assertEqual(self.in_new_processes(imports_later), list(map(imports_later, range(3))))
+        self.assertEqual(self.warned(), [])
+
+    def test_later_imports_and_the_initializer_continue_the_seed_of_an_import(self):
+        sim = self.module("sim", "import random\nrandom.seed(1)\nW = []\n"
+                                 "def prepare(): W.append(random.random())")
+        data = self.module("data", "import random\nX = random.random()")
+        self.assertEqual(self.in_new_processes(
+            lambda _: sim.random.random() and __import__("data").X), [data.X] * 3)
+        self.assertEqual(self.in_new_processes(lambda _: sim.W, initializer=sim.prepare),
+                         [[data.X]] * 3)
+        self.assertEqual(self.warned(), [])
+
+    def test_a_program_with_one_process_has_the_draws_of_a_plain_loop(self):
+        self.script(SIM, "sim.py")
+        done = rig.run(*self.script("""
+            import fanmill, sim
+            print([*fanmill.Executor(1).map(sim.draw, range(9))] == [*map(sim.draw, range(9))])"""))
+        self.assertEqual((done.stdout, done.stderr), ("True\n", ""))
+
+    def test_warns_if_the_initializer_gives_all_processes_one_seed(self):
+        same = {"initializer": lambda: random.seed(1)}
+        self.in_new_processes(lambda seed: random.seed(seed + 5), **same)
+        self.assertEqual(self.warned(), [])
+        self.assertEqual(self.in_new_processes(lambda _: random.random(), **same),
+                         [random.Random(1).random()] * 3)
+        self.assertTrue(self.warned("same numbers"))
+
+    def test_an_error_filter_fails_each_call_that_repeats_a_generator(self):
+        own = self.module("own", "import random\nR = random.Random(1)\ndef draw(): R.random()")
+        warnings.simplefilter("error", RuntimeWarning)
+        pool = self.executor(1, max_tasks_per_child=2)
+        self.assertEqual([call(pool, own.draw) for _ in range(2)], [None] * 2)
+        for _ in range(2):
+            self.assertRaisesRegex(RuntimeWarning, "same numbers", call, pool, own.draw)
+
+    @needs("torch")
+    def test_pytorch_has_other_draws_unless_a_call_sets_its_seed(self):
+        net = self.module("net", """
+            import torch
+            torch.manual_seed(0)
+            def draw(_):
+                return torch.rand(2).tolist(), torch.manual_seed(0) and torch.rand(1).item()
+            """)
+        free, seeded = zip(*self.in_new_processes(net.draw))
+        self.assert_all_differ(free)
+        self.assertEqual(set(seeded), {net.draw(0)[1]})
+
+
+if __name__ == "__main__":
+    harness.main()
