@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -36,9 +37,11 @@ class Scripts(unittest.TestCase):
         return json.loads(listing)["tests"]
 
     def test_ctest_or_a_step_runs_each_file_of_tests(self):
-        commands = json.dumps(self.listed_tests()) + (ROOT / ".ci/run").read_text()
+        commands = json.dumps(self.listed_tests())
+        patterns = re.findall(r"tests/\S+_test\.\w+", (ROOT / ".ci/run").read_text())
         for file in *ROOT.glob("tests/**/*_test.py"), *ROOT.glob("tests/**/*_test.sh"):
-            self.assertTrue(str(file.relative_to(ROOT)) in commands, f"nothing runs {file}")
+            is_in_ctest = str(file.relative_to(ROOT)) in commands
+            self.assertTrue(is_in_ctest or any(map(file.match, patterns)), f"nothing runs {file}")
         for listing in ROOT.glob("tests/*/CMakeLists.txt"):
             words = listing.read_text().replace(")", " ").split()
             for file in listing.parent.glob("**/*_test.cc"):

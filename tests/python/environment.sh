@@ -1,10 +1,9 @@
 #!/bin/sh
-# Runs the tests of the Executor with another Python. Exits with 77 (skipped) if it needs micromamba and lacks it.
-#   environment.sh BUILD_DIR PYTHON   with this interpreter
-#   environment.sh BUILD_DIR 3.14     with this version from conda-forge, and with PyTorch, JAX and the other libraries
+# Runs tests of the Python package with another Python. Exits with 77 (skipped) if it needs micromamba and lacks it.
+#   environment.sh BUILD_DIR PYTHON TEST...  with this interpreter
+#   environment.sh BUILD_DIR 3.14 TEST...    with this version from conda-forge, PyTorch, JAX and other libraries
 set -eu
-[ $# = 2 ] || { sed -n '2,4s/^# //p' "$0" >&2; exit 2; }
-here=$(cd "$(dirname "$0")" && pwd)
+[ $# -ge 3 ] || { sed -n '2,4s/^# //p' "$0" >&2; exit 2; }
 PYTHONPATH=$(cd "$1/python" && pwd)
 export PYTHONPATH
 python=$2
@@ -22,8 +21,9 @@ case $2 in
     ;;
 esac
 
+shift 2
 failed=
-for test in "$here"/executor*_test.py; do
+for test; do
   echo "${test##*/}"
   timeout 1800 "$python" "$test" --quiet </dev/null || failed="$failed ${test##*/}"
 done

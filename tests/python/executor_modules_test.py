@@ -319,6 +319,8 @@ class Assignments(executor_rig.PrivateTest):
         if importlib.util.find_spec("pandas"):
             made["frame"] = ("__import__('pandas').DataFrame({'a': range(99), 'b': 'x'})",
                              "value.loc[77, 'b'] = 'y'")
+        else:
+            harness.report_skip(f"{sys.executable} lacks pandas")
         held = self.module("held", "\n".join([
             "import array, collections, functools, io, queue, random, textwrap, numpy",
             *(f"{name}_ = {text}\ndef of_{name}(): return bool({name}_ is None)"

@@ -168,6 +168,9 @@ class Calls(rig.Test):
         self.assertEqual((type(error), str(error), error.code), (Refusal, "7: no", 7))
         self.assertEqual(self.pool.submit(open, "/absent").exception().filename, "/absent")
         self.assertEqual(self.pool.submit(sys.exit, 3).exception().code, 3)
+
+    @unittest.skipIf(sys.version_info < (3, 11), "needs Python 3.11")
+    def test_raises_a_group_of_such_exceptions(self):
         group = self.pool.submit(lambda: throw(ExceptionGroup("", [Refusal(7, why="")])))
         self.assertEqual(group.exception().exceptions[0].code, 7)
 
