@@ -185,10 +185,10 @@ absl::Status KeepOrder(RunOrder& order) {
     return absl::OkStatus();
   }
   if (order.facts.durability == Durability::kFull) return kept.status();
-  order.options.output.spool_directory = kStateOfLastResort;
   Say(absl::StrCat("this run cannot be resumed if it is interrupted: ",
                    Printable(std::string(kept.status().message()), kReasonShownBytesMax),
-                   ". Output that does not fit in memory is buffered in ", kStateOfLastResort));
+                   ". Output that does not fit in memory is buffered in ",
+                   order.options.output.spool_directory));
   return absl::OkStatus();
 }
 

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "lib/core/range_set.h"
 #include "lib/flags/command_spec.h"
+#include "lib/os/file.h"
 
 namespace fanmill::cli {
 
@@ -22,8 +23,8 @@ struct OutputOptions {
   std::string return_to;  // the folder for returned files; empty: not given
 
   // Where outputs that must wait go when they are too many for memory. No option of the command
-  // line; /var/tmp, since /tmp is memory in many places.
-  std::string spool_directory = "/var/tmp";
+  // line.
+  std::string spool_directory = TemporaryDirectory();
   // Nor these.
   uint32_t round = 0;   // of the run that continues the joblog and the results; 0: both are new
   uint64_t turn = 0;    // with keep_order: all that tasks below it wrote was printed before

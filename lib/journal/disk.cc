@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
+#include "lib/os/file.h"
 
 namespace fanmill {
 namespace {
@@ -78,8 +79,8 @@ std::string LocalState(const std::string& state) {
   const DiskKind kind = state.empty() ? DiskKind::kNetwork : DiskAt(state).kind;
   if (kind == DiskKind::kLocal) return state;
   const bool is_better =
-      kind == DiskKind::kNetwork || DiskAt(kStateOfLastResort).kind == DiskKind::kLocal;
-  return is_better ? absl::StrCat(kStateOfLastResort, "/fanmill-", geteuid()) : state;
+      kind == DiskKind::kNetwork || DiskAt(TemporaryDirectory()).kind == DiskKind::kLocal;
+  return is_better ? UsersFolder() : state;
 }
 
 }  // namespace fanmill

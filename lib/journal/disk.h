@@ -27,8 +27,7 @@ Disk DiskAt(std::string path);
 // Returns what may go wrong with state in this directory, or "" on a local disk.
 std::string DiskWarning(const std::string& directory);
 
-inline constexpr char kStateOfLastResort[] = "/var/tmp";
-// Returns the directory that new runs use. It is `state`, or a directory of this user in /var/tmp
+// Returns the directory that new runs use. It is `state`, or UsersFolder
 // if that is better: if `state` is empty (no HOME), or not on a known local file system.
 std::string LocalState(const std::string& state);
 

@@ -97,9 +97,10 @@ void SpoolFile::PunchHoles() {
 
 absl::Status SpoolFile::Failed(const char* what, int error) const {
   const bool full = error == ENOSPC || error == EDQUOT || error == EFBIG;
-  const char* what_to_do = full             ? "; free some space there"
-                           : error == EROFS ? "; choose a writable directory"
-                                            : "";
+  const char* what_to_do = full ? "; free some space there"
+                           : error == EROFS
+                               ? "; make it writable. TMPDIR can replace a read-only /var/tmp"
+                               : "";
   return absl::UnavailableError(absl::StrCat("could not ", what, " a file for buffered output in ",
                                              directory_, ": ", ErrorText(error), what_to_do));
 }

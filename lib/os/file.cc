@@ -45,7 +45,9 @@ int64_t ModifiedNs(const struct stat& status) {
 std::string TemporaryDirectory() {
   const char* const folders[] = {"/var/tmp", std::getenv("TMPDIR"), "/tmp", std::getenv("HOME")};
   for (const char* folder : folders) {
-    if (folder != nullptr && access(folder, W_OK | X_OK) == 0) return folder;
+    if (folder == nullptr || access(folder, W_OK | X_OK) != 0) continue;
+    std::error_code error;
+    return std::filesystem::absolute(folder, error);  // Tasks run in other directories.
   }
   return folders[0];
 }

@@ -58,13 +58,19 @@ def _relay_log(source: int) -> None:
                     os.write(2, line)
 
 
+def _parent_of_sockets() -> str | None:
+    for folder in tempfile.gettempdir(), "/tmp", "/var/tmp", "/dev/shm":
+        if len(os.fsencode(folder)) <= _PARENT_BYTES_MAX and os.access(folder, os.W_OK | os.X_OK):
+            return folder
+    return None
+
+
 def main(programs: str, *worker_options: str) -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     os.environ.pop("FANMILL_KEY", None)  # it belongs to another cluster
-    is_short = len(tempfile.gettempdirb()) <= _PARENT_BYTES_MAX
     with contextlib.ExitStack() as cleanup:
         folder = cleanup.enter_context(  # mode 0700
-            tempfile.TemporaryDirectory(prefix="fanmill-", dir=None if is_short else "/tmp"))
+            tempfile.TemporaryDirectory(prefix="fanmill-", dir=_parent_of_sockets()))
         parts = _Parts(programs, cleanup)
         endpoint = f"ipc://{folder}/controller"
         for role in ("controller", "sink", "ventilator"):
