@@ -50,6 +50,7 @@ struct BatchOptions {
   bool dry_run = false;
   SharingOptions sharing;
   std::vector<std::string> command;  // with ::: and all that follows it
+  OptionName name_of = AsTyped;      // for messages
 
   // Adds COMMAND and all options.
   void AddTo(CommandSpec& app);

@@ -67,7 +67,7 @@ absl::Status AddReplace(const BatchOptions& options, pb::Spec& spec) {
 absl::Status AddArrayLimit(const BatchOptions& options, pb::Spec& spec) {
   const size_t percent = options.array.find('%');
   if (percent == std::string::npos) return absl::OkStatus();
-  const std::string shown = "--array " + Quoted(options.array);
+  const std::string shown = options.name_of("--array") + " " + Quoted(options.array);
   uint32_t limit = 0;
   if (!absl::SimpleAtoi(options.array.substr(percent + 1), &limit) || limit == 0) {
     return Wrong(shown +
@@ -75,8 +75,8 @@ absl::Status AddArrayLimit(const BatchOptions& options, pb::Spec& spec) {
                  "1-100%10; omit it for no limit");
   }
   if (spec.max_running() != 0 && spec.max_running() != limit) {
-    return Wrong(absl::StrCat(shown, " and --max-running ", spec.max_running(),
-                              " set different limits; remove one of them"));
+    return Wrong(absl::StrCat(shown, " and ", options.name_of("--max-running"), " ",
+                              spec.max_running(), " set different limits; remove one of them"));
   }
   spec.set_max_running(limit);
   return absl::OkStatus();
@@ -133,7 +133,7 @@ absl::Status BatchOptions::WriteSettings(pb::Spec& spec, bool expects_by_task) c
   client::BatchTerms all = terms;
   all.insert({"--cwd", {"."}});
   if (expects_by_task) all.erase("--expect");
-  const absl::Status written = client::WriteTerms(all, spec);
+  const absl::Status written = client::WriteTerms(all, spec, name_of);
   return written.ok() ? AddArrayLimit(*this, spec) : written;
 }
 

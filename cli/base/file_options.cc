@@ -49,7 +49,8 @@ absl::Status ReadIgnoreFile(const std::string& folder, v1::Files& files) {
     line = absl::StripAsciiWhitespace(line);
     if (line.empty() || line[0] == '#') continue;
     if (line[0] == '!') {
-      return OfOption(kIgnoreFile, "a line cannot start with '!'; name such a file with --send");
+      return OfOption(kIgnoreFile,
+                      "a line cannot start with '!'; send such a file by its own path");
     }
     files.add_excluded(std::string(line));
   }

@@ -243,7 +243,7 @@ int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& task
   if (spec.has_halt()) {  // R156
     spec.mutable_halt()->set_awaits_seal(tasks.are_at_hand && !spec.halt().on_ok());
   }
-  auto writer = client::BatchWriter::Open(**cluster, spec, client::AsTyped, tasks.relatives);
+  auto writer = client::BatchWriter::Open(**cluster, spec, AsTyped, tasks.relatives);
   if (tasks.relatives != nullptr && tasks.relatives->missed != 0) return kExitUnable;
   if (!writer.ok()) return Complain(writer.status());
   const uint32_t batch = (*writer)->batch();

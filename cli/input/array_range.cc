@@ -23,7 +23,8 @@ bool TakeNumber(absl::string_view& text, int64_t& number) {
 }
 
 // `shown` names the whole list.
-absl::StatusOr<ArrayRange> ParseArrayPart(absl::string_view rest, const std::string& shown) {
+absl::StatusOr<ArrayRange> ParseArrayPart(absl::string_view rest, const std::string& shown,
+                                          OptionName name_of) {
   const std::string part = Printable(std::string(rest), kTypedBytesShown);
   ArrayRange range;
   bool fits = TakeNumber(rest, range.first);
@@ -39,8 +40,8 @@ absl::StatusOr<ArrayRange> ParseArrayPart(absl::string_view rest, const std::str
                      "or 2,7,20-30)"));
   }
   if (last < range.first) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("--array '", part, "' is empty: the first number is greater than the last"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        name_of("--array"), " '", part, "' is empty: the first number is greater than the last"));
   }
   if (range.step == 0) {
     return absl::InvalidArgumentError(absl::StrCat(shown, ": STEP must be at least 1"));
@@ -51,13 +52,14 @@ absl::StatusOr<ArrayRange> ParseArrayPart(absl::string_view rest, const std::str
 
 }  // namespace
 
-absl::StatusOr<std::vector<ArrayRange>> ParseArray(const std::string& text) {
-  const std::string shown = absl::StrCat("--array '", Printable(text, kTypedBytesShown), "'");
+absl::StatusOr<std::vector<ArrayRange>> ParseArray(const std::string& text, OptionName name_of) {
+  const std::string shown =
+      absl::StrCat(name_of("--array"), " '", Printable(text, kTypedBytesShown), "'");
   std::vector<ArrayRange> parts;
   uint64_t tasks = 0;
   const std::string numbers = text.substr(0, text.find('%'));
   for (const absl::string_view each : absl::StrSplit(numbers, ',')) {
-    const absl::StatusOr<ArrayRange> part = ParseArrayPart(each, shown);
+    const absl::StatusOr<ArrayRange> part = ParseArrayPart(each, shown, name_of);
     if (!part.ok()) return part.status();
     parts.push_back(*part);
     tasks += part->count;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "lib/command/option_name.h"
 
 namespace fanmill::cli {
 
@@ -20,7 +21,8 @@ struct ArrayRange {
 
 // Returns the parts of the list, of which none is empty. An error names what is wrong with the
 // text. It skips a limit such as "%10" at the end, which BatchOptions::ToSpec reads.
-absl::StatusOr<std::vector<ArrayRange>> ParseArray(const std::string& text);
+absl::StatusOr<std::vector<ArrayRange>> ParseArray(const std::string& text,
+                                                   OptionName name_of = AsTyped);
 
 // Returns the numbers of all parts in ascending order, and each number only once, as Slurm does.
 class ArrayNumbers {

@@ -33,7 +33,8 @@ std::optional<JsonText> CutLine(std::string_view line, InputRules rules) {
 std::string ArrayAdvice(const LineReader& lines) {
   const std::string file = lines.ShellName();
   return absl::StrCat(
-      ". --jsonl needs one line for each task. Convert an array that has NaN or integers of more "
+      ". ", lines.NameOf("--jsonl"),
+      " needs one line for each task. Convert an array that has NaN or integers of more "
       "than 15 digits with: python3 -c 'import json, sys; [print(json.dumps(x)) for x in "
       "json.load(sys.stdin.buffer)]' < ",
       file, " and any other array with: jq -c '.[]' ", file);

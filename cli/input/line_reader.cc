@@ -23,11 +23,12 @@ constexpr Duration kStopLook = Millis(1);
 
 }  // namespace
 
-LineReader::LineReader(int fd, std::string name, LineEnd end, InputRules rules)
+LineReader::LineReader(int fd, std::string name, LineEnd end, InputRules rules, OptionName name_of)
     : fd_(fd),
       name_(std::move(name)),
       end_mark_(end == LineEnd::kNul ? '\0' : '\n'),
       rules_(rules),
+      name_of_(name_of),
       buffer_(std::make_unique_for_overwrite<char[]>(kBufferBytes)) {}
 
 std::string LineReader::Where(uint64_t line) const {

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "cli/input/input_rules.h"
 #include "cli/input/value_source.h"
+#include "lib/command/option_name.h"
 #include "lib/core/instant.h"
 
 namespace fanmill::cli {
@@ -36,7 +37,7 @@ class LineReader {
 
   // `name` is what errors call it. The descriptor stays the caller's.
   LineReader(int fd, std::string name, LineEnd end = LineEnd::kNewline,
-             InputRules rules = kNewestRules);
+             InputRules rules = kNewestRules, OptionName name_of = AsTyped);
 
   // Waits up to `timeout` for the next line, which comes without its end and is good until the
   // next call; a last line without one counts. A line of more than kTaskPayloadBytesMax bytes or
@@ -58,6 +59,7 @@ class LineReader {
   std::string Where() const { return Where(lines_); }
   std::string Where(uint64_t line) const;  // "line 3 of stdin"
   const std::string& name() const { return name_; }
+  std::string NameOf(const std::string& option) const { return name_of_(option); }
   std::string ShellName() const;  // for a command in a message; FILE stands for stdin
 
  private:
@@ -70,6 +72,7 @@ class LineReader {
   std::string name_;
   char end_mark_;
   InputRules rules_;
+  OptionName name_of_;
   std::unique_ptr<char[]> buffer_;  // untouched where nothing was read
   size_t begin_ = 0;                // of what was read and not returned
   size_t end_ = 0;

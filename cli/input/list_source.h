@@ -20,7 +20,7 @@ class ListSource : public ValueSource {
   explicit ListSource(std::vector<ValueList> lists);
 
   absl::StatusOr<Got> Next(Duration timeout, std::vector<std::string_view>& values) override;
-  std::string Where() const override { return "a value after ':::'"; }
+  std::string Where() const override { return "a value of the list"; }
 
  private:
   struct Group {  // of linked lists

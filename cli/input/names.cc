@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "cli/base/foreign_options.h"
 #include "cli/input/similar_names.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/limits.h"
@@ -40,14 +39,15 @@ std::string InQuotes(std::string_view name) {
 }
 
 // A file whose columns were not split has one name, or names in quotes.
-std::string FormatHint(const Texts& names) {
+std::string FormatHint(const Texts& names, OptionName name_of) {
   if (names[0].size() > 1 && names[0].starts_with('"') && names[0].ends_with('"')) {
-    return ". To remove the quotes, add --csv";
+    return ". To remove the quotes, add " + name_of("--csv");
   }
   const size_t at = names.size() == 1 ? names[0].find_first_of(",;\t|") : std::string::npos;
   if (at == std::string::npos) return "";
   const std::string separator = names[0][at] == '\t' ? "\\t" : names[0].substr(at, 1);
-  return absl::StrCat(". To split them, add --csv --colsep '", separator, "'");
+  return absl::StrCat(". To split them, add ", name_of("--csv"), " ", name_of("--colsep"), " '",
+                      separator, "'");
 }
 
 // Quotes show the blanks in a name.
@@ -69,9 +69,9 @@ ptrdiff_t CountInAnyCase(std::string_view text, const Texts& names) {
 }
 
 absl::Status Unknown(const std::string& user, const std::string& name, const Texts& names,
-                     NamesOf of) {
+                     NamesOf of, OptionName name_of) {
   const std::string start =
-      absl::StrCat(user, " contains {", Printable(name, kTypedBytesShown), "}, but the ");
+      absl::StrCat(name_of(user), " contains {", Printable(name, kTypedBytesShown), "}, but the ");
   if (names.empty()) {
     return absl::InvalidArgumentError(start + "first line is not a JSON object with keys");
   }
@@ -79,7 +79,7 @@ absl::Status Unknown(const std::string& user, const std::string& name, const Tex
   if (of == NamesOf::kKeys) return absl::InvalidArgumentError(start + "keys are: " + list);
   const std::string hint =
       CountInAnyCase(name, names) < 2
-          ? FormatHint(names)
+          ? FormatHint(names, name_of)
           : ". Several of them differ from it only in letter case or blanks; write the exact name, "
             "or the number of the column";
   return absl::InvalidArgumentError(absl::StrCat(start, "columns are: ", list, hint));
@@ -149,9 +149,9 @@ bool HasBlanksAround(std::string_view text) {
   return !text.empty() && is_blank(text.front()) && is_blank(text.back());
 }
 
-absl::Status Foreign(const std::string& placeholder, const char* instead) {
-  const std::string in_shell = InsteadOf("--plus");
-  return absl::InvalidArgumentError(absl::StrCat("COMMAND contains ", placeholder,
+absl::Status Foreign(const std::string& placeholder, const char* instead, OptionName name_of) {
+  const std::string in_shell = "use the shell: " + name_of("--shell") + " 'f={}; echo ${f%.*.*}'";
+  return absl::InvalidArgumentError(absl::StrCat(name_of("COMMAND"), " contains ", placeholder,
                                                  ", which is a placeholder of GNU parallel only; ",
                                                  instead == nullptr ? in_shell.c_str() : instead));
 }
@@ -186,9 +186,9 @@ bool MustBeName(std::string_view text, bool has_placeholder) {
 
 }  // namespace
 
-absl::Status CheckForeignPlaceholders(const Recipe& recipe) {
+absl::Status CheckForeignPlaceholders(const Recipe& recipe, OptionName name_of) {
   for (const std::string_view word : recipe.words) {
-    if (HasPerl(word)) return Foreign("{= =}", nullptr);
+    if (HasPerl(word)) return Foreign("{= =}", nullptr, name_of);
     for (const std::string_view inside : InBraces(word)) {
       const auto open = static_cast<size_t>(inside.data() - word.data()) - 1;
       // git checkout @{-1}, and the label m^{-1} of a plot.
@@ -198,31 +198,32 @@ absl::Status CheckForeignPlaceholders(const Recipe& recipe) {
       const std::string_view number = WithoutPart(inside);
       if (number.size() > 1 && number[0] == '-' &&
           std::ranges::all_of(number.substr(1), absl::ascii_isdigit)) {
-        return Foreign(shown, kCountForwards);
+        return Foreign(shown, kCountForwards, name_of);
       }
       const size_t behind_number = std::min(inside.find_first_not_of("0123456789"), inside.size());
       for (const auto& [foreign, instead] : kForeignPlaceholders) {
-        if (inside.substr(behind_number) == foreign) return Foreign(shown, instead);
+        if (inside.substr(behind_number) == foreign) return Foreign(shown, instead, name_of);
       }
     }
   }
   return absl::OkStatus();
 }
 
-absl::Status CheckNames(const Texts& names) {
+absl::Status CheckNames(const Texts& names, OptionName name_of) {
   if (names.size() > static_cast<size_t>(kNamesPerSpecMax)) {
-    return absl::InvalidArgumentError(absl::StrCat("--header: there are ", names.size(),
-                                                   " names; the maximum is ", kNamesPerSpecMax));
+    return absl::InvalidArgumentError(absl::StrCat(name_of("--header"), ": there are ",
+                                                   names.size(), " names; the maximum is ",
+                                                   kNamesPerSpecMax));
   }
   for (const std::string& name : names) {
     if (name.size() > kNameBytesMax) {
-      return absl::InvalidArgumentError(absl::StrCat("--header: the name ", InQuotes(name), " has ",
-                                                     name.size(), " bytes; the maximum is ",
-                                                     kNameBytesMax));
+      return absl::InvalidArgumentError(absl::StrCat(name_of("--header"), ": the name ",
+                                                     InQuotes(name), " has ", name.size(),
+                                                     " bytes; the maximum is ", kNameBytesMax));
     }
     if (!IsUtf8(name)) {
       return absl::InvalidArgumentError(
-          absl::StrCat("--header: the name ", InQuotes(name),
+          absl::StrCat(name_of("--header"), ": the name ", InQuotes(name),
                        " is not UTF-8. Check that the first line contains the names, or convert "
                        "the file, for example with iconv -f WINDOWS-1252 -t UTF-8"));
     }
@@ -272,13 +273,14 @@ Texts NamesNeeded(Recipe recipe) {
   return recipe.names;
 }
 
-absl::Status CheckName(const std::string& user, const std::string& name, const Texts& names) {
+absl::Status CheckName(const std::string& user, const std::string& name, const Texts& names,
+                       OptionName name_of) {
   const auto count = std::ranges::count(names, name);
   if (count == 1) return absl::OkStatus();
-  if (count == 0) return Unknown(user, name, names, NamesOf::kColumns);
+  if (count == 0) return Unknown(user, name, names, NamesOf::kColumns, name_of);
   const auto first = std::ranges::find(names, name) - names.begin() + 1;
-  return absl::InvalidArgumentError(absl::StrCat(user, " contains {", name, "}, but ", count,
-                                                 " columns have that name; write {", first,
+  return absl::InvalidArgumentError(absl::StrCat(name_of(user), " contains {", name, "}, but ",
+                                                 count, " columns have that name; write {", first,
                                                  "} for the first of them"));
 }
 
@@ -293,25 +295,28 @@ Texts TextsInBraces(const Recipe& recipe) {
   return texts;
 }
 
-absl::Status CheckTextsInBraces(const Recipe& recipe, const Texts& names, NamesOf of) {
+absl::Status CheckTextsInBraces(const Recipe& recipe, const Texts& names, NamesOf of,
+                                OptionName name_of) {
   const bool has_placeholder = HasPlaceholder(recipe);
   for (const std::string& text : TextsInBraces(recipe)) {
     const bool is_meant = MeantName(text, names).has_value() || MustBeName(text, has_placeholder);
-    if (is_meant) return Unknown("COMMAND", text, names, of);
+    if (is_meant) return Unknown("COMMAND", text, names, of, name_of);
   }
   return absl::OkStatus();
 }
 
-absl::Status CheckColumns(const Recipe& recipe) {
+absl::Status CheckColumns(const Recipe& recipe, OptionName name_of) {
   for (const std::string& word : recipe.words) {
     for (const std::string& name : NamesIn(word, recipe.names)) {
-      if (absl::Status known = CheckName("COMMAND", name, recipe.names); !known.ok()) return known;
+      if (absl::Status known = CheckName("COMMAND", name, recipe.names, name_of); !known.ok())
+        return known;
     }
   }
-  return CheckTextsInBraces(recipe, recipe.names, NamesOf::kColumns);
+  return CheckTextsInBraces(recipe, recipe.names, NamesOf::kColumns, name_of);
 }
 
-absl::Status CheckForHeader(const Recipe& recipe, const std::vector<std::string_view>& values) {
+absl::Status CheckForHeader(const Recipe& recipe, const std::vector<std::string_view>& values,
+                            OptionName name_of) {
   for (const std::string& text : TextsInBraces(recipe)) {
     if (HasBlanksAround(text)) continue;
     const std::string shown = Printable(text, kTypedBytesShown);
@@ -327,9 +332,9 @@ absl::Status CheckForHeader(const Recipe& recipe, const std::vector<std::string_
       const bool is_cell = !recipe.packed && std::ranges::any_of(cells, is_cell_name);
       if (!is_whole && !is_cell) continue;
       return absl::InvalidArgumentError(absl::StrCat(
-          "COMMAND contains {", shown, "}, and the first value is ", InQuotes(value),
-          ". If that is the name of a column, add ", is_whole ? "--header" : "--csv --header",
-          ". If {", shown, "} is plain text, write { ", shown, " }"));
+          name_of("COMMAND"), " contains {", shown, "}, and the first value is ", InQuotes(value),
+          ". If that is the name of a column, add ", is_whole ? "" : name_of("--csv") + " ",
+          name_of("--header"), ". If {", shown, "} is plain text, write { ", shown, " }"));
     }
   }
   return absl::OkStatus();

@@ -9,15 +9,16 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "lib/command/option_name.h"
 #include "lib/command/placeholders.h"
 
 namespace fanmill::cli {
 
 // Refuses placeholders of GNU parallel that Fanmill does not have, such as {..} and {= perl =}.
-absl::Status CheckForeignPlaceholders(const Recipe& recipe);
+absl::Status CheckForeignPlaceholders(const Recipe& recipe, OptionName name_of);
 
 // Refuses names that a batch cannot have: too many, too long, or not UTF-8.
-absl::Status CheckNames(const std::vector<std::string>& names);
+absl::Status CheckNames(const std::vector<std::string>& names, OptionName name_of);
 
 // Gives a column the name that stands in braces in `words` if the two look the same: blanks around
 // a column's name cannot be seen, and an accent can be a part of its letter or a character of its
@@ -34,7 +35,7 @@ std::vector<std::string> NamesNeeded(Recipe recipe);
 // Returns an error unless one column, and only one, has this name. `user` is what contains {name}:
 // COMMAND or --expect.
 absl::Status CheckName(const std::string& user, const std::string& name,
-                       const std::vector<std::string>& names);
+                       const std::vector<std::string>& names, OptionName name_of);
 
 // The texts in braces in COMMAND that are no placeholders but may be meant as a name, without their
 // /, . and so on. Leaves out texts without a letter, JSON such as {"id": 1}, and what awk programs
@@ -46,13 +47,14 @@ std::vector<std::string> TextsInBraces(const Recipe& recipe);
 // name.
 enum class NamesOf { kColumns, kKeys };
 absl::Status CheckTextsInBraces(const Recipe& recipe, const std::vector<std::string>& names,
-                                NamesOf of);
+                                NamesOf of, OptionName name_of);
 
 // The same for the names of columns, which `recipe` has, and every other {name}.
-absl::Status CheckColumns(const Recipe& recipe);
+absl::Status CheckColumns(const Recipe& recipe, OptionName name_of);
 
 // Refuses such a text if it is a value of the first line, which then has names and no values.
-absl::Status CheckForHeader(const Recipe& recipe, const std::vector<std::string_view>& values);
+absl::Status CheckForHeader(const Recipe& recipe, const std::vector<std::string_view>& values,
+                            OptionName name_of);
 
 }  // namespace fanmill::cli
 

@@ -29,8 +29,12 @@ namespace fanmill::cli {
 namespace {
 
 constexpr size_t kSpareCommandBytes = 4096;  // for the variables that each task is given, and more
-constexpr char kOneSign[] =
-    "--colsep: with --csv, the separator must be one ASCII character other than a quote";
+
+absl::Status NeedsOneSign(OptionName name_of) {
+  return absl::InvalidArgumentError(
+      absl::StrCat(name_of("--colsep"), ": with ", name_of("--csv"),
+                   ", the separator must be one ASCII character other than a quote"));
+}
 
 // LineSource: each line is one value. Refuses a first line that seems to be several.
 class LineSource : public ValueSource {
@@ -55,7 +59,8 @@ class LineSource : public ValueSource {
 // NumberSource: the numbers of --array, one by one, where they cannot go as a range.
 class NumberSource : public ValueSource {
  public:
-  explicit NumberSource(std::vector<ArrayRange> parts) : numbers_(std::move(parts)) {}
+  NumberSource(std::vector<ArrayRange> parts, OptionName name_of)
+      : numbers_(std::move(parts)), name_of_(name_of) {}
 
   absl::StatusOr<Got> Next(Duration timeout, std::vector<std::string_view>& values) override {
     const std::optional<int64_t> number = numbers_.Next();
@@ -64,10 +69,11 @@ class NumberSource : public ValueSource {
     values.assign(1, text_);
     return Got::kOne;
   }
-  std::string Where() const override { return "number " + text_ + " of --array"; }
+  std::string Where() const override { return "number " + text_ + " of " + name_of_("--array"); }
 
  private:
   ArrayNumbers numbers_;
+  OptionName name_of_;
   std::string text_;
 };
 
@@ -94,7 +100,7 @@ class FilledSource : public ValueSource {
   std::string_view blanks_;
 };
 
-absl::StatusOr<FileDescriptor> OpenFile(const std::string& path, int flags) {
+absl::StatusOr<FileDescriptor> OpenFile(const std::string& path, int flags, OptionName name_of) {
   const auto failed = [&path](const std::string& why) {
     return absl::InvalidArgumentError(absl::StrCat("cannot read ", path, ": ", why));
   };
@@ -102,7 +108,8 @@ absl::StatusOr<FileDescriptor> OpenFile(const std::string& path, int flags) {
   if (file.get() < 0) return failed(ErrorText(errno));
   struct stat status = {};
   if (fstat(file.get(), &status) == 0 && S_ISDIR(status.st_mode)) {
-    return failed("it is a directory; -a needs a file with the values of the tasks");
+    return failed("it is a directory; " + name_of("-a") +
+                  " needs a file with the values of the tasks");
   }
   return file;
 }
@@ -143,10 +150,12 @@ absl::Status CheckLists(const BatchOptions& options, const std::vector<ValueList
 }
 
 // With --header the first value of each list is its name.
-absl::Status TakeListNames(std::vector<ValueList>& lists, std::vector<std::string>& names) {
+absl::Status TakeListNames(std::vector<ValueList>& lists, OptionName name_of,
+                           std::vector<std::string>& names) {
   for (ValueList& list : lists) {
     if (list.values.empty())
-      return absl::InvalidArgumentError("--header: the name after a ::: is missing");
+      return absl::InvalidArgumentError(name_of("--header") + ": the name after a " +
+                                        name_of(":::") + " is missing");
     names.push_back(std::move(list.values.front()));
     list.values.erase(list.values.begin());
   }
@@ -182,7 +191,7 @@ std::string OtherNameInExpect(const BatchOptions& options, const std::vector<std
 }
 
 // A key with a blank or a bracket is one only if the first object has it: { print $1 } is none.
-absl::Status AddUnusualKeys(const pb::Spec& spec, LineReader& lines,
+absl::Status AddUnusualKeys(const pb::Spec& spec, OptionName name_of, LineReader& lines,
                             std::vector<std::string>& keys) {
   Recipe recipe = WithNames(spec, keys);
   if (lines.rules() == InputRules::kFirst || TextsInBraces(recipe).empty()) {
@@ -192,7 +201,7 @@ absl::Status AddUnusualKeys(const pb::Spec& spec, LineReader& lines,
   const absl::StatusOr<Got> got = ReadAhead(lines, first);
   if (!got.ok() || *got == Got::kEnd) return got.status();
   recipe.names = keys = NamesInCommand(spec, first.keys);
-  const absl::Status known = CheckTextsInBraces(recipe, first.keys, NamesOf::kKeys);
+  const absl::Status known = CheckTextsInBraces(recipe, first.keys, NamesOf::kKeys, name_of);
   return known.ok() ? known
                     : absl::Status(known.code(), absl::StrCat(known.message(), first.advice));
 }
@@ -208,13 +217,15 @@ absl::StatusOr<JsonlWanted> WantedOf(const BatchOptions& options, const pb::Spec
     return wanted;
   }
   wanted.keys = NamesInCommand(spec, {});
-  if (absl::Status added = AddUnusualKeys(spec, lines, wanted.keys); !added.ok()) return added;
+  if (absl::Status added = AddUnusualKeys(spec, options.name_of, lines, wanted.keys); !added.ok())
+    return added;
   const Template command(WithNames(spec, wanted.keys));
   if (!wanted.keys.empty() &&
       (command.copies_of_values() > 0 || command.values_needed() > wanted.keys.size())) {
     return absl::InvalidArgumentError(
-        absl::StrCat("COMMAND contains {", wanted.keys[0],
-                     "} and also a placeholder without a name. With --jsonl, use either the keys "
+        absl::StrCat(options.name_of("COMMAND"), " contains {", wanted.keys[0],
+                     "} and also a placeholder without a name. With ", options.name_of("--jsonl"),
+                     ", use either the keys "
                      "of the object, or {} for the whole line"));
   }
   if (command.values_needed() > 0) wanted.on_lone_array = nullptr;
@@ -223,14 +234,14 @@ absl::StatusOr<JsonlWanted> WantedOf(const BatchOptions& options, const pb::Spec
 }
 
 // `typed` may have \t for a tab, and a backslash before any other sign, as a pattern needs it.
-absl::StatusOr<std::string> SeparatorOf(const std::string& typed) {
+absl::StatusOr<std::string> SeparatorOf(const std::string& typed, OptionName name_of) {
   std::string separator;
   for (size_t i = 0; i < typed.size(); ++i) {
     const bool escapes = typed[i] == '\\' && i + 1 < typed.size();
     if (escapes) ++i;
     const bool is_tab = escapes && typed[i] == 't';
     if (escapes && !is_tab && absl::ascii_isalnum(static_cast<unsigned char>(typed[i]))) {
-      return absl::InvalidArgumentError(kNoPattern);
+      return absl::InvalidArgumentError(name_of("--colsep") + kNoPattern);
     }
     separator += is_tab ? '\t' : typed[i];
   }
@@ -245,8 +256,8 @@ absl::StatusOr<TableHeader> HeaderOf(const BatchOptions& options, const pb::Spec
     names.push_back(std::move(name));
   }
   return FindHeader(lines, format, names, [&lines] {
-    Say(absl::StrCat("no line of ", lines.name(),
-                     " contains all names in COMMAND so far; waiting for the header"));
+    Say(absl::StrCat("no line of ", lines.name(), " contains all names in ",
+                     lines.NameOf("COMMAND"), " so far; waiting for the header"));
   });
 }
 
@@ -263,13 +274,13 @@ absl::StatusOr<std::unique_ptr<ValueSource>> SourceOf(const BatchOptions& option
   TableFormat format;
   format.quotes = options.csv;
   if (!options.colsep.empty()) {
-    absl::StatusOr<std::string> separator = SeparatorOf(options.colsep);
+    absl::StatusOr<std::string> separator = SeparatorOf(options.colsep, options.name_of);
     if (!separator.ok()) return separator.status();
     format.separator = *std::move(separator);
     format.is_sure = true;
   }
   if (format.quotes && (format.separator.size() != 1 || format.separator == "\"")) {
-    return absl::InvalidArgumentError(kOneSign);
+    return NeedsOneSign(options.name_of);
   }
   if (options.header && lines.rules() >= InputRules::kThird) {
     absl::StatusOr<TableHeader> header = HeaderOf(options, spec, lines, format);
@@ -283,9 +294,9 @@ absl::StatusOr<std::unique_ptr<ValueSource>> SourceOf(const BatchOptions& option
 absl::StatusOr<std::unique_ptr<ValueSource>> BlocksOf(const BatchOptions& options, int fd,
                                                       const std::string& name, InputRules rules,
                                                       pb::Spec& spec) {
-  absl::StatusOr<std::string> separators = SeparatorOf(options.colsep);
+  absl::StatusOr<std::string> separators = SeparatorOf(options.colsep, options.name_of);
   if (!separators.ok()) return separators.status();
-  if (separators->size() > 1 || *separators == "\"") return absl::InvalidArgumentError(kOneSign);
+  if (separators->size() > 1 || *separators == "\"") return NeedsOneSign(options.name_of);
   if (options.csv && separators->empty()) *separators = ",;\t|";
   return BlockSource::Open(options, fd, name, *std::move(separators), rules, spec);
 }
@@ -293,10 +304,11 @@ absl::StatusOr<std::unique_ptr<ValueSource>> BlocksOf(const BatchOptions& option
 absl::StatusOr<OpenedSource> OpenLists(const BatchOptions& options, std::vector<ValueList> lists) {
   OpenedSource opened;
   if (options.header) {
-    if (absl::Status named = TakeListNames(lists, opened.names); !named.ok()) return named;
+    if (absl::Status named = TakeListNames(lists, options.name_of, opened.names); !named.ok())
+      return named;
   }
   opened.width = lists.size();
-  opened.if_empty = "a ::: has no values";
+  opened.if_empty = "a " + options.name_of(":::") + " has no values";
   opened.source = std::make_unique<ListSource>(std::move(lists));
   return opened;
 }
@@ -312,7 +324,8 @@ absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, pb::Spec& sp
       return usable;
   } else {
     // --pipe-part refuses a FIFO, and does not wait for its writer first.
-    absl::StatusOr<FileDescriptor> file = OpenFile(name, options.pipe.part ? O_NONBLOCK : 0);
+    absl::StatusOr<FileDescriptor> file =
+        OpenFile(name, options.pipe.part ? O_NONBLOCK : 0, options.name_of);
     if (!file.ok()) return file.status();
     opened.file = *std::move(file);
   }
@@ -324,7 +337,8 @@ absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, pb::Spec& sp
     opened.if_empty = name + " has no records";
     return opened;
   }
-  LineReader lines(fd, name, options.nul ? LineEnd::kNul : LineEnd::kNewline, rules);
+  LineReader lines(fd, name, options.nul ? LineEnd::kNul : LineEnd::kNewline, rules,
+                   options.name_of);
   opened.if_empty = absl::StrCat(name, options.nul ? " has no values" : " has no lines");
   opened.name = name;
   auto source = SourceOf(options, std::move(lines), spec, opened.findings);
@@ -354,14 +368,14 @@ size_t RoomForValues(const pb::Spec& spec) {
   return (room - std::min(room, taken)) / copies;
 }
 
-absl::StatusOr<OpenedSource> OpenArray(const std::string& text) {
-  absl::StatusOr<std::vector<ArrayRange>> parts = ParseArray(text);
+absl::StatusOr<OpenedSource> OpenArray(const std::string& text, OptionName name_of) {
+  absl::StatusOr<std::vector<ArrayRange>> parts = ParseArray(text, name_of);
   if (!parts.ok()) return parts.status();
   OpenedSource opened;
   if (parts->size() == 1) opened.range = parts->front();
   opened.first_number = std::ranges::min(*parts, {}, &ArrayRange::first).first;
   opened.width = 1;
-  opened.source = std::make_unique<NumberSource>(*std::move(parts));
+  opened.source = std::make_unique<NumberSource>(*std::move(parts), name_of);
   return opened;
 }
 
@@ -384,10 +398,10 @@ absl::StatusOr<OpenedSource> OpenSource(const BatchOptions& options, pb::Spec& s
         "COMMAND is missing. Without it, each value runs as a command, so a task can have only one "
         "value");
   }
-  absl::StatusOr<OpenedSource> opened = !words->lists.empty()
-                                            ? OpenLists(options, std::move(words->lists))
-                                        : options.array.empty() ? OpenInput(options, spec, rules)
-                                                                : OpenArray(options.array);
+  absl::StatusOr<OpenedSource> opened =
+      !words->lists.empty()   ? OpenLists(options, std::move(words->lists))
+      : options.array.empty() ? OpenInput(options, spec, rules)
+                              : OpenArray(options.array, options.name_of);
   if (!opened.ok()) return opened;
   if (options.skip_blank && rules != InputRules::kFirst) {
     opened->source =

@@ -116,14 +116,14 @@ class HeaderSearch {
   }
 
   absl::Status CheckIsClear(const RowCuts& row, const std::vector<CutRow>& cuts) const {
-    const std::string start =
-        absl::StrCat(lines_.Where(row.begin + 1), " contains the names in COMMAND");
+    const std::string start = absl::StrCat(lines_.Where(row.begin + 1), " contains the names in ",
+                                           lines_.NameOf("COMMAND"));
     if (cuts.size() > 1) {
       const std::string one = SeparatorText(cuts[0].format.separator[0]);
       const std::string other = SeparatorText(cuts[1].format.separator[0]);
-      return absl::InvalidArgumentError(absl::StrCat(start, " with both ", one, " and ", other,
-                                                     " as the separator. Choose one: --colsep ",
-                                                     one, " or --colsep ", other));
+      return absl::InvalidArgumentError(absl::StrCat(
+          start, " with both ", one, " and ", other, " as the separator. Choose one: ",
+          lines_.NameOf("--colsep"), " ", one, " or ", lines_.NameOf("--colsep"), " ", other));
     }
     const std::optional<size_t> line = TableRowAbove(row, cuts[0]);
     if (!line.has_value()) return absl::OkStatus();
@@ -188,7 +188,8 @@ class HeaderSearch {
         if (is_expected && !Outranks(rival, header)) continue;
         return absl::InvalidArgumentError(absl::StrCat(
             "line ", header.begin + 1, " and ", lines_.Where(rival.begin + 1),
-            " both contain the names in COMMAND, so either may be the header. Write the names "
+            " both contain the names in ", lines_.NameOf("COMMAND"),
+            ", so either may be the header. Write the names "
             "exactly as the header does, and delete all lines above it, as in: tail -n +",
             (header.begin == first_line_ ? rival : header).begin + 1, " ", lines_.ShellName()));
       }

@@ -95,15 +95,16 @@ absl::Status TableSource::CheckFirstRow() const {
       !format.quotes && separator.size() > 1 && separator.find_first_of("+*?[(|") != separator.npos;
   if (may_be_pattern && row_.cells().size() == 1) {
     return Wrong(absl::StrCat("the row does not contain '", Printable(separator, kTypedBytesShown),
-                              "'. ", kNoPattern));
+                              "'. ", lines_.NameOf("--colsep"), kNoPattern));
   }
   if (!format.quotes || format.is_sure) return absl::OkStatus();
   const size_t commas = SureCommas(row_.outline());
   for (const char other : kOtherSeparators) {
     if (static_cast<size_t>(std::ranges::count(row_.outline(), other)) <= commas) continue;
     const std::string shown = SeparatorText(other);
-    return Wrong(absl::StrCat("the columns seem to be separated by ", shown,
-                              ". If so, add --colsep ", shown, ", and otherwise --colsep ','"));
+    return Wrong(absl::StrCat("the columns seem to be separated by ", shown, ". If so, add ",
+                              lines_.NameOf("--colsep"), " ", shown, ", and otherwise ",
+                              lines_.NameOf("--colsep"), " ','"));
   }
   return absl::OkStatus();
 }

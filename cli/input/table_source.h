@@ -12,8 +12,9 @@
 
 namespace fanmill::cli {
 
+// The name of --colsep precedes this text.
 inline constexpr char kNoPattern[] =
-    "--colsep is literal text, not a pattern. Change the separators first: tr -s ' ' merges "
+    " is literal text, not a pattern. Change the separators first: tr -s ' ' merges "
     "repeated spaces, and tr ';' ',' replaces one separator with another";
 
 class TableSource : public ValueSource {

@@ -60,14 +60,14 @@ bool IsSamePath(const std::string& one, const std::string& other) {
 
 // Of a task that has one value: {3} alone may be meant as it stands, as in grep -E 'a{3}'; beside
 // {1} it is a number too high.
-absl::Status CheckNumbers(const Template& command, Recipe recipe) {
+absl::Status CheckNumbers(const Template& command, Recipe recipe, OptionName name_of) {
   if (recipe.packed || command.values_needed() == 0) return absl::OkStatus();
   recipe.packed = true;
   const size_t needed = Template(recipe).values_needed();
   if (needed <= 1) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      absl::StrCat("COMMAND contains {", needed, "}, but each task has 1 value. If {", needed,
-                   "} is literal text, use {} instead of {1} for the value"));
+      absl::StrCat(name_of("COMMAND"), " contains {", needed, "}, but each task has 1 value. If {",
+                   needed, "} is literal text, use {} instead of {1} for the value"));
 }
 
 // A column may be called by a name that looks the same, and that of a table in any letter case.
@@ -91,7 +91,7 @@ absl::Status MatchNames(const BatchOptions& options, InputRules rules, Recipe& r
                                       "} is the column ", Quoted(written[i])));
     }
   }
-  return CheckColumns(recipe);
+  return CheckColumns(recipe, options.name_of);
 }
 
 }  // namespace
@@ -116,9 +116,11 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, pb::Spe
     const absl::Status script =
         CheckScriptIn({spec.argv().begin(), spec.argv().end()}, spec.shell());
     if (!script.ok()) return script;
-    if (absl::Status own = CheckForeignPlaceholders(RecipeOf(spec)); !own.ok()) return own;
+    if (absl::Status own = CheckForeignPlaceholders(RecipeOf(spec), options.name_of); !own.ok())
+      return own;
   }
   TaskSource source;
+  source.name_of_ = options.name_of;
   source.sleep_ = options.handler == "sleep";
   absl::StatusOr<OpenedSource> opened = OpenSource(options, spec, rules);
   if (!opened.ok()) return opened.status();
@@ -137,15 +139,16 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, pb::Spe
     if (!named.ok()) return named;
     spec.mutable_names()->Assign(recipe.names.begin(), recipe.names.end());
   }
-  const Template command(recipe);
+  const Template command(recipe, options.name_of("COMMAND"));
   if (!recipe.words.empty() && !command.error().empty())
     return absl::InvalidArgumentError(command.error());
-  if (absl::Status numbers = CheckNumbers(command, recipe); !numbers.ok()) return numbers;
+  if (absl::Status numbers = CheckNumbers(command, recipe, options.name_of); !numbers.ok())
+    return numbers;
   source.values_needed_ = command.values_needed();
   const size_t width = options.header ? recipe.names.size() : opened->width;
   if (width > 0 && source.values_needed_ > width) {
-    return absl::InvalidArgumentError(absl::StrCat("COMMAND contains {", source.values_needed_,
-                                                   "}, but each task has ",
+    return absl::InvalidArgumentError(absl::StrCat(options.name_of("COMMAND"), " contains {",
+                                                   source.values_needed_, "}, but each task has ",
                                                    CountText(width, "value")));
   }
   if (width > 0) source.values_needed_ = 0;  // -n: the last task may have fewer
@@ -187,10 +190,11 @@ absl::Status TaskSource::TakeNames(std::vector<std::string>& names) {
   if (names.empty()) {
     if (absl::Status read = LookAhead(); !read.ok()) return read;
     if (!std::exchange(looked_ahead_, false))
-      return absl::InvalidArgumentError("--header: " + if_empty_ + ", so there are no names");
+      return absl::InvalidArgumentError(name_of_("--header") + ": " + if_empty_ +
+                                        ", so there are no names");
     names.assign(values_.begin(), values_.end());
   }
-  return CheckNames(names);
+  return CheckNames(names, name_of_);
 }
 
 // The first row of a table shows a wrong separator, and the first value that --header is missing.
@@ -199,7 +203,7 @@ absl::Status TaskSource::CheckFirst(const BatchOptions& options, const Recipe& r
   const bool is_table = options.csv || !options.colsep.empty();
   if (!is_table && TextsInBraces(recipe).empty()) return absl::OkStatus();
   if (absl::Status read = LookAhead(); !read.ok()) return read;
-  return looked_ahead_ ? CheckForHeader(recipe, values_) : absl::OkStatus();
+  return looked_ahead_ ? CheckForHeader(recipe, values_, name_of_) : absl::OkStatus();
 }
 
 absl::Status TaskSource::TakeCost(const BatchOptions& options, const Recipe& recipe) {
@@ -207,7 +211,8 @@ absl::Status TaskSource::TakeCost(const BatchOptions& options, const Recipe& rec
   if (!column.has_value()) return absl::OkStatus();
   if (column->empty() && recipe.packed) {
     return absl::InvalidArgumentError(
-        "--expect {}: each task has several values; choose one of them, such as {1}");
+        name_of_("--expect") +
+        " {}: each task has several values; choose one of them, such as {1}");
   }
   cost_index_ = column->empty() ? 0 : ValueIndex(*column, recipe);
   if (cost_index_.has_value()) return absl::OkStatus();
@@ -216,11 +221,11 @@ absl::Status TaskSource::TakeCost(const BatchOptions& options, const Recipe& rec
     return absl::OkStatus();
   }
   if (recipe.names.empty()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("--expect {", Printable(*column, kValueShownBytesMax),
-                     "}: the tasks have no such value; to give values names, use --header"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        name_of_("--expect"), " {", Printable(*column, kValueShownBytesMax),
+        "}: the tasks have no such value; to give values names, use ", name_of_("--header")));
   }
-  return CheckName("--expect", *column, recipe.names);
+  return CheckName("--expect", *column, recipe.names, name_of_);
 }
 
 absl::Status TaskSource::Expect(RunTimes times) {
@@ -291,8 +296,8 @@ absl::Status TaskSource::MakeTask(Task& task) {
   if (!cost.ok()) return cost.status();
   task.cost = files_in_.has_value() ? SizeOfFiles() : *cost;
   if (values_needed_ > values_.size()) {
-    return absl::InvalidArgumentError(absl::StrCat("COMMAND contains {", values_needed_,
-                                                   "}, but this task has ",
+    return absl::InvalidArgumentError(absl::StrCat(name_of_("COMMAND"), " contains {",
+                                                   values_needed_, "}, but this task has ",
                                                    CountText(values_.size(), "value")));
   }
   if (may_be_quoted_) NoteQuotes();
@@ -340,7 +345,7 @@ void TaskSource::NoteQuotes() {
   const auto quoted = std::ranges::find_if(values_, is_quoted);
   if (quoted == values_.end()) return;
   Say(absl::StrCat(source_->Where(), ": the value ", Quoted(*quoted),
-                   " contains its quotes. If a spreadsheet wrote them, add --csv"));
+                   " contains its quotes. If a spreadsheet wrote them, add ", name_of_("--csv")));
   may_be_quoted_ = false;
 }
 
@@ -350,12 +355,13 @@ absl::StatusOr<std::optional<Duration>> TaskSource::TakeCostOfTask() {
   const size_t index = is_last ? values_.size() - 1 : *cost_index_;
   if (index >= values_.size()) {
     return absl::InvalidArgumentError(
-        absl::StrCat("--expect {", index + 1, "}: this task has no such value"));
+        absl::StrCat(name_of_("--expect"), " {", index + 1, "}: this task has no such value"));
   }
   const std::string_view text = values_[index];
   const std::optional<Duration> cost = ParseDuration(text);
   if (!cost.has_value()) {
-    return absl::InvalidArgumentError(absl::StrCat("--expect: invalid duration ", Quoted(text),
+    return absl::InvalidArgumentError(absl::StrCat(name_of_("--expect"), ": invalid duration ",
+                                                   Quoted(text),
                                                    " (expected 50ms, 2m or a number of seconds)"));
   }
   if (is_last) values_.pop_back();

@@ -93,6 +93,7 @@ class TaskSource {
 
   FileDescriptor file_;  // what source_ reads; none: stdin, or nothing
   std::unique_ptr<ValueSource> source_;
+  OptionName name_of_ = AsTyped;
   std::string if_empty_;
   std::optional<ArrayRange> range_;
   bool plain_ = false;     // payloads are the values, and nothing is to be looked at

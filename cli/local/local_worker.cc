@@ -40,19 +40,19 @@ absl::StatusOr<uint32_t> TasksAtOnce(const RunOptions& options, const pb::Spec& 
                                                  " slots; lower -j or --cpus"));
 }
 
-absl::Status OfferMemory(const pb::Needs& needs, Resources& resources) {
+absl::Status OfferMemory(const pb::Needs& needs, OptionName name_of, Resources& resources) {
   if (needs.memory_bytes() == 0) return absl::OkStatus();
   resources.memory_bytes = UsableMemory();
   const uint64_t largest = std::max(needs.memory_bytes(), needs.memory_max_bytes());
   if (largest <= resources.memory_bytes) return absl::OkStatus();
   const int step = resources.memory_bytes >> 30 >= 4 ? 30 : 20;
   return absl::InvalidArgumentError(absl::StrCat(
-      "--memory: a task may need ", FormatSize(largest), ", but this machine has only ",
-      SizeText(resources.memory_bytes), " of usable memory; use at most ",
-      FormatSize(resources.memory_bytes >> step << step)));
+      name_of("--memory"), ": a task may need ", FormatSize(largest),
+      ", but this machine has only ", SizeText(resources.memory_bytes),
+      " of usable memory; use at most ", FormatSize(resources.memory_bytes >> step << step)));
 }
 
-absl::Status OfferItems(const pb::Amount& need, Resources& resources) {
+absl::Status OfferItems(const pb::Amount& need, OptionName name_of, Resources& resources) {
   const std::string& name = need.name();
   if (name == kGpuResource) {
     if (absl::Status found = DetectGpus(OwnEnvironment(), resources); !found.ok()) return found;
@@ -60,11 +60,11 @@ absl::Status OfferItems(const pb::Amount& need, Resources& resources) {
   const auto offered = resources.items.find(name);
   const size_t count = offered == resources.items.end() ? 0 : offered->second.size();
   if (count >= need.count()) return absl::OkStatus();
-  const std::string option = absl::StrCat("--need ", name, "=", need.count(), ": ");
+  const std::string option = absl::StrCat(name_of("--need"), " ", name, "=", need.count(), ": ");
   if (count > 0) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(option, "this machine offers only ", count,
-                     "; lower --need, or name more items with --offer"));
+    return absl::InvalidArgumentError(absl::StrCat(option, "this machine offers only ", count,
+                                                   "; lower ", name_of("--need"),
+                                                   ", or name more items with --offer"));
   }
   return absl::InvalidArgumentError(
       absl::StrCat(option, "this machine offers no ", name, "; name its items, as in --offer ",
@@ -91,10 +91,10 @@ absl::Status LocalWorker::AddOffers(const std::vector<std::string>& offers) {
   return absl::OkStatus();
 }
 
-absl::Status LocalWorker::Offer(const pb::Needs& needs) {
-  absl::Status fits = OfferMemory(needs, resources);
+absl::Status LocalWorker::Offer(const pb::Needs& needs, OptionName name_of) {
+  absl::Status fits = OfferMemory(needs, name_of, resources);
   for (const pb::Amount& need : needs.items()) {
-    if (fits.ok()) fits = OfferItems(need, resources);
+    if (fits.ok()) fits = OfferItems(need, name_of, resources);
   }
   return fits;
 }

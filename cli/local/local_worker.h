@@ -20,7 +20,7 @@ struct LocalWorker {
   absl::Status FitTo(const RunOptions& options);
   // These two steps of FitTo add the items of --offer, and then the memory and items for the needs.
   absl::Status AddOffers(const std::vector<std::string>& offers);
-  absl::Status Offer(const pb::Needs& needs);
+  absl::Status Offer(const pb::Needs& needs, OptionName name_of = AsTyped);
 };
 
 }  // namespace fanmill::cli

@@ -208,7 +208,7 @@ std::unique_ptr<Carrier> LocalSite::NewCarrier(Delivery& delivery) {
 absl::Status FitWorker(const Project& project, cli::LocalWorker& worker, LocalSite& site) {
   for (const Settings& settings : project.pipeline.settings) {
     const uint32_t cpus = CpusOf(settings.spec.needs());
-    std::string why = InTermsOfKeys(std::string(worker.Offer(settings.spec.needs()).message()));
+    std::string why(worker.Offer(settings.spec.needs(), KeyName).message());
     if (cpus > worker.slots)
       why = absl::StrCat("a task needs ", cpus, " cpus, but the run has only ", worker.slots,
                          "; lower 'cpus', or add -j ", cpus);

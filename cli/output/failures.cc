@@ -188,10 +188,10 @@ bool Failures::Wants(const client::Result& result) const {
          (example_keys_.size() < kFailureGroupsMax && !example_keys_.contains(ExampleKey(result)));
 }
 
-std::string FailureText(const client::Result& result) {
+std::string FailureText(const client::Result& result, OptionName name_of) {
   const bool guesses = result.note != pb::OVER_MEMORY;
-  return CauseText(WhyFailed(StatusName(result.status), result.code, guesses), result.status,
-                   result.attempt, OwnError(result));
+  return CauseText(WhyFailed(StatusName(result.status), result.code, guesses, name_of("--timeout")),
+                   result.status, result.attempt, OwnError(result));
 }
 
 void Failures::Add(const client::Result& result, const std::string& command, uint64_t number,

@@ -13,6 +13,7 @@
 
 #include "cli/output/task_words.h"
 #include "lib/client/result_reader.h"
+#include "lib/command/option_name.h"
 #include "lib/details/causes.h"
 
 namespace fanmill::cli {
@@ -38,7 +39,7 @@ struct FailureGroup {
 std::string CauseLine(const FailureCause& cause, const TaskWords& words);
 
 // Returns "exit code 1: No such file", fit for a terminal.
-std::string FailureText(const client::Result& result);
+std::string FailureText(const client::Result& result, OptionName name_of = AsTyped);
 
 class Failures {
  public:

@@ -13,15 +13,12 @@
 
 #include "absl/status/status.h"
 #include "lib/client/cluster.h"
+#include "lib/command/option_name.h"
 
 namespace fanmill::client {
 
 // The given options with their values as a user types them, such as {"--memory", {"8G,32G"}}.
 using BatchTerms = std::map<std::string, std::vector<std::string>>;
-
-// Returns the name under which the user knows an option such as "--not-on", for an error.
-using OptionName = std::string (*)(const std::string& option);
-inline std::string AsTyped(const std::string& option) { return option; }
 
 class TermWriter;
 

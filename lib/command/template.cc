@@ -13,22 +13,22 @@ namespace {
 
 constexpr char kNoWords[] = "the command is empty: no program to run";
 constexpr char kOpenError[] =
-    "COMMAND ends inside quotes or brackets, so the value cannot be appended; close them, or write "
+    " ends inside quotes or brackets, so the value cannot be appended; close them, or write "
     "{} where the value belongs";
 constexpr char kNoWordError[] =
-    "COMMAND ends where a shell takes no further argument, so the value cannot be appended; write "
+    " ends where a shell takes no further argument, so the value cannot be appended; write "
     "{} where the value belongs, or add -I{} to leave it out";
 constexpr char kDollarError[] =
-    "COMMAND contains a $ before {#} or {%}, which Fanmill replaces with a number. For the shell's "
+    " contains a $ before {#} or {%}, which Fanmill replaces with a number. For the shell's "
     "number of arguments, write $#";
 
 std::string CodeError(const CodePlace& place) {
-  return std::string("COMMAND puts a value ") + place.name +
+  return std::string(" puts a value ") + place.name +
          ", where the shell could run part of it as code. " + place.advice;
 }
 
 std::string NumberError(const std::string& text) {
-  return "COMMAND puts '" + Printable(text, kTypedBytesShown) +
+  return " puts '" + Printable(text, kTypedBytesShown) +
          "' inside $(( )), where the shell could run it as code; only whole numbers are allowed "
          "there";
 }
@@ -141,8 +141,9 @@ std::optional<size_t> ScriptAt(const std::vector<std::string>& words) {
   return std::nullopt;
 }
 
-Template::Template(const Recipe& recipe)
-    : shell_(recipe.shell),
+Template::Template(const Recipe& recipe, std::string subject)
+    : subject_(std::move(subject)),
+      shell_(recipe.shell),
       packed_(recipe.packed),
       appends_(recipe.replace.empty()),
       error_(WhyNot(recipe.words)) {
@@ -167,9 +168,10 @@ void Template::CheckScript(const std::vector<Piece>& pieces) {
     if (IsValue(piece) && context.TakesNumber()) {
       numbers_.push_back(std::get<Placeholder>(piece));
     } else if (IsValue(piece) && context.RunsValue() != nullptr) {
-      error_ = CodeError(*context.RunsValue());
+      error_ = subject_ + CodeError(*context.RunsValue());
     }
-    if (is_number && context.IsBehindDollar() && !context.IsQuoted()) error_ = kDollarError;
+    if (is_number && context.IsBehindDollar() && !context.IsQuoted())
+      error_ = subject_ + kDollarError;
     context.Read(text == nullptr ? "v" : *text);
   }
   if (!shell_) return;
@@ -177,9 +179,9 @@ void Template::CheckScript(const std::vector<Piece>& pieces) {
   const bool takes_no_word = context.IsBehindSubshell() || (text != nullptr && TakesNoWord(*text));
   context.Read(" ");  // before what is added at the end
   const bool ends = context.IsWhole() || context.IsComment();
-  if (takes_no_word) append_error_ = kNoWordError;
-  if (!ends) append_error_ = kOpenError;
-  if (context.RunsValue() != nullptr) append_error_ = CodeError(*context.RunsValue());
+  if (takes_no_word) append_error_ = subject_ + kNoWordError;
+  if (!ends) append_error_ = subject_ + kOpenError;
+  if (context.RunsValue() != nullptr) append_error_ = subject_ + CodeError(*context.RunsValue());
   if (context.IsComment()) appends_ = false;
 }
 
@@ -200,7 +202,7 @@ Expanded Template::Expand(std::optional<std::string_view> payload, uint64_t task
   }
   for (const Placeholder& number : numbers_) {
     const std::string text = Text(number, task, Quoting::kNone);
-    if (!IsWholeNumber(text)) return {{}, NumberError(text)};
+    if (!IsWholeNumber(text)) return {{}, subject_ + NumberError(text)};
   }
   const bool append = appends_ && payload.has_value();
   if (append && !append_error_.empty()) return {{}, append_error_};

@@ -30,7 +30,8 @@ std::optional<size_t> ScriptAt(const std::vector<std::string>& words);
 
 class Template {
  public:
-  explicit Template(const Recipe& recipe);
+  // Errors call the command `subject`.
+  explicit Template(const Recipe& recipe, std::string subject = "COMMAND");
 
   // A task without a payload (nullopt) has no values; where one is asked for, it is empty. A value
   // or template with a NUL byte is an error, as is a command of no words, and a payload that is not
@@ -74,6 +75,7 @@ class Template {
   std::vector<std::string> Argv(const Task& task, bool append) const;
   std::vector<std::string> ScriptArgv(const Task& task, bool append) const;
 
+  std::string subject_;
   bool shell_;
   bool packed_;
   bool appends_;              // when there are values

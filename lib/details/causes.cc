@@ -103,7 +103,8 @@ std::vector<FailureCause> CausesOf(const pb::BatchDetails& details) {
   return causes;
 }
 
-std::string WhyFailed(std::string_view status, int32_t code, bool guesses) {
+std::string WhyFailed(std::string_view status, int32_t code, bool guesses,
+                      const std::string& timeout_name) {
   const std::string number = std::to_string(code);
   if (status == "failed") {
     const bool killed = code == kShellSignalBase + SIGKILL;
@@ -116,7 +117,7 @@ std::string WhyFailed(std::string_view status, int32_t code, bool guesses) {
            (name == nullptr ? "" : std::string(" (SIG") + name + ")") +
            (code == SIGKILL && guesses ? ", probably because memory ran out" : "");
   }
-  if (status == "timed_out") return "stopped after its --timeout";
+  if (status == "timed_out") return "stopped after its " + timeout_name;
   if (status == "not_started") return "could not start";
   if (status == "lost") return "given up";
   return std::string(status);

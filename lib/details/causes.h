@@ -48,7 +48,8 @@ std::vector<FailureCause> CausesOf(const pb::BatchDetails& details);
 
 // Returns FailureCause::why. `status`: as StatusName returns it. `guesses`: it names a lack of
 // memory as the likely cause of SIGKILL.
-std::string WhyFailed(std::string_view status, int32_t code, bool guesses = true);
+std::string WhyFailed(std::string_view status, int32_t code, bool guesses = true,
+                      const std::string& timeout_name = "--timeout");
 
 }  // namespace fanmill
 

@@ -17,19 +17,19 @@ namespace {
 constexpr size_t kErrorBytesMax = 2000;
 
 // Returns the error, or "" if the option accepts the values.
-std::string CheckValues(const Option& option, Option::Values& values) {
+std::string CheckValues(const Option& option, Option::Values& values, OptionName name) {
   for (std::string& value : values) {
     for (const ValueCheck& check : option.checks) {
       const std::string why = check(value);
-      if (!why.empty()) return absl::StrCat(option.Name(), ": ", why);
+      if (!why.empty()) return absl::StrCat(name(option.Name()), ": ", why);
     }
   }
   const bool too_many = option.takes == Option::Takes::kOneValue && values.size() > 1;
-  return too_many ? option.Name() + " is given more than once" : "";
+  return too_many ? name(option.Name()) + " is given more than once" : "";
 }
 
 // Returns false at the first option that leads to a reply or an error.
-bool TakeValues(const CommandSpec& command, SortedWords& words, Parsed& parsed) {
+bool TakeValues(const CommandSpec& command, SortedWords& words, OptionName name, Parsed& parsed) {
   for (const auto& option : command.options) {
     Option::Values& values = words.values[option.get()];
     if (values.empty() && !option->variable.empty()) {
@@ -38,7 +38,7 @@ bool TakeValues(const CommandSpec& command, SortedWords& words, Parsed& parsed) 
     }
     option->is_given = !values.empty();
     if (!option->is_given) continue;
-    parsed.error = CheckValues(*option, values);
+    parsed.error = CheckValues(*option, values, name);
     if (!parsed.error.empty()) return false;
     if (option->store) option->store(values);
     if (option->reply) {
@@ -55,16 +55,17 @@ bool IsGiven(const CommandSpec& command, const char* name) {
 }
 
 // Returns the error, or "" if the given options go together.
-std::string CheckCombination(const CommandSpec& command) {
+std::string CheckCombination(const CommandSpec& command, OptionName name) {
   for (const auto& option : command.options) {
-    if (option->is_required && !option->is_given) return option->Name() + " is missing";
+    if (option->is_required && !option->is_given) return name(option->Name()) + " is missing";
     if (!option->is_given) continue;
     for (const Option* other : option->needed) {
-      if (!other->is_given) return absl::StrCat(option->Name(), " requires ", other->Name());
+      if (!other->is_given)
+        return absl::StrCat(name(option->Name()), " requires ", name(other->Name()));
     }
     for (const Option* other : option->excluded) {
       if (!other->is_given) continue;
-      return absl::StrCat(option->Name(), " cannot be combined with ", other->Name());
+      return absl::StrCat(name(option->Name()), " cannot be combined with ", name(other->Name()));
     }
   }
   return "";
@@ -72,7 +73,7 @@ std::string CheckCombination(const CommandSpec& command) {
 
 }  // namespace
 
-Parsed Parse(CommandSpec& program, std::vector<std::string> words) {
+Parsed Parse(CommandSpec& program, std::vector<std::string> words, OptionName name) {
   SortedWords sorted = SortWords(program, std::move(words));
   Parsed parsed{sorted.chosen, "", sorted.error, ""};
   const std::vector<std::string>& unknown = sorted.unknown;
@@ -85,7 +86,7 @@ Parsed Parse(CommandSpec& program, std::vector<std::string> words) {
   std::vector<const CommandSpec*> levels = {&program};
   if (parsed.chosen != &program) levels.push_back(parsed.chosen);
   for (const CommandSpec* level : levels) {
-    if (!TakeValues(*level, sorted, parsed)) return parsed;
+    if (!TakeValues(*level, sorted, name, parsed)) return parsed;
   }
   for (const CommandSpec* level : levels) {
     const bool is_complete = IsGiven(*level, "--help");
@@ -94,7 +95,7 @@ Parsed Parse(CommandSpec& program, std::vector<std::string> words) {
     return parsed;
   }
   for (const CommandSpec* level : levels) {
-    parsed.error = CheckCombination(*level);
+    parsed.error = CheckCombination(*level, name);
     if (!parsed.error.empty()) return parsed;
   }
   if (lacks_command) {

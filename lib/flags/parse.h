@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/command/option_name.h"
 #include "lib/flags/command_spec.h"
 
 namespace fanmill {
@@ -22,7 +23,7 @@ struct Parsed {
 
 // Checks the words and the environment, and writes the values to the targets of the options.
 // `words` lacks the name of the program. A program with subcommands needs one of them.
-Parsed Parse(CommandSpec& program, std::vector<std::string> words);
+Parsed Parse(CommandSpec& program, std::vector<std::string> words, OptionName name = AsTyped);
 
 // Returns the advice that ends an error message: a similar option, or where the help is.
 std::string WhatToDo(const CommandSpec& command, const std::string& unknown_word);

@@ -15,11 +15,11 @@
 namespace fanmill {
 namespace {
 
-std::string Sentence(const std::string& path, const char* option, std::string_view why) {
-  return absl::StrCat("could not use the ", option, " directory ", path, ": ", std::string(why));
+std::string Sentence(const std::string& path, DirectoryNames names, std::string_view why) {
+  return absl::StrCat("could not use the ", names.noun, " ", path, ": ", std::string(why));
 }
 
-std::string WithOption(const char* option) { return absl::StrCat(" with --", option, " DIR"); }
+std::string WithOption(DirectoryNames names) { return absl::StrCat(" with ", names.setting); }
 
 const char* WhatToDo(int error) {
   switch (error) {
@@ -53,28 +53,28 @@ std::string EntryOfOthers(const std::string& path) {
 }  // namespace
 
 absl::Status UnusableState(const std::string& path, std::string_view why) {
-  return absl::UnavailableError(Sentence(path, "state", why));
+  return absl::UnavailableError(Sentence(path, {}, why));
 }
 
-absl::Status UnusableState(const std::string& path, int error, const char* option) {
+absl::Status UnusableState(const std::string& path, int error, DirectoryNames names) {
   return absl::UnavailableError(
-      Sentence(path, option, ErrorText(error) + WhatToDo(error) + WithOption(option)));
+      Sentence(path, names, ErrorText(error) + WhatToDo(error) + WithOption(names)));
 }
 
-absl::Status CheckOwnDirectory(const std::string& path, MadeFor made_for, const char* option) {
+absl::Status CheckOwnDirectory(const std::string& path, MadeFor made_for, DirectoryNames names) {
   struct stat link = {};  // its owner can exchange the directory as well
   struct stat directory = {};
   if (lstat(path.c_str(), &link) != 0 || stat(path.c_str(), &directory) != 0) {
-    return UnusableState(path, errno, option);
+    return UnusableState(path, errno, names);
   }
-  if (!S_ISDIR(directory.st_mode)) return UnusableState(path, ENOTDIR, option);
+  if (!S_ISDIR(directory.st_mode)) return UnusableState(path, ENOTDIR, names);
   for (const uid_t owner : {link.st_uid, directory.st_uid}) {
     if (IsTrusted(owner)) continue;
     return absl::InvalidArgumentError(
-        Sentence(path, option,
+        Sentence(path, names,
                  absl::StrCat("it belongs to ", UserName(owner), ", who could run commands as ",
                               UserName(geteuid()), " there; choose a directory of your own",
-                              WithOption(option))));
+                              WithOption(names))));
   }
   const mode_t others = directory.st_mode & (S_IWGRP | S_IWOTH);
   if (others == 0) return absl::OkStatus();
@@ -84,19 +84,19 @@ absl::Status CheckOwnDirectory(const std::string& path, MadeFor made_for, const 
     if (stranger.empty()) return absl::OkStatus();
     chmod(path.c_str(), mode);  // so that the next start looks again
     return absl::InvalidArgumentError(
-        Sentence(path, option,
+        Sentence(path, names,
                  absl::StrCat("other users can write to it, and ", stranger,
                               " belongs to one of them; remove that, or choose another directory",
-                              WithOption(option))));
+                              WithOption(names))));
   }
   return absl::InvalidArgumentError(Sentence(
-      path, option,
+      path, names,
       "other users can write to it, and could run commands as you; " +
           (directory.st_uid == geteuid() ? "to prevent that: chmod go-w " + ShellQuote(path)
-                                         : "choose a directory of your own" + WithOption(option))));
+                                         : "choose a directory of your own" + WithOption(names))));
 }
 
-absl::Status MakeOwnDirectory(const std::string& path, MadeFor made_for, const char* option) {
+absl::Status MakeOwnDirectory(const std::string& path, MadeFor made_for, DirectoryNames names) {
   std::filesystem::path made;
   for (const std::filesystem::path& part : std::filesystem::path(path)) {
     made /= part;
@@ -104,10 +104,10 @@ absl::Status MakeOwnDirectory(const std::string& path, MadeFor made_for, const c
       // Where we may not look we may still pass: whether it is there shows further down.
       const int error = errno;
       std::error_code ignored;
-      if (!std::filesystem::is_directory(made, ignored)) return UnusableState(path, error, option);
+      if (!std::filesystem::is_directory(made, ignored)) return UnusableState(path, error, names);
     }
   }
-  return CheckOwnDirectory(path, made_for, option);
+  return CheckOwnDirectory(path, made_for, names);
 }
 
 }  // namespace fanmill

@@ -6,7 +6,6 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "lib/files/paths.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
@@ -16,11 +15,10 @@
 namespace fanmill {
 
 absl::Status PackCache::Open() const {
-  absl::Status made = MakeOwnDirectory(std::string(FolderOf(folder_)));
-  if (made.ok()) made = MakeOwnDirectory(folder_);
-  if (made.ok()) return made;
-  return absl::UnavailableError(absl::StrReplaceAll(
-      made.message(), {{"state directory", "cache"}, {"--state DIR", "$FANMILL_CACHE"}}));
+  const DirectoryNames names = {"cache", "$FANMILL_CACHE"};
+  absl::Status made = MakeOwnDirectory(std::string(FolderOf(folder_)), MadeFor::kAnything, names);
+  if (made.ok()) made = MakeOwnDirectory(folder_, MadeFor::kAnything, names);
+  return made.ok() ? made : absl::UnavailableError(made.message());
 }
 
 std::string PackCache::PathFor(std::span<const TarMember> members, const std::string& kind) const {

@@ -12,6 +12,11 @@ FAULTS = [
     (stage("a", sned="in"), 4, "did you mean 'send'"),
     (stage("a", send=1), 4, "'send' must be"),
     (stage("a", timeout="soon"), 4, "timeout"),
+    (stage("a", timeout="COMMAND --x :::"), 4, ": timeout 'COMMAND --x :::' is not"),
+    (stage("a", retries="COMMAND"), 4, ": retries: 'COMMAND' is not"),
+    (stage("a", array="COMMAND"), 1, "invalid array 'COMMAND'"),
+    (stage("a", ": $(({}))", values=["COMMAND"]), 3, "'run' puts 'COMMAND' inside"),
+    (stage("a", ": {x}", values=["COMMAND", 1], header=True), 3, "columns are: COMMAND"),
     (stage("a", env="UNSET"), 4, "'UNSET'"),
     (stage('a"b'), 2, "invalid name"),
     (stage("a") * 2, 5, "'a' already exists in line 1"),
@@ -71,6 +76,15 @@ class BadInputTest(PipelineTest):
                     self.assertEqual(self.pipeline(verb, code=2), "")
                     self.assertIn(f"{self.file}:{line}: ", self.stderr)
                     self.assertIn(message, self.stderr)
+
+    def test_a_message_keeps_the_words_of_the_user(self):
+        self.begin(stage("a", ": {1}", csv=True, **{"arg-file": "COMMANDS --x.csv"}),
+                   """echo '"x"y,1' >'COMMANDS --x.csv'""")
+        self.pipeline("plan", code=2)
+        self.assertIn("COMMANDS --x.csv", self.stderr)
+        self.begin(stage("a", "echo 'raise its --timeout' >&2; false"))
+        self.pipeline("run", code=1)
+        self.assertIn("exit code 1: raise its --timeout", self.stderr)
 
     def test_unusual_and_large_files_are_accepted(self):
         for text, tasks in ACCEPTED:

@@ -11,7 +11,6 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "lib/files/paths.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
@@ -96,10 +95,8 @@ absl::Status WorkRoot::Open() {
   std::error_code error;
   const std::string work = fs::absolute(cache_, error).string() + "/work";
   for (const std::string& folder : {cache_, work}) {
-    const absl::Status made = MakeOwnDirectory(folder);
-    if (made.ok()) continue;
-    return absl::UnavailableError(absl::StrReplaceAll(
-        made.message(), {{"state directory", "cache"}, {"--state DIR", kOtherCache}}));
+    const absl::Status made = MakeOwnDirectory(folder, MadeFor::kAnything, {"cache", kOtherCache});
+    if (!made.ok()) return absl::UnavailableError(made.message());
   }
   RemoveThoseOfTheDead();
   const std::string path =

@@ -141,7 +141,7 @@ absl::Status WriteExecutable(const std::string& path, const std::string& text) {
 }
 
 absl::Status MakeSharedDirectory(const std::string& path) {
-  return MakeOwnDirectory(path, MadeFor::kAnything, "shared");
+  return MakeOwnDirectory(path, MadeFor::kAnything, {"shared directory", "--shared DIR"});
 }
 
 absl::StatusOr<std::string> PrepareNodes(const JobPlan& plan, const std::string& key_file,

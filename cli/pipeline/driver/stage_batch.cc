@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "cli/base/command.h"
 #include "cli/batch/steering.h"
 #include "cli/fleet/jobs/jobs_view.h"
 #include "cli/output/failures.h"
+#include "cli/pipeline/file/keys.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
 #include "lib/core/size_text.h"
@@ -200,11 +200,11 @@ class StageBatch::Reader {
                           (spec_.has_files() || spec_.software().has_files())) ||
                          (result.status == pb::CANCELLED && is_cancel_ours_) ||
                          spec_.group() != batch_.context_.run;
-    return {repeats ? absl::StatusCode::kDataLoss : absl::StatusCode::kInvalidArgument,
-            absl::StrReplaceAll(cli::FailureText(result), {{"its --timeout", "its timeout"}}) +
-                (result.note == pb::LACKS_FILES && !spec_.has_files()
-                     ? " (in a pipeline, remove scratch = false)"
-                     : "")};
+    return {
+        repeats ? absl::StatusCode::kDataLoss : absl::StatusCode::kInvalidArgument,
+        cli::FailureText(result, KeyName) + (result.note == pb::LACKS_FILES && !spec_.has_files()
+                                                 ? " (in a pipeline, remove scratch = false)"
+                                                 : "")};
   }
 
   // A worker's clock may differ from the driver's, so the batch's start is the better origin.

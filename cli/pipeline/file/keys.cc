@@ -12,7 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "cli/base/caller_variables.h"
 #include "cli/base/shell_script.h"
 #include "cli/base/software.h"
@@ -282,13 +282,14 @@ absl::StatusOr<Words> Keys::Options() const {
 
 absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options,
                                             cli::BatchOptions& batch) const {
+  batch.name_of = KeyName;
   const auto variables = std::ranges::find_if(
       options, [](const std::string& each) { return each.starts_with(kScriptVariable); });
   if (variables != options.begin()) {
     CommandSpec submit("", "");
     batch.AddTo(submit);
     batch.AddClusterOptionsTo(submit);
-    const Parsed parsed = Parse(submit, {options.begin(), variables});
+    const Parsed parsed = Parse(submit, {options.begin(), variables}, KeyName);
     if (!parsed.error.empty()) return OptionFault(parsed.error);
   }
   const std::string& name = pipeline_.stages[stage].name;
@@ -336,21 +337,18 @@ absl::Status Keys::WriteSoftware(cli::BatchOptions& batch, Settings& settings) c
                                  "cannot supply the software of its own pipeline"));
 }
 
-// The message names its option first.
+// The fault is on the line of the first key that the message names.
 absl::Status Keys::OptionFault(const std::string& message) const {
-  const size_t begin = std::min(message.find("--"), message.size() - 2) + 2;
-  return Fault(message.substr(begin, message.find_first_of(" :,;", begin) - begin),
-               InTermsOfKeys(message));
+  const Words words = absl::StrSplit(message, absl::ByAnyChar(" :,;"));
+  const auto key = std::ranges::find_first_of(words, keys_, {}, {}, &Key::name);
+  return Fault(key == words.end() ? "" : *key, message);
 }
 
-std::string InTermsOfKeys(std::string_view message) {
-  return absl::StrReplaceAll(" " + std::string(message), {{"COMMAND", "'run'"},
-                                                          {" --", " "},
-                                                          {" --offer", " --offer"},
-                                                          {"-a FILE", "arg-file"},
-                                                          {"-a needs", "arg-file needs"},
-                                                          {":::", "list of values"}})
-      .substr(1);
+std::string KeyName(const std::string& option) {
+  if (option == "COMMAND") return "'run'";
+  if (option == "--shell") return "run =";
+  if (option == ":::") return "list of values";
+  return option == "-a" ? "arg-file" : option.substr(2);
 }
 
 absl::Status CleanPattern(const std::string& folder, bool may_leave, std::string& pattern) {

@@ -55,8 +55,8 @@ class Keys {
   std::vector<Key> keys_;
 };
 
-// Turns a message about the command line of `submit` into one about keys.
-std::string InTermsOfKeys(std::string_view message);
+// The OptionName of a pipeline: returns the key for a word of the command line of `submit`.
+std::string KeyName(const std::string& option);
 
 // Removes "." and empty parts, but keeps a final slash. Only with `may_leave` may the path lead
 // outside the folder.

@@ -92,7 +92,7 @@ class TaskMaker {
                     : row.cost;
     key = "run";
     Expanded command = command_.Expand(task.payload, 1, 1);
-    if (!command.error.empty()) return absl::InvalidArgumentError(InTermsOfKeys(command.error));
+    if (!command.error.empty()) return absl::InvalidArgumentError(command.error);
     const auto expand = [&](const Words& words) {
       return ExpandPaths({words.begin(), words.end()}, recipe_, task.payload, 1,
                          ValuesAre::kLiteralInPatterns);
@@ -130,7 +130,7 @@ class TaskMaker {
   const Stage& stage_;
   const pb::Spec& spec_;
   const Recipe recipe_ = RecipeOf(spec_);
-  const Template command_{recipe_};
+  const Template command_{recipe_, "'run'"};
   std::set<size_t> used_;  // the indexes of values; SIZE_MAX stands for all
 };
 
@@ -153,8 +153,7 @@ absl::StatusOr<std::deque<NewTask>> TasksOfStage(Definition& pipeline, uint32_t 
   pb::Spec& spec = settings.has_scratch() ? settings.spec : copy;
   absl::StatusOr<std::deque<ValueRow>> rows = ReadRows(stage, matches, room, spec);
   if (!rows.ok() || rows->size() > room) {
-    const std::string why =
-        rows.ok() ? kTooManyTasks : InTermsOfKeys(std::string(rows.status().message()));
+    const std::string why = rows.ok() ? kTooManyTasks : std::string(rows.status().message());
     return pipeline.Fault(stage.LineOf(why.starts_with("'run'") ? "run" : ""),
                           absl::StrCat("stage '", stage.name, "': ", why));
   }

@@ -63,8 +63,8 @@ void Graph::BeginStage(uint32_t index) {
     stage_faults_.emplace(
         index, pipeline_.Fault(stage.LineOf(key), absl::StrCat("stage '", stage.name, "': ", why)));
   };
-  const Template script({{stage.run}, true, "{}", false, {}});
-  if (!script.error().empty()) refuse("run", InTermsOfKeys(script.error()));
+  const Template script({{stage.run}, true, "{}", false, {}}, KeyName("COMMAND"));
+  if (!script.error().empty()) refuse("run", script.error());
   for (const Use use : {Use::kSend, Use::kWatch}) {
     for (std::string word : use == Use::kSend ? stage.ties.sent : stage.ties.watched) {
       if (!IsOpen(word) && word != "." && std::ranges::count(stage.ties.returned, word) > 0) {
