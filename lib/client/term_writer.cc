@@ -212,6 +212,9 @@ void TermWriter::WriteVariables(pb::Spec& spec) {
   for (const std::string& old : std::exchange(*spec.mutable_env(), {})) {
     if (std::ranges::count(values_, name_of(old), name_of) == 0) spec.add_env(old);
   }
+  for (const std::string& old : std::exchange(*spec.mutable_weak_env(), {})) {  // R200
+    if (std::ranges::count(values_, name_of(old), name_of) == 0) spec.add_weak_env(old);
+  }
   for (const std::string& variable : values_) {
     if (variable.find('=') != std::string::npos && variable[0] != '=') {
       spec.add_env(variable);

@@ -2,6 +2,7 @@
 """Workers and `fanmill run` give each task its CPUs, memory and GPUs, and enforce the memory."""
 import collections
 import json
+import os
 import pathlib
 import time
 
@@ -41,6 +42,23 @@ class Cases:
         (self.folder / "grow.py").write_text(GROW)
         done = self.batch("--memory", "30M", "python3", "-S", "grow.py", ":::", *[10] * 11, code=1)
         self.assertRegex(done.stderr, r"11 tasks \(.*\): killed by signal 9 \(SIGKILL\): fanmill: ")
+
+    def test_env_wins_over_the_defaults_of_a_command_and_of_a_tool(self):  # R165
+        given = ["--scratch", "--cpus", 1, "--env", "TMPDIR=/big", "--env", "OMP_NUM_THREADS=7"]
+        self.assertEqual(self.batch(*given, "printenv", "TMPDIR", ":::", "OMP_NUM_THREADS").stdout,
+                         "/big\n7\n")
+        tool = 'echo ready 1; read _ id _; printf "ok $id ${#TMPDIR}\\n$TMPDIR"; cat >/dev/null'
+        self.assertEqual(self.batch(*given, "--tool", "sh", "-c", tool, ":::", 1).stdout, "/big\n")
+
+    def test_open_mpi_binds_no_ranks_of_a_task_with_a_part_of_the_host(self):  # R165
+        four, five = "OMPI_MCA_hwloc_base_binding_policy", "PRTE_MCA_hwloc_default_binding_policy"
+        show = ["--shell", f"echo ${four},${five} # {{}}", ":::", 1]
+        self.assertEqual(self.batch(*show).stdout, ",\n")
+        for cpus in 1, 2:
+            policy = "none" if cpus < os.cpu_count() else ""
+            self.assertEqual(self.batch("--cpus", cpus, *show).stdout, f"{policy},{policy}\n")
+            self.assertEqual(self.batch("--cpus", cpus, "--env", f"{four}=core", *show).stdout,
+                             f"core,{policy}\n")
 
     def test_no_gpu_is_in_two_tasks_at_once(self):  # R165
         used = self.batch("--need", "gpu=1", "--array", "1-20", "--shell", USE_GPU).stdout.split()

@@ -1,5 +1,7 @@
 #include "worker/exec/grant.h"
 
+#include <unistd.h>
+
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -12,23 +14,37 @@
 namespace fanmill {
 namespace {
 
+// Sets the variable unless the batch does. A tool of the worker gets no variables of the batch.
+void SetDefault(const pb::Spec& spec, const std::string& name, const std::string& value,
+                Variables& task) {
+  if (!HasCommand(spec.handler()) || !FindVariable(spec.env(), name).has_value())
+    SetVariable(task, name, value);
+}
+
+void DescribeCpus(const pb::Spec& spec, uint32_t cpus, Variables& task) {
+  for (const char* name : {"FANMILL_CPUS", "OMP_NUM_THREADS"})
+    SetDefault(spec, name, std::to_string(cpus), task);
+  // Each mpirun would bind its ranks to the host's first cores, even outside its affinity mask.
+  static const int64_t cpus_of_host = sysconf(_SC_NPROCESSORS_ONLN);
+  if (cpus >= cpus_of_host) return;
+  for (const char* name : kMpiBindingVariables) {
+    if (!FindVariable(task, name).has_value()) SetVariable(task, name, "none");
+  }
+}
+
 Command WithTaskVariables(Command command, const RunTasks& work,
                           const Variables& worker_environment) {
   if (work.workplace != nullptr) {
     command.stdin_fd = work.workplace->stdin_fd;
     for (const std::string& entry : work.workplace->env) {
       const size_t equals = entry.find('=');
-      SetVariable(command.env, entry.substr(0, equals), entry.substr(equals + 1));
+      const std::string name = entry.substr(0, equals), value = entry.substr(equals + 1);
+      name.starts_with("FANMILL_") ? SetVariable(command.env, name, value)
+                                   : SetDefault(*work.spec, name, value, command.env);
     }
   }
   if (work.grant == nullptr) return command;
-  for (const char* name : {"FANMILL_CPUS", "OMP_NUM_THREADS"}) {
-    // A tool of the worker gets no variables of the batch.
-    const bool is_set =
-        HasCommand(work.spec->handler()) && FindVariable(work.spec->env(), name).has_value();
-    if (work.grant->cpus == 0 || is_set) continue;
-    SetVariable(command.env, name, std::to_string(work.grant->cpus));
-  }
+  if (work.grant->cpus != 0) DescribeCpus(*work.spec, work.grant->cpus, command.env);
   command.memory_bytes = work.grant->memory_bytes;
   if (work.grant->memory_bytes != 0) {
     SetVariable(command.env, "FANMILL_MEMORY", std::to_string(work.grant->memory_bytes));

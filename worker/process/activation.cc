@@ -53,14 +53,17 @@ Command InContainer(Command command, const Activation& software, const Variables
   for (const std::string& entry : task) {
     const std::string name = entry.substr(0, entry.find('='));
     if (DescribesTask(name)) SetVariable(command.env, name, entry.substr(name.size() + 1));
-    const bool enters = DescribesTask(name) || name == "TMPDIR" || name == "HOME" ||
-                        FindVariable(software.batch_env, name).has_value();
+    const bool is_given = FindVariable(software.batch_env, name).has_value();
+    const bool is_default = !is_given && std::count(std::begin(kMpiBindingVariables),
+                                                    std::end(kMpiBindingVariables), name) > 0;
+    const bool enters =
+        is_given || is_default || DescribesTask(name) || name == "TMPDIR" || name == "HOME";
     if (!enters) continue;
     if (!IsNameForShell(name)) {
       AppendShellWord(odd_entries, entry);
       continue;
     }
-    const bool is_weak = std::ranges::count(software.weak_names, name) > 0;
+    const bool is_weak = is_default || std::ranges::count(software.weak_names, name) > 0;
     setup += is_weak ? "; [ ${" + name + "+1} ] || export" : "; export";
     AppendShellWord(setup, entry);
   }

@@ -10,6 +10,10 @@
 
 namespace fanmill {
 
+// These variables choose the cores for the ranks of Open MPI 4 and 5.
+inline constexpr const char* kMpiBindingVariables[] = {"OMPI_MCA_hwloc_base_binding_policy",
+                                                       "PRTE_MCA_hwloc_default_binding_policy"};
+
 struct Activation {
   // These entries win over those of the worker and the batch. A name without "=" removes a
   // variable.
