@@ -11,6 +11,7 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr Duration kPeekPatience = Seconds(1);  // Then another client may take the place.
+constexpr size_t kLastLanesMax = 16384;
 
 struct TaskPlace {
   const Lane* lane = nullptr;
@@ -44,7 +45,8 @@ void OutputReads::OnRequest(Instant now, PeerId from, const pb::OutputRequest& r
     reply.set_state(state);
     Reply(from, request.request(), std::move(reply), outbox);
   };
-  const auto [lane, chunk, index] = FindTask(mill_, lanes_, request);
+  const auto [holder, chunk, index] = FindTask(mill_, lanes_, request);
+  const Lane* const lane = LaneToAsk(holder, request);
   if (lane == nullptr) return reply_with(pb::OutputReply::NOT_RUNNING);
   if (lane->offer.revision < kRevisionSteering) {
     return reply_with(lane->Runs(chunk, index) ? pb::OutputReply::WORKER_TOO_OLD
@@ -79,6 +81,21 @@ void OutputReads::OnPeeked(uint64_t incarnation, const pb::OutputReply& peeked, 
   }
   Reply(found->second.client, found->second.request, peeked, outbox);
   reads_.erase(found);
+}
+
+// A cancelled batch has no chunks, but its tasks may still print while they stop.
+const Lane* OutputReads::LaneToAsk(const Lane* holder, const pb::OutputRequest& request) {
+  const std::pair task(request.batch(), request.task());
+  if (holder != nullptr) {
+    if (last_lanes_.size() == kLastLanesMax) last_lanes_.clear();  // Readers soon ask again.
+    last_lanes_[task] = holder->token;
+    return holder;
+  }
+  const Batch* const batch = mill_.Find(request.batch());
+  const auto last = last_lanes_.find(task);
+  if (batch == nullptr || !batch->life.cancelled() || last == last_lanes_.end()) return nullptr;
+  const auto lane = lanes_.all().find(last->second);
+  return lane == lanes_.all().end() ? nullptr : &lane->second;
 }
 
 void OutputReads::Reply(PeerId client, uint64_t request, pb::OutputReply reply,

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <utility>
 
 #include "ventilator/lanes/lanes.h"
 #include "ventilator/mill.h"
@@ -30,11 +31,14 @@ class OutputReads {
     Instant asked;
   };
 
+  const Lane* LaneToAsk(const Lane* holder, const pb::OutputRequest& request);
   void Reply(PeerId client, uint64_t request, pb::OutputReply reply, Outbox& outbox) const;
 
   Mill& mill_;
   const Lanes& lanes_;
   std::map<uint64_t, Read> reads_;  // by the `request` of the peek
+  // The token of the lane that got the last peek, by batch and task.
+  std::map<std::pair<uint32_t, uint64_t>, uint64_t> last_lanes_;
   uint64_t peeks_ = 0;
 };
 

@@ -34,6 +34,7 @@
 #include "lib/client/batch_terms.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/value_reader.h"
+#include "lib/command/live_output.h"
 #include "lib/command/template.h"
 #include "lib/core/count_text.h"
 #include "lib/core/handlers.h"
@@ -196,6 +197,7 @@ void DropStaleVariables(const pb::Spec& before, pb::Spec& spec) {
   const std::vector<std::string> all(spec.env().begin(), spec.env().end());
   spec.clear_env();
   for (const std::string& each : all) {
+    if (each == kLiveOutputEntry) continue;
     if (is_exec && IsSetByWorker(each, spec.needs()) && !IsSetByWorker(each, before.needs()))
       continue;
     const std::optional<std::string> kept =

@@ -1,28 +1,22 @@
 #include "cli/batch/task_log.h"
 
-#include <algorithm>
 #include <csignal>
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
-#include "cli/base/stdout.h"
+#include "cli/batch/live_printer.h"
 #include "cli/output/failures.h"
 #include "cli/output/follow.h"
-#include "cli/output/text_printer.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_follower.h"
-#include "lib/client/connection.h"
 #include "lib/client/outage.h"
 #include "lib/core/handlers.h"
-#include "lib/core/printable.h"
-#include "lib/journal/crc32c.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -30,41 +24,8 @@ namespace fanmill::cli {
 namespace {
 
 constexpr Duration kStoredWait = Millis(100);
-constexpr Duration kBusyPatience = Seconds(3);
 // A task that starts or ends just now is neither at its worker nor at the sink.
 constexpr int kLooksWithoutFollow = 3;
-
-// The start of a stream, by its size and checksum.
-struct StreamStart {
-  uint64_t size = 0;
-  uint32_t checksum = 0;
-
-  void Add(std::string_view bytes) {
-    size += bytes.size();
-    checksum = Crc32c(bytes, checksum);
-  }
-  friend bool operator==(const StreamStart&, const StreamStart&) = default;
-};
-
-// Removes from a stored stream the bytes that were printed while the task ran. It compares
-// checksums, because the sink names the attempt only after the last part of its output.
-class PrintedStream {
- public:
-  uint64_t size() const { return live_.size; }
-  void AddLive(std::string_view bytes) { live_.Add(bytes); }
-
-  // Returns false if the stored stream turns out to have another start.
-  bool Trim(std::string& stored, bool is_last) {
-    const size_t overlap = std::min<uint64_t>(stored.size(), live_.size - stored_.size);
-    stored_.Add(std::string_view(stored).substr(0, overlap));
-    stored.erase(0, overlap);
-    return stored_ == live_ || (stored_.size < live_.size && !is_last);
-  }
-
- private:
-  StreamStart live_;
-  StreamStart stored_;
-};
 
 class TaskLog {
  public:
@@ -73,10 +34,9 @@ class TaskLog {
         task_(task),
         position_(task.positions.ranges().begin()->first),
         follow_(follow),
-        printer_(words_, false),
+        printer_(cluster, task.batch(), position_, task.Text(),
+                 !task.status.progress.handler().empty() && IsTool(task.status.progress.handler())),
         outage_("the ventilator", std::bind_front(SayOutage, task.batch())) {
-    const std::string& handler = task.status.progress.handler();
-    words_.is_tool = !handler.empty() && IsTool(handler);
     ReadStoredFromStart();
   }
 
@@ -84,18 +44,18 @@ class TaskLog {
   absl::StatusOr<int> Print() {
     if (follow_) cluster_.SetPatience(client::kRetryPatience);
     for (int looks = 0; follow_ || looks < kLooksWithoutFollow;) {
-      const absl::StatusOr<pb::OutputReply> live = AskWorker();
-      const pb::OutputReply::State state = live.ok() ? live->state() : pb::OutputReply::NOT_RUNNING;
-      if (!live.ok() && !absl::IsUnavailable(live.status())) return live.status();
+      const auto live = PrintLive();
+      if (!live.ok()) return live.status();
+      const pb::OutputReply::State state = live->value_or(pb::OutputReply::NOT_RUNNING);
       if (state == pb::OutputReply::RUNNING) {
-        if (absl::Status printed = PrintLive(*live); !printed.ok()) return printed;
-        if (live->more()) continue;
+        live_at_ = Now();
         if (!follow_) return kExitOk;
       } else {
         const absl::StatusOr<std::optional<int>> code = PrintStored();
         if (!code.ok()) return code.status();
         if (code->has_value()) return **code;
-        if (!live.ok() && !follow_) return live.status();
+        if (!live->has_value() && !follow_)
+          return absl::UnavailableError("the ventilator does not reply; to wait, add -f");
         if (state == pb::OutputReply::NOT_RUNNING) {
           ++looks;
           live_at_ = Now();
@@ -103,7 +63,7 @@ class TaskLog {
           return goes_on;
         }
       }
-      WaitFor(pause_.Next());
+      WaitFor(printer_.NextPause());
     }
     if (task_.status.is_cancelled()) return OnBatchEnd(true);
     Say(absl::StrCat(task_.Text(), " is waiting; to wait for its output, add -f"));
@@ -111,46 +71,12 @@ class TaskLog {
   }
 
  private:
-  absl::StatusOr<pb::OutputReply> AskWorker() {
-    if (task_.status.ended()) return pb::OutputReply();
-    pb::Envelope envelope;
-    pb::OutputRequest& request = *envelope.mutable_output_request();
-    // After a silence, the late reply to the same request is as good as a new one.
-    if (asked_ == 0) asked_ = cluster_.connection().NextRequest();
-    request.set_request(asked_);
-    request.set_batch(task_.batch());
-    request.set_task(position_);
-    request.set_chunk(chunk_);
-    request.set_stdout_offset(out_.size());
-    request.set_stderr_offset(err_.size());
-    absl::StatusOr<pb::Envelope> reply =
-        cluster_.connection().Ask(Channel::kIntake, envelope, &pb::Envelope::output_reply, asked_);
-    if (follow_ && absl::IsUnavailable(reply.status())) outage_.OnSilence(Now());
-    if (!reply.ok()) return reply.status();
-    outage_.OnAnswer();
-    asked_ = 0;
-    return std::move(*reply->mutable_output_reply());
-  }
-
-  absl::Status PrintLive(const pb::OutputReply& live) {
-    if (chunk_ != 0 && chunk_ != live.chunk()) {
-      Say(absl::StrCat(task_.Text(), " has started again (attempt ", live.attempt(), " on ",
-                       Printable(live.host(), kTypedBytesShown), ")"));
-      out_ = err_ = {};
-    }
-    chunk_ = live.chunk();
-    live_at_ = Now();
-    for (const bool is_stderr : {false, true}) {
-      client::Result piece;
-      piece.part = true;
-      piece.is_stderr = is_stderr;
-      piece.text = is_stderr ? live.stderr_bytes() : live.stdout_bytes();
-      if (piece.text.empty()) continue;
-      pause_ = {};
-      (is_stderr ? err_ : out_).AddLive(piece.text);
-      if (absl::Status printed = printer_.Take(piece, nullptr); !printed.ok()) return printed;
-    }
-    return FlushStdout();
+  // Returns nothing if the ventilator is silent.
+  absl::StatusOr<std::optional<pb::OutputReply::State>> PrintLive() {
+    if (task_.status.ended()) return pb::OutputReply::NOT_RUNNING;
+    const auto state = printer_.PrintLive();
+    if (state.ok() && follow_) state->has_value() ? outage_.OnAnswer() : outage_.OnSilence(Now());
+    return state;
   }
 
   // Returns an error if the command should not wait for the task.
@@ -182,17 +108,10 @@ class TaskLog {
       in_output = true;
       const client::Result& result = **next;
       if (result.part && result.status == pb::LOST) return DamagedOutput();
-      client::Result rest = result;
-      if (HasOutput(result) && !TrimPrinted(rest)) {
-        Say(task_.Text() + " has ended with another output than the one above; it follows");
-        out_ = err_ = {};
-        ReadStoredFromStart();
-        continue;
-      }
-      absl::Status printed = printer_.Take(rest, nullptr);
-      printed.Update(FlushStdout());
-      if (!printed.ok()) return printed;
-      if (!result.part) return OnTaskEnd(result);
+      const absl::StatusOr<bool> printed = printer_.PrintStored(result);
+      if (!printed.ok()) return printed.status();
+      if (!*printed) ReadStoredFromStart();
+      if (*printed && !result.part) return OnTaskEnd(result);
     }
   }
 
@@ -204,28 +123,14 @@ class TaskLog {
     stored_->reader().OnlyTasks(task_.positions);
   }
 
-  static bool HasOutput(const client::Result& result) {
-    return result.status != pb::CANCELLED && result.status != pb::LOST &&
-           result.status != pb::NOT_STARTED;
-  }
-
-  bool TrimPrinted(client::Result& result) {
-    if (result.part) return (result.is_stderr ? err_ : out_).Trim(result.text, false);
-    return out_.Trim(result.out, true) && err_.Trim(result.err, true);
-  }
-
   void OnStill(const pb::BatchProgress& batch) {
-    if (!follow_ || chunk_ != 0 || explained_) return;
+    if (!follow_ || printer_.has_started() || explained_) return;
     const std::string why = batch.waiting().empty() ? "" : ": " + batch.waiting();
     const std::string text = absl::StrCat(task_.Text(), " has not started yet", why);
     if (why.empty() ? reasons_.IsNew(text) : reasons_.IsNew(batch)) SayWaiting(0, text);
   }
 
   int OnTaskEnd(const client::Result& result) {
-    if (result.dropped > 0) {
-      Say(absl::StrCat(task_.Text(), ": ", result.dropped, " bytes of its output were dropped: ",
-                       "the output limit was exceeded, or the disk is full"));
-    }
     if (result.ok()) return kExitOk;
     Failures failures;
     failures.Add(result, "", task_.numbers.NumberOf(position_), WorkerHosts().Of(result));
@@ -252,18 +157,12 @@ class TaskLog {
   const ChosenTasks& task_;
   const uint64_t position_;
   const bool follow_;
-  TaskWords words_;
-  TextPrinter printer_;
+  LivePrinter printer_;
   client::Outage outage_;
-  client::EverLonger pause_;
   client::WaitingReasons reasons_;
   std::optional<client::BatchFollower> stored_;
-  uint64_t asked_ = 0;       // the request that has no reply yet; 0: none
-  uint64_t chunk_ = 0;       // identifies the attempt whose output was printed; 0: none
   Instant live_at_ = Now();  // the last time at which the ventilator was not BUSY
-  PrintedStream out_;
-  PrintedStream err_;
-  bool explained_ = false;  // a notice has reported that there is no live output
+  bool explained_ = false;   // a notice has reported that there is no live output
 };
 
 }  // namespace

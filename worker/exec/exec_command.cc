@@ -154,7 +154,7 @@ void CommandMaker::MakeEnvironment(const std::vector<std::string>& worker_enviro
   }
   for (const char* ours :
        {"FANMILL_TASK_ID", "FANMILL_ATTEMPT", "FANMILL_SLOT", "FANMILL_BATCH_ID", "FANMILL_TOOL",
-        "FANMILL_TOOL_OUTPUT", "FANMILL_TOOL_PROCESS", "FANMILL_MEMORY"}) {
+        "FANMILL_TOOL_OUTPUT", "FANMILL_TOOL_PROCESS", "FANMILL_MEMORY", "FANMILL_LIVE_OUTPUT"}) {
     entries.erase(ours);
   }
   if (batch_ != 0) entries.emplace("FANMILL_BATCH_ID", absl::StrCat("FANMILL_BATCH_ID=", batch_));

@@ -29,8 +29,9 @@ void ExecLoop::OnEnded(uint32_t slot_number, Ending ending) {
   timers_.Set(slot_number, kNever);
   watch_output_.Set(slot_number, kNever);
   ReleaseHolder(slot);
-  TaskOutcome outcome = OutcomeOf(slot, ending, ended);
   tools_.table.slot(slot_number).Set({});
+  if (AwaitsReader(slot_number)) return;
+  TaskOutcome outcome = OutcomeOf(slot, ending, ended);
   if (slot.phase == Phase::kStopping) return Hold(slot_number, std::move(outcome));
   LearnFrom(slot, outcome);
   const TaskToRun& task = slot.work.tasks[slot.next];

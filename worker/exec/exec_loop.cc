@@ -128,7 +128,7 @@ void ExecLoop::OnOrder(Order& order) {
     tool_slots_.Clear(*clear);
     OnClear(*clear);
   }
-  if (auto* peek = std::get_if<PeekOutput>(&order)) tools_.answers.Put(Peek(*peek));
+  if (auto* peek = std::get_if<PeekOutput>(&order)) OnPeek(*peek);
   if (std::holds_alternative<DrainSlots>(order)) {
     closed_ = true;
     tool_slots_.Drain();
@@ -304,6 +304,8 @@ void ExecLoop::OnTimer(uint32_t slot_number) {
       return StopChild(slot_number, false);
     case Phase::kTrailing:
       return LookAtRest(slot_number);
+    case Phase::kUnread:
+      return EndUnread(slot_number);
     case Phase::kTimedOut:
     case Phase::kStopping:
       return StopChild(slot_number, true);

@@ -19,6 +19,9 @@
 // ClearSlot stops one task as StopTasks does. The slot is then kSweeping until the processes of
 // that attempt are killed, and is answered like one that was kStopped.
 //
+// An ended attempt of `exec -u` is kUnread until that command has fetched its output, because the
+// sink stores none for an attempt that is retried or cancelled.
+//
 // After DrainSlots none starts: kWaiting becomes kIdle, and so does a slot whose task ends.
 //
 // Between a Pause and a Resume all of it stands still, the processes too, and no time passes: what
@@ -94,6 +97,7 @@ class ExecLoop {
     kTrailing,
     kTimedOut,
     kStopping,
+    kUnread,
     kStopped,
     kSweeping
   };
@@ -103,6 +107,7 @@ class ExecLoop {
     Instant since;     // and when
     std::string text;  // for a person, if it had to be killed
     pb::Note note = pb::NO_NOTE;
+    std::optional<Phase> before_unread = std::nullopt;
   };
   struct Slot {
     Phase phase = Phase::kIdle;
@@ -125,7 +130,9 @@ class ExecLoop {
     TasksRan answer{};           // kStopped, kSweeping: sent when no process is left
 
     // Returns true if the task in hand has started and has not ended.
-    bool Runs() const { return child.pid > 0 || phase == Phase::kTrailing; }
+    bool Runs() const {
+      return child.pid > 0 || phase == Phase::kTrailing || phase == Phase::kUnread;
+    }
   };
 
   void TakeOrders();
@@ -151,6 +158,9 @@ class ExecLoop {
   void OnOutput(uint32_t slot_number);
   void OnRoomForLines();
   OutputPeeked Peek(const PeekOutput& peek) const;
+  void OnPeek(const PeekOutput& peek);
+  bool AwaitsReader(uint32_t slot_number);
+  void EndUnread(uint32_t slot_number);
   void OnProcess(uint32_t slot_number);
   void OnEnded(uint32_t slot_number, Ending ending);
   void LookAtRest(uint32_t slot_number);

@@ -7,9 +7,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/command/live_output.h"
 #include "lib/core/limits.h"
 #include "lib/core/outcome_code.h"
 #include "lib/details/error_line.h"
+#include "lib/os/clock.h"
 #include "worker/exec/exec_loop.h"
 
 namespace fanmill {
@@ -21,6 +23,7 @@ constexpr Duration kWatchAfter = Millis(10);
 // Whose task wrote more than this gets no such respite for the next one, which would stand still
 // meanwhile: a pipe holds 64 KiB, and 8 where its user has many.
 constexpr uint64_t kMuchBytes = 4 << 10;
+constexpr Duration kReaderPatience = Seconds(5);  // The reader may have been killed.
 
 // Returns why a part of the output is lost, or "" if none is.
 std::string LossText(const HandlerTools& tools, const Capture::Output& output) {
@@ -133,6 +136,35 @@ OutputPeeked ExecLoop::Peek(const PeekOutput& peek) const {  // R157
     return PeekedState(request, pb::OutputReply::NO_LIVE_OUTPUT);
   }
   return PeekedBytes(request, task, slot.capture->out(), slot.capture->err());
+}
+
+void ExecLoop::OnPeek(const PeekOutput& peek) {
+  OutputPeeked peeked = Peek(peek);
+  const pb::OutputReply& reply = peeked.reply;
+  const bool has_all = reply.state() == pb::OutputReply::RUNNING &&
+                       reply.chunk() == peek.request.chunk() && reply.stdout_bytes().empty() &&
+                       reply.stderr_bytes().empty();
+  tools_.answers.Put(std::move(peeked));
+  if (has_all && slots_[peek.slot].phase == Phase::kUnread) EndUnread(peek.slot);
+}
+
+// Returns true if the ended attempt now waits for the reader of its live output. R157
+bool ExecLoop::AwaitsReader(uint32_t slot_number) {
+  Slot& slot = slots_[slot_number];
+  const auto& entries = slot.work.spec->env();
+  if (entries.empty() || *entries.rbegin() != kLiveOutputEntry || !slot.capture ||
+      slot.rest.before_unread.has_value() || stops_.SweepOf(0) != nullptr)
+    return false;
+  slot.capture->Finish();
+  slot.rest.before_unread = std::exchange(slot.phase, Phase::kUnread);
+  timers_.Set(slot_number, After(Now(), kReaderPatience));
+  return true;
+}
+
+void ExecLoop::EndUnread(uint32_t slot_number) {
+  Slot& slot = slots_[slot_number];
+  slot.phase = slot.rest.before_unread.value_or(Phase::kRunning);
+  OnEnded(slot_number, slot.rest.first);
 }
 
 void ExecLoop::TakeOutput(Slot& slot, TaskOutcome& outcome) {

@@ -62,6 +62,10 @@ void ExecLoop::StopSlot(uint32_t slot_number, bool now) {
       KillRest(slot);
       OnEnded(slot_number, slot.rest.first);
       break;
+    case Phase::kUnread:
+      slot.rest.before_unread = Phase::kStopping;
+      if (stops_.SweepOf(0) != nullptr) EndUnread(slot_number);
+      break;
     case Phase::kTimedOut:  // has its TERM already
     case Phase::kStopping:
       slot.phase = Phase::kStopping;
@@ -145,7 +149,8 @@ Sweep ExecLoop::SweepOfAttempt(Slot& slot) {
 bool ExecLoop::NothingRuns(uint32_t batch) const {
   if (tool_slots_.Has(batch)) return false;
   return std::none_of(slots_.begin(), slots_.end(), [batch](const Slot& slot) {
-    const bool ends = slot.phase == Phase::kStopping || slot.phase == Phase::kSweeping;
+    const bool ends = slot.phase == Phase::kStopping || slot.phase == Phase::kUnread ||
+                      slot.phase == Phase::kSweeping;
     return batch == 0 ? ends || slot.child.pid > 0 : ends && slot.work.batch == batch;
   });
 }

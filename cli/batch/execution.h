@@ -1,0 +1,31 @@
+// Runs the batch of `fanmill exec`: submits it, prints its output, and stops it after a signal.
+#ifndef FANMILL_CLI_BATCH_EXECUTION_H_
+#define FANMILL_CLI_BATCH_EXECUTION_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "cli/base/batch_options.h"
+#include "cli/base/command.h"
+#include "cli/batch/exec_files.h"
+
+namespace fanmill::cli {
+
+struct ExecOptions {
+  BatchOptions batch;
+  ExecFileOptions files;
+  bool clean_env = false;
+  bool detach = false;
+  bool is_live = false;
+};
+
+// Returns the exit code. REQUIRES: the process calls it only once.
+int RunExec(const CommandLine& line, pb::Spec spec, const std::string& payload, ExecFiles files,
+            const ExecOptions& options);
+
+// Returns the exit code for a failure of Fanmill or for a signal, after any message.
+int ExecFailed(const absl::Status& why);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BATCH_EXECUTION_H_
