@@ -46,7 +46,8 @@ std::string TypedCommand(const pb::Spec& spec) {
 std::string TypedLimits(const pb::Spec& spec) {
   std::vector<std::string> options;
   for (const client::Term& term : client::AllTerms()) {
-    if (term.revision != kRevisionSharing && term.revision != kRevisionSoftware)
+    if (term.revision != kRevisionSharing && term.revision != kRevisionSoftware &&
+        term.revision != kRevisionMounts)
       options.push_back(client::TypedTerm(term, spec));
   }
   std::erase(options, "");
@@ -68,6 +69,7 @@ std::vector<std::string> SettingsLines(const pb::BatchProgress& batch, const pb:
   add("directory:", directory);
   add("software:", spec.software().folder());
   add("container:", spec.software().image());
+  for (const std::string& path : spec.software().mounts()) add("mount:", path);
   if (!spec.handler().empty()) add("limits:", TypedLimits(spec));
   return lines;
 }

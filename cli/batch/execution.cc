@@ -146,7 +146,8 @@ class Execution {
           followed->failures.AdviceAboutUser(cluster_->Status(batch_).value_or(pb::CommandReply()));
       if (!advice.empty()) Say(advice);
     }
-    if (followed->failures.lacked_module() && !spec_.has_software()) Say(kModuleAdvice);
+    const std::string cure = followed->failures.AdviceAboutSoftware(spec_);
+    if (!cure.empty()) Say(cure);
     if (result_.has_value() && followed->missing == 0) {
       return returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;
     }

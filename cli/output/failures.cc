@@ -183,6 +183,30 @@ bool NamesMissingModule(const std::string& text) {
          text.find(": No module named ") != text.npos;
 }
 
+std::string ContainerAdvice(const std::string& text, OptionName name_of) {
+  const std::string lower = absl::AsciiStrToLower(text);
+  const auto has = [&lower](const char* words) { return lower.find(words) != lower.npos; };
+  if (has("no such file") || has("read-only file system") || has("nonexistent")) {
+    return "a container sees only the task's directory and the temporary folders of its host; name "
+           "further folders with " +
+           name_of("--mount");
+  }
+  if (has(": not found") || has("command not found")) {
+    return "the entry point of an image does not run; if it extends PATH, make it the command's "
+           "first word";
+  }
+  if (!has("permission denied")) return "";
+  return "a task in a container runs as the worker's user, not as root or as the image's user; let "
+         "all users read the image's files";
+}
+
+std::string Failures::AdviceAboutSoftware(const pb::Spec& spec) const {
+  if (!spec.software().image().empty()) return container_advice_;
+  if (!lacked_module_ || spec.has_software()) return "";
+  return "a host lacks a Python module; to send your conda environment or venv with the tasks, add "
+         "--software DIR";
+}
+
 bool Failures::Wants(const client::Result& result) const {
   return shown_ < kFailuresShownMax ||
          (example_keys_.size() < kFailureGroupsMax && !example_keys_.contains(ExampleKey(result)));
@@ -201,6 +225,8 @@ void Failures::Add(const client::Result& result, const std::string& command, uin
   // pytest prints its errors to stdout.
   lacked_module_ =
       lacked_module_ || NamesMissingModule(result.error_line + result.err + result.out);
+  if (container_advice_.empty() && result.status == pb::FAILED)
+    container_advice_ = ContainerAdvice(result.error_line + result.err);
   if (LackedAccess(result)) denying_workers_.insert(result.worker);
   example_keys_.insert(ExampleKey(result));
   std::vector<std::string>& example = examples_[result.task] = ToolLinesIn(result.err);

@@ -19,12 +19,12 @@
 namespace fanmill::cli {
 
 inline constexpr size_t kFailuresShownMax = 10;
-inline constexpr char kModuleAdvice[] =
-    "a host lacks a Python module; to send your conda environment or venv with the tasks, add "
-    "--software DIR";
 
 // Returns true if the text has Python's error for a missing module.
 bool NamesMissingModule(const std::string& text);
+
+// Returns the likely cure if a task in a container has failed with this error text, or "".
+std::string ContainerAdvice(const std::string& text, OptionName name_of = AsTyped);
 
 // Tasks that failed for the same reason.
 struct FailureGroup {
@@ -63,7 +63,9 @@ class Failures {
   // owner of the batch. `status` is that of the batch.
   std::string AdviceAboutUser(const pb::CommandReply& status) const;
   bool lacked_access() const { return !denying_workers_.empty(); }
-  bool lacked_module() const { return lacked_module_; }
+  // Returns the advice about the software of the failed tasks, or "".
+  std::string AdviceAboutSoftware(const pb::Spec& spec) const;
+  bool MayLackSoftware() const { return lacked_module_ || !container_advice_.empty(); }
 
   // A task, by its number, left processes in the background that its worker killed.
   void AddLeft(uint64_t number);
@@ -84,6 +86,7 @@ class Failures {
   uint64_t shown_ = 0;
   bool has_empty_search_ = false;
   bool lacked_module_ = false;
+  std::string container_advice_;
   std::set<std::string> example_keys_;
   std::map<uint64_t, std::vector<std::string>> examples_;  // FailureGroup::commands, by task
   std::vector<FailureGroup> by_cause_;                     // empty: UseCauses has changed nothing

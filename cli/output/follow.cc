@@ -317,9 +317,9 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
   const client::BatchEnd& end = followed->end;
   const bool is_local = cluster.connection().options().inside != nullptr;
   if (!is_local && (end.failed > 0 || end.cancelled)) AskAboutEnd(cluster, batch, *followed);
-  if (!is_local && followed->failures.lacked_module() && followed->user_advice.empty()) {
+  if (!is_local && followed->failures.MayLackSoftware() && followed->user_advice.empty()) {
     const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, batch).ReadSpec();
-    if (spec.ok() && !spec->has_software()) followed->user_advice = kModuleAdvice;
+    if (spec.ok()) followed->user_advice = followed->failures.AdviceAboutSoftware(*spec);
   }
   if (followed->can_retry) AskAboutRetries(cluster, batch, *followed);
   if (const uint32_t earlier = followed->progress.order().after_each(); earlier != 0) {

@@ -69,7 +69,7 @@ struct Followed {
   uint64_t missing = 0;  // tasks that ended, but whose results are damaged
   RangeSet swept;        // their numbers, if the sink has deleted the results. R189
   Failures failures;
-  std::string user_advice;     // as in Failures::AdviceAboutUser, or else kModuleAdvice
+  std::string user_advice;     // as in Failures::AdviceAboutUser, or else AdviceAboutSoftware
   pb::BatchProgress progress;  // from the controller, if a task failed or the batch was cancelled
   bool has_skipped = false;    // a task was cancelled for its task of --after-each
   bool can_retry = false;      // `fanmill retry` works for this batch, and has tasks to repeat

@@ -59,6 +59,8 @@ absl::Status PrepareRun(const Request& request) {
   for (const Settings& settings : (*project)->pipeline.settings) {
     if (status.ok() && settings.spec.has_software())
       status = (*cluster)->Require(kRevisionSoftware, "the keys 'software' and 'container'");
+    if (status.ok() && !settings.spec.software().mounts().empty())
+      status = (*cluster)->Require(kRevisionMounts, "the key 'mount'");
   }
   if (status.ok() && folder.Has("batches") && !folder.Has("text"))
     status = CancelLogged(**cluster, folder);

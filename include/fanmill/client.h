@@ -130,6 +130,7 @@ struct Job {
   // The tool or command runs in at most one of these two.
   std::string software = {};   // the path of a conda environment or a venv; it travels to the hosts
   std::string container = {};  // an image for Apptainer or podman; a .sif file travels to the hosts
+  std::vector<std::string> mount = {};  // further paths of the hosts that the container sees
 };
 
 // The end of one task.

@@ -101,6 +101,7 @@ BatchTerms TermsOf(const Job& job) {
                       {"--priority", Typed(job.priority)},
                       {"--software", Typed(job.software)},
                       {"--container", Typed(job.container)},
+                      {"--mount", job.mount},
                       {"--env", job.env},
                       {"--need", job.need},
                       {"--on", job.on},

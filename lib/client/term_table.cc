@@ -80,6 +80,12 @@ std::string TypedOn(const pb::Spec& spec) {
 
 std::string TypedPath(const std::string& path) { return Printable(ShellQuote(path), PATH_MAX); }
 
+std::string TypedMounts(const pb::Spec& spec) {
+  return absl::StrJoin(
+      spec.software().mounts(), " --mount ",
+      [](std::string* text, const std::string& path) { *text += TypedPath(path); });
+}
+
 constexpr Term kTerms[] = {
     {.name = "--timeout",
      .value_name = "DURATION",
@@ -198,6 +204,15 @@ constexpr Term kTerms[] = {
      .revision = kRevisionSoftware,
      .write = [](auto& in, auto& spec) { in.WriteImage(spec); },
      .print = [](auto& spec) { return TypedPath(spec.software().image()); }},
+    {.name = "--mount",
+     .value_name = "PATH",
+     .group = kExecutionOptions,
+     .help = "let the container read and write this folder or file of its host, at the same path",
+     .is_list = true,
+     .needs = "--container",
+     .revision = kRevisionMounts,
+     .write = [](auto& in, auto& spec) { in.WriteMounts(spec); },
+     .print = TypedMounts},
     {.name = "--hold",
      .group = kExecutionOptions,
      .help = "do not start the batch before: fanmill start BATCH",

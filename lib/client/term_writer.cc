@@ -183,7 +183,9 @@ void TermWriter::WriteImage(pb::Spec& spec) {
   const std::string& word = value();
   const bool is_file = word.ends_with(".sif");
   const bool is_path = IsImagePath(word, ".");
+  const auto mounts = spec.software().mounts();
   ReplaceSoftware(spec).set_image(is_path ? AbsolutePathOf(word) : word);
+  *spec.mutable_software()->mutable_mounts() = mounts;
   if (word.empty() || word.starts_with('-') || word.size() >= PATH_MAX ||
       std::ranges::any_of(word, absl::ascii_iscntrl)) {
     Fail(Shown(word), " is not an image (expected a name such as lab:7, a .sif file or a folder)");
@@ -194,6 +196,24 @@ void TermWriter::WriteImage(pb::Spec& spec) {
              is_path && std::filesystem::is_regular_file(word, error) && !IsSifFile(word)) {
     Fail(Shown(word),
          " is not a SIF file; create one with apptainer build, or give the name of an image");
+  }
+}
+
+// An absolute path that is missing here may exist on the hosts.
+void TermWriter::WriteMounts(pb::Spec& spec) {
+  if (spec.software().image().empty())
+    return Fail(name_(term_.name), " requires ", name_("--container"));
+  spec.mutable_software()->clear_mounts();
+  for (const std::string& word : values_) {
+    const std::string path = AbsolutePathOf(word);
+    const bool is_missing = access(word.c_str(), F_OK) != 0;
+    if (path.size() <= 1 || std::ranges::any_of(word + path, absl::ascii_iscntrl) ||
+        (is_missing && word.find(':') != word.npos)) {
+      Fail(Shown(word), " cannot be mounted (expected one path below /, such as /data)");
+    } else if (is_missing && !word.starts_with('/')) {
+      Fail(Shown(word), " does not exist; correct it, or give its absolute path on the hosts");
+    }
+    spec.mutable_software()->add_mounts(path);
   }
 }
 

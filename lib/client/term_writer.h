@@ -34,6 +34,7 @@ class TermWriter {
   void WriteVariables(pb::Spec& spec);
   void WriteEnvironment(pb::Spec& spec);
   void WriteImage(pb::Spec& spec);
+  void WriteMounts(pb::Spec& spec);
   void WriteName(pb::Spec& spec);
   void WriteMemory(pb::Needs& needs);
   void WriteItems(pb::Needs& needs);

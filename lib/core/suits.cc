@@ -92,6 +92,8 @@ Offer OfferOf(const v1::Member& worker) {
 }
 
 Needs NeedsOf(const v1::Spec& spec) {
+  if (!spec.software().mounts().empty())
+    return NeedsIn(spec.handler(), kRevisionMounts, spec.needs());
   if (spec.has_software()) return NeedsIn(spec.handler(), kRevisionSoftware, spec.needs());  // R209
   if (spec.has_ok_exit()) return NeedsIn(spec.handler(), kRevisionRepeats, spec.needs());    // R196
   if (spec.files().returned_failed_size() + spec.files().return_excluded_size() > 0) {       // R184

@@ -81,6 +81,11 @@ const char* WhyInvalid(const v1::Spec& spec) {
   if (!RetryOn::IsValid(spec.retry_on())) return "invalid exit codes or signals";
   if (!RangeSet::IsValid(spec.ok_exit(), kExitCodeMax + 1)) return "invalid exit codes";
   if (!IsName(spec.owner())) return "owner too long";
+  for (const std::string& path : spec.software().mounts()) {  // R209
+    const bool is_line = path.find('\0') == path.npos && path.find('\n') == path.npos;
+    if (spec.software().image().empty() || !path.starts_with('/') || !is_line)
+      return "invalid mount";
+  }
   const auto are_numbers = [](const v1::Ranges& numbers) {
     return RangeSet::IsValid(numbers, kTasksPerBatchMax + 1) &&
            (numbers.step().empty() || numbers.step(0) != 0);

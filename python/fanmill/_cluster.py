@@ -48,7 +48,8 @@ class Cluster:
     is a function that returns them for an item. `files` maps names to bytes or paths, and every
     task reads them at $FANMILL_FILES/NAME. `allow_stale` accepts paths that an earlier batch has
     yet to update. The tasks run in `software`, the path of a conda environment or a venv (True:
-    that of this program), which travels to the hosts; or in the image `container`.
+    that of this program), which travels to the hosts; or in the image `container`, which also
+    sees the paths `mount`.
 
     `items` may be a function that takes the new Batch and returns the items, for Batch.put().
     """

@@ -19,7 +19,7 @@ from ._function import HOME, MODULES_FILE, fingerprint, locate
 from ._futures.values.modules import is_users
 from ._software import Software, package_files
 from ._store import Data, Files, Parcel
-from ._terms import OWN_HANDLERS, add_terms
+from ._terms import OWN_HANDLERS, Paths, add_terms, mounted_paths
 
 _SPEC_BYTES_MAX = 1 << 20
 _OWNER_BYTES_MAX = 64
@@ -52,11 +52,13 @@ def codec_for(work: Work, codec: str | None) -> str:
 
 def batch_spec(work: Work, codec: str, *, name: str = "",
                cwd: str | os.PathLike[str] = ".", env: Mapping[str, str] | None = None,
-               python: str | None = None, software: Software = Software(), **terms: Any) -> pb.Spec:
+               python: str | None = None, software: Software = Software(),
+               mount: Paths | None = None, **terms: Any) -> pb.Spec:
     for option in terms.keys() - add_terms.__kwdefaults__:
         raise TypeError(f"this call has no option {option!r}; the options of a batch are "
                         + ", ".join([*batch_spec.__kwdefaults__, "container", "files",
                                      *add_terms.__kwdefaults__]))
+    mounts = mounted_paths(mount, software.option == "container")
     spec = pb.Spec(name=name, owner=_owner())
     if isinstance(work, str):
         if env or cwd != ".":
@@ -87,6 +89,7 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
     add_terms(spec, **terms)
     if software.option:
         spec.software.CopyFrom(software.message)
+        spec.software.mounts.extend(map(os.fsencode, mounts))
     spec.argv.extend(work.argv)
     spec.cwd = os.fsencode(os.path.abspath(cwd))
     spec.env.extend(os.fsencode(f"{key}={value}") for key, value in (env or {}).items())

@@ -8,6 +8,7 @@ from __future__ import annotations
 import itertools
 import math
 import operator
+import os
 import re
 import signal
 from typing import Any, Iterable, Mapping, SupportsIndex, Union
@@ -21,6 +22,7 @@ _REVISION_STEERING = 1
 _REVISION = 2
 _REVISION_REPEATS = 4
 _REVISION_SOFTWARE = 6
+_REVISION_MOUNTS = 7
 _SECONDS_MAX = 10 * 365 * 86400
 _TIMEOUT_PERCENT_MAX = 1_000_000
 _EXIT_CODE_MAX = 255
@@ -40,6 +42,7 @@ _RESERVED = {"cpus": "the option cpus", "memory": "the option memory", "tags": "
              "time": "another name"}
 
 Texts = Union[str, Iterable[str]]
+Paths = Union[str, "os.PathLike[str]", Iterable[Union[str, "os.PathLike[str]"]]]
 Earlier = Union[int, Batch]
 
 
@@ -102,6 +105,26 @@ def need_texts(need: Texts | Mapping[str, int] | None) -> list[str]:
     return _texts("need", need)
 
 
+def mounted_paths(mount: Paths | None, has_container: bool) -> list[str]:
+    """Returns the absolute paths. One that is missing here may exist on the hosts."""
+    if isinstance(mount, Mapping) or not isinstance(mount, (Iterable, os.PathLike, type(None))):
+        raise TypeError(f"mount must be a path or a list of paths, not {mount!r}")
+    paths = []
+    for each in [mount] if isinstance(mount, (str, bytes, os.PathLike)) else mount or ():
+        word = os.path.expanduser(os.fsdecode(each))
+        path = os.path.realpath(word) if ".." in word.split("/") else os.path.abspath(word)
+        is_missing = not os.path.exists(word)
+        if not has_container:
+            raise ValueError("mount needs the option container")
+        if not path.strip("/") or re.search(r"[\0-\x1f\x7f]", path) or (is_missing and ":" in word):
+            raise ValueError(f"cannot mount {word!r} (expected one path below /, such as /data)")
+        if is_missing and not os.path.isabs(word):
+            raise ValueError(f"mount {word!r} does not exist; correct it, or give its absolute "
+                             "path on the hosts")
+        paths.append(path)
+    return paths
+
+
 def require_terms(connection: Connection, spec: pb.Spec) -> None:
     """Raises Error if the cluster would ignore a term of the spec (R153)."""
     needs, order = spec.needs, spec.order
@@ -115,6 +138,8 @@ def require_terms(connection: Connection, spec: pb.Spec) -> None:
         used["ok_exit"] = _REVISION_REPEATS
     if spec.HasField("software"):
         used["software" if spec.software.folder else "container"] = _REVISION_SOFTWARE
+    if spec.software.mounts:
+        used["mount"] = _REVISION_MOUNTS
     revision = connection.revision() if used else 0
     for option, needed in used.items():
         if revision < needed:

@@ -44,13 +44,14 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
                  initializer: Callable[..., object] | None = None,
                  initargs: Iterable[Any] = (),
                  software: bool | str | os.PathLike[str] | None = None,
-                 container: str | os.PathLike[str] | None = None) -> None:
+                 container: str | os.PathLike[str] | None = None,
+                 mount: Any = None) -> None:
         if executor is not None and not isinstance(executor, fanmill.Executor):
             raise TypeError(f"executor must be a fanmill.Executor, not {executor!r}")
-        if executor is not None and (software or container):
+        if executor is not None and (software or container or mount):
             raise ValueError("the processes of a given executor are set up already; pass software= "
                              "or container= to fanmill.Executor instead of joblib")
-        self._software, self._container = software, container
+        self._software, self._container, self._mount = software, container, mount
         super().__init__(nesting_level=nesting_level, inner_max_num_threads=inner_max_num_threads)
         self.default_n_jobs = -1 if executor else 1
         self._given = executor
@@ -144,13 +145,14 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
             threads = max(1, joblib.cpu_count() // self._size)
         folder = (self._software or self._container) and os.getcwd()  # their paths may be relative
         self._key = (os.getpid(), self._size, threads or 0, self._software, self._container, folder,
-                     *map(id, self._setup))
+                     repr(self._mount), *map(id, self._setup))
         executor, _ = _idle.pop(self._key, (None, None))
         _idle.clear()
         if executor and not executor._pump.backlog.is_closing:
             return executor
         return fanmill.Executor(self._size, name="joblib", threads=threads,
                                 software=self._software, container=self._container,
+                                mount=self._mount,
                                 initializer=self._setup[0], initargs=self._setup[1:])
 
 

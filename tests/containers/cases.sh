@@ -47,6 +47,8 @@ check_exec() {
   local words=(--container "$1" sh -c 'echo $OWN $OTHER')
   check "$1: exec keeps the image's variables" prints 'image sent' env OWN=client OTHER=sent fanmill exec "${words[@]}"
   check "$1: --env replaces them" prints client env OWN=client fanmill exec --env OWN "${words[@]}"
+  OWN=client fanmill exec --container "$1" sh -c '[ $OWN = new ]'
+  check "$1: so does --env of retry" prints '' fanmill retry --wait --env OWN=new last
 }
 
 # check_tasks IMAGE
@@ -61,6 +63,11 @@ check_tasks() {
     --shell 'cp "$FANMILL_FILES"/{} "$TMPDIR" && mv "$TMPDIR"/{} copy' ::: task
   check "$1: the returned file" cmp task copy
   rm -f copy
+  check "$1: --env wins over defaults" prints "$PWD 7 core" "${run[@]}" --scratch --cpus 1 --env "TMPDIR=$PWD" --env OMP_NUM_THREADS=7 \
+    --env PYTHONNOUSERSITE= --env OMPI_MCA_hwloc_base_binding_policy=core \
+    --shell 'ls "$TMPDIR"/{} >/dev/null && echo $TMPDIR $OMP_NUM_THREADS $PYTHONNOUSERSITE $OMPI_MCA_hwloc_base_binding_policy' ::: task
+  check "$1: a missing file leads to --mount" exits 1 'folders with --mount' "${run[@]}" cat ::: /absent
+  check "$1: a missing mount" exits '[1-9]+' 'cannot mount /absent: No such' "${run[@]}" --mount /absent true ::: 1
   check "$1: the exit code" exits 1 'code 7' "${run[@]}" --shell 'exit {}' ::: 7
   check "$1: a background process may finish" prints $'early\nlate' "${run[@]}" --shell 'echo early; (sleep 0.2; echo {}) &' ::: late
   check "$1: but only within the grace" exits 0 'killed after --grace' "${run[@]}" --grace 50ms --shell 'sleep {} &' ::: $nap

@@ -13,6 +13,15 @@ trap 'fanmill down --now &>/dev/null; kill "$(cat pause)"; rm -rf "$MOCK"' EXIT
 OWN=image FANMILL_WORKER_IMAGE=pod start_cluster 1
 check_exec small:1
 check_exec pod
+fanmill exec --container pod --mount /etc --mount /etc/ false
+check "retry keeps the mounts for another image" exits 1 . fanmill retry --wait --container small:1 last
+check "podman gets each mount once" prints dst=/etc grep -o dst=/etc arguments
+check "retry replaces the mounts" exits 1 . fanmill retry --wait --mount /usr last
+check "status prints them" prints 'mount:     /usr' grep -o 'mount:.*' <(fanmill status last)
+check "a mount needs an image" exits 2 'requires --container' fanmill submit --mount /etc true ::: 1
+for path in / absent /a:/b $'/a\nb'; do
+  check "the mount ${path@Q} is refused" exits 2 "--mount '" fanmill submit --container pod --mount "$path" true ::: 1
+done
 check "a script's container ends at a cancel" ends_at_cancel ./script
 timeout=300ms
 for end in at_cancel at_timeout at_memory_limit with_run; do

@@ -33,6 +33,8 @@ stops_with() {
     prints "$1" cat stopped
 }
 
+odd=~/'a b,c:d"e*'
+mkdir ~/ref "$odd" && echo shared | tee ~/ref/x ~/single >"$odd/x" && ln -s ../hop ref && ln -s ref ~/hop
 start_cluster 1
 for image in small:1 "$W/small.sif"; do
   run=(fanmill run -k --container "$image")
@@ -43,8 +45,23 @@ for image in small:1 "$W/small.sif"; do
   shared=("$W/home/out" /var/tmp/out /dev/shm/out)
   check "$image: writes to temporary folders" "${run[@]}" --cwd /tmp touch "${shared[@]:1}" ::: "${shared[0]}"
   check "$image: they reach the host" rm "${shared[@]}"
-  check "$image: other writes fail" prints "$HOME" "${run[@]}" --shell 'for f in ~ / {}; do touch $f/lost 2>&- && echo $f; done; echo ~' ::: /open
+  check "$image: other writes fail" prints "$HOME" "${run[@]}" --shell 'for f in / {}; do touch $f/lost 2>&- && echo $f; done; echo ~' ::: /open
+  check "$image: mounts" prints $'shared\nshared\nshared\nshared' "${run[@]}" --mount ref --mount "$odd" --mount ../single --mount . \
+    --mount /tmp --shell 'cat ref/x ~/ref/x ~/single {} && touch ref/new' ::: "$odd/x"
+  check "$image: a write reaches the mount" rm ~/ref/new
+  check "$image: each task has an empty home" prints $'cases\nref\ncases\nref' "${run[@]}" -j1 --mount ~/ref \
+    --shell 'ls -A ~ && mkdir -p ~/.own/{} && chmod 500 ~/.own' ::: 1 2
+  check "$image: the real home is unchanged" test ! -e ~/.own -a -s ~/ref/x -a -s ~/single
+  check "$image: the real home as a mount" prints shared fanmill exec --container "$image" --mount ~ sh -c 'cat ~/single'
+  check "$image: the entry point" shows 'entry point.*/bin/false' "${run[@]}" absent ::: 1
 done
+check "no home is left" soon prints '' find cache -name homes
+check "a folder of root" shows 'does not run as root, and has no access to /root' fanmill run --container closed:1 tool ::: 1
+check "a path into it" shows 'not as root' fanmill run --container closed:1 /root/bin/tool ::: 1
+cp -r "$W/small" homely && mkdir "homely$HOME" && echo kept >"homely$HOME/.toolrc"
+check "the image's own home stays" prints kept fanmill run --cwd / --container ./homely --shell 'cat ~/{}' ::: .toolrc
+mkdir older && printf '#!/bin/sh\nPATH=%q exec apptainer "$@"\n' "$PATH" >older/singularity && chmod +x older/singularity
+check "singularity" prints first env PATH="$1:$PWD/older:/usr/bin" fanmill run --container "$W/small.sif" cat ::: /edition
 start_batch --container small:1 sh task && kill -KILL "$(pgrep -nx conmon)"
 check "a task fails without conmon" exits 1 'conmon was killed' fanmill wait "$batch"
 check "its container ends" is_clean
@@ -102,6 +119,8 @@ check "a stage is reused" exits 0 '1 reused' fanmill pipeline submit --wait
 cp -r "$W/small" edited && echo second >edited/edition && apptainer -s build --force tools.sif edited >/dev/null
 check "an edited image repeats the stage" exits 0 '1 task run' fanmill pipeline submit --wait
 check "the stage has used it" prints second cat out
+printf '%s\n' '[[stage]]' 'name = "b"' 'container = "tools.sif"' 'mount = "../ref"' 'run = "cat ~/ref/x >b"' 'return = "b"' >>pipeline.toml
+check "a stage has its own mounts" exits 0 '1 task run' fanmill pipeline submit --wait
 check "a local run uses it" prints second fanmill run --container tools.sif cat ::: /edition
 
 cat >tidy.py <<'END'
@@ -115,9 +134,9 @@ finally:
 END
 for image in python:1 "$W/python"; do
   check "$image: no second SIGTERM aborts a cleanup" stops_with tidy --container "$image" python3 tidy.py
-  check "$image: the Executor" prints "['first', 'first']" python3 -W ignore -c 'import fanmill, sys
-with fanmill.Executor(cluster=fanmill.connect(), container=sys.argv[1]) as pool:
-    print(list(pool.map(lambda path: open(path).read().strip(), ["/edition"] * 2)))' "$image"
+  check "$image: the Executor" prints "['first', 'shared']" python3 -W ignore -c 'import fanmill, sys
+with fanmill.Executor(cluster=fanmill.connect(), container=sys.argv[1], mount="~/ref") as pool:
+    print(list(pool.map(lambda path: open(path).read().strip(), ["/edition", sys.argv[2]])))' "$image" ~/ref/x
 done
 check "no container is left" soon is_clean
 exit $failed

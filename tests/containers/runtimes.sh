@@ -1,6 +1,7 @@
 #!/bin/bash
 # runtimes.sh TOOLS COMMAND...: runs the command as an ordinary user of podman and Apptainer, which it downloads into TOOLS.
 # One busybox image is there in four forms: localhost/small:1, the folder $W/small, $W/small.sif and $W/small.tar.
+# The PATH of localhost/closed:1 leads into a folder that only root can enter.
 # The image localhost/python:1 and the folder $W/python also have this system's Python. No registry is reachable.
 # shellcheck source=tests/schedulers/isolate.sh
 . "$(dirname "$0")/../schedulers/isolate.sh"
@@ -36,6 +37,7 @@ mkdir -p "$W"/small/{usr/bin,usr/lib,usr/lib64,etc,dev,proc,sys,var}
 mkdir -m 1777 "$W"/small/{tmp,var/tmp,open}
 ln -s usr/{bin,lib,lib64} "$W/small"
 touch "$W"/small/etc/{passwd,group}
+mkdir -m 700 "$W/small/root"
 echo first >"$W/small/edition"
 cp /usr/bin/busybox "$W/small/bin/"
 for name in $(busybox --list); do [ "$name" = busybox ] || ln -s busybox "$W/small/bin/$name"; done
@@ -46,8 +48,10 @@ library=$(python3 -c 'import os; print(os.path.dirname(os.__file__))')
   xargs tar -ch --hard-dereference --exclude=test --exclude='config-*' 2>/dev/null | tar -xC "$W/python" --keep-directory-symlink
 
 for name in small python; do
-  tar -cC "$W/$name" . | as_user podman import -q -c USER=65532 -c ENTRYPOINT=/bin/false -c ENV=OWN=image - "localhost/$name:1" >/dev/null
+  tar -cC "$W/$name" . | as_user podman import -q -c USER=65532 -c 'ENTRYPOINT=["/bin/false"]' -c ENV=OWN=image - "localhost/$name:1" >/dev/null
 done
+tar -cC "$W/small" . | as_user podman import -q -c ENV=PATH=/root/bin:/bin - localhost/closed:1 >/dev/null
+rmdir "$W/small/root"
 as_user podman save -q --format oci-archive -o small.tar localhost/small:1
 as_user apptainer -s build small.sif oci-archive:small.tar >/dev/null
 mv small.tar small.sif "$W"

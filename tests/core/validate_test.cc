@@ -357,6 +357,17 @@ TEST(IntakeDecoding, TakesWhatASpecSaysOfItsValuesUpToTheLimitsAndNoMore) {
   }
   EXPECT_TRUE(takes([](v1::Spec& spec) { spec.set_timeout_percent(kTimeoutPercentMax); }));
   EXPECT_FALSE(takes([](v1::Spec& spec) { spec.set_timeout_percent(kTimeoutPercentMax + 1); }));
+  const auto mounts = [&](const char* image, const std::string& path) {  // R209
+    return takes([&](v1::Spec& spec) {
+      spec.mutable_software()->set_image(image);
+      spec.mutable_software()->add_mounts(path);
+    });
+  };
+  EXPECT_TRUE(mounts("lab:7", "/data"));
+  EXPECT_FALSE(mounts("", "/data"));
+  EXPECT_FALSE(mounts("lab:7", "data"));
+  EXPECT_FALSE(mounts("lab:7", "/a\n/b"));
+  EXPECT_FALSE(mounts("lab:7", std::string("/a\0b", 4)));
 }
 
 // R133

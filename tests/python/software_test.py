@@ -67,6 +67,9 @@ class Shared(executor_rig.SharedTest):
                 ("bin/python3", {"software": "empty"}),
                 ("drop python", {"software": "env", "python": "python3"}),
                 ("not an image", {"container": ""}), ("not an image", {"container": "--help"}),
+                ("needs the option container", {"mount": "/data"}),
+                ("one path below /", {"container": "lab", "mount": ["/data", "/a:/b"]}),
+                ("does not exist", {"container": "lab", "mount": "absent"}),
                 ("check the path", {"container": "absent.sif"})):
             with self.subTest(options):
                 self.assertRaisesRegex(ValueError, text, self.executor, **options)

@@ -39,6 +39,14 @@ TEST_F(WithFiles, AnOlderWorkerGetsNoTask) {  // R175
   EXPECT_EQ(Drain(), (List{0, 1}));
 }
 
+TEST_F(WithFiles, MountsNeedAWorkerThatKnowsThem) {  // R209
+  pb::Spec spec = SendingSpec(0);
+  spec.clear_files();
+  spec.mutable_software()->set_image("lab:7");
+  spec.mutable_software()->add_mounts("/data");
+  EXPECT_EQ(Progress(Submit(spec, 2)).revision(), kRevisionMounts);
+}
+
 TEST_F(WithFiles, SoftwareNeedsAWorkerThatKnowsIt) {  // R209
   old_workers = {1};
   Ready(1);

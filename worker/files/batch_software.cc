@@ -115,8 +115,10 @@ absl::StatusOr<Activation> BatchSoftware::PrepareImage(const Errand& errand,
     if (!paths.ok()) return paths.status();
     image = needed_.emplace_back(paths->front());
   }
+  const std::string homes = pins_.Make().ok() ? pins_.path() + "/homes" : "";
   return PrepareContainer(
-      errand.spec, image, [&](FillTree fill) { return Use(errand, key, fill); }, errand.watch);
+      errand.spec, image, homes, [&](FillTree fill) { return Use(errand, key, fill); },
+      errand.watch);
 }
 
 absl::StatusOr<std::vector<std::string>> BatchSoftware::Fetch(const Errand& errand,

@@ -4,8 +4,11 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
+#include <set>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -23,12 +26,20 @@ constexpr int kNeedsUnpackingCode = 3;
 constexpr size_t kRuntimeLinesShown = 3;
 constexpr size_t kRuntimeBytesShown = 400;  // of each line
 
+std::string OwnRuntime() {
+  return FindVariable(ProcessVariables(), "FANMILL_CONTAINER_COMMAND").value_or("");
+}
+
 std::vector<std::string> RuntimeWords(std::vector<std::string> words) {
-  const std::string own =
-      FindVariable(ProcessVariables(), "FANMILL_CONTAINER_COMMAND").value_or("");
+  const std::string own = OwnRuntime();
   own.empty() ? words.insert(words.begin(), {"/bin/sh", "-c", kContainerScript, "fanmill"})
               : words.insert(words.begin(), own);
   return words;
+}
+
+absl::StatusOr<ProgramResult> CallRuntime(const std::vector<std::string>& words,
+                                          const TransferWatch& watch) {
+  return RunStep({.argv = RuntimeWords(words), .directory = "/"}, kImageStepTimeMax, watch);
 }
 
 absl::Status ImageError(const pb::Spec& spec, const std::string& why) {
@@ -58,23 +69,89 @@ std::string ProgramOfImage(const pb::Spec& spec) {
   return is_searched ? spec.argv(0) : "/bin/sh";
 }
 
-// Starts one container, so that a fault of the host does not count as a failure of each task.
-absl::Status TryImage(const pb::Spec& spec, const Activation& activation,
-                      const TransferWatch& watch) {
-  const std::string program = ProgramOfImage(spec);
-  const Command trial = InContainer(
-      {"",
-       {"/bin/sh", "-c", R"(command -v -- "$1" >/dev/null || echo missing)", "sh", program},
-       {},
-       "/"},
-      activation, ProcessVariables());
+// Returns the paths to mount, one on each line, and each before those below it. A link also needs
+// its targets.
+absl::StatusOr<std::string> MountsOnHost(const pb::Spec& spec) {
+  namespace fs = std::filesystem;
+  std::set<std::string> paths;
+  for (const std::string& mount : spec.software().mounts()) {
+    std::error_code error;
+    paths.insert(fs::canonical(mount, error));
+    if (error) {
+      return ImageError(
+          spec, absl::StrCat("cannot mount ", Printable(mount, kRuntimeBytesShown), ": ",
+                             error.message(), "; correct the path, or create it on this host"));
+    }
+    for (fs::path path = mount; !error && paths.insert(path).second;)
+      path = (path.parent_path() / fs::read_symlink(path, error) / "")
+                 .lexically_normal()
+                 .parent_path();
+  }
+  return absl::StrJoin(paths, "\n");
+}
+
+// Runs trial.sh in a container, so that a fault of the host does not count as a failure of
+// each task. Returns its findings.
+absl::StatusOr<Variables> TryImage(const pb::Spec& spec, const Activation& activation,
+                                   std::vector<std::string> words, const TransferWatch& watch) {
+  words.insert(words.begin(), {"/bin/sh", "-c", kTrialScript, "sh"});
+  const Command trial =
+      InContainer({"", words, activation.env, "/"}, activation, ProcessVariables());
   const auto ran = RunStep({.argv = trial.argv, .directory = trial.cwd, .variables = trial.env},
                            kImageStepTimeMax, watch);
-  if (ran.ok() && ran->output.ends_with("missing\n")) {
-    return ImageError(spec, Printable(program, kRuntimeBytesShown) +
-                                ": command not found; install it in the image, or give its path");
+  const absl::Status status =
+      RuntimeStatus(spec, ran, "; check that this host can run /bin/sh in the image");
+  if (!status.ok()) return status;
+  const Variables findings = absl::StrSplit(ran->output, '\n');
+  return findings;
+}
+
+// Returns the cure for a program that the trial has not found.
+std::string HowToReach(const std::string& image, const Variables& findings,
+                       const TransferWatch& watch) {
+  if (const auto closed = FindVariable(findings, "closed")) {
+    return "a task does not run as root, and has no access to " +
+           Printable(*closed, kRuntimeBytesShown) +
+           "; open that to all users in the image, or install the program elsewhere";
   }
-  return RuntimeStatus(spec, ran, "; check that this host can run /bin/sh in the image");
+  std::string entry = FindVariable(findings, "entry").value_or("");
+  if (OwnRuntime().empty() && !image.starts_with('/')) {
+    const auto asked = CallRuntime({"entrypoint", image}, watch);
+    if (asked.ok()) entry = asked->output;
+  }
+  absl::StripAsciiWhitespace(&entry);
+  std::string cure = "install it in the image, or give its path";
+  if (entry.empty()) return cure;
+  return cure + ". If the image's entry point extends PATH, put it before the command: " +
+         Printable(entry, kRuntimeBytesShown);
+}
+
+// Checks the program and the mounts, and adds the mounts and the homes to the activation.
+absl::Status FitToImage(const pb::Spec& spec, const std::string& image, const std::string& mounts,
+                        const std::string& homes, const TransferWatch& watch,
+                        Activation& activation) {
+  const std::string program = ProgramOfImage(spec);
+  const std::string home = FindVariable(ProcessVariables(), "HOME").value_or("");
+  std::vector<std::string> words = {program, home};
+  absl::StatusOr<Variables> findings = TryImage(spec, activation, words, watch);
+  const bool lacks_home = findings.ok() && !FindVariable(*findings, "home").has_value();
+  if (findings.ok() && !mounts.empty()) {
+    SetVariable(activation.env, "FANMILL_CONTAINER_MOUNTS", mounts);
+    words.insert(words.end(), spec.software().mounts().begin(), spec.software().mounts().end());
+    findings = TryImage(spec, activation, words, watch);
+  }
+  if (!findings.ok()) return findings.status();
+  if (const auto path = FindVariable(*findings, "unmounted")) {
+    return ImageError(spec, "the container lacks " + Printable(*path, kRuntimeBytesShown) +
+                                "; the runtime must mount each line of FANMILL_CONTAINER_MOUNTS");
+  }
+  if (FindVariable(*findings, "missing").has_value()) {
+    return ImageError(spec, Printable(program, kRuntimeBytesShown) + ": command not found; " +
+                                HowToReach(image, *findings, watch));
+  }
+  if (lacks_home && FindVariable(spec.env(), "HOME").value_or(home) == home)
+    SetVariable(activation.env, "FANMILL_CONTAINER_HOMES", homes);
+  return absl::OkStatus();
 }
 
 // The worker runs in the image, so its variables are those of the image.
@@ -89,19 +166,19 @@ Activation InOwnImage(const pb::Spec& spec) {
 }  // namespace
 
 absl::StatusOr<Activation> PrepareContainer(const pb::Spec& spec, const std::string& image,
-                                            UseImageTree use_tree, const TransferWatch& watch) {
+                                            const std::string& homes, UseImageTree use_tree,
+                                            const TransferWatch& watch) {
+  const absl::StatusOr<std::string> mounts = MountsOnHost(spec);
+  if (!mounts.ok()) return mounts.status();
   if (FindVariable(ProcessVariables(), "FANMILL_WORKER_IMAGE") == image) return InOwnImage(spec);
-  const auto call = [&watch](const std::vector<std::string>& words) {
-    return RunStep({.argv = RuntimeWords(words), .directory = "/"}, kImageStepTimeMax, watch);
-  };
-  const absl::StatusOr<ProgramResult> prepared = call({"prepare", image});
+  const absl::StatusOr<ProgramResult> prepared = CallRuntime({"prepare", image}, watch);
   absl::StatusOr<std::string> ready = image;
   if (prepared.ok() && prepared->code == kNeedsUnpackingCode) {
     // Apptainer works beside its target, where the cache would delete unknown folders.
     ready = use_tree([&](const std::string& folder) {
       if (mkdir(folder.c_str(), S_IRWXU) != 0)
         return absl::ErrnoToStatus(errno, "cannot create a folder in the cache");
-      return RuntimeStatus(spec, call({"unpack", image, folder + "/root"}));
+      return RuntimeStatus(spec, CallRuntime({"unpack", image, folder + "/root"}, watch));
     });
     if (ready.ok()) *ready += "/root";
   } else if (absl::Status status = RuntimeStatus(spec, prepared); !status.ok()) {
@@ -111,11 +188,13 @@ absl::StatusOr<Activation> PrepareContainer(const pb::Spec& spec, const std::str
   }
   if (!ready.ok()) return ready.status();
   const uint64_t grace = IsTool(spec.handler()) ? 0 : spec.grace_us() / 10'000;
-  Activation activation{.env = {absl::StrCat("FANMILL_CONTAINER_GRACE=", grace)},
+  Activation activation{.env = {absl::StrCat("FANMILL_CONTAINER_GRACE=", grace),
+                                "FANMILL_CONTAINER_MOUNTS=", "FANMILL_CONTAINER_HOMES="},
                         .words = RuntimeWords({"run", *ready}),
                         .batch_env = {spec.env().begin(), spec.env().end()},
                         .weak_names = {spec.weak_env().begin(), spec.weak_env().end()}};
-  if (absl::Status tried = TryImage(spec, activation, watch); !tried.ok()) return tried;
+  const absl::Status fits = FitToImage(spec, *ready, *mounts, homes, watch, activation);
+  if (!fits.ok()) return fits;
   return activation;
 }
 

@@ -17,9 +17,11 @@ namespace fanmill {
 using UseImageTree = absl::FunctionRef<absl::StatusOr<std::string>(
     absl::FunctionRef<absl::Status(const std::string& path)> fill)>;
 
-// `image` is a name, or an absolute path on this host. It may take long.
+// `image` is a name, or an absolute path on this host. `homes` is a path for the homes of the
+// tasks, which the caller deletes after the batch; if it is empty, they get none. It may take long.
 absl::StatusOr<Activation> PrepareContainer(const pb::Spec& spec, const std::string& image,
-                                            UseImageTree use_tree, const TransferWatch& watch);
+                                            const std::string& homes, UseImageTree use_tree,
+                                            const TransferWatch& watch);
 
 }  // namespace fanmill
 

@@ -3,11 +3,16 @@
 #   prepare IMAGE         prints the word that `run` receives as its IMAGE; the exit code 3 requests `unpack`
 #   unpack IMAGE FOLDER   creates the folder, which `run` then receives
 #   run IMAGE COMMAND...  runs the command in the current directory, and passes it $FANMILL_CONTAINER_SETUP
+#   entrypoint IMAGE      prints the entry point of an image of podman; only this script gets that verb
 verb=$1 image=$2
 shift 2
 
 has() { command -v "$1" >/dev/null; }
 refuse() { printf '%s\n' "$1" >&2 && exit 1; }
+apptainer=apptainer
+has apptainer || ! has singularity || apptainer=singularity
+newline='
+'
 
 # podman kills all processes when the first one ends. This script therefore waits for the others of its group, as a worker does.
 # Its arguments are the grace, in hundredths of a second, and the command.
@@ -71,8 +76,7 @@ start_podman() {
   trap stopped=1 TERM
   podman run --rm --init -i --name "fanmill-$id" --label fanmill --pull never --log-level fatal --log-driver "$log" --detach-keys '' \
     --entrypoint '' --no-healthcheck --user "$user" --network host --uts host --security-opt label=disable \
-    --read-only --volume /tmp:/tmp --volume /var/tmp:/var/tmp --volume /dev/shm:/dev/shm \
-    --preserve-fds 1 --env FANMILL_CONTAINER_SETUP --workdir "$PWD" "$@"
+    --read-only --preserve-fds 1 --env FANMILL_CONTAINER_SETUP --workdir "$PWD" "$@"
   code=$?
   # --rm has no effect if a signal ends conmon, or podman itself, as it does during the start.
   if [ -n "$stopped" ] || [ $code -ge 125 ] && podman container exists "fanmill-$id"; then
@@ -84,7 +88,36 @@ start_podman() {
 
 run_apptainer() {
   export APPTAINERENV_FANMILL_CONTAINER_SETUP="$FANMILL_CONTAINER_SETUP"
-  exec apptainer --silent exec --cleanenv --no-eval --no-mount home,cwd ${gpu:+"--$gpu"} --pwd "$PWD" "$@"
+  export SINGULARITYENV_FANMILL_CONTAINER_SETUP="$FANMILL_CONTAINER_SETUP"
+  exec $apptainer --silent exec --cleanenv --no-eval --no-mount home,cwd ${gpu:+"--$gpu"} --pwd "$PWD" "$@"
+}
+
+# Returns true if the path, or a folder above it, is a line of $mounted.
+is_mounted() {
+  above=$1
+  while [ -n "$above" ]; do
+    case $mounted in *"$newline$above$newline"*) return ;; esac
+    above=${above%/*}
+  done
+  return 1
+}
+
+# Sets $option, which mounts the first path at the second. Both runtimes read it as CSV.
+describe_mount() {
+  case $1$2 in *\"*) set -- "$(printf %s "$1" | sed 's/"/""/g')" "$(printf %s "$2" | sed 's/"/""/g')" ;; esac
+  option="type=bind,\"src=$1\",\"dst=$2\""
+}
+
+# The next task of the slot empties the folder, because a killed task cannot.
+make_home() {
+  [ ! -e "$home" ] || rm -rf "$home" 2>/dev/null || { chmod -R u+rwx "$home" && rm -rf "$home"; }
+  mkdir -p "$home" || refuse "fanmill: cannot create the task's home; check the free space in the cache"
+}
+
+# podman would create these mount points as another user, and Apptainer would create none.
+make_mount_point() {
+  case $1 in "${HOME%/}"/*) point=$home${1#"${HOME%/}"} ;; *) return ;; esac
+  if [ -d "$1" ]; then mkdir -p "$point"; else mkdir -p "${point%/*}" && : >"$point"; fi
 }
 
 case $verb:$image in
@@ -92,23 +125,24 @@ case $verb:$image in
     [ -e "$image" ] || refuse "this host lacks the image; copy it here, or use a .sif file, which travels with the batch"
     # Apptainer would run the commands of a definition file.
     [ -d "$image" ] || [ "$(head -c 41 "$image" | tail -c 9)" = SIF_MAGIC ] || refuse "this is not a SIF file; create one with apptainer build"
-    has apptainer || refuse "apptainer is not in the worker's PATH; install it, or set FANMILL_CONTAINER_COMMAND"
+    has $apptainer || refuse "neither apptainer nor singularity is in the worker's PATH; install one, or set FANMILL_CONTAINER_COMMAND"
     # Apptainer cannot mount a SIF file without access to /dev/fuse.
-    [ -d "$image" ] || apptainer --silent exec --no-mount home,cwd "$image" /bin/sh -c : >/dev/null 2>&1 || exit 3
+    [ -d "$image" ] || $apptainer --silent exec --no-mount home,cwd "$image" /bin/sh -c : >/dev/null 2>&1 || exit 3
     printf '%s\n' "$image" ;;
   prepare:library://* | prepare:oras://*) exit 3 ;;
   prepare:*)
-    has podman || has apptainer ||
+    has podman || has $apptainer ||
       refuse "neither podman nor apptainer is in the worker's PATH; install one, or set FANMILL_CONTAINER_COMMAND"
     has podman || exit 3
     prepare_podman "${image#docker://}" ;;
   unpack:*)
     case $image in /* | *:/*) ;; *) image=docker://$image ;; esac
     case $1 in *[,:]*) refuse "Apptainer cannot unpack into a path with a comma or a colon; choose another --cache" ;; esac
-    export TMPDIR="${1%/*}" APPTAINER_TMPDIR="${1%/*}" APPTAINER_CACHEDIR="${1%/*}"
-    apptainer --silent build --disable-cache --fix-perms --sandbox "$1" "$image" && exit
+    export TMPDIR="${1%/*}" APPTAINER_TMPDIR="${1%/*}" APPTAINER_CACHEDIR="${1%/*}" SINGULARITY_TMPDIR="${1%/*}" SINGULARITY_CACHEDIR="${1%/*}"
+    $apptainer --silent build --disable-cache --fix-perms --sandbox "$1" "$image" && exit
     [ -e "$image" ] || refuse "Apptainer cannot pull the image; check its name, or use a .sif file"
     refuse "Apptainer cannot unpack the image; check it, and the free space in the cache" ;;
+  entrypoint:*) podman image inspect --format '{{range .Config.Entrypoint}}"{{.}}" {{end}}' "$image" ;;
   run:*)
     gpu=''
     if [ -n "${CUDA_VISIBLE_DEVICES:-}${ROCR_VISIBLE_DEVICES:-}" ]; then
@@ -117,17 +151,20 @@ case $verb:$image in
     # With -g, a second copy of podman's init passes signals to the whole process group.
     case $image in /*) ;; *) set -- /proc/1/exe -g -- /bin/sh -c "$await_group" container "${FANMILL_CONTAINER_GRACE:-0}" "$@" ;; esac
     set -- "$image" "$@"
-    # The folder above the task's files also holds its TMPDIR.
-    files=${FANMILL_FILES:+${FANMILL_FILES%/*}} last=/
-    for folder in "$files" "$PWD" "$FANMILL_CONTAINER_TMPDIR"; do
-      folder=${folder%/}
-      case $folder/ in "$last"/* | [!/]*) continue ;; esac
-      case $folder in /tmp | /var/tmp | /dev/shm) [ "${image#/}" != "$image" ] || continue ;; esac # podman refuses a second mount.
-      [ -d "$folder" ] || continue
-      last=$folder
-      # Both runtimes read the option as CSV.
-      case $folder in *\"*) folder=$(printf %s "$folder" | sed 's/"/""/g') ;; esac
-      set -- --mount "type=bind,\"src=$folder\",\"dst=$folder\"" "$@"
+    home=${FANMILL_CONTAINER_HOMES:+$FANMILL_CONTAINER_HOMES/$FANMILL_SLOT}
+    case $HOME in /?*) [ -z "$home" ] || make_home ;; *) home='' ;; esac
+    # Apptainer shares these by itself. The folder above the task's files also holds its TMPDIR.
+    case $image in /*) temporary='' ;; *) temporary=/tmp$newline/var/tmp$newline/dev/shm ;; esac
+    set -f
+    IFS=$newline mounted=$newline
+    for path in $temporary "${FANMILL_FILES%/*}" "$PWD" "$FANMILL_CONTAINER_TMPDIR" $FANMILL_CONTAINER_MOUNTS; do
+      path=${path%/}
+      if [ "${path#/}" = "$path" ] || [ ! -e "$path" ] || is_mounted "$path"; then continue; fi
+      mounted=$mounted$path$newline
+      [ -z "$home" ] || make_mount_point "$path"
+      describe_mount "$path" "$path" && set -- --mount "$option" "$@"
     done
+    mounted=$mounted/tmp$newline/var/tmp$newline/dev/shm$newline
+    [ -z "$home" ] || is_mounted "${HOME%/}" || { describe_mount "$home" "${HOME%/}" && set -- --mount "$option" "$@"; }
     case $image in /*) run_apptainer "$@" ;; *) run_podman "$@" ;; esac ;;
 esac

@@ -200,11 +200,13 @@ class StageBatch::Reader {
                           (spec_.has_files() || spec_.software().has_files())) ||
                          (result.status == pb::CANCELLED && is_cancel_ours_) ||
                          spec_.group() != batch_.context_.run;
-    return {
-        repeats ? absl::StatusCode::kDataLoss : absl::StatusCode::kInvalidArgument,
-        cli::FailureText(result, KeyName) + (result.note == pb::LACKS_FILES && !spec_.has_files()
-                                                 ? " (in a pipeline, remove scratch = false)"
-                                                 : "")};
+    std::string cure;
+    if (result.status == pb::FAILED && !spec_.software().image().empty())
+      cure = cli::ContainerAdvice(result.error_line + result.err, KeyName);
+    if (result.note == pb::LACKS_FILES && !spec_.has_files())
+      cure = "in a pipeline, remove scratch = false";
+    return {repeats ? absl::StatusCode::kDataLoss : absl::StatusCode::kInvalidArgument,
+            cli::FailureText(result, KeyName) + (cure.empty() ? "" : " (" + cure + ")")};
   }
 
   // A worker's clock may differ from the driver's, so the batch's start is the better origin.

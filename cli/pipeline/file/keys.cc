@@ -68,6 +68,7 @@ constexpr KeyRule kKeyRules[] = {
     {"env", Takes::kTexts},
     {"software", Takes::kText},
     {"container", Takes::kText},
+    {"mount", Takes::kTexts},
     {"timeout", Takes::kScalar},
     {"grace", Takes::kScalar},
     {"retries", Takes::kScalar},
@@ -325,6 +326,9 @@ absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options
 
 // The options would resolve a path from the current directory, not from the pipeline's folder.
 absl::Status Keys::WriteSoftware(cli::BatchOptions& batch, Settings& settings) const {
+  if (const auto mounts = batch.terms.find("--mount"); mounts != batch.terms.end()) {
+    for (std::string& path : mounts->second) path = std::filesystem::path(pipeline_.folder) / path;
+  }
   const std::string key = Find("container") != nullptr ? "container" : "software";
   const std::string& word = settings.software = Text(key);
   if (word.empty() || word.starts_with('/')) return absl::OkStatus();

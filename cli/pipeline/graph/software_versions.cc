@@ -1,5 +1,8 @@
 #include "cli/pipeline/graph/software_versions.h"
 
+#include <set>
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "cli/base/software.h"
 #include "cli/pipeline/graph/file_version.h"
@@ -21,7 +24,9 @@ absl::Status SoftwareVersions::Read(Settings& settings) {
   const auto known = versions_.find(settings.software);
   if (known != versions_.end() &&
       known->second.software.image() == settings.spec.software().image()) {
-    *settings.spec.mutable_software() = known->second.software;
+    const pb::Software own =
+        std::exchange(*settings.spec.mutable_software(), known->second.software);
+    *settings.spec.mutable_software()->mutable_mounts() = own.mounts();
     return absl::OkStatus();
   }
   Parcel unused;
@@ -59,8 +64,12 @@ absl::Status SoftwareVersions::Check(const Settings& settings) const {
 
 Digest SoftwareDigest(const Settings& settings) {
   const pb::Software& software = settings.spec.software();
-  return software.has_files() ? FileDigest(software.files(), false)
-                              : Digest::Of({settings.software});
+  Digest digest =
+      software.has_files() ? FileDigest(software.files(), false) : Digest::Of({settings.software});
+  for (const std::string& path :
+       std::set<std::string>(software.mounts().begin(), software.mounts().end()))
+    digest = Digest::Of({digest.view(), path});
+  return digest;
 }
 
 }  // namespace fanmill::pipeline

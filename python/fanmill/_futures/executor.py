@@ -26,7 +26,7 @@ from .shapes import Shapes
 
 T = TypeVar("T")
 
-_LAUNCH_OPTIONS = ("cwd", "env", "python", "software", "container", "fanmillignore")
+_LAUNCH_OPTIONS = ("cwd", "env", "python", "software", "container", "mount", "fanmillignore")
 _CALL_OPTIONS = ("cpus", "memory", "gpus", "need", "on", "not_on", "threads", "retries",
                  "task_timeout", "grace", "priority", "min_workers", "start_timeout")
 _forks = 0  # it differs in a forked process, and is quicker to read than the pid
@@ -122,7 +122,7 @@ class Executor(_Calls):
     .fanmillignore names. A call that fails runs again, up to `retries` times.
 
     The calls run in `software`, the path of a conda environment or a venv (True: that of this
-    program), which travels to the hosts; or in the image `container`.
+    program), which travels to the hosts; or in the image `container`, which sees the paths `mount`.
 
     Each call needs `cpus`, `memory`, `gpus` and `need`. The further options are cwd, env, python,
     task_timeout, grace, min_workers, start_timeout, on, not_on and priority. `mp_context` has no

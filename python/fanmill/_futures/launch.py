@@ -20,6 +20,7 @@ from .._function import HOME
 from .._software import PACKAGE, Path, Software, package_files
 from .._spec import Tool, _module_path
 from .._store import Data, EmptyFolder
+from .._terms import Paths, mounted_paths
 from .ignored import IgnoreFile
 from .messages import EARLY_VARIABLE, SETUP_FILE, Setup
 from .surroundings import Observer
@@ -54,7 +55,8 @@ class Launch:
                  calls_max: int | None, python: str | None = None,
                  fanmillignore: bool | None = None,
                  cwd: Path | None = None, env: dict[str, str] | None = None,
-                 software: bool | Path | None = None, container: Path | None = None) -> None:
+                 software: bool | Path | None = None, container: Path | None = None,
+                 mount: Paths | None = None) -> None:
         self.has_initializer = initializer is not None
         # If this is set, the tools read the executor's folder. Otherwise values pass the store.
         self.shares_folder = is_private and container is None
@@ -66,6 +68,7 @@ class Launch:
         # A container sees the directory in which it starts.
         self._first_cwd = self._cwd or (os.getcwd() if is_private and container else "/")
         self.software = Software(software, container)
+        self._mounts = mounted_paths(mount, container is not None)
         self.software.check_python(python, _VERSION)
         if not is_private:  # the first batch keeps this snapshot in the store for the later ones
             self.software.pack()
@@ -126,7 +129,7 @@ class Launch:
                      for name in _THREAD_VARIABLES}
         if options.get("task_timeout") is not None:
             variables[EARLY_VARIABLE] = "1"
-        options.update(cwd=self._first_cwd, software=software,
+        options.update(cwd=self._first_cwd, software=software, mount=self._mounts,
                        env={**self._variables, **variables, **self._env})
         if files:
             options["files"] = files
