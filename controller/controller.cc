@@ -94,6 +94,11 @@ void Controller::OnStopAsked() {
 void Controller::OnCommand(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
   const pb::Command& command = wire.envelope->command();
   if (MayComeYet(command.batch())) return state_.Count("before_ventilator");  // the client retries
+  const uint64_t stamp = state_.StampOf(command.batch());
+  if (const uint64_t asked = wire.envelope->stamp(); StampsDiffer(asked, stamp)) {
+    state_.Count("R215");
+    return outbox.Send(from, LostBatchReply(state_.identity(), command.batch(), asked));
+  }
   if (command.verb() != pb::Command::STATUS) state_.queue.Wake(state_.batches, command.batch());
   pb::CommandReply reply;
   bool answered = true;
@@ -138,6 +143,7 @@ void Controller::OnCommand(Instant now, PeerId from, const Wire& wire, Outbox& o
   reply.set_wish(state_.wishes.wish());
   reply.set_revision(state_.members.revision());
   pb::Envelope envelope = state_.NewReply();
+  envelope.set_stamp(stamp);
   *envelope.mutable_command_reply() = std::move(reply);
   outbox.Send(from, std::move(envelope));
 }

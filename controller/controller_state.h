@@ -15,6 +15,7 @@
 #include "controller/state_view.h"
 #include "controller/status/checkup.h"
 #include "lib/core/limits.h"
+#include "lib/core/stamp.h"
 #include "lib/core/wire.h"
 
 namespace fanmill {
@@ -92,9 +93,8 @@ struct ControllerState {
   void Notice(std::string text) {
     if (notices.size() < kNoticesMax) notices.push_back(std::move(text));
   }
-  pb::Envelope NewReply() const {
-    return NewEnvelope({pb::CONTROLLER, options.epoch, options.cluster});
-  }
+  Identity identity() const { return {pb::CONTROLLER, options.epoch, options.cluster}; }
+  pb::Envelope NewReply() const { return NewEnvelope(identity()); }
   void Send(Signal signal, Outbox& outbox) {
     Count("R13");
     outbox.Send(PeerId{Channel::kSignal}, signal);
@@ -122,7 +122,19 @@ struct ControllerState {
     }
     return nullptr;
   }
-  // Calls `visit` for those batches from the number `from` on, in order, until it returns false.
+  // Returns 0 if the controller has neither the batch nor its report. R213
+  uint64_t StampOf(uint32_t id) const {
+    if (const Batch* batch = Find(id)) return batch->progress.stamp();
+    const Reports::Ended* ended = reports.Find(id);
+    return ended != nullptr ? ended->report.stamp() : 0;
+  }
+  // Returns true if the message means another batch than the one that has its number here.
+  template <class OfBatch>
+  bool IsOfOtherBatch(const OfBatch& message) const {
+    return StampsDiffer(message.stamp(), StampOf(message.batch()));
+  }
+  // Calls `visit` for the unreported batches from the number `from` on, in order, until it returns
+  // false.
   template <class Visit>
   void ForEachBatch(uint32_t from, const Visit& visit) const {
     auto active = batches.lower_bound(from);

@@ -20,6 +20,7 @@ void FillAges(pb::BatchState& state, Instant now, Instant start, Instant end) {
 pb::BatchState StateOf(const Batch& batch, Instant now) {
   pb::BatchState state;
   state.set_batch(batch.id);
+  state.set_stamp(batch.progress.stamp());
   state.set_phase(batch.phase);
   state.set_generation(batch.generation);
   state.set_started(batch.started);
@@ -77,6 +78,7 @@ void StateView::Build(const Membership& members, const Wishes& wishes,
     if (batches.contains(id)) continue;
     pb::BatchState& state = *built_.add_batches();
     state.set_batch(id);
+    if (const Reports::Ended* ended = reports.Find(id)) state.set_stamp(ended->report.stamp());
     state.set_phase(pb::BATCH_CANCELLED);
     state.set_generation(std::max<uint64_t>(wishes.generation(), 1));
     ages_.emplace_back();

@@ -14,6 +14,7 @@
 #include "controller/membership.h"
 #include "controller/shutdown/wishes.h"
 #include "controller/shutdown/worker_wishes.h"
+#include "lib/core/epoch.h"
 
 namespace fanmill::control {
 
@@ -21,7 +22,8 @@ pb::BatchState StateOf(const Batch& batch, Instant now);
 
 class StateView {
  public:
-  explicit StateView(uint64_t epoch) : version_((epoch << 32) + 1) {}
+  explicit StateView(uint64_t epoch)
+      : version_((StartsOf(epoch) << 32) + FirstCountOf(epoch, 32) + 1) {}
 
   // To be called with every change of what the state is made of.
   void Changed() { ++version_; }

@@ -148,6 +148,7 @@ void BatchFold::TellFailed(const pb::ResultChunk& chunk, uint64_t index, uint64_
   if (ok_.Test(task)) return;
   pb::AttemptFailure failure;
   failure.set_batch(batch_);
+  failure.set_stamp(stamp_);
   failure.set_task(task);
   failure.set_epoch(ChunkEpoch(chunk.chunk()));
   failure.set_attempt(AttemptAt(chunk, index));
@@ -217,6 +218,7 @@ void BatchFold::ApplyClosed(const pb::BatchClosed& closed, Instant now) {
   if (closed_) return;
   const uint64_t total =
       sealed_ ? tasks_ : closed.ok() + closed.failed() + closed.cancelled_tasks();
+  TakeStamp(closed.stamp());
   closed_ = true;
   cancelled_ = closed.cancelled();
   cancelled_tasks_ = total - std::min(total, terminal());
@@ -284,6 +286,7 @@ void BatchFold::Shed() {
 pb::BatchClosed BatchFold::Closed() const {
   pb::BatchClosed closed;
   closed.set_batch(batch_);
+  closed.set_stamp(stamp_);
   closed.set_cancelled(cancelled_);
   closed.set_ok(ok_.count());
   closed.set_failed(failed_.count());
@@ -294,6 +297,7 @@ pb::BatchClosed BatchFold::Closed() const {
 pb::BatchSummary BatchFold::Summary(Instant now) const {
   pb::BatchSummary summary;
   summary.set_batch(batch_);
+  summary.set_stamp(stamp_);
   summary.set_known(true);
   summary.set_opened(opened_);
   summary.set_closed(closed_);

@@ -63,6 +63,8 @@ class BatchFold {
   void Shed();
   // R142: of its details, only the failures stay. REQUIRES: closed().
   void ShedDetails() { details_.KeepOnlyFailures(); }
+  // The first stamp stands. It counts before its row is durable. R213
+  void TakeStamp(uint64_t stamp) { stamp_ = stamp_ != 0 ? stamp_ : stamp; }
   // After recovery the clock's true start is unknown; the controller remembers it.
   void ClockIs(Instant started, Instant ended);
 
@@ -76,6 +78,7 @@ class BatchFold {
 
   // ---- What is known ----
   uint32_t batch() const { return batch_; }
+  uint64_t stamp() const { return stamp_; }
   bool IsTerminal(uint64_t task) const { return ok_.Test(task) || failed_.Test(task); }
   uint64_t terminal() const { return ok_.count() + failed_.count(); }
   const SparseBitmap& ok() const { return ok_; }
@@ -121,6 +124,7 @@ class BatchFold {
   void SkipAll(uint64_t sequence) { skipped_[sequence].clear(); }
 
   uint32_t batch_;
+  uint64_t stamp_ = 0;
   bool opened_ = false;
   bool sealed_ = false;
   bool closed_ = false;

@@ -11,6 +11,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "lib/core/limits.h"
+#include "lib/core/stamp.h"
 #include "sink/batch_fold.h"
 #include "sink/end_rows.h"
 
@@ -92,6 +93,14 @@ class Batches {
     return found == batches_.end() ? nullptr : &found->second;
   }
   const Batch* Find(uint32_t number) const { return const_cast<Batches*>(this)->Find(number); }
+  uint64_t StampOf(uint32_t number) const {
+    const Batch* const batch = Find(number);
+    return batch == nullptr ? 0 : batch->fold.stamp();
+  }
+  // Returns true if a batch with another stamp has the number. R213
+  bool IsTaken(uint32_t number, uint64_t stamp) const {
+    return StampsDiffer(stamp, StampOf(number));
+  }
   // The batch, made when new. Null for number 0, or when there are too many.
   Batch* Make(uint32_t number) {
     if (Batch* found = Find(number)) return found;

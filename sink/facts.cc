@@ -100,6 +100,10 @@ pb::FactsReply AnswerFacts(const pb::FactsRequest& request, const Batches& batch
   pb::FactsReply reply;
   reply.set_sequence(request.sequence());
   for (const pb::BatchFacts& asked : request.batches()) {
+    if (batches.IsTaken(asked.batch(), asked.stamp())) {  // R216
+      reply.add_taken(asked.batch());
+      continue;
+    }
     *reply.add_batches() = AnswerBatch(asked, batches.Find(asked.batch()), limits);
   }
   if (request.has_ended()) *reply.mutable_deleted() = WithoutResults(request.ended(), batches);

@@ -60,6 +60,7 @@ bool BatchFold::Load(Instant now, const pb::FoldCheckpoint& saved) {
 void BatchFold::LoadHead(Instant now, const pb::FoldHead& head) {
   const pb::BatchSummary& summary = head.summary();
   const auto ago = [now](uint64_t age_us) { return now - Micros(static_cast<int64_t>(age_us)); };
+  stamp_ = summary.stamp();
   opened_ = summary.opened();
   sealed_ = head.sealed();
   closed_ = summary.closed();

@@ -29,8 +29,9 @@ Batch* Ledger::BatchFor(uint32_t number, Instant now, Outbox& outbox) {
 // R17. Not of what was only heard of in results, which need not come from a worker.
 uint32_t Ledger::LastOpened() const {
   const auto& all = batches_.all();
-  const auto last = std::find_if(all.rbegin(), all.rend(),
-                                 [](const auto& entry) { return entry.second.fold.opened(); });
+  const auto last = std::find_if(all.rbegin(), all.rend(), [](const auto& entry) {
+    return entry.second.fold.opened() || entry.second.fold.stamp() != 0;
+  });
   return last == all.rend() ? 0 : last->first;
 }
 

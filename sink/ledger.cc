@@ -58,15 +58,21 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
   if (from.channel == Channel::kControl) return OnControl(now, envelope, outbox);
   if (phase_ == Phase::kRecovering) return Count("too_early");
   if (!member_.IsOurs(envelope.cluster())) return Count("R3");
+  // Pieces have the names of their bytes, so any batch may read them.
+  const bool reads_pieces =
+      !envelope.store_request().get().empty() || envelope.store_request().has_source();
+  if (!reads_pieces && batches_.IsTaken(StampedBatch(envelope), envelope.stamp())) {
+    return OnOtherStamp(from, envelope, outbox);
+  }
   switch (envelope.body_case()) {
     case pb::Envelope::kResults:
-      return OnResults(now, wire, outbox);
     case pb::Envelope::kOutput:
-      return OnPart(now, wire, outbox);
+      return OnFromWorker(now, wire, outbox);
     case pb::Envelope::kProbeEcho:
       return OnProbe(now, envelope.probe_echo(), outbox);
     case pb::Envelope::kBatchOpen:
-      if (Admits(envelope, now, outbox)) Open(envelope.batch_open().batch(), now, outbox);
+      if (Admits(envelope, now, outbox))
+        Open(envelope.batch_open().batch(), envelope.stamp(), now, outbox);
       return;
     case pb::Envelope::kFactsRequest:
       return OnFacts(now, from, envelope, outbox);
@@ -76,7 +82,7 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
       if (envelope.read_request().has_details()) {
         return OnDetails(now, from, envelope.read_request(), outbox);
       }
-      reads_.Ask(from, envelope.read_request(), SceneNow(now, outbox));
+      reads_.Ask(from, envelope.read_request(), envelope.stamp(), SceneNow(now, outbox));
       return deletions_.DeleteReleased(admission_.LacksRoom(now), SceneNow(now, outbox));
     case pb::Envelope::kPruneRequest:
       return deletions_.OnPrune(from, envelope.prune_request(), SceneNow(now, outbox));
@@ -86,6 +92,31 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
     default:
       Count("unexpected");
   }
+}
+
+void Ledger::OnOtherStamp(PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
+  if (from.channel != Channel::kFacts) return Count("R213");
+  Count("R215");
+  if (!envelope.has_store_request()) {
+    return outbox.Send(
+        from, LostBatchReply(member_.identity(), StampedBatch(envelope), envelope.stamp()));
+  }
+  pb::Envelope reply = NewEnvelope(member_.identity());
+  reply.mutable_store_reply()->set_request(envelope.store_request().request());
+  reply.mutable_store_reply()->set_has_ended(true);
+  outbox.Send(from, std::move(reply));
+}
+
+// The cluster's only ventilator would otherwise wait for ever without knowing why. R217
+void Ledger::RefuseIfCurrent(PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
+  if (envelope.cluster() == 0 || envelope.epoch() != member_.state().ventilator_epoch()) return;
+  Count("R217");
+  pb::Envelope reply = NewEnvelope(member_.identity());
+  reply.mutable_refused()->set_protocol(reply.protocol());
+  reply.mutable_refused()->set_reason(
+      "the ledger knows a later start of the ventilator. Correct the clock of the ventilator's "
+      "machine, or restore all three servers from the same copy");
+  outbox.Send(from, std::move(reply));
 }
 
 void Ledger::OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
@@ -113,6 +144,7 @@ void Ledger::OnState(Instant now, Outbox& outbox) {
   for (const pb::BatchState& known : state.batches()) {
     Batch* batch = BatchFor(known.batch(), now, outbox);
     if (batch == nullptr || !batch->recovered || !known.started()) continue;
+    if (StampsDiffer(known.stamp(), batch->fold.stamp())) continue;
     const auto ago = [&](uint64_t age_us) { return now - Micros(static_cast<int64_t>(age_us)); };
     batch->fold.ClockIs(ago(known.start_age_us()), known.ended() ? ago(known.end_age_us()) : now);
   }
@@ -131,7 +163,7 @@ void Ledger::OnProbe(Instant now, const pb::ProbeEcho& echo, Outbox& outbox) {
 }
 
 void Ledger::OnFacts(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
-  if (!Admits(envelope, now, outbox)) return;
+  if (!Admits(envelope, now, outbox)) return RefuseIfCurrent(from, envelope, outbox);
   const uint64_t written_before = commit_.written();
   for (const pb::BatchFacts& facts : envelope.facts_request().batches()) {
     WriteFacts(facts, now, outbox);

@@ -29,6 +29,7 @@
 #include "sink/checkpoint_pace.h"
 #include "sink/commit.h"
 #include "sink/deletions.h"
+#include "sink/early_results.h"
 #include "sink/facts.h"
 #include "sink/options.h"
 #include "sink/reads.h"
@@ -67,6 +68,8 @@ class Ledger final : public Node {
 
   // ledger.cc: who speaks, and what that is about
   void OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
+  void OnOtherStamp(PeerId from, const pb::Envelope& envelope, Outbox& outbox);
+  void RefuseIfCurrent(PeerId from, const pb::Envelope& envelope, Outbox& outbox);
   void OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox);
   void OnState(Instant now, Outbox& outbox);
   void OnFacts(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox);
@@ -94,10 +97,11 @@ class Ledger final : public Node {
   void LimitDetails(const Batch& ended);
 
   // rows.cc: what is written, and what is done when it is durable
+  void OnFromWorker(Instant now, const Wire& wire, Outbox& outbox);
   void OnResults(Instant now, const Wire& wire, Outbox& outbox);
   void OnPart(Instant now, const Wire& wire, Outbox& outbox);
   bool Admits(const pb::Envelope& envelope, Instant now, Outbox& outbox);
-  void Open(uint32_t number, Instant now, Outbox& outbox);
+  void Open(uint32_t number, uint64_t stamp, Instant now, Outbox& outbox);
   void WriteFacts(const pb::BatchFacts& facts, Instant now, Outbox& outbox);
   void Finalise(Batch& batch, const pb::AttemptFailure& failure, Instant now, Outbox& outbox);
   void Close(Batch& batch, bool cancelled, uint64_t tasks, Instant now, Outbox& outbox);
@@ -129,6 +133,7 @@ class Ledger final : public Node {
   Phase phase_ = Phase::kRecovering;
   Batches batches_;
   Commit commit_;
+  EarlyResults early_;
   Acks acks_;
   Reads reads_;
   Store store_{batches_, commit_};

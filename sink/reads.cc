@@ -53,7 +53,7 @@ bool Reads::Reader::Asks(const pb::ReadRequest& request) const {
          request.cursor() == cursor;
 }
 
-void Reads::Ask(PeerId from, const pb::ReadRequest& request, const Scene& scene) {
+void Reads::Ask(PeerId from, const pb::ReadRequest& request, uint64_t stamp, const Scene& scene) {
   if (!request.only_ends()) Remember(from, request, scene.now);
   if (const auto found = readers_.find(from.id);
       found != readers_.end() && found->second.Asks(request)) {
@@ -63,6 +63,7 @@ void Reads::Ask(PeerId from, const pb::ReadRequest& request, const Scene& scene)
   }
   Reader reader;
   reader.connection = from.id;
+  reader.stamp = stamp;
   reader.cursor = request.cursor();
   reader.tasks = ChosenTasks(request);
   if (reader.tasks.has_value()) scene.Count("R161");
@@ -208,6 +209,12 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
     const bool may_come = reader.reply.batch() != 0;
     if (may_come && scene.now < reader.deadline) return false;
     return Refuse(reader, pb::UNKNOWN_BATCH, scene);
+  }
+  if (StampsDiffer(reader.stamp, batch->fold.stamp())) {  // The batch has come meanwhile. R215
+    places_.erase(reader.connection);
+    scene.outbox.Send(PeerId{Channel::kFacts, reader.connection},
+                      LostBatchReply(scene.self, reader.reply.batch(), reader.stamp));
+    return true;
   }
   if (batch->forgotten()) return Refuse(reader, pb::DELETED, scene);  // R68
   if (reader.only_ends) {
@@ -392,6 +399,7 @@ void Reads::Answer(Reader& reader, const Scene& scene) {
 
 void Reads::Send(Reader& reader, const Scene& scene) {
   pb::Envelope envelope = NewEnvelope(scene.self);
+  envelope.set_stamp(scene.batches.StampOf(reader.reply.batch()));
   *envelope.mutable_read_reply() = std::move(reader.reply);
   scene.outbox.Send(PeerId{Channel::kFacts, reader.connection}, std::move(envelope));
 }

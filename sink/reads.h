@@ -67,7 +67,7 @@ class Reads {
   void Recovered(uint64_t through) { recovered_ = through; }
   // A connection has one question at a time: a new one replaces the old. The same one, said again
   // by a reader that got no answer yet, changes nothing.  R79
-  void Ask(PeerId from, const pb::ReadRequest& request, const Scene& scene);
+  void Ask(PeerId from, const pb::ReadRequest& request, uint64_t stamp, const Scene& scene);
   void OnRows(const JournalRows& rows, const Scene& scene);
   void OnUndeliverable(const Undeliverable& undeliverable);
   // Returns the batches whose results a client has begun to read, and neither finished nor given
@@ -88,6 +88,7 @@ class Reads {
   struct Reader {
     bool Asks(const pb::ReadRequest& request) const;
 
+    uint64_t stamp = 0;  // of the request
     uint64_t connection = 0;
     uint64_t cursor = 0;    // as it was asked
     bool releases = false;  // R105

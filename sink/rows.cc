@@ -32,6 +32,18 @@ TaskBounds BoundsOf(const LedgerRow& row) {
 
 // ---- Arriving -----------------------------------------------------------------------------------
 
+// Only the ventilator gives a number its stamp, because a worker may have results of a lost batch.
+void Ledger::OnFromWorker(Instant now, const Wire& wire, Outbox& outbox) {  // R213
+  const Batch* const batch = batches_.Find(StampedBatch(*wire.envelope));
+  const bool is_named =
+      batch != nullptr && (batch->opening || batch->fold.opened() || batch->fold.closed());
+  if (wire.envelope->stamp() != 0 && !is_named) {
+    Count("early_result");
+    return early_.Keep(wire);
+  }
+  wire.envelope->has_results() ? OnResults(now, wire, outbox) : OnPart(now, wire, outbox);
+}
+
 void Ledger::OnResults(Instant now, const Wire& wire, Outbox& outbox) {
   const pb::ResultChunk& chunk = wire.envelope->results();
   Batch* batch = BatchFor(chunk.batch(), now, outbox);
@@ -75,14 +87,17 @@ bool Ledger::Admits(const pb::Envelope& envelope, Instant now, Outbox& outbox) {
   return true;
 }
 
-void Ledger::Open(uint32_t number, Instant now, Outbox& outbox) {
+void Ledger::Open(uint32_t number, uint64_t stamp, Instant now, Outbox& outbox) {
   Batch* batch = BatchFor(number, now, outbox);
   if (batch == nullptr) return;
+  batch->fold.TakeStamp(stamp);
   if (batch->fold.opened() || std::exchange(batch->opening, true)) return;
   Count("R78");
   pb::LedgerRecord record;
   record.mutable_opened()->set_batch(number);
+  record.mutable_opened()->set_stamp(stamp);
   commit_.WriteRecord(number, std::move(record), now, outbox);
+  for (const Wire& wire : early_.Take(number)) OnWire(now, {Channel::kResults}, wire, outbox);
 }
 
 void Ledger::WriteFacts(const pb::BatchFacts& facts, Instant now, Outbox& outbox) {
@@ -91,8 +106,9 @@ void Ledger::WriteFacts(const pb::BatchFacts& facts, Instant now, Outbox& outbox
       !facts.started() && !facts.sealed() && !facts.cancelled() && facts.finalise().empty();
   Batch* batch = only_asks ? batches_.Find(facts.batch()) : BatchFor(facts.batch(), now, outbox);
   if (batch == nullptr) return;
-  if (batch->fold.closed()) return;
-  if (facts.started()) Open(facts.batch(), now, outbox);
+  if (batch->fold.closed() || StampsDiffer(facts.stamp(), batch->fold.stamp())) return;
+  if (!only_asks) batch->fold.TakeStamp(facts.stamp());
+  if (facts.started()) Open(facts.batch(), facts.stamp(), now, outbox);
   if (facts.sealed() && !batch->fold.sealed() && !std::exchange(batch->sealing, true)) {
     pb::LedgerRecord record;
     record.mutable_sealed()->set_batch(facts.batch());
@@ -174,6 +190,8 @@ void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
   touched_.clear();
   deletions_.DeleteDiscarded(SceneNow(now, outbox));
   if (member_.joined()) OnState(now, outbox);  // what was heard meanwhile
+  if (member_.joined() && LastOpened() > member_.state().batches_through())
+    member_.News(now);  // R17
   SaveWhenDue(now, outbox);
 }
 
@@ -278,6 +296,7 @@ void Ledger::ApplyRecord(Batch& batch, const LedgerRow& row, Instant now) {
   switch (record.fact_case()) {
     case pb::LedgerRecord::kOpened:
       batch.opening = false;
+      batch.fold.TakeStamp(record.opened().stamp());
       return batch.fold.Open(row.arrived);
     case pb::LedgerRecord::kSealed:
       batch.sealing = false;

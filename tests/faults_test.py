@@ -24,7 +24,8 @@ def tests_in(root):
                 suite = found.group(1)
             elif found := re.match(r"\s+(?:async )?def (test_\w+)\(", line):
                 names.add(f"{suite}.{found.group(1)}")
-    names |= set((root / "tests/sim/required.txt").read_text().split("\n"))
+    for file in root.glob("tests/sim/required*.txt"):
+        names |= set(file.read_text().split("\n"))
     return names
 
 

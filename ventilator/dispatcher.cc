@@ -63,6 +63,13 @@ void Dispatcher::OnWire(Instant now, PeerId from, const pb::Envelope& envelope, 
   if (!mill_.member.IsOurs(envelope.cluster())) return mill_.Count("R3");
   const bool of_sink = from.channel == Channel::kAcks || from.channel == Channel::kFacts;
   if (of_sink && facts_.IsOld(envelope.epoch())) return mill_.Count("old_sink");  // R110
+  if (const uint32_t batch = StampedBatch(envelope);
+      StampsDiffer(envelope.stamp(), intake_.StampOf(batch))) {
+    if (from.channel != Channel::kIntake) return mill_.Count("R213");
+    mill_.Count("R215");
+    return outbox.Send(from, LostBatchReply(mill_.member.identity(), batch, envelope.stamp()));
+  }
+  if (of_sink && envelope.has_refused()) return OnRefused("the sink", envelope.refused().reason());
   if (from.channel == Channel::kLease) return OnLease(now, from, envelope, outbox);
   if (from.channel == Channel::kIntake) return OnIntake(now, from, envelope, outbox);
   if (from.channel == Channel::kAcks && envelope.has_ack()) {
@@ -73,6 +80,7 @@ void Dispatcher::OnWire(Instant now, PeerId from, const pb::Envelope& envelope, 
     for (const pb::BatchClosed& closed : facts_.OnReply(now, envelope.facts_reply(), outbox)) {
       CloseBatch(now, closed, outbox);
     }
+    for (const uint32_t batch : envelope.facts_reply().taken()) CloseTaken(now, batch, outbox);
     return WakeResting(now);
   }
   mill_.Count("unexpected");
@@ -81,6 +89,7 @@ void Dispatcher::OnWire(Instant now, PeerId from, const pb::Envelope& envelope, 
 // ---- the controller -----------------------------------------------------------------------------
 
 void Dispatcher::OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
+  for (const uint32_t batch : envelope.heartbeat_reply().taken()) ForgetTaken(now, batch, outbox);
   switch (mill_.member.Handle(now, envelope, outbox)) {
     case Member::Event::kNothing:
       break;
@@ -91,20 +100,23 @@ void Dispatcher::OnControl(Instant now, const pb::Envelope& envelope, Outbox& ou
       if (intake_.recovered()) OnState(now, outbox);
       break;
     case Member::Event::kRefused:  // R14
-      mill_.notices.push_back("the controller at " + mill_.options.controller +
-                              " rejected this ventilator: " + mill_.member.refused());
-      done_ = true;
+      OnRefused("the controller at " + mill_.options.controller, mill_.member.refused());
       break;
   }
   heartbeats_.OnControl(now, envelope);
   if (mill_.member.FarewellAnswered()) done_ = true;  // R102
 }
 
+void Dispatcher::OnRefused(const std::string& server, const std::string& reason) {  // R14, R217
+  mill_.notices.push_back(server + " rejected this ventilator: " + reason);
+  is_refused_ = done_ = true;
+}
+
 void Dispatcher::OnState(Instant now, Outbox& outbox) {
   const pb::ClusterState& state = mill_.member.state();
   facts_.OnState(now, outbox);
   for (const pb::BatchState& wanted : state.batches()) {
-    Batch* batch = mill_.Find(wanted.batch());
+    Batch* batch = mill_.BatchOf(wanted);
     if (batch == nullptr || batch->life.closed()) continue;
     if (wanted.generation() > 0) {
       CancelBatch(now, *batch);
@@ -143,7 +155,7 @@ void Dispatcher::CancelBatch(Instant now, Batch& batch) {  // R92
 }
 
 void Dispatcher::CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& outbox) {
-  Batch* batch = mill_.Find(closed.batch());
+  Batch* batch = mill_.BatchOf(closed);
   if (batch == nullptr || batch->life.closed()) return;
   mill_.Count(closed.cancelled() ? "R74" : "R73");
   mill_.Close(*batch, closed);
@@ -156,6 +168,33 @@ void Dispatcher::CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& 
   mill_.member.News(now);
   mill_.feed_all = true;
   ForgetOldest(outbox);
+}
+
+// Another server has an older batch with this number, so the batch cannot run. R216
+void Dispatcher::CloseTaken(Instant now, uint32_t number, Outbox& outbox) {
+  Batch* const batch = mill_.Find(number);
+  if (batch == nullptr || batch->life.closed()) return;
+  mill_.Count("R216");
+  mill_.notices.push_back(LostBatchText(number));
+  pb::BatchClosed closed;
+  closed.set_batch(number);
+  closed.set_cancelled(true);
+  closed.set_cancelled_tasks(batch->accepted());
+  CloseBatch(now, closed, outbox);
+}
+
+// The controller would start the followers at the end of its own batch with this number. R216
+void Dispatcher::ForgetTaken(Instant now, uint32_t number, Outbox& outbox) {
+  std::vector<uint32_t> lost = {number};
+  for (const auto& [id, batch] : mill_.batches) {
+    const bool follows = std::ranges::count(batch->spec.order().after(), number) > 0;
+    if (follows && !batch->life.started()) lost.push_back(id);
+  }
+  for (const uint32_t id : lost) {
+    CloseTaken(now, id, outbox);
+    if (Batch* const batch = mill_.Find(id)) intake_.SettleBatch(*batch, outbox);
+    mill_.Erase(id);
+  }
 }
 
 // R95: a batch that ended and is in the state no more has its report with the controller. Before
@@ -215,6 +254,7 @@ void Dispatcher::AnswerSpec(PeerId to, uint32_t batch, Outbox& outbox) {  // R25
   reply.set_batch(batch);
   if (known != nullptr && known->life.live()) {
     *reply.mutable_spec() = known->spec;
+    envelope.set_stamp(known->stamp);
   } else {
     reply.set_unknown(true);
   }

@@ -56,7 +56,7 @@ class Dispatcher final : public Node {
   bool Done() const override { return done_; }
   int ExitCode() const override {
     if (lost_row_) return kBeginAgain;
-    return mill_.member.refused().empty() ? 0 : 5;
+    return is_refused_ ? 5 : 0;
   }
   void CheckInvariants() const override;
   const std::map<std::string, uint64_t>& Counters() const override { return mill_.counters; }
@@ -78,6 +78,9 @@ class Dispatcher final : public Node {
   void CancelBatch(Instant now, ventilator::Batch& batch);
   void CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& outbox);
   void AnswerSpec(PeerId to, uint32_t batch, Outbox& outbox);
+  void CloseTaken(Instant now, uint32_t number, Outbox& outbox);
+  void ForgetTaken(Instant now, uint32_t number, Outbox& outbox);
+  void OnRefused(const std::string& server, const std::string& reason);
   void ForgetSettled(Outbox& outbox);
   void ForgetOldest(Outbox& outbox);
   void Settle(Instant now, Outbox& outbox);
@@ -104,6 +107,7 @@ class Dispatcher final : public Node {
   ventilator::Visitors visitors_{mill_};
   ventilator::RoundTrips round_trips_{mill_, lanes_, leases_};
 
+  bool is_refused_ = false;
   bool done_ = false;
   bool lost_row_ = false;           // of the manifest, between two readings
   Instant leave_at_ = kNever;       // at the latest. R102

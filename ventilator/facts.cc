@@ -47,6 +47,7 @@ void Facts::Connect(Outbox& outbox) const {
 void Facts::OpenBatch(uint32_t batch, Outbox& outbox) const {  // R78
   if (sink_.facts().empty()) return;                           // the facts will say it
   pb::Envelope envelope = mill_.NewEnvelope();
+  envelope.set_stamp(mill_.Find(batch)->stamp);
   envelope.mutable_batch_open()->set_batch(batch);
   outbox.Send(PeerId{Channel::kResults}, std::move(envelope));
 }
@@ -115,6 +116,7 @@ void Facts::Request(Instant now, Outbox& outbox) {
 
 void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& facts) const {
   facts.set_batch(batch.id);
+  facts.set_stamp(batch.stamp);
   facts.set_started(batch.life.started());
   // The sink stores nothing of a batch that waits for its start.
   facts.set_sealed(batch.life.sealed() && (batch.life.started() || batch.life.cancelled()));

@@ -10,7 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "lib/core/epoch.h"
 #include "lib/core/member.h"
+#include "lib/core/stamp.h"
 #include "proto/records.pb.h"
 #include "ventilator/batch/batch.h"
 #include "ventilator/options.h"
@@ -67,11 +69,15 @@ struct Mill {
     const auto found = batches.find(batch);
     return found == batches.end() ? nullptr : found->second.get();
   }
+  // Returns null also if the message has the stamp of another batch with the same number. R213
+  template <class OfBatch>
+  Batch* BatchOf(const OfBatch& message) {
+    Batch* const batch = Find(message.batch());
+    return batch == nullptr || StampsDiffer(message.stamp(), batch->stamp) ? nullptr : batch;
+  }
   void Count(const char* what, uint64_t times = 1) { counters[what] += times; }
   pb::Envelope NewEnvelope() const { return fanmill::NewEnvelope(member.identity()); }
-  bool IsOwnChunk(uint64_t chunk) const {
-    return ChunkEpoch(chunk) == ChunkEpoch(ChunkId(options.epoch, 0));
-  }
+  bool IsOwnChunk(uint64_t chunk) const { return ChunkEpoch(chunk) == StartsOf(options.epoch); }
   bool IsSinkFull() const { return sink_room == 0 && !sink_full.empty(); }
   bool IsShuttingDown() const { return member.state().wish() != pb::RUN; }
   // The whole cluster drains or dies, or this worker does: nothing more is handed out.

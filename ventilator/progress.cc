@@ -192,6 +192,7 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
                            const Batch& batch) {
   pb::BatchProgress progress;
   progress.set_batch(batch.id);
+  progress.set_stamp(batch.stamp);
   progress.set_sealed(batch.life.sealed());
   progress.set_tasks(batch.accepted());
   progress.set_ok(batch.states.ok());

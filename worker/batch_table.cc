@@ -92,6 +92,7 @@ void BatchTable::SayFinished(Instant now, bool has_lane, uint32_t idle_slots, Ou
     pb::Envelope envelope = NewEnvelope(context_.member.identity());
     pb::Finished& finished = *envelope.mutable_finished();
     finished.set_batch(batch);
+    envelope.set_stamp(stamps_.Of(batch));
     PackDeltas(word.chunks, finished.mutable_chunks());
     finished.set_tasks(word.tasks);
     finished.set_failed(word.failed);
@@ -108,6 +109,7 @@ bool BatchTable::Kill(Instant now, uint32_t batch, uint64_t generation) {
   const bool was_alive = !IsDead(batch);
   if (was_alive) {
     dead_.Add(batch);
+    killed_after_ = context_.member.newest();
     if (dead_.range_count() > kDeadRangesMax) dead_.TakeRun(UINT64_MAX);
     words_.erase(batch);
     record.stopping = record.ran;
@@ -144,6 +146,7 @@ void BatchTable::AddReceipts(pb::Heartbeat& heartbeat) const {
     if (!record.owed.has_value() || record.stopping) continue;
     pb::Receipt& receipt = *heartbeat.add_receipts();
     receipt.set_batch(batch);
+    receipt.set_stamp(stamps_.Of(batch));
     receipt.set_generation(*record.owed);
   }
 }

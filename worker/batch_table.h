@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "lib/core/range_set.h"
+#include "lib/core/stamp.h"
 #include "lib/core/task_numbers.h"
 #include "worker/held_chunks.h"
 #include "worker/session_context.h"
@@ -21,6 +22,8 @@ namespace fanmill::worker {
 class BatchTable {
  public:
   BatchTable(SessionContext context, const HeldChunks& held) : context_(context), held_(held) {}
+
+  BatchStamps& stamps() { return stamps_; }
 
   // Returns true if the batch has everything that its tasks need to start.
   bool MayStart(uint32_t batch) const { return !IsDead(batch) && SpecOf(batch) != nullptr; }
@@ -46,6 +49,8 @@ class BatchTable {
   bool CloseTools(uint32_t batch);
   void Stopped(Instant now, uint32_t batch);
   bool IsDead(uint32_t batch) const { return dead_.Contains(batch); }
+  // The reply to a later heartbeat than this one has all cancels so far.
+  uint64_t killed_after() const { return killed_after_; }
   bool IsStopping(uint32_t batch) const;
   bool IsClosingTools(uint32_t batch) const { return IsStopping(batch) && !IsDead(batch); }
   void AddReceipts(pb::Heartbeat& heartbeat) const;
@@ -80,7 +85,10 @@ class BatchTable {
   // Each tick visits these two, so they have only the batches with something to send.
   std::map<uint32_t, Request> requests_;
   std::map<uint32_t, Word> words_;
-  RangeSet dead_;  // outlives the records: the number of a batch is never used again
+  // These two outlive the records, as do the executor's tools and run times of a batch.
+  BatchStamps stamps_;
+  RangeSet dead_;
+  uint64_t killed_after_ = 0;  // the newest heartbeat when the last batch died
   Instant specs_due_ = kNever;
   Instant words_due_ = kNever;
 };

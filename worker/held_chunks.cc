@@ -152,6 +152,7 @@ uint64_t HeldChunks::Describe(bool with_tasks, const OutputTransfer& transfer,
     if (!chunk.returned.empty()) *told.mutable_returned() = chunk.returned.Pack();
     if (!chunk.stopped.empty()) *told.mutable_stopped() = chunk.stopped.Pack();
     if (with_tasks) {
+      told.set_stamp(chunk.stamp());
       *told.mutable_tasks() = chunk.source->chunk().tasks();
       *told.mutable_attempt() = chunk.source->chunk().attempt();
       told.set_memory_bytes(chunk.source->chunk().memory_bytes());  // R167

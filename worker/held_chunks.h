@@ -38,6 +38,7 @@ struct HeldChunk {
 
   uint64_t id() const { return source->chunk().chunk(); }
   uint32_t batch() const { return source->chunk().batch(); }
+  uint64_t stamp() const { return source->envelope->stamp(); }
   uint32_t waiting() const { return waiting_end - next; }
   bool begun() const { return next > 0; }
   bool finished() const { return unfinished.empty(); }

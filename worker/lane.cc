@@ -324,6 +324,7 @@ void Lane::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe
     running.set_has_not_begun(bite->awaits_begin);
     running.set_batch(bite->batch);
     const HeldChunk& chunk = *held_.Find(bite->chunk);
+    running.set_stamp(chunk.stamp());
     running.set_task(chunk.source->tasks.task(bite->next));
     if (!chunk.items.empty()) running.set_items(chunk.items);
     running.set_age_us(static_cast<uint64_t>(std::max<int64_t>(0, (now - bite->since).count())));

@@ -41,6 +41,7 @@ class Lane {
   Instant NextDeadline() const;
 
   bool granted() const { return granted_; }
+  uint64_t epoch() const { return epoch_; }  // the highest of any ventilator
   bool paused() const { return paused_; }
 
  private:

@@ -185,11 +185,12 @@ void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
 }
 
 // A scheduler kills what still runs at the end of a job.
-Duration LifetimeOf(const worker::DepartureOptions& departure) {
+Duration LifetimeOf(const WorkerFlags& flags) {
+  const Duration whole = flags.departure.lifetime;
+  if (whole == worker::DepartureOptions::kForever) return whole;
+  const Duration left = std::max(whole - (Now() - flags.started), Duration{0});
   const std::optional<Duration> job = JobTimeLeft(OwnEnvironment(), std::time(nullptr));
-  const bool is_limited = departure.lifetime != worker::DepartureOptions::kForever;
-  if (!is_limited || !job.has_value()) return departure.lifetime;
-  return worker::LifetimeInJob(departure.lifetime, *job / Seconds(1));
+  return job.has_value() ? worker::LifetimeInJob(left, *job / Seconds(1)) : left;
 }
 
 // Returns the time by which the tasks must have ended. R168
@@ -221,7 +222,7 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
   options.stopped_at = EndOfTasks(flags);
   options.spool_bytes = flags.spool_bytes;
   options.departure = flags.departure;
-  options.departure.lifetime = LifetimeOf(flags.departure);
+  options.departure.lifetime = LifetimeOf(flags);
   return options;
 }
 
@@ -298,10 +299,13 @@ class SessionWithFiles final : public WrappedNode {
 
   void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override {
     WrappedNode::Handle(now, from, message, outbox);
+    const auto* wire = std::get_if<Wire>(&message);
+    if (wire != nullptr && wire->envelope->has_spec_reply()) {
+      link_.LearnStamp(wire->envelope->spec_reply().batch(), wire->envelope->stamp());
+    }
     if (from.channel != Channel::kControl) return;
     const pb::ClusterState& state = session_.member().state();
     link_.LeadTo(session_.member().identity(), state.sink().facts(), state.sink_epoch());
-    const auto* wire = std::get_if<Wire>(&message);
     peers_.OnControl(now, session_.member().identity(),
                      wire != nullptr && !wire->envelope->heartbeat_reply().peers().empty());
     stage_.KeepOnly([this](uint32_t batch) { return session_.HasSpec(batch); });
@@ -367,6 +371,7 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
     loop.AddPeer(Channel::kExecutor, stage);
     code = loop.Run(node);
   }
+  if (code == kBeginAgain) return code;
   if (code == 0 && signals.size() >= 2) code = 128 + signals[1];
   if (session.is_cut_off()) spdlog::info("event=cut_off");
   spdlog::info("event=left code={}", code);
@@ -377,7 +382,8 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
 
 int WorkOrComplain(const WorkerFlags& flags, SlotTable& table, int signals_fd) {
   StartLogging(flags.common);
-  const absl::StatusOr<int> code = Work(flags, table, signals_fd);
+  absl::StatusOr<int> code = kBeginAgain;
+  while (code.ok() && *code == kBeginAgain) code = Work(flags, table, signals_fd);  // R214
   return code.ok() ? *code : Complain(flags.common, code.status());
 }
 

@@ -96,6 +96,7 @@ void OutputTransfer::SendPart(const Identity& identity, const OutputRead& read, 
   const LargePart& output = item.packet.large[item.next.output];
   const pb::ResultChunk& results = item.packet.envelope->results();
   pb::Envelope envelope = NewEnvelope(identity);
+  envelope.set_stamp(item.packet.envelope->stamp());
   pb::OutputPart& part = *envelope.mutable_output();
   part.set_chunk(results.chunk());
   part.set_batch(results.batch());

@@ -73,6 +73,7 @@ class Packer {
 
 pb::ResultChunk& Packer::Open() {
   drafts_.push_back({NewEnvelope(sender_.identity), {}});
+  drafts_.back().envelope.set_stamp(sender_.stamp);
   pb::ResultChunk& results = *drafts_.back().envelope.mutable_results();
   results.set_chunk(chunk_.chunk());
   results.set_batch(chunk_.batch());

@@ -46,6 +46,7 @@ struct ResultSender {
   Instant origin;  // of the batch
   Duration unix_offset;
   std::string_view items = {};  // R201
+  uint64_t stamp = 0;           // of the batch
 };
 
 // Outcomes of one chunk that are in no packet yet.

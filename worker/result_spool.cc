@@ -54,7 +54,8 @@ void ResultSpool::Flush(HeldChunk& chunk, Outbox& outbox) {  // R67
                             context_.options.host,
                             accounts_.Origin(chunk.batch()),
                             unix_offset_,
-                            chunk.items};
+                            chunk.items,
+                            chunk.stamp()};
   std::vector<ResultPacket> packets =
       PackResults(sender, chunk.source->chunk(), chunk.source->tasks,
                   std::exchange(chunk.pending, {}), !chunk.packed);

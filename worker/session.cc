@@ -64,12 +64,16 @@ void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox)
   const pb::Envelope& envelope = *wire.envelope;
   if (!envelope.has_welcome() && !member_.IsOurs(envelope.cluster())) return Count("R3");
   departure_.OnMessage(now);
+  CheckStamp(now, StampedBatch(envelope), envelope.stamp(), outbox);
   switch (from.channel) {
     case Channel::kControl:
-      return OnControl(now, envelope, outbox);
+      OnControl(now, envelope, outbox);
+      if (envelope.heartbeat_reply().sequence() > batches_.killed_after()) CheckState(now, outbox);
+      return;
     case Channel::kLane:
       return lane_.OnLane(now, wire.envelope, outbox);
     case Channel::kLease:
+      if (envelope.has_peek() && begins_again_) return;  // It may mean another batch.
       if (envelope.has_peek()) return live_output_.OnPeek(envelope.peek(), outbox);
       return lane_.OnLease(now, envelope, outbox);
     default:
@@ -131,6 +135,7 @@ Instant Session::NextDeadline() const {
 bool Session::Done() const { return leaving_.gone() || !member_.refused().empty(); }
 
 int Session::ExitCode() const {
+  if (begins_again_) return kBeginAgain;
   return member_.refused().empty() && !departure_.is_lost() ? 0 : kCouldNotWork;
 }
 
@@ -185,6 +190,8 @@ void Session::OnState(Instant now, Outbox& outbox) {
 
 void Session::OnBatchState(Instant now, const pb::BatchState& state, Outbox& outbox) {
   const uint32_t batch = state.batch();
+  if (!state.started() && !state.ended() && state.generation() == 0) return;
+  if (!CheckStamp(now, batch, state.stamp(), outbox)) return;
   if (state.generation() != 0) tasks_.KillBatch(now, batch, state.generation(), outbox);
   const auto ago = [now](uint64_t age_us) {
     const auto most = static_cast<uint64_t>(std::max<int64_t>(0, now.time_since_epoch().count()));
@@ -234,7 +241,7 @@ void Session::OnStopAsked(Instant now, const StopAsked& asked, Outbox& outbox) {
 
 void Session::LeaveIfDue(Instant now, Outbox& outbox) {  // R130
   const worker::Departure::Reason due = departure_.TakeDue(now);
-  if (due.wish <= leaving_.wish()) return;
+  if (due.wish <= (begins_again_ ? pb::RUN : leaving_.wish())) return;
   Count("R130");
   notices_.push_back((due.wish == pb::KILL ? "stopping the running tasks and leaving: "
                                            : "taking no more tasks and leaving: ") +
@@ -243,6 +250,7 @@ void Session::LeaveIfDue(Instant now, Outbox& outbox) {  // R130
 }
 
 void Session::Obey(Instant now, pb::Wish wish, bool cluster, uint64_t generation, Outbox& outbox) {
+  if (wish != pb::RUN) begins_again_ = false;
   if (!leaving_.Obey(now, wish, cluster, generation)) return;
   Count(wish == pb::KILL ? "R101" : "R100");
   accounts_.BecomeDraining(now);
@@ -254,6 +262,42 @@ void Session::Obey(Instant now, pb::Wish wish, bool cluster, uint64_t generation
   } else if (leaving_.BeginSweep()) {
     outbox.Send(PeerId{Channel::kExecutor}, StopTasks{0, false});
   }
+}
+
+// Returns false if this worker knows another batch with the number.
+bool Session::CheckStamp(Instant now, uint32_t batch, uint64_t stamp, Outbox& outbox) {
+  if (batches_.stamps().Learn(batch, stamp)) return true;
+  BeginAgain(now, "another batch now has the number " + std::to_string(batch), outbox);
+  return false;
+}
+
+// Both signs pass by themselves if the controller is only behind the ventilator.
+void Session::CheckState(Instant now, Outbox& outbox) {
+  const pb::ClusterState& state = member_.state();
+  const bool has_fallen =
+      !lane_.granted() && state.ventilator_epoch() != 0 && state.ventilator_epoch() < lane_.epoch();
+  const bool has_revived = std::ranges::any_of(state.batches(), [this](const pb::BatchState& each) {
+    return each.phase() == pb::RUNNING && !each.ended() && batches_.IsDead(each.batch());
+  });
+  if (!has_fallen && !has_revived) {
+    contradicted_since_ = kNever;
+    return;
+  }
+  contradicted_since_ = std::min(contradicted_since_, now);
+  if (now < contradicted_since_ + options_.lease) return;
+  BeginAgain(now, has_fallen ? "the ventilator's epoch has fallen" : "a cancelled batch runs again",
+             outbox);
+}
+
+// Many parts keep something under the number of a batch. A new incarnation has none of it.
+void Session::BeginAgain(Instant now, const std::string& evidence, Outbox& outbox) {
+  if (leaving_.wish() == pb::KILL) return;
+  Count("R214");
+  const bool stays = leaving_.wish() == pb::RUN;
+  notices_.push_back("a server has returned with an older or an empty state (" + evidence +
+                     "); this worker stops its tasks" + (stays ? ", and joins again" : ""));
+  Obey(now, pb::KILL, false, 0, outbox);
+  begins_again_ = stays;
 }
 
 void Session::OnStopped(Instant now, const TasksStopped& stopped) {
@@ -278,7 +322,8 @@ void Session::Fill(Instant now, pb::Heartbeat& heartbeat) {
   for (const pb::BatchState& batch : member_.state().batches()) {  // R95
     if (!accounts_.Knows(batch.batch()) || !(batch.ended() || leaving_.leaving())) continue;
     if (batches_.IsClosingTools(batch.batch()) && !leaving_.leaving()) continue;  // R207
-    *heartbeat.add_accounts() = accounts_.Account(now, batch.batch());
+    pb::SlotAccount& account = *heartbeat.add_accounts() = accounts_.Account(now, batch.batch());
+    account.set_stamp(batches_.stamps().Of(batch.batch()));
   }
   heartbeat.set_running(running());
   if (const uint32_t busy = tasks_.schedule().busy(); busy != running())

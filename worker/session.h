@@ -65,6 +65,10 @@ class Session final : public Node {
   void OnStopAsked(Instant now, const StopAsked& asked, Outbox& outbox);
   void LeaveIfDue(Instant now, Outbox& outbox);
   void Obey(Instant now, pb::Wish wish, bool cluster, uint64_t generation, Outbox& outbox);
+  // These three notice servers that have returned with an older state. R214
+  bool CheckStamp(Instant now, uint32_t batch, uint64_t stamp, Outbox& outbox);
+  void CheckState(Instant now, Outbox& outbox);
+  void BeginAgain(Instant now, const std::string& evidence, Outbox& outbox);
   void OnStopped(Instant now, const TasksStopped& stopped);
   void Fill(Instant now, pb::Heartbeat& heartbeat);
   void MaybeLeave(Instant now, Outbox& outbox);
@@ -82,6 +86,8 @@ class Session final : public Node {
   worker::TaskFlow tasks_{context_, held_, accounts_, batches_, results_};
   worker::Lane lane_{context_, leaving_, held_, accounts_, batches_, results_, tasks_};
   worker::LiveOutput live_output_{context_, held_, batches_, tasks_.schedule()};
+  Instant contradicted_since_ = kNever;  // by the controller's state
+  bool begins_again_ = false;
   Instant ticked_{};  // last
   std::vector<std::string> notices_;
 };

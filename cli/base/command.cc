@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/progress.h"
+#include "lib/client/known_batches.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/net/own_cluster.h"
@@ -66,7 +67,9 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(const ClusterOptions& o
                                                          OnSignal on_signal,
                                                          std::function<bool()> over) {
   ShareOneHeap();
+  static const auto known = std::make_shared<client::KnownBatches>();
   client::Options client;
+  client.known = known;
   client.controller = options.controller;
   client.key_file = options.key;
   if (absl::Status found = FindCluster(client.controller, client.key_file); !found.ok())

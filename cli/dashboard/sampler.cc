@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/client/activity_reader.h"
+#include "lib/client/connection.h"
 #include "lib/client/details_reader.h"
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
@@ -98,6 +99,7 @@ absl::Status Sampler::AskStatus(dashboard::Sample& sample) {
   if (cluster_ == nullptr) {
     if (absl::Status opened = Open(); !opened.ok()) return opened;
   }
+  cluster_->connection().known().Clear();
   absl::StatusOr<pb::CommandReply> reply = cluster_->BriefStatus();
   if (!reply.ok()) return reply.status();
   sample.status = *std::move(reply);

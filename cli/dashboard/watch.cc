@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/limits.h"
+#include "lib/core/stamp.h"
 
 namespace fanmill::dashboard {
 namespace {
@@ -64,6 +65,13 @@ Questions Watch::QuestionsFor(const pb::CommandReply& status) const {
 void Watch::Add(const Sample& sample) {
   const bool is_other_cluster =
       sample.cluster != 0 && view_.cluster != 0 && sample.cluster != view_.cluster;
+  const auto is_other_batch = [this](const pb::BatchProgress& now) {  // R213
+    const auto known = view_.batches.find(now.batch());
+    return known != view_.batches.end() &&
+           StampsDiffer(now.stamp(), known->second.progress.stamp());
+  };
+  if (sample.status.has_value() && std::ranges::any_of(sample.status->batches(), is_other_batch))
+    *this = Watch();
   if (is_other_cluster || sample.at < view_.at) *this = Watch();  // or the clock was set back
   if (sample.cluster != 0) view_.cluster = sample.cluster;
   view_.at = sample.at;

@@ -99,6 +99,10 @@ int AwaitReceipts(const Request& request, const rows::Summary& summary) {
   int code = cli::kExitOk;
   for (const rows::StageSummary& stage : summary.stages()) {
     for (const uint32_t batch : stage.batches()) {
+      // After a return to an older state, the number may belong to another user's batch.
+      const auto status = (*cluster)->StatusOf(batch);
+      if (status.ok() && status->progress.stamp() != 0 && status->progress.group() != order->run())
+        continue;
       const auto reply =
           client::CancelAndAwait(**cluster, batch, std::bind_front(cli::SayWaiting, batch));
       if (absl::IsUnavailable(reply.status())) return cli::Complain(reply.status());

@@ -47,6 +47,7 @@ pb::BookRecord WishOf(const Batch& batch) {
   pb::BookRecord record;
   pb::BatchWish& wish = *record.mutable_batch();
   wish.set_batch(batch.id);
+  wish.set_stamp(batch.progress.stamp());
   wish.set_released(batch.released);
   wish.set_started(batch.started || batch.start_asked);
   return record;

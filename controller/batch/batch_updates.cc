@@ -42,6 +42,7 @@ RangeSet BatchUpdates::TakeListed(Instant now, const pb::Heartbeat& heartbeat, O
   RangeSet listed;
   std::vector<uint32_t> missed_cancels;
   for (const pb::BatchProgress& progress : heartbeat.batches()) {
+    if (state_.IsOfOtherBatch(progress)) continue;  // R216
     if (state_.reports.HasMissedCancel(progress)) missed_cancels.push_back(progress.batch());
     if (state_.reports.HasEnded(progress.batch())) listed.Add(progress.batch());
     Batch* batch = BatchFor(progress);
@@ -51,9 +52,10 @@ RangeSet BatchUpdates::TakeListed(Instant now, const pb::Heartbeat& heartbeat, O
     if (!batch->end_recovered) batch->progress = Trimmed(progress);
     batch->progress.set_group(progress.group());  // A recovered end lacks it.
     batch->opened = std::min(batch->opened, now - Believable(progress.age_us()));
-    if (progress.closed() && !batch->closed && batch->ask_due == kNever) {
-      sink_.AskSummary(now, *batch, outbox);
-    }
+    if (!progress.closed() || batch->closed) continue;
+    if (batch->ask_due == kNever) sink_.AskSummary(now, *batch, outbox);
+    // R96: The sink may have lost this end before the controller has learned of the batch.
+    batch->ledger_due = std::min(batch->ledger_due, now + state_.options.lease);
   }
   state_.view.SetMissedCancels(std::move(missed_cancels));
   return listed;

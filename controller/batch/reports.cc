@@ -45,6 +45,7 @@ void CopyTerms(const From& from, To& to) {
   if (from.has_order()) *to.mutable_order() = from.order();
   to.set_priority(from.priority());
   to.set_group(from.group());
+  to.set_stamp(from.stamp());
   to.set_max_running(from.max_running());
   to.set_memory_retries(from.memory_retries());
 }
@@ -213,6 +214,7 @@ std::vector<pb::BatchState> Reports::Owed(const Membership& members) const {
     if (!somebody) continue;
     pb::BatchState& state = owed.emplace_back();
     state.set_batch(batch);
+    state.set_stamp(entry.report.stamp());
     state.set_phase(entry.report.phase());
     state.set_generation(entry.generation);
   }

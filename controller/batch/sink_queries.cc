@@ -61,6 +61,14 @@ void SinkQueries::OnSummary(Instant now, const pb::BatchSummary& summary, Outbox
   if (found == state_.batches.end()) return;  // a repeated answer
   Batch& batch = found->second;
   if (batch.closed) return;
+  if (state_.IsOfOtherBatch(summary)) {  // R216: The batch ends as the ventilator reports.
+    batch.checks_ledger = true;
+    if (batch.progress.cancelled())
+      batch.cancel_reason = "the sink has another batch with its number";
+    pb::BatchSummary unknown;
+    unknown.set_batch(batch.id);
+    return OnSummary(now, unknown, outbox);
+  }
   if (!IsEnd(batch.phase)) {
     batch.summary = Bounded(summary);
   } else if (!summary.closed()) {  // R97: a sink that has lost it takes nothing back
@@ -128,6 +136,7 @@ void SinkQueries::TellReports(Instant now, uint32_t batch, Outbox& outbox) {
   std::erase_if(report_waiters_, [&](const ReportWaiter& waiter) {
     if (waiter.batch != batch && now < waiter.deadline) return false;
     pb::Envelope envelope = state_.NewReply();
+    envelope.set_stamp(state_.StampOf(waiter.batch));
     pb::CommandReply& reply = *envelope.mutable_command_reply();
     reply.set_request(waiter.request);
     reply.set_done(true);

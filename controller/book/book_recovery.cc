@@ -48,7 +48,7 @@ void BookRecovery::Recover(Instant now, uint64_t row, const pb::BookRecord& reco
       state_.wishes.SawGeneration(record.batch().generation());
       const uint32_t id = record.batch().batch();
       if (id == 0 || state_.reports.HasEnded(id)) return state_.Count("bad_row");
-      RecoverBatch(id);
+      RecoverBatch(id).progress.set_stamp(record.batch().stamp());
       return updates_.ApplyWish(now, record.batch(), outbox);
     }
     case pb::BookRecord::kWorker:

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/epoch.h"
 #include "lib/core/names.h"
 #include "lib/core/printable.h"
 
@@ -81,8 +82,10 @@ void Admission::OnRoleHello(Instant now, PeerId from, const Wire& wire, Outbox& 
     state_.Count("R14");
     return Refuse(
         from,
-        absl::StrCat("a newer instance of ", the_role, " has joined (start ", before->incarnation,
-                     ", this is start ", envelope.epoch(), "); stop this one"),
+        absl::StrCat(
+            "a newer instance of ", the_role, " has joined (start ", StartsOf(before->incarnation),
+            ", this is start ", StartsOf(envelope.epoch()),
+            "); stop this one. If its state is a restored copy, correct the clock of its machine"),
         outbox);
   }
   Join(now, envelope, Trimmed(hello), outbox);
@@ -244,6 +247,9 @@ void Admission::AnswerHeartbeat(Instant now, PeerId to, const Member& member,
   if (reply.checkup() != 0) Checkup::AddPeers(member, state_.members, reply);
   if (member.role == pb::VENTILATOR && !state_.unknown.empty()) {  // R172
     *reply.mutable_missing() = state_.unknown.Pack();
+  }
+  for (const pb::BatchProgress& progress : heartbeat.batches()) {  // R216
+    if (state_.IsOfOtherBatch(progress)) reply.add_taken(progress.batch());
   }
   if (heartbeat.state_version() != state_.view.version()) {
     *reply.mutable_state() = state_.ClusterState(now);  // R12

@@ -14,7 +14,7 @@ void WorkerReceipts::OnReceipts(Instant now, Member& worker, const pb::Heartbeat
   worker.ran = worker.ran || worker.running > 0;
   if (heartbeat.draining() && !worker.draining) state_.members.Drain(worker);
   for (const pb::SlotAccount& account : heartbeat.accounts()) {
-    OnAccount(worker, account, heartbeat.leaving());
+    if (!state_.IsOfOtherBatch(account)) OnAccount(worker, account, heartbeat.leaving());
   }
   for (const pb::Receipt& receipt : heartbeat.receipts()) {
     OnReceipt(now, worker, receipt, heartbeat.leaving(), outbox);
@@ -30,6 +30,7 @@ void WorkerReceipts::OnReceipt(Instant now, Member& worker, const pb::Receipt& r
                                bool leaving, Outbox& outbox) {
   if (receipt.generation() > state_.wishes.last_generation()) return state_.Count("stray_receipt");
   if (receipt.batch() != 0) {
+    if (state_.IsOfOtherBatch(receipt)) return state_.Count("stray_receipt");
     const auto found = state_.batches.find(receipt.batch());
     if (found == state_.batches.end()) return OnLateReceipt(worker, receipt, outbox);
     if (found->second.generation == 0 || found->second.generation != receipt.generation()) {

@@ -46,10 +46,17 @@ absl::Status AwaitKnown(Cluster& cluster, uint32_t batch) {
 }
 
 absl::StatusOr<BatchStatus> StatusOfNew(Cluster& cluster, uint32_t batch) {
+  KnownBatches& known = cluster.connection().known();
   absl::StatusOr<BatchStatus> status = cluster.StatusOf(batch);
-  if (!MayLearnOfBatch(status.status()) || !AskForSpec(cluster, batch).ok()) return status;
+  if (!MayLearnOfBatch(status.status())) return status;
+  if (known.StampOf(batch) == 0 && !AskForSpec(cluster, batch).ok()) return status;
   const Instant deadline = Now() + kNewBatchDelayMax;
   for (EverLonger pause; MayLearnOfBatch(status.status()) && Now() < deadline;) {
+    if (absl::IsNotFound(status.status()) &&
+        absl::IsNotFound(AskForSpec(cluster, batch).status())) {
+      known.MarkLost(batch);  // R215
+    }
+    if (known.IsLost(batch)) return BatchIsLost(batch);
     WaitFor(pause.Next());
     status = cluster.StatusOf(batch);
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/client/await.h"
 #include "lib/core/range_algebra.h"
 #include "lib/os/clock.h"
 
@@ -130,7 +131,8 @@ absl::Status BatchFollower::OnUnknownToSink() {
   if (status.ok()) return LostBySink(status, reply_.message());
   const bool is_too_new =
       absl::IsNotFound(status.status()) && options_.is_new && Now() - moved_ < kNewBatchDelayMax;
-  return is_too_new || absl::IsUnavailable(status.status()) ? absl::OkStatus() : status.status();
+  if (is_too_new || absl::IsUnavailable(status.status())) return absl::OkStatus();
+  return StatusOfNew(cluster_, batch_).status();  // It tells a lost batch from a wrong number.
 }
 
 // Asks the controller why no results arrive: at growing intervals, but at once during a shutdown.
@@ -145,7 +147,7 @@ std::optional<BatchEnd> BatchFollower::OnStill() {
 }
 
 void BatchFollower::AskController() {
-  const absl::StatusOr<BatchStatus> status = cluster_.StatusOf(batch_);
+  const absl::StatusOr<BatchStatus> status = StatusOfNew(cluster_, batch_);
   if (!status.ok()) return;  // results arrive without the controller
   const pb::BatchProgress& batch = last_.emplace(*status).progress;
   if (status->ended()) reported_end_ = EndOf(*status);

@@ -61,8 +61,33 @@ absl::StatusOr<v1::CommandReply> Cluster::LastStatus(const std::string& owner) {
 absl::StatusOr<BatchStatus> Cluster::StatusOf(uint32_t batch) {
   const absl::StatusOr<v1::CommandReply> reply = Status(batch);
   if (!reply.ok()) return reply.status();
-  if (!reply->batches().empty()) return BatchesOf(*reply).front();
-  return absl::NotFoundError(absl::StrCat("the controller has no status of batch ", batch));
+  if (reply->batches().empty()) {
+    return absl::NotFoundError(absl::StrCat("the controller has no status of batch ", batch));
+  }
+  if (reply->batches(0).wait_kind() == v1::WAIT_SUBMITTER_GONE) {
+    if (absl::Status sealed = RepeatSeal(batch); !sealed.ok()) return sealed;
+  }
+  return BatchesOf(*reply).front();
+}
+
+// An older manifest may lack this client's seal, and the batch would then never end. R215
+absl::Status Cluster::RepeatSeal(uint32_t batch) {
+  const std::optional<uint64_t> tasks = connection_->known().SealedWith(batch);
+  if (!tasks.has_value()) return absl::OkStatus();
+  v1::Envelope request;
+  request.mutable_seal()->set_batch(batch);
+  request.mutable_seal()->set_tasks(*tasks);
+  // A reply from before the seal may still wait in the socket.
+  while (connection_->Receive(Channel::kIntake, Duration{0}).value_or(std::nullopt).has_value()) {
+  }
+  const absl::StatusOr<v1::Envelope> reply = connection_->Ask(
+      Channel::kIntake, request,
+      [batch](const v1::Envelope& each) { return each.appended().batch() == batch; });
+  if (!reply.ok() || !reply->appended().error().empty() || reply->appended().tasks() >= *tasks)
+    return absl::OkStatus();
+  Cancel(batch).IgnoreError();
+  connection_->known().MarkLost(batch);
+  return BatchIsLost(batch);
 }
 
 absl::Status Cluster::Start(uint32_t batch) {

@@ -76,6 +76,7 @@ class Cluster {
 
  private:
   explicit Cluster(std::unique_ptr<Connection> connection);
+  absl::Status RepeatSeal(uint32_t batch);
   std::unique_ptr<Connection> connection_;
 };
 

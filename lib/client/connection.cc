@@ -64,6 +64,7 @@ Connection::Connection(Options options)
 
 absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const Options& given) {
   Options options = given;
+  if (options.known == nullptr) options.known = std::make_shared<KnownBatches>();
   if (options.inside == nullptr && options.controller.empty()) {
     const absl::Status found = FindCluster(options.controller, options.key_file);
     if (!found.ok()) return found;
@@ -233,6 +234,7 @@ std::string Connection::Silent(Channel channel, Duration waited) const {
 }
 
 absl::Status Connection::Send(Channel channel, v1::Envelope& request) {
+  if (!known().OnRequest(request)) return BatchIsLost(StampedBatch(request));
   if (absl::Status minded = MindSilence(channel); !minded.ok()) return minded;
   absl::StatusOr<Dealer*> dealer = DealerFor(channel);
   if (!dealer.ok()) return dealer.status();
@@ -257,6 +259,7 @@ absl::StatusOr<std::optional<v1::Envelope>> Connection::Receive(Channel channel,
   std::optional<v1::Envelope> answer = (*dealer)->Receive(std::min(timeout, kWaitSliceMax));
   if (!answer.has_value()) return answer;
   conversations_.at(channel).unanswered_since.reset();
+  if (!known().OnReply(*answer)) return std::nullopt;  // The repeated request returns the error.
   if (const auto inbox = inboxes_.find(answer->appended().batch()); inbox != inboxes_.end()) {
     inbox->second.push_back(answer->appended());
   }
@@ -335,6 +338,8 @@ absl::StatusOr<v1::CommandReply> Connection::CommandFor(Duration patience, v1::C
       });
   if (!answer.ok()) return answer.status();
   self_.cluster = answer->cluster();
+  if (const uint32_t batch = envelope.command().batch(); !known().Learn(batch, answer->stamp()))
+    return BatchIsLost(batch);
   const v1::CommandReply& reply = answer->command_reply();
   // The signal may have come before the ear was connected.
   if (ear_ != nullptr && reply.wish() != v1::RUN) shutdown_heard_ = true;

@@ -15,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "lib/client/known_batches.h"
 #include "lib/client/options.h"
 #include "lib/core/instant.h"
 #include "lib/core/wire.h"
@@ -25,6 +26,10 @@ namespace fanmill::client {
 
 // For who is silent in a cluster that is being shut down: most likely it has left.
 inline constexpr Duration kLeavingPatience = Seconds(1);
+
+inline absl::Status BatchIsLost(uint32_t batch) {
+  return absl::FailedPreconditionError(LostBatchText(batch));
+}
 
 class Connection {
  public:
@@ -58,6 +63,7 @@ class Connection {
   absl::Status ConnectServers();  // as in Cluster
   // Returns the sink's endpoint for facts. `again`: asks the controller whether it has moved.
   absl::StatusOr<std::string> FindSink(bool again);
+  KnownBatches& known() const { return *options_.known; }
   const Identity& self() const { return self_; }
   const KeyPair* key() const { return key_.get(); }  // null: none
   // Examines the port of a silent controller, which may take two seconds.

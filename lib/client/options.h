@@ -3,6 +3,7 @@
 #define FANMILL_LIB_CLIENT_OPTIONS_H_
 
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "lib/core/instant.h"
@@ -12,6 +13,8 @@ class Hub;
 }
 
 namespace fanmill::client {
+
+class KnownBatches;
 
 struct Options {
   // HOST[:PORT], [::1]:PORT or ipc:///PATH. Empty: the user's own cluster, with its key.
@@ -27,6 +30,8 @@ struct Options {
   bool is_temporary = false;
   // For a cluster inside this process: where its parts are. `controller` says nothing then.
   Hub* inside = nullptr;
+  // Connections that serve the same batches share this. Null: the connection creates its own.
+  std::shared_ptr<KnownBatches> known;
 };
 
 }  // namespace fanmill::client

@@ -29,6 +29,7 @@ Store::Store(Cluster& cluster, uint32_t batch, TransferWatch on_news,
 
 absl::Status Store::Connect(bool again) {
   const absl::StatusOr<std::string> endpoint = cluster_.connection().FindSink(again);
+  link_.LearnStamp(batch_, cluster_.connection().known().StampOf(batch_));
   if (endpoint.ok()) link_.LeadTo(cluster_.connection().self(), *endpoint, 0);
   return endpoint.status();
 }

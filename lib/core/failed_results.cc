@@ -38,6 +38,7 @@ std::optional<Wire> FailedResultsOf(const Frame& invalid, std::string_view why) 
   if (from.tasks().count() > kTasksPerChunkMax) return std::nullopt;
   auto failed = std::make_shared<pb::Envelope>(
       NewEnvelope({pb::WORKER, envelope.epoch(), envelope.cluster()}));
+  failed->set_stamp(envelope.stamp());
   pb::ResultChunk& results = *failed->mutable_results();
   results.set_chunk(from.chunk());
   results.set_batch(from.batch());

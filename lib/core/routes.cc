@@ -87,6 +87,9 @@ const char* WhyAstray(Channel channel, const v1::Envelope& envelope) {
   if (envelope.body_case() == v1::Envelope::BODY_NOT_SET) return "unknown message type";
   if (!v1::Role_IsValid(envelope.role())) return "unknown sender role";
   const Route& route = RouteOf(envelope.body_case());
+  const bool is_of_server = (channel == Channel::kIntake && envelope.role() == v1::VENTILATOR) ||
+                            (channel == Channel::kFacts && envelope.role() == v1::SINK);
+  if (envelope.has_refused() && is_of_server) return nullptr;  // R215, R217
   if (route.channel != channel) return "wrong channel for this message type";
   if (envelope.role() == v1::VENTILATOR && envelope.probe_echo().timed()) return nullptr;  // R138
   if ((route.senders & From(envelope.role())) == 0) return "wrong sender for this message type";

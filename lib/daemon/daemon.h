@@ -55,7 +55,7 @@ class Daemon {
   // Fills what the options of every node have.
   template <class Options>
   void Introduce(Options& options) const {
-    options.epoch = state_.epoch();
+    options.epoch = state_.dated_epoch();
     options.directory = state_.id();
     options.seed = RandomId();
     options.version = Version();

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include <cerrno>
+#include <chrono>
 #include <cinttypes>
 #include <cstdio>
 #include <cstdlib>
@@ -15,6 +16,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "lib/core/epoch.h"
 #include "lib/core/printable.h"
 #include "lib/journal/disk.h"
 #include "lib/os/own_directory.h"
@@ -69,17 +71,18 @@ absl::StatusOr<FileDescriptor> Lock(const std::string& path) {
 struct Stamp {
   uint64_t id;
   uint64_t epoch;
+  uint64_t time = 0;  // 0: an earlier release has written the file
 };
 
 std::string Format(const Stamp& stamp) {
   return absl::StrCat("fanmill-state 1 id ", absl::Hex(stamp.id, absl::kZeroPad16), " epoch ",
-                      stamp.epoch, "\n");
+                      stamp.epoch, stamp.time == 0 ? "" : absl::StrCat(" time ", stamp.time), "\n");
 }
 
 std::optional<Stamp> Parse(const std::string& text) {
   Stamp stamp = {};
-  if (std::sscanf(text.c_str(), "fanmill-state 1 id %" SCNx64 " epoch %" SCNu64, &stamp.id,
-                  &stamp.epoch) != 2) {
+  if (std::sscanf(text.c_str(), "fanmill-state 1 id %" SCNx64 " epoch %" SCNu64 " time %" SCNu64,
+                  &stamp.id, &stamp.epoch, &stamp.time) < 2) {
     return std::nullopt;
   }
   if (Format(stamp) != text || stamp.id == 0) return std::nullopt;
@@ -100,6 +103,14 @@ absl::StatusOr<std::optional<Stamp>> ReadStamp(const std::string& path, const st
                   " is damaged; restore the directory from a backup, or start with an empty one");
   }
   return stamp;
+}
+
+// If the clock is behind, a random step keeps two copies of the directory from the same epoch.
+uint64_t TimeAfter(uint64_t last) {
+  constexpr uint64_t kStepMax = 1000;
+  const auto now = static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
+                                         std::chrono::milliseconds(10));
+  return now > last ? now : last + 1 + RandomId() % kStepMax;
 }
 
 }  // namespace
@@ -125,6 +136,8 @@ bool StateDirectory::IsHeld(const std::string& path) {
   return DiskAt(path).kind != DiskKind::kLocal && HolderRuns(lock.get());
 }
 
+uint64_t StateDirectory::dated_epoch() const { return EpochAt(time_, epoch_); }
+
 absl::Status StateDirectory::RaiseEpoch(bool synced) {
   const std::string name = path_ + "/identity";
   absl::StatusOr<std::optional<Stamp>> read = ReadStamp(path_, name);
@@ -135,10 +148,12 @@ absl::Status StateDirectory::RaiseEpoch(bool synced) {
                          "it has reached the maximum number of starts; start with an empty one");
   }
   ++stamp.epoch;
+  stamp.time = TimeAfter(stamp.time);
   if (absl::Status written = ReplaceFile(name, Format(stamp), synced); !written.ok())
     return written;
   id_ = stamp.id;
   epoch_ = stamp.epoch;
+  time_ = stamp.time;
   return absl::OkStatus();
 }
 

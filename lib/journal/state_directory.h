@@ -24,6 +24,8 @@ class StateDirectory {
   const std::string& path() const { return path_; }
   uint64_t id() const { return id_; }        // random, not 0
   uint64_t epoch() const { return epoch_; }  // 1 at the first start
+  // Returns the epoch with the time of this start. It rises even if the clock goes back. R217
+  uint64_t dated_epoch() const;
 
  private:
   StateDirectory(std::string path, FileDescriptor lock)
@@ -34,6 +36,7 @@ class StateDirectory {
   FileDescriptor lock_;  // held as long as this lives, and no longer than the process
   uint64_t id_ = 0;
   uint64_t epoch_ = 0;
+  uint64_t time_ = 0;  // as EpochAt takes it
 };
 
 // Chunk ids keep the epoch in 24 bits: that many starts, one a second, take half a year.

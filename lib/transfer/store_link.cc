@@ -73,6 +73,11 @@ void StoreLink::LeadTo(const Identity& self, const std::string& endpoint, uint64
   if (thread_.joinable()) wake_->Wake();
 }
 
+void StoreLink::LearnStamp(uint32_t batch, uint64_t stamp) {
+  const Lock lock(mutex_);
+  stamps_.Learn(batch, stamp);
+}
+
 void StoreLink::Notify(uint32_t batch, pb::StoreRequest request) {
   const Lock lock(mutex_);
   if (waiting_.size() < kWaitingNoticesMax) Enqueue(this, batch, std::move(request), 0);
@@ -85,6 +90,7 @@ std::shared_ptr<StoreLink::Request> StoreLink::Enqueue(const void* owner, uint32
   request.set_batch(batch);
   request.set_request(++last_request_);
   *queued->envelope.mutable_store_request() = std::move(request);
+  queued->envelope.set_stamp(stamps_.Of(batch));
   queued->is_large = bytes > kSmallRequestBytesMax;
   queued->owner = owner;
   waiting_.push_back(queued);

@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "absl/status/statusor.h"
+#include "lib/core/stamp.h"
 #include "lib/core/wire.h"
 #include "lib/files/window.h"
 #include "lib/net/client_sockets.h"
@@ -59,6 +60,8 @@ class StoreLink {
 
   // Sets the sender of the requests and the sink's endpoint for facts. Requests wait for it.
   void LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch);
+  // Later requests for the batch carry this stamp. R213
+  void LearnStamp(uint32_t batch, uint64_t stamp);
   // Sends a small request whose reply does not matter. It drops the request if many are waiting.
   void Notify(uint32_t batch, pb::StoreRequest request);
 
@@ -88,6 +91,7 @@ class StoreLink {
   std::mutex mutex_;  // guards the rest, and the requests
   std::condition_variable replied_;
   Identity self_;
+  BatchStamps stamps_;
   std::string endpoint_;
   uint64_t sink_epoch_ = 0;
   bool needs_socket_ = true;

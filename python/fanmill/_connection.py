@@ -21,6 +21,7 @@ from . import _store_wire
 from . import fanmill_pb2 as pb
 from ._discovery import Access
 from ._errors import Error, Unavailable, printable
+from ._known import KnownBatches
 
 REPEAT_S = 0.5
 _NEW_SOCKET_AFTER_S = 2.0
@@ -82,7 +83,9 @@ class Link:
             self._silent_since = time.monotonic()
         message.protocol = _PROTOCOL
         message.role = pb.CLIENT
-        message.cluster = self._connection.cluster  # R3: a later cluster has other batches
+        if not message.HasField("hello"):
+            message.cluster = self._connection.cluster  # R3: a later cluster has other batches
+        self._connection.known.on_request(message)
         with contextlib.suppress(zmq.Again):
             self.socket.send(b"".join([message.SerializeToString(), *fields]), zmq.NOBLOCK)
 
@@ -123,9 +126,10 @@ class Link:
                           f"{patience:g} s. {advice}")
 
     def _accept(self, message: pb.Envelope) -> pb.Envelope:
-        if message.HasField("refused"):  # R2
+        if message.HasField("refused"):  # R2, R215
             raise Error(printable(message.refused.reason))
         self._silent_since = None
+        self._connection.known.on_reply(message)
         return message
 
     def _open(self) -> None:
@@ -144,6 +148,7 @@ class Connection:
         self.access = access
         self.patience = patience
         self.cluster = 0
+        self.known = KnownBatches()
         self.requests = itertools.count(1)
         # The thread cannot read the results of these batches while it waits in an upload (R188).
         self.detached: collections.deque[int] = collections.deque(maxlen=1000)
@@ -157,7 +162,9 @@ class Connection:
         self._join()
 
     def clone(self) -> Connection:
-        return Connection(self.access, self.patience, self._has_ended)
+        clone = Connection(self.access, self.patience, self._has_ended)
+        clone.known = self.known
+        return clone
 
     def claim(self) -> None:
         """Checks that this thread may use the connection. Connects again after a fork."""
@@ -197,6 +204,7 @@ class Connection:
                              batches_from=batches_from)
         answer = self._ask(pb.Envelope(command=command),
                            lambda each: each.command_reply.request == request, patience)
+        self.known.learn(batch, answer.stamp)
         reply = answer.command_reply
         self._learn(reply.state, reply.wish)
         if any(progress.only_phase for progress in reply.batches):
@@ -250,14 +258,23 @@ class Connection:
         """Returns True if the cluster is shutting down, or has shut down."""
         return bool(self._wish != pb.RUN or self._signals.poll(0) or self._is_gone())
 
+    def is_replaced(self) -> bool:
+        """Returns True if another cluster answers at the address. It ignores all requests (R3)."""
+        with contextlib.suppress(Unavailable):
+            return self._greet(REPEAT_S).cluster != self.cluster
+        return False
+
+    def _greet(self, patience: float | None = None) -> pb.Welcome:
+        return self._ask(pb.Envelope(hello=pb.Hello()),
+                         lambda reply: bool(reply.HasField("welcome")), patience).welcome
+
     def _is_gone(self) -> bool:
         return self._has_ended is not None and self._has_ended()
 
     def _join(self) -> None:
         self._idle: dict[str, Link] = {}
-        welcome = self._ask(pb.Envelope(hello=pb.Hello()),
-                            lambda reply: bool(reply.HasField("welcome"))).welcome
-        self.cluster = welcome.cluster
+        welcome = self._greet()
+        self.cluster = self.cluster or welcome.cluster
         self._signals = _connect(zmq.SUB, welcome.signal, self.access)
         self._signals.subscribe("all DRAIN ")
         self._signals.subscribe("all KILL ")

@@ -64,6 +64,7 @@ class ResultDecoder:
         self._store = store
         self._parts: dict[tuple[int, int], list[bytes]] = {}  # by task and stream
         self._count = 0
+        self._sum = 0  # of the counted tasks
 
     def results(self, page: pb.ReadReply) -> Iterator[Result]:
         return self._results(page, page.rows)
@@ -84,6 +85,7 @@ class ResultDecoder:
             else:
                 others.append(row)
         self._count += len(values)
+        self._sum += sum(values)
         for result in self._results(page, others):
             values[result.task] = result.value if result.ok else TaskFailed(result)
         return values
@@ -91,6 +93,7 @@ class ResultDecoder:
     def fetch(self, row: pb.TerminalRow) -> Any:
         result, = self._results(pb.ReadReply(), [row])
         self._count -= 1  # values() has counted it
+        self._sum -= row.task
         return result.value if result.ok else TaskFailed(result)
 
     def _results(self, page: pb.ReadReply, rows: Iterable[pb.TerminalRow]) -> Iterator[Result]:
@@ -128,6 +131,7 @@ class ResultDecoder:
             items = _parse_items(row.items) if row.items else None
             for n in range(row.more + 1):
                 self._count += 1
+                self._sum += first + n
                 yield Result(first + n, *shared, start and start + n * run, None, cpu, peak, items)
         missing = page.closed.ok + page.closed.failed - self._count
         if missing > 0 and page.has_gaps:
@@ -135,6 +139,11 @@ class ResultDecoder:
                         "make room, after an earlier reader had received them")
         if missing > 0:
             raise Error(f"the sink has lost {missing} of the results of batch {page.batch}")
+        # A sink that has returned with an older state may repeat some results in place of others.
+        tasks = page.closed.ok + page.closed.failed
+        if tasks and not page.closed.cancelled and self._sum != tasks * (tasks - 1) // 2:
+            raise Error(f"the sink has lost results of batch {page.batch} that were already read, "
+                        "and their tasks ran again; read the results from the start")
 
 
 def _with_cure(error: bytes, status: str, cure: bytes) -> bytes:

@@ -302,6 +302,7 @@ class Store:
         asked: dict[int, tuple[Request, float]] = {}  # with the time at which it was first sent
         replies: dict[int, tuple[pb.StoreReply, list[memoryview]]] = {}
         pause = _FIRST_REPEAT_S
+        stamp = self._connection.known.stamp_of(self._watch.batch)
         with self._connection.link("sink") as link:
             heard = time.monotonic()
             while True:
@@ -309,7 +310,7 @@ class Store:
                     request.message.batch = self._watch.batch
                     request.message.request = number = next(self._connection.requests)
                     asked[number] = request, time.monotonic()
-                    link.send(pb.Envelope(), request.as_field())
+                    link.send(pb.Envelope(stamp=stamp), request.as_field())
                 if not asked:
                     return
                 if (oldest := next(iter(asked))) in replies:
@@ -324,7 +325,7 @@ class Store:
                     heard = time.monotonic()
                 elif time.monotonic() > heard + pause:  # a slow network needs ever longer pauses
                     for number in asked.keys() - replies.keys():
-                        link.send(pb.Envelope(), asked[number][0].as_field())
+                        link.send(pb.Envelope(stamp=stamp), asked[number][0].as_field())
                     heard, pause = time.monotonic(), pause * 1.5
                 else:
                     await_message(link)

@@ -10,6 +10,7 @@ import time
 from . import fanmill_pb2 as pb
 from ._connection import Connection
 from ._errors import Cancelled, Error, Timeout, Unavailable, printable
+from ._known import lost
 from ._nested import NestedWait, OpenNotice, own_worker
 
 log = logging.getLogger("fanmill")
@@ -79,14 +80,19 @@ class Watch:
         return Cancelled(f"batch {self.batch} was cancelled")
 
     def look(self) -> tuple[int, str]:
-        """Returns a log level, and why the batch waits. Raises if the cluster has ended."""
+        """Returns a log level, and why the batch waits. Raises if it can no longer end."""
         try:
             status = self._connection.command(pb.Command.STATUS, self.batch, _PATIENCE_S)
         except Unavailable as silence:
             if self._connection.is_ending():
                 raise Unavailable("the cluster was shut down while this program waited for batch "
                                   f"{self.batch}") from None
+            if self._connection.is_replaced():
+                raise lost(self.batch) from None
             return logging.WARNING, str(silence)
+        with contextlib.suppress(Unavailable):
+            if self._is_unknown(status) or self._has_lost_tasks(status):
+                raise lost(self.batch)
         if not status.batches or not status.states:
             return logging.WARNING, printable(status.error)
         progress, state = status.batches[0], status.states[0]
@@ -99,3 +105,24 @@ class Watch:
         self._wait_kind = progress.wait_kind
         is_harmless = (progress.passing and state.started) or self._wait_kind in self._warned
         return logging.INFO if is_harmless else logging.WARNING, printable(progress.waiting)
+
+    def _is_unknown(self, status: pb.CommandReply) -> bool:
+        """The ventilator knows a new batch before the controller does."""
+        if not status.no_such_batch or not self._connection.known.stamp_of(self.batch):
+            return False
+        request = pb.ValuesRequest(batch=self.batch)
+        return bool(self._connection.ask("ventilator", "values", request, _PATIENCE_S).error)
+
+    def _has_lost_tasks(self, status: pb.CommandReply) -> bool:
+        """Repeats a seal that an older manifest lacks. Cancels the batch if that fails (R215)."""
+        tasks = self._connection.known.sealed.get(self.batch)
+        if tasks is None or all(each.wait_kind != pb.WAIT_SUBMITTER_GONE for each in status.batches):
+            return False
+        with self._connection.link("ventilator") as link:
+            list(link.receive())  # a reply from before the seal may still wait there
+            reply = link.ask(pb.Envelope(seal=pb.Seal(batch=self.batch, tasks=tasks)),
+                             lambda each: each.appended.batch == self.batch, _PATIENCE_S).appended
+        if reply.error or reply.tasks >= tasks:
+            return False
+        self._connection.command(pb.Command.CANCEL, self.batch, _PATIENCE_S)
+        return True

@@ -18,3 +18,9 @@ endforeach()
 add_test(NAME state_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/state_test.py
   ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(state_test PROPERTIES TIMEOUT 120 LABELS cluster)
+foreach(group Workers Servers Clients Pipelines)
+  string(TOLOWER rollback_${group}_test name)
+  add_test(NAME ${name} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/rollback_test.py
+    ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${group})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 400 LABELS cluster)
+endforeach()

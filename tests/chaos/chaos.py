@@ -5,7 +5,8 @@ doubled. Then the faults stop, every batch has to end,
 and every task must have exactly one result, its own and whole; no copy of a task may outlast its
 batch, and nothing may be left of anything. Batches draw needs, priorities and an order, which their
 tasks have to obey. Other batches send and return files, which have to arrive byte by byte,
-also when the workers pass them to each other.
+also when the workers pass them to each other. At last, servers return with an older or an empty
+state, and no batch may get anything of another one.
 
   tests/chaos/chaos.py --seed 7 --for 60s
 """
@@ -26,6 +27,7 @@ import faults
 import file_work
 import net_faults
 import parts
+import rollback
 import sharing
 import tcpfault
 import work
@@ -286,6 +288,14 @@ class Run:
         self.figures.update(verdict.figures)
         self.figures.update(starts.figures())
 
+    async def roll_back(self):
+        for number in range(0 if self.wrong else self.args.rollbacks):
+            self.by_kind["rollback"] += 1
+            self.wrong += await rollback.one_round(self.cluster, f"{self.args.seed}/{number}",
+                                                   self.note)
+            if not await self.cluster.await_ready(len(self.cluster.workers())):
+                self.wrong.append("not every worker became ready after a rollback")
+
     async def end(self):
         live = [part.name for part in self.cluster.parts.values() if part.pid]
         code, said = await self.cluster.shut_down(4 * parts.LEASE_S)
@@ -326,6 +336,7 @@ class Run:
             if self.args.keyed:
                 await self.check_peers()
             await self.judge()
+            await self.roll_back()
             await self.end()
         finally:
             await self.cluster.end_hard()
@@ -338,7 +349,7 @@ class Run:
 def replay_line(args):
     words = [f"--seed {args.seed}", f"--every {args.every}s", f"--poison {args.poison}",
              f"--workers {args.workers}", f"--slots {args.slots}", f"--batch {args.batch}",
-             f"--task-max {args.task_max}s"]
+             f"--task-max {args.task_max}s", f"--rollbacks {args.rollbacks}"]
     words += ["--no-net"] if not args.net else []
     words += ["--no-key"] if not args.keyed else []
     words += [f"--for {args.seconds}s"] if args.seconds else [f"--tasks {args.tasks}"]
@@ -385,6 +396,7 @@ def main():
     parser.add_argument("--slots", type=int, default=2)
     parser.add_argument("--batch", type=int, default=200, help="tasks of a batch")
     parser.add_argument("--task-max", type=seconds_of, default=0.1, help="longest task")
+    parser.add_argument("--rollbacks", type=int, default=1, help="returns with an older state")
     parser.add_argument("--no-net", dest="net", action="store_false",
                         help="without a proxy between the parts, and its faults")
     parser.add_argument("--no-key", dest="keyed", action="store_false",

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "lib/core/epoch.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill {
@@ -100,6 +101,18 @@ TEST(StateDirectory, SaysInPlainWordsWhyItCannotBe) {
   // /proc takes no folders, whoever asks.
   EXPECT_NE(WhyNot("/proc/fanmill").find("could not use the state directory /proc/fanmill: "),
             std::string::npos);
+}
+
+TEST(StateDirectory, HasARisingEpochAfterAnOlderCopyOrWithAClockThatIsBehind) {  // R217
+  const TempDir dir;
+  ASSERT_TRUE(StateDirectory::Open(dir / "sink").ok());
+  const auto epoch_after = [&](const std::string& stored) {
+    WriteFile(dir / "sink/identity", "fanmill-state 1 id 00000000000000ab epoch " + stored + "\n");
+    return StateDirectory::Open(dir / "sink")->dated_epoch();
+  };
+  EXPECT_EQ(StartsOf(epoch_after("4")), 5u) << "as an earlier release has written it";
+  EXPECT_GT(epoch_after("4 time 1000"), EpochAt(2000, 9));
+  EXPECT_GT(epoch_after("4 time 999999999999"), EpochAt(999999999999, 5));
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 # The simulator: the four real machines, none of the shells.
 add_library(fanmill_simulator STATIC checker.cc checker_details.cc checker_order.cc client.cc
             cluster.cc copy_checker.cc disk.cc doctor.cc executor.cc faults.cc files.cc
-            grant_checker.cc lister.cc network.cc plan.cc prober.cc process.cc roles.cc
+            grant_checker.cc lister.cc network.cc plan.cc prober.cc process.cc roles.cc rollbacks.cc
             group_checker.cc sharing_plan.cc spread.cc steering.cc)
 target_link_libraries(fanmill_simulator PUBLIC controller_core ventilator_core worker_core sink_core
                       fanmill_doctor fanmill_health_reporter fanmill_report)
@@ -25,10 +25,14 @@ if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
     add_pure_test(sim_seeds_${first} fanmill-sim --seeds 50 --from ${first} --threads 1)
     set_tests_properties(sim_seeds_${first} PROPERTIES TIMEOUT 1400 COST 100)
   endforeach()
+  add_pure_test(sim_rollback_seeds fanmill-sim --seeds 20 --from 2000000000 --threads 1)
+  set_tests_properties(sim_rollback_seeds PROPERTIES TIMEOUT 1400)
 else()
   add_pure_test(sim_seeds fanmill-sim --seeds 2000 --require ${CMAKE_CURRENT_SOURCE_DIR}/required.txt)
   set_tests_properties(sim_seeds PROPERTIES TIMEOUT 400 PROCESSORS 2 COST 100)
   add_pure_test(sim_group_seeds fanmill-sim --seeds 200 --from 1000000000
                 --require ${CMAKE_CURRENT_SOURCE_DIR}/required_groups.txt)
-  set_tests_properties(sim_group_seeds PROPERTIES TIMEOUT 400 PROCESSORS 2)
+  add_pure_test(sim_rollback_seeds fanmill-sim --seeds 400 --from 2000000000
+                --require ${CMAKE_CURRENT_SOURCE_DIR}/required_rollbacks.txt)
+  set_tests_properties(sim_group_seeds sim_rollback_seeds PROPERTIES TIMEOUT 400 PROCESSORS 2)
 endif()

@@ -51,7 +51,8 @@ void Checker::OnTaskEnds(uint32_t plan_index, uint64_t task, uint32_t machine, u
 void Checker::OnNotStarted(uint32_t machine, uint32_t plan_index, uint64_t task) {
   Seen& seen = seen_[plan_index];
   ++seen.starts[task];
-  seen.not_started[task].insert(machine);
+  seen.not_started.insert(task);
+  seen.host_errors[task].insert(machine);
   coverage_.Count("seen.not_started");
   if (!seen.works.empty()) seen.had_other.insert(task);
 }
@@ -59,6 +60,12 @@ void Checker::OnNotStarted(uint32_t machine, uint32_t plan_index, uint64_t task)
 void Checker::OnOutputLost(uint32_t plan_index, uint64_t task) {
   seen_[plan_index].output_lost.insert(task);
   coverage_.Count("fault.output_lost");
+}
+
+// R147: R114 applies to such an attempt, so its host counts among the three.
+void Checker::OnDiskFull(uint32_t machine, uint32_t plan_index, uint64_t task) {
+  seen_[plan_index].host_errors[task].insert(machine);
+  OnOutputLost(plan_index, task);
 }
 
 void Checker::OnOutOfMemory(uint32_t plan_index, uint64_t task) {
@@ -128,9 +135,11 @@ void Checker::OnBatchIs(uint32_t batch, uint32_t plan_index) {
   seen.batch = batch;
   if (plan_.batches[plan_index].MayHalt()) OnCancelAsked(plan_index);
   const auto [entry, fresh] = plan_of_.emplace(batch, plan_index);
-  const bool lost = plan_.batches[plan_index].may_be_lost;  // its number is given again
-  if (!fresh && entry->second != plan_index && !lost)
+  if (fresh || entry->second == plan_index) return;
+  coverage_.Count("seen.number_given_again");
+  if (!plan_.batches[entry->second].may_be_lost && !plan_.batches[plan_index].may_be_lost)
     Fail(Text(plan_index, "two tokens got one batch"));
+  if (!plan_.batches[plan_index].may_be_lost) entry->second = plan_index;
 }
 
 void Checker::OnStartAsked(uint32_t plan_index) { seen_[plan_index].start_asked = true; }
@@ -150,6 +159,8 @@ void Checker::OnAppendAcked(uint32_t plan_index, uint64_t tasks) {
 
 void Checker::OnState(uint32_t plan_index, const v1::BatchState& state) {
   Seen& seen = seen_[plan_index];
+  // An older book has an earlier phase.
+  if (!plan_.rollbacks.empty() && plan_.batches[plan_index].may_be_lost) return;
   const bool is_rewritten = plan_.loses_book && state.phase() == v1::READY;  // R91
   if (seen.started && !state.started() && !state.ended() && !is_rewritten)
     Fail(Text(plan_index, "a started batch is not any more"));
@@ -445,7 +456,7 @@ void Checker::CheckFaultFree(uint64_t redeliveries) {
     for (const uint64_t task : seen.had_other) {  // R114
       const auto row = seen.terminal.find(task);
       if (row == seen.terminal.end() || row->second.status() != v1::NOT_STARTED) continue;
-      if (seen.not_started.at(task).size() >= 3) continue;
+      if (seen.host_errors.at(task).size() >= 3) continue;
       Fail(Text(plan_index, "task " + std::to_string(task) +
                                 " was given up although another machine could start it"));
     }

@@ -27,6 +27,7 @@ class Checker {
                   Instant began);
   void OnNotStarted(uint32_t machine, uint32_t plan_index, uint64_t task);  // it lacks something
   void OnOutputLost(uint32_t plan_index, uint64_t task);
+  void OnDiskFull(uint32_t machine, uint32_t plan_index, uint64_t task);
   void OnOutOfMemory(uint32_t plan_index, uint64_t task);
   void OnTaskSucceeds(uint32_t plan_index, uint64_t task);
   void OnMachineWorks(uint32_t machine, uint32_t plan_index);   // and has started a task of it
@@ -96,9 +97,10 @@ class Checker {
     bool started = false;
     v1::BatchPhase phase = v1::FORMING;
     std::map<uint64_t, uint32_t> starts;                 // task -> times
-    std::map<uint64_t, std::set<uint32_t>> not_started;  // task -> machines that could not
+    std::set<uint64_t> not_started;                      // tasks that a machine could not start
     std::set<uint64_t> ran;                              // tasks that really started
     std::set<uint64_t> output_lost;                      // tasks that met a full disk
+    std::map<uint64_t, std::set<uint32_t>> host_errors;  // task -> machines. R114, R147
     std::map<uint64_t, uint32_t> memory_kills;           // task -> times
     RangeSet succeeded;                                  // tasks, on any worker
     std::optional<v1::BatchClosed> closed_at_sink;

@@ -37,7 +37,7 @@ void Client::Tick(Instant now, Outbox& outbox) {
 }
 
 void Client::Command(pb::Command::Verb verb, Outbox& outbox) {
-  pb::Envelope envelope = NewEnvelope(self_);
+  pb::Envelope envelope = NewRequest();
   envelope.mutable_command()->set_verb(verb);
   envelope.mutable_command()->set_batch(batch_);
   envelope.mutable_command()->set_request(static_cast<uint64_t>(verb));
@@ -90,7 +90,7 @@ void Client::AskIntake(Outbox& outbox) {
   if (batch_ != 0 && !again) return;
   const std::optional<pb::Order> order = KnownOrder();
   if (!order.has_value()) return;
-  pb::Envelope envelope = NewEnvelope(self_);
+  pb::Envelope envelope = NewRequest();
   pb::OpenBatch& open = *envelope.mutable_open_batch();
   open.set_token_high(plan_.seed);
   open.set_token_low(plan_.index + 1);
@@ -151,7 +151,7 @@ void Client::Append(Outbox& outbox) {
   }
   if (plan_.clumsy && random_.Uniform(8) == 0) AppendAt(appended_ + 1, outbox);
   if (appended_ < plan_.tasks) return AppendAt(appended_, outbox);
-  pb::Envelope envelope = NewEnvelope(self_);
+  pb::Envelope envelope = NewRequest();
   envelope.mutable_seal()->set_batch(batch_);
   envelope.mutable_seal()->set_tasks(appended_);
   outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
@@ -159,7 +159,7 @@ void Client::Append(Outbox& outbox) {
 
 void Client::AppendAt(uint64_t first, Outbox& outbox) {
   if (first >= plan_.tasks) return;
-  pb::Envelope envelope = NewEnvelope(self_);
+  pb::Envelope envelope = NewRequest();
   pb::AppendTasks& append = *envelope.mutable_append();
   const uint64_t count =
       std::min(plan_.plain ? kPlainTasksPerAppend : kTasksPerAppend, plan_.tasks - first);
@@ -185,7 +185,7 @@ void Client::AppendAt(uint64_t first, Outbox& outbox) {
 }
 
 void Client::Read(Outbox& outbox) {
-  pb::Envelope envelope = NewEnvelope(self_);
+  pb::Envelope envelope = NewRequest();
   pb::ReadRequest& read = *envelope.mutable_read_request();
   read.set_batch(batch_);
   read.set_cursor(cursor_);
@@ -199,7 +199,7 @@ void Client::Read(Outbox& outbox) {
 
 void Client::ReadDetails(Instant now, Outbox& outbox) {
   MindSilence(now, Channel::kFacts, facts_, outbox);
-  pb::Envelope envelope = NewEnvelope(self_);
+  pb::Envelope envelope = NewRequest();
   envelope.mutable_read_request()->mutable_details()->set_batch(batch_);
   envelope.mutable_read_request()->mutable_details()->set_extent(pb::DetailsRequest::ALL);
   outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
@@ -214,7 +214,7 @@ void Client::OnDetails(const pb::ReadReply& reply) {
 
 void Client::ReadValues(Instant now, Outbox& outbox) {
   MindSilence(now, Channel::kIntake, intake_, outbox);
-  pb::Envelope envelope = NewEnvelope(self_);
+  pb::Envelope envelope = NewRequest();
   envelope.mutable_values_request()->set_batch(batch_);
   envelope.mutable_values_request()->set_cursor(values_cursor_);
   envelope.mutable_values_request()->set_request(values_cursor_);
@@ -230,7 +230,7 @@ void Client::OnValues(const pb::ValuesReply& reply) {
 
 void Client::Prune(Instant now, Outbox& outbox) {
   MindSilence(now, Channel::kFacts, facts_, outbox);
-  pb::Envelope envelope = NewEnvelope(self_);
+  pb::Envelope envelope = NewRequest();
   envelope.mutable_prune_request()->set_batch(batch_);
   outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
 }
@@ -252,6 +252,10 @@ void Client::Handle(Instant now, PeerId from, const Message& message, Outbox& ou
       return OnRead(now, envelope.read_reply(), outbox);
     case pb::Envelope::kValuesReply:
       return OnValues(envelope.values_reply());
+    case pb::Envelope::kRefused:  // R215
+      checker_.OnLost(plan_.index);
+      reported_ = true;
+      [[fallthrough]];
     case pb::Envelope::kPruneReply:
       pruning_ = false;
       return;
@@ -269,7 +273,8 @@ void Client::OnCommandReply(Instant now, const pb::CommandReply& reply, Outbox& 
     Reconnect(now, Channel::kFacts, facts_, outbox);
     return AskIntake(outbox);
   }
-  for (const pb::BatchProgress& batch : reply.batches()) {  // R152
+  for (const pb::BatchProgress& batch : reply.batches()) {                                   // R152
+    if (plan_.may_be_lost && batch.wait_kind() == pb::WAIT_SUBMITTER_GONE) sealed_ = false;  // R215
     if (batch.waiting().empty() == (batch.wait_kind() == pb::WAIT_NONE)) continue;
     checker_.Fail("the kind does not fit the reason for waiting: " + batch.waiting());
   }

@@ -42,6 +42,11 @@ class Client final : public Node {
   const std::map<std::string, uint64_t>& Counters() const override { return counters_; }
 
  private:
+  pb::Envelope NewRequest() const {
+    pb::Envelope request = NewEnvelope(self_);
+    request.set_stamp(plan_.index + 1);  // the low half of its token. R213
+    return request;
+  }
   void Ask(Instant now, Outbox& outbox);
   void Reconnect(Instant now, Channel channel, const std::string& endpoint, Outbox& outbox);
   void MindSilence(Instant now, Channel channel, const std::string& endpoint, Outbox& outbox);

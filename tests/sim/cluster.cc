@@ -44,6 +44,7 @@ class Cluster {
     roles_ = {Add(ControllerSetup(run_.plan, run_.faults)),
               Add(VentilatorSetup(run_.plan, run_.faults)), Add(SinkSetup(run_.plan, run_.faults))};
     for (Process* role : roles_) StartAfter(DrawDelay(2'000'000), role);
+    for (const Rollback& each : run_.plan.rollbacks) ScheduleRollback(each, roles_, scheduler_);
     for (uint32_t i = 0; i < run_.plan.workers.size(); ++i) AddWorker(i);
     for (const BatchPlan& plan : run_.plan.batches) {
       clients_.push_back(Add(ClientSetup(plan, checker_)));
@@ -248,7 +249,9 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   run.plan = ClusterPlan::Draw(random);
   if (seed >= kFirstGroupSeed) DrawGroups(run.plan, random);
   run.faults = seed % 4 == 0 ? Faults::None() : Faults::Draw(random);
-  if (run.faults.any() && std::ranges::any_of(run.plan.batches, &BatchPlan::IsLong)) {
+  if (seed >= kFirstRollbackSeed) DrawRollbacks(run.plan, run.faults, random);
+  if (run.faults.any() && run.plan.rollbacks.empty() &&
+      std::ranges::any_of(run.plan.batches, &BatchPlan::IsLong)) {
     run.faults.until += Seconds(12);
   }
   if (!run.faults.leavers) {

@@ -183,7 +183,7 @@ TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task, co
     return outcome;
   }
   if (plan.LosesOutputOn(seams_.machine, task.task)) {  // R147
-    checker_.OnOutputLost(plan.index, task.task);
+    checker_.OnDiskFull(seams_.machine, plan.index, task.task);
     outcome.status = v1::FAILED;
     outcome.code = WithHostError(kOutputLostCode, ENOSPC);
     outcome.err = "the disk: failed";

@@ -14,6 +14,7 @@
 #include "lib/core/range_set.h"
 #include "lib/core/resources.h"
 #include "lib/core/task_numbers.h"
+#include "tests/sim/rollbacks.h"
 #include "worker/departure.h"
 
 namespace fanmill::sim {
@@ -134,6 +135,7 @@ enum class Ending : uint8_t {
 struct ClusterPlan {
   std::vector<WorkerPlan> workers;
   std::vector<BatchPlan> batches;
+  std::vector<Rollback> rollbacks;  // With these, `forgetful` journals do survive other crashes.
   Ending ending = Ending::kNone;
   Duration ends{0};               // when, of a midway ending
   uint64_t sink_memory = 0;       // 0: as shipped

@@ -122,7 +122,7 @@ void Process::Start() {
   left_ = false;
   stuck_ = 0;
   const bool worker = setup_.role == pb::WORKER;
-  epoch_ = worker ? world_.random.Next() | 1 : epoch_ + 1;
+  epoch_ = NextEpoch();
   clock_base_us_ = static_cast<int64_t>(world_.random.Uniform(1'000'000'000));
   clock_drift_ppm_ = static_cast<int64_t>(world_.random.Uniform(200)) - 100;
   if (noting()) Note("starts epoch=" + std::to_string(epoch_));
@@ -206,8 +206,9 @@ void Process::Die() {
 void Process::Leave() {
   if (noting()) Note("leaves with exit code " + std::to_string(node_->ExitCode()));
   if (setup_.role == pb::WORKER) world_.checker.OnLeft(epoch_);
+  left_ = setup_.role != pb::WORKER || node_->ExitCode() != kBeginAgain;
   Die();
-  left_ = true;
+  if (!left_) Start();  // R214
 }
 
 void Process::Crash(const std::string& why) {
@@ -225,7 +226,7 @@ void Process::Crash(const std::string& why) {
   if (world_.random.Uniform(8) == 0 && !needs_checkpoint && disk_.DamageCheckpoint()) {
     world_.coverage.Count("fault.checkpoint_damaged");
   }
-  if (world_.plan.forgetful && setup_.role != pb::CONTROLLER) {
+  if (world_.plan.forgetful && world_.plan.rollbacks.empty() && setup_.role != pb::CONTROLLER) {
     world_.coverage.Count("fault.journal_lost");
     disk_ = {};
   }

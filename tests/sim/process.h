@@ -58,12 +58,19 @@ class Process {
     // clock.
     std::function<std::unique_ptr<Node>(uint64_t epoch, uint64_t seed, Instant now)> make = {};
   };
+  struct State {
+    Disk disk;
+    uint64_t epoch = 0;
+  };
+
   Process(World world, Setup setup);
 
   static std::string Endpoint(HostId host, Channel channel);
 
   void Start();
   void Crash(const std::string& why);  // and starts again after a while
+  State CopyState() const { return {disk_, epoch_}; }
+  void ReturnWith(const State& state, bool is_clock_behind);  // rollbacks.cc
   void Arrive(PeerId from, const Message& message);
   // A person's signal.
   void Ask(StopAsked asked) { Arrive(PeerId{Channel::kPerson}, asked); }
@@ -77,6 +84,7 @@ class Process {
   std::map<std::string, uint64_t> Counters() const;
 
  private:
+  uint64_t NextEpoch();
   Instant LocalNow() const;
   Instant ToGlobal(Instant local) const;
   void Local(Duration delay, PeerId from, Message message);  // from a peer inside the process
@@ -121,6 +129,7 @@ class Process {
   uint64_t life_ = 0;  // events of an earlier life are void
   uint64_t epoch_ = 0;
   bool left_ = false;
+  bool is_clock_behind_ = false;
   int64_t clock_base_us_ = 0;
   int64_t clock_drift_ppm_ = 0;
   Instant paused_until_{};

@@ -1,6 +1,7 @@
 #include "tests/sim/roles.h"
 
 #include "controller/controller.h"
+#include "lib/core/epoch.h"
 #include "sink/ledger.h"
 #include "tests/sim/client.h"
 #include "tests/sim/lister.h"
@@ -100,7 +101,7 @@ Process::Setup ControllerSetup(const ClusterPlan& plan, const Faults& faults) {
     options.host = "host";
     options.name = "controller";
     options.signal = Process::Endpoint(kControllerHost, Channel::kSignal);
-    options.boot = epoch / 2;  // with every other start the machine starts anew
+    options.boot = StartsOf(epoch) / 2;  // with every other start the machine starts anew
     if (plan.line_width > 0) options.line_width = plan.line_width;
     if (plan.started_per_owner_max > 0) options.started_per_owner_max = plan.started_per_owner_max;
     if (plan.page_batches_max > 0) options.page_batches_max = plan.page_batches_max;

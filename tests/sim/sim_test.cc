@@ -425,6 +425,14 @@ TEST_F(Checks, FailAResultThatIsAnotherLater) {
   EXPECT_EQ(Failure(), "plan 0: result 0 is another when read again");
 }
 
+// In this run, a full disk is one of the three hosts that cannot run a task. R114, R147
+TEST(Seeds, AFullDiskCountsAmongTheHostsThatFailATask) {
+  const Outcome outcome = Simulate(Scenario::FromSeed(1000001296));
+  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  EXPECT_GT(outcome.coverage.Of("fault.output_lost"), 0u);
+  EXPECT_GT(outcome.coverage.Of("seen.final_not_started"), 0u);
+}
+
 TEST_F(Checks, FailASecondRunWithoutAFault) {
   checker_.OnTaskStarts(9, 1, 0, 1);
   checker_.OnTaskStarts(8, 1, 0, 1);

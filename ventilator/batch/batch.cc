@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "lib/core/check.h"
+#include "lib/core/epoch.h"
 #include "lib/core/halt.h"
 #include "lib/core/outcome_code.h"
+#include "lib/core/stamp.h"
 
 namespace fanmill::ventilator {
 namespace {
@@ -64,12 +66,13 @@ void CheckPlaces(const Batch& batch) {
 Batch::Batch(uint32_t number, const pb::OpenBatch& open, const DispatcherOptions& options,
              Instant now, const ReadyHosts& ready)
     : id(number),
+      stamp(StampOfToken(open)),
       spec(open.spec()),
       tasks_max(TasksMax(spec)),
       opened(now),
       blocks(spec.handler() == "sleep", spec.expected_us(), spec.costs_only_rank(),
              spec.drops_values() && spec.order().after_each() == 0),
-      troubles(spec, options.epoch),
+      troubles(spec, StartsOf(options.epoch)),
       hosts(ready, needs),
       items(ready, needs, hosts),
       gate(NewGate(spec, numbers)),

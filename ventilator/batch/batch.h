@@ -144,6 +144,7 @@ struct Batch {
   void CheckInvariants() const;
 
   const uint32_t id;
+  const uint64_t stamp;  // R213
   const pb::Spec spec;
   const Needs needs = NeedsOf(spec);
   const TaskNumbers numbers{spec.numbers()};

@@ -12,6 +12,7 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr size_t kBatchesOfOlderControllerMax = 1024;
+constexpr uint32_t kSkippedNumbersMax = 1'000'000;  // for OpenBatch.known_through
 constexpr uint64_t kFrontierStepMin = 1024;
 constexpr uint64_t kFrontierStepMax = 262144;
 
@@ -105,6 +106,10 @@ std::string Intake::Refusal(const pb::OpenBatch& open) const {
   const std::string spec = RefusalOf(open.spec(), mill_.options.spec_bytes_max);
   if (!spec.empty()) return spec;
   if (MissedRetry(mill_, open) != 0) return "another retry of its batch has come first";
+  for (const pb::KnownBatch& earlier : open.earlier()) {  // R215
+    if (StampsDiffer(earlier.stamp(), StampOf(earlier.batch())))
+      return LostBatchText(earlier.batch());
+  }
   const pb::Order& order = open.spec().order();
   uint32_t latest = order.after_each();
   for (const uint32_t earlier : order.after()) latest = std::max(latest, earlier);
@@ -144,7 +149,12 @@ void Intake::OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox&
   }
   if (!mill_.member.joined()) return mill_.Count("open_too_early");  // R17: is asked again
   if (batches_through() > last_batch_) mill_.Count("R17");
-  last_batch_ = batches_through() + 1;
+  last_batch_ = batches_through();
+  if (const uint32_t known = open.known_through();
+      known > last_batch_ && known - last_batch_ <= kSkippedNumbersMax) {
+    last_batch_ = known;  // R215
+  }
+  ++last_batch_;
   mill_.has_halts |= open.spec().has_halt();
   const uint32_t batch = last_batch_;
   tokens_[token] = batch;
@@ -168,6 +178,7 @@ void Intake::AnswerOpen(PeerId to, const pb::OpenBatch& open, uint32_t batch,
   pb::Envelope envelope = mill_.NewEnvelope();
   pb::BatchOpened& opened = *envelope.mutable_batch_opened();
   opened.set_batch(batch);
+  envelope.set_stamp(StampOf(batch));
   opened.set_error(error);
   if (batch == 0) opened.set_newer_retry(MissedRetry(mill_, open));
   opened.set_room_bytes(batch == 0 ? 0 : std::max(Room(mill_).For(mill_.Find(batch)), kRoomMin));

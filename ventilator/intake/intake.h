@@ -41,8 +41,9 @@ class Intake {
   // Writes a row that needs no reply. Returns its sequence, to be compared with durable().
   uint64_t WriteRow(pb::ManifestRecord record, Outbox& outbox);
   uint64_t durable() const { return durable_; }
-  uint32_t batches_through() const;  // the highest batch id that has been given
-  void WriteBlames(Outbox& outbox);  // so that a restart does not forget them. R54
+  uint32_t batches_through() const;        // the highest batch id that has been given
+  uint64_t StampOf(uint32_t batch) const;  // 0 if the token is unknown or deleted. R80, R213
+  void WriteBlames(Outbox& outbox);        // so that a restart does not forget them. R54
   // The batch ended, and others know how: only its token and its values stay. R80, R135
   void SettleBatch(Batch& batch, Outbox& outbox);
   // Keeps the durable frontier ahead of what is handed out. R56, R151

@@ -70,6 +70,11 @@ Intake::Record Intake::TokenRecord(uint32_t batch) const {
   return record;
 }
 
+uint64_t Intake::StampOf(uint32_t batch) const {
+  const auto token = token_of_.find(batch);
+  return token == token_of_.end() ? 0 : StampOfToken(token->second.first, token->second.second);
+}
+
 void Intake::ForgetToken(uint32_t batch) {
   const auto token = token_of_.find(batch);
   if (token == token_of_.end()) return;

@@ -10,11 +10,15 @@ namespace {
 constexpr uint64_t kValuePageBytes = 1 << 20;
 
 // Skips a damaged row: the client sees the gap.
-void AddValues(const JournalRow& row, pb::ValuesReply& reply) {
+void AddValues(const JournalRow& row, pb::Envelope& envelope) {
+  pb::ValuesReply& reply = *envelope.mutable_values_reply();
   pb::ManifestRecord record;
   const std::string_view bytes = row.bytes.bytes;
   if (!record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
-  if (record.has_opened()) *reply.mutable_spec() = record.opened().spec();
+  if (record.has_opened()) {
+    *reply.mutable_spec() = record.opened().spec();
+    envelope.set_stamp(StampOfToken(record.opened()));
+  }
   if (record.has_appended()) reply.add_tasks()->Swap(record.mutable_appended());
   if (record.has_sealed() || record.has_closed() || record.settled()) reply.set_last(true);
 }
@@ -66,7 +70,7 @@ void ValueReads::Reply(const Read& read, const JournalRows& rows, Outbox& outbox
   if (is_gone || !stored_.Has(reply.batch())) {
     SetNoValues(mill_.member.state(), reply);
   } else {
-    for (const JournalRow& row : rows.rows) AddValues(row, reply);
+    for (const JournalRow& row : rows.rows) AddValues(row, envelope);
     reply.set_next(rows.rows.empty() ? read.request.cursor() : rows.rows.back().sequence + 1);
   }
   outbox.Send(read.client, std::move(envelope));

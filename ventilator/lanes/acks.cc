@@ -91,9 +91,9 @@ class TaskEnder {
 void ApplyAck(Instant now, Mill& mill, Lanes& lanes, const pb::Ack& ack) {
   TaskEnder ender(now, mill, lanes);
   for (const pb::AttemptFailure& failure : ack.failed()) {
-    ender.AddFailure(failure);
-    Batch* batch = mill.Find(failure.batch());
+    Batch* batch = mill.BatchOf(failure);
     if (batch == nullptr) continue;
+    ender.AddFailure(failure);
     batch->AttemptFailed(failure);
     if (batch->waiting.AwaitsEnds()) mill.facts_news = true;
   }

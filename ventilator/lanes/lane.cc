@@ -44,8 +44,9 @@ uint64_t Lane::Unstarted(uint32_t batch) const {
   return left;
 }
 
+// After a return to an older state, an adopted chunk may have a higher id than all new ones. R217
 uint64_t Lane::DurableThrough() const {
-  return chunks.empty() ? sent_through : chunks.begin()->first - 1;
+  return chunks.empty() ? sent_through : std::min(sent_through, chunks.begin()->first - 1);
 }
 
 Chunk& Lane::Add(Chunk chunk) {

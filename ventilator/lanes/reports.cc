@@ -53,7 +53,7 @@ const char* RuleOf(Row row) {
 }
 
 Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks& before) {
-  Batch* batch = mill_.Find(held.batch());
+  Batch* batch = mill_.BatchOf(held);
   if (batch == nullptr || !batch->life.live() || lanes_.HolderOf(held.chunk()) != nullptr) {
     return Row::kDropDone;
   }
@@ -130,11 +130,15 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
   if (report.sequence() >= lane.awaited_report) lane.awaited_report = 0;
   for (const pb::RunningTask& task : report.running()) {
     const Instant since = now - Micros(static_cast<int64_t>(task.age_us()));
+    Batch* batch = mill_.BatchOf(task);
+    if (batch == nullptr && mill_.Find(task.batch()) != nullptr) {  // Its batch is lost. R213
+      *reply.add_stop() = task;
+      continue;
+    }
     lane.running.push_back(
         {task.chunk(), task.index(), task.slot(), since, task.batch(), task.task(), task.items()});
     if (task.batch() == 0) continue;
     lane.busy_with.Add(task.batch());
-    Batch* batch = mill_.Find(task.batch());
     if (batch != nullptr && !batch->life.closed()) {
       Copies& copies = batch->copies;
       copies.Note(task.task(), task.chunk(), since);

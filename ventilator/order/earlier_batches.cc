@@ -71,7 +71,7 @@ void EarlierBatches::Follow(uint32_t earlier, uint32_t follower) {
   CopyCancels(*batch, outcomes);
   if (batch->life.closed()) {
     CopyClosed(*batch, outcomes);
-    return AskSink(earlier);
+    return AskSink(earlier, batch->stamp);
   }
   CopyEnds(*batch, outcomes);
   batch->outcomes = &outcomes;
@@ -93,7 +93,7 @@ void EarlierBatches::OnClosed(Batch& batch, const pb::BatchClosed& closed) {
   if (Outcomes* outcomes = std::exchange(batch.outcomes, nullptr)) {
     CopyCancels(batch, *outcomes);
     outcomes->OnClosed(closed);
-    AskSink(batch.id);
+    AskSink(batch.id, batch.stamp);
   }
 }
 
@@ -109,14 +109,14 @@ void EarlierBatches::OnRows(const JournalRows& rows) {
     return entry->second.outcomes.GiveUp();
   }
   entry->second.outcomes.SetNumbers(record.opened().spec().numbers());
-  AskSink(entry->first);
+  AskSink(entry->first, StampOfToken(record.opened()));
 }
 
 // ---- the sink -----------------------------------------------------------------------------------
 
-void EarlierBatches::AskSink(uint32_t batch) {
+void EarlierBatches::AskSink(uint32_t batch, uint64_t stamp) {
   if (followed_.at(batch).outcomes.is_final()) return;
-  pages_.try_emplace(batch);
+  pages_[batch].stamp = stamp;
   mill_.facts_news = true;
 }
 
@@ -129,12 +129,16 @@ void EarlierBatches::Ask(uint64_t sequence, pb::FactsRequest& request) {
     tasks.Add(page.from, kTasksPerBatchMax);
     pb::BatchFacts& facts = *request.add_batches();
     facts.set_batch(batch);
+    facts.set_stamp(page.stamp);
     *facts.mutable_ask() = tasks.Pack();
   }
 }
 
 bool EarlierBatches::OnReply(const pb::FactsReply& reply) {
   if (pages_.empty()) return false;
+  for (const uint32_t batch : reply.taken()) {  // R216
+    if (pages_.erase(batch) > 0) followed_.at(batch).outcomes.GiveUp();
+  }
   bool has_moved = false;
   for (const pb::KnownFacts& known : reply.batches()) {
     const auto page = pages_.find(known.batch());

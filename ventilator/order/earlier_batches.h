@@ -45,13 +45,14 @@ class EarlierBatches {
     std::set<uint32_t> followers;
   };
   struct Page {
+    uint64_t stamp = 0;
     uint64_t from = 0;
     uint64_t first_request = UINT64_MAX;  // Earlier replies answer other questions.
   };
 
   void Follow(uint32_t earlier, uint32_t follower);
   void Unfollow(uint32_t earlier, uint32_t follower);
-  void AskSink(uint32_t batch);
+  void AskSink(uint32_t batch, uint64_t stamp);
   // Returns true if the batch needs no further page.
   static bool Learn(const pb::KnownFacts& known, Outcomes& outcomes);
 

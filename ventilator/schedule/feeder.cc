@@ -448,6 +448,7 @@ bool Feeder::Send(Instant now, Lane& lane, BatchShares& shares, MadeChunk made,
   batch.last_turn = {now, made.chunk->id};
   tasks.set_chunk(made.chunk->id);
   pb::Envelope envelope = mill_.NewEnvelope();
+  envelope.set_stamp(batch.stamp);
   envelope.mutable_tasks()->Swap(&tasks);
   lanes_.Send(now, lane, *std::move(made.chunk), std::move(envelope), outbox);
   lane.windows.Find(batch.id)->tasks_per_place = made.tasks_per_place;

@@ -74,8 +74,8 @@ class Feeder {
   std::vector<Bid*> takers_, harmless_;  // DropHarmless reuses this memory.
   bool has_rivals_ = false;              // That lane had several bids.
   uint64_t looks_ = 0;                   // that brought no chunk, in the current pass
-  uint64_t chunks_ = 0;                  // handed out so far: the next id
-  Instant waits_due_ = kNever;           // the first of all batches. R108, R115, R116
+  uint64_t chunks_ = FirstCountOf(mill_.options.epoch, kChunkCounterBits);  // of the last id
+  Instant waits_due_ = kNever;  // the first of all batches. R108, R115, R116
 };
 
 }  // namespace fanmill::ventilator

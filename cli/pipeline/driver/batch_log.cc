@@ -20,6 +20,11 @@ absl::StatusOr<std::deque<rows::BatchRow>> BatchLog::Open(client::Cluster& clust
     batch->second->MergeFrom(row);
     if (row.is_over()) batch->second->mutable_sent()->Swap(row.mutable_sent());
   });
+  // The cluster may have lost a batch, and have given its number to another one. R215
+  for (const rows::BatchRow& batch : batches) {
+    cluster.connection().known().Learn(batch.batch(),
+                                       StampOfToken(batch.token_high(), batch.token_low()));
+  }
   if (status.ok()) status = log_.Open(S_IRUSR | S_IWUSR);
   for (rows::BatchRow& batch : batches) {
     if (batch.batch() != 0 || !status.ok()) continue;
@@ -55,6 +60,7 @@ absl::StatusOr<uint64_t> SealAsItIs(client::Cluster& cluster, uint32_t batch) {
     const absl::StatusOr<pb::Envelope> reply = cluster.connection().Ask(
         Channel::kIntake, request,
         [batch](const pb::Envelope& each) { return each.appended().batch() == batch; });
+    if (cluster.connection().known().IsLost(batch)) return UINT64_MAX;
     if (!reply.ok()) return reply.status();
     if (!reply->appended().error().empty()) return UINT64_MAX;
     if (reply->appended().sealed()) return reply->appended().tasks();

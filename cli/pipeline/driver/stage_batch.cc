@@ -92,6 +92,7 @@ class StageBatch::Reader {
       auto next = results_.Next(phase == Phase::kLastRead ? Duration{0}
                                 : undecided_.empty()      ? kBatchWait
                                                           : kAdoptionWait);
+      if (!next.ok() && cluster_.connection().known().IsLost(number_)) break;
       if (absl::IsDataLoss(next.status())) return absl::UnavailableError(next.status().message());
       if (!next.ok() && !absl::IsNotFound(next.status())) return next.status();
       // A new cluster at the same address may have another batch with this number.

@@ -51,7 +51,7 @@ def detach(home: Home, intake: Intake, options: dict[str, Any], function: Any,
     references: dict[Blob, Reference] = {}
 
     def items(batch: Batch) -> Iterator[Any]:
-        cleanup.callback(guard.start(cluster._connection.access, batch.id, ""))
+        cleanup.callback(guard.start(cluster._connection, batch.id, ""))
         for calls in blocks:
             for at in range(0, len(calls.items), chunksize):
                 pack = calls.part(at, at + chunksize, None)

@@ -11,10 +11,10 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Callable
 
-    from .._discovery import Access
+    from .._connection import Connection
 
 
-def start(access: Access, batch: int, folder: str) -> Callable[[], None]:
+def start(connection: Connection, batch: int, folder: str) -> Callable[[], None]:
     """Returns the function that ends the guard. An empty `folder` means none."""
     import pickle
     import subprocess
@@ -22,7 +22,8 @@ def start(access: Access, batch: int, folder: str) -> Callable[[], None]:
                                stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
                                stderr=subprocess.DEVNULL, start_new_session=True)
     assert process.stdin
-    process.stdin.write(pickle.dumps((access, batch, folder)))
+    stamp = connection.known.stamp_of(batch)
+    process.stdin.write(pickle.dumps((connection.access, batch, stamp, folder)))
 
     def stop() -> None:
         process.kill()
@@ -38,9 +39,11 @@ def _main() -> None:
 
     from fanmill._batch import cancel
     from fanmill._connection import Connection
-    access, batch, folder = pickle.loads(facts)
+    access, batch, stamp, folder = pickle.loads(facts)
     shutil.rmtree(folder, ignore_errors=True)
-    cancel(Connection(access, patience=60), batch, timeout=60)
+    connection = Connection(access, patience=60)
+    connection.known.learn(batch, stamp)
+    cancel(connection, batch, timeout=60)
 
 
 if __name__ == "__main__":

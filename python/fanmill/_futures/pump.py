@@ -124,7 +124,7 @@ class Pump(threading.Thread):
                 writer, self._watch):
             if not home.is_private:
                 folder = home.folder.path if self.first is self else ""
-                cleanup.callback(guard.start(connection.access, writer.batch, folder))
+                cleanup.callback(guard.start(connection, writer.batch, folder))
             source.begin(writer.store)
             writer.store.owns_results = True
             self._live = LiveOutput(cleanup.enter_context(connection.link("ventilator")),

@@ -1,0 +1,82 @@
+#include "lib/client/known_batches.h"
+
+namespace fanmill::client {
+namespace {
+
+void AddKnown(const BatchStamps& stamps, pb::OpenBatch& open) {
+  open.set_known_through(stamps.highest());
+  open.clear_earlier();
+  const auto add = [&](uint32_t batch) {
+    if (stamps.Of(batch) == 0) return;
+    pb::KnownBatch& earlier = *open.add_earlier();
+    earlier.set_batch(batch);
+    earlier.set_stamp(stamps.Of(batch));
+  };
+  const pb::Order& order = open.spec().order();
+  for (const uint32_t batch : order.after()) add(batch);
+  for (const uint32_t batch : order.after_any()) add(batch);
+  add(order.after_each());
+  add(open.spec().retry_of());
+}
+
+}  // namespace
+
+bool KnownBatches::Learn(uint32_t batch, uint64_t stamp) {
+  const std::lock_guard lock(mutex_);
+  if (stamps_.Learn(batch, stamp)) return true;
+  lost_.Add(batch);
+  return false;
+}
+
+uint64_t KnownBatches::StampOf(uint32_t batch) const {
+  const std::lock_guard lock(mutex_);
+  return stamps_.Of(batch);
+}
+
+bool KnownBatches::OnRequest(pb::Envelope& request) const {
+  const std::lock_guard lock(mutex_);
+  if (request.has_open_batch()) AddKnown(stamps_, *request.mutable_open_batch());
+  const uint32_t batch = StampedBatch(request);
+  request.set_stamp(stamps_.Of(batch));
+  return !lost_.Contains(batch);
+}
+
+bool KnownBatches::OnReply(const pb::Envelope& reply) {
+  const uint32_t batch = StampedBatch(reply);
+  if (reply.has_refused() && batch != 0) {
+    if (reply.stamp() == StampOf(batch)) MarkLost(batch);
+    return false;
+  }
+  if (reply.appended().sealed()) {
+    const std::lock_guard lock(mutex_);
+    sealed_[reply.appended().batch()] = reply.appended().tasks();
+    if (sealed_.size() > BatchStamps::kBatchesMax) sealed_.erase(sealed_.begin());
+  }
+  // A repeated OpenBatch would get the same reply for ever. The first append fails instead.
+  return Learn(batch, reply.stamp()) || reply.has_batch_opened();
+}
+
+std::optional<uint64_t> KnownBatches::SealedWith(uint32_t batch) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = sealed_.find(batch);
+  return found == sealed_.end() ? std::nullopt : std::optional(found->second);
+}
+
+void KnownBatches::MarkLost(uint32_t batch) {
+  const std::lock_guard lock(mutex_);
+  lost_.Add(batch);
+}
+
+bool KnownBatches::IsLost(uint32_t batch) const {
+  const std::lock_guard lock(mutex_);
+  return lost_.Contains(batch);
+}
+
+void KnownBatches::Clear() {
+  const std::lock_guard lock(mutex_);
+  stamps_ = {};
+  sealed_.clear();
+  lost_.Clear();
+}
+
+}  // namespace fanmill::client

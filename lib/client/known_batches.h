@@ -1,0 +1,44 @@
+// KnownBatches: the batches that a client has opened or asked about. It keeps the client from
+// taking a later batch with the same number for one of them. Connections in any threads may share
+// it. R215
+#ifndef FANMILL_LIB_CLIENT_KNOWN_BATCHES_H_
+#define FANMILL_LIB_CLIENT_KNOWN_BATCHES_H_
+
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <optional>
+
+#include "lib/core/range_set.h"
+#include "lib/core/stamp.h"
+
+namespace fanmill::client {
+
+class KnownBatches {
+ public:
+  // Returns false if the number has another stamp here. The earlier batch is then lost.
+  bool Learn(uint32_t batch, uint64_t stamp);
+  uint64_t StampOf(uint32_t batch) const;
+
+  // Adds the stamps to a request. Returns false if its batch is lost.
+  bool OnRequest(pb::Envelope& request) const;
+  // Returns false if the reply shows that its batch is lost. The caller then drops the reply.
+  bool OnReply(const pb::Envelope& reply);
+
+  // Returns the number of tasks if the ventilator has confirmed this client's seal.
+  std::optional<uint64_t> SealedWith(uint32_t batch) const;
+  void MarkLost(uint32_t batch);
+  bool IsLost(uint32_t batch) const;
+  // Forgets all batches, for a viewer of whatever batch has a number now.
+  void Clear();
+
+ private:
+  mutable std::mutex mutex_;
+  BatchStamps stamps_;
+  std::map<uint32_t, uint64_t> sealed_;
+  RangeSet lost_;
+};
+
+}  // namespace fanmill::client
+
+#endif  // FANMILL_LIB_CLIENT_KNOWN_BATCHES_H_

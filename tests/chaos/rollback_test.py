@@ -1,0 +1,232 @@
+#!/usr/bin/env python3
+"""Servers return with an older state, and a new batch gets the number of a lost one (R213 to R217).
+
+  tests/chaos/rollback_test.py BIN-DIR [Test.name]
+"""
+import asyncio
+import os
+import pathlib
+import re
+import shutil
+import signal
+import sys
+import tempfile
+import unittest
+
+import harness
+import parts
+from rollback import PATIENCE_S, SERVERS, Batch, copy_state, restart, until, without_journals
+
+BIN = os.path.abspath(sys.argv.pop(1)) if len(sys.argv) > 1 else ""
+LOST = "the cluster has lost batch 1, because a server has returned with an older or an empty state"
+
+
+class Rig(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        asyncio.get_running_loop().set_debug(False)
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="fanmill-rollback-"))
+        self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
+        self.cluster = parts.Cluster(BIN, str(self.folder), workers=1, slots=4)
+        self.cluster.environ.update(FANMILL_STATE=f"{self.folder}/client",
+                                    FANMILL_CONTROLLER=self.cluster.address)
+        self.addAsyncCleanup(self.end)
+        self.assertTrue(await self.cluster.await_ready(1, PATIENCE_S))
+        self.copy = await copy_state(self.cluster)
+
+    async def end(self):
+        await self.cluster.end_hard()
+        for pid in parts.bearers(self.cluster.mark):
+            parts.send(pid, signal.SIGKILL)
+        self.assertEqual(self.cluster.aborts(), [])
+
+    async def fanmill(self, *words):
+        code, out, said = await self.cluster.fanmill(*words, cwd=self.folder, timeout=PATIENCE_S)
+        self.assertEqual(code, 0, said)
+        return out
+
+    async def start(self, *argv):
+        pipe = asyncio.subprocess.PIPE
+        return await asyncio.create_subprocess_exec(
+            *argv, stdin=pipe, stdout=pipe, stderr=asyncio.subprocess.STDOUT, cwd=self.folder,
+            env={**self.cluster.environ, "PYTHONPATH": f"{BIN}/../python"})
+
+    async def rest_of(self, process, given=b"\n"):
+        return (await asyncio.wait_for(process.communicate(given), PATIENCE_S))[0].decode()
+
+    async def exists(self, name):
+        await until((self.folder / name).exists)
+
+
+class Workers(Rig):
+    async def check_new_batch(self):
+        old = await Batch(self.cluster, "old").began()
+        await restart(self.cluster, copy=self.copy)
+        self.assertEqual(await Batch(self.cluster, "new").wrong(), [])
+        self.assertEqual(await old.wrong(may_be_lost=True), [])
+        code, _, said = await old.client
+        self.assertEqual(code, 5, said)
+        self.assertIn("has lost", said)
+        await self.fanmill("verify", "--state", "state")
+        self.assertEqual(self.cluster.parts["worker-1"].starts, 1)
+
+    async def test_a_new_batch_runs_its_own_command_on_its_own_files(self):
+        await self.check_new_batch()
+
+    async def test_the_servers_may_have_restarted_after_the_copy(self):
+        await restart(self.cluster)
+        await restart(self.cluster)
+        await self.check_new_batch()
+
+    async def test_the_journals_may_be_empty(self):
+        without_journals(self.copy)
+        await self.check_new_batch()
+
+    async def test_the_clock_may_have_gone_back(self):
+        for name in SERVERS:
+            identity = self.folder / "state" / name / "identity"
+            identity.write_text(re.sub(r"time \d+", f"time {2**39}", identity.read_text()))
+        await restart(self.cluster)
+        await self.check_new_batch()
+
+    async def test_a_batch_runs_whose_cancel_is_lost(self):
+        await self.fanmill("submit", "--shell", "touch began; until [ -e go ]; do sleep 0.05; done;"
+                           " echo {}", ":::", "a")
+        await self.exists("began")
+        copy = await copy_state(self.cluster)
+        await self.fanmill("cancel", "1")
+        (self.folder / "go").touch()
+        await restart(self.cluster, copy=copy)
+        self.assertEqual(await self.fanmill("results", "1"), "a\n")
+
+
+class Servers(Rig):
+    async def test_each_server_may_return_alone(self):
+        for name in SERVERS:
+            with self.subTest(name):
+                copy = await copy_state(self.cluster)
+                await restart(self.cluster)
+                self.assertEqual(await Batch(self.cluster, "old").wrong(), [])
+                await restart(self.cluster, [name], copy)
+                self.assertEqual(await Batch(self.cluster, "new").wrong(), [])
+
+    async def test_the_ledger_of_a_lost_batch_gives_no_results_for_a_new_one(self):
+        self.assertEqual(await Batch(self.cluster, "old").wrong(), [])
+        with_old = await copy_state(self.cluster)
+        await restart(self.cluster, copy=self.copy)
+        await self.fanmill("submit", "--shell", "touch began; sleep {}", ":::", "1000")
+        await self.exists("began")
+        await restart(self.cluster, ["sink"], with_old)
+        code, out, said = await self.cluster.fanmill("results", "1")
+        self.assertEqual((code, out), (5, ""))
+        self.assertIn(LOST, said)
+        code, _, said = await self.cluster.fanmill("wait", "1")
+        self.assertEqual(code, 3)
+        self.assertIn("the sink has another batch with its number", said)
+
+
+class Clients(Rig):
+    async def python(self, text):
+        """Returns the process when it has printed its first line."""
+        process = await self.start(sys.executable, "-uc", "import fanmill\n" + text)
+        self.assertEqual(await process.stdout.readline(), b"1\n")
+        return process
+
+    async def test_a_submitter_adds_no_task_to_another_batch(self):
+        old = await self.start(f"{BIN}/fanmill", "submit", "touch")
+        old.stdin.write(b"old-1\n")
+        await self.exists("old-1")
+        old.send_signal(signal.SIGSTOP)
+        await restart(self.cluster, copy=self.copy)
+        new = await self.start(f"{BIN}/fanmill", "submit", "--wait", "-k", "--shell",
+                               "touch {}; echo {}")
+        new.stdin.write(b"new-1\n")
+        await self.exists("new-1")
+        old.send_signal(signal.SIGCONT)
+        self.assertIn(LOST, await self.rest_of(old, b"old-2\n"))
+        self.assertEqual(re.findall(r"(?m)^\w+-\d", await self.rest_of(new, b"new-2\n")),
+                         ["new-1", "new-2"])
+        self.assertEqual((old.returncode, new.returncode), (5, 0))
+
+    async def test_a_submitter_does_not_wait_for_tasks_that_the_copy_lacks(self):
+        command = await self.start(f"{BIN}/fanmill", "submit", "--wait", "--shell",
+                                   "touch {}; [ {} = a ] || sleep 1000")
+        command.stdin.write(b"a\n")
+        await self.exists("a")
+        copy = await copy_state(self.cluster)
+        command.stdin.write(b"b\n")
+        command.stdin.close()
+        await self.exists("b")
+        await restart(self.cluster, ["ventilator"], copy)
+        self.assertIn("has lost", await self.rest_of(command, None))
+        self.assertEqual(command.returncode, 5)
+
+    async def test_python_neither_reads_nor_steers_another_batch(self):
+        program = await self.python("""if True:
+            cluster, echo = fanmill.connect(patience=60), fanmill.Command("echo")
+            batch = cluster.submit(echo, ["old"], hold=True)
+            input(f"{batch.id}\\n")
+            for act in (batch.start, batch.cancel, batch.report, lambda: list(batch.results()),
+                        lambda: cluster.submit(echo, ["x"], after=batch, allow_stale=True)):
+                try:
+                    print(act())
+                except fanmill.Error as error:
+                    print(error)
+            print(*cluster.map(echo, ["again"]))""")
+        await restart(self.cluster, copy=self.copy)
+        self.assertEqual(await self.fanmill("submit", "--hold", "echo", ":::", "new"), "1\n")
+        out = await self.rest_of(program)
+        self.assertEqual((out.count(LOST), program.returncode), (5, 0), out)
+        await self.fanmill("start", "1")
+        self.assertEqual(await self.fanmill("results", "1"), "new\n")
+
+    async def check_waiting_clients(self, copy):
+        program = await self.python("""if True:
+            batch = fanmill.connect(patience=60).submit(fanmill.Command("echo"), ["a"], hold=True)
+            print(batch.id)
+            list(batch.results())""")
+        command = await self.start(f"{BIN}/fanmill", "wait", "1")
+        self.assertIn(b"held", await command.stdout.readline())
+        await restart(self.cluster, copy=copy)
+        self.assertIn(LOST, await self.rest_of(program))
+        self.assertIn(LOST, await self.rest_of(command))
+        self.assertEqual(command.returncode, 5)
+
+    async def test_a_wait_ends_if_no_batch_gets_the_number(self):
+        await self.check_waiting_clients(self.copy)
+
+    async def test_a_wait_ends_in_a_new_cluster(self):
+        for name in SERVERS:
+            os.remove(f"{self.copy}/{name}/identity")
+        await self.check_waiting_clients(without_journals(self.copy))
+
+
+class Pipelines(Rig):
+    async def check_driver(self, first, then):
+        (self.folder / "pipeline.toml").write_text(f"""[[stage]]
+            name = "make"
+            run = "(cd {self.folder}; touch began; until [ -e go ]; do sleep 0.05; done); echo own >x"
+            return = "x"
+            """)
+        await self.fanmill("pipeline", "submit")
+        await self.exists("began")
+        driver, = (pid for pid in parts.bearers(self.cluster.mark)
+                   if f"{self.folder}/client" in parts.command_line(pid))
+        parts.send(driver, first)
+        await restart(self.cluster, copy=self.copy)
+        other = await self.fanmill("submit", "--return", "x", "--shell", "echo {} >x", ":::", "a")
+        self.assertEqual(other, "1\n")
+        await self.fanmill("wait", "1")
+        (self.folder / "go").touch()
+        parts.send(driver, signal.SIGCONT)
+        await self.fanmill("pipeline", *then)
+        self.assertEqual((self.folder / "x").read_text(), "own\n")
+
+    async def test_a_driver_runs_a_lost_task_again(self):
+        await self.check_driver(signal.SIGSTOP, ["wait"])
+
+    async def test_a_new_driver_adopts_no_other_batch(self):
+        await self.check_driver(signal.SIGKILL, ["submit", "--wait"])
+
+
+if __name__ == "__main__":
+    harness.main()
