@@ -14,9 +14,9 @@
 #include "cli/base/receipts.h"
 #include "cli/batch/chosen_tasks.h"
 #include "cli/batch/steering.h"
+#include "cli/output/task_words.h"
 #include "lib/client/await.h"
 #include "lib/client/value_reader.h"
-#include "lib/command/values.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/names.h"
@@ -100,6 +100,7 @@ std::string CancelledValues(client::Cluster& cluster, const ChosenTasks& tasks) 
   client::ValueReader reader(cluster, tasks.batch());
   const absl::StatusOr<pb::Spec> spec = reader.ReadSpec();
   if (!spec.ok() || spec->files().has_blocks()) return "";
+  const TaskWords words = WordsOf(*spec);
   std::vector<std::string> shown;
   RangeSet rest = tasks.positions;
   while (!rest.empty() && shown.size() < kCancelledValuesMax) {
@@ -107,10 +108,7 @@ std::string CancelledValues(client::Cluster& cluster, const ChosenTasks& tasks) 
     reader.SkipTo(task);
     const absl::StatusOr<std::string> payload = reader.Of(task);
     if (!payload.ok()) return "";
-    std::vector<std::string_view> values = {*payload};
-    if (spec->packed()) values = UnpackValues(*payload).value_or(values);
-    const auto append = [](std::string* text, std::string_view value) { text->append(value); };
-    shown.push_back(Printable(absl::StrJoin(values, " ", append), kTypedBytesShown));
+    shown.push_back(Printable(absl::StrJoin(words.ValuesOf(*payload), " "), kTypedBytesShown));
   }
   return absl::StrCat(shown.size() == 1 ? " (value: '" : " (values: '",
                       absl::StrJoin(shown, "', '"), rest.empty() ? "')" : "', ...)");

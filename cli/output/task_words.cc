@@ -17,6 +17,11 @@ std::vector<std::string> Unpacked(std::string_view payload) {
   return {values->begin(), values->end()};
 }
 
+// The rest of the payload is not text. R146
+std::string LabelOf(std::string_view payload) {
+  return std::string(payload.substr(0, payload.find('\n')));
+}
+
 }  // namespace
 
 TaskWords WordsOf(const Recipe& recipe, TaskValues* payloads) {
@@ -39,6 +44,12 @@ TaskWords WordsOf(const Recipe& recipe, TaskValues* payloads) {
 TaskWords WordsOf(const pb::Spec& spec, TaskValues* payloads) {
   TaskWords words = WordsOf(RecipeOf(spec), payloads);
   words.limits_memory = spec.needs().memory_bytes() > 0;
+  if (spec.has_labels()) {
+    words.split = [](std::string_view payload) { return std::vector{LabelOf(payload)}; };
+    words.command = [](uint64_t, uint32_t, std::string_view payload) {
+      return ShellQuote(LabelOf(payload));
+    };
+  }
   if (!spec.has_numbers()) return words;
   const auto numbers = std::make_shared<const TaskNumbers>(spec.numbers());
   words.number = [numbers](uint64_t task) { return numbers->NumberOf(task); };

@@ -215,6 +215,27 @@ class Detach(ClientTest):
             batch += 1
         self.assertEqual(list(pool.attach("night", timeout=rig.LONG_S)), list(range(5)))
 
+    def test_yields_the_finished_values_of_a_cancelled_batch(self):
+        signals, pool = self.signals, self.executor()
+        number = pool.detach(lambda n: work(signals, n) if n in (0, 4) else n, range(7),
+                             name="night", chunksize=2)
+        rig.until(lambda: self.started() == [0, 4] and self.cluster.batch(number).report().ok)
+        self.command("cancel", str(number))
+        self.assertEqual([None if isinstance(each, fanmill.Cancelled) else each
+                          for each in self.attach("night", return_exceptions=True)],
+                         [None, None, 2, 3, None, None, None])
+        self.assertRaises(fanmill.Cancelled, self.attach, "night")
+        self.go()
+        self.command("retry", "--cancelled", str(number))
+        self.assertEqual(self.attach("night"), list(range(7)))
+
+    def test_commands_name_the_function_of_a_task(self):
+        number = self.executor().detach(work, [self.signals], [0], name="night")
+        rig.until(self.started)
+        self.assertIn("(value: 'work')", rig.run("fanmill", "cancel", f"{number}.1").stderr)
+        done = rig.run("fanmill", "results", "--output", "jsonl", str(number), code=1)
+        self.assertIn('"work"', done.stdout)
+
     def test_an_edit_does_not_reach_the_calls(self):
         own = self.module("own", "def number(_): return 1")
         pool = self.executor()
