@@ -172,7 +172,7 @@ class Execution {
   absl::StatusOr<Followed> FollowLive(LivePrinter& live) {
     absl::StatusOr<bool> is_printed = true;
     Watch watch = WatchOfTask();
-    watch.first_wait = live.NextPause();
+    watch.first_wait = watch.wait = live.NextPause();
     watch.stop = [&] { return !is_printed.ok(); };
     watch.on_result = [&](const client::Result& result) {
       if (!result.part) result_ = result;
@@ -279,6 +279,7 @@ int RunExec(const CommandLine& line, pb::Spec spec, const std::string& payload, 
 int ExecFailed(const absl::Status& why) {
   if (absl::IsAborted(why)) return kExitSignalBase + SIGPIPE;  // as silently as a local command
   const int code = Complain(why);
+  if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();  // It may have interrupted a write.
   return code > kExitSignalBase ? code : kExitExecFailed;
 }
 

@@ -56,6 +56,12 @@ class LiveExecTest(rig.ClusterTest):
         self.assertEqual(command.wait(rig.PATIENCE_S), 141)
         self.assertEqual(self.objects("status", 1, "--json")[0]["phase"], "cancelled")
 
+    def test_a_signal_cancels_the_task_although_the_pipe_is_full(self):
+        command = self.begin("echo first; seq 300000; sleep 600")
+        self.until(lambda: command.terminate() or command.poll())
+        self.assertEqual(command.returncode, 143)
+        self.assertEqual(self.objects("status", 1, "--json")[0]["phase"], "cancelled")
+
     def test_errors_keep_their_codes(self):
         self.assert_refused(125, "cannot be combined", "exec", "-u", "--detach", "true")
         self.fanmill("exec", "-u", "./missing", code=127)
