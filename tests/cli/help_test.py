@@ -116,6 +116,9 @@ def together(command):
             continue
         line = next(line for line in page_of(command).splitlines() if line.startswith(text))
         excluded = set(re.findall(r"--[a-z-]+", line.partition("not with ")[2]))
+        if names == ["--mount"]:  # It needs --container, so it must join the list of that option.
+            next(one for one in lists if (["--container"], "IMAGE") in one).append((names, value))
+            continue
         for each in lists:
             if not excluded.intersection(other[-1] for other, _ in each):
                 each.append((names, value))
