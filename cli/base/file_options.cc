@@ -243,8 +243,10 @@ std::string OptionsForFiles(const v1::Spec& spec, const std::string& payload) {
     const std::string option = "--send " + (is_plain ? words[i] : ShellQuote(words[i]));
     if (std::ranges::find(options, option) == options.end()) options.push_back(option);
   }
-  options.emplace_back(IsTool(spec.handler()) || spec.files().has_blocks() ? "--scratch"
-                                                                           : "--return .");
+  const bool needs_only_folder = spec.has_software() && options.empty() && !has_program;
+  options.emplace_back(needs_only_folder || IsTool(spec.handler()) || spec.files().has_blocks()
+                           ? "--scratch"
+                           : "--return .");
   return absl::StrJoin(options, " ");
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <memory>
 #include <optional>
 
 #include "cli/base/command.h"
@@ -9,6 +10,7 @@
 #include "lib/client/earlier_outputs.h"
 #include "lib/command/shell_quote.h"
 #include "lib/files/paths.h"
+#include "lib/transfer/listing.h"
 
 namespace fanmill::cli {
 namespace {
@@ -59,16 +61,30 @@ void ExcludeSoftware(pb::Spec& spec) {
     spec.mutable_files()->add_excluded("/" + WithEscapes(path));
 }
 
-absl::Status PackWithProgress(pb::Spec& spec, Parcel& parcel, PackWatch watch) {
-  if (!spec.has_software()) return absl::OkStatus();
-  std::optional<TransferLine> line;
-  watch.on_start = [&line](uint64_t bytes) { line.emplace(TransferLine::Work::kPacking, bytes); };
-  watch.on_news = [&line](const TransferNews& news) {
-    if (line.has_value()) line->Add(news);
+PackWatch WithProgress(PackWatch watch) {
+  const auto line = std::make_shared<std::optional<TransferLine>>();
+  watch.on_start = [line](uint64_t bytes) { line->emplace(TransferLine::Work::kPacking, bytes); };
+  watch.on_news = [line](const TransferNews& news) {
+    if (line->has_value()) (*line)->Add(news);
     return SignalSeen() == 0 ? absl::OkStatus() : absl::CancelledError("interrupted");
   };
-  watch.on_notice = [](const std::string& notice) { Say(notice); };
-  return PackSoftware(*spec.mutable_software(), parcel, watch);
+  watch.on_notice = [line](const std::string& notice) {
+    line->reset();
+    Say(notice);
+  };
+  return watch;
+}
+
+absl::Status PackWithProgress(pb::Spec& spec, Parcel& parcel) {
+  if (!spec.has_software()) return absl::OkStatus();
+  const auto& paths = spec.files().common_paths();
+  const pb::FileList list = ListFiles(spec, {paths.begin(), paths.end()}).value_or(pb::FileList());
+  NamedFiles sent;
+  for (const pb::FileEntry& file : list.files())
+    sent[file.path()] = JoinPath(spec.cwd(), file.path());
+  OptionNames options;
+  if (!spec.files().sent().empty()) options.send = "a --send without placeholders";
+  return PackForBatch(spec, sent, options, parcel, WithProgress());
 }
 
 }  // namespace fanmill::cli

@@ -26,8 +26,10 @@ std::vector<std::string> SoftwareBelowDirectory(const pb::Spec& spec);
 // Leaves those paths out of the folders of --send.
 void ExcludeSoftware(pb::Spec& spec);
 
-// Calls PackSoftware if the batch has software, and shows its progress and notices.
-absl::Status PackWithProgress(pb::Spec& spec, Parcel& parcel, PackWatch watch = {});
+// Returns a watch that also shows the progress and the notices, until it is destroyed.
+PackWatch WithProgress(PackWatch watch = {});
+// Calls PackForBatch with the spec's common files, if the batch has software.
+absl::Status PackWithProgress(pb::Spec& spec, Parcel& parcel);
 
 }  // namespace fanmill::cli
 

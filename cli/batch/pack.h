@@ -7,7 +7,9 @@
 namespace fanmill::cli {
 
 // Each line of its output has a kind, and then fields as hexadecimal bytes:
-//   software MESSAGE | editable PATH | item SIZE NAMES PATH TEXT | error TEXT
+//   software MESSAGE | editable PATH | variable ENTRY | item SIZE NAMES PATH TEXT | error TEXT
+// With --sent-by, it reads such lines too:
+//   sent NAME PATH | env NAME
 // A reader ignores other kinds.
 void AddPack(CommandSpec& app);
 

@@ -114,11 +114,13 @@ absl::Status RetryFiles::ReadCommon(Parcel& parcel) {
 
 void RetryFiles::CompareSoftware(Parcel& parcel) {
   if (!spec_.software().has_files() || access(spec_.cwd().c_str(), X_OK) != 0) return;
-  pb::Spec now = spec_;
-  if (PackWithProgress(now, parcel).ok() &&
-      AreEqual(now.software().files(), spec_.software().files()))
-    return;
-  parcel = {};
+  for (const PackFormat format : {PackFormat::kCurrent, PackFormat::kFirst}) {
+    pb::Software now = spec_.software();
+    if (PackSoftware(now, parcel, WithProgress(), format).ok() &&
+        AreEqual(now.files(), spec_.software().files()))
+      return;
+    parcel = {};
+  }
   changed_.push_back(SoftwareOf(spec_));
 }
 

@@ -210,6 +210,8 @@ bool LacksFiles(const pb::Spec& spec, const client::Result& result) {
 }
 
 void SayHowToCopy(const std::string& options) {
+  if (options == "--scratch")
+    return Say("to run the tasks in a folder that is deleted afterwards, add: --scratch");
   if (!options.empty()) Say("to copy the files there, add: " + options);
 }
 

@@ -21,6 +21,7 @@
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/process.h"
+#include "lib/software/activation_files.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -56,7 +57,10 @@ absl::Status PrepareRun(const Request& request) {
   if (Stamp::Of(order.file()) != before) return InputHasChanged(request.shown);
   const auto cluster = Reach(request.state, order, client::Options().patience);
   status = cluster.status();
+  std::set<std::string> notices;
   for (const Settings& settings : (*project)->pipeline.settings) {
+    const std::string notice = PixiNotice(settings.spec, "the key 'env'");
+    if (!notice.empty() && notices.insert(notice).second) cli::Say(notice);
     if (status.ok() && settings.spec.has_software())
       status = (*cluster)->Require(kRevisionSoftware, "the keys 'software' and 'container'");
     if (status.ok() && !settings.spec.software().mounts().empty())

@@ -42,7 +42,10 @@ std::shared_ptr<BatchSession> OpenFor(const std::shared_ptr<Session>& session, c
   for (size_t task = 0; task < values.size(); ++task) client::CheckValue(task, values[task], spec);
   if (spec.has_software()) {
     const auto keep = [&notices](const std::string& notice) { notices.push_back(notice); };
-    client::OrThrow(PackSoftware(*spec.mutable_software(), common, {.on_notice = keep}));
+    NamedFiles sent;
+    for (const CommonFile& file : job.files) sent[file.name] = file.path;
+    client::OrThrow(
+        PackForBatch(spec, sent, {"Job::files", "Job::env"}, common, {.on_notice = keep}));
   }
   auto batch = MakeForThisProcess<BatchSession>(session, spec, std::move(check));
   for (const std::string& notice : notices) {

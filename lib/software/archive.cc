@@ -120,7 +120,7 @@ struct Unpacker {
       std::filesystem::create_directories(needed, error);
     if (error) return CannotUnpack(path, error.value());
     if (S_ISLNK(mode)) links.emplace_back(path, TextOrEmpty(archive_entry_symlink(entry)));
-    return S_ISREG(mode) ? CreateFile(path, (mode & S_IXUSR) != 0 ? 0555 : 0444) : watch({});
+    return S_ISREG(mode) ? CreateFile(path, (mode & S_IXUSR) != 0 ? 0755 : 0644) : watch({});
   }
 
   absl::Status CreateFile(const std::string& path, mode_t mode) {

@@ -17,7 +17,7 @@ absl::Status WriteArchive(std::span<const TarMember> members, int to, const Tran
 
 absl::Status ChangedWhilePacking(const std::string& path);
 
-// Creates the folder with the members of all archives. The files are read-only, and have one time.
+// Creates the folder with the members of all archives. All files have the same time.
 // The links come last, so no write can pass through one. kDataLoss: an archive is invalid.
 // kResourceExhausted: the disk is full. After an error, the caller deletes the folder.
 absl::Status Unpack(const std::vector<std::string>& archives, const std::string& folder,

@@ -1,6 +1,6 @@
 // Finds the editable packages of an environment, which lie outside its folder. Each one travels
 // apart, and the environment finds it through a variable. An edit thus leaves the environment's
-// tree as it is.
+// tree as it is. A second variable selects a copy among the sent files (sent_editables.h).
 #ifndef FANMILL_LIB_SOFTWARE_EDITABLES_H_
 #define FANMILL_LIB_SOFTWARE_EDITABLES_H_
 
@@ -16,7 +16,7 @@ namespace fanmill {
 // `folder` is the environment's real path.
 absl::StatusOr<std::vector<TarMembers>> TakeEditables(const std::string& folder,
                                                       TarMembers& environment,
-                                                      const PackWatch& watch);
+                                                      const PackWatch& watch, PackFormat format);
 
 }  // namespace fanmill
 

@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "absl/strings/ascii.h"
+#include "lib/files/paths.h"
 #include "lib/os/process.h"
 #include "lib/os/stamp.h"
 
@@ -22,6 +23,11 @@ std::string WhyNoEnvironment(const std::string& folder) {
     return ErrorText(errno) + "; give the path of a conda environment or a venv";
   }
   if (!IsEnvironment(folder)) {
+    for (const std::string below : {".pixi/envs/default", ".venv", "venv"}) {
+      const std::string path = JoinPath(folder, below);
+      if (IsEnvironment(path))
+        return "it is a project, and not an environment; give the path of its " + below;
+    }
     return "it has neither conda-meta/ nor pyvenv.cfg; give the top folder of a conda environment "
            "or a venv";
   }

@@ -11,6 +11,13 @@ namespace fanmill {
 inline constexpr char kSoftwareVariable[] = "FANMILL_SOFTWARE";
 inline constexpr char kEditableVariable[] = "FANMILL_EDITABLE_";  // with a number
 
+// With the same number, it has the path of a sent copy, which may be relative to $FANMILL_FILES.
+inline constexpr char kSentVariable[] = "FANMILL_SENT_EDITABLE_";
+
+// Programs such as fontconfig write to this folder of an environment, so it neither travels nor
+// counts as a change. They may also create its parent.
+inline constexpr char kOwnCacheFolder[] = "var/cache";
+
 // These folders exist in the tree of a venv.
 inline constexpr char kBaseFolder[] = ".base";         // the interpreter and its standard library
 inline constexpr char kLibraryFolder[] = ".libs";      // in the tasks' LD_LIBRARY_PATH

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
+#include "lib/software/activation_files.h"
 #include "lib/software/archive.h"
 #include "lib/software/editables.h"
 #include "lib/software/environment.h"
@@ -32,21 +33,26 @@ struct PackedFile {
 // Returns the members of the environment, and then those of each editable package.
 absl::StatusOr<std::vector<TarMembers>> ListEnvironment(const std::string& folder,
                                                         const PackCache& cache,
-                                                        const PackWatch& watch) {
+                                                        const PackWatch& watch, PackFormat format) {
+  const bool skips_cache = format != PackFormat::kFirst;
   const bool is_venv = IsVenv(folder);
   const absl::StatusOr<VenvBase> base = is_venv ? VenvBase::Find(folder) : VenvBase();
   if (!base.ok()) return base.status();
   TarList list(watch.on_news, [&](const TarMember& member) {
+    if (skips_cache && member.name == kOwnCacheFolder) return true;
     return is_venv ? base->Skips(member) : member.name == "pkgs" || member.name == "envs";
   });
   if (is_venv) base->AddPython(list);
   list.Add(folder, "");
   absl::StatusOr<TarMembers> own = list.Take();
   if (!own.ok()) return own.status();
+  std::erase_if(*own, [&](const TarMember& member) {
+    return skips_cache && S_ISDIR(member.stamp.mode) && member.name == FolderOf(kOwnCacheFolder);
+  });
   for (TarMember& member : *own) {
     if (is_venv && member.name == "pyvenv.cfg") member.text = base->Settings();
   }
-  absl::StatusOr<std::vector<TarMembers>> parts = TakeEditables(folder, *own, watch);
+  absl::StatusOr<std::vector<TarMembers>> parts = TakeEditables(folder, *own, watch, format);
   if (parts.ok()) parts->insert(parts->begin(), *std::move(own));
   if (!parts.ok() || !is_venv) return parts;
   if (absl::Status added = base->AddLibraries(*parts, cache, watch.on_news, list); !added.ok())
@@ -109,8 +115,8 @@ pb::Content AddPackedFiles(std::vector<PackedFile> files, Parcel& parcel) {
 }
 
 absl::Status CheckUnchanged(const std::vector<TarMembers>& parts, const std::string& folder,
-                            const PackCache& cache, const PackWatch& watch) {
-  const auto now = ListEnvironment(folder, cache, {.on_news = watch.on_news});
+                            const PackCache& cache, const PackWatch& watch, PackFormat format) {
+  const auto now = ListEnvironment(folder, cache, {.on_news = watch.on_news}, format);
   if (!now.ok()) return now.status();
   if (now->size() != parts.size()) return ChangedWhilePacking(folder);
   for (size_t i = 0; i < parts.size(); ++i) {
@@ -144,11 +150,13 @@ void FindAliases(const std::string& folder, pb::Software& software) {
 }
 
 absl::StatusOr<pb::Content> PackEnvironment(pb::Software& software, const PackCache& cache,
-                                            const PackWatch& watch, Parcel& parcel) {
+                                            const PackWatch& watch, PackFormat format,
+                                            Parcel& parcel) {
   if (const std::string why = WhyNoEnvironment(software.folder()); !why.empty())
     return absl::InvalidArgumentError(why);
   const std::string folder = RealPath(software.folder());
-  const absl::StatusOr<std::vector<TarMembers>> parts = ListEnvironment(folder, cache, watch);
+  const absl::StatusOr<std::vector<TarMembers>> parts =
+      ListEnvironment(folder, cache, watch, format);
   if (!parts.ok()) return parts.status();
   std::vector<PackedFile> files = CutIntoArchives(*parts, cache);
   uint64_t bytes = 0;
@@ -171,7 +179,7 @@ absl::StatusOr<pb::Content> PackEnvironment(pb::Software& software, const PackCa
                                   cache, [&own](const TransferNews&) { return own({}); }, file)
                             : written;
       });
-  if (packed.ok() && bytes > 0) packed = CheckUnchanged(*parts, folder, cache, watch);
+  if (packed.ok() && bytes > 0) packed = CheckUnchanged(*parts, folder, cache, watch, format);
   if (!packed.ok()) return packed;
   FindAliases(folder, software);
   return AddPackedFiles(std::move(files), parcel);
@@ -189,7 +197,8 @@ absl::StatusOr<pb::Content> PackImage(const std::string& path, const PackCache& 
 
 }  // namespace
 
-absl::Status PackSoftware(pb::Software& software, Parcel& parcel, const PackWatch& watch) {
+absl::Status PackSoftware(pb::Software& software, Parcel& parcel, const PackWatch& watch,
+                          PackFormat format) {
   const std::string& image = software.image();
   const mode_t mode = Stamp::Of(image).mode;
   const bool is_file =
@@ -198,12 +207,28 @@ absl::Status PackSoftware(pb::Software& software, Parcel& parcel, const PackWatc
   const PackCache cache;
   if (absl::Status opened = cache.Open(); !opened.ok()) return opened;
   const auto files = is_file ? PackImage(image, cache, watch, parcel)
-                             : PackEnvironment(software, cache, watch, parcel);
+                             : PackEnvironment(software, cache, watch, format, parcel);
   cache.Trim();
   if (files.ok()) *software.mutable_files() = *files;
   if (files.ok() || is_file || absl::IsCancelled(files.status())) return files.status();
   return {files.status().code(), absl::StrCat("cannot pack ", PathText(software.folder()), ": ",
                                               files.status().message())};
+}
+
+absl::Status PackForBatch(pb::Spec& spec, const NamedFiles& sent, const OptionNames& options,
+                          Parcel& parcel, PackWatch watch) {
+  std::vector<Editable> editables;
+  watch.on_editable = [&editables, report = watch.on_editable](const Editable& editable) {
+    report(editables.emplace_back(editable));
+  };
+  absl::Status packed = PackSoftware(*spec.mutable_software(), parcel, watch);
+  if (!packed.ok()) return packed;
+  const SentEditables found = FindSentEditables(editables, sent, options.send);
+  found.WriteTo(spec);
+  for (const std::string& notice : {found.notice, PixiNotice(spec, options.env)}) {
+    if (!notice.empty()) watch.on_notice(notice);
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace fanmill

@@ -9,7 +9,7 @@ import sys
 import time
 import warnings
 import weakref
-from typing import Any, Callable, Generator, Iterable, Iterator, Union, cast
+from typing import Any, Callable, Generator, Iterable, Iterator, Mapping, Union, cast
 
 from . import fanmill_pb2 as pb
 from ._batch import Batch, cancel
@@ -212,7 +212,8 @@ class Cluster:
             if callable(work):
                 software.check_python(options.get("python"))
             if not (self._connection.is_private or isinstance(work, str)):
-                software.pack()
+                software.pack("files", files if isinstance(files, Mapping) else {},
+                              options.get("env") or ())
         request = pb.OpenBatch(spec=batch_spec(work, codec, software=software, **options))
         own = function_files(work, software) if callable(work) and software.option else None
 

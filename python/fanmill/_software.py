@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from typing import Iterator, Union
+from typing import Iterable, Iterator, Mapping, Union
 
 from . import fanmill_pb2 as pb
 from ._cures import OPTION_VARIABLE
@@ -29,6 +29,7 @@ class Software:
         self.message = pb.Software()
         self.parcel = Parcel()
         self.editables: list[str] = []  # the paths of those that travel
+        self.sent_copies: list[bytes] = []  # these variables select the sent copies of editables
         self.option = ""
         value: object = container
         if software is not None and software is not False:
@@ -50,10 +51,16 @@ class Software:
         self.folder = os.fsdecode(self.message.folder)
         self.variables = {OPTION_VARIABLE: self.option} if self.option else {}
 
-    def pack(self) -> None:
-        """Takes the snapshot that travels. Without this call, the workers use the original."""
+    def pack(self, keyword: str, files: Mapping[str, object], env: Iterable[str]) -> None:
+        """Takes the snapshot that travels. Without this call, the workers use the original.
+
+        `files` come from the option `keyword`, and `env` has the names of the user's variables.
+        """
         if self.option:
-            self._run()
+            lines = [f"sent {os.fsencode(name).hex()} {os.fsencode(path).hex()}"
+                     for name, path in files.items() if isinstance(path, (str, os.PathLike))]
+            lines += (f"env {os.fsencode(name).hex()}" for name in env)
+            self._run("--sent-by", f"{keyword}=", stdin="\n".join(lines))
 
     def check_python(self, python: str | None, version: str = "") -> None:
         """Raises ValueError unless an environment can run functions, and has this version."""
@@ -87,11 +94,11 @@ class Software:
                               and not os.path.lexists(f"{folder}/{name}/bin/python")]
                 yield from (f"{folder}/{name}" for name in names if name.endswith((".py", ".so")))
 
-    def _run(self, *flags: str) -> None:
+    def _run(self, *flags: str, stdin: str = "") -> None:
         program = find_programs(f"the option {self.option}") + "/fanmill"
         with tempfile.TemporaryFile("w+") as output:  # with a pipe, the program shows no progress
             done = subprocess.run([program, "pack", *flags, "--", self.option, self._value],
-                                  stdin=subprocess.DEVNULL, stdout=output)
+                                  input=stdin.encode(), stdout=output)
             output.seek(0)
             lines = output.read().splitlines()
         for line in lines:
@@ -104,6 +111,8 @@ class Software:
                     self.message.ParseFromString(message)
                 case "editable", [path]:
                     self.editables.append(os.path.realpath(os.fsdecode(path)))
+                case "variable", [entry]:
+                    self.sent_copies.append(entry)
                 case "item", [size, names, path, text]:
                     self.parcel.add_hashed(os.fsdecode(path) or text, int(size), names)
         if done.returncode:

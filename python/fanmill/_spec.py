@@ -90,6 +90,7 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
     if software.option:
         spec.software.CopyFrom(software.message)
         spec.software.mounts.extend(map(os.fsencode, mounts))
+        spec.env.extend(software.sent_copies)
     spec.argv.extend(work.argv)
     spec.cwd = os.fsencode(os.path.abspath(cwd))
     spec.env.extend(os.fsencode(f"{key}={value}") for key, value in (env or {}).items())

@@ -23,6 +23,14 @@ class SoftwareTest(rig.PipelineTest):
         self.assertEqual(self.shell("cat a; sed -i /software/d p.toml"), "two\n")
         self.assertEqual(self.plan(), "a software")
 
+    def test_neither_a_first_activation_nor_a_cache_changes_the_software(self):
+        self.begin(stage("a", "touch a; cd $CONDA_PREFIX; mkdir -p var/cache; touch var/cache/a",
+                         returns="a", software="env"), ENVIRONMENT + """
+            cd env; mkdir -p etc/conda/activate.d
+            echo ': >> $CONDA_PREFIX/etc/paths' > etc/conda/activate.d/r.sh""")
+        self.assert_runs(1)
+        self.assertEqual(self.plan(), "")
+
     def test_an_editable_package_counts_but_the_products_beside_it_do_not(self):
         self.begin(task("a", "env/bin/python -m own > a", returns="a", software="env"),
                    ENVIRONMENT + """

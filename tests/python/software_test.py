@@ -102,11 +102,14 @@ class Hosts(executor_rig.HostsTest):
         sys.path += str(self.site), str(self.home / "src")
         self.write("src/edited.py", "NAME = 1\ndef name(): return NAME")
         self.write("src/lazy.py", "NAME = 1")
+        self.write("src/reader.py", "import os\nNAME = os.listdir(__file__[:-9] + '../data')")
+        self.write("data/a.csv", "")
         self.write(self.site / "shadowed/__init__.py", "def name(_=0): return 'old'")
         self.write("shadowed/__init__.py", "def name(_=0): return 'new'")
         self.options = {"software": "env", "on": "h1", "cwd": "/"}
         self.check_batches()
         self.check_old_copy()
+        self.check_project()
         self.check_edits()
         self.check_later_batches()
 
@@ -132,6 +135,10 @@ class Hosts(executor_rig.HostsTest):
         with self.assertRaisesRegex(fanmill.TaskFailed, "another version of shadowed"):
             list(self.cluster.map(sys.modules["own"].name, ["shadowed"], **self.options))
         sys.modules["shadowed"] = shadowed
+
+    def check_project(self):
+        with self.executor(**self.options, send=["src", "data"]) as pool:
+            self.assertEqual(call(pool, imported, "reader"), ["a.csv"])
 
     def check_edits(self):
         edited = importlib.import_module("edited")

@@ -77,6 +77,27 @@ class HostsTest(rig.FilesTest):
         self.run_in("sh", "-c", 'rm -f "$CONDA_PREFIX/share/word"')
         done = self.run_in("sh", "-c", 'word; rm -rf "${CONDA_PREFIX:?}"', tasks=3)
         self.assertEqual(done.stdout, "first\n" * 3)
+        self.assertEqual(done.stderr.count("again, because 'share/word' had changed"), 1)
+
+    def test_a_task_may_fill_the_cache_of_the_tree_and_edit_a_copy_of_a_file(self):
+        self.start_host("a")
+        script = ('cp $CONDA_PREFIX/share/word . && echo >> word && cd $CONDA_PREFIX && '
+                  'mkdir -p var/cache && echo plot >> var/cache/fonts && cat var/cache/fonts')
+        for count in 1, 2:
+            self.assertEqual(self.run_in("sh", "-c", script).stdout, "plot\n" * count)
+
+    def test_r_finds_no_packages_of_the_host_unless_the_batch_names_them(self):
+        self.write("env/lib/R/library/base/INDEX")
+        self.script("env/bin/show", 'echo $R_LIBS $R_LIBS_USER $R_LIBS_SITE')
+        self.start_host("a", script="export R_LIBS=/host R_LIBS_SITE=/host")
+        self.assertEqual(self.run_in("show").stdout.split(),
+                         [f"{self.trees()[0]}/lib/R/library"] * 2)
+        self.assertEqual(self.run_in("--env=R_LIBS_USER=own", "show").stdout, "own\n")
+
+    def test_a_missing_directory_proposes_scratch(self):
+        self.start_host("a")
+        self.assertIn("add: --scratch\n", self.wait("--software=env", "word", ":::", 1,
+                                                    code=1).stderr)
 
     def test_no_task_uses_the_tree_of_a_killed_worker(self):
         # The check of Python is the last step before the seal. Here it cuts a file, and hangs.

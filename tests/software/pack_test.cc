@@ -53,7 +53,8 @@ class Packing : public ::testing::Test {
 TEST_F(Packing, OnlyTheContentDecidesTheIdentity) {  // R209
   Write("env/lib/a.py", "1");
   const std::string first = Identity();
-  for (const char* path : {"lib/a.py", "lib/__pycache__/a.pyc", "pkgs/a", "envs/b/c"})
+  for (const char* path :
+       {"lib/a.py", "lib/__pycache__/a.pyc", "pkgs/a", "envs/b/c", "var/cache/fonts/a"})
     Write(std::string("env/") + path, "1");
   EXPECT_EQ(Identity(), first);
   Write("env/lib/a.py", "2");
@@ -117,6 +118,8 @@ TEST_F(Packing, NamesTheFaultOfAnEnvironment) {
   EXPECT_THAT(WhyNoEnvironment(dir / "venv"), HasSubstr("--system-site-packages"));
   Write("venv/pyvenv.cfg", "");
   EXPECT_THAT(WhyNoEnvironment(dir / "venv"), HasSubstr("lost its interpreter"));
+  Write(".pixi/envs/default/conda-meta/history", "");
+  EXPECT_THAT(WhyNoEnvironment(dir / ""), HasSubstr("its .pixi/envs/default"));
 }
 
 TEST_F(Packing, KeepsLinksAndCopiesTheirOutsideTargets) {
@@ -142,7 +145,7 @@ TEST_F(Packing, KeepsLinksAndCopiesTheirOutsideTargets) {
   EXPECT_EQ(ReadFile(dir / "tree/chain"), "inside");
   EXPECT_EQ(ReadFile(dir / "tree/file"), "outside");
   EXPECT_EQ(ReadFile(dir / "tree/folder/self/file"), "outside");
-  EXPECT_EQ(Stamp::Of(dir / "tree/file").mode & 0222, 0);
+  EXPECT_EQ(Stamp::Of(dir / "tree/file").mode & S_IWUSR, S_IWUSR);
 }
 
 TEST_F(Packing, WritesNothingOutsideTheTree) {
@@ -162,22 +165,91 @@ TEST_F(Packing, WritesNothingOutsideTheTree) {
   }
 }
 
+class Sending : public Packing {
+ protected:
+  // Returns the variables of the batch, and the end of each notice.
+  std::string Send(const std::vector<std::string>& names, const std::string& from = "project/") {
+    NamedFiles sent;
+    for (const std::string& name : names) sent[name] = dir / (from + name);
+    *spec.mutable_software() = software;
+    std::string text;
+    watch.on_notice = [&text](const std::string& notice) {
+      text += notice.substr(notice.rfind('/'));
+    };
+    Parcel parcel;
+    EXPECT_EQ(PackForBatch(spec, sent, {}, parcel, watch), absl::OkStatus());
+    for (const std::string& entry : spec.env()) text += entry.substr(entry.find('='));
+    return text;
+  }
+
+  pb::Spec spec;
+};
+
+TEST_F(Sending, SelectsOnlyAWholeCopyOfTheSameFiles) {
+  Write("env/lib/python3/site-packages/lab.pth", dir / "project/src");
+  for (const std::string name : {"src/lab/a.py", "src/lab/table", "src/lab/.hidden",
+                                 "src/lab.egg-info/PKG-INFO", "old/lab/a.py", "old/lab/table"})
+    Write("project/" + name, "1");
+  EXPECT_EQ(Send({"src/lab/a.py", "src/lab/table"}), "=src");
+  EXPECT_EQ(Send({"project/src/lab/a.py", "project/src/lab/table"}, ""), "=project/src");
+  EXPECT_EQ(Send({"lab/a.py", "lab/table"}, "project/src/"), "/src'=");
+  EXPECT_EQ(Send({"src/lab/a.py"}), "/table'");
+  EXPECT_EQ(Send({"old/lab/a.py", "old/lab/table"}), "/lab'");
+  EXPECT_EQ(Send({}), "/lab'");
+}
+
+TEST_F(Sending, NeedsOnlyTheOwnPackageOfATopFolder) {
+  Write("env/lib/python3/site-packages/other.pth", dir / "project");
+  for (const std::string name : {"lab/__init__.py", "fit.py", "tests/__init__.py", "tests/a.py"})
+    Write("project/" + name, "1");
+  EXPECT_EQ(Send({"lab/__init__.py", "tests/a.py"}), "=");
+  EXPECT_EQ(Send({"fit.py"}), "/lab'=");
+  EXPECT_EQ(Send({"lab/__init__.py", "tests/__init__.py"}), "/a.py'");
+}
+
+TEST_F(Sending, NamesTheActivationOfPixiUntilTheBatchSetsAVariableOfIt) {
+  Write(".pixi/envs/default/conda-meta/history", "");
+  software.set_folder(dir / ".pixi/envs/default");
+  Write("pixi.toml", "[dependencies]\n");
+  EXPECT_EQ(Send({}), "");
+  Write("pixi.toml", "[target.unix.activation.env]\nSIZE = \"3\"\n");
+  EXPECT_THAT(Send({}), HasSubstr("--env"));
+  spec.add_env("SIZE=3");
+  EXPECT_EQ(Send({}), "=3");
+}
+
+TEST_F(Packing, EndsOnOddCodeInAPathFile) {
+  const std::string call = "import site; site.addsitedir(", site = dir / "site-packages";
+  Write("site-packages/circle.pth", call + "'" + site + "')");
+  int parts = 0;
+  watch.on_editable = [&parts](const Editable&) { ++parts; };
+  for (const std::string& rest :
+       std::vector<std::string>{"", "'", "'\\", "'\\x", "'/' + name)", "'" + site + "')"}) {
+    Write("env/lib/python3/site-packages/a.pth", call + rest);
+    EXPECT_EQ(Pack(), absl::OkStatus());
+  }
+  EXPECT_EQ(parts, 1);
+}
+
 class Trees : public Packing {
  protected:
   std::string Use(WorkFolder& pins) {
     EXPECT_TRUE(pins.Make().ok());
-    return UseTree("key", pins, watch.on_news,
-                   [this](const std::string& path) {
-                     EXPECT_TRUE(fs::create_directory(path));
-                     WriteFile(path + "/file", "whole");
-                     ++fills;
-                     return absl::OkStatus();
-                   })
+    return UseTree(
+               "key", pins, watch.on_news,
+               [this](const std::string& path) {
+                 EXPECT_TRUE(fs::create_directory(path));
+                 WriteFile(path + "/file", "whole");
+                 ++fills;
+                 return absl::OkStatus();
+               },
+               changed)
         .value();
   }
 
   WorkRoot root{dir / "cache"};
   WorkFolder first{root}, second{root};
+  std::string changed;
   std::atomic<int> fills = 0;
 };
 
@@ -186,6 +258,7 @@ TEST_F(Trees, AreFilledOnceForAllUsers) {
   const std::string tree = Use(first);
   other.join();
   fs::create_directory(tree + "/__pycache__");
+  fs::create_directories(tree + "/var/cache/fonts");
   EXPECT_EQ(Use(first), tree);
   EXPECT_EQ(fills, 1);
 }
@@ -194,6 +267,7 @@ TEST_F(Trees, StayWhileTheyArePinnedEvenIfTheyAreDamaged) {
   const std::string tree = Use(first);
   WriteFile(tree + "/file", "cut");
   EXPECT_EQ(ReadFile(Use(second) + "/file"), "whole");
+  EXPECT_EQ(changed, "file");
   EXPECT_FALSE(EvictTree(tree + kSealSuffix));
   EXPECT_EQ(ReadFile(tree + "/file"), "cut");
   first.Remove();

@@ -33,4 +33,6 @@ sed -i s/1/2/ projects/{flat/flat,nested/src/nested,hatched/hatched}/__init__.py
 check "their edits arrive" prints "2 2 2" values
 printf 'import flat\ndef test():\n    assert flat.value == 2\n' >projects/test_flat.py
 check "pytest runs" exits 0 '1 passed' fanmill submit --wait --software conda --send {} pytest ::: projects/test_flat.py
+check "their sent copies win" prints "projects projects projects" inside conda --send projects python -c \
+  'import os, flat, nested, hatched; print(*(os.path.relpath(m.__file__)[:8] for m in (flat, nested, hatched)))'
 exit $failed

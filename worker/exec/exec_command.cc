@@ -13,6 +13,7 @@
 #include "lib/core/gpu_names.h"
 #include "lib/core/printable.h"
 #include "lib/os/process.h"
+#include "lib/software/environment.h"
 #include "worker/process/descendants.h"
 #include "worker/process/variables.h"
 
@@ -41,6 +42,14 @@ bool YieldsTo(const Variables& worker, const std::string& entry) {
   // The variables of an array select no job, and scripts read their index from them.
   return FindVariable(worker, NameOf(entry)).has_value() ||
          (FindVariable(worker, "SLURM_JOB_ID").has_value() && !entry.starts_with("SLURM_ARRAY_"));
+}
+
+// A task may start a worker, whose own tasks have other folders than that of its sent packages.
+std::string Inherited(const Variables& worker, const std::string& entry) {
+  if (!entry.starts_with(kSentVariable)) return entry;
+  const std::filesystem::path files = FindVariable(worker, "FANMILL_FILES").value_or("");
+  const size_t value = entry.find('=') + 1;
+  return entry.substr(0, value) + (files / entry.substr(value)).string();
 }
 
 // The first folders of a long PATH.
@@ -145,7 +154,8 @@ std::string CommandMaker::CheckSpec() const {
 void CommandMaker::MakeEnvironment(const std::vector<std::string>& worker_environment) {
   std::map<std::string, std::string, std::less<>> entries;
   for (const std::string& entry : worker_environment) {
-    if (IsEntry(entry)) entries.insert_or_assign(std::string(NameOf(entry)), entry);
+    if (IsEntry(entry))
+      entries.insert_or_assign(std::string(NameOf(entry)), Inherited(worker_environment, entry));
   }
   for (const std::string& entry : spec_->env()) {
     if (std::ranges::count(spec_->weak_env(), entry) > 0 && YieldsTo(worker_environment, entry))

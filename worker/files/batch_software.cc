@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
+#include "lib/os/process.h"
 #include "lib/software/archive.h"
 #include "lib/software/environment.h"
 #include "worker/files/host_cache.h"
@@ -91,8 +92,9 @@ absl::StatusOr<Activation> BatchSoftware::PrepareEnvironment(const Errand& erran
       return activation.emplace(ActivateEnvironment(errand.spec, path, trees, errand.watch))
           .status();
     };
-    const auto tree =
-        Use(errand, paths.SerializeAsString() + part.second.SerializeAsString(), fill);
+    // Each `uv run --with` has a new folder, but the same other parts.
+    const std::string replaced = part.first == kSoftwareVariable ? paths.SerializeAsString() : "";
+    const auto tree = Use(errand, replaced + part.second.SerializeAsString(), fill);
     if (!tree.ok()) return tree.status();
     if (is_cached) errand.bytes.set_cached(errand.bytes.cached() + BytesOf(part.second));
     trees.push_back(part.first + "=" + *tree);
@@ -140,7 +142,14 @@ absl::StatusOr<std::vector<std::string>> BatchSoftware::Fetch(const Errand& erra
 absl::StatusOr<std::string> BatchSoftware::Use(const Errand& errand, const std::string& key,
                                                FillTree fill) {
   if (absl::Status made = pins_.Make(); !made.ok()) return made;
-  absl::StatusOr<std::string> tree = UseTree(key, pins_, errand.watch, fill);
+  std::string changed;
+  absl::StatusOr<std::string> tree = UseTree(key, pins_, errand.watch, fill, changed);
+  if (tree.ok() && !changed.empty()) {
+    notice_ =
+        absl::StrCat(HostName(), " has unpacked the software again, because ", PathText(changed),
+                     " had changed in its copy; tasks should write only to their own folders");
+    supply_.on_notice(notice_);
+  }
   if (tree.ok()) needed_.insert(needed_.end(), {pins_.path(), *tree, *tree + kSealSuffix});
   return tree;
 }

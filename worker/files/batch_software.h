@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -23,6 +24,8 @@ class BatchSoftware {
   // It prepares again if the cache was deleted. After a failure, it returns the same error for a
   // while, so that thousands of tasks do not each repeat the work.
   absl::StatusOr<std::shared_ptr<const Activation>> Get(const Errand& errand);
+  // Returns the reason once if Get has replaced a damaged tree, and otherwise "".
+  std::string TakeNotice() { return std::exchange(notice_, ""); }
 
  private:
   absl::StatusOr<Activation> Prepare(const Errand& errand);
@@ -37,6 +40,7 @@ class BatchSoftware {
   std::shared_ptr<const Furnishing> fetched_;
   std::vector<std::string> needed_;  // paths that exist while the activation is valid
   absl::StatusOr<std::shared_ptr<const Activation>> prepared_;
+  std::string notice_;
   Instant retry_at_{};
   int killed_steps_ = 0;
   bool is_announced_ = false;

@@ -1,5 +1,5 @@
 // The unpacked folders in the cache, which all workers of a user on a host share. A tree counts
-// only with its seal, a file beside it that has a sum of its names, sizes and times. A hard link to
+// only with its seal, a file beside it that lists its names, sizes and times. A hard link to
 // the seal pins the tree.
 #ifndef FANMILL_WORKER_FILES_CACHED_TREES_H_
 #define FANMILL_WORKER_FILES_CACHED_TREES_H_
@@ -20,9 +20,11 @@ inline constexpr char kSealSuffix[] = ".seal";
 using FillTree = absl::FunctionRef<absl::Status(const std::string& path)>;
 
 // Returns the pinned tree for the key, which is any text. Without an intact one, `fill` creates it
-// under a lock. A damaged tree stays as long as it has other pins. REQUIRES: `pins` exists.
+// under a lock, and `changed` gets the name of a file that is the reason, if any. A damaged tree
+// stays as long as it has other pins. REQUIRES: `pins` exists.
 absl::StatusOr<std::string> UseTree(const std::string& key, const WorkFolder& pins,
-                                    const TransferWatch& watch, FillTree fill);
+                                    const TransferWatch& watch, FillTree fill,
+                                    std::string& changed);
 
 struct SealedTree {
   std::string seal;

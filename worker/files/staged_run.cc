@@ -123,6 +123,7 @@ absl::Status StagedRun::AwaitSoftware(const Errand& errand) {
     batch_->software = std::make_shared<BatchSoftware>(tools_.supply, tools_.root);
   const auto software = batch_->software->Get(errand);
   software_ = software.value_or(nullptr);
+  software_notice_ += batch_->software->TakeNotice();
   software_wait_ += Now() - began;
   return software.status();
 }
@@ -254,6 +255,8 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
   if (status == pb::OK && fault.ok() && !warning->empty() && !batch_->has_warned.exchange(true)) {
     AddNote("fanmill: " + *warning, OnlyOutcome(task, end.ran));
   }
+  if (status == pb::OK && !software_notice_.empty())
+    AddNote("fanmill: " + software_notice_, OnlyOutcome(task, end.ran));
   if (fault.ok() && end.returned == nullptr) {
     if (status == pb::OK) tools_.supply.OnSuccess(task);
     return end;

@@ -98,6 +98,7 @@ class StagedRun {
   ReturnPatterns patterns_;
   std::optional<Feed> feed_;
   std::shared_ptr<const Activation> software_;
+  std::string software_notice_;
   Duration waited_{0};
   Duration software_wait_{0};
   pb::FileBytes bytes_;

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <map>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -13,9 +12,9 @@
 #include "lib/core/printable.h"
 #include "lib/files/paths.h"
 #include "lib/os/process.h"
+#include "lib/software/activation_files.h"
 #include "lib/software/archive.h"
 #include "lib/software/environment.h"
-#include "nlohmann/json.hpp"
 #include "worker/process/spawn.h"
 #include "worker/software/step.h"
 
@@ -25,8 +24,7 @@ namespace {
 constexpr Duration kSetupTimeMax = Seconds(300);
 constexpr size_t kTreePathBytesMax = 200;  // conda's padding and a line with #! have room for 255.
 constexpr size_t kSetupErrorBytesShown = 400;
-
-using Values = std::map<std::string, std::string>;
+constexpr char kLibraryOfR[] = "/lib/R/library";
 
 Relocation RelocationTo(const std::string& tree, const pb::Software& software) {
   std::vector<std::string> from(software.aliases().begin(), software.aliases().end());
@@ -76,37 +74,10 @@ absl::Status CheckPython(const std::string& tree, const TransferWatch& watch) {
                    "environment on such a host, or use --container"));
 }
 
-template <class Entries>
-void AddValues(const Entries& entries, Values& values) {
-  for (const std::string& entry : entries) {
-    const size_t equals = entry.find('=');
-    if (equals != entry.npos) values[entry.substr(0, equals)] = entry.substr(equals + 1);
-  }
-}
-
-// Packages and `conda env config vars` store variables as JSON.
-void AddStoredValues(const std::string& tree, Values& values) {
-  std::vector<std::string> files = PathsIn(tree + "/etc/conda/env_vars.d");
-  files.push_back(tree + "/conda-meta/state");
-  for (const std::string& file : files) {
-    const nlohmann::json all = nlohmann::json::parse(ReadStart(file), nullptr, false);
-    if (!all.is_object()) continue;
-    for (const auto& item : (all.contains("env_vars") ? all["env_vars"] : all).items()) {
-      if (item.value().is_string() && item.value() != "***unset***")
-        values[item.key()] = item.value();
-    }
-  }
-}
-
 absl::Status RunActivationScripts(const std::string& tree, const TransferWatch& watch,
-                                  Values& values) {
-  constexpr char kInBash[] = R"sh(exec "$(command -v bash || echo /bin/sh)" -c "$0" sh "$@")sh";
-  constexpr char kSource[] =
-      R"(for fanmill_script; do set --; . "$fanmill_script" >&2; done; command -p env -0)";
-  ProgramCall call{.argv = PathsIn(tree + "/etc/conda/activate.d"), .variables = {}};
-  std::erase_if(call.argv, [](const std::string& path) { return !path.ends_with(".sh"); });
+                                  VariableValues& values) {
+  ProgramCall call{.argv = ActivationCommand(tree), .variables = {}};
   if (call.argv.empty()) return absl::OkStatus();
-  call.argv.insert(call.argv.begin(), {"/bin/sh", "-c", kInBash, kSource});
   for (const auto& [name, value] : values) call.variables.push_back(absl::StrCat(name, "=", value));
   const absl::StatusOr<ProgramResult> ran = RunStep(call, kSetupTimeMax, watch);
   if (absl::IsCancelled(ran.status()) || absl::IsAborted(ran.status())) return ran.status();
@@ -131,7 +102,7 @@ void PutFirst(const std::string& folder, std::string& list) {
   if (!(list + ":").starts_with(folder + ":")) list = list.empty() ? folder : folder + ":" + list;
 }
 
-void AddPathsOf(const std::string& tree, Values& values) {
+void AddPathsOf(const std::string& tree, VariableValues& values) {
   values.erase("VIRTUAL_ENV");
   values[IsVenv(tree) ? "VIRTUAL_ENV" : "CONDA_PREFIX"] = values[kSoftwareVariable] = tree;
   const std::string libraries = JoinPath(tree, kLibraryFolder);
@@ -142,6 +113,27 @@ void AddPathsOf(const std::string& tree, Values& values) {
     const std::string path = absl::StrCat(tree, "/", kBaseFolder, "/", below);
     if (Stamp::Of(path).mode != 0) values.emplace(variable, path);
   }
+}
+
+// The packages of the host would hide those of the tree. In place, those of R and Perl are the
+// user's own.
+void HideHostPackages(const std::string& tree, bool has_travelled, VariableValues& values) {
+  values.erase("PYTHONPATH");
+  values.erase("PYTHONHOME");
+  values["PYTHONNOUSERSITE"] = "1";
+  if (!has_travelled) return;
+  std::erase_if(values, [](const auto& each) { return each.first.starts_with(kSentVariable); });
+  if (Stamp::Of(tree + "/bin/perl").mode != 0) values.erase("PERL5LIB");
+  if (Stamp::Of(tree + kLibraryOfR).mode == 0) return;
+  for (const char* name : {"R_HOME", "R_LIBS", "R_LIBS_SITE"}) values.erase(name);
+  values["R_LIBS_USER"] = tree + kLibraryOfR;
+}
+
+// The host's ~/.Renviron may set R_LIBS_USER again, but R_LIBS precedes that.
+void PreferLibraryOfR(const std::string& tree, VariableValues& values) {
+  const auto user = values.find("R_LIBS_USER");
+  if (user != values.end() && user->second == tree + kLibraryOfR)
+    values.emplace("R_LIBS", user->second);
 }
 
 }  // namespace
@@ -171,14 +163,12 @@ absl::Status InstallEnvironment(const pb::Software& software,
 absl::StatusOr<Activation> ActivateEnvironment(const pb::Spec& spec, const std::string& tree,
                                                const Variables& editables,
                                                const TransferWatch& watch) {
-  Values before, given;
+  VariableValues before, given;
   AddValues(ProcessVariables(), before);
   AddValues(spec.env(), before);
   AddValues(spec.env(), given);
-  Values values = before;
-  values.erase("PYTHONPATH");  // The host's packages would hide those of the tree.
-  values.erase("PYTHONHOME");
-  values["PYTHONNOUSERSITE"] = "1";
+  VariableValues values = before;
+  HideHostPackages(tree, tree != spec.software().folder(), values);
   values.emplace("PATH", kDefaultSearchPath);
   const Relocation relocation = RelocationTo(tree, spec.software());
   for (auto& [name, value] : given) values[name] = value = relocation.OfText(value);
@@ -194,6 +184,7 @@ absl::StatusOr<Activation> ActivateEnvironment(const pb::Spec& spec, const std::
   PutFirst(tree + "/bin", values["PATH"]);
   if (absl::Status ran = RunActivationScripts(tree, watch, values); !ran.ok()) return ran;
   set_winners();
+  PreferLibraryOfR(tree, values);
   Activation activation;
   before.erase(kSoftwareVariable);
   for (const auto& [name, value] : before) {

@@ -41,8 +41,9 @@ void Batches::Adopt(rows::BatchRow row,
   batch.Start();
 }
 
-void Batches::Add(const std::shared_ptr<Flight>& flight, absl::FunctionRef<FileSets()> common) {
-  StageBatch*& batch = open_[flight->task->settings];
+void Batches::Add(const std::shared_ptr<Flight>& flight, const SentEditables& editables,
+                  absl::FunctionRef<FileSets()> common) {
+  StageBatch*& batch = open_[{flight->task->settings, editables.variables}];
   while (batch == nullptr || !batch->Add(flight)) {
     const Settings& settings = graph_.SettingsOf(flight->node);
     const client::BatchToken token = client::BatchToken::New();
@@ -55,6 +56,7 @@ void Batches::Add(const std::shared_ptr<Flight>& flight, absl::FunctionRef<FileS
       spec.clear_files();
       spec.add_env(absl::StrCat(kFenceVariable, "=", context_.fence));
     }
+    editables.WriteTo(spec);
     spec.set_group(context_.run);
     spec.set_costs_only_rank(true);
     spec.set_owner(client::OwnName());
@@ -70,7 +72,7 @@ void Batches::Flush() {
   std::erase_if(open_, [this](const auto& entry) {
     // Its further tasks may depend on a batch that waits for its room.
     const bool yields = !unstarted_.empty() && entry.second->is_started();
-    if (graph_.UnsentWith(entry.first) > 0 && !yields) return false;
+    if (graph_.UnsentWith(entry.first.first) > 0 && !yields) return false;
     entry.second->Flush(true);
     return true;
   });

@@ -10,11 +10,13 @@
 #include <memory>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "cli/pipeline/driver/stage_batch.h"
 #include "cli/pipeline/graph/graph.h"
+#include "lib/software/sent_editables.h"
 
 namespace fanmill::pipeline {
 
@@ -26,7 +28,8 @@ class Batches {
   // Takes a batch of an earlier driver over, and adds its flights by their ids.
   void Adopt(rows::BatchRow row, std::unordered_map<std::string, std::shared_ptr<Flight>>& flights);
   // The flight waits until Flush. `common` is called for a new batch.
-  void Add(const std::shared_ptr<Flight>& flight, absl::FunctionRef<FileSets()> common);
+  void Add(const std::shared_ptr<Flight>& flight, const SentEditables& editables,
+           absl::FunctionRef<FileSets()> common);
   void Flush();
   // Seals the batch, so that further tasks get a new one.
   void Retire(const StageBatch* batch);
@@ -45,7 +48,7 @@ class Batches {
   const Graph& graph_;
   const size_t started_max_;
   std::map<const StageBatch*, std::unique_ptr<StageBatch>> live_;
-  std::map<uint32_t, StageBatch*> open_;  // by their settings
+  std::map<std::pair<uint32_t, Words>, StageBatch*> open_;  // by their settings and sent editables
   std::deque<StageBatch*> unstarted_;
   std::vector<StageBatch*> filled_;        // since the last Flush, the highest rank first
   std::map<uint32_t, std::string> ended_;  // the names, by the numbers

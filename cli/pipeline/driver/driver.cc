@@ -144,7 +144,18 @@ void Driver::Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted)
   flight->ready = graph_.task(id).ready;
   flight->rank = std::min(graph_.dag()[id].rank, Micros(kDurationMax));
   flight->sent = FilesOf(id, Input::Use::kSend, false);
-  batches_.Add(flight, [&] { return FilesOf(id, Input::Use::kSend, true); });
+  batches_.Add(flight, EditablesOf(id), [&] { return FilesOf(id, Input::Use::kSend, true); });
+}
+
+// A local task uses its software in place.
+SentEditables Driver::EditablesOf(NodeId id) {
+  if (head_.is_local()) return {};
+  const SentEditables& editables = project_.software.SentWith(graph_, id);
+  if (editables_notice_.empty() && !editables.notice.empty()) {
+    editables_notice_ = absl::StrCat(
+        "stage ", project_.pipeline.stages[graph_.dag()[id].stage].name, ": ", editables.notice);
+  }
+  return editables;
 }
 
 void Driver::Fill(NodeId id, Flight& flight) {
@@ -277,6 +288,7 @@ rows::Summary Driver::Finish() {
   rows::Summary summary = Summarise();
   if (is_whole) OnError(project_.record.Tidy());
   for (const std::string& notice : graph_.Notices()) summary.add_notices(notice);
+  if (!editables_notice_.empty()) summary.add_notices(editables_notice_);
   if (lacked_module_ && !head_.is_local()) {
     summary.add_notices(
         "a host lacks a Python module; to send your conda environment or venv, as --software does, "

@@ -46,6 +46,7 @@ class Driver {
   void Decide(NodeId id);
   void Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted);
   void Fill(NodeId id, Flight& flight);
+  SentEditables EditablesOf(NodeId id);
   FileSets FilesOf(NodeId id, Input::Use use, bool wants_common);
   Digest TicketOf(NodeId id, const Digest& key);
   absl::Status Admit(const Flight& flight);
@@ -74,6 +75,7 @@ class Driver {
   Backlog backlog_{graph_, site_};
   std::map<NodeId, FileSet> unchecked_;  // successes with software in place, and their products
   Instant check_software_at_{};
+  std::string editables_notice_;
   bool lacked_module_ = false;
   size_t failed_batches_ = 0;
   bool has_sent_ = false;

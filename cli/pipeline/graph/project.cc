@@ -24,10 +24,10 @@ absl::Status FindStages(const Definition& pipeline, const char* option, const au
   return absl::OkStatus();
 }
 
-absl::Status ReadSoftware(Project& project) {
+absl::Status ReadSoftware(Project& project, bool activates) {
   for (Settings& settings : project.pipeline.settings) {
     if (!project.graph.dag()[ValuesOf(settings.stage)].is_wanted) continue;
-    absl::Status read = project.software.Read(settings);
+    absl::Status read = project.software.Read(settings, activates);
     if (absl::IsInvalidArgument(read))
       return project.pipeline.Fault(settings.line, std::string(read.message()));
     if (!read.ok()) return read;
@@ -55,7 +55,7 @@ absl::StatusOr<FileDescriptor> OpenPipeline(const std::string& path, const std::
 Project::Project(Definition read, Record recorded, uint64_t run, std::set<uint32_t> forced)
     : pipeline(std::move(read)),
       record(std::move(recorded)),
-      reuse(graph, record, versions, std::move(forced), run) {
+      reuse(graph, record, versions, software, std::move(forced), run) {
   record.SetStages(pipeline);
 }
 
@@ -87,7 +87,8 @@ absl::StatusOr<std::unique_ptr<Project>> Project::Load(const rows::Order& order,
   const std::future<void> looked = std::async(&Versions::LookAhead, &project->versions);
   status = project->graph.Begin(until);
   looked.wait();
-  if (status.ok()) status = ReadSoftware(*project);
+  // A driver, which reads a copy, may lack the variables that the activation had in `submit`.
+  if (status.ok()) status = ReadSoftware(*project, text == order.file());
   if (!status.ok()) return status;
   return project;
 }

@@ -20,7 +20,8 @@ absl::StatusOr<FileDescriptor> OpenPipeline(const std::string& path, const std::
 
 struct Project {
   // Reads the pipeline of the order from `text`, which is its file or a copy. It writes only to the
-  // cache. The caller still has to check Graph::FirstFault.
+  // cache, but an activation may write to its environment. The caller still has to check
+  // Graph::FirstFault.
   static absl::StatusOr<std::unique_ptr<Project>> Load(const rows::Order& order,
                                                        const std::string& text,
                                                        const std::string& shown);

@@ -40,6 +40,18 @@ bool HasOtherSoftware(const rows::Success& last, const Settings& settings) {
                       : settings.spec.has_software();
 }
 
+// The order of the parts and their names do not count, but each digest covers its paths.
+void SetKey(rows::Success& success) {
+  std::vector<std::string_view> parts = {kKeyFormat, success.command()};
+  for (const HashedList* list : {&success.variables(), &success.inputs(), &success.after()}) {
+    const size_t begin = parts.size();
+    for (const rows::Hashed& each : *list) parts.emplace_back(each.digest());
+    std::sort(parts.begin() + begin, parts.end());
+    parts.emplace_back();
+  }
+  success.set_key(Digest::Of(parts).text());
+}
+
 }  // namespace
 
 void Reuse::VoidForced() {
@@ -52,6 +64,7 @@ absl::StatusOr<std::optional<Reason>> Reuse::Decide(NodeId id, Digest& key) {
   if (absl::Status described = Describe(id, now_); !described.ok()) return described;
   key = Digest::From(now_.key());
   const bool is_known = record_.FindById(now_.id(), last_);
+  if (is_known && last_.key() != now_.key()) Upgrade(id, last_);
   const bool is_same = is_known && last_.key() == now_.key();
   if (RunsAnyway(id) && !(is_same && last_.run() == run_)) return Foresee(id);
   if (is_known && last_.key().empty()) return Reason{"forced"};
@@ -80,7 +93,7 @@ Reason Reuse::Foresee(NodeId id) {
   if (RunsAnyway(id)) return {forced_.contains(dag[id].stage) ? "forced" : "always"};
   if (!record_.FindById(graph_.task(id).id, last_)) return {"new"};
   if (last_.command() != graph_.task(id).command.view()) return {"command"};
-  if (HasOtherSoftware(last_, graph_.SettingsOf(id)))
+  if (HasOtherSoftware(last_, graph_.SettingsOf(id)) && !HasFirstFormat(id, last_))
     return {"software", graph_.SettingsOf(id).software};
   for (const NodeId parent : dag[id].parents) {
     const Vertex& node = dag[parent];
@@ -136,7 +149,6 @@ std::shared_ptr<const FileSet> Reuse::FilesOf(NodeId input) {
   return files;
 }
 
-// The order of the parts and their names do not count, but each digest covers its paths.
 absl::Status Reuse::Describe(NodeId id, rows::Success& success) {
   const Dag& dag = graph_.dag();
   const TaskNode& task = graph_.task(id);
@@ -166,15 +178,29 @@ absl::Status Reuse::Describe(NodeId id, rows::Success& success) {
                 *digest);
     }
   }
-  std::vector<std::string_view> parts = {kKeyFormat, success.command()};
-  for (const HashedList* list : {&success.variables(), &success.inputs(), &success.after()}) {
-    const size_t begin = parts.size();
-    for (const rows::Hashed& each : *list) parts.emplace_back(each.digest());
-    std::sort(parts.begin() + begin, parts.end());
-    parts.emplace_back();
-  }
-  success.set_key(Digest::Of(parts).text());
+  SetKey(success);
   return status;
+}
+
+// Returns true if the success has the present software, but under its digest of the first format.
+bool Reuse::HasFirstFormat(NodeId id, const rows::Success& success) {
+  const Settings& settings = graph_.SettingsOf(id);
+  return !success.inputs().empty() && HasOtherSoftware(success, settings) &&
+         success.inputs(0).digest() == software_.FirstDigest(settings).view();
+}
+
+// With the first format, a task on a cluster ignored the sent copy of an editable package, so its
+// products may be wrong. Only a cluster syncs the products of a private folder.
+void Reuse::Upgrade(NodeId id, rows::Success& success) {
+  if (success.key().empty() || !HasFirstFormat(id, success)) return;
+  const bool was_local = std::ranges::any_of(success.products(), [this](const rows::Hashed& each) {
+    const auto file = record_.files().find(each.name());
+    return file != record_.files().end() && file->second.is_unsynced;
+  });
+  if (!was_local && !software_.SentWith(graph_, id).variables.empty()) return;
+  success.mutable_inputs(0)->set_digest(SoftwareDigest(graph_.SettingsOf(id)).text());
+  SetKey(success);
+  record_.Add(success);
 }
 
 absl::StatusOr<Digest> Reuse::DigestOf(NodeId id) {

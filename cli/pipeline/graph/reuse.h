@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/pipeline/graph/graph.h"
+#include "cli/pipeline/graph/software_versions.h"
 #include "cli/pipeline/graph/versions.h"
 
 namespace fanmill::pipeline {
@@ -28,10 +29,12 @@ struct Reason {
 class Reuse {
  public:
   // The references outlive it. A success of the same `run` holds even for a forced task.
-  Reuse(Graph& graph, Record& record, Versions& versions, std::set<uint32_t> forced, uint64_t run)
+  Reuse(Graph& graph, Record& record, Versions& versions, SoftwareVersions& software,
+        std::set<uint32_t> forced, uint64_t run)
       : graph_(graph),
         record_(record),
         versions_(versions),
+        software_(software),
         forced_(std::move(forced)),
         run_(run) {}
 
@@ -53,6 +56,8 @@ class Reuse {
 
  private:
   absl::Status Describe(NodeId id, rows::Success& success);
+  bool HasFirstFormat(NodeId id, const rows::Success& success);
+  void Upgrade(NodeId id, rows::Success& success);
   absl::StatusOr<Digest> DigestOf(NodeId id);
   absl::StatusOr<std::string> FindChangedProduct(const rows::Success& success, FileSet& products);
   Reason Compare(NodeId id, const rows::Success& last, const rows::Success& now);
@@ -62,6 +67,7 @@ class Reuse {
   Graph& graph_;
   Record& record_;
   Versions& versions_;
+  SoftwareVersions& software_;
   const std::set<uint32_t> forced_;
   const uint64_t run_;
   rows::Success now_;  // These two keep their memory from task to task.

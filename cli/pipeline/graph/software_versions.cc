@@ -1,5 +1,6 @@
 #include "cli/pipeline/graph/software_versions.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -7,6 +8,8 @@
 #include "cli/base/software.h"
 #include "cli/pipeline/graph/file_version.h"
 #include "lib/files/paths.h"
+#include "lib/software/activation_files.h"
+#include "lib/software/members.h"
 #include "lib/software/pack.h"
 
 namespace fanmill::pipeline {
@@ -20,7 +23,8 @@ PackWatch SoftwareVersions::Times::Watch() {
   }};
 }
 
-absl::Status SoftwareVersions::Read(Settings& settings) {
+absl::Status SoftwareVersions::Read(Settings& settings, bool activates) {
+  if (!settings.spec.has_software()) return absl::OkStatus();
   const auto known = versions_.find(settings.software);
   if (known != versions_.end() &&
       known->second.software.image() == settings.spec.software().image()) {
@@ -29,11 +33,19 @@ absl::Status SoftwareVersions::Read(Settings& settings) {
     *settings.spec.mutable_software()->mutable_mounts() = own.mounts();
     return absl::OkStatus();
   }
+  if (activates) SettleEnvironment(settings.spec);
+  Version version;
+  PackWatch watch = version.times.Watch();
+  watch.on_editable = [&version](const Editable& editable) {
+    for (const Editable::Package& package : version.editables.emplace_back(editable).packages) {
+      for (const auto& file : package.files) version.file_names.emplace(BaseName(file.first));
+    }
+  };
   Parcel unused;
-  Times times;
-  absl::Status packed = cli::PackWithProgress(settings.spec, unused, times.Watch());
-  if (settings.spec.software().has_files())
-    versions_[settings.software] = {settings.spec.software(), times};
+  absl::Status packed =
+      PackSoftware(*settings.spec.mutable_software(), unused, cli::WithProgress(watch));
+  version.software = settings.spec.software();
+  if (version.software.has_files()) versions_[settings.software] = std::move(version);
   return packed;
 }
 
@@ -60,6 +72,47 @@ absl::Status SoftwareVersions::Check(const Settings& settings) const {
   return {changed.code(),
           absl::StrCat(changed.message(), ". That software includes ",
                        PathText(known->second.new_file), ", which no task may write")};
+}
+
+Digest SoftwareVersions::FirstDigest(const Settings& settings) {
+  const auto known = versions_.find(settings.software);
+  if (known == versions_.end() || settings.spec.software().folder().empty())
+    return SoftwareDigest(settings);
+  std::optional<Digest>& digest = known->second.first_digest;
+  if (!digest.has_value()) {
+    pb::Software software = known->second.software;
+    Parcel unused;
+    PackSoftware(software, unused, {}, PackFormat::kFirst).IgnoreError();  // The tasks then repeat.
+    digest = FileDigest(software.files(), false);
+  }
+  return *digest;
+}
+
+const SentEditables& SoftwareVersions::SentWith(const Graph& graph, NodeId task) {
+  const auto known = versions_.find(graph.SettingsOf(task).software);
+  if (known == versions_.end() || known->second.editables.empty()) return sent_[{}];
+  const Version& version = known->second;
+  std::vector<NodeId> inputs;
+  for (const NodeId parent : graph.dag()[task].parents) {
+    if (graph.dag()[parent].type != Vertex::Type::kFiles) continue;
+    const Input& input = graph.inputs()[parent];
+    if (input.use != Input::Use::kSend) continue;
+    const auto [matters, is_new] = matters_.try_emplace({&version, parent});
+    if (is_new) {
+      matters->second = std::ranges::any_of(input.paths(), [&version](const std::string& path) {
+        return version.file_names.contains(BaseName(path));
+      });
+    }
+    if (matters->second) inputs.push_back(parent);
+  }
+  const auto [found, is_new] = sent_.try_emplace({&version, inputs});
+  if (!is_new) return found->second;
+  NamedFiles sent;
+  for (const NodeId input : inputs) {
+    for (const std::string& path : graph.inputs()[input].paths())
+      sent[path] = JoinPath(graph.pipeline().folder, path);
+  }
+  return found->second = FindSentEditables(version.editables, sent, "the key 'send'");
 }
 
 Digest SoftwareDigest(const Settings& settings) {

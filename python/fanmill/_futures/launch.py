@@ -71,7 +71,7 @@ class Launch:
         self._mounts = mounted_paths(mount, container is not None)
         self.software.check_python(python, _VERSION)
         if not is_private:  # the first batch keeps this snapshot in the store for the later ones
-            self.software.pack()
+            self.software.pack("send", self._sent, env or ())
         self._found = Found()
         self._settings = settings.of_program()  # some belong to the caller's thread
         # Two processes have to put equal strings into the same group.
