@@ -62,6 +62,12 @@ class Software:
             lines += (f"env {os.fsencode(name).hex()}" for name in env)
             self._run("--sent-by", f"{keyword}=", stdin="\n".join(lines))
 
+    def origin_of(self, files: Mapping[str, object]) -> str:
+        """Returns the folder in which the names of a sent editable package start, or ""."""
+        places = tuple(os.fsdecode(entry).partition("=")[2] + "/" for entry in self.sent_copies)
+        return next((str(path).removesuffix(f"/{name}") for name, path in files.items()
+                     if name.startswith(places) and isinstance(path, str)), "")
+
     def check_python(self, python: str | None, version: str = "") -> None:
         """Raises ValueError unless an environment can run functions, and has this version."""
         if not self.folder:

@@ -102,7 +102,10 @@ class Hosts(executor_rig.HostsTest):
         sys.path += str(self.site), str(self.home / "src")
         self.write("src/edited.py", "NAME = 1\ndef name(): return NAME")
         self.write("src/lazy.py", "NAME = 1")
-        self.write("src/reader.py", "import os\nNAME = os.listdir(__file__[:-9] + '../data')")
+        self.write("src/reader.py", "import os, pathlib\ndef names(): return os.listdir(DATA)\n"
+                   "DATA = pathlib.Path(__file__).parents[1] / 'data'")
+        self.write("lab/lab/__init__.py", "NAME = 'of the package'")
+        self.write(self.site / "__editable__lab.py", f"MAPPING = {{'lab': '{self.home}/lab/lab'}}")
         self.write("data/a.csv", "")
         self.write(self.site / "shadowed/__init__.py", "def name(_=0): return 'old'")
         self.write("shadowed/__init__.py", "def name(_=0): return 'new'")
@@ -137,8 +140,10 @@ class Hosts(executor_rig.HostsTest):
         sys.modules["shadowed"] = shadowed
 
     def check_project(self):
-        with self.executor(**self.options, send=["src", "data"]) as pool:
-            self.assertEqual(call(pool, imported, "reader"), ["a.csv"])
+        with self.executor(**self.options, send=["src", "data", "lab"]) as pool:
+            self.assertEqual(call(pool, importlib.import_module("reader").names), ["a.csv"])
+            self.assertEqual(call(pool, imported, "lab"), "of the package")
+        self.assertEqual(self.warned(), [])
 
     def check_edits(self):
         edited = importlib.import_module("edited")

@@ -26,6 +26,7 @@ from .messages import EARLY_VARIABLE, SETUP_FILE, Setup
 from .surroundings import Observer
 from .values import settings
 from .values.blobs import Blob, BlobFolder
+from .values.sent_project import ORIGIN_VARIABLE
 from .values.snapshots import ClientFreezer, Found, throw
 
 Sent = Union[types.ModuleType, str, "os.PathLike[str]"]
@@ -80,6 +81,8 @@ class Launch:
             "PYTHONPATH" if self.shares_folder or "PYTHONPATH" in (env or ()) else "FANMILL_PATH":
             _module_path(self.software), "FANMILL_TOOL_NAME": "Python", **self.software.variables,
             "PYTHONHASHSEED": seed if seed.isdigit() else str(int(os.urandom(3).hex(), 16) + 1)}
+        if origin := self.software.origin_of(self._sent):
+            self._variables[ORIGIN_VARIABLE] = origin
         self._env = env or {}
 
     def write_setup(self, blobs: BlobFolder) -> Observer:

@@ -11,6 +11,7 @@ import time
 from typing import Any
 
 from ..messages import Setup, Surroundings
+from ..values import sent_project
 from ..values.local_files import place_of
 from .own_settings import OwnSettings
 
@@ -22,7 +23,7 @@ class Process:
         self.warnings: list[str] = []  # they hold for all calls in the present directory
         self.settings = OwnSettings()
         self._first_argv = first.argv or []
-        self._sent = [os.environ["FANMILL_FILES"]] if setup.sent_modules else []
+        self._sent = sent_project.search_path() if setup.sent_modules else []
         sys.path[:0] = self._sent
         if setup.authkey:
             multiprocessing.current_process().authkey = setup.authkey

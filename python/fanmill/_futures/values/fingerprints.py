@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from .generators import is_generator
 from .parts import (Attributes, Unreadable, arrays_of, attributes_of, has_settings, is_own,
                     parts_of, reduced)
+from .sent_project import with_original_paths
 
 # Equal source gives equal code only to equal compilers.
 COMPILER = f"{sys.version_info[:3]} {sys.flags.optimize}"
@@ -155,7 +156,8 @@ class _Reader:
         if kind in _ATOMS:
             return hex(value) if kind is int else repr(value)
         if issubclass(kind, str):
-            return self._bytes(str.replace(value, self._root, "").encode(errors="surrogatepass"))
+            text = with_original_paths(str.replace(value, self._root, ""))
+            return self._bytes(text.encode(errors="surrogatepass"))
         if issubclass(kind, (bytes, bytearray)):
             return "b" + self._bytes(value)
         if issubclass(kind, (type, ModuleType)):
