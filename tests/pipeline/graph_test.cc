@@ -141,11 +141,17 @@ TEST(RowLog, KeepsTheRowsBeforeAnyDamageAndContinuesThere) {
 
 // Acts as the driver. A task writes its inputs to the file that has its id as the name. Returns the
 // ids and the reasons of the tasks that have run.
-Words RunProject(const TempDir& folder, uint64_t run) {
+Words RunProject(const TempDir& folder, uint64_t run, PackFormat format = PackFormat::kCurrent,
+                 bool is_on_cluster = true) {
   rows::Order order;
   order.set_run(run);
   order.set_file(folder / "p.toml");
   const std::unique_ptr<Project> project = Project::Load(order, order.file(), "p.toml").value();
+  for (Settings& settings : project->pipeline.settings) {
+    if (!settings.spec.has_software()) continue;
+    Parcel unused;
+    EXPECT_TRUE(PackSoftware(*settings.spec.mutable_software(), unused, {}, format).ok());
+  }
   Graph& graph = project->graph;
   Words ran;
   while (const std::optional<NodeId> task = graph.TakeReady()) {
@@ -161,13 +167,33 @@ Words RunProject(const TempDir& folder, uint64_t run) {
         text += ReadFile(folder / path);
     }
     WriteFile(folder / id, text);
-    const FileSet products = {{id, ReadVersion(folder / id).value()}};
+    FileSet products = {{id, ReadVersion(folder / id).value()}};
+    products[0].version.stamp.is_young &= is_on_cluster;  // A young file has no facts in its row.
     EXPECT_TRUE(graph.Admit(*task, products).ok());
-    project->reuse.Succeed(*task, products, true);
+    project->reuse.Succeed(*task, products, is_on_cluster);
   }
   EXPECT_EQ(project->versions.FindChanged(), Words{});
   EXPECT_TRUE(project->record.log().Open(DEFFILEMODE).ok() && project->record.Tidy().ok());
   return ran;
+}
+
+TEST(Project, RepeatsATaskOfTheFirstFormatOnlyIfAClusterHasIgnoredItsSentPackage) {
+  for (const bool is_on_cluster : {false, true}) {
+    const TempDir folder;
+    setenv("FANMILL_CACHE", (folder / "cache").c_str(), 1);
+    for (const char* name :
+         {".fanmill", "src", "env/conda-meta", "env/var/cache", "env/lib/site-packages"})
+      std::filesystem::create_directories(folder / name);
+    WriteFile(folder / "env/lib/site-packages/lab.pth", folder / "src");
+    WriteFile(folder / "src/lab.py", "1");
+    WriteFile(folder / "p.toml", R"(stage = [
+        {name = "a", run = "true", return = "a", software = "env", send = "src"},
+        {name = "b", run = "true", return = "b", software = "env"}])");
+    EXPECT_EQ(RunProject(folder, 1, PackFormat::kFirst, is_on_cluster).size(), 2);
+    EXPECT_EQ(RunProject(folder, 2), is_on_cluster ? Words{"a software"} : Words{});
+    WriteFile(folder / "env/var/cache/fonts", "1");
+    EXPECT_EQ(RunProject(folder, 3), Words{});
+  }
 }
 
 TEST(Project, RepeatsOnlyWhatHasChanged) {
