@@ -75,9 +75,11 @@ class HostsTest(rig.FilesTest):
     def test_a_damaged_or_deleted_tree_is_unpacked_again(self):
         self.start_host("a")
         self.run_in("sh", "-c", 'rm -f "$CONDA_PREFIX/share/word"')
-        done = self.run_in("sh", "-c", 'word; rm -rf "${CONDA_PREFIX:?}"', tasks=3)
+        done = self.run_in("word", tasks=3)
         self.assertEqual(done.stdout, "first\n" * 3)
         self.assertEqual(done.stderr.count("again, because 'share/word' had changed"), 1)
+        done = self.run_in("sh", "-c", 'word; rm -rf "${CONDA_PREFIX:?}"', tasks=3)
+        self.assertEqual(done.stdout, "first\n" * 3)
 
     def test_a_task_may_fill_the_cache_of_the_tree_and_edit_a_copy_of_a_file(self):
         self.start_host("a")
