@@ -25,6 +25,8 @@ struct Batch {
 
   // Returns the head of the fold, with the batch's own lasting fields.
   pb::FoldHead Head(Instant now) const;
+  // Returns true if the ventilator has named it, with its stamp if there is one. R213
+  bool IsNamed() const { return opening || fold.opened() || fold.closed(); }
   bool HasReader(Instant now) const;
   // Returns true if a reader is busy with results that can go afterwards.
   bool IsBeingUsed(Instant now) const;

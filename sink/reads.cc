@@ -205,7 +205,8 @@ void Reads::ForgetSilent(const Scene& scene) {
 bool Reads::Continue(Reader& reader, const Scene& scene) {
   if (reader.token != 0) return false;
   Batch* batch = scene.batches.Find(reader.reply.batch());
-  if (batch == nullptr) {
+  // Only the stamp shows whether the reader has lost its place or its whole batch. R215
+  if (batch == nullptr || (reader.is_lost && reader.stamp != 0 && !batch->IsNamed())) {
     const bool may_come = reader.reply.batch() != 0;
     if (may_come && scene.now < reader.deadline) return false;
     return Refuse(reader, pb::UNKNOWN_BATCH, scene);

@@ -35,9 +35,7 @@ TaskBounds BoundsOf(const LedgerRow& row) {
 // Only the ventilator gives a number its stamp, because a worker may have results of a lost batch.
 void Ledger::OnFromWorker(Instant now, const Wire& wire, Outbox& outbox) {  // R213
   const Batch* const batch = batches_.Find(StampedBatch(*wire.envelope));
-  const bool is_named =
-      batch != nullptr && (batch->opening || batch->fold.opened() || batch->fold.closed());
-  if (wire.envelope->stamp() != 0 && !is_named) {
+  if (wire.envelope->stamp() != 0 && (batch == nullptr || !batch->IsNamed())) {
     Count("early_result");
     return early_.Keep(wire);
   }

@@ -27,9 +27,9 @@ void Facts::OnState(Instant now, Outbox& outbox) {
   const bool same = state.sink().facts() == sink_.facts() &&
                     state.sink().results() == sink_.results() && state.sink_epoch() == sink_epoch_;
   if (state.sink().facts().empty() || same) return;
+  if (sink_epoch_ != state.sink_epoch()) acked_ = 0;  // An earlier sink may have had more rows.
   if (sink_epoch_ != 0 && sink_epoch_ != state.sink_epoch()) {  // R110
     was_answered_ = AllAnswered();
-    acked_ = 0;
     AskAll();
   }
   sink_ = state.sink();

@@ -65,7 +65,7 @@ class Workers(Rig):
         self.assertEqual(await old.wrong(may_be_lost=True), [])
         code, _, said = await old.client
         self.assertEqual(code, 5, said)
-        self.assertIn("has lost", said)
+        self.assertIn(LOST, said)
         await self.fanmill("verify", "--state", "state")
         self.assertEqual(self.cluster.parts["worker-1"].starts, 1)
 

@@ -81,7 +81,8 @@ void Client::AskController(Instant now, Outbox& outbox) {
     checker_.OnCancelAsked(plan_.index);
     Command(pb::Command::CANCEL, outbox);
   }
-  Command(read_again_ ? pb::Command::REPORT : pb::Command::STATUS, outbox);
+  if (read_again_) Command(pb::Command::REPORT, outbox);
+  if (!read_again_ || plan_.may_be_lost) Command(pb::Command::STATUS, outbox);
 }
 
 void Client::AskIntake(Outbox& outbox) {

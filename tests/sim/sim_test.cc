@@ -433,6 +433,18 @@ TEST(Seeds, AFullDiskCountsAmongTheHostsThatFailATask) {
   EXPECT_GT(outcome.coverage.Of("seen.final_not_started"), 0u);
 }
 
+TEST(Seeds, ABatchEndsWhoseEndOnlyTheVentilatorKnows) {  // R96
+  EXPECT_EQ(Simulate(Scenario::FromSeed(2000000456)).failures, std::vector<std::string>());
+}
+
+TEST(Seeds, AWorkerDropsTheResultsOfABatchThatIsHeldAgain) {  // R37
+  EXPECT_EQ(Simulate(Scenario::FromSeed(2000000957)).failures, std::vector<std::string>());
+}
+
+TEST(Seeds, AnAckOfALostLedgerOvertakesNoAnswer) {  // R110
+  EXPECT_EQ(Simulate(Scenario::FromSeed(2000001361)).failures, std::vector<std::string>());
+}
+
 TEST_F(Checks, FailASecondRunWithoutAFault) {
   checker_.OnTaskStarts(9, 1, 0, 1);
   checker_.OnTaskStarts(8, 1, 0, 1);

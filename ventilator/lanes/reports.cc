@@ -54,7 +54,8 @@ const char* RuleOf(Row row) {
 
 Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks& before) {
   Batch* batch = mill_.BatchOf(held);
-  if (batch == nullptr || !batch->life.live() || lanes_.HolderOf(held.chunk()) != nullptr) {
+  // In an older state, the batch may wait for its start again. The sink then takes no result.
+  if (batch == nullptr || !batch->life.IsRunning() || lanes_.HolderOf(held.chunk()) != nullptr) {
     return Row::kDropDone;
   }
   const auto old = before.find(held.chunk());
