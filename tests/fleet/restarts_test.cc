@@ -100,6 +100,14 @@ TEST(PartRestarts, NeverPauseForAPartThatWasReady) {
   }
 }
 
+TEST(PartRestarts, StartADeadWorkerThatHadBegunAgain) {  // R214
+  pb::Member earlier = LeftWorker("worker-1", 1);
+  earlier.set_silent_us(1);
+  const Members members = MembersOf({earlier, DeadWorker("worker-1", 1)});
+  EXPECT_THAT(PartRestarts().Next(kBegin, {{"worker-1", 1, false, true}}, &members),
+              ElementsAre("worker-1"));
+}
+
 TEST(PartRestarts, StartADeadWorkerAndNotOneThatHasLeft) {
   PartRestarts restarts;
   const std::vector<PartRestarts::Process> parts = {{"worker-1", 1, false, true},

@@ -18,12 +18,24 @@ Duration Doubled(Duration first, uint32_t count, Duration max) {
   return std::min(max, first * (int64_t{1} << (std::clamp(count, 1u, kCountMax) - 1)));
 }
 
+// Keeps the live member, or else the one that spoke last.
+void KeepNewer(const pb::Member& member, const pb::Member*& best) {
+  if (best == nullptr ||
+      std::pair(member.gone(), member.silent_us()) < std::pair(best->gone(), best->silent_us())) {
+    best = &member;
+  }
+}
+
+// A worker that has begun again has two members with one pid (R214).
 const pb::Member* MemberOf(const PartRestarts::Process& process, const Members& members) {
-  const auto found = std::ranges::find_if(members, [&process](const pb::Member& member) {
-    return member.pid() == process.pid &&
-           (process.is_worker ? member.name() : RoleName(member.role())) == process.name;
-  });
-  return found == members.end() ? nullptr : &*found;
+  const pb::Member* best = nullptr;
+  for (const pb::Member& member : members) {
+    if (member.pid() == process.pid &&
+        (process.is_worker ? member.name() : RoleName(member.role())) == process.name) {
+      KeepNewer(member, best);
+    }
+  }
+  return best;
 }
 
 bool IsReady(const PartRestarts::Process& process, const Members* members) {
@@ -53,12 +65,7 @@ bool IsNeededForShutdown(const std::string& name, const Members* members) {  // 
 WorkersByName::WorkersByName(const Members* members) {
   if (members == nullptr) return;
   for (const pb::Member& member : *members) {
-    if (member.role() != pb::WORKER) continue;
-    const pb::Member*& best = workers_[member.name()];
-    if (best == nullptr ||
-        std::pair(member.gone(), member.silent_us()) < std::pair(best->gone(), best->silent_us())) {
-      best = &member;
-    }
+    if (member.role() == pb::WORKER) KeepNewer(member, workers_[member.name()]);
   }
 }
 
