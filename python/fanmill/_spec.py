@@ -9,6 +9,7 @@ import pwd
 import re
 import site
 import sys
+import warnings
 from typing import Any, Callable, Iterator, Mapping, Union
 
 from . import fanmill_pb2 as pb
@@ -71,8 +72,6 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
         return spec
     if callable(work):
         source, function = locate(work)
-        # The top level of a script may read its arguments.
-        arguments = sys.argv[1:] if work.__module__ == "__main__" else []
         if software.option:
             own = {"FANMILL_PATH": _module_path(software), "FANMILL_TOOL_NAME": "Python"}
             start = [python or "python3", "-c", _START_SENT]
@@ -80,7 +79,7 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
             own = {"PYTHONPATH": _module_path(software)}
             start = [python or sys.executable, *_SAFE_PATH, "-m", "fanmill"]
         env = {**own, **pin_file(work), **(env or {})}
-        work = Tool(*start, source, function, codec, *arguments)
+        work = Tool(*start, source, function, codec, *_arguments_for(work))
         spec.name = name or function[:60]
     if not isinstance(work, _Program):
         raise TypeError("expected a function, the name of a handler, a fanmill.Tool or a "
@@ -138,6 +137,17 @@ def add_files(connection: Connection, spec: pb.Spec, files: Files | None) -> Par
     if is_tool and (files is not None or connection.all_parts_know_files(spec.owner)):
         spec.files.large_values = True
     return parcel
+
+
+def _arguments_for(function: Callable[..., Any]) -> list[str]:
+    """Any module may read the program's arguments. A main script must never run without them."""
+    arguments = list(map(str, sys.argv[1:]))
+    if function.__module__ == "__main__" or (
+            sum(len(os.fsencode(word)) + 8 for word in arguments) <= _SPEC_BYTES_MAX // 2):
+        return arguments
+    warnings.warn("the program's arguments are too long for a batch, so the tasks do not see them "
+                  "in sys.argv. Pass what they need in the items", RuntimeWarning)
+    return []
 
 
 def _owner() -> str:

@@ -50,6 +50,16 @@ class Process(rig.LocalTest):
         self.assertEqual(done.stdout, "11 21\n")
         self.assertEqual(done.stderr, "a line for 1\na line for 2\n")
 
+    def test_a_function_of_a_module_sees_the_arguments_or_warns(self):
+        self.script("import sys\ndef read(_): return sys.argv[1:]", "options.py")
+        script = self.script("import fanmill, options\n"
+                             "print(*fanmill.connect().map(options.read, [1]))")
+        done = rig.run(*script, "--dry-run", "{}")
+        self.assertEqual((done.stdout, done.stderr), ("['--dry-run', '{}']\n", ""))
+        done = rig.run(*script, *["x" * 100_000] * 6)
+        self.assertEqual(done.stdout, "[]\n")
+        self.assertIn("arguments are too long", done.stderr)
+
     def test_a_function_in_a_venv_gets_the_folders_of_the_system_that_the_client_has(self):
         venv.create(self.folder / "venv", symlinks=True)
         packages = os.path.dirname(os.path.dirname(zmq.__file__))
