@@ -2,6 +2,7 @@
 import fanmill
 from lab.train import options, train
 
-with fanmill.connect() as cluster:
-    with fanmill.Executor(cluster=cluster, software=True, send=["."], min_workers=2) as pool:
-        print(*pool.map(train, options.rates), sep="\n")
+# The hosts lack the program's directory, so `cwd` names one that they have.
+with fanmill.connect() as cluster, fanmill.Executor(
+        cluster=cluster, software=True, send=["."], cwd="/", min_workers=2) as pool:
+    print(*pool.map(train, options.rates), sep="\n")
