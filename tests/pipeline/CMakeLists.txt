@@ -3,10 +3,13 @@ add_executable(pipeline_graph_test graph_test.cc)
 target_link_libraries(pipeline_graph_test PRIVATE fanmill_pipeline_graph GTest::gtest_main)
 add_test(NAME pipeline_graph_test COMMAND pipeline_graph_test)
 
+# These need no daemons, so they also run the driver and the worker's files under the sanitizers.
+set(names reuse run)
 if(NOT FANMILL_SANITIZE)
-  foreach(name bad_input reuse run software)
-    add_test(NAME pipeline_${name}_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-    set_tests_properties(pipeline_${name}_test PROPERTIES TIMEOUT 300 LABELS cluster
-                         ENVIRONMENT FANMILL_BUILD=${PROJECT_BINARY_DIR})
-  endforeach()
+  list(APPEND names bad_input software)
 endif()
+foreach(name IN LISTS names)
+  add_test(NAME pipeline_${name}_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+  set_tests_properties(pipeline_${name}_test PROPERTIES TIMEOUT 900 LABELS cluster
+                       ENVIRONMENT FANMILL_BUILD=${PROJECT_BINARY_DIR})
+endforeach()

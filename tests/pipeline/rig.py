@@ -38,9 +38,17 @@ class PipelineTest(unittest.TestCase):
         self.work.mkdir()
         self.env = {"PATH": f"{BUILD}/bin:{os.environ['PATH']}", "TOP": str(self.top),
                     "FANMILL_STATE": f"{self.top}/state", "FANMILL_CACHE": f"{self.top}/cache"}
+        # A report would hide in the stderr of a command that is meant to fail, or of its children.
+        for name in "ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS":
+            self.env[name] = f"{os.environ.get(name, '')} log_path='{self.top}/sanitizer'"
+        self.addCleanup(self.assert_no_reports, self.top)
         self.file = "p.jsonl" if text.startswith("{") else "p.toml"
         (self.work / self.file).write_text(text)
         self.shell(script)
+
+    def assert_no_reports(self, folder):
+        for report in folder.glob("sanitizer.*"):
+            self.fail(report.read_text(errors="replace"))
 
     def shell(self, script):
         return subprocess.check_output(["sh", "-ec", script], cwd=self.work, env=self.env,
