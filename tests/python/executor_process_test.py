@@ -96,6 +96,25 @@ class Seeds(executor_rig.PrivateTest):
         for _ in range(2):
             self.assertRaisesRegex(RuntimeWarning, "same numbers", call, pool, own.draw)
 
+    def test_warns_of_a_seeded_generator_inside_a_value_of_a_module(self):
+        inner = self.module("inner", """
+            import random, numpy
+            random.seed(1)
+            class Sim:
+                def __init__(self): self.rng = random.Random(1)
+            SIM, STREAMS = Sim(), {"a": numpy.random.default_rng(1)}
+            OTHERS = [random.Random(), random.random.__self__]
+            def of_object(_): return SIM.rng.random()
+            def of_dict(_): return STREAMS["a"].random()
+            def of_default(_, rng=random.Random(1)): return rng.random()
+            def seeded(seed): return SIM.rng.seed(seed + 5), random.seed(2), OTHERS[0].random()""")
+        self.in_new_processes(inner.seeded)
+        self.assertEqual(self.warned(), [])
+        for function in inner.of_object, inner.of_dict, inner.of_default:
+            self._warnings.clear()
+            self.in_new_processes(function)
+            self.assertTrue(self.warned("same numbers"), function)
+
     @needs("torch")
     def test_pytorch_has_other_draws_unless_a_call_sets_its_seed(self):
         net = self.module("net", """

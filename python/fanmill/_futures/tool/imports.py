@@ -24,6 +24,7 @@ from . import seeds
 from .assigned import Assigned
 from .own_settings import OwnSettings
 
+_INNER_GENERATORS_MAX = 8  # of one variable; each answer reads their states
 _CACHE_LAG_S = 2.0  # a cache file records the time of its source only in seconds
 
 
@@ -199,9 +200,12 @@ class _Loader(importlib.machinery.SourceFileLoader):
         for path, value in _variables_of(module):
             limits = FULL if self._imports.is_used(self.name, path) else BRIEF
             with contextlib.suppress(Exception):  # an odd value must not fail the import
-                record.fingerprints[path] = fingerprint(value, module, limits).checksum
+                record.fingerprints[path], _, _, inner = fingerprint(value, module, limits)
                 if generators.is_generator(type(value)):
                     generators.watch_variable(f"{self.name}.{path}", value)
+                for at, each in enumerate(inner[:_INNER_GENERATORS_MAX]):
+                    if each is not value and not seeds.is_global(each):
+                        generators.watch_seed(f"{self.name}.{path} {at}", each)
 
 
 def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:

@@ -37,6 +37,11 @@ LIBRARIES: dict[str, Callable[[Any], _Global]] = {
         module.default_generator.seed, module.initial_seed)}
 
 
+def is_global(generator: Any) -> bool:
+    return any(find(sys.modules[name]).generator is generator
+               for name, find in LIBRARIES.items() if name in sys.modules)
+
+
 class _Sequence:
     """Switches one generator between the state of the calls and that of the imports."""
 

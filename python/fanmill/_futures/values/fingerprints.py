@@ -43,14 +43,15 @@ class Fingerprint(NamedTuple):
     checksum: int | None  # None: the reader could not finish
     is_whole: bool  # False: it has a part that belongs to its process, such as a lock
     code: list[Any]  # its functions, classes and modules
+    generators: list[Any]
 
 
 def fingerprint(value: Any, module: ModuleType, limits: Limits = FULL) -> Fingerprint:
     reader = _Reader(module, limits)
     try:
-        return Fingerprint(reader.checksum(value), reader.is_whole, reader.code)
+        return Fingerprint(reader.checksum(value), reader.is_whole, reader.code, reader.generators)
     except Exception:  # it is too large, or another thread changes it
-        return Fingerprint(None, False, reader.code)
+        return Fingerprint(None, False, reader.code, reader.generators)
 
 
 def plain_checksum(value: Any) -> int | None:
@@ -131,6 +132,7 @@ class _Reader:
     def __init__(self, module: ModuleType, limits: Limits) -> None:
         self.is_whole = True
         self.code: list[Any] = []
+        self.generators: list[Any] = []
         self._parts_left, self._bytes_left = limits
         self._texts: dict[int, tuple[str, Any]] = {}  # by id; the entry keeps the id in use
         self._deep: list[Any] = []
@@ -193,6 +195,8 @@ class _Reader:
             return self._members(value, singly), self._text(rest, singly)
         if kind is FunctionType:
             self.code.append(value)
+        elif is_generator(kind):
+            self.generators.append(value)
         if arrays := arrays_of(value):
             return [(each.shape, str(each.dtype), self._elements(each)) for each in arrays]
         if (parts := parts_of(value)) is not None:
