@@ -130,6 +130,39 @@ class Private(executor_rig.PrivateTest):
         self.assertEqual(len(self.warned()), 1)
         self.assertTrue(self.warned("config.LIMIT"))
 
+    def test_a_process_fills_its_own_list_although_the_program_has(self):
+        lazy = self.module("lazy", """
+            import csv
+            DONE, WORDS = set(), []
+            def load(): WORDS.extend("ab")
+            def read(name="semicolon"):
+                if name not in DONE:
+                    csv.register_dialect(name, delimiter=";")
+                    DONE.add(name)
+                return WORDS, name in csv.list_dialects()""")
+        lazy.load(), lazy.read()
+        self.assert_right(self.executor(1, initializer=lazy.load), lazy.read)
+
+    def test_the_initializer_keeps_a_value_that_equals_the_literal(self):
+        self.config.LIMIT = 2
+        pool = self.executor(1, initializer=self.config.set_limit, initargs=[1])
+        self.assertEqual(call(pool, self.config.read)[0], 1)
+
+    def test_warns_of_an_assignment_between_the_items_of_a_map(self):
+        config, pool = self.config, self.executor(1)
+        config.LIMIT = 5
+        self.assertEqual(values(pool, config.read, (n for n in range(9))), [config.read()] * 9)
+        self.assertEqual(self.warned(), [])
+        values(pool, config.read, (0 for config.LIMIT in (1, 2, 3)))
+        self.assertTrue(self.warned("config.LIMIT", "submit()"))
+
+    def test_an_invalid_escape_in_the_source_does_not_stop_a_value(self):
+        old = self.module("old", "N = 1\ndef read(): return N, '\\d'")
+        self._warnings.clear()
+        warnings.simplefilter("error")
+        old.N = 2
+        self.assert_right(self.executor(1), old.read)
+
     def test_a_program_may_try_its_function_first(self):
         tried = self.module("tried", """
             import functools

@@ -11,7 +11,7 @@ from typing import Any, Callable, Iterable, Iterator
 from .dependents import Parent, check_parents
 from .notices import warn_caller
 from .schedule import Calls, Job
-from .surroundings import Observer
+from .surroundings import Observer, reassigned
 from .values import settings
 from .values.blobs import Blob
 from .values.snapshots import (BLOB_BYTES_MIN, NUMBERS, ClientFreezer, Found, Recipe, Snapshot,
@@ -47,6 +47,7 @@ class ItemReader:
         self._job = job
         self._freezer, self._with_tokens = freezer, with_tokens
         self._observer = observer
+        self._message = b""  # the surroundings of the last calls
         self._settings = settings.of_program()
         self._watches_settings = not self._is_at_hand
         self._send = send
@@ -116,6 +117,14 @@ class ItemReader:
                         "calls have the value from the start of the map. Change it before the map, "
                         "or call submit() for each item")
 
+    def _check_assignments(self, message: bytes) -> None:
+        """All items of a block get the values that the program has after the last of them."""
+        if self._message not in (b"", message) and (keys := reassigned(self._message, message)):
+            warn_caller(f"{'.'.join(keys[0])} has changed while a map read its items, so a call "
+                        "may get the value of a later item. Pass the value as an argument, or call "
+                        "submit() for each item")
+        self._message = message
+
     def _add(self, item: Any) -> None:
         found = self._found
         if type(item) not in (str, bytes) or (size := len(item)) >= BLOB_BYTES_MIN // 4:
@@ -164,8 +173,9 @@ class ItemReader:
                 if not self.count:
                     self._observer.before_map(self._found.code, is_detached=self.is_strict)
                 targets = range(self.count, self.count + count)
-                calls = Calls(self._job, self._unsent[:count], targets, self._item_bytes,
-                              self._observer.for_calls(self._found.code, self._settings),
+                message = self._observer.for_calls(self._found.code, self._settings)
+                self._check_assignments(message)
+                calls = Calls(self._job, self._unsent[:count], targets, self._item_bytes, message,
                               dict(self._own_classes), self._classes)
                 self._send(calls, list({**self._parents, **(parents or {})}.values()))
                 self.count += count

@@ -11,6 +11,7 @@ import contextlib
 import functools
 import importlib.util
 import sys
+import warnings
 from types import FunctionType
 from typing import Any, Iterable, Iterator
 
@@ -30,16 +31,18 @@ _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 class Choice:
     """`values` are the variables that some calls use, and `functions` is their code in modules."""
 
-    def __init__(self, values: dict[Key, Any], functions: Iterable[FunctionType]) -> None:
+    def __init__(self, values: dict[Key, Any], functions: Iterable[FunctionType],
+                 own: Iterable[Key]) -> None:
         self.assignments: plain.Assignments = {}
         self.stranded: list[Key] = []  # these were assigned, but cannot travel
         self._source_of = functools.cache(_source_of)
         found = {key: (*literal, plain.dump(value)) for key, value in values.items()
                  if (literal := self._literal_of(key))}
-        own = set(self._set_up_by(functions, {key for key in found if found[key][2] is None}))
+        unfit = {key for key in found if found[key][2] is None}
+        self.own = {*own, *self._set_up_by(functions, unfit)}  # each process sets these itself
         self.watched = [key for key in found if found[key][2]]  # a change must not go unnoticed
         for key, (origin, first, present) in found.items():
-            if present and present != first and _short(key) not in own:
+            if present and present != first and _short(key) not in self.own:
                 self.assignments[key] = origin, present
             elif present != first and "." not in key[1] and plain.is_atom(first):
                 self.stranded.append(key)
@@ -65,13 +68,13 @@ class Choice:
 
 
 class _Source:
-    def __init__(self, text: bytes = b"", path: str = "", package: str = "") -> None:
+    def __init__(self, text: bytes = b"", package: str = "") -> None:
         self.variables: dict[str, bytes | Key | None] = {}  # a literal, an alias, or anything else
         # These have the names of variables by the name of a function.
         self.assigned_by: dict[str, set[str]] = collections.defaultdict(set)
         self.changed_by: dict[str, set[str]] = collections.defaultdict(set)  # in any way
         self._package = package
-        tree = ast.parse(text, path)
+        tree = _tree_of(text) if text else ast.Module([], [])
         for node in ast.walk(tree):
             if isinstance(node, _FUNCTIONS):
                 self._add_function(node.name, list(ast.walk(node)))
@@ -88,6 +91,8 @@ class _Source:
                     self.assigned_by[name].add(node.attr)
                 elif isinstance(node, ast.Subscript) and isinstance(node.slice, ast.Constant):
                     self.assigned_by[name].add(_changed_by(node).rpartition(".")[2])
+            elif isinstance(node, ast.Expr):  # such as `done.add(name)`
+                self.assigned_by[name].add(_changed_by(node).rpartition(".")[2])
         self.changed_by[name].update(declared, self.assigned_by[name], (
             path.rpartition(".")[2] for path in map(_changed_by, nodes)))
 
@@ -144,8 +149,14 @@ def _source_of(name: str) -> _Source:
 def _parse(path: str, package: str, stamp: object) -> _Source:
     with contextlib.suppress(Exception), open(path, "rb") as file:  # an edit may have broken it
         if len(text := file.read(_SOURCE_BYTES_MAX)) < _SOURCE_BYTES_MAX:
-            return _Source(text, path, package)
+            return _Source(text, package)
     return _Source()
+
+
+def _tree_of(text: bytes) -> ast.Module:
+    with warnings.catch_warnings():  # the import has already reported an invalid escape
+        warnings.filterwarnings("ignore", module="<literals>")
+        return ast.parse(text, "<literals>")
 
 
 def _literal(value: ast.expr) -> bytes | None:

@@ -72,7 +72,8 @@ class Reach:
     `large` has the large variables of earlier searches, and receives those of this one.
     """
 
-    def __init__(self, roots: Iterable[Any], large: dict[Key, Variable]) -> None:
+    def __init__(self, roots: Iterable[Any], large: dict[Key, Variable],
+                 of_initializer: Iterable[Key] = ()) -> None:
         self.roots = list(roots)  # their ids are the key of this object
         self.message: tuple[object, object, bytes] = None, None, b""  # a cache for the owner
         self.used_at = 0.0  # the owner notes the time of each call
@@ -82,7 +83,8 @@ class Reach:
         self.unread = [key for key, each in variables.items() if each.first.checksum is None]
         self.fingerprints = {**dict.fromkeys(search.inherited), **dict(_fingerprints_of(variables))}
         self._budget = Budget()
-        self.choice = Choice({key: each.value for key, each in variables.items()}, search.functions)
+        self.choice = Choice({key: each.value for key, each in variables.items()}, search.functions,
+                             of_initializer)
         watched = {key: variables[key].value for key in self.choice.watched
                    if variables[key].can_change}
         self._plain = list(watched.values())

@@ -65,6 +65,7 @@ class Observer:
         self._retired: collections.deque[Reach] = collections.deque(maxlen=_REACHES_MAX)
         self._large: dict[Key, Variable] = {}
         self._warned: set[Key] = set()
+        self._of_initializer: set[Key] = set()
         self._first_argv = list(sys.argv)
         self._budgets = Budget(), Budget()
         self._due = self._pause = self._asked_at = 0.0
@@ -72,9 +73,11 @@ class Observer:
 
     def for_initializer(self, code: dict[int, Any], values: settings.Settings) -> bytes:
         """A process may start after an edit, so these surroundings name no versions."""
+        choice = Reach(code.values(), self._large).choice
+        self._of_initializer = choice.own
         return pickle.dumps(tuple(self._state._replace(
             files={}, settings=values, argv=list(map(str, self._first_argv)),
-            assignments=Reach(code.values(), self._large).choice.assignments)))
+            assignments=choice.assignments)))
 
     def for_calls(self, code: dict[int, Any], values: settings.Settings | None = None) -> bytes:
         """Returns the message for calls that use this code. Equal messages are mostly identical.
@@ -180,7 +183,7 @@ class Observer:
     def _add_reach(self, key: tuple[int, ...], code: dict[int, Any]) -> Reach:
         if len(self._reaches) >= _REACHES_MAX:
             self._retire()
-        reach = Reach(code.values(), self._large)
+        reach = Reach(code.values(), self._large, self._of_initializer)
         for each in reach.unread:
             self._warn(each, "is too large to check for changes, or a thread is changing it")
         self._reaches[key] = reach
@@ -232,6 +235,13 @@ class Observer:
             warn_caller(f"{changed[0]} has changed since the executor sent it, and the calls get "
                         "its earlier version. Make a new Executor to send it again")
             self._sent = {}
+
+
+def reassigned(earlier: bytes, later: bytes) -> list[Key]:
+    """Returns the variables that two messages use, and to which they assign different values."""
+    old, new = (Surroundings(*pickle.loads(each)) for each in (earlier, later))
+    return [key for key in old.fingerprints
+            if key in new.fingerprints and old.assignments.get(key) != new.assignments.get(key)]
 
 
 def _checksums_of(names: list[str]) -> dict[str, int]:
