@@ -1,7 +1,7 @@
 # The commands that operate a batch, beside a real cluster.
 file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
 if(FANMILL_SANITIZE)
-  set(tests grants_test.py pipeline_test.py sharing_options_test.py)
+  set(tests driver_test.py grants_test.py pipeline_test.py sharing_options_test.py)
 endif()
 foreach(test IN LISTS tests)
   get_filename_component(name ${test} NAME_WE)
