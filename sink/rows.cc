@@ -72,7 +72,10 @@ void Ledger::OnPart(Instant now, const Wire& wire, Outbox& outbox) {
 // R76. An epoch is for ever, so it is believed only of whom the controller welcomed.
 bool Ledger::Admits(const pb::Envelope& envelope, Instant now, Outbox& outbox) {
   const uint64_t ventilator_epoch = envelope.epoch();
-  if (envelope.cluster() == 0 || ventilator_epoch < ventilator_epoch_) {
+  // The controller may yet refuse this sink, whose results would then be lost.
+  const bool may_be_stranger =
+      member_.identity().cluster == 0 && ventilator_epoch != ventilator_epoch_;
+  if (envelope.cluster() == 0 || ventilator_epoch < ventilator_epoch_ || may_be_stranger) {
     Count("R76");
     return false;
   }

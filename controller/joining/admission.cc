@@ -80,16 +80,33 @@ void Admission::OnRoleHello(Instant now, PeerId from, const Wire& wire, Outbox& 
       role == pb::VENTILATOR ? state_.members.ventilator() : state_.members.sink();
   if (before != nullptr && envelope.epoch() < before->incarnation) {
     state_.Count("R14");
-    return Refuse(
-        from,
-        absl::StrCat(
-            "a newer instance of ", the_role, " has joined (start ", StartsOf(before->incarnation),
-            ", this is start ", StartsOf(envelope.epoch()),
-            "); stop this one. If its state is a restored copy, correct the clock of its machine"),
-        outbox);
+    return Refuse(from,
+                  absl::StrCat("a newer instance of ", the_role,
+                               " has joined; stop this one. If its state is a restored copy, "
+                               "correct the clock of its machine"),
+                  outbox);
+  }
+  if (before != nullptr && before->live() && envelope.epoch() != before->incarnation &&
+      StartsOf(envelope.epoch()) <= StartsOf(before->incarnation) &&
+      !Same(before->hello.endpoints(), hello.endpoints())) {
+    return OnRival(now, from, envelope.epoch(), *before, outbox);
   }
   Join(now, envelope, Trimmed(hello), outbox);
   Welcome(now, from, role, 0, outbox);
+}
+
+// The rival repeats its Hello, and joins if the present server falls silent.
+void Admission::OnRival(Instant now, PeerId from, uint64_t epoch, const Member& present,
+                        Outbox& outbox) {
+  Rival& rival = rivals_[present.role];
+  if (rival.epoch != epoch) rival = {epoch, now};
+  if (present.heard < rival.since + state_.options.lease) return;
+  state_.Count("R14");
+  Refuse(from,
+         absl::StrCat(MemberName(present),
+                      " of this cluster still runs, and this one has an older copy of its state. "
+                      "To restore that copy, stop the running one first"),
+         outbox);
 }
 
 // R15

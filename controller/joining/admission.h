@@ -4,6 +4,7 @@
 #define FANMILL_CONTROLLER_JOINING_ADMISSION_H_
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "controller/batch/batch_starts.h"
@@ -36,6 +37,13 @@ class Admission {
   Duration HeartbeatEvery(pb::Role role) const;
 
  private:
+  // A server that has started from an older copy of the present one's state. R217
+  struct Rival {
+    uint64_t epoch = 0;
+    Instant since;
+  };
+
+  void OnRival(Instant now, PeerId from, uint64_t epoch, const Member& present, Outbox& outbox);
   void OnRoleHello(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnWorkerHello(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox);
   Member& Join(Instant now, const pb::Envelope& envelope, pb::Hello hello, Outbox& outbox);
@@ -57,6 +65,7 @@ class Admission {
   BatchUpdates& updates_;
   Shutdowns& shutdowns_;
   WorkerReceipts& receipts_;
+  std::map<pb::Role, Rival> rivals_;
 };
 
 }  // namespace fanmill::control

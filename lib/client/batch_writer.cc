@@ -138,9 +138,9 @@ struct BatchWriter::State {
     OnHeard();
     if (!appended.error().empty()) return absl::FailedPreconditionError(appended.error());
     if (appended.tasks() < queue.durable()) {
-      return absl::DataLossError(absl::StrCat("the ventilator has lost saved tasks of batch ",
-                                              batch, ": it had ", queue.durable(), " and now has ",
-                                              appended.tasks(), ". Check its disk for errors"));
+      return absl::DataLossError(absl::StrCat(
+          "the ventilator has lost saved tasks of batch ", batch, ": it had ", queue.durable(),
+          " and now has ", appended.tasks(), ". Unless its state was restored, check its disk"));
     }
     queue.Apply(appended);
     sealed = sealed || appended.sealed();

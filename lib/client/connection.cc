@@ -124,6 +124,12 @@ absl::Status Connection::MindSilence(Channel channel) {
   if (channel != Channel::kControl) {
     const absl::Status found = LookUp({channel}, kLookUpAgainPatience);
     if (absl::IsCancelled(found)) return found;
+    if (!found.ok() && Now() > After(replaced_at_, options_.patience)) {  // R3
+      return absl::FailedPreconditionError(
+          absl::StrCat("the controller at ", options_.controller,
+                       " has returned with an empty state, and has no ", WhoAnswers(channel),
+                       ". Restart it with its previous --state"));
+    }
   }
   conversation.dealer.reset();
   return absl::OkStatus();
@@ -337,6 +343,7 @@ absl::StatusOr<v1::CommandReply> Connection::CommandFor(Duration patience, v1::C
         return reply.has_command_reply() && reply.command_reply().request() == request;
       });
   if (!answer.ok()) return answer.status();
+  if (self_.cluster != 0 && self_.cluster != answer->cluster()) replaced_at_ = Now();
   self_.cluster = answer->cluster();
   if (const uint32_t batch = envelope.command().batch(); !known().Learn(batch, answer->stamp()))
     return BatchIsLost(batch);
@@ -346,7 +353,10 @@ absl::StatusOr<v1::CommandReply> Connection::CommandFor(Duration patience, v1::C
   if (reply.no_such_batch()) return absl::NotFoundError(reply.error());
   const bool has_phase = !reply.batches().empty() && reply.batches(0).only_phase();  // R159
   if (!reply.error().empty() && !has_phase) return absl::FailedPreconditionError(reply.error());
-  if (reply.state().has_ventilator() && reply.state().has_sink()) revision_ = reply.revision();
+  if (reply.state().has_ventilator() && reply.state().has_sink()) {
+    revision_ = reply.revision();
+    replaced_at_ = kNever;
+  }
   return std::move(*answer->mutable_command_reply());
 }
 

@@ -104,6 +104,7 @@ class Connection {
   std::unique_ptr<Ear> ear_;  // null: does not listen
   bool shutdown_heard_ = false;
   std::optional<uint32_t> revision_;
+  Instant replaced_at_ = kNever;  // when another cluster replied, until its servers have joined
   uint64_t request_ = 0;
 };
 

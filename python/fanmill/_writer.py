@@ -142,7 +142,8 @@ class Writer:
             return
         if reply.tasks < self.durable:
             raise Error(f"the ventilator has lost saved tasks of batch {self.batch}: it had "
-                        f"{self.durable} and now has {reply.tasks}. Check its disk for errors")
+                        f"{self.durable} and now has {reply.tasks}. Unless its state was "
+                        "restored, check its disk")
         if reply.tasks > self.durable:
             self._contact = time.monotonic()
         self.durable, self._room, self.is_sealed = reply.tasks, reply.room_bytes, reply.sealed

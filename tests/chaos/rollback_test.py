@@ -199,6 +199,15 @@ class Clients(Rig):
             os.remove(f"{self.copy}/{name}/identity")
         await self.check_waiting_clients(without_journals(self.copy))
 
+    async def test_a_reader_names_a_controller_with_an_empty_state(self):
+        await self.fanmill("submit", "--hold", "echo", ":::", "a")
+        command = await self.start(f"{BIN}/fanmill", "results", "1")
+        self.assertIn(b"held", await command.stdout.readline())
+        os.remove(f"{self.copy}/controller/identity")
+        await restart(self.cluster, ["controller"], without_journals(self.copy))
+        self.assertIn("an empty state", await self.rest_of(command))
+        self.assertEqual(command.returncode, 5)
+
 
 class Pipelines(Rig):
     async def check_driver(self, first, then):

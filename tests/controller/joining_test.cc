@@ -1,6 +1,7 @@
 // Hello, Heartbeat, membership.
 #include <map>
 
+#include "lib/core/epoch.h"
 #include "lib/core/limits.h"
 #include "tests/controller/fixture.h"
 
@@ -173,6 +174,21 @@ TEST_F(JoiningTest, AHigherEpochReplacesTheLowerWhichIsRefusedThen) {  // R14
   Give(1, Beat(pb::VENTILATOR, 1));
   EXPECT_TRUE(heard_.unknown());
   EXPECT_EQ(State().ventilator_epoch(), 2u);
+}
+
+TEST_F(JoiningTest, AnOlderCopyReplacesOnlyASilentServer) {  // R217
+  Assemble(0);
+  pb::Envelope copy = Hello(pb::VENTILATOR, EpochAt(7, 1));
+  copy.mutable_hello()->mutable_endpoints()->set_lease("tcp://elsewhere:1");
+  EXPECT_EQ(Give(6, copy), Lines{});
+  for (int second = 0; second < 60; ++second) {
+    Wait(Seconds(1));
+    VentilatorBeats();
+  }
+  EXPECT_EQ(Give(6, copy), (Lines{"6 Refused"}));
+  Wait(Seconds(60));
+  Give(6, copy);
+  EXPECT_EQ(State().ventilator_epoch(), EpochAt(7, 1));
 }
 
 TEST_F(JoiningTest, RefusesARoleThatNobodyCouldReach) {

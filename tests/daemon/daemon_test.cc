@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/core/epoch.h"
 #include "tests/net/script_node.h"
 #include "tests/os/temp_dir.h"
 
@@ -129,7 +130,7 @@ TEST(Daemon, IntroducesItsNode) {
   const TempDir dir;
   const auto daemon = *Daemon::Start(FlagsIn(dir));
   daemon->Introduce(options);
-  EXPECT_EQ(options.epoch, 1u);
+  EXPECT_EQ(StartsOf(options.epoch), 1u);
   EXPECT_EQ(options.directory, daemon->state().id());
   EXPECT_EQ(options.version, Version());
   EXPECT_EQ(options.durability, v1::DURABLE_ON_DISK);

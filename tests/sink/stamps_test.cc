@@ -26,6 +26,14 @@ class LedgerStamps : public testing::Test {
   Rig rig_;
 };
 
+TEST(EmptyLedger, TakesNoBatchBeforeTheControllerAcceptsIt) {  // R217
+  Rig rig;
+  rig.Say(Channel::kResults, Opens());
+  rig.Sync();
+  EXPECT_EQ(rig.Count("R76"), 1u);
+  EXPECT_FALSE(rig.Summary().opened());
+}
+
 TEST_F(LedgerStamps, CountOnlyTheResultsOfTheOpenedBatch) {  // R213
   Send(Channel::kResults, Oks(0, 1), kLost);
   Send(Channel::kResults, Oks(1, 2), kOwn);

@@ -188,4 +188,11 @@ std::optional<pb::AttemptFailure> Troubles::Verdict(uint32_t batch, uint64_t tas
   return std::nullopt;
 }
 
+bool Troubles::HasAnyVerdict(const RangeSet& tasks) const {
+  return std::ranges::any_of(tasks.ranges(), [this](const auto& range) {
+    return std::any_of(of_.lower_bound(range.first), of_.lower_bound(range.second),
+                       [this](const auto& each) { return Verdict(0, each.first).has_value(); });
+  });
+}
+
 }  // namespace fanmill::ventilator

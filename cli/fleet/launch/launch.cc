@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/client/await.h"
 #include "lib/core/count_text.h"
@@ -245,7 +246,12 @@ std::optional<Problem> Launch::EndedPart() const {
   for (const RecordedProcess& process : record_.processes()) {
     if (process.Runs()) continue;
     const std::string log = record_.LogOf(process.name);
-    const std::string last = LastLines(log, 1);
+    std::string last = LastLines(log, 1);
+    // An orderly exit logs its reason first, and then its code.
+    if (absl::StrContains(last, "event=left")) {
+      last = LastLines(log, 2);
+      last = last.substr(0, last.find('\n'));
+    }
     return Problem{
         "part_ended", process.name + " exited unexpectedly",
         absl::StrCat("its log is ", log, last.empty() ? "" : ". The last line is: ", last)};
