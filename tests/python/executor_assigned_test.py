@@ -50,6 +50,33 @@ class Private(executor_rig.PrivateTest):
         pool.shutdown()
         self.assertEqual(self.warned(), [])
 
+    def test_the_value_of_the_program_replaces_that_of_an_earlier_call(self):
+        pool, self.config.LIMIT = self.executor(1), 2
+        self.assert_right(pool, self.config.read)
+        call(pool, self.config.set_limit, 7)
+        self.assert_right(pool, self.config.read)
+
+    def test_warns_of_a_cache_that_is_older_than_a_variable(self):
+        own, pool = self.module("own", """
+            import functools
+            N, MEMO = 1, {}
+            cached = functools.cache(lambda: N)
+            def by_function(): return cached()
+            def by_dict(): return MEMO.setdefault(0, N)
+            def direct(): return N"""), self.executor(1)
+        warnings.simplefilter("error", RuntimeWarning)
+        own.N = 2
+        self.assertEqual([call(pool, own.by_function), call(pool, own.by_dict)], [2, 2])
+        own.N = 3
+        self.assertEqual(call(pool, own.direct), 3)
+        self.assertRaisesRegex(RuntimeWarning, "own.N, but own.cached", call, pool, own.by_function)
+        self.assertRaisesRegex(RuntimeWarning, "own.N, but own.MEMO", call, pool, own.by_dict)
+
+    def test_a_container_stays_the_default_of_an_argument(self):
+        own = self.module("own", "SEEN = {}\ndef note(n, seen=SEEN): seen[n] = n; return SEEN[n]")
+        own.note(0)
+        self.assertEqual(values(self.executor(1), own.note, [1, 2]), [1, 2])
+
     def test_sends_each_kind_of_plain_value(self):
         pool = self.executor(1)
         for self.config.LIMIT in (None, {"a", "b"}, pathlib.Path("a"), numpy.float32(2), range(3),

@@ -42,33 +42,32 @@ class Seeds(executor_rig.PrivateTest):
     def in_new_processes(self, function, **options):
         return values(self.executor(2, max_tasks_per_child=1, **options), function, range(3))
 
-    def assert_all_differ(self, draws):
-        self.assertEqual([len(set(each)) for each in zip(*draws)], [len(draws)] * len(draws[0]))
-        self.assertEqual(self.warned(), [])
+    def assert_repeats_loudly(self, function):
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always")
+            self.assertEqual(len(set(self.in_new_processes(function))), 1)
+        self.assertIn("same numbers", str([each.message for each in caught]))
 
-    def test_a_seed_in_a_module_does_not_repeat_the_draws(self):
+    def test_warns_if_a_seed_in_a_module_repeats_the_draws(self):
         self.write("site-packages/installed.py", SIM)
         sys.path.append(f"{self.home}/site-packages")
-        self.assert_all_differ([
-            *self.in_new_processes(self.module("sim", SIM).draw),
-            *self.in_new_processes(lambda _: __import__("installed").draw())])
+        sim = self.module("sim", SIM)
+        self.assert_repeats_loudly(lambda n: sim.numpy.random.random(n + 1)[0])
+        self.assert_repeats_loudly(lambda n: (sim.random.gauss(0, 1), random.seed(n)))
+        self.assert_repeats_loudly(lambda _: __import__("installed").draw())
 
     def test_a_call_keeps_its_own_seed(self):
         sim = self.module("sim", SIM)
-        self.assertEqual(self.in_new_processes(lambda _: sim.seeded(42)), [sim.seeded(42)] * 3)
-
-        def imports_later(seed):
-            random.seed(seed)
-            return __import__("sim").draw()[0]
-        self.assertEqual(self.in_new_processes(imports_later), list(map(imports_later, range(3))))
+        self.assertEqual(self.in_new_processes(lambda _: (sim.seeded(42), random.seed)),
+                         [(sim.seeded(42), random.seed)] * 3)
         self.assertEqual(self.warned(), [])
 
     def test_later_imports_and_the_initializer_continue_the_seed_of_an_import(self):
         sim = self.module("sim", "import random\nrandom.seed(1)\nW = []\n"
                                  "def prepare(): W.append(random.random())")
         data = self.module("data", "import random\nX = random.random()")
-        self.assertEqual(self.in_new_processes(
-            lambda _: sim.random.random() and __import__("data").X), [data.X] * 3)
+        self.assertEqual(self.in_new_processes(lambda _: sim and __import__("data").X),
+                         [data.X] * 3)
         self.assertEqual(self.in_new_processes(lambda _: sim.W, initializer=sim.prepare),
                          [[data.X]] * 3)
         self.assertEqual(self.warned(), [])
@@ -116,16 +115,16 @@ class Seeds(executor_rig.PrivateTest):
             self.assertTrue(self.warned("same numbers"), function)
 
     @needs("torch")
-    def test_pytorch_has_other_draws_unless_a_call_sets_its_seed(self):
+    def test_pytorch_warns_unless_a_call_sets_its_seed(self):
         net = self.module("net", """
             import torch
             torch.manual_seed(0)
-            def draw(_):
-                return torch.rand(2).tolist(), torch.manual_seed(0) and torch.rand(1).item()
+            def draw(_): return torch.rand(1).item()
+            def seeded(_): return torch.manual_seed(0) and draw(0)
             """)
-        free, seeded = zip(*self.in_new_processes(net.draw))
-        self.assert_all_differ(free)
-        self.assertEqual(set(seeded), {net.draw(0)[1]})
+        self.assertEqual(self.in_new_processes(net.seeded), [net.seeded(0)] * 3)
+        self.assertEqual(self.warned(), [])
+        self.assert_repeats_loudly(net.draw)
 
 
 if __name__ == "__main__":

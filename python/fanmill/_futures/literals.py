@@ -107,10 +107,12 @@ class _Source:
                     self._bind(prefix + (alias.asname or alias.name), (home, alias.name))
             elif isinstance(each, (ast.Assign, ast.AnnAssign)) and each.value:
                 self._add_effects(each.value, prefix)
+                self._drop_shared([each.value, *getattr(each.value, "args", ())])
                 for target in each.targets if isinstance(each, ast.Assign) else [each.target]:
                     self._add_assignment(target, each.value, prefix)
-            elif not isinstance(each, _FUNCTIONS) and not (
-                    isinstance(each, ast.If) and ast.unparse(each.test) == _MAIN_GUARD):
+            elif isinstance(each, _FUNCTIONS):
+                self._drop_shared([*each.args.defaults, *each.args.kw_defaults])
+            elif not (isinstance(each, ast.If) and ast.unparse(each.test) == _MAIN_GUARD):
                 self._add_effects(each, prefix)
 
     def _add_assignment(self, target: ast.expr, value: ast.expr, prefix: str) -> None:
@@ -133,6 +135,12 @@ class _Source:
             elif isinstance(node, ast.alias):
                 names = self.variables if node.name == "*" else [node.asname or node.name]
             self.variables.update(dict.fromkeys(names))
+
+    def _drop_shared(self, nodes: Iterable[ast.AST | None]) -> None:
+        """Another object may hold a container that these nodes name, and would keep the old one."""
+        for name in (node.id for node in nodes if isinstance(node, ast.Name)):
+            if isinstance(found := self.variables.get(name), bytes) and not plain.is_atom(found):
+                self.variables[name] = None
 
     def _bind(self, path: str, value: bytes | Key | None) -> None:
         self.variables[path] = None if path in self.variables else value

@@ -90,7 +90,6 @@ class Pack(NamedTuple):
     style: int
     items: list[Any]  # a tuple among them is a snapshot
     retries: int | None  # None: a client repeats the failed and the remaining calls
-    is_first: bool  # of the whole program
 
 
 class Answer(NamedTuple):

@@ -1,7 +1,6 @@
 """Gives the packs of a Backlog to the Writer of the batch, with the files that they need."""
 from __future__ import annotations
 
-import itertools
 import pickle
 import time
 from typing import Any, Iterator
@@ -28,15 +27,13 @@ _INLINE_WEIGHT = 16  # the ventilator has far less space for values than the sin
 # Calls of unknown speed go ahead singly, which wastes time if they turn out to be quick.
 _BLIND_PACKS_PER_S = 8000  # after the time that a process needs to start
 _START_S = 0.3
-_numbers = itertools.count()
 
 
 def pack_bytes(calls: Calls, retries: int | None = None) -> bytes:
-    """A detached pack is never the first, because `fanmill retry` may run it in another process."""
-    job, is_first = calls.job, retries is None and next(_numbers) == 0
+    job = calls.job
     return pickle.dumps(tuple(Pack(job.number, job.function, job.is_constant, calls.classes,
                                    calls.parents, calls.surroundings, int(job.style), calls.items,
-                                   retries, is_first)), 5)
+                                   retries)), 5)
 
 
 def move_function_to_file(job: Job, folder: BlobFolder) -> None:

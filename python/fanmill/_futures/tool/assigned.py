@@ -2,12 +2,16 @@
 from __future__ import annotations
 
 import contextlib
+import functools
+import itertools
 import pickle
 import sys
-from typing import Any, Iterable, Iterator, NamedTuple
+from typing import AbstractSet, Any, Iterable, Iterator, NamedTuple
 
 from ..values import plain
 from ..values.modules import MISSING, Key, value_of
+
+_CACHED: Any = type(functools.cache(int))
 
 
 class _Applied(NamedTuple):
@@ -21,18 +25,40 @@ class Assigned:
 
     def __init__(self, first: plain.Assignments) -> None:
         self.applied: dict[Key, _Applied] = {}
+        self.warnings: list[str] = []
         self._wanted = dict(first)
+        self._caches: set[Key] = set()  # variables that calls may fill
+        self._outdated: set[tuple[Key, Key]] = set()  # a changed variable, and an older cache
         self._of_initializer: set[Key] = set()
         self._before_initializer: dict[Key, bytes | None] = {}
         self._is_lifted = False
 
-    def follow(self, new: plain.Assignments, used: Iterable[Key]) -> None:
+    def on_variable(self, key: Key, value: Any) -> None:
+        if _is_empty(value) or type(value) is _CACHED:
+            self._caches.add(key)
+
+    def follow(self, new: plain.Assignments, used: AbstractSet[Key], has_run: bool) -> None:
         """A used variable without an assignment gets the value of its import again."""
+        changed = {key for key in used - self._of_initializer
+                   if self._wanted.get(key) != new.get(key) and value_of(key) is not MISSING}
         for key in self._wanted.keys() & used:
-            if self._wanted.pop(key) != new.get(key) and key in self.applied:
+            del self._wanted[key]
+            if key in self.applied and (
+                    key in changed or value_of(key) is not self.applied[key].value):
                 _assign(key, self.applied.pop(key).replaced)
+        if has_run and changed:
+            filled = set(filter(self._is_filled, self._caches - self._of_initializer))
+            self._outdated.update(itertools.product(changed - filled, filled - changed))
+        self.warnings = [_warning(*pair) for pair in self._outdated if used >= set(pair)]
         self._wanted.update(new)
         self.apply()
+
+    def _is_filled(self, key: Key) -> bool:
+        """Returns True if the calls have stored something in this variable."""
+        value = value_of(key)
+        if key in self.applied:
+            return plain.dump(value) != self.applied[key].sent[1]
+        return not _is_empty(value)
 
     def apply(self) -> None:
         """Skips the variables of modules that no call has imported yet."""
@@ -79,3 +105,15 @@ def _assign(key: Key, value: Any) -> None:
     owner = value_of((key[0], path)) if path else sys.modules.get(key[0], MISSING)
     if owner is not MISSING and value is not MISSING:  # a call may have deleted either
         setattr(owner, name, value)
+
+
+def _is_empty(value: Any) -> bool:
+    if type(value) is _CACHED:
+        return not value.cache_info().currsize
+    return value is None or issubclass(type(value), (dict, list, set)) and not value
+
+
+def _warning(changed: Key, cache: Key) -> str:
+    return (f"the program has changed {'.'.join(changed)}, but {'.'.join(cache)} still has what "
+            "earlier calls have stored there. Make a new executor for each value, or pass the "
+            "value as an argument")

@@ -145,6 +145,16 @@ class Imports:
         self._imports[name] = _Import(path, expected, stamp, {})
         return self._imports[name], source
 
+    def watch(self, key: Key, value: Any, inner_generators: Sequence[Any]) -> None:
+        """Begins to watch a variable, after the import of its module."""
+        self._assigned.on_variable(key, value)
+        name = ".".join(key)
+        if generators.is_generator(type(value)):
+            generators.watch_variable(name, value)
+        for at, each in enumerate(inner_generators[:_INNER_GENERATORS_MAX]):
+            if each is not value and not self._seeds.watches(each):
+                generators.watch_seed(f"{name} {at}", each)
+
     def running(self, name: str) -> contextlib.AbstractContextManager[None]:
         return self._settings.setting_up(is_repeat=name in self._expected)
 
@@ -153,7 +163,7 @@ class Imports:
         vars(loader).pop("exec_module", None)
         is_initializing = self._is_initializing and type(loader) is _Loader
         is_repeat = is_initializing or name in self._expected
-        with self._seeds.importing(name, is_repeat), self._assigned.importing(is_repeat):
+        with self._seeds.importing(name), self._assigned.importing(is_repeat):
             loader.exec_module(module)
             self._seeds.on_imported(name)
         self._settings.on_imported(name)
@@ -201,11 +211,7 @@ class _Loader(importlib.machinery.SourceFileLoader):
             limits = FULL if self._imports.is_used(self.name, path) else BRIEF
             with contextlib.suppress(Exception):  # an odd value must not fail the import
                 record.fingerprints[path], _, _, inner = fingerprint(value, module, limits)
-                if generators.is_generator(type(value)):
-                    generators.watch_variable(f"{self.name}.{path}", value)
-                for at, each in enumerate(inner[:_INNER_GENERATORS_MAX]):
-                    if each is not value and not seeds.is_global(each):
-                        generators.watch_seed(f"{self.name}.{path} {at}", each)
+                self._imports.watch((self.name, path), value, inner)
 
 
 def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:

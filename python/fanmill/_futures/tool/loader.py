@@ -55,7 +55,7 @@ class Loader:
         spaces = list(self._spaces(modules))
         before = [{name: (value, self._mark(value)) for name, value in names.items()}
                   for _, names in spaces]
-        with settings.setting_up(is_repeat=False), seeds.initializing():
+        with settings.setting_up(is_repeat=False), seeds.setting_up():
             function(*arguments)
         for (owner, names), old in zip(spaces, before):
             for name, value in list(names.items()):

@@ -185,11 +185,12 @@ class _Runner:
         else:
             answer = self._run(pack)
             self._loader.after_pack(len(message))
-        warnings = [*self._imports.warnings(), *self._process.warnings,
+        warnings = [*self._imports.warnings(), *self._process.warnings, *self._assigned.warnings,
                     *self._process.settings.refusals.values(), *set(self._loader.warnings)]
         self._loader.warnings.clear()
         chunks, large = buffers.dump((
-            *answer[:5], self.printer.take(), warnings, generators.take_draws(),
+            *answer[:5], self.printer.take(), warnings,
+            [*generators.take_draws(), *self._seeds.take_draws()],
             self._imports.take_packages(), answer.is_broken))
         if answer.errors and pack.retries is not None:
             self._fail(answer, b"".join(chunks))
@@ -213,10 +214,9 @@ class _Runner:
             surroundings = Surroundings(*pickle.loads(pack.surroundings))
             self._process.follow(surroundings)
             self._imports.expect(surroundings)
-            self._assigned.follow(surroundings.assignments, surroundings.fingerprints)
+            self._assigned.follow(surroundings.assignments, surroundings.fingerprints.keys(),
+                                  has_run=not self._is_new)
             self._loader.keep_only(surroundings.kept)
-        if pack.is_first:
-            self._seeds.become_first()
         self._process.settings.before_calls()
         if pack.retries is not None:
             answer = self._calls.run_all(pack, pack.retries)

@@ -1,13 +1,13 @@
-"""Keeps a seed at the top of a module from giving the same numbers to the calls of all processes.
+"""Finds the calls that draw from a seed of an import or of the initializer.
 
-Each process repeats the import, and with it the seed. The imports therefore have a sequence of
-their own, which is equal in all processes. Only the program's first process continues it in its
-calls, as a plain loop does.
+Each process repeats that seed, and with it the numbers. A call that sets the same seed leaves the
+same state, so only a hook in the library can distinguish the two.
 """
 from __future__ import annotations
 
 import contextlib
-import pickle
+import functools
+import operator
 import sys
 import threading
 from typing import Any, Callable, Iterator, NamedTuple
@@ -15,115 +15,108 @@ from typing import Any, Callable, Iterator, NamedTuple
 from ..values import generators
 
 
-class _Global(NamedTuple):
-    """The generator behind the functions of a library."""
-
-    generator: Any
-    read: Callable[[], Any]
-    write: Callable[[Any], object]
-    reseed: Callable[[], object]  # from the operating system
-    mark: Callable[[], object]  # a seed changes it
+class _Library(NamedTuple):
+    generator: str  # an attribute of the library's module
+    # This function of this module runs before each seed.
+    module: str
+    function: str
 
 
-LIBRARIES: dict[str, Callable[[Any], _Global]] = {
-    "random": lambda module: _Global(module.random.__self__, module.getstate, module.setstate,
-                                     module.seed, module.getstate),
-    "numpy.random": lambda module: _Global(
-        module.random.__self__, lambda: module.get_state(legacy=False), module.set_state,
-        module.seed, lambda: pickle.dumps(module.get_state(legacy=False))),
-    # PyTorch imports modules while it traces a model, and would record a look at the whole state.
-    "torch": lambda module: _Global(
-        module.default_generator, module.get_rng_state, module.set_rng_state,
-        module.default_generator.seed, module.initial_seed)}
+LIBRARIES = {
+    "random": _Library("random.__self__", "random", "seed"),
+    "numpy.random": _Library("random.__self__", "numpy.random", "seed"),
+    # PyTorch's compilers recognise manual_seed() by its identity. It calls this even without a GPU.
+    "torch": _Library("default_generator", "torch.cuda", "manual_seed_all")}
 
 
-def is_global(generator: Any) -> bool:
-    return any(find(sys.modules[name]).generator is generator
-               for name, find in LIBRARIES.items() if name in sys.modules)
-
-
-class _Sequence:
-    """Switches one generator between the state of the calls and that of the imports."""
+class _Watch:
+    """Watches the generator behind the functions of one library."""
 
     def __init__(self, name: str) -> None:
+        self.generator = operator.attrgetter(LIBRARIES[name].generator)(sys.modules[name])
+        self.draws: set[generators.Draw] = set()
         self._name = name
-        self._global = LIBRARIES[name](sys.modules[name])
-        self._unused = self._global.mark()  # no call has seeded the generator while it has this
-        self._of_imports: Any = None
-        self.enter()
+        self._has_new_seed = False
+        self._shared: generators.Draw | None = None  # None: the seed is this process's own
+        self._state = 0
 
-    def enter(self) -> None:
-        self._of_calls, self._is_unused = self._global.read(), self._global.mark() == self._unused
-        if self._of_imports is not None:
-            self._global.write(self._of_imports)
-        self._entered = self._global.mark()
+    def before_seed(self, is_setup: bool) -> None:
+        self._has_new_seed = is_setup
+        try:
+            if not is_setup:
+                self.after_calls()
+        finally:
+            self._shared = None
 
-    def leave(self) -> None:
-        if self._of_imports is not None or self._global.mark() != self._entered:
-            self._of_imports = self._global.read()
-            if self._is_unused:
-                self._global.reseed()
-                self._unused = self._global.mark()
-            else:
-                self._global.write(self._of_calls)
+    def after_calls(self) -> None:
+        if self._shared and self._read():
+            self.draws.add(self._shared)
 
-    def leave_initializer(self) -> None:
-        """The initializer may give each process another seed, so its state stays."""
-        if self._global.mark() == self._entered:
-            return self.leave()
-        generators.watch_seed(self._name, self._global.generator)
+    def after_setup(self) -> None:
+        if self._shared or self._has_new_seed:
+            self._read()
+            self._shared = self._shared or generators.named_draw(self._name, self._state)
+            self._has_new_seed = False
 
-    def continue_imports(self, is_repeat: bool) -> None:
-        """In a plain loop, an import of the program would not replace the seed of a call."""
-        if self._of_imports is not None and (not is_repeat or self._global.mark() == self._unused):
-            self._global.write(self._of_imports)
-            self._of_imports, self._unused = None, self._global.mark()
+    def _read(self) -> bool:
+        """Returns True if the state has changed. A trace of a model would record the reading."""
+        before = self._state
+        if self._name != "torch" or not sys.modules["torch"].jit.is_tracing():
+            self._state = generators.state_of(self.generator)
+        return self._state != before
 
 
 class Seeds:
     def __init__(self) -> None:
-        self._sequences: dict[str, _Sequence] = {}
-        self._is_first = self._is_entered = False
+        self._watches: dict[str, _Watch] = {}
+        self._is_setup = False
         for name in LIBRARIES:
             self.on_imported(name)
 
     def on_imported(self, name: str) -> None:
         with contextlib.suppress(Exception):  # it is absent, or another module has this name
-            self._sequences[name] = _Sequence(name)
+            self._watches[name] = self._hook(_Watch(name), LIBRARIES[name])
 
-    def become_first(self) -> None:
-        self._is_first = True
-        self._each(_Sequence.continue_imports, True)
+    def watches(self, generator: object) -> bool:
+        return any(each.generator is generator for each in self._watches.values())
 
     def wants(self, name: str) -> bool:
         """Returns True if importing() has to surround this import."""
-        return not self._is_entered and threading.current_thread() is threading.main_thread() and (
+        return not self._is_setup and threading.current_thread() is threading.main_thread() and (
             name.partition(".")[0] not in sys.stdlib_module_names)
 
-    @contextlib.contextmanager
-    def importing(self, name: str, is_repeat: bool) -> Iterator[None]:
-        if not self.wants(name):
-            yield
-            return
-        with self._entered(_Sequence.leave):
-            yield
-        if self._is_first:
-            self._each(_Sequence.continue_imports, is_repeat)
-
-    def initializing(self) -> contextlib.AbstractContextManager[None]:
-        return self._entered(_Sequence.leave_initializer)
+    def importing(self, name: str) -> contextlib.AbstractContextManager[None]:
+        return self.setting_up() if self.wants(name) else contextlib.nullcontext()
 
     @contextlib.contextmanager
-    def _entered(self, leave: Callable[[_Sequence], None]) -> Iterator[None]:
-        self._is_entered = True
-        self._each(_Sequence.enter)
+    def setting_up(self) -> Iterator[None]:
+        self._is_setup = True
+        self._each(_Watch.after_calls)
         try:
             yield
         finally:
-            self._each(leave)
-            self._is_entered = False
+            self._each(_Watch.after_setup)
+            self._is_setup = False
 
-    def _each(self, step: Callable[..., None], *arguments: Any) -> None:
-        for sequence in list(self._sequences.values()):
+    def take_draws(self) -> Iterator[generators.Draw]:
+        self._each(_Watch.after_calls)
+        for watch in list(self._watches.values()):
+            while watch.draws:
+                yield watch.draws.pop()
+
+    def _hook(self, watch: _Watch, library: _Library) -> _Watch:
+        original = getattr(sys.modules[library.module], library.function)
+
+        @functools.wraps(original)
+        def seed(*arguments: Any, **keywords: Any) -> Any:
+            with contextlib.suppress(Exception):
+                watch.before_seed(self._is_setup)
+            return original(*arguments, **keywords)
+        seed.__module__, seed.__qualname__ = library.module, library.function  # for pickle
+        setattr(sys.modules[library.module], library.function, seed)
+        return watch
+
+    def _each(self, step: Callable[[_Watch], None]) -> None:
+        for watch in list(self._watches.values()):
             with contextlib.suppress(Exception):  # no import may fail here
-                step(sequence, *arguments)
+                step(watch)

@@ -74,6 +74,11 @@ def watch_seed(name: str, generator: Any) -> None:
     _watch(generator, -zlib.crc32(name.encode(), state_of(generator)), _SEED)
 
 
+def named_draw(name: str, state: int) -> Draw:
+    """Returns the draw from this process's copy of a generator that each process has."""
+    return -zlib.crc32(name.encode()), state, next(_copy_numbers)
+
+
 def take_draws() -> list[Draw]:
     """Returns each copy that has changed since the last look."""
     draws, lasting = [], []
