@@ -18,6 +18,7 @@
 #include <zmq.hpp>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/epoch.h"
 #include "lib/core/limits.h"
 #include "lib/core/random.h"
 #include "lib/core/task_set.h"
@@ -198,9 +199,15 @@ TEST(InvalidResults, FailTheirTaskAndNameTheReason) {
       {"submit", "--wait", "--shell", "--", "touch " + begun + "; sleep {}"}, "1000\n");
   ASSERT_TRUE(WaitUntil([&] { return std::filesystem::exists(begun); }));
 
+  std::ifstream identity(cluster.folder() + "/state/ventilator/identity");
+  for (std::string word; identity >> word && word != "time";) continue;
+  uint64_t time = 0;
+  ASSERT_TRUE(identity >> time);
+  const uint64_t count = FirstCountOf(EpochAt(time, 1), kChunkCounterBits);  // R217
+
   pb::Envelope envelope = NewEnvelope({pb::WORKER, 1, 0});
   pb::ResultChunk& results = *envelope.mutable_results();
-  results.set_chunk(ChunkId(1, 1));  // the first of the first ventilator
+  results.set_chunk(ChunkId(1, count + 1));  // the first of the first ventilator
   results.set_batch(1);
   results.set_worker(1);
   results.mutable_tasks()->set_count(1);

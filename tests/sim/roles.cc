@@ -101,7 +101,7 @@ Process::Setup ControllerSetup(const ClusterPlan& plan, const Faults& faults) {
     options.host = "host";
     options.name = "controller";
     options.signal = Process::Endpoint(kControllerHost, Channel::kSignal);
-    options.boot = StartsOf(epoch) / 2;  // with every other start the machine starts anew
+    options.boot = StartsOf(epoch) / 2;  // The machine reboots at every second start.
     if (plan.line_width > 0) options.line_width = plan.line_width;
     if (plan.started_per_owner_max > 0) options.started_per_owner_max = plan.started_per_owner_max;
     if (plan.page_batches_max > 0) options.page_batches_max = plan.page_batches_max;
