@@ -151,10 +151,11 @@ void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& fac
     }
     if (budget > 0) AddOverdue(now, mill_, lanes_, batch.id, ask);
     ask.Remove(batch.accepted(), UINT64_MAX);  // what a worker alone knows of. R113
-    // If the overdue result of a further copy never comes, a stored failure ends its task. R189
-    facts.set_delays_finalise(facts.finalise().empty() &&
-                              (!batch.waiting.finalising().empty() ||
-                               (mill_.sink_room == 0 && batch.troubles.HasAnyVerdict(ask))));
+    // A full sink takes no result of a further copy, and would delete the stored failure. R189
+    if (mill_.sink_room == 0 && may_finalise && facts.finalise().empty()) {
+      if (const auto* failure = batch.troubles.FindSpent(ask)) *facts.add_finalise() = *failure;
+    }
+    facts.set_delays_finalise(facts.finalise().empty() && !batch.waiting.finalising().empty());
   }
   if (ask.empty()) return;
   *facts.mutable_ask() = ask.Pack(static_cast<size_t>(std::max<int64_t>(budget, 1024)));

@@ -188,7 +188,7 @@ TEST_F(JoiningTest, AnOlderCopyReplacesOnlyASilentServer) {  // R217
   EXPECT_EQ(Give(6, copy), (Lines{"6 Refused"}));
   Wait(Seconds(60));
   Give(6, copy);
-  EXPECT_EQ(State().ventilator_epoch(), EpochAt(7, 1));
+  EXPECT_EQ(welcome_.state().ventilator_epoch(), EpochAt(7, 1));
 }
 
 TEST_F(JoiningTest, RefusesARoleThatNobodyCouldReach) {

@@ -28,6 +28,7 @@ class LedgerStamps : public testing::Test {
 
 TEST(EmptyLedger, TakesNoBatchBeforeTheControllerAcceptsIt) {  // R217
   Rig rig;
+  rig.Start();
   rig.Say(Channel::kResults, Opens());
   rig.Sync();
   EXPECT_EQ(rig.Count("R76"), 1u);

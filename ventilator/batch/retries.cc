@@ -188,11 +188,13 @@ std::optional<pb::AttemptFailure> Troubles::Verdict(uint32_t batch, uint64_t tas
   return std::nullopt;
 }
 
-bool Troubles::HasAnyVerdict(const RangeSet& tasks) const {
-  return std::ranges::any_of(tasks.ranges(), [this](const auto& range) {
-    return std::any_of(of_.lower_bound(range.first), of_.lower_bound(range.second),
-                       [this](const auto& each) { return Verdict(0, each.first).has_value(); });
-  });
+const pb::AttemptFailure* Troubles::FindSpent(const RangeSet& tasks) const {
+  for (const auto& [begin, end] : tasks.ranges()) {
+    for (auto at = of_.lower_bound(begin); at != of_.end() && at->first < end; ++at) {
+      if (at->second.hopeless || at->second.failed.size() > retries_) return &at->second.last;
+    }
+  }
+  return nullptr;
 }
 
 }  // namespace fanmill::ventilator

@@ -64,7 +64,8 @@ class Troubles {
   bool IsHopeless(uint64_t task) const;    // one did so in a way that is not worth another. R107
   // What to finalise the task with, when it may not be tried again. R54, R62
   std::optional<pb::AttemptFailure> Verdict(uint32_t batch, uint64_t task) const;
-  bool HasAnyVerdict(const RangeSet& tasks) const;
+  // Returns the last failure of one of these tasks that has no retry left, or null.
+  const pb::AttemptFailure* FindSpent(const RangeSet& tasks) const;
   void Forget(uint64_t task) {
     if (!of_.empty()) of_.erase(task);
   }
