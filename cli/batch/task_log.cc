@@ -74,7 +74,7 @@ class TaskLog {
   // Returns nothing if the ventilator is silent.
   absl::StatusOr<std::optional<pb::OutputReply::State>> PrintLive() {
     if (task_.status.ended()) return pb::OutputReply::NOT_RUNNING;
-    const auto state = printer_.PrintLive();
+    auto state = printer_.PrintLive();
     if (state.ok() && follow_) state->has_value() ? outage_.OnAnswer() : outage_.OnSilence(Now());
     return state;
   }
