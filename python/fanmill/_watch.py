@@ -116,7 +116,8 @@ class Watch:
     def _has_lost_tasks(self, status: pb.CommandReply) -> bool:
         """Repeats a seal that an older manifest lacks. Cancels the batch if that fails (R215)."""
         tasks = self._connection.known.sealed.get(self.batch)
-        if tasks is None or all(each.wait_kind != pb.WAIT_SUBMITTER_GONE for each in status.batches):
+        if tasks is None or all(each.wait_kind != pb.WAIT_SUBMITTER_GONE
+                                for each in status.batches):
             return False
         with self._connection.link("ventilator") as link:
             list(link.receive())  # a reply from before the seal may still wait there

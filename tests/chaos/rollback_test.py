@@ -213,7 +213,7 @@ class Pipelines(Rig):
     async def check_driver(self, first, then):
         (self.folder / "pipeline.toml").write_text(f"""[[stage]]
             name = "make"
-            run = "(cd {self.folder}; touch began; until [ -e go ]; do sleep 0.05; done); echo own >x"
+            run = "(cd {self.folder}; :>began; until [ -e go ]; do sleep 0.05; done); echo own >x"
             return = "x"
             """)
         await self.fanmill("pipeline", "submit")
