@@ -241,7 +241,8 @@ void TermWriter::WriteVariables(pb::Spec& spec) {
     } else if (const char* current = std::getenv(variable.c_str())) {
       spec.add_env(absl::StrCat(variable, "=", current));
     } else {
-      Fail(Shown(variable), ": the variable is not set; set it, or write NAME=VALUE");
+      Fail(Shown(variable), ": the variable is not set; set it, or use ", name_(term_.name),
+           " NAME=VALUE");
     }
   }
 }
