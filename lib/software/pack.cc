@@ -223,7 +223,8 @@ absl::Status PackForBatch(pb::Spec& spec, const NamedFiles& sent, const OptionNa
   };
   absl::Status packed = PackSoftware(*spec.mutable_software(), parcel, watch);
   if (!packed.ok()) return packed;
-  const SentEditables found = FindSentEditables(editables, sent, options.send);
+  const SentEditables found =
+      FindSentEditables(editables, sent, !spec.files().sent().empty(), options.send);
   found.WriteTo(spec);
   for (const std::string& notice : {found.notice, PixiNotice(spec, options.env)}) {
     if (!notice.empty()) watch.on_notice(notice);

@@ -34,12 +34,13 @@ struct SentEditables {
   void WriteTo(v1::Spec& spec) const;
 
   std::vector<std::string> variables;
-  std::string notice;  // empty: no package is apart from its project
+  std::string notice;  // empty: each package is whole, and with its project
 };
 
-// A copy that lacks a file does not count. `option` names the caller's way to send files.
+// A copy does not count if it lacks a module, or a file that the sent code may name. `option` names
+// the caller's way to send files. With `sends_more`, the tasks also get data that `sent` lacks.
 SentEditables FindSentEditables(const std::vector<Editable>& editables, const NamedFiles& sent,
-                                const std::string& option);
+                                bool sends_more, const std::string& option);
 
 inline bool IsModule(std::string_view name) {
   return name.ends_with(".py") || name.ends_with(".so");

@@ -57,6 +57,28 @@ class EditablesTest(rig.FilesTest):
         self.assertEqual(done.stdout, "1\n")
         self.assertEqual(len(list(self.cache.glob("software/*/conda-meta"))), 1)
 
+    def test_an_excluded_file_costs_neither_the_project_nor_the_data_of_a_package(self) -> None:
+        self.write("src/pkg/__init__.py", MODULE % 2)
+        self.write("src/pkg/secret.env", "key")
+        self.write(".fanmillignore", "*.env")
+        load = "exec", "--software=env", "--send=.", "load"
+        done = self.fanmill(*load, "pkg")
+        self.assertEqual((done.stdout, done.stderr.count("secret.env")), ("1\n", 1))
+        self.write("src/pkg/__init__.py", "print(open(__path__[0] + '/secret.env').read())")
+        done = self.fanmill(*load, "pkg")
+        self.assertEqual((done.stdout, done.stderr.count(NOTICE)), ("key\n", 1))
+
+    def test_a_package_that_is_sent_without_its_data_gets_the_notice(self) -> None:
+        self.write("model", "of an earlier run")
+        load = "--software=env", "--send=src", "load", "lab", ":::", "a.csv"
+        self.assertRegex(self.wait(*load).stderr, f"{NOTICE}.*/data'")
+        for data in "data", "data/{}":
+            done = self.wait("--send", data, *load)
+            self.assertEqual((done.stdout, done.stderr.count(NOTICE)), ("1\n", 0))
+        self.write("p.jsonl", json.dumps(
+            {"id": "a", "run": "load lab", "software": "env", "send": "src"}))
+        self.assertIn(NOTICE, self.fanmill("pipeline", "submit", "--wait", "p.jsonl").stderr)
+
     def test_a_run_within_a_task_keeps_the_sent_copy(self) -> None:
         done = self.fanmill("exec", "--software=env", "--send=.", "env", "-u", "FANMILL_CONTROLLER",
                             "fanmill", "run", "--scratch", "load", ":::", "lab")

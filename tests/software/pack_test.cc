@@ -185,17 +185,29 @@ class Sending : public Packing {
   pb::Spec spec;
 };
 
-TEST_F(Sending, SelectsOnlyAWholeCopyOfTheSameFiles) {
+TEST_F(Sending, SelectsOnlyACopyOfTheSameFiles) {
   Write("env/lib/python3/site-packages/lab.pth", dir / "project/src");
   for (const std::string name : {"src/lab/a.py", "src/lab/table", "src/lab/.hidden",
                                  "src/lab.egg-info/PKG-INFO", "old/lab/a.py", "old/lab/table"})
-    Write("project/" + name, "1");
+    Write("project/" + name, "open('table')");
   EXPECT_EQ(Send({"src/lab/a.py", "src/lab/table"}), "=src");
   EXPECT_EQ(Send({"project/src/lab/a.py", "project/src/lab/table"}, ""), "=project/src");
   EXPECT_EQ(Send({"lab/a.py", "lab/table"}, "project/src/"), "/src'=");
   EXPECT_EQ(Send({"src/lab/a.py"}), "/table'");
   EXPECT_EQ(Send({"old/lab/a.py", "old/lab/table"}), "/lab'");
   EXPECT_EQ(Send({}), "/lab'");
+}
+
+TEST_F(Sending, AcceptsACopyThatLacksOnlyDataWithoutANameInItsCode) {
+  Write("env/lib/python3/site-packages/lab.pth", dir / "project/src");
+  Write("project/src/lab/keys/secret.env", "1");
+  Write("project/src/lab/a.py", "os.environ.keys(); self.env = 'lab'  # no secret");
+  EXPECT_EQ(Send({"src/lab/a.py"}), "/secret.env'=src");
+  for (const std::string code : {"'secret.env'", "f\"{name}.env\"", "'keys/*'", "'secret' + end",
+                                 "files('lab.keys')", "HERE / 'keys'"}) {
+    Write("project/fit.py", code);
+    EXPECT_EQ(Send({"src/lab/a.py", "fit.py"}), "/secret.env'") << code;
+  }
 }
 
 TEST_F(Sending, NeedsOnlyTheOwnPackageOfATopFolder) {

@@ -93,6 +93,7 @@ const SentEditables& SoftwareVersions::SentWith(const Graph& graph, NodeId task)
   if (known == versions_.end() || known->second.editables.empty()) return sent_[{}];
   const Version& version = known->second;
   std::vector<NodeId> inputs;
+  bool sends_more = false;
   for (const NodeId parent : graph.dag()[task].parents) {
     if (graph.dag()[parent].type != Vertex::Type::kFiles) continue;
     const Input& input = graph.inputs()[parent];
@@ -104,15 +105,16 @@ const SentEditables& SoftwareVersions::SentWith(const Graph& graph, NodeId task)
       });
     }
     if (matters->second) inputs.push_back(parent);
+    sends_more |= !matters->second && !std::ranges::all_of(input.paths(), IsModule);
   }
-  const auto [found, is_new] = sent_.try_emplace({&version, inputs});
+  const auto [found, is_new] = sent_.try_emplace({&version, inputs, sends_more});
   if (!is_new) return found->second;
   NamedFiles sent;
   for (const NodeId input : inputs) {
     for (const std::string& path : graph.inputs()[input].paths())
       sent[path] = JoinPath(graph.pipeline().folder, path);
   }
-  return found->second = FindSentEditables(version.editables, sent, "the key 'send'");
+  return found->second = FindSentEditables(version.editables, sent, sends_more, "the key 'send'");
 }
 
 Digest SoftwareDigest(const Settings& settings) {

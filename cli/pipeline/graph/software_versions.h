@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -54,7 +55,7 @@ class SoftwareVersions {
   std::map<std::string, Version> versions_;  // by Settings::software
   // These two keep the cost of SentWith low. An input matters if it has one of the `file_names`.
   std::map<std::pair<const Version*, NodeId>, bool> matters_;
-  std::map<std::pair<const Version*, std::vector<NodeId>>, SentEditables> sent_;
+  std::map<std::tuple<const Version*, std::vector<NodeId>, bool>, SentEditables> sent_;
 };
 
 // Returns the software's part of a key. An image without files counts only by its name.
