@@ -49,7 +49,7 @@ void ToolTasks::OnAnswers(std::vector<ToolAnswer> answers, Instant now) {
   for (ToolAnswer& answer : answers) {
     const Duration run = (now - since_) / left--;
     since_ += run;
-    if (answer.code == 0 && answer.size == 0 && !HasOutput()) {
+    if (answer.code == 0 && answer.size == 0 && answer.note.empty() && !HasOutput()) {
       tally_.AddOk(work_.tasks[next_++], run, since_);
       continue;
     }
@@ -65,6 +65,7 @@ void ToolTasks::OnAnswers(std::vector<ToolAnswer> answers, Instant now) {
     } else {
       outcome.status = pb::OK;
       outcome.value = std::move(answer.bytes);
+      outcome.err = std::move(answer.note);
     }
     AddWithOutput(std::move(outcome), since_);
   }

@@ -109,7 +109,9 @@ bool AnswerReader::ReadHead(std::string_view line) {
                      answer_.code > static_cast<int>(kExitCodeMax))) {
     return false;
   }
-  return TakeNumber(line, answer_.size);
+  if (!TakeNumber(line, answer_.size)) return false;
+  if (TakeWord(line) == "note:") answer_.note.append(line).push_back('\n');
+  return true;
 }
 
 AnswerReader::Got AnswerReader::Wrong(std::string_view bytes, std::string_view why) {

@@ -20,6 +20,7 @@ struct ToolAnswer {
   int code = 0;       // 0: ok
   uint64_t size = 0;  // as the tool announced it
   std::string bytes;  // empty if `size` is above the reader's limit
+  std::string note;   // the stderr of a task that has succeeded
 };
 
 // The words behind `ready 1`.
