@@ -3,6 +3,7 @@ import os
 import sys
 
 from ._codec import CHUNKS, IMMUTABLE, snapshot
+from ._draws import DrawWatch
 from ._function import load
 from ._tool import answer_tasks, take_pipes
 
@@ -12,13 +13,14 @@ def main(sent: str = "") -> None:
         sys.exit("usage: python3 -m fanmill /FILE|MODULE FUNCTION CODEC [ARGUMENT...]")
     _, source, name, codec, *arguments = sys.argv
     sys.argv = [source, *arguments]
-    pipes = take_pipes()
-    function = load(source, name, sent)
+    pipes, draws = take_pipes(), DrawWatch()
+    function = load(source, name, draws, sent)
     if codec == CHUNKS:
         answer_tasks(lambda items: [value if type(value) in IMMUTABLE else snapshot(value)
-                                    for item in items for value in [function(item)]], codec, *pipes)
+                                    for item in items for value in [function(item)]], codec, *pipes,
+                     take_note=draws.take_note)
     else:
-        answer_tasks(function, codec, *pipes)
+        answer_tasks(function, codec, *pipes, take_note=draws.take_note)
 
 
 def main_sent() -> None:

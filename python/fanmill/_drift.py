@@ -21,6 +21,7 @@ from typing import Any, Iterator
 
 from ._errors import Error
 from ._function import FILE_VARIABLE, fingerprint
+from ._warnings import log_if_hidden
 
 _GUARDS = ("__name__ == '__main__'", "'__main__' == __name__")
 _CONSTANT_PARTS = (ast.Constant, ast.BinOp, ast.UnaryOp, ast.operator, ast.unaryop)
@@ -48,11 +49,12 @@ def pin_file(function: Any) -> dict[str, str]:
         own = vars(module).get(name, value)
         is_same = isinstance(own, _SCALARS) and (own == value or own != own and value != value)
         if not is_same and (path, name) not in _warned:
-            _warned.add((path, name))
-            warnings.warn_explicit(
+            warning = (
                 f"{name} is {reprlib.repr(value)} in the tasks, but {reprlib.repr(own)} in this "
-                "program, because each worker imports the file again: pass the value in the items",
-                RuntimeWarning, path, line, module.__name__)
+                "program, because each worker imports the file again: pass the value in the items")
+            warnings.warn_explicit(warning, RuntimeWarning, path, line, module.__name__)
+            log_if_hidden(warning, (path, line, module.__name__))
+            _warned.add((path, name))
     return {FILE_VARIABLE: fingerprint(os.path.abspath(path), text)}
 
 

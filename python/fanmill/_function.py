@@ -8,6 +8,8 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
+    from ._draws import DrawWatch
+
 FILE_VARIABLE = "FANMILL_FUNCTION_FILE"
 HOME = ".fanmill"  # the folder of a tool's own files, below $FANMILL_FILES
 MODULES_FILE = "modules"  # it has the fingerprint of each module of the user, as JSON
@@ -36,7 +38,7 @@ def locate(function: Any) -> tuple[str, str]:
                     "move it to a module and import it from there")
 
 
-def load(source: str, name: str, sent: str = "") -> Any:
+def load(source: str, name: str, draws: DrawWatch, sent: str = "") -> Any:
     """Returns the function that locate() has named, or exits with the reason.
 
     `sent` is the folder of the batch's files, if the batch has an environment or an image.
@@ -44,12 +46,13 @@ def load(source: str, name: str, sent: str = "") -> Any:
     global _loading
     _loading = source
     expected = os.environ.pop(FILE_VARIABLE, "")  # it does not apply to the batches of a task
+    sys.meta_path.insert(0, draws)
     if sent and expected:
         sys.meta_path.insert(0, _CopyCheck(sent))
     if os.path.isabs(source):
         if sent and not os.path.exists(source):
             source = f"{sent}/{HOME}/function/{os.path.basename(source)}"
-        module = _run_file(source, _read(source, expected))
+        module = _run_file(source, _read(source, expected), draws)
     else:
         __import__(source)
         module = sys.modules[source]
@@ -108,13 +111,14 @@ def _read(path: str, expected: str) -> bytes:
     return text
 
 
-def _run_file(path: str, text: bytes) -> object:
+def _run_file(path: str, text: bytes, draws: DrawWatch) -> object:
     name, suffix = os.path.splitext(os.path.basename(path))
     if suffix != ".py" or name in sys.modules:
         name = "__fanmill_main__"
     module = sys.modules[name] = type(sys)(name)
     module.__file__ = path
-    exec(compile(text, path, "exec", dont_inherit=True), vars(module))
+    code = compile(text, path, "exec", dont_inherit=True)
+    draws.importing(module, lambda: exec(code, vars(module)))
     return module
 
 

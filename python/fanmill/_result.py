@@ -6,9 +6,11 @@ import re
 import signal
 from typing import Any, Callable, Iterable, Iterator
 
+from . import _draws
 from . import fanmill_pb2 as pb
 from ._errors import Error, TaskFailed, printable
 from ._store import Lost, Store
+from ._warnings import warn_caller
 
 _STATUS_NAMES = {number: name.lower() for name, number in pb.Status.items()}
 _SIGNAL_NAMES = {each.value: f" ({each.name})" for each in signal.Signals}
@@ -63,6 +65,7 @@ class ResultDecoder:
         self._decode = decode
         self._store = store
         self._parts: dict[tuple[int, int], list[bytes]] = {}  # by task and stream
+        self._drawn: set[bytes] | None = set()  # the states of the notes; None after the warning
         self._count = 0
         self._sum = 0  # of the counted tasks
 
@@ -78,7 +81,7 @@ class ResultDecoder:
         values = {}
         others = []
         for row in page.rows:
-            if value := row.value:  # only a task that succeeded has one
+            if (value := row.value) and not row.stderr_bytes:  # a task with a value has succeeded
                 values[row.task] = decode(value)
             elif row.attachment and pb.Attachment.FromString(row.attachment).HasField("value"):
                 values[row.task] = row
@@ -105,6 +108,7 @@ class ResultDecoder:
                     raise Error(f"the sink has {verb} output of item {first} of batch {page.batch}")
                 self._parts.setdefault((first, row.stream), []).append(row.bytes)
                 continue
+            err: bytes
             out, err = row.stdout_bytes, row.stderr_bytes
             if self._parts:
                 out = b"".join([*self._parts.pop((first, 1), ()), out])
@@ -112,6 +116,9 @@ class ResultDecoder:
             if row.dropped and status == "ok" and not _has_value(row):  # stdout is the value
                 status = "lost"
                 err = b"%bthe worker dropped %d bytes, so the output is cut\n" % (err, row.dropped)
+            if err and err.startswith(_draws.NOTE):
+                self._on_drawn(set(err.removeprefix(_draws.NOTE).split()))
+                err = b""
             if status in _LACKS and self._cure:
                 err = _with_cure(err, status, self._cure)
             data: bytes | memoryview = row.value or out
@@ -144,6 +151,13 @@ class ResultDecoder:
         if tasks and not page.closed.cancelled and self._sum != tasks * (tasks - 1) // 2:
             raise Error(f"the sink has lost results of batch {page.batch} that were already read, "
                         "and their tasks ran again; read the results from the start")
+
+    def _on_drawn(self, states: set[bytes]) -> None:
+        if self._drawn and self._drawn & states:
+            self._drawn = None
+            warn_caller(_draws.WARNING)
+        elif self._drawn is not None:
+            self._drawn |= states
 
 
 def _with_cure(error: bytes, status: str, cure: bytes) -> bytes:

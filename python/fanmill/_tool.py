@@ -51,7 +51,8 @@ def take_pipes() -> tuple[int, int]:
 
 
 def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target: int,
-                 ready: bytes = b"ready 1", is_over: Callable[[], bool] | None = None) -> None:
+                 ready: bytes = b"ready 1", is_over: Callable[[], bool] | None = None,
+                 take_note: Callable[[], bytes] | None = None) -> None:
     """Returns at the end of the tasks, or after an answer if `is_over` returns True."""
     encode, decode = codec_named(codec)
     write = os.write
@@ -73,6 +74,8 @@ def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target
                     answer = b"ok %b %d\n%b" % (words[1], len(result), result)
                 else:
                     answer = _large_answer(words[1], result)
+                if take_note and (note := take_note()):
+                    answer = _with_note(answer, note)
             except Exception as error:
                 answer = _failure(words[1], error)
             if type(answer) is Parts:
@@ -93,6 +96,11 @@ def _large_answer(task: bytes, result: Parts | bytes) -> Any:
                      "return the file's name")
     answer = Parts([b"ok %b %d\n" % (task, size), *parts])
     return answer if size > _COPIED_BYTES_MAX else b"".join(answer)
+
+
+def _with_note(answer: Parts | bytes, note: bytes) -> Parts:
+    head, *rest = answer if isinstance(answer, Parts) else [answer]
+    return Parts([head.replace(b"\n", b" note: %b\n" % note, 1), *rest])
 
 
 def _write_parts(target: int, parts: Parts) -> None:

@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 """The program's assignments to its modules reach the calls, or else each affected call is loud."""
 import argparse
+import logging
 import os
 import pathlib
+import sys
 import warnings
 
 import executor_rig
@@ -110,6 +112,79 @@ class Private(executor_rig.PrivateTest):
             return config.LIMIT
         self.config.LIMIT = 5
         self.assert_right(self.executor(1), read)
+
+    def test_a_module_that_only_the_call_imports_has_the_values(self):
+        self.write("late.py", "from config import *\ndef read(): return LIMIT")
+        self.write("lab/nets/deep.py", "from ..first import LIMIT")
+        self.write("lab/first.py", "from config import LIMIT")
+        self.write("lab/odd.py", "from config import COMPUTED")
+        self.write("broken.py", "def")
+        own = self.module("lab.own", """
+            import importlib
+            def by_statement():
+                import late
+                return late.read()
+                import absent, broken
+            def relative():
+                from .nets import deep
+                return deep.LIMIT
+            def by_text(): return __import__("late").read()
+            def by_prefix(name="deep"): return importlib.import_module(f"lab.nets.{name}").LIMIT
+            def computed():
+                import lab.odd""")
+        self.config.LIMIT = self.config.COMPUTED = 5
+        for function in own.by_statement, own.relative, own.by_text, own.by_prefix:
+            self.assertEqual(call(self.executor(1), function), 5, function)
+        self.assertEqual((self.warned(), {"late", "lab.nets"} & sys.modules.keys()), ([], set()))
+        call(self.executor(1), own.computed)
+        self.assertTrue(self.warned("config.COMPUTED"))
+
+    def test_a_flag_does_not_travel_without_its_setup(self):
+        own = self.module("own", """
+            READY = LOADED = VERBOSE = DEBUG = False
+            def once():
+                global READY
+                if not READY:
+                    repr("a setup")
+                    READY = True
+            def load():
+                global LOADED
+                repr("a setup")
+                LOADED = True
+            def parse(words):
+                global VERBOSE
+                if words.count("-v"):
+                    VERBOSE = True
+            def debug():
+                global DEBUG
+                DEBUG = True
+            def read(): return READY, LOADED, VERBOSE, DEBUG""")
+        own.once(), own.load(), own.parse("-v"), own.debug()
+        self.assertEqual(call(self.executor(1), own.read), (False, False, True, True))
+        self.assertTrue(self.warned("own.READY") and self.warned("own.LOADED"))
+
+    def test_a_start_time_and_a_path_need_no_warning(self):
+        own = self.module("own", """
+            import datetime, pathlib, time
+            from pathlib import Path
+            T0, DAY = time.time(), datetime.datetime.now(datetime.timezone.utc)
+            TICK = time.perf_counter()
+            OUT, LOG = Path("out") / "a", pathlib.Path("log")
+            def read(): return T0, DAY, OUT, LOG, time.perf_counter() >= TICK""")
+        own.OUT = own.LOG = pathlib.Path("other")
+        self.assert_right(self.executor(1), own.read)
+
+    def test_only_a_filter_that_names_a_warning_hides_it(self):
+        self.config.COMPUTED = 2
+        warnings.simplefilter("ignore")
+        with self.assertLogs("fanmill") as logs:
+            values(self.executor(1), self.config.computed, range(9))
+        self.assertEqual(str(logs.output).count("has another value"), 1)
+        warnings.filterwarnings("ignore", "config.COMPUTED has", append=True)
+        with self.assertLogs("fanmill") as logs:
+            logging.getLogger("fanmill").warning("the block needs one record")
+            call(self.executor(1), self.config.computed)
+        self.assertNotIn("COMPUTED", str(logs.output))
 
     def test_a_value_that_the_import_computes_stays_that_of_the_host(self):
         host = self.module("host", f"""

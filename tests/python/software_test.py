@@ -143,6 +143,10 @@ class Hosts(executor_rig.HostsTest):
         with self.executor(**self.options, send=["src", "data", "lab"]) as pool:
             self.assertEqual(call(pool, importlib.import_module("reader").names), ["a.csv"])
             self.assertEqual(call(pool, imported, "lab"), "of the package")
+            reader = sys.modules["reader"]
+            with self.assertLogs("fanmill") as logs:
+                rig.until(lambda: call(pool, lambda: (reader.DATA / "a.csv").write_text("new"))
+                          and "'data/a.csv' in its copy" in str(logs.output))
         self.assertEqual(self.warned(), [])
 
     def check_edits(self):

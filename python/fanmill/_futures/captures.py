@@ -13,7 +13,7 @@ from typing import Any, Iterator
 
 import cloudpickle
 
-from .notices import warn_caller
+from .._warnings import warn_caller
 from .values import generators
 from .values.modules import home_of
 from .values.snapshots import ATOMS

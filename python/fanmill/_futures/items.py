@@ -8,8 +8,8 @@ import threading
 import time
 from typing import Any, Callable, Iterable, Iterator
 
+from .._warnings import warn_caller
 from .dependents import Parent, check_parents
-from .notices import warn_caller
 from .schedule import Calls, Job
 from .surroundings import Observer, reassigned
 from .values import settings

@@ -10,6 +10,8 @@ import collections
 import contextlib
 import functools
 import importlib.util
+import pathlib
+import re
 import sys
 import warnings
 from types import FunctionType
@@ -23,7 +25,14 @@ _LITERAL_BYTES_MAX = 2048  # each call checks such a variable, even if it never 
 _ALIASES_MAX = 8
 _LITERAL = (ast.Constant, ast.Tuple, ast.List, ast.Set, ast.Dict, ast.UnaryOp, ast.BinOp,
             ast.unaryop, ast.operator, ast.Load, ast.Call, ast.keyword)
-_MAKERS = ("dict", "list", "set", "float")
+_MAKERS = {"dict": dict, "list": list, "set": set, "float": float, "Path": pathlib.Path,
+           "pathlib": pathlib}
+# A start time has one of these in place of a literal. The date of the program's import travels,
+# but a stopwatch has another zero on each host.
+_DATE, _STOPWATCH = plain.dump("a date"), plain.dump("a stopwatch")
+_CLOCKS = {"time": _DATE, "now": _DATE, "utcnow": _DATE, **dict.fromkeys(
+    ("monotonic", "perf_counter", "process_time", "default_timer"), _STOPWATCH)}
+_CLOCK = re.compile(rf"(?:\w+\.)*({'|'.join(_CLOCKS)})(?:_ns)?\([\w.=]*\)")
 _MAIN_GUARD = "__name__ == '__main__'"
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 
@@ -38,11 +47,15 @@ class Choice:
         self._source_of = functools.cache(_source_of)
         found = {key: (*literal, plain.dump(value)) for key, value in values.items()
                  if (literal := self._literal_of(key))}
+        self.stopwatches = [key for key in found if found[key][1] is _STOPWATCH]
+        for key in self.stopwatches:
+            del found[key]
         unfit = {key for key in found if found[key][2] is None}
         self.own = {*own, *self._set_up_by(functions, unfit)}  # each process sets these itself
         self.watched = [key for key in found if found[key][2]]  # a change must not go unnoticed
         for key, (origin, first, present) in found.items():
-            if present and present != first and _short(key) not in self.own:
+            is_own = _short(key) in self.own or origin[1] in self._source_of(origin[0]).flags
+            if present and present != first and not is_own:
                 self.assignments[key] = origin, present
             elif present != first and "." not in key[1] and plain.is_atom(first):
                 self.stranded.append(key)
@@ -73,15 +86,18 @@ class _Source:
         # These have the names of variables by the name of a function.
         self.assigned_by: dict[str, set[str]] = collections.defaultdict(set)
         self.changed_by: dict[str, set[str]] = collections.defaultdict(set)  # in any way
+        self.flags: set[str] = set()  # each records that this process has run a setup
         self._package = package
         tree = _tree_of(text) if text else ast.Module([], [])
         for node in ast.walk(tree):
             if isinstance(node, _FUNCTIONS):
-                self._add_function(node.name, list(ast.walk(node)))
+                self._add_function(node)
         self._add_block(tree.body, "")
 
-    def _add_function(self, name: str, nodes: list[ast.AST]) -> None:
+    def _add_function(self, function: ast.FunctionDef | ast.AsyncFunctionDef) -> None:
+        name, nodes = function.name, list(ast.walk(function))
         declared = {each for node in nodes if isinstance(node, ast.Global) for each in node.names}
+        self.flags.update(declared and declared.intersection(_flags_of(function.body, nodes)))
         counters = {node.target for node in nodes if isinstance(node, ast.AugAssign)}
         for node in nodes:
             if isinstance(getattr(node, "ctx", None), ast.Store) and node not in counters:
@@ -168,11 +184,27 @@ def _tree_of(text: bytes) -> ast.Module:
 
 
 def _literal(value: ast.expr) -> bytes | None:
-    """Also accepts `60 * 60` and `dict(a=1)`."""
-    if all(isinstance(node, _LITERAL) or isinstance(node, ast.Name) and node.id in _MAKERS
+    """Also accepts `60 * 60`, `dict(a=1)` and `Path("out")`."""
+    if isinstance(value, ast.Call) and (clock := _CLOCK.fullmatch(ast.unparse(value))):
+        return _CLOCKS[clock[1]]
+    if all(isinstance(node, _LITERAL) or getattr(node, "id", getattr(node, "attr", "")) in _MAKERS
            for node in ast.walk(value)):
-        return plain.dump(eval(compile(ast.Expression(value), "", "eval"), {}), _LITERAL_BYTES_MAX)
+        with contextlib.suppress(Exception):  # the module may have another class named Path
+            made = eval(compile(ast.Expression(value), "", "eval"), dict(_MAKERS))
+            return plain.dump(made, _LITERAL_BYTES_MAX)
     return None
+
+
+def _flags_of(body: list[ast.stmt], nodes: list[ast.AST]) -> Iterator[str]:
+    """Yields the names that a function sets to True beside other work, always or after a look."""
+    if any(isinstance(node, ast.Call) or _changed_by(node) for node in nodes):
+        tested = {each.id for node in nodes if isinstance(node, ast.If)
+                  for each in ast.walk(node.test) if isinstance(each, ast.Name)}
+        for node in nodes:
+            match node:
+                case ast.Assign([ast.Name(name)], ast.Constant(True)) if (
+                        name in tested or node in body):
+                    yield name
 
 
 def _changed_by(node: ast.AST) -> str:

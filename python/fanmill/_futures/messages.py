@@ -108,6 +108,7 @@ class Answer(NamedTuple):
     draws: list[Draw] = []
     packages: dict[str, Version] = {}  # those that the process has imported since its last answer
     is_broken: bool = False  # the error is that of the initializer
+    written: str = ""  # a file that a call has written into the sent project
 
 
 class Stall(NamedTuple):

@@ -3,16 +3,18 @@ from __future__ import annotations
 
 import contextlib
 import importlib.util
-import sys
+import logging
 import warnings
 from typing import Iterator
 
 from .._cures import python_cure
+from .._warnings import log_if_hidden, place_of_caller
 from .messages import Answer
 from .values import filters, generators
 from .values.modules import is_users_file, version_of
 
 _DRAWS_MAX = 1 << 16
+_log = logging.getLogger("fanmill")
 
 
 class Notices:
@@ -24,7 +26,8 @@ class Notices:
         self._given: set[str] = set()
         self._draws: dict[generators.Draw, object] = {}  # the first copy that has made each
         self._of_hosts: dict[str, list[str]] = {}  # a process reports its packages only once
-        self._place = _place_of_caller()
+        self._has_written = False
+        self._place = place_of_caller()
 
     def on_answer(self, answer: Answer, host: str, is_repeat: bool) -> None:
         """Raises the warning if the program's filters turn it into an error."""
@@ -37,7 +40,13 @@ class Notices:
         for text in texts:
             if text not in self._given or filters.is_error(text, RuntimeWarning, *self._place[1:]):
                 warnings.warn_explicit(text, RuntimeWarning, *self._place)
+                log_if_hidden(text, self._place)
                 self._given.add(text)
+        if answer.written and not self._has_written:
+            self._has_written = True
+            _log.warning("a call has written %r in its copy of the sent files on %s, and such "
+                         "files do not return. Return the data from the call, or write it to a "
+                         "shared folder", answer.written, host)
 
     def _is_repeated(self, draw: generators.Draw) -> bool:
         if len(self._draws) >= _DRAWS_MAX:
@@ -58,10 +67,6 @@ class Notices:
                            f"so results may differ. The calls need the same version. {self._cure}")
 
 
-def warn_caller(text: str) -> None:
-    warnings.warn(text, RuntimeWarning, _depth_of_caller())
-
-
 def _source_of(package: str) -> str:
     """Returns the file of a package of the user, or an empty text."""
     with contextlib.suppress(ImportError, ValueError):
@@ -69,15 +74,3 @@ def _source_of(package: str) -> str:
         if spec and is_users_file(package, spec.origin or ""):
             return str(spec.origin)
     return ""
-
-
-def _place_of_caller() -> tuple[str, int, str]:
-    frame = sys._getframe(_depth_of_caller() - 1)
-    return frame.f_code.co_filename, frame.f_lineno, frame.f_globals.get("__name__", "")
-
-
-def _depth_of_caller() -> int:
-    frame, depth = sys._getframe(1), 1
-    while frame.f_back and frame.f_globals.get("__package__") == __package__:
-        frame, depth = frame.f_back, depth + 1
-    return depth

@@ -17,6 +17,7 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any, Iterable, Iterator
 
 from .captures import read_code
+from .late_imports import IMPORTING_NAMES, LateImports
 from .literals import Choice
 from .values import generators, plain
 from .values.fingerprints import fingerprint, plain_checksum, small_checksum
@@ -85,6 +86,8 @@ class Reach:
         self._budget = Budget()
         self.choice = Choice({key: each.value for key, each in variables.items()}, search.functions,
                              of_initializer)
+        for key in self.choice.stopwatches:
+            self.fingerprints.pop(key, None)
         watched = {key: variables[key].value for key in self.choice.watched
                    if variables[key].can_change}
         self._plain = list(watched.values())
@@ -157,6 +160,7 @@ class _Search:
         self._open: list[Any] = []  # modules of which the code may use any variable
         self._names: set[str] = set()
         self._keys: set[Key] = set()
+        self._imports = LateImports()
         self._seen: dict[int, Any] = {}
         self._queue = collections.deque(roots)
         if any(type(each) is CodeType and _DYNAMIC_NAMES.intersection(each.co_names)
@@ -188,10 +192,9 @@ class _Search:
             for text in (each for each in value.co_consts if type(each) is str):
                 self._names.update([text], _FIELD.findall(text))  # for getattr() and format()
             self._queue += (each for each in value.co_consts if type(each) is CodeType)
-            if dis.opmap["IMPORT_NAME"] in value.co_code[::2]:
-                words = {word for name in value.co_names for word in name.split(".")}
-                self._queue += (module for name, module in list(sys.modules.items())
-                                if name.rpartition(".")[2] in words and is_users(module))
+            if dis.opmap["IMPORT_NAME"] in value.co_code[::2] or (
+                    IMPORTING_NAMES.intersection(value.co_names)):
+                self._queue += self._imports.of(value)
         elif kind is FunctionType:
             self._visit_function(value)
         elif is_users(value):

@@ -19,8 +19,8 @@ from typing import Any, Container, Iterable, Iterator
 
 from .._software import Software
 from .._spec import _module_path
+from .._warnings import warn_caller
 from .messages import Surroundings, source_file
-from .notices import warn_caller
 from .reach import Reach, Variable
 from .values import blobs, settings
 from .values.blobs import BlobFolder

@@ -16,7 +16,7 @@ from ..._errors import Failed
 from ..._tool import Parts, answer_tasks, take_pipes
 from ..messages import (ANSWER_LINE, EARLY_VARIABLE, INLINE_BYTES_MAX, RAISED_CODE, SETUP_FILE,
                         Answer, Frame, Pack, Setup, Style, Surroundings)
-from ..values import blobs, buffers, generators, local_files
+from ..values import blobs, buffers, local_files
 from ..values.errors import freeze_error
 from ..values.filters import ToolFilters
 from ..values.snapshots import ATOMS, Freezer, Snapshot, Store, explain
@@ -24,6 +24,7 @@ from .assigned import Assigned
 from .copies import Copy, key_of
 from .imports import Imports
 from .loader import Loader
+from .lost_files import LostFiles
 from .printing import Printer
 from .process import Process
 from .seeds import Seeds
@@ -153,6 +154,7 @@ class _Runner:
                                 first.origins, self._process.settings, self._assigned, self._seeds)
         sys.meta_path.insert(0, self._imports)
         self._loader = Loader(folder)
+        self._lost_files = LostFiles()
         self._is_private = is_private
         self._store = functools.partial(blobs.write, folder) if is_private else None
         self._calls = _Calls(self._loader, self._imports, self.printer,
@@ -189,9 +191,9 @@ class _Runner:
                     *self._process.settings.refusals.values(), *set(self._loader.warnings)]
         self._loader.warnings.clear()
         chunks, large = buffers.dump((
-            *answer[:5], self.printer.take(), warnings,
-            [*generators.take_draws(), *self._seeds.take_draws()],
-            self._imports.take_packages(), answer.is_broken))
+            *answer[:5], self.printer.take(), warnings, list(self._seeds.take_draws()),
+            self._imports.take_packages(), answer.is_broken,
+            self._lost_files.take(answer.seconds)))
         if answer.errors and pack.retries is not None:
             self._fail(answer, b"".join(chunks))
         if self._store and sum(map(len, chunks)) > INLINE_BYTES_MAX:

@@ -10,9 +10,11 @@ import functools
 import operator
 import sys
 import threading
-from typing import Any, Callable, Iterator, NamedTuple
+from typing import Any, Callable, Iterator, NamedTuple, Sequence
 
 from ..values import generators
+
+_INNER_GENERATORS_MAX = 8  # of one variable; each answer reads their states
 
 
 class _Library(NamedTuple):
@@ -77,8 +79,14 @@ class Seeds:
         with contextlib.suppress(Exception):  # it is absent, or another module has this name
             self._watches[name] = self._hook(_Watch(name), LIBRARIES[name])
 
-    def watches(self, generator: object) -> bool:
-        return any(each.generator is generator for each in self._watches.values())
+    def on_variable(self, name: str, value: Any, inner_generators: Sequence[Any]) -> None:
+        """Watches the generators of a variable, after the import of its module."""
+        if generators.is_generator(type(value)):
+            generators.watch_variable(name, value)
+        known = {id(value), *(id(each.generator) for each in self._watches.values())}
+        for at, each in enumerate(inner_generators[:_INNER_GENERATORS_MAX]):
+            if id(each) not in known:
+                generators.watch_seed(f"{name} {at}", each)
 
     def wants(self, name: str) -> bool:
         """Returns True if importing() has to surround this import."""
@@ -90,15 +98,22 @@ class Seeds:
 
     @contextlib.contextmanager
     def setting_up(self) -> Iterator[None]:
-        self._is_setup = True
-        self._each(_Watch.after_calls)
+        self.begin_setup()
         try:
             yield
         finally:
-            self._each(_Watch.after_setup)
-            self._is_setup = False
+            self.end_setup()
+
+    def begin_setup(self) -> None:
+        self._is_setup = True
+        self._each(_Watch.after_calls)
+
+    def end_setup(self) -> None:
+        self._each(_Watch.after_setup)
+        self._is_setup = False
 
     def take_draws(self) -> Iterator[generators.Draw]:
+        yield from generators.take_draws()
         self._each(_Watch.after_calls)
         for watch in list(self._watches.values()):
             while watch.draws:

@@ -32,11 +32,24 @@ def described() -> tuple[Filter, ...]:
 
 def is_error(text: str, kind: type, line: int, module: str) -> bool:
     """Returns True if the filters turn such a warning into an exception."""
+    return any(each[0] == "error" for each in _matching(text, kind, line, module)[:1])
+
+
+def is_hidden_unasked(text: str, kind: type, line: int, module: str) -> bool:
+    """Returns True if the program ignores all warnings, and no filter ignores this one by name."""
+    found = _matching(text, kind, line, module)
+    ignored = [each for each in found if each[0] == "ignore"]
+    return bool(ignored) and ignored[0] is found[0] and all(
+        not texts and kinds is not kind for _, texts, kinds, _, _ in ignored)
+
+
+def _matching(text: str, kind: type, line: int, module: str) -> list[Filter]:
     def matches(pattern: Any, word: str) -> bool:
         return pattern in (None, word) or type(pattern) is not str and bool(pattern.match(word))
-    return next((action == "error" for action, texts, kinds, modules, at in warnings.filters
-                 if issubclass(kind, kinds) and matches(texts, text) and matches(modules, module)
-                 and at in (0, line)), False)
+    return [(action, texts, kinds, modules, at)
+            for action, texts, kinds, modules, at in warnings.filters
+            if issubclass(kind, kinds) and matches(texts, text) and matches(modules, module)
+            and at in (0, line)]
 
 
 class ToolFilters(list[Filter]):
