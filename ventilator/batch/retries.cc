@@ -173,7 +173,7 @@ std::optional<pb::AttemptFailure> Troubles::Verdict(uint32_t batch, uint64_t tas
   const auto found = of_.find(task);
   if (found == of_.end()) return std::nullopt;
   const Trouble& trouble = found->second;
-  const bool has_failed = trouble.hopeless || trouble.failed.size() > retries_;  // R107, R62
+  const bool has_failed = IsSpent(trouble);
   if (trouble.blames() >= kBlamesMax || (trouble.given_up != nullptr && !has_failed)) {  // R54
     pb::AttemptFailure lost;
     lost.set_batch(batch);
@@ -191,7 +191,7 @@ std::optional<pb::AttemptFailure> Troubles::Verdict(uint32_t batch, uint64_t tas
 const pb::AttemptFailure* Troubles::FindSpent(const RangeSet& tasks) const {
   for (const auto& [begin, end] : tasks.ranges()) {
     for (auto at = of_.lower_bound(begin); at != of_.end() && at->first < end; ++at) {
-      if (at->second.hopeless || at->second.failed.size() > retries_) return &at->second.last;
+      if (IsSpent(at->second)) return &at->second.last;
     }
   }
   return nullptr;

@@ -93,6 +93,10 @@ class Troubles {
     }
     std::string Cause() const;
   };
+  // Returns true if the task has failed, and gets no further retry. R107, R62
+  bool IsSpent(const Trouble& trouble) const {
+    return trouble.hopeless || trouble.failed.size() > retries_;
+  }
   void CountFailure(const pb::AttemptFailure& failure, Trouble& trouble) const;
   void Double(const pb::AttemptFailure& kill, uint64_t bytes, Trouble& trouble);
 
