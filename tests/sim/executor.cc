@@ -121,8 +121,25 @@ void Executor::Begin(uint32_t slot_number) {
     if (!*alive) return;
     const Slot& slot = slots_[slot_number];
     if (!slot.busy || slot.turn != turn) return;
-    PlanOf(*slot.work.spec).plain ? EndPlainSpan(slot_number) : End(slot_number);
+    PlanOf(*slot.work.spec).plain ? EndPlainSpan(slot_number) : AwaitReader(slot_number);
   });
+}
+
+// R157
+void Executor::AwaitReader(uint32_t slot_number) {
+  Slot& slot = slots_[slot_number];
+  if (!PlanOf(*slot.work.spec).is_live) return Release(slot_number);
+  slot.is_unread = true;
+  scheduler_.In(Seconds(5), [this, alive = alive_, slot_number, turn = slot.turn] {
+    if (*alive && slots_[slot_number].turn == turn) Release(slot_number);
+  });
+}
+
+void Executor::Release(uint32_t slot_number) {
+  Slot& slot = slots_[slot_number];
+  slot.is_unread = false;
+  ++slot.turn;
+  slot.stopping ? Stopped(slot_number) : End(slot_number);
 }
 
 void Executor::EndPlainSpan(uint32_t slot_number) {
@@ -278,7 +295,7 @@ void Executor::StopSlot(uint32_t slot_number, bool now) {
   const uint64_t turn = ++slot.turn;
   const auto grace = Micros(static_cast<int64_t>(random_.Uniform(now ? 1'000 : 50'000)));
   scheduler_.In(grace, [this, alive = alive_, slot_number, turn] {
-    if (*alive && slots_[slot_number].turn == turn) Stopped(slot_number);
+    if (*alive && slots_[slot_number].turn == turn) AwaitReader(slot_number);
   });
 }
 
@@ -321,14 +338,19 @@ void Executor::Clear(const ClearSlot& clear) {
 void Executor::Peek(const PeekOutput& peek) {
   const Slot& slot = slots_[peek.slot];
   OutputPeeked peeked;
+  bool has_all = false;
   peeked.reply.set_request(peek.request.request());
   if (slot.busy && slot.work.batch == peek.request.batch() &&
       slot.work.tasks[slot.next].task == peek.request.task()) {
     peeked.reply.set_state(v1::OutputReply::RUNNING);
     peeked.reply.set_chunk(slot.work.tasks[slot.next].chunk);
-    peeked.reply.set_stdout_bytes(std::string(slot.work.tasks[slot.next].payload));
+    peeked.reply.set_stdout_bytes(std::string(slot.work.tasks[slot.next].payload) +
+                                  (slot.is_unread ? BatchPlan::kLastWords : ""));
+    has_all = slot.is_unread && peek.request.chunk() == peeked.reply.chunk() &&
+              peek.request.stdout_offset() == peeked.reply.stdout_bytes().size();
   }
   seams_.reply(std::move(peeked));
+  if (has_all) Release(peek.slot);
 }
 
 // All from `first` on.

@@ -50,11 +50,14 @@ class Executor {
     Instant began;
     bool busy = false;
     bool stopping = false;
+    bool is_unread = false;  // Its attempt has ended, and waits for the reader.
   };
   const BatchPlan& PlanOf(const v1::Spec& spec) const;
   size_t RunningEnd(const Slot& slot) const;
   void Run(const RunTasks& run);
   void Begin(uint32_t slot);
+  void AwaitReader(uint32_t slot);
+  void Release(uint32_t slot);
   void End(uint32_t slot);
   void EndPlainSpan(uint32_t slot);
   TaskOutcome OutcomeOf(const BatchPlan& plan, const TaskToRun& task, const Grant* grant);

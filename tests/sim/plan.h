@@ -41,6 +41,7 @@ struct BatchPlan {
   Duration run_max{0};
   RangeSet slow;         // These tasks take a second.
   bool is_tool = false;  // All workers offer the tool.
+  bool is_live = false;  // An ended attempt waits for its reader, as with exec -u. R157
   uint32_t fails_percent = 0;
   uint32_t flaky_percent = 0;  // fails at its first attempt of an epoch
   std::string broken_gpu;      // If it is set, a flaky task instead fails whenever it has this GPU.
@@ -90,6 +91,7 @@ struct BatchPlan {
   std::string Attachment(uint64_t task) const;  // empty: it has none
   Duration Run(uint64_t task) const;
   Fate FateOf(uint64_t task) const;
+  static constexpr char kLastWords[] = " ends";  // A live attempt prints this after its payload.
   static constexpr int kFailsCode = 3;
   static constexpr int kFlakyCode = 4;
   static constexpr uint64_t kHugeBytes = 20 << 20;

@@ -29,8 +29,9 @@ void Steerer::Start(Instant now, Outbox& outbox) {
 
 void Steerer::Tick(Instant now, Outbox& outbox) {
   if (now < next_) return;
-  const bool is_over = checker_.HasClosed(plan_.index);
-  next_ = is_over ? kNever : now + (step_ < plan_.steps.size() ? kSteerEvery : kSteerSilence / 2);
+  const bool is_over = checker_.HasClosed(plan_.index) && !plan_.is_live;
+  const bool is_busy = step_ < plan_.steps.size() || plan_.is_live;
+  next_ = is_over ? kNever : now + (is_busy ? kSteerEvery : kSteerSilence / 2);
   const std::optional<uint32_t> batch = checker_.BatchOf(plan_.index);
   if (is_over || !batch.has_value()) return;
   if (now - heard_ > kSteerSilence) {
@@ -61,6 +62,8 @@ void Steerer::Peek(uint32_t batch, Outbox& outbox) {
   request.set_batch(batch);
   request.set_task(random_.Uniform(plan_.tasks));
   request.set_request(request.task());
+  request.set_chunk(last_words_.chunk());
+  request.set_stdout_offset(last_words_.stdout_bytes().size());
   outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
 }
 
@@ -86,7 +89,10 @@ void Steerer::OnSteered(Instant now, const pb::Steered& steered) {
 void Steerer::OnOutput(const pb::OutputReply& reply) {
   if (reply.state() != pb::OutputReply::RUNNING) return;
   ++counters_["live_output"];
-  if (reply.stdout_bytes() != plan_.Payload(reply.request())) {
+  const std::string payload = plan_.Payload(reply.request());
+  if (plan_.is_live && reply.stdout_bytes() == payload + BatchPlan::kLastWords) {
+    if (std::exchange(last_words_, reply).chunk() != reply.chunk()) ++counters_["last_words"];
+  } else if (reply.stdout_bytes() != payload) {
     checker_.Fail("the live output of a task is that of another one");
   }
 }

@@ -42,6 +42,7 @@ class Steerer final : public Node {
   Random random_;
   size_t step_ = 0;
   size_t steps_asked_ = 0;
+  pb::OutputReply last_words_;  // of the last live attempt that has ended
   Instant next_{};
   Instant heard_{};
   std::map<std::string, uint64_t> counters_;
