@@ -117,7 +117,8 @@ std::string NotesBelow(const client::BatchStatus& status) {
   if (!batch.cancel_reason().empty()) {
     reasons.push_back(dashboard::CancelledBecause(batch.cancel_reason()));
   }
-  if (!batch.waiting().empty()) reasons.push_back(batch.waiting());
+  if (!batch.waiting().empty() && batch.waiting() != batch.cancel_reason())
+    reasons.push_back(batch.waiting());
   if (status.phase == pb::RUNNING) {
     std::ranges::move(dashboard::HeldBackTexts(batch), std::back_inserter(reasons));
   }

@@ -65,7 +65,7 @@ void BatchEnds::GiveUpIfLost(Instant now, Batch& batch, Outbox& outbox) {
   if (batch.listed || batch.closed || now < After(batch.unlisted, state_.options.lease)) return;
   if (IsEnd(batch.phase) || batch.generation != 0 || batch.kill_asked) return;
   state_.Count("R96");
-  batch.lost = "the ventilator has lost its tasks";
+  batch.cancel_reason = batch.lost = "the ventilator has lost its tasks";
   state_.Notice(absl::StrCat("batch ", batch.id, " is cancelled: ", batch.lost));
   WriteKill(batch, outbox);
 }

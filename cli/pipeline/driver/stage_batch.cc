@@ -69,10 +69,13 @@ class StageBatch::Reader {
     }
     if (absl::Status read = ReadAll(); !read.ok()) return read;
     if (printing_.owns_lock()) printing_.unlock();
-    const bool is_cancelled = results_.end() && results_.end()->cancelled;
+    const bool is_cancelled =
+        results_.end() && results_.end()->cancelled && (is_cancel_ours_ || !IsCancelledForLoss());
     const bool is_by_user = is_cancelled && !is_cancel_ours_;
     DropFrom(0, is_by_user ? Outcome::kFailed : Outcome::kLost,
-             absl::StrCat("batch ", number_, is_cancelled ? " was cancelled" : " was lost"));
+             absl::StrCat("batch ", number_,
+                          is_cancelled ? " was cancelled"
+                                       : " was lost by a server; submit the pipeline again"));
     while (!undecided_.empty() && site_.phase != Phase::kAborted) {
       WaitFor(kAdoptionWait);
       if (absl::Status landed = LandDecided(); !landed.ok()) return landed;
@@ -105,6 +108,13 @@ class StageBatch::Reader {
       if (!done.ok()) return done;
     }
     return absl::OkStatus();
+  }
+
+  // A stage's batch follows no other batch, so the cluster has no other reason to cancel it. R96
+  bool IsCancelledForLoss() {
+    const absl::StatusOr<client::BatchStatus> status = cluster_.StatusOf(number_);
+    return status.ok() ? !status->progress.cancel_reason().empty()
+                       : cluster_.connection().known().IsLost(number_);
   }
 
   absl::Status BeforeRead(Phase phase) {
