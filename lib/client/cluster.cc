@@ -64,28 +64,35 @@ absl::StatusOr<BatchStatus> Cluster::StatusOf(uint32_t batch) {
   if (reply->batches().empty()) {
     return absl::NotFoundError(absl::StrCat("the controller has no status of batch ", batch));
   }
-  if (reply->batches(0).wait_kind() == v1::WAIT_SUBMITTER_GONE) {
+  const v1::BatchProgress& progress = reply->batches(0);
+  // A cancelled batch may appear as sealed although tasks are missing.
+  if (progress.sealed() && !progress.cancelled() && !progress.only_phase()) {
+    connection_->known().LearnSeal(batch, {progress.tasks()});
+  }
+  if (progress.wait_kind() == v1::WAIT_SUBMITTER_GONE) {
     if (absl::Status sealed = RepeatSeal(batch); !sealed.ok()) return sealed;
   }
   return BatchesOf(*reply).front();
 }
 
-// An older manifest may lack this client's seal, and the batch would then never end. R215
+// An older manifest may lack a seal that this client has seen. The batch would never end. R215
 absl::Status Cluster::RepeatSeal(uint32_t batch) {
-  const std::optional<uint64_t> tasks = connection_->known().SealedWith(batch);
-  if (!tasks.has_value()) return absl::OkStatus();
+  const std::optional<KnownBatches::Seal> seal = connection_->known().SealOf(batch);
+  if (!seal.has_value()) return absl::OkStatus();
   v1::Envelope request;
   request.mutable_seal()->set_batch(batch);
-  request.mutable_seal()->set_tasks(*tasks);
+  request.mutable_seal()->set_tasks(seal->tasks);
   // A reply from before the seal may still wait in the socket.
   while (connection_->Receive(Channel::kIntake, Duration{0}).value_or(std::nullopt).has_value()) {
   }
   const absl::StatusOr<v1::Envelope> reply = connection_->Ask(
       Channel::kIntake, request,
       [batch](const v1::Envelope& each) { return each.appended().batch() == batch; });
-  if (!reply.ok() || !reply->appended().error().empty() || reply->appended().tasks() >= *tasks)
+  if (!reply.ok() || !reply->appended().error().empty()) return absl::OkStatus();
+  if (reply->appended().sealed() || reply->appended().tasks() >= seal->tasks)
     return absl::OkStatus();
-  Cancel(batch).IgnoreError();
+  // A reader's cancel would hide the cause from the submitter and from other readers.
+  if (seal->is_own) Cancel(batch).IgnoreError();
   connection_->known().MarkLost(batch);
   return BatchIsLost(batch);
 }

@@ -1,5 +1,7 @@
 #include "lib/client/known_batches.h"
 
+#include <algorithm>
+
 namespace fanmill::client {
 namespace {
 
@@ -48,15 +50,21 @@ bool KnownBatches::OnReply(const pb::Envelope& reply) {
     return false;
   }
   if (reply.appended().sealed()) {
-    const std::lock_guard lock(mutex_);
-    sealed_[reply.appended().batch()] = reply.appended().tasks();
-    if (sealed_.size() > BatchStamps::kBatchesMax) sealed_.erase(sealed_.begin());
+    LearnSeal(reply.appended().batch(), {reply.appended().tasks(), true});
   }
   // A repeated OpenBatch would get the same reply for ever. The first append fails instead.
   return Learn(batch, reply.stamp()) || reply.has_batch_opened();
 }
 
-std::optional<uint64_t> KnownBatches::SealedWith(uint32_t batch) const {
+void KnownBatches::LearnSeal(uint32_t batch, Seal seal) {
+  const std::lock_guard lock(mutex_);
+  if (stamps_.Of(batch) == 0) return;  // A repeated seal could then reach another batch.
+  Seal& known = sealed_.try_emplace(batch, seal).first->second;
+  known = {std::min(known.tasks, seal.tasks), known.is_own || seal.is_own};
+  if (sealed_.size() > BatchStamps::kBatchesMax) sealed_.erase(sealed_.begin());
+}
+
+std::optional<KnownBatches::Seal> KnownBatches::SealOf(uint32_t batch) const {
   const std::lock_guard lock(mutex_);
   const auto found = sealed_.find(batch);
   return found == sealed_.end() ? std::nullopt : std::optional(found->second);

@@ -25,8 +25,12 @@ class KnownBatches {
   // Returns false if the reply shows that its batch is lost. The caller then drops the reply.
   bool OnReply(const pb::Envelope& reply);
 
-  // Returns the number of tasks if the ventilator has confirmed this client's seal.
-  std::optional<uint64_t> SealedWith(uint32_t batch) const;
+  struct Seal {
+    uint64_t tasks = 0;   // at most
+    bool is_own = false;  // This client has sent it.
+  };
+  void LearnSeal(uint32_t batch, Seal seal);
+  std::optional<Seal> SealOf(uint32_t batch) const;
   void MarkLost(uint32_t batch);
   bool IsLost(uint32_t batch) const;
   // Forgets all batches, for a viewer of whatever batch has a number now.
@@ -35,7 +39,7 @@ class KnownBatches {
  private:
   mutable std::mutex mutex_;
   BatchStamps stamps_;
-  std::map<uint32_t, uint64_t> sealed_;
+  std::map<uint32_t, Seal> sealed_;
   RangeSet lost_;
 };
 

@@ -204,7 +204,7 @@ class Connection:
                              batches_from=batches_from)
         answer = self._ask(pb.Envelope(command=command),
                            lambda each: each.command_reply.request == request, patience)
-        self.known.learn(batch, answer.stamp)
+        self.known.on_command_reply(batch, answer)
         reply = answer.command_reply
         self._learn(reply.state, reply.wish)
         if any(progress.only_phase for progress in reply.batches):

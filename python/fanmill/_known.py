@@ -30,7 +30,8 @@ class KnownBatches:
     def __init__(self) -> None:
         self._stamps: dict[int, int] = {}
         self._highest = 0
-        self.sealed: dict[int, int] = {}  # the tasks of each batch that this client has sealed
+        # A sealed batch has its number of tasks here, and True if this client has sent the seal.
+        self.sealed: dict[int, tuple[int, bool]] = {}
 
     def stamp_of(self, batch: int) -> int:
         return self._stamps.get(batch, 0)
@@ -58,8 +59,15 @@ class KnownBatches:
                 if stamp := self.stamp_of(earlier):
                     new.earlier.add(batch=earlier, stamp=stamp)
 
+    def on_command_reply(self, batch: int, reply: pb.Envelope) -> None:
+        self.learn(batch, reply.stamp)
+        for each in reply.command_reply.batches if reply.stamp else ():
+            # A cancelled batch may appear as sealed although tasks are missing.
+            if each.batch == batch and each.sealed and not each.cancelled:
+                self.sealed.setdefault(batch, (each.tasks, False))
+
     def on_reply(self, reply: pb.Envelope) -> None:
         if reply.stamp:
             self.learn(batch_of(reply), reply.stamp)
         elif reply.appended.sealed and reply.appended.batch in self._stamps:
-            self.sealed[reply.appended.batch] = reply.appended.tasks
+            self.sealed[reply.appended.batch] = reply.appended.tasks, True

@@ -114,8 +114,8 @@ class Watch:
         return bool(self._connection.ask("ventilator", "values", request, _PATIENCE_S).error)
 
     def _has_lost_tasks(self, status: pb.CommandReply) -> bool:
-        """Repeats a seal that an older manifest lacks. Cancels the batch if that fails (R215)."""
-        tasks = self._connection.known.sealed.get(self.batch)
+        """Repeats a seal that an older manifest lacks. If that fails, its sender cancels (R215)."""
+        tasks, is_own = self._connection.known.sealed.get(self.batch, (None, False))
         if tasks is None or all(each.wait_kind != pb.WAIT_SUBMITTER_GONE
                                 for each in status.batches):
             return False
@@ -125,5 +125,6 @@ class Watch:
                              lambda each: each.appended.batch == self.batch, _PATIENCE_S).appended
         if reply.error or reply.tasks >= tasks:
             return False
-        self._connection.command(pb.Command.CANCEL, self.batch, _PATIENCE_S)
+        if is_own:
+            self._connection.command(pb.Command.CANCEL, self.batch, _PATIENCE_S)
         return True
