@@ -1,6 +1,7 @@
 #include "cli/base/batch_names.h"
 
 #include <algorithm>
+#include <charconv>
 #include <map>
 #include <utility>
 
@@ -9,7 +10,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/base/command.h"
+#include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/connection.h"
+#include "lib/client/result_reader.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
@@ -38,6 +42,37 @@ std::optional<NumberRange> ParseNumberRange(absl::string_view text, uint64_t mos
     return std::nullopt;
   }
   return range.first <= range.last ? std::optional(range) : std::nullopt;
+}
+
+// Removes the stamp from the end of a number, and returns it. Returns 0 if there is no valid one.
+uint64_t TakeStamp(std::string& word) {
+  constexpr size_t kDigits = 16;
+  const size_t at = word.find_first_not_of("0123456789");
+  if (at == std::string::npos || word[at] != '@' || word.size() != at + 1 + kDigits) return 0;
+  uint64_t stamp = 0;
+  const char* const end = word.data() + word.size();
+  if (std::from_chars(end - kDigits, end, stamp, 16).ptr != end || stamp == 0) return 0;
+  word.resize(at);
+  return stamp;
+}
+
+// Returns BatchIsLost unless the number still has the name's stamp, which later requests then
+// carry. It asks without the stamp, because another word may name the batch that has the number
+// now.
+absl::Status AdoptStamp(client::Cluster& cluster, const BatchName& name) {
+  if (name.stamp == 0) return absl::OkStatus();
+  const uint32_t batch = name.first;
+  client::KnownBatches& known = cluster.connection().known();
+  absl::Status asked = client::StatusOfNew(cluster, batch).status();
+  if (!asked.ok()) return absl::IsNotFound(asked) ? client::BatchIsLost(batch) : asked;
+  if (known.StampOf(batch) == 0) {  // The sink keeps a stamp for longer than the controller. R159
+    asked = client::ReadEnds(cluster, batch).status();
+    if (!asked.ok() && !absl::IsNotFound(asked)) return asked;
+  }
+  if (StampsDiffer(known.StampOf(batch), name.stamp)) return client::BatchIsLost(batch);
+  known.Learn(batch, name.stamp);
+  known.LearnSeal(batch, {kTasksPerBatchMax});  // The name was printed after the seal.
+  return absl::OkStatus();
 }
 
 std::string FormsText(NameForms forms) {
@@ -168,6 +203,7 @@ absl::StatusOr<BatchName> ParseBatchName(const std::string& word, NameForms form
   std::string batches(absl::StripAsciiWhitespace(word.substr(0, dot)));
   if (batches.starts_with('+')) batches.erase(0, 1);
   BatchName name;
+  name.stamp = TakeStamp(batches);
   if (batches != "last") {
     const std::optional<NumberRange> range = ParseNumberRange(batches, UINT32_MAX);
     name.is_range = batches.find('-') != std::string::npos;
@@ -195,6 +231,24 @@ absl::StatusOr<BatchName> ParseBatchName(const std::string& word, NameForms form
   return name;
 }
 
+bool IsStampedName(const std::string& word) {
+  return ParseBatchName(word, {.tasks = true}).value_or(BatchName()).stamp != 0;
+}
+
+std::string NameOfNewBatch(client::Cluster& cluster, uint32_t batch, bool is_stamped) {
+  if (!is_stamped) return absl::StrCat(batch);
+  const uint64_t stamp = cluster.connection().known().StampOf(batch);
+  if (stamp != 0) return absl::StrCat(batch, "@", absl::Hex(stamp, absl::kZeroPad16));
+  Say("--stamped has no effect, because this cluster is too old; update its servers");
+  return absl::StrCat(batch);
+}
+
+Option* AddStampedFlag(CommandSpec& command, bool& is_stamped) {
+  return command.AddFlag("--stamped", is_stamped,
+                         "print NUMBER@STAMP instead of the number. As BATCH, that name selects no "
+                         "other batch after a restore of the cluster's state");
+}
+
 Option* AddBatchName(CommandSpec& command, std::string& word, NameForms forms) {
   return DescribeBatchName(command.AddOption("BATCH", word, ""), forms);
 }
@@ -214,6 +268,7 @@ absl::StatusOr<NamedBatch> FindBatch(client::Cluster& cluster, const std::string
   const absl::StatusOr<uint32_t> batch =
       name->first == 0 ? ListedBatches(cluster).Last() : name->first;
   if (!batch.ok()) return batch.status();
+  if (absl::Status same = AdoptStamp(cluster, *name); !same.ok()) return same;
   return NamedBatch{*batch, std::move(name->numbers)};
 }
 
@@ -233,6 +288,11 @@ absl::StatusOr<std::vector<NamedBatch>> FindBatches(
     }
     const absl::StatusOr<uint32_t> batch = name->first == 0 ? listed.Last() : name->first;
     if (!batch.ok()) return batch.status();
+    if (absl::Status same = AdoptStamp(cluster, *name); !same.ok()) {
+      if (!choice.keeps_lost || same != client::BatchIsLost(*batch)) return same;
+      found.push_back({.batch = *batch, .numbers = {}, .is_lost = true});
+      continue;
+    }
     if (choice.changes && name->first != 0) {
       if (absl::Status asked = NoticeOtherOwner(cluster, *batch); !asked.ok()) return asked;
     }

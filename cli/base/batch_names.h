@@ -1,4 +1,5 @@
 // The words that name batches and tasks on a command line: 12, last, 12-20, 12.17 and 12.5-9,17.
+// A number may have its stamp, as in 12@0123456789abcdef. It then names no other batch. R215
 #ifndef FANMILL_CLI_BASE_BATCH_NAMES_H_
 #define FANMILL_CLI_BASE_BATCH_NAMES_H_
 
@@ -27,10 +28,19 @@ struct BatchName {
   uint32_t first = 0;  // 0: last
   uint32_t last = 0;
   bool is_range = false;
+  uint64_t stamp = 0;               // 0: none
   std::optional<RangeSet> numbers;  // of the tasks, from 1
 };
 
 absl::StatusOr<BatchName> ParseBatchName(const std::string& word, NameForms forms);
+
+// Returns true if the word is a number with its stamp, with or without tasks.
+bool IsStampedName(const std::string& word);
+
+// Returns the name that a command prints for its new batch. REQUIRES: the batch is sealed or
+// halted.
+std::string NameOfNewBatch(client::Cluster& cluster, uint32_t batch, bool is_stamped);
+Option* AddStampedFlag(CommandSpec& command, bool& is_stamped);
 
 // These add the positional BATCH. The parser refuses a word of another form.
 Option* AddBatchName(CommandSpec& command, std::string& word, NameForms forms = {});
@@ -43,14 +53,16 @@ struct NamedBatch {
   uint32_t batch = 0;
   std::optional<RangeSet> numbers;  // from 1; none: the whole batch
   bool from_range = false;
+  bool is_lost = false;  // The number may belong to another batch now.
 };
 
-// Asks the cluster only for `last`, which is the newest batch of this user.
+// Asks the cluster only for a stamp and for `last`, which is the newest batch of this user.
 absl::StatusOr<NamedBatch> FindBatch(client::Cluster& cluster, const std::string& word);
 
 struct BatchChoice {
-  bool others = false;   // a range includes the batches of other owners
-  bool changes = false;  // prints a notice if a single number names the batch of another owner
+  bool others = false;      // a range includes the batches of other owners
+  bool changes = false;     // prints a notice if a single number names the batch of another owner
+  bool keeps_lost = false;  // a lost batch gets `is_lost`, and is no error
 };
 
 // Returns the batches in the order of the words. A range stands for those of its batches for which

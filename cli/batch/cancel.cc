@@ -16,6 +16,7 @@
 #include "cli/batch/steering.h"
 #include "cli/output/task_words.h"
 #include "lib/client/await.h"
+#include "lib/client/connection.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
@@ -68,8 +69,9 @@ struct Cancellation {
 // Checks all names of tasks before anything is cancelled.
 absl::StatusOr<std::vector<Cancellation>> PlanCancel(client::Cluster& cluster,
                                                      const CancelOptions& wanted) {
-  const auto batches = FindBatches(cluster, wanted.batches,
-                                   {.others = wanted.others, .changes = true}, IsCancellable);
+  const auto batches =
+      FindBatches(cluster, wanted.batches,
+                  {.others = wanted.others, .changes = true, .keeps_lost = true}, IsCancellable);
   if (!batches.ok()) return batches.status();
   std::vector<Cancellation> plan;
   for (const NamedBatch& named : *batches) {
@@ -87,6 +89,7 @@ absl::StatusOr<std::vector<Cancellation>> PlanCancel(client::Cluster& cluster,
 }
 
 absl::Status RequestCancel(client::Cluster& cluster, Cancellation& cancellation) {
+  if (cancellation.named.is_lost) return client::BatchIsLost(cancellation.named.batch);
   if (!cancellation.tasks.has_value()) return cluster.Cancel(cancellation.named.batch).status();
   const ChosenTasks& tasks = *cancellation.tasks;
   if (!tasks.status.ended()) return cancellation.steering->Request();
@@ -127,6 +130,7 @@ std::string CancelledText(const ChosenTasks& tasks, uint64_t cancelled) {
 int AwaitCancellation(client::Cluster& cluster, Cancellation& cancellation, bool is_quiet) {
   const NamedBatch& named = cancellation.named;
   const absl::Status& accepted = cancellation.accepted;
+  if (named.is_lost) return Complain(accepted);
   if (!cancellation.tasks.has_value()) return AwaitCancel(cluster, named.batch, is_quiet);
   if (!accepted.ok()) return Complain(accepted);
   Steering& steering = *cancellation.steering;

@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/base/batch_names.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/caller_variables.h"
 #include "cli/base/command.h"
@@ -199,6 +200,7 @@ void AddExec(CommandSpec& app, CommandLine& line) {
   exec->option_group = kExecutionOptions;
   exec->AddFlag("--detach", options->detach,
                 "print the number of the batch, and do not wait for the command");
+  AddStampedFlag(*exec, options->is_stamped)->Needs(exec->FindOption("--detach"));
   exec->AddFlag(
           "-u,--ungroup", options->is_live,
           "print the output as it arrives, also that of an attempt that is retried or cancelled")

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 #include "cli/base/receipts.h"
 #include "cli/base/stdout.h"
@@ -84,7 +85,7 @@ class Execution {
     absl::Status sent =
         detach ? absl::OkStatus() : returned_.WriteTo(wanted.files.return_to, spec_);
     if (sent.ok()) sent = Submit(payload, std::move(files), wanted.is_live);
-    if (sent.ok() && detach) sent = PrintNumber();
+    if (sent.ok() && detach) sent = PrintNumber(wanted.is_stamped);
     const absl::StatusOr<int> code = !sent.ok() ? sent : detach ? absl::StatusOr<int>(0) : Wait();
     if (code.ok()) return *code;
     const int failed = ExecFailed(code.status());
@@ -125,12 +126,12 @@ class Execution {
   }
 
   // The caller may use the number at once, so the controller has to know it first.
-  absl::Status PrintNumber() {
+  absl::Status PrintNumber(bool is_stamped) {
     absl::Status printed = OutlastOutage(
         *cluster_, [this] { return client::AwaitKnown(*cluster_, batch_); }, true);
     if (!printed.ok()) return printed;
     PrintObstacle(*cluster_, batch_, spec_);
-    printed = WriteStdout(absl::StrCat(batch_, "\n"));
+    printed = WriteStdout(NameOfNewBatch(*cluster_, batch_, is_stamped) + "\n");
     return printed.ok() ? FlushStdout() : printed;
   }
 

@@ -16,6 +16,7 @@ struct ExecOptions {
   ExecFileOptions files;
   bool clean_env = false;
   bool detach = false;
+  bool is_stamped = false;
   bool is_live = false;
 };
 

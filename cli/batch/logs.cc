@@ -24,6 +24,7 @@ struct LogsOptions {
 
 // Returns true for 12.17, last.17 and last, but not for 10.0.0.5, node1.lan or the job 4711.
 bool LooksLikeTask(std::string_view name) {
+  if (IsStampedName(std::string(name))) return true;
   const size_t dot = name.find('.');
   if (dot == std::string_view::npos) return name == "last";
   const std::string_view batch = name.substr(0, dot);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/batch_names.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_progress.h"
 #include "cli/batch/size_warning.h"
@@ -116,8 +117,8 @@ void SayIntakeOutage(uint32_t batch, bool silent) {
 }
 
 // The batch goes on where its id found no taker, so that it is said elsewhere.
-int PrintId(uint32_t batch) {
-  const int code = PrintOut(absl::StrCat(batch, "\n"));
+int PrintId(uint32_t batch, const std::string& name) {
+  const int code = PrintOut(name + "\n");
   if (code != kExitOk) Say(absl::StrCat("batch ", batch, " continues: fanmill status ", batch));
   return code;
 }
@@ -156,9 +157,11 @@ Watch WatchOfNewBatch(const ClusterOptions& options) {
 
 void WaitOptions::AddTo(CommandSpec& command) {
   command.option_group = kOutputOptions;
+  Option* const stamped = AddStampedFlag(command, is_stamped);
   command.AddFlag("--wait", wait,
                   "wait for the batch and print the outputs; the options below need this one. "
                   "Ctrl-C stops only the waiting");
+  stamped->Excludes(command.FindOption("--wait"));
   output.AddTo(command);
   AddProgressFlag(command, progress)->Group(kOutputOptions);
 }
@@ -283,7 +286,7 @@ int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& task
   } else if (is_known) {
     PrintObstacle(**cluster, batch, spec);
   }
-  return PrintId(batch);
+  return PrintId(batch, NameOfNewBatch(**cluster, batch, wanted.is_stamped));
 }
 
 }  // namespace fanmill::cli

@@ -16,10 +16,11 @@
 
 namespace fanmill::cli {
 
-// --wait, and the options that need it.
+// --wait, and the options that need or exclude it.
 struct WaitOptions {
   bool wait = false;
   bool progress = false;
+  bool is_stamped = false;
   OutputOptions output;
 
   void AddTo(CommandSpec& command);

@@ -249,7 +249,10 @@ int PrintWord(const ClusterOptions& options, client::Cluster& cluster, const std
   };
   const bool has_existed = !options.controller.empty() || cluster.connection().key() != nullptr;
   const absl::Status known = OutlastOutage(cluster, ask, has_existed);
-  return known.ok() ? PrintOut(WordOf(*status)) : Complain(known);
+  if (known.ok()) return PrintOut(WordOf(*status));
+  const int code = Complain(known);
+  const uint32_t batch = ParseBatchName(name, {}).value_or(BatchName()).first;
+  return known == client::BatchIsLost(batch) ? PrintOut("failed\n") : code;
 }
 
 int StatusOfBatch(const ClusterOptions& options, const std::string& name, bool word,
@@ -293,7 +296,8 @@ void AddStatus(CommandSpec& app, CommandLine& line) {
   status
       ->AddFlag("--word", options->word,
                 "print only running, success or failed for BATCH, as Snakemake expects; a "
-                "cancelled batch has failed. The command waits through an outage of the controller")
+                "cancelled or lost batch has failed. The command waits through an outage of the "
+                "controller")
       ->Needs(batch)
       ->Excludes(status->FindOption("--json"))
       ->Excludes(status->FindOption("--wide"));

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/base/batch_names.h"
 #include "cli/input/joblog_reader.h"
 #include "lib/command/placeholders.h"
 #include "lib/core/handlers.h"
@@ -36,6 +37,7 @@ std::string CommandText(std::vector<std::string> words) {
 }  // namespace
 
 bool NamesBatch(const std::string& word) {
+  if (IsStampedName(word)) return word.find('.') == word.npos;
   return word == "last" || (!word.empty() && word.find_first_not_of("0123456789") == word.npos);
 }
 

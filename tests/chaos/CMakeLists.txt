@@ -18,7 +18,7 @@ endforeach()
 add_test(NAME state_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/state_test.py
   ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(state_test PROPERTIES TIMEOUT 120 LABELS cluster)
-foreach(group Workers Servers Clients Pipelines)
+foreach(group Workers Servers Clients Seals Names Pipelines)
   string(TOLOWER rollback_${group}_test name)
   add_test(NAME ${name} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/rollback_test.py
     ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${group})

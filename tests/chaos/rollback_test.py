@@ -4,6 +4,7 @@
   tests/chaos/rollback_test.py BIN-DIR [Test.name]
 """
 import asyncio
+import json
 import os
 import pathlib
 import re
@@ -49,6 +50,12 @@ class Rig(unittest.IsolatedAsyncioTestCase):
         return await asyncio.create_subprocess_exec(
             *argv, stdin=pipe, stdout=pipe, stderr=asyncio.subprocess.STDOUT, cwd=self.folder,
             env={**self.cluster.environ, "PYTHONPATH": f"{BIN}/../python"})
+
+    async def python(self, text):
+        """Returns the process when it has printed its first line."""
+        process = await self.start(sys.executable, "-uc", "import fanmill\n" + text)
+        self.assertEqual(await process.stdout.readline(), b"1\n")
+        return process
 
     async def rest_of(self, process, given=b"\n"):
         return (await asyncio.wait_for(process.communicate(given), PATIENCE_S))[0].decode()
@@ -125,12 +132,6 @@ class Servers(Rig):
 
 
 class Clients(Rig):
-    async def python(self, text):
-        """Returns the process when it has printed its first line."""
-        process = await self.start(sys.executable, "-uc", "import fanmill\n" + text)
-        self.assertEqual(await process.stdout.readline(), b"1\n")
-        return process
-
     async def test_a_submitter_adds_no_task_to_another_batch(self):
         old = await self.start(f"{BIN}/fanmill", "submit", "touch")
         old.stdin.write(b"old-1\n")
@@ -209,8 +210,124 @@ class Clients(Rig):
         self.assertEqual(command.returncode, 5)
 
 
+class Seals(Rig):
+    """The copy has the first task of a batch, but not its seal."""
+
+    async def begin(self, *options):
+        submitter = await self.start(f"{BIN}/fanmill", "submit", *options, "--shell",
+                                     "touch {}; until [ -e go ]; do sleep 0.05; done; echo got {}")
+        submitter.stdin.write(b"a\n")
+        await self.exists("a")
+        while " 1 task " not in (await self.cluster.fanmill(  # A task starts before it is durable.
+                "verify", "--state", "state", cwd=self.folder))[1]:
+            await asyncio.sleep(0.02)
+        self.copy = await copy_state(self.cluster)
+        return submitter
+
+    async def submit(self, rest, *options):
+        submitter = await self.begin(*options)
+        submitter.stdin.write(rest)
+        submitter.stdin.close()
+        name = re.search(r"(?m)^1\S*$", await self.rest_of(submitter, None))[0]
+        await self.fanmill("pause", "1")  # A waiting command then prints a line.
+        while not json.loads(await self.fanmill("status", "1", "--json"))["sealed"]:
+            await asyncio.sleep(0.02)
+        return name
+
+    async def follow(self, verb, reason=b"paused"):
+        command = await self.start(f"{BIN}/fanmill", verb, "1")
+        await asyncio.wait_for(command.stdout.readuntil(reason), PATIENCE_S)
+        return command
+
+    async def restore(self):
+        await restart(self.cluster, copy=self.copy)
+        (self.folder / "go").touch()
+
+    async def check_lost(self, client, code):
+        await self.restore()
+        self.assertIn(LOST, await self.rest_of(client))
+        self.assertEqual(client.returncode, code)
+
+    async def test_a_reader_does_not_wait_for_lost_tasks(self):
+        await self.submit(b"b\n")
+        other = await self.follow("wait")
+        await self.check_lost(await self.follow("results"), 5)
+        self.assertIn(LOST, await self.rest_of(other))
+
+    async def test_python_does_not_wait_for_lost_tasks(self):
+        await self.submit(b"b\n")
+        await self.check_lost(await self.python("""if True:
+            batch = fanmill.connect(patience=60).batch(1)
+            print(batch.id)
+            list(batch.results())"""), 1)
+
+    async def test_a_wait_succeeds_if_only_the_seal_is_lost(self):
+        await self.submit(b"")
+        command = await self.follow("wait")
+        await self.restore()
+        said = await self.rest_of(command)
+        self.assertEqual(command.returncode, 0, said)
+
+    async def test_a_stamped_number_proves_the_seal(self):
+        name = await self.submit(b"b\n", "--stamped")
+        await self.restore()
+        code, _, said = await self.cluster.fanmill("wait", name, timeout=PATIENCE_S)
+        self.assertEqual((code, LOST in said), (5, True), said)
+
+    async def test_a_reader_waits_for_a_submitter_that_may_return(self):
+        submitter = await self.begin()
+        submitter.send_signal(signal.SIGSTOP)
+        await self.restore()
+        command = await self.follow("results", b"cannot be reached")
+        submitter.send_signal(signal.SIGCONT)
+        await self.rest_of(submitter, b"b\n")
+        self.assertIn("got b\n", await self.rest_of(command))
+        self.assertEqual(command.returncode, 0)
+
+
+class Names(Rig):
+    async def detach(self, *command):
+        return (await self.fanmill("exec", "--detach", "--stamped", *command)).strip()
+
+    async def check_lost(self, name):
+        code, out, said = await self.cluster.fanmill("status", "--word", name)
+        self.assertEqual((code, out, LOST in said), (0, "failed\n", True), said)
+        verbs = "status wait results report start pause resume cancel prune retry ps logs"
+        lines = [[verb, name] for verb in verbs.split()]
+        lines += [[verb, name + ".1"] for verb in ("results", "cancel", "logs")]
+        lines += [["submit", option, name, "echo", ":::", "a"]
+                  for option in ("--after", "--after-any", "--after-each", "--expect-from")]
+        for line in lines:
+            code, out, said = await self.cluster.fanmill(*line)
+            self.assertEqual((code, out, LOST in said), (5, "", True), (line, said))
+
+    async def test_a_stamped_number_names_no_other_batch(self):
+        old = await self.detach("echo", "old")
+        self.assertRegex(old, r"^1@[0-9a-f]{16}$")
+        await self.fanmill("wait", old)
+        self.assertEqual(await self.fanmill("status", "--word", old), "success\n")
+        self.assertEqual(await self.fanmill("logs", old + ".1"), "old\n")
+        await restart(self.cluster, copy=self.copy)
+        await self.check_lost(old)
+        new = await self.detach("sleep", "1000")
+        self.assertRegex(new, "^1@")
+        await self.check_lost(old)
+        self.assertEqual(await self.fanmill("status", "--word", new), "running\n")
+        self.assertEqual((await self.cluster.fanmill("cancel", old, new))[0], 5)
+        self.assertEqual((await self.cluster.fanmill("wait", new))[0], 3)
+
+    async def test_wrong_usage_is_refused(self):
+        stamp = "@0123456789abcdef"
+        for name in "1@", f"1{stamp}0", "1@" + "0" * 16, "last" + stamp, "1-2" + stamp, stamp:
+            code, _, said = await self.cluster.fanmill("wait", name)
+            self.assertEqual((code, "is not the number" in said), (2, True), said)
+        self.assertEqual((await self.cluster.fanmill("exec", "--stamped", "true"))[0], 125)
+        self.assertEqual((await self.cluster.fanmill(
+            "submit", "--stamped", "--wait", "echo", ":::", "a"))[0], 2)
+
+
 class Pipelines(Rig):
-    async def check_driver(self, first, then):
+    async def begin(self):
         (self.folder / "pipeline.toml").write_text(f"""[[stage]]
             name = "make"
             run = "(cd {self.folder}; :>began; until [ -e go ]; do sleep 0.05; done); echo own >x"
@@ -218,6 +335,9 @@ class Pipelines(Rig):
             """)
         await self.fanmill("pipeline", "submit")
         await self.exists("began")
+
+    async def check_driver(self, first, then):
+        await self.begin()
         driver, = (pid for pid in parts.bearers(self.cluster.mark)
                    if f"{self.folder}/client" in parts.command_line(pid))
         parts.send(driver, first)
@@ -235,6 +355,16 @@ class Pipelines(Rig):
 
     async def test_a_new_driver_adopts_no_other_batch(self):
         await self.check_driver(signal.SIGKILL, ["submit", "--wait"])
+
+    async def test_a_driver_runs_a_task_again_that_only_the_ventilator_has_lost(self):
+        await self.begin()
+        await restart(self.cluster, ["ventilator"], self.copy)
+        code, _, said = await self.cluster.fanmill("wait", "1", timeout=PATIENCE_S)
+        (self.folder / "go").touch()
+        await self.fanmill("pipeline", "wait")
+        self.assertEqual((self.folder / "x").read_text(), "own\n")
+        self.assertEqual(code, 3)
+        self.assertIn("was cancelled, because the ventilator has lost its tasks", said)
 
 
 if __name__ == "__main__":

@@ -203,7 +203,10 @@ class HelpTest(unittest.TestCase):
             for listed in together(command[:2]):
                 listed = [each for each in listed if each[0][-1] not in NOT_IN_DRY_RUN]
                 with self.subTest(command=command):
-                    self.assertEqual(refused([*command, "--dry-run"], listed), [])
+                    waiting = [each for each in listed if each[0] != ["--stamped"]]
+                    self.assertEqual(refused([*command, "--dry-run"], waiting), [])
+        done = run("fanmill", "submit", "--dry-run", "--stamped", COMMAND)
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
 
     def test_every_command_accepts_each_name_that_it_lists(self):
         for command in commands():

@@ -9,7 +9,7 @@ import subprocess
 import harness
 import rig
 
-DETACHED = ["--cluster", "fanmill exec --script --detach",
+DETACHED = ["--cluster", "fanmill exec --script --detach --stamped",
             "--cluster-status", "fanmill status --word", "--cluster-cancel", "fanmill-cancel"]
 UNPACKED = rig.ROOT / "build-tools/usr"  # by .ci/run
 PYTHON = {"PYTHONPATH": f"{UNPACKED}/lib/python3/dist-packages"}
