@@ -356,5 +356,15 @@ TEST_F(ToolContract, APauseKeepsTasksFromAToolThatStillStarts) {  // R155
   EXPECT_THAT(Of({"$n . -s 'loads'"}), ElementsAre("51")) << "the same process goes on";
 }
 
+TEST_F(ToolContract, ANoteBecomesTheStderrOfASuccess) {
+  Give({R"(print "ok $id 1 note: a b\nv"; next)", R"(print "ok $id 0 note: c\n"; next)",
+        R"(print "ok $id 1 other words\nw"; next)"});
+  ASSERT_TRUE(rig_->AwaitIdle());
+  Texts notes;
+  for (const auto& [index, end] : rig_->ended) notes.push_back(end.err);
+  EXPECT_THAT(notes, ElementsAre("a b\n", "c\n", ""));
+  EXPECT_THAT(Ends(), ElementsAre("v", "", "w"));
+}
+
 }  // namespace
 }  // namespace fanmill
