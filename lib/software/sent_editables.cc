@@ -96,25 +96,50 @@ std::set<std::string> NamesNearOwnPath(const Editable& editable) {
   return names;
 }
 
-// Returns a path of the project that the package names, if no such path is sent. One sent path is
-// enough, because the others may be results.
+// Returns the paths in the project's top folder that the package names.
+std::vector<std::string> FindData(const Editable& editable) {
+  const std::set<std::string> names = NamesNearOwnPath(editable);
+  std::vector<std::string> paths = PathsIn(std::string(
+      IsBelowTopOfProject(editable.folder) ? FolderOf(editable.folder) : editable.folder));
+  std::erase_if(paths, [&](const std::string& path) {
+    const std::string name(BaseName(path));
+    return !names.contains(name) || name.starts_with('.') || path == editable.folder ||
+           Stamp::Of(path + "/__init__.py").mode != 0;
+  });
+  return paths;
+}
+
+bool HasPartOf(const std::string& name, const NamedFiles& sent) {
+  const auto inner = sent.lower_bound(name + "/");
+  return sent.contains(name) || (inner != sent.end() && IsWithin(inner->first, name));
+}
+
+// Returns the first of the paths, or of their visible entries, that the sent `folder` lacks.
+std::string FindGap(const std::vector<std::string>& paths, std::string_view folder,
+                    const NamedFiles& sent) {
+  for (const std::string& path : paths) {
+    const std::string name = JoinPath(folder, BaseName(path));
+    if (sent.contains(name) || BaseName(path).starts_with('.') || path.ends_with("/__pycache__"))
+      continue;
+    const std::vector<std::string> entries = PathsIn(path);
+    if (!HasPartOf(name, sent) && (!entries.empty() || S_ISREG(Stamp::Of(path).mode))) return path;
+    if (std::string gap = FindGap(entries, name, sent); !gap.empty()) return gap;
+  }
+  return "";
+}
+
+// A user who has picked some of the data knows the rest, which may be results. A gap in a whole
+// project comes from an exclusion, often one that was meant for git.
 std::string FindUnsentData(const Editable& editable, std::string_view place,
                            const NamedFiles& sent) {
-  const bool is_below = IsBelowTopOfProject(editable.folder);
-  const std::string top(is_below ? FolderOf(editable.folder) : editable.folder);
-  const std::set<std::string> names = NamesNearOwnPath(editable);
-  std::string unsent;
-  for (const std::string& path : PathsIn(top)) {
-    const std::string name(BaseName(path));
-    if (!names.contains(name) || name.starts_with('.') || path == editable.folder ||
-        Stamp::Of(path + "/__init__.py").mode != 0)
-      continue;
-    const std::string copy = JoinPath(is_below ? FolderOf(place) : place, name);
-    const auto inner = sent.lower_bound(copy + "/");
-    if (sent.contains(copy) || (inner != sent.end() && IsWithin(inner->first, copy))) return "";
-    if (unsent.empty()) unsent = path;
-  }
-  return unsent;
+  const std::string_view top = IsBelowTopOfProject(editable.folder) ? FolderOf(place) : place;
+  const auto is_sent = [&](std::string_view path) {
+    return HasPartOf(JoinPath(top, BaseName(path)), sent);
+  };
+  const std::vector<std::string> data = FindData(editable);
+  const bool is_whole =
+      is_sent("pyproject.toml") || is_sent("setup.py") || is_sent(".fanmillignore");
+  return is_whole || std::ranges::none_of(data, is_sent) ? FindGap(data, top, sent) : "";
 }
 
 struct Choice {
@@ -146,6 +171,9 @@ Choice ChooseCopy(const Editable& editable, const NamedFiles& sent, NamesInCode&
       }
     }
   }
+  // An argument may name the missing file, so only a package that needs its project takes that
+  // risk.
+  if (!choice.left_out.empty() && FindData(editable).empty()) return {.unsent = choice.left_out};
   if (choice.place == "" && IsBelowTopOfProject(editable.folder)) choice.unsent = editable.folder;
   return choice;
 }
@@ -173,7 +201,8 @@ SentEditables FindSentEditables(const std::vector<Editable>& editables, const Na
   if (!unsent.empty()) {
     found.notice = absl::StrCat(
         "an editable package travels without the other files of its project, and files that a task "
-        "writes beside it do not return. If it needs them, add its project to ",
+        "writes beside it do not return. If it needs them, check your exclusions, and add its "
+        "project to ",
         option, ", including ", unsent, left_out.empty() ? "" : "; also, ");
   }
   if (!left_out.empty()) {

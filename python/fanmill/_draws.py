@@ -9,6 +9,8 @@ import _thread
 import sys
 from importlib.machinery import ModuleSpec, SourceFileLoader
 
+from ._finders import later_spec
+
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from types import ModuleType
@@ -34,11 +36,9 @@ class DrawWatch:
 
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
         if name != "random" and name.partition(".")[0] in _UNWATCHED or (
-                self not in sys.meta_path or _thread.get_ident() != self._thread):
+                _thread.get_ident() != self._thread):
             return None
-        spec = next(filter(None, (each.find_spec(name, path, target)
-                                  for each in sys.meta_path[sys.meta_path.index(self) + 1:]
-                                  if hasattr(each, "find_spec"))), None)
+        spec = later_spec(self, name, path, target)
         loader: Any = spec and spec.loader
         if type(loader) is SourceFileLoader:
             def exec_module(module: ModuleType) -> None:

@@ -64,9 +64,12 @@ class Software:
 
     def origin_of(self, files: Mapping[str, object]) -> str:
         """Returns the folder in which the names of a sent editable package start, or ""."""
-        places = tuple(os.fsdecode(entry).partition("=")[2] + "/" for entry in self.sent_copies)
-        return next((str(path).removesuffix(f"/{name}") for name, path in files.items()
-                     if name.startswith(places) and isinstance(path, str)), "")
+        places = tuple(os.path.join(os.fsdecode(entry).partition("=")[2], "")
+                       for entry in self.sent_copies)
+        modules = {os.path.realpath(each) for each in self.editable_modules()} if places else ()
+        return next((path.removesuffix(f"/{name}") for name, path in files.items()
+                     if name.startswith(places) and name.endswith(".py") and isinstance(path, str)
+                     and os.path.realpath(path) in modules), "")
 
     def check_python(self, python: str | None, version: str = "") -> None:
         """Raises ValueError unless an environment can run functions, and has this version."""

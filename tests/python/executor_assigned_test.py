@@ -114,7 +114,11 @@ class Private(executor_rig.PrivateTest):
         self.assert_right(self.executor(1), read)
 
     def test_a_module_that_only_the_call_imports_has_the_values(self):
-        self.write("late.py", "from config import *\ndef read(): return LIMIT")
+        self.write("late.py", """
+            from config import *
+            def read(): return LIMIT
+            def unused(): return COMPUTED""")
+        self.write("net_a.py", "from config import LIMIT")
         self.write("lab/nets/deep.py", "from ..first import LIMIT")
         self.write("lab/first.py", "from config import LIMIT")
         self.write("lab/odd.py", "from config import COMPUTED")
@@ -130,10 +134,13 @@ class Private(executor_rig.PrivateTest):
                 return deep.LIMIT
             def by_text(): return __import__("late").read()
             def by_prefix(name="deep"): return importlib.import_module(f"lab.nets.{name}").LIMIT
+            def by_package(): return importlib.import_module(".deep", package="lab.nets").LIMIT
+            def by_format(name="a"): return importlib.import_module("net_%s" % name).LIMIT
             def computed():
                 import lab.odd""")
         self.config.LIMIT = self.config.COMPUTED = 5
-        for function in own.by_statement, own.relative, own.by_text, own.by_prefix:
+        for function in (own.by_statement, own.relative, own.by_text, own.by_prefix, own.by_package,
+                         own.by_format):
             self.assertEqual(call(self.executor(1), function), 5, function)
         self.assertEqual((self.warned(), {"late", "lab.nets"} & sys.modules.keys()), ([], set()))
         call(self.executor(1), own.computed)
@@ -155,6 +162,8 @@ class Private(executor_rig.PrivateTest):
                 global VERBOSE
                 if words.count("-v"):
                     VERBOSE = True
+                if VERBOSE:
+                    repr("a message")
             def debug():
                 global DEBUG
                 DEBUG = True
@@ -170,9 +179,12 @@ class Private(executor_rig.PrivateTest):
             T0, DAY = time.time(), datetime.datetime.now(datetime.timezone.utc)
             TICK = time.perf_counter()
             OUT, LOG = Path("out") / "a", pathlib.Path("log")
-            def read(): return T0, DAY, OUT, LOG, time.perf_counter() >= TICK""")
+            SEED = time.time_ns()
+            def read(): return 0 - T0, 0 - TICK, DAY == 0, OUT, LOG
+            def seed(): return SEED""")
         own.OUT = own.LOG = pathlib.Path("other")
         self.assert_right(self.executor(1), own.read)
+        self.assertNotEqual(call(self.executor(1), own.seed), own.SEED)
 
     def test_only_a_filter_that_names_a_warning_hides_it(self):
         self.config.COMPUTED = 2

@@ -62,6 +62,8 @@ class Function(rig.LocalTest):
                  ("from numpy.random import *; seed(1)", "rand()"),
                  ("import numpy; R = numpy.random.default_rng(1)", "R.random()"),
                  ("import random; R = {0: random.Random(1)}", "R[0].random()"),
+                 ("import numpy; R = [numpy.random.RandomState(1)]",
+                  "R[0].rand(os.getpid() % 9999 + 1)[0]"),
                  ("", "__import__('seeding').random.random(), 'x' * (2 << 20)")]
         for at, case in enumerate(cases):
             sim = self.module(SIM % case, f"sim{at}")
@@ -74,10 +76,25 @@ class Function(rig.LocalTest):
     def test_other_seeds_get_no_warning(self):
         cases = {("from random import *; seed(1)", "seed(1), random()"): 1,
                  ("import random; random.seed(1); X = random.random()", "X"): 1,
+                 ("import random; R = random.Random(1)", "R.seed(os.getpid()), R.random()"): 2,
                  ("import random; random.seed(os.getpid())", "random.random()"): 2,
                  ("import random; R = random.Random()", "R.random(), random.random()"): 2}
         for at, (case, count) in enumerate(cases.items()):
             self.assertEqual(self.draws_of(self.module(SIM % case, f"sim{at}").draw), (count, 0))
+
+    def test_the_check_of_seeds_changes_no_value_and_no_import(self):
+        model = self.module("""
+            import importlib.util, random, sys
+            class Lazy:
+                def __getstate__(self): self.is_loaded = True
+                def find_spec(self, *arguments):
+                    for each in sys.meta_path[:-1]:
+                        each.find_spec(*arguments)
+            LAZY = Lazy()
+            def look(_):
+                sys.meta_path.append(LAZY)
+                return vars(LAZY), importlib.util.find_spec("absent")""")
+        self.assertEqual(list(self.cluster.map(model.look, [0])), [[{}, None]])
 
     def test_no_task_runs_a_file_that_changes_during_the_batch(self):
         for name in ("model", "package.model"):

@@ -145,8 +145,8 @@ class Hosts(executor_rig.HostsTest):
             self.assertEqual(call(pool, imported, "lab"), "of the package")
             reader = sys.modules["reader"]
             with self.assertLogs("fanmill") as logs:
-                rig.until(lambda: call(pool, lambda: (reader.DATA / "a.csv").write_text("new"))
-                          and "'data/a.csv' in its copy" in str(logs.output))
+                call(pool, lambda: (reader.DATA / "a.csv").write_text("new"))
+            self.assertIn("'data/a.csv' in its copy", str(logs.output))
         self.assertEqual(self.warned(), [])
 
     def check_edits(self):

@@ -78,6 +78,10 @@ class EditablesTest(rig.FilesTest):
         self.write("p.jsonl", json.dumps(
             {"id": "a", "run": "load lab", "software": "env", "send": "src"}))
         self.assertIn(NOTICE, self.fanmill("pipeline", "submit", "--wait", "p.jsonl").stderr)
+        self.write("data/.gitkeep")
+        for rule in "/data/", "*.csv":
+            self.write(".fanmillignore", rule)
+            self.assertRegex(self.wait("--send=.", *load).stderr, f"{NOTICE}.*/data")
 
     def test_a_run_within_a_task_keeps_the_sent_copy(self) -> None:
         done = self.fanmill("exec", "--software=env", "--send=.", "env", "-u", "FANMILL_CONTROLLER",

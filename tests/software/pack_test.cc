@@ -201,7 +201,10 @@ TEST_F(Sending, SelectsOnlyACopyOfTheSameFiles) {
 TEST_F(Sending, AcceptsACopyThatLacksOnlyDataWithoutANameInItsCode) {
   Write("env/lib/python3/site-packages/lab.pth", dir / "project/src");
   Write("project/src/lab/keys/secret.env", "1");
-  Write("project/src/lab/a.py", "os.environ.keys(); self.env = 'lab'  # no secret");
+  fs::create_directory(dir / "project/out");
+  Write("project/src/lab/a.py", "files('lab') / sys.argv[1]");
+  EXPECT_EQ(Send({"src/lab/a.py"}), "/secret.env'");
+  Write("project/src/lab/a.py", "self.env = os.environ.keys(), f'{__file__}/../out'  # secret");
   EXPECT_EQ(Send({"src/lab/a.py"}), "/secret.env'=src");
   for (const std::string code : {"'secret.env'", "f\"{name}.env\"", "'keys/*'", "'secret' + end",
                                  "files('lab.keys')", "HERE / 'keys'"}) {

@@ -1,17 +1,19 @@
 """Finds the user's modules that some code imports when it runs, but imports none of them."""
 from __future__ import annotations
 
+import ast
 import contextlib
 import functools
 import importlib.util
 import itertools
 import modulefinder
 import pkgutil
+import re
 import sys
 import warnings
 from importlib.machinery import ModuleSpec
 from types import CodeType, ModuleType
-from typing import Iterator
+from typing import Container, Iterator
 
 from .values.modules import is_installed, is_loaded, is_users, is_users_file, stamp_of
 
@@ -23,6 +25,7 @@ class LateImports:
 
     def __init__(self) -> None:
         self._seen: set[str] = set()
+        self._functions: list[CodeType] = []  # of the yielded code; the search has not used them
 
     def of(self, code: CodeType) -> Iterator[ModuleType | CodeType]:
         """Yields each new module, or its code if the program has not imported it."""
@@ -33,17 +36,31 @@ class LateImports:
                     yield sys.modules[name]
                 elif (spec := _spec_of(name)) and spec.origin and is_users_file(name, spec.origin):
                     self._packages[spec.origin] = spec.parent
-                    yield _compiled(spec.origin, stamp_of(spec.origin))
+                    top, *functions = _compiled(spec.origin, stamp_of(spec.origin))
+                    self._functions += functions
+                    yield top
+
+    def take_functions(self, names: Container[str] | None) -> Iterator[CodeType]:
+        """Yields those functions of the yielded code that have one of the names. None: all."""
+        waiting, self._functions = self._functions, []
+        for each in waiting:
+            if names is None or each.co_name in names:
+                yield each
+            else:
+                self._functions.append(each)
 
     def _names_in(self, code: CodeType) -> Iterator[str]:
-        """The "nets." of `import_module(f"nets.{name}")` stands for each module of the package."""
+        """The "nets." of `import_module(f"nets.{name}")` stands for each name with that start."""
         for text in _texts_in(code):
             with contextlib.suppress(Exception):  # a constant may be any text
                 package = self._packages[code.co_filename] if text[0] == "." else None
-                name = importlib.util.resolve_name(text, package).rstrip(".")
-                yield from itertools.accumulate(name.split("."), "{}.{}".format)
-                for each in pkgutil.iter_modules(_folders(name)) if text[-1] == "." else ():
-                    yield f"{name}.{each.name}"
+                name = importlib.util.resolve_name(text + "*", package)[:-1]
+                yield from itertools.accumulate(name.rstrip(".").split("."), "{}.{}".format)
+                if name.endswith((".", "_")):
+                    parent, dot, _ = name.rpartition(".")
+                    for each in pkgutil.iter_modules(_folders(parent), parent + dot):
+                        if each.name.startswith(name):
+                            yield each.name
 
     @functools.cached_property
     def _packages(self) -> dict[str, str | None]:
@@ -55,7 +72,9 @@ class LateImports:
 @functools.lru_cache(maxsize=1024)
 def _texts_in(code: CodeType) -> list[str]:
     is_dynamic = not IMPORTING_NAMES.isdisjoint(code.co_names)
-    texts = [each for each in code.co_consts if is_dynamic and type(each) is str]
+    texts = [re.split("[%{]", each)[0] for each in code.co_consts
+             if is_dynamic and type(each) is str]
+    texts += [package + each for each in texts if each.startswith(".") for package in texts]
     for kind, found in modulefinder.ModuleFinder().scan_opcodes(code):
         if kind != "store":
             *level, members, name = found
@@ -73,15 +92,20 @@ def _spec_of(name: str) -> ModuleSpec | None:
 
 
 def _folders(package: str) -> list[str]:
-    spec = _spec_of(package)
-    return [each for each in spec and spec.submodule_search_locations or ()
-            if not is_installed(each)]
+    folders = getattr(_spec_of(package), "submodule_search_locations", ()) if package else sys.path
+    return [each for each in folders or () if not is_installed(f"{each}/")]
 
 
 @functools.lru_cache(maxsize=1024)
-def _compiled(path: str, stamp: object) -> CodeType:
+def _compiled(path: str, stamp: object) -> list[CodeType]:
+    """Returns the code that the import may run, and then that of each plain function."""
+    def compiled(body: list[ast.stmt]) -> CodeType:
+        code: CodeType = compile(ast.Module(body, []), path, "exec", dont_inherit=True)
+        return code
     with open(path, "rb") as file, warnings.catch_warnings():
         for kind in SyntaxWarning, DeprecationWarning:  # the import will report these
             warnings.simplefilter("ignore", kind)
-        code: CodeType = compile(file.read(), path, "exec", dont_inherit=True)
-    return code
+        body = ast.parse(file.read(), path).body
+        functions = {each: compiled([each]).replace(co_name=each.name) for each in body
+                     if isinstance(each, ast.FunctionDef) and not each.decorator_list}
+        return [compiled([each for each in body if each not in functions]), *functions.values()]

@@ -27,11 +27,10 @@ _LITERAL = (ast.Constant, ast.Tuple, ast.List, ast.Set, ast.Dict, ast.UnaryOp, a
             ast.unaryop, ast.operator, ast.Load, ast.Call, ast.keyword)
 _MAKERS = {"dict": dict, "list": list, "set": set, "float": float, "Path": pathlib.Path,
            "pathlib": pathlib}
-# A start time has one of these in place of a literal. The date of the program's import travels,
-# but a stopwatch has another zero on each host.
+# A start time has one of these in place of a literal, so that the program's value travels.
 _DATE, _STOPWATCH = plain.dump("a date"), plain.dump("a stopwatch")
-_CLOCKS = {"time": _DATE, "now": _DATE, "utcnow": _DATE, **dict.fromkeys(
-    ("monotonic", "perf_counter", "process_time", "default_timer"), _STOPWATCH)}
+_CLOCKS = {"time": _DATE, "now": _DATE, "utcnow": _DATE,
+           "monotonic": _STOPWATCH, "perf_counter": _STOPWATCH, "default_timer": _STOPWATCH}
 _CLOCK = re.compile(rf"(?:\w+\.)*({'|'.join(_CLOCKS)})(?:_ns)?\([\w.=]*\)")
 _MAIN_GUARD = "__name__ == '__main__'"
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
@@ -47,16 +46,14 @@ class Choice:
         self._source_of = functools.cache(_source_of)
         found = {key: (*literal, plain.dump(value)) for key, value in values.items()
                  if (literal := self._literal_of(key))}
-        self.stopwatches = [key for key in found if found[key][1] is _STOPWATCH]
-        for key in self.stopwatches:
-            del found[key]
         unfit = {key for key in found if found[key][2] is None}
         self.own = {*own, *self._set_up_by(functions, unfit)}  # each process sets these itself
         self.watched = [key for key in found if found[key][2]]  # a change must not go unnoticed
         for key, (origin, first, present) in found.items():
             is_own = _short(key) in self.own or origin[1] in self._source_of(origin[0]).flags
             if present and present != first and not is_own:
-                self.assignments[key] = origin, present
+                self.assignments[key] = origin, (
+                    plain.for_this_host(present) if first is _STOPWATCH else present)
             elif present != first and "." not in key[1] and plain.is_atom(first):
                 self.stranded.append(key)
 
@@ -93,6 +90,9 @@ class _Source:
             if isinstance(node, _FUNCTIONS):
                 self._add_function(node)
         self._add_block(tree.body, "")
+        for name, first in self.variables.items():
+            if first in (_DATE, _STOPWATCH) and not _only_measures(name, tree):
+                self.variables[name] = None
 
     def _add_function(self, function: ast.FunctionDef | ast.AsyncFunctionDef) -> None:
         name, nodes = function.name, list(ast.walk(function))
@@ -195,13 +195,28 @@ def _literal(value: ast.expr) -> bytes | None:
     return None
 
 
+def _only_measures(name: str, tree: ast.Module) -> bool:
+    """A time that serves as a seed or in a file's name has to stay that of each process."""
+    uses, operands = set(), set()
+    for node in ast.walk(tree):
+        match node:
+            case ast.Name(found, ast.Load()) if found == name:
+                uses.add(node)
+            case ast.BinOp(_, ast.Sub(), start):
+                operands.add(start)
+            case ast.Compare(left, _, others):
+                operands.update(getattr(each, "left", each) for each in (left, *others))
+    return bool(uses) and uses <= operands
+
+
 def _flags_of(body: list[ast.stmt], nodes: list[ast.AST]) -> Iterator[str]:
-    """Yields the names that a function sets to True beside other work, always or after a look."""
+    """Yields the names that a function sets to True beside other work, always or after a test."""
     if any(isinstance(node, ast.Call) or _changed_by(node) for node in nodes):
-        tested = {each.id for node in nodes if isinstance(node, ast.If)
-                  for each in ast.walk(node.test) if isinstance(each, ast.Name)}
-        for node in nodes:
+        tested: set[str] = set()
+        for node in sorted(nodes, key=lambda each: getattr(each, "lineno", 0)):
             match node:
+                case ast.If(test):
+                    tested.update(getattr(each, "id", "") for each in ast.walk(test))
                 case ast.Assign([ast.Name(name)], ast.Constant(True)) if (
                         name in tested or node in body):
                     yield name

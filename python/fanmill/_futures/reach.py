@@ -86,8 +86,6 @@ class Reach:
         self._budget = Budget()
         self.choice = Choice({key: each.value for key, each in variables.items()}, search.functions,
                              of_initializer)
-        for key in self.choice.stopwatches:
-            self.fingerprints.pop(key, None)
         watched = {key: variables[key].value for key in self.choice.watched
                    if variables[key].can_change}
         self._plain = list(watched.values())
@@ -177,6 +175,8 @@ class _Search:
                 if id(value) not in self._seen:
                     self._seen[id(value)] = value
                     self._visit(value)
+            self._queue += self._imports.take_functions(
+                self._names if _DYNAMIC_NAMES.isdisjoint(self._names) else None)
             for owner in self.owners:
                 for name, value in list(vars(owner).items()):
                     is_special = name[:1] == name[-1:] == "_"

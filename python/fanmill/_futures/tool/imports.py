@@ -14,16 +14,18 @@ from typing import Any, Iterator, NamedTuple, Sequence
 
 from ..._cures import own_option
 from ..._errors import Error
+from ..._finders import later_spec
 from ..messages import Surroundings, source_file
-from ..values import blobs, settings
+from ..values import blobs, generators, settings
 from ..values.fingerprints import BRIEF, COMPILER, FULL, fingerprint
 from ..values.modules import (MISSING, Budget, Key, Version, is_users, is_users_file, stamp_of,
                               value_of, version_of)
-from ..values.parts import is_code, variables_of
+from ..values.parts import has_state, is_code
 from . import seeds
 from .assigned import Assigned
 from .own_settings import OwnSettings
 
+_INNER_GENERATORS_MAX = 8  # of one variable; each answer reads their states
 _CACHE_LAG_S = 2.0  # a cache file records the time of its source only in seconds
 
 
@@ -61,10 +63,7 @@ class Imports:
 
     def find_spec(self, name: str, path: Sequence[str] | None,
                   target: ModuleType | None = None) -> importlib.machinery.ModuleSpec | None:
-        finders: list[Any] = sys.meta_path
-        later = finders[finders.index(self) + 1:] if self in finders else []
-        spec = next(filter(None, (each.find_spec(name, path, target)
-                                  for each in later if hasattr(each, "find_spec"))), None)
+        spec = later_spec(self, name, path, target)
         if not spec and os.path.isfile(self._origins.get(name, "")):
             spec = importlib.util.spec_from_file_location(name, self._origins[name])
         if spec and isinstance(spec.loader, importlib.machinery.SourceFileLoader):
@@ -147,7 +146,12 @@ class Imports:
     def watch(self, key: Key, value: Any, inner_generators: Sequence[Any]) -> None:
         """Begins to watch a variable, after the import of its module."""
         self._assigned.on_variable(key, value)
-        self._seeds.on_variable(".".join(key), value, inner_generators)
+        name = ".".join(key)
+        if generators.is_generator(type(value)):
+            generators.watch_variable(name, value)
+        for at, each in enumerate(inner_generators[:_INNER_GENERATORS_MAX]):
+            if each is not value and not self._seeds.watches(each):
+                generators.watch_seed(f"{name} {at}", each)
 
     def running(self, name: str) -> contextlib.AbstractContextManager[None]:
         return self._settings.setting_up(is_repeat=name in self._expected)
@@ -201,11 +205,22 @@ class _Loader(importlib.machinery.SourceFileLoader):
                 code = self.get_code(self.name)
         with self._imports.running(self.name):
             exec(code or compile(source, self.path, "exec", dont_inherit=True), vars(module))
-        for path, value in variables_of(module):
+        for path, value in _variables_of(module):
             limits = FULL if self._imports.is_used(self.name, path) else BRIEF
             with contextlib.suppress(Exception):  # an odd value must not fail the import
                 record.fingerprints[path], _, _, inner = fingerprint(value, module, limits)
                 self._imports.watch((self.name, path), value, inner)
+
+
+def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
+    """Leaves out the plain functions, which seldom change after the import."""
+    for name, value in list(vars(module).items()):
+        with contextlib.suppress(Exception):  # a metaclass may refuse any attribute
+            if issubclass(type(value), type) and value.__module__ == module.__name__:
+                yield from [(f"{name}.{inner}", each) for inner, each in vars(value).items()
+                            if inner[:2] != "__" and has_state(each)]
+            elif name[:2] != "__" and has_state(value):
+                yield name, value
 
 
 def _warning(name: str, path: str) -> str:

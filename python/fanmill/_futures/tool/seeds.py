@@ -10,11 +10,9 @@ import functools
 import operator
 import sys
 import threading
-from typing import Any, Callable, Iterator, NamedTuple, Sequence
+from typing import Any, Callable, Iterator, NamedTuple
 
 from ..values import generators
-
-_INNER_GENERATORS_MAX = 8  # of one variable; each answer reads their states
 
 
 class _Library(NamedTuple):
@@ -79,14 +77,8 @@ class Seeds:
         with contextlib.suppress(Exception):  # it is absent, or another module has this name
             self._watches[name] = self._hook(_Watch(name), LIBRARIES[name])
 
-    def on_variable(self, name: str, value: Any, inner_generators: Sequence[Any]) -> None:
-        """Watches the generators of a variable, after the import of its module."""
-        if generators.is_generator(type(value)):
-            generators.watch_variable(name, value)
-        known = {id(value), *(id(each.generator) for each in self._watches.values())}
-        for at, each in enumerate(inner_generators[:_INNER_GENERATORS_MAX]):
-            if id(each) not in known:
-                generators.watch_seed(f"{name} {at}", each)
+    def watches(self, generator: object) -> bool:
+        return any(each.generator is generator for each in self._watches.values())
 
     def wants(self, name: str) -> bool:
         """Returns True if importing() has to surround this import."""

@@ -23,6 +23,8 @@ NAMES = {"Generator", "RandomState", "MT19937", "PCG64", "PCG64DXSM", "Philox", 
 Draw = tuple[int, ...]
 
 _NUMBERED_MAX = 1024
+_KEY_WORDS = 624  # of a Mersenne Twister
+_TWISTS_MAX = 1000
 _numbers = itertools.count()
 _numbered: dict[int, tuple[Any, int]] = {}  # by id; the entry keeps the id from being reused
 
@@ -34,9 +36,26 @@ class _Copy(NamedTuple):
     owner: object  # None: it ends with its call
 
 
+class _Seed(NamedTuple):
+    """The owner of a generator of watch_seed(), until its first change."""
+
+    key: tuple[int, ...]
+
+    def leads_to(self, generator: Any) -> bool:
+        """Returns True if draws alone have given the generator its state."""
+        if not self.key:
+            return not hasattr(generator, "seed")
+        twister, key = random.Random(0), _key_of(generator)
+        twister.setstate((random.Random.VERSION, (*self.key, _KEY_WORDS), None))
+        for _ in range(_TWISTS_MAX):
+            if _key_of(twister) == key:
+                return True
+            twister.getrandbits(32 * _KEY_WORDS)
+        return False
+
+
 _copies: list[_Copy] = []
 _copy_numbers = itertools.count(int(os.urandom(7).hex(), 16))
-_SEED = object()  # the owner of a generator of watch_seed(), until its first change
 _owners: list[object] = [None]  # the last one owns the copies that are loaded now
 
 
@@ -70,8 +89,8 @@ def watch_variable(name: str, generator: Any) -> None:
 
 
 def watch_seed(name: str, generator: Any) -> None:
-    """Calls may seed this generator again, so it counts by its state after the first of them."""
-    _watch(generator, -zlib.crc32(name.encode(), state_of(generator)), _SEED)
+    """Calls may seed this generator again. It then counts by its state after the first of them."""
+    _watch(generator, -zlib.crc32(name.encode(), state_of(generator)), _Seed(_key_of(generator)))
 
 
 def named_draw(name: str, state: int) -> Draw:
@@ -84,8 +103,9 @@ def take_draws() -> list[Draw]:
     draws, lasting = [], []
     for generator, draw, last, owner in _copies:
         if (state := state_of(generator)) != last:
-            if owner is _SEED:
-                draw, owner = (draw[0], state, draw[2]), "process"
+            if isinstance(owner, _Seed):
+                draw = draw if owner.leads_to(generator) else (draw[0], state, draw[2])
+                owner = "process"
             draws.append(draw)
         if owner is not None:
             lasting.append(_Copy(generator, draw, state, owner))
@@ -118,6 +138,14 @@ def _restore(generator: Any, numbered: tuple[int, Any]) -> None:
 def _watch(generator: Any, number: int, owner: object) -> None:
     state = state_of(generator)
     _copies.append(_Copy(generator, (number, state, next(_copy_numbers)), state, owner))
+
+
+def _key_of(generator: Any) -> tuple[int, ...]:
+    """Returns () unless the generator is a Mersenne Twister that takes a new seed."""
+    if isinstance(generator, random.Random):
+        return tuple(random.Random.getstate(generator)[1][:_KEY_WORDS])
+    state = generator.get_state(legacy=False) if type(generator).__name__ == "RandomState" else {}
+    return tuple(state["state"]["key"].tolist()) if state.get("bit_generator") == "MT19937" else ()
 
 
 def state_of(generator: Any) -> int:

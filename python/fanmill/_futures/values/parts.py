@@ -9,7 +9,7 @@ import re
 import sys
 from types import (BuiltinFunctionType, CodeType, FunctionType, MappingProxyType,
                    MemberDescriptorType, MethodType, ModuleType)
-from typing import Any, Iterator
+from typing import Any
 
 from .generators import seeded_state_of
 from .modules import home_of, is_users
@@ -177,14 +177,3 @@ def _without_caches(kind: type, state: dict[Any, Any]) -> Attributes:
 def _cached_properties(kind: type) -> set[str]:
     return {name for base in kind.__mro__ for name, each in vars(base).items()
             if "cache" in type(each).__name__.lower() and hasattr(type(each), "__get__")}
-
-
-def variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
-    """Leaves out the plain functions, which seldom change after the import."""
-    for name, value in list(vars(module).items()):
-        with contextlib.suppress(Exception):  # a metaclass may refuse any attribute
-            if issubclass(type(value), type) and value.__module__ == module.__name__:
-                yield from [(f"{name}.{inner}", each) for inner, each in vars(value).items()
-                            if inner[:2] != "__" and has_state(each)]
-            elif name[:2] != "__" and has_state(value):
-                yield name, value

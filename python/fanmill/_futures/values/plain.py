@@ -5,6 +5,7 @@ import io
 import pickle
 from typing import Any
 
+from .local_files import place_of
 from .modules import NAMED, Key
 
 # Each value stands behind the key of its first variable, because imports give it further names.
@@ -29,6 +30,22 @@ def dump(value: Any, bytes_max: int = _BYTES_MAX) -> bytes | None:
 
 def is_atom(pickled: bytes) -> bool:
     return isinstance(pickle.loads(pickled), (int, float, str, bytes, type(None)))
+
+
+def for_this_host(pickled: bytes) -> bytes:
+    """Returns a pickle that no other host loads. A stopwatch has another zero there."""
+    return pickle.dumps(_OfHost(pickled))
+
+
+class _OfHost(bytes):
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _load_at, (place_of("/"), bytes(self))
+
+
+def _load_at(place: object, pickled: bytes) -> Any:
+    if place != place_of("/"):
+        raise ValueError("the value belongs to another host")
+    return pickle.loads(pickled)
 
 
 class _SmallFile(io.BytesIO):
