@@ -68,7 +68,7 @@ class Batch:
         watch = Watch(self._connection, self.id, timeout, self._open_notice)
         store = Store(self._connection, watch)
         store.kept = [] if keeps else None
-        decoder = ResultDecoder(self._decode, store)
+        decoder = ResultDecoder(self._decode, store, drawn=self._connection.drawn)
         items = Inputs(self._connection, watch, self._decode)
         for page in read_pages(self._connection, watch, store):
             for result in decoder.results(page):

@@ -111,7 +111,8 @@ class Cluster:
             submission.source.kept = {} if inputs else None
             kept = submission.source.kept
             with self._writing(submission, timeout) as (writer, watch):
-                decoder = ResultDecoder(decode, writer.store, submission.cure)
+                decoder = ResultDecoder(decode, writer.store, submission.cure,
+                                        self._connection.drawn)
                 for page in read_pages(self._connection, watch, writer.store, writer):
                     for result in decoder.results(page):
                         if kept is not None:
@@ -241,7 +242,8 @@ class Cluster:
         turn = 0
         large = pb.TerminalRow
         with self._writing(submission, timeout) as (writer, watch):
-            decoder = ResultDecoder(codec_named(submission.codec)[1], writer.store, submission.cure)
+            decoder = ResultDecoder(codec_named(submission.codec)[1], writer.store, submission.cure,
+                                    self._connection.drawn)
             for page in read_pages(self._connection, watch, writer.store, writer):
                 early.update(decoder.values(page))
                 while turn in early:

@@ -149,6 +149,7 @@ class Connection:
         self.patience = patience
         self.cluster = 0
         self.known = KnownBatches()
+        self.drawn: dict[bytes, object] = {}  # the first task that has drawn from each random state
         self.requests = itertools.count(1)
         # The thread cannot read the results of these batches while it waits in an upload (R188).
         self.detached: collections.deque[int] = collections.deque(maxlen=1000)

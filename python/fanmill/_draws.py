@@ -19,8 +19,9 @@ if TYPE_CHECKING:
     from ._futures.tool.draw_notes import DrawNotes
 
 NOTE = b"this slot draws random numbers from the state of its import:"
-WARNING = ("each slot repeats a seed at the top of a module, so several tasks draw the same "
-           "numbers. Make a generator from each item, as in numpy.random.default_rng([SEED, item])")
+WARNING = ("each slot and each batch repeats a seed at the top of a module, so several tasks draw "
+           "the same numbers. Make a generator from each item, as in "
+           "numpy.random.default_rng([SEED, item])")
 
 _UNWATCHED = {"fanmill", *getattr(sys, "stdlib_module_names", ())}
 
@@ -69,7 +70,7 @@ class DrawWatch:
                 self._draws.after_import(modules)
 
     def take_note(self) -> bytes:
-        return self._draws.take_note() if self._draws else b""
+        return self._draws.take_note() if self._draws and self._draws.has_seeds else b""
 
     def _start(self) -> None:
         thread, self._thread = self._thread, 0  # these imports need no watch

@@ -17,6 +17,7 @@ _SIGNAL_NAMES = {each.value: f" ({each.name})" for each in signal.Signals}
 _LACKS = {"failed": rb"\n(ModuleNotFound|Import)Error: .*\n$",
           "not_started": rb"No module named|ImportError|not found|option: -P|needs this file"}
 _ERROR_BYTES_MAX = 64 << 10
+_DRAWN_MAX = 1 << 16
 
 
 @dataclasses.dataclass(slots=True)
@@ -59,13 +60,15 @@ class Result:
 class ResultDecoder:
     """Decodes the pages of one batch in their order. Raises Error if results are missing (R111)."""
 
-    def __init__(self, decode: Callable[[Any], Any], store: Store, cure: str = "") -> None:
+    def __init__(self, decode: Callable[[Any], Any], store: Store, cure: str = "",
+                 drawn: dict[bytes, object] | None = None) -> None:
         """`cure` follows the error of a Python tool that lacks its interpreter or a module."""
         self._cure = cure.encode()
         self._decode = decode
         self._store = store
+        self._drawn = {} if drawn is None else drawn
         self._parts: dict[tuple[int, int], list[bytes]] = {}  # by task and stream
-        self._drawn: set[bytes] | None = set()  # the states of the notes; None after the warning
+        self._has_warned = False
         self._count = 0
         self._sum = 0  # of the counted tasks
 
@@ -117,7 +120,7 @@ class ResultDecoder:
                 status = "lost"
                 err = b"%bthe worker dropped %d bytes, so the output is cut\n" % (err, row.dropped)
             if err and err.startswith(_draws.NOTE):
-                self._on_drawn(set(err.removeprefix(_draws.NOTE).split()))
+                self._on_drawn(err.removeprefix(_draws.NOTE).split(), (first, row.start_unix_us))
                 err = b""
             if status in _LACKS and self._cure:
                 err = _with_cure(err, status, self._cure)
@@ -152,12 +155,14 @@ class ResultDecoder:
             raise Error(f"the sink has lost results of batch {page.batch} that were already read, "
                         "and their tasks ran again; read the results from the start")
 
-    def _on_drawn(self, states: set[bytes]) -> None:
-        if self._drawn and self._drawn & states:
-            self._drawn = None
+    def _on_drawn(self, states: list[bytes], task: tuple[int, int]) -> None:
+        """A program may read one result several times."""
+        if len(self._drawn) > _DRAWN_MAX:
+            self._drawn.clear()
+        firsts = {self._drawn.setdefault(state, task) for state in states}
+        if firsts - {task} and not self._has_warned:
+            self._has_warned = True
             warn_caller(_draws.WARNING)
-        elif self._drawn is not None:
-            self._drawn |= states
 
 
 def _with_cure(error: bytes, status: str, cure: bytes) -> bytes:

@@ -56,6 +56,16 @@ class Seeds(executor_rig.PrivateTest):
         self.assert_repeats_loudly(lambda n: (sim.random.gauss(0, 1), random.seed(n)))
         self.assert_repeats_loudly(lambda _: __import__("installed").draw())
 
+    def test_warns_if_a_call_returns_to_the_seed_of_the_module(self):
+        def seed_briefly():
+            state = sim.random.getstate()
+            random.seed(5)
+            random.setstate(state)
+        sim, pool = self.module("sim", SIM), self.executor(1, max_tasks_per_child=2)
+        for function in (seed_briefly, lambda: sim.random.random()) * 2:
+            call(pool, function)
+        self.assertTrue(self.warned("same numbers"))
+
     def test_a_call_keeps_its_own_seed(self):
         sim = self.module("sim", SIM)
         self.assertEqual(self.in_new_processes(lambda _: (sim.seeded(42), random.seed)),

@@ -73,6 +73,13 @@ class Function(rig.LocalTest):
             list(self.cluster.map(sys.modules["sim0"].draw, ["", "exit", ""], max_running=1,
                                   return_exceptions=True))
 
+    def test_warns_if_a_later_batch_repeats_the_seed(self):
+        sim = self.module(SIM % ("import random; random.seed(77)", "random.random()"))
+        batch = self.cluster.submit(sim.draw, [False])
+        self.assertEqual((list(batch.results()), self.warnings), (list(batch.results()), []))
+        with self.assertWarnsRegex(RuntimeWarning, "same numbers"):
+            list(self.cluster.map(sim.draw, [False]))
+
     def test_other_seeds_get_no_warning(self):
         cases = {("from random import *; seed(1)", "seed(1), random()"): 1,
                  ("import random; random.seed(1); X = random.random()", "X"): 1,

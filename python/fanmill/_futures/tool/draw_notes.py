@@ -20,6 +20,7 @@ _MEMBERS_MAX = 500  # of a container that the search enters
 class DrawNotes:
     def __init__(self) -> None:
         self.seeds = Seeds()
+        self.has_seeds = False
         self._noted: set[bytes] = set()
         self._watched: set[int] = set()  # the ids of generators
         self._budget = Budget()
@@ -31,6 +32,7 @@ class DrawNotes:
             with contextlib.suppress(Exception):  # an odd value must not fail the import
                 if not module.__spec__ or is_users_file(module.__name__, module.__file__ or ""):
                     self._watch(module)
+        self.has_seeds |= bool(self._watched) or self.seeds.has_shared_seed()
 
     def take_note(self) -> bytes:
         """Returns an empty note unless a task has drawn from a further state."""

@@ -37,25 +37,33 @@ class _Watch:
         self.draws: set[generators.Draw] = set()
         self._name = name
         self._has_new_seed = False
-        self._shared: generators.Draw | None = None  # None: the seed is this process's own
+        self.shared: generators.Draw | None = None  # None: the seed is this process's own
+        self._replaced: generators.Draw | None = None  # a call may return to it after its own seed
         self._state = 0
 
     def before_seed(self, is_setup: bool) -> None:
         self._has_new_seed = is_setup
         try:
             if not is_setup:
-                self.after_calls()
+                self._note_draws()
         finally:
-            self._shared = None
+            self._replaced = None if is_setup else self.shared or self._replaced
+            self.shared = None
 
     def after_calls(self) -> None:
-        if self._shared and self._read():
-            self.draws.add(self._shared)
+        replaced, self._replaced = self._replaced, None
+        if replaced and not self._read():
+            self.shared = replaced
+        self._note_draws()
+
+    def _note_draws(self) -> None:
+        if self.shared and self._read():
+            self.draws.add(self.shared)
 
     def after_setup(self) -> None:
-        if self._shared or self._has_new_seed:
+        if self.shared or self._has_new_seed:
             self._read()
-            self._shared = self._shared or generators.named_draw(self._name, self._state)
+            self.shared = self.shared or generators.named_draw(self._name, self._state)
             self._has_new_seed = False
 
     def _read(self) -> bool:
@@ -79,6 +87,9 @@ class Seeds:
 
     def watches(self, generator: object) -> bool:
         return any(each.generator is generator for each in self._watches.values())
+
+    def has_shared_seed(self) -> bool:
+        return any(each.shared for each in self._watches.values())
 
     def wants(self, name: str) -> bool:
         """Returns True if importing() has to surround this import."""
