@@ -146,6 +146,19 @@ class Private(executor_rig.PrivateTest):
         call(self.executor(1), own.computed)
         self.assertTrue(self.warned("config.COMPUTED"))
 
+    def test_a_module_with_a_computed_name_or_folder_has_the_values(self):
+        def by_folder():
+            sys.path.append("lib")
+            import hidden
+            return hidden.read()
+        for path in "plugin.py", "lib/hidden.py":
+            self.write(path, "from config import read")
+        config = self.config
+        config.LIMIT = config.Model.rate = config.OPTIONS["b"] = config.COMPUTED = 5
+        self.assertEqual(call(self.executor(1), lambda name: __import__(name).read(), "plugin"),
+                         config.read())
+        self.assertEqual((call(self.executor(1), by_folder), self.warned()), (config.read(), []))
+
     def test_a_flag_does_not_travel_without_its_setup(self):
         own = self.module("own", """
             READY = LOADED = VERBOSE = DEBUG = False

@@ -24,11 +24,14 @@ class LateImports:
     """It serves one search."""
 
     def __init__(self) -> None:
+        self.may_miss_some = False  # the code computes the name or the folder of a module
         self._seen: set[str] = set()
         self._functions: list[CodeType] = []  # of the yielded code; the search has not used them
 
     def of(self, code: CodeType) -> Iterator[ModuleType | CodeType]:
         """Yields each new module, or its code if the program has not imported it."""
+        names = set(code.co_names)
+        self.may_miss_some |= bool(names & IMPORTING_NAMES) or {"sys", "path"} <= names
         for name in itertools.filterfalse(self._seen.__contains__, self._names_in(code)):
             self._seen.add(name)
             with contextlib.suppress(Exception):  # the call reports a missing or broken module

@@ -18,7 +18,7 @@ from types import FunctionType
 from typing import Any, Iterable, Iterator
 
 from .values import plain
-from .values.modules import Key, is_users, stamp_of
+from .values.modules import Key, is_users, stamp_of, value_of
 
 _SOURCE_BYTES_MAX = 1 << 20
 _LITERAL_BYTES_MAX = 2048  # each call checks such a variable, even if it never changes
@@ -160,6 +160,18 @@ class _Source:
 
     def _bind(self, path: str, value: bytes | Key | None) -> None:
         self.variables[path] = None if path in self.variables else value
+
+
+def options_of(module: str) -> Iterator[str]:
+    """Yields the paths of the literal variables that can travel to any code, unlike a cache."""
+    source = _source_of(module)
+    changed = set().union(*source.changed_by.values())
+    for path, first in source.variables.items():
+        if isinstance(first, bytes) and first not in _CLOCKS.values() and path not in source.flags:
+            is_state = path.rpartition(".")[2] in changed and (
+                first == plain.dump(None) or not plain.is_atom(first))
+            if not is_state and plain.dump(value_of((module, path))):
+                yield path
 
 
 def _source_of(name: str) -> _Source:

@@ -18,13 +18,14 @@ from typing import Any, Iterable, Iterator
 
 from .captures import read_code
 from .late_imports import IMPORTING_NAMES, LateImports
-from .literals import Choice
+from .literals import Choice, options_of
 from .values import generators, plain
 from .values.fingerprints import fingerprint, plain_checksum, small_checksum
-from .values.modules import MISSING, Budget, Key, home_of, is_users
+from .values.modules import MISSING, Budget, Key, home_of, is_users, value_of
 from .values.parts import has_settings, is_code, is_fixed, is_own
 
 _QUICK_COUNT = 32  # functions and contents that each call checks
+_OPTION_MODULES_MAX = 64  # the search has to parse each
 _QUICK_KINDS = ("list", "tuple", "dict", "set", "bytearray", "ndarray")
 _DYNAMIC_NAMES = {"globals", "eval", "exec", "getattr", "vars", "__dict__"}
 _FIELD = re.compile(r"\{\w*\.(\w+)")
@@ -184,6 +185,16 @@ class _Search:
                             if isinstance(owner, type)
                             else not is_special and (name in self._names or owner in self._open)):
                         self._watch(owner, name)
+        if self._imports.may_miss_some:
+            self._watch_options()
+
+    def _watch_options(self) -> None:
+        """An unknown module may read any of them. Top modules come before those of packages."""
+        modules = {name: each for name, each in list(sys.modules.items()) if is_users(each)}
+        for module in sorted(modules, key=lambda name: name.count("."))[:_OPTION_MODULES_MAX]:
+            for path, _, name in (each.rpartition(".") for each in options_of(module)):
+                if not path or isinstance(value_of((module, path)), type):
+                    self._watch(value_of((module, path)) if path else modules[module], name)
 
     def _visit(self, value: Any) -> None:
         kind = type(value)
