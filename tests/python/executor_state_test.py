@@ -7,6 +7,7 @@ import os
 import pathlib
 import random
 import time
+import types
 import unittest
 import unittest.mock
 import weakref
@@ -18,6 +19,8 @@ import fanmill
 import numpy
 import harness
 import rig
+from fanmill._futures.messages import Pack, Style
+from fanmill._futures.tool import copies
 from fanmill._futures.tool.writes import Witness
 from executor_rig import call, needs, values
 
@@ -200,6 +203,14 @@ class Copies(PoolTest):
                 ("large, in a slow call", slowly, 40)):
             with self.subTest(name):
                 self.assertEqual(set(values(self.pool, function, range(calls))), {False})
+
+    def test_a_pause_in_a_check_does_not_make_a_slow_call_count_as_quick(self):
+        pack = Pack(0, ("a snapshot",), False, None, None, b"", Style.ONE, [], None)
+        loader = types.SimpleNamespace(load=lambda _: abs, lasting_objects=list, warnings=[])
+        copy = copies.Copy(loader, pack)
+        with unittest.mock.patch.object(copies, "mark_of", lambda *_: time.sleep(0.2)):
+            copy.caller()
+            self.assertTrue(copy.is_intact(call_seconds=1.0) and copy.needs_single_calls)
 
     def test_only_a_write_to_a_captured_value_calls_for_single_checks(self):
         def label(row, table):

@@ -17,6 +17,7 @@ from .writes import Witness
 
 _OWNER = "function"
 _CALL_PER_CHECK = 10  # a call that takes so much longer than a check gets a check of its own
+_CHECK_MIN_S = 1e-5  # a coarse clock may measure nothing
 _LOSS_MIN_S, _LOSS_MAX_S = 0.001, 3.0  # for one call, and for all of them
 _SLOW = ("a map is slow, because its function writes to a large value that it has taken along, so "
          "each call needs its own copy or check. Write to a new object instead, or keep a cache in "
@@ -95,9 +96,11 @@ class Copy:
             self._mark = self._take_mark()
 
     def _take_mark(self) -> object:
-        begun = time.monotonic()
+        """Keeps the least processor time, so that no pause makes a slow call count as quick."""
+        begun = time.thread_time()
         mark = mark_of(self._loaded, self._ignored, self._mapped)
-        self.check_seconds = time.monotonic() - begun
+        seconds = max(time.thread_time() - begun, _CHECK_MIN_S)
+        self.check_seconds = min(seconds, self.check_seconds or seconds)
         return mark
 
 
