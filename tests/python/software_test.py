@@ -144,6 +144,9 @@ class Hosts(executor_rig.HostsTest):
             self.assertEqual(call(pool, importlib.import_module("reader").names), ["a.csv"])
             self.assertEqual(call(pool, imported, "lab"), "of the package")
             reader = sys.modules["reader"]
+            # Only the check of a function's first call remains.
+            call(pool, exec, "from fanmill._futures.tool.lost_files import Budget\n"
+                             "Budget.allows = lambda *_: False", {})
             with self.assertLogs("fanmill") as logs:
                 call(pool, lambda: (reader.DATA / "a.csv").write_text("new"))
             self.assertIn("'data/a.csv' in its copy", str(logs.output))

@@ -7,7 +7,7 @@ import time
 from ..values.modules import Budget, stamp_of
 from ..values.sent_project import ORIGIN_VARIABLE
 
-_FUNCTIONS_MAX = 32  # the first pack of each gets a check, whatever the budget allows
+_JOBS_MAX = 32  # the first pack of each gets a check, whatever the budget allows
 
 
 class LostFiles:
@@ -15,22 +15,22 @@ class LostFiles:
         self._folder = ORIGIN_VARIABLE in os.environ and os.environ.get("FANMILL_FILES") or ""
         self._first = self._stamps()
         self._budget = Budget()
-        self._functions: set[int] = set()
+        self._jobs: set[int] = set()
 
-    def take(self, function: object, seconds: float) -> str:
+    def take(self, job: int, seconds: float) -> str:
         """Returns the name of the first such file once. `seconds` is the time of the last calls."""
         if self._folder and (
-                self._is_new(function) or self._budget.allows(time.monotonic(), seconds)):
+                self._is_new(job) or self._budget.allows(time.monotonic(), seconds)):
             with self._budget:
                 if written := self._stamps().items() - self._first.items():
                     name, self._folder = os.path.relpath(min(written)[0], self._folder), ""
                     return name
         return ""
 
-    def _is_new(self, function: object) -> bool:
-        if (count := len(self._functions)) < _FUNCTIONS_MAX:
-            self._functions.add(hash(repr(function)))
-        return len(self._functions) > count
+    def _is_new(self, job: int) -> bool:
+        if (count := len(self._jobs)) < _JOBS_MAX:
+            self._jobs.add(job)
+        return len(self._jobs) > count
 
     def _stamps(self) -> dict[str, object]:
         """Leaves out hidden folders and Python's caches."""

@@ -193,7 +193,7 @@ class _Runner:
         chunks, large = buffers.dump((
             *answer[:5], self.printer.take(), warnings, list(self._seeds.take_draws()),
             self._imports.take_packages(), answer.is_broken,
-            self._lost_files.take(pack.function, answer.seconds)))
+            self._lost_files.take(pack.job, answer.seconds)))
         if answer.errors and pack.retries is not None:
             self._fail(answer, b"".join(chunks))
         if self._store and sum(map(len, chunks)) > INLINE_BYTES_MAX:
