@@ -14,14 +14,13 @@ import os
 import reprlib
 import sys
 import time
-import warnings
 from importlib.machinery import SourceFileLoader
 from types import CodeType, FunctionType, MethodType
 from typing import Any, Iterator
 
 from ._errors import Error
 from ._function import FILE_VARIABLE, fingerprint
-from ._warnings import log_if_hidden
+from ._warnings import warn_at
 
 _GUARDS = ("__name__ == '__main__'", "'__main__' == __name__")
 _CONSTANT_PARTS = (ast.Constant, ast.BinOp, ast.UnaryOp, ast.operator, ast.unaryop)
@@ -52,8 +51,7 @@ def pin_file(function: Any) -> dict[str, str]:
             warning = (
                 f"{name} is {reprlib.repr(value)} in the tasks, but {reprlib.repr(own)} in this "
                 "program, because each worker imports the file again: pass the value in the items")
-            warnings.warn_explicit(warning, RuntimeWarning, path, line, module.__name__)
-            log_if_hidden(warning, (path, line, module.__name__))
+            warn_at(warning, (path, line, module.__name__))
             _warned.add((path, name))
     return {FILE_VARIABLE: fingerprint(os.path.abspath(path), text)}
 

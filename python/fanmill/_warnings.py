@@ -13,11 +13,17 @@ _logged: set[str] = set()  # the texts of warn_caller()
 
 def warn_caller(text: str) -> None:
     warnings.warn(text, RuntimeWarning, _depth_of_caller())
-    if text not in _logged and log_if_hidden(text, place_of_caller()):
+    if text not in _logged and _log_if_hidden(text, place_of_caller()):
         _logged.add(text)
 
 
-def log_if_hidden(text: str, place: tuple[str, int, str]) -> bool:
+def warn_at(text: str, place: tuple[str, int, str]) -> None:
+    """`place` has the file, the line and the module."""
+    warnings.warn_explicit(text, RuntimeWarning, *place)
+    _log_if_hidden(text, place)
+
+
+def _log_if_hidden(text: str, place: tuple[str, int, str]) -> bool:
     """Many notebooks ignore all warnings, but still have to learn of a wrong result."""
     if is_hidden := filters.is_hidden_unasked(text, RuntimeWarning, *place[1:]):
         _log.warning("%s", text)

@@ -4,11 +4,10 @@ from __future__ import annotations
 import contextlib
 import importlib.util
 import logging
-import warnings
 from typing import Iterator
 
 from .._cures import python_cure
-from .._warnings import log_if_hidden, place_of_caller
+from .._warnings import place_of_caller, warn_at
 from .messages import Answer
 from .values import filters, generators
 from .values.modules import is_users_file, version_of
@@ -39,8 +38,7 @@ class Notices:
             texts.append(generators.WARNING)
         for text in texts:
             if text not in self._given or filters.is_error(text, RuntimeWarning, *self._place[1:]):
-                warnings.warn_explicit(text, RuntimeWarning, *self._place)
-                log_if_hidden(text, self._place)
+                warn_at(text, self._place)
                 self._given.add(text)
         if answer.written and not self._has_written:
             self._has_written = True

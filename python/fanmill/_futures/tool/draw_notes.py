@@ -36,7 +36,7 @@ class DrawNotes:
 
     def take_note(self) -> bytes:
         """Returns an empty note unless a task has drawn from a further state."""
-        if time.monotonic() < self._budget.due:
+        if not self._budget.allows(time.monotonic()):
             return b""
         new: set[bytes] = set()
         with self._budget, contextlib.suppress(Exception):
