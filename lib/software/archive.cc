@@ -71,17 +71,49 @@ absl::Status InvalidArchive(const std::string& why) {
       absl::StrCat("an archive of the software is invalid (", why, "); submit the batch again"));
 }
 
+// The parts of a file that may hold a path. They leave out long holes, because an archive of a
+// few bytes can describe terabytes of them.
+class DataRanges {
+ public:
+  // REQUIRES: the offsets ascend.
+  void Add(size_t offset, size_t size) {
+    if (ranges_.empty() || offset > ranges_.back().end) ranges_.push_back({offset, offset});
+    ranges_.back().end = offset + size + kRoomBytes;
+  }
+
+  std::vector<std::string_view> PartsOf(std::string_view file) const {
+    std::vector<std::string_view> parts;
+    parts.reserve(ranges_.size());
+    for (const auto& [begin, end] : ranges_) parts.push_back(file.substr(begin, end - begin));
+    return parts;
+  }
+
+ private:
+  static constexpr size_t kRoomBytes = 64 << 10;  // A path may grow so far into a hole.
+  struct Range {
+    size_t begin, end;
+  };
+
+  std::vector<Range> ranges_;
+};
+
 // It maps the file, because a library may be larger than the worker's memory. Returns false with
 // errno set.
-bool RelocateFile(int fd, size_t size, const Relocation& relocation) {
+bool RelocateFile(int fd, size_t size, const DataRanges& data, const Relocation& relocation) {
   if (size == 0) return true;
   void* const mapped = mmap(nullptr, size, PROT_READ, MAP_PRIVATE, fd, 0);
   if (mapped == MAP_FAILED) return false;
   const std::string_view bytes(static_cast<const char*>(mapped), size);
   const bool is_text = bytes.find('\0') == bytes.npos;
   std::vector<Relocation::Patch> patches;
-  if (!is_text) patches = relocation.OfBinary(bytes);
-  if (is_text && relocation.Concerns(bytes)) patches.push_back({0, relocation.OfText(bytes)});
+  if (!is_text) {
+    for (const std::string_view part : data.PartsOf(bytes)) {
+      for (auto& [offset, moved] : relocation.OfBinary(part))
+        patches.push_back({offset + (part.data() - bytes.data()), std::move(moved)});
+    }
+  } else if (relocation.Concerns(bytes)) {
+    patches.push_back({0, relocation.OfText(bytes)});
+  }
   munmap(mapped, size);
   return std::ranges::all_of(patches, [&](const Relocation::Patch& patch) {
     return WriteAllAt(fd, patch.bytes, patch.offset) &&
@@ -120,22 +152,33 @@ struct Unpacker {
       std::filesystem::create_directories(needed, error);
     if (error) return CannotUnpack(path, error.value());
     if (S_ISLNK(mode)) links.emplace_back(path, TextOrEmpty(archive_entry_symlink(entry)));
-    return S_ISREG(mode) ? CreateFile(path, (mode & S_IXUSR) != 0 ? 0755 : 0644) : watch({});
+    if (!S_ISREG(mode)) return watch({});
+    return CreateFile(path, (mode & S_IXUSR) != 0 ? 0755 : 0644, archive_entry_size(entry));
   }
 
-  absl::Status CreateFile(const std::string& path, mode_t mode) {
+  absl::Status CreateFile(const std::string& path, mode_t mode, int64_t size) {
     const FileDescriptor file(open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode));
     if (file.get() < 0) return CannotUnpack(path, errno);
-    size_t size = 0;
-    while (const auto got = archive_read_data(in.get(), block.data(), block.size())) {
-      if (got < 0) return InvalidArchive(TextOrEmpty(archive_error_string(in.get())));
-      if (!WriteAll(file.get(), {block.data(), static_cast<size_t>(got)}))
+    DataRanges data;
+    int64_t end = 0;
+    while (true) {
+      const void* block = nullptr;
+      size_t count = 0;
+      int64_t offset = 0;
+      const int read = archive_read_data_block(in.get(), &block, &count, &offset);
+      if (read == ARCHIVE_EOF) break;
+      if (read != ARCHIVE_OK) return InvalidArchive(TextOrEmpty(archive_error_string(in.get())));
+      if (offset < end || offset > size || std::cmp_greater(count, size - offset))
+        return InvalidArchive("it has misplaced data for " + PathText(path));
+      if (!WriteAllAt(file.get(), {static_cast<const char*>(block), count}, offset))
         return CannotUnpack(path, errno);
       if (absl::Status goes_on = watch({}); !goes_on.ok()) return goes_on;
-      size += got;
+      data.Add(offset, count);
+      end = offset + static_cast<int64_t>(count);
     }
+    if (end != size && ftruncate(file.get(), size) != 0) return CannotUnpack(path, errno);
     // A network file system reports a full disk only when a descriptor is closed.
-    const bool is_whole = RelocateFile(file.get(), size, relocation) &&
+    const bool is_whole = RelocateFile(file.get(), size, data, relocation) &&
                           close(fcntl(file.get(), F_DUPFD_CLOEXEC, 0)) == 0 &&
                           SetModified(file.get(), modified_ns);
     return is_whole ? absl::OkStatus() : CannotUnpack(path, errno);
@@ -148,7 +191,6 @@ struct Unpacker {
   Links& links;
   const Archive in{archive_read_new(), archive_read_free};
   std::string last_folder = {};
-  std::string block = std::string(kArchiveBlockBytes, '\0');
 };
 
 }  // namespace

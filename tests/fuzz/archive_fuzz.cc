@@ -10,6 +10,7 @@ namespace fanmill::fuzz {
 namespace {
 
 constexpr size_t kTarBlock = 512;
+constexpr size_t kSizeWithHolesAt = 483;  // The offset of that field in a header of GNU tar.
 
 // Without this, the checksums would reject almost every changed header.
 std::string WithChecksums(std::string tar) {
@@ -39,7 +40,9 @@ std::vector<std::string> Samples() {
   const std::string packed = ReadFile(dir / "archive");
   std::string tar(32 * kTarBlock, '\0');
   tar.resize(ZSTD_decompress(tar.data(), tar.size(), packed.data(), packed.size()));
-  return {packed, tar};
+  std::string with_hole = tar;
+  with_hole.replace(kTarBlock + kSizeWithHolesAt, 11, "00010000000");
+  return {packed, tar, with_hole};
 }
 
 bool Holds(std::string_view input) {

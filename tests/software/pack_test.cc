@@ -15,6 +15,12 @@ namespace {
 namespace fs = std::filesystem;
 using ::testing::HasSubstr;
 
+off_t BytesOnDisk(const std::string& path) {
+  struct stat facts = {};
+  EXPECT_EQ(stat(path.c_str(), &facts), 0);
+  return facts.st_blocks * S_BLKSIZE;
+}
+
 class Packing : public ::testing::Test {
  protected:
   Packing() {
@@ -162,6 +168,29 @@ TEST_F(Packing, WritesNothingOutsideTheTree) {
           << name;
       EXPECT_FALSE(fs::exists(dir / "escaped")) << name;
     }
+  }
+}
+
+TEST_F(Packing, KeepsTheHolesOfAnArchiveAndRelocatesBetweenThem) {  // R209
+  constexpr off_t kHole = 16 << 20;
+  const std::string old = "/old/env/x", moved = "/a/longer/place/x";
+  const FileDescriptor source(creat((dir / "holes").c_str(), S_IRWXU));
+  std::string expected(3 * kHole, '\0');
+  // The first path grows into the hole behind it.
+  for (const size_t at : {kHole - old.size(), size_t{2 * kHole}}) {
+    ASSERT_TRUE(WriteAllAt(source.get(), old, at));
+    expected.replace(at, moved.size(), moved);
+  }
+  ASSERT_EQ(ftruncate(source.get(), 3 * kHole), 0);
+  for (const std::string format : {"gnu", "pax"}) {
+    const std::string tar = "cd '" + dir / "" + "' && tar -cSf archive -H " + format + " holes";
+    ASSERT_EQ(std::system(tar.c_str()), 0);
+    ASSERT_EQ(
+        Unpack({dir / "archive"}, dir / format, {{"/old/env"}, "/a/longer/place"}, watch.on_news),
+        absl::OkStatus());
+    const std::string copy = dir / format + "/holes";
+    EXPECT_TRUE(ReadStart(copy, SIZE_MAX) == expected) << format;
+    EXPECT_LT(BytesOnDisk(copy), BytesOnDisk(dir / "holes") + kHole / 2) << format;
   }
 }
 
