@@ -150,7 +150,7 @@ absl::Status RowStore::ReadTotals() {
 }
 
 absl::Status RowStore::RecoverSegments() {
-  Statement all = database_.Prepare("SELECT segment, offset, length FROM large");
+  Statement all = database_.Prepare("SELECT segment, offset, length FROM large ORDER BY sequence");
   std::vector<SegmentSpan> spans;
   while (true) {
     const absl::StatusOr<bool> row = all.Step();

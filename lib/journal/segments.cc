@@ -37,6 +37,7 @@ absl::Status Segments::Recover(const std::vector<SegmentSpan>& spans) {
   std::map<uint64_t, uint64_t> ends;
   for (const SegmentSpan& span : spans) {
     uint64_t& end = ends[span.segment];
+    if (span.offset < end) segments_[span.segment].has_overlap = true;
     end = std::max(end, span.offset + span.size);
   }
   for (const auto& [segment, end] : ends) {
@@ -190,7 +191,7 @@ void Segments::Rollback() {
 
 // So that its room is free at once. Where the file system cannot, it is when the file goes.
 void Segments::PunchOut(Segment& segment, const SegmentSpan& span) const {
-  if (segment.file.get() < 0) return;
+  if (segment.file.get() < 0 || segment.has_overlap) return;
   (void)fallocate(segment.file.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                   static_cast<off_t>(span.offset), static_cast<off_t>(span.size));
 }
@@ -202,10 +203,17 @@ absl::StatusOr<std::string> Segments::Read(const SegmentSpan& span) const {
   if (found == segments_.end() || found->second.file.get() < 0) {
     return Failed("read", PathOf(span.segment), ENOENT);
   }
-  std::string bytes(span.size, '\0');
-  if (ReadAllAt(found->second.file.get(), bytes, span.offset)) return bytes;
-  return errno == 0 ? absl::DataLossError(PathOf(span.segment) + " is shorter than expected")
-                    : Failed("read", PathOf(span.segment), errno);
+  const int fd = found->second.file.get();
+  struct stat status = {};
+  if (fstat(fd, &status) != 0) return Failed("read", PathOf(span.segment), errno);
+  // A damaged span can have any size, so the check precedes the allocation.
+  const auto size = static_cast<uint64_t>(status.st_size);
+  if (span.offset <= size && span.size <= size - span.offset) {
+    std::string bytes(span.size, '\0');
+    if (ReadAllAt(fd, bytes, span.offset)) return bytes;
+    if (errno != 0) return Failed("read", PathOf(span.segment), errno);
+  }
+  return absl::DataLossError(PathOf(span.segment) + " is shorter than expected");
 }
 
 }  // namespace fanmill

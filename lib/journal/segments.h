@@ -37,6 +37,7 @@ class Segments {
 
   // What lives in them, as the owner's transactions have it; once, before anything else. Files that
   // nobody knows, and bytes behind the last known ones, are what a crash left: they go.
+  // REQUIRES: the spans are in the order in which they were appended.
   absl::Status Recover(const std::vector<SegmentSpan>& spans);
 
   // kResourceExhausted: the disk is full. kUnavailable: it fails. Nothing was appended.
@@ -59,6 +60,7 @@ class Segments {
     uint64_t end = 0;
     uint64_t live = 0;
     bool unsynced = false;
+    bool has_overlap = false;  // A damaged span may cover the bytes of another one.
   };
   std::string PathOf(uint64_t segment) const;
   absl::StatusOr<Segment*> Writable();

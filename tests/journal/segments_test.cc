@@ -58,6 +58,31 @@ TEST(Segments, GiveBackAfterARestartWhatTheirOwnerKnowsOf) {
   EXPECT_EQ(Got(again, known[0]), "one");
 }
 
+TEST(Segments, KeepTheNeighboursOfADamagedSpanThatIsDropped) {
+  for (const SegmentSpan damaged : {SegmentSpan{1, 3, 1 << 20}, {1, 1, 3}, {1, 7, 3}}) {
+    const TempDir dir;
+    Segments before(dir / "s");
+    Put(before, "onetwothree");
+    const SegmentSpan one{1, 0, 3}, three{1, 6, 5};
+    Segments segments(dir / "s");
+    ASSERT_TRUE(segments.Recover({one, damaged, three}).ok());
+    segments.Drop(damaged);
+    segments.Settle();
+    EXPECT_EQ(Got(segments, one), "one");
+    EXPECT_EQ(Got(segments, three), "three");
+  }
+}
+
+TEST(Segments, ReportASpanOutsideTheirFileAsLost) {
+  const TempDir dir;
+  Segments segments(dir / "s");
+  Put(segments, "one");
+  for (const uint64_t far : {uint64_t{4}, uint64_t{1} << 50, UINT64_MAX}) {
+    EXPECT_TRUE(absl::IsDataLoss(segments.Read({1, far, 3}).status())) << far;
+    EXPECT_TRUE(absl::IsDataLoss(segments.Read({1, 1, far}).status())) << far;
+  }
+}
+
 TEST(Segments, AreMadeAtTheFirstByteAndGoWithTheLast) {
   const TempDir dir;
   Segments segments(dir / "s");
