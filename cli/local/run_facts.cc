@@ -93,6 +93,12 @@ uint64_t HexFromJson(const Json& json) {
   return number;
 }
 
+// The file has only integers, and the conversion of a large float to one is undefined.
+bool RefuseFloats(int /*depth*/, Json::parse_event_t /*event*/, const Json& json) {
+  if (json.is_number_float()) throw Json::other_error::create(501, "not an integer", &json);
+  return true;
+}
+
 }  // namespace
 
 std::optional<FileFacts> FileFacts::Of(const std::string& path) {
@@ -132,7 +138,7 @@ absl::StatusOr<RunFacts> RunFacts::Read(const std::string& from) {
   const std::string text{std::istreambuf_iterator<char>(file), {}};
   RunFacts facts;
   try {
-    const Json json = Json::parse(text);
+    const Json json = Json::parse(text, RefuseFloats);
     if (const int version = json.at("fanmill_run"); version > kVersion) {
       return absl::FailedPreconditionError(absl::StrCat(path, " was written by a newer Fanmill (",
                                                         FromJson(json.at("version")),

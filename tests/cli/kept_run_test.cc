@@ -64,7 +64,8 @@ TEST(RunFacts, ComeBackWhateverBytesWereTyped) {
 TEST(RunFacts, AreRefusedWhenTheyAreDamagedOrOfANewerFanmill) {
   const TempDir directory;
   const std::string path = directory / kRunFactsFile;
-  for (const char* text : {"", "{", "{}", "[1]", "{\"fanmill_run\":1,\"words\":3}"}) {
+  for (const char* text : {"", "{", "{}", "[1]", "{\"fanmill_run\":1,\"words\":3}",
+                           R"({"fanmill_run":7e90})", R"({"fanmill_run":2.5,"version":"9.0"})"}) {
     std::ofstream(path) << text;
     EXPECT_EQ(RunFacts::Read(directory / "").status().code(), absl::StatusCode::kDataLoss) << text;
   }
