@@ -7,6 +7,7 @@ from rig import PipelineTest, stage, task
 FAULTS = [
     ("", 1, "no stage"),
     ("[[stage]]\nname = a", 2, "invalid TOML"),
+    ("[[stage]]\nnamé = 1", 2, "invalid TOML"),
     ("[stage]", 1, "[[stage]]"),
     ("[[stage]]\nname = 'a'", 1, "lacks the key 'run'"),
     (stage("a", sned="in"), 4, "did you mean 'send'"),

@@ -19,6 +19,10 @@ class RunTest(PipelineTest):
         self.assertRegex(self.pipeline("plan", "-j", "2"), r"15\S* s of work, 10\S* s on 2 slots")
         self.assertEqual(self.pipeline("run", "-j", "1"), "head\nshort\n")
 
+    def test_a_continued_line_keeps_a_first_letter_that_is_not_ascii(self):
+        self.begin('[[stage]]\nname = "a"\nrun = """echo \\\n  été \\\n  Ж \\\n  あ"""')
+        self.assertEqual(self.pipeline("run"), "été Ж あ\n")
+
     def test_a_chain_keeps_its_slot(self):
         self.begin(task("s", "echo s", expect="5s", stage="side") + task("a", "echo a", expect="1s")
                    + task("b", "echo b", expect="9s", after="a", stage="last"))

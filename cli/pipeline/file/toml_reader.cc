@@ -1,10 +1,4 @@
 // Reads the stages of a TOML file. No other unit includes toml++.
-#define TOML_ENABLE_FORMATTERS 0
-#define TOML_MAX_NESTED_VALUES 8
-// The library's assertions also fail for some invalid texts, which it then refuses by itself.
-#define TOML_ASSERT(condition) static_cast<void>(0)
-#undef NDEBUG
-#include <toml++/toml.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -25,6 +19,7 @@
 #include "absl/strings/str_replace.h"
 #include "cli/input/text_check.h"
 #include "cli/pipeline/file/keys.h"
+#include "cli/pipeline/file/toml_library.h"
 #include "lib/os/process.h"
 
 namespace fanmill::pipeline {
