@@ -40,7 +40,12 @@ std::vector<std::string> Samples() {
   for (int i = 1; i <= 7; ++i) file.add_stamp(i);
   std::string whole(RowLog::kHead);
   RowLog::Frame(row.SerializeAsString(), whole);
-  return {files.SerializeAsString() + kRowEnd + row.SerializeAsString() + kRowEnd, whole};
+  const std::string both = files.SerializeAsString() + kRowEnd + row.SerializeAsString() + kRowEnd;
+  // An outdated success shares its row with a listing that stays in use.
+  rows::Success outdated = SuccessOf("new");
+  outdated.set_key("outdated");
+  row.set_success(outdated.SerializeAsString());
+  return {both, whole, both + row.SerializeAsString() + kRowEnd};
 }
 
 bool Holds(std::string_view input) {

@@ -22,6 +22,14 @@ std::string SuccessRow(const std::string& success) {
   return row.SerializeAsString();
 }
 
+// Returns the row's bytes with only its listing, so that Tidy copies no outdated fact with it.
+std::string ListingRow(const rows::RecordRow& row, std::string_view bytes) {
+  if (row.files().empty() && row.success().empty()) return std::string(bytes);
+  rows::RecordRow alone;
+  *alone.mutable_listing() = row.listing();
+  return alone.SerializeAsString();
+}
+
 bool IsPlausible(const rows::Success& success) {
   const auto is_time = [](int64_t us) { return us >= 0 && us <= kUnixUsMax; };
   return is_time(success.ready_unix_us()) && is_time(success.start_unix_us()) &&
@@ -42,9 +50,9 @@ absl::Status Record::Read() {
   absl::Status read = log_.Read([&](std::string_view bytes) {
     if (!row.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
     for (const rows::File& file : row.files()) Take(file);
-    if (row.has_listing()) listings_[row.listing().digest()] = bytes;
     if (!row.success().empty() && success.ParseFromString(row.success()) && IsPlausible(success))
       Take(success, row.success());
+    if (row.has_listing()) listings_[row.listing().digest()] = ListingRow(row, bytes);
   });
   read_bytes_ = log_.size();
   return read;
