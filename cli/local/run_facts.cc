@@ -94,9 +94,15 @@ uint64_t HexFromJson(const Json& json) {
 }
 
 // The file has only integers, and the conversion of a large float to one is undefined.
-bool RefuseFloats(int /*depth*/, Json::parse_event_t /*event*/, const Json& json) {
-  if (json.is_number_float()) throw Json::other_error::create(501, "not an integer", &json);
-  return true;
+// A callback of the parser would take quadratic time for a list of objects.
+void RefuseFloats(const Json& top) {
+  for (std::vector<const Json*> left = {&top}; !left.empty();) {
+    const Json& json = *left.back();
+    left.pop_back();
+    if (json.is_number_float()) throw Json::other_error::create(501, "not an integer", &json);
+    if (!json.is_structured()) continue;
+    for (const Json& member : json) left.push_back(&member);
+  }
 }
 
 }  // namespace
@@ -138,7 +144,8 @@ absl::StatusOr<RunFacts> RunFacts::Read(const std::string& from) {
   const std::string text{std::istreambuf_iterator<char>(file), {}};
   RunFacts facts;
   try {
-    const Json json = Json::parse(text, RefuseFloats);
+    const Json json = Json::parse(text);
+    RefuseFloats(json);
     if (const int version = json.at("fanmill_run"); version > kVersion) {
       return absl::FailedPreconditionError(absl::StrCat(path, " was written by a newer Fanmill (",
                                                         FromJson(json.at("version")),
