@@ -26,6 +26,26 @@ programs="fanmill fanmill-controller fanmill-ventilator fanmill-sink fanmill-wor
 
 say() { echo "$@" >&2; }
 
+progress_period_s=30
+
+# with_progress DESCRIBE COMMAND...: runs the command in a subshell, and returns its exit code. Meanwhile it
+# prints the output of the command line DESCRIBE twice a minute. No process stays behind after a signal.
+with_progress() {
+  describe=$1
+  shift
+  # The pipe carries nothing. It closes when the command has ended.
+  { exit_code=$({ { "$@" >&4 3>&- 4>&- && echo 0 >&3 || echo $? >&3; } | print_progress; } 3>&1); } 4>&1
+  return "${exit_code:-1}"
+}
+
+print_progress() {
+  since=$(date +%s)
+  until timeout "$progress_period_s" cat || [ $? != 124 ]; do
+    seconds=$(($(date +%s) - since))
+    printf 'fanmill: %s (%d:%02d so far)\n' "$($describe)" $((seconds / 60)) $((seconds % 60)) >&2
+  done
+}
+
 # missing PACKAGE...: prints those that are not installed.
 missing() {
   for package in "$@"; do
@@ -59,6 +79,8 @@ apt_get() {
   done
 }
 
+apt_install() { apt_get update && apt_get install --no-install-recommends "$@"; }
+
 # need PACKAGE...: installs the missing packages, or explains how to and exits with 69 (EX_UNAVAILABLE).
 need() {
   [ "${FANMILL_SKIP_PACKAGES:-}" != 1 ] || return 0
@@ -78,7 +100,7 @@ need() {
   fi
   say "fanmill: installing $absent"
   # shellcheck disable=SC2086  # the words are packages
-  if ! { apt_get update && apt_get install --no-install-recommends $absent; }; then
+  if ! with_progress 'echo installing packages' apt_install $absent; then
     say "fanmill: the installation failed. Fix the error above, then install the packages with:"
     say "  apt-get update && apt-get install -y --no-install-recommends $absent"
     exit 69
@@ -117,13 +139,19 @@ turn_on() {
   exit 1
 }
 
-# build [TARGET...]: builds in $dir. Shows its progress only on a terminal and in CI.
+# build [TARGET...]: builds in $dir. Shows each step on a terminal and in CI, and otherwise a line of progress.
 build() {
   if [ -n "${CI:-}" ] || [ -t 2 ]; then
     cmake --build "$dir" ${1:+--target "$@"} >&2 || exit 1
   else
-    cmake --build "$dir" ${1:+--target "$@"} >"$log" 2>&1 || { tail -n 40 "$log" >&2; exit 1; }
+    with_progress describe_build build_into_log "$@" || { tail -n 40 "$log" >&2; exit 1; }
   fi
+}
+
+build_into_log() { NINJA_STATUS='[%f/%t] ' cmake --build "$dir" ${1:+--target "$@"} >"$log" 2>&1; }
+
+describe_build() {
+  echo "building$(sed -n 's|^\[\([0-9]*\)/\([0-9]*\)\] .*|: \1 of \2 steps are done|p' "$log" | tail -n 1)"
 }
 
 # prepare_product [PACKAGE...]: installs the packages of the build and these, and configures without the
