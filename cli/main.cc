@@ -52,9 +52,15 @@ bool IsCancelLink(std::string_view program) {
   return program.substr(program.rfind('/') + 1) == "fanmill-cancel";
 }
 
+// Returns the cure for an option that another command or program has, or "".
+std::string CureForOption(const CommandSpec& command, const std::string& option) {
+  if (command.name == "retry" && (option.starts_with("--send") || option.starts_with("--return")))
+    return "a retry keeps the paths of its batch. To change them, use fanmill submit again";
+  return command.FindOption(kCommandName) != nullptr ? InsteadOf(option) : "";
+}
+
 void PrintRefusal(const Parsed& parsed) {
-  const bool runs_tasks = parsed.chosen->FindOption(kCommandName) != nullptr;
-  const std::string instead = runs_tasks ? InsteadOf(parsed.unknown_word) : "";
+  const std::string instead = CureForOption(*parsed.chosen, parsed.unknown_word);
   Say(Printable(parsed.error, kMessageBytesMax) + "; " +
       (instead.empty() ? WhatToDo(*parsed.chosen, parsed.unknown_word) : instead));
 }

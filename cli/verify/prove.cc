@@ -91,6 +91,11 @@ absl::Status ReadAll(Files& files, Proving& proving) {
   return read;
 }
 
+absl::Status NoBatch(const std::string& which, const States& states) {
+  return absl::NotFoundError(absl::StrCat("there is no batch ", which, " in ", states.controller,
+                                          "; to see all batches: fanmill verify all"));
+}
+
 absl::StatusOr<Proofs> ProveOnce(const States& states, const Wanted& wanted) {
   absl::StatusOr<Files> files = Open(states);
   if (!files.ok()) return files.status();
@@ -98,23 +103,54 @@ absl::StatusOr<Proofs> ProveOnce(const States& states, const Wanted& wanted) {
   Proving proving(wanted);
   if (absl::Status read = ReadAll(*files, proving); !read.ok()) return read;
   for (const uint32_t batch : wanted.batches) {
-    if (proving.Knows(batch)) continue;
-    return absl::NotFoundError(absl::StrCat("there is no batch ", batch, " in ", states.controller,
-                                            "; to see all batches: fanmill verify all"));
+    if (!proving.Knows(batch)) return NoBatch(absl::StrCat(batch), states);
   }
   return proving.Conclude();
 }
 
+// An ended batch has its owner in the controller's report, and any other in the ventilator's file.
+absl::StatusOr<uint32_t> FindNewestOnce(const std::string& owner, const States& states) {
+  absl::StatusOr<Files> files = Open(states);
+  if (!files.ok()) return files.status();
+  if (absl::Status pinned = PinTogether(*files); !pinned.ok()) return pinned;
+  uint32_t newest = 0;
+  const auto parses_newer = [&newest](const Row& row, auto& record) {
+    return row.sound && row.batch > newest &&
+           record.ParseFromArray(row.bytes.data(), static_cast<int>(row.bytes.size()));
+  };
+  absl::Status read = files->book.ReadRows([&](const Row& row) {
+    pb::BookRecord record;
+    if (parses_newer(row, record) && record.report().owner() == owner) newest = row.batch;
+  });
+  read.Update(files->manifest.ReadRows([&](const Row& row) {
+    pb::ManifestRecord record;
+    if (parses_newer(row, record) && record.opened().spec().owner() == owner) newest = row.batch;
+  }));
+  if (!read.ok()) return read;
+  if (newest == 0) return NoBatch(absl::StrCat("of ", owner), states);
+  return newest;
+}
+
+// Calls `read` again while the files change too much during a reading.
+template <typename Reader>
+auto ReadStable(Reader read) -> decltype(read()) {
+  auto result = read();
+  for (int tried = 1; tried < kReadingsMax && absl::IsAborted(result.status()); ++tried) {
+    result = read();
+  }
+  if (!absl::IsAborted(result.status())) return result;
+  return absl::UnavailableError(absl::StrCat(std::string(result.status().message()), " (tried ",
+                                             kReadingsMax, " times); try again later"));
+}
+
 }  // namespace
 
+absl::StatusOr<uint32_t> NewestBatchOf(const std::string& owner, const States& states) {
+  return ReadStable([&] { return FindNewestOnce(owner, states); });
+}
+
 absl::StatusOr<Proofs> Prove(const States& states, const Wanted& wanted) {
-  absl::StatusOr<Proofs> proofs = ProveOnce(states, wanted);
-  for (int tried = 1; tried < kReadingsMax && absl::IsAborted(proofs.status()); ++tried) {
-    proofs = ProveOnce(states, wanted);
-  }
-  if (!absl::IsAborted(proofs.status())) return proofs;
-  return absl::UnavailableError(absl::StrCat(std::string(proofs.status().message()), " (tried ",
-                                             kReadingsMax, " times); try again later"));
+  return ReadStable([&] { return ProveOnce(states, wanted); });
 }
 
 }  // namespace fanmill::verify

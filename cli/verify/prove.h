@@ -3,6 +3,7 @@
 #ifndef FANMILL_CLI_VERIFY_PROVE_H_
 #define FANMILL_CLI_VERIFY_PROVE_H_
 
+#include <cstdint>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -17,6 +18,9 @@ struct States {
   std::string ventilator;
   std::string sink;
 };
+
+// Returns the number of this owner's newest batch. kNotFound: the files have no such batch.
+absl::StatusOr<uint32_t> NewestBatchOf(const std::string& owner, const States& states);
 
 // Of the batches that are wanted, or all there are. kNotFound: no such file, or no such batch. Any
 // other error: a file cannot be read. Memory: two bits for each task of a batch that has not ended.

@@ -1,4 +1,5 @@
 // fanmill verify: proves batches from the durable files, without the machines that wrote them.
+
 #include <set>
 
 #include "absl/strings/numbers.h"
@@ -6,6 +7,7 @@
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
 #include "cli/verify/prove.h"
+#include "lib/client/batch_writer.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/journal/state_directory.h"
@@ -15,6 +17,7 @@ namespace fanmill::cli {
 namespace {
 
 constexpr char kAll[] = "all";
+constexpr char kLast[] = "last";
 constexpr size_t kWordShownBytesMax = 60;
 
 struct VerifyOptions {
@@ -26,17 +29,21 @@ struct VerifyOptions {
 
 std::string WhyNoBatch(const std::string& text) {
   uint32_t number = 0;
-  if (text == kAll || (absl::SimpleAtoi(text, &number) && number > 0)) return "";
+  if (text == kAll || text == kLast || (absl::SimpleAtoi(text, &number) && number > 0)) return "";
   return absl::StrCat("invalid batch '", Printable(text, kWordShownBytesMax),
-                      "' (expected a number or all)");
+                      "' (expected a number, last or all)");
 }
 
-verify::Wanted WantedOf(const std::vector<std::string>& batches) {
+absl::StatusOr<verify::Wanted> WantedOf(const std::vector<std::string>& batches,
+                                        const verify::States& states) {
   verify::Wanted wanted;
   for (const std::string& text : batches) {
+    if (text == kAll) return verify::Wanted();
     uint32_t number = 0;
-    if (!absl::SimpleAtoi(text, &number)) return {};  // all
-    wanted.batches.insert(number);
+    const absl::StatusOr<uint32_t> batch =
+        absl::SimpleAtoi(text, &number) ? number : verify::NewestBatchOf(client::OwnName(), states);
+    if (!batch.ok()) return batch.status();
+    wanted.batches.insert(*batch);
   }
   return wanted;
 }
@@ -50,7 +57,9 @@ int Verify(const VerifyOptions& options) {
           absl::InvalidArgumentError("the state directory is not set; pass it with --state DIR"));
     }
   }
-  const absl::StatusOr<verify::Proofs> proofs = verify::Prove(states, WantedOf(options.batches));
+  const absl::StatusOr<verify::Wanted> wanted = WantedOf(options.batches, states);
+  if (!wanted.ok()) return Complain(wanted.status());
+  const absl::StatusOr<verify::Proofs> proofs = verify::Prove(states, *wanted);
   if (!proofs.ok()) return Complain(proofs.status());
   if (proofs->batches.empty() && !options.json) Say("there are no batches in " + states.controller);
   const int printed = PrintOut(options.json ? verify::ToJson(*proofs) : verify::ToText(*proofs));
@@ -74,8 +83,9 @@ void AddVerify(CommandSpec& app, CommandLine& line) {
       "damaged, that every task has exactly one result, that every result belongs to a task, and "
       "that the three sets of files agree. It does not contact the cluster.");
   verify
-      ->AddOption("BATCH", options->batches,
-                  "numbers of the batches to check, or all (default: all)")
+      ->AddOption(
+          "BATCH", options->batches,
+          "numbers of the batches to check, last for your newest one, or all (default: all)")
       ->Check(WhyNoBatch)
       ->ValueName("");
   verify->option_group = kInputOptions;

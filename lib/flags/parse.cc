@@ -71,6 +71,12 @@ std::string CheckCombination(const CommandSpec& command, OptionName name) {
   return "";
 }
 
+void RefuseUnknown(const std::vector<std::string>& unknown, Parsed& parsed) {
+  parsed.unknown_word = unknown[0];
+  parsed.error = unknown[0].starts_with('-') ? "unknown option " : "unexpected argument: ";
+  parsed.error += absl::StrJoin(unknown, " ");
+}
+
 }  // namespace
 
 Parsed Parse(CommandSpec& program, std::vector<std::string> words, OptionName name) {
@@ -86,7 +92,11 @@ Parsed Parse(CommandSpec& program, std::vector<std::string> words, OptionName na
   std::vector<const CommandSpec*> levels = {&program};
   if (parsed.chosen != &program) levels.push_back(parsed.chosen);
   for (const CommandSpec* level : levels) {
-    if (!TakeValues(*level, sorted, name, parsed)) return parsed;
+    if (TakeValues(*level, sorted, name, parsed)) continue;
+    // The value of an unknown option looks like an argument, and may have caused the error.
+    if (!parsed.error.empty() && !unknown.empty() && unknown[0].starts_with("--"))
+      RefuseUnknown({unknown[0]}, parsed);
+    return parsed;
   }
   for (const CommandSpec* level : levels) {
     const bool is_complete = IsGiven(*level, "--help");
@@ -101,9 +111,7 @@ Parsed Parse(CommandSpec& program, std::vector<std::string> words, OptionName na
   if (lacks_command) {
     parsed.error = "COMMAND is missing";
   } else if (!unknown.empty()) {
-    parsed.unknown_word = unknown[0];
-    parsed.error = unknown[0].starts_with('-') ? "unknown option " : "unexpected argument: ";
-    parsed.error += absl::StrJoin(unknown, " ");
+    RefuseUnknown(unknown, parsed);
   }
   return parsed;
 }

@@ -10,7 +10,7 @@ endif()
 
 # Both readers, this one and the second opinion in Python, on what real clusters left.
 add_executable(verify_cluster_test cluster_test.cc ../cluster/batches.cc)
-target_link_libraries(verify_cluster_test PRIVATE local_cluster fanmill_client GTest::gmock
+target_link_libraries(verify_cluster_test PRIVATE local_cluster fanmill_client fanmill_verify_files GTest::gmock
   GTest::gtest_main nlohmann_json::nlohmann_json)
 target_compile_definitions(verify_cluster_test PRIVATE
   FANMILL_VERIFY_PY="${CMAKE_CURRENT_SOURCE_DIR}/verify.py")

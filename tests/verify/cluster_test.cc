@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
+#include "cli/verify/prove.h"
 #include "lib/client/result_reader.h"
 #include "lib/journal/database.h"
 #include "tests/cluster/batches.h"
@@ -114,6 +115,7 @@ void KilledCluster::Live() {
   const std::string none = Submit(*cluster_, {"--", "true"}, "");
   EXPECT_EQ(none, "5");
   EXPECT_EQ(cluster_->Fanmill({"wait", none}).exit_code, 0);
+  EXPECT_THAT(Verify(*cluster_, State(), {"last"}).out, HasSubstr("batch 5: "));
   Submit(*cluster_, {"--hold", "--", "true"}, "never started\n");
 }
 
@@ -217,6 +219,14 @@ TEST_F(KilledCluster, IsNotProvenWithARowLost) {
     EXPECT_THAT(told.out, HasSubstr("batch 3, task "));
     EXPECT_THAT(told.out, HasSubstr("CLOSED"));
   }
+}
+
+TEST_F(KilledCluster, KnowsTheNewestBatchOfAnOwner) {
+  const Finished told = Verify(*cluster_, State(), {"last"});
+  EXPECT_EQ(told.exit_code, 0) << told.err;
+  EXPECT_EQ(told.out, Verify(*cluster_, State(), {"6"}).out);
+  EXPECT_TRUE(absl::IsNotFound(
+      verify::NewestBatchOf("another owner", {State(), State(), State()}).status()));
 }
 
 TEST_F(KilledCluster, KnowsNoOtherBatch) {
