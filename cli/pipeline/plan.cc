@@ -183,8 +183,9 @@ int Plan(const Request& request) {
   const absl::StatusOr<std::vector<Step>> steps = MakePlan(project);
   if (!steps.ok()) return cli::Complain(steps.status());
   if (const Words leftovers = project.graph.Leftovers(); !leftovers.empty()) {
-    cli::Say(absl::StrCat("ignoring ", CountText(leftovers.size(), "leftover"), " of earlier runs",
-                          leftovers.size() == 1 ? ": " : ", such as ", PathText(leftovers[0])));
+    cli::Say(absl::StrCat("ignoring ", CountText(leftovers.size(), "leftover"),
+                          " that no task returns", leftovers.size() == 1 ? ": " : ", such as ",
+                          PathText(leftovers[0])));
   }
   for (const std::string& notice : project.graph.Notices()) cli::Say(notice);
   if (request.dot) return cli::PrintOut(PlanDot(project.graph));

@@ -84,8 +84,8 @@ TEST(PipelineViews, ClosingLinesGroupAndBoundTheFailures) {
   summary.add_changed("in");
   EXPECT_THAT(
       ClosingLines(summary),
-      ElementsAre("ignored 5 leftover files of earlier runs: old and 4 more", "a, b failed: exit 1",
-                  "3 tasks did not start because of these failures",
+      ElementsAre("ignored 5 leftover files that no task returns: old and 4 more",
+                  "a, b failed: exit 1", "3 tasks did not start because of these failures",
                   "in changed during the run; run the pipeline again",
                   "failed: 6 tasks run (2 failed), 0 reused; elapsed 20.0 s, expected 18.0 s"));
   for (int i = 0; i < 900; ++i) AddFailure(summary, "x", std::to_string(i % 30));

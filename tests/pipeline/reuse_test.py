@@ -166,6 +166,17 @@ class ReuseTest(PipelineTest):
         self.assert_runs(0)
         self.assertEqual(self.shell("cat t"), "mine\n1\n")
 
+    def test_an_edit_counts_although_the_removed_stage_ran_only_once(self):
+        self.begin(stage("get", "echo 0 >o/0", None, "o/0")
+                   + stage("a", "echo 1 >o/1", None, "o/1") + MERGE)
+        self.assert_runs(1, "--until", "get")
+        self.shell("sed -i 1,4d p.toml; touch o/0")
+        self.assert_runs(2)
+        self.assertEqual(self.shell("cat t; echo mine >o/0"), "1\n")
+        self.assert_runs(1)
+        self.assert_runs(0)
+        self.assertEqual(self.shell("cat t"), "mine\n1\n")
+
     def test_no_product_is_written_through_an_old_link(self):
         self.begin(stage("a", "ln -s d o", "d", "o"), "mkdir d; echo 1 >d/f")
         self.assert_runs(1)
@@ -183,7 +194,7 @@ class ReuseTest(PipelineTest):
         self.assert_runs(2)
         self.shell("rm in/a")
         self.assert_runs(0)
-        self.assertIn("1 leftover file of earlier runs: o/a", self.stderr)
+        self.assertIn("1 leftover file that no task returns: o/a", self.stderr)
 
     def test_a_retry_without_scratch_starts_without_the_products(self):
         script = "echo 1 >>\\'a; ln -s \\'a \\'b && ! mkdir tried"

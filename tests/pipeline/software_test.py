@@ -23,6 +23,15 @@ class SoftwareTest(rig.PipelineTest):
         self.assertEqual(self.shell("cat a; sed -i /software/d p.toml"), "two\n")
         self.assertEqual(self.plan(), "a software")
 
+    def test_a_tilde_means_the_home(self):
+        self.begin(stage("a", "tool > a", returns="a", software="~/env", watch="~/data"),
+                   ENVIRONMENT + "\nmkdir ../user; mv env ../user; touch ../user/data")
+        self.env["HOME"] = str(self.work.parent / "user")
+        self.assert_runs(1)
+        self.assert_runs(0)
+        self.assertEqual(self.shell("cat a; echo new > ../user/data"), "one\n")
+        self.assert_runs(1)
+
     def test_neither_a_first_activation_nor_a_cache_changes_the_software(self):
         self.begin(stage("a", "touch a; cd $CONDA_PREFIX; mkdir -p var/cache; touch var/cache/a",
                          returns="a", software="env"), ENVIRONMENT + """

@@ -33,6 +33,7 @@ constexpr size_t kTitleBytesMax = 60;
 constexpr std::string_view kNameCharacters =
     "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_";
 constexpr char kScriptVariable[] = "$";  // In Options, it stands before a variable of the script.
+constexpr std::string_view kKeysOfOutsidePaths[] = {"software", "container", "mount", "watch"};
 
 enum class Takes { kText, kScalar, kFlag, kTexts, kValues };
 enum class Form { kBoth, kToml, kPlain };
@@ -187,12 +188,23 @@ absl::Status Keys::Add(Key key) {
     if (word.empty() && key.name != "values") return wrong("must not be empty");
     if (word.find('\0') != std::string::npos) return wrong("must not contain a NUL byte");
   }
+  if (std::ranges::count(kKeysOfOutsidePaths, key.name) > 0) {
+    for (std::string& word : key.words) ExpandHome(word);
+  }
   keys_.reserve(kUsualKeys);
   keys_.push_back(std::move(key));
   if (const auto run = std::ranges::find(keys_, "run", &Key::name);
       run != keys_.end() && Find("software") != nullptr)
     cli::PointProgramAtSoftware(Text("software"), pipeline_.folder, run->words[0]);
   return absl::OkStatus();
+}
+
+// Replaces a leading ~ as a shell does, unless the pipeline's folder has an entry of that name.
+void Keys::ExpandHome(std::string& path) const {
+  if (path != "~" && !path.starts_with("~/")) return;
+  const std::string* const home = UseVariable("HOME");
+  if (home != nullptr && access(JoinPath(pipeline_.folder, "~").c_str(), F_OK) != 0)
+    path.replace(0, 1, home->substr(home->find('=') + 1));
 }
 
 absl::Status Keys::Check() const {

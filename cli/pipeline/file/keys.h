@@ -46,6 +46,7 @@ class Keys {
 
  private:
   const Key* Find(std::string_view name) const;
+  void ExpandHome(std::string& path) const;
   absl::Status WriteSoftware(cli::BatchOptions& batch, Settings& settings) const;
   absl::Status OptionFault(const std::string& message) const;
   const std::string* UseVariable(const std::string& name) const;

@@ -36,6 +36,18 @@ bool IsPlausible(const rows::Success& success) {
          is_time(success.end_unix_us()) && is_time(success.run_us());
 }
 
+// Returns true if the path has a file with other bytes than the product. It reads no file that
+// dates from the task's run.
+bool IsReplaced(const std::string& path, const rows::Hashed& product, const rows::Success& task) {
+  const Stamp now = Stamp::OfName(AT_FDCWD, path.c_str());
+  const int64_t modified_us = now.modified_ns / 1000;
+  if (!S_ISREG(now.mode) ||
+      (modified_us >= task.start_unix_us() && modified_us <= task.end_unix_us()))
+    return false;
+  const absl::StatusOr<FileVersion> version = ReadVersion(path);
+  return version.ok() && version->digest.text() != product.digest();
+}
+
 }  // namespace
 
 Record::Record(std::string path, std::string folder)
@@ -77,6 +89,26 @@ void Record::SetStages(const Definition& pipeline) {
     if (entry.stage < 0 || costs_[entry.stage].tasks == kTasksMax) continue;
     ++costs_[entry.stage].tasks;
     costs_[entry.stage].total += entry.run;
+  }
+  FindReplacedWithoutStamp();
+}
+
+// A product has no stamp if it was young at the end of its run, or unsynced at a reboot. Its task
+// still has its digest.
+void Record::FindReplacedWithoutStamp() {
+  std::unordered_map<File*, bool> is_original;
+  rows::Success success;
+  for (const auto& [id, entry] : by_id_) {
+    if (entry.stage != kOfRemovedStage || !success.ParseFromString(entry.success)) continue;
+    for (const rows::Hashed& product : success.products()) {
+      if (StageOfFile(product.name()) != kOfRemovedStage) continue;
+      File& file = files_[product.name()];
+      if (file.version.stamp.mode == 0)
+        is_original[&file] |= !IsReplaced(PathIn(folder_, product.name()), product, success);
+    }
+  }
+  for (const auto& [file, is_kept] : is_original) {
+    if (!is_kept) file->stage = kSource;
   }
 }
 

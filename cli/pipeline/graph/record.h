@@ -78,6 +78,7 @@ class Record {
     bool is_present = false;
   };
 
+  void FindReplacedWithoutStamp();
   void ListLiveRows(absl::FunctionRef<void(std::string_view)> take) const;
   void Take(const rows::File& row);
   Entry& Take(const rows::Success& success, std::string bytes);

@@ -111,9 +111,9 @@ std::vector<std::string> ClosingLines(const Summary& summary) {
   Texts lines = FailureLines(summary);
   if (const auto& files = summary.leftovers(); !files.empty()) {
     const uint64_t count = std::max<uint64_t>(summary.leftover_count(), files.size());
-    lines.insert(lines.begin(),
-                 absl::StrCat("ignored ", CountText(count, "leftover file"),
-                              " of earlier runs: ", ListText({files.begin(), files.end()}, count)));
+    lines.insert(lines.begin(), absl::StrCat("ignored ", CountText(count, "leftover file"),
+                                             " that no task returns: ",
+                                             ListText({files.begin(), files.end()}, count)));
   }
   for (const std::string& notice : summary.notices())
     lines.push_back(Printable(notice, kTextBytesShown));
