@@ -144,7 +144,7 @@ absl::Status RetryFiles::ReportChanges(uint32_t earlier_retry) const {
   if (earlier_retry > spec_.retry_of() && !spec_.allow_stale()) {
     return absl::InvalidArgumentError(absl::StrCat(
         "batch ", spec_.retry_of(), " sent its files before batch ", earlier_retry,
-        " repeated an earlier stage", paths,
+        " repeated an earlier batch", paths,
         ". To send them as they are now, add --resend; to use the old ones, add --allow-stale"));
   }
   Say(absl::StrCat("the retry uses the files as batch ", spec_.retry_of(), " sent them", paths,

@@ -215,7 +215,8 @@ bool LacksFiles(const pb::Spec& spec, const client::Result& result) {
 void SayHowToCopy(const std::string& options) {
   if (options == "--scratch")
     return Say("to run the tasks in a folder that is deleted afterwards, add: --scratch");
-  if (!options.empty()) Say("to copy the files there, add: " + options);
+  if (!options.empty())
+    Say("to run the tasks in a private folder, and copy their files, add: " + options);
 }
 
 int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& tasks,
@@ -232,11 +233,14 @@ int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& task
       wanted.wait ? files.WriteTo(wanted.output.return_to, spec) : absl::OkStatus();
   if (!has_target.ok()) return Complain(has_target);
   std::string cure;
+  std::optional<std::string> unsent;  // for the first failure
   Watch watch = WatchOfNewBatch(options);
   watch.files = &files;
   watch.on_result = [&](const client::Result& result) {
     if (cure.empty() && LacksFiles(spec, result))
       cure = OptionsForFiles(spec, values.Of(result.task).value_or(""));
+    if (!unsent.has_value() && !result.ok() && spec.files().scratch())
+      unsent = OptionsForUnsentFiles(spec, values.Of(result.task).value_or(""), result.err);
   };
   WatchSignals();
   std::optional<TemporaryBatch> temporary;
@@ -277,6 +281,10 @@ int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& task
     if (files.has_set_aside()) (*output)->Finish().IgnoreError();
     const int code = files.ExitCode(ConcludeWait(batch, *follow));
     SayHowToCopy(cure);
+    if (!unsent.value_or("").empty())
+      Say("the error names a file that was not sent; if the tasks read it, start them again and "
+          "add: " +
+          *unsent);
     return code;
   }
   // The next command may name the batch as `last`.

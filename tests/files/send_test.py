@@ -25,10 +25,21 @@ class SendTest(rig.FilesTest):
         self.write("a.txt")
         command = ("./count.sh", "{}", ":::", "a.txt")
         failed = self.wait(*command, code=1).stderr
-        self.assertIn("to copy the files there, add: --send {} --return .\n", failed)
+        self.assertIn("and copy their files, add: --send {} --return .\n", failed)
         self.wait(*shlex.split(failed.rpartition("add: ")[2]), *command)
         self.assertEqual(self.tree()["a.out"], b"5\n")
-        self.assertNotIn("to copy", self.wait("./typo.sh", ":::", "a.txt", code=1).stderr)
+        self.assertNotIn("add: ", self.wait("./typo.sh", ":::", "a.txt", code=1).stderr)
+
+    def test_a_failure_names_the_script_that_was_not_sent(self):
+        self.start_host("node1")
+        self.write("src/show.sh", 'cat "$1"')
+        self.write("a.txt")
+        command = ("--send", "{}", "--return", ".", "sh", "src/show.sh", ":::", "a.txt")
+        self.assertTrue(self.wait(*command, code=1).stderr.endswith("add: --send src/show.sh\n"))
+        self.wait("--send", "src/show.sh", *command)
+        self.write("src/show.sh", 'echo "$0: $1 is bad" >&2; exit 1')
+        for sent in "./src/", ".":
+            self.assertNotIn("add: ", self.wait("--send", sent, *command, code=1).stderr)
 
     def test_any_name_travels_both_ways(self):
         self.start_host("node1", slots=3)
