@@ -8,7 +8,7 @@ build_packages="g++ cmake ninja-build pkg-config protobuf-compiler libprotobuf-d
   libmicrohttpd-dev nettle-dev libzstd-dev libarchive-dev python3-zmq python3-protobuf python3-cloudpickle"
 test_packages="libgtest-dev libgmock-dev python3 python3-pil iproute2 openssh-client openssh-server
   busybox-static nodejs git libfaketime nftables procps mold curl make python3-joblib python3-numpy
-  python3-pytest"
+  python3-pytest jq"
 # The package of CPython's own tests has the version of Python in its name.
 case $(cat /etc/debian_version 2>/dev/null) in
   12.*) test_packages="$test_packages libpython3.11-testsuite" ;;
@@ -116,7 +116,9 @@ configure() {
   log=$dir/build.log
   [ ! -f "$dir/build.ninja" ] && [ ! -f "$dir/Makefile" ] || return 0
   mkdir -p "$dir"
-  say "fanmill: building in ${dir#"$root"/}; the first build takes a few minutes"
+  say "fanmill: building in ${dir#"$root"/}"
+  [ "$preset" != release ] ||
+    say "fanmill: the first build of the programs costs about 12 processor minutes, or twice that on a slow machine (CPUs here: $(nproc))"
   # --fresh drops the results of an attempt that failed.
   (cd "$root" && cmake --fresh --preset "$preset" "$@") >"$log" 2>&1 && return
   rm -f "$dir/build.ninja"

@@ -1,4 +1,4 @@
-// The exit codes of every command but exec; docs/REFERENCE.md lists them, and tests check them.
+// The exit codes of every command but exec; docs/reference/exit-codes.md lists them.
 #ifndef FANMILL_CLI_BASE_EXIT_CODE_H_
 #define FANMILL_CLI_BASE_EXIT_CODE_H_
 

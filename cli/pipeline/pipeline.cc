@@ -47,7 +47,8 @@ constexpr char kPipelineFooter[] =
     "  run = \"wc {} > counts/{/.}\"       the script\n"
     "  send = \"{}\"                       the files that it reads\n"
     "  return = \"counts/{/.}\"            the files that it writes\n\n"
-    "docs/PIPELINES.md has all keys, and the form with JSON Lines.\n\n"
+    "docs/PIPELINES.md is the guide. docs/reference/pipelines.md has all keys, and the form with "
+    "JSON Lines.\n\n"
     "Exit codes: 0 success, 1 a task failed or a source changed, 2 wrong usage or a fault in FILE, "
     "3 cancelled, 4 the timeout expired, 5 the run has stopped or Fanmill itself failed, 6 a "
     "worker did not confirm, 128+N ended by signal N.";

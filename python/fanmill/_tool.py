@@ -1,4 +1,4 @@
-"""The tool's side of the contract in docs/TOOLS.md.
+"""The tool's side of the contract in docs/reference/tools.md.
 
 Each answer is written at once. A thread could not send gathered answers in time, because a task
 may hold the interpreter's lock for as long as it runs, for example in a regular expression.

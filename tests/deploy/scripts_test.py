@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The scripts of the quick loop: ./test, .ci/run and once.sh. Usage: scripts_test.py BUILD."""
+"""The scripts of the quick loop: ./test, .ci/run and their parts. Usage: scripts_test.py BUILD."""
 import json
 import os
 import pathlib
@@ -29,6 +29,21 @@ class Scripts(unittest.TestCase):
             done = run(ROOT / script, word)
             self.assertEqual(done.returncode, 2)
             self.assertRegex(done.stderr, f"(?s)unknown .*'{word}'.*{listed}")
+
+    def test_a_build_without_a_terminal_prints_its_progress(self):
+        for code in 0, 1:
+            cmake = self.folder / "cmake"
+            cmake.write_text(f"#!/bin/sh\necho '[1/9] a\n[2/9] b\nan error'; read _; exit {code}")
+            cmake.chmod(0o755)
+            script = '. "$0"; progress_period_s=0.05 dir=. log=log PATH=.:$PATH CI=; build'
+            with subprocess.Popen(["sh", "-euc", script, ROOT / "build-aux/prepare.sh"], text=True,
+                                  cwd=self.folder, stdin=subprocess.PIPE,
+                                  stderr=subprocess.PIPE) as build:
+                lines = (line for line in build.stderr if "2 of 9" in line)
+                for _ in range(2):
+                    self.assertRegex(next(lines), r"^fanmill: building: .* \(\d+:\d\d so far\)$")
+                rest = build.communicate()[1]
+            self.assertEqual((build.returncode, "an error" in rest), (code, code == 1))
 
     def listed_tests(self):
         # In the build folder itself, ctest would replace the log of the running tests.

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
-"""Runs the commands of the README, the tutorial, the recipes and PIPELINES.md, in a terminal.
+"""Runs the commands of the README, the tutorial, the recipes and the guides, in a terminal.
     commands_test.py BUILD [TEST...]
+
+The class Guide tests the page that $GUIDE names.
 
 The pages may have these blocks, and no others:
     ```sh          is run. Each command succeeds, unless its comment is "# exits with N".
@@ -31,7 +33,10 @@ HERE = pathlib.Path(__file__).resolve().parent
 DOCS = HERE.parents[1] / "docs"
 BUILD = pathlib.Path(sys.argv[1]).resolve()
 SILENCE_MAX_S = 60
-MEASURED = re.compile(r"\b\d+\.\d+ ?(s|%)(?!\w)( +#+)?|(?<=elapsed time: )\d+")
+GUIDE_WORDS_MAX = 899
+REMARKS_MAX = 3
+TIME = re.compile(r"\b(\d+\.\d+ ?|\d+ )[mu]?s\b|(?<=elapsed time: )\d+")
+SHARE = re.compile(r"\b\d+\.\d+ ?%( +#+)?")
 
 Step = collections.namedtuple("Step", "commands shown")
 
@@ -57,7 +62,7 @@ def steps_of(text):
 
 
 def plain(output):
-    lines = MEASURED.sub(r"N\1", output).strip().splitlines()
+    lines = SHARE.sub("SHARE", TIME.sub("TIME", output)).strip().splitlines()
     return "\n".join(" ".join(line.split()) for line in lines)
 
 
@@ -107,11 +112,12 @@ def faults_of(text, patience_s=10, **variables):
     script = "set -o pipefail; trap 'echo \"<exit $?>\"' ERR\n"
     script += "".join(f"{step.commands}echo '<end>'\n" for step in steps)
     with tempfile.TemporaryDirectory() as home:
+        os.makedirs(f"{home}/own/folder")
         os.mkdir(f"{home}/.mocks")
-        for name in ("ssh", "sbatch", "scancel", "sinfo", "squeue"):
+        for name in ("ssh", "micromamba", "podman", "sbatch", "scancel", "sinfo", "squeue"):
             os.symlink(HERE / "mock.sh", f"{home}/.mocks/{name}")
         try:
-            outputs = in_terminal(script, home, {
+            outputs = in_terminal(script, f"{home}/own/folder", {
                 "PATH": f"{BUILD}/bin:{home}/.mocks:/usr/bin:/bin", "PYTHONPATH": f"{BUILD}/python",
                 "HOME": home, "LC_ALL": "C.UTF-8", "TERM": "dumb",
                 "FANMILL_CACHE": f"{home}/.files",
@@ -143,14 +149,38 @@ class BusyProxy(http.server.BaseHTTPRequestHandler):
         pass
 
 
-class Pages(unittest.TestCase):
+class Page(unittest.TestCase):
     def assert_works(self, text, **variables):
         self.assertTrue(steps_of(text))
         if faults := faults_of(text, **variables):
             self.fail("\n" + "\n".join(faults))
 
+
+class Guide(Page):
+    def setUp(self):
+        self.text = (DOCS / os.environ["GUIDE"]).read_text()
+
+    def test_is_short(self):
+        self.assertLessEqual(len(self.text.split()), GUIDE_WORDS_MAX)
+
+    def test_each_section_is_an_example_or_a_table_with_few_remarks(self):
+        for section in re.split(r"(?m)^## ", self.text)[1:]:
+            with self.subTest(section.splitlines()[0]):
+                self.assertTrue(any(step.shown for step in steps_of(section)) or "|---|" in section)
+                self.assertLessEqual(section.count("\n- "), REMARKS_MAX)
+
+    def test_works(self):
+        self.assertNotIn("not-run", self.text)
+        can_hide = subprocess.run(["unshare", "-mu", "true"], capture_output=True).returncode == 0
+        if not can_hide:
+            harness.report_skip("namespaces cannot be made here")
+        self.assert_works(self.text, MOCK_HIDES="own" if can_hide else "")
+
+
+class Pages(Page):
     def test_readme(self):
-        # The home stands in for a checkout that is built. The page itself has to set both paths.
+        self.assertLess(len((DOCS.parent / "README.md").read_text().split()), 1100)
+        # The folder stands in for a checkout that is built. The page itself sets both paths.
         checkout = ('```sh\nln -s "$BUILD" build; ln -s "$DOCS" docs; unset PYTHONPATH\n'
                     'echo "exec build/bin/fanmill demo" >run; chmod +x run\n```\n')
         self.assert_works(checkout + (DOCS.parent / "README.md").read_text(),
@@ -160,7 +190,7 @@ class Pages(unittest.TestCase):
         self.assert_works((DOCS / "TUTORIAL.md").read_text())
 
     def test_pipelines(self):
-        self.assert_works((DOCS / "PIPELINES.md").read_text())
+        self.assert_works((DOCS / "reference/pipelines.md").read_text())
         example = DOCS.parent / "examples/search_index"
         commands = "".join(re.findall(r"(?m)^#   (.*\n)", (example / "pipeline.toml").read_text()))
         self.assert_works(

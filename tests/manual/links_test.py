@@ -49,7 +49,7 @@ def is_alive(link, page):
 def pages_named_in(path):
     file = pathlib.Path(ROOT, path)
     text = file.read_text(errors="replace") if file.is_file() else ""
-    name = r"\b(?:(?:docs/|proto/)?[A-Z][A-Z-]+|docs/design/\w+)\.md\b"
+    name = r"\b(?:(?:docs/|proto/)?[A-Z][A-Z-]+|docs/\w+/[\w-]+)\.md\b"
     return [] if "\0" in text else re.findall(name, text)
 
 
@@ -73,8 +73,11 @@ class Manual(unittest.TestCase):
         self.assertGreater(len(named), 50)
         self.assertEqual([(path, name) for path, name in named if name not in names], [])
 
-    def test_the_readme_links_to_every_page(self):
-        self.assertEqual(pages_in("docs") - set(links_in(read("README.md"))), set())
+    def test_the_contents_lead_to_every_page(self):
+        self.assertIn("docs/README.md", links_in(read("README.md")))
+        links = links_in(read("docs/README.md") + read("docs/REFERENCE.md"))
+        linked = {f"docs/{link.partition('#')[0]}" for link in links}
+        self.assertEqual((pages_in("docs") | pages_in("docs/reference")) - linked, set())
 
     def test_the_tour_links_to_every_design_page(self):
         linked = {f"docs/{link}" for link in links_in(read(TOUR))}
@@ -93,7 +96,7 @@ class Manual(unittest.TestCase):
         usage = subprocess.run([FANMILL, "--help"], capture_output=True, text=True).stdout
         commands = set(re.findall(r"(?m)^  ([a-z]+)  +[A-Z]", usage))
         self.assertIn("run", commands)
-        table = re.search(r"(?ms)^## Commands$(.*?)^## ", read("docs/REFERENCE.md")).group(1)
+        table = read("docs/reference/commands.md")
         self.assertEqual(commands - set(re.findall(r"`(?:fanmill )?([a-z]+)", table)), set())
 
 
@@ -107,7 +110,7 @@ class Checker(unittest.TestCase):
         self.assertEqual(anchors_in(text), {"8-a-b-c", "c", "c-1"})
 
     def test_refuses_a_missing_file_or_anchor(self):
-        links = ("../README.md#limits", "#the-job", "../README.md#none", "#limits", "README.md")
+        links = ("../README.md#limits", "#the-job", "../README.md#none", "#limits", "LICENSE")
         self.assertEqual([is_alive(link, "docs/TUTORIAL.md") for link in links],
                          [True, True, False, False, False])
 

@@ -1,10 +1,23 @@
 #!/bin/bash
-# Stands in for ssh or for a command of Slurm, by the name of its link. Every host is this machine.
+# Stands in for ssh, micromamba, podman or a command of Slurm, by the name of its link. Every host is this machine.
+# A host cannot see the folder $MOCK_HIDES of the home. podman runs the command without a container.
 # Slurm has no arrays and one node: the first job runs, and all others wait.
+# `micromamba create -y -q -p FOLDER ... PROGRAM` makes an environment of this machine's program.
 jobs=$HOME/.jobs
 mkdir -p "$jobs"
 case ${0##*/} in
-  ssh) exec "$(dirname "$(realpath "$0")")/../deploy/ssh-mock.sh" "${@: -2}" ;;
+  ssh)
+    set -- "$(dirname "$(realpath "$0")")/../deploy/ssh-mock.sh" "${@: -2}"
+    [ -n "$MOCK_HIDES" ] || exec "$@"
+    # shellcheck disable=SC2016  # the inner shell expands the variables
+    exec unshare -mu sh -c 'hostname "$1" && mount -t tmpfs none "$MOCK_HOMES/$MOCK_HIDES" && exec "$0" "$@"' "$@"
+    ;;
+  podman)
+    [ "$1" = run ] || exec echo image
+    while [ $# -gt 0 ] && [ "$1" != container ]; do shift; done
+    exec "${@:3}"
+    ;;
+  micromamba) mkdir -p "$5"/{bin,conda-meta} && : >"$5/conda-meta/history" && cp "/usr/bin/${*: -1}" "$5/bin" ;;
   sinfo) echo 127.0.0.1 ;;
   squeue) cat "$jobs"/* 2>/dev/null || : ;;
   scancel) grep -ls PENDING "$jobs"/* | xargs -r rm -f ;;

@@ -31,8 +31,8 @@ class Documents(rig.Test):
 
     def test_the_programs_of_the_manual_print_what_their_comments_show(self):
         self.enterContext(rig.Parts(self.folder))
-        texts = {text.split()[1]: text
-                 for text in programs("docs/PYTHON.md") + programs("docs/PYTHON-BATCHES.md")}
+        pages = [*rig.ROOT.glob("docs/reference/*.md"), "docs/PYTHON-BATCHES.md"]
+        texts = {text.split()[1]: text for page in pages for text in programs(page)}
         for name, text in texts.items():
             self.script(text, name)
         worker = self.enterContext(subprocess.Popen(

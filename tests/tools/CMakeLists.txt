@@ -1,4 +1,4 @@
-# Tools: the contract of docs/TOOLS.md, and the commands that use tools.
+# Tools: the contract of docs/reference/tools.md, and the commands that use tools.
 add_compile_definitions(FANMILL_PUPPET="${CMAKE_CURRENT_SOURCE_DIR}/puppet.pl")
 
 add_executable(tool_test contract_test.cc tool_grant_test.cc tool_output_test.cc

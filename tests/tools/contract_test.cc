@@ -1,4 +1,4 @@
-// The rules of docs/TOOLS.md, with real processes of puppet.pl.
+// The rules of docs/reference/tools.md, with real processes of puppet.pl.
 #include <gmock/gmock.h>
 
 #include <csignal>

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs tasks under podman or Apptainer (docs/SOFTWARE.md). A worker's FANMILL_CONTAINER_COMMAND names a program to use instead.
+# Runs tasks under podman or Apptainer (docs/reference/containers.md). A worker's FANMILL_CONTAINER_COMMAND names a program to use instead.
 #   prepare IMAGE         prints the word that `run` receives as its IMAGE; the exit code 3 requests `unpack`
 #   unpack IMAGE FOLDER   creates the folder, which `run` then receives
 #   run IMAGE COMMAND...  runs the command in the current directory, and passes it $FANMILL_CONTAINER_SETUP

@@ -1,5 +1,5 @@
-// AnswerReader: cuts the stdout of a tool into log lines, `ready` and answers (docs/TOOLS.md). It
-// does not know which tasks the tool has.
+// AnswerReader: cuts the stdout of a tool into log lines, `ready` and answers
+// (docs/reference/tools.md). It does not know which tasks the tool has.
 #ifndef FANMILL_WORKER_TOOL_ANSWER_READER_H_
 #define FANMILL_WORKER_TOOL_ANSWER_READER_H_
 

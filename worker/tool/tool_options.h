@@ -1,4 +1,4 @@
-// The tools of a worker, and the times of the contract (docs/TOOLS.md).
+// The tools of a worker, and the times of the contract (docs/reference/tools.md).
 #ifndef FANMILL_WORKER_TOOL_TOOL_OPTIONS_H_
 #define FANMILL_WORKER_TOOL_TOOL_OPTIONS_H_
 

@@ -113,7 +113,7 @@ class _Calls(concurrent.futures.Executor):
 
 
 class Executor(_Calls):
-    """Runs calls on a private cluster, or on `cluster`. docs/PYTHON.md is the manual.
+    """Runs calls on a private cluster, or on `cluster`. docs/reference/executor.md has details.
 
     At most `max_workers` calls run at once; by default one for each CPU, or for each slot of
     `cluster`. Each process runs `initializer(*initargs)` once, gives its numeric libraries

@@ -1,0 +1,118 @@
+# The manual as a web site; ./manual builds it. hooks.py adds the pages, under their paths in the checkout.
+site_name: Fanmill
+docs_dir: static
+site_dir: ../../build/site
+use_directory_urls: false
+hooks: [hooks.py]
+extra_css: [site.css]
+extra: {generator: false}
+
+theme:
+  name: material
+  font: false
+  features: [navigation.tabs, navigation.sections, navigation.footer, content.code.copy]
+  palette: {primary: indigo}
+
+plugins:
+  - search: {separator: '[\s,:=/()]+'}  # Without the hyphen, --after-each stays one word.
+
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc:
+      permalink: true
+      # The anchors are those of plain Markdown viewers, which keep each hyphen.
+      slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
+
+nav:
+  - Start:
+      - Overview: README.md
+      - docs/README.md
+      - docs/INSTALL.md
+      - docs/TUTORIAL.md
+      - docs/CHOOSING.md
+      - docs/TASKS.md
+      - docs/COMPARISON.md
+  - Guides:
+      - docs/RECIPES.md
+      - Run tasks:
+          - docs/RUN.md
+          - docs/VALUES.md
+          - docs/CONTINUE.md
+          - docs/PIPE.md
+          - docs/PIPELINES.md
+      - Use a cluster:
+          - docs/CLUSTER.md
+          - docs/BATCHES.md
+          - docs/FILES.md
+          - docs/SOFTWARE.md
+          - docs/OPERATING.md
+          - docs/SHARING.md
+          - docs/SEEING.md
+      - Operate:
+          - docs/STORAGE.md
+          - docs/SCHEDULERS.md
+          - docs/KUBERNETES.md
+          - docs/RELAY.md
+          - docs/DOCTOR.md
+      - Program:
+          - docs/PYTHON.md
+          - docs/PYTHON-BATCHES.md
+          - docs/CPP.md
+          - docs/TOOLS.md
+  - Reference:
+      - Topics: docs/REFERENCE.md
+      - General:
+          - docs/reference/commands.md
+          - docs/reference/exit-codes.md
+          - docs/reference/variables.md
+          - docs/reference/guarantees.md
+          - docs/reference/limits.md
+          - docs/FROM-PARALLEL.md
+          - docs/PERFORMANCE.md
+      - Batches and pipelines:
+          - docs/reference/operating.md
+          - docs/reference/retry.md
+          - docs/reference/resources.md
+          - docs/reference/order.md
+          - docs/reference/pipelines.md
+          - docs/reference/pipeline-runs.md
+      - Files and software:
+          - docs/reference/files.md
+          - docs/reference/transfers.md
+          - docs/reference/software.md
+          - docs/reference/containers.md
+      - Clusters:
+          - docs/reference/cluster.md
+          - docs/reference/hosts.md
+          - docs/reference/network.md
+          - docs/reference/services.md
+          - docs/reference/storage.md
+          - deploy/README.md
+      - Programs:
+          - docs/reference/executor.md
+          - docs/reference/executor-state.md
+          - docs/reference/executor-cluster.md
+          - docs/reference/tools.md
+  - Internals:
+      - docs/ARCHITECTURE.md
+      - CONTRIBUTING.md
+      - proto/PROTOCOL.md
+      - docs/FAULTS.md
+      - docs/ZEROMQ.md
+      - Design:
+          - docs/design/roles.md
+          - docs/design/storage.md
+          - docs/design/scheduling.md
+          - docs/design/batches.md
+          - docs/design/workers.md
+          - docs/design/files.md
+          - docs/design/software.md
+          - docs/design/tools.md
+          - docs/design/network.md
+          - docs/design/run.md
+          - docs/design/pipelines.md
+          - docs/design/fleets.md
+          - docs/design/monitoring.md
+          - docs/design/libraries.md
+          - docs/design/build.md
