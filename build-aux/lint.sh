@@ -10,7 +10,7 @@ cd "$root"
 . build-aux/prepare.sh
 since=f03827e
 # If this script has become slow, move this commit forward to one at which it passes.
-passed=b2a49aa409c03911936263011d135406ae69a9de
+passed=8f24b7fdfd715a7d8f2d3c62ad2eda3d86b42b64
 build="build-lint"
 
 case $* in

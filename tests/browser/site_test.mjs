@@ -19,7 +19,7 @@ const QUERIES = {
   'pipeline three stages': 'docs/PIPELINES.html',
   'why did my task fail?': 'docs/OPERATING.html',
   'free the disk': 'docs/STORAGE.html',
-  '--fresh': 'docs/reference/cluster.html',
+  '--fresh': 'docs/CLUSTER.html',
   '--after-any': 'docs/reference/order.html',
   '--sink-state': 'docs/reference/commands.html',
   'FANMILL_MEMORY': 'docs/reference/resources.html',

@@ -9,6 +9,7 @@ if (isFromDisk) {
 window.Worker = class extends Worker {
   constructor(address) {
     super(isFromDisk ? URL.createObjectURL(new Blob([searchWorkerSource])) : address);
+    this.addEventListener('message', reply => preferGuides(reply.data.data?.items ?? []));
   }
 
   postMessage(message) {
@@ -18,6 +19,14 @@ window.Worker = class extends Worker {
     super.postMessage(isQuery ? {...message, data: withoutOperators(message.data)} : message);
   }
 };
+
+// The short titles of the reference would outrank the guides. Each page is a list of hits, with the best one first.
+function preferGuides(pages) {
+  for (const hit of pages.flat()) {
+    if (/reference\/|PERFORMANCE|INSTALL/.test(hit.location)) hit.score *= 0.7;
+  }
+  pages.sort((a, b) => b[0].score - a[0].score);
+}
 
 // The search would read the punctuation of "--send" or "fanmill: batch 3" as operators, and find nothing.
 // A * stands in for a hyphen, and lets a longer word match its plural too.

@@ -118,14 +118,14 @@ std::vector<std::string> ClosingLines(const Summary& summary) {
   for (const std::string& notice : summary.notices())
     lines.push_back(Printable(notice, kTextBytesShown));
   const StageSummary sum = SumOfStages(summary);
-  lines.push_back(absl::StrCat(StateText(summary), ": ", CountText(sum.ok() + sum.failed(), "task"),
-                               " run",
-                               sum.failed() > 0 ? absl::StrCat(" (", sum.failed(), " failed)") : "",
-                               ", ", sum.reused(), " reused; ", ElapsedText(summary),
-                               sum.reused() == 0 ? ""
-                                                 : "; reuse cannot see installed programs or files "
-                                                   "outside `send` (use `watch` or --force)",
-                               ResumeText(summary)));
+  lines.push_back(
+      absl::StrCat(StateText(summary), ": ", CountText(sum.ok() + sum.failed(), "task"), " run",
+                   sum.failed() > 0 ? absl::StrCat(" (", sum.failed(), " failed)") : "", ", ",
+                   sum.reused(), " reused; ", ElapsedText(summary),
+                   sum.reused() == 0 ? ""
+                                     : "; reuse cannot see programs outside `software` or files "
+                                       "outside `send` (use `watch` or --force)",
+                   ResumeText(summary)));
   return lines;
 }
 
