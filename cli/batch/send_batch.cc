@@ -282,8 +282,8 @@ int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& task
     const int code = files.ExitCode(ConcludeWait(batch, *follow));
     SayHowToCopy(cure);
     if (!unsent.value_or("").empty())
-      Say("the error names a file that was not sent; if the tasks read it, start them again and "
-          "add: " +
+      Say("the error names a file that was not sent, and a retry cannot add it. If the tasks read "
+          "it, repeat your command and add: " +
           *unsent);
     return code;
   }

@@ -124,7 +124,7 @@ std::vector<std::string> ClosingLines(const Summary& summary) {
                    sum.reused(), " reused; ", ElapsedText(summary),
                    sum.reused() == 0 ? ""
                                      : "; reuse cannot see programs outside `software` or files "
-                                       "outside `send` (use `watch` or --force)",
+                                       "outside `send` (use `watch` or --force STAGE)",
                    ResumeText(summary)));
   return lines;
 }
