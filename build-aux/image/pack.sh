@@ -28,7 +28,7 @@ esac
 
 archive -f "$work/layer" -C "$folder" .
 cat >"$work/config" <<END
-{"architecture": "$architecture", "os": "linux", "config": $settings,
+{"architecture": "$architecture", "os": "linux", "config": $settings, "history": [{"created": "1970-01-01T00:00:01Z", "created_by": "pack.sh"}],
  "rootfs": {"type": "layers", "diff_ids": ["sha256:$(digest layer)"]}}
 END
 gzip -n "$work/layer"

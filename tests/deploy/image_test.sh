@@ -29,6 +29,7 @@ manifest = json.loads(read(*json.load(open("index.json"))["manifests"]))
 config = json.loads(read(manifest["config"]))
 layer = gzip.decompress(read(*manifest["layers"]))
 assert config["rootfs"]["diff_ids"] == [digest(layer)]
+assert len(config["history"]) == 1, "podman build needs an entry for each layer"
 assert config["config"]["User"] == "65532:65532"
 pathlib.Path("layer").write_bytes(layer)
 pathlib.Path("variables").write_text(" ".join(config["config"]["Env"]))
