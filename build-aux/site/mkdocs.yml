@@ -85,6 +85,7 @@ nav:
       - Clusters:
           - docs/reference/cluster.md
           - docs/reference/hosts.md
+          - docs/reference/kubernetes.md
           - docs/reference/network.md
           - docs/reference/services.md
           - docs/reference/storage.md

@@ -18,3 +18,7 @@ foreach(guide CHOOSING CLUSTER FILES OPERATING PIPELINES PYTHON SHARING SOFTWARE
   add_page_test(guide_${guide} Guide)
   set_property(TEST manual_guide_${guide}_test APPEND PROPERTY ENVIRONMENT GUIDE=${guide}.md)
 endforeach()
+
+# The commands of this guide need a real Kubernetes; see tests/schedulers/.
+add_page_test(guide_KUBERNETES Guide.test_is_short Guide.test_each_section_is_an_example_or_a_table_with_few_remarks)
+set_property(TEST manual_guide_KUBERNETES_test APPEND PROPERTY ENVIRONMENT GUIDE=KUBERNETES.md)
