@@ -92,6 +92,7 @@ spec:
       - {name: secret, secret: {secretName: fanmill}}
       - {name: key, emptyDir: {medium: Memory}}
       - {name: cache, emptyDir: {}}
+      - {name: shm, emptyDir: {medium: Memory}}
       containers:
       - name: worker
         image: localhost/fanmill:local
@@ -101,9 +102,14 @@ spec:
         - |
           (umask 077; cat /secret/key >/key/key)
           exec fanmill-worker --controller "${FANMILL_SERVICE_HOST:-fanmill}" --key /key/key --name "$HOSTNAME" --drain-timeout 60s
+        env:
+        - {name: USER, value: fanmill}
+        - {name: LOGNAME, value: fanmill}
+        - {name: FANMILL_JOB_DISK_MIB, valueFrom: {resourceFieldRef: {resource: limits.ephemeral-storage, divisor: 1Mi}}} # It limits the cache.
         resources: {limits: {cpu: 1, memory: 1Gi}} # The worker has one slot for each CPU.
         securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
         volumeMounts:
         - {name: secret, mountPath: /secret}
         - {name: key, mountPath: /key}
         - {name: cache, mountPath: /var/tmp}
+        - {name: shm, mountPath: /dev/shm}

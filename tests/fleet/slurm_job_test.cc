@@ -22,6 +22,8 @@ TEST(SlurmJob, SeparatesObstaclesFromWaitingItsTurn) {
       {"JobHeldUser", "slurm_held"},
       {"InvalidAccount", "slurm_request"},
       {"AssocGrpCPUMinutesLimit", "slurm_request"},
+      {"AssocGrpBillingMinutes", "slurm_request"},
+      {"AssocGrpBillingRunMinutes", ""},
       {"AssocGrpCPURunMinutesLimit", ""},
       {"ReqNodeNotAvail, May be reserved for other job", ""},
       {"QOSMaxJobsPerUserLimit", ""},

@@ -5,6 +5,9 @@ set -euo pipefail
 name=gridengine awkward='a b,c:$(touch d)"'\'
 # shellcheck source=tests/schedulers/verbs.sh
 . "$(dirname "$0")/verbs.sh"
+# shellcheck source=tests/schedulers/gridengine_jobs.sh
+. "$(dirname "$0")/gridengine_jobs.sh"
+stop_clock
 
 check "check names the node" exits 0 '^node head$' verb check -q all.q
 check "an unknown option is wrong usage" exits 2 'invalid option.*-zork' verb check -zork
@@ -42,9 +45,35 @@ check "only waiting jobs are cancelled on request" within 30 prints "$running" i
 check "another fleet's job has stayed" qdel "$foreign"
 verb "IDS=$running" cancel
 check "one call submits several jobs" shows '^[0-9]+ [0-9]+ [0-9]+$' ids COUNT=3 SECONDS=2 submit
-check "the time limit ends them" within 60 prints "" verb list
+check "the time limit ends them" within 60 prints "" ids list
 
-# The rest uses real workers, and a copy of the script that can request GPUs.
+qmod -d all.q
+waiting=$(ids submit)
+check "explain names a disabled queue" within 30 shows 'all.q.* is disabled' explain "$waiting"
+limit_jobs() { qconf -sconf | sed "1d; s/^max_u_jobs .*/max_u_jobs $1/" >global && qconf -Mconf global; }
+limit_jobs 3
+check "a limit on jobs admits some" exits 0 '^[0-9]+ [0-9]+$' ids COUNT=1000 submit
+check "and then none" exits 1 'only 3 jobs' verb submit
+verb "IDS=$(ids list)" cancel
+qmod -e all.q
+
+echo '-l h_vmem=1G' >.sge_request
+check "check warns of a default limit on memory" exits 0 '^notice .*h_vmem=1G' verb check
+rm .sge_request
+define_vmem() { qconf -sc | sed "s/^h_vmem .*/h_vmem h_vmem MEMORY <= $* 0/" >resources && qconf -Mc resources; }
+define_vmem YES YES 2G
+check "also of the default of a consumable" exits 0 '^notice .*h_vmem=2G' verb check
+define_vmem FORCED YES 0
+check "a forced resource has a cure" exits 1 memory_resource= verb check
+sed 's/^memory_resource=mem_free/memory_resource=h_vmem/' "$scripts/gridengine.sh" >gridengine.sh
+for mib in 0 4000; do scripts=. check "that cure works for $mib MiB" exits 0 node verb MIB=$mib check; done
+define_vmem YES NO 0
+
+PATH=${PATH#*:} # The fleets get the real clock.
+FANMILL_STATE=$HOME/limited fills_limit 3 'only 3 jobs' --time 20m
+limit_jobs 0
+
+# The rest uses a copy of the script that can request GPUs.
 fanmill up --print-scheduler gridengine | sed 's/^gpu_resource=/&gpu/' >site
 chmod +x site
 fanmill up --scheduler ./site --time 20m --slots 2 --max-workers 2 --idle-timeout 2s --shared "$FANMILL_FLEET_FOLDER" \

@@ -52,6 +52,8 @@ SCHEDD_MIN_INTERVAL = 1
 SCHEDD_INTERVAL = 5
 PERIODIC_EXPR_INTERVAL = 2
 UPDATE_INTERVAL = 5
+SUBMIT_REQUEST_MISSING_UNITS = error
+MAX_JOBS_PER_OWNER = 100
 RUNBENCHMARKS = false
 # The pool sends no reports or mail, runs no probes, and leaves the machine unchanged.
 CONDOR_DEVELOPERS = NONE

@@ -11,9 +11,10 @@ check "an invalid value is wrong usage" exits 2 nope verb check universe=nope
 check "an unknown command gets a notice" exits 0 '^notice .*typo' verb check reqest_memory=1G
 for request in CPUS=9 MIB=99999 GPUS=2; do check "$request is too much" exits 1 'no slot' verb $request check; done
 check "so is the user's request" exits 1 'memory: 1048576 MiB' verb check request_memory=1T
+check "a limit on jobs refuses the whole request" exits 1 MAX_JOBS_PER_OWNER verb COUNT=1000 submit
 check "these calls have made no job" prints "" condor_q -af ClusterId
 
-running=$(ids CPUS=2 MIB=300 submit request_memory=400 'batch_name=a b, c:`d`')
+running=$(ids CPUS=2 MIB=300 submit request_memory=400M 'batch_name=a b, c:`d`')
 check "a job runs, also with another batch name" is_listed "^job $running running head$"
 check "its log is in the awkward folder" within 30 shows "^started $running " cat "$FANMILL_FLEET_FOLDER/$running.log"
 check "the user's options win, and stay text" \
@@ -21,6 +22,10 @@ check "the user's options win, and stay text" \
 condor_suspend "$running"
 check "a suspended job is reported" is_listed "^problem $running suspended"
 condor_continue "$running"
+
+unmatched=$(ids submit 'requirements=Machine=="none"')
+check "explain names the condition that no node meets" shows ' 0 +Machine == "none"' explain "$unmatched"
+verb "IDS=$unmatched" cancel
 
 held=$(ids submit hold=true)
 waiting=$(ids COUNT=2 CPUS=9 submit)
@@ -42,13 +47,15 @@ rm "$FANMILL_FLEET_FOLDER/key"
 condor_release "$running"
 check "a job without its files has failed" is_listed "^job $running failed .*No such file"
 verb "IDS=$running" cancel
-check "cancel removes it" within 30 prints "" verb list
+check "cancel removes it" within 30 prints "" ids list
 
 # The rest uses real workers.
-fanmill up --scheduler htcondor --time 20m --slots 3 --max-workers 2 --idle-timeout 5s --shared "$FANMILL_FLEET_FOLDER"
+fanmill up --scheduler htcondor --time 20m --slots 3 --max-workers 2 --idle-timeout 5s --shared "$FANMILL_FLEET_FOLDER" \
+  -- request_disk=400M environment=SITE=lab
 run() { timeout 90 fanmill submit --wait "${@:2}" -- sh -c "$1" ::: 1; }
 check "the node shares no folder" prints "" run "ls -A '$HOME'"
 check "a task has PATH, HOME and one thread" prints 3 run 'env | grep -Ec "^(PATH=.|HOME=/|OMP_NUM_THREADS=1$)"'
+check "the job has its disk limit, and the user's variables" prints '400 lab' run 'echo "$FANMILL_JOB_DISK_MIB $SITE"'
 check "its worker offers only the job's share" \
   shows 'slots=3 .*memory="0 bytes" items=none' fanmill logs --host "$(run 'echo "$FANMILL_JOB_ID"')"
 check "a task with a GPU gets a job with one" prints GPU-1a2b3c4d run 'echo "$CUDA_VISIBLE_DEVICES"' --need gpu=1

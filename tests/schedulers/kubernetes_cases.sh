@@ -13,12 +13,15 @@ job() { echo "$1" >"$FANMILL_JOB_SCRIPT" && ids "${@:2}"; }
 endless='trap exit TERM; sleep 600 & wait'
 
 echo old >"$FANMILL_FLEET_FOLDER/key"
+kubectl taint node head nvidia.com/gpu=present:NoSchedule
 running=$(job "$endless" GPUS=1 submit $image)
-check "a pod gets a GPU" is_listed "^job $running running head$"
+check "a pod gets the GPU of a tainted node" is_listed "^job $running running head$"
+kubectl taint node head nvidia.com/gpu-
 echo new >"$FANMILL_FLEET_FOLDER/key"
 keyed=$(job 'cat "$3"; exit 3' submit $image)
 queued=$(job "$endless" GPUS=1 submit $image)
-timed=$(job "$endless" SECONDS=2 submit $image)
+echo 'spec: {activeDeadlineSeconds: 2}' >deadline
+timed=$(job "$endless" submit $image patch=deadline)
 greedy=$(job 'sleep 1; exec tail /dev/zero' MIB=40 submit $image)
 modest=$(job 'dd if=/dev/zero of=/dev/null bs=500M count=1' MIB=306 submit $image)
 shellless=$(job true submit $image container=localhost/kubectl:local)
@@ -29,6 +32,8 @@ check "the time limit ends a pod" is_listed "^job $timed ended head DeadlineExce
 check "a pod fails without enough memory" is_listed "^job $greedy failed head OOMKilled"
 check "a pod fails without a shell" is_listed "^job $shellless failed head StartError.*/bin/sh"
 check "a small pod has room for a task that declares no memory" is_listed "^job $modest ended head$"
+keyless=$(job true submit $image secret=wrong)
+check "explain names a missing Secret" within 60 shows 'secret "wrong" not found' explain "$keyless"
 check "a pod waits for the GPU" is_listed "^job $queued waiting - .*Insufficient nvidia.com/gpu$"
 check "that is no problem" prints "" sed -n "/^problem $queued/p" <(verb list)
 cancel_waiting "$running" "$queued"
@@ -47,6 +52,8 @@ up image=localhost/missing:1 -n lab
 fanmill submit --cwd / true ::: 1
 check "status names a missing image" within 60 shows 'Image.*localhost/missing:1' fanmill status
 check "the doctor names the cure" within 60 shows 'check image=' fanmill doctor
+up $image -n lab
+check "the right image replaces that pod" timeout 90 fanmill wait last
 fanmill down --now
 check "no failed pod remains" within 60 prints "" all_jobs
 

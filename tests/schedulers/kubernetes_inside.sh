@@ -29,6 +29,7 @@ check "a client outside sees the worker" within 90 prints 1 count_workers
 echo content >input
 timeout 90 fanmill submit --wait --send {} --return {}.back cp {} {}.back ::: input
 check "files pass the port-forward" prints content cat input.back
+check "the worker has shared memory" timeout 90 fanmill submit --wait --scratch dd if=/dev/zero of={} bs=1M count=100 ::: /dev/shm/a
 
 batch=$(held_tasks 1)
 has_started "$batch.1"

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The functions that scenario.sh needs for Kubernetes.
 all_jobs() { kubectl get pods --all-namespaces -o name; }
-remove_job() { kubectl delete pod --wait=false "$1"; }
+remove_job() { kubectl delete pod --wait=false --grace-period=5 "$1"; }
 leftovers() { kubectl get secrets --all-namespaces -o name; }
 stored_text() {
   kubectl get pods,events -o yaml

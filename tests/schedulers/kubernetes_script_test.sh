@@ -9,6 +9,7 @@ name=kubernetes awkward='a, "b" $(c)=d'
 . "$(dirname "$0")/verbs.sh"
 cd
 unset KUBERNETES_SERVICE_HOST FANMILL_KUBE_{CONTEXT,NAMESPACE}
+stop_clock
 export HOME PATH=$HOME:$PATH
 
 # This kubectl fails if its words contain $REFUSE.
@@ -19,12 +20,12 @@ case $* in
   *"${REFUSE:-no refusal}"*) echo 'Error from server (Forbidden)' >&2 && exit 1 ;;
   *'config view'*) printf 'my context\tlab\thttps://api.example:6443' ;;
   *'get nodes'*) printf '%s\n' '8 24670948Ki 1 10.99.0.1' '15900m 4Gi 0 10.99.0.2' ;;
-  *'get pods'*Pending*) printf 'pod/%s\n' queued new ;;
   *'get pods'*) cat listing ;;
   *apply*) cat >secret ;;
   *patch*) cat && echo patched ;;
   *dry-run=server*) cat >pods ;;
-  *'create -f'*) cat >pods && echo 'job first' && echo 'exceeded quota' >&2 && exit 1 ;;
+  *create*-f*) [ -z "$ADMIT" ] || exec sed -n 's/^kind: Pod/job some/p'
+    cat >pods && echo 'job first' && echo 'exceeded quota' >&2 && exit 1 ;;
 esac
 END
 chmod +x kubectl
@@ -33,9 +34,9 @@ why Unschedulable 0 "0/1 nodes are available: persistentvolumeclaim \"none\" not
 pod volume Pending -
 why Error 3 ""
 pod error Failed head
-why ImagePullBackOff 0 "Back-off pulling image \"localhost/none:1\""
 why PodInitializing 0 ""
-pod image Pending head
+why ImagePullBackOff 0 "Back-off pulling image \"localhost/none:1\""
+pod image Pending head 2001-01-01T00:00:00Z
 why Completed 0 ""
 why StartError 128 "unable to start container process: exec: \"/bin/sh\": stat /bin/sh: no such file or directory: unknown"
 pod shell Failed head
@@ -68,6 +69,20 @@ for line in 'idle ended head' 'error ended head exit code 3' 'greedy failed head
   'queued waiting - Unschedulable: 0/1 nodes are available: 1 Insufficient nvidia.com/gpu'; do
   check "list prints: $line" grep -qxF "job $line" listed
 done
+
+# state_of FACT...: lists a pod with these lines of kubectl.
+state_of() (mkdir -p one && cd one && printf '%s\n' "$@" >listing && verb list | sed '$d' | paste -s)
+check "a new pod may still get its image" exits 0 '^job a waiting n ErrImagePull.*problem a job_failed .*check image=' \
+  state_of 'why ErrImagePull 0 "timeout"' 'pod a Pending n 2999-01-01T00:00:00Z'
+check "an invalid image fails at once" exits 0 '^job a failed' state_of 'why InvalidImageName 0 ""' 'pod a Pending n 2999-01-01T00:00:00Z'
+check "a job ends with its worker" prints 'job a ended n' state_of 'why Completed 0 ""' 'worker Succeeded' 'pod a Running n'
+check "it also fails with it" exits 0 '^job a failed n OOMKilled' state_of 'why OOMKilled 137 ""' 'worker Failed' 'pod a Running n'
+check "a sidecar cannot fail it" prints 'job a running n' state_of 'worker Running' 'why OOMKilled 137 ""' 'pod a Pending n'
+check "a full disk has its own cure" exits 0 '^job a failed n Evicted: .*more ephemeral-storage' \
+  state_of 'why Evicted 0 "Pod ephemeral local storage usage exceeds"' 'why Error 137 ""' 'worker Failed' 'pod a Failed n'
+check "explain has the place, and no token" \
+  prints "explain kubectl --kubeconfig=/k '--context=it'\\''s \$mine' --namespace=lab describe pod {}" \
+  grep ^explain <(FANMILL_KUBE_CONTEXT="it's \$mine" FANMILL_KUBE_NAMESPACE=lab verb list --token=t --kubeconfig /k)
 REFUSE=pods check "a failed query fails list" exits 1 Forbidden verb list
 
 check "check prints the place and the nodes" prints "untimed
@@ -95,6 +110,10 @@ check "each has the limits" prints 3 grep -cF 'cpu: 2, memory: 2048Mi, nvidia.co
 check "none has an init container" prints 3 grep -cF 'initContainers: []' pods
 check "the Secret has the key" grep -qF "$(base64 <<<hidden)" secret
 check "no pod or command line has it" lacks "hidden"$'\n'"$(base64 <<<hidden)" pods calls
+check "one call submits many pods" prints 45 grep -c ^job <(ADMIT=1 verb COUNT=45 submit image=a)
+check "a slow cluster gets fewer" prints 40 grep -c ^job <(ADMIT=1 TICK=6 verb COUNT=1000 submit image=a)
+check "a refusal ends the call" prints first ids COUNT=1000 SECONDS=300 submit image=a
+check "the deadline leaves time for the start" grep -q 'activeDeadlineSeconds: 1200$' pods
 REFUSE=create check "a refusal of all pods fails submit" exits 1 Forbidden verb submit image=a
 REFUSE=apply check "so does a refused Secret" exits 1 Forbidden verb submit image=a
 REFUSE=apply check "secret= needs no right to Secrets" exits 0 '^job' verb submit image=a secret=mine

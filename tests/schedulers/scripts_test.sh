@@ -14,7 +14,7 @@ cd "$HOME"
 
 # The script must not find a real scheduler of this machine.
 mkdir bin
-for program in awk bash cat echo env grep head id ln rm sed seq sh sleep sort tail xargs; do type -P $program; done |
+for program in awk bash cat echo env grep head id ln rm sed seq sh sleep sort tail tr xargs; do type -P $program; done |
   xargs -d '\n' ln -s -t bin
 cat >stand-in <<'END'
 #!/bin/sh
@@ -23,7 +23,8 @@ case $0 in *sub*) cat >"$0.input" ;; esac
 . "$0.reply"
 END
 chmod +x stand-in
-export HOME PATH=$HOME/bin
+stop_clock
+export HOME PATH=$HOME/clock:$HOME/bin
 
 # replies PROGRAM STDOUT [CODE STDERR]: sets the reply of a stand-in.
 replies() {
@@ -46,6 +47,14 @@ refuses() {
 # check_submit PROGRAM ID: the checks for the schedulers that read a shell script from stdin.
 check_submit() {
   check "GPUs need an edit" exits 1 'set gpu_.*--print-scheduler' verb GPUS=1 submit
+  check "one call submits many jobs" prints 21 grep -c ^job <(verb COUNT=21 submit)
+  TICK=6 check "a slow scheduler gets fewer" prints "$2 $2" ids COUNT=1000 submit
+  local usual
+  usual=$(<"bin/$1.reply")
+  echo 'case $* in *"-w v"*) ;; *) [ ! -e full ] || { echo quota >&2; exit 25; }; : >full ;; esac;' "$usual" >"bin/$1.reply"
+  check "a quota may admit some jobs" prints "$2" ids COUNT=1000 submit
+  check "a full quota fails submit" exits 1 quota verb submit
+  echo "$usual" >"bin/$1.reply"
   check "submit prints the ids" prints "$2 $2" ids COUNT=2 CPUS=2 MIB=301 SECONDS=61 submit -P 'a $(b), c'
   check "an option stays text" got "$1" '[-P][a $(b), c]'
   JOB_SLEEP=0 JOB_ID=$2 PBS_JOBID=$2 LSB_JOBID=$2 sh "bin/$1.input" 2>>"$FANMILL_FLEET_FOLDER/$2.log"
@@ -60,6 +69,13 @@ test_gridengine() {
   check_submit qsub 7
   check "the request has the job's size" got qsub '[h_rt=61][-pe][smp][2][-l][mem_free=151M]'
   check "too much memory is refused" exits 1 'no host has' verb MIB=25000 submit
+  replies qconf "mem_free mf MEMORY <= FORCED YES 0 0"
+  verb submit
+  check "a forced memory is always requested" got qsub '[mem_free=2048M]'
+  replies qconf "h_vmem h_vmem MEMORY <= YES YES 1G 0"
+  replies qsub $'script_file: STDIN\nhard resource_list:  h_rt=60,h_data=2G'
+  for limit in h_vmem=1G h_data=2G; do check "check warns of the default $limit" exits 0 "^notice .*$limit" verb check; done
+  check "but not if the user replaces it" prints "" sed -n /^notice/p <(verb check -l h_vmem=4G,h_data=4G)
   replies qsub "" 1 "verification: no suitable queues"
   check "an impossible job is refused" exits 1 'no queue suits' verb submit
   replies qstat "$(<"$outputs/gridengine-jobs.xml")"
@@ -80,7 +96,7 @@ test_htcondor() {
   replies condor_submit "12.0 - 12.2"
   check "submit prints the ids" prints "12.0 12.1 12.2" ids COUNT=3 CPUS=2 GPUS=1 submit 'request_cpus=`a b`'
   check "the user's request follows the job's size" prints 'request_gpus = 1
-request_memory = 2048
+request_memory = 2048M
 request_cpus = 2
 request_cpus=`a b`' grep '^request_[cgm]' bin/condor_submit.input
   replies condor_submit "" 1 "ERROR: Can't find address of local schedd"
@@ -91,11 +107,14 @@ request_cpus=`a b`' grep '^request_[cgm]' bin/condor_submit.input
   check "list knows the states" prints "$all (request)" states
   replies condor_status "" 1
   check "a silent collector makes no job impossible" prints "$all" states
+  replies condor_q "job 5.0 5 34 1 1024 0 2097152 - Job has gone over cgroup memory limit of 1024 megabytes."
+  check "a job above its memory has failed" exits 0 '^job 5.0 failed - .*memory limit' verb list
+  check "the cure is more memory" exits 0 '^problem 5.0 job_failed .*--memory' verb list
   replies condor_rm "" 1
   check "cancel fails if jobs stay" exits 1 '' cancel_waiting 3.0
   replies condor_q ""
   check "but not if they have gone" cancel_waiting 3.0
-  check "an empty queue is no failure" prints "" verb list
+  check "an empty queue is no failure" prints "" ids list
   replies condor_q "" 1 "Error: Can't find address for schedd head"
   check "a failed query fails list" exits 1 schedd verb list
 }
@@ -110,7 +129,7 @@ test_pbs() {
   check "the user's select replaces it" got qsub '[walltime=600][-l][select=1:ncpus=8]'
   replies qselect ""
   check "check accepts usual options" verb check -q long -l place=excl -V
-  check "an empty queue is no failure" prints "" verb list
+  check "an empty queue is no failure" prints "" ids list
   replies qselect "$(printf '%s.s\n' {1..7})"
   replies qstat "$(printf 'Job Id: %s\n    job_state = %s\n    %s\n\n' 1.s R 'exec_host = n1/0*2' \
     2.s Q 'comment = Can Never Run: Insufficient amount of resource: ncpus' 3.s H 'Hold_Types = u' \
@@ -138,7 +157,7 @@ test_lsf() {
   check "the user's options replace it" got bsub '[-W][10][-R][span[hosts=1]][-n][8]'
   replies bjobs "" 255 "Job <$FANMILL_FLEET> is not found"
   check "check accepts usual options" verb check -q long -x -R 'select[a && b]'
-  check "an empty queue is no failure" prints "" verb list
+  check "an empty queue is no failure" prints "" ids list
   replies bjobs $'1 RUN n1 -\n2 PEND - New job is waiting for scheduling;\n3 PSUSP - -\n4 SSUSP n2 -\n5 UNKWN n3 -'
   check "list knows the states" \
     prints "1 running n1, 2 waiting -, 3 waiting - (held), 4 suspended n2 (suspended), 5 running n3" states
@@ -154,4 +173,5 @@ test_lsf() {
 check "check reports a missing program" exits 127 'not in PATH' verb check
 check "an unknown verb does nothing" prints "" verb unknown
 "test_$name"
+check "list names a command that explains a job" shows '^explain .* \{\}$' verb list
 exit $failed

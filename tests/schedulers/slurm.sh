@@ -21,6 +21,7 @@ ProctrackType=proctrack/linuxproc
 SelectType=select/cons_tres
 SelectTypeParameters=CR_CPU
 SlurmdParameters=config_overrides
+MaxJobCount=200
 MpiDefault=none
 NodeName=head CPUs=8 RealMemory=4000
 PartitionName=main Nodes=ALL Default=YES State=UP

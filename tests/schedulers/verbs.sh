@@ -24,4 +24,36 @@ verb() (
 # ids ARGUMENT...: calls a verb, and prints the ids of its jobs in one line.
 ids() { verb "$@" | awk '$1 == "job" {print $2}' | sort -V | xargs; }
 cancel_waiting() { FANMILL_ONLY_WAITING=1 verb "IDS=$*" cancel; }
+# explain ID: runs the command that list names for the job.
+explain() { sh -c "$(verb list | sed -n "s/{}/$1/g; s/^explain //p")"; }
+# stop_clock: from now on, submit never runs out of time. With TICK=SECONDS, each reading advances the clock.
+stop_clock() {
+  mkdir "$HOME/clock"
+  date +%s >"$HOME/clock/date.now"
+  cat >"$HOME/clock/date" <<END
+#!/bin/sh
+[ "\$*" = +%s ] || exec $(type -P date) "\$@"
+read -r now <"\$0.now" && echo "\$now"
+[ -z "\$TICK" ] || echo \$((now + TICK)) >"\$0.now"
+END
+  chmod +x "$HOME/clock/date"
+  PATH=$HOME/clock:$PATH
+}
 is_listed() { within 60 exits 0 "$1" verb list; }
+
+running_jobs() { fanmill status | sed -En 's/.*job ([^ ]+) on .*: running$/\1/p'; }
+# has_workers COUNT [ID]: that many jobs have a worker, besides the job ID.
+has_workers() { [ "$(running_jobs | grep -cvxF "${2:-none}")" = "$1" ] || { fanmill status && false; }; }
+# fills_limit COUNT MESSAGE OPTION...: checks a real fleet that wants 30 jobs, at a site that admits only COUNT.
+fills_limit() {
+  local first
+  fanmill up --scheduler "$name" --slots 1 --max-workers 30 "${@:3}"
+  seq 6001 6030 | fanmill submit --cwd / --expect 10m sleep
+  check "a fleet grows to the site's limit" within 120 has_workers "$1"
+  check "status names that limit" within 90 shows "$2" fanmill status
+  first=$(running_jobs | sed -n 1p)
+  remove_job "$first"
+  check "a free place gets a new job" within 180 has_workers "$1" "$first"
+  check "the limited fleet stops" fanmill down --now
+  check "it leaves no job" within 90 prints "" all_jobs
+}

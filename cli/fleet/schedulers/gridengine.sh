@@ -4,13 +4,21 @@
 parallel_environment=smp # it must keep all slots on one host; see qconf -spl
 memory_resource=mem_free # the memory of one slot; see qconf -sc
 gpu_resource=            # the GPUs of one job; the site must also set the job's CUDA_VISIBLE_DEVICES
+forced_mib=2048          # the memory of one slot if the tasks declare none, and the site forces a request
 
 set -eu
 verb=$1 && shift
 fail() { printf '%s\n' "$2" >&2 && exit "$1"; }
 
+# Sets $slot_mib. 0 is no request.
+choose_memory() {
+  slot_mib=$(((FANMILL_JOB_MIB + FANMILL_JOB_CPUS - 1) / FANMILL_JOB_CPUS))
+  if [ $slot_mib = 0 ] && qconf -sc 2>/dev/null | grep -q "^$memory_resource .* FORCED "; then slot_mib=$forced_mib; fi
+}
+
 # Fanmill's options come first, because qsub reads none behind a stray word. A later -pe or -l wins.
 request() {
+  [ "$slot_mib" = 0 ] || set -- -l "$memory_resource=${slot_mib}M" "$@"
   [ "$FANMILL_JOB_CPUS" = 1 ] || set -- -pe "$parallel_environment" "$FANMILL_JOB_CPUS" "$@"
   [ "$FANMILL_JOB_GPUS" = 0 ] || set -- -l "$gpu_resource=$FANMILL_JOB_GPUS" "$@"
   qsub -N "$FANMILL_FLEET" -terse -notify -b n -sync n -S /bin/sh -wd "$FANMILL_FLEET_FOLDER" -j y -o "\$JOB_ID.log" \
@@ -26,13 +34,27 @@ verify() {
     fail 1 "cannot request GPUs: set gpu_resource= in a copy of the script (fanmill up --print-scheduler gridengine)"
   for word; do [ "$word" != -w ] || return 0; done
   reply=$(request -w v "$@" 2>&1) || case $reply in
+    *"unknown resource ($memory_resource)"*) [ "$slot_mib" = 0 ] || (slot_mib=0 && verify "$@") ;;
     *"unknown resource ("*"_free)"*) ;;
+    *"'forced' resource"*"no suitable queues"*)
+      fail 1 "$(echo "$reply" | head -n 2); add -l NAME=VALUE, or set memory_resource= in a copy of the script" ;;
     *"no suitable queues"*) fail 1 "no queue suits the job (the option -w n skips this test): $(echo "$reply" | head -n 2)" ;;
     *) fail 1 "${reply%?Exiting.}" ;;
   esac
   [ "$FANMILL_JOB_MIB" = 0 ] || qhost -xml | awk -F '[<>]' -v need="$FANMILL_JOB_MIB" '
     /mem_total/ { mib = $3 * ($3 ~ /T/ ? 1048576 : $3 ~ /G/ ? 1024 : 1); if (mib > most) most = mib }
     END { exit (most > 0 && most < need + 0) }' || fail 1 "no host has $FANMILL_JOB_MIB MiB of memory; see qhost"
+}
+
+# A default limit comes from a file sge_request, or from the definition of a consumable resource.
+warn_of_limits() {
+  { echo : | qsub -verify 2>&1 | sed -n 's/^hard resource_list: *//p' | tr , '\n'
+    qconf -sc | awk '$6 != "NO" { print $1 "=" $7 }'
+  } | awk -F = '$1 ~ /^[hs]_(vmem|data|rss)$/ && $2 + 0 > 0 && !seen[$1]++' | while IFS='=' read -r name size; do
+    case "$memory_resource= $*" in *"$name="*) continue ;; esac
+    echo "notice Grid Engine applies $name=$size by default, also to tasks with a larger --memory; set memory_resource=$name" \
+      "in a copy of the script (fanmill up --print-scheduler gridengine), or add: -- -l $name=SIZE"
+  done
 }
 
 # Prints "ID STATE NODE" for each job. Plain qstat cuts the names.
@@ -55,15 +77,21 @@ case $verb in
     hosts=$(qconf -sel) && echo "$hosts" | sed 's/^/node /; 20q'
     reply=$(echo : | qsub -verify "$@" 2>&1) || fail $(($? == 1 ? 1 : 2)) "$(printf '%s\n' "$reply" | tail -n 2)"
     echo "$reply" | grep -q '^script_file: *STDIN' || fail 2 "the options for qsub name a script; remove it, or use --setup"
+    warn_of_limits "$@"
+    choose_memory
     verify "$@" ;;
   submit)
+    choose_memory
     verify "$@"
-    [ "$FANMILL_JOB_MIB" = 0 ] || set -- -l "$memory_resource=$(((FANMILL_JOB_MIB - 1) / FANMILL_JOB_CPUS + 1))M" "$@"
-    for _ in $(seq $((FANMILL_JOB_COUNT < 20 ? FANMILL_JOB_COUNT : 20))); do
-      reply=$(request "$@")
-      echo "$reply" | sed -En 's/^[0-9]+$/job &/p'
-    done ;;
+    # A refusal or the time ends the loop. Fanmill requests the other jobs later.
+    end=$(($(date +%s) + 10))
+    for _ in $(seq "$FANMILL_JOB_COUNT"); do
+      reply=$(request "$@") || break
+      echo "$reply" | sed -En 's/^[0-9]+$/job &/p' | grep . || fail 1 "the reply has no job id: $reply"
+      [ "$(date +%s)" -lt $end ] || break
+    done | grep '^job ' ;;
   list)
+    echo 'explain qstat -j {} && qalter -w p {}' # qstat gives the reason only if the site has set schedd_job_info
     jobs=$(query)
     problem() { printf 'problem %s %s %s\t%s\n' "$id" "$@"; }
     echo "$jobs" | while read -r id state node; do case $state in

@@ -18,7 +18,7 @@ query() { reply=$(condor_q -constraint "$@" 2>&1) || fail 1 "$(printf '%s\n' "$r
 # Prints the submit description. The last value of a command wins.
 describe() {
   [ "$FANMILL_JOB_GPUS" = 0 ] || echo "request_gpus = $FANMILL_JOB_GPUS"
-  printf '%s\n' "request_memory = $((FANMILL_JOB_MIB > 0 ? FANMILL_JOB_MIB : mib_per_cpu * FANMILL_JOB_CPUS))" \
+  printf '%s\n' "request_memory = $((FANMILL_JOB_MIB > 0 ? FANMILL_JOB_MIB : mib_per_cpu * FANMILL_JOB_CPUS))M" \
     "request_cpus = $FANMILL_JOB_CPUS" "batch_name = $FANMILL_FLEET" "$defaults" "$@" \
     "MY.FanmillFleet = \"$FANMILL_FLEET\"" 'should_transfer_files = YES' 'transfer_output_files = ""' \
     "periodic_remove = JobStatus == 2 && time() - EnteredCurrentStatus > $FANMILL_JOB_SECONDS"
@@ -51,13 +51,15 @@ case $verb in
     set -- "$(amount cpus)" "$(amount memory)" "$(amount gpus)" "$(amount disk)"
     nodes=$(nodes_for "$@") || exit 1
     echo "$nodes" | grep . || fail 1 "$(lack "$@")" ;;
-  submit)
-    reply=$(describe "$@" "executable = $FANMILL_JOB_SCRIPT" "initialdir = $FANMILL_FLEET_FOLDER" \
-      "arguments = \$(Cluster).\$(Process) ./${FANMILL_JOB_PROGRAM##*/}/start ./key" "error = \$(Cluster).\$(Process).log" \
-      "transfer_input_files = $FANMILL_JOB_PROGRAM, key" 'encrypt_input_files = key' |
+  submit) # env sets the variable, because the command "environment" belongs to the user.
+    start="FANMILL_JOB_DISK_MIB=\$\$([int(RequestDisk/1024)]) /bin/sh ./${FANMILL_JOB_SCRIPT##*/}"
+    reply=$(describe "$@" 'executable = /usr/bin/env' 'transfer_executable = false' "initialdir = $FANMILL_FLEET_FOLDER" \
+      "arguments = $start \$(Cluster).\$(Process) ./${FANMILL_JOB_PROGRAM##*/}/start ./key" "error = \$(Cluster).\$(Process).log" \
+      "transfer_input_files = $FANMILL_JOB_SCRIPT, $FANMILL_JOB_PROGRAM, key" 'encrypt_input_files = key' |
       condor_submit -terse - -queue "$FANMILL_JOB_COUNT")
     echo "$reply" | awk -F '[. ]' '/^[0-9]+[.][0-9]+ - / { for (n = $2; n <= $5; n++) print "job " $1 "." n }' ;;
   list)
+    echo 'explain condor_q -better-analyze {}'
     query "$ours" -af 'strcat("job ", ClusterId, ".", ProcId)' JobStatus 'HoldReasonCode ?: 0' \
       'int(RequestCpus ?: 0)' 'int(RequestMemory ?: 0)' 'int(RequestGPUs ?: 0)' 'int(RequestDisk ?: 0)' \
       'RemoteHost ?: "-"' 'HoldReason ?: LastRejMatchReason ?: ""'
@@ -73,6 +75,7 @@ case $verb in
         3.* | 6.*) job ending ;;
         4.*) job ended ;;
         5.1 | 5.15) job waiting held && problem held "job $id cannot start: it is held: $why" "release it: condor_release $id" ;;
+        5.34) job failed "$why" && problem job_failed "HTCondor held it: $why" "give the tasks more with --memory, or the jobs with request_disk=" ;;
         5.*) job failed "$why" && problem job_failed "HTCondor held it: $why" "remove the cause, then run fanmill up again" ;;
         7.*) job suspended && problem suspended "HTCondor has suspended job $id" "wait until it resumes, or replace it: condor_rm $id" ;;
         *) job running ;;

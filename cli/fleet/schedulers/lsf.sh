@@ -47,11 +47,15 @@ case $verb in
     [ "$cpus" = 0 ] || set -- -n "$cpus" "$@"
     # The job writes its own log, because LSF may deliver the output only at the end.
     job="exec /bin/sh $(quoted "$FANMILL_JOB_SCRIPT") \"\$LSB_JOBID\" >>$(quoted "$FANMILL_FLEET_FOLDER")/\"\$LSB_JOBID.log\" 2>&1"
-    for _ in $(seq $((FANMILL_JOB_COUNT < 20 ? FANMILL_JOB_COUNT : 20))); do
-      reply=$(printf '#!/bin/sh\n%s\n' "$job" | bsub -J "$FANMILL_FLEET" -o /dev/null -W $(((FANMILL_JOB_SECONDS + 59) / 60)) "$@")
-      echo "$reply" | sed -En 's/^Job <([0-9]+)> is submitted.*/job \1/p'
-    done ;;
+    # A refusal or the time ends the loop. Fanmill requests the other jobs later.
+    end=$(($(date +%s) + 10))
+    for _ in $(seq "$FANMILL_JOB_COUNT"); do
+      reply=$(printf '#!/bin/sh\n%s\n' "$job" | bsub -J "$FANMILL_FLEET" -o /dev/null -W $(((FANMILL_JOB_SECONDS + 59) / 60)) "$@") || break
+      echo "$reply" | sed -En 's/^Job <([0-9]+)> is submitted.*/job \1/p' | grep . || fail 1 "the reply has no job id: $reply"
+      [ "$(date +%s)" -lt $end ] || break
+    done | grep '^job ' ;;
   list)
+    echo 'explain bjobs -l {}'
     jobs=$(query)
     problem() { printf 'problem %s %s %s\t%s\n' "$id" "$@"; }
     printf '%s\n' "$jobs" | while read -r id state node why; do case $state in

@@ -41,12 +41,16 @@ case $verb in
     case $* in *select=* | *ncpus=*) ;; *) set -- -l "$size" "$@" ;; esac
     # The job writes its own log, because PBS delivers the output only at the end. With -f, qsub leaves no daemon.
     job="exec /bin/sh $(quoted "$FANMILL_JOB_SCRIPT") \"\$PBS_JOBID\" >>$(quoted "$FANMILL_FLEET_FOLDER")/\"\$PBS_JOBID.log\" 2>&1"
-    for _ in $(seq $((FANMILL_JOB_COUNT < 20 ? FANMILL_JOB_COUNT : 20))); do
+    # A refusal or the time ends the loop. Fanmill requests the other jobs later.
+    end=$(($(date +%s) + 10))
+    for _ in $(seq "$FANMILL_JOB_COUNT"); do
       reply=$(printf '#!/bin/sh\n#PBS -m n\n%s\n' "$job" |
-        qsub -f -N "$FANMILL_FLEET" -S /bin/sh -j oe -o /dev/null -l "walltime=$FANMILL_JOB_SECONDS" "$@")
-      echo "$reply" | sed -En 's/^[0-9]+([.][^ ]+)?$/job &/p'
-    done ;;
+        qsub -f -N "$FANMILL_FLEET" -S /bin/sh -j oe -o /dev/null -l "walltime=$FANMILL_JOB_SECONDS" "$@") || break
+      echo "$reply" | sed -En 's/^[0-9]+([.][^ ]+)?$/job &/p' | grep . || fail 1 "the reply has no job id: $reply"
+      [ "$(date +%s)" -lt $end ] || break
+    done | grep '^job ' ;;
   list) # Plain qstat cuts its fields.
+    echo 'explain qstat -f {}'
     ids=$(select_jobs)
     jobs=$(echo "$ids" | for_jobs qstat -f -w)
     printf '%s\nJob Id:\n' "$jobs" | awk '

@@ -54,22 +54,30 @@ case $verb in
     fi
     with_script --test-only --nodes=1 "$@" ;;
   submit)
+    # If a large array exceeds the room below MaxJobCount, sbatch retries for minutes. A test fails at once.
+    if [ "$FANMILL_JOB_COUNT" -gt 10 ] && ! answer=$(with_script --test-only --nodes=1 "--array=1-$FANMILL_JOB_COUNT" "$@" 2>&1); then
+      case $answer in *'Resource temporarily unavailable') echo "Slurm's queue has no room for $FANMILL_JOB_COUNT jobs (MaxJobCount)" >&2; exit 1 ;; esac
+    fi
     if answer=$(submit %A_%a "$FANMILL_JOB_COUNT" "$@" 2>&1 && echo "$id"); then
       seq "$FANMILL_JOB_COUNT" | sed "s/^/job ${answer}_/"
       exit
     fi
     case $answer in *'Invalid job array'*) ;; *) printf '%s\n' "$answer" >&2; exit 1 ;; esac
     # MaxArraySize is 0, or below the count. Each single job is a message to Slurm.
+    # A refusal or the time ends the loop. Fanmill requests the other jobs later.
+    end=$(($(date +%s) + 10))
     for _ in $(seq $((FANMILL_JOB_COUNT < 10 ? FANMILL_JOB_COUNT : 10))); do
-      submit %j '' "$@"
+      submit %j '' "$@" || break
       echo "job $id"
-    done ;;
+      [ "$(date +%s)" -lt $end ] || break
+    done | grep '^job ' ;;
   cancel) # scancel sends a message for each id, so each array gets one: 1234_[1,2]
     ids=$(echo "$FANMILL_JOB_IDS" | tr ' ' '\n' | awk -F _ 'NF == 1; NF > 1 { tasks[$1] = tasks[$1] "," $2 }
       END { for (array in tasks) print array "_[" substr(tasks[array], 2) "]" }')
     # shellcheck disable=SC2086  # the words are ids
     run scancel "--name=$FANMILL_FLEET" "--user=$(id -u)" ${FANMILL_ONLY_WAITING:+--state=PENDING} $ids ;;
   list) # See JOB STATE CODES and JOB REASON CODES in squeue(1). Without --all, squeue omits hidden partitions.
+    echo 'explain scontrol show job {}'
     run squeue --noheader --all --array --states=all "--name=$FANMILL_FLEET" "--user=$(id -u)" "--format=%i|%T|%N|%r$(printf '\t')%k"
     printf '%s\n' "$out" | awk -F '|' -v slurms="Slurm's" -v again="run fanmill up $flag again with " \
       -v avoid="if this happens again, avoid the node with sbatch's --exclude, or ask Slurm's administrator" '
@@ -101,6 +109,6 @@ case $verb in
           "wait for the nodes, or " again "another partition; to see why nodes are down: sinfo -R"); next }
       reason ~ /JobHeld/ { obstacle("held", "a user or an administrator has held it", "release it: scontrol release " $1); next }
       reason ~ /Invalid|NotAllowed|not permitted|BadConstraints|PartitionConfig|PartitionNodeLimit|NeverSatisfied/ ||
-      reason ~ /ReservationDeleted|PerJob|PerNode|MaxMemPerLimit|QOSMin|MinutesLimit/ {
+      reason ~ /ReservationDeleted|PerJob|PerNode|MaxMemPerLimit|QOSMin|Minutes/ {
         obstacle("request", "Slurm does not grant its request", again "other options for sbatch; man squeue explains the reason") }' ;;
 esac
