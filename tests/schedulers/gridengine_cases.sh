@@ -66,7 +66,7 @@ check "also of the default of a consumable" exits 0 '^notice .*h_vmem=2G' verb c
 define_vmem FORCED YES 0
 check "a forced resource has a cure" exits 1 memory_resource= verb check
 sed 's/^memory_resource=mem_free/memory_resource=h_vmem/' "$scripts/gridengine.sh" >gridengine.sh
-for mib in 0 4000; do scripts=. check "that cure works for $mib MiB" exits 0 node verb MIB=$mib check; done
+for mib in 0 4000; do scripts=. check "that cure works for $mib MiB" exits 0 node verb CPUS=2 MIB=$mib check; done
 define_vmem YES NO 0
 
 PATH=${PATH#*:} # The fleets get the real clock.

@@ -10,10 +10,11 @@ set -eu
 verb=$1 && shift
 fail() { printf '%s\n' "$2" >&2 && exit "$1"; }
 
+is_forced() { qconf -sc 2>/dev/null | grep -q "^$memory_resource .* FORCED "; }
 # Sets $slot_mib. 0 is no request.
 choose_memory() {
   slot_mib=$(((FANMILL_JOB_MIB + FANMILL_JOB_CPUS - 1) / FANMILL_JOB_CPUS))
-  if [ $slot_mib = 0 ] && qconf -sc 2>/dev/null | grep -q "^$memory_resource .* FORCED "; then slot_mib=$forced_mib; fi
+  if [ $slot_mib = 0 ] && is_forced; then slot_mib=$forced_mib; fi
 }
 
 # Fanmill's options come first, because qsub reads none behind a stray word. A later -pe or -l wins.
@@ -33,8 +34,9 @@ verify() {
   [ "$FANMILL_JOB_GPUS" = 0 ] || [ -n "$gpu_resource" ] ||
     fail 1 "cannot request GPUs: set gpu_resource= in a copy of the script (fanmill up --print-scheduler gridengine)"
   for word; do [ "$word" != -w ] || return 0; done
-  reply=$(request -w v "$@" 2>&1) || case $reply in
-    *"unknown resource ($memory_resource)"*) [ "$slot_mib" = 0 ] || (slot_mib=0 && verify "$@") ;;
+  verified_mib=$slot_mib
+  case $memory_resource in *_free) is_forced || verified_mib=0 ;; esac
+  reply=$(slot_mib=$verified_mib && request -w v "$@" 2>&1) || case $reply in
     *"unknown resource ("*"_free)"*) ;;
     *"'forced' resource"*"no suitable queues"*)
       fail 1 "$(echo "$reply" | head -n 2); add -l NAME=VALUE, or set memory_resource= in a copy of the script" ;;
