@@ -37,6 +37,12 @@ target_link_libraries(sharing_sim PRIVATE virtual_cluster fanmill_flags)
 add_executable(spread_sim spread_sim.cc ${PROJECT_SOURCE_DIR}/tests/sim/spread.cc)
 target_link_libraries(spread_sim PRIVATE sink_core)
 
+# Fleets at sites with queues, quotas and bad nodes, likewise.
+if(FANMILL_BUILD_TESTS)
+  add_executable(site_sim site_sim.cc)
+  target_link_libraries(site_sim PRIVATE simulated_site)
+endif()
+
 # Records the samples of a cluster, and replays them through the forecast, for expected_end.py.
 add_executable(forecast_tape forecast_tape.cc)
 target_link_libraries(forecast_tape PRIVATE fanmill_cli_dashboard fanmill_version)

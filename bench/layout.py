@@ -119,6 +119,7 @@ TABLES = {
                       peer_by_fanmill)],
     "spread": [Command("bench/spread.py", "bench/spread.py --only deaths --runs 1", 200),
                Command("build/bin/spread_sim", "build/bin/spread_sim", 30)],
+    "sites": [Command("build/bin/site_sim", "build/bin/site_sim", 60)],
     "placement": [Command(
         "bench/placement.py build-graphs/montage.jsonl:4x4:12x4:48x1 build-graphs/rnaseq.jsonl:4x4 "
         "build-graphs/blast.jsonl:25x4", "bench/placement.py build-graphs/rnaseq.jsonl:4x4", 15)],

@@ -27,13 +27,16 @@ void WithdrawExplained(const Problem& problem, Findings& findings) {
   }
 }
 
-void ShowJobLines(const fleet::JobReport& report, Findings& findings) {
+void ShowJobSummary(const fleet::JobReport& report, Findings& findings) {
   for (const std::string& line : report.summary) {
     const auto is_of = [&line](const Problem& problem) {
       return line == problem.text || line.ends_with(problem.advice);
     };
     if (std::ranges::none_of(report.problems, is_of)) findings.Remark(report.kind.Key(), line);
   }
+}
+
+void ShowJobLines(const fleet::JobReport& report, Findings& findings) {
   for (size_t i = 0; i < std::min(report.jobs.size(), kJobsShownMax); ++i) {
     findings.Remark(report.kind.Key(), report.jobs[i].Line());
   }
@@ -101,6 +104,7 @@ void CheckJobs(const FleetFacts& facts, Findings& findings) {
       report.problems.push_back(*std::move(problem));
   }
   const bool runs = std::ranges::count(report.jobs, "running", &fleet::ReportedJob::state) > 0;
+  if (!runs || report.is_awaited || report.is_short) ShowJobSummary(report, findings);
   if (!runs || report.is_awaited) ShowJobLines(report, findings);
   for (const Problem& problem : report.problems) findings.Add(report.kind.Key(), problem);
   if (!report.summary.empty()) findings.Pass(report.kind.Key(), report.summary.front());

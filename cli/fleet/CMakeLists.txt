@@ -5,6 +5,7 @@ add_library(fanmill_fleet STATIC fleet_view.cc hosts/host.cc hosts/host_call.cc
   launch/start_free.cc launch/start_program.cc record/cluster_record.cc record/cluster_settings.cc
   record/record_machine.cc record/recorded_process.cc record/worker_settings.cc jobs/allocation.cc
   jobs/allocation_report.cc jobs/demand.cc jobs/job_request.cc jobs/job_shape.cc jobs/scheduler_kind.cc jobs/script_answer.cc
+  jobs/growth.cc jobs/job_judge.cc jobs/known_jobs.cc
   jobs/scheduler.cc jobs/job.cc jobs/slurm_options.cc jobs/job_plan.cc jobs/job_report.cc
   supervisor/drivers.cc supervisor/restarts.cc supervisor/supervisor_record.cc)
 target_link_libraries(fanmill_fleet PUBLIC fanmill_client PRIVATE fanmill_journal)

@@ -42,6 +42,10 @@ void SayForgotten(const fleet::Request& remembered, const fleet::Request& all) {
   }
   const std::string words = fleet::Describe(forgotten, true);
   if (!words.empty()) Say("the cluster no longer uses: " + words);
+  if (!remembered.jobs || !all.jobs || remembered.jobs->kind != all.jobs->kind) return;
+  const std::string dropped = fleet::DescribeDropped(*remembered.jobs, *all.jobs);
+  if (dropped.empty()) return;
+  Say("new jobs no longer get: " + dropped + "; to keep an option, add it to this command");
 }
 
 void SayUnapplied(const std::string& state, const fleet::ClusterSettings& remembered,

@@ -42,7 +42,7 @@ class AllocationTest : public ::testing::Test {
       jobs.push_back(absl::StrCat(arrays_, "_", task));
       queue_.push_back({jobs.back(), JobPhase::kWaiting, "", "Priority", step.shape});
     }
-    allocation_.OnSubmitted(jobs);
+    allocation_.OnSubmitted(now_, jobs);
     return step;
   }
   // Looks until the queue was read.

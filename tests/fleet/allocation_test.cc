@@ -39,16 +39,13 @@ TEST_F(AllocationTest, RequestsNothingForAPausedBatch) {  // R155
   EXPECT_EQ(LookAtQueue().submit, 1u);
 }
 
-TEST_F(AllocationTest, DoublesTheJobsWithTheWorkersThatJoin) {
+TEST_F(AllocationTest, RequestsAllJobsWhenTheFirstOneHasAWorker) {
   AddBatch(100'000, kMinute);
-  std::vector<uint32_t> submitted;
-  for (int round = 0; round < 8; ++round) {
-    submitted.push_back(Look().submit);
-    EXPECT_EQ(LookAtQueue().submit, 0u) << "the jobs still wait";
-    StartJobs();
-  }
-  EXPECT_THAT(submitted, ElementsAre(1, 1, 2, 4, 8, 16, 32, 36));
-  EXPECT_EQ(LookAtQueue().submit, 0u);
+  EXPECT_EQ(LookAtQueue().submit, 1u);
+  EXPECT_THAT(Summary(), HasSubstr("further jobs follow when the first one has a worker"));
+  StartJobs();
+  EXPECT_EQ(LookAtQueue().submit, 99u);
+  EXPECT_EQ(arrays_, 2u);
   EXPECT_THAT(Summary(), HasSubstr("--max-workers allows 100 workers"));
 }
 
@@ -124,35 +121,37 @@ TEST_F(AllocationTest, RequestsTheWorkersWithoutWhichABatchDoesNotStart) {
 
 TEST_F(AllocationTest, CancelsJobsThatAreNotNeededAndLeavesThoseThatRun) {
   pb::BatchProgress& batch = AddBatch(1000, kMinute);
-  for (int round = 0; round < 3; ++round) {
-    Look();
-    StartJobs();
-  }
-  EXPECT_EQ(Look().submit, 4u);
+  Look();
+  StartJobs();
+  EXPECT_EQ(LookAtQueue().submit, 99u);
+  batch.set_cost_us(1);
+  EXPECT_THAT(Look().cancel, IsEmpty()) << "an estimate may change again";
   batch.set_ok(1000);
-  EXPECT_THAT(Look().cancel, SizeIs(4));
-  EXPECT_THAT(queue_, SizeIs(4));
+  EXPECT_THAT(Look().cancel, SizeIs(99));
+  EXPECT_THAT(queue_, SizeIs(1));
   EXPECT_THAT(LookAtQueue().cancel, IsEmpty());
 }
 
 TEST_F(AllocationTest, PausesLongerAfterEachJobWhoseWorkerNeverJoined) {
   AddBatch(1000, kMinute);
+  std::vector<size_t> jobs;
   std::vector<int64_t> pauses;
-  for (int round = 0; round < 8; ++round) {
+  for (int round = 0; round < 6; ++round) {
     while (Look().submit == 0) {
     }
-    EXPECT_THAT(queue_, SizeIs(1));
+    jobs.push_back(queue_.size());
     queue_.clear();
     while (Look().failed.empty()) {
     }
     const Instant failed = now_;
-    if (round == 1) {
-      EXPECT_THAT(Summary(), ::testing::ContainsRegex("job 2_1 failed.*; next attempt in 2 min"));
+    if (round == 0) {
+      EXPECT_THAT(Summary(), ::testing::ContainsRegex("job 1_1 failed.*; next attempt in 1 min"));
     }
     while (allocation_.Next(now_, &queue_, status_).submit == 0) now_ += Seconds(1);
     pauses.push_back((now_ - failed) / kMinute);
   }
-  EXPECT_THAT(pauses, ElementsAre(1, 2, 4, 8, 16, 32, 60, 60));
+  EXPECT_THAT(pauses, ElementsAre(1, 6, 24, 60, 140, 140));
+  EXPECT_THAT(jobs, ElementsAre(1, 2, 4, 1, 2, 2));
   Look();
   StartJobs();
   Look();
@@ -167,8 +166,8 @@ TEST_F(AllocationTest, KnowsTheJobsOfAnEarlierProcess) {
             {"7_3", JobPhase::kWaiting, "", "Resources"}};
   AddWorker(SchedulerKind().WorkerOf("7_1"));
   AddWorker(SchedulerKind().WorkerOf("7_2"));
-  EXPECT_EQ(Look().submit, 1u) << "2 workers have joined, and 1 job waits";
-  EXPECT_THAT(Summary(), HasSubstr("2 workers, 2 jobs in the queue (Resources)"));
+  EXPECT_EQ(Look().submit, 97u) << "2 workers have joined, and 1 job waits";
+  EXPECT_THAT(Summary(), HasSubstr("2 workers, 98 jobs in the queue (Resources)"));
 }
 
 TEST_F(AllocationTest, AWorkerThatLeftBetweenTwoLooksHadJoined) {
@@ -209,7 +208,7 @@ TEST_F(AllocationTest, NamesABatchWithoutAnEndInTwoWholeJobs) {
   pb::BatchProgress& batch = AddBatch(10, Duration{0});
   batch.set_outstanding(4);
   EXPECT_EQ(Look().submit, 1u);
-  for (int look = 0; look <= 8 * 60 * 12; ++look) Look();
+  for (int look = 0; look <= (8 * 60 + 1) * 12; ++look) Look();
   EXPECT_THAT(Summary(), HasSubstr("batch 1 gets no jobs: no task has ended for"));
   EXPECT_THAT(queue_, IsEmpty());
   batch.set_ok(1);
@@ -222,7 +221,7 @@ TEST_F(AllocationTest, ReplacesAJobThatSlurmHoldsAfterAFailure) {
   queue_[0] = SlurmJobOf("1_1", "PENDING", "launch failed requeued held");
   EXPECT_THAT(LookAtQueue().abandon, ElementsAre("1_1"));
   EXPECT_THAT(Causes(), ElementsAre("slurm_job_failed"));
-  EXPECT_EQ(LookAtQueue().submit, 1u);
+  EXPECT_EQ(LookAtQueue().submit, 2u);
 }
 
 TEST_F(AllocationTest, ReportsAJobThatFailsLaterAndReplacesItWithoutAPause) {
@@ -318,13 +317,14 @@ TEST_F(AllocationTest, WaitsForALongSetupButNotForAWorkerWithoutAReply) {
   Look();
   queue_[0] = {"1_1", JobPhase::kRunning, "n2"};
   for (int round = 0; round < 20; ++round) EXPECT_THAT(LookAtQueue().abandon, IsEmpty());
-  EXPECT_THAT(JobLines(), ElementsAre("job 1_1 on n2: starting"));
+  EXPECT_THAT(JobLines(), ::testing::Contains("job 1_1 on n2: starting"));
   logs_["1_1"] = {"/log", true, "level=info event=started version=1"};
   EXPECT_THAT(LookAtQueue().abandon, IsEmpty());
   EXPECT_THAT(LookAtQueue().abandon, ElementsAre("1_1"));
   EXPECT_THAT(Causes(), ElementsAre("slurm_unreachable"));
-  EXPECT_THAT(JobLines(),
-              ElementsAre("job 1_1 on n2: failed (its worker got no reply from 10.0.0.1:21000)"));
+  EXPECT_THAT(
+      JobLines(),
+      ::testing::Contains("job 1_1 on n2: failed (its worker got no reply from 10.0.0.1:21000)"));
 }
 
 TEST_F(AllocationTest, DoesNotBlameAWorkerForAnOutageOfTheController) {

@@ -160,6 +160,7 @@ TEST_F(JobShapes, JobsThatAreSubmittedTogetherDivideTheWaitingTasks) {
     batch.set_places(job + 1);
     batch.set_startable(1);
   }
+  Look();
   batch.set_startable(2);
   const Allocation::Step step = Look();
   EXPECT_EQ(step.submit, 2u);
@@ -200,7 +201,7 @@ TEST_F(JobShapes, ReplacesAWorkerWithTooLittleTimeLeft) {  // R168
 
 TEST_F(JobShapes, PausesLongerAfterEachJobThatCannotRunTheTasks) {
   AddShaped(1000, kOneGpu);
-  for (const char* pause : {"1 min", "2 min"}) {
+  for (const char* pause : {"1 min", "7 min"}) {
     while (Look().submit == 0) {
     }
     StartJobs();

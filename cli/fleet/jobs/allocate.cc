@@ -70,6 +70,7 @@ class Allocator {
         shapes_(plan_.FileIn(state_, fleet::kShapesEnding)),
         allocation_({plan_.workers_max, plan_.job_time, cluster_.controller,
                      std::bind_front(&Allocator::ReadLog, this), plan_.worker.Tags(), plan_.kind}) {
+    allocation_.Resume(Now(), shapes_.Recent());
   }
 
   // Returns the time until the next look.
@@ -89,34 +90,39 @@ class Allocator {
         allocation_.Next(Now(), queue.has_value() ? &*queue : nullptr, *status);
     if (!Cancel(step)) {
       allocation_.OnCancelFailed();
-      Write(allocation_.Report(Now()));
+      Write(Report());
       return kLookEvery;
     }
     if (queue.has_value() && !plan_.kind.IsSlurm()) RemoveEnded(*queue);
+    if (queue.has_value()) shapes_.Keep(allocation_.Possible());
     if (!step.drain.empty()) Drain(cluster, status->members(), step.drain);
+    const size_t submitted = step.submit == 0 ? 0 : Submit(step);
+    if (step.submit > 0) shapes_.Keep(allocation_.Possible());
     // The queue shows whether the submission has really failed.
-    if (step.submit > 0 && !Submit(step)) return Duration{0};
-    const fleet::JobReport report = allocation_.Report(Now());
+    if (step.submit > 0 && submitted == 0) return Duration{0};
+    const fleet::JobReport report = Report();
     Write(report);
+    if (submitted < step.submit) return kLookEveryMin;
     // The pause collects further needs for one request.
     if ((step.submit > 0 || !step.cancel.empty()) && !report.is_awaited) return kLookEvery;
     return std::clamp(kLookPausePerRow * (status->batches_size() + status->members_size()),
                       kLookEveryMin, kLookEvery);
   }
 
-  void CancelWaiting() {
-    NoteCancel(scheduler_.CancelAll(allocation_.Report(Now()).WaitingJobs(), true));
-  }
+  void CancelWaiting() { NoteCancel(scheduler_.CancelAll(Report().WaitingJobs(), true)); }
 
  private:
+  fleet::JobReport Report() const { return allocation_.Report(Now(), explain_); }
+
   std::optional<std::vector<fleet::Job>> ReadQueue() {
     absl::StatusOr<fleet::ScriptAnswer> queue = scheduler_.List();
     if (queue.ok()) {
       shapes_.Apply(*queue);
       notices_ = queue->notices;
+      explain_ = queue->explain;
       return std::move(queue->jobs);
     }
-    fleet::JobReport report = allocation_.Report(Now());
+    fleet::JobReport report = Report();
     report.Add(plan_.kind.ProblemOf(
                    "silent", std::string(queue.status().message()),
                    absl::StrCat("check that ", plan_.kind.IsSlurm() ? "squeue" : plan_.kind.Title(),
@@ -157,7 +163,8 @@ class Allocator {
     for (const fleet::ReportedJob& job : step.failed) {
       spdlog::warn("event=failed text={}", Quote(job.Line()));
     }
-    NoteCancel(scheduler_.Cancel(step.abandon));
+    NoteCancel(scheduler_.Remove(step.abandon, state_ + "/log"));
+    (void)scheduler_.Cancel(step.unseen);  // Most such jobs have ended.
     if (!step.cancel.empty()) spdlog::info("event=cancel jobs={}", step.cancel.size());
     return NoteCancel(scheduler_.Cancel(step.cancel, true));
   }
@@ -186,26 +193,26 @@ class Allocator {
     }
   }
 
-  // Returns false if it got no job ids.
-  bool Submit(const fleet::Allocation::Step& step) {
+  // Returns the number of job ids that it got.
+  size_t Submit(const fleet::Allocation::Step& step) {
     const absl::StatusOr<std::string> program =
         fleet::PrepareNodes(plan_, cluster_.key, fleet::OwnFolder() + "/fanmill-worker");
     if (!program.ok()) {
       Fail("not_shared", program.status(),
            "name another directory for the jobs' files: " + plan_.kind.Up() + " --shared DIR");
-      return false;
+      return 0;
     }
-    shapes_.Add(step.shape, {});
+    const fleet::JobRequest job = LargestJob(step, *program);
+    shapes_.BeginSubmission(step.shape);
     const absl::StatusOr<std::vector<std::string>> jobs =
-        scheduler_.Submit(LargestJob(step, *program), step.submit);
+        scheduler_.Submit(job, step.submit, step.avoid);
     if (!jobs.ok()) {
       Fail("refused", jobs.status(), FixForRefusal(plan_.kind, step.shape));
-      return false;
+      return 0;
     }
     spdlog::info("event=submitted jobs={} first={}", jobs->size(), jobs->front());
-    shapes_.Add(step.shape, *jobs);
-    allocation_.OnSubmitted(*jobs);
-    return true;
+    allocation_.OnSubmitted(Now(), *jobs);
+    return jobs->size();
   }
 
   void Fail(const char* cause, const absl::Status& why, const std::string& fix) {
@@ -235,6 +242,7 @@ class Allocator {
   fleet::ShapeRecord shapes_;
   fleet::Allocation allocation_;
   std::set<std::string> notices_;  // since the last list
+  std::string explain_;            // of the last list
   std::set<std::string> logged_;
   std::string reported_;
 };

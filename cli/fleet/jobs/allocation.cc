@@ -1,6 +1,7 @@
 #include "cli/fleet/jobs/allocation.h"
 
 #include <algorithm>
+#include <functional>
 #include <tuple>
 #include <utility>
 
@@ -10,24 +11,55 @@
 namespace fanmill::fleet {
 namespace {
 
-constexpr Duration kQueueEvery = Seconds(30);
-constexpr Duration kQueueAfterChange = Seconds(5);  // a job is new or ends, or a worker has gone
-constexpr Duration kJoinPatience = Seconds(30);     // from the start of a worker
-constexpr Duration kListLagMax = Seconds(15);
-constexpr Duration kLookGapMax = Seconds(10);  // after a longer one, workers reconnect first
-constexpr Duration kPauseMax = 60 * kMinute;
-constexpr uint64_t kJobsAtOnceMax = 1000;  // Slurm's default MaxArraySize is 1001
+constexpr Duration kJoinPatience = Seconds(30);      // from the start of a worker
+constexpr Duration kExitPatience = Seconds(5);       // from the end of a worker to that of its job
+constexpr Duration kSilencePatience = 15 * kMinute;  // a worker without a controller leaves sooner
+constexpr Duration kStatusLagMax = Seconds(2);
+constexpr Duration kRefusalTimeMax = Seconds(5);  // a slower submission has probably timed out
 
-// The ventilator needs a moment to count a new worker.
-constexpr Duration kUsePatience = Seconds(10);
+// A worker that replies proves that its job runs, whatever the queue shows. A job on a dead node
+// may be ending for ever.
+bool HasEnded(const KnownJob& known) {
+  if (known.IsAlive()) return false;
+  const Duration without_worker = known.HasJoined() ? known.deserted : known.starting;
+  return known.job.phase == JobPhase::kEnded ||
+         (known.job.phase == JobPhase::kEnding && without_worker >= kJobPatience);
+}
+
+bool HasOutlivedWorker(const KnownJob& known) {
+  return known.job.phase == JobPhase::kRunning &&
+         known.deserted >= (known.HasWorkerEnded() ? kExitPatience : kSilencePatience);
+}
+
+bool IsIdle(const KnownJob& known, const Demands& demands) {
+  return known.IsAlive() && known.member->running() == 0 &&
+         std::ranges::none_of(demands.shapes, [&known](const auto& each) {
+           return each.first == known.job.shape || each.second.IsServedBy(*known.member);
+         });
+}
 
 }  // namespace
 
+PossibleJobs Allocation::Possible() const {
+  return {jobs_.Ids(), std::ranges::any_of(requests_, [](const auto& entry) {
+            return entry.second.doubt.has_value() && entry.second.doubt->is_likely;
+          })};
+}
+
+void Allocation::Resume(Instant now, const PossibleJobs& earlier) {
+  for (const std::string& id : earlier.ids) jobs_.Remember(now, id);
+  if (earlier.may_lack_some) {
+    requests_[{}].doubt = Doubt{options_.workers_max, now + options_.kind.ListLag(), true};
+  }
+}
+
 bool Allocation::NeedsQueue(Instant now) const {
-  if (!queue_read_.has_value()) return true;
-  const bool has_doubt = std::ranges::any_of(
-      requests_, [](const auto& entry) { return entry.second.before_doubt.has_value(); });
-  return (!jobs_.empty() || has_doubt || has_cancelled_) && now - *queue_read_ >= queue_after_;
+  const auto settles_doubt = [now](const auto& entry) {
+    const std::optional<Doubt>& doubt = entry.second.doubt;
+    if (!doubt.has_value()) return false;
+    return now >= (doubt->jobs > 0 ? doubt->due : entry.second.judge.growth().PauseEnd());
+  };
+  return jobs_.NeedsList(now) || std::ranges::any_of(requests_, settles_doubt);
 }
 
 Allocation::Step Allocation::Next(Instant now, const std::vector<Job>* queue,
@@ -35,196 +67,154 @@ Allocation::Step Allocation::Next(Instant now, const std::vector<Job>* queue,
   // A long time between two calls was a silent controller, or a machine that slept.
   const Duration passed = last_ == Instant{} ? Duration{0} : std::min(now - last_, kMinute);
   last_ = now;
-  if (queue != nullptr) SeeQueue(now, *queue);
-  std::map<std::string, JobShape> shapes;
-  for (const auto& [id, known] : jobs_) shapes[options_.kind.WorkerOf(id)] = known.job.shape;
-  demands_ = counter_.Count(status, shapes, passed);
-  SeeWorkers(now, passed, status);
-  SeeCallingWorkers(passed, queue != nullptr);
   Step step;
-  DropEnded(now, step);
+  if (queue != nullptr) SeeQueue(now, *queue, step);
+  jobs_.SeeWorkers(now, passed, status);
+  SeeDemand(passed, status);
+  JudgeJobs(now, passed, queue != nullptr, step);
+  for (uint64_t freed = jobs_.TakeFreed(); freed > 0; --freed) {
+    for (auto& [shape, request] : requests_) request.judge.growth().OnPlaceFreed();
+  }
   const std::vector<JobShape> order = CountJobs();
   DivideWorkers(now, order);
-  if (!queue_read_.has_value() || !step.failed.empty()) return step;
-  CancelWaiting(step);
+  if (!jobs_.has_list() || !step.failed.empty()) return step;
+  CancelWaiting(now, step);
   ChooseSubmission(now, order, step);
   return step;
 }
 
-void Allocation::SeeQueue(Instant now, const std::vector<Job>& queue) {
-  queue_read_ = now;
-  queue_after_ = kQueueEvery;
-  has_cancelled_ = false;
-  // These states hold for the jobs that the scheduler does not list.
-  for (auto& [id, known] : jobs_) {
-    if (now < known.listed_by && std::ranges::count(queue, id, &Job::id) == 0 &&
-        !options_.read_log(id).exists) {
-      queue_after_ = kQueueAfterChange;
-      continue;
-    }
-    known.listed_by = {};
-    Job& job = known.job;
-    job = {id, JobPhase::kEnded, job.node, job.phase == JobPhase::kWaiting ? kCancelledReason : "",
-           job.shape};
-  }
-  for (const Job& job : queue) {
-    if (!jobs_.contains(job.id)) {
-      if (job.phase == JobPhase::kEnding || job.phase == JobPhase::kEnded) continue;
-      Request& request = requests_[job.shape];
-      // The submission has worked.
-      if (request.before_doubt.has_value()) request.record = *request.before_doubt;
-      request.before_doubt.reset();
-      jobs_[job.id].job = job;
-    }
-    KnownJob& known = jobs_[job.id];
-    // The site or the user may have replaced the comment, so the first shape stays.
-    known.job = {job.id, job.phase, job.node, job.reason, known.job.shape, job.problem};
-    if (job.phase == JobPhase::kEnding && !std::exchange(known.was_ending, true)) {
-      queue_after_ = kQueueAfterChange;
-    }
-    if (job.phase != JobPhase::kWaiting) continue;
-    if (!job.node.empty())
-      queue_after_ = kQueueAfterChange;  // a pod fetches its image, or fails to
-    // A scheduler may stop a job and put it back in the queue.
-    if (known.joined) known = {.job = known.job, .requeued = true};
-    known.is_new = true;
-  }
+void Allocation::SeeQueue(Instant now, const std::vector<Job>& queue, Step& step) {
+  KnownJobs::News news = jobs_.SeeQueue(now, queue);
+  step.unseen = std::move(news.unseen);
+  // A submission has worked after all.
+  for (const JobShape& shape : news.found) requests_[shape].judge.growth().OnAccepted(1);
   for (auto& [shape, request] : requests_) {
-    if (now >= request.record.retry_due) request.before_doubt.reset();
+    if (!request.doubt.has_value()) continue;
+    const auto found = static_cast<uint64_t>(std::ranges::count(news.found, shape));
+    if (now < request.doubt->due && found < request.doubt->jobs) continue;
+    request.doubt = Doubt();
+    if (now >= request.judge.growth().PauseEnd()) request.doubt.reset();
   }
 }
 
-void Allocation::SeeWorkers(Instant now, Duration passed, const pb::CommandReply& status) {
-  std::set<std::string> alive;  // jobs
-  std::map<std::string, KnownJob*> by_worker;
-  for (auto& [id, job] : jobs_) by_worker[options_.kind.WorkerOf(id)] = &job;
+void Allocation::SeeDemand(Duration passed, const pb::CommandReply& status) {
   has_ready_worker_ = std::ranges::any_of(status.members(), client::IsReadyWorker);
-  for (const pb::Member& member : status.members()) {
-    const auto found = by_worker.find(member.name());
-    if (member.role() != pb::WORKER || found == by_worker.end()) continue;
-    KnownJob& known = *found->second;
-    if (member.gone() && known.requeued) continue;  // it was there the last time
-    if (!member.gone()) {
-      alive.insert(known.job.id);
-      known.is_draining = member.draining();
-      known.running = member.running();
-      known.is_idle =
-          known.running == 0 && std::ranges::none_of(demands_.shapes, [&](const auto& each) {
-            return each.first == known.job.shape || each.second.IsServedBy(member);
-          });
-    }
-    if (!std::exchange(known.joined, true) && known.job.phase == JobPhase::kWaiting) {
-      known.job = {known.job.id, JobPhase::kRunning, member.host(), "", known.job.shape};
-    }
-    if (!known.is_judged) Judge(now, passed, member, known);
+  for (auto& [shape, request] : requests_) {
+    request.demand = nullptr;
+    request.has_workers = false;
   }
-  for (auto& [id, known] : jobs_) {
-    if (known.is_alive && !alive.contains(id)) queue_after_ = kQueueAfterChange;
-    known.is_alive = alive.contains(id);
+  std::map<std::string, JobShape> shapes;
+  for (const auto& [id, known] : jobs_.all()) {
+    shapes[options_.kind.WorkerOf(id)] = known.job.shape;
+    const bool has_passed =
+        known.verdict == JobVerdict::kPassed || known.verdict == JobVerdict::kSettled;
+    if (has_passed && known.IsAlive()) requests_[known.job.shape].has_workers = true;
+  }
+  demands_ = counter_.Count(status, shapes, passed);
+  for (const auto& [shape, demand] : demands_.shapes) {
+    requests_[shape].demand = &demand;
+    requests_[shape].demanded = last_;
   }
 }
 
-// The user's options, the site or a long setup may leave a job too little for its tasks. Without a
-// pause, such jobs would come and go for ever.
-void Allocation::Judge(Instant now, Duration passed, const pb::Member& worker, KnownJob& known) {
-  const JobShape& shape = known.job.shape;
-  const auto found = demands_.shapes.find(shape);
-  const bool is_leaving = worker.gone() || worker.draining();
-  const bool is_used = !known.is_new || found == demands_.shapes.end() ||
-                       found->second.IsServedBy(worker) ||
-                       (is_leaving && known.unused.value_or(Duration{0}) == Duration{0});
-  if (is_used) {
-    Request& request = requests_[shape];
-    request.places = std::max(PlacesOn(worker, shape), 1u);
-    request.record = {.proven = request.record.proven + 1};
-    known.is_judged = true;
-    return;
+void Allocation::JudgeJobs(Instant now, Duration passed, bool has_queue, Step& step) {
+  const bool is_full = jobs_.all().size() >= options_.workers_max;
+  std::vector<std::string> dropped;
+  for (auto& [id, known] : jobs_.all()) {
+    Request& request = requests_[known.job.shape];
+    const JobJudge::Facts facts{now,
+                                passed,
+                                options_.kind,
+                                options_.job_time,
+                                request.demand,
+                                demands_.UseOf(known.job.shape),
+                                request.has_workers};
+    request.judge.Judge(facts, known);
+    if (known.verdict == JobVerdict::kPassed) request.has_workers = true;
+    // A job that hangs keeps other jobs from its node, so it stays until its place is needed.
+    const bool is_in_the_way =
+        is_full && !demands_.shapes.empty() && request.judge.IsHopeless(known);
+    const bool is_useless = known.job.phase == JobPhase::kFailed ||
+                            known.calling >= kJoinPatience ||
+                            (has_queue && (HasOutlivedWorker(known) || is_in_the_way));
+    if (!is_useless && !HasEnded(known)) continue;
+    if (is_useless) step.abandon.push_back(id);
+    if (!known.was_dropped) NoteEnd(facts, known, step);
+    dropped.push_back(id);
   }
-  if (client::IsReadyWorker(worker)) {
-    known.unused = known.unused.has_value() ? *known.unused + passed : Duration{0};
-    known.why_unused = found->second.WhyNotServedBy(worker);
-  }
-  if (!is_leaving && known.unused < kUsePatience) return;
-  known.is_judged = true;
-  OnFailure(
-      now, shape,
-      options_.kind.ProblemOf(
-          "job_unfit",
-          absl::StrCat("job ", known.job.id, " cannot run the tasks of batch ", found->second.batch,
-                       ": ", known.why_unused),
-          absl::StrCat("run ", options_.kind.Up(), " again with options that fit these tasks; ",
-                       options_.kind.OptionsText(),
-                       " replace the CPUs, the memory and the GPUs that Fanmill would request")));
-}
-
-// The setup commands before a worker may take any time, so its patience begins with its log.
-void Allocation::SeeCallingWorkers(Duration passed, bool reads_logs) {
-  for (auto& [id, known] : jobs_) {
-    if (known.joined || known.job.phase != JobPhase::kRunning) {
-      known.calling.reset();
-    } else if (known.calling.has_value()) {
-      known.calling = passed > kLookGapMax ? Duration{0} : *known.calling + passed;
-    } else if (reads_logs && options_.read_log(id).HasWorkerStarted()) {
-      known.calling = Duration{0};
-    }
-  }
-}
-
-void Allocation::DropEnded(Instant now, Step& step) {
-  std::set<JobShape> paused;
-  for (auto each = jobs_.begin(); each != jobs_.end();) {
-    const KnownJob& known = each->second;
-    const Job& job = known.job;
-    const bool is_stuck = job.phase == JobPhase::kFailed || known.calling >= kJoinPatience;
-    // A worker that replies proves that its job runs, whatever the queue shows.
-    if (!is_stuck && (job.phase != JobPhase::kEnded || known.is_alive)) {
-      ++each;
-      continue;
-    }
-    if (is_stuck) step.abandon.push_back(job.id);
-    has_cancelled_ = has_cancelled_ || is_stuck;
-    if (!known.joined || is_stuck) {
-      Problem problem =
-          FailureOf(options_.kind, job, options_.read_log(job.id), options_.controller);
-      step.failed.push_back({job.id, "failed", job.node, problem.text});
-      problem.text =
-          absl::StrCat("job ", job.id, " failed before its worker joined: ", problem.text);
-      if (!known.joined && paused.insert(job.shape).second) {
-        OnFailure(now, job.shape, std::move(problem));
-      }
-    }
-    each = jobs_.erase(each);
-  }
+  for (const std::string& id : dropped) jobs_.Drop(now, id);
   failed_.insert(failed_.end(), step.failed.begin(), step.failed.end());
   if (failed_.size() > kFailedJobsReportedMax) {
     failed_.erase(failed_.begin(), failed_.end() - kFailedJobsReportedMax);
   }
 }
 
+void Allocation::NoteEnd(const JobJudge::Facts& facts, KnownJob& known, Step& step) {
+  const Job& job = known.job;
+  if (known.HasJoined() && job.phase != JobPhase::kFailed) {
+    if (known.worker == JobWorker::kLeft || job.reason.empty()) return;
+    return step.failed.push_back({job.id, "failed", job.node, job.reason});
+  }
+  const bool hangs = job.phase != JobPhase::kEnded && job.phase != JobPhase::kFailed &&
+                     known.calling < kJoinPatience;
+  Problem problem =
+      hangs ? options_.kind.ProblemOf("job_failed", "it hung on its node",
+                                      "if this happens again, report the node to the administrator")
+            : FailureOf(options_.kind, job, options_.read_log(job.id), options_.controller);
+  step.failed.push_back({job.id, "failed", job.node, problem.text});
+  if (!known.HasJoined())
+    requests_[job.shape].judge.OnNeverJoined(facts, known, std::move(problem));
+}
+
 // The shape with more jobs wins a tie, so that no job moves back and forth between two shapes.
 std::vector<JobShape> Allocation::CountJobs() {
-  for (auto& [shape, request] : requests_) {
-    request.demand = nullptr;
-    request.judged = request.idle = request.coming = request.share = 0;
+  for (auto& [shape, request] : requests_) request.counts = {};
+  for (const auto& [id, known] : jobs_.all()) {
+    Counts& counts = requests_[known.job.shape].counts;
+    if (known.verdict == JobVerdict::kOpen) {
+      ++counts.coming;
+      continue;
+    }
+    ++counts.judged;
+    if (known.verdict == JobVerdict::kOnTrial) ++counts.on_trial;
+    if (known.is_new && known.IsAlive() && known.worked < kStatusLagMax) ++counts.fresh;
+    if (IsIdle(known, demands_)) ++counts.idle;
   }
-  for (const auto& [shape, demand] : demands_.shapes) requests_[shape].demand = &demand;
-  for (const auto& [id, known] : jobs_) {
-    Request& request = requests_[known.job.shape];
-    ++(known.is_judged ? request.judged : request.coming);
-    if (known.is_judged && known.is_alive && known.is_idle) ++request.idle;
-  }
-  std::erase_if(requests_, [](const auto& entry) {
-    return !entry.first.IsPlain() && entry.second.demand == nullptr && entry.second.jobs() == 0;
+  // A later batch of a proven shape needs no test job.
+  std::erase_if(requests_, [this](const auto& entry) {
+    const auto& [shape, request] = entry;
+    const bool is_used = request.demand != nullptr || request.counts.jobs() > 0 ||
+                         request.doubt.value_or(Doubt()).jobs > 0 || demands_.uses.contains(shape);
+    const Growth& growth = request.judge.growth();
+    return !shape.IsPlain() && !is_used &&
+           (!growth.is_proven() || growth.Setback() || requests_.size() > kNeedsCountedMax);
   });
   std::vector<JobShape> order;
   order.reserve(requests_.size());
   for (const auto& [shape, request] : requests_) order.push_back(shape);
   std::ranges::stable_sort(order, {}, [this](const JobShape& shape) {
     const Request& request = requests_.at(shape);
-    return std::tuple(UINT64_MAX - request.jobs(), request.submitted,
+    return std::tuple(UINT64_MAX - request.counts.jobs(), request.submitted,
                       request.demand == nullptr ? 0 : request.demand->batch);
   });
   return order;
+}
+
+// An estimate changes quickly, and a place in the queue may be worth hours. A job therefore stays
+// as long as a task waits for it.
+uint64_t Allocation::Request::CountWanted(Instant now) {
+  if (demand == nullptr) return 0;
+  const auto jobs_for = [this](uint64_t tasks) {
+    const uint64_t jobs =
+        std::max<uint64_t>((tasks + judge.places() - 1) / judge.places(), demand->workers_min);
+    return jobs == 0 ? 0 : jobs + judge.growth().Spares();
+  };
+  counts.needed = jobs_for(demand->tasks);
+  counts.needed -= std::min(counts.needed, counts.fresh);
+  const uint64_t allowed =
+      doubt.has_value() ? 0 : judge.growth().Allowed(now, counts.coming + counts.on_trial);
+  return std::max(std::min(counts.needed, counts.coming + allowed),
+                  std::min(counts.coming, jobs_for(demand->startable)));
 }
 
 void Allocation::DivideWorkers(Instant now, const std::vector<JobShape>& order) {
@@ -233,17 +223,13 @@ void Allocation::DivideWorkers(Instant now, const std::vector<JobShape>& order) 
   why_enough_.clear();
   for (const JobShape& shape : order) {
     Request& request = requests_[shape];
-    request.wanted = request.judged - request.idle;
-    needed += request.judged;
-    if (request.demand == nullptr) continue;
-    const uint64_t more = std::max<uint64_t>(
-        (request.demand->tasks + request.places - 1) / request.places, request.demand->workers_min);
-    needed += more;
-    const uint64_t at_once = std::clamp<uint64_t>(request.record.proven, 1, kJobsAtOnceMax);
-    const uint64_t allowed = std::max(request.coming, request.IsPaused(now) ? 0 : at_once);
-    if (std::min(more, allowed) == 0) continue;
+    Counts& counts = request.counts;
+    const uint64_t coming = request.CountWanted(now);
+    counts.wanted = counts.judged - counts.idle;
+    needed += counts.judged + counts.needed;
+    if (coming == 0) continue;
     if (++shapes <= kShapesAtOnceMax) {
-      request.wanted += std::min(more, allowed);
+      counts.wanted += coming;
     } else if (why_enough_.empty()) {
       why_enough_ = absl::StrCat("batch ", request.demand->batch,
                                  " gets jobs later: Fanmill requests "
@@ -254,10 +240,10 @@ void Allocation::DivideWorkers(Instant now, const std::vector<JobShape>& order) 
   uint64_t left = options_.workers_max;
   for (uint64_t before = left + 1; left < before;) {
     before = left;
-    for (const JobShape& shape : order) {
-      Request& request = requests_[shape];
-      if (left == 0 || request.share == request.wanted) continue;
-      ++request.share;
+    for (auto shape = order.begin(); shape != order.end() && left > 0; ++shape) {
+      Counts& counts = requests_[*shape].counts;
+      if (counts.share == counts.wanted) continue;
+      ++counts.share;
       --left;
     }
   }
@@ -274,72 +260,85 @@ void Allocation::DivideWorkers(Instant now, const std::vector<JobShape>& order) 
   }
 }
 
-void Allocation::CancelWaiting(Step& step) {
-  for (const auto& [id, known] : jobs_) {
-    Request& request = requests_[known.job.shape];
-    if (known.job.phase != JobPhase::kWaiting || request.jobs() <= request.share) continue;
-    --request.coming;
-    step.cancel.push_back(id);
-    has_cancelled_ = true;
+// The newest jobs go first, because they are the last in the queue.
+void Allocation::CancelWaiting(Instant now, Step& step) {
+  std::vector<const KnownJob*> waiting;
+  for (const auto& [id, known] : jobs_.all()) {
+    if (known.job.phase == JobPhase::kWaiting) waiting.push_back(&known);
   }
-  for (const std::string& id : step.cancel) jobs_.erase(id);
+  std::ranges::stable_sort(waiting, std::greater(), &KnownJob::submitted);
+  for (const KnownJob* known : waiting) {
+    Request& request = requests_[known->job.shape];
+    if (request.demand != nullptr && request.counts.jobs() <= request.counts.share) continue;
+    // After a long wait, a job outlasts a server's restart, or the gap between two batches.
+    const bool is_in_gap = demands_.shapes.empty() && now - request.demanded < kMinute;
+    if (is_in_gap && now - known->submitted >= kJobPatience) continue;
+    --(known->verdict == JobVerdict::kOpen ? request.counts.coming : request.counts.judged);
+    step.cancel.push_back(known->job.id);
+  }
+  for (const std::string& id : step.cancel) jobs_.Drop(now, id);
 }
 
 // The shape with the fewest jobs goes first. The others follow with the next steps.
 void Allocation::ChooseSubmission(Instant now, const std::vector<JobShape>& order, Step& step) {
   Request* neediest = nullptr;
+  uint64_t taken = jobs_.PlacesTaken();
   for (const JobShape& shape : order) {
     Request& request = requests_[shape];
-    if (request.share <= request.jobs()) continue;
-    if (neediest != nullptr && neediest->jobs() <= request.jobs()) continue;
+    if (request.doubt.has_value()) taken += request.doubt->jobs;
+    if (request.demand == nullptr || request.counts.share <= request.counts.jobs()) continue;
+    if (neediest != nullptr && neediest->counts.jobs() <= request.counts.jobs()) continue;
     neediest = &request;
     submitting_ = shape;
   }
   if (neediest == nullptr) return;
-  if (jobs_.size() >= options_.workers_max) {
+  const Counts& counts = neediest->counts;
+  if (taken >= options_.workers_max) {
     // No worker leaves for a job that would only wait behind others, or would fail again.
-    if (neediest->coming == 0 && neediest->record.failures == 0) step.drain = WorkerToDrain();
+    const bool is_promising = counts.coming == 0 && !neediest->judge.growth().Setback();
+    if (is_promising && jobs_.all().size() >= options_.workers_max) step.drain = WorkerToDrain();
     return;
   }
   neediest->submitted = now;
-  step.submit = static_cast<uint32_t>(
-      std::min<uint64_t>(neediest->share - neediest->jobs(), options_.workers_max - jobs_.size()));
+  step.submit = submitting_jobs_ =
+      static_cast<uint32_t>(std::min(counts.share - counts.jobs(), options_.workers_max - taken));
   step.shape = submitting_;
   step.tasks = (neediest->demand->tasks + step.submit - 1) / step.submit;
+  step.avoid = neediest->judge.bad_nodes().ToAvoid(now);
 }
 
 std::string Allocation::WorkerToDrain() const {
   const KnownJob* chosen = nullptr;
-  for (const auto& [id, known] : jobs_) {
+  for (const auto& [id, known] : jobs_.all()) {
     if (known.is_draining) return "";  // its end makes room
-    const Request& request = requests_.at(known.job.shape);
-    if (!known.is_alive || request.jobs() <= request.share) continue;
-    if (chosen == nullptr || known.running < chosen->running) chosen = &known;
+    const Counts& counts = requests_.at(known.job.shape).counts;
+    if (!known.IsAlive() || counts.jobs() <= counts.share) continue;
+    if (chosen == nullptr || known.member->running() < chosen->member->running()) chosen = &known;
   }
   return chosen == nullptr ? "" : options_.kind.WorkerOf(chosen->job.id);
 }
 
-void Allocation::OnSubmitted(const std::vector<std::string>& jobs) {
-  for (const std::string& id : jobs) {
-    jobs_[id] = {.job = {.id = id, .shape = submitting_}, .is_new = true};
-    if (!options_.kind.IsSlurm()) jobs_[id].listed_by = After(last_, kListLagMax);
-  }
+void Allocation::OnSubmitted(Instant now, const std::vector<std::string>& jobs) {
+  if (jobs.empty()) return;
+  for (const std::string& id : jobs) jobs_.Add(now, id, submitting_);
+  Request& request = requests_[submitting_];
+  request.judge.growth().OnAccepted(jobs.size());
   // The user waits for the first job, or for the reason why it does not start.
-  if (!jobs.empty() && requests_[submitting_].IsAwaited()) queue_after_ = kQueueAfterChange;
+  if (request.IsAwaited()) jobs_.ListSoon();
 }
 
 void Allocation::OnSubmitFailed(Instant now, Problem problem) {
   Request& request = requests_[submitting_];
-  request.before_doubt = request.record;
-  queue_after_ = Duration{0};
-  OnFailure(now, submitting_, std::move(problem));
-}
-
-void Allocation::OnFailure(Instant now, const JobShape& shape, Problem problem) {
-  Record& record = requests_[shape].record;
-  const uint32_t failures = record.failures;
-  const Duration pause = std::min(kMinute * (int64_t{1} << std::min(failures, 6u)), kPauseMax);
-  record = {0, failures + 1, After(now, pause), std::move(problem)};
+  const bool is_likely = now - last_ >= kRefusalTimeMax;
+  request.doubt =
+      Doubt{submitting_jobs_, now + (is_likely ? kMinute : options_.kind.ListLag()), is_likely};
+  jobs_.DistrustList();
+  Growth& growth = request.judge.growth();
+  const bool is_limit = request.has_workers || request.counts.coming > 0;
+  if (is_limit && problem.cause == options_.kind.Key() + "_refused") {
+    problem.advice = "the site may limit your jobs; to stay within that limit, lower --max-workers";
+  }
+  growth.OnRefused(now, submitting_jobs_, std::move(problem), is_limit);
 }
 
 }  // namespace fanmill::fleet

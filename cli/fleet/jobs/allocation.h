@@ -2,10 +2,7 @@
 // one worker. Pure: the caller passes the time, the jobs in the queue, their logs and the cluster's
 // status.
 //
-// The first job of a shape is a test, so that a wrong option costs one job. As many jobs may wait
-// as have passed: 1, 1, 2, 4, 8. After a job whose worker never joined, or could not run the tasks,
-// the next one of that shape follows after a pause of 1, 2, 4 ... 60 minutes, until one passes.
-//
+// A shape wants a job for each worker that its Demand lacks, and gets as many as its Growth allows.
 // The shapes get equal parts of --max-workers, as far as they can use them. A shape above its part
 // loses its waiting jobs, and then its workers, one at a time and after their running tasks.
 #ifndef FANMILL_CLI_FLEET_JOBS_ALLOCATION_H_
@@ -13,7 +10,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -23,8 +19,10 @@
 
 #include "cli/fleet/jobs/demand.h"
 #include "cli/fleet/jobs/job.h"
+#include "cli/fleet/jobs/job_judge.h"
 #include "cli/fleet/jobs/job_report.h"
 #include "cli/fleet/jobs/job_shape.h"
+#include "cli/fleet/jobs/known_jobs.h"
 #include "lib/client/status.h"
 #include "lib/core/instant.h"
 
@@ -37,7 +35,7 @@ struct AllocationOptions {
   uint32_t workers_max = 1;
   Duration job_time{0};    // a job ends after this time; 0: never
   std::string controller;  // the address that the jobs get
-  std::function<JobLog(const std::string& job)> read_log;
+  ReadJobLog read_log;
   std::set<std::string> tags = {};  // of each job's worker
   SchedulerKind kind = {};
 };
@@ -45,102 +43,102 @@ struct AllocationOptions {
 class Allocation {
  public:
   explicit Allocation(AllocationOptions options)
-      : options_(std::move(options)), counter_(options_.kind, options_.job_time, options_.tags) {}
+      : options_(std::move(options)),
+        counter_(options_.kind, options_.job_time, options_.tags),
+        jobs_(options_.kind, options_.read_log) {}
+
+  // The caller stores these jobs, for `fanmill down` and for the Resume of the next process.
+  PossibleJobs Possible() const;
+  void Resume(Instant now, const PossibleJobs& earlier);
 
   // The next actions of the caller, which reports their results with the functions below.
   struct Step {
     std::vector<ReportedJob> failed;   // jobs that have failed, or whose workers never joined
-    std::vector<std::string> abandon;  // failed jobs that are still in the queue: cancel them
+    std::vector<std::string> abandon;  // jobs in the queue that will have no worker: cancel them
+    std::vector<std::string> unseen;   // jobs that no list has shown: cancel them if they exist
     std::vector<std::string> cancel;   // jobs that are not needed: cancel them if they still wait
     std::string drain;                 // the name of a worker that has to leave; empty: none
     uint32_t submit = 0;               // the number of jobs to submit
     JobShape shape;                    // of their tasks
     uint64_t tasks = 0;                // a job needs room for no more tasks than these
+    std::vector<std::string> avoid;    // nodes
   };
   // `queue`: all jobs of the cluster, seen before `status`; null: as before.
   Step Next(Instant now, const std::vector<Job>* queue, const pb::CommandReply& status);
-  // Whether the next call needs the queue. A scheduler serves many users.
+  // Whether the next call needs the queue.
   bool NeedsQueue(Instant now) const;
 
   // These two report the submission of the last step.
-  void OnSubmitted(const std::vector<std::string>& jobs);
-  // The submission gave no ids. Its jobs may exist nevertheless, so the next one waits for a look
-  // at the queue.
+  void OnSubmitted(Instant now, const std::vector<std::string>& jobs);
+  // The submission gave no ids. Its jobs may exist nevertheless, so they keep their places until a
+  // list can show them.
   void OnSubmitFailed(Instant now, Problem problem);
 
   // The jobs that the last step has cancelled may still wait, so the next step needs the queue.
-  void OnCancelFailed() { queue_read_.reset(); }
+  void OnCancelFailed() { jobs_.DistrustList(); }
 
-  JobReport Report(Instant now) const;
+  // `explain`: the scheduler's command that explains the state of the job {}; may be empty.
+  JobReport Report(Instant now, const std::string& explain = "") const;
 
  private:
-  struct KnownJob {
-    Job job;
-    bool joined = false;    // its worker has been a member of the cluster
-    bool is_alive = false;  // its worker is one now
-    bool is_draining = false;
-    bool is_idle = false;    // its worker runs no task, and can get none
-    bool is_new = false;     // this process has seen it wait
-    bool is_judged = false;  // it has passed the test, or has failed it
-    bool requeued = false;
-    bool was_ending = false;
-    Instant listed_by = {};                // until then, a new job may be missing from the queue
-    uint32_t running = 0;                  // tasks
-    std::optional<Duration> calling = {};  // how long its worker has run without joining
-    std::optional<Duration> unused = {};   // how long its ready worker could get no task
-    std::string why_unused = {};
+  // A submission that may have made jobs. The next one follows directly after a list.
+  struct Doubt {
+    uint64_t jobs;   // that keep their places; 0 after the list that was due
+    Instant due;     // an earlier list may lack them
+    bool is_likely;  // the scheduler has not replied at once
   };
-  // The state of the pauses between failures.
-  struct Record {
-    uint64_t proven = 0;  // jobs that have passed since the last failure
-    uint32_t failures = 0;
-    Instant retry_due = {};
-    std::optional<Problem> failure = {};
-  };
-  // The requests for the jobs of one shape.
-  struct Request {
-    Record record;
-    std::optional<Record> before_doubt;  // set while a failed submission may have made jobs
-    uint32_t places = 1;                 // of one worker
-    Instant submitted = {};              // the last time
-
-    // Each call of Next sets these again.
-    const Demand* demand = nullptr;
-    uint64_t judged = 0;  // jobs
-    uint64_t idle = 0;    // those of them whose workers are idle
-    uint64_t coming = 0;  // the jobs that are not judged
-    uint64_t wanted = 0;  // the number of jobs that it should have in all
+  // The jobs of one shape at one look.
+  struct Counts {
+    uint64_t coming = 0;    // they will probably take waiting tasks
+    uint64_t judged = 0;    // all others
+    uint64_t on_trial = 0;  // this field and the next two count judged jobs
+    uint64_t fresh = 0;     // the status may not show their first tasks yet
+    uint64_t idle = 0;
+    uint64_t needed = 0;  // for the waiting tasks, including the coming ones
+    uint64_t wanted = 0;  // the number of jobs that the shape should have in all
     uint64_t share = 0;   // as many of those as --max-workers allows
 
     uint64_t jobs() const { return judged + coming; }
-    bool IsPaused(Instant now) const { return now < record.retry_due || before_doubt.has_value(); }
+  };
+  // The requests for the jobs of one shape.
+  struct Request {
+    JobJudge judge;
+    std::optional<Doubt> doubt;
+    Instant submitted = {};  // the last time
+    Instant demanded = {};   // the last time that tasks waited
+
+    // Each call of Next sets these again.
+    const Demand* demand = nullptr;
+    bool has_workers = false;  // in jobs that have passed
+    Counts counts;
+
     bool IsAwaited() const { return demand != nullptr && demand->is_awaited; }
+    // Sets `counts.needed`, and returns the number of jobs that should be coming.
+    uint64_t CountWanted(Instant now);
   };
 
-  void SeeQueue(Instant now, const std::vector<Job>& queue);
-  void SeeWorkers(Instant now, Duration passed, const pb::CommandReply& status);
-  void Judge(Instant now, Duration passed, const pb::Member& worker, KnownJob& known);
-  void SeeCallingWorkers(Duration passed, bool reads_logs);
-  void DropEnded(Instant now, Step& step);
-  void OnFailure(Instant now, const JobShape& shape, Problem problem);
+  void SeeQueue(Instant now, const std::vector<Job>& queue, Step& step);
+  void SeeDemand(Duration passed, const pb::CommandReply& status);
+  void JudgeJobs(Instant now, Duration passed, bool has_queue, Step& step);
+  void NoteEnd(const JobJudge::Facts& facts, KnownJob& known, Step& step);
   // Returns the shapes in the order of their claims.
   std::vector<JobShape> CountJobs();
   void DivideWorkers(Instant now, const std::vector<JobShape>& order);
-  void CancelWaiting(Step& step);
+  void CancelWaiting(Instant now, Step& step);
   void ChooseSubmission(Instant now, const std::vector<JobShape>& order, Step& step);
   std::string WorkerToDrain() const;
+  void ReportShape(Instant now, const JobShape& shape, const std::string& explain,
+                   JobReport& report) const;
 
   const AllocationOptions options_;
   DemandCounter counter_;
   Demands demands_;
+  KnownJobs jobs_;
   std::map<JobShape, Request> requests_;
   JobShape submitting_;
-  std::map<std::string, KnownJob> jobs_;
+  uint32_t submitting_jobs_ = 0;
   std::vector<ReportedJob> failed_;  // the last ones
-  std::optional<Instant> queue_read_;
-  Duration queue_after_{0};     // from queue_read_ to the next read
-  Instant last_;                // the last call of Next
-  bool has_cancelled_ = false;  // since queue_read_; those jobs may have started nevertheless
+  Instant last_;                     // the last call of Next
   bool has_ready_worker_ = false;
   std::string why_enough_;  // why no more jobs are requested; empty: more are
 };

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cli/fleet/jobs/allocation.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
@@ -12,12 +13,16 @@
 namespace fanmill::fleet {
 namespace {
 
-const char* ReportedStateOf(const Job& job, bool joined, bool is_alive) {
+constexpr size_t kAvoidedNodesShownMax = 10;
+
+const char* ReportedStateOf(const KnownJob& known) {
+  const Job& job = known.job;
   if (job.phase == JobPhase::kWaiting) return "waiting";
   if (job.phase == JobPhase::kSuspended) return "suspended";
+  if (!known.is_listed && known.IsAlive()) return "running";
   if (job.phase != JobPhase::kRunning) return "ending";
-  if (!joined) return "starting";
-  return is_alive ? "running" : "silent";
+  if (!known.HasJoined()) return "starting";
+  return known.IsAlive() ? "running" : "silent";
 }
 
 // "2 workers, 1 job starting, 3 jobs in the queue (Resources)"
@@ -45,18 +50,14 @@ std::string ShapeLabel(const JobShape& shape) {
 
 }  // namespace
 
-JobReport Allocation::Report(Instant now) const {
+JobReport Allocation::Report(Instant now, const std::string& explain) const {
   JobReport report;
   std::map<JobShape, std::vector<ReportedJob>> jobs;
-  std::map<JobShape, std::map<std::string, Problem>> obstacles;  // the first of each cause
-  for (const auto& [id, known] : jobs_) {
+  for (const auto& [id, known] : jobs_.all()) {
     const Job& job = known.job;
-    report.jobs.push_back({id, ReportedStateOf(job, known.joined, known.is_alive), job.node,
-                           job.phase == JobPhase::kWaiting ? job.reason : ""});
+    report.jobs.push_back(
+        {id, ReportedStateOf(known), job.node, job.phase == JobPhase::kWaiting ? job.reason : ""});
     jobs[job.shape].push_back(report.jobs.back());
-    if (const auto obstacle = ObstacleOf(options_.kind, job)) {
-      obstacles[job.shape].emplace(obstacle->cause, *obstacle);
-    }
   }
   report.summary = {CountLine(report.jobs)};
   report.jobs.insert(report.jobs.end(), failed_.begin(), failed_.end());
@@ -64,19 +65,9 @@ JobReport Allocation::Report(Instant now) const {
     if (jobs.size() == 1 && shape.IsPlain()) break;
     report.summary.push_back(ShapeLabel(shape) + CountLine(each));
   }
-  for (const auto& [shape, request] : requests_) {
-    report.is_awaited = report.is_awaited || request.IsAwaited();
-    for (const auto& [cause, obstacle] : obstacles[shape]) {
-      report.Add(obstacle, request.IsAwaited() || !has_ready_worker_);
-    }
-    std::optional<Problem> failure = request.record.failure;
-    if (!failure.has_value()) continue;
-    if (!shape.IsPlain()) failure->text.insert(0, ShapeLabel(shape));
-    if (const Instant due = request.record.retry_due; now < due) {
-      absl::StrAppend(&failure->text, "; next attempt in ", AboutText(due - now));
-    }
-    report.Add(*failure, request.IsAwaited());
-  }
+  for (const auto& [shape, request] : requests_) ReportShape(now, shape, explain, report);
+  if (demands_.job_ender.has_value()) report.Add(*demands_.job_ender, true);
+  if (!demands_.without_jobs.empty()) report.is_short = true;
   for (const auto& [problem, blocks] : demands_.without_jobs) report.Add(problem, blocks);
   if (demands_.further_without_jobs > 0) {
     report.summary.push_back(
@@ -84,6 +75,58 @@ JobReport Allocation::Report(Instant now) const {
   }
   if (!why_enough_.empty()) report.summary.push_back(why_enough_);
   return report;
+}
+
+void Allocation::ReportShape(Instant now, const JobShape& shape, const std::string& explain,
+                             JobReport& report) const {
+  const Request& request = requests_.at(shape);
+  const Growth& growth = request.judge.growth();
+  const std::string label = shape.IsPlain() ? "" : ShapeLabel(shape);
+  report.is_awaited = report.is_awaited || request.IsAwaited();
+  report.is_short = report.is_short || request.counts.needed > 0;
+  std::map<std::string, Problem> obstacles;  // the first of each cause
+  const KnownJob* oldest = nullptr;          // of the jobs that only wait their turn
+  for (const auto& [id, known] : jobs_.all()) {
+    const Job& job = known.job;
+    if (job.shape != shape) continue;
+    std::optional<Problem> obstacle = ObstacleOf(options_.kind, job);
+    if (!obstacle && known.verdict == JobVerdict::kLate && known.starting >= kJobPatience) {
+      obstacle = DelayOf(options_.kind, job, known.starting, explain);
+      report.is_short = true;
+    }
+    if (obstacle.has_value()) {
+      obstacles.emplace(obstacle->cause, *obstacle);
+    } else if (job.phase == JobPhase::kWaiting && job.node.empty()) {
+      if (oldest == nullptr || known.submitted < oldest->submitted) oldest = &known;
+    }
+  }
+  if (oldest != nullptr && now - oldest->submitted >= kJobPatience) {
+    report.Add(DelayOf(options_.kind, oldest->job, now - oldest->submitted, explain), false);
+  }
+  for (const auto& [cause, obstacle] : obstacles) {
+    report.Add(obstacle, request.IsAwaited() || !has_ready_worker_);
+  }
+  if (std::optional<Problem> setback = growth.Setback()) {
+    report.is_paused = true;
+    const std::string next =
+        now < growth.PauseEnd() ? "next attempt in " + AboutText(growth.PauseEnd() - now) : "";
+    setback->text = absl::StrCat(label, setback->text, next.empty() ? "" : "; ", next);
+    if (!obstacles.contains(setback->cause)) {
+      report.Add(*setback, request.IsAwaited());
+    } else if (!next.empty()) {
+      report.summary.push_back(label + next);
+    }
+  } else if (!growth.is_proven() && request.counts.needed > 1 && options_.workers_max > 1) {
+    report.summary.push_back(label + "further jobs follow when the first one has a worker");
+  }
+  if (std::vector<std::string> nodes = request.judge.bad_nodes().ToAvoid(now); !nodes.empty()) {
+    if (nodes.size() > kAvoidedNodesShownMax) {
+      nodes.resize(kAvoidedNodesShownMax);
+      nodes.emplace_back("and others");
+    }
+    report.summary.push_back(
+        absl::StrCat(label, "nodes on which jobs fail: ", absl::StrJoin(nodes, ", ")));
+  }
 }
 
 }  // namespace fanmill::fleet

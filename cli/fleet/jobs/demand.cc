@@ -35,11 +35,15 @@ uint64_t StartableOf(const pb::BatchProgress& batch, bool has_counts) {
   return batch.max_running() == 0 ? tasks : std::min<uint64_t>(tasks, batch.max_running());
 }
 
-double MinutesPerTask(const pb::BatchProgress& batch) {
+double MinutesPerTask(const pb::BatchProgress& batch, const Pace& pace) {
   // The first minute of a batch shows whether its tasks are short.
   const Duration unknown = client::AgeOf(batch) < kMinute ? Duration{0} : kMinute;
-  const Duration cost = client::CostOf(batch) > Duration{0} ? client::CostOf(batch) : unknown;
-  return static_cast<double>(cost.count()) / static_cast<double>(kMinute.count());
+  const Duration mean = client::CostOf(batch) > Duration{0} ? client::CostOf(batch) : unknown;
+  // A task that has failed does not show how long the others take.
+  const uint64_t declared_us =
+      batch.ok() > 0 || batch.tasks() == 0 ? 0 : batch.expected_us() / batch.tasks();
+  const auto cost_us = std::max<uint64_t>(std::max(mean, pace.Cost()).count(), declared_us);
+  return static_cast<double>(cost_us) / static_cast<double>(kMinute.count());
 }
 
 struct Load {
@@ -59,7 +63,10 @@ class DemandSum {
  public:
   DemandSum(const pb::CommandReply& status, const std::map<std::string, JobShape>& shapes) {
     for (const pb::Member& member : status.members()) {
-      if (!client::IsReadyWorker(member)) continue;
+      if (!client::IsReadyWorker(member)) {
+        if (member.role() == pb::WORKER && !member.gone()) leaving_slots_ += member.slots();
+        continue;
+      }
       const auto job = shapes.find(member.name());
       workers_.push_back({OfferOf(member), std::nullopt});
       if (job != shapes.end() && member.running() > 0) workers_.back().busy_for = job->second;
@@ -68,9 +75,16 @@ class DemandSum {
 
   bool HasWorkers() const { return !workers_.empty(); }
 
+  // Returns the most tasks of the batch that can be running. Workers hold its other outstanding
+  // ones in their queues, and hand them over to a new worker.
+  uint64_t RunningMax(const pb::BatchProgress& batch, const Needs& needs) {
+    if (!IsCounted(needs) || !HasWorkers()) return batch.outstanding();
+    return std::min(batch.outstanding(), SupplyFor(needs).all_places + leaving_slots_);
+  }
+
   // `load.places` is an upper limit. `barrier`: the batch starts only with so many workers.
   void Add(const pb::BatchProgress& batch, const Needs& needs, Load load, uint32_t barrier) {
-    if (supplies_.size() == kNeedsCountedMax && !supplies_.contains(needs)) return;
+    if (!IsCounted(needs)) return;
     Supply& supply = SupplyFor(needs);
     const bool can_run = load.places > 0;
     load.places = std::min(load.places, supply.places);
@@ -92,6 +106,7 @@ class DemandSum {
   std::map<JobShape, Demand> Take() {
     for (auto& [shape, demand] : demands_) {
       demand.tasks = std::max(demand.tasks, loads_[shape].PlacesWanted());
+      demand.startable = loads_[shape].startable;
     }
     return std::move(demands_);
   }
@@ -104,8 +119,13 @@ class DemandSum {
   struct Supply {
     uint64_t workers = 0;
     uint64_t places = 0;
-    bool is_listed = false;  // in Demand::running
+    uint64_t all_places = 0;  // including those of busy jobs of other shapes
+    bool is_listed = false;   // in Demand::running
   };
+
+  bool IsCounted(const Needs& needs) const {
+    return supplies_.size() < kNeedsCountedMax || supplies_.contains(needs);
+  }
 
   // A busy job of another shape gives no places, because its tasks may take hours.
   Supply& SupplyFor(const Needs& needs) {
@@ -115,13 +135,15 @@ class DemandSum {
     for (const Worker& worker : workers_) {
       if (!Suits(worker.offer, needs)) continue;
       ++entry->second.workers;
-      if (worker.busy_for.value_or(shape) != shape) continue;
-      entry->second.places += Places(worker.offer.amounts, needs.amounts);
+      const uint32_t places = Places(worker.offer.amounts, needs.amounts);
+      entry->second.all_places += places;
+      if (worker.busy_for.value_or(shape) == shape) entry->second.places += places;
     }
     return entry->second;
   }
 
   std::vector<Worker> workers_;
+  uint64_t leaving_slots_ = 0;  // of the workers that live, but take no tasks
   std::map<Needs, Supply> supplies_;
   std::map<JobShape, Load> loads_;
   std::map<JobShape, Demand> demands_;
@@ -135,18 +157,21 @@ uint64_t PlacesMaxOf(const pb::BatchProgress& batch, bool has_counts) {
 
 // The status does not tell how many tasks wait for more memory, but at most `memory_retries` do.
 // A job with more memory can run the other tasks too. R167
-void AddTasks(const client::BatchStatus& status, Needs needs, bool has_counts, DemandSum& sum) {
+void AddTasks(const client::BatchStatus& status, Needs needs, bool has_counts, const Pace& pace,
+              DemandSum& sum) {
   const pb::BatchProgress& batch = status.progress;
   const uint64_t startable = StartableOf(batch, has_counts);
   const uint64_t places = PlacesMaxOf(batch, has_counts);
   const uint64_t larger = batch.memory_wanted_bytes() > needs.amounts.memory_bytes
                               ? std::min(startable, std::max<uint64_t>(batch.memory_retries(), 1))
                               : 0;
-  const auto minutes = [&batch](uint64_t tasks) {
-    return static_cast<double>(tasks) * MinutesPerTask(batch);
+  const auto minutes = [&batch, &pace](uint64_t tasks) {
+    return static_cast<double>(tasks) * MinutesPerTask(batch, pace);
   };
   const uint64_t others = Surplus(UnassignedOf(batch), larger) + batch.outstanding();
-  sum.Add(batch, needs, {startable - larger, minutes(others), places},
+  const bool counts_queued = pace.Cost() >= kMinute && batch.max_running() == 0;
+  const uint64_t queued = counts_queued ? batch.outstanding() - sum.RunningMax(batch, needs) : 0;
+  sum.Add(batch, needs, {startable - larger + queued, minutes(others), places},
           status.phase == pb::FORMING ? batch.min_workers() : 0);
   if (larger == 0) return;
   needs.amounts.memory_bytes = batch.memory_wanted_bytes();
@@ -190,20 +215,20 @@ Demands DemandCounter::Count(const pb::CommandReply& status,
     if (!MayStartTasks(each)) continue;
     // Only a newer ventilator counts the startable tasks and their places.
     const bool has_counts = batch.started() && status.revision() >= kRevisionSharing;
-    const bool is_stuck = each.phase == pb::RUNNING && IsBeyondWorkers(batch, has_counts);
-    if (is_stuck && sum.HasWorkers()) continue;
-    const uint64_t ended = client::EndedOf(batch);
-    if (pace.ended != ended) pace = {ended};
-    if (batch.outstanding() > 0) pace.without_end += passed;
     Needs needs = NeedsOf(batch);
     needs.handler.clear();
+    NoteUse(batch, needs, pace, demands);
+    const bool is_stuck = each.phase == pb::RUNNING && IsBeyondWorkers(batch, has_counts);
+    if (is_stuck && sum.HasWorkers()) continue;
     const bool has_waiting = StartableOf(batch, has_counts) > 0;
+    const uint64_t running = batch.outstanding() == 0 ? 0 : sum.RunningMax(batch, needs);
+    pace.See(batch, running, has_waiting || running < batch.outstanding(), passed);
     std::optional<Problem> problem = WhyNoJobSuits(kind_, batch, tags_);
     const bool blocks = !problem.has_value() || PlacesMaxOf(batch, has_counts) == 0;
     if (problem.has_value() && !has_waiting) continue;
     if (!problem.has_value()) problem = WhyTooLong(batch, has_waiting, pace);
     if (!problem.has_value()) {
-      AddTasks(each, std::move(needs), has_counts, sum);
+      AddTasks(each, std::move(needs), has_counts, pace, sum);
     } else if (demands.without_jobs.size() < kBatchesWithoutJobsMax) {
       demands.without_jobs.emplace_back(*std::move(problem), blocks);
     } else {
@@ -213,6 +238,24 @@ Demands DemandCounter::Count(const pb::CommandReply& status,
   paces_ = std::move(paces);
   demands.shapes = sum.Take();
   return demands;
+}
+
+void DemandCounter::NoteUse(const pb::BatchProgress& batch, const Needs& needs, const Pace& pace,
+                            Demands& demands) const {
+  const bool ends_jobs = batch.ended_jobs() >= kEndedJobsMax;  // R219
+  JobShape shape = JobShape::Of(needs.amounts);
+  for (const uint64_t bytes : {shape.memory_bytes, batch.memory_wanted_bytes()}) {
+    shape.memory_bytes = std::max(shape.memory_bytes, bytes);
+    ShapeUse& use = demands.uses[shape];
+    use = {use.has_new_success || pace.has_new_success(), use.ends_jobs || ends_jobs};
+  }
+  if (!ends_jobs || demands.job_ender.has_value()) return;
+  const std::string task = absl::StrCat(batch.batch(), ".", batch.ended_jobs_task() + 1);
+  demands.job_ender = kind_.ProblemOf(
+      "task_ends_jobs",
+      absl::StrCat(batch.ended_jobs(), " jobs have ended while task ", task, " ran"),
+      "if it exceeds their memory, disk or --time, request more; to drop it: fanmill cancel " +
+          task);
 }
 
 // Without a known run time, two whole jobs without the end of a task show it.
@@ -226,8 +269,8 @@ std::optional<Problem> DemandCounter::WhyTooLong(const pb::BatchProgress& batch,
   if (has_waiting && cost > job_time_ - kJobOverhead) {
     why = absl::StrCat("a task takes about ", AboutText(cost), end, "; a job must be ",
                        AboutText(kJobOverhead), " longer than a task");
-  } else if (pace.without_end > 2 * job_time_) {
-    why = absl::StrCat("no task has ended for ", AboutText(pace.without_end), end);
+  } else if (pace.without_end() > 2 * job_time_) {
+    why = absl::StrCat("no task has ended for ", AboutText(pace.without_end()), end);
   } else {
     return std::nullopt;
   }

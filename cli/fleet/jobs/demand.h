@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "cli/fleet/jobs/job_shape.h"
+#include "cli/fleet/jobs/pace.h"
 #include "cli/fleet/jobs/scheduler_kind.h"
 #include "lib/client/status.h"
 #include "lib/core/instant.h"
@@ -29,6 +30,8 @@ inline constexpr Duration kJobOverhead = kMinute;
 // Batches with further needs count when earlier ones have ended.
 inline constexpr size_t kNeedsCountedMax = 64;
 inline constexpr size_t kBatchesWithoutJobsMax = 5;  // in a report; the others are only counted
+// So many jobs may end early, or under one task, before their ends count as failures. R219
+inline constexpr uint32_t kEndedJobsMax = 10;
 
 // The tasks of one shape that may start now.
 struct Demand {
@@ -37,6 +40,7 @@ struct Demand {
   std::string waiting;  // the reason why that batch waits
 
   uint64_t tasks = 0;               // so many more should run at once
+  uint64_t startable = 0;           // so many more could
   uint32_t workers_min = 0;         // a batch starts only with so many more workers
   bool is_awaited = false;          // a batch has too few workers to go on
   std::vector<Needs> running = {};  // the needs of the batches whose tasks some worker can get
@@ -54,11 +58,23 @@ uint32_t PlacesOn(const pb::Member& worker, const JobShape& shape);
 std::optional<Problem> WhyNoJobSuits(const SchedulerKind& kind, const pb::BatchProgress& batch,
                                      const std::set<std::string>& tags);
 
+// The open batches of one shape, whether or not their tasks wait.
+struct ShapeUse {
+  bool has_new_success = false;  // since the last status
+  bool ends_jobs = false;        // many jobs have ended under one of their tasks
+};
+
 struct Demands {
   std::map<JobShape, Demand> shapes;
+  std::map<JobShape, ShapeUse> uses;
+  std::optional<Problem> job_ender;  // names the first such task
   // Each problem names a batch. The flag is true if no other worker can run that batch.
   std::vector<std::pair<Problem, bool>> without_jobs;
   uint64_t further_without_jobs = 0;
+
+  ShapeUse UseOf(const JobShape& shape) const {
+    return uses.contains(shape) ? uses.at(shape) : ShapeUse();
+  }
 };
 
 class DemandCounter {
@@ -72,12 +88,8 @@ class DemandCounter {
                 Duration passed);
 
  private:
-  // How long tasks of a batch have been running since the last one ended.
-  struct Pace {
-    uint64_t ended = 0;
-    Duration without_end{0};
-  };
-
+  void NoteUse(const pb::BatchProgress& batch, const Needs& needs, const Pace& pace,
+               Demands& demands) const;
   // Returns a problem if the tasks of the batch do not fit into a job.
   std::optional<Problem> WhyTooLong(const pb::BatchProgress& batch, bool has_waiting,
                                     const Pace& pace) const;

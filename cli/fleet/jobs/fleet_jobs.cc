@@ -11,6 +11,7 @@
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/jobs/job_options.h"
+#include "cli/fleet/jobs/job_removal.h"
 #include "cli/fleet/jobs/job_report.h"
 #include "cli/fleet/jobs/scheduler.h"
 #include "cli/fleet/jobs/shape_record.h"
@@ -27,10 +28,11 @@ namespace fanmill::cli {
 namespace {
 
 constexpr Duration kAllocateEndPatience = Seconds(5);
-constexpr Duration kJobsEndPatience = Seconds(10);
 
 fleet::Scheduler SchedulerOf(const fleet::JobPlan& plan) {
-  return fleet::Scheduler(plan, [] { return SignalSeen() != 0; });
+  fleet::Scheduler scheduler(plan, [] { return SignalSeen() != 0; });
+  scheduler.SayWaitsWith([](const std::string& message) { Say(message); });
+  return scheduler;
 }
 
 absl::Status CheckNodesReach(const fleet::JobPlan& plan, const std::string& controller) {
@@ -73,36 +75,39 @@ void StopAllocate(const fleet::ClusterRecord& record, const fleet::JobPlan& plan
   unlink(plan.FileIn(record.state(), fleet::kReportEnding).c_str());
 }
 
-// Returns the workers of the jobs that are still ending. A cancel fails for a job that has just
-// ended, so only the next list shows a real failure.
-absl::StatusOr<std::set<std::string>> RemoveListedJobs(const fleet::JobPlan& plan,
-                                                       const std::string& log_folder) {
+// Returns the workers of the jobs that are still ending. Slurm's jobs are cancelled already.
+absl::StatusOr<std::set<std::string>> RemoveJobs(const fleet::JobPlan& plan,
+                                                 fleet::PossibleJobs recorded,
+                                                 const std::string& log_folder) {
+  using State = fleet::JobRemoval::State;
   const fleet::Scheduler scheduler = SchedulerOf(plan);
-  std::set<std::string> cancelled;
+  const bool cancels = !plan.kind.IsSlurm();
   absl::Status failure = absl::UnavailableError("they are still listed after their cancel");
+  if (recorded.may_lack_some && cancels) {
+    Say("waiting a few seconds until " + plan.kind.Title() + " lists the last submission");
+  }
   const Instant began = Now();
-  for (int round = 0;; ++round) {
+  fleet::JobRemoval removal(began, plan.kind, std::move(recorded));
+  while (true) {
     const absl::StatusOr<fleet::ScriptAnswer> queue = scheduler.List();
     if (!queue.ok()) return queue.status();
-    std::set<std::string> workers;
-    std::vector<std::string> jobs;  // to cancel
-    bool are_ending = true;
-    for (const fleet::Job& job : queue->jobs) {
-      if (!plan.kind.IsSlurm() && !cancelled.contains(job.id)) jobs.push_back(job.id);
-      if (job.phase == fleet::JobPhase::kEnded) continue;
-      workers.insert(plan.kind.WorkerOf(job.id));
-      are_ending = are_ending && job.phase == fleet::JobPhase::kEnding;
-    }
-    if (workers.empty() && (jobs.empty() || round > 1)) return workers;
-    if (round > 1 && Now() - began >= kJobsEndPatience) {
-      if (!are_ending) return failure;
-      Say(absl::StrCat(plan.kind.Title(), " is still ending ", CountText(workers.size(), "job")));
-      return workers;
-    }
-    if (const absl::Status removed = scheduler.Remove(jobs, log_folder); removed.ok()) {
-      cancelled.insert(jobs.begin(), jobs.end());
+    const fleet::JobRemoval::Step step = removal.Next(Now(), queue->jobs);
+    if (cancels) (void)scheduler.Remove(step.unlisted, log_folder);
+    const absl::Status removed =
+        cancels ? scheduler.Remove(step.cancel, log_folder) : absl::OkStatus();
+    if (removed.ok()) {
+      removal.OnCancelled(step.cancel);
     } else {
       failure = removed;
+    }
+    if (step.state == State::kStillListed) return failure;
+    if (step.state == State::kStillEnding) {
+      Say(absl::StrCat(plan.kind.Title(), " is still ending ", CountText(step.left.size(), "job")));
+    }
+    if (step.state != State::kGoesOn) {
+      std::set<std::string> workers;
+      for (const std::string& id : step.left) workers.insert(plan.kind.WorkerOf(id));
+      return workers;
     }
     WaitFor(std::clamp(Now() - began, Millis(100), Seconds(2)));
   }
@@ -160,10 +165,10 @@ absl::Status RecordJobs(const fleet::ClusterRecord& record, const fleet::JobPlan
   const std::string script = fleet::RecordText(plan.script_file);
   if (std::optional<fleet::JobPlan> old = fleet::RecordedJobs(state)) {
     const bool has_moved = std::exchange(old->directory, plan.directory) != plan.directory;
-    // After a failure, a new process retries at once.
+    // After a failure or a refusal, a new process retries at once.
     const fleet::JobReport report = fleet::ReportIn(state, *old);
     const bool has_failed =
-        !report.problems.empty() ||
+        report.is_paused || !report.problems.empty() ||
         std::ranges::count(report.jobs, "failed", &fleet::ReportedJob::state) > 0;
     if (old->kind != plan.kind) {
       ForgetJobs(record);
@@ -202,9 +207,9 @@ absl::Status EndJobs(const fleet::ClusterRecord& record, const client::Members& 
   const std::string shapes = plan->FileIn(record.state(), fleet::kShapesEnding);
   absl::Status status = kind.IsSlurm() ? scheduler.CancelAll({}, false) : absl::OkStatus();
   if (!kind.IsSlurm() || (status.ok() && !silent.empty())) {
-    const auto left = RemoveListedJobs(*plan, record.LogFolder());
+    const auto left = RemoveJobs(*plan, fleet::ShapeRecord(shapes).Recent(), record.LogFolder());
     status = left.status();
-    if (!left.ok()) (void)scheduler.CancelAll(fleet::ShapeRecord(shapes).Ids(), false);
+    if (!left.ok()) (void)scheduler.CancelAll(fleet::ShapeRecord(shapes).Possible().ids, false);
     for (const pb::Member& member : silent) {
       const std::string& name = member.name();
       if (left.ok() && name.starts_with(kind.WorkerOf("")) && !left->contains(name))
@@ -229,7 +234,9 @@ absl::Status EndJobs(const fleet::ClusterRecord& record, const client::Members& 
 
 void ForgetJobs(const fleet::ClusterRecord& record) {
   const fleet::JobPlan plan = fleet::RecordedJobs(record.state()).value_or(fleet::JobPlan());
-  if (!fleet::ShapeRecord(plan.FileIn(record.state(), fleet::kShapesEnding)).Ids().empty()) {
+  if (!fleet::ShapeRecord(plan.FileIn(record.state(), fleet::kShapesEnding))
+           .Possible()
+           .ids.empty()) {
     Say(absl::StrCat(plan.kind.Title(),
                      " may still have jobs of the last cluster; remove the jobs named ",
                      plan.JobName()));

@@ -5,7 +5,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "cli/fleet/launch/log_lines.h"
+#include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::fleet {
@@ -38,6 +40,27 @@ std::optional<Problem> ObstacleOf(const SchedulerKind& kind, const Job& job) {
       "suspended", absl::StrCat(kind.Title(), " has suspended job ", job.id),
       absl::StrCat("wait until ", kind.Title(), " resumes the job, or replace it: ",
                    kind.IsSlurm() ? "scancel " : "remove job ", job.id));
+}
+
+Problem DelayOf(const SchedulerKind& kind, const Job& job, Duration time,
+                const std::string& explain) {
+  const std::string name = absl::StrCat("job ", job.id, job.node.empty() ? "" : " on " + job.node);
+  const std::string reason = job.reason.empty() ? "" : " (" + job.reason + ")";
+  const std::string log = "read its log: fanmill logs --host " + job.id;
+  const std::string ask = explain.empty()
+                              ? "look the job up with the scheduler's own commands"
+                              : "see why: " + absl::StrReplaceAll(explain, {{"{}", job.id}});
+  if (job.phase == JobPhase::kEnding) {
+    return kind.ProblemOf("job_failed", name + " is ending, and its worker never joined", log);
+  }
+  if (job.phase == JobPhase::kWaiting && job.node.empty()) {
+    return kind.ProblemOf("job_waits",
+                          absl::StrCat(name, " has waited for ", AboutText(time), reason),
+                          "wait, or " + ask);
+  }
+  return kind.ProblemOf(
+      "job_stuck", absl::StrCat(name, " has started no worker in ", AboutText(time), reason),
+      job.phase == JobPhase::kWaiting ? ask : log + ". If its node hangs, remove the job");
 }
 
 Problem FailureOf(const SchedulerKind& kind, const Job& job, const JobLog& log,

@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cli/fleet/jobs/job_shape.h"
 #include "cli/fleet/jobs/scheduler_kind.h"
@@ -25,6 +26,12 @@ struct Job {
   std::optional<Problem> problem = {};  // the script's explanation of the reason
 };
 
+// The jobs that a fleet may have, whatever a list shows.
+struct PossibleJobs {
+  std::vector<std::string> ids;
+  bool may_lack_some = false;  // a submission has not given its ids yet
+};
+
 struct JobLog {
   std::string path;
   bool exists = false;
@@ -36,6 +43,11 @@ struct JobLog {
 
 // Returns why a job of the queue does not run. Returns nothing if it runs, or only waits its turn.
 std::optional<Problem> ObstacleOf(const SchedulerKind& kind, const Job& job);
+
+// Describes a job that has had no worker for the `time` since it got its node, or that has waited
+// so long for a node. `explain`: the scheduler's command that explains the job {}; may be empty.
+Problem DelayOf(const SchedulerKind& kind, const Job& job, Duration time,
+                const std::string& explain);
 
 // Returns why the worker of a job never joined the cluster at `controller`. The text does not name
 // the job. REQUIRES: the job has ended, has failed, or has a worker that is overdue.

@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "cli/fleet/jobs/job_plan.h"
+#include "lib/core/duration_text.h"
 #include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {
@@ -17,8 +18,8 @@ struct JobOptions {
   bool slurm = false;
   std::string scheduler;
   std::string job_time;  // as typed
-  std::string idle_time = "5m";
-  uint32_t workers_max = 10;
+  std::string idle_time = FormatDuration(fleet::kIdleTimeDefault);
+  uint32_t workers_max = fleet::kWorkersMaxDefault;
   std::string shared;
   std::vector<std::string> passed_on;  // the words behind --
   const CommandSpec* command = nullptr;

@@ -17,6 +17,9 @@
 
 namespace fanmill::fleet {
 
+inline constexpr uint32_t kWorkersMaxDefault = 10;
+inline constexpr Duration kIdleTimeDefault = Seconds(300);
+
 struct JobPlan {
   SchedulerKind kind;
   std::string cluster;    // ClusterRecord::Id

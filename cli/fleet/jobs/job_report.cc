@@ -52,6 +52,8 @@ std::string JobReport::Text() const {
     text += ReportLine({"job", job.id, job.state, job.node, job.reason});
   }
   if (is_awaited) text += ReportLine({"awaited", "yes"});
+  if (is_short) text += ReportLine({"short", "yes"});
+  if (is_paused) text += ReportLine({"paused", "yes"});
   for (const Problem& problem : problems) {
     text += ReportLine({"problem", problem.cause, problem.text, problem.advice});
   }
@@ -69,6 +71,10 @@ JobReport JobReport::Parse(const std::string& text) {
       report.jobs.push_back({fields[1], fields[2], fields[3], fields[4]});
     } else if (fields[0] == "awaited") {
       report.is_awaited = true;
+    } else if (fields[0] == "short") {
+      report.is_short = true;
+    } else if (fields[0] == "paused") {
+      report.is_paused = true;
     } else if (fields[0] == "problem" && fields.size() >= 4) {
       report.problems.push_back({fields[1], fields[2], fields[3]});
     }

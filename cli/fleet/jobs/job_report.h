@@ -27,6 +27,8 @@ struct JobReport {
   std::vector<ReportedJob> jobs;     // those in the queue, then the last ones that failed
   bool is_awaited = false;           // a batch cannot go on without a further job
   std::vector<Problem> problems;     // why that job does not come
+  bool is_short = false;             // the waiting tasks could use more workers
+  bool is_paused = false;            // after a failure or a refusal
   SchedulerKind kind = {};           // the file omits it
 
   // Adds the problem and its fix to the summary. `blocks`: it keeps a batch from running.

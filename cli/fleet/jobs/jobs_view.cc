@@ -2,7 +2,10 @@
 
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "cli/base/command.h"
 #include "cli/fleet/launch/launch.h"
 #include "cli/fleet/record/cluster_record.h"
@@ -62,8 +65,24 @@ void JobNotices::Update() {
   // The first call only starts the clock, so that a short batch reads no file.
   if (!std::exchange(due_, After(now, kJobNoticeEvery)).has_value()) return;
   const fleet::JobReport report = JobReportOf(controller_);
+  SayFailures(report);
   if (!report.is_awaited || !printed_.IsNew(absl::StrJoin(report.summary, "\n"))) return;
   for (const std::string& line : report.summary) Say(report.kind.Title() + ": " + line);
+}
+
+void JobNotices::SayFailures(const fleet::JobReport& report) {
+  const std::string summary = report.is_awaited ? absl::StrJoin(report.summary, "\n") : "";
+  std::set<std::string> failed;
+  for (const fleet::ReportedJob& job : report.jobs) {
+    if (job.state != "failed") continue;
+    failed.insert(job.id);
+    if (!failed_.has_value() || failed_->contains(job.id)) continue;
+    std::string words = absl::StrReplaceAll(job.reason, {{job.id, ""}});
+    std::erase_if(words, absl::ascii_isdigit);
+    if (!reasons_.insert(words).second || absl::StrContains(summary, job.reason)) continue;
+    Say(report.kind.Title() + ": " + job.Line());
+  }
+  failed_ = std::move(failed);
 }
 
 }  // namespace fanmill::cli

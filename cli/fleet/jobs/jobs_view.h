@@ -3,6 +3,7 @@
 #define FANMILL_CLI_FLEET_JOBS_JOBS_VIEW_H_
 
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -25,6 +26,7 @@ fleet::JobReport JobReportOf(const std::string& controller);
 std::string WaitingInFleet(const std::string& controller, const pb::BatchProgress& batch);
 
 // Prints the report's summary to stderr while a batch waits for a job, and again when it changes.
+// It also prints each new reason of a failed job.
 class JobNotices {
  public:
   explicit JobNotices(std::string controller) : controller_(std::move(controller)) {}
@@ -33,9 +35,13 @@ class JobNotices {
   void Update();
 
  private:
+  void SayFailures(const fleet::JobReport& report);
+
   std::string controller_;
   std::optional<Instant> due_;
   client::WaitingReasons printed_;
+  std::optional<std::set<std::string>> failed_;  // the jobs of the last report
+  std::set<std::string> reasons_;                // that are printed, without their digits
 };
 
 }  // namespace fanmill::cli

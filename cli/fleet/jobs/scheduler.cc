@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "cli/fleet/jobs/slurm_options.h"
+#include "lib/core/duration_text.h"
 #include "lib/core/gpu_names.h"
 #include "lib/core/printable.h"
 #include "lib/journal/crc32c.h"
@@ -27,6 +28,7 @@ constexpr size_t kErrorLinesMax = 4;     // remarks on the configuration come be
 constexpr size_t kIdsAtOnceMax = 500;    // Linux limits a variable to 128 KiB
 constexpr size_t kNodesResolvedMax = 8;  // a name that is unknown may take seconds
 constexpr Duration kLogFetchesTimeMax = Seconds(10);
+constexpr Duration kSilentWaitMax = Seconds(5);
 constexpr int kExitWrongOptions = 2;
 constexpr int kExitNotExecutable = 126;
 // The script's programs end with Fanmill. Otherwise they could submit jobs after `fanmill down`.
@@ -55,11 +57,13 @@ absl::Status Scheduler::Check(const JobRequest& job, ScriptAnswer& answer) const
 }
 
 // The script's name follows from its text, so the scripts of waiting jobs never change.
-absl::StatusOr<Scheduler::Words> Scheduler::Submit(const JobRequest& job, uint32_t count) const {
+absl::StatusOr<Scheduler::Words> Scheduler::Submit(const JobRequest& job, uint32_t count,
+                                                   const Words& avoid) const {
   const std::string script =
       absl::StrCat(plan_.JobFolder(), "/job-", absl::Hex(Crc32c(job.script)), ".sh");
   if (absl::Status written = WriteExecutable(script, job.script); !written.ok()) return written;
-  const absl::StatusOr<ScriptAnswer> answer = Ask("submit", {job, script, count});
+  const absl::StatusOr<ScriptAnswer> answer = Ask(
+      "submit", {.job = job, .script = script, .count = count, .avoid = absl::StrJoin(avoid, " ")});
   if (!answer.ok()) return answer.status();
   if (!answer->submitted.empty()) return answer->submitted;
   return absl::UnavailableError("submit printed no job id (expected the line: job ID)");
@@ -122,7 +126,15 @@ Scheduler::Outcome Scheduler::Run(const char* verb, const Call& call) const {
   }
   const absl::StatusOr<Subprocess> process = Subprocess::Start(program, SIGUSR1);
   if (!process.ok()) return {process.status(), ""};
-  const absl::StatusOr<int> code = process->WaitWithin(verb_time_max_, verb, is_interrupted_);
+  Instant message_due = say_ == nullptr ? kNever : Now() + kSilentWaitMax;
+  const absl::StatusOr<int> code = process->WaitWithin(verb_time_max_, verb, [&] {
+    if (Now() >= message_due) {
+      message_due = kNever;
+      say_(absl::StrCat("waiting up to ", AboutText(verb_time_max_), " for ", plan_.kind.Title(),
+                        " to answer the request '", verb, "'; Ctrl-C ends the wait"));
+    }
+    return is_interrupted_ != nullptr && is_interrupted_();
+  });
   if (code.ok() && *code == 0) return {absl::OkStatus(), process->Output()};
   std::string error = ErrorIn(process->Errors());
   if (error.empty()) error = ErrorIn(process->Output());
@@ -155,6 +167,7 @@ Scheduler::Words Scheduler::VariablesOf(const Call& call) const {
       {"FANMILL_JOB_PROGRAM", call.job.program.substr(0, call.job.program.rfind('/'))},
       {"FANMILL_JOB_SCRIPT", call.script},
       {"FANMILL_JOB_IDS", call.ids},
+      {"FANMILL_JOB_AVOID", call.avoid},
       {"FANMILL_ONLY_WAITING", call.only_waiting ? "1" : ""}};
   // The first value of a name wins.
   values.insert(plan_.place.begin(), plan_.place.end());

@@ -23,13 +23,17 @@ class Scheduler {
                      Duration verb_time_max = Seconds(60))
       : plan_(std::move(plan)), is_interrupted_(is_interrupted), verb_time_max_(verb_time_max) {}
 
+  // Calls `say` with a message for each verb that takes more than a few seconds.
+  void SayWaitsWith(void (*say)(const std::string&)) { say_ = say; }
+
   // Tests whether the scheduler would accept such a job. Fills `answer` also after a failure.
   // kInvalidArgument: the options are wrong; kUnavailable: a program is missing;
   // kFailedPrecondition: the job is refused; kDeadlineExceeded: the script had to be stopped.
   absl::Status Check(const JobRequest& job, ScriptAnswer& answer) const;
   // Returns the ids of 1 to `count` new jobs. After an error, jobs may exist nevertheless.
   // REQUIRES: the plan's job folder exists.
-  absl::StatusOr<Words> Submit(const JobRequest& job, uint32_t count) const;
+  absl::StatusOr<Words> Submit(const JobRequest& job, uint32_t count,
+                               const Words& avoid = {}) const;
   // The answer may include jobs that have ended.
   absl::StatusOr<ScriptAnswer> List() const;
   absl::Status Cancel(const Words& jobs, bool only_waiting = false) const;
@@ -51,6 +55,7 @@ class Scheduler {
     uint32_t count = 0;
     std::string ids = {};
     bool only_waiting = false;
+    std::string avoid = {};  // nodes
   };
   struct Outcome {
     absl::Status status;
@@ -64,6 +69,7 @@ class Scheduler {
   JobPlan plan_;
   bool (*is_interrupted_)();
   Duration verb_time_max_;
+  void (*say_)(const std::string&) = nullptr;
 };
 
 // Returns the address of this machine that the nodes of the plan see.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lib/client/problem.h"
+#include "lib/core/instant.h"
 
 namespace fanmill::fleet {
 
@@ -29,6 +30,8 @@ struct SchedulerKind {
   std::string WorkerOf(const std::string& job) const {
     return (IsSlurm() ? "slurm-" : "job-") + job;
   }
+  // Returns how long a new job may be missing from the scheduler's list.
+  Duration ListLag() const { return IsSlurm() ? Duration{0} : Seconds(15); }
   // Puts the key in front of the cause.
   Problem ProblemOf(const std::string& cause, const std::string& text,
                     const std::string& fix) const {

@@ -54,6 +54,7 @@ ScriptAnswer ScriptAnswer::Parse(const SchedulerKind& kind, const std::string& t
     if (line.empty()) continue;
     if (type == "notice" && answer.notices.size() < kScriptNoticesMax)
       answer.notices.insert(Shown(line));
+    if (type == "explain") answer.explain = Shown(line);
     if (type == "place")
       answer.place.insert(
           std::pair<std::string, std::string>(absl::StrSplit(line, absl::MaxSplits('=', 1))));

@@ -1,4 +1,5 @@
-// ScriptAnswer: the lines that a scheduler script prints, as docs/SCHEDULERS.md defines them. Pure.
+// ScriptAnswer: the lines that a scheduler script prints, as docs/reference/scheduler-scripts.md
+// defines them. Pure.
 #ifndef FANMILL_CLI_FLEET_JOBS_SCRIPT_ANSWER_H_
 #define FANMILL_CLI_FLEET_JOBS_SCRIPT_ANSWER_H_
 
@@ -20,6 +21,7 @@ struct ScriptAnswer {
   std::map<std::string, std::string> place;
   std::vector<std::string> nodes;
   std::set<std::string> notices;
+  std::string explain;  // a command for the user, with {} for the id of a job
   bool is_untimed = false;
 
   // Ignores unknown lines, because the wrappers of a site print notices.

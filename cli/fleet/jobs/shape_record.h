@@ -3,6 +3,8 @@
 #ifndef FANMILL_CLI_FLEET_JOBS_SHAPE_RECORD_H_
 #define FANMILL_CLI_FLEET_JOBS_SHAPE_RECORD_H_
 
+#include <chrono>
+#include <filesystem>
 #include <map>
 #include <string>
 #include <utility>
@@ -18,36 +20,52 @@ class ShapeRecord {
   explicit ShapeRecord(std::string file)
       : file_(std::move(file)),
         last_(JobShape::InComment(FirstRecordLine(file_))),
+        may_lack_some_(FirstRecordLine(file_).starts_with(kSubmitting)),
         shapes_(ScriptAnswer::Parse({}, RecordText(file_)).shapes) {}
 
-  // Records the shape for these jobs, and for the jobs of a submission that gives no ids.
-  void Add(const JobShape& shape, const std::vector<std::string>& jobs) {
+  // Records the shape for all new jobs. The process may die before it learns their ids.
+  void BeginSubmission(const JobShape& shape) {
     last_ = shape;
-    for (const std::string& id : jobs) shapes_[id] = shape;
-    std::vector<std::string> lines = {last_.Comment("last")};
-    for (const auto& [id, each] : shapes_) lines.push_back(each.Comment("shape " + id));
+    Keep({Possible().ids, true});
+  }
+
+  // Records these jobs, and forgets all others.
+  void Keep(const PossibleJobs& jobs) {
+    std::map<std::string, JobShape> known = std::exchange(shapes_, {});
+    may_lack_some_ = jobs.may_lack_some;
+    std::vector<std::string> lines = {last_.Comment(may_lack_some_ ? kSubmitting : "last")};
+    for (const std::string& id : jobs.ids) {
+      shapes_[id] = known.try_emplace(id, last_).first->second;
+      lines.push_back(shapes_[id].Comment("shape " + id));
+    }
     (void)WriteRecordLines(file_, lines);
   }
 
-  // Sets the shapes of the listed jobs, and forgets all other jobs.
+  // Sets the shapes of the listed jobs.
   void Apply(ScriptAnswer& queue) {
-    std::map<std::string, JobShape> known = std::exchange(shapes_, {});
-    known.merge(queue.shapes);
-    for (Job& job : queue.jobs)
-      shapes_[job.id] = job.shape = known.contains(job.id) ? known[job.id] : last_;
-    Add(last_, {});
+    shapes_.merge(queue.shapes);
+    for (Job& job : queue.jobs) job.shape = shapes_.try_emplace(job.id, last_).first->second;
   }
 
-  std::vector<std::string> Ids() const {
-    std::vector<std::string> ids;
-    ids.reserve(shapes_.size());
-    for (const auto& [id, shape] : shapes_) ids.push_back(id);
-    return ids;
+  PossibleJobs Possible() const {
+    PossibleJobs jobs{{}, may_lack_some_};
+    for (const auto& [id, shape] : shapes_) jobs.ids.push_back(id);
+    return jobs;
+  }
+  // A scheduler may have given the ids of an old record to other jobs.
+  PossibleJobs Recent() const {
+    std::error_code error;
+    const auto written = std::filesystem::last_write_time(file_, error);
+    const bool is_old = error || written + std::chrono::days(1) < std::chrono::file_clock::now();
+    return is_old ? PossibleJobs() : Possible();
   }
 
  private:
+  static constexpr char kSubmitting[] = "submitting";
+
   const std::string file_;
   JobShape last_;
+  bool may_lack_some_;
   std::map<std::string, JobShape> shapes_;
 };
 

@@ -187,6 +187,28 @@ std::string Describe(const Request& request, bool is_remote) {
   return Printable(text, kDescriptionBytesMax);
 }
 
+std::string DescribeDropped(const JobPlan& before, const JobPlan& now) {
+  ClusterSettings dropped;
+  if (now.slots == 0) dropped.slots = before.slots;
+  dropped.worker = before.worker.KeptBeside(now.worker);
+  std::vector<std::string> words = WordsOf(dropped);
+  if (now.workers_max == kWorkersMaxDefault && before.workers_max != now.workers_max) {
+    words.insert(words.end(), {"--max-workers", absl::StrCat(before.workers_max)});
+  }
+  if (now.idle_time == kIdleTimeDefault && before.idle_time != now.idle_time) {
+    words.insert(words.end(), {"--idle-timeout", FormatDuration(before.idle_time)});
+  }
+  if (now.job_time == Duration{0} && before.job_time != now.job_time) {
+    words.insert(words.end(), {"--time", FormatDuration(before.job_time)});
+  }
+  if (now.shared != before.shared) words.insert(words.end(), {"--shared", before.shared});
+  if (now.options.empty() && !before.options.empty()) {
+    words.emplace_back("--");
+    words.insert(words.end(), before.options.begin(), before.options.end());
+  }
+  return Printable(ShellQuote(words), kDescriptionBytesMax);
+}
+
 void Apply(const ClusterSettings& settings, Plan& plan) {
   plan.workers = settings.workers.value_or(0);
   plan.slots = settings.slots;

@@ -76,6 +76,8 @@ Request Combined(const Request& kept, const Request& typed);
 // Returns the request in the words of a command line, without defaults. Long lists are cut.
 // `is_remote`: whether the cluster has hosts or jobs, so that its default is no worker here.
 std::string Describe(const Request& request, bool is_remote);
+// Returns the options of the earlier plan that the new one lacks.
+std::string DescribeDropped(const JobPlan& before, const JobPlan& now);
 
 // Fills in the parts of `plan` that the settings decide.
 void Apply(const ClusterSettings& settings, Plan& plan);
