@@ -22,12 +22,14 @@ void PrintRow(const std::string& what, double figure, const char* unit) {
 }
 
 // Returns the worst ratio of nodes that fail, hang or die, at sites of 10 and of 100 nodes.
-double SlowdownByBadNodes(Duration queue_wait) {
+double SlowdownByBadNodes(Duration queue_wait, bool heeds_avoid) {
   double worst = 0;
   for (const uint32_t nodes : {10, 100}) {
     const Duration good = Simulate(OneNodeInTen(NodeKind::kGood, nodes, queue_wait)).done;
     for (const NodeKind kind : {NodeKind::kFails, NodeKind::kHangs, NodeKind::kDead}) {
-      worst = std::max(worst, Ratio(Simulate(OneNodeInTen(kind, nodes, queue_wait)).done, good));
+      Plan plan = OneNodeInTen(kind, nodes, queue_wait);
+      plan.heeds_avoid = heeds_avoid;
+      worst = std::max(worst, Ratio(Simulate(plan).done, good));
     }
   }
   return worst;
@@ -51,7 +53,9 @@ void PrintTable() {
   for (const auto& [name, wait] : waits) {
     PrintRow(
         absl::StrCat("one node in ten is bad, ", name, " in the queue: a batch of ten hours takes"),
-        SlowdownByBadNodes(wait), "times as long");
+        SlowdownByBadNodes(wait, true), "times as long");
+    PrintRow("the same, with a script that cannot avoid nodes", SlowdownByBadNodes(wait, false),
+             "times as long");
   }
   for (const auto& [name, wait] : waits) {
     PrintRow(absl::StrCat("every job fails, ", name, " in the queue"),

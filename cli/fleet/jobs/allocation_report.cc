@@ -118,6 +118,10 @@ void Allocation::ReportShape(Instant now, const JobShape& shape, const std::stri
     }
   } else if (!growth.is_proven() && request.counts.needed > 1 && options_.workers_max > 1) {
     report.summary.push_back(label + "further jobs follow when the first one has a worker");
+  } else if (why_enough_.empty() && request.has_workers && request.counts.needed > 0 &&
+             request.counts.needed <= request.counts.coming &&
+             request.demand->startable > request.counts.coming * request.judge.places()) {
+    report.summary.push_back(label + "these jobs need about a minute for the waiting tasks");
   }
   if (std::vector<std::string> nodes = request.judge.bad_nodes().ToAvoid(now); !nodes.empty()) {
     if (nodes.size() > kAvoidedNodesShownMax) {

@@ -45,6 +45,7 @@ uint64_t Growth::Spares() const {
 
 void Growth::OnPassed(Instant now) {
   failures_ = {};
+  refusal_.pause_end = std::min(refusal_.pause_end, now + kMinute);
   if (!std::exchange(is_proven_, true)) failures_.pause_end = now + kFirstResults;
 }
 

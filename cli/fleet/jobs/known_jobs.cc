@@ -131,9 +131,7 @@ void KnownJobs::SeeListed(const Job& job, KnownJob& known) {
 void KnownJobs::SeeUnlisted(Instant now, KnownJob& known) {
   Job& job = known.job;
   if (job.phase == JobPhase::kEnded) return;
-  if (!known.is_listed && now < known.submitted + kind_.ListLag() && !read_log_(job.id).exists) {
-    return ListSoon();
-  }
+  if (!known.is_listed && now < known.submitted + kind_.ListLag()) return ListSoon();
   job = {job.id, JobPhase::kEnded, job.node,
          job.phase == JobPhase::kWaiting ? kCancelledReason : "", job.shape};
 }

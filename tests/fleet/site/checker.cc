@@ -24,6 +24,7 @@ void Checker::Check(Instant now, Duration passed) {
   now_ = now;
   Require(site_.jobs().size() - site_.Count(Stage::kEnding) <= plan_.workers_max,
           "the fleet has more jobs than --max-workers");
+  if (site_.IsListDown()) watched_since_ = now;
   SeeWorkers(passed);
   for (auto& [shape, history] : shapes_) {
     const bool starves = !site_.IsListDown() && WouldRunUsefulJob(shape, history.has_worker);
@@ -49,14 +50,15 @@ void Checker::SeeWorkers(Duration passed) {
   }
 }
 
-// Only the site knows that a job hangs, so such a job counts as coming for some minutes. A job
-// without a worker keeps no place, because the fleet can cancel it.
+// Only the site knows that a job hangs, so such a job counts as coming for some minutes of lists. A
+// job without a worker keeps no place, because the fleet can cancel it.
 bool Checker::WouldRunUsefulJob(const fleet::JobShape& shape, bool has_worker) const {
   uint64_t taken = 0;
   uint64_t coming = 0;
   uint64_t working = 0;
   for (const auto& [id, job] : site_.jobs()) {
-    const bool is_recent = now_ - job.started < kHangSeenWithin + 2 * plan_.setup;
+    const bool is_recent =
+        now_ - std::max(job.started, watched_since_) < kHangSeenWithin + 2 * plan_.setup;
     if (job.stage != Stage::kDeserted && (job.stage != Stage::kEnding || is_recent)) ++taken;
     if (job.stage == Stage::kWorking && job.shape.gpus >= shape.gpus) ++working;
     const bool is_coming = job.stage == Stage::kQueued || job.stage == Stage::kStarting ||
@@ -72,7 +74,8 @@ bool Checker::WouldRunUsefulJob(const fleet::JobShape& shape, bool has_worker) c
   for (const Cluster::Batch& batch : cluster_.batches()) {
     if (batch.plan.shape != shape || !cluster_.HasArrived(batch)) continue;
     tasks += batch.waiting.size();
-    for (const Duration length : batch.waiting) work += length;
+    // Nothing shows that a task is longer than all those before it.
+    for (const Duration length : batch.waiting) work += std::min(length, batch.longest);
   }
   const uint64_t slots = shape.IsPlain() ? plan_.slots : 1;
   return tasks > coming * slots &&
@@ -100,11 +103,15 @@ void Checker::OnSubmission(const fleet::JobShape& shape, uint64_t jobs) {
   if (!admits_none && (!fails_all || jobs == 0)) return;
   history.fruitless += std::max<uint64_t>(jobs, 1);
   const uint64_t days = 1 + (now_ - *history.trying_since) / (24 * kHour);
-  const uint64_t processes = now_ - kStart >= plan_.allocator_dies ? 2 : 1;
-  Require(history.fruitless <=
-              processes * (days * kFruitlessPerDayMax + (joined_.empty() ? 0 : plan_.workers_max)) +
-                  history.with_worker / kFruitlessWithWorkerEvery,
+  Require(history.fruitless <= allocators_ * (days * kFruitlessPerDayMax +
+                                              (joined_.empty() ? 0 : plan_.workers_max)) +
+                                   history.with_worker / kFruitlessWithWorkerEvery,
           "the fleet floods the scheduler");
+}
+
+void Checker::OnNewAllocator() {
+  ++allocators_;
+  watched_since_ = now_;
 }
 
 bool Checker::NeedsReason() const {
@@ -115,7 +122,7 @@ bool Checker::NeedsReason() const {
 void Checker::CheckReason(const fleet::JobReport& report) {
   const auto is_reason = [](const std::string& line) {
     return line.starts_with("  fix: ") || line.starts_with("--max-workers") ||
-           line.starts_with("the workers need less");
+           line.ends_with("a minute for the waiting tasks");
   };
   Require(std::ranges::any_of(report.summary, is_reason),
           "the report gives no reason for the size");

@@ -28,6 +28,7 @@ class Checker {
   void CheckReason(const fleet::JobReport& report);
   // `jobs`: 0 for a refusal.
   void OnSubmission(const fleet::JobShape& shape, uint64_t jobs);
+  void OnNewAllocator();
   void CheckAfterDown();
 
   // Returns the first broken rule, or nothing.
@@ -53,6 +54,8 @@ class Checker {
   const Site& site_;
   const Cluster& cluster_;
   Instant now_ = kStart;
+  Instant watched_since_ = kStart;  // by one allocator, with lists that work
+  uint64_t allocators_ = 0;
   std::map<fleet::JobShape, ShapeHistory> shapes_;
   std::set<std::string> joined_;  // jobs
   std::string violation_;

@@ -86,6 +86,7 @@ bool Cluster::Work(Worker& worker) {
     const Duration length = next->waiting.front();
     next->waiting.pop_front();
     ++next->running;
+    next->longest = std::max(next->longest, length);
     worker.tasks.push_back({static_cast<size_t>(next - batches_.data()), length, now_ + length});
   }
   worker.member.set_running(worker.tasks.size());

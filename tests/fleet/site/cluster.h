@@ -24,7 +24,8 @@ class Cluster {
     uint64_t running = 0;
     uint64_t ok = 0;
     uint64_t failed = 0;
-    Duration mean{0};  // of the tasks that have ended; the newest count most
+    Duration longest{0};  // of the tasks that have started
+    Duration mean{0};     // of the tasks that have ended; the newest count most
   };
 
   Cluster(const Plan& plan, Site& site);

@@ -56,6 +56,7 @@ class Simulation {
         plan_.workers_max, plan_.job_time, "login:21000", read_log, {}, plan_.kind});
     if (allocation_ != nullptr) next->Resume(now_, allocation_->Possible());
     allocation_ = std::move(next);
+    checker_.OnNewAllocator();
     Trace("the allocator starts");
   }
 
