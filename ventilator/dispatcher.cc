@@ -375,6 +375,7 @@ void Dispatcher::Tick(Instant now, Outbox& outbox) {
     stored_.Tick(now, outbox);
     visitors_.Tick(now, outbox);
     WakeResting(now);
+    mill_.EndWaitsForLargerJobs(now);
     if (now >= leave_at_) done_ = true;
   }
   Settle(now, outbox);
@@ -414,7 +415,7 @@ Instant Dispatcher::NextDeadline() const {
   if (!intake_.recovered() || done_) return kNever;
   return std::min({mill_.member.NextDeadline(), facts_.NextDeadline(), lanes_.NextDeadline(),
                    intake_.NextDeadline(), mill_.lacks_bytes ? kNever : feeder_.NextDeadline(),
-                   visitors_.NextDeadline(), rest_until_, leave_at_});
+                   visitors_.NextDeadline(), mill_.larger_job_due, rest_until_, leave_at_});
 }
 
 void Dispatcher::CheckInvariants() const {

@@ -74,6 +74,17 @@ void Mill::Close(Batch& batch, const pb::BatchClosed& end) {
   batch.Close(end);
 }
 
+void Mill::EndWaitsForLargerJobs(Instant now) {  // R218
+  if (now < larger_job_due) return;
+  larger_job_due = kNever;
+  feed_all = true;
+  for (const auto& [id, batch] : active) {
+    EndedJobs& jobs = batch->troubles.ended_jobs();
+    while (const auto task = jobs.TakeDue(now)) batch->waiting.Resize(*task);
+    larger_job_due = std::min(larger_job_due, jobs.due());
+  }
+}
+
 bool Mill::IsLeaving(uint32_t worker) const {
   if (IsShuttingDown()) return true;
   for (const pb::WorkerWish& wish : member.state().workers()) {

@@ -52,6 +52,7 @@ struct Mill {
   bool has_halts = false;                  // some batch may have a condition of --halt. R156
   RangeSet stopped;                        // the batches that are paused or halted. R155
   std::vector<pb::ManifestRecord> blames;  // to be written. R54
+  Instant larger_job_due = kNever;         // No wait for a larger job ends before this. R218
   // Tasks that are still to be done may be without their bytes: nothing is handed out. Refill
   bool lacks_bytes = true;
 
@@ -61,6 +62,7 @@ struct Mill {
   void Activate(Batch& batch);
   void Quieten(Batch& batch);
   void Close(Batch& batch, const pb::BatchClosed& end);
+  void EndWaitsForLargerJobs(Instant now);
   Batch* Find(uint32_t batch) {
     const auto found = batches.find(batch);
     return found == batches.end() ? nullptr : found->second.get();

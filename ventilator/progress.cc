@@ -181,6 +181,9 @@ void AddSharing(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   progress.set_places(mill.ready_hosts.PlacesUntil(batch.needs, now + wanted));
   progress.set_time_wanted_us(static_cast<uint64_t>(wanted.count()));
   progress.set_memory_wanted_bytes(batch.MemoryWanted());
+  const auto [ended_jobs, task] = batch.troubles.ended_jobs().Most();  // R219
+  progress.set_ended_jobs(ended_jobs);
+  progress.set_ended_jobs_task(task);
   if (shares == nullptr || progress.startable() == 0) return;
   progress.set_scarce(shares->scarce.empty() ? UsedUpItems(now, mill, lanes, batch)
                                              : shares->scarce);

@@ -299,6 +299,7 @@ void Lane::SayHello(Instant now, Outbox& outbox) {  // R20
   hello.set_spool_bytes(context_.options.spool_bytes);
   *hello.mutable_offer() = context_.options.resources.ToOffer();  // R164
   hello.set_time_left_us(TimeLeftUs(now, context_.options.stopped_at));
+  hello.set_is_job(context_.options.is_job);
   outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
 }
 

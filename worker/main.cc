@@ -220,6 +220,7 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
   options.handlers = flags.executor.handlers;
   options.resources = flags.resources;
   options.stopped_at = EndOfTasks(flags);
+  options.is_job = IsInJob(OwnEnvironment());
   options.spool_bytes = flags.spool_bytes;
   options.departure = flags.departure;
   options.departure.lifetime = LifetimeOf(flags);

@@ -26,6 +26,7 @@ struct SessionOptions {
   pb::FilePort file_port;            // R212
   Resources resources;               // R164
   Instant stopped_at = kNever;       // The worker's tasks are killed at this time. R168
+  bool is_job = false;               // The worker runs in a job of a scheduler. R218
   uint64_t spool_bytes = 128 << 20;  // above it no room is granted, and no chunk is begun
   uint32_t chunks_max = 4096;        // held at a time; what comes above is refused
 

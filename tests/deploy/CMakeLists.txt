@@ -28,7 +28,8 @@ set_tests_properties(slurm_test PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 400 LABEL
 
 # A site's scheduler script.
 add_test(NAME scheduler_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scheduler_test.sh ${PROJECT_BINARY_DIR})
-set_tests_properties(scheduler_test PROPERTIES TIMEOUT 300 LABELS cluster)
+add_test(NAME ended_jobs_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ended_jobs_test.sh ${PROJECT_BINARY_DIR})
+set_tests_properties(scheduler_test ended_jobs_test PROPERTIES TIMEOUT 300 LABELS cluster)
 
 # The systemd units: as systemd reads them, and a cluster that runs from them.
 add_test(NAME units_verify COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/units_verify.sh ${PROJECT_BINARY_DIR})

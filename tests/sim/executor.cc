@@ -223,7 +223,9 @@ void Executor::End(uint32_t slot_number) {
   const BatchPlan& plan = PlanOf(*slot.work.spec);
   const TaskToRun& task = slot.work.tasks[slot.next];
   const bool started = plan.CanStartOn(seams_.machine);
-  if (started && plan.FateOf(task.task) == Fate::kPoison) return seams_.poison();
+  if (started && plan.FateOf(task.task) == Fate::kPoison) return seams_.poison(false);
+  if (plan.greed_kills_job && plan.MemoryUsed(task.task) > slot.work.grant->memory_bytes)
+    return seams_.poison(true);
   checker_.OnRuns(incarnation_, slot.work.batch, -1);
   copies_.OnEnd({incarnation_, slot_number});
   grants_.OnEnd({incarnation_, slot_number});

@@ -22,10 +22,10 @@ namespace fanmill::sim {
 class Executor {
  public:
   struct Seams {
-    uint32_t machine;                    // that it runs on
-    std::function<void(Message)> reply;  // to the session
-    std::function<Instant()> local_now;  // the process's own clock
-    std::function<void()> poison;        // the worker dies of what runs
+    uint32_t machine;                            // that it runs on
+    std::function<void(Message)> reply;          // to the session
+    std::function<Instant()> local_now;          // the process's own clock
+    std::function<void(bool kills_job)> poison;  // the worker dies of what runs
   };
   Executor(Scheduler& scheduler, Random& random, const ClusterPlan& plan, Checker& checker,
            CopyChecker& copies, GrantChecker& grants, FileChecker& files, uint64_t incarnation,

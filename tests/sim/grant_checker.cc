@@ -22,12 +22,11 @@ const char* CheckTags(uint32_t index, const WorkerPlan& worker, const v1::Needs&
   return std::ranges::any_of(needs.not_on(), has) ? "its worker has a tag of --not-on" : nullptr;
 }
 
-const char* CheckGrant(const BatchPlan& batch, uint64_t task, const Grant* grant) {
+const char* CheckGrant(const BatchPlan& batch, uint64_t memory_max, const Grant* grant) {
   const v1::Needs& needs = batch.needs;
   if (!NeedsGrant(needs)) return grant == nullptr ? nullptr : "it has a grant without needs";
   if (grant == nullptr) return "it has no grant";
   if (std::max(1u, grant->cpus) != CpusOf(needs)) return "it has the wrong number of CPUs";
-  const uint64_t memory_max = batch.IsGreedy(task) ? batch.MemoryMax() : needs.memory_bytes();
   if (grant->memory_bytes < needs.memory_bytes() || grant->memory_bytes > memory_max) {
     return "it has the wrong amount of memory";
   }
@@ -47,7 +46,8 @@ void GrantChecker::OnWorker(uint64_t incarnation, uint32_t index) {
 }
 
 void GrantChecker::OnGone(uint64_t incarnation) {
-  workers_.erase(incarnation);
+  const auto gone = workers_.extract(incarnation);
+  if (!gone.empty() && plan_.workers[gone.mapped().index].has_job_id) ++ended_jobs_;
   std::erase_if(running_, [&](const auto& entry) { return entry.first.first == incarnation; });
 }
 
@@ -58,8 +58,9 @@ void GrantChecker::OnStart(Place place, const BatchPlan& batch, uint64_t task,
   if (grant != nullptr && !grant->items.empty()) coverage_.Count("seen.task_with_items");
   for (const char* broken :
        {CheckTags(worker.index, plan_.workers[worker.index], batch.needs),
-        CheckGrant(batch, task, grant.get()), CheckRoom(place.first), CheckLimit(batch),
-        CheckTime(worker, batch, task), CheckRetry(worker, batch, task, grant.get())}) {
+        CheckGrant(batch, MemoryMaxOf(batch, task), grant.get()), CheckRoom(place.first),
+        CheckLimit(batch), CheckTime(worker, batch, task),
+        CheckRetry(worker, batch, task, grant.get())}) {
     if (broken == nullptr) continue;
     checker_.Fail("plan " + std::to_string(batch.index) + ": task " + std::to_string(task) +
                   " started, but " + broken);
@@ -142,6 +143,14 @@ const char* GrantChecker::CheckTime(const Worker& worker, const BatchPlan& batch
   coverage_.Count("seen.task_in_job");
   const bool fits = scheduler_.now() + batch.Run(task) <= worker.job_ends + kJobEndSlack;
   return fits || WasAnyCutOff() ? nullptr : "it cannot end before its worker's job does";
+}
+
+// Each ended job may double the memory once. A job that was cut off seems to have ended. R218
+uint64_t GrantChecker::MemoryMaxOf(const BatchPlan& batch, uint64_t task) const {
+  const uint64_t doubled = batch.needs.memory_bytes() << std::min(ended_jobs_, 16u);
+  if (doubled >= batch.MemoryMax() || batch.IsGreedy(task)) return batch.MemoryMax();
+  const bool has_jobs = std::ranges::any_of(plan_.workers, &WorkerPlan::has_job_id);
+  return has_jobs && WasAnyCutOff() ? batch.MemoryMax() : doubled;
 }
 
 // The result of a dead worker may become durable while its task runs again. That copy then runs to

@@ -52,6 +52,7 @@ class GrantChecker {
   const char* CheckTime(const Worker& worker, const BatchPlan& batch, uint64_t task);
   const char* CheckRetry(const Worker& worker, const BatchPlan& batch, uint64_t task,
                          const Grant* grant);
+  uint64_t MemoryMaxOf(const BatchPlan& batch, uint64_t task) const;
   bool MayHaveEnded(Task task) const;
   bool MayHaveForgotten() const;
   bool WasAnyCutOff() const;
@@ -64,6 +65,7 @@ class GrantChecker {
   std::set<uint32_t> has_started_;      // indexes of workers
   std::map<Place, Running> running_;
   std::multimap<Task, uint64_t> ended_on_;  // incarnations
+  uint32_t ended_jobs_ = 0;
 };
 
 }  // namespace fanmill::sim

@@ -77,8 +77,9 @@ struct BatchPlan {
   uint32_t max_running = 0;
   uint32_t limit_of = 0;  // Batches with the same one have the same max_running.
   v1::Needs needs;
-  uint32_t greedy_percent = 0;  // of its tasks use more memory than they get at first
-  RangeSet numbers;             // of its tasks, as in a retry; empty: from 1 on
+  uint32_t greedy_percent = 0;   // of its tasks use more memory than they get at first
+  bool greed_kills_job = false;  // Such a task kills its worker and the guardians. R218
+  RangeSet numbers;              // of its tasks, as in a retry; empty: from 1 on
   // These three name earlier plans by their index.
   std::vector<uint32_t> after;
   std::vector<uint32_t> after_any;
@@ -117,7 +118,8 @@ struct WorkerPlan {
   std::optional<Duration> leaves;  // a person asks it to stop then; a new one comes later
   bool impatient = false;          // ... and asks once more soon after
   std::optional<worker::DepartureOptions> limits;  // of its first process; a new one follows
-  bool is_job = false;  // The ventilator learns when the lifetime of `limits` ends.
+  bool is_job = false;      // The ventilator learns when the lifetime of `limits` ends.
+  bool has_job_id = false;  // It sets LeaseHello.is_job. R218
   Resources resources;
 
   Duration TimeLeft() const {

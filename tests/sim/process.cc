@@ -139,12 +139,12 @@ void Process::Start() {
             world_.plan.workers[setup_.worker].machine,
             [this, executor](Message reply) { Local(Micros(5), executor, std::move(reply)); },
             [this] { return LocalNow(); },
-            [this] {
+            [this](bool kills_job) {
               // Later, since the executor that says so dies of it.
-              world_.scheduler.In(Micros(1), [this, life = life_] {
+              world_.scheduler.In(Micros(1), [this, kills_job, life = life_] {
                 if (life != life_) return;
                 world_.coverage.Count("fault.poison");
-                Crash("poison");
+                Crash(kills_job ? "job killed" : "poison");
               });
             }});
   }
@@ -236,8 +236,8 @@ void Process::Crash(const std::string& why) {
     disk_ = {};
   }
   if (setup_.role == pb::CONTROLLER) WatchBook(durable, disk_.durable());
-  const bool silent =
-      why != "poison" && world_.faults.silent_deaths && world_.random.Uniform(2) == 0;
+  const bool silent = why == "job killed" || (why != "poison" && world_.faults.silent_deaths &&
+                                              world_.random.Uniform(2) == 0);
   if (setup_.role == pb::WORKER && !silent) {
     SendDeathReport(std::move(started));
     SendLastHeartbeat();

@@ -143,6 +143,7 @@ Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults
     options.host = HostNameOf(worker.machine);
     options.resources = worker.resources;
     options.slots = worker.slots;
+    options.is_job = worker.has_job_id;
     options.handlers = {"noop", "sleep"};
     if (!worker.only_noop) options.handlers.push_back("exec");
     if (has_tool) options.handlers.push_back("model");

@@ -115,6 +115,8 @@ ClusterPlan DrawPipeline(Random& random) {
 
 void DrawSharing(ClusterPlan& plan, Random& random) {
   for (WorkerPlan& worker : plan.workers) DrawOffer(&worker == &plan.workers[0], worker, random);
+  for (WorkerPlan& worker : plan.workers)
+    worker.has_job_id = worker.is_job && plan.batches[0].seed % 2 == 0;
   for (uint64_t more = plan.forgetful ? 0 : random.Uniform(4); more > 0; --more) {
     BatchPlan batch = BatchPlan::Draw(static_cast<uint32_t>(plan.batches.size()), random);
     batch.large_percent = 0;  // The limits of the plan may have no room for them.

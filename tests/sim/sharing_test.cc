@@ -90,6 +90,18 @@ TEST(SharedCluster, TriesTheSizeOfTheLargestWorker) {  // R167
   EXPECT_GT(HoldsThroughCrashes(plan).Of("seen.ok_with_more_memory"), 0u);
 }
 
+TEST(SharedCluster, GivesMoreMemoryToTasksThatKillTheirJobs) {  // R218
+  ClusterPlan plan = SharedPlan(1, 100);
+  for (WorkerPlan& worker : plan.workers) worker.has_job_id = true;
+  plan.batches[0].needs.set_memory_bytes(200);
+  plan.batches[0].needs.set_memory_max_bytes(1000);
+  plan.batches[0].greedy_percent = 5;
+  plan.batches[0].greed_kills_job = true;
+  const Coverage met = HoldsThroughCrashes(plan);
+  EXPECT_GT(met.Of("seen.ok_with_more_memory"), 0u);
+  EXPECT_EQ(met.Of("seen.quarantine"), 0u);
+}
+
 TEST(SharedCluster, LendsReservedRoomThroughCrashes) {  // R198
   ClusterPlan plan = SharedPlan(4, 100);
   plan.workers.resize(1);

@@ -25,6 +25,7 @@ struct WorkerShape {
   std::string tag = {};
   Duration time_left{0};
   uint32_t licences = 0;
+  bool is_job = false;
 };
 
 struct BatchTerms {
@@ -86,6 +87,7 @@ inline void JoinWorker(Rig& rig, uint64_t worker, const WorkerShape& shape,
     hello.add_handlers("exec");
     hello.add_handlers("tool");
     hello.set_time_left_us(static_cast<uint64_t>(shape.time_left.count()));
+    hello.set_is_job(shape.is_job);
     pb::Offer& offer = *hello.mutable_offer();
     offer.set_memory_bytes(shape.memory_bytes);
     AddItemsOf(shape, offer);

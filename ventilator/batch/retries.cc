@@ -10,6 +10,9 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr int kLookedAtMax = 64;
+constexpr char kAdviceOnJobs[] =
+    "; its job may have run out of memory (--memory) or disk space; for the scheduler's reason: "
+    "fanmill status";
 
 std::string Times(uint64_t count) { return count == 1 ? "once" : std::to_string(count) + " times"; }
 
@@ -49,7 +52,7 @@ std::string Troubles::Trouble::Cause() const {
     text += std::string(text.empty() ? "its" : "; its") + " worker stopped responding " +
             Times(silent) + " while running it";
   }
-  return Printable(text, kNameBytesMax);
+  return text;
 }
 
 uint32_t Troubles::NextAttempt(uint64_t task) const {
@@ -110,6 +113,13 @@ void Troubles::Double(const pb::AttemptFailure& kill, uint64_t bytes, Trouble& t
   ++memory_retries_;
 }
 
+void Troubles::SuspectSize(Instant now, uint64_t task, uint64_t bytes) {
+  if (!ended_jobs_.SuspectSize(now, task, bytes) || bytes >= memory_max_bytes_) return;
+  ++memory_retries_;
+  Trouble& trouble = of_[task];
+  trouble.excused = std::max(trouble.excused, trouble.silent + 1);
+}
+
 bool Troubles::HasRaisedMemory(const pb::AttemptFailure& failure) const {
   const auto found = of_.find(failure.task());
   const std::pair attempt(failure.epoch(), failure.attempt());
@@ -122,13 +132,15 @@ uint64_t Troubles::MemoryOf(uint64_t task) const {
   const uint64_t wanted = std::max(memory_bytes_, found->second.wanted_bytes);
   const bool may_suffice =
       largest_bytes_ >= memory_bytes_ && largest_bytes_ > found->second.outgrown_bytes;
-  return may_suffice ? std::min(wanted, largest_bytes_) : wanted;
+  return std::max(may_suffice ? std::min(wanted, largest_bytes_) : wanted,
+                  ended_jobs_.MemoryOf(task, largest_bytes_));
 }
 
 std::vector<uint64_t> Troubles::Raised() const {
   std::vector<uint64_t> tasks;
   for (const auto& [task, trouble] : of_) {
-    if (trouble.wanted_bytes > memory_bytes_) tasks.push_back(task);
+    if (trouble.wanted_bytes > memory_bytes_ || ended_jobs_.CountOf(task) > 0)
+      tasks.push_back(task);
   }
   return tasks;
 }
@@ -181,7 +193,8 @@ std::optional<pb::AttemptFailure> Troubles::Verdict(uint32_t batch, uint64_t tas
     lost.set_epoch(epoch_);
     lost.set_attempt(std::max(trouble.used, 1u));  // none, when all was before a restart
     lost.set_status(pb::LOST);
-    lost.set_cause(trouble.Cause());
+    const char* const advice = ended_jobs_.CountOf(task) > 0 ? kAdviceOnJobs : "";
+    lost.set_cause(Printable(trouble.Cause() + advice, kNameBytesMax));
     return lost;
   }
   if (has_failed) return trouble.last;

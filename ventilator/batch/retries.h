@@ -12,6 +12,7 @@
 
 #include "lib/core/local.h"
 #include "lib/core/retry_on.h"
+#include "ventilator/batch/ended_jobs.h"
 #include "ventilator/batch/host_record.h"
 
 namespace fanmill::ventilator {
@@ -55,9 +56,16 @@ class Troubles {
   // Sets the memory of the largest suiting worker. Returns true if MemoryOf may have changed.
   bool SetLargestWorker(uint64_t bytes) { return std::exchange(largest_bytes_, bytes) != bytes; }
   uint64_t MemoryOf(uint64_t task) const;
-  std::vector<uint64_t> Raised() const;  // Returns the tasks that want more than the first size.
+  std::vector<uint64_t> Raised()
+      const;  // Returns the tasks that may want more than the first size.
   uint64_t memory_bytes() const { return memory_bytes_; }  // of a first attempt
   uint64_t memory_retries() const { return memory_retries_; }
+
+  // The job of an attempt with `bytes` may have lacked memory. Call it after ended_jobs().Count,
+  // and before LoseSilently. R218
+  void SuspectSize(Instant now, uint64_t task, uint64_t bytes);
+  EndedJobs& ended_jobs() { return ended_jobs_; }
+  const EndedJobs& ended_jobs() const { return ended_jobs_; }
 
   bool RunsAlone(uint64_t task) const;
   uint64_t Failures(uint64_t task) const;  // attempts that are known to have failed
@@ -67,7 +75,7 @@ class Troubles {
   // Returns the last failure of one of these tasks that has no retry left, or null.
   const pb::AttemptFailure* FindSpent(const RangeSet& tasks) const;
   void Forget(uint64_t task) {
-    if (!of_.empty()) of_.erase(task);
+    if (!of_.empty() && of_.erase(task) > 0) ended_jobs_.Forget(task);
   }
   bool empty() const { return of_.empty(); }
   // Returns those of the tasks that have no entry.
@@ -78,6 +86,7 @@ class Troubles {
     uint32_t used = 0;                // the highest attempt that is known
     std::vector<std::string> deaths;  // what its workers died of
     uint32_t silent = 0;
+    uint32_t excused = kSilentLossesMax;  // So many silent losses are no blames.
     bool hopeless = false;
     const char* given_up = nullptr;
     std::vector<std::pair<uint64_t, uint32_t>> failed;  // (epoch, attempt)
@@ -88,9 +97,7 @@ class Troubles {
     TriedHosts tried;
 
     // R54: whose worker fell silent too often ran alone: one more is its own.
-    uint64_t blames() const {
-      return deaths.size() + (silent > kSilentLossesMax ? silent - kSilentLossesMax : 0);
-    }
+    uint64_t blames() const { return deaths.size() + (silent > excused ? silent - excused : 0); }
     std::string Cause() const;
   };
   // Returns true if the task has failed, and gets no further retry. R107, R62
@@ -108,6 +115,7 @@ class Troubles {
   uint64_t largest_bytes_ = 0;
   uint64_t memory_retries_ = 0;
   std::map<uint64_t, Trouble> of_;
+  EndedJobs ended_jobs_{memory_max_bytes_};
 };
 
 }  // namespace fanmill::ventilator

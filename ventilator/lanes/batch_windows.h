@@ -4,6 +4,7 @@
 #ifndef FANMILL_VENTILATOR_LANES_BATCH_WINDOWS_H_
 #define FANMILL_VENTILATOR_LANES_BATCH_WINDOWS_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -52,6 +53,10 @@ class BatchWindows {
     return places;
   }
   // Returns null if the batch has no window.
+  // Returns the CPUs of one task. REQUIRES: the batch has a window.
+  uint64_t CpusOf(uint32_t batch) const {
+    return std::ranges::find(windows_, batch, &Window::batch)->cpus;
+  }
   Window* Find(uint32_t batch) {
     for (Window& window : windows_) {
       if (window.batch == batch) return &window;

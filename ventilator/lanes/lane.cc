@@ -27,6 +27,25 @@ bool Lane::Runs(uint64_t chunk, uint64_t index) const {
       running, [&](const Running& at) { return at.chunk == chunk && at.index == index; });
 }
 
+// A task can kill its job, including the guardians, before any report names it. R218
+std::set<std::pair<uint64_t, uint64_t>> Lane::PresumedRunning() const {
+  std::set<std::pair<uint64_t, uint64_t>> tasks;
+  uint64_t busy = 0;
+  for (const Running& task : running) {
+    tasks.emplace(task.chunk, task.index);
+    if (const Chunk* chunk = ChunkOf(task)) busy += windows.CpusOf(chunk->batch);
+  }
+  if (!is_job || draining) return tasks;
+  for (const auto& [id, chunk] : chunks) {
+    if (chunk.finished || chunk.doubted) continue;
+    const uint64_t width = windows.CpusOf(chunk.batch);
+    for (uint64_t index = 0; index < chunk.tasks.size() && busy + width <= slots; ++index) {
+      if (!chunk.gone.Contains(index) && tasks.emplace(id, index).second) busy += width;
+    }
+  }
+  return tasks;
+}
+
 const Chunk* Lane::ChunkOf(const Running& task) const {
   const auto found = chunks.find(task.chunk);
   if (found == chunks.end()) return nullptr;

@@ -6,7 +6,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "lib/core/instant.h"
@@ -69,6 +71,7 @@ struct Lane {
   uint32_t number = 0;
   std::string name, host;
   uint32_t slots = 0;
+  bool is_job = false;  // R218
   Offer offer;
   Instant ends = kNever;     // Its tasks are stopped then. R168
   uint64_t spool_bytes = 0;  // 0: the worker did not say
@@ -125,6 +128,8 @@ struct Lane {
   bool IsFed() const { return ready && !draining && !spool_full && unreachable == kNever; }
   bool IsIdle() const { return cpus < slots; }
   bool Runs(uint64_t chunk, uint64_t index) const;
+  // Returns the chunks and indexes of the tasks that count as running if the worker falls silent.
+  std::set<std::pair<uint64_t, uint64_t>> PresumedRunning() const;
   // Returns the chunk of a task of the last report, or null if the task is known to have left it.
   const Chunk* ChunkOf(const Running& task) const;
   // Returns the number of the batch's tasks that are not known to have started.

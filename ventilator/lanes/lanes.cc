@@ -223,7 +223,9 @@ void Lanes::LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Los
   Batch* batch = mill_.Find(chunk.batch);
   const uint64_t task = chunk.tasks[index];
   const uint32_t attempt = mill_.IsOwnChunk(chunk.id) ? chunk.attempt(index) : 0;
-  if (batch == nullptr || !batch->Lose(now, task, attempt, loss, lane.death)) return;
+  if (batch == nullptr) return;
+  if (lane.is_job) NoteEndOfJob(now, lane, chunk, task, loss);
+  if (!batch->Lose(now, task, attempt, loss, lane.death)) return;
   mill_.feed_all = true;
   if (batch->waiting.AwaitsEnds()) mill_.facts_news = true;
   if (loss == Loss::kBlamed) {
@@ -233,6 +235,24 @@ void Lanes::LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Los
     record.mutable_blamed()->set_death(lane.death);
   }
   NoteLoss(*batch, task, loss);
+}
+
+void Lanes::NoteEndOfJob(Instant now, const Lane& lane, const Chunk& chunk, uint64_t task,
+                         Loss loss) {
+  constexpr Duration kLimitMargin = Seconds(60);  // A job begins before its worker does.
+  const bool is_in_order = loss == Loss::kStopped && lane.draining;
+  if (!is_in_order && loss != Loss::kSilent && loss != Loss::kBlamed) return;
+  Batch& batch = *mill_.Find(chunk.batch);
+  if (!batch.life.live() || !batch.states.IsHeld(task) || mill_.IsLeaving(lane.number)) return;
+  mill_.Count("R219");
+  EndedJobs& jobs = batch.troubles.ended_jobs();
+  jobs.Count(task);
+  const bool seems_preempted = is_in_order && jobs.CountOf(task) == 1;
+  const bool is_at_time_limit = lane.heard + kLimitMargin >= lane.ends;
+  if (!batch.troubles.MayRaiseMemory() || seems_preempted || is_at_time_limit) return;
+  mill_.Count("R218");
+  batch.troubles.SuspectSize(now, task, chunk.memory_bytes);
+  mill_.larger_job_due = std::min(mill_.larger_job_due, jobs.due());
 }
 
 void Lanes::NoteLoss(const Batch& batch, uint64_t task, Loss loss) {

@@ -86,6 +86,7 @@ class Lanes {
     const auto found = index.find(key);
     return found == index.end() ? nullptr : found->second;
   }
+  void NoteEndOfJob(Instant now, const Lane& lane, const Chunk& chunk, uint64_t task, Loss loss);
   void NoteLoss(const Batch& batch, uint64_t task, Loss loss);
 
   Mill& mill_;

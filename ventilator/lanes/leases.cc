@@ -213,8 +213,9 @@ void Leases::EndLease(Instant now, Lane& lane, Outbox& outbox) {
   const std::string news = "no contact with worker " + Printable(lane.name, 64) + " on " +
                            Printable(lane.host, 64) + " for " +
                            std::to_string(silence / Seconds(1)) + " s; ";
-  const auto loss_of = [&lane](const Chunk& chunk, uint64_t index) {
-    return lane.Runs(chunk.id, index) ? Loss::kSilent : Loss::kLost;
+  const auto running = lane.PresumedRunning();
+  const auto loss_of = [&running](const Chunk& chunk, uint64_t index) {
+    return running.contains({chunk.id, index}) ? Loss::kSilent : Loss::kLost;
   };
   if (kept.empty() || HasSuccessor(lane)) {
     mill_.Count("R50");
@@ -286,11 +287,13 @@ void Leases::GiveGraceIfManyVanish(Instant now) {  // R52
 void Leases::Strip(Instant now, Lane& lane) {
   lane.stripped = true;
   mill_.Count("R51");
+  const auto running = lane.PresumedRunning();
   for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
     Chunk& chunk = it->second;
     const bool may_rerun = !mill_.Find(chunk.batch)->spec.no_rerun();  // R151
     for (uint64_t index = 0; may_rerun && index < chunk.tasks.size(); ++index) {
-      if (!lane.Runs(chunk.id, index)) lanes_.LoseIndex(now, lane, chunk, index, Loss::kLost);
+      if (!running.contains({chunk.id, index}))
+        lanes_.LoseIndex(now, lane, chunk, index, Loss::kLost);
     }
     it = lanes_.RemoveIfEmpty(lane, it);
   }

@@ -73,6 +73,7 @@ void Opening::Introduce(Instant now, PeerId from, const pb::LeaseHello& hello, L
   lane.name = hello.name();
   lane.host = hello.host();
   lane.slots = hello.slots();
+  lane.is_job = hello.is_job();
   lane.offer = OfferOf(hello);
   const Duration left = Micros(static_cast<int64_t>(hello.time_left_us()));
   lane.ends = left == Duration{0} ? kNever : now + left;  // R168
