@@ -121,6 +121,13 @@ bool CheckAcks(const Examined& examined, Findings& findings) {
   return false;
 }
 
+// Returns true if the cluster seems to be on this machine, but no program here has the lane's port.
+bool IsBehindPortForward(const Examined& examined) {
+  const absl::StatusOr<Address> lane = ParseEndpoint(examined.evidence.lane);
+  return lane.ok() && lane->tcp() && IsLocal(*lane) && IsLocal(examined.controller) &&
+         examined.knock(*lane).answer == Knock::Answer::kClosed;
+}
+
 void CheckVisit(const Examined& examined, Findings& findings) {
   const doctor::Evidence& evidence = examined.evidence;
   const pb::ClusterState& state = evidence.status.state();
@@ -131,6 +138,10 @@ void CheckVisit(const Examined& examined, Findings& findings) {
     findings.Skip("ring", "the ventilator has no free lane");
   } else if (evidence.visit == VisitStage::kNotGranted) {
     findings.Add("ring", WhyNoMessage(examined, pb::VENTILATOR, state.ventilator().lease()));
+  } else if (evidence.visit == VisitStage::kGranted && IsBehindPortForward(examined)) {
+    findings.Remark("ring", "the lane at " + EndpointText(evidence.lane) +
+                                " is not forwarded to this machine. Commands work here, but a "
+                                "worker would get no tasks");
   } else if (evidence.visit == VisitStage::kGranted) {
     findings.Add("ring",
                  {"lane_blocked",

@@ -39,10 +39,10 @@ class TwoMachines(DoctorTest):
         super().setUp()
         self.head = self.gateway = "10.98.2.1"
 
-    def block(self, ports, device="eth0"):
+    def block(self, ports, device="eth0", action="drop"):
         rules = (
             "table inet firewall { chain input { type filter hook input priority 0; "
-            f"iifname {device} tcp dport {ports} drop; }}; }}"
+            f"iifname {device} tcp dport {ports} {action}; }}; }}"
         )
         subprocess.run([*self.machine_of("controller"), "nft", rules], check=True)
 
@@ -107,6 +107,16 @@ class Firewalls(TwoMachines):
         self.block("21100-21999")
         self.start_with_a_joining_worker()
         self.assertEqual(len(self.finds("lane_blocked", says="--lane-ports").splitlines()), 2)
+
+    def test_a_port_forward_without_the_lanes_is_a_note(self):
+        self.head = self.gateway = "127.0.0.1"
+        self.client = "head"
+        self.machine_of = lambda name: ["ip", "netns", "exec", self.namespace("head")]
+        self.start_cluster()
+        self.block("21100-21999 tcp flags == syn", "lo", "reject with tcp reset")
+        done = self.run_doctor()
+        self.assertIn("is not forwarded to this machine", done.stdout)
+        self.assertEqual(done.returncode, 0, done.stdout)
 
     def test_results(self):
         self.block(PORT + 2)
