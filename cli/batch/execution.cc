@@ -95,6 +95,7 @@ class Execution {
 
   // Returns true if the host has lacked the command's directory or program.
   bool lacked_files() const { return result_.has_value() && LacksFiles(spec_, *result_); }
+  bool was_in_pod() const { return result_.has_value() && PodLacksDirectory(*result_); }
   const pb::Spec& spec() const { return spec_; }
 
  private:
@@ -273,7 +274,8 @@ int RunExec(const CommandLine& line, pb::Spec spec, const std::string& payload, 
   // The process ends next, so it does not wait for the threads of its sockets.
   static auto* const execution = new Execution(line.cluster, std::move(spec));
   const int code = execution->Run(payload, options, std::move(files));
-  if (execution->lacked_files()) SayHowToCopy(OptionsForExecFiles(line.command, execution->spec()));
+  if (execution->lacked_files())
+    SayHowToCopy(OptionsForExecFiles(line.command, execution->spec()), execution->was_in_pod());
   return code;
 }
 

@@ -212,8 +212,8 @@ bool LacksFiles(const pb::Spec& spec, const client::Result& result) {
   return result.note == pb::LACKS_FILES && !spec.files().scratch();
 }
 
-void SayHowToCopy(const std::string& options) {
-  if (options == "--scratch")
+void SayHowToCopy(const std::string& options, bool is_in_pod) {
+  if (options == "--scratch" || (is_in_pod && options == "--return ."))
     return Say("to run the tasks in a folder that is deleted afterwards, add: --scratch");
   if (!options.empty())
     Say("to run the tasks in a private folder, and copy their files, add: " + options);
@@ -233,12 +233,15 @@ int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& task
       wanted.wait ? files.WriteTo(wanted.output.return_to, spec) : absl::OkStatus();
   if (!has_target.ok()) return Complain(has_target);
   std::string cure;
+  bool is_in_pod = false;
   std::optional<std::string> unsent;  // for the first failure
   Watch watch = WatchOfNewBatch(options);
   watch.files = &files;
   watch.on_result = [&](const client::Result& result) {
-    if (cure.empty() && LacksFiles(spec, result))
+    if (cure.empty() && LacksFiles(spec, result)) {
       cure = OptionsForFiles(spec, values.Of(result.task).value_or(""));
+      is_in_pod = PodLacksDirectory(result);
+    }
     if (!unsent.has_value() && !result.ok() && spec.files().scratch())
       unsent = OptionsForUnsentFiles(spec, values.Of(result.task).value_or(""), result.err);
   };
@@ -280,7 +283,7 @@ int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& task
     line.reset();
     if (files.has_set_aside()) (*output)->Finish().IgnoreError();
     const int code = files.ExitCode(ConcludeWait(batch, *follow));
-    SayHowToCopy(cure);
+    SayHowToCopy(cure, is_in_pod);
     if (!unsent.value_or("").empty())
       Say("the error names a file that was not sent, and a retry cannot add it. If the tasks read "
           "it, repeat your command and add: " +

@@ -49,7 +49,7 @@ void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spe
 // Returns true if the task has failed because its host lacks the directory or a file in it.
 bool LacksFiles(const pb::Spec& spec, const client::Result& result);
 // Prints the cure for such a failure.
-void SayHowToCopy(const std::string& options);
+void SayHowToCopy(const std::string& options, bool is_in_pod);
 
 // Prints the number of the batch, or with --wait its outputs. Returns the exit code.
 int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& tasks,

@@ -99,7 +99,8 @@ std::string OwnError(const client::Result& result) {
 // These are the words of the C library and of Java.
 bool LackedAccess(const client::Result& result) {
   static constexpr const char* kDenials[] = {"permission denied", "not permitted", "accessdenied"};
-  if (result.status == pb::NOT_STARTED) return result.note == pb::LACKS_FILES;
+  if (result.status == pb::NOT_STARTED)
+    return result.note == pb::LACKS_FILES && !PodLacksDirectory(result);
   const std::string text = absl::AsciiStrToLower(result.err + result.error_line);
   return std::ranges::any_of(kDenials,
                              [&text](const char* each) { return text.find(each) != text.npos; });
@@ -183,13 +184,18 @@ bool NamesMissingModule(const std::string& text) {
          text.find(": No module named ") != text.npos;
 }
 
+bool PodLacksDirectory(const client::Result& result) {
+  return (result.error_line + result.err).find("a pod lacks the directory") != std::string::npos;
+}
+
 std::string ContainerAdvice(const std::string& text, OptionName name_of) {
   const std::string lower = absl::AsciiStrToLower(text);
   const auto has = [&lower](const char* words) { return lower.find(words) != lower.npos; };
   if (has("no such file") || has("read-only file system") || has("nonexistent")) {
-    return "a container sees only the task's directory and the temporary folders of its host; name "
+    return "a container sees only the task's directory and the temporary folders of its host, also "
+           "through a link; name "
            "further folders with " +
-           name_of("--mount");
+           name_of("--mount") + ", or copy files with " + name_of("--send");
   }
   if (has(": not found") || has("command not found")) {
     return "the entry point of an image does not run; if it extends PATH, make it the command's "

@@ -23,6 +23,9 @@ inline constexpr size_t kFailuresShownMax = 10;
 // Returns true if the text has Python's error for a missing module.
 bool NamesMissingModule(const std::string& text);
 
+// Returns true if the worker has reported that it runs in a pod without the task's directory.
+bool PodLacksDirectory(const client::Result& result);
+
 // Returns the likely cure if a task in a container has failed with this error text, or "".
 std::string ContainerAdvice(const std::string& text, OptionName name_of = AsTyped);
 

@@ -53,7 +53,7 @@ check_exec() {
 
 # check_tasks IMAGE
 check_tasks() {
-  local run=(fanmill run -k --container "$1") odd=$'\'"$(id) `id` \\,\n\xc3\xa4\xff' folder='a b,c:d"e'
+  local run=(fanmill run -k --container "$1") odd=$'\'"$(id) `id` \\" \\\\$x \\,\n\xc3\xa4\xff' folder='a b,c:d"e'
   mkdir -p "$folder" && echo text >"$folder/in"
   check "$1: values and variables stay text" prints "$odd|$odd|image||1|/nowhere" env UNSENT=1 "${run[@]}" --env "A=$odd" \
     --env HOME=/nowhere --env PATH=/bin --shell 'printf %s {} "|$A|$OWN|$UNSENT|$FANMILL_TASK_ID|$HOME"' ::: "$odd"

@@ -18,6 +18,10 @@ check "retry keeps the mounts for another image" exits 1 . fanmill retry --wait 
 check "podman gets each mount once" prints dst=/etc grep -o dst=/etc arguments
 check "retry replaces the mounts" exits 1 . fanmill retry --wait --mount /usr last
 check "status prints them" prints 'mount:     /usr' grep -o 'mount:.*' <(fanmill status last)
+for words in 'exec --cwd /absent true' 'submit --wait --cwd /absent true ::: 1'; do
+  # shellcheck disable=SC2086
+  check "a pod lacks the directory of ${words%% *}" shows 'a pod lacks the directory.*use --scratch' fanmill $words
+done
 check "a mount needs an image" exits 2 'requires --container' fanmill submit --mount /etc true ::: 1
 for path in / absent /a:/b $'/a\nb'; do
   check "the mount ${path@Q} is refused" exits 2 "--mount '" fanmill submit --container pod --mount "$path" true ::: 1
@@ -34,6 +38,11 @@ check_tasks small:1
 check "the image is pulled once" prints small:1 cat pulls
 check "a missing image" exits '[1-9]+' 'container other: podman cannot pull' fanmill run --container other true ::: 1
 check "a missing runtime" exits '[1-9]+' 'neither podman nor' env PATH="$programs" fanmill run --container small:1 true ::: 1
+check "a short name" shows 'give its full name' fanmill run --container lab/other:1.2 true ::: 1
+check "a full name" shows 'check its name' fanmill run --container localhost:1/other true ::: 1
+check "a pod of another image" shows container=IMAGE env PATH="$programs" FANMILL_WORKER_IMAGE=pod fanmill run --container other true ::: 1
+mkdir broken && ln -s /bin/false broken/podman && ln -s /bin/false broken/apptainer
+check "Apptainer follows a broken podman" shows 'Apptainer cannot pull' env PATH="$PWD/broken:$PATH" fanmill run --container other true ::: 1
 check "a pod of that image needs no runtime" prints 1 env FANMILL_WORKER_IMAGE=other fanmill run --container other echo ::: 1
 
 for file in ./tools.def tools.tar text.sif; do

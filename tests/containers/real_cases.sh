@@ -48,6 +48,8 @@ for image in small:1 "$W/small.sif"; do
   check "$image: other writes fail" prints "$HOME" "${run[@]}" --shell 'for f in / {}; do touch $f/lost 2>&- && echo $f; done; echo ~' ::: /open
   check "$image: mounts" prints $'shared\nshared\nshared\nshared' "${run[@]}" --mount ref --mount "$odd" --mount ../single --mount . \
     --mount /tmp --shell 'cat ref/x ~/ref/x ~/single {} && touch ref/new' ::: "$odd/x"
+  check "$image: a link leads to advice" exits 1 'through a link.*--mount.*--send' "${run[@]}" cat ::: ref/x
+  check "$image: --send follows it" prints shared "${run[@]}" --send {} cat ::: ref/x
   check "$image: a write reaches the mount" rm ~/ref/new
   check "$image: each task has an empty home" prints $'cases\nref\ncases\nref' "${run[@]}" -j1 --mount ~/ref \
     --shell 'ls -A ~ && mkdir -p ~/.own/{} && chmod 500 ~/.own' ::: 1 2
@@ -92,6 +94,8 @@ for ms in $(seq 20 30 600); do fanmill run --timeout "${ms}ms" --grace 3s --cont
 check "a stop during the start leaves nothing" is_clean
 
 check "podman pulls" prints first fanmill run --container "oci-archive:$W/small.tar" cat ::: /edition
+check "Apptainer follows a broken podman" prints first env STORAGE_DRIVER=absent fanmill run --container "oci-archive:$W/small.tar" cat ::: /edition
+check "a short name" shows 'give its full name' fanmill run --container lab/absent cat ::: /edition
 check "a name without an image" shows 'podman cannot pull' fanmill run --container localhost/absent cat ::: /edition
 check "a missing folder" shows 'lacks the image' fanmill run --container /absent cat ::: /edition
 head -c 1000 "$W/small.sif" >bad.sif
@@ -138,5 +142,12 @@ for image in python:1 "$W/python"; do
 with fanmill.Executor(cluster=fanmill.connect(), container=sys.argv[1], mount="~/ref") as pool:
     print(list(pool.map(lambda path: open(path).read().strip(), ["/edition", sys.argv[2]])))' "$image" ~/ref/x
 done
+
+fanmill down --now &>/dev/null
+PATH=$1:/usr/sbin:/usr/bin:$W/singularity/bin
+start_cluster 1
+cp "$W/small.sif" singularity.sif
+check_tasks "$PWD/singularity.sif"
+check "SingularityCE sends no second SIGTERM" stops_with tidy --container "$W/python" python3 tidy.py
 check "no container is left" soon is_clean
 exit $failed

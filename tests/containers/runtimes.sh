@@ -1,5 +1,6 @@
 #!/bin/bash
 # runtimes.sh TOOLS COMMAND...: runs the command as an ordinary user of podman and Apptainer, which it downloads into TOOLS.
+# SingularityCE is in $W/singularity, outside PATH.
 # One busybox image is there in four forms: localhost/small:1, the folder $W/small, $W/small.sif and $W/small.tar.
 # The PATH of localhost/closed:1 leads into a folder that only root can enter.
 # The image localhost/python:1 and the folder $W/python also have this system's Python. No registry is reachable.
@@ -12,16 +13,18 @@ if [ ! -d "$1/podman" ]; then
   mapfile -t missing < <(apt-get install -s --no-install-recommends podman runc catatonit uidmap | awk '/^Inst [^ ]* \(/ { print $2 }')
   debs "$1/podman" busybox-static "${missing[@]}"
 fi
-if [ ! -x "$1/apptainer/bin/apptainer" ]; then
+for package in apptainer singularityce; do
+  [ ! -x "$1/${package%ce}/bin/${package%ce}" ] || continue
   require micromamba
-  micromamba create -qy -p "$1/apptainer" -c conda-forge apptainer
-fi
+  micromamba create -qy -p "$1/${package%ce}" -c conda-forge $package
+done
 isolate "$@"
 
 cp -a "$1"/podman/etc/* /etc && cp -a "$1"/podman/usr/* /usr # Only these folders are overlays.
 [ ! -d "$1/podman/bin" ] || cp "$1"/podman/bin/* /usr/bin
 # The user may have no access to TOOLS, so the test never has it.
-mkdir "$W/apptainer" && mount --bind "$1/apptainer" "$W/apptainer" && mount -t tmpfs none "$1"
+for name in apptainer singularity; do mkdir "$W/$name" && mount --bind "$1/$name" "$W/$name"; done
+mount -t tmpfs none "$1"
 # Both runtimes share /tmp, so a home there would hide a missing mount.
 mkdir /var/alice && mount --bind "$W/home" /var/alice && cd /var/alice || exit
 sed -i "s|$W/home|/var/alice|" /etc/passwd

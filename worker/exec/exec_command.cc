@@ -258,7 +258,13 @@ SpawnFailure CommandMaker::FindProgram(const std::string& name) {
       Resolve(is_contained ? software_->words[0] : name, search_path_, command_.cwd);
   if (resolved.failure.error != 0) {
     if (resolved.failure.error == ENOENT) resolved.failure.text += HowToFind(name);
-    if (resolved.failure.error == ENOTDIR && is_remote_) resolved.failure.text += ", or use --send";
+    if (resolved.failure.error != ENOTDIR || !is_remote_) return std::move(resolved.failure);
+    // The client recognises the first words (PodLacksDirectory).
+    resolved.failure.text = FindVariable(environment_, "FANMILL_WORKER_IMAGE").has_value()
+                                ? "a pod lacks the directory " + command_.cwd +
+                                      ", or access to it; use --scratch, --send or --return, or "
+                                      "choose another with --cwd"
+                                : resolved.failure.text + ", or use --send";
     return std::move(resolved.failure);
   }
   found_name_ = name;

@@ -65,7 +65,7 @@ std::vector<Kin> ContainersOf(pid_t task, const std::vector<pid_t>& monitors) {
 bool SignalPastApptainer(pid_t task, pid_t group, int signal) {
   if (!ProcessName(task).starts_with("starter")) return false;
   const std::vector<std::string> words = ArgumentsOf(task);
-  if (words.empty() || !words[0].starts_with("Apptainer runtime parent")) return false;
+  if (words.empty() || words[0].find(" runtime parent") == std::string::npos) return false;
   std::vector<HeldProcess> members;
   const auto add = [&](const Kin& kin) {
     if (kin.pid == task || getpgid(kin.pid) != group) return;

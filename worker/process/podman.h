@@ -27,8 +27,9 @@ std::vector<pid_t> AdoptedMonitors();
 // Returns the monitors that have the tag of `task`, each followed by its descendants.
 std::vector<Kin> ContainersOf(pid_t task, const std::vector<pid_t>& monitors);
 
-// Apptainer's first process forwards each signal, so a signal to its group would arrive twice. If
-// `task` is that process, this signals the other members. Returns false if it has signalled none.
+// The first process of Apptainer or SingularityCE forwards each signal, so a signal to its group
+// would arrive twice. If `task` is that process, this signals the other members. Returns false if
+// it has signalled none.
 bool SignalPastApptainer(pid_t task, pid_t group, int signal);
 
 }  // namespace fanmill

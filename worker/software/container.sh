@@ -9,6 +9,11 @@ shift 2
 
 has() { command -v "$1" >/dev/null; }
 refuse() { printf '%s\n' "$1" >&2 && exit 1; }
+lacks_runtime() {
+  [ -z "${FANMILL_WORKER_IMAGE:-}" ] ||
+    refuse "this worker runs in a pod of the image $FANMILL_WORKER_IMAGE; start the pods in your image with: fanmill up --scheduler kubernetes -- container=IMAGE ..."
+  refuse "neither $1 is in the worker's PATH; install one, or set FANMILL_CONTAINER_COMMAND"
+}
 apptainer=apptainer
 has apptainer || ! has singularity || apptainer=singularity
 newline='
@@ -45,11 +50,18 @@ prepare_podman() {
   # A kill during the start of a container leaves its record.
   podman container prune --force --filter label=fanmill --filter until=10m >/dev/null 2>&1
   podman image inspect --format '{{.Id}}' "$1" 2>/dev/null && return
-  locks=$(podman info --format '{{.Store.RunRoot}}') || exit 1
+  locks=$(podman info --format '{{.Store.RunRoot}}') || {
+    has $apptainer && exit 3
+    refuse "podman does not work on this host; repair it, or install apptainer"
+  }
+  case $1 in
+    *[.:]*/* | localhost/*) cure="check its name" ;;
+    *) cure="give its full name, which starts with the host of its registry" ;;
+  esac
   {
     flock 9
     podman image inspect --format '{{.Id}}' "$1" 2>/dev/null || podman pull --quiet "$1" 9>&- ||
-      refuse "podman cannot pull the image; check its name, or load it on this host"
+      refuse "podman cannot pull the image; $cure, or load it on this host"
   } 9>"$locks/fanmill-$(printf %s "$1" | cksum | tr ' ' -).lock"
 }
 
@@ -87,9 +99,16 @@ start_podman() {
 }
 
 run_apptainer() {
+  if [ $apptainer = apptainer ] || singularity exec --help 2>&1 | grep -q -e --no-eval; then
+    set -- --no-eval "$@"
+  else
+    # Before version 3.10, SingularityCE evaluates each variable, and loses escaped backslashes. It keeps octal codes.
+    coded=$(printf %s "$FANMILL_CONTAINER_SETUP" | sed 's/\\/\\0134/g; s/\$/\\0044/g; s/`/\\0140/g; s/"/\\0042/g; s/'\''/\\0047/g')
+    FANMILL_CONTAINER_SETUP="eval \"\\\$(printf %b '$coded')\""
+  fi
   export APPTAINERENV_FANMILL_CONTAINER_SETUP="$FANMILL_CONTAINER_SETUP"
   export SINGULARITYENV_FANMILL_CONTAINER_SETUP="$FANMILL_CONTAINER_SETUP"
-  exec $apptainer --silent exec --cleanenv --no-eval --no-mount home,cwd ${gpu:+"--$gpu"} --pwd "$PWD" "$@"
+  exec $apptainer --silent exec --cleanenv --no-mount home,cwd ${gpu:+"--$gpu"} --pwd "$PWD" "$@"
 }
 
 # Returns true if the path, or a folder above it, is a line of $mounted.
@@ -125,14 +144,13 @@ case $verb:$image in
     [ -e "$image" ] || refuse "this host lacks the image; copy it here, or use a .sif file, which travels with the batch"
     # Apptainer would run the commands of a definition file.
     [ -d "$image" ] || [ "$(head -c 41 "$image" | tail -c 9)" = SIF_MAGIC ] || refuse "this is not a SIF file; create one with apptainer build"
-    has $apptainer || refuse "neither apptainer nor singularity is in the worker's PATH; install one, or set FANMILL_CONTAINER_COMMAND"
+    has $apptainer || lacks_runtime "apptainer nor singularity"
     # Apptainer cannot mount a SIF file without access to /dev/fuse.
     [ -d "$image" ] || $apptainer --silent exec --no-mount home,cwd "$image" /bin/sh -c : >/dev/null 2>&1 || exit 3
     printf '%s\n' "$image" ;;
   prepare:library://* | prepare:oras://*) exit 3 ;;
   prepare:*)
-    has podman || has $apptainer ||
-      refuse "neither podman nor apptainer is in the worker's PATH; install one, or set FANMILL_CONTAINER_COMMAND"
+    has podman || has $apptainer || lacks_runtime "podman nor apptainer"
     has podman || exit 3
     prepare_podman "${image#docker://}" ;;
   unpack:*)
