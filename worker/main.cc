@@ -98,7 +98,8 @@ struct WorkerFlags {
   ExecutorOptions executor;  // what `handlers` say
   OfferFlags offer;
   Resources resources;  // from `offer`
-  uint64_t spool_bytes = SessionOptions().spool_bytes;
+  // Large outputs wait in the spill folder, which counts towards a job's disk limit.
+  uint64_t spool_bytes = std::min(SessionOptions().spool_bytes, JobDiskBytes(OwnEnvironment()) / 4);
   std::string spill_dir = TemporaryDirectory();
   std::string cache = DefaultCache();
   uint64_t cache_bytes = 0;
@@ -166,7 +167,7 @@ void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
                 "space in the cache for files that later tasks may need again")
       ->Check(Bytes(1, kMemoryBytesMax))
       ->ValueName("SIZE")
-      ->Default("a quarter of the free space, at most 50G");
+      ->Default("a quarter of the free space or of $FANMILL_JOB_DISK_MIB, at most 50G");
   OneOf(app.AddOption("--serve", flags.serve,
                       "let other workers of a cluster with a key fetch large files from the cache"),
         {"yes", "no"})

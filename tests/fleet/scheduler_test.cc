@@ -123,7 +123,24 @@ TEST_F(SiteScript, AJobOffersOnlyWhatItHasRequested) {
               AllOf(HasSubstr(" --memory 0 "), HasSubstr(" --slots 1 --name job-7.0\n"),
                     Not(HasSubstr("--lifetime")), Not(HasSubstr("--offer"))));
   EXPECT_THAT(RunJob({3, 1 << 30, 1}, {}),
-              AllOf(HasSubstr(" --memory 2G --offer gpu=auto "), HasSubstr(" --slots 6 ")));
+              AllOf(HasSubstr(" --memory 2G --offer gpu=auto "), HasSubstr(" --slots 6 "),
+                    HasSubstr("\nFANMILL_JOB_GPUS=2\n")));
+}
+
+TEST_F(SiteScript, AJobDrainsAsLongAsItsSchedulerAllows) {
+  EXPECT_THAT(RunJob({}, {}), HasSubstr(" --drain-timeout 5s "));
+  EXPECT_THAT(RunJob({}, {"FANMILL_JOB_DRAIN_SECONDS=60"}), HasSubstr(" --drain-timeout 60s "));
+}
+
+TEST_F(SiteScript, AJobKeepsItsPathInTheLoginShellOfTheSetup) {
+  plan_.worker.setup = "PATH=/setup:$PATH";
+  const std::vector<std::string> variables = {"PATH=/an image*:/bin", "HOME=" + dir_ / "."};
+  WriteFile(dir_ / ".profile", "PATH=/profile:/bin:/games");
+  EXPECT_THAT(RunJob({}, variables),
+              AllOf(HasSubstr("\nPATH=/setup:/profile:/an image*:/bin:/profile:/bin:/games\n"),
+                    Not(HasSubstr("fanmill_path"))));
+  WriteFile(dir_ / ".profile", "PATH='/bin:/an image*:/bin'");
+  EXPECT_THAT(RunJob({}, variables), HasSubstr("\nPATH=/setup:/bin:/an image*:/bin\n"));
 }
 
 TEST_F(SiteScript, AJobCompletesItsVariablesAndUsesItsOwnDirectory) {

@@ -18,7 +18,9 @@
 #include "lib/os/process.h"
 #include "lib/transfer/parcel.h"
 #include "lib/transfer/pieces.h"
+#include "worker/exec/executor.h"
 #include "worker/files/cached_trees.h"
+#include "worker/process/slurm_step.h"
 
 namespace fanmill {
 namespace {
@@ -42,9 +44,12 @@ uint64_t WeightOf(uint64_t bytes, uint64_t bytes_max) {
   return std::max(bytes, bytes_max / kEntriesMax);
 }
 
+// The file system does not show the limit of a job.
 uint64_t FreeBytesAt(const std::string& path) {
+  static const uint64_t job_bytes = JobDiskBytes(OwnEnvironment());
   struct statvfs disk = {};
-  return statvfs(path.c_str(), &disk) == 0 ? uint64_t{disk.f_bavail} * disk.f_frsize : 0;
+  if (statvfs(path.c_str(), &disk) != 0) return 0;
+  return std::min(uint64_t{disk.f_bavail} * disk.f_frsize, job_bytes);
 }
 
 }  // namespace

@@ -10,6 +10,14 @@
 #include "absl/strings/str_split.h"
 
 namespace fanmill {
+namespace {
+
+uint32_t NumberInVariable(const Variables& environment, const char* name) {
+  uint32_t number = 0;
+  return absl::SimpleAtoi(FindVariable(environment, name).value_or(""), &number) ? number : 0;
+}
+
+}  // namespace
 
 bool IsInJob(const Variables& environment) {
   return FindVariable(environment, "FANMILL_JOB_ID").has_value() ||
@@ -26,6 +34,22 @@ std::optional<Duration> JobTimeLeft(const Variables& environment, int64_t unix_s
     if (least <= Duration{0} || (left > Duration{0} && left < least)) least = left;
   }
   return least;
+}
+
+bool IsInJob(const Variables& environment) {
+  constexpr const char* kNames[] = {"FANMILL_JOB_ID", "SLURM_JOB_ID", "SGE_JOB_SPOOL_DIR",
+                                    "_CONDOR_JOB_AD", "PBS_JOBID",    "LSB_JOBID"};
+  return std::ranges::any_of(
+      kNames, [&](const char* name) { return FindVariable(environment, name).has_value(); });
+}
+
+uint64_t JobDiskBytes(const Variables& environment) {
+  const uint64_t mib = NumberInVariable(environment, "FANMILL_JOB_DISK_MIB");
+  return mib > 0 ? mib << 20 : UINT64_MAX;
+}
+
+uint32_t JobGpus(const Variables& environment) {
+  return NumberInVariable(environment, "FANMILL_JOB_GPUS");
 }
 
 // The list "2(x3),1" means that three hosts have two processes each, and the fourth has one.

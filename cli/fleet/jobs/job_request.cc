@@ -41,6 +41,18 @@ exec >&2
 // The setup uses up time too, and Slurm sets the end of the job only from version 23.02 on.
 constexpr char kPrepareSlurmJob[] =
     "export SLURM_JOB_END_TIME=\"${SLURM_JOB_END_TIME:-$(($(date +%s) + fanmill_seconds))}\"\n";
+// The setup runs in a login shell, and Debian's /etc/profile replaces PATH. The job's PATH then
+// returns, behind the new folders that the profiles have put first.
+constexpr char kSaveJobPath[] = "export fanmill_path=\"$PATH\"\n";
+constexpr char kRestoreJobPath[] = R"sh(case :$PATH: in *:"$fanmill_path":*) ;; *) PATH=$(
+  set -f; IFS=:
+  for folder in $PATH; do
+    case :$fanmill_path: in *:"$folder":*) break ;; esac
+    printf %s: "$folder"
+  done)$fanmill_path:$PATH ;;
+esac
+unset fanmill_path
+)sh";
 
 SbatchChoices ChoicesOf(const JobPlan& plan) {
   return plan.kind.IsSlurm() ? SbatchChoicesIn(plan.options, plan.variables) : SbatchChoices();
@@ -56,12 +68,13 @@ uint32_t CpusToRequest(const JobPlan& plan, const SbatchChoices& choices, const 
 }
 
 // Returns the worker's options in the syntax of the shell. Between SIGTERM and SIGKILL, Slurm waits
-// 30 s, and PBS and LSF wait 10 s.
+// 30 s, and PBS and LSF wait 10 s. A scheduler script that allows more states that in a variable.
 std::string WorkerOptionsOf(const JobPlan& plan, const JobRequest& job, uint64_t memory_bytes) {
   const bool is_slurm = plan.kind.IsSlurm();
   std::string text =
       absl::StrCat(" --idle-timeout ", FormatDuration(plan.idle_time),
-                   " --controller-timeout 10m --drain-timeout ", is_slurm ? "10s" : "5s");
+                   " --controller-timeout 10m --drain-timeout \"${FANMILL_JOB_DRAIN_SECONDS:-",
+                   is_slurm ? 10 : 5, "}s\"");
   if (plan.job_time > Duration{0}) {
     absl::StrAppend(&text, " --lifetime ", FormatDuration(plan.job_time - kLastMinutes),
                     " --time-limit ", FormatDuration(plan.job_time));
@@ -116,9 +129,16 @@ JobRequest RequestOf(const JobPlan& plan, const std::string& controller, const s
     if (each.starts_with("PATH=") || each.starts_with("HOME="))
       set(each.substr(0, 4), each.substr(5));
   }
+  job.script += plan.kind.IsSlurm() ? kPrepareSlurmJob : kPrepareJob;
+  // The number is no option, because the worker of an older image would refuse that.
+  if (job.gpus > 0) absl::StrAppend(&job.script, "export FANMILL_JOB_GPUS=", job.gpus, "\n");
+  std::string setup = plan.worker.setup;
+  if (!setup.empty()) {
+    job.script += kSaveJobPath;
+    setup.insert(0, kRestoreJobPath);
+  }
   // The worker takes the place of the shell, so that it receives the scheduler's signals.
-  absl::StrAppend(&job.script, plan.kind.IsSlurm() ? kPrepareSlurmJob : kPrepareJob, "exec ",
-                  ShellQuote(WithSettings({}, {plan.worker.setup, {}})),
+  absl::StrAppend(&job.script, "exec ", ShellQuote(WithSettings({}, {setup, {}})),
                   " \"$fanmill_worker\" --controller ", ShellQuote(std::string_view(controller)),
                   WorkerOptionsOf(plan, job, memory_bytes), "\n");
   return job;
