@@ -244,6 +244,16 @@ class FaultTest(PeersTest):
         self.assertGreater(self.bytes_from_sink("b"), SIZE)
         self.assertRegex(self.log("b"), "event=notice .*" + re.escape(self.endpoint("a")))
 
+    def test_a_worker_at_the_address_of_its_peer_does_not_read_from_itself(self):
+        self.assert_source("a", "sink")
+        [port] = self.ports("a")
+        self.kill_peer("a")
+        self.until(lambda: f":{port:04X} 00000000:0000 0A" not in pathlib.Path(
+            "/proc/net/tcp").read_text())
+        self.start_peers("c", options=("--serve-ports", f"{port}-{port}"))
+        self.assertGreater(self.bytes_from_sink("c"), SIZE)
+        self.assertIn("another worker replies at its address", self.log("c"))
+
     def test_a_chain_survives_a_restart_of_the_sink(self):
         batches = self.hold_chain()
         self.kill("sink")

@@ -18,10 +18,10 @@ constexpr size_t kAskedPiecesMin = 2;
 
 }  // namespace
 
-PeerReader::PeerReader(std::unique_ptr<Dealer> dealer, std::string endpoint, const Identity& self,
+PeerReader::PeerReader(std::unique_ptr<Dealer> dealer, pb::SourceReply peer, const Identity& self,
                        const PieceList& pieces, uint64_t first, LinkSpeed& speed)
     : dealer_(std::move(dealer)),
-      endpoint_(std::move(endpoint)),
+      peer_(std::move(peer)),
       self_(self),
       pieces_(pieces),
       speed_(speed),
@@ -43,6 +43,9 @@ absl::StatusOr<std::optional<std::string>> PeerReader::Next() {
   std::optional<pb::StoreReply>& reply = asked_.begin()->second.reply;
   if (!reply.has_value()) {
     std::optional<pb::Envelope> envelope = dealer_->Receive(kPeerWait);
+    // Behind NAT, the peer's address may be that of this worker, or of one that waits for it.
+    if (envelope.has_value() && envelope->epoch() != peer_.source())
+      return absl::UnavailableError("is out of reach: another worker replies at its address");
     if (envelope.has_value()) OnReply(std::move(*envelope->mutable_store_reply()));
     if (IsGone()) return absl::UnavailableError("does not reply");
     if (!reply.has_value()) return std::nullopt;
@@ -70,7 +73,7 @@ bool PeerReader::IsGone() {
   if (Now() < std::max(heard_, knocked_) + patience_) return false;
   if (Now() >= heard_ + kBusyPeerSilenceMax) return true;
   knocked_ = Now();
-  const absl::StatusOr<Address> address = ParseEndpoint(endpoint_);
+  const absl::StatusOr<Address> address = ParseEndpoint(peer_.endpoint());
   return !address.ok() || !ConnectPlain(*address, kPeerKnockPatience).ok();
 }
 

@@ -20,9 +20,9 @@ namespace fanmill {
 
 class PeerReader {
  public:
-  // It starts with the piece `first`. The dealer leads to `endpoint`. The list and the speed
+  // It starts with the piece `first`. The dealer leads to the `peer`. The list and the speed
   // outlive it.
-  PeerReader(std::unique_ptr<Dealer> dealer, std::string endpoint, const Identity& self,
+  PeerReader(std::unique_ptr<Dealer> dealer, pb::SourceReply peer, const Identity& self,
              const PieceList& pieces, uint64_t first, LinkSpeed& speed);
 
   // Returns the next piece, or nullopt after a short wait. Errors: kNotFound if the peer lacks the
@@ -42,7 +42,7 @@ class PeerReader {
   void OnReply(pb::StoreReply reply);
 
   const std::unique_ptr<Dealer> dealer_;
-  const std::string endpoint_;
+  const pb::SourceReply peer_;
   const Identity self_;
   const PieceList& pieces_;
   LinkSpeed& speed_;

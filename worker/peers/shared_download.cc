@@ -69,8 +69,7 @@ absl::Status SharedDownload::ReadFromPeer(const PieceList& pieces, Write write) 
         absl::UnavailableError("is out of reach: " + std::string(dealer.status().message())));
     return means_.watch({});
   }
-  PeerReader reader(*std::move(dealer), advice_->endpoint(), means_.self, pieces, request_.have(),
-                    speed_);
+  PeerReader reader(*std::move(dealer), *advice_, means_.self, pieces, request_.have(), speed_);
   while (request_.have() < pieces.size() && KeepsSource()) {
     const absl::StatusOr<std::optional<std::string>> bytes = reader.Next();
     if (!bytes.ok()) {
