@@ -85,7 +85,9 @@ absl::StatusOr<HostAndPort> Split(std::string_view text) {
   } else {
     const size_t colon = text.find(':');
     if (colon != text.rfind(':')) {
-      return absl::InvalidArgumentError("an IPv6 address needs brackets");
+      int error = 0;
+      if (!Resolve(std::string(text), AI_NUMERICHOST, &error).empty()) return HostAndPort{text, {}};
+      return absl::InvalidArgumentError("an IPv6 address with a port needs brackets");
     }
     parts.host = text.substr(0, colon);
     rest = colon == std::string_view::npos ? "" : text.substr(colon);

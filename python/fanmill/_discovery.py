@@ -93,6 +93,10 @@ def _resolve(address: str) -> str:
     """Returns the numeric ZeroMQ endpoint."""
     if re.fullmatch(rb"ipc:///[^\0]{1,%d}" % (_IPC_PATH_BYTES_MAX - 1), address.encode()):
         return address
+    with contextlib.suppress(OSError):
+        bare = address.removeprefix("tcp://")
+        socket.inet_pton(socket.AF_INET6, bare.partition("%")[0])
+        address = f"[{bare}]"
     parts = re.fullmatch(_ADDRESS, address)
     if parts is None or (port := int(parts[3] or _USUAL_PORT)) > 65535:
         raise ValueError(f"invalid address {address!r} (expected HOST:PORT, [IPV6]:PORT or "

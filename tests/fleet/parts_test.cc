@@ -73,6 +73,8 @@ TEST(Parts, ListenAtTheUsualPortsOnlyBesideTheUsualController) {
   EXPECT_EQ(listen("127.0.0.1:0"), "127.0.0.1:0");
   EXPECT_EQ(listen("10.0.0.1:21200"), "10.0.0.1:0");
   EXPECT_EQ(listen("[::1]:21000"), "[::1]");
+  EXPECT_EQ(listen("::1"), "::1");
+  EXPECT_EQ(listen("fd00::2000"), "fd00::2000");
   EXPECT_EQ(listen("[::1]"), "[::1]");
   EXPECT_EQ(listen("[::1]:5"), "[::1]:0");
 }

@@ -16,6 +16,8 @@ TEST(Address, TakesWhatPeopleWrite) {
   EXPECT_EQ(Parsed("127.0.0.1"), "tcp://127.0.0.1:21000");
   EXPECT_EQ(Parsed("127.0.0.1:5"), "tcp://127.0.0.1:5");
   EXPECT_EQ(Parsed("tcp://10.1.2.3:5"), "tcp://10.1.2.3:5");
+  EXPECT_EQ(Parsed("::1"), "tcp://[::1]:21000");
+  EXPECT_EQ(Parsed("fd00::a:80"), "tcp://[fd00::a:80]:21000");
   EXPECT_EQ(Parsed("[::1]"), "tcp://[::1]:21000");
   EXPECT_EQ(Parsed("[::1]:65535"), "tcp://[::1]:65535");
   EXPECT_EQ(Parsed("ipc:///run/fanmill/control"), "ipc:///run/fanmill/control");
@@ -36,7 +38,7 @@ TEST(Address, SaysWhyItIsNone) {
     return from == std::string::npos ? all : all.substr(from + 3, to - from - 3);
   };
   EXPECT_EQ(why(":21000"), "missing host");
-  EXPECT_EQ(why("::1"), "an IPv6 address needs brackets");
+  EXPECT_EQ(why("::1:21000"), "an IPv6 address with a port needs brackets");
   EXPECT_EQ(why("[::1"), "missing ]");
   for (const char* text :
        {"h:", "h:x", "h:1x", "h:-1", "h:65536", "h: 1", "h:99999999999", "[::1]x"}) {

@@ -89,8 +89,12 @@ class Connect(rig.Test):
             Access("").check("tcp://127.invalid:1")
         Access("", insecure_network=True).check("tcp://127.invalid:1")
 
+    def test_accepts_a_bare_ipv6_address(self):
+        self.assertEqual(find_cluster("::1", None, False).endpoint, "tcp://[::1]:21000")
+
     def test_refuses_invalid_addresses(self):
-        for address in ("", "::1", "127.0.0.1:65536", "udp://a", "ipc://a", "ipc:///" + "a" * 107):
+        for address in ("", "::1:21000", "127.0.0.1:65536", "udp://a", "ipc://a",
+                        "ipc:///" + "a" * 107):
             with self.subTest(address), self.assertRaises(ValueError):
                 find_cluster(address, None, False)
 

@@ -51,7 +51,10 @@ Part Make(const Plan& plan, const std::string& role, const std::string& name,
 std::vector<std::string> ListenOf(const std::string& role, const std::string& listen) {
   if (absl::StartsWith(listen, "ipc://")) return {"--listen", "127.0.0.1:0"};
   const size_t colon = listen.rfind(':');
-  const bool has_port = colon != std::string::npos && listen.find(']', colon) == std::string::npos;
+  // A bare IPv6 address has several colons, and no port.
+  const bool has_port =
+      colon != std::string::npos &&
+      (listen.find(':', listen.rfind('/') + 1) == colon || absl::StrContains(listen, "]:"));
   const std::string host = has_port ? listen.substr(0, colon) : listen;
   uint32_t port = 0;
   if (!has_port || (absl::SimpleAtoi(listen.substr(colon + 1), &port) && port == kControlPort)) {
