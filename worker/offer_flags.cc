@@ -7,7 +7,6 @@
 #include "lib/core/size_text.h"
 #include "lib/net/trace.h"
 #include "lib/os/usable_memory.h"
-#include "worker/process/gpus.h"
 #include "worker/process/slurm_step.h"
 
 namespace fanmill {
@@ -37,7 +36,7 @@ void OfferFlags::AddTo(CommandSpec& app) {
       ->ValueName("TAG");
 }
 
-absl::Status OfferFlags::Fill(const Variables& environment, Resources& resources) const {
+absl::Status OfferFlags::Fill(const Variables& environment, Resources& resources) {
   for (const std::string& offer : offers_) {
     const std::string error = resources.AddOffer(offer);
     if (!error.empty()) return absl::InvalidArgumentError("--offer: " + error);
@@ -48,10 +47,11 @@ absl::Status OfferFlags::Fill(const Variables& environment, Resources& resources
   }
   resources.memory_bytes = memory_.empty() ? UsableMemory() / SlurmTasksOnHost(environment)
                                            : ParseSize(memory_).value_or(0);
-  return DetectGpus(environment, resources);
+  return DetectGpusOfWorker(environment, resources, unassigned_);
 }
 
 void OfferFlags::Warn() const {
+  if (!unassigned_.notice.empty()) spdlog::warn("event=notice text={}", Quoted(unassigned_.notice));
   for (const std::string& offer : offers_) {
     const std::string warning = GpuOfferWarning(offer);
     if (!warning.empty()) spdlog::warn("event=notice text={}", Quoted(warning));

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "lib/core/resources.h"
 #include "lib/flags/command_spec.h"
+#include "worker/process/gpus.h"
 #include "worker/process/variables.h"
 
 namespace fanmill {
@@ -17,13 +18,14 @@ class OfferFlags {
  public:
   void AddTo(CommandSpec& app);
   // An error names the option.
-  absl::Status Fill(const Variables& environment, Resources& resources) const;
+  absl::Status Fill(const Variables& environment, Resources& resources);
   void Warn() const;  // Logs the offers that are probably mistakes.
 
  private:
   std::vector<std::string> offers_;
   std::vector<std::string> tags_;
   std::string memory_;
+  UnassignedGpus unassigned_;
 };
 
 // Returns "gpu:2,licence:4" for the log, or "none".

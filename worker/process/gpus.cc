@@ -1,8 +1,12 @@
 #include "worker/process/gpus.h"
 
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -26,6 +30,7 @@ constexpr char kNoGpuOfHtcondor[] = "10000";
 constexpr char kGpuLister[] = "nvidia-smi";
 constexpr Duration kGpuListerTimeMax = Seconds(60);  // It hangs if the driver does.
 constexpr size_t kGpuListerBytesShown = 200;
+constexpr size_t kGpuDevicesMax = 256;
 
 // CUDA ignores an entry that names no GPU, such as -1 or Slurm's NoDevFiles, and all later ones.
 std::vector<std::string> GpusIn(const std::string& list, char separator) {
@@ -38,9 +43,13 @@ std::vector<std::string> GpusIn(const std::string& list, char separator) {
   return gpus;
 }
 
-absl::Status CannotListGpus(const std::string& why) {
+absl::Status CannotListGpus(const Variables& environment, const std::string& why) {
   return absl::UnavailableError(
-      absl::StrCat("--offer gpu=auto: ", why, "; list the GPUs instead, as in --offer gpu=0,1"));
+      JobGpus(environment) > 0
+          ? absl::StrCat("cannot find the GPUs of this job: ", why,
+                         "; check the node's driver, and how the scheduler script requests GPUs")
+          : absl::StrCat("--offer gpu=auto: ", why,
+                         "; list the GPUs instead, as in --offer gpu=0,1"));
 }
 
 absl::StatusOr<ProgramResult> RunGpuLister(std::vector<std::string> argv,
@@ -55,14 +64,15 @@ absl::StatusOr<ProgramResult> RunGpuLister(std::vector<std::string> argv,
 absl::StatusOr<std::vector<std::string>> ListGpus(const Variables& environment) {
   const absl::StatusOr<ProgramResult> result =
       RunGpuLister({"--query-gpu=index", "--format=csv,noheader"}, environment);
-  if (!result.ok()) return CannotListGpus(std::string(result.status().message()));
+  if (!result.ok()) return CannotListGpus(environment, std::string(result.status().message()));
   const std::string list(absl::StripAsciiWhitespace(result->output));
   std::vector<std::string> gpus = GpusIn(list, '\n');
   if (result->code == 0 && !gpus.empty()) return gpus;
   const std::string text(absl::StripAsciiWhitespace(list.empty() ? result->errors : list));
-  return CannotListGpus(absl::StrCat(
-      kGpuLister, result->code == 0 ? " lists no GPU" : " failed", text.empty() ? "" : ": ",
-      Printable(text.substr(0, text.find('\n')), kGpuListerBytesShown)));
+  return CannotListGpus(
+      environment, absl::StrCat(kGpuLister, result->code == 0 ? " lists no GPU" : " failed",
+                                text.empty() ? "" : ": ",
+                                Printable(text.substr(0, text.find('\n')), kGpuListerBytesShown)));
 }
 
 // Returns the MIG instances of a GPU, or the GPU itself if it has none. `listing` has such lines:
@@ -119,6 +129,27 @@ std::vector<std::string> AssignedGpus(const Variables& worker) {
   return chosen.empty() ? gpus : chosen;
 }
 
+// Returns a text that differs between jobs with different devices.
+std::string UsableGpuDevices() {
+  std::string devices;
+  for (size_t number = 0; number < kGpuDevicesMax; ++number) {
+    const std::string path = absl::StrCat("/dev/nvidia", number);
+    if (access(path.c_str(), R_OK) == 0) devices += path;
+  }
+  return devices;
+}
+
+// Returns false if another process has the claim. The name of an abstract socket is unique among
+// all users of the host, even if each job has its own /tmp, and it ends with its owner (unix(7)).
+bool ClaimGpus(const std::string& description, FileDescriptor& claim) {
+  sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = {}};
+  const std::string name = absl::StrCat("fanmill-gpus-", std::hash<std::string>()(description));
+  name.copy(address.sun_path + 1, name.size());
+  claim = FileDescriptor(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  return bind(claim.get(), reinterpret_cast<sockaddr*>(&address), sizeof address) == 0 ||
+         errno != EADDRINUSE;
+}
+
 }  // namespace
 
 void SelectGpus(const std::string& list, const Variables& worker, Variables& task) {
@@ -160,9 +191,41 @@ absl::Status DetectGpus(const Variables& environment, Resources& resources) {
   const absl::StatusOr<std::vector<std::string>> gpus =
       is_assigned ? AssignedGpus(environment) : ListGpus(environment);
   if (!gpus.ok()) return gpus.status();
-  if (gpus->empty()) return CannotListGpus(name + " is set, and names no GPU");
+  if (gpus->empty()) return CannotListGpus(environment, name + " is set, and names no GPU");
   offered->second = name == kCudaVariable ? WithInstances(*gpus, environment) : *gpus;
   if (is_assigned && SharesSlurmGpus(environment)) offered->second.clear();
+  return absl::OkStatus();
+}
+
+absl::Status DetectGpusOfWorker(const Variables& environment, Resources& resources,
+                                UnassignedGpus& unassigned) {
+  const size_t requested = std::min<size_t>(JobGpus(environment), kItemsMax);
+  const auto offered = resources.items.find(kGpuResource);
+  if (requested == 0 || offered == resources.items.end() ||
+      offered->second != std::vector<std::string>{"auto"} ||
+      FindVariable(environment, AssigningVariable(environment)).has_value()) {
+    return DetectGpus(environment, resources);
+  }
+  const absl::StatusOr<ProgramResult> listing = RunGpuLister({"-L"}, environment);
+  std::string doubt;
+  if (absl::IsNotFound(listing.status())) {
+    offered->second.clear();
+    for (size_t gpu = 0; gpu < requested; ++gpu) offered->second.push_back(absl::StrCat(gpu));
+    doubt = absl::StrCat(kGpuLister, " is not in the PATH of this job");
+  } else {
+    const absl::StatusOr<std::vector<std::string>> gpus = ListGpus(environment);
+    if (!gpus.ok()) return gpus.status();
+    offered->second = WithInstances(*gpus, environment);
+    if (gpus->size() <= requested) return absl::OkStatus();
+    doubt = absl::StrCat("this job sees ", gpus->size(), " GPUs but has requested ", requested);
+  }
+  doubt = absl::StrCat(kCudaVariable, " is not set, and ", doubt);
+  constexpr char kCure[] = "set the variable to the job's GPUs in --setup, or request whole nodes";
+  if (!ClaimGpus(listing.ok() ? listing->output : UsableGpuDevices(), unassigned.claim)) {
+    return absl::UnavailableError(absl::StrCat(doubt, ". Another job uses the same GPUs; ", kCure));
+  }
+  unassigned.notice =
+      absl::StrCat(doubt, ". Its tasks use the first GPUs; if other jobs see these too, ", kCure);
   return absl::OkStatus();
 }
 
