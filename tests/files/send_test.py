@@ -116,6 +116,13 @@ class SendTest(rig.FilesTest):
         self.wait("--send", "large", "test", "-s", ":::", "large")
         self.until(lambda: not self.entries())
 
+    def test_the_cache_takes_only_a_part_of_the_disk_limit_of_a_job(self):
+        self.env["FANMILL_JOB_DISK_MIB"] = "4"
+        self.start_host("node1")
+        self.write("large", noise(2 * MIB))
+        self.wait("--send", "large", "test", "-s", ":::", "large")
+        self.until(lambda: not self.entries())
+
     def test_the_next_files_arrive_while_a_task_runs(self):  # R181
         self.start_host("node1")
         names = [f"in{i}" for i in range(8)]
