@@ -167,6 +167,7 @@ void Lane::OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
   if (paused_ && !reply.ask() && (!echoes_pauses_ || reply.pause() >= pauses_)) {  // R55
     paused_ = false;
     answered_pauses_ = pauses_;
+    old_copies_ = reply.stop();
   }
   SetReady(now, reply.ready());
   if (reply.ready()) {
@@ -249,6 +250,11 @@ void Lane::Pause(Instant now, Duration pause) {
   echo_due_ = After(echo_due_, pause);
   ++pauses_;
   if (granted_) AwaitAnswer(now);
+}
+
+bool Lane::MayRunOldCopies() const {  // R220
+  return paused_ || (echoes_pauses_ && answered_pauses_ < pauses_) ||
+         std::ranges::any_of(old_copies_, [this](const auto& task) { return tasks_.Runs(task); });
 }
 
 void Lane::AwaitAnswer(Instant now) {

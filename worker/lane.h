@@ -43,6 +43,8 @@ class Lane {
   bool granted() const { return granted_; }
   uint64_t epoch() const { return epoch_; }  // the highest of any ventilator
   bool paused() const { return paused_; }
+  // Returns true after a pause, until the ventilator has answered and the old copies have ended.
+  bool MayRunOldCopies() const;
 
  private:
   using Verdicts = google::protobuf::RepeatedPtrField<pb::Verdict>;
@@ -84,6 +86,7 @@ class Lane {
   bool echoes_pauses_ = false;  // the ventilator sets LeaseReply.pause
   uint64_t pauses_ = 0;         // of this process, so far
   uint64_t answered_pauses_ = 0;
+  google::protobuf::RepeatedPtrField<pb::RunningTask> old_copies_;  // from the last such answer
   uint64_t token_ = 0;
   std::string lane_endpoint_;
   uint64_t through_ = 0;

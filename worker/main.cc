@@ -38,6 +38,7 @@
 #include "lib/os/kernel_check.h"
 #include "lib/os/person.h"
 #include "lib/os/process.h"
+#include "lib/os/scheduler_signals.h"
 #include "lib/os/stop_signals.h"
 #include "lib/os/user.h"
 #include "worker/death_report.h"
@@ -77,9 +78,9 @@ constexpr char kExamples[] =
     "  fanmill-worker --tool resize='python3 resize.py'\n"
     "  fanmill-worker --offer gpu=0,1 --memory 60G --tag ssd\n\n"
     "Ctrl-C or SIGTERM lets the running tasks finish, and returns the others. A second one kills "
-    "them. SIGUSR2 and SIGXCPU, the warnings of schedulers, act as SIGTERM, and SIGUSR1 is "
-    "ignored. If a scheduler stops the tasks together with the worker, they run again, whatever "
-    "their exit codes.\n\n"
+    "them. The warnings of schedulers, such as SIGUSR2, SIGXCPU and SIGALRM, act as SIGTERM, and "
+    "SIGUSR1 is ignored. If a scheduler signals the tasks together with the worker, they run "
+    "again, whatever their exit codes. In a job, the tasks stop while the worker is suspended.\n\n"
     "Exit codes: 0 stopped on request or by a time limit, 2 wrong usage, 5 Fanmill itself failed "
     "(also after --controller-timeout), 128+N stopped by a second signal N.";
 
@@ -252,7 +253,6 @@ ExecutorOptions ExecutorOptionsOf(const WorkerFlags& flags) {
   options.environment = OwnEnvironment();
   options.host = HostName();
   options.memory_bytes = flags.resources.memory_bytes;
-  options.expects_scheduler = true;
   return options;
 }
 
@@ -263,7 +263,8 @@ absl::Status CheckSpillDir(const std::string& folder) {
                                              "; choose another directory with --spill-dir"));
 }
 
-// The session, whose guardian learns from the slot table whom to tell of its death.
+// The session, whose guardian learns from the slot table whom to tell of its death, and when
+// the tasks may continue after a suspension.
 class GuardedSession final : public WrappedNode {
  public:
   GuardedSession(Session& session, SlotTable& table, const SessionOptions& options)
@@ -284,6 +285,11 @@ class GuardedSession final : public WrappedNode {
     told_.cluster = session_.cluster();
     SetText(told_.lease_endpoint, session_.lease_endpoint());
     table_.identity().Set(told_);
+  }
+
+  void Tick(Instant now, Outbox& outbox) override {
+    WrappedNode::Tick(now, outbox);
+    table_.suspension().holds_tasks_until = session_.HoldsTasksUntil();
   }
 
  private:
@@ -412,6 +418,16 @@ void OnHangup(const WorkerFlags& flags) {
   }
 }
 
+// Outside a job, SIGHUP comes from logrotate or a logout if the worker has a log or runs under
+// nohup. It then reaches no task.
+sigset_t JobSignalsOf(const WorkerFlags& flags) {
+  sigset_t signals = SchedulerSignals();
+  const sigset_t stop = StopSignals();
+  const bool expects_hangup = !flags.common.log_file.empty() || sigismember(&stop, SIGHUP) == 0;
+  if (expects_hangup && !IsInJob(OwnEnvironment())) sigdelset(&signals, SIGHUP);
+  return signals;
+}
+
 int Main(int argc, char** argv) {
   WorkerFlags flags;
   flags.common.program = "fanmill-worker";
@@ -419,6 +435,7 @@ int Main(int argc, char** argv) {
   CommandSpec app(flags.common.program, kAbout);
   AddWorkerFlags(app, flags);
   if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
+  flags.executor.job_signals = JobSignalsOf(flags);
   IgnoreHangupWithoutTerminal();
   absl::Status status = CheckKernel();
   if (status.ok()) status = flags.handlers.Fill(flags.executor);
@@ -430,6 +447,7 @@ int Main(int argc, char** argv) {
   SlotTable table(flags.slots);
   GuardianHooks hooks;
   hooks.expects_scheduler = true;
+  if (IsInJob(OwnEnvironment())) flags.executor.suspension = hooks.suspension = &table.suspension();
   hooks.on_child_death = [&](const Death& death) { OnDeath(flags, table, death); };
   if (!flags.common.log_file.empty()) hooks.on_hangup = [&flags] { OnHangup(flags); };
   return RunGuarded([&](int signals_fd) { return WorkOrComplain(flags, table, signals_fd); },

@@ -132,6 +132,10 @@ Instant Session::NextDeadline() const {
                    tasks_.NextDeadline(), ticked_ + options_.lease / 2});
 }
 
+Instant Session::HoldsTasksUntil() const {
+  return lane_.MayRunOldCopies() ? Instant::min() : After(NextDeadline(), options_.pause_after);
+}
+
 bool Session::Done() const { return leaving_.gone() || !member_.refused().empty(); }
 
 int Session::ExitCode() const {

@@ -45,6 +45,8 @@ class Session final : public Node {
   // For whoever must know it from outside, such as the guardian.
   uint64_t cluster() const { return member_.identity().cluster; }
   const std::string& lease_endpoint() const { return member_.state().ventilator().lease(); }
+  // Returns the time until which this process may stand still without losing a task. R220
+  Instant HoldsTasksUntil() const;
   const Member& member() const { return member_; }
   bool HasSpec(uint32_t batch) const { return batches_.SpecOf(batch) != nullptr; }
   uint32_t running() const { return tasks_.schedule().running(); }

@@ -297,12 +297,16 @@ void TaskFlow::GiveBackAll(Instant now) {
   }
 }
 
-void TaskFlow::StopCopy(const pb::RunningTask& task, Outbox& outbox) {  // R149
+bool TaskFlow::Runs(const pb::RunningTask& task) const {
   const uint32_t slot = task.slot() - 1;
   const Bite* bite = slot < schedule_.slots() ? schedule_.InSlot(slot) : nullptr;
-  if (bite == nullptr || bite->chunk != task.chunk() || bite->next != task.index()) return;
+  return bite != nullptr && bite->chunk == task.chunk() && bite->next == task.index();
+}
+
+void TaskFlow::StopCopy(const pb::RunningTask& task, Outbox& outbox) {  // R149
+  if (!Runs(task)) return;
   context_.Count("R149");
-  outbox.Send(PeerId{Channel::kExecutor}, StopAttempt{slot, task.chunk(), task.index()});
+  outbox.Send(PeerId{Channel::kExecutor}, StopAttempt{task.slot() - 1, task.chunk(), task.index()});
 }
 
 bool TaskFlow::Cancel(Instant now, const Cancelled& cancelled, Outbox& outbox) {  // R154

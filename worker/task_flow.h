@@ -38,6 +38,7 @@ class TaskFlow {
 
   void OnRecall(Instant now, const pb::Recall& recall, Outbox& outbox);
   void GiveBackAll(Instant now);
+  bool Runs(const pb::RunningTask& task) const;
   void StopCopy(const pb::RunningTask& task, Outbox& outbox);
   // Returns true if waiting tasks were given back. Tasks in slots come back later, with OnRan.
   bool Cancel(Instant now, const Cancelled& cancelled, Outbox& outbox);

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """A worker receives the signals of schedulers and of a terminal."""
 import contextlib
+import itertools
 import os
 import pathlib
+import signal
 from signal import SIGCONT, SIGINT, SIGKILL, SIGSTOP, SIGTERM, SIGUSR1, SIGUSR2, SIGXCPU
 
 import harness
@@ -15,6 +17,14 @@ TOOL = """echo ready 1; read -r _ id _
 trap 'printf "ok $id 1\\n1"' INT
 [ -e pid ] && printf "ok $id 1\\n2" || { echo $$ >pid; true <go; }
 cat >/dev/null"""
+# Each task of these two sends the signal $1 to the worker and to itself, and ends early.
+SENDER = """trap 'printf "ok $id 4\\nhalf"; [ "$id" ] || exit 0' $1
+[ $# = 2 ] || { echo ready 1; read -r _ id _; }
+kill -$1 $(cat worker) $$; cat >/dev/null"""
+# The first copy writes a file as soon as it continues. It ignores SIGTERM.
+WRITER = """trap '' TERM; [ $# = 1 ] || { echo ready 1; read -r _ id _; }
+if [ -e pid ]; then touch second; else exec 3<>go; echo $$ >pid; read -r _ <&3; : >written; fi
+exec sleep 999"""
 
 
 def state_of(pid):
@@ -105,11 +115,69 @@ class WorkerSignals(rig.ClusterTest):
         self.batch = self.submit("--array", "1", "--shell", "echo $FANMILL_ATTEMPT # {}")
         self.assert_result_of(1)
 
+    def test_every_other_signal_voids_the_attempt_in_any_order(self):  # R66, R103
+        orders = itertools.cycle([(3, 2, 1, 0), (0, 1, 2, 3), (2, 3, 0, 1), (1, 0, 3, 2)])
+        outlived = ("HUP", "PIPE", "URG", "WINCH", "XFSZ")
+        for name in (*outlived, "QUIT", "ALRM", "PWR", "RTMAX"):
+            with self.subTest(name):
+                number = int(signal.Signals["SIG" + name])
+                self.start_job("--shell",
+                               f"[ -e pid ] || sleep 0.25; trap 'exit 0' {number}; {WAIT}")
+                send(number, *((*self.worker, self.task)[each] for each in next(orders)))
+                if name in outlived:
+                    self.assert_result_of(2)
+                else:
+                    self.assert_rerun(0)
+
+    def test_a_task_that_handles_sigtstp_runs_again(self):  # R66
+        self.start_job("--shell", "trap 'exit 0' TSTP; " + WAIT)
+        send(signal.SIGTSTP, *self.worker[1:], self.task)
+        self.assert_result_of(2)
+
+    def test_a_task_that_always_signals_its_job_fails(self):  # R66
+        self.start_job("--shell", WAIT)
+        self.let_task_end()
+        (self.folder / "worker").write_text(" ".join(map(str, self.worker)))
+        (self.folder / "sender").write_text(SENDER)
+        for kind, name in itertools.product(((), ("--tool",)), ("HUP", "URG")):
+            done = self.fanmill("submit", "--wait", *kind, "sh", "sender", name, ":::", "x", code=1)
+            self.assertIn("this task may be incomplete", done.stderr)
+
+    def test_a_task_keeps_its_result_after_sighup_to_a_worker_under_nohup(self):  # R66
+        self.start_job("--shell", WAIT, prefix=("env", "-u", "FANMILL_JOB_ID", "nohup"))
+        send(signal.SIGHUP, *self.worker)
+        self.let_task_end()
+        self.assert_result_of(1)
+
+    def test_a_task_keeps_its_result_through_a_suspension_of_each_process(self):  # R66
+        self.start_job("--shell", WAIT)
+        send(signal.SIGTSTP, self.task, *reversed(self.worker))
+        self.fanmill("status")
+        for number in (SIGSTOP, SIGCONT):
+            send(number, self.task, *reversed(self.worker))
+        self.let_task_end()
+        self.assert_result_of(1)
+
+    def test_a_rescheduled_copy_does_not_continue_after_a_suspension(self):  # R220
+        (self.folder / "writer").write_text(WRITER)
+        for kind in ((), ("--tool",)):
+            self.start_job(*kind, "sh", "writer")
+            send(SIGSTOP, -self.job.pid)
+            self.until(lambda: state_of(self.task) == "T")
+            (self.folder / "go").write_text("\n")
+            self.start_worker("spare", 1, "--tag", self.tag)
+            self.until((self.folder / "second").exists)
+            (self.folder / "second").unlink()
+            self.fanmill("logs", f"{self.batch}.1", code=None)  # It follows the spare's report.
+            send(SIGCONT, -self.job.pid)
+            self.until(lambda: state_of(self.task) == "Z")
+            self.assertFalse((self.folder / "written").exists())
+
     def test_a_task_keeps_its_result_through_a_suspension_and_a_warning(self):  # R103
         self.start_job("--shell", WAIT)
         send(SIGUSR1, -self.job.pid)
         send(SIGSTOP, -self.job.pid)
-        self.until(lambda: state_of(self.worker[2]) == "T")
+        self.until(lambda: state_of(self.task) == "T")
         send(SIGCONT, -self.job.pid)
         send(SIGUSR2, -self.job.pid)
         self.await_drain()

@@ -57,6 +57,7 @@ ExecLoop::ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders)
   FANMILL_CHECK(epoll_fd_ >= 0);
   Watch(0, orders_.event_fd(), kOrders);
   Watch(0, holders_.event_fd(), kTooMuchMemory);
+  Watch(0, shared_term_.event_fd(), kJobSignal);
   if (tools_.lines != nullptr) Watch(0, tools_.lines->event_fd(), kRoomForLines);
   if (tools_.output.mode == TaskOutput::Mode::kInherited) {
     inherited_out_ = CopyForTasks(tools_.output.out_fd);
@@ -72,8 +73,11 @@ void ExecLoop::Run() {
     epoll_event events[kEventsMax];
     const int n = epoll_wait(epoll_fd_, events, kEventsMax, WaitMillis());
     FANMILL_CHECK(n >= 0 || errno == EINTR);
+    SkipSuspension(Now());
     for (int i = 0; i < n; ++i) OnEvent(events[i]);
     const Instant now = Now();
+    SkipSuspension(now);
+    if (shared_term_.NextDeadline() <= now) shared_term_.NoteSignals();
     while (const auto slot = timers_.TakeDue(now)) OnTimer(*slot);
     while (const auto slot = watch_output_.TakeDue(now)) WatchOutput(*slot);
     tool_slots_.AdvanceDue(now);
@@ -87,7 +91,8 @@ void ExecLoop::Run() {
 
 int ExecLoop::WaitMillis() const {
   const Instant next = std::min({timers_.Next(), watch_output_.Next(), tool_slots_.NextDeadline(),
-                                 reap_at_, stops_.NextDeadline(), tell_at_, usage_.NextDeadline()});
+                                 reap_at_, stops_.NextDeadline(), tell_at_, usage_.NextDeadline(),
+                                 shared_term_.NextDeadline()});
   if (next == kNever) return -1;
   const Duration wait = std::clamp(next - Now(), Duration(0), Seconds(3600));
   return static_cast<int>((wait.count() + 999) / 1000);
@@ -106,6 +111,8 @@ void ExecLoop::OnEvent(const epoll_event& event) {
       return tool_slots_.Advance(slot_number);
     case kTooMuchMemory:
       return holders_.OnEvent();
+    case kJobSignal:
+      return shared_term_.NoteSignals();
     default:
       return OnProcess(slot_number);
   }

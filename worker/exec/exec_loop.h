@@ -86,6 +86,7 @@ class ExecLoop {
   static constexpr uint32_t kRoomForLines = 3;
   static constexpr uint32_t kTool = 4;
   static constexpr uint32_t kTooMuchMemory = 5;
+  static constexpr uint32_t kJobSignal = 6;
   static constexpr int kWhatBits = 3;
   // Adopted processes are reaped this often while there are any, and otherwise ever more rarely.
   static constexpr Duration kReapAdoptedEvery = Seconds(1);
@@ -193,6 +194,7 @@ class ExecLoop {
 
   void OnPause(Pause& pause);
   bool IsResumed();
+  void SkipSuspension(Instant now);
   void CountNot(Duration pause);
 
   std::shared_ptr<CommandMaker> MakerOf(const RunTasks& work);
@@ -208,6 +210,7 @@ class ExecLoop {
   GrantHolders holders_;  // It outlives the slots.
   std::vector<Slot> slots_;
   SharedTerm shared_term_;
+  Instant skipped_until_{};  // No earlier suspension counts as run time.
   ToolSlots tool_slots_;
   SlotTimers timers_;
   SlotTimers watch_output_;  // when to begin, if the task still runs

@@ -1,7 +1,9 @@
-// How all that runs stands still while the process is stopped (Ctrl-Z).
+// How all that runs stands still while the process is stopped (Ctrl-Z, or a suspension).
 #include <poll.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "lib/os/clock.h"
 #include "worker/exec/exec_loop.h"
@@ -10,14 +12,16 @@
 namespace fanmill {
 
 void ExecLoop::OnPause(Pause& pause) {
+  shared_term_.NotePause();
   if (IsResumed()) return;  // this thread was busy for so long that it is over
   const Instant began = Now();
-  Standstill standstill;
+  Standstill standstill(getpid());
   standstill.Begin();
   pause.stands->set_value();
   pollfd wanted{orders_.event_fd(), POLLIN, 0};
   while (!IsResumed()) poll(&wanted, 1, -1);
-  CountNot(Now() - began);
+  skipped_until_ = Now();
+  CountNot(skipped_until_ - began);
   standstill.End();
 }
 
@@ -32,12 +36,22 @@ bool ExecLoop::IsResumed() {
   return true;
 }
 
+void ExecLoop::SkipSuspension(Instant now) {  // R220
+  if (tools_.suspension == nullptr) return;
+  const Instant end = std::min(now, tools_.suspension->ended.load());
+  const Instant begin =
+      std::max(std::exchange(skipped_until_, now), tools_.suspension->began.load());
+  if (begin < end) CountNot(end - begin);
+}
+
 void ExecLoop::CountNot(Duration pause) {
+  const Instant now = Now();
   for (Slot& slot : slots_) {
     if (slot.phase == Phase::kIdle || slot.phase == Phase::kStopped) continue;
-    slot.began += pause;
-    slot.rest.since += pause;
+    slot.began = std::min(slot.began + pause, now);
+    slot.rest.since = std::min(slot.rest.since + pause, now);
   }
+  shared_term_.Postpone(pause);
   timers_.Postpone(pause);
   tool_slots_.Postpone(pause);
   stops_.ExtendDeadlines(pause);

@@ -50,7 +50,7 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
     slot.holder = holders_.Add(slot_number, {.pid = ending->group, .group = ending->group},
                                slot.work.grant, GrantHolder::kCommand);
   }
-  if (!trails && !(runs && AwaitsStop(slot, now))) return OnEnded(slot_number, *ending);
+  if (!trails && !(runs && AwaitsStop(slot, now))) return OnEnded(slot_number, slot.rest.first);
   slot.phase = Phase::kTrailing;
   watch_output_.Set(slot_number, kNever);
   if (slot.capture) WatchOutput(slot_number);
@@ -101,12 +101,17 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
 bool ExecLoop::AwaitsStop(Slot& slot, Instant now) {  // R66
   const EndsWithWorker verdict = shared_term_.Judge(AttemptIn(slot), closed_, now);
   slot.was_stopped = verdict == EndsWithWorker::kYes;
+  if (verdict == EndsWithWorker::kTooOften) {
+    slot.rest.first.signaled = true;
+    slot.rest.first.code = shared_term_.failing_signal();
+    slot.rest.text = shared_term_.FailureText();
+  }
   return verdict == EndsWithWorker::kNotKnownYet;
 }
 
 SharedTerm::Attempt ExecLoop::AttemptIn(const Slot& slot) {
-  return {slot.work.batch, slot.work.tasks[slot.next].attempt, slot.began, slot.rest.since,
-          slot.rest.first};
+  const TaskToRun& task = slot.work.tasks[slot.next];
+  return {slot.work.batch, task.task, task.attempt, slot.began, slot.rest.since, slot.rest.first};
 }
 
 void ExecLoop::KillRest(const Slot& slot) {

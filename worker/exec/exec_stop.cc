@@ -84,7 +84,7 @@ void ExecLoop::OnStopAttempt(const StopAttempt& stop) {  // R149
                slot.work.batch, task.number);
   slot.was_stopped = true;
   slot.phase = Phase::kTimedOut;
-  StopChild(stop.slot, false);
+  StopChild(stop.slot, MayBeRescheduled(tools_.suspension, Now()));
 }
 
 // Stops the processes that use too much memory, and the idle tools whose resources are needed.

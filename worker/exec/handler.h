@@ -6,6 +6,7 @@
 #define FANMILL_WORKER_EXEC_HANDLER_H_
 
 #include <algorithm>
+#include <csignal>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -22,6 +23,7 @@
 #include "worker/process/leftovers.h"
 #include "worker/process/line_printer.h"
 #include "worker/process/slot_table.h"
+#include "worker/process/suspension.h"
 #include "worker/tool/tool_options.h"
 
 namespace fanmill {
@@ -43,8 +45,9 @@ struct ExecutorOptions {
   ToolOptions tool = {};  // has a command for each of `handlers` that is a tool of the worker
   // The memory that the worker offers. Idle tools end if they hold so much that a grant lacks room.
   uint64_t memory_bytes = 0;
-  // The process blocks the signals of lib/os/scheduler_signals.h, and the executor takes them.
-  bool expects_scheduler = false;
+  // These void the running attempts if they reach the whole job. The executor takes them.
+  sigset_t job_signals = {};
+  const Suspension* suspension = nullptr;  // null: the guardian never stops the tasks
 };
 
 // What a handler works with. All of it outlives the handler.

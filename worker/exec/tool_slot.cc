@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "lib/core/handlers.h"
+#include "lib/os/clock.h"
 #include "worker/exec/grant.h"
 #include "worker/exec/handler.h"
 
@@ -40,9 +41,9 @@ void ToolSlot::Stop(const StopTasks& stop, Instant now) {
 }
 
 void ToolSlot::StopOne(const StopAttempt& stop, Instant now) {
-  if (tasks_ == nullptr || is_cancelled_ || busy_ == nullptr || !tasks_->Runs(stop)) return;
+  if (tasks_ == nullptr || busy_ == nullptr || !tasks_->Runs(stop)) return;
   is_cancelled_ = true;
-  busy_->process->Stop(now, false);
+  busy_->process->Stop(now, MayBeRescheduled(tools_.suspension, now));
 }
 
 void ToolSlot::Clear(const ClearSlot& clear, Instant now) {
@@ -50,7 +51,7 @@ void ToolSlot::Clear(const ClearSlot& clear, Instant now) {
 }
 
 void ToolSlot::Postpone(Duration pause) {
-  if (tasks_ != nullptr) tasks_->Postpone(pause);
+  if (tasks_ != nullptr) tasks_->Postpone(pause, Now());
   for (Instance& instance : instances_) instance.process->Postpone(pause);
 }
 
@@ -85,8 +86,11 @@ Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_sin
   tasks.AddOutput(process.TakeOutput());
   const bool has_answers = !answers_.empty();
   // R66: a tool may answer early when it receives SIGTERM.
+  Ending ending = {};
+  ending.group = process.child().group;
   const EndsWithWorker with_worker =
-      has_answers ? term_.Judge(tasks.Running(answered_), drains, now) : EndsWithWorker::kNo;
+      has_answers ? term_.Judge(tasks.Running(answered_, ending), drains, now)
+                  : EndsWithWorker::kNo;
   if (with_worker == EndsWithWorker::kNotKnownYet) {
     return term_.NextLook(tasks.Running(answered_), now);
   }
@@ -94,6 +98,13 @@ Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_sin
     answers_.clear();
     is_cancelled_ = true;
     process.Stop(now, false);
+  }
+  if (with_worker == EndsWithWorker::kTooOften) {
+    for (ToolAnswer& answer : answers_) {
+      answer.code = 128 + term_.failing_signal();
+      answer.bytes = term_.FailureText();
+      answer.size = answer.bytes.size();
+    }
   }
   tasks.OnAnswers(std::exchange(answers_, {}), now);
   if (tasks.IsDone() || (process.phase() == ToolPhase::kReady && tasks.IsWaiting())) return now;

@@ -45,9 +45,9 @@ void ToolSlots::Drain() {
   for (const auto& [number, slot] : slots_) Advance(number);
 }
 
+// A timer that is too early only sets the next one.
 void ToolSlots::Postpone(Duration pause) {
   for (auto& [number, slot] : slots_) slot.Postpone(pause);
-  timers_.Postpone(pause);
 }
 
 void ToolSlots::Advance(uint32_t slot) {

@@ -3,6 +3,7 @@
 #ifndef FANMILL_WORKER_EXEC_TOOL_TASKS_H_
 #define FANMILL_WORKER_EXEC_TOOL_TASKS_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -40,7 +41,7 @@ class ToolTasks {
   // Passes the ends on to the session, if they are the last ones or are due. Returns when the
   // others are due.
   Instant Report(Instant now);
-  void Postpone(Duration pause) { since_ += pause; }
+  void Postpone(Duration pause, Instant now) { since_ = std::min(since_ + pause, now); }
 
   bool IsDone() const { return next_ == work_.tasks.size(); }
   bool IsWaiting() const { return !IsDone() && sent_ == next_; }  // no process has any of them
@@ -58,7 +59,8 @@ class ToolTasks {
   Instant TakeBackAt() const;
   // Returns the first attempt without an end. REQUIRES: !IsDone().
   SharedTerm::Attempt Running(Instant ended, Ending ending = {}) const {
-    return {work_.batch, work_.tasks[next_].attempt, since_, ended, ending};
+    return {work_.batch, work_.tasks[next_].task, work_.tasks[next_].attempt, since_, ended,
+            ending};
   }
   const RunTasks& work() const { return work_; }
 

@@ -228,9 +228,11 @@ Died AwaitDeath(int changes, const SignalSource& signals, const Below& child,
                 const GuardianHooks& hooks, PauseRelay& pauses) {
   if (IsReapable(child.pid)) return Died::kChild;
   int still = child.still;  // -1: ended, since the child is ending; poll passes over it
+  SuspensionWatch suspension(child.pid, signals.is_kernel ? nullptr : hooks.suspension);
   while (true) {
+    suspension.Tick();
     pollfd wanted[] = {{changes, POLLIN, 0}, {signals.fd, POLLIN, 0}, {still, POLLIN, 0}};
-    if (poll(wanted, 3, pauses.WaitMillis()) < 0) {
+    if (poll(wanted, 3, signals.is_kernel ? pauses.WaitMillis() : suspension.WaitMillis()) < 0) {
       FANMILL_CHECK(errno == EINTR);
       continue;
     }

@@ -14,7 +14,7 @@
 // reading from the terminal work as for any command.
 // Ctrl-Z stops the working child's tasks first, which are in groups of their own: whatever
 // has a PauseHook is told, and pause_relay.h says in which order the guarded stop. `kill -STOP`
-// stops whom it is sent to and nobody else, and a SIGTSTP counts in the outer guardian alone.
+// reaches the tasks only with a Suspension, and a SIGTSTP counts in the outer guardian alone.
 //
 // Not covered: all three killed in the same instant. Then the kernel still kills each task's first
 // process (see spawn.h), but not what those had started.
@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "worker/process/leftovers.h"
+#include "worker/process/suspension.h"
 
 namespace fanmill {
 
@@ -50,9 +51,11 @@ struct GuardianHooks {
   // Without it, SIGHUP asks to stop. With it, SIGHUP calls it in each of the three processes, and
   // does nothing else. The working child calls it in a thread beside its own.
   std::function<void()> on_hangup = {};
-  // If true, SIGUSR2 and SIGXCPU also ask to stop, and SIGUSR1 has no effect. The inner guardian
+  // If true, it also handles the signals of lib/os/scheduler_signals.h. The inner guardian
   // leaves the process group, so that it can end the tasks after a SIGKILL to that group.
   bool expects_scheduler = false;
+  // With it, the tasks stop while the working child is stopped. It lies in shared memory.
+  Suspension* suspension = nullptr;
 };
 
 // To be called first thing in main, before any thread or socket exists and before anything that

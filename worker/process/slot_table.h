@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "lib/core/limits.h"
+#include "worker/process/suspension.h"
 
 namespace fanmill {
 
@@ -95,6 +96,7 @@ class SlotTable {
 
   uint32_t slots() const { return slots_; }
   Published<WorkerIdentity>& identity() { return shared_->identity; }
+  Suspension& suspension() { return shared_->suspension; }
   Published<SlotEntry>& slot(uint32_t index);
 
   // The entries that are not idle, by slot.
@@ -103,6 +105,7 @@ class SlotTable {
  private:
   struct Shared {
     Published<WorkerIdentity> identity;
+    Suspension suspension;
     Published<SlotEntry> slots[kSlotsPerWorkerMax];
   };
 

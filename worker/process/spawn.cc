@@ -63,12 +63,6 @@ struct Plan {
 
 constexpr uint64_t BitOf(int signal) { return uint64_t{1} << (signal - 1); }
 
-// A terminal or a scheduler may signal our group before the child has left it. Such a signal is
-// not meant for the task.
-constexpr uint64_t kSentToGroups = BitOf(SIGHUP) | BitOf(SIGINT) | BitOf(SIGQUIT) | BitOf(SIGTERM) |
-                                   BitOf(SIGTSTP) | BitOf(SIGTTIN) | BitOf(SIGTTOU) |
-                                   BitOf(SIGUSR1) | BitOf(SIGUSR2) | BitOf(SIGXCPU);
-
 // Raw system calls only: it shares memory with a parent that other threads go on using, so no lock
 // may be taken and no libc state touched. The kernel's sigaction begins with the handler; all zero,
 // it is SIG_DFL.
@@ -83,9 +77,10 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) void SetAll(uint6
 // `changed`: those that are not as at login.
 __attribute__((no_sanitize("address", "thread", "undefined"))) void ResetSignals(uint64_t changed) {
   constexpr unsigned long kDefault = 0, kIgnore = 1;
+  // A terminal or a scheduler may signal our group before the child has left it. Such a signal is
+  // not meant for the task.
   uint64_t pending = 0;
   syscall(SYS_rt_sigpending, &pending, _NSIG / 8);
-  pending &= kSentToGroups;
   SetAll(pending, kIgnore);  // which forgets them
   SetAll(pending | changed, kDefault);
   // A task is in no terminal's foreground: reading from one would stop it, for ever and without a

@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <vector>
@@ -11,11 +10,6 @@ namespace fanmill {
 namespace {
 
 using Clock = std::chrono::steady_clock;
-
-// One that sleeps in the kernel (D) stops before it runs again.
-bool StandsStill(const ProcessStat& stat) {
-  return stat.IsStopped() || stat.IsDead() || stat.state == 'D';
-}
 
 }  // namespace
 
@@ -29,19 +23,13 @@ void Standstill::Begin() {
 // them does not see its children stop, which it would act on.
 bool Standstill::Pass() {
   bool all_stand = true;
-  WalkKin(getpid(), [&](const Kin& kin) {
+  WalkKin(root_, [&](const Kin& kin) {
     const ProcessStat stat = StatOf(kin.pid);
     const Named name{kin.pid, stat.began};
-    if (stat.IsDead() || stood_.contains(name)) return;
-    if (stopped_.contains(name)) {
-      all_stand = all_stand && StandsStill(stat);
-    } else if (stat.IsStopped()) {
-      stood_.insert(name);
-    } else {
-      stopped_.insert(name);
-      SignalKin(kin, SIGSTOP);
-      all_stand = false;
-    }
+    if (stat.IsDead() || stat.IsStopped()) return;
+    SignalKin(kin, SIGSTOP);
+    // A process that sleeps in the kernel (D) stops before it runs again.
+    if (stopped_.insert(name).second || stat.state != 'D') all_stand = false;
   });
   return all_stand;
 }
@@ -49,13 +37,12 @@ bool Standstill::Pass() {
 // Children first, for the same reason.
 void Standstill::End() {
   std::vector<Kin> kin;
-  WalkKin(getpid(), [&](const Kin& each) { kin.push_back(each); });
+  WalkKin(root_, [&](const Kin& each) { kin.push_back(each); });
   std::reverse(kin.begin(), kin.end());
   for (const Kin& each : kin) {
     if (stopped_.contains({each.pid, StatOf(each.pid).began})) SignalKin(each, SIGCONT);
   }
   stopped_.clear();
-  stood_.clear();
 }
 
 }  // namespace fanmill

@@ -1,4 +1,4 @@
-// Standstill: all that stems from this process, stopped (SIGSTOP) and continued together, wherever
+// Standstill: all that stems from one process, stopped (SIGSTOP) and continued together, wherever
 // it went: another session and another process group make no difference. Who was stopped before,
 // by whomever, stays so afterwards.
 #ifndef FANMILL_WORKER_PROCESS_STANDSTILL_H_
@@ -17,8 +17,10 @@ inline constexpr std::chrono::seconds kStandstillTimeMax{1};
 
 class Standstill {
  public:
-  // Returns when nothing that stems from us runs, nor can start anything. It must not be us who
-  // starts something meanwhile.
+  explicit Standstill(pid_t root) : root_(root) {}
+
+  // Returns when no descendant of the root runs. A further call stops the processes that have
+  // started or continued meanwhile.
   void Begin();
   void End();
 
@@ -27,8 +29,8 @@ class Standstill {
 
   bool Pass();
 
+  const pid_t root_;
   std::set<Named> stopped_;  // by us
-  std::set<Named> stood_;    // when we came
 };
 
 }  // namespace fanmill

@@ -237,7 +237,8 @@ bool ToolProcess::HasReadLast() const {
 }
 
 void ToolProcess::Postpone(Duration pause) {
-  since_ = After(since_, pause);
+  // A suspension lasts until the sweep of an old copy has ended. R220
+  if (phase_ != Phase::kSweeping) since_ = After(since_, pause);
   heard_ = After(heard_, pause);
   sweep_.Excuse(pause);
 }

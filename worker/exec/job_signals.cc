@@ -1,0 +1,91 @@
+#include "worker/exec/job_signals.h"
+
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <fstream>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "lib/core/check.h"
+#include "lib/os/clock.h"
+#include "lib/os/kin.h"
+
+namespace fanmill {
+namespace {
+
+constexpr Duration kExpectSignalFor = Seconds(5);
+
+// Returns whether this set of /proc/PID/status has the signal, or nullopt if that is unknown.
+std::optional<bool> IsInSignalSet(pid_t pid, std::string_view set, int number) {
+  std::ifstream status("/proc/" + std::to_string(pid) + "/status");
+  uint64_t bits = 0;
+  for (std::string word; status >> word;) {
+    if (word == set && status >> std::hex >> bits) return (bits >> (number - 1) & 1) != 0;
+  }
+  return std::nullopt;
+}
+
+bool MayEndBySignal(pid_t pid, int number) {
+  const auto handles = [pid](int each) { return IsInSignalSet(pid, "SigCgt:", each) == true; };
+  // A process that also handles SIGCONT expects to continue.
+  if (number == SIGTSTP) return handles(number) && !handles(SIGCONT);
+  if (number == SIGURG || number == SIGWINCH) return handles(number);
+  return IsInSignalSet(pid, "SigIgn:", number) == false;
+}
+
+std::set<pid_t> GroupsUntouchedBy(int number) {
+  std::set<pid_t> untouched;
+  std::set<pid_t> touched;
+  for (const pid_t task : ChildrenOf(getpid())) {
+    bool may_end = MayEndBySignal(task, number);
+    WalkKin(task, [&](const Kin& kin) { may_end = may_end || MayEndBySignal(kin.pid, number); });
+    (may_end || StatOf(task).IsDead() ? touched : untouched).insert(getpgid(task));
+  }
+  for (const pid_t group : touched) untouched.erase(group);
+  return untouched;
+}
+
+}  // namespace
+
+JobSignals::JobSignals(const sigset_t& watched)
+    : watched_(watched), arrivals_(signalfd(-1, &watched, SFD_CLOEXEC | SFD_NONBLOCK)) {
+  FANMILL_CHECK(arrivals_.get() >= 0);
+}
+
+bool JobSignals::Watches(int number) const { return sigismember(&watched_, number) == 1; }
+
+void JobSignals::Receive() {
+  for (signalfd_siginfo got; read(arrivals_.get(), &got, sizeof got) == sizeof got;) {
+    // A terminal or a broken pipe is no scheduler.
+    const bool is_sent = got.ssi_code <= SI_USER && static_cast<pid_t>(got.ssi_pid) != getpid();
+    if (is_sent) Expect(static_cast<int>(got.ssi_signo));
+  }
+}
+
+void JobSignals::Expect(int number) {
+  if (Watches(number)) expected_[number] = {number, Now(), GroupsUntouchedBy(number)};
+}
+
+// The guardian never takes a signal, so it also confirms each later one with the same number.
+std::vector<JobSignal> JobSignals::TakeConfirmed() {
+  std::vector<JobSignal> confirmed;
+  std::erase_if(expected_, [&confirmed](const auto& entry) {
+    const JobSignal& signal = entry.second;
+    const bool is_shared = IsInSignalSet(getppid(), "ShdPnd:", signal.number).value_or(true);
+    if (is_shared) confirmed.push_back({signal.number, Now(), signal.untouched});
+    return is_shared || Now() > signal.at + kExpectSignalFor;
+  });
+  return confirmed;
+}
+
+Instant JobSignals::LastExpected() const {
+  Instant last = Instant::min();
+  for (const auto& [number, signal] : expected_) last = std::max(last, signal.at);
+  return last;
+}
+
+}  // namespace fanmill
