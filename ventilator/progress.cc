@@ -183,7 +183,7 @@ void AddSharing(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   progress.set_memory_wanted_bytes(batch.MemoryWanted());
   const auto [ended_jobs, task] = batch.troubles.ended_jobs().Most();  // R219
   progress.set_ended_jobs(ended_jobs);
-  progress.set_ended_jobs_task(task);
+  if (ended_jobs > 0) progress.set_ended_jobs_task(batch.numbers.NumberOf(task) - 1);
   if (shares == nullptr || progress.startable() == 0) return;
   progress.set_scarce(shares->scarce.empty() ? UsedUpItems(now, mill, lanes, batch)
                                              : shares->scarce);

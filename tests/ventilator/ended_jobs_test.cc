@@ -126,6 +126,16 @@ TEST_F(JobEnds, InOrderRaiseTheMemoryFromTheSecondOnAndEndNoTask) {  // R218, R2
   EXPECT_EQ(Progress(1).ended_jobs(), 0u);
 }
 
+TEST_F(JobEnds, NameTheTaskOfARetryByItsOldNumber) {  // R219
+  Tell();
+  pb::Spec spec = SpecWith({});
+  *spec.mutable_numbers() = RangeOf(7, 8);
+  StartBatchWith(*this, 1, spec);
+  StartJob();
+  KillJob();
+  EXPECT_EQ(Progress(1).ended_jobs_task() + 1, 7u);
+}
+
 TEST_F(JobEnds, AtTheTimeLimitRaiseNothing) {  // R218, R219
   shape_.time_left = Seconds(3);
   Submit(1, 4);
