@@ -30,15 +30,31 @@ start() {
 result() { touch end && timeout 120 fanmill results "$batch" 2>/dev/null; }
 is_stopped() { grep -q '^State:.[TD]' "/proc/$pid/status"; }
 
-fanmill up --scheduler "$name" --time 20m --max-workers 1 --slots 1
+# scancel signals each process of a step, but only the process group of a batch script.
 if [ "$name" = slurm ]; then
+  fanmill up --workers 0
+  ulimit -c 0
   for signal in HUP USR1 URG WINCH XFSZ PIPE INT QUIT ALRM USR2 XCPU RTMIN TERM ABRT; do
     number=$(kill -l $signal)
-    start "ulimit -c 0; trap 'echo half; exit 0' $number"
-    scancel --full --signal="$number" "$job"
+    srun fanmill-worker --slots 1 2>/dev/null &
+    start "trap 'echo half; exit 0' $number"
+    scancel --signal="$number" "$job"
     within 30 test ! -e "/proc/$pid"
+    fanmill-worker --slots 1 2>/dev/null &
     check "a task that exits with 0 on SIG$signal runs again" prints "whole 2" result
+    kill $!
+    scancel --quiet "$job"
+    wait
   done
+  fanmill down --now || [ $? = 6 ] # The aborted worker cannot confirm.
+fi
+
+export FANMILL_STATE=$HOME/suspensions
+fanmill up --scheduler "$name" --time 20m --max-workers 1 --slots 1
+if [ "$name" = slurm ]; then
+  start "trap 'echo half; exit 0' HUP"
+  scancel --full --signal=HUP "$job"
+  check "SIGHUP to the batch script leaves no half result" shows '^whole' result
 fi
 
 start :
@@ -57,7 +73,7 @@ fanmill logs "$batch.1" # Its reply follows the worker's report of the new copy.
 before=$(grep -cx 1 lines)
 "${resume[@]}" "$job"
 check "the old copy ends without its grace time" within 60 test ! -e "/proc/$pid"
-# The other schedulers continue each process themselves, so the copy runs for a moment.
+# The other schedulers may continue each process themselves, so the copy runs for a moment.
 [ "$name" != gridengine ] || check "it has written nothing more" prints "$before" grep -cx 1 lines
 check "the new copy gives the result" prints "whole 2" result
 exit $failed
