@@ -68,7 +68,7 @@ class PauseTest : public testing::Test {
   int Work(int signals_fd, const std::function<void()>& more) {
     seen_->inner = getppid();
     seen_->child = getpid();
-    Standstill standstill;
+    Standstill standstill(getpid());
     const PauseHook hook(
         [&] {
           standstill.Begin();

@@ -19,11 +19,6 @@ uint32_t NumberInVariable(const Variables& environment, const char* name) {
 
 }  // namespace
 
-bool IsInJob(const Variables& environment) {
-  return FindVariable(environment, "FANMILL_JOB_ID").has_value() ||
-         FindVariable(environment, "SLURM_JOB_ID").has_value();
-}
-
 std::optional<Duration> JobTimeLeft(const Variables& environment, int64_t unix_s) {
   constexpr int64_t kSecondsMax = int64_t{10} * 366 * 24 * 3600;
   std::optional<Duration> least;

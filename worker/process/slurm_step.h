@@ -12,9 +12,6 @@
 
 namespace fanmill {
 
-// Returns true in a job that Fanmill has submitted, and in any job of Slurm.
-bool IsInJob(const Variables& environment);
-
 // Returns the time from `unix_s` until the end of the job, or 0 if the end has passed. The end
 // comes from Fanmill's job script or from Slurm. If both state one, the next one to come counts.
 std::optional<Duration> JobTimeLeft(const Variables& environment, int64_t unix_s);
