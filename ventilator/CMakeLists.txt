@@ -14,7 +14,8 @@ add_library(ventilator_core STATIC
             schedule/loans.cc schedule/overdue.cc schedule/recalls.cc schedule/tool_turns.cc
             schedule/groups.cc schedule/turn_text.cc schedule/turns.cc
             steering/holders.cc steering/steering.cc)
-target_link_libraries(ventilator_core PUBLIC fanmill_command fanmill_core absl::flat_hash_map)
+target_link_libraries(ventilator_core PUBLIC fanmill_command fanmill_core absl::btree
+                      absl::flat_hash_map absl::inlined_vector)
 
 add_executable(fanmill-ventilator main.cc)
 target_link_libraries(fanmill-ventilator PRIVATE ventilator_core fanmill_daemon fanmill_version)

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/container/btree_map.h"
 #include "lib/core/epoch.h"
 #include "lib/core/member.h"
 #include "lib/core/stamp.h"
@@ -31,7 +32,8 @@ struct Mill {
   std::map<uint32_t, std::unique_ptr<Batch>> batches;
   // The batches that may change by themselves: all but those that are sealed and wait for their
   // start, and those that are settled. Code that runs for each message loops only over these. R172
-  std::map<uint32_t, Batch*> active;
+  // Such a loop must not add or remove one.
+  absl::btree_map<uint32_t, Batch*> active;
   RangeSet quiet;            // all other batches
   uint64_t quiet_bytes = 0;  // of their tasks
   // The active batches that may become quiet, with the first heartbeat that listed them so.

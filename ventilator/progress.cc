@@ -43,7 +43,7 @@ Reason WhySilent(const Lanes& lanes, const Batch& batch) {
   uint64_t tasks = 0;
   const Lane* silent = nullptr;
   for (const uint64_t token : lanes.LanesOf(batch.id)) {
-    const Lane& lane = lanes.all().at(token);
+    const Lane& lane = *lanes.ByToken(token);
     if (!lane.IsOverdue()) continue;
     for (const auto& [id, chunk] : lane.chunks) {
       if (chunk.batch != batch.id) continue;

@@ -155,12 +155,6 @@ pb::Frontier Batch::RewindGate() {  // R151
 
 // ---- handing out --------------------------------------------------------------------------------
 
-bool Batch::HasWork() const {
-  if (!life.HandsOut() || copies.AwaitsSink() || lacks_sink_room) return false;
-  if (waiting.finalising().size() >= kFinalisingMax || MayHaltSoon(0, 0)) return false;
-  return waiting.HasWork() || fresh.HasWork();
-}
-
 bool Batch::AwaitsFrontier() const {
   if (!life.HandsOut() || !spec.no_rerun() || lacks_sink_room || fresh.awaits_below() != 0)
     return false;

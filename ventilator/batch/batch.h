@@ -94,12 +94,18 @@ struct Batch {
   bool HasAllEnds() const { return life.sealed() && states.ended_through() >= accepted(); }
 
   // ---- handing out ----------------------------------------------------------------------------
-  bool HasWork() const;  // something could be handed out now
+  // Returns true if a task could be handed out now.
+  bool HasWork() const {
+    if (!life.HandsOut() || copies.AwaitsSink() || lacks_sink_room) return false;
+    if (waiting.finalising().size() >= kFinalisingMax) return false;
+    if (spec.has_halt() && MayHaltSoon(0, 0)) return false;
+    return waiting.HasWork() || fresh.HasWork();
+  }
   // Returns true if tasks wait only for the frontier. R151
   bool AwaitsFrontier() const;
   // Sealed, and there is nothing left to hand out.
   bool IsDry() const {
-    return life.sealed() && waiting.IsDry() && fresh.size() == 0 && blocked() == 0;
+    return life.sealed() && fresh.size() == 0 && waiting.IsDry() && blocked() == 0;
   }
   // Tasks that wait to be handed out, those included that were accepted and may not be yet.
   uint64_t Left() const { return fresh.size() + waiting.CountAgain(); }
@@ -115,7 +121,7 @@ struct Batch {
   uint64_t MemoryWanted() const { return waiting.MemoryWanted(); }
   uint64_t memory_retries() const { return troubles.memory_retries(); }
   // All that is left to hand out waits to be tried again.
-  bool IsBackingOff() const { return life.HandsOut() && !HasWork() && !waiting.back_off().empty(); }
+  bool IsBackingOff() const { return life.HandsOut() && !waiting.back_off().empty() && !HasWork(); }
 
   // ---- what became of its tasks ---------------------------------------------------------------
   void OnFinished(Instant now, const std::string& host, const pb::Finished& finished);

@@ -124,7 +124,7 @@ void Sweep(Instant now, Mill& mill, Lanes& lanes, Batch& batch,
   }
   if (batch.waiting.AwaitsEnds()) mill.facts_news = true;
   for (const uint64_t token : lanes.LanesOf(batch.id)) {
-    Lane& lane = lanes.all().at(token);
+    Lane& lane = *lanes.ByToken(token);
     for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
       Chunk& chunk = it->second;
       if (chunk.batch != batch.id) {
@@ -149,7 +149,7 @@ void Sweep(Instant now, Mill& mill, Lanes& lanes, Batch& batch,
 void AddOverdue(Instant now, const Mill& mill, const Lanes& lanes, uint32_t batch,
                 RangeSet& tasks) {
   for (const uint64_t token : lanes.LanesOf(batch)) {
-    const Lane& lane = lanes.all().at(token);
+    const Lane& lane = *lanes.ByToken(token);
     if (lane.finished_chunks == 0) continue;
     for (const auto& [id, chunk] : lane.chunks) {
       const bool overdue = chunk.batch == batch && chunk.finished &&

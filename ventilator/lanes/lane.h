@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "lib/core/instant.h"
 #include "lib/core/peer.h"
 #include "lib/core/range_set.h"
@@ -27,16 +28,16 @@ inline constexpr uint64_t kResultBytesReckoned = 64;
 struct Chunk {
   uint64_t id = 0;
   uint32_t batch = 0;
+  bool finished = false;    // no task of it waits or runs there
+  bool resent = false;      // was told RESEND
+  bool late = false;        // its tasks went elsewhere, yet its results count. R32
+  bool doubted = false;     // the net did not take some message of the lane since it was sent
+  uint64_t unfinished = 0;  // tasks that wait or run there: they fill the window
   TaskList tasks;
+  RangeSet gone;  // indexes that this chunk does not hold: ended, returned, elsewhere
   std::vector<uint32_t> attempts;  // empty: all 1
-  RangeSet gone;              // indexes that this chunk does not hold: ended, returned, elsewhere
-  uint64_t unfinished = 0;    // tasks that wait or run there: they fill the window
-  uint64_t bytes = 0;         // what its results are reckoned to take until they are durable
-  uint64_t memory_bytes = 0;  // of each task
-  bool finished = false;      // no task of it waits or runs there
-  bool resent = false;        // was told RESEND
-  bool late = false;          // its tasks went elsewhere, yet its results count. R32
-  bool doubted = false;       // the net did not take some message of the lane since it was sent
+  uint64_t bytes = 0;              // what its results are reckoned to take until they are durable
+  uint64_t memory_bytes = 0;       // of each task
   Instant sent{};
   Instant finished_at{};  // or when RESEND was told last
   Instant resent_at{};    // when RESEND was told first
@@ -62,6 +63,12 @@ struct LaneCause {
   std::string scarce;  // It is empty if the room is reserved.
 
   bool operator==(const LaneCause&) const = default;
+};
+
+// All batches with the same LaneCause::scarce, in the form that each LeaseReply repeats.
+struct PackedCause {
+  std::string scarce;
+  absl::InlinedVector<uint64_t, 8> steps;  // as in pb::Ranges
 };
 
 struct Lane {
@@ -95,8 +102,9 @@ struct Lane {
   uint64_t trial = 0;             // the last chunk that has borrowed their room on trial. R198
   Instant unsold_until{};         // No bid won its room, and the room has not changed since.
   std::vector<LaneCause> causes;  // as the worker was last sent them
-  uint64_t pause = 0;             // the newest LeaseReport.pause. R55
-  uint64_t sent_through = 0;      // highest chunk sent on it
+  std::vector<PackedCause> packed_causes;
+  uint64_t pause = 0;         // the newest LeaseReport.pause. R55
+  uint64_t sent_through = 0;  // highest chunk sent on it
   bool spool_full = false;
   bool draining = false;
   struct Running {
@@ -109,9 +117,10 @@ struct Lane {
     std::string items;
   };
   std::vector<Running> running;  // as last reported
-  RangeSet busy_with;            // batches whose tasks wait or run there, as last reported
-  uint64_t awaited_report = 0;   // `busy_with` is too old without this report; 0: it is not. R148
-  Instant changed{};             // when Lanes::Changed was last said of it
+  // The batches whose tasks wait or run there, as last reported, in ascending order.
+  std::vector<uint32_t> busy_with;
+  uint64_t awaited_report = 0;  // `busy_with` is too old without this report; 0: it is not. R148
+  Instant changed{};            // when Lanes::Changed was last said of it
 
   Instant opened{};  // by its last LeaseHello
   Instant heard{};
@@ -134,10 +143,11 @@ struct Lane {
   const Chunk* ChunkOf(const Running& task) const;
   // Returns the number of the batch's tasks that are not known to have started.
   uint64_t Unstarted(uint32_t batch) const;
+  bool IsBusyWith(uint32_t batch) const { return std::ranges::binary_search(busy_with, batch); }
   bool IsOverdue() const { return patience != Duration{0}; }
   // Returns true if the worker is reachable and may run a task of the batch. R148
   bool MayRun(uint32_t batch) const {
-    return !IsOverdue() && (busy_with.Contains(batch) || (awaited_report != 0 && !stripped));
+    return !IsOverdue() && (IsBusyWith(batch) || (awaited_report != 0 && !stripped));
   }
   // Every chunk up to it is durable or gone: the worker may forget all of them. R41
   uint64_t DurableThrough() const;

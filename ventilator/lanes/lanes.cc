@@ -10,6 +10,7 @@ Lane& Lanes::Add(uint64_t token, uint64_t incarnation) {
   Lane& lane = lanes_[token];
   lane.token = token;
   lane.incarnation = incarnation;
+  by_token_[token] = &lane;
   by_incarnation_[incarnation] = &lane;
   return lane;
 }
@@ -43,18 +44,14 @@ void Lanes::Erase(Instant now, Lane& lane) {
   shares_.Recount(now, lane);
   shares_.ReleaseAll(lane);
   if (ByPeer(lane.lease) == &lane) lane_of_peer_.erase(lane.lease.id);
+  by_token_.erase(lane.token);
   by_incarnation_.erase(lane.incarnation);
   wakes_.erase({lane.wake, lane.token});
   lanes_.erase(lane.token);
 }
 
-Lane* Lanes::ByToken(uint64_t token) {
-  const auto found = lanes_.find(token);
-  return found == lanes_.end() ? nullptr : &found->second;
-}
-
-const std::set<uint64_t>& Lanes::LanesOf(uint32_t batch) const {
-  static const std::set<uint64_t> kNone;
+const LaneTokens& Lanes::LanesOf(uint32_t batch) const {
+  static const LaneTokens kNone;
   const BatchShares* shares = shares_.Find(batch);
   return shares == nullptr ? kNone : shares->lanes;
 }
@@ -306,7 +303,7 @@ std::vector<uint64_t> Lanes::TakeDue(Instant now) {
   std::vector<uint64_t> due;
   for (; NextDeadline() <= now; wakes_.erase(wakes_.begin())) {
     due.push_back(wakes_.begin()->second);
-    lanes_.at(due.back()).wake = kNever;
+    ByToken(due.back())->wake = kNever;
   }
   return due;
 }
@@ -316,6 +313,7 @@ void Lanes::CheckInvariants() const {
   uint64_t ready_slots = 0;
   for (const auto& [token, lane] : lanes_) {
     FANMILL_CHECK(lane.token == token && by_incarnation_.at(lane.incarnation) == &lane);
+    FANMILL_CHECK(ByToken(token) == &lane);
     FANMILL_CHECK(lane.wake <= DeadlineOf(lane) && wakes_.contains({lane.wake, token}),
                   "a lane must wake at its deadline");
     ready_slots += lane.ready ? lane.slots : 0;
@@ -329,6 +327,7 @@ void Lanes::CheckInvariants() const {
     }
   }
   FANMILL_CHECK(chunks == lane_of_chunk_.size() && lanes_.size() == by_incarnation_.size());
+  FANMILL_CHECK(by_token_.size() == lanes_.size());
   FANMILL_CHECK(ready_slots == ready_slots_ && wakes_.size() == lanes_.size());
 }
 

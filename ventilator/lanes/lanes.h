@@ -10,10 +10,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <set>
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "ventilator/lanes/lane.h"
 #include "ventilator/lanes/shares.h"
@@ -34,13 +34,14 @@ class Lanes {
   void Erase(Instant now, Lane& lane);  // REQUIRES: it is not ready, and has no chunks
   std::map<uint64_t, Lane>& all() { return lanes_; }
   const std::map<uint64_t, Lane>& all() const { return lanes_; }
-  // These four return null if there is no such lane.
-  Lane* ByToken(uint64_t token);
+  // These return null if there is no such lane.
+  Lane* ByToken(uint64_t token) { return Find(by_token_, token); }
+  const Lane* ByToken(uint64_t token) const { return Find(by_token_, token); }
   Lane* ByIncarnation(uint64_t incarnation) { return Find(by_incarnation_, incarnation); }
   Lane* ByPeer(PeerId peer) { return Find(lane_of_peer_, peer.id); }
   Lane* HolderOf(uint64_t chunk) { return Find(lane_of_chunk_, chunk); }
   // Returns the tokens of the lanes that may have chunks of the batch.
-  const std::set<uint64_t>& LanesOf(uint32_t batch) const;
+  const LaneTokens& LanesOf(uint32_t batch) const;
   Shares& shares() { return shares_; }
   const Shares& shares() const { return shares_; }
 
@@ -91,7 +92,7 @@ class Lanes {
 
   Mill& mill_;
   std::map<uint64_t, Lane> lanes_;  // by token; they stay where they are
-  Index by_incarnation_, lane_of_chunk_, lane_of_peer_;
+  Index by_token_, by_incarnation_, lane_of_chunk_, lane_of_peer_;
   Shares shares_;
   std::vector<uint64_t> hungry_;
   uint64_t wishes_version_ = 0;  // of the state that NoteWishes saw last
@@ -99,7 +100,7 @@ class Lanes {
   uint64_t ready_slots_ = 0;
   // When which lane (token) is looked at next. Thousands are pinged, each in its turn: nobody looks
   // through all of them for the one that is due.
-  std::set<std::pair<Instant, uint64_t>> wakes_;
+  absl::btree_set<std::pair<Instant, uint64_t>> wakes_;
 };
 
 }  // namespace fanmill::ventilator

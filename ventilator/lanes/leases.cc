@@ -1,10 +1,10 @@
 #include "ventilator/lanes/leases.h"
 
 #include <algorithm>
-#include <map>
 #include <set>
-#include <string_view>
+#include <string>
 
+#include "absl/types/span.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 
@@ -61,24 +61,25 @@ void Leases::AddCauses(const Lane& lane, pb::LeaseReply& reply) const {
     }
   }
   if (!halted.empty()) *reply.mutable_halted() = halted.Pack();  // R156
-  const auto add = [&reply](pb::IdleCause::Kind kind, const RangeSet& batches,
-                            std::string_view scarce) {  // R171
-    if (batches.empty()) return;
+  const auto add = [&reply](pb::IdleCause::Kind kind, absl::Span<const uint64_t> steps,
+                            const std::string& scarce) {  // R171
     pb::IdleCause& cause = *reply.add_idle();
     cause.set_kind(kind);
-    *cause.mutable_batches() = batches.Pack();
-    cause.set_scarce(std::string(scarce));
+    cause.mutable_batches()->mutable_step()->Add(steps.begin(), steps.end());
+    if (!scarce.empty()) cause.set_scarce(scarce);
   };
-  add(pb::IdleCause::LIMITED, still_.limited, "");
-  add(pb::IdleCause::BLOCKED, still_.blocked, "");
-  std::map<std::string_view, RangeSet> by_scarce;
-  for (const LaneCause& cause : lane.causes) by_scarce[cause.scarce].Add(cause.batch);
-  for (const auto& [scarce, batches] : by_scarce) {
-    add(scarce.empty() ? pb::IdleCause::RESERVED : pb::IdleCause::UNFIT, batches, scarce);
+  if (!still_.limited.empty()) add(pb::IdleCause::LIMITED, still_.limited.Pack().step(), "");
+  if (!still_.blocked.empty()) add(pb::IdleCause::BLOCKED, still_.blocked.Pack().step(), "");
+  for (const auto& [scarce, steps] : lane.packed_causes) {
+    add(scarce.empty() ? pb::IdleCause::RESERVED : pb::IdleCause::UNFIT, steps, scarce);
   }
 }
 
 void Leases::AddCancelled(const Lane& lane, pb::LeaseReply& reply) const {  // R154
+  const auto has_cancels = [](const BatchWindows::Window& window) {
+    return !window.shares->batch->states.cancels().empty();
+  };
+  if (std::ranges::none_of(lane.windows.all(), has_cancels)) return;
   for (const auto& [id, chunk] : lane.chunks) {
     const Batch* batch = mill_.Find(chunk.batch);
     if (batch == nullptr || batch->states.cancels().empty()) continue;
@@ -185,7 +186,7 @@ void Leases::Tick(Instant now, Outbox& outbox) {
 void Leases::LeaseTick(Instant now, const std::vector<uint64_t>& due, Outbox& outbox) {
   std::vector<uint64_t> silent;
   for (const uint64_t token : due) {
-    Lane& lane = lanes_.all().at(token);
+    Lane& lane = *lanes_.ByToken(token);
     if (now >= lane.LeaseEnd(mill_.options.lease)) silent.push_back(token);
     if (!lane.stripped && now >= After(lane.unreachable, mill_.options.unreachable_after)) {
       Strip(now, lane);
@@ -194,7 +195,7 @@ void Leases::LeaseTick(Instant now, const std::vector<uint64_t>& due, Outbox& ou
   if (silent.empty()) return;
   GiveGraceIfManyVanish(now);
   for (const uint64_t token : silent) {
-    Lane& lane = lanes_.all().at(token);
+    Lane& lane = *lanes_.ByToken(token);
     if (now >= lane.LeaseEnd(mill_.options.lease)) EndLease(now, lane, outbox);
   }
 }

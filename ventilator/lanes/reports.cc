@@ -31,6 +31,11 @@ Row JudgeMissing(Instant now, const Mill& mill, const Chunk& here, uint64_t lane
   return now > After(here.sent, patience) ? Row::kLostWithConnection : Row::kKeep;
 }
 
+void NoteBusy(Lane& lane, uint32_t batch) {
+  const auto at = std::ranges::lower_bound(lane.busy_with, batch);
+  if (at == lane.busy_with.end() || *at != batch) lane.busy_with.insert(at, batch);
+}
+
 void AdoptTasks(Batch& batch, Chunk& chunk, bool known) {
   for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
     if (known && !chunk.gone.Contains(index)) {
@@ -103,15 +108,21 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   pb::Envelope envelope = leases_.BeginReply(*lane);
   pb::LeaseReply& reply = *envelope.mutable_lease_reply();
   TakeRunning(now, *lane, report, reply);
+  uint64_t kept = 0;
   for (const pb::HeldChunk& held : report.held()) {
-    if (!held.finished()) lane->busy_with.Add(held.batch());
+    if (!held.finished()) NoteBusy(*lane, held.batch());
     const Row row = JudgeReported(now, *lane, held);
+    if (row == Row::kKeep) {
+      ++kept;
+      continue;
+    }
     mill_.Count(RuleOf(row));
     if (row != Row::kDropUnknown && row != Row::kResend) continue;
     pb::Verdict& verdict = *reply.add_verdicts();
     verdict.set_chunk(held.chunk());
     verdict.set_kind(row == Row::kResend ? pb::RESEND : pb::DROP);
   }
+  if (kept > 0) mill_.Count(RuleOf(Row::kKeep), kept);
   JudgeUnreported(now, *lane, report);
   const bool has_orders = reply.verdicts_size() != 0 || reply.stop_size() != 0;
   if (lane->unfinished != unfinished || has_orders) lanes_.Changed(now, *lane);
@@ -127,7 +138,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
 void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report,
                           pb::LeaseReply& reply) {
   lane.running.clear();
-  lane.busy_with.Clear();
+  lane.busy_with.clear();
   if (report.sequence() >= lane.awaited_report) lane.awaited_report = 0;
   for (const pb::RunningTask& task : report.running()) {
     const Instant since = now - Micros(static_cast<int64_t>(task.age_us()));
@@ -139,7 +150,7 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
     lane.running.push_back(
         {task.chunk(), task.index(), task.slot(), since, task.batch(), task.task(), task.items()});
     if (task.batch() == 0) continue;
-    lane.busy_with.Add(task.batch());
+    NoteBusy(lane, task.batch());
     if (batch != nullptr && !batch->life.closed()) {
       Copies& copies = batch->copies;
       copies.Note(task.task(), task.chunk(), since);
@@ -147,10 +158,11 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
       if (copies.stage() != Copies::Stage::kNone) mill_.has_copies = true;
       const uint64_t later = copies.ReplacedBy(task.task(), task.chunk(), since);
       if (later == 0) {
+        if (!batch->states.cancels().Contains(task.task())) continue;
         // `cancelled` in the reply reaches neither an older worker nor a chunk that was dropped.
         const bool is_named =
             lane.offer.revision >= kRevisionSteering && lane.chunks.contains(task.chunk());
-        if (!is_named && batch->states.cancels().Contains(task.task())) *reply.add_stop() = task;
+        if (!is_named) *reply.add_stop() = task;
         continue;
       }
       HandOver(lane, task, later);

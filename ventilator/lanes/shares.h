@@ -7,15 +7,17 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "absl/container/node_hash_map.h"
 #include "ventilator/batch/batch.h"
 #include "ventilator/lanes/lane.h"
 
 namespace fanmill::ventilator {
+
+using LaneTokens = absl::btree_set<uint64_t>;
 
 // The use of one resource by a batch, by an owner or by the whole cluster.
 class Share {
@@ -89,15 +91,15 @@ struct BatchShares : Sharer {
   OwnerShares* owner = nullptr;
   // The batches that count for its max_running, also itself. R163
   std::vector<BatchShares*>* limited = nullptr;
-  uint64_t tasks = 0;           // that wait or run on lanes
-  std::set<uint64_t> lanes;     // These lanes have a window of the batch.
-  std::set<uint64_t> reserved;  // These lanes have a reservation for it.
-  uint64_t listed = 0;          // as in OwnerShares
-  bool is_new = false;          // The list before that one did not have it.
-  Instant waits_since{};        // It was new, or `tasks` has changed.
-  Instant reserved_since{};     // No reservation has been served since then.
-  uint64_t awaited = 0;         // the sum over its reservations
-  std::string scarce;           // Its next task lacked this on a lane with an idle slot.
+  uint64_t tasks = 0;        // that wait or run on lanes
+  LaneTokens lanes;          // These lanes have a window of the batch.
+  LaneTokens reserved;       // These lanes have a reservation for it.
+  uint64_t listed = 0;       // as in OwnerShares
+  bool is_new = false;       // The list before that one did not have it.
+  Instant waits_since{};     // It was new, or `tasks` has changed.
+  Instant reserved_since{};  // No reservation has been served since then.
+  uint64_t awaited = 0;      // the sum over its reservations
+  std::string scarce;        // Its next task lacked this on a lane with an idle slot.
   ToolTurn tool_turn;
 };
 

@@ -74,7 +74,7 @@ bool CopyCheck::Awaits(const Lane& lane) const {
   if (lane.IsOverdue() || (question != questions_.end() && question->second.is_answered)) {
     return false;
   }
-  const auto is_busy = [&lane](const auto& entry) { return lane.busy_with.Contains(entry.first); };
+  const auto is_busy = [&lane](const auto& entry) { return lane.IsBusyWith(entry.first); };
   return !lane.stripped || std::ranges::any_of(round_, is_busy);  // as in R148
 }
 

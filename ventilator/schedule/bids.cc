@@ -89,7 +89,7 @@ uint64_t LaneRoom::FreeItems(const std::string& name) const {
 }
 
 uint64_t LaneRoom::UsableItems(const Bid& bid, const std::string& name) const {
-  return LeftOf(FreeItems(name), CountItems(bid.barred, name));
+  return LeftOf(FreeItems(name), bid.barred == nullptr ? 0 : CountItems(*bid.barred, name));
 }
 
 bool LaneRoom::HasNothingFor(const Bid& bid) const {
@@ -135,7 +135,7 @@ std::optional<Bid> LaneRoom::FirstBid(Instant now, BatchShares& shares, const ui
   const auto has_items = [&](uint64_t task) {
     return Judge(now, shares, {task}).lack != Bid::Lack::kItems;
   };
-  if (!bid.barred.empty() && FreeItems(std::string(bid.scarce)) > 0) {
+  if (bid.barred != nullptr && FreeItems(std::string(bid.scarce)) > 0) {
     const auto other = PeekTask(now, batch, lane_, free_memory, nullptr, has_items);
     if (other.has_value() && has_items(other->task)) return Judge(now, shares, *other);
   }
@@ -146,8 +146,17 @@ std::optional<Bid> LaneRoom::FirstBid(Instant now, BatchShares& shares, const ui
 }
 
 ItemLabels LaneRoom::BarredFor(Instant now, Batch& batch, uint64_t task) const {
-  if (batch.needs.amounts.items.empty()) return {};
   return batch.items.Barred(now, lane_.incarnation, batch.troubles.FindTried(task));
+}
+
+// Returns the barred items that no running task is known to hold, or null if there are none.
+const ItemLabels* LaneRoom::IdleBarredFor(Instant now, Batch& batch, uint64_t task) const {
+  ItemLabels barred = BarredFor(now, batch, task);
+  for (auto each = lane_.running.begin(); each != lane_.running.end() && !barred.empty(); ++each) {
+    if (lane_.ChunkOf(*each) == nullptr) continue;
+    for (const std::string& label : ParseLabels(each->items)) barred.erase(label);
+  }
+  return barred.empty() ? nullptr : &barred_.emplace_front(std::move(barred));
 }
 
 Bid LaneRoom::Judge(Instant now, BatchShares& shares, const NextTask& next) const {
@@ -165,12 +174,7 @@ Bid LaneRoom::Judge(Instant now, BatchShares& shares, const NextTask& next) cons
   if (is_lonely && (!lane_.chunks.empty() || set_aside_ > 0)) {  // R54
     return lacking(Bid::Lack::kCpus, kScarceCpus);
   }
-  bid.barred = BarredFor(now, bid.batch(), next.task);
-  for (auto task = lane_.running.begin(); task != lane_.running.end() && !bid.barred.empty();
-       ++task) {
-    if (lane_.ChunkOf(*task) == nullptr) continue;
-    for (const std::string& label : ParseLabels(task->items)) bid.barred.erase(label);
-  }
+  if (!bid.items().empty()) bid.barred = IdleBarredFor(now, bid.batch(), next.task);
   for (const auto& [name, count] : bid.items()) {
     if (UsableItems(bid, name) < count) return lacking(Bid::Lack::kItems, name);
   }

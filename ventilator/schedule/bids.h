@@ -5,13 +5,16 @@
 #define FANMILL_VENTILATOR_SCHEDULE_BIDS_H_
 
 #include <cstdint>
+#include <forward_list>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "ventilator/lanes/shares.h"
 #include "ventilator/schedule/chunk_maker.h"
 
@@ -25,6 +28,7 @@ uint64_t RoomUnderLimit(const Batch& batch, const BatchShares* shares);
 // wait, because a lane may take hours to become free.
 uint64_t ReservationsMax(Instant now, const BatchShares& shares, uint64_t tasks);
 
+// A bid is valid as long as the LaneRoom that has made it.
 struct Bid {
   // A task gathers its resources in this order.
   enum class Lack : uint8_t { kItems, kMemory, kCpus, kNothing };
@@ -34,11 +38,12 @@ struct Bid {
   uint32_t cpus = 1;
   uint64_t memory_bytes = 0;
   double slots = 1;  // It counts as this many for the turns.
-  Lack lack = Lack::kNothing;
+  // The task must not get these items, and they may be free. It is null if there are none. R201
+  const ItemLabels* barred = nullptr;
   std::string_view scarce = {};  // the name of the lack, as in IdleCause
-  bool insists = false;          // It reserves the lane without a turn, because it has had one.
-  bool competes = false;         // It fits, or it has a reason to reserve the lane.
-  ItemLabels barred = {};        // The task must not get these items, and they may be free. R201
+  Lack lack = Lack::kNothing;
+  bool insists = false;         // It reserves the lane without a turn, because it has had one.
+  bool competes = false;        // It fits, or it has a reason to reserve the lane.
   bool passes_own = false;      // It passes a wider task of its batch, which keeps its reservation.
   bool displaces_tool = false;  // R199
   bool is_single = false;       // Its chunk has only this task, which is not sent in advance.
@@ -47,6 +52,7 @@ struct Bid {
   const std::map<std::string, uint32_t>& items() const { return batch().needs.amounts.items; }
   bool fits() const { return lack == Lack::kNothing; }
 };
+static_assert(std::is_trivially_copyable_v<Bid>, "each auction copies the bids of all batches");
 
 // LaneRoom: the resources of a lane that no task holds.
 class LaneRoom {
@@ -78,6 +84,7 @@ class LaneRoom {
                               std::string_view* unfit) const;
   Bid Judge(Instant now, BatchShares& shares, const NextTask& next) const;
   ItemLabels BarredFor(Instant now, Batch& batch, uint64_t task) const;
+  const ItemLabels* IdleBarredFor(Instant now, Batch& batch, uint64_t task) const;
   uint64_t UsableItems(const Bid& bid, const std::string& name) const;
   void Take(const Amounts& task, uint64_t tasks, uint64_t memory_bytes);
 
@@ -87,9 +94,10 @@ class LaneRoom {
   double set_aside_ = 0;
   uint64_t cpus_;  // Each task in advance counts here as if it ran.
   uint64_t memory_bytes_;
-  std::vector<std::pair<const Amounts*, uint64_t>> item_tasks_;
+  absl::InlinedVector<std::pair<const Amounts*, uint64_t>, 4> item_tasks_;
   uint64_t item_cpus_ = 0;  // of these tasks
   uint64_t item_memory_bytes_ = 0;
+  mutable std::forward_list<ItemLabels> barred_;  // The bids point to these.
 };
 
 // Returns true if `a` goes before `b` because of their priorities. R162

@@ -31,7 +31,7 @@ uint64_t RankOfBid(const Bid& bid) {
 
 // A task that insists or avoids items waits for other room than its peers. R54, R167, R201
 bool CompetesByRank(const Bid& bid) {
-  return bid.batch().spec.group() != 0 && !bid.insists && (bid.fits() || bid.barred.empty());
+  return bid.batch().spec.group() != 0 && !bid.insists && (bid.fits() || bid.barred == nullptr);
 }
 
 bool MayUseLane(Instant now, const Bid& bid) {

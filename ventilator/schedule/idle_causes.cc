@@ -1,6 +1,7 @@
 #include "ventilator/schedule/idle_causes.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,6 +13,18 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr Duration kScarceKept = Seconds(1);
+
+std::vector<PackedCause> PackCauses(const std::vector<LaneCause>& causes) {
+  std::map<std::string_view, RangeSet> by_scarce;
+  for (const LaneCause& cause : causes) by_scarce[cause.scarce].Add(cause.batch);
+  std::vector<PackedCause> packed;
+  packed.reserve(by_scarce.size());
+  for (const auto& [scarce, batches] : by_scarce) {
+    const pb::Ranges ranges = batches.Pack();
+    packed.push_back({std::string(scarce), {ranges.step().begin(), ranges.step().end()}});
+  }
+  return packed;
+}
 
 }  // namespace
 
@@ -78,7 +91,7 @@ void IdleCauses::ReviewAll(Instant now, const std::vector<BatchShares*>& waiting
 // A lane without an idle slot keeps its causes, because they explain no time there.
 bool IdleCauses::Review(Instant now, Lane& lane, const std::vector<BatchShares*>& waiting) {
   if (!lane.IsIdle() || !lane.ready || (waiting.empty() && lane.causes.empty())) return false;
-  std::vector<LaneCause> causes;
+  causes_.clear();
   const bool is_reserved = std::ranges::any_of(
       lane.reservations, [](const Reservation& reservation) { return reservation.awaited == 0; });
   if (TakesMore(mill_, lane)) {
@@ -90,16 +103,17 @@ bool IdleCauses::Review(Instant now, Lane& lane, const std::vector<BatchShares*>
       if (bid.has_value()) scarce = bid->scarce;
       if (!scarce.empty() && (bid.has_value() || shares->scarce.empty())) shares->scarce = scarce;
       if (is_reserved && bid.has_value() && bid->lack >= Bid::Lack::kCpus) {
-        causes.push_back({shares->batch->id, ""});
+        causes_.push_back({shares->batch->id, ""});
       } else if (!scarce.empty()) {
-        causes.push_back({shares->batch->id, std::string(scarce)});
+        causes_.push_back({shares->batch->id, std::string(scarce)});
       }
     }
   }
-  has_lane_causes_ = has_lane_causes_ || !causes.empty();
-  if (causes == lane.causes) return false;
+  has_lane_causes_ = has_lane_causes_ || !causes_.empty();
+  if (causes_ == lane.causes) return false;
   mill_.Count("R171");
-  lane.causes = std::move(causes);
+  lane.causes = causes_;
+  lane.packed_causes = PackCauses(causes_);
   return true;
 }
 

@@ -42,7 +42,8 @@ class IdleCauses {
   Lanes& lanes_;
   Leases& leases_;
   Pacer pacer_{kBurst};
-  Causes still_, next_still_;  // by batch
+  Causes still_, next_still_;      // by batch
+  std::vector<LaneCause> causes_;  // Review reuses this memory.
   bool has_news_for_all_ = false;
   bool has_lane_causes_ = false;
   Instant reviewed_{};

@@ -45,10 +45,11 @@ bool IsKeptOut(const Lane& lane, const Bid& wide, absl::FunctionRef<bool(const C
 // Returns true if a task on the lane may wait for the batch. A borrower whose own caller has ended
 // does not count, because tasks that each submit their successor would keep the lane for ever.
 bool HasCallerOn(const Lane& lane, const Batch& batch, Instant reserved) {
+  if (batch.spec.caller() == 0 || batch.spec.caller() >= batch.id) return false;
   const auto chunk = std::ranges::find_if(lane.chunks, [&batch](const auto& entry) {
     return entry.second.batch == batch.spec.caller() && entry.second.unfinished > 0;
   });
-  if (chunk == lane.chunks.end() || batch.spec.caller() >= batch.id) return false;
+  if (chunk == lane.chunks.end()) return false;
   const Batch& caller = BatchOfChunk(lane, chunk->second);
   return chunk->second.sent <= reserved || caller.spec.caller() == 0 ||
          HasCallerOn(lane, caller, reserved);

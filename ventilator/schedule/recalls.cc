@@ -33,7 +33,7 @@ bool TakesMore(const Mill& mill, const Lane& lane) {
 
 void Recalls::RecallFrom(const std::string& host, uint32_t batch, Outbox& outbox) {
   for (const uint64_t token : lanes_.LanesOf(batch)) {
-    const Lane& lane = lanes_.all().at(token);
+    const Lane& lane = *lanes_.ByToken(token);
     if (lane.host != host || lane.windows.Unfinished(batch) == 0) continue;
     Recall(lane, batch, lane.unfinished, outbox);
   }

@@ -328,11 +328,9 @@ void Steering::OnReport(uint64_t incarnation, const pb::LeaseReport& report, Out
   // A worker answers each recall with a report that was not asked for.
   const Lane* lane = report.sequence() == 0 ? nullptr : lanes_.ByIncarnation(incarnation);
   if (lane == nullptr) return;
-  for (const auto& [begin, end] : lane->busy_with.ranges()) {
-    for (uint64_t id = begin; id < end; ++id) {
-      const Batch* batch = mill_.Find(static_cast<uint32_t>(id));
-      if (batch != nullptr && batch->life.live()) RecallIfNeeded(*lane, *batch, outbox);
-    }
+  for (const uint32_t id : lane->busy_with) {
+    const Batch* batch = mill_.Find(id);
+    if (batch != nullptr && batch->life.live()) RecallIfNeeded(*lane, *batch, outbox);
   }
 }
 
