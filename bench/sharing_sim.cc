@@ -1,6 +1,6 @@
 // Measures how several batches share a simulated cluster. It prints a row of a Markdown table for
 // each figure, and exits with 1 if a figure misses its requirement. The same seed gives the same
-// rows, except for CPU times.
+// rows, except for CPU times. sharing_builds.py compares those between two builds.
 //
 //   sharing_sim [--only TEXT] [--seed N]
 #include <algorithm>

@@ -8,6 +8,7 @@ import harness
 import layout
 import ring
 import rows
+import sharing_builds
 import tables
 
 ROOT = pathlib.Path(ring.ROOT)
@@ -84,6 +85,20 @@ class Tables(unittest.TestCase):
     def test_figures_have_three_digits(self) -> None:
         self.assertEqual([rows.rounded(value) for value in (13_662_114, 999.7, 1.5, 0.01234, 0)],
                          ["13,700,000", "1,000", "1.50", "0.0123", "0"])
+
+
+class TwoBuilds(unittest.TestCase):
+    def test_the_ratio_is_the_median_of_the_pairs(self) -> None:
+        ours, theirs = ([{("x", sharing_builds.CORE): cell, ("x", "busy"): "9 %"} for cell in cells]
+                        for cells in (["10 %", "30 %", "36 %"], ["20 %", "60 % (**not**)", "40 %"]))
+        self.assertEqual(sharing_builds.compare(ours, theirs)[1:],
+                         [["x", "30.0", "40.0", "0.500", "0.50 to 0.90"]])
+
+    def test_only_the_simulated_figures_that_both_builds_have_must_be_equal(self) -> None:
+        theirs = {("x", sharing_builds.CORE): "2 %", ("x", "busy"): "9 %", ("y", "busy"): "1 %"}
+        ours = dict.fromkeys([*theirs, ("new", "busy")], "1 %")
+        self.assertEqual(sharing_builds.differences(ours, theirs),
+                         ["x: busy: 1 % in this build, but 9 % in the other"])
 
 
 if __name__ == "__main__":
