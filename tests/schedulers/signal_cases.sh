@@ -8,7 +8,7 @@ name=$1
 . "$(dirname "$0")/checks.sh"
 export FANMILL_STATE=$HOME/signals
 unset FANMILL_CONTROLLER FANMILL_KEY
-cd "$(mktemp -d -p "$HOME")"
+cd "$(mktemp -d -p /dev/shm)" # The node of HTCondor lacks the home folder.
 trap '[ $? = 0 ] || tail -n 20 "$FANMILL_STATE"/log/*; fanmill down --now' EXIT
 
 # Only an operator of Slurm may run `scontrol suspend`.
