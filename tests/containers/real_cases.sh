@@ -144,10 +144,11 @@ with fanmill.Executor(cluster=fanmill.connect(), container=sys.argv[1], mount="~
 done
 
 fanmill down --now &>/dev/null
+apptainer -s build --fix-perms --sandbox unpacked "oci-archive:$W/small.tar" >/dev/null
 PATH=$1:/usr/sbin:/usr/bin:$W/singularity/bin
 start_cluster 1
-cp "$W/small.sif" singularity.sif
-check_tasks "$PWD/singularity.sif"
+check "SingularityCE runs a SIF file" prints first fanmill run --container "$W/small.sif" cat ::: /edition
+check_tasks "$PWD/unpacked"
 check "SingularityCE sends no second SIGTERM" stops_with tidy --container "$W/python" python3 tidy.py
 check "no container is left" soon is_clean
 exit $failed
