@@ -85,6 +85,8 @@ nav:
       - Clusters:
           - docs/reference/cluster.md
           - docs/reference/hosts.md
+          - docs/reference/schedulers.md
+          - docs/reference/scheduler-scripts.md
           - docs/reference/kubernetes.md
           - docs/reference/network.md
           - docs/reference/services.md

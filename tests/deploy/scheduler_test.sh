@@ -101,4 +101,28 @@ within status_has "job 1.4"
 echo 'exit 1' >"$queue/before-list"
 check "down reports a failed list" gives 6 "may still be running" fanmill down
 check "and cancels the jobs that it knows" test ! -e "$queue/1.4.job"
+rm "$queue/before-list"
+
+# The site admits one job, and lists it as running until it is cancelled.
+echo '! ls "$queue"/*.job >/dev/null 2>&1 || { echo over quota >&2; exit 1; }' >"$queue/before-submit"
+echo 'ls "$queue" | sed -n "s/\(.*\)\.job/job \1 running/p"; exit 0' >"$queue/before-list"
+up --slots 1 --max-workers 3 --setup : 2>/dev/null
+check "up names the options that it drops" gives 0 "no longer get: --slots 1 --setup : --max-workers 3;" up --idle-timeout 1s
+busy=$(fanmill submit --expect 10m sleep ::: 600 600)
+check "status shows a full quota" within status_has "over quota; next attempt"
+check "so does the doctor" gives 0 "note .*over quota" fanmill doctor
+allocator=$(grep allocate "$FANMILL_STATE/pids")
+fanmill up 2>/dev/null
+check "a plain up ends the pause, with a new allocator" test "$(grep allocate "$FANMILL_STATE/pids")" != "$allocator"
+fanmill cancel "$busy" &>/dev/null || :
+has_job() { compgen -G "$work/*/*.job" >/dev/null; }
+lacks_job() { ! has_job; }
+check "a job that outlives its worker is cancelled" within lacks_job
+
+echo 'exit 0' >"$queue/before-list"
+up --setup 'sleep 600' 2>/dev/null
+fanmill submit true ::: 1 >/dev/null
+within status_has "job 1.*: waiting"
+check "down cancels a job that no list has shown" gives 0 "to start the cluster again" fanmill down
+check "so none is left" lacks_job
 exit $failed

@@ -151,7 +151,7 @@ TEST_F(AllocationTest, PausesLongerAfterEachJobWhoseWorkerNeverJoined) {
     pauses.push_back((now_ - failed) / kMinute);
   }
   EXPECT_THAT(pauses, ElementsAre(1, 6, 24, 60, 140, 140));
-  EXPECT_THAT(jobs, ElementsAre(1, 2, 4, 1, 2, 2));
+  EXPECT_THAT(jobs, ElementsAre(1, 2, 3, 1, 2, 2));
   Look();
   StartJobs();
   Look();

@@ -104,7 +104,8 @@ void Allocation::ReportShape(Instant now, const JobShape& shape, const std::stri
     report.Add(DelayOf(options_.kind, oldest->job, now - oldest->submitted, explain), false);
   }
   for (const auto& [cause, obstacle] : obstacles) {
-    report.Add(obstacle, request.IsAwaited() || !has_ready_worker_);
+    const bool is_stuck = cause == options_.kind.Key() + "_job_stuck";
+    report.Add(obstacle, is_stuck || request.IsAwaited() || !has_ready_worker_);
   }
   if (std::optional<Problem> setback = growth.Setback()) {
     report.is_paused = true;

@@ -20,11 +20,11 @@ struct TestRound {
   Duration pause;  // after their failure
 };
 
-// A bad node is always free, so it would get each single job. The rounds add up to 28 jobs in the
+// A bad node is always free, so it would get each single job. The rounds add up to 27 jobs in the
 // first day, and the last one repeats.
 TestRound RoundAfter(size_t failed_rounds) {
   constexpr TestRound kRounds[] = {
-      {1, kMinute}, {2, 6 * kMinute}, {4, 24 * kMinute}, {1, 60 * kMinute}, {2, 140 * kMinute}};
+      {1, kMinute}, {2, 6 * kMinute}, {3, 24 * kMinute}, {1, 60 * kMinute}, {2, 140 * kMinute}};
   return kRounds[std::min(failed_rounds, std::size(kRounds) - 1)];
 }
 

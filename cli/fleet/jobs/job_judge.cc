@@ -88,7 +88,8 @@ void JobJudge::JudgeLife(const Facts& facts, KnownJob& known) {
         facts.kind.ProblemOf(
             "job_ended",
             absl::StrCat("job ", known.job.id, " has lost its worker early, as have many others"),
-            "read its log: fanmill logs --host " + known.job.id));
+            "read its log: fanmill logs --host " + known.job.id +
+                ". After you have removed the cause, fanmill up retries at once"));
   }
   if (known.verdict == JobVerdict::kOnTrial && !ends_early && (is_settled || !must_last)) {
     known.verdict = JobVerdict::kPassed;

@@ -17,6 +17,12 @@ namespace {
 
 constexpr Duration kJobNoticeEvery = Seconds(1);
 
+// Counts and times change all the time.
+std::string WithoutDigits(std::string text) {
+  std::erase_if(text, absl::ascii_isdigit);
+  return text;
+}
+
 }  // namespace
 
 std::optional<fleet::JobPlan> JobPlanOf(const std::string& controller) {
@@ -66,8 +72,12 @@ void JobNotices::Update() {
   if (!std::exchange(due_, After(now, kJobNoticeEvery)).has_value()) return;
   const fleet::JobReport report = JobReportOf(controller_);
   SayFailures(report);
-  if (!report.is_awaited || !printed_.IsNew(absl::StrJoin(report.summary, "\n"))) return;
-  for (const std::string& line : report.summary) Say(report.kind.Title() + ": " + line);
+  if (!report.is_awaited) return;
+  const std::set<std::string> before = std::exchange(lines_, {});
+  for (const std::string& line : report.summary) {
+    if (!before.contains(WithoutDigits(line))) Say(report.kind.Title() + ": " + line);
+    lines_.insert(WithoutDigits(line));
+  }
 }
 
 void JobNotices::SayFailures(const fleet::JobReport& report) {
@@ -77,8 +87,7 @@ void JobNotices::SayFailures(const fleet::JobReport& report) {
     if (job.state != "failed") continue;
     failed.insert(job.id);
     if (!failed_.has_value() || failed_->contains(job.id)) continue;
-    std::string words = absl::StrReplaceAll(job.reason, {{job.id, ""}});
-    std::erase_if(words, absl::ascii_isdigit);
+    const std::string words = WithoutDigits(absl::StrReplaceAll(job.reason, {{job.id, ""}}));
     if (!reasons_.insert(words).second || absl::StrContains(summary, job.reason)) continue;
     Say(report.kind.Title() + ": " + job.Line());
   }

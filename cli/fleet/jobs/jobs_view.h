@@ -25,7 +25,7 @@ fleet::JobReport JobReportOf(const std::string& controller);
 // hosts, a lack of workers gets the advice for that kind of cluster.
 std::string WaitingInFleet(const std::string& controller, const pb::BatchProgress& batch);
 
-// Prints the report's summary to stderr while a batch waits for a job, and again when it changes.
+// Prints the report's summary to stderr while a batch waits for a job, and then each new line.
 // It also prints each new reason of a failed job.
 class JobNotices {
  public:
@@ -39,7 +39,7 @@ class JobNotices {
 
   std::string controller_;
   std::optional<Instant> due_;
-  client::WaitingReasons printed_;
+  std::set<std::string> lines_;                  // of the last summary, without their digits
   std::optional<std::set<std::string>> failed_;  // the jobs of the last report
   std::set<std::string> reasons_;                // that are printed, without their digits
 };
