@@ -52,11 +52,11 @@ class BatchWindows {
     for (const Window& window : windows_) places += window.batch == batch ? 0 : window.Places();
     return places;
   }
-  // Returns null if the batch has no window.
   // Returns the CPUs of one task. REQUIRES: the batch has a window.
   uint64_t CpusOf(uint32_t batch) const {
     return std::ranges::find(windows_, batch, &Window::batch)->cpus;
   }
+  // Returns null if the batch has no window.
   Window* Find(uint32_t batch) {
     for (Window& window : windows_) {
       if (window.batch == batch) return &window;

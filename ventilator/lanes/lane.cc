@@ -69,8 +69,9 @@ uint64_t Lane::DurableThrough() const {
 }
 
 Chunk& Lane::Add(Chunk chunk) {
-  const auto [entry, fresh] = chunks.emplace(chunk.id, std::move(chunk));
-  FANMILL_CHECK(fresh, "a chunk id is used once");
+  const size_t before = chunks.size();
+  const auto entry = chunks.emplace_hint(chunks.end(), chunk.id, std::move(chunk));
+  FANMILL_CHECK(chunks.size() > before, "a chunk id is used once");
   ++windows.Find(entry->second.batch)->chunks;
   SetUnfinished(entry->second, std::exchange(entry->second.unfinished, 0));
   finished_chunks += entry->second.finished ? 1 : 0;
@@ -81,6 +82,7 @@ Chunk& Lane::Add(Chunk chunk) {
 void Lane::SetUnfinished(Chunk& chunk, uint64_t now_unfinished) {
   const uint64_t change = now_unfinished - chunk.unfinished;  // A decrease wraps around.
   if (change == 0) return;
+  is_full = false;
   BatchWindows::Window& window = *windows.Find(chunk.batch);
   unfinished += change;
   cpus += change * window.cpus;

@@ -99,8 +99,9 @@ struct Lane {
   uint64_t finished_chunks = 0;
   BatchWindows windows;
   std::vector<Reservation> reservations;  // the oldest first
-  uint64_t trial = 0;             // the last chunk that has borrowed their room on trial. R198
-  Instant unsold_until{};         // No bid won its room, and the room has not changed since.
+  uint64_t trial = 0;      // the last chunk that has borrowed their room on trial. R198
+  Instant unsold_until{};  // No bid won its room, and the room has not changed since.
+  bool is_full = false;    // An auction found no room, and its unfinished tasks are the same since.
   std::vector<LaneCause> causes;  // as the worker was last sent them
   std::vector<PackedCause> packed_causes;
   uint64_t pause = 0;         // the newest LeaseReport.pause. R55

@@ -113,6 +113,7 @@ void Lanes::Doubt(Instant now, Lane& lane) {
 }
 
 void Lanes::FillReady(pb::Heartbeat& heartbeat) const {
+  heartbeat.mutable_ready()->Reserve(static_cast<int>(lanes_.size()));
   for (const auto& [token, lane] : lanes_) {
     if (!lane.ready) continue;
     pb::ReadyWorker& worker = *heartbeat.add_ready();
@@ -154,6 +155,7 @@ Chunk& Lanes::AddChunk(Lane& lane, Chunk chunk) {
 Chunks Lanes::TakeChunks(Lane& lane) {
   for (const auto& [id, chunk] : lane.chunks) lane_of_chunk_.erase(id);
   lane.unfinished = lane.undurable_bytes = lane.cpus = lane.finished_chunks = 0;
+  lane.is_full = false;
   for (BatchWindows::Window& window : lane.windows.all()) {
     window.chunks = window.unfinished = window.memory_bytes = 0;
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <tuple>
 
 #include "lib/core/needs.h"
 #include "ventilator/schedule/groups.h"
@@ -166,24 +167,28 @@ Bid LaneRoom::Judge(Instant now, BatchShares& shares, const NextTask& next) cons
           batch.MemoryOf(next.task)};
   bid.slots = SlotsOf(lane_, bid.cpus, bid.memory_bytes);
   bid.is_single = GoesOneByOne(batch) || NeedsFreeSlot(batch, next.task, lane_);
-  const auto lacking = [&bid](Bid::Lack lack, std::string_view scarce) {
-    bid.lack = lack;
-    bid.scarce = scarce;
-    return bid;
-  };
   if (is_lonely && (!lane_.chunks.empty() || set_aside_ > 0)) {  // R54
-    return lacking(Bid::Lack::kCpus, kScarceCpus);
+    bid.lack = Bid::Lack::kCpus;
+    bid.scarce = kScarceCpus;
+    return bid;
   }
   if (!bid.items().empty()) bid.barred = IdleBarredFor(now, bid.batch(), next.task);
+  std::tie(bid.lack, bid.scarce) = LackOf(bid);
+  return bid;
+}
+
+// Returns the first resource that the bid lacks, with its name.
+std::pair<Bid::Lack, std::string_view> LaneRoom::LackOf(const Bid& bid) const {
   for (const auto& [name, count] : bid.items()) {
-    if (UsableItems(bid, name) < count) return lacking(Bid::Lack::kItems, name);
+    if (UsableItems(bid, name) < count) return {Bid::Lack::kItems, name};
   }
-  if (memory_bytes_ < bid.memory_bytes) return lacking(Bid::Lack::kMemory, kScarceMemory);
+  if (memory_bytes_ < bid.memory_bytes) return {Bid::Lack::kMemory, kScarceMemory};
   // R151: a task that may not run again is lost with its worker, so it waits behind none.
-  const bool has_cpus = batch.spec.no_rerun() ? cpus_ >= bid.cpus
-                        : bid.is_single       ? sure_places_ + kRoundingError >= bid.cpus
-                                              : !HasOnlyCrumbs();
-  return has_cpus ? bid : lacking(Bid::Lack::kCpus, kScarceCpus);
+  const bool has_cpus = bid.batch().spec.no_rerun() ? cpus_ >= bid.cpus
+                        : bid.is_single             ? sure_places_ + kRoundingError >= bid.cpus
+                                                    : !HasOnlyCrumbs();
+  if (!has_cpus) return {Bid::Lack::kCpus, kScarceCpus};
+  return {Bid::Lack::kNothing, {}};
 }
 
 uint64_t LaneRoom::PlacesFor(const Bid& bid) const {

@@ -83,6 +83,7 @@ class LaneRoom {
   std::optional<Bid> FirstBid(Instant now, BatchShares& shares, const uint64_t* free_memory,
                               std::string_view* unfit) const;
   Bid Judge(Instant now, BatchShares& shares, const NextTask& next) const;
+  std::pair<Bid::Lack, std::string_view> LackOf(const Bid& bid) const;
   ItemLabels BarredFor(Instant now, Batch& batch, uint64_t task) const;
   const ItemLabels* IdleBarredFor(Instant now, Batch& batch, uint64_t task) const;
   uint64_t UsableItems(const Bid& bid, const std::string& name) const;

@@ -236,8 +236,10 @@ std::optional<NextTask> PeekTask(Instant now, Batch& batch, const Lane& lane,
     const auto lonely = batch.waiting.PeekLonely(now, lane.host, memory_max);
     if (fits(lonely)) return NextTask{lonely.first, From::kLonely};
   }
-  const auto again = batch.waiting.PeekAgain(now, lane.host, memory_max, retries);
-  if (fits(again)) return NextTask{again.first, From::kAgain};
+  if (batch.waiting.HasWork()) {
+    const auto again = batch.waiting.PeekAgain(now, lane.host, memory_max, retries);
+    if (fits(again)) return NextTask{again.first, From::kAgain};
+  }
   if (batch.blocks.costs_vary()) {
     const LookAhead::Entry* next = batch.fresh.PeekLongest(CostUsMax(now, lane, batch));
     if (next != nullptr && fits({next->task, next->task + 1})) return NextTask{next->task};

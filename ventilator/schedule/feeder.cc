@@ -225,7 +225,9 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
 
 bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
   looks_ += kLooksOfRoom;
+  if (lane.is_full && lane.reservations.empty()) return false;
   LaneRoom room(lane);
+  lane.is_full = room.HasOnlyCrumbs();
   RenewReservations(now, lane, room);
   if (room.HasOnlyCrumbs()) return false;
   CollectBids(now, lane, room);
