@@ -11,6 +11,7 @@ mkdir -p "$FANMILL_JOB_PROGRAM"
 touch "$FANMILL_JOB_PROGRAM/start" "$FANMILL_FLEET_FOLDER/key"
 cat >"$FANMILL_JOB_SCRIPT" <<'END'
 #!/bin/sh
+trap '' USR1 # Grid Engine sends it before a suspension.
 echo "started $*" >&2
 exec sleep "${JOB_SLEEP:-600}"
 END
