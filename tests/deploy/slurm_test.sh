@@ -162,6 +162,18 @@ check "it leaves no jobs" jobs_are 0
 "${up[@]}" -- --partition=main 2>/dev/null
 check "with the right partition the batch goes on" wait $waiting
 
+# The script adds a bad node to those that the user excludes.
+excluded() {
+  local line
+  line=$(env FANMILL_FLEET=avoid FANMILL_FLEET_FOLDER="$work" FANMILL_JOB_{COUNT=1,CPUS=0,MIB=0,GPUS=0,SECONDS=60,SCRIPT=/dev/null} \
+    FANMILL_JOB_AVOID="$1" sh -c "$(fanmill up --print-scheduler slurm)" slurm submit --begin=now+600 "${@:2}")
+  squeue --noheader --format=%x "--jobs=${line#job }"
+  scancel --name=avoid
+}
+check "a job avoids only a part of the nodes" test "$(excluded 'n1 n2 n3')" = n1
+check "and keeps the user's exclusions" test "$(excluded n1 -x n2)" = 'n[1-2]'
+check "but never avoids its last node" test "$(excluded n1 '--exclude=n[2-3]')" = 'n[2-3]'
+
 # Jobs that wait, and nothing that watches them.
 within 30 jobs_are 0
 for node in n1 n2 n3; do scontrol update nodename=$node state=drain reason=test; done

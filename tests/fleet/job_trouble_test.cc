@@ -65,7 +65,8 @@ TEST_F(JobTrouble, NamesTheCommandThatExplainsALongWait) {
   LookFor(2 * kMinute);
   EXPECT_THAT(
       lines(),
-      HasSubstr("job 1_1 has waited for 6 min (Priority)\n  fix: wait, or see why: why 1_1"));
+      HasSubstr(
+          "job 1_1 has waited for 6 min (Priority)\n  fix: wait, or ask for the cause: why 1_1"));
   EXPECT_THAT(Causes(), IsEmpty());
   queue_[0].node = "n1";
   LookFor(6 * kMinute);
@@ -137,6 +138,17 @@ TEST_F(JobTrouble, PausesAfterTenJobsHaveEndedUnderOneTask) {  // R219
   LookFor(11 * kMinute);
   status_.mutable_members()->rbegin()->set_gone(true);
   EXPECT_EQ(Look().submit, 1u);
+}
+
+TEST_F(JobTrouble, TheLogNamesTheNodeOfAJobThatNoListHasShownThere) {
+  AddBatch(1, kMinute);
+  Look();
+  queue_.clear();
+  logs_["1_1"] = {"/log", true, "level=info event=node text=\"n7\"\nno such module"};
+  Look();
+  EXPECT_THAT(JobLines(), ElementsAre("job 1_1 on n7: failed (no such module)"));
+  now_ += kMinute;
+  EXPECT_THAT(Look().avoid, ElementsAre("n7"));
 }
 
 TEST(BadNodes, AFaultOfTheWholeSiteBlamesNoNodeForLong) {

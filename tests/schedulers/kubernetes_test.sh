@@ -1,12 +1,12 @@
 #!/bin/bash
-# Installs and starts a real Kubernetes, and runs scenario.sh and kubernetes_{cases,sites,inside}.sh on it.
+# Installs and starts a real Kubernetes, and runs scenario.sh, avoid_cases.sh and kubernetes_{cases,sites,inside}.sh on it.
 # SCRIPT replaces these tests, such as bench/first_result.sh. Exits with 77 (skipped) where the system cannot run.
 #   kubernetes_test.sh BUILD_DIR IMAGE_TAR [SCRIPT...]
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 [ $# -ge 2 ] || { sed -n '2,/^set/s/^# //p' "$0" >&2 && exit 2; }
 scripts=("${@:3}")
-[ $# -gt 2 ] || scripts=(tests/schedulers/{scenario,kubernetes_cases,kubernetes_sites,kubernetes_inside}.sh)
+[ $# -gt 2 ] || scripts=(tests/schedulers/{scenario,avoid_cases,kubernetes_cases,kubernetes_sites,kubernetes_inside}.sh)
 
 # The ordinary user may have no access to the clone.
 copy=$(mktemp -d -p /tmp)

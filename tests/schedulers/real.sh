@@ -1,5 +1,5 @@
 #!/bin/bash
-# Installs and starts a real Slurm, Grid Engine or HTCondor, and runs scenario.sh, signal_cases.sh and any NAME_cases.sh on it.
+# Installs and starts a real Slurm, Grid Engine or HTCondor, and runs scenario.sh, {signal,avoid}_cases.sh and any NAME_cases.sh on it.
 # SCRIPT replaces these tests, such as bench/first_result.sh. Exits with 77 (skipped) where the system cannot run.
 #   real.sh slurm|gridengine|htcondor BUILD_DIR [SCRIPT]
 set -euo pipefail
@@ -17,7 +17,7 @@ chmod -R a+rX "$copy"
 
 scripts=("${3:-tests/schedulers/scenario.sh}")
 [[ $# = 3 || ! -e tests/schedulers/$1_cases.sh ]] || scripts+=("tests/schedulers/$1_cases.sh")
-[ $# = 3 ] || scripts+=(tests/schedulers/signal_cases.sh)
+[ $# = 3 ] || scripts+=(tests/schedulers/{signal,avoid}_cases.sh)
 for script in "${scripts[@]}"; do
   "$copy/tests/schedulers/$1.sh" "$root/build-tools/schedulers" \
     env PATH="$copy/bin:/usr/bin:/bin:/usr/sbin" timeout 1200 "$copy/$script" "$1" </dev/null

@@ -155,12 +155,14 @@ void Allocation::NoteEnd(const JobJudge::Facts& facts, KnownJob& known, Step& st
     if (known.worker == JobWorker::kLeft || job.reason.empty()) return;
     return step.failed.push_back({job.id, "failed", job.node, job.reason});
   }
+  const JobLog log = options_.read_log(job.id);
+  if (job.node.empty()) known.job.node = log.Node();
   const bool hangs = job.phase != JobPhase::kEnded && job.phase != JobPhase::kFailed &&
                      known.calling < kJoinPatience;
   Problem problem =
       hangs ? options_.kind.ProblemOf("job_failed", "it hung on its node",
                                       "if this happens again, report the node to the administrator")
-            : FailureOf(options_.kind, job, options_.read_log(job.id), options_.controller);
+            : FailureOf(options_.kind, job, log, options_.controller);
   step.failed.push_back({job.id, "failed", job.node, problem.text});
   if (!known.HasJoined())
     requests_[job.shape].judge.OnNeverJoined(facts, known, std::move(problem));

@@ -130,7 +130,7 @@ void Allocation::ReportShape(Instant now, const JobShape& shape, const std::stri
       nodes.emplace_back("and others");
     }
     report.summary.push_back(
-        absl::StrCat(label, "nodes on which jobs fail: ", absl::StrJoin(nodes, ", ")));
+        absl::StrCat(label, "new jobs prefer other nodes than: ", absl::StrJoin(nodes, ", ")));
   }
 }
 

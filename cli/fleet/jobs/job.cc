@@ -22,7 +22,8 @@ bool HasEvent(const JobLog& log, const std::string& event) {
 // Returns the last message of the setup commands, the worker or the scheduler.
 std::string LastMessageOf(const JobLog& log) {
   std::vector<LogLine> lines = ParseLog(log.end);
-  std::erase_if(lines, [](const LogLine& line) { return line.event == "left"; });
+  std::erase_if(lines,
+                [](const LogLine& line) { return line.event == "left" || line.event == "node"; });
   if (lines.empty()) return "";
   std::string last = Printable(lines.back().text, kJobLogBytesShown);
   if (lines.size() == 1 || !lines.back().event.empty() || log.HasWorkerStarted()) return last;
@@ -33,6 +34,12 @@ std::string LastMessageOf(const JobLog& log) {
 }  // namespace
 
 bool JobLog::HasWorkerStarted() const { return HasEvent(*this, "started"); }
+
+std::string JobLog::Node() const {
+  const std::vector<LogLine> lines = ParseLog(end);
+  const auto found = std::ranges::find(lines, "node", &LogLine::event);
+  return found == lines.end() ? "" : Printable(found->text, kJobLogBytesShown);
+}
 
 std::optional<Problem> ObstacleOf(const SchedulerKind& kind, const Job& job) {
   if (job.problem.has_value() || job.phase != JobPhase::kSuspended) return job.problem;
@@ -47,9 +54,9 @@ Problem DelayOf(const SchedulerKind& kind, const Job& job, Duration time,
   const std::string name = absl::StrCat("job ", job.id, job.node.empty() ? "" : " on " + job.node);
   const std::string reason = job.reason.empty() ? "" : " (" + job.reason + ")";
   const std::string log = "read its log: fanmill logs --host " + job.id;
-  const std::string ask = explain.empty()
-                              ? "look the job up with the scheduler's own commands"
-                              : "see why: " + absl::StrReplaceAll(explain, {{"{}", job.id}});
+  const std::string ask =
+      explain.empty() ? "look the job up with the scheduler's own commands"
+                      : "ask for the cause: " + absl::StrReplaceAll(explain, {{"{}", job.id}});
   if (job.phase == JobPhase::kEnding) {
     return kind.ProblemOf("job_failed", name + " is ending, and its worker never joined", log);
   }

@@ -39,6 +39,9 @@ struct JobLog {
 
   // Returns true if the setup commands are over, and the worker is calling the controller.
   bool HasWorkerStarted() const;
+  // Returns the job's host, or nothing. No list may have shown the node of a job that fails at
+  // once.
+  std::string Node() const;
 };
 
 // Returns why a job of the queue does not run. Returns nothing if it runs, or only waits its turn.

@@ -37,6 +37,7 @@ fi
   export FANMILL_JOB_END_TIME=$((fanmill_now + fanmill_seconds))
 cd "$fanmill_directory" 2>/dev/null
 exec >&2
+read -r fanmill_node 2>/dev/null </proc/sys/kernel/hostname && echo "level=info event=node text=\"$fanmill_node\""
 )sh";
 // The setup uses up time too, and Slurm sets the end of the job only from version 23.02 on.
 constexpr char kPrepareSlurmJob[] =

@@ -156,7 +156,8 @@ void KnownJobs::SeeWorker(Duration passed, KnownJob& known) {
   if (!known.HasJoined()) return;
   Job& job = known.job;
   if (job.phase == JobPhase::kWaiting && known.member != nullptr) {
-    job = {job.id, JobPhase::kRunning, known.member->host(), "", job.shape};
+    job = {job.id, JobPhase::kRunning, job.node.empty() ? known.member->host() : job.node, "",
+           job.shape};
   }
   if (before == JobWorker::kNone && job.reason == kCancelledReason) job.reason.clear();
   const bool is_same = known.worker == before;

@@ -85,6 +85,7 @@ case $verb in
   submit)
     choose_memory
     verify "$@"
+    [ -z "${FANMILL_JOB_AVOID:-}" ] || set -- -soft -l "hostname=!($(echo "$FANMILL_JOB_AVOID" | tr ' ' '|'))" -hard "$@"
     # A refusal or the time ends the loop. Fanmill requests the other jobs later.
     end=$(($(date +%s) + 10))
     for _ in $(seq "$FANMILL_JOB_COUNT"); do

@@ -19,7 +19,7 @@ query() { reply=$(condor_q -constraint "$@" 2>&1) || fail 1 "$(printf '%s\n' "$r
 describe() {
   [ "$FANMILL_JOB_GPUS" = 0 ] || echo "request_gpus = $FANMILL_JOB_GPUS"
   printf '%s\n' "request_memory = $((FANMILL_JOB_MIB > 0 ? FANMILL_JOB_MIB : mib_per_cpu * FANMILL_JOB_CPUS))M" \
-    "request_cpus = $FANMILL_JOB_CPUS" "batch_name = $FANMILL_FLEET" "$defaults" "$@" \
+    "request_cpus = $FANMILL_JOB_CPUS" "batch_name = $FANMILL_FLEET" "$(avoidance)" "$defaults" "$@" \
     "MY.FanmillFleet = \"$FANMILL_FLEET\"" 'should_transfer_files = YES' 'transfer_output_files = ""' \
     "periodic_remove = JobStatus == 2 && time() - EnteredCurrentStatus > $FANMILL_JOB_SECONDS"
 }
@@ -30,6 +30,13 @@ nodes_for() {
     TotalSlotMemory >= $2 && (TotalSlotGPUs ?: 0) >= $3 && TotalSlotDisk >= $4"
 }
 lack() { echo "no slot of the pool is large enough (CPUs: $1, memory: $2 MiB, GPUs: $3, disk: $(($4 / 1024)) MiB)"; }
+
+# Prints a requirement that avoids the bad nodes in a job's first hour, if the pool has another one. A rank would lose to the pool's own.
+avoidance() {
+  [ -n "${FANMILL_JOB_AVOID:-}" ] || return 0
+  other="!regexp(\"^($(echo "$FANMILL_JOB_AVOID" | tr ' ' '|'))([.].*)?\$\", Machine)"
+  [ -z "$(condor_status -limit 1 -af Machine -constraint "$other")" ] || echo "requirements = ($other || time() - QDate > 3600)"
+}
 
 case $verb in
   check)

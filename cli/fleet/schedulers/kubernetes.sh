@@ -41,6 +41,8 @@ plain_pod() {
       command: [/bin/sh, -ec, '$prepare; cd /opt/fanmill; tar -c bin/fanmill-worker lib | tar -xC /to']}"
     prepare=: mounts="$mounts, {name: fanmill-program, mountPath: /opt/fanmill}"
   fi
+  others=$(for node in ${FANMILL_JOB_AVOID:-}; do printf "{key: metadata.name, operator: NotIn, values: ['%s']}, " "$node"; done)
+  preference="{preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, preference: {matchFields: [$others]}}]}"
   cat <<END
 apiVersion: v1
 kind: Pod
@@ -50,6 +52,7 @@ spec:
   activeDeadlineSeconds: $deadline
   terminationGracePeriodSeconds: $((drain_seconds + 15))
   tolerations: [$tolerations]
+  affinity: {${others:+nodeAffinity: $preference}}
   automountServiceAccountToken: false
   enableServiceLinks: false
   securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, seccompProfile: {type: RuntimeDefault}}

@@ -24,7 +24,7 @@ with_script() {
 #!/bin/sh
 job=\${SLURM_ARRAY_JOB_ID:+\${SLURM_ARRAY_JOB_ID}_\$SLURM_ARRAY_TASK_ID}
 set -- "\${job:-\$SLURM_JOB_ID}"
-unset FANMILL_FLEET FANMILL_FLEET_FOLDER FANMILL_ONLY_WAITING $(printf 'FANMILL_JOB_%s ' COUNT CPUS MIB GPUS SECONDS PROGRAM SCRIPT IDS)
+unset FANMILL_FLEET FANMILL_FLEET_FOLDER FANMILL_ONLY_WAITING $(printf 'FANMILL_JOB_%s ' COUNT CPUS MIB GPUS SECONDS PROGRAM SCRIPT IDS AVOID)
 $([ ! -s "$FANMILL_JOB_SCRIPT" ] || sed 1d "$FANMILL_JOB_SCRIPT")
 END
 }
@@ -38,6 +38,21 @@ submit() {
   with_script $own "$log" $array "$@" $own "$log" $array || return
   id=$(printf '%s\n' "$out" | awk -F ';' '$1 ~ /^[0-9]+$/ { print $1; exit }') # a wrapper may print more than ID[;CLUSTER]
   [ -n "$id" ] || { echo "sbatch printed no job id" >&2; return 1; }
+}
+
+# exclusion OPTION...: prints an --exclude with the user's nodes and those to avoid. Slurm has no mere preference, so this takes at
+# most a fifth of the partition, and fails unless another node could run the job.
+exclusion() {
+  theirs='' before=''
+  for word; do
+    case $before in -x | --exclude) theirs=$word ;; esac
+    case $word in --exclude=*) theirs=${word#*=} ;; -x?*) theirs=${word#-x} ;; --exclud | --exclud=*) return 1 ;; esac
+    before=$word
+  done
+  partition=$(sbatch --test-only --nodes=1 --wrap=: "$@" 2>&1 | sed -n 's/.* in partition //p')
+  nodes=$(sinfo --noheader --Node --format=%N "--partition=$partition" | wc -l)
+  option=--exclude=${theirs:+$theirs,}$(echo "$FANMILL_JOB_AVOID" | tr ' ' , | cut -d , -f "1-$((nodes < 5 ? 1 : nodes / 5))")
+  with_script --test-only --nodes=1 "$@" "$option" && printf '%s\n' "$option"
 }
 
 [ "$FANMILL_JOB_GPUS" = 0 ] || set -- "--gpus-per-node=$FANMILL_JOB_GPUS" "$@"
@@ -54,6 +69,7 @@ case $verb in
     fi
     with_script --test-only --nodes=1 "$@" ;;
   submit)
+    if [ -n "${FANMILL_JOB_AVOID:-}" ] && option=$(exclusion "$@" 2>/dev/null); then set -- "$@" "$option"; fi
     # If a large array exceeds the room below MaxJobCount, sbatch retries for minutes. A test fails at once.
     if [ "$FANMILL_JOB_COUNT" -gt 10 ] && ! answer=$(with_script --test-only --nodes=1 "--array=1-$FANMILL_JOB_COUNT" "$@" 2>&1); then
       case $answer in *'Resource temporarily unavailable') echo "Slurm's queue has no room for $FANMILL_JOB_COUNT jobs (MaxJobCount)" >&2; exit 1 ;; esac
