@@ -151,6 +151,56 @@ TEST_F(JobTrouble, TheLogNamesTheNodeOfAJobThatNoListHasShownThere) {
   EXPECT_THAT(Look().avoid, ElementsAre("n7"));
 }
 
+TEST_F(JobTrouble, ThePauseEndsWithTheTaskThatEndsJobs) {  // R219
+  pb::BatchProgress& batch = AddBatch(1, kMinute);
+  batch.set_ended_jobs(kEndedJobsMax);
+  pb::Member& worker = StartOneJob();
+  worker.set_gone(true);
+  worker.set_confirmed(true);
+  EXPECT_EQ(LookAtQueue().submit, 0u);
+  batch.clear_ended_jobs();
+  EXPECT_EQ(Look().submit, 1u);
+}
+
+TEST_F(JobTrouble, NeitherASilenceNorOneCrashOfAllWorkersCausesAPause) {
+  AddBatch(1000, kMinute);
+  StartOneJob();
+  LookAtQueue();
+  StartJobs();
+  for (const bool is_gone : {false, true, false, true}) {
+    for (pb::Member& worker : *status_.mutable_members()) worker.set_gone(is_gone);
+    EXPECT_EQ(LookAtQueue().submit, 0u);
+  }
+  queue_.clear();
+  EXPECT_EQ(LookAtQueue().submit, 100u);
+  EXPECT_EQ(Summary(),
+            "0 workers, 100 jobs in the queue (Priority)\n--max-workers allows 100 workers");
+}
+
+TEST_F(JobTrouble, ASlowStartThatSucceedsExcusesTheOthers) {
+  AddBatch(1000, kMinute);
+  StartOneJob();
+  LookAtQueue();
+  for (Job& job : queue_) job.phase = JobPhase::kRunning;
+  LookFor(6 * kMinute);
+  EXPECT_THAT(Causes(), ElementsAre("slurm_job_stuck"));
+  AddWorker("slurm-2_1");
+  LookAtQueue();
+  EXPECT_THAT(Causes(), IsEmpty());
+}
+
+TEST_F(JobTrouble, ReadsOnlyAFewLogsAtEachLook) {
+  AddBatch(1000, kMinute);
+  StartOneJob();
+  LookAtQueue();
+  for (const JobPhase phase : {JobPhase::kRunning, JobPhase::kEnded}) {
+    logs_.clear();
+    for (Job& job : queue_) job.phase = phase;
+    LookFor(Seconds(30));
+    EXPECT_THAT(logs_, SizeIs(kLogsPerLookMax));
+  }
+}
+
 TEST(BadNodes, AFaultOfTheWholeSiteBlamesNoNodeForLong) {
   const Instant now(kMinute);
   BadNodes nodes;

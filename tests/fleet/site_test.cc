@@ -82,6 +82,16 @@ TEST(SimulatedSite, JobsAvoidABadNodeThatHasRoomForAllOfThem) {
   EXPECT_LE(outcome.grown, 5 * kMinute);
 }
 
+TEST(SimulatedSite, JobsAvoidANodeThatKillsItsWorkers) {
+  for (const uint32_t workers : {1, 10}) {
+    Plan plan = WithLongTasks(20);
+    plan.workers_max = workers;
+    plan.nodes[0] = NodeKind::kKills;
+    plan.heeds_avoid = true;
+    EXPECT_LE(Checked(plan).jobs, workers + 2);
+  }
+}
+
 TEST(SimulatedSite, TheOnlyJobIsReplacedIfItsNodeHangs) {
   for (const NodeKind kind : {NodeKind::kHangs, NodeKind::kDead}) {
     Plan plan = WithLongTasks(1);
@@ -121,7 +131,8 @@ TEST(SimulatedSite, ABrokenSiteGetsFewRequests) {
 
 TEST(SimulatedSite, JobsThatDieAfterTheirWorkersHaveJoinedCausePauses) {
   const Plan plan = BrokenSite(NodeKind::kKills, Seconds(5));
-  EXPECT_LE(Checked(plan).jobs, 2 * plan.workers_max);
+  // The first loss of all workers may be a single crash, so a second round follows.
+  EXPECT_LE(Checked(plan).jobs, 2 * plan.workers_max + 29);
 }
 
 }  // namespace

@@ -115,6 +115,7 @@ void Allocation::SeeDemand(Duration passed, const pb::CommandReply& status) {
     requests_[shape].demand = &demand;
     requests_[shape].demanded = last_;
   }
+  for (auto& [shape, request] : requests_) request.judge.SeeUse(demands_.UseOf(shape));
 }
 
 void Allocation::JudgeJobs(Instant now, Duration passed, bool has_queue, Step& step) {
@@ -122,15 +123,10 @@ void Allocation::JudgeJobs(Instant now, Duration passed, bool has_queue, Step& s
   std::vector<std::string> dropped;
   for (auto& [id, known] : jobs_.all()) {
     Request& request = requests_[known.job.shape];
-    const JobJudge::Facts facts{now,
-                                passed,
-                                options_.kind,
-                                options_.job_time,
-                                request.demand,
-                                demands_.UseOf(known.job.shape),
-                                request.has_workers};
+    const JobJudge::Facts facts{
+        now, passed, options_.kind, options_.job_time, request.demand, request.has_workers};
     request.judge.Judge(facts, known);
-    if (known.verdict == JobVerdict::kPassed) request.has_workers = true;
+    if (known.verdict == JobVerdict::kPassed && known.IsAlive()) request.has_workers = true;
     // A job that hangs keeps other jobs from its node, so it stays until its place is needed.
     const bool is_in_the_way =
         is_full && !demands_.shapes.empty() && request.judge.IsHopeless(known);
@@ -155,6 +151,11 @@ void Allocation::NoteEnd(const JobJudge::Facts& facts, KnownJob& known, Step& st
     if (known.worker == JobWorker::kLeft || job.reason.empty()) return;
     return step.failed.push_back({job.id, "failed", job.node, job.reason});
   }
+  JobJudge& judge = requests_[job.shape].judge;
+  if (step.failed.size() >= kLogsPerLookMax && (known.HasJoined() || judge.growth().Setback())) {
+    if (!known.HasJoined()) judge.OnNeverJoined(facts, known, std::nullopt);
+    return;
+  }
   const JobLog log = options_.read_log(job.id);
   if (job.node.empty()) known.job.node = log.Node();
   const bool hangs = job.phase != JobPhase::kEnded && job.phase != JobPhase::kFailed &&
@@ -164,8 +165,7 @@ void Allocation::NoteEnd(const JobJudge::Facts& facts, KnownJob& known, Step& st
                                       "if this happens again, report the node to the administrator")
             : FailureOf(options_.kind, job, log, options_.controller);
   step.failed.push_back({job.id, "failed", job.node, problem.text});
-  if (!known.HasJoined())
-    requests_[job.shape].judge.OnNeverJoined(facts, known, std::move(problem));
+  if (!known.HasJoined()) judge.OnNeverJoined(facts, known, std::move(problem));
 }
 
 // The shape with more jobs wins a tie, so that no job moves back and forth between two shapes.
@@ -178,7 +178,8 @@ std::vector<JobShape> Allocation::CountJobs() {
       continue;
     }
     ++counts.judged;
-    if (known.verdict == JobVerdict::kOnTrial) ++counts.on_trial;
+    const bool awaits_verdict = known.job.phase != JobPhase::kSuspended && known.deserted < kMinute;
+    if (known.verdict == JobVerdict::kOnTrial && awaits_verdict) ++counts.on_trial;
     if (known.is_new && known.IsAlive() && known.worked < kStatusLagMax) ++counts.fresh;
     if (IsIdle(known, demands_)) ++counts.idle;
   }

@@ -124,6 +124,10 @@ void Allocation::ReportShape(Instant now, const JobShape& shape, const std::stri
              request.demand->startable > request.counts.coming * request.judge.places()) {
     report.summary.push_back(label + "these jobs need about a minute for the waiting tasks");
   }
+  if (request.counts.on_trial > 0 && request.counts.needed > 0 && !growth.is_proven()) {
+    report.summary.push_back(label +
+                             "further jobs follow when a worker has lasted for some minutes");
+  }
   if (std::vector<std::string> nodes = request.judge.bad_nodes().ToAvoid(now); !nodes.empty()) {
     if (nodes.size() > kAvoidedNodesShownMax) {
       nodes.resize(kAvoidedNodesShownMax);

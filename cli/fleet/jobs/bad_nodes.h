@@ -1,7 +1,8 @@
 // BadNodes: the nodes that new jobs of one shape should avoid. Pure.
 //
 // A node is suspect from a failure until any job passes, because the whole site may have had a
-// fault. It is bad for some hours if it fails again after that.
+// fault. It is bad for some hours if it fails again after that, or loses new workers again and
+// again.
 #ifndef FANMILL_CLI_FLEET_JOBS_BAD_NODES_H_
 #define FANMILL_CLI_FLEET_JOBS_BAD_NODES_H_
 
@@ -18,22 +19,32 @@ namespace fanmill::fleet {
 class BadNodes {
  public:
   void OnFailed(Instant now, const std::string& name) {
-    if (!IsJobId(name)) return;  // Scripts put the name into their commands.
-    std::erase_if(nodes_, [now](const Node& node) { return now >= node.forgotten; });
-    const auto found = std::ranges::find(nodes_, name, &Node::name);
-    if (found != nodes_.end()) {
-      *found = {name, now + kMemory, found->state == kSuspect ? kSuspect : kBad};
-      return;
-    }
-    if (nodes_.size() == kNodesMax) nodes_.erase(nodes_.begin());
-    nodes_.push_back({name, now + kMemory, kSuspect});
+    Node* const node = Note(now, name);
+    if (node == nullptr) return;
+    node->state = node->state == kUnknown || node->state == kSuspect ? kSuspect : kBad;
+  }
+
+  // A job has lost its worker early. Returns true if that has happened there before its submission.
+  bool OnEarlyEnd(Instant now, const std::string& name, Instant submitted) {
+    Node* const node = Note(now, name);
+    if (node == nullptr) return false;
+    const bool is_repeated = submitted >= node->first_early_end;
+    node->first_early_end = std::min(node->first_early_end, now);
+    if (is_repeated) node->state = kBad;
+    return is_repeated;
   }
 
   void OnPassed(const std::string& name) {
-    std::erase_if(nodes_, [&name](const Node& node) { return node.name == name; });
+    std::erase_if(nodes_, [&name](const Node& node) {
+      return node.name == name && node.first_early_end == kNever;
+    });
     for (Node& node : nodes_) {
       if (node.state == kSuspect) node.state = kExcused;
     }
+  }
+
+  void OnLasted(const std::string& name) {
+    std::erase_if(nodes_, [&name](const Node& node) { return node.name == name; });
   }
 
   // Returns the bad nodes, and then the suspect ones.
@@ -51,12 +62,26 @@ class BadNodes {
   static constexpr size_t kNodesMax = 100;
   static constexpr Duration kMemory = 6 * Seconds(3600);
 
-  enum State { kSuspect, kExcused, kBad };
+  enum State { kUnknown, kSuspect, kExcused, kBad };
   struct Node {
     std::string name;
-    Instant forgotten;
-    State state;
+    Instant forgotten = {};
+    State state = kUnknown;
+    Instant first_early_end = kNever;
   };
+
+  // Returns null for a name that scripts could not put into their commands.
+  Node* Note(Instant now, const std::string& name) {
+    if (!IsJobId(name)) return nullptr;
+    std::erase_if(nodes_, [now](const Node& node) { return now >= node.forgotten; });
+    auto found = std::ranges::find(nodes_, name, &Node::name);
+    if (found == nodes_.end()) {
+      if (nodes_.size() == kNodesMax) nodes_.erase(nodes_.begin());
+      found = nodes_.insert(nodes_.end(), Node{name});
+    }
+    found->forgotten = now + kMemory;
+    return &*found;
+  }
 
   std::vector<Node> nodes_;
 };

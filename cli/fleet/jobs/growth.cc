@@ -11,6 +11,7 @@ namespace {
 constexpr uint64_t kJobsAtOnceMax = 1000;  // Slurm's default MaxArraySize is 1001
 constexpr uint64_t kJobsInPair = 2;
 constexpr Duration kDebtPerFailure = Seconds(15);  // so at most four jobs a minute keep failing
+constexpr Duration kDebtAfterPassMax = 2 * kMinute;
 constexpr Duration kRefusalPauseMax = 60 * kMinute;
 constexpr Duration kLifetimeCountedMax = 120 * kMinute;
 constexpr Duration kFirstResults = Seconds(2);  // they show whether the tasks are short
@@ -44,7 +45,8 @@ uint64_t Growth::Spares() const {
 }
 
 void Growth::OnPassed(Instant now) {
-  failures_ = {};
+  failures_ = {.paid_off =
+                   is_proven_ ? std::min(failures_.paid_off, now + kDebtAfterPassMax) : now};
   refusal_.pause_end = std::min(refusal_.pause_end, now + kMinute);
   if (!std::exchange(is_proven_, true)) failures_.pause_end = now + kFirstResults;
 }

@@ -1,6 +1,6 @@
 // Growth: the rule that limits the new jobs of one shape. Pure.
 //
-// A job that passes its test lifts all limits that failures have set. Until then, one test job goes
+// A job that passes its test permits all wanted jobs. Until then, one test job goes
 // first, and after a failure a few. Each failure causes a pause: a minute while workers of the
 // shape run, and otherwise ever longer. A refusal makes no job, and therefore proves nothing about
 // jobs. It halves the next submission, and the end of any job of the fleet ends its pause.
@@ -31,6 +31,7 @@ class Growth {
   uint64_t Spares() const;
 
   void OnPassed(Instant now);
+  void ForgetFailures() { failures_ = {}; }
   // `has_workers`: jobs of the shape that have passed are still running.
   void OnFailed(Instant now, Failure failure, bool has_workers);
   void OnAccepted(uint64_t jobs);

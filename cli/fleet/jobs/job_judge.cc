@@ -15,10 +15,17 @@ constexpr int kHopelessFactor = 6;
 
 }  // namespace
 
+void JobJudge::SeeUse(const ShapeUse& use) {
+  const bool has_ender_gone = std::exchange(has_job_ender_, use.ends_jobs) && !use.ends_jobs;
+  if (has_ender_gone) growth_.ForgetFailures();
+  if (has_ender_gone || use.has_new_success) early_ends_ = {};
+}
+
 void JobJudge::Judge(const Facts& facts, KnownJob& known) {
-  if (facts.use.has_new_success) early_ends_ = 0;
   if (!known.HasJoined()) return JudgeStart(facts, known);
   if (known.verdict == JobVerdict::kLate) known.verdict = JobVerdict::kOpen;
+  // A pause without workers is long, so the return of a silent one ends it.
+  if (facts.has_workers && !growth_.is_proven() && !MustLast()) growth_.OnPassed(facts.now);
   if (known.verdict == JobVerdict::kOpen) JudgeFit(facts, known);
   if (known.verdict == JobVerdict::kOnTrial || known.verdict == JobVerdict::kPassed) {
     JudgeLife(facts, known);
@@ -31,14 +38,20 @@ Duration JobJudge::StartPatience() const {
 
 // A setup may take hours, unless another job has shown that it does not.
 bool JobJudge::IsHopeless(const KnownJob& known) const {
-  return !known.HasJoined() && known.starting >= kHopelessFactor * StartPatience() &&
+  if (known.HasJoined() || known.job.phase == JobPhase::kSuspended) return false;
+  return known.starting >= kHopelessFactor * StartPatience() &&
          (start_time_.has_value() || known.job.phase == JobPhase::kWaiting);
 }
 
 void JobJudge::JudgeStart(const Facts& facts, KnownJob& known) {
-  if (known.verdict != JobVerdict::kOpen) return;
   const bool is_ending = known.job.phase == JobPhase::kEnding;
-  if (is_ending ? known.was_dropped : known.starting < StartPatience()) return;
+  if (!is_ending && known.starting < StartPatience()) {
+    // Another job may have shown that a start takes this long.
+    if (known.job.phase != JobPhase::kEnded) known.verdict = JobVerdict::kOpen;
+    return;
+  }
+  if (std::exchange(known.verdict, JobVerdict::kLate) != JobVerdict::kOpen) return;
+  if (is_ending && known.was_dropped) return;
   Fail(facts, known, DelayOf(facts.kind, known.job, known.starting, ""),
        is_ending ? Duration{0} : known.starting);
 }
@@ -62,6 +75,7 @@ void JobJudge::JudgeFit(const Facts& facts, KnownJob& known) {
     known.why_unused = "its worker is not ready; to find the cause: fanmill doctor";
   }
   if (!is_leaving && known.unused < kUsePatience && known.worked < kJobPatience) return;
+  bad_nodes_.OnFailed(facts.now, known.job.node);
   const SchedulerKind& kind = facts.kind;
   Fail(facts, known,
        kind.ProblemOf(
@@ -73,38 +87,58 @@ void JobJudge::JudgeFit(const Facts& facts, KnownJob& known) {
                         " replace the CPUs, the memory and the GPUs that Fanmill would request")));
 }
 
+bool JobJudge::MustLast() const {
+  return has_job_ender_ || (early_ends_.count >= kEndedJobsMax && early_ends_.have_repeated);
+}
+
 void JobJudge::JudgeLife(const Facts& facts, KnownJob& known) {
+  const JobPhase phase = known.job.phase;
+  const bool goes_on = phase == JobPhase::kRunning || phase == JobPhase::kSuspended;
+  if (known.worker == JobWorker::kSilent && goes_on) return;  // The worker may return.
   const bool is_timed = facts.job_time > Duration{0};
   const Duration trial = is_timed ? std::min(kTrialMax, facts.job_time / 2) : kTrialMax;
   const bool is_young = known.is_new && known.worked < trial;
-  const bool ends_early =
-      is_young && !known.IsAlive() && (known.worker != JobWorker::kLeft || facts.use.ends_jobs);
-  const bool is_settled = !is_young || !known.IsAlive();
-  if (is_settled) early_ends_ = ends_early ? early_ends_ + 1 : 0;
-  const bool must_last = early_ends_ >= kEndedJobsMax || facts.use.ends_jobs;
-  if (ends_early && must_last) {
-    return Fail(
-        facts, known,
-        facts.kind.ProblemOf(
-            "job_ended",
-            absl::StrCat("job ", known.job.id, " has lost its worker early, as have many others"),
-            "read its log: fanmill logs --host " + known.job.id +
-                ". After you have removed the cause, fanmill up retries at once"));
+  if (is_young && !known.IsAlive() && (known.worker != JobWorker::kLeft || has_job_ender_)) {
+    return OnEarlyEnd(facts, known);
   }
-  if (known.verdict == JobVerdict::kOnTrial && !ends_early && (is_settled || !must_last)) {
+  const bool has_lasted = !is_young || !known.IsAlive();
+  if (known.verdict == JobVerdict::kOnTrial && (has_lasted || !MustLast())) {
     known.verdict = JobVerdict::kPassed;
     growth_.OnPassed(facts.now);
     bad_nodes_.OnPassed(known.job.node);
     if (known.is_new) start_time_ = known.starting;
   }
-  if (is_settled) known.verdict = JobVerdict::kSettled;
+  if (!has_lasted) return;
+  known.verdict = JobVerdict::kSettled;
+  early_ends_ = {};
+  bad_nodes_.OnLasted(known.job.node);
 }
 
-void JobJudge::OnNeverJoined(const Facts& facts, KnownJob& known, Problem problem) {
+// A scheduler may preempt any job, so only repeated losses are failures.
+void JobJudge::OnEarlyEnd(const Facts& facts, KnownJob& known) {
+  known.verdict = JobVerdict::kSettled;
+  early_ends_ = {early_ends_.count + 1, std::min(early_ends_.first, facts.now),
+                 early_ends_.have_repeated || known.submitted >= early_ends_.first};
+  const bool blames_node = known.worker != JobWorker::kLeft &&
+                           bad_nodes_.OnEarlyEnd(facts.now, known.job.node, known.submitted);
+  if (!MustLast() && !(blames_node && facts.has_workers)) return;
+  const std::string& id = known.job.id;
+  Fail(facts, known,
+       facts.kind.ProblemOf("job_ended",
+                            "job " + id + " has lost its worker early, as have others before it",
+                            "read its log: fanmill logs --host " + id +
+                                ". After you have removed the cause, fanmill up retries at once"));
+}
+
+void JobJudge::OnNeverJoined(const Facts& facts, KnownJob& known, std::optional<Problem> problem) {
   // A late job has had its pause. Its end gives the cause, unless other jobs have passed since.
   if (known.verdict == JobVerdict::kLate && !growth_.Setback().has_value()) return;
-  problem.text.insert(0, "job " + known.job.id + " failed before its worker joined: ");
-  Fail(facts, known, std::move(problem));
+  if (!problem.has_value()) return Fail(facts, known, growth_.Setback().value_or(Problem()));
+  problem->text.insert(0, "job " + known.job.id + " failed before its worker joined: ");
+  if (facts.has_workers && problem->cause == facts.kind.Key() + "_not_shared") {
+    problem->advice = "other nodes have that directory, so report this one to the administrator";
+  }
+  Fail(facts, known, *std::move(problem));
 }
 
 void JobJudge::Fail(const Facts& facts, KnownJob& known, Problem problem, Duration ago) {
@@ -112,7 +146,7 @@ void JobJudge::Fail(const Facts& facts, KnownJob& known, Problem problem, Durati
   const bool frees_node = !known.HasJoined() && ago == Duration{0};
   growth_.OnFailed(facts.now, {known.submitted, facts.now - ago, frees_node, std::move(problem)},
                    facts.has_workers);
-  if (!facts.use.ends_jobs || !known.HasJoined()) bad_nodes_.OnFailed(facts.now, known.job.node);
+  if (!known.HasJoined()) bad_nodes_.OnFailed(facts.now, known.job.node);
 }
 
 }  // namespace fanmill::fleet

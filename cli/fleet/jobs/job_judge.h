@@ -27,13 +27,14 @@ class JobJudge {
     const SchedulerKind& kind;
     Duration job_time;     // 0: no limit
     const Demand* demand;  // null: no task waits
-    ShapeUse use;
-    bool has_workers;  // in jobs that have passed
+    bool has_workers;      // in jobs that have passed
   };
 
+  // Call it at each look, before Judge.
+  void SeeUse(const ShapeUse& use);
   void Judge(const Facts& facts, KnownJob& known);
-  // The job is over, and its worker has never joined.
-  void OnNeverJoined(const Facts& facts, KnownJob& known, Problem problem);
+  // The job is over, and its worker has never joined. Without a problem, the last one stays.
+  void OnNeverJoined(const Facts& facts, KnownJob& known, std::optional<Problem> problem);
   // Returns true if a new job would probably get a worker sooner than this one.
   bool IsHopeless(const KnownJob& known) const;
 
@@ -44,6 +45,15 @@ class JobJudge {
   uint32_t places() const { return places_; }
 
  private:
+  // The workers that were lost early, since one has lasted or a task has succeeded.
+  struct EarlyEnds {
+    uint32_t count = 0;
+    Instant first = kNever;
+    bool have_repeated = false;  // a single crash of a node may end many jobs
+  };
+
+  bool MustLast() const;
+  void OnEarlyEnd(const Facts& facts, KnownJob& known);
   Duration StartPatience() const;
   void JudgeStart(const Facts& facts, KnownJob& known);
   void JudgeFit(const Facts& facts, KnownJob& known);
@@ -54,7 +64,8 @@ class JobJudge {
   BadNodes bad_nodes_;
   uint32_t places_ = 1;
   std::optional<Duration> start_time_;  // of the last job that has passed
-  uint32_t early_ends_ = 0;             // in a row
+  EarlyEnds early_ends_;
+  bool has_job_ender_ = false;  // a task under which many jobs have ended
 };
 
 }  // namespace fanmill::fleet

@@ -27,6 +27,22 @@ JobWorker WorkerStateOf(const KnownJob& known) {
   return known.member->death().empty() ? JobWorker::kSilent : JobWorker::kDied;
 }
 
+bool RunsWithoutWorker(const KnownJob& known) {
+  return !known.HasJoined() && known.job.phase == JobPhase::kRunning;
+}
+
+void SeeStart(Duration passed, KnownJob& known) {
+  if (!known.HasJoined()) {
+    const bool has_node = known.job.phase != JobPhase::kWaiting || !known.job.node.empty();
+    known.starting = has_node ? known.starting + passed : Duration{0};
+  }
+  if (!RunsWithoutWorker(known)) {
+    known.calling.reset();
+  } else if (known.calling.has_value()) {
+    known.calling = passed > kLookGapMax ? Duration{0} : *known.calling + passed;
+  }
+}
+
 }  // namespace
 
 uint64_t KnownJobs::PlacesTaken() const {
@@ -115,8 +131,9 @@ KnownJobs::News KnownJobs::SeeQueue(Instant now, const std::vector<Job>& queue) 
 
 void KnownJobs::SeeListed(const Job& job, KnownJob& known) {
   if (job.phase == JobPhase::kEnding && known.job.phase != job.phase) ListSoon();
+  const std::string node = job.node.empty() && IsOver(job) ? known.job.node : job.node;
   // The site or the user may have replaced the comment, so the first shape stays.
-  known.job = {job.id, job.phase, job.node, job.reason, known.job.shape, job.problem};
+  known.job = {job.id, job.phase, node, job.reason, known.job.shape, job.problem};
   known.is_listed = true;
   if (job.phase != JobPhase::kWaiting || known.IsAlive()) return;
   // A pod fetches its image, or fails to.
@@ -147,8 +164,9 @@ void KnownJobs::SeeWorkers(Instant now, Duration passed, const pb::CommandReply&
   for (auto& [id, known] : jobs_) {
     known.member = workers.Find(kind_.WorkerOf(id));
     SeeWorker(passed, known);
-    SeeStart(passed, listed_ == now, known);
+    SeeStart(passed, known);
   }
+  if (listed_ == now) ReadLogs(now);
 }
 
 void KnownJobs::SeeWorker(Duration passed, KnownJob& known) {
@@ -159,7 +177,10 @@ void KnownJobs::SeeWorker(Duration passed, KnownJob& known) {
     job = {job.id, JobPhase::kRunning, job.node.empty() ? known.member->host() : job.node, "",
            job.shape};
   }
-  if (before == JobWorker::kNone && job.reason == kCancelledReason) job.reason.clear();
+  if (before == JobWorker::kNone) {  // It was not cancelled after all.
+    known.was_dropped = false;
+    if (job.reason == kCancelledReason) job.reason.clear();
+  }
   const bool is_same = known.worker == before;
   const bool is_deserted = is_same && !known.IsAlive() && job.phase != JobPhase::kSuspended;
   known.deserted = is_deserted ? known.deserted + passed : Duration{0};
@@ -172,18 +193,16 @@ void KnownJobs::SeeWorker(Duration passed, KnownJob& known) {
 }
 
 // The setup commands before a worker may take any time, so its call begins with its log.
-void KnownJobs::SeeStart(Duration passed, bool reads_log, KnownJob& known) const {
-  const Job& job = known.job;
-  if (!known.HasJoined()) {
-    const bool has_node = job.phase != JobPhase::kWaiting || !job.node.empty();
-    known.starting = has_node ? known.starting + passed : Duration{0};
+void KnownJobs::ReadLogs(Instant now) {
+  std::vector<KnownJob*> starting;
+  for (auto& [id, known] : jobs_) {
+    if (RunsWithoutWorker(known) && !known.calling.has_value()) starting.push_back(&known);
   }
-  if (known.HasJoined() || job.phase != JobPhase::kRunning) {
-    known.calling.reset();
-  } else if (known.calling.has_value()) {
-    known.calling = passed > kLookGapMax ? Duration{0} : *known.calling + passed;
-  } else if (reads_log && read_log_(job.id).HasWorkerStarted()) {
-    known.calling = Duration{0};
+  std::ranges::stable_sort(starting, {}, &KnownJob::log_read);
+  starting.resize(std::min(starting.size(), kLogsPerLookMax));
+  for (KnownJob* known : starting) {
+    known->log_read = now;
+    if (read_log_(known->job.id).HasWorkerStarted()) known->calling = Duration{0};
   }
 }
 

@@ -18,6 +18,9 @@
 
 namespace fanmill::fleet {
 
+// A script may need a request to its scheduler for each log.
+inline constexpr size_t kLogsPerLookMax = 20;
+
 using ReadJobLog = std::function<JobLog(const std::string& job)>;
 
 enum class JobWorker {
@@ -50,6 +53,7 @@ struct KnownJob {
   bool is_draining = false;              // or was, when its worker went
   Duration starting{0};                  // from its node to its worker
   std::optional<Duration> calling = {};  // how long its worker has run without joining
+  Instant log_read = {};
   Duration worked{0};
   Duration deserted{0};  // since its worker went, unless it is suspended
 
@@ -107,7 +111,7 @@ class KnownJobs {
   void SeeListed(const Job& job, KnownJob& known);
   void SeeUnlisted(Instant now, KnownJob& known);
   void SeeWorker(Duration passed, KnownJob& known);
-  void SeeStart(Duration passed, bool reads_log, KnownJob& known) const;
+  void ReadLogs(Instant now);
   void Restore(const std::string& id);
 
   const SchedulerKind kind_;

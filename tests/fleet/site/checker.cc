@@ -33,10 +33,17 @@ void Checker::Check(Instant now, Duration passed) {
   }
 }
 
+// A worker that is about to be killed proves nothing. After many such, only one that lasts does.
+bool Checker::IsProof(const SiteJob& job) const {
+  if (job.stage != Stage::kWorking || plan_.nodes[job.node] == NodeKind::kKills) return false;
+  return site_.kills() < fleet::kEndedJobsMax / 2 ||
+         now_ - job.started >= plan_.setup + 10 * kMinute;
+}
+
 void Checker::SeeWorkers(Duration passed) {
   std::set<fleet::JobShape> working;
   for (const auto& [id, job] : site_.jobs()) {
-    if (job.stage != Stage::kWorking) continue;
+    if (!IsProof(job)) continue;
     ShapeHistory& history = shapes_[job.shape];
     if (joined_.insert(id).second) {
       history = {.starved = history.has_worker ? history.starved : Duration{0},
@@ -56,6 +63,7 @@ bool Checker::WouldRunUsefulJob(const fleet::JobShape& shape, bool has_worker) c
   uint64_t taken = 0;
   uint64_t coming = 0;
   uint64_t working = 0;
+  bool has_test = false;
   for (const auto& [id, job] : site_.jobs()) {
     const bool is_recent =
         now_ - std::max(job.started, watched_since_) < kHangSeenWithin + 2 * plan_.setup;
@@ -64,11 +72,12 @@ bool Checker::WouldRunUsefulJob(const fleet::JobShape& shape, bool has_worker) c
     const bool is_coming = job.stage == Stage::kQueued || job.stage == Stage::kStarting ||
                            (job.stage == Stage::kHanging && is_recent);
     if (is_coming && job.shape == shape) ++coming;
+    if (job.shape == shape && (is_coming || job.stage == Stage::kWorking)) has_test = true;
   }
   const uint64_t deserted = site_.Count(Stage::kDeserted);
   if (taken >= plan_.workers_max || site_.QuotaLeft() + deserted == 0) return false;
   if (site_.GoodRoom() + deserted <= site_.Count(Stage::kQueued)) return false;
-  if (!has_worker && coming > 0) return false;  // That job is a test.
+  if (!has_worker && has_test) return false;
   uint64_t tasks = 0;
   Duration work{0};
   for (const Cluster::Batch& batch : cluster_.batches()) {
@@ -99,7 +108,8 @@ void Checker::OnSubmission(const fleet::JobShape& shape, uint64_t jobs) {
   if (!history.trying_since.has_value()) history.trying_since = now_;
   if (jobs == 0) history.has_had_setback = true;
   const bool admits_none = plan_.quota == 0;
-  const bool fails_all = site_.GoodRoom() == 0 && site_.failures() > history.failures_before;
+  const bool fails_all =
+      site_.GoodRoom() == 0 && site_.kills() == 0 && site_.failures() > history.failures_before;
   if (!admits_none && (!fails_all || jobs == 0)) return;
   history.fruitless += std::max<uint64_t>(jobs, 1);
   const uint64_t days = 1 + (now_ - *history.trying_since) / (24 * kHour);
@@ -111,6 +121,7 @@ void Checker::OnSubmission(const fleet::JobShape& shape, uint64_t jobs) {
 
 void Checker::OnNewAllocator() {
   ++allocators_;
+  for (auto& [shape, history] : shapes_) history.starved = Duration{0};
   watched_since_ = now_;
 }
 

@@ -45,6 +45,7 @@ class Checker {
     uint64_t failures_before = 0;
   };
 
+  bool IsProof(const SiteJob& job) const;
   void SeeWorkers(Duration passed);
   bool WouldRunUsefulJob(const fleet::JobShape& shape, bool has_worker) const;
   Duration PatienceFor(const ShapeHistory& history) const;

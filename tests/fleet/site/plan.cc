@@ -45,7 +45,8 @@ void DrawNodes(Dice& dice, Plan& plan) {
   plan.heeds_avoid = dice.OneIn(2);
   for (int bad = dice.OneOf({0, 0, 1, 3}); bad > 0; --bad) {
     const uint32_t node = dice.OneIn(3) ? 0 : dice.UpTo(plan.nodes.size() - 1) - 1;
-    plan.nodes[node] = dice.OneOf({NodeKind::kFails, NodeKind::kHangs, NodeKind::kDead});
+    plan.nodes[node] =
+        dice.OneOf({NodeKind::kFails, NodeKind::kHangs, NodeKind::kDead, NodeKind::kKills});
   }
   if (dice.OneIn(8)) {
     plan.breaks = dice.OneIn(2) ? Duration{0} : dice.UpTo(kHour);

@@ -73,6 +73,7 @@ bool Site::Run(const std::string& id, SiteJob& job, Duration passed) {
   if (job.stage == Stage::kHanging || job.stage == Stage::kEnding) return true;
   const bool fails = job.stage == Stage::kStarting && kind == NodeKind::kFails;
   if (fails ? age >= kFailsAfter : kind == NodeKind::kKills && age >= plan_.setup + kKillsAfter) {
+    if (!fails) ++kills_;
     ++failures_;
     failed_.emplace_back(now_,
                          fleet::Job{id, JobPhase::kEnded, NodeName(job.node), "FAILED", job.shape});

@@ -57,6 +57,7 @@ class Site {
   uint64_t GoodRoom() const;  // for further jobs on good nodes
   bool IsListDown() const;
   uint64_t failures() const { return failures_; }
+  uint64_t kills() const { return kills_; }  // those failures that came after a worker had joined
 
  private:
   NodeKind KindOf(size_t node) const;
@@ -77,6 +78,7 @@ class Site {
   std::deque<std::pair<Instant, std::vector<fleet::Job>>> lists_;  // the first is what List shows
   uint64_t last_id_ = 1'000'000;
   uint64_t failures_ = 0;
+  uint64_t kills_ = 0;
 };
 
 }  // namespace fanmill::site
