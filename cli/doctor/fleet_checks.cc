@@ -103,6 +103,11 @@ void CheckJobs(const FleetFacts& facts, Findings& findings) {
     if (auto problem = fleet::ObstacleOf(report.kind, {job.id, fleet::JobPhase::kSuspended}))
       report.problems.push_back(*std::move(problem));
   }
+  // The other silent workers of jobs have ended with them.
+  for (const pb::Member& member : facts.status->members()) {
+    const bool is_of_job = member.name().starts_with(report.kind.WorkerOf(""));
+    if (is_of_job && member.gone()) findings.Withdraw("workers", member.name());
+  }
   const bool runs = std::ranges::count(report.jobs, "running", &fleet::ReportedJob::state) > 0;
   if (!runs || report.is_awaited || report.is_short) ShowJobSummary(report, findings);
   if (!runs || report.is_awaited) ShowJobLines(report, findings);

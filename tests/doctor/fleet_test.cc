@@ -207,6 +207,16 @@ TEST_F(DoctorFleet, ExplainsTheSilenceOfASuspendedJob) {
   EXPECT_THAT(Causes(), ElementsAre("slurm_suspended"));
 }
 
+TEST_F(DoctorFleet, DoesNotMissTheWorkerOfAJobThatHasEnded) {
+  UseSlurm("running", "");
+  batch().clear_waiting();
+  pb::Member& worker = *facts_.status->add_members();
+  worker.set_name("slurm-6");
+  worker.set_gone(true);
+  earlier_.Add("workers", {"worker_silent", "silent", "start it again", "slurm-6"});
+  EXPECT_THAT(Causes(), ElementsAre());
+}
+
 TEST_F(DoctorFleet, ReplacesAClosedPortByTheCauseOnRecord) {
   facts_.status.reset();
   earlier_.Add("port", {"port_unreachable", "no route", "a firewall rule"});

@@ -178,7 +178,8 @@ std::vector<JobShape> Allocation::CountJobs() {
       continue;
     }
     ++counts.judged;
-    const bool awaits_verdict = known.job.phase != JobPhase::kSuspended && known.deserted < kMinute;
+    const bool awaits_verdict =
+        known.is_new && known.job.phase != JobPhase::kSuspended && known.deserted < kMinute;
     if (known.verdict == JobVerdict::kOnTrial && awaits_verdict) ++counts.on_trial;
     if (known.is_new && known.IsAlive() && known.worked < kStatusLagMax) ++counts.fresh;
     if (IsIdle(known, demands_)) ++counts.idle;

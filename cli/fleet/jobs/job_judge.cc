@@ -95,6 +95,7 @@ void JobJudge::JudgeLife(const Facts& facts, KnownJob& known) {
   const JobPhase phase = known.job.phase;
   const bool goes_on = phase == JobPhase::kRunning || phase == JobPhase::kSuspended;
   if (known.worker == JobWorker::kSilent && goes_on) return;  // The worker may return.
+  if (!known.is_new && !known.IsAlive()) return;  // A list that lags may show an old job again.
   const bool is_timed = facts.job_time > Duration{0};
   const Duration trial = is_timed ? std::min(kTrialMax, facts.job_time / 2) : kTrialMax;
   const bool is_young = known.is_new && known.worked < trial;

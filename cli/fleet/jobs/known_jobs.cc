@@ -131,10 +131,11 @@ KnownJobs::News KnownJobs::SeeQueue(Instant now, const std::vector<Job>& queue) 
 
 void KnownJobs::SeeListed(const Job& job, KnownJob& known) {
   if (job.phase == JobPhase::kEnding && known.job.phase != job.phase) ListSoon();
+  const bool had_ended = known.job.phase == JobPhase::kEnded;
   const std::string node = job.node.empty() && IsOver(job) ? known.job.node : job.node;
   // The site or the user may have replaced the comment, so the first shape stays.
   known.job = {job.id, job.phase, node, job.reason, known.job.shape, job.problem};
-  known.is_listed = true;
+  if (!std::exchange(known.is_listed, true) && had_ended) lag_ = kUnlistedMax;
   if (job.phase != JobPhase::kWaiting || known.IsAlive()) return;
   // A pod fetches its image, or fails to.
   if (!job.node.empty() && known.starting < kChangeLasts) ListSoon();
@@ -148,7 +149,7 @@ void KnownJobs::SeeListed(const Job& job, KnownJob& known) {
 void KnownJobs::SeeUnlisted(Instant now, KnownJob& known) {
   Job& job = known.job;
   if (job.phase == JobPhase::kEnded) return;
-  if (!known.is_listed && now < known.submitted + kind_.ListLag()) return ListSoon();
+  if (!known.is_listed && now < known.submitted + lag_) return ListSoon();
   job = {job.id, JobPhase::kEnded, job.node,
          job.phase == JobPhase::kWaiting ? kCancelledReason : "", job.shape};
 }

@@ -120,7 +120,8 @@ class KnownJobs {
   std::map<std::string, Dropped> dropped_;
   uint64_t freed_ = 0;
   std::optional<Instant> listed_;
-  bool is_changing_ = false;  // since the last list
+  Duration lag_ = kind_.ListLag();  // after it, a new job that no list has shown has ended
+  bool is_changing_ = false;        // since the last list
 };
 
 }  // namespace fanmill::fleet
