@@ -13,7 +13,7 @@ void Heartbeats::Fill(Instant now, pb::Heartbeat& heartbeat) {
   const Room room(mill_);
   RangeSet omitted = mill_.quiet;
   size_t bytes = 0;
-  auto next = mill_.active.lower_bound(std::exchange(next_, 0));
+  auto next = mill_.ActiveFrom(std::exchange(next_, 0));
   for (size_t left = mill_.active.size(); left > 0; --left, ++next) {
     if (next == mill_.active.end()) next = mill_.active.begin();
     const auto& [id, batch] = *next;

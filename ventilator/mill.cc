@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/core/check.h"
 #include "lib/core/printable.h"
 #include "lib/core/task_set.h"
 
@@ -46,13 +47,14 @@ void Mill::Erase(uint32_t batch) {
     CountDown(unfinished, known->spec.owner());
   }
   Activate(*known);
-  active.erase(batch);
+  active.erase(ActiveFrom(batch));
   batches.erase(batch);
 }
 
 void Mill::Activate(Batch& batch) {
   calming.erase(batch.id);
-  active[batch.id] = &batch;
+  const auto at = ActiveFrom(batch.id);
+  if (at == active.end() || at->first != batch.id) active.emplace(at, batch.id, &batch);
   if (!quiet.Contains(batch.id)) return;
   quiet.Remove(batch.id);
   quiet_bytes -= batch.blocks.bytes();
@@ -60,7 +62,9 @@ void Mill::Activate(Batch& batch) {
 
 void Mill::Quieten(Batch& batch) {
   calming.erase(batch.id);
-  active.erase(batch.id);
+  const auto at = ActiveFrom(batch.id);
+  FANMILL_CHECK(at != active.end() && at->second == &batch);
+  active.erase(at);
   quiet.Add(batch.id);
   quiet_bytes += batch.blocks.bytes();
 }
@@ -83,6 +87,10 @@ void Mill::EndWaitsForLargerJobs(Instant now) {  // R218
     while (const auto task = jobs.TakeDue(now)) batch->waiting.Resize(*task);
     larger_job_due = std::min(larger_job_due, jobs.due());
   }
+}
+
+ActiveBatches::const_iterator Mill::ActiveFrom(uint32_t batch) const {
+  return std::ranges::lower_bound(active, batch, {}, &ActiveBatches::value_type::first);
 }
 
 bool Mill::IsLeaving(uint32_t worker) const {

@@ -8,9 +8,9 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "lib/core/epoch.h"
 #include "lib/core/member.h"
 #include "lib/core/stamp.h"
@@ -23,6 +23,8 @@ namespace fanmill::ventilator {
 // Shown to users.
 inline constexpr char kShuttingDown[] = "the cluster is shutting down";
 
+using ActiveBatches = std::vector<std::pair<uint32_t, Batch*>>;  // by ascending id
+
 struct Mill {
   explicit Mill(const DispatcherOptions& o);
 
@@ -33,7 +35,7 @@ struct Mill {
   // The batches that may change by themselves: all but those that are sealed and wait for their
   // start, and those that are settled. Code that runs for each message loops only over these. R172
   // Such a loop must not add or remove one.
-  absl::btree_map<uint32_t, Batch*> active;
+  ActiveBatches active;
   RangeSet quiet;            // all other batches
   uint64_t quiet_bytes = 0;  // of their tasks
   // The active batches that may become quiet, with the first heartbeat that listed them so.
@@ -62,9 +64,11 @@ struct Mill {
   void Erase(uint32_t batch);
   // Call this before a change to a batch that may not be active.
   void Activate(Batch& batch);
-  void Quieten(Batch& batch);
+  void Quieten(Batch& batch);  // REQUIRES: it is active.
   void Close(Batch& batch, const pb::BatchClosed& end);
   void EndWaitsForLargerJobs(Instant now);
+  // Returns the first active batch with at least this id.
+  ActiveBatches::const_iterator ActiveFrom(uint32_t batch) const;
   Batch* Find(uint32_t batch) {
     const auto found = batches.find(batch);
     return found == batches.end() ? nullptr : found->second.get();

@@ -164,9 +164,10 @@ struct Batch {
   // These tasks are cancelled before their start. The sink learns of none until its row is durable,
   // and it moves from the first set to the second. R204
   RangeSet withdrawing, withdrawn;
-  RangeSet may_have_run;      // before a restart, or before the sink lost their results
-  RangeSet valueless;         // These tasks have lost their ends, and cannot run again. R203
-  uint64_t frontier_row = 0;  // the newest Frontier in the manifest; 0: there is none
+  RangeSet may_have_run;        // before a restart, or before the sink lost their results
+  RangeSet valueless;           // These tasks have lost their ends, and cannot run again. R203
+  uint64_t frontier_row = 0;    // the newest Frontier in the manifest; 0: there is none
+  uint64_t frontier_asked = 0;  // This frontier is written, but may not be durable yet.
   BatchLife life;
   HaltState halt;
   ServedPauses pauses;

@@ -390,7 +390,6 @@ void Intake::WriteClosed(const pb::BatchClosed& closed, Outbox& outbox) {
   record.set_batch(closed.batch());
   *record.mutable_closed() = closed;
   Write(std::move(record), 0, {}, outbox);
-  frontiers_.erase(closed.batch());
 }
 
 void Intake::WriteBlames(Outbox& outbox) {
@@ -400,7 +399,7 @@ void Intake::WriteBlames(Outbox& outbox) {
 void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {
   for (const auto& [id, batch] : mill_.active) {
     if (!batch->life.IsRunning() || batch->gate != nullptr) continue;  // R170
-    uint64_t& asked = frontiers_[id];
+    uint64_t& asked = batch->frontier_asked;
     asked = std::max(asked, batch->fresh.allowed());
     uint64_t wanted = asked;
     if (mill_.IsShuttingDown() || batch->life.IsStopped()) {

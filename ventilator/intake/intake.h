@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "proto/records.pb.h"
 #include "ventilator/intake/stored_values.h"
 #include "ventilator/mill.h"
@@ -95,7 +94,6 @@ class Intake {
   std::map<uint32_t, uint64_t> forgotten_;  // settled batches; the row with the token of each
   std::set<uint32_t> broken_;               // while recovering: what lacks tasks,
   std::set<uint32_t> damaged_;  // and what has rows of which nobody knows what they said
-  absl::flat_hash_map<uint32_t, uint64_t> frontiers_;  // asked for, durable or not
   std::deque<Pending> pending_;
   std::deque<std::pair<PeerId, uint32_t>> waiting_;  // were told that there is no room
   std::map<uint32_t, PeerId> submitters_;            // of batches that may get more tasks

@@ -55,7 +55,7 @@ void Intake::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
   for (const auto& [id, batch] : mill_.batches) {
     batch->RestBelowFrontier();
     batch->life.SetDeserted(true);  // until somebody speaks for it. R112
-    frontiers_[id] = batch->fresh.allowed();
+    batch->frontier_asked = batch->fresh.allowed();
   }
 }
 

@@ -6,7 +6,8 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <vector>
+
+#include "absl/container/inlined_vector.h"
 
 namespace fanmill::ventilator {
 
@@ -38,6 +39,7 @@ class BatchWindows {
 
     double Places() const { return static_cast<double>(unfinished * cpus) / tasks_per_place; }
   };
+  using Windows = absl::InlinedVector<Window, 16>;
 
   // Returns the number of the batch's tasks that wait or run on the lane.
   uint64_t Unfinished(uint32_t batch) const {
@@ -63,11 +65,15 @@ class BatchWindows {
     }
     return nullptr;
   }
-  std::vector<Window>& all() { return windows_; }
-  const std::vector<Window>& all() const { return windows_; }
+  void CloseEmpty() {
+    const auto is_empty = [](const Window& window) { return window.chunks == 0; };
+    windows_.erase(std::remove_if(windows_.begin(), windows_.end(), is_empty), windows_.end());
+  }
+  Windows& all() { return windows_; }
+  const Windows& all() const { return windows_; }
 
  private:
-  std::vector<Window> windows_;
+  Windows windows_;
 };
 
 }  // namespace fanmill::ventilator

@@ -97,7 +97,6 @@ struct Lane {
   uint64_t undurable_bytes = 0;
   uint64_t cpus = 0;  // of the unfinished tasks
   uint64_t finished_chunks = 0;
-  BatchWindows windows;
   std::vector<Reservation> reservations;  // the oldest first
   uint64_t trial = 0;      // the last chunk that has borrowed their room on trial. R198
   Instant unsold_until{};  // No bid won its room, and the room has not changed since.
@@ -135,6 +134,8 @@ struct Lane {
   std::string death;             // what its worker died of, as its guardian said; empty: it lives
   bool stripped = false;         // its unstarted tasks went elsewhere meanwhile. R51
 
+  BatchWindows windows;  // It is large, so it stands last.
+
   bool IsFed() const { return ready && !draining && !spool_full && unreachable == kNever; }
   bool IsIdle() const { return cpus < slots; }
   bool Runs(uint64_t chunk, uint64_t index) const;
@@ -145,6 +146,9 @@ struct Lane {
   // Returns the number of the batch's tasks that are not known to have started.
   uint64_t Unstarted(uint32_t batch) const;
   bool IsBusyWith(uint32_t batch) const { return std::ranges::binary_search(busy_with, batch); }
+  bool IsReservedFor(const BatchShares& batch) const {
+    return std::ranges::count(reservations, &batch, &Reservation::shares) > 0;
+  }
   bool IsOverdue() const { return patience != Duration{0}; }
   // Returns true if the worker is reachable and may run a task of the batch. R148
   bool MayRun(uint32_t batch) const {

@@ -55,7 +55,7 @@ void Leases::AddCauses(const Lane& lane, pb::LeaseReply& reply) const {
   if (!mill_.stopped.empty()) *reply.mutable_paused() = mill_.stopped.Pack();  // R155
   RangeSet halted;
   for (const auto& [begin, end] : mill_.stopped.ranges()) {
-    for (auto at = mill_.active.lower_bound(static_cast<uint32_t>(begin));
+    for (auto at = mill_.ActiveFrom(static_cast<uint32_t>(begin));
          at != mill_.active.end() && at->first < end; ++at) {
       if (at->second->life.halted()) halted.Add(at->first);
     }

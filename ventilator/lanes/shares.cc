@@ -157,7 +157,7 @@ void Shares::Recount(Instant now, Lane& lane) {
     window.counted = holding;
     lane.unsold_until = {};
   }
-  if (has_empty) std::erase_if(lane.windows.all(), [](const auto& w) { return w.chunks == 0; });
+  if (has_empty) lane.windows.CloseEmpty();
 }
 
 void Shares::Reserve(Lane& lane, const Reservation& reservation) {

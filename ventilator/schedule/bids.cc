@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <tuple>
 
 #include "lib/core/needs.h"
 #include "ventilator/schedule/groups.h"
@@ -20,6 +19,12 @@ bool NeedSameItems(const Bid& a, const Bid& b) {
 std::string_view WhyUnsuited(const Lane& lane, const Batch& batch, Suitability::Lack lack) {
   if (lack == Suitability::Lack::kTags) return kScarceTags;
   return lack == Suitability::Lack::kAmounts ? Scarce(lane.offer.amounts, batch.needs.amounts) : "";
+}
+
+bool Admits(Instant now, const Lane& lane, Batch& batch, std::string_view* unfit) {
+  const Suitability suits = Suits(lane.offer, batch.needs);
+  if (!suits && unfit != nullptr) *unfit = WhyUnsuited(lane, batch, suits.lack);
+  return suits && batch.hosts.Share(now, lane.host) != 0;  // R116
 }
 
 }  // namespace
@@ -100,25 +105,19 @@ bool LaneRoom::HasNothingFor(const Bid& bid) const {
 
 std::optional<Bid> LaneRoom::BidOf(Instant now, BatchShares& shares,
                                    std::string_view* unfit) const {
-  Batch& batch = *shares.batch;
-  if (const Suitability suits = Suits(lane_.offer, batch.needs); !suits) {
-    if (unfit != nullptr) *unfit = WhyUnsuited(lane_, batch, suits.lack);
-    return std::nullopt;
-  }
-  if (batch.hosts.Share(now, lane_.host) == 0) return std::nullopt;  // R116
-  std::optional<Bid> first = FirstBid(now, shares, nullptr, unfit);
-  if (!first.has_value()) return std::nullopt;
-  Bid& bid = *first;
-  const bool is_wider = bid.next.from == NextTask::From::kLonely ||
-                        bid.memory_bytes > batch.needs.amounts.memory_bytes;
-  if (bid.fits() || !is_wider) return bid;
+  std::optional<Bid> bid = Admits(now, lane_, *shares.batch, unfit)
+                               ? FirstBid(now, shares, nullptr, unfit)
+                               : std::nullopt;
+  if (!bid.has_value() || bid->fits()) return bid;
+  const bool is_lonely = bid->next.from == NextTask::From::kLonely;
+  if (!is_lonely && bid->memory_bytes <= bid->batch().needs.amounts.memory_bytes) return bid;
   // The batch's own narrower tasks must not overtake this one for ever. R54, R167
-  std::optional<Bid> narrower = NarrowBidOf(now, shares);
-  if (!narrower.has_value() && bid.next.from != NextTask::From::kLonely) return bid;
-  bid.insists = shares.reserved.contains(lane_.token) ||
-                shares.reserved.size() < ReservationsMax(now, shares, 1);
-  if (bid.insists) return bid;
-  return narrower;
+  const std::optional<Bid> narrower = NarrowBidOf(now, shares);
+  if (!narrower.has_value() && !is_lonely) return bid;
+  bid->insists =
+      lane_.IsReservedFor(shares) || shares.reserved.size() < ReservationsMax(now, shares, 1);
+  if (!bid->insists) bid = narrower;
+  return bid;
 }
 
 std::optional<Bid> LaneRoom::NarrowBidOf(Instant now, BatchShares& shares) const {
@@ -130,20 +129,25 @@ std::optional<Bid> LaneRoom::FirstBid(Instant now, BatchShares& shares, const ui
                                       std::string_view* unfit) const {
   Batch& batch = *shares.batch;
   const std::optional<NextTask> next = PeekTask(now, batch, lane_, free_memory, unfit);
-  if (!next.has_value()) return std::nullopt;
-  Bid bid = Judge(now, shares, *next);
-  if (bid.lack != Bid::Lack::kItems) return bid;
+  std::optional<Bid> bid;  // Each path returns this object, so that the compiler does not copy it.
+  if (!next.has_value()) return bid;
+  if (Judge(now, bid.emplace(shares, *next)) != Bid::Lack::kItems) return bid;
   const auto has_items = [&](uint64_t task) {
-    return Judge(now, shares, {task}).lack != Bid::Lack::kItems;
+    Bid other(shares, {task});
+    return Judge(now, other) != Bid::Lack::kItems;
   };
-  if (bid.barred != nullptr && FreeItems(std::string(bid.scarce)) > 0) {
+  if (bid->barred != nullptr && FreeItems(std::string(bid->scarce)) > 0) {
     const auto other = PeekTask(now, batch, lane_, free_memory, nullptr, has_items);
-    if (other.has_value() && has_items(other->task)) return Judge(now, shares, *other);
+    if (other.has_value() && has_items(other->task)) {
+      Judge(now, bid.emplace(shares, *other));
+      return bid;
+    }
   }
-  if (batch.items.HasItemsBesides(lane_.offer.amounts, BarredFor(now, batch, next->task)))
-    return bid;
-  if (unfit != nullptr) *unfit = bid.scarce;
-  return std::nullopt;
+  if (!batch.items.HasItemsBesides(lane_.offer.amounts, BarredFor(now, batch, next->task))) {
+    if (unfit != nullptr) *unfit = bid->scarce;
+    bid.reset();
+  }
+  return bid;
 }
 
 ItemLabels LaneRoom::BarredFor(Instant now, Batch& batch, uint64_t task) const {
@@ -160,35 +164,32 @@ const ItemLabels* LaneRoom::IdleBarredFor(Instant now, Batch& batch, uint64_t ta
   return barred.empty() ? nullptr : &barred_.emplace_front(std::move(barred));
 }
 
-Bid LaneRoom::Judge(Instant now, BatchShares& shares, const NextTask& next) const {
-  const Batch& batch = *shares.batch;
-  const bool is_lonely = next.from == NextTask::From::kLonely;
-  Bid bid{&shares, next, is_lonely ? lane_.slots : batch.needs.amounts.cpus,
-          batch.MemoryOf(next.task)};
+// Fills in the resources that a new bid needs, and the first one that it lacks. Returns that lack.
+Bid::Lack LaneRoom::Judge(Instant now, Bid& bid) const {
+  Batch& batch = bid.batch();
+  const bool is_lonely = bid.next.from == NextTask::From::kLonely;
+  bid.cpus = is_lonely ? lane_.slots : batch.needs.amounts.cpus;
+  bid.memory_bytes = batch.MemoryOf(bid.next.task);
   bid.slots = SlotsOf(lane_, bid.cpus, bid.memory_bytes);
-  bid.is_single = GoesOneByOne(batch) || NeedsFreeSlot(batch, next.task, lane_);
+  bid.is_single = GoesOneByOne(batch) || NeedsFreeSlot(batch, bid.next.task, lane_);
+  const auto lacking = [&bid](Bid::Lack lack, std::string_view scarce) {
+    bid.lack = lack;
+    bid.scarce = scarce;
+    return lack;
+  };
   if (is_lonely && (!lane_.chunks.empty() || set_aside_ > 0)) {  // R54
-    bid.lack = Bid::Lack::kCpus;
-    bid.scarce = kScarceCpus;
-    return bid;
+    return lacking(Bid::Lack::kCpus, kScarceCpus);
   }
-  if (!bid.items().empty()) bid.barred = IdleBarredFor(now, bid.batch(), next.task);
-  std::tie(bid.lack, bid.scarce) = LackOf(bid);
-  return bid;
-}
-
-// Returns the first resource that the bid lacks, with its name.
-std::pair<Bid::Lack, std::string_view> LaneRoom::LackOf(const Bid& bid) const {
+  if (!bid.items().empty()) bid.barred = IdleBarredFor(now, batch, bid.next.task);
   for (const auto& [name, count] : bid.items()) {
-    if (UsableItems(bid, name) < count) return {Bid::Lack::kItems, name};
+    if (UsableItems(bid, name) < count) return lacking(Bid::Lack::kItems, name);
   }
-  if (memory_bytes_ < bid.memory_bytes) return {Bid::Lack::kMemory, kScarceMemory};
+  if (memory_bytes_ < bid.memory_bytes) return lacking(Bid::Lack::kMemory, kScarceMemory);
   // R151: a task that may not run again is lost with its worker, so it waits behind none.
-  const bool has_cpus = bid.batch().spec.no_rerun() ? cpus_ >= bid.cpus
-                        : bid.is_single             ? sure_places_ + kRoundingError >= bid.cpus
-                                                    : !HasOnlyCrumbs();
-  if (!has_cpus) return {Bid::Lack::kCpus, kScarceCpus};
-  return {Bid::Lack::kNothing, {}};
+  const bool has_cpus = batch.spec.no_rerun() ? cpus_ >= bid.cpus
+                        : bid.is_single       ? sure_places_ + kRoundingError >= bid.cpus
+                                              : !HasOnlyCrumbs();
+  return has_cpus ? Bid::Lack::kNothing : lacking(Bid::Lack::kCpus, kScarceCpus);
 }
 
 uint64_t LaneRoom::PlacesFor(const Bid& bid) const {

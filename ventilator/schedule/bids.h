@@ -33,6 +33,8 @@ struct Bid {
   // A task gathers its resources in this order.
   enum class Lack : uint8_t { kItems, kMemory, kCpus, kNothing };
 
+  Bid(BatchShares& bidder, const NextTask& first) : shares(&bidder), next{first.task, first.from} {}
+
   BatchShares* shares = nullptr;
   NextTask next;
   uint32_t cpus = 1;
@@ -82,8 +84,7 @@ class LaneRoom {
  private:
   std::optional<Bid> FirstBid(Instant now, BatchShares& shares, const uint64_t* free_memory,
                               std::string_view* unfit) const;
-  Bid Judge(Instant now, BatchShares& shares, const NextTask& next) const;
-  std::pair<Bid::Lack, std::string_view> LackOf(const Bid& bid) const;
+  Bid::Lack Judge(Instant now, Bid& bid) const;
   ItemLabels BarredFor(Instant now, Batch& batch, uint64_t task) const;
   const ItemLabels* IdleBarredFor(Instant now, Batch& batch, uint64_t task) const;
   uint64_t UsableItems(const Bid& bid, const std::string& name) const;

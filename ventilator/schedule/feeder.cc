@@ -19,6 +19,7 @@ constexpr uint64_t kDelayParts = 8;
 // The bids for unchanged room are repeated after this time, because the shares change.
 constexpr Duration kUnsoldKept = Millis(500);
 constexpr uint64_t kLooksOfRoom = 8;  // Summing a lane's room costs as much as so many looks.
+constexpr uint64_t kLooksOfBid = 2;
 
 bool GetsNoneInAdvance(const Batch& batch) {
   return GoesOneByOne(batch) || batch.spec.no_rerun() ||
@@ -230,6 +231,7 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
   lane.is_full = room.HasOnlyCrumbs();
   RenewReservations(now, lane, room);
   if (room.HasOnlyCrumbs()) return false;
+  looks_ += kLooksOfBid * waiting_.size();
   CollectBids(now, lane, room);
   DropOutranked(lane);
   has_rivals_ = bids_.size() + lane.reservations.size() > 1;
@@ -276,6 +278,8 @@ bool Feeder::Lend(Instant now, Lane& lane, Outbox& outbox) {
   LaneRoom room(lane);
   RenewReservations(now, lane, room);
   if (room.HasOnlyCrumbs()) return false;
+  looks_ += kLooksOfBid * waiting_.size();
+  if (!MayLend(now, lane, waiting_)) return false;
   std::vector<Bid> lenders;
   for (const Bid& bid : kept_) {
     if (!IsBehindOlder(room, kept_, bid)) lenders.push_back(bid);
@@ -333,9 +337,8 @@ void Feeder::RenewReservations(Instant now, Lane& lane, LaneRoom& room) {
 
 void Feeder::CollectBids(Instant now, const Lane& lane, const LaneRoom& room) {
   bids_.clear();
-  looks_ += 2 * waiting_.size();
   for (BatchShares* shares : waiting_) {
-    if (!lane.reservations.empty() && shares->reserved.contains(lane.token)) continue;
+    if (lane.IsReservedFor(*shares)) continue;
     // The frontier is about to move for all its tasks.
     if (shares->awaited > 0 && !shares->batch->HasWork() &&
         shares->awaited >= StartableNow(*shares)) {
@@ -414,7 +417,7 @@ void Feeder::ReleaseUnwanted(Instant now, Outbox& outbox) {
 bool Feeder::Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid, Outbox& outbox) {
   BatchShares& shares = *bid.shares;
   Batch& batch = bid.batch();
-  if (shares.reserved.contains(lane.token) && !bid.passes_own) shares.reserved_since = now;
+  if (lane.IsReservedFor(shares) && !bid.passes_own) shares.reserved_since = now;
   if (!batch.HasWork()) {  // R151: the frontier moves for the tasks that have their room.
     lanes_.shares().Release(lane, shares);
     const uint64_t left = StartableNow(shares) - std::min(StartableNow(shares), shares.awaited);

@@ -55,17 +55,30 @@ bool HasCallerOn(const Lane& lane, const Batch& batch, Instant reserved) {
          HasCallerOn(lane, caller, reserved);
 }
 
+Duration TimeWaited(Instant now, const Reservation& reservation) {
+  return now - std::min(reservation.since, reservation.shares->waits_since);
+}
+
 }  // namespace
 
+bool MayLend(Instant now, const Lane& lane, const std::vector<BatchShares*>& waiting) {
+  const auto is_old = [now](const Reservation& reservation) {
+    return TimeWaited(now, reservation) / kRunsPerWait >= kLoanMin;
+  };
+  const auto has_caller = [](const BatchShares* each) { return each->batch->spec.caller() != 0; };
+  return std::ranges::any_of(lane.reservations, is_old) || std::ranges::any_of(waiting, has_caller);
+}
+
 Loan JudgeLoan(Instant now, const Lane& lane, const Bid& wide, const Bid& bid) {
-  const Instant reserved =
-      std::ranges::find(lane.reservations, wide.shares, &Reservation::shares)->since;
+  const Reservation& reservation =
+      *std::ranges::find(lane.reservations, wide.shares, &Reservation::shares);
+  const Instant reserved = reservation.since;
   const auto is_no_other_callee = [&](const Chunk& chunk) {
     return chunk.batch == bid.batch().spec.caller() || BatchOfChunk(lane, chunk).spec.caller() == 0;
   };
   if (HasCallerOn(lane, bid.batch(), reserved) && IsKeptOut(lane, wide, is_no_other_callee))
     return Loan::kGranted;
-  const Duration waited = now - std::min(reserved, wide.shares->waits_since);
+  const Duration waited = TimeWaited(now, reservation);
   // Only the tasks from the first half of the reservation justify a loan. So borrowers that run
   // longer than expected cannot justify each other for ever.
   const Instant half = reserved + (now - reserved) / 2;

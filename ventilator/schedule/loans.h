@@ -4,6 +4,7 @@
 #define FANMILL_VENTILATOR_SCHEDULE_LOANS_H_
 
 #include <cstdint>
+#include <vector>
 
 #include "ventilator/schedule/bids.h"
 
@@ -18,6 +19,9 @@ enum class Loan : uint8_t {
 
 // Decides whether `bid` may use the room of `wide`. REQUIRES: `wide` has reserved the lane.
 Loan JudgeLoan(Instant now, const Lane& lane, const Bid& wide, const Bid& bid);
+
+// Returns false if JudgeLoan would refuse each bid of these batches. It costs less than their bids.
+bool MayLend(Instant now, const Lane& lane, const std::vector<BatchShares*>& waiting);
 
 }  // namespace fanmill::ventilator
 

@@ -27,9 +27,9 @@ const Bid& Turns::Choose(Instant now, const Lane& lane, const LaneRoom& room,
     for (batches_.clear(); bid != bids.end() && bid->shares->owner == owner; ++bid) {
       if (priority(*bid) > highest) batches_.clear();
       highest = std::max(highest, priority(*bid));
-      if (priority(*bid) == highest) batches_.push_back({&*bid, bid->shares});
+      if (priority(*bid) == highest) batches_.emplace_back(&*bid, bid->shares);
     }
-    if (highest >= 0 || !has_foreground) owners_.push_back({Decide(room, batches_), owner});
+    if (highest >= 0 || !has_foreground) owners_.emplace_back(Decide(room, batches_), owner);
   }
   return *Decide(room, owners_);
 }
@@ -69,8 +69,9 @@ const Bid* Turns::Decide(const LaneRoom& room, Entrants& entrants) {
       return !other.bid->items().empty() || other.start > 0 ||
              room.LeavesRoom(*first.bid, *other.bid);
     });
-    Entrant& entrant = entrants.emplace_back(
-        Entrant{first.bid, first.sharer, &first.sharer->slots, 0, first.bid->slots});
+    Entrant& entrant = entrants.emplace_back(first.bid, first.sharer);
+    entrant.share = &first.sharer->slots;
+    entrant.finish = first.bid->slots;
     if (has_rivals) enter(entrant, first.sharer->slots, first.bid->slots);
   }
   return Compete(entrants, group.slots).bid;

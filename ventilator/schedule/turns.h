@@ -24,6 +24,8 @@ class Turns {
 
  private:
   struct Entrant {
+    Entrant(const Bid* its_bid, Sharer* its_sharer) : bid(its_bid), sharer(its_sharer) {}
+
     const Bid* bid;
     Sharer* sharer;
     Share* share = nullptr;
