@@ -46,7 +46,7 @@ TEST_F(SlurmCommands, SubmitsSingleJobsIfSlurmRefusesArrays) {
   Mock("sbatch",
        "case $* in *--array*) echo 'sbatch: error: Batch job submission failed: Invalid job array "
        "specification' >&2; exit 1;; esac; grep -c . calls");
-  EXPECT_THAT(slurm_.Submit(jobs_, 2).value(), ElementsAre("2", "3"));
+  EXPECT_THAT(slurm_.Submit(jobs_, 2).value(), ElementsAre("3", "4"));
   EXPECT_THAT(ReadFile(dir / "calls"), EndsWith("/100%%/slurm-c/%j.log\n"));
   EXPECT_THAT(slurm_.Submit(jobs_, 1000).value(), SizeIs(10));
 }

@@ -35,6 +35,15 @@ def state_of(pid):
         return "Z"
 
 
+def is_pending(number, pid):
+    words = pathlib.Path(f"/proc/{pid}/status").read_text().split()
+    return int(words[words.index("ShdPnd:") + 1], 16) >> (number - 1) & 1
+
+
+def is_asleep(pid):
+    return all(state_of(thread) in "SZ" for thread in os.listdir(f"/proc/{pid}/task"))
+
+
 def child_of(pid):
     return int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text())
 
@@ -142,6 +151,18 @@ class WorkerSignals(rig.ClusterTest):
         for kind, name in itertools.product(((), ("--tool",)), ("HUP", "URG")):
             done = self.fanmill("submit", "--wait", *kind, "sh", "sender", name, ":::", "x", code=1)
             self.assertIn("this task may be incomplete", done.stderr)
+
+    def test_a_task_that_ignores_repeated_signals_succeeds(self):  # R66
+        self.start_job("--shell", "trap '' HUP; echo $$ >pid; read -r _ <go; echo whole # {}")
+        for _ in range(4):
+            with open(self.folder / "go", "w"):
+                task = int((self.folder / "pid").read_text())
+                send(signal.SIGHUP, *self.worker, task)
+                self.until(lambda: not is_pending(signal.SIGHUP, self.worker[2]))
+                self.until(lambda: is_asleep(self.worker[2]))
+            self.until(lambda: state_of(task) == "Z")
+        send(signal.SIGHUP, *self.worker)
+        self.assert_result_of("whole")
 
     def test_a_task_keeps_its_result_after_sighup_to_a_worker_under_nohup(self):  # R66
         self.start_job("--shell", WAIT, prefix=("env", "-u", "FANMILL_JOB_ID", "nohup"))

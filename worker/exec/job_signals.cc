@@ -17,6 +17,7 @@
 namespace fanmill {
 namespace {
 
+constexpr size_t kGroupsKnownMax = 4096;
 constexpr Duration kExpectSignalFor = Seconds(5);
 
 // Returns whether this set of /proc/PID/status has the signal, or nullopt if that is unknown.
@@ -37,16 +38,19 @@ bool MayEndBySignal(pid_t pid, int number) {
   return IsInSignalSet(pid, "SigIgn:", number) == false;
 }
 
-std::set<pid_t> GroupsUntouchedBy(int number) {
-  std::set<pid_t> untouched;
+// A task that has just ended keeps its verdict from an earlier arrival of the signal.
+void FindUntouchedGroups(int number, std::set<pid_t>& untouched) {
+  if (untouched.size() > kGroupsKnownMax) untouched.clear();
+  const std::set<pid_t> before = untouched;
   std::set<pid_t> touched;
   for (const pid_t task : ChildrenOf(getpid())) {
     bool may_end = MayEndBySignal(task, number);
     WalkKin(task, [&](const Kin& kin) { may_end = may_end || MayEndBySignal(kin.pid, number); });
-    (may_end || StatOf(task).IsDead() ? touched : untouched).insert(getpgid(task));
+    const pid_t group = getpgid(task);
+    if (may_end || (StatOf(task).IsDead() && !before.contains(group))) touched.insert(group);
+    untouched.insert(group);
   }
   for (const pid_t group : touched) untouched.erase(group);
-  return untouched;
 }
 
 }  // namespace
@@ -67,7 +71,9 @@ void JobSignals::Receive() {
 }
 
 void JobSignals::Expect(int number) {
-  if (Watches(number)) expected_[number] = {number, Now(), GroupsUntouchedBy(number)};
+  if (!Watches(number)) return;
+  FindUntouchedGroups(number, untouched_[number]);
+  expected_[number] = {number, Now(), untouched_[number]};
 }
 
 // The guardian never takes a signal, so it also confirms each later one with the same number.

@@ -41,6 +41,7 @@ class JobSignals {
   const sigset_t watched_;
   const FileDescriptor arrivals_;
   std::map<int, JobSignal> expected_;
+  std::map<int, std::set<pid_t>> untouched_;  // by signal
 };
 
 }  // namespace fanmill

@@ -199,7 +199,8 @@ class Allocator {
         fleet::PrepareNodes(plan_, cluster_.key, fleet::OwnFolder() + "/fanmill-worker");
     if (!program.ok()) {
       Fail("not_shared", program.status(),
-           "name another directory for the jobs' files: " + plan_.kind.Up() + " --shared DIR");
+           "name another directory for the jobs' files: run " + plan_.kind.Up() +
+               " again with --shared DIR");
       return 0;
     }
     const fleet::JobRequest job = LargestJob(step, *program);

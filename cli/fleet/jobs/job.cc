@@ -102,10 +102,11 @@ Problem FailureOf(const SchedulerKind& kind, const Job& job, const JobLog& log,
                    "to stop all requests for jobs: fanmill down");
   }
   if (!log.exists) {
-    return kind.ProblemOf("not_shared", absl::StrCat("there is no ", log.path),
-                          absl::StrCat("if ", kind.Title(),
-                                       "'s nodes do not share this directory, name another one: ",
-                                       kind.Up(), " --shared DIR"));
+    return kind.ProblemOf(
+        "not_shared", absl::StrCat("there is no ", log.path),
+        absl::StrCat("if ", kind.Title(),
+                     "'s nodes do not share this directory, name another one: run ", kind.Up(),
+                     " again with --shared DIR"));
   }
   return failure(absl::StrCat("it ended as ", job.reason.empty() ? "COMPLETED" : job.reason,
                               " and wrote no message"),

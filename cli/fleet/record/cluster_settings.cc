@@ -201,7 +201,8 @@ std::string DescribeDropped(const JobPlan& before, const JobPlan& now) {
   if (now.job_time == Duration{0} && before.job_time != now.job_time) {
     words.insert(words.end(), {"--time", FormatDuration(before.job_time)});
   }
-  if (now.shared != before.shared) words.insert(words.end(), {"--shared", before.shared});
+  if (now.shared != before.shared && now.shared.ends_with("/.cache/fanmill"))
+    words.insert(words.end(), {"--shared", before.shared});
   if (now.options.empty() && !before.options.empty()) {
     words.emplace_back("--");
     words.insert(words.end(), before.options.begin(), before.options.end());

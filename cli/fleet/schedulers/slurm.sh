@@ -70,9 +70,9 @@ case $verb in
     with_script --test-only --nodes=1 "$@" ;;
   submit)
     if [ -n "${FANMILL_JOB_AVOID:-}" ] && option=$(exclusion "$@" 2>/dev/null); then set -- "$@" "$option"; fi
-    # If a large array exceeds the room below MaxJobCount, sbatch retries for minutes. A test fails at once.
-    if [ "$FANMILL_JOB_COUNT" -gt 10 ] && ! answer=$(with_script --test-only --nodes=1 "--array=1-$FANMILL_JOB_COUNT" "$@" 2>&1); then
-      case $answer in *'Resource temporarily unavailable') echo "Slurm's queue has no room for $FANMILL_JOB_COUNT jobs (MaxJobCount)" >&2; exit 1 ;; esac
+    # If an array exceeds the room below MaxJobCount, sbatch retries for minutes. A test fails at once.
+    if ! answer=$(with_script --test-only --nodes=1 "--array=1-$FANMILL_JOB_COUNT" "$@" 2>&1); then
+      case $answer in *'Resource temporarily unavailable') echo "Slurm's queue has no room for this request (MaxJobCount)" >&2; exit 1 ;; esac
     fi
     if answer=$(submit %A_%a "$FANMILL_JOB_COUNT" "$@" 2>&1 && echo "$id"); then
       seq "$FANMILL_JOB_COUNT" | sed "s/^/job ${answer}_/"
