@@ -1,4 +1,4 @@
-// What an Allocation does and reports when a site refuses, delays or ends its jobs.
+// Checks the steps and reports of an Allocation whose site refuses, delays or ends its jobs.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
