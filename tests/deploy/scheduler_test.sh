@@ -105,7 +105,7 @@ rm "$queue/before-list"
 
 # The site admits one job, and lists it as running until it is cancelled.
 echo '! ls "$queue"/*.job >/dev/null 2>&1 || { echo over quota >&2; exit 1; }' >"$queue/before-submit"
-echo 'ls "$queue" | sed -n "s/\(.*\)\.job/job \1 running/p"; exit 0' >"$queue/before-list"
+printf '%s\n' 'ls "$queue" | sed -n "s/\(.*\)\.job/job \1 running/p"; exit 0' >"$queue/before-list"
 up --slots 1 --max-workers 3 --setup : 2>/dev/null
 check "up names the options that it drops" gives 0 "no longer get: --slots 1 --setup : --max-workers 3;" up --idle-timeout 1s
 busy=$(fanmill submit --expect 10m sleep ::: 600 600)
