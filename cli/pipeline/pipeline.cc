@@ -60,9 +60,9 @@ struct Verb {
 };
 
 constexpr Verb kVerbs[] = {
-    {"plan", Plan, "--force --until --slots --json --dot"},
-    {"run", Run, "--force --until --slots --offer"},
-    {"submit", Submit, "--force --until --wait"},
+    {"plan", Plan, "--set --force --until --slots --json --dot"},
+    {"run", Run, "--set --force --until --slots --offer"},
+    {"submit", Submit, "--set --force --until --wait"},
     {"status", Status, "--json"},
     {"wait", Wait, "--timeout"},
     {"cancel", Cancel, ""},
@@ -73,6 +73,7 @@ struct Typed {
   std::string verb;
   Words forced;
   Words until;
+  Words assignments;
   Request request;
 };
 
@@ -108,6 +109,7 @@ int RunVerb(const CommandSpec& command, const cli::CommandLine& line, Typed& typ
   for (std::string& entry : ProcessVariables()) order.add_variables(std::move(entry));
   order.mutable_forced()->Assign(typed.forced.begin(), typed.forced.end());
   order.mutable_until()->Assign(typed.until.begin(), typed.until.end());
+  order.mutable_assignments()->Assign(typed.assignments.begin(), typed.assignments.end());
   order.set_umask(umask(0));
   umask(order.umask());
   request.state = cli::AbsolutePath(request.state.empty() ? OwnState() : request.state);
@@ -176,6 +178,8 @@ void AddCommands(CommandSpec& app, cli::CommandLine& line) {
       ->ValueName("FILE")
       ->ShowDefault();
   command.option_group = kExecutionOptions;
+  command.AddOption("--set", typed->assignments, "give a parameter of [params] this value")
+      ->ValueName("NAME=VALUE");
   command
       .AddOption("--force", typed->forced, "run the tasks of this stage even if they are reusable")
       ->ValueName("STAGE");

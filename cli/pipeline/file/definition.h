@@ -47,6 +47,8 @@ struct Settings {
   std::vector<PathPattern> excluded;  // by `exclude`, and then by .fanmillignore
   size_t own_excluded = 0;            // the number of the former
   std::string software = {};          // the environment or the image, as the file names it
+  bool is_temporary = false;
+  bool allows_empty = false;
 };
 
 struct Task {
@@ -65,6 +67,7 @@ struct Ties {
   Words watched;
   Words returned;
   Words after;
+  std::string log = {};  // a path without escapes; empty: the output is printed
 };
 
 struct NewTask {
@@ -97,11 +100,13 @@ struct Definition {
   // Returns kNotFound, with the similar name, if there is no such stage.
   absl::StatusOr<uint32_t> FindStage(const std::string& name) const;
 
-  // The caller sets the first three.
+  // The caller sets the first four.
   std::string shown;   // the file, as messages name it
   std::string folder;  // absolute
   Words environment;   // NAME=VALUE
+  Words assignments;   // of --set: NAME=VALUE
 
+  Words notices;  // a line for each likely mistake in the file or its tables
   std::set<std::string> used_variables;
   std::deque<Stage> stages;
   std::deque<Settings> settings;

@@ -327,7 +327,7 @@ Words Graph::Leftovers() {
 }
 
 Words Graph::Notices() const {
-  Words notices;
+  Words notices = pipeline_.notices;
   if (!tree_.orphan().empty()) {
     notices.push_back(absl::StrCat("some inputs, such as ", PathText(tree_.orphan()),
                                    ", count as sources, but lie among products or stem from a "

@@ -68,6 +68,7 @@ absl::StatusOr<std::unique_ptr<Project>> Project::Load(const rows::Order& order,
   pipeline.shown = shown;
   pipeline.folder = PartOf(order.file(), Placeholder::Part::kFolder);
   pipeline.environment.assign(order.variables().begin(), order.variables().end());
+  pipeline.assignments.assign(order.assignments().begin(), order.assignments().end());
   Record record(PathOfOwnFile(order.file(), ".record"), pipeline.folder);
   std::future<absl::Status> recorded = std::async(&Record::Read, &record);
   std::set<uint32_t> forced;
