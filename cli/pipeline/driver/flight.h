@@ -24,6 +24,8 @@ struct Flight {
   std::atomic<Fate> fate = Fate::kWanted;
   Outcome outcome = Outcome::kLost;
   bool has_landed = false;  // Only the driver uses it.
+  bool makes_temporary = false;
+  bool reads_temporary = false;
   NodeId node = kNoNode;
   const Task* task = nullptr;
   Digest ticket;
