@@ -16,7 +16,7 @@ bool Holds(std::string_view input) {
   if (!read) return false;
   for (pipeline::NewTask& made : read->tasks) {
     made.ties.watched.clear();  // The target reads no file outside its folder.
-    CheckPaths(made.ties);
+    CheckTask(*read, made);
     FANMILL_CHECK(UnpackValues(made.task.payload).value().at(0) == made.task.id);
   }
   return WalkGraph(*read);

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "cli/pipeline/file/payload.h"
 #include "cli/pipeline/graph/graph.h"
 #include "lib/core/check.h"
 #include "tests/os/temp_dir.h"
@@ -31,8 +32,14 @@ inline std::optional<pipeline::Definition> ReadPipeline(const char* name, std::s
   return std::nullopt;
 }
 
-inline void CheckPaths(const pipeline::Ties& ties) {
-  for (const pipeline::Words* patterns : {&ties.sent, &ties.returned}) {
+inline void CheckTask(const pipeline::Definition& read, const pipeline::NewTask& made) {
+  const pipeline::Ties& ties = made.ties;
+  const pipeline::Settings& settings = read.settings[made.task.settings];
+  FANMILL_CHECK(CommandDigest(ScriptOf(read, made.task), settings, ties.returned) ==
+                made.task.command);
+  FANMILL_CHECK(!settings.has_scratch() || ReturnsOf(read, made.task) == ties.returned);
+  FANMILL_CHECK(ties.log.empty() || IsCleanPath(ties.log));
+  for (const pipeline::Words* patterns : {&ties.sent, &ties.returned, &ties.returned_failed}) {
     for (const std::string& pattern : *patterns) {
       FANMILL_CHECK(!pattern.starts_with('/'), "no path is absolute");
       for (const std::string& part : PartsOfPath(pattern))

@@ -34,7 +34,7 @@ bool Holds(std::string_view input) {
     std::set<std::string> ids;
     for (const pipeline::NewTask& made : *tasks) {
       FANMILL_CHECK(ids.insert(made.task.id).second && ids.size() <= kRoom);
-      CheckPaths(made.ties);
+      CheckTask(copy, made);
     }
   }
   return WalkGraph(*read);

@@ -6,7 +6,7 @@ add_test(NAME pipeline_graph_test COMMAND pipeline_graph_test)
 # These need no daemons, so they also run the driver and the worker's files under the sanitizers.
 set(names reuse run)
 if(NOT FANMILL_SANITIZE)
-  list(APPEND names bad_input software)
+  list(APPEND names bad_input file software)
 endif()
 foreach(name IN LISTS names)
   add_test(NAME pipeline_${name}_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)

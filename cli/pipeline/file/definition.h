@@ -49,12 +49,14 @@ struct Settings {
   std::string software = {};          // the environment or the image, as the file names it
   bool is_temporary = false;
   bool allows_empty = false;
+  Words shell = {};         // the words before -c; empty: /bin/sh
+  size_t script_parts = 0;  // in each payload; 0: the spec has the script
 };
 
 struct Task {
   std::string id;
   std::string payload;
-  Digest command;  // It covers the script, the returned patterns and `scratch`.
+  Digest command;  // It covers the script, its shell, the returned patterns and `scratch`.
   uint32_t line = 0;
   uint32_t settings = 0;
   std::optional<Duration> cost;
@@ -68,6 +70,7 @@ struct Ties {
   Words returned;
   Words after;
   std::string log = {};  // a path without escapes; empty: the output is printed
+  Words returned_failed = {};
 };
 
 struct NewTask {
@@ -121,6 +124,11 @@ absl::Status ReadPlain(int fd, Definition& pipeline);
 // `each`. REQUIRES: its arg-file exists.
 absl::StatusOr<std::deque<NewTask>> TasksOfStage(Definition& pipeline, uint32_t index,
                                                  std::span<const std::string> matches, size_t room);
+
+// Returns the user's script, with the task's values.
+std::string ScriptOf(const Definition& pipeline, const Task& task);
+// Returns the patterns of `return`, with the task's values. They are clean, sorted and unique.
+Words ReturnsOf(const Definition& pipeline, const Task& task);
 
 }  // namespace fanmill::pipeline
 

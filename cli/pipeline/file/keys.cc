@@ -19,7 +19,6 @@
 #include "cli/input/similar_names.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/term_writer.h"
-#include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/flags/command_spec.h"
 #include "lib/flags/parse.h"
@@ -55,6 +54,10 @@ constexpr KeyRule kKeyRules[] = {
     {"after", Takes::kTexts, false},
     {"watch", Takes::kTexts, false},
     {"scratch", Takes::kFlag, false},
+    {"log", Takes::kText, false},
+    {"return-failed", Takes::kTexts, false},
+    {"temporary", Takes::kFlag, false},
+    {"allow-empty", Takes::kFlag, false},
     {"expect", Takes::kScalar, false, Form::kPlain},
     {"expect", Takes::kScalar, true, Form::kToml},
     {"each", Takes::kText, false, Form::kToml},
@@ -113,16 +116,6 @@ const char* ExpectedType(Takes takes, Key::Type type) {
   return type == kTexts || type == kMixedList || type == kLists
              ? nullptr
              : "a list of strings and numbers, or a list of such lists";
-}
-
-std::string SimilarOrAll(const std::string& name, const Words& names, const char* noun) {
-  std::optional<std::string> meant = cli::MeantName(name, names);
-  for (const std::string& each : names) {
-    if (!meant && std::ranges::is_permutation(name, each)) meant = each;
-  }
-  return absl::StrCat("unknown ", noun, " ", PathText(name), "; ",
-                      meant ? absl::StrCat("did you mean '", *meant, "'?")
-                            : absl::StrCat("the ", noun, "s are: ", absl::StrJoin(names, ", ")));
 }
 
 bool HasOnly(std::string_view text, std::string_view besides_name) {
@@ -248,7 +241,8 @@ absl::Status Keys::Fault(std::string_view name, const std::string& text) const {
 }
 
 Ties Keys::ties() const {
-  Ties ties{List("send"), List("watch"), List("return"), List("after")};
+  Ties ties{List("send"),  List("watch"), List("return"),
+            List("after"), Text("log"),   List("return-failed")};
   const std::string& run = List("run")[0];
   const size_t begin = std::min(run.find_first_not_of(" \t\n("), run.size());
   const std::string program =
@@ -331,8 +325,8 @@ absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options
     if (cli::IsWeakVariable(entry)) spec.add_weak_env(entry);
   }
   spec.set_name(absl::StrCat(TitleOf(pipeline_), "/", name));
-  spec.set_packed(true);
-  for (const char* word : {"/bin/sh", "-c", "{2}"}) spec.add_argv(word);
+  settings.is_temporary = IsTrue("temporary");
+  settings.allows_empty = IsTrue("allow-empty");
   return settings;
 }
 
@@ -367,61 +361,14 @@ std::string KeyName(const std::string& option) {
   return option == "-a" ? "arg-file" : option.substr(2);
 }
 
-absl::Status CleanPattern(const std::string& folder, bool may_leave, std::string& pattern) {
-  if (IsCleanPath(pattern) && pattern.find('\\') == std::string::npos) return absl::OkStatus();
-  const bool is_folder = pattern.ends_with('/');
-  const std::string escaped = may_leave ? WithEscapes(folder) : "";
-  if (may_leave && IsWithin(pattern, escaped)) pattern.replace(0, escaped.size(), "./");
-  const Words parts = PartsOfPath(pattern);
-  const bool leaves =
-      pattern.starts_with('/') || std::ranges::count(parts, "..", WithoutEscapes) > 0;
-  if (leaves && may_leave) return absl::OkStatus();
-  if (leaves) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("the path ", PathText(pattern),
-                     " leaves the pipeline's folder; move or link the file into the folder, or "
-                     "name an input in 'watch'"));
+std::string SimilarOrAll(const std::string& name, const Words& names, const char* noun) {
+  std::optional<std::string> meant = cli::MeantName(name, names);
+  for (const std::string& each : names) {
+    if (!meant && std::ranges::is_permutation(name, each)) meant = each;
   }
-  absl::StatusOr<std::string> clean = CleanPath(pattern);
-  if (!clean.ok()) return clean.status();
-  pattern = clean->empty() ? "./" : is_folder ? *clean + "/" : *std::move(clean);
-  return absl::OkStatus();
-}
-
-absl::Status CleanTies(const std::string& folder, bool has_scratch, Ties& ties, std::string& key) {
-  for (const auto& [name, words] :
-       {std::pair("send", &ties.sent), {"watch", &ties.watched}, {"return", &ties.returned}}) {
-    key = name;
-    for (std::string& word : *words) {
-      if (absl::Status clean = CleanPattern(folder, key == "watch", word); !clean.ok())
-        return clean;
-    }
-    std::ranges::sort(*words);
-    words->erase(std::unique(words->begin(), words->end()), words->end());
-  }
-  for (const std::string& word : ties.returned) {
-    if (IsWithin(word, ".fanmill"))
-      return absl::InvalidArgumentError(
-          "the folder .fanmill has the pipeline's record; choose another path");
-    if (has_scratch || !(HasWildcard(word) || word.ends_with('/'))) continue;
-    return absl::InvalidArgumentError(
-        absl::StrCat(PathText(word), " is not literal; with scratch = false, name each file"));
-  }
-  return absl::OkStatus();
-}
-
-std::string PrepareInPlace(NewTask& made) {
-  Words& paths = made.task.products_in_place;
-  for (const std::string& pattern : made.ties.returned) paths.push_back(WithoutEscapes(pattern));
-  return absl::StrCat(
-      "[ ! -e \"$", kFenceVariable, "\" ] || exit; for _old in ", ShellQuote(paths),
-      R"(; do [ ! -e "$_old" ] && [ ! -h "$_old" ] || rm -f -- "$_old" || exit; done; )");
-}
-
-Digest CommandDigest(const std::string& script, bool has_scratch, const Words& returned) {
-  std::vector<std::string_view> parts = {script, has_scratch ? "scratch" : ""};
-  parts.insert(parts.end(), returned.begin(), returned.end());
-  return Digest::Of(parts);
+  return absl::StrCat("unknown ", noun, " ", PathText(name), "; ",
+                      meant ? absl::StrCat("did you mean '", *meant, "'?")
+                            : absl::StrCat("the ", noun, "s are: ", absl::StrJoin(names, ", ")));
 }
 
 }  // namespace fanmill::pipeline

@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/pipeline/file/definition.h"
+#include "cli/pipeline/file/ties.h"
 
 namespace fanmill::pipeline {
 
@@ -33,6 +34,7 @@ class Keys {
 
   const Words& List(std::string_view name) const;  // It is empty if the key is absent.
   std::string Text(std::string_view name) const;
+  bool IsTrue(std::string_view name) const { return Text(name) == "true"; }
   bool has_scratch() const { return Text("scratch") != "false"; }
   absl::Status Fault(std::string_view name, const std::string& text) const;
   // The sent paths include the program.
@@ -40,7 +42,7 @@ class Keys {
 
   // Returns the options of `submit` that the keys stand for, and the variables of the script.
   absl::StatusOr<Words> Options() const;
-  // Parses them into `batch`. The spec runs the second packed value, and lacks the returned paths.
+  // Parses them into `batch`. The spec lacks the command and the returned paths.
   absl::StatusOr<Settings> MakeSettings(uint32_t stage, const Words& options,
                                         cli::BatchOptions& batch) const;
 
@@ -59,16 +61,8 @@ class Keys {
 // The OptionName of a pipeline: returns the key for a word of the command line of `submit`.
 std::string KeyName(const std::string& option);
 
-// Removes "." and empty parts, but keeps a final slash. Only with `may_leave` may the path lead
-// outside the folder.
-absl::Status CleanPattern(const std::string& folder, bool may_leave, std::string& pattern);
-// Cleans all paths. After an error, `key` names its key.
-absl::Status CleanTies(const std::string& folder, bool has_scratch, Ties& ties, std::string& key);
-
-// Prepares a task with scratch = false. Returns the start of its script, which checks the fence and
-// deletes the products of an earlier attempt. REQUIRES: its ties are clean.
-std::string PrepareInPlace(NewTask& made);
-Digest CommandDigest(const std::string& script, bool has_scratch, const Words& returned);
+// Returns "unknown NOUN 'NAME'", with the most similar of the names, or with all of them.
+std::string SimilarOrAll(const std::string& name, const Words& names, const char* noun);
 
 }  // namespace fanmill::pipeline
 

@@ -20,6 +20,7 @@
 #include "cli/input/json_text.h"
 #include "cli/input/line_reader.h"
 #include "cli/pipeline/file/keys.h"
+#include "cli/pipeline/file/payload.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/limits.h"
 
@@ -28,10 +29,25 @@ namespace {
 
 constexpr char kDefaultStage[] = "tasks";
 constexpr size_t kReturnsMax = 32768;
-// A script that exceeds one argument travels in parts, which the shell joins.
-constexpr size_t kScriptParts = 9;
-constexpr char kJoinParts[] = R"(eval "set --; $1$2$3$4$5$6$7$8$9")";
-static_assert(kScriptParts * kArgumentBytesMax >= kTaskPayloadBytesMax);
+constexpr size_t kFailedReturnsMax = 1024;
+
+// The numbers of the values in a payload, behind the id.
+struct Shape {
+  auto operator<=>(const Shape&) const = default;
+
+  size_t script_parts = 0;
+  size_t returned = 0;
+  size_t returned_failed = 0;
+};
+
+// Returns the number of the added values. The last path fills the list to a power of two, so that a
+// stage needs few batches.
+size_t PackPaths(const Words& patterns, std::string& payload) {
+  const size_t count = patterns.empty() ? 0 : std::bit_ceil(patterns.size());
+  for (size_t i = 0; i < count && payload.size() <= kTaskPayloadBytesMax; ++i)
+    PackValue(WithoutEscapes(patterns[std::min(i, patterns.size() - 1)]), payload);
+  return count;
+}
 
 Key::Type ReadJsonValue(std::string_view value, Words& words) {
   std::string decoded;
@@ -90,43 +106,38 @@ class PlainReader {
                      " (expected 50ms, 2m or a number of seconds)");
     }
     Words& returned = made.ties.returned;
-    for (Words* words : {&made.ties.sent, &made.ties.watched, &returned}) {
+    for (Words* words :
+         {&made.ties.sent, &made.ties.watched, &returned, &made.ties.returned_failed}) {
       for (std::string& word : *words) word = WithEscapes(word);
     }
+    made.ties.log = WithEscapes(made.ties.log);
     std::string key;
     const absl::Status clean = CleanTies(pipeline_.folder, keys.has_scratch(), made.ties, key);
     if (!clean.ok()) return wrong(key, ": ", clean.message());
-    // The last path fills the list to a power of two, so that a stage needs few batches.
-    const size_t returns =
-        returned.empty() || !keys.has_scratch() ? 0 : std::bit_ceil(returned.size());
-    PackValue(task.id, task.payload);
-    const std::string script =
-        (keys.has_scratch() ? "" : PrepareInPlace(made)) + keys.List("run")[0];
-    const size_t parts = script.size() <= kArgumentBytesMax ? 1 : kScriptParts;
-    for (size_t i = 0; i < parts; ++i)
-      PackValue(std::string_view(script).substr(std::min(i * kArgumentBytesMax, script.size()),
-                                                kArgumentBytesMax),
-                task.payload);
-    for (size_t i = 0; i < returns && task.payload.size() <= kTaskPayloadBytesMax; ++i) {
-      PackValue(WithoutEscapes(returned[std::min(i, returned.size() - 1)]), task.payload);
+    Shape shape{PackScript(keys.List("run")[0], {}, keys.has_scratch(), made)};
+    if (keys.has_scratch()) {
+      shape.returned = PackPaths(returned, task.payload);
+      shape.returned_failed = PackPaths(made.ties.returned_failed, task.payload);
     }
-    if (returns > kReturnsMax || task.payload.size() > kTaskPayloadBytesMax)
+    if (shape.returned_failed > kFailedReturnsMax)
+      return wrong("it names too many files in 'return-failed'; return their folder");
+    if (shape.returned > kReturnsMax || task.payload.size() > kTaskPayloadBytesMax)
       return wrong("it names too many files in 'return'; return their folder");
-    const absl::StatusOr<uint32_t> settings = SettingsOf(keys, line, parts, returns);
+    const absl::StatusOr<uint32_t> settings = SettingsOf(keys, line, shape);
     if (!settings.ok()) return settings.status();
     task.settings = *settings;
-    task.command = CommandDigest(keys.List("run")[0], keys.has_scratch(), returned);
+    task.command = CommandDigest(keys.List("run")[0], pipeline_.settings[*settings], returned);
     pipeline_.tasks.push_back(std::move(made));
     return absl::OkStatus();
   }
 
-  absl::StatusOr<uint32_t> SettingsOf(const Keys& keys, uint32_t line, size_t parts,
-                                      size_t returns) {
+  absl::StatusOr<uint32_t> SettingsOf(const Keys& keys, uint32_t line, Shape shape) {
     const absl::StatusOr<Words> options = keys.Options();
     if (!options.ok()) return options.status();
     const std::string name = keys.List("stage").empty() ? kDefaultStage : keys.Text("stage");
-    auto& by_shape = known_[{name, keys.has_scratch(), *options}];
-    const auto [entry, is_new] = by_shape.try_emplace({parts, returns}, pipeline_.settings.size());
+    auto& by_shape = known_[{name, keys.has_scratch(), keys.IsTrue("temporary"),
+                             keys.IsTrue("allow-empty"), *options}];
+    const auto [entry, is_new] = by_shape.try_emplace(shape, pipeline_.settings.size());
     if (!is_new) return entry->second;
     if (known_.size() > kStagesMax) {
       return pipeline_.Fault(
@@ -142,21 +153,18 @@ class PlainReader {
     cli::BatchOptions batch;
     absl::StatusOr<Settings> settings = keys.MakeSettings(stage, *options, batch);
     if (!settings.ok()) return settings.status();
-    pb::Spec& spec = settings->spec;
-    if (parts > 1) {
-      spec.set_argv(2, kJoinParts);
-      spec.add_argv("/bin/sh");
-      for (size_t i = 0; i < parts; ++i) spec.add_argv(absl::StrCat("{", i + 2, "}"));
+    RunPackedScript(shape.script_parts, *settings);
+    pb::Files& files = *settings->spec.mutable_files();
+    for (size_t i = 0; i < shape.returned + shape.returned_failed; ++i) {
+      *(i < shape.returned ? files.add_returned() : files.add_returned_failed()) =
+          absl::StrCat("{", i + 2 + shape.script_parts, "}");
     }
-    for (size_t i = 0; i < returns; ++i)
-      spec.mutable_files()->add_returned(absl::StrCat("{", i + 2 + parts, "}"));
     pipeline_.settings.push_back(*std::move(settings));
     return entry->second;
   }
 
   Definition& pipeline_;
-  using Shape = std::pair<size_t, size_t>;  // the parts of the script, and the returned paths
-  std::map<std::tuple<std::string, bool, Words>, std::map<Shape, uint32_t>> known_;
+  std::map<std::tuple<std::string, bool, bool, bool, Words>, std::map<Shape, uint32_t>> known_;
 };
 
 // Passes each line that is not blank, with its number.

@@ -1,4 +1,5 @@
 // Makes the tasks of a TOML stage from its values.
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <filesystem>
@@ -14,8 +15,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cli/input/task_source.h"
 #include "cli/pipeline/file/keys.h"
+#include "cli/pipeline/file/payload.h"
 #include "lib/command/template.h"
 
 namespace fanmill::pipeline {
@@ -33,6 +36,8 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(const Stage& stage,
   std::deque<ValueRow> rows;
   pb::Files& files = *spec.mutable_files();
   files.mutable_returned()->Assign(stage.ties.returned.begin(), stage.ties.returned.end());
+  const Words& failed = stage.ties.returned_failed;
+  files.mutable_returned_failed()->Assign(failed.begin(), failed.end());
   if (!stage.has_values) {
     PackValue(stage.name, rows.emplace_back().payload);
     PackValue(stage.run, rows.back().payload);
@@ -52,9 +57,13 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(const Stage& stage,
   Words& inputs = options.files.sent = stage.ties.sent;
   inputs.insert(inputs.end(), stage.ties.watched.begin(), stage.ties.watched.end());
   options.files.returned = stage.ties.returned;
+  options.files.returned_failed = failed;
+  options.files.returned_failed.push_back(stage.ties.log);
+  files.add_returned_failed(stage.ties.log);
   files.mutable_sent()->Assign(inputs.begin(), inputs.end());
   absl::StatusOr<cli::TaskSource> source = cli::TaskSource::Open(options, spec);
   files.clear_sent();
+  files.mutable_returned_failed()->RemoveLast();
   if (!source.ok()) return source.status();
   for (const std::string& match : matches) rows.push_back({match, std::nullopt});
   for (cli::TaskSource::Task next; stage.each.empty() && rows.size() <= room;) {
@@ -66,9 +75,29 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(const Stage& stage,
   return rows;
 }
 
+// These files may be missing, so nothing else would show a misspelt name.
+absl::Status CheckNamesInLogs(const Definition& pipeline, const Stage& stage,
+                              const pb::Spec& spec) {
+  const Words names(spec.names().begin(), spec.names().end());
+  for (const auto& [key, words] :
+       {std::pair("log", Words{stage.ties.log}), {"return-failed", stage.ties.returned_failed}}) {
+    for (const std::string& name : NamesIn(absl::StrJoin(words, " "), names)) {
+      if (std::ranges::count(names, name) > 0) continue;
+      return pipeline.Fault(
+          stage.LineOf(key),
+          absl::StrCat(key, ": ",
+                       names.empty()
+                           ? "the values have no names; write {} instead of {" + name + "}"
+                           : SimilarOrAll(name, names, "column")));
+    }
+  }
+  return absl::OkStatus();
+}
+
 class TaskMaker {
  public:
-  TaskMaker(const Stage& stage, const pb::Spec& spec) : stage_(stage), spec_(spec) {
+  TaskMaker(const Stage& stage, const Settings& settings, const pb::Spec& spec)
+      : stage_(stage), settings_(settings), spec_(spec) {
     const Ties& ties = stage.ties;
     for (const Words& words : {{stage.run}, ties.sent, ties.watched, ties.returned}) {
       for (const std::string& word : words) {
@@ -94,22 +123,32 @@ class TaskMaker {
     Expanded command = command_.Expand(task.payload, 1, 1);
     if (!command.error.empty()) return absl::InvalidArgumentError(command.error);
     const auto expand = [&](const Words& words) {
+      if (words.empty()) return words;
       return ExpandPaths({words.begin(), words.end()}, recipe_, task.payload, 1,
                          ValuesAre::kLiteralInPatterns);
     };
     made.ties = {
         expand(stage_.ties.sent), expand(stage_.ties.watched), expand(stage_.ties.returned), {}};
+    made.ties.returned_failed = expand(stage_.ties.returned_failed);
+    if (!stage_.ties.log.empty()) {
+      key = "log";
+      Words logs = expand({stage_.ties.log});
+      if (logs.size() != 1 || logs[0].empty()) {
+        return absl::InvalidArgumentError(
+            PathText(stage_.ties.log) +
+            " does not give one path; name single values, as in logs/{1}-{2}.log");
+      }
+      made.ties.log = std::move(logs[0]);
+    }
     absl::Status clean = CleanTies(spec_.cwd(), spec_.files().scratch(), made.ties, key);
     if (!clean.ok()) return clean;
-    std::string& script = command.argv[2];
-    task.command = CommandDigest(script, spec_.files().scratch(), made.ties.returned);
-    if (!spec_.files().scratch()) {
-      task.payload.clear();
-      PackValue(task.id, task.payload);
-      PackValue(script.insert(0, PrepareInPlace(made)), task.payload);
-    }
+    const std::string& script = stage_.has_values ? command.argv.back() : stage_.run;
+    task.command = CommandDigest(script, settings_, made.ties.returned);
     key = "run";
-    if (script.size() <= kArgumentBytesMax) return absl::OkStatus();
+    const bool fits = settings_.has_scratch()
+                          ? script.size() <= kArgumentBytesMax
+                          : PackScript(script, settings_.shell, false, made) == 1;
+    if (fits) return absl::OkStatus();
     return absl::InvalidArgumentError(
         "the script must be smaller than 128 KiB; move it to a file, and send that");
   }
@@ -128,6 +167,7 @@ class TaskMaker {
   }
 
   const Stage& stage_;
+  const Settings& settings_;
   const pb::Spec& spec_;
   const Recipe recipe_ = RecipeOf(spec_);
   const Template command_{recipe_, "'run'"};
@@ -157,7 +197,9 @@ absl::StatusOr<std::deque<NewTask>> TasksOfStage(Definition& pipeline, uint32_t 
     return pipeline.Fault(stage.LineOf(why.starts_with("'run'") ? "run" : ""),
                           absl::StrCat("stage '", stage.name, "': ", why));
   }
-  const TaskMaker maker(stage, spec);
+  if (absl::Status known = CheckNamesInLogs(pipeline, stage, spec); !known.ok()) return known;
+  if (stage.has_values && settings.has_scratch()) settings.script_parts = 0;
+  const TaskMaker maker(stage, settings, spec);
   std::deque<NewTask> tasks;
   std::set<Digest> works;
   std::unordered_set<std::string> ids;

@@ -19,6 +19,7 @@
 #include "absl/strings/str_replace.h"
 #include "cli/input/text_check.h"
 #include "cli/pipeline/file/keys.h"
+#include "cli/pipeline/file/payload.h"
 #include "cli/pipeline/file/toml_library.h"
 #include "lib/os/process.h"
 
@@ -90,7 +91,8 @@ absl::Status CheckValueKeys(const Keys& keys, Stage& stage) {
     if (!fits && !keys.List(name).empty() && keys.Text(name) != "false")
       return keys.Fault(name, absl::StrCat("'", name, "' needs 'arg-file'"));
   }
-  for (const std::string name : {"run", "send", "return", "watch", "expect"}) {
+  for (const std::string name :
+       {"run", "send", "return", "watch", "expect", "log", "return-failed"}) {
     for (const std::string& word : keys.List(name)) {
       const std::vector<std::string_view> braces = InBraces(word);
       if (std::ranges::count(braces, "#") + std::ranges::count(braces, "%") > 0) {
@@ -141,6 +143,7 @@ absl::Status AddStage(const toml::table& table, Definition& pipeline) {
   absl::StatusOr<Settings> settings =
       keys.MakeSettings(pipeline.stages.size() - 1, *options, batch);
   if (!settings.ok()) return settings.status();
+  RunPackedScript(1, *settings);
   pipeline.settings.push_back(*std::move(settings));
   batch.command = keys.List("values");
   return absl::OkStatus();

@@ -1,0 +1,100 @@
+#include "cli/pipeline/file/payload.h"
+
+#include <algorithm>
+#include <string_view>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cli/pipeline/file/ties.h"
+#include "lib/command/shell_quote.h"
+#include "lib/command/template.h"
+#include "lib/core/limits.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+// A script that exceeds one argument travels in parts, which the shell joins.
+constexpr size_t kScriptParts = 9;
+constexpr char kJoinParts[] = R"(eval "set --; $1$2$3$4$5$6$7$8$9")";
+static_assert(kScriptParts * kArgumentBytesMax >= kTaskPayloadBytesMax);
+
+// Moves $_old below .fanmill/replaced. A part of the path gets a number if its name is taken, and
+// only real folders serve as parents.
+constexpr char kMoveAside[] =
+    R"(IFS=/; set -f; set -- $_old; t=.fanmill/replaced; for p; do shift; mkdir -p "$t"; )"
+    R"(p=$t/$p; t=$p n=1; while [ -h "$t" ] || ([ $# = 0 ] || [ ! -d "$t" ] && [ -e "$t" ]); )"
+    R"(do t=$p.$((n+=1)); done; done; )"
+    R"(mv -n "./$_old" "$t" && printf "fanmill: moved '%s' to '%s'\n" "$_old" "$t" >&2)";
+
+// Returns the commands that /bin/sh runs before a script with scratch = false. They check the
+// fence, and clear the paths of the products. A file there may be the user's, so it is kept.
+std::string GuardOf(const Task& task) {
+  return absl::StrCat("[ ! -e \"$", kFenceVariable, "\" ] || exit; for _old in ",
+                      ShellQuote(task.products_in_place),
+                      R"(; do while [ -e "$_old" ] || [ -h "$_old" ]; do ()", kMoveAside,
+                      ") || exit; done; done; ");
+}
+
+}  // namespace
+
+size_t PackScript(std::string script, const Words& shell, bool has_scratch, NewTask& made) {
+  Task& task = made.task;
+  if (!has_scratch) {
+    for (const std::string& pattern : made.ties.returned)
+      task.products_in_place.push_back(WithoutEscapes(pattern));
+    if (shell.empty()) script.insert(0, GuardOf(task));
+  }
+  task.payload.clear();
+  PackValue(task.id, task.payload);
+  const size_t parts = script.size() <= kArgumentBytesMax ? 1 : kScriptParts;
+  for (size_t i = 0; i < parts; ++i) {
+    const size_t begin = std::min(i * kArgumentBytesMax, script.size());
+    PackValue(std::string_view(script).substr(begin, kArgumentBytesMax), task.payload);
+  }
+  if (!has_scratch && !shell.empty()) PackValue(GuardOf(task) + R"(exec "$@")", task.payload);
+  return parts;
+}
+
+void RunPackedScript(size_t parts, Settings& settings) {
+  Words words = settings.shell.empty() ? Words{"/bin/sh"} : settings.shell;
+  words.emplace_back("-c");
+  if (parts > 1) words.insert(words.end(), {kJoinParts, words[0]});
+  for (size_t i = 0; i < parts; ++i) words.push_back(absl::StrCat("{", i + 2, "}"));
+  if (!settings.has_scratch() && !settings.shell.empty())
+    words.insert(words.begin(), {"/bin/sh", "-c", absl::StrCat("{", parts + 2, "}"), "/bin/sh"});
+  settings.spec.mutable_argv()->Assign(words.begin(), words.end());
+  settings.spec.set_packed(true);
+  settings.script_parts = parts;
+}
+
+Digest CommandDigest(const std::string& script, const Settings& settings, const Words& returned) {
+  std::vector<std::string_view> parts = {script, settings.has_scratch() ? "scratch" : ""};
+  parts.insert(parts.end(), returned.begin(), returned.end());
+  if (!settings.shell.empty()) parts.emplace_back();  // No pattern is empty.
+  parts.insert(parts.end(), settings.shell.begin(), settings.shell.end());
+  return Digest::Of(parts);
+}
+
+std::string ScriptOf(const Definition& pipeline, const Task& task) {
+  const Settings& settings = pipeline.settings[task.settings];
+  if (settings.script_parts == 0)
+    return Template(RecipeOf(settings.spec)).Expand(task.payload, 1, 1).argv.back();
+  const auto values = UnpackValues(task.payload).value_or(std::vector<std::string_view>());
+  std::string script;
+  for (size_t i = 1; i <= settings.script_parts; ++i) script += values.at(i);
+  if (!settings.has_scratch() && settings.shell.empty()) script.erase(0, GuardOf(task).size());
+  return script;
+}
+
+Words ReturnsOf(const Definition& pipeline, const Task& task) {
+  const pb::Spec& spec = pipeline.settings[task.settings].spec;
+  Ties ties;
+  ties.returned = ExpandPaths(spec.files().returned(), RecipeOf(spec), task.payload, 1,
+                              ValuesAre::kLiteralInPatterns);
+  for (const std::string& path : task.products_in_place) ties.returned.push_back(WithEscapes(path));
+  std::string key;
+  CleanTies(pipeline.folder, true, ties, key).IgnoreError();  // The task has passed this before.
+  return std::move(ties.returned);
+}
+
+}  // namespace fanmill::pipeline

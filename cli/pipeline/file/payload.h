@@ -1,0 +1,22 @@
+// The payload of a task that carries its own script, and the command that runs it. The values are
+// the id, the parts of the script, and the guard if a named shell needs one. Paths may follow.
+#ifndef FANMILL_CLI_PIPELINE_FILE_PAYLOAD_H_
+#define FANMILL_CLI_PIPELINE_FILE_PAYLOAD_H_
+
+#include <string>
+
+#include "cli/pipeline/file/definition.h"
+
+namespace fanmill::pipeline {
+
+// Writes the task's payload and its products in place. Returns the number of the script's parts,
+// which is 1 if it fits into an argument. REQUIRES: the task has its id, and its ties are clean.
+size_t PackScript(std::string script, const Words& shell, bool has_scratch, NewTask& made);
+// Lets the spec run such payloads.
+void RunPackedScript(size_t parts, Settings& settings);
+
+Digest CommandDigest(const std::string& script, const Settings& settings, const Words& returned);
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_FILE_PAYLOAD_H_
