@@ -116,6 +116,17 @@ class SendTest(rig.FilesTest):
         self.wait("--send", "large", "test", "-s", ":::", "large")
         self.until(lambda: not self.entries())
 
+    def test_a_cache_with_a_limit_above_its_disk_leaves_room_for_the_tasks(self):
+        self.cache.mkdir()
+        self.start_host("node1", "--cache-size", "1G",
+                        script="mount -t tmpfs -o size=8M,mode=700 none cache")
+        names = [f"in{i}" for i in range(32)]
+        for name in names:
+            self.write(name, noise(MIB // 4))
+        done = self.wait("--send", "{}", "--shell",
+                         "head -c 1M /dev/zero > out && wc -c < out && rm out {}", ":::", *names)
+        self.assertEqual(done.stdout, f"{MIB}\n" * 32)
+
     def test_the_cache_takes_only_a_part_of_the_disk_limit_of_a_job(self):
         self.env["FANMILL_JOB_DISK_MIB"] = "4"
         self.start_host("node1")

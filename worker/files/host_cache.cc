@@ -44,6 +44,9 @@ uint64_t WeightOf(uint64_t bytes, uint64_t bytes_max) {
   return std::max(bytes, bytes_max / kEntriesMax);
 }
 
+// A limit that the disk cannot hold would leave no room for the files that tasks write.
+uint64_t LimitWithin(uint64_t space, uint64_t limit) { return limit < space ? limit : space / 2; }
+
 // The file system does not show the limit of a job.
 uint64_t FreeBytesAt(const std::string& path) {
   static const uint64_t job_bytes = JobDiskBytes(OwnEnvironment());
@@ -254,12 +257,14 @@ void HostCache::Remember(const std::string& name, Checked checked) {
 
 // A new or deleted link sets an entry's ctime, which therefore is the time of its last use.
 void HostCache::Trim(bool deletes_all) {
-  const uint64_t most = deletes_all ? 0 : BytesMax();
+  const uint64_t limit = deletes_all ? 0 : BytesMax();
+  const uint64_t free = FreeBytesAt(root_.cache());
   {
     // Other workers add entries too, so it looks again after some of its own.
     const std::lock_guard lock(mutex_);
-    const bool is_known = counted_bytes_.has_value() && added_bytes_ < most / 16;
-    if (is_known && *counted_bytes_ + added_bytes_ <= most) return;
+    const uint64_t known = counted_bytes_.value_or(0) + added_bytes_;
+    const uint64_t allowed = LimitWithin(known + free, limit);
+    if (counted_bytes_.has_value() && added_bytes_ < allowed / 16 && known <= allowed) return;
     added_bytes_ = 0;
   }
   std::vector<std::tuple<int64_t, int64_t, uint64_t, std::string>> unpinned;
@@ -269,7 +274,7 @@ void HostCache::Trim(bool deletes_all) {
        next.increment(error)) {
     struct stat status = {};
     if (lstat(next->path().c_str(), &status) != 0) continue;
-    const uint64_t weight = WeightOf(static_cast<uint64_t>(status.st_size), most);
+    const uint64_t weight = WeightOf(static_cast<uint64_t>(status.st_size), limit);
     bytes += weight;
     if (status.st_nlink > 1) continue;
     unpinned.emplace_back(status.st_ctim.tv_sec, status.st_ctim.tv_nsec, weight, next->path());
@@ -280,6 +285,7 @@ void HostCache::Trim(bool deletes_all) {
     if (stamp.links == 1) unpinned.emplace_back(stamp.changed_s, stamp.changed_ns, size, seal);
   }
   std::ranges::sort(unpinned);
+  const uint64_t most = LimitWithin(bytes + free, limit);
   const uint64_t aim = bytes > most ? most - most / 8 : most;
   for (const auto& [seconds, nanoseconds, size, path] : unpinned) {
     if (bytes <= aim) break;
