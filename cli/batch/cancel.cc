@@ -183,7 +183,7 @@ void AddCancel(CommandSpec& app, CommandLine& line) {
       "until the sink needs their space. The command returns when every worker has confirmed that "
       "it no longer runs any of the tasks.\n\n"
       "With BATCH.TASKS, the rest of the batch continues. The cancelled tasks count as failed, so "
-      "fanmill retry runs them again.");
+      "fanmill retry runs them again. For a stage of a pipeline, use fanmill pipeline submit.");
   AddBatchNames(*cancel, options->batches, {.range = true, .tasks = true})->Required();
   AddOthersFlag(*cancel, options->others);
   cancel->footer =

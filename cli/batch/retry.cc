@@ -121,6 +121,11 @@ std::string WhyIncomplete(const EarlierBatch& earlier, const client::Family& fam
 void PrintRetryNotice(const EarlierBatch& earlier, const client::Family& family,
                       const NamedBatch& named, const RetryOptions& options,
                       const RangeSet& chosen) {
+  if (earlier.spec.group() != 0) {
+    Say(absl::StrCat("batch ", earlier.batch,
+                     " is a stage of a pipeline, which ignores the results of a retry; to continue "
+                     "the pipeline: fanmill pipeline submit"));
+  }
   const bool is_whole = !named.numbers.has_value();
   std::string notice = is_whole ? WhyIncomplete(earlier, family, options) : "";
   if (chosen.empty()) {

@@ -261,6 +261,9 @@ void AskAboutEnd(client::Cluster& cluster, uint32_t batch, Followed& followed) {
   }
 }
 
+// A pipeline ignores the retries of its batches.
+bool IsStage(const Followed& followed) { return followed.progress.group() != 0; }
+
 void AskAboutRetries(client::Cluster& cluster, uint32_t batch, Followed& followed) {  // R190
   const auto listed = client::ListFamily(cluster, batch);
   if (!listed.ok() || listed->rbegin()->first == batch) return;
@@ -281,6 +284,11 @@ void SayHowToRetry(uint32_t batch, const Followed& followed) {
     return;
   }
   const char* failed = end.failed == 1 ? "the failed task" : "the failed tasks";
+  if (IsStage(followed)) {
+    Advise(absl::StrCat("this batch is a stage of a pipeline; to run ", failed,
+                        " again: fanmill pipeline submit"));
+    return;
+  }
   Advise(end.cancelled_tasks == 0
              ? absl::StrCat("to run ", failed, " again: fanmill retry ", batch)
              : absl::StrCat("to run ", failed, " and the rest: fanmill retry --cancelled ", batch));
@@ -316,12 +324,13 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
   if (!followed.ok() || !followed->over || watch.only_tasks.has_value()) return followed;
   const client::BatchEnd& end = followed->end;
   const bool is_local = cluster.connection().options().inside != nullptr;
-  if (!is_local && (end.failed > 0 || end.cancelled)) AskAboutEnd(cluster, batch, *followed);
+  if (!is_local && (end.failed > 0 || end.cancelled || followed->missing > 0))
+    AskAboutEnd(cluster, batch, *followed);
   if (!is_local && followed->failures.MayLackSoftware() && followed->user_advice.empty()) {
     const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, batch).ReadSpec();
     if (spec.ok()) followed->user_advice = followed->failures.AdviceAboutSoftware(*spec);
   }
-  if (followed->can_retry) AskAboutRetries(cluster, batch, *followed);
+  if (followed->can_retry && !IsStage(*followed)) AskAboutRetries(cluster, batch, *followed);
   if (const uint32_t earlier = followed->progress.order().after_each(); earlier != 0) {
     // A batch that has succeeded may lack tasks, but it has none to retry.
     const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(earlier);
@@ -369,7 +378,10 @@ int Conclude(uint32_t batch, const Followed& followed) {
       absl::StrAppend(&retry, retry.empty() ? absl::StrCat(": fanmill retry ", batch, ".") : ",",
                       first, after - first > 1 ? absl::StrCat("-", after - 1) : "");
     }
-    SayAbout(0, problem.text, problem.advice + retry);
+    SayAbout(0, problem.text,
+             IsStage(followed)
+                 ? "to run the tasks that its pipeline still needs: fanmill pipeline submit"
+                 : problem.advice + retry);
     return kExitUnable;
   }
   if (end.failed > 0) {

@@ -70,6 +70,11 @@ absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint6
   if (!store_.has_value()) {
     batch_ = batch;
     if (target_ && HasLastingCluster()) family_.emplace(cluster, batch, is_retry_, *target_);
+    if (!target_ && attachment->has_files()) {
+      const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+      has_driver_ =
+          status.ok() && status->progress.group() != 0 && status->progress.retry_of() == 0;
+    }
     const auto on_news = [this](const TransferNews& news) {
       if (line_.has_value()) line_->Add(news);
       return absl::OkStatus();
@@ -185,7 +190,7 @@ bool ReturnedFiles::Report() {
 }
 
 void ReturnedFiles::End(bool is_whole) {
-  if (!store_.has_value()) return;
+  if (!store_.has_value() || has_driver_) return;
   Report();
   if (is_left_in_store_) {
     SayAbout(0, absl::StrCat("batch ", batch_, " has returned files that were not written"),

@@ -52,6 +52,7 @@ class ReturnedFiles {
   std::optional<TargetFolder> target_;
   std::optional<FamilyFiles> family_;
   bool is_retry_ = false;
+  bool has_driver_ = false;  // The driver of a pipeline writes the files.
   std::optional<client::Store> store_;
   std::optional<TransferLine> line_;
   uint32_t batch_ = 0;

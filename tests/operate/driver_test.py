@@ -129,6 +129,23 @@ class DriverTest(driver_rig.Pipeline, rig.ClusterTest):
         shutil.rmtree(self.work / ".fanmill")
         self.assertIn("120 tasks run", self.limited("--nofile=256", "run", "-j2"))
 
+    def test_commands_advise_no_retry_for_the_batch_of_a_stage(self):
+        self.write({**self.stages[0], "run": f"[ {{}} = a -o -e {self.folder}/mended ] && "
+                                             "cp {} first/{}"})
+        self.pipeline("submit", "--wait", code=1)
+        (self.folder / "mended").touch()
+        for _ in ("before a retry", "after its success"):
+            for verb in ("results", "wait"):
+                said = self.fanmill(verb, 1, code=1).stderr
+                self.assertIn("the failed task again: fanmill pipeline submit\n", said)
+                self.assertNotRegex(said, "retry|--return-to|has succeeded")
+            for words in (["status", 1], ["report", 1], ["doctor"]):
+                done = self.fanmill(*words, code=None)
+                self.assertNotIn("fanmill retry", done.stdout + done.stderr)
+            self.assertRegex(self.fanmill("retry", "--wait", "--return-to", "other", 1).stderr,
+                             "batch 1 is a stage of a pipeline, .*: fanmill pipeline submit\n")
+        self.assertIn("1 task run, 1 reused", self.pipeline("submit", "--wait").stderr)
+
     def test_the_products_may_exceed_the_sink(self):
         self.kill("sink")
         self.start_server("sink", "--disk", "32M")
