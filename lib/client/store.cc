@@ -1,5 +1,6 @@
 #include "lib/client/store.h"
 
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -35,30 +36,13 @@ absl::Status Store::Connect(bool again) {
 }
 
 absl::Status Store::NoteDelivered(uint64_t task, const pb::Content& list) {
-  absl::StatusOr<std::string> names = downloader().Names(list, "the list of files");
-  if (!names.ok()) return names.status();
-  pb::Hold& hold = noted_.emplace_back();
-  hold.set_kind(pb::Hold::RETURNED);
-  hold.set_task(task);
-  hold.set_names(*std::move(names));
-  hold.set_is_delivered(true);
-  return absl::OkStatus();
+  return AddDelivered(task, list, noted_);
 }
 
 absl::Status Store::ReportNoted() {
-  StoreLink::Exchange exchange(link_, batch_, watch_);
-  for (size_t next = 0; next < noted_.size();) {
-    pb::StoreRequest request;
-    request.set_release(cluster_.connection().options().is_temporary);
-    for (size_t names = 0; next < noted_.size() && names < kPiecesPerRequestMax / 2; ++next) {
-      names += 1 + noted_[next].names().size() / kPieceNameBytes;
-      *request.add_holds() = noted_[next];
-    }
-    exchange.Send(std::move(request));
-    if (absl::Status reported = exchange.Receive().status(); !reported.ok()) return reported;
-  }
-  noted_.clear();
-  return absl::OkStatus();
+  absl::Status reported = Report(batch_, noted_, cluster_.connection().options().is_temporary);
+  if (reported.ok()) noted_.clear();
+  return reported;
 }
 
 absl::Status Store::ReportDelivered() {
@@ -67,6 +51,63 @@ absl::Status Store::ReportDelivered() {
   request.set_is_delivered(true);
   exchange.Send(std::move(request));
   return exchange.Receive().status();
+}
+
+Store::Returned Store::ReturnedBy(uint64_t task, const pb::Content& list) const {
+  return {batch_, cluster_.connection().known().StampOf(batch_), task, list};
+}
+
+absl::Status Store::DropReturned(std::span<const Returned> tasks) {
+  absl::Status status;
+  std::map<uint32_t, std::vector<pb::Hold>> batches;
+  for (const Returned& each : tasks) {
+    if (each.batch != batch_) link_.LearnStamp(each.batch, each.stamp);
+    status.Update(AddDelivered(each.task, each.list, batches[each.batch]));
+  }
+  for (const auto& [batch, holds] : batches) status.Update(Report(batch, holds, true));
+  return status;
+}
+
+absl::Status Store::DropInputs(pb::Hold::Kind kind, std::span<const uint64_t> tasks) {
+  StoreLink::Exchange exchange(link_, batch_, watch_);
+  for (size_t next = 0; next < tasks.size();) {
+    pb::StoreRequest request;
+    for (size_t count = 0; next < tasks.size() && count < kPiecesPerRequestMax; ++count) {
+      pb::Hold& hold = *request.add_dropped();
+      hold.set_kind(kind);
+      hold.set_task(tasks[next++]);
+    }
+    exchange.Send(std::move(request));
+    if (absl::Status dropped = exchange.Receive().status(); !dropped.ok()) return dropped;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Store::AddDelivered(uint64_t task, const pb::Content& list,
+                                 std::vector<pb::Hold>& holds) {
+  absl::StatusOr<std::string> names = downloader().Names(list, "the list of files");
+  if (!names.ok()) return names.status();
+  pb::Hold& hold = holds.emplace_back();
+  hold.set_kind(pb::Hold::RETURNED);
+  hold.set_task(task);
+  hold.set_names(*std::move(names));
+  hold.set_is_delivered(true);
+  return absl::OkStatus();
+}
+
+absl::Status Store::Report(uint32_t batch, std::span<const pb::Hold> holds, bool releases) {
+  StoreLink::Exchange exchange(link_, batch, watch_);
+  for (size_t next = 0; next < holds.size();) {
+    pb::StoreRequest request;
+    request.set_release(releases);
+    for (size_t names = 0; next < holds.size() && names < kPiecesPerRequestMax / 2; ++next) {
+      names += 1 + holds[next].names().size() / kPieceNameBytes;
+      *request.add_holds() = holds[next];
+    }
+    exchange.Send(std::move(request));
+    if (absl::Status reported = exchange.Receive().status(); !reported.ok()) return reported;
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Store::OnNews(const TransferNews& news) {

@@ -17,6 +17,14 @@ namespace fanmill::client {
 
 class Store {
  public:
+  // Names the returned files of a task of any batch.
+  struct Returned {
+    uint32_t batch;
+    uint64_t stamp;
+    uint64_t task;
+    pb::Content list;
+  };
+
   // The cluster outlives it. `on_news` may be null. With `on_outage`, a silent sink is waited for,
   // and reported as by BatchWriter::OnOutage. Without it, the cluster's patience is the limit.
   Store(Cluster& cluster, uint32_t batch, TransferWatch on_news = nullptr,
@@ -34,6 +42,11 @@ class Store {
   void ForgetNoted() { noted_.clear(); }
   // Reports that all returned files are written, so the sink may delete them. R180
   absl::Status ReportDelivered();
+  Returned ReturnedBy(uint64_t task, const pb::Content& list) const;
+  // Lets the sink delete these files at once. It keeps their lists. R187
+  absl::Status DropReturned(std::span<const Returned> tasks);
+  // Likewise for the inputs of these tasks. The common files have the number 0. R205
+  absl::Status DropInputs(pb::Hold::Kind kind, std::span<const uint64_t> tasks);
 
   // It also ends the work when the cluster's options report an interrupt.
   const TransferWatch& watch() const { return watch_; }
@@ -41,6 +54,8 @@ class Store {
   absl::Status Connect(bool again = false);
 
  private:
+  absl::Status AddDelivered(uint64_t task, const pb::Content& list, std::vector<pb::Hold>& holds);
+  absl::Status Report(uint32_t batch, std::span<const pb::Hold> holds, bool releases);
   absl::Status OnNews(const TransferNews& news);
 
   Cluster& cluster_;

@@ -23,15 +23,18 @@ constexpr Duration kReleaseEvery = Millis(100);
 
 class StoreCarrier final : public Carrier {
  public:
-  StoreCarrier(ClusterSite& site, Delivery& delivery) : site_(site), delivery_(delivery) {}
+  StoreCarrier(ClusterSite& site, Delivery& delivery, StoredTemporaries& temporaries)
+      : site_(site), delivery_(delivery), temporaries_(temporaries) {}
 
   void SetCommon(FileSets common, pb::Spec& spec) override {
     spec_ = &spec;
     const absl::StatusOr<pb::Content> list = site_.Pack(spec.cwd(), common, common_);
     common_fault_ = list.status();
+    common_sets_ = std::move(common);
     if (list.ok() && list->size() > 0) *spec.mutable_files()->mutable_common() = *list;
     if (!spec.software().has_files()) return;
     if (common_fault_.ok()) common_fault_ = PackAgain(spec);
+    software_bytes_ = software_.bytes();
     if (common_fault_.ok()) return;
     spec.clear_software();
     spec.mutable_files();  // The workers then read the fault from each task.
@@ -49,8 +52,8 @@ class StoreCarrier final : public Carrier {
     for (const auto& flight : flights) {
       Parcel files;
       const absl::StatusOr<pb::Content> list =
-          common_fault_.ok() ? site_.Pack(spec_->cwd(), std::exchange(flight->sent, {}), files)
-                             : common_fault_;
+          common_fault_.ok() ? site_.Pack(spec_->cwd(), flight->sent, files) : common_fault_;
+      if (!flight->reads_temporary) flight->sent = {};
       if (absl::IsCancelled(list.status())) return absl::FailedPreconditionError("");
       absl::Status added =
           sender_->AddHashed({flight->task->payload, flight->rank}, list, std::move(files));
@@ -63,16 +66,20 @@ class StoreCarrier final : public Carrier {
                      Flight& flight) override {
     const std::optional<pb::Attachment> attachment = ParseAttachment(result.attachment);
     if (!attachment) return absl::DataLossError("its list of files is invalid");
-    if (!attachment->has_files()) return absl::OkStatus();
+    if (!attachment->has_files() && !flight.reads_temporary) return absl::OkStatus();
     absl::Status status = store_ ? absl::OkStatus() : store_.emplace(cluster, batch).Connect();
-    const absl::StatusOr<pb::FileList> list =
-        status.ok() ? store_->downloader().List(attachment->files()) : status;
+    if (flight.reads_temporary && temporaries_.OnRead(flight.sent, 0, spent_makers_))
+      spent_readers_.push_back(result.task);
+    if (!status.ok() || !attachment->has_files()) return status;
+    const absl::StatusOr<pb::FileList> list = store_->downloader().List(attachment->files());
     if (!list.ok()) return list.status();
     const auto fetch = [&](const TargetFolder& target, WriteFile write) {
       return FetchFiles(store_->downloader(), *list, target, write);
     };
     status = delivery_.Write(*list, store_->watch(), fetch, flight);
     if (!status.ok() || BytesOf(*list) <= kInlineContentBytesMax) return status;
+    if (flight.makes_temporary && result.ok())
+      temporaries_.OnMade(store_->ReturnedBy(result.task, attachment->files()), *list);
     unreleased_bytes_ += BytesOf(*list);
     status = store_->NoteDelivered(result.task, attachment->files());
     return status.ok() ? Release(false) : status;
@@ -86,10 +93,19 @@ class StoreCarrier final : public Carrier {
     release_at_ = Now() + kReleaseEvery;
     if (const absl::Status synced = delivery_.target().Sync(); !synced.ok())
       return absl::PermissionDeniedError(synced.message());
+    DropTemporaries(is_whole);
     return is_whole ? store_->ReportDelivered() : store_->ReportNoted();
   }
 
  private:
+  // After an error, the sink only keeps the files until it needs their space.
+  void DropTemporaries(bool is_whole) {
+    if (is_whole && temporaries_.OnRead(common_sets_, software_bytes_, spent_makers_))
+      store_->DropInputs(pb::Hold::COMMON, std::vector<uint64_t>{0}).IgnoreError();
+    store_->DropInputs(pb::Hold::OF_TASK, std::exchange(spent_readers_, {})).IgnoreError();
+    store_->DropReturned(std::exchange(spent_makers_, {})).IgnoreError();
+  }
+
   // The cache may have lost the archives since the start of the run.
   absl::Status PackAgain(const pb::Spec& spec) {
     pb::Software now = spec.software();
@@ -100,12 +116,17 @@ class StoreCarrier final : public Carrier {
 
   ClusterSite& site_;
   Delivery& delivery_;
+  StoredTemporaries& temporaries_;
   const pb::Spec* spec_ = nullptr;
   Parcel common_;
   Parcel software_;
+  FileSets common_sets_;
+  uint64_t software_bytes_ = 0;
   absl::Status common_fault_;
   std::optional<cli::FileSender> sender_;
   std::optional<client::Store> store_;
+  std::vector<client::Store::Returned> spent_makers_;
+  std::vector<uint64_t> spent_readers_;
   uint64_t unreleased_bytes_ = 0;
   Instant release_at_ = Now() + kReleaseEvery;
 };
@@ -119,7 +140,7 @@ client::Options ClusterSite::ClientOptions() {
 }
 
 std::unique_ptr<Carrier> ClusterSite::NewCarrier(Delivery& delivery) {
-  return std::make_unique<StoreCarrier>(*this, delivery);
+  return std::make_unique<StoreCarrier>(*this, delivery, temporaries_);
 }
 
 // The file is locked while a command prints it. Otherwise the output stays only in the sink.

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "cli/pipeline/driver/run_folder.h"
 #include "cli/pipeline/driver/site.h"
+#include "cli/pipeline/driver/stored_temporaries.h"
 
 namespace fanmill::pipeline {
 
@@ -38,6 +39,7 @@ class ClusterSite final : public Site {
   const client::Options options_;
   const RunFolder& folder_;
   BatchLog log_;
+  StoredTemporaries temporaries_;
   std::mutex mutex_;
   // Many tasks may send the same large file, which has only one version in a run.
   std::map<std::string, std::pair<pb::FileEntry, Parcel>> large_files_;
