@@ -76,6 +76,7 @@ nav:
           - docs/reference/resources.md
           - docs/reference/order.md
           - docs/reference/pipelines.md
+          - docs/reference/pipeline-settings.md
           - docs/reference/pipeline-runs.md
       - Files and software:
           - docs/reference/files.md

@@ -6,6 +6,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/option_advice.h"
 #include "lib/command/shell_context.h"
 #include "lib/command/template.h"
 
@@ -32,14 +33,14 @@ std::string_view ScriptOfSh(const std::vector<std::string>& command) {
 
 }  // namespace
 
-absl::Status CheckScript(std::string_view what, std::string_view script) {
+absl::Status CheckScript(std::string_view what, std::string_view script, OptionName name_of) {
   const std::string_view sign = FindBashRedirection(script);
   if (sign.empty() || ShIsBash()) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
       std::string(what), " contains ", std::string(sign),
       ", which only bash understands: /bin/sh would run the command in the background, and its "
       "output and exit code would be lost. Write ",
-      std::string(sign.substr(1)), " FILE 2>&1, or use bash: bash -c '...' bash"));
+      std::string(sign.substr(1)), " FILE 2>&1, or use bash: ", HowToUseBash(name_of)));
 }
 
 absl::Status CheckScriptIn(const std::vector<std::string>& command, bool shell) {

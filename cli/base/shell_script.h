@@ -7,12 +7,14 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "lib/command/option_name.h"
 
 namespace fanmill::cli {
 
 // An error if the script contains &>, and /bin/sh of this machine is a shell that then runs the
 // command in the background. `what` names the script in the message.
-absl::Status CheckScript(std::string_view what, std::string_view script);
+absl::Status CheckScript(std::string_view what, std::string_view script,
+                         OptionName name_of = AsTyped);
 
 // The same for a command such as sh -c SCRIPT. `shell`: the command is one word, the script itself.
 absl::Status CheckScriptIn(const std::vector<std::string>& command, bool shell);

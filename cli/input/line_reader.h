@@ -59,6 +59,7 @@ class LineReader {
   std::string Where() const { return Where(lines_); }
   std::string Where(uint64_t line) const;  // "line 3 of stdin"
   const std::string& name() const { return name_; }
+  OptionName name_of() const { return name_of_; }
   std::string NameOf(const std::string& option) const { return name_of_(option); }
   std::string ShellName() const;  // for a command in a message; FILE stands for stdin
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "cli/base/option_advice.h"
 #include "cli/input/similar_names.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/limits.h"
@@ -41,13 +42,13 @@ std::string InQuotes(std::string_view name) {
 // A file whose columns were not split has one name, or names in quotes.
 std::string FormatHint(const Texts& names, OptionName name_of) {
   if (names[0].size() > 1 && names[0].starts_with('"') && names[0].ends_with('"')) {
-    return ". To remove the quotes, add " + name_of("--csv");
+    return ". To remove the quotes, add " + OptionToAdd(name_of, "--csv");
   }
   const size_t at = names.size() == 1 ? names[0].find_first_of(",;\t|") : std::string::npos;
   if (at == std::string::npos) return "";
   const std::string separator = names[0][at] == '\t' ? "\\t" : names[0].substr(at, 1);
-  return absl::StrCat(". To split them, add ", name_of("--csv"), " ", name_of("--colsep"), " '",
-                      separator, "'");
+  return absl::StrCat(". To split them, add ", CsvAnd(name_of),
+                      OptionToAdd(name_of, "--colsep", "'" + separator + "'"));
 }
 
 // Quotes show the blanks in a name.
@@ -331,10 +332,11 @@ absl::Status CheckForHeader(const Recipe& recipe, const std::vector<std::string_
       const bool is_whole = is_name(value);
       const bool is_cell = !recipe.packed && std::ranges::any_of(cells, is_cell_name);
       if (!is_whole && !is_cell) continue;
-      return absl::InvalidArgumentError(absl::StrCat(
-          name_of("COMMAND"), " contains {", shown, "}, and the first value is ", InQuotes(value),
-          ". If that is the name of a column, add ", is_whole ? "" : name_of("--csv") + " ",
-          name_of("--header"), ". If {", shown, "} is plain text, write { ", shown, " }"));
+      return absl::InvalidArgumentError(
+          absl::StrCat(name_of("COMMAND"), " contains {", shown, "}, and the first value is ",
+                       InQuotes(value), ". If that is the name of a column, add ",
+                       is_whole ? "" : CsvAnd(name_of), OptionToAdd(name_of, "--header"), ". If {",
+                       shown, "} is plain text, write { ", shown, " }"));
     }
   }
   return absl::OkStatus();

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/option_advice.h"
 #include "cli/input/first_rows.h"
 #include "cli/input/similar_names.h"
 #include "lib/command/placeholders.h"
@@ -122,8 +123,9 @@ class HeaderSearch {
       const std::string one = SeparatorText(cuts[0].format.separator[0]);
       const std::string other = SeparatorText(cuts[1].format.separator[0]);
       return absl::InvalidArgumentError(absl::StrCat(
-          start, " with both ", one, " and ", other, " as the separator. Choose one: ",
-          lines_.NameOf("--colsep"), " ", one, " or ", lines_.NameOf("--colsep"), " ", other));
+          start, " with both ", one, " and ", other,
+          " as the separator. Choose one: ", OptionToAdd(lines_.name_of(), "--colsep", one), " or ",
+          OptionToAdd(lines_.name_of(), "--colsep", other)));
     }
     const std::optional<size_t> line = TableRowAbove(row, cuts[0]);
     if (!line.has_value()) return absl::OkStatus();

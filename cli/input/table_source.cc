@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "cli/base/option_advice.h"
 #include "lib/core/byte_order_mark.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
@@ -103,8 +104,8 @@ absl::Status TableSource::CheckFirstRow() const {
     if (static_cast<size_t>(std::ranges::count(row_.outline(), other)) <= commas) continue;
     const std::string shown = SeparatorText(other);
     return Wrong(absl::StrCat("the columns seem to be separated by ", shown, ". If so, add ",
-                              lines_.NameOf("--colsep"), " ", shown, ", and otherwise ",
-                              lines_.NameOf("--colsep"), " ','"));
+                              OptionToAdd(lines_.name_of(), "--colsep", shown), ", and otherwise ",
+                              OptionToAdd(lines_.name_of(), "--colsep", "','")));
   }
   return absl::OkStatus();
 }

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/base/command.h"
+#include "cli/base/option_advice.h"
 #include "cli/base/shell_script.h"
 #include "cli/input/names.h"
 #include "cli/input/open_source.h"
@@ -221,9 +222,10 @@ absl::Status TaskSource::TakeCost(const BatchOptions& options, const Recipe& rec
     return absl::OkStatus();
   }
   if (recipe.names.empty()) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        name_of_("--expect"), " {", Printable(*column, kValueShownBytesMax),
-        "}: the tasks have no such value; to give values names, use ", name_of_("--header")));
+    return absl::InvalidArgumentError(
+        absl::StrCat(name_of_("--expect"), " {", Printable(*column, kValueShownBytesMax),
+                     "}: the tasks have no such value; to give values names, use ",
+                     OptionToAdd(name_of_, "--header")));
   }
   return CheckName("--expect", *column, recipe.names, name_of_);
 }
@@ -345,7 +347,8 @@ void TaskSource::NoteQuotes() {
   const auto quoted = std::ranges::find_if(values_, is_quoted);
   if (quoted == values_.end()) return;
   Say(absl::StrCat(source_->Where(), ": the value ", Quoted(*quoted),
-                   " contains its quotes. If a spreadsheet wrote them, add ", name_of_("--csv")));
+                   " contains its quotes. If a spreadsheet wrote them, add ",
+                   OptionToAdd(name_of_, "--csv")));
   may_be_quoted_ = false;
 }
 

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "cli/base/option_advice.h"
 #include "cli/output/one_line_command.h"
 #include "lib/core/count_text.h"
 #include "lib/core/handlers.h"
@@ -73,8 +74,8 @@ bool IsEmptySearch(const client::Result& result, const std::string& command) {
 }
 
 // `attempt`: of all these tasks; 0: they differ.
-std::string CauseText(std::string text, pb::Status status, uint32_t attempt,
-                      std::string_view said) {
+std::string CauseText(std::string text, pb::Status status, uint32_t attempt, std::string_view said,
+                      OptionName name_of = AsTyped) {
   const bool has_run = status != pb::LOST && status != pb::NOT_STARTED && status != pb::CANCELLED;
   if (attempt > 1 && has_run) absl::StrAppend(&text, ", on attempt ", attempt);
   // A message ends with its cure, so it stays whole. A still longer line is probably data.
@@ -82,7 +83,7 @@ std::string CauseText(std::string text, pb::Status status, uint32_t attempt,
       said.size() <= kWholeErrorBytesMax ? kWholeErrorBytesMax : kErrorShownBytesMax;
   if (!said.empty()) absl::StrAppend(&text, ": ", Printable(said, shown));
   if (IsMeantForBash(said)) {
-    absl::StrAppend(&text, " (/bin/sh is not bash here; to use bash: bash -c '...' bash)");
+    absl::StrAppend(&text, " (/bin/sh is not bash here; to use bash: ", HowToUseBash(name_of), ")");
   }
   return text;
 }
@@ -221,7 +222,7 @@ bool Failures::Wants(const client::Result& result) const {
 std::string FailureText(const client::Result& result, OptionName name_of) {
   const bool guesses = result.note != pb::OVER_MEMORY;
   return CauseText(WhyFailed(StatusName(result.status), result.code, guesses, name_of("--timeout")),
-                   result.status, result.attempt, OwnError(result));
+                   result.status, result.attempt, OwnError(result), name_of);
 }
 
 void Failures::Add(const client::Result& result, const std::string& command, uint64_t number,

@@ -1,6 +1,6 @@
 # `fanmill pipeline`. Each folder uses only those before it: file, graph, views, driver, and the verbs.
-add_library(fanmill_pipeline_file STATIC file/keys.cc file/payload.cc file/plain_reader.cc
-            file/stage_tasks.cc file/ties.cc)
+add_library(fanmill_pipeline_file STATIC file/key_rules.cc file/keys.cc file/parameters.cc file/payload.cc
+            file/plain_reader.cc file/program.cc file/script.cc file/stage_tasks.cc file/stages.cc file/ties.cc)
 target_link_libraries(fanmill_pipeline_file PUBLIC fanmill_cli_input)
 
 add_library(fanmill_pipeline_toml STATIC file/toml_reader.cc)

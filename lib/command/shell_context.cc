@@ -161,4 +161,23 @@ std::string_view FindBashRedirection(std::string_view script) {
   return {};
 }
 
+bool HasPipe(std::string_view script) {
+  ShellContext context;
+  size_t read = 0;
+  for (size_t at = script.find('|', 1); at != script.npos; at = script.find('|', at + 1)) {
+    context.Read(script.substr(read, at - read));
+    read = at;
+    const std::string_view rest = script.substr(at + 1);
+    if (context.IsQuoted() || context.IsComment() || rest.starts_with('|') ||
+        script[at - 1] == '|' || script[at - 1] == '>')
+      continue;
+    if (context.RunsValue() == &kHereDocument) return script.find('\n', script.find("<<")) > at;
+    if (!TakesRedirection(context.RunsValue())) continue;
+    // A pattern of case, such as a|b), closes a parenthesis that nothing has opened.
+    const size_t end = rest.find_first_of("();\n'\"#\\");
+    if (!context.IsWhole() || end == rest.npos || rest[end] != ')') return true;
+  }
+  return false;
+}
+
 }  // namespace fanmill

@@ -70,6 +70,9 @@ class ShellContext {
 // redirects stdout and stderr, but other shells run the command in the background.
 std::string_view FindBashRedirection(std::string_view script);
 
+// Returns true if a | joins two commands. It finds none behind the first line of a here-document.
+bool HasPipe(std::string_view script);
+
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_COMMAND_SHELL_CONTEXT_H_

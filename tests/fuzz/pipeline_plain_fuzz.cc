@@ -8,6 +8,8 @@ std::vector<std::string> Samples() {
   return {R"({"id":"c","run":"cat a b/c","send":["a","b/c","table"],"after":["b"]}
 {"id":"a","stage":"s","run":"echo $A","return":"a","expect":"2s","scratch":false}
 {"id":"b","run":"./a","return":["b/","\u00e4*","e"],"after":"a"})",
+          R"({"id":"a","run":"#!/bin/bash\n./table|cat","log":"l","return-failed":["f","."]}
+{"id":"b","run":"let A","shell":"sh -e","scratch":false,"return":"o","temporary":true})",
           R"({"id":"a","run":":","watch":"../w","env":["B=2"],"cpus":2,"no-rerun":true})"};
 }
 

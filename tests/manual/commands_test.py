@@ -191,6 +191,7 @@ class Pages(Page):
 
     def test_pipelines(self):
         self.assert_works((DOCS / "reference/pipelines.md").read_text())
+        self.assert_works((DOCS / "reference/pipeline-settings.md").read_text())
         example = DOCS.parent / "examples/search_index"
         commands = "".join(re.findall(r"(?m)^#   (.*\n)", (example / "pipeline.toml").read_text()))
         self.assert_works(

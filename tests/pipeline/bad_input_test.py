@@ -3,6 +3,12 @@
 import harness
 from rig import PipelineTest, stage, task
 
+
+def with_x(value: str, run: str = ":", **keys: object) -> str:
+    """Returns a file with the parameter X. The script is in line 5, and the keys follow."""
+    return f"[params]\nX = '{value}'\n" + stage("a", run, **keys)
+
+
 # The text, the line of its fault, and a part of the message. Only the file "in" exists.
 FAULTS = [
     ("", 1, "no stage"),
@@ -39,6 +45,38 @@ FAULTS = [
     (stage("a", log="{}", values=[[1], [2]]), 4, "does not give one path"),
     (stage("a", log="{smple}", values=["sample", 1], header=True), 4, "did you mean 'sample'"),
     (stage("a", return_failed="{}"), 4, "has no values"),
+    *((stage("a", shell=shell), 4, "invalid shell")
+      for shell in (" ", "perl", "bash -eu pipefail", "bash -o", "bash '-e'", "{} bash")),
+    (stage("a", "-x {}", shell="bash", values=[1]), 3, "as an option"),
+    (stage("a", "echo `: {}`", shell="bash", values=[1]), 3, "inside backquotes"),
+    ("shell = 'bash'\n" + stage("a"), 1, "[defaults]"),
+    ("[defaults]\n[params]", 1, "no stage"),
+    ("[defaults]\nlog = 'x'\n" + stage("a"), 2, "move it to a [[stage]]"),
+    ("[defaults]\nshel = 'bash'\n" + stage("a"), 2, "did you mean 'shell'"),
+    ("[defaults]\nshell = 'bsah -e'\n" + stage("a", "#!/bin/bash"), 2, "invalid shell"),
+    ("[defaults]\ntimeout = 'soon'\n" + stage("a"), 2, "timeout"),
+    ("[defaults]\nenv = 'UNSET'\n" + stage("a", env="A=1"), 2, "'UNSET'"),
+    ("[params]\na-b = 1\n" + stage("a"), 2, "invalid name"),
+    ("[params]\nX = [1]\n" + stage("a"), 2, "must be a string"),
+    *((f"[params]\n{name} = 1\n" + stage("a"), 2, "rename it")
+      for name in ("PATH", "FANMILL_CPUS", "BASH_ENV")),
+    (with_x("x" * 2**17), 2, "128 KiB"),
+    (with_x("x" * 2**16, send="${X}" * 17), 6, "1 MiB"),
+    (with_x("o", returns="${Y}"), 6, "unknown parameter 'Y'"),
+    (with_x("o", returns="$X/a"), 6, "in the form ${X}"),
+    (with_x("", each="${X}"), 6, "give the parameter a value"),
+    (with_x("..", returns="${X}/a"), 6, "leaves the pipeline's folder"),
+    (with_x("1", scratch="${X}"), 6, "true or false"),
+    (with_x("many", cpus="${X}"), 6, "'many'"),
+    (with_x(":::", values=[1, "${X}", 2]), 6, "start with :::"),
+    (with_x("{}", expect="${X}", values=[1]), 6, "never a placeholder"),
+    (with_x("A=1", env="${X}"), 6, "cannot name a variable"),
+    *((with_x(value, shell="${X}"), 6, "invalid shell")
+      for value in ("echo bash", "sh -c date", "sh in bash", "bash --rcfile in")),
+    *((with_x("a[$(date)]", run, shell="bash"), 5, "as code")
+      for run in (": $((X))", "((X))", "[[ $X -gt 1 ]]", "let y=X", ": ${PWD:X}", ": ${!X}",
+                  "a[X]=1", "y=$X; : $((y))", "declare -i y; y=$X")),
+    (with_x("a[`date`]", ": $((Y))", env="Y=${X}"), 5, "as code"),
     (stage("a", temporary="yes"), 4, "true or false"),
     (task("a", return_failed="../x"), 1, "return-failed: the path"),
     (task("a", return_failed=list(map(str, range(1025)))), 1, "too many files"),

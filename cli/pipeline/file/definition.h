@@ -88,6 +88,7 @@ struct Stage {
   uint32_t line = 0;
   std::string run;
   std::string each;
+  std::string guessed_program;  // the last of its inputs in `ties`, or empty
   bool has_values = false;
   Ties ties;                              // with their placeholders
   cli::BatchOptions options;              // It has the other sources of values.
@@ -99,6 +100,8 @@ struct Definition {
   absl::Status Fault(uint32_t line, const std::string& text) const {
     return absl::InvalidArgumentError(absl::StrCat(shown, ":", line, ": ", text));
   }
+  // Adds a notice, unless it has been added before or there are many. Line 0 gives only the text.
+  void Note(uint32_t line, const std::string& text);
   bool is_plain() const { return shown.ends_with(".jsonl"); }
   // Returns kNotFound, with the similar name, if there is no such stage.
   absl::StatusOr<uint32_t> FindStage(const std::string& name) const;

@@ -16,9 +16,10 @@
 #include "cli/base/caller_variables.h"
 #include "cli/base/shell_script.h"
 #include "cli/base/software.h"
-#include "cli/input/similar_names.h"
+#include "cli/pipeline/file/script.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/term_writer.h"
+#include "lib/command/shell_context.h"
 #include "lib/core/printable.h"
 #include "lib/flags/command_spec.h"
 #include "lib/flags/parse.h"
@@ -29,94 +30,8 @@ namespace {
 constexpr size_t kStageNameBytesMax = 180;
 constexpr size_t kUsualKeys = 8;
 constexpr size_t kTitleBytesMax = 60;
-constexpr std::string_view kNameCharacters =
-    "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_";
 constexpr char kScriptVariable[] = "$";  // In Options, it stands before a variable of the script.
-constexpr std::string_view kKeysOfOutsidePaths[] = {"software", "container", "mount", "watch"};
-
-enum class Takes { kText, kScalar, kFlag, kTexts, kValues };
-enum class Form { kBoth, kToml, kPlain };
-
-struct KeyRule {
-  std::string_view name;
-  Takes takes;
-  bool is_option = true;  // of `submit`
-  Form form = Form::kBoth;
-};
-
-constexpr KeyRule kKeyRules[] = {
-    {"id", Takes::kText, false, Form::kPlain},
-    {"stage", Takes::kText, false, Form::kPlain},
-    {"name", Takes::kText, false, Form::kToml},
-    {"run", Takes::kText, false},
-    {"send", Takes::kTexts, false},
-    {"return", Takes::kTexts, false},
-    {"after", Takes::kTexts, false},
-    {"watch", Takes::kTexts, false},
-    {"scratch", Takes::kFlag, false},
-    {"log", Takes::kText, false},
-    {"return-failed", Takes::kTexts, false},
-    {"temporary", Takes::kFlag, false},
-    {"allow-empty", Takes::kFlag, false},
-    {"expect", Takes::kScalar, false, Form::kPlain},
-    {"expect", Takes::kScalar, true, Form::kToml},
-    {"each", Takes::kText, false, Form::kToml},
-    {"values", Takes::kValues, false, Form::kToml},
-    {"arg-file", Takes::kText, true, Form::kToml},
-    {"array", Takes::kScalar, true, Form::kToml},
-    {"csv", Takes::kFlag, true, Form::kToml},
-    {"header", Takes::kFlag, true, Form::kToml},
-    {"colsep", Takes::kText, true, Form::kToml},
-    {"jsonl", Takes::kFlag, true, Form::kToml},
-    {"exclude", Takes::kTexts},
-    {"env", Takes::kTexts},
-    {"software", Takes::kText},
-    {"container", Takes::kText},
-    {"mount", Takes::kTexts},
-    {"timeout", Takes::kScalar},
-    {"grace", Takes::kScalar},
-    {"retries", Takes::kScalar},
-    {"retry-on", Takes::kScalar},
-    {"retry-delay", Takes::kScalar},
-    {"no-rerun", Takes::kFlag},
-    {"cpus", Takes::kScalar},
-    {"memory", Takes::kScalar},
-    {"need", Takes::kTexts},
-    {"on", Takes::kTexts},
-    {"not-on", Takes::kTexts},
-    {"max-running", Takes::kScalar},
-    {"priority", Takes::kScalar},
-};
-
-bool Applies(const KeyRule& rule, bool is_plain) {
-  return rule.form != (is_plain ? Form::kToml : Form::kPlain);
-}
-
-const KeyRule* RuleOf(std::string_view name, bool is_plain) {
-  const KeyRule* const rule = std::ranges::find_if(
-      kKeyRules, [&](const KeyRule& each) { return each.name == name && Applies(each, is_plain); });
-  return rule == std::end(kKeyRules) ? nullptr : rule;
-}
-
-// Returns the expected type, or nullptr if the type fits.
-const char* ExpectedType(Takes takes, Key::Type type) {
-  using enum Key::Type;
-  switch (takes) {
-    case Takes::kText:
-      return type == kText ? nullptr : "a string";
-    case Takes::kScalar:
-      return type == kText || type == kNumber ? nullptr : "a string or a number";
-    case Takes::kFlag:
-      return type == kFlag ? nullptr : "true or false";
-    case Takes::kTexts:
-      return type == kText || type == kTexts ? nullptr : "a string or a list of strings";
-    case Takes::kValues:
-      break;
-  }
-  return type == kTexts || type == kMixedList || type == kLists
-             ? nullptr
-             : "a list of strings and numbers, or a list of such lists";
-}
+constexpr size_t kNoticesMax = 20;
 
 bool HasOnly(std::string_view text, std::string_view besides_name) {
   return std::ranges::all_of(text, [besides_name](char c) {
@@ -124,25 +39,7 @@ bool HasOnly(std::string_view text, std::string_view besides_name) {
   });
 }
 
-std::set<std::string> VariablesIn(const std::string& script) {
-  std::set<std::string> names;
-  for (size_t at = 0; (at = script.find('$', at)) != std::string::npos;) {
-    at += script.compare(at, 3, "${#") == 0 ? 3 : script[at + 1] == '{' ? 2 : 1;
-    names.insert(script.substr(at, script.find_first_not_of(kNameCharacters, at) - at));
-  }
-  // Within $(( )), a name needs no dollar sign.
-  for (size_t at = 0; (at = script.find("$((", at)) != std::string::npos;) {
-    at += 3;
-    for (int depth = 2; depth > 0 && at < script.size(); ++at) {
-      const size_t end = std::min(script.find_first_not_of(kNameCharacters, at), script.size());
-      names.insert(script.substr(at, end - at));
-      at = end;
-      depth += script[at] == '(' ? 1 : script[at] == ')' ? -1 : 0;
-    }
-  }
-  names.erase("_");  // A shell sets it for each command.
-  return names;
-}
+std::string VariableOf(const std::string& entry) { return entry.substr(0, entry.find('=')); }
 
 // Returns the name of the file, or that of its folder if the file has the usual name.
 std::string TitleOf(const Definition& pipeline) {
@@ -161,35 +58,53 @@ absl::StatusOr<uint32_t> Definition::FindStage(const std::string& name) const {
   return absl::NotFoundError(SimilarOrAll(name, names, "stage"));
 }
 
+void Definition::Note(uint32_t line, const std::string& text) {
+  const std::string notice = line == 0 ? text : std::string(Fault(line, text).message());
+  if (notices.size() < kNoticesMax && std::ranges::count(notices, notice) == 0)
+    notices.push_back(notice);
+}
+
 absl::Status Keys::Add(Key key) {
-  const KeyRule* const rule = RuleOf(key.name, pipeline_.is_plain());
-  if (rule == nullptr) {
-    Words names;
-    for (const KeyRule& each : kKeyRules) {
-      if (Applies(each, pipeline_.is_plain())) names.emplace_back(each.name);
-    }
-    return pipeline_.Fault(key.line, SimilarOrAll(key.name, names, "key"));
-  }
-  const auto wrong = [&](const std::string& why) {
-    return pipeline_.Fault(key.line, absl::StrCat("'", key.name, "' ", why));
-  };
-  if (Find(key.name) != nullptr) return wrong("is given twice");
-  if (const char* type = ExpectedType(rule->takes, key.type))
-    return wrong(absl::StrCat("must be ", type));
-  if (key.name == "values" && key.words.empty()) return wrong("must not be empty");
-  for (const std::string& word : key.words) {
-    if (word.empty() && key.name != "values") return wrong("must not be empty");
-    if (word.find('\0') != std::string::npos) return wrong("must not contain a NUL byte");
-  }
-  if (std::ranges::count(kKeysOfOutsidePaths, key.name) > 0) {
+  absl::Status status = parameters_ == nullptr ? absl::OkStatus() : parameters_->Fill(key);
+  if (status.ok()) status = CheckKey(pipeline_, key);
+  if (!status.ok()) return status;
+  if (Find(key.name) != nullptr) return Fault(key.name, "'" + key.name + "' is given twice");
+  if (key.IsAmong({"software", "container", "mount", "watch"})) {
     for (std::string& word : key.words) ExpandHome(word);
   }
   keys_.reserve(kUsualKeys);
   keys_.push_back(std::move(key));
-  if (const auto run = std::ranges::find(keys_, "run", &Key::name);
-      run != keys_.end() && Find("software") != nullptr)
-    cli::PointProgramAtSoftware(Text("software"), pipeline_.folder, run->words[0]);
   return absl::OkStatus();
+}
+
+void Keys::AddDefaults(const Keys& defaults) {
+  const Keys own = *this;
+  for (Key key : defaults.keys_) {
+    if (key.name == "env") {
+      std::erase_if(key.words, [&own](const std::string& word) {
+        return std::ranges::count(own.List("env"), VariableOf(word), VariableOf) > 0;
+      });
+    }
+    if (key.name == "env" || own.TakesDefault(key)) keys_.push_back(std::move(key));
+  }
+  if (List("container").empty() && own.Find("mount") == nullptr)
+    std::erase_if(keys_, [](const Key& key) { return key.name == "mount"; });
+}
+
+// A default also gives way to a key that excludes it.
+bool Keys::TakesDefault(const Key& key) const {
+  if (Find(key.name) != nullptr) return false;
+  if (key.IsAmong({"software", "container"}))
+    return List("software").empty() && List("container").empty();
+  if (key.name == "shell") {
+    // A bare #!/bin/bash must not cost the stage the options of a strict default.
+    const Words line = InterpreterOf(Text("run"));
+    const Words shell = ParseShell(absl::StrJoin(key.words, ""), false).value_or(Words());
+    return !NamesProgram(line, "bash") || (line.size() == 1 && NamesProgram(shell, "bash"));
+  }
+  if (!key.IsAmong({"csv", "colsep", "header", "jsonl"})) return true;
+  const bool is_table = IsTrue("csv") || IsTrue("header") || !List("colsep").empty();
+  return !List("arg-file").empty() && !(key.name == "jsonl" ? is_table : IsTrue("jsonl"));
 }
 
 // Replaces a leading ~ as a shell does, unless the pipeline's folder has an entry of that name.
@@ -200,7 +115,7 @@ void Keys::ExpandHome(std::string& path) const {
     path.replace(0, 1, home->substr(home->find('=') + 1));
 }
 
-absl::Status Keys::Check() const {
+absl::Status Keys::Finish() {
   const bool is_plain = pipeline_.is_plain();
   const char* const naming = is_plain ? "id" : "name";
   for (const char* needed : {naming, "run"}) {
@@ -215,8 +130,42 @@ absl::Status Keys::Check() const {
                  absl::StrCat("invalid name of a stage ", PathText(stage), " (expected at most ",
                               kStageNameBytesMax, " letters, digits, _ and -)"));
   }
-  const absl::Status script = cli::CheckScript("'run'", List("run")[0]);
+  if (absl::Status chosen = ChooseShell(); !chosen.ok()) return chosen;
+  std::string& run = std::ranges::find(keys_, "run", &Key::name)->words[0];
+  program_ = ProgramOf(run);
+  // In place, the path of a guessed program works as it stands.
+  if (!program_.path.empty() && !List("software").empty() &&
+      (has_scratch() || !program_.is_guess)) {
+    std::string rest = run.substr(program_.begin);
+    cli::PointProgramAtSoftware(Text("software"), pipeline_.folder, rest);
+    program_ = ProgramOf(run.replace(program_.begin, run.npos, rest));
+  }
+  if (!shell_.empty() && !NamesProgram(shell_, "sh") && !NamesProgram(shell_, "dash"))
+    return absl::OkStatus();
+  const absl::Status script = cli::CheckScript("'run'", run, KeyName);
   return script.ok() ? script : Fault("run", std::string(script.message()));
+}
+
+absl::Status Keys::ChooseShell() {
+  const bool has_key = !List("shell").empty();
+  const Words line = InterpreterOf(List("run")[0]);
+  if (!has_key && !NamesProgram(line, "bash")) {
+    if (line.size() > (NamesProgram(line, "sh") ? 1 : 0))
+      pipeline_.Note(
+          0, "a #! line in 'run' counts only if it names bash; use the key 'shell' instead of " +
+                 PathText("#!" + absl::StrJoin(line, " ")));
+    return absl::OkStatus();
+  }
+  absl::StatusOr<Words> words = has_key ? ParseShell(Text("shell"), Find("shell")->has_parameter)
+                                        : ParseShell(absl::StrJoin(line, " "), false);
+  if (!words.ok()) return Fault(has_key ? "shell" : "run", std::string(words.status().message()));
+  shell_ = *std::move(words);
+  return absl::OkStatus();
+}
+
+uint32_t Keys::LineOfPipe() const {
+  const Key& run = *Find("run");
+  return shell_.empty() && HasPipe(run.words[0]) ? run.line : 0;
 }
 
 const Key* Keys::Find(std::string_view name) const {
@@ -243,12 +192,8 @@ absl::Status Keys::Fault(std::string_view name, const std::string& text) const {
 Ties Keys::ties() const {
   Ties ties{List("send"),  List("watch"), List("return"),
             List("after"), Text("log"),   List("return-failed")};
-  const std::string& run = List("run")[0];
-  const size_t begin = std::min(run.find_first_not_of(" \t\n("), run.size());
-  const std::string program =
-      cli::ProgramToSend(run.substr(begin, run.find_first_of(" \t\n;&|<>)", begin) - begin));
-  if (program.empty() || program.find_first_of("$=~{*?[\\'\"`#") != std::string::npos) return ties;
-  (has_scratch() ? ties.sent : ties.watched).push_back(program);
+  if (!program_.path.empty() && !program_.is_guess)
+    (has_scratch() ? ties.sent : ties.watched).push_back(program_.path);
   return ties;
 }
 
@@ -262,29 +207,57 @@ const std::string* Keys::UseVariable(const std::string& name) const {
 
 absl::StatusOr<Words> Keys::Options() const {
   Words options;
-  std::set<std::string> in_script = VariablesIn(List("run")[0]);
+  Words of_caller;
+  if (absl::Status added = AddVariables(options, of_caller); !added.ok()) return added;
   for (const Key& key : keys_) {
-    if (!RuleOf(key.name, pipeline_.is_plain())->is_option) continue;
+    if (!key.is_option || key.name == "env") continue;
     for (const std::string& word : key.words) {
-      const bool is_bare = key.name == "env" && word.find('=') == std::string::npos;
-      const std::string* const value = is_bare ? UseVariable(word) : &word;
-      if (value == nullptr) {
-        return Fault("env", absl::StrCat("env: the variable ", PathText(word),
-                                         " is not set; set it, or write NAME=VALUE"));
-      }
-      if (key.name == "env") in_script.erase(word.substr(0, word.find('=')));
-      if (key.type != Key::Type::kFlag)
-        options.push_back(absl::StrCat("--", key.name, "=", *value));
+      if (key.type != Key::Type::kFlag) options.push_back(absl::StrCat("--", key.name, "=", word));
       if (key.type == Key::Type::kFlag && word == "true") options.push_back("--" + key.name);
     }
   }
   std::ranges::stable_sort(options, {},
                            [](std::string_view each) { return each.substr(0, each.find('=')); });
-  for (const std::string& name : in_script) {
-    const std::string* const entry = cli::VariableForTask(name + "=") ? UseVariable(name) : nullptr;
-    if (entry != nullptr) options.push_back(kScriptVariable + *entry);
-  }
+  for (const std::string& entry : of_caller) options.push_back(kScriptVariable + entry);
   return options;
+}
+
+// Adds an option for each entry of `env`, and for each parameter in the script. The script's other
+// variables come from the caller.
+absl::Status Keys::AddVariables(Words& options, Words& of_caller) const {
+  std::set<std::string> in_script = VariablesIn(List("run")[0]);
+  std::set<std::string> arithmetic;
+  if (parameters_ != nullptr || !shell_.empty()) arithmetic = NamesInArithmetic(List("run")[0]);
+  if (!shell_.empty()) in_script.insert(arithmetic.begin(), arithmetic.end());
+  absl::Status is_text;
+  const auto add = [&](const std::string& entry, bool has_parameter) {
+    if (has_parameter) is_text.Update(CheckStaysText(entry, arithmetic));
+    options.push_back("--env=" + entry);
+  };
+  const auto add_parameter = [&](const std::string& name) {
+    const std::string* const entry = parameters_ == nullptr ? nullptr : parameters_->Use(name);
+    if (entry != nullptr) add(*entry, true);
+    return entry != nullptr;
+  };
+  for (const Key& key : keys_) {
+    if (key.name != "env") continue;
+    for (const std::string& word : key.words) {
+      in_script.erase(VariableOf(word));
+      if (add_parameter(word)) continue;
+      const std::string* const entry = word.find('=') == word.npos ? UseVariable(word) : &word;
+      if (entry == nullptr) {
+        return pipeline_.Fault(key.line, absl::StrCat("env: the variable ", PathText(word),
+                                                      " is not set; set it, or write NAME=VALUE"));
+      }
+      add(*entry, key.has_parameter);
+    }
+  }
+  for (const std::string& name : in_script) {
+    // A shell sets _ for each command.
+    if (name == "_" || add_parameter(name) || !cli::VariableForTask(name + "=")) continue;
+    if (const std::string* const entry = UseVariable(name)) of_caller.push_back(*entry);
+  }
+  return is_text.ok() ? is_text : Fault("run", std::string(is_text.message()));
 }
 
 absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options,
@@ -325,6 +298,7 @@ absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options
     if (cli::IsWeakVariable(entry)) spec.add_weak_env(entry);
   }
   spec.set_name(absl::StrCat(TitleOf(pipeline_), "/", name));
+  settings.shell = shell_;
   settings.is_temporary = IsTrue("temporary");
   settings.allows_empty = IsTrue("allow-empty");
   return settings;
@@ -335,7 +309,7 @@ absl::Status Keys::WriteSoftware(cli::BatchOptions& batch, Settings& settings) c
   if (const auto mounts = batch.terms.find("--mount"); mounts != batch.terms.end()) {
     for (std::string& path : mounts->second) path = std::filesystem::path(pipeline_.folder) / path;
   }
-  const std::string key = Find("container") != nullptr ? "container" : "software";
+  const std::string key = List("container").empty() ? "software" : "container";
   const std::string& word = settings.software = Text(key);
   if (word.empty() || word.starts_with('/')) return absl::OkStatus();
   const std::string path = JoinPath(pipeline_.folder, word);
@@ -359,16 +333,6 @@ std::string KeyName(const std::string& option) {
   if (option == "--shell") return "run =";
   if (option == ":::") return "list of values";
   return option == "-a" ? "arg-file" : option.substr(2);
-}
-
-std::string SimilarOrAll(const std::string& name, const Words& names, const char* noun) {
-  std::optional<std::string> meant = cli::MeantName(name, names);
-  for (const std::string& each : names) {
-    if (!meant && std::ranges::is_permutation(name, each)) meant = each;
-  }
-  return absl::StrCat("unknown ", noun, " ", PathText(name), "; ",
-                      meant ? absl::StrCat("did you mean '", *meant, "'?")
-                            : absl::StrCat("the ", noun, "s are: ", absl::StrJoin(names, ", ")));
 }
 
 }  // namespace fanmill::pipeline

@@ -1,4 +1,4 @@
-// The keys of a TOML stage and of a JSON line: their types, and the settings that they make.
+// The keys of a TOML stage and of a JSON line: their defaults, and the settings that they make.
 #ifndef FANMILL_CLI_PIPELINE_FILE_KEYS_H_
 #define FANMILL_CLI_PIPELINE_FILE_KEYS_H_
 
@@ -10,34 +10,38 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/pipeline/file/definition.h"
+#include "cli/pipeline/file/key_rules.h"
+#include "cli/pipeline/file/parameters.h"
+#include "cli/pipeline/file/program.h"
 #include "cli/pipeline/file/ties.h"
 
 namespace fanmill::pipeline {
 
-struct Key {
-  enum class Type { kText, kNumber, kFlag, kTexts, kMixedList, kLists, kOther };
-
-  std::string name;
-  uint32_t line = 0;
-  Type type = Type::kOther;
-  Words words = {};  // With kLists, ":::" stands between the lists.
-};
-
 class Keys {
  public:
-  Keys(Definition& pipeline, uint32_t line) : pipeline_(pipeline), line_(line) {}
+  // The plain form has no parameters.
+  Keys(Definition& pipeline, uint32_t line, Parameters* parameters = nullptr)
+      : pipeline_(pipeline), parameters_(parameters), line_(line) {}
 
-  // Checks the name and the type.
+  // Fills in the parameters, and checks the name and the type.
   absl::Status Add(Key key);
+  // Adds the keys of [defaults] that apply. REQUIRES: the stage has all its own keys.
+  void AddDefaults(const Keys& defaults);
   // Checks what both forms need: the key with the name, the script, and the name of the stage.
-  absl::Status Check() const;
+  // Finds the shell and the program.
+  absl::Status Finish();
 
+  const std::vector<Key>& all() const { return keys_; }
+  const Words& shell() const { return shell_; }
+  const Program& program() const { return program_; }
+  // Returns the script's line if it has a pipe whose failure /bin/sh would miss, or 0.
+  uint32_t LineOfPipe() const;
   const Words& List(std::string_view name) const;  // It is empty if the key is absent.
   std::string Text(std::string_view name) const;
   bool IsTrue(std::string_view name) const { return Text(name) == "true"; }
   bool has_scratch() const { return Text("scratch") != "false"; }
   absl::Status Fault(std::string_view name, const std::string& text) const;
-  // The sent paths include the program.
+  // The sent paths include the program, unless it is a guess.
   Ties ties() const;
 
   // Returns the options of `submit` that the keys stand for, and the variables of the script.
@@ -48,21 +52,28 @@ class Keys {
 
  private:
   const Key* Find(std::string_view name) const;
+  bool TakesDefault(const Key& key) const;
+  absl::Status ChooseShell();
   void ExpandHome(std::string& path) const;
+  absl::Status AddVariables(Words& options, Words& of_caller) const;
   absl::Status WriteSoftware(cli::BatchOptions& batch, Settings& settings) const;
   absl::Status OptionFault(const std::string& message) const;
   const std::string* UseVariable(const std::string& name) const;
 
   Definition& pipeline_;
+  Parameters* const parameters_;
   const uint32_t line_;
-  std::vector<Key> keys_;
+  std::vector<Key> keys_;  // Only `env` may occur twice, because it adds to its default.
+  Words shell_;
+  Program program_;
 };
+
+// The start of the notice for LineOfPipe. The line to add follows.
+inline constexpr char kPipeNotice[] =
+    "the script has a pipe, and /bin/sh ignores a failure on its left; to catch that, add ";
 
 // The OptionName of a pipeline: returns the key for a word of the command line of `submit`.
 std::string KeyName(const std::string& option);
-
-// Returns "unknown NOUN 'NAME'", with the most similar of the names, or with all of them.
-std::string SimilarOrAll(const std::string& name, const Words& names, const char* noun);
 
 }  // namespace fanmill::pipeline
 

@@ -16,10 +16,12 @@ namespace {
 // A script that exceeds one argument travels in parts, which the shell joins.
 constexpr size_t kScriptParts = 9;
 constexpr char kJoinParts[] = R"(eval "set --; $1$2$3$4$5$6$7$8$9")";
+constexpr char kJoinGuardedParts[] =
+    R"(_old=$1; shift; eval "set -- \"\$_old\"; $1$2$3$4$5$6$7$8$9")";
 static_assert(kScriptParts * kArgumentBytesMax >= kTaskPayloadBytesMax);
 
 // Moves $_old below .fanmill/replaced. A part of the path gets a number if its name is taken, and
-// only real folders serve as parents.
+// only real folders serve as parents. The guard gets this text as $1, so no payload repeats it.
 constexpr char kMoveAside[] =
     R"(IFS=/; set -f; set -- $_old; t=.fanmill/replaced; for p; do shift; mkdir -p "$t"; )"
     R"(p=$t/$p; t=$p n=1; while [ -h "$t" ] || ([ $# = 0 ] || [ ! -d "$t" ] && [ -e "$t" ]); )"
@@ -31,8 +33,8 @@ constexpr char kMoveAside[] =
 std::string GuardOf(const Task& task) {
   return absl::StrCat("[ ! -e \"$", kFenceVariable, "\" ] || exit; for _old in ",
                       ShellQuote(task.products_in_place),
-                      R"(; do while [ -e "$_old" ] || [ -h "$_old" ]; do ()", kMoveAside,
-                      ") || exit; done; done; ");
+                      R"(; do while [ -e "$_old" ] || [ -h "$_old" ]; do )"
+                      R"((eval "$1") || exit; done; done; shift; )");
 }
 
 }  // namespace
@@ -57,11 +59,16 @@ size_t PackScript(std::string script, const Words& shell, bool has_scratch, NewT
 
 void RunPackedScript(size_t parts, Settings& settings) {
   Words words = settings.shell.empty() ? Words{"/bin/sh"} : settings.shell;
-  words.emplace_back("-c");
-  if (parts > 1) words.insert(words.end(), {kJoinParts, words[0]});
-  for (size_t i = 0; i < parts; ++i) words.push_back(absl::StrCat("{", i + 2, "}"));
-  if (!settings.has_scratch() && !settings.shell.empty())
-    words.insert(words.begin(), {"/bin/sh", "-c", absl::StrCat("{", parts + 2, "}"), "/bin/sh"});
+  const bool has_guard = !settings.has_scratch() && settings.shell.empty();
+  const char* const join = has_guard ? kJoinGuardedParts : kJoinParts;
+  words.insert(words.end(), {"-c", parts == 1 ? "{2}" : join});
+  if (has_guard || parts > 1) words.push_back(words[0]);  // $0
+  if (has_guard) words.emplace_back(kMoveAside);
+  for (size_t i = 0; parts > 1 && i < parts; ++i) words.push_back(absl::StrCat("{", i + 2, "}"));
+  if (!settings.has_scratch() && !has_guard) {
+    words.insert(words.begin(),
+                 {"/bin/sh", "-c", absl::StrCat("{", parts + 2, "}"), "/bin/sh", kMoveAside});
+  }
   settings.spec.mutable_argv()->Assign(words.begin(), words.end());
   settings.spec.set_packed(true);
   settings.script_parts = parts;

@@ -8,9 +8,11 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -86,11 +88,44 @@ class PlainReader {
       key.type = ReadJsonValue(part.value, key.words);
       if (absl::Status added = keys.Add(std::move(key)); !added.ok()) return added;
     }
-    const absl::Status checked = keys.Check();
-    return checked.ok() ? AddTask(keys, line) : checked;
+    if (absl::Status checked = keys.Finish(); !checked.ok()) return checked;
+    names_shell_ = names_shell_ || !keys.List("shell").empty();
+    if (pipe_line_ == 0) pipe_line_ = keys.LineOfPipe();
+    return AddTask(keys, line);
+  }
+
+  // Any line may return a program, so the programs wait for the last one.
+  absl::Status Finish() {
+    if (pipe_line_ != 0 && !names_shell_)
+      pipeline_.Note(
+          pipe_line_,
+          absl::StrCat(kPipeNotice, R"("shell": "bash -euo pipefail" to each such task)"));
+    for (const auto& [use, tasks] : programs_) {
+      const auto& [path, is_guess, index] = use;
+      const Settings& settings = pipeline_.settings[index];
+      const absl::StatusOr<std::string> guess =
+          CheckProgram({path, 0, is_guess}, pipeline_, settings,
+                       [this](const std::string& clean) { return IsProduct(clean); });
+      if (!guess.ok())
+        return pipeline_.Fault(tasks[0]->task.line, std::string(guess.status().message()));
+      for (NewTask* made : tasks) AddProgram(*guess, settings, made->ties);
+    }
+    return absl::OkStatus();
   }
 
  private:
+  bool IsProduct(std::string_view path) {
+    if (!products_) {
+      products_.emplace();
+      for (const NewTask& made : pipeline_.tasks)
+        products_->insert(made.ties.returned.begin(), made.ties.returned.end());
+    }
+    for (; !path.empty(); path = FolderOf(path)) {
+      if (products_->contains(path) || products_->contains(std::string(path) + "/")) return true;
+    }
+    return products_->contains("./");
+  }
+
   absl::Status AddTask(const Keys& keys, uint32_t line) {
     NewTask made{{}, keys.ties()};
     Task& task = made.task;
@@ -114,7 +149,7 @@ class PlainReader {
     std::string key;
     const absl::Status clean = CleanTies(pipeline_.folder, keys.has_scratch(), made.ties, key);
     if (!clean.ok()) return wrong(key, ": ", clean.message());
-    Shape shape{PackScript(keys.List("run")[0], {}, keys.has_scratch(), made)};
+    Shape shape{PackScript(keys.List("run")[0], keys.shell(), keys.has_scratch(), made)};
     if (keys.has_scratch()) {
       shape.returned = PackPaths(returned, task.payload);
       shape.returned_failed = PackPaths(made.ties.returned_failed, task.payload);
@@ -128,6 +163,8 @@ class PlainReader {
     task.settings = *settings;
     task.command = CommandDigest(keys.List("run")[0], pipeline_.settings[*settings], returned);
     pipeline_.tasks.push_back(std::move(made));
+    if (const Program& program = keys.program(); !program.path.empty())
+      programs_[{program.path, program.is_guess, *settings}].push_back(&pipeline_.tasks.back());
     return absl::OkStatus();
   }
 
@@ -136,7 +173,7 @@ class PlainReader {
     if (!options.ok()) return options.status();
     const std::string name = keys.List("stage").empty() ? kDefaultStage : keys.Text("stage");
     auto& by_shape = known_[{name, keys.has_scratch(), keys.IsTrue("temporary"),
-                             keys.IsTrue("allow-empty"), *options}];
+                             keys.IsTrue("allow-empty"), keys.shell(), *options}];
     const auto [entry, is_new] = by_shape.try_emplace(shape, pipeline_.settings.size());
     if (!is_new) return entry->second;
     if (known_.size() > kStagesMax) {
@@ -164,7 +201,12 @@ class PlainReader {
   }
 
   Definition& pipeline_;
-  std::map<std::tuple<std::string, bool, bool, bool, Words>, std::map<Shape, uint32_t>> known_;
+  std::map<std::tuple<std::string, bool, bool, bool, Words, Words>, std::map<Shape, uint32_t>>
+      known_;
+  std::map<std::tuple<std::string, bool, uint32_t>, std::vector<NewTask*>> programs_;
+  std::optional<std::set<std::string_view>> products_;
+  uint32_t pipe_line_ = 0;
+  bool names_shell_ = false;
 };
 
 // Passes each line that is not blank, with its number.
@@ -184,6 +226,10 @@ absl::Status ReadLines(int fd, const std::string& name,
 
 // The first pass only counts, so that too many tasks get a quick refusal.
 absl::Status ReadPlain(int fd, Definition& pipeline) {
+  if (!pipeline.assignments.empty())
+    return pipeline.Fault(1,
+                          "--set: a file of JSON Lines has no parameters; pass the value to the "
+                          "program that writes it");
   size_t tasks = 0;
   absl::Status counted = ReadLines(fd, pipeline.shown, [&](std::string_view, uint32_t line) {
     return ++tasks <= kTasksMax ? absl::OkStatus() : pipeline.Fault(line, kTooManyTasks);
@@ -191,7 +237,9 @@ absl::Status ReadPlain(int fd, Definition& pipeline) {
   if (!counted.ok()) return counted;
   if (tasks == 0) return pipeline.Fault(1, "the file has no task");
   PlainReader reader(pipeline);
-  return ReadLines(fd, pipeline.shown, std::bind_front(&PlainReader::AddLine, &reader));
+  const absl::Status read =
+      ReadLines(fd, pipeline.shown, std::bind_front(&PlainReader::AddLine, &reader));
+  return read.ok() ? reader.Finish() : read;
 }
 
 }  // namespace fanmill::pipeline

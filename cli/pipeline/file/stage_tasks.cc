@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "cli/input/task_source.h"
 #include "cli/pipeline/file/keys.h"
 #include "cli/pipeline/file/payload.h"
@@ -29,10 +30,30 @@ struct ValueRow {
   std::optional<Duration> cost;
 };
 
+// Lets the spec run the script with each task's values.
+void RunWithValues(const std::string& script, const Words& shell, pb::Spec& spec) {
+  spec.mutable_argv()->Assign(shell.begin(), shell.end());
+  if (!shell.empty()) spec.add_argv("-c");
+  // Behind -c, a lone placeholder would stand for code, so it gets a blank.
+  const bool is_lone =
+      !shell.empty() && script.starts_with('{') && script.find('}') == script.size() - 1;
+  spec.add_argv(is_lone ? script + " " : script);
+  spec.set_shell(shell.empty());
+  spec.set_replace("{}");
+}
+
+bool LooksLikeComment(std::string_view payload, bool is_packed) {
+  if (!is_packed || payload.find('#') == payload.npos)
+    return !is_packed && payload.starts_with('#');
+  const auto values = UnpackValues(payload);
+  return values && values->front().starts_with('#');
+}
+
 // Completes the spec, and returns at most `room` + 1 rows.
-absl::StatusOr<std::deque<ValueRow>> ReadRows(const Stage& stage,
+absl::StatusOr<std::deque<ValueRow>> ReadRows(Definition& pipeline, uint32_t index,
                                               std::span<const std::string> matches, size_t room,
                                               pb::Spec& spec) {
+  const Stage& stage = pipeline.stages[index];
   std::deque<ValueRow> rows;
   pb::Files& files = *spec.mutable_files();
   files.mutable_returned()->Assign(stage.ties.returned.begin(), stage.ties.returned.end());
@@ -43,10 +64,7 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(const Stage& stage,
     PackValue(stage.run, rows.back().payload);
     return rows;
   }
-  spec.clear_argv();
-  spec.add_argv(stage.run);
-  spec.set_shell(true);
-  spec.set_replace("{}");
+  RunWithValues(stage.run, pipeline.settings[index].shell, spec);
   cli::BatchOptions options = stage.options;
   if (!stage.each.empty()) options.command = {"0"};  // The source then only checks the script.
   if (!options.command.empty()) options.command.insert(options.command.begin(), ":::");
@@ -66,11 +84,18 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(const Stage& stage,
   files.mutable_returned_failed()->RemoveLast();
   if (!source.ok()) return source.status();
   for (const std::string& match : matches) rows.push_back({match, std::nullopt});
+  bool seeks_comment = !options.file.empty() && !options.jsonl;
   for (cli::TaskSource::Task next; stage.each.empty() && rows.size() <= room;) {
     const absl::StatusOr<cli::Got> got = source->Next(Seconds(1), next);
     if (!got.ok()) return got.status();
     if (*got == cli::Got::kEnd) break;
-    if (*got == cli::Got::kOne) rows.push_back({std::string(next.payload), next.cost});
+    if (*got != cli::Got::kOne) continue;
+    rows.push_back({std::string(next.payload), next.cost});
+    if (!seeks_comment || !LooksLikeComment(next.payload, spec.packed())) continue;
+    seeks_comment = false;
+    pipeline.Note(0, absl::StrReplaceAll(source->Where(), {{options.file, stage.options.file}}) +
+                         " starts with #, but it counts as a row, because an arg-file has no "
+                         "comments; to leave it out, delete it");
   }
   return rows;
 }
@@ -122,26 +147,7 @@ class TaskMaker {
     key = "run";
     Expanded command = command_.Expand(task.payload, 1, 1);
     if (!command.error.empty()) return absl::InvalidArgumentError(command.error);
-    const auto expand = [&](const Words& words) {
-      if (words.empty()) return words;
-      return ExpandPaths({words.begin(), words.end()}, recipe_, task.payload, 1,
-                         ValuesAre::kLiteralInPatterns);
-    };
-    made.ties = {
-        expand(stage_.ties.sent), expand(stage_.ties.watched), expand(stage_.ties.returned), {}};
-    made.ties.returned_failed = expand(stage_.ties.returned_failed);
-    if (!stage_.ties.log.empty()) {
-      key = "log";
-      Words logs = expand({stage_.ties.log});
-      if (logs.size() != 1 || logs[0].empty()) {
-        return absl::InvalidArgumentError(
-            PathText(stage_.ties.log) +
-            " does not give one path; name single values, as in logs/{1}-{2}.log");
-      }
-      made.ties.log = std::move(logs[0]);
-    }
-    absl::Status clean = CleanTies(spec_.cwd(), spec_.files().scratch(), made.ties, key);
-    if (!clean.ok()) return clean;
+    if (absl::Status tied = MakeTies(task.payload, made.ties, key); !tied.ok()) return tied;
     const std::string& script = stage_.has_values ? command.argv.back() : stage_.run;
     task.command = CommandDigest(script, settings_, made.ties.returned);
     key = "run";
@@ -154,6 +160,35 @@ class TaskMaker {
   }
 
  private:
+  absl::Status MakeTies(const std::string& payload, Ties& ties, std::string& key) const {
+    const auto expand = [&](const Words& words) {
+      if (words.empty()) return words;
+      return ExpandPaths({words.begin(), words.end()}, recipe_, payload, 1,
+                         ValuesAre::kLiteralInPatterns);
+    };
+    const Ties& written = stage_.ties;
+    ties = {expand(written.sent), expand(written.watched), expand(written.returned), {}};
+    ties.returned_failed = expand(written.returned_failed);
+    if (!written.log.empty()) {
+      key = "log";
+      Words logs = expand({written.log});
+      if (logs.size() != 1 || logs[0].empty()) {
+        return absl::InvalidArgumentError(
+            PathText(written.log) +
+            " does not give one path; name single values, as in logs/{1}-{2}.log");
+      }
+      ties.log = std::move(logs[0]);
+    }
+    // With its values, another input may contain the program.
+    Words& read = settings_.has_scratch() ? ties.sent : ties.watched;
+    if (!read.empty() && read.back() == stage_.guessed_program) read.pop_back();
+    // An empty cell stands for no file.
+    for (Words* inputs : {&ties.sent, &ties.watched}) std::erase(*inputs, std::string());
+    absl::Status clean = CleanTies(spec_.cwd(), settings_.has_scratch(), ties, key);
+    if (clean.ok()) AddProgram(stage_.guessed_program, settings_, ties);
+    return clean;
+  }
+
   // The id has only the values that the task uses.
   std::string IdOf(std::string_view payload) const {
     std::vector<std::string_view> values = {payload};
@@ -191,12 +226,15 @@ absl::StatusOr<std::deque<NewTask>> TasksOfStage(Definition& pipeline, uint32_t 
   Settings& settings = pipeline.settings[index];
   pb::Spec copy = settings.spec;
   pb::Spec& spec = settings.has_scratch() ? settings.spec : copy;
-  absl::StatusOr<std::deque<ValueRow>> rows = ReadRows(stage, matches, room, spec);
+  absl::StatusOr<std::deque<ValueRow>> rows = ReadRows(pipeline, index, matches, room, spec);
   if (!rows.ok() || rows->size() > room) {
     const std::string why = rows.ok() ? kTooManyTasks : std::string(rows.status().message());
     return pipeline.Fault(stage.LineOf(why.starts_with("'run'") ? "run" : ""),
                           absl::StrCat("stage '", stage.name, "': ", why));
   }
+  if (!spec.shell() && stage.has_values && ScriptAt(RecipeOf(spec).words) != spec.argv_size() - 1)
+    return pipeline.Fault(stage.LineOf("run"),
+                          "the shell would read 'run' as an option; start it with a command");
   if (absl::Status known = CheckNamesInLogs(pipeline, stage, spec); !known.ok()) return known;
   if (stage.has_values && settings.has_scratch()) settings.script_parts = 0;
   const TaskMaker maker(stage, settings, spec);

@@ -1,4 +1,4 @@
-// Reads the stages of a TOML file. No other unit includes toml++.
+// Reads the tables of a TOML file. No other unit includes toml++.
 #include <unistd.h>
 
 #include <algorithm>
@@ -18,8 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "cli/input/text_check.h"
-#include "cli/pipeline/file/keys.h"
-#include "cli/pipeline/file/payload.h"
+#include "cli/pipeline/file/stages.h"
 #include "cli/pipeline/file/toml_library.h"
 #include "lib/os/process.h"
 
@@ -74,96 +73,14 @@ Key::Type ReadValue(const toml::node& node, Words& words) {
   return Key::Type::kLists;
 }
 
-absl::Status CheckValueKeys(const Keys& keys, Stage& stage) {
-  Words sources;
-  for (const char* name : {"each", "values", "arg-file", "array"}) {
-    if (!keys.List(name).empty()) sources.emplace_back(name);
-  }
-  if (sources.size() > 1) {
-    return keys.Fault(sources[1],
-                      absl::StrCat("the stage '", stage.name, "' has both '", sources[0], "' and '",
-                                   sources[1], "'; keep one of them"));
-  }
-  stage.has_values = !sources.empty();
-  for (const std::string name : {"csv", "colsep", "jsonl", "header"}) {
-    const bool fits =
-        !keys.List("arg-file").empty() || (name == "header" && !keys.List("values").empty());
-    if (!fits && !keys.List(name).empty() && keys.Text(name) != "false")
-      return keys.Fault(name, absl::StrCat("'", name, "' needs 'arg-file'"));
-  }
-  for (const std::string name :
-       {"run", "send", "return", "watch", "expect", "log", "return-failed"}) {
-    for (const std::string& word : keys.List(name)) {
-      const std::vector<std::string_view> braces = InBraces(word);
-      if (std::ranges::count(braces, "#") + std::ranges::count(braces, "%") > 0) {
-        return keys.Fault(name, name +
-                                    ": {#} and {%} differ from run to run, so a pipeline lacks "
-                                    "them; use the task's values");
-      }
-      if (stage.has_values || name == "run" || braces.empty()) continue;
-      return keys.Fault(
-          name, absl::StrCat(name, ": ", PathText(word), " has a placeholder, but the stage '",
-                             stage.name, "' has no values; add 'each' or 'values'"));
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status AddStage(const toml::table& table, Definition& pipeline) {
-  Keys keys(pipeline, table.source().begin.line);
-  Stage stage;
-  for (const auto& [name, node] : table) {
-    Key key{std::string(name.str()), name.source().begin.line};
+KeyTable ReadTable(const toml::table* table) {
+  if (table == nullptr) return {};
+  KeyTable read{table->source().begin.line, {}};
+  for (const auto& [name, node] : *table) {
+    Key& key = read.keys.emplace_back(Key{std::string(name.str()), name.source().begin.line});
     key.type = ReadValue(node, key.words);
-    stage.lines[key.name] = key.line;
-    if (absl::Status added = keys.Add(std::move(key)); !added.ok()) return added;
   }
-  if (absl::Status checked = keys.Check(); !checked.ok()) return checked;
-  stage.name = keys.Text("name");
-  stage.line = table.source().begin.line;
-  stage.run = keys.Text("run");
-  stage.each = keys.Text("each");
-  stage.ties = keys.ties();
-  if (const auto twin = std::ranges::find(pipeline.stages, stage.name, &Stage::name);
-      twin != pipeline.stages.end()) {
-    return keys.Fault("name", absl::StrCat("the stage '", stage.name, "' already exists in line ",
-                                           twin->line, "; rename one of them"));
-  }
-  if (absl::Status checked = CheckValueKeys(keys, stage); !checked.ok()) return checked;
-  // Cleaning would break a placeholder such as {//}, so each task cleans its own paths.
-  Ties ties = stage.ties;
-  std::string key = "each";
-  absl::Status clean = stage.each.empty() ? absl::OkStatus() : CleanPattern("", false, stage.each);
-  if (clean.ok()) clean = CleanTies(pipeline.folder, keys.has_scratch(), ties, key);
-  if (!clean.ok()) return keys.Fault(key, absl::StrCat(key, ": ", clean.message()));
-
-  const absl::StatusOr<Words> options = keys.Options();
-  if (!options.ok()) return options.status();
-  cli::BatchOptions& batch = pipeline.stages.emplace_back(std::move(stage)).options;
-  absl::StatusOr<Settings> settings =
-      keys.MakeSettings(pipeline.stages.size() - 1, *options, batch);
-  if (!settings.ok()) return settings.status();
-  RunPackedScript(1, *settings);
-  pipeline.settings.push_back(*std::move(settings));
-  batch.command = keys.List("values");
-  return absl::OkStatus();
-}
-
-absl::Status CheckAfter(const Definition& pipeline) {
-  for (size_t index = 0; index < pipeline.stages.size(); ++index) {
-    const Stage& stage = pipeline.stages[index];
-    for (const std::string& name : stage.ties.after) {
-      const absl::StatusOr<uint32_t> earlier = pipeline.FindStage(name);
-      if (earlier.ok() && *earlier < index) continue;
-      return pipeline.Fault(
-          stage.lines.at("after"),
-          earlier.ok()
-              ? absl::StrCat("after: the stage '", stage.name, "' cannot wait for '", name,
-                             "'. To rule out a cycle, a stage waits only for stages above it")
-              : absl::StrCat("after: ", earlier.status().message()));
-    }
-  }
-  return absl::OkStatus();
+  return read;
 }
 
 // Returns the position behind the bare or quoted word at `at`, with the blanks around it.
@@ -218,21 +135,25 @@ absl::Status ReadToml(int fd, Definition& pipeline) {
   }
   for (const auto& [name, node] : top) {
     if (name == "stage" && node.is_array_of_tables()) continue;
+    if ((name == "params" || name == "defaults") && node.is_table()) continue;
     return pipeline.Fault(name.source().begin.line,
                           absl::StrCat("unexpected key ", PathText(name.str()),
-                                       "; start each stage with the line [[stage]]"));
+                                       "; start each stage with the line [[stage]], common keys "
+                                       "with [defaults], and parameters with [params]"));
   }
-  if (top.empty())
+  if (!top.contains("stage"))
     return pipeline.Fault(1, "the file has no stage; start one with the line [[stage]]");
+  std::vector<KeyTable> stages;
   for (const toml::node& table : *top["stage"].as_array()) {
-    if (pipeline.stages.size() == kStagesMax) {
+    if (stages.size() == kStagesMax) {
       return pipeline.Fault(table.source().begin.line,
                             absl::StrCat("a pipeline has at most ", kStagesMax,
                                          " stages; merge similar ones with 'values'"));
     }
-    if (status = AddStage(*table.as_table(), pipeline); !status.ok()) return status;
+    stages.push_back(ReadTable(table.as_table()));
   }
-  return CheckAfter(pipeline);
+  return AddStages(ReadTable(top["params"].as_table()), ReadTable(top["defaults"].as_table()),
+                   stages, pipeline);
 }
 
 }  // namespace fanmill::pipeline

@@ -1,0 +1,31 @@
+// Advice that the user can copy, either to a command line or to the file of a pipeline.
+#ifndef FANMILL_CLI_BASE_OPTION_ADVICE_H_
+#define FANMILL_CLI_BASE_OPTION_ADVICE_H_
+
+#include <string>
+
+#include "lib/command/option_name.h"
+
+namespace fanmill::cli {
+
+inline bool NamesKeys(OptionName name_of) { return !name_of("--csv").starts_with('-'); }
+
+// Returns "--colsep ';'" or "colsep = ';'". A flag has no value.
+inline std::string OptionToAdd(OptionName name_of, const char* option,
+                               const std::string& value = "") {
+  if (NamesKeys(name_of)) return name_of(option) + " = " + (value.empty() ? "true" : value);
+  return name_of(option) + (value.empty() ? "" : " " + value);
+}
+
+// Returns the text for --csv, which a further option follows.
+inline std::string CsvAnd(OptionName name_of) {
+  return OptionToAdd(name_of, "--csv") + (NamesKeys(name_of) ? " and " : " ");
+}
+
+inline const char* HowToUseBash(OptionName name_of) {
+  return NamesKeys(name_of) ? R"(add the key shell = "bash -euo pipefail")" : "bash -c '...' bash";
+}
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BASE_OPTION_ADVICE_H_

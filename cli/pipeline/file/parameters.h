@@ -1,0 +1,52 @@
+// Parameters: the table [params], with the values of --set. A value reaches a script only as a
+// variable, and it never becomes a placeholder or a further ${NAME}.
+#ifndef FANMILL_CLI_PIPELINE_FILE_PARAMETERS_H_
+#define FANMILL_CLI_PIPELINE_FILE_PARAMETERS_H_
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "cli/pipeline/file/key_rules.h"
+
+namespace fanmill::pipeline {
+
+class Parameters {
+ public:
+  explicit Parameters(Definition& pipeline) : pipeline_(pipeline) {}
+
+  absl::Status Declare(const Key& key);
+  // Applies --set. `line` is that of [params].
+  absl::Status Assign(uint32_t line);
+
+  // Returns NAME=VALUE, or nullptr if there is no such parameter.
+  const std::string* Use(const std::string& name);
+  // Replaces each ${NAME} in the key's words. An optional word goes if that leaves it empty.
+  absl::Status Fill(Key& key);
+  // Adds a notice for each parameter that has no effect.
+  void NoteUnused() const;
+
+ private:
+  struct Parameter {
+    std::string entry;  // NAME=VALUE
+    uint32_t line = 0;
+    bool is_flag = false;
+    bool is_used = false;
+  };
+
+  absl::Status FillWord(Key& key, std::string& word);
+  std::string Unknown(const std::string& name) const;
+
+  Definition& pipeline_;
+  std::map<std::string, Parameter> all_;
+};
+
+// Returns an error if bash might run a part of the value in NAME=VALUE. `arithmetic` has the
+// script's NamesInArithmetic.
+absl::Status CheckStaysText(const std::string& entry, const std::set<std::string>& arithmetic);
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_FILE_PARAMETERS_H_

@@ -1,0 +1,23 @@
+// Makes the stages of a pipeline from the tables of its TOML file.
+#ifndef FANMILL_CLI_PIPELINE_FILE_STAGES_H_
+#define FANMILL_CLI_PIPELINE_FILE_STAGES_H_
+
+#include <cstdint>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "cli/pipeline/file/key_rules.h"
+
+namespace fanmill::pipeline {
+
+struct KeyTable {
+  uint32_t line = 1;
+  std::vector<Key> keys;
+};
+
+absl::Status AddStages(const KeyTable& params, const KeyTable& defaults,
+                       const std::vector<KeyTable>& stages, Definition& pipeline);
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_FILE_STAGES_H_
