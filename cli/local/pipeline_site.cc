@@ -54,6 +54,8 @@ class LocalSite final : public Site, public FileSupply {
   absl::Status Refusal(uint32_t settings) const override { return refusals[settings]; }
   std::unique_ptr<Carrier> NewCarrier(Delivery& delivery) override;
   uint32_t Running() const override { return cluster->running(); }
+  bool IsCluster() const override { return false; }
+  void Halt() override { cluster->DrainWorker(); }
   void Stop() override { cluster->DrainWorker(); }
   void Cancel() override { cluster->KillWorker(); }
 
@@ -101,9 +103,10 @@ class LocalSite final : public Site, public FileSupply {
       }
       return status;
     };
+    flight->has_failed = returned.has_failed;
     const absl::Status written = delivery->Write(returned.list, errand.watch, copy_all, *flight);
     if (absl::IsPermissionDenied(written)) driver->Stop(written);
-    flight->cause = std::string(written.message());  // A retry of the task would not help.
+    flight->local_fault = std::string(written.message());  // A retry of the task would not help.
     if (absl::IsCancelled(written)) return written;
     return "";
   }
@@ -191,7 +194,8 @@ class LocalCarrier final : public Carrier {
                      Flight& flight) override {
     const std::lock_guard lock(site_.mutex);
     site_.batches[batch].flights.erase(result.task);
-    return flight.cause.empty() ? absl::OkStatus() : absl::InvalidArgumentError(flight.cause);
+    return flight.local_fault.empty() ? absl::OkStatus()
+                                      : absl::InvalidArgumentError(flight.local_fault);
   }
 
  private:
@@ -261,7 +265,7 @@ int DriveHere(const LocalRun& run, cli::LocalWorker& worker, SlotTable& table,
   if (status.ok()) status = StartCluster(run, worker, table, site);
   if (!status.ok()) EndGuarded(cli::Complain(status));
 
-  Driver& driver = *(site.driver = new Driver(**project, site, run.folder, run.order.run(), head));
+  Driver& driver = *(site.driver = new Driver(**project, site, run.folder, run.order, head));
   const auto stop = [&] { driver.Stop(absl::CancelledError("")); };
   stopping.Begin({.drain = stop,
                   .kill =

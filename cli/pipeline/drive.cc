@@ -55,16 +55,14 @@ absl::Status CheckMembers(client::Cluster& cluster, Site& site) {
   const absl::StatusOr<pb::CommandReply> reply = cluster.BriefStatus();
   if (!reply.ok())
     return absl::IsFailedPrecondition(reply.status()) ? absl::OkStatus() : reply.status();
-  uint32_t slots = 0;
   for (const pb::Member& member : reply->members()) {
-    slots += client::IsReadyWorker(member) ? member.slots() : 0;
     if (member.gone() && (member.role() == pb::SINK || member.role() == pb::VENTILATOR)) {
       return absl::UnavailableError(absl::StrCat("no contact with the ",
                                                  member.role() == pb::SINK ? "sink" : "ventilator",
                                                  "; to find the cause: fanmill doctor"));
     }
   }
-  site.slots = std::max(site.slots.load(), slots);
+  site.slots = std::max(site.slots.load(), ReadySlots(*reply));
   return absl::OkStatus();
 }
 
@@ -129,9 +127,12 @@ class DriverProcess {
       summary_.set_state(rows::Summary::CANCELLED);
       return folder_.Has("cancel") ? CancelLogged(cluster, folder_) : loaded;
     }
-    absl::StatusOr<std::deque<rows::BatchRow>> batches = site.log()->Open(cluster);
+    absl::StatusOr<std::deque<rows::BatchRow>> batches = site.log().Open(cluster);
     if (!batches.ok()) return batches.status();
-    Driver& driver = *new Driver(**project_, site, folder_, order_.run(), HeadOf(order_));
+    rows::Summary head = HeadOf(order_);
+    *head.mutable_set_aside() = summary_.set_aside();
+    head.set_set_aside_count(summary_.set_aside_count());
+    Driver& driver = *new Driver(**project_, site, folder_, order_, head);
     for (; !batches->empty(); batches->pop_front()) driver.Adopt(std::move(batches->front()));
     std::thread([&] { driver.Stop(WatchCluster(cluster, site, order_)); }).detach();
     summary_ = driver.Run();
@@ -205,6 +206,13 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Reach(const std::string& state,
   if (absl::IsCancelled(status) || (*cluster)->ShutdownHeard()) return ClusterIsDown();
   if (!status.ok()) return status;
   return cluster;
+}
+
+uint32_t ReadySlots(const pb::CommandReply& status) {
+  uint32_t slots = 0;
+  for (const pb::Member& member : status.members())
+    slots += client::IsReadyWorker(member) ? member.slots() : 0;
+  return slots;
 }
 
 absl::Status CancelLogged(client::Cluster& cluster, const RunFolder& folder) {

@@ -40,17 +40,21 @@ constexpr char kPipelineFooter[] =
     "  fanmill pipeline run              # on this machine\n"
     "  fanmill pipeline submit --wait    # on the cluster, also after a logout\n"
     "  fanmill pipeline status           # likewise: wait, cancel\n"
+    "  fanmill pipeline clean            # delete products that no task returns\n"
     "  fanmill pipeline report --html report.html\n\n"
     "Main keys of each [[stage]] in FILE:\n"
     "  name = \"count\"                    a unique name\n"
     "  each = \"texts/*.txt\"              one task for each file\n"
     "  run = \"wc {} > counts/{/.}\"       the script\n"
     "  send = \"{}\"                       the files that it reads\n"
-    "  return = \"counts/{/.}\"            the files that it writes\n\n"
+    "  return = \"counts/{/.}\"            the files that it writes\n"
+    "  log = \"logs/{/.}\"                 the file for its output\n"
+    "  shell = \"bash -euo pipefail\"      notice a failure inside a pipe\n\n"
     "docs/PIPELINES.md is the guide. docs/reference/pipelines.md has all keys, and the form with "
     "JSON Lines.\n\n"
     "Exit codes: 0 success, 1 a task failed or a source changed, 2 wrong usage or a fault in FILE, "
-    "3 cancelled, 4 the timeout expired, 5 the run has stopped or Fanmill itself failed, 6 a "
+    "3 cancelled or stopped by --halt, 4 the timeout expired, 5 the run has stopped or Fanmill "
+    "itself failed, 6 a "
     "worker did not confirm, 128+N ended by signal N.";
 
 struct Verb {
@@ -60,13 +64,14 @@ struct Verb {
 };
 
 constexpr Verb kVerbs[] = {
-    {"plan", Plan, "--set --force --until --slots --json --dot"},
-    {"run", Run, "--set --force --until --slots --offer"},
-    {"submit", Submit, "--set --force --until --wait"},
+    {"plan", Plan, "--set --force --until --accept --keep-temporary --slots --json --dot"},
+    {"run", Run, "--set --force --until --accept --keep-temporary --halt --slots --offer"},
+    {"submit", Submit, "--set --force --until --accept --keep-temporary --halt --wait"},
     {"status", Status, "--json"},
     {"wait", Wait, "--timeout"},
     {"cancel", Cancel, ""},
     {"report", Report, "--json --html"},
+    {"clean", Clean, "--set --dry-run"},
 };
 
 struct Typed {
@@ -74,6 +79,9 @@ struct Typed {
   Words forced;
   Words until;
   Words assignments;
+  Words accepted;
+  bool keeps_temporary = false;
+  std::string halt = "never";
   Request request;
 };
 
@@ -85,9 +93,9 @@ absl::Status CheckOptions(const CommandSpec& command, const Verb& verb) {
     if (!option->is_given || takes(verb)) continue;
     const Verb* const other = std::ranges::find_if(kVerbs, takes);
     if (other == std::end(kVerbs)) continue;
-    return absl::InvalidArgumentError(absl::StrCat("pipeline ", verb.name, " has no option ",
-                                                   option->Name(), "; drop it, or use pipeline ",
-                                                   other->name));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "pipeline ", verb.name, " has no option ", option->Name(), "; drop it, or use pipeline ",
+        option->Name() == "--dry-run" ? "plan" : other->name));
   }
   return absl::OkStatus();
 }
@@ -98,6 +106,11 @@ int RunVerb(const CommandSpec& command, const cli::CommandLine& line, Typed& typ
   if (verb.run == Run && line.Names("--controller")) {
     return cli::Complain(absl::InvalidArgumentError(
         "pipeline run uses only this machine; for --controller, use pipeline submit --wait"));
+  }
+  if (const auto both = std::ranges::find_first_of(typed.accepted, typed.forced);
+      both != typed.accepted.end()) {
+    return cli::Complain(absl::InvalidArgumentError(
+        absl::StrCat("--accept and --force both name ", PathText(*both), "; drop one of them")));
   }
   Request& request = typed.request;
   rows::Order& order = request.order;
@@ -110,6 +123,12 @@ int RunVerb(const CommandSpec& command, const cli::CommandLine& line, Typed& typ
   order.mutable_forced()->Assign(typed.forced.begin(), typed.forced.end());
   order.mutable_until()->Assign(typed.until.begin(), typed.until.end());
   order.mutable_assignments()->Assign(typed.assignments.begin(), typed.assignments.end());
+  order.mutable_accepted()->Assign(typed.accepted.begin(), typed.accepted.end());
+  order.set_keeps_temporary(typed.keeps_temporary);
+  pb::Spec spec = client::NewSpec("exec");
+  if (const absl::Status read = client::WriteTerms({{"--halt", {typed.halt}}}, spec); !read.ok())
+    return cli::Complain(read);
+  *order.mutable_halt() = spec.halt();
   order.set_umask(umask(0));
   umask(order.umask());
   request.state = cli::AbsolutePath(request.state.empty() ? OwnState() : request.state);
@@ -181,10 +200,25 @@ void AddCommands(CommandSpec& app, cli::CommandLine& line) {
   command.AddOption("--set", typed->assignments, "give a parameter of [params] this value")
       ->ValueName("NAME=VALUE");
   command
-      .AddOption("--force", typed->forced, "run the tasks of this stage even if they are reusable")
+      .AddOption("--force", typed->forced,
+                 "run this stage, this task or the task of this product, even if it is reusable")
+      ->ValueName("GOAL");
+  command
+      .AddOption(
+          "--until", typed->until,
+          "run only this stage, this task or the task of this product, and the tasks that it needs")
+      ->ValueName("GOAL");
+  command
+      .AddOption("--accept", typed->accepted,
+                 "record the existing products of this stage as its results, and run only the "
+                 "tasks that lack one")
       ->ValueName("STAGE");
-  command.AddOption("--until", typed->until, "run only this stage, and the tasks that it needs")
-      ->ValueName("STAGE");
+  command.AddFlag("--keep-temporary", typed->keeps_temporary,
+                  "delete no product of a stage with temporary = true");
+  const client::Term& halt =
+      *std::ranges::find(client::AllTerms(), std::string_view("--halt"), &client::Term::name);
+  command.AddOption(halt.name, typed->halt, halt.help)->ValueName(std::string(halt.value_name));
+  command.AddFlag("--dry-run", request.is_dry_run, "with clean, only list the leftovers");
   cli::AddSlots(command, request.slots, "one per CPU")->text =
       "with run and plan, use N slots; +N, -N and 50% are relative to the number of CPUs";
   cli::AddOffers(command, request.offers,

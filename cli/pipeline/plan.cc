@@ -8,7 +8,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -18,6 +17,7 @@
 #include "absl/strings/str_join.h"
 #include "cli/base/stdout.h"
 #include "cli/local/pipeline_site.h"
+#include "cli/pipeline/graph/notices.h"
 #include "cli/pipeline/graph/project.h"
 #include "cli/pipeline/graph/timing.h"
 #include "cli/pipeline/verbs.h"
@@ -40,36 +40,76 @@ struct Step {
 absl::StatusOr<std::vector<Step>> MakePlan(Project& project) {
   Graph& graph = project.graph;
   std::vector<Step> steps;
-  std::unordered_map<NodeId, Reason> running;
-  std::set<uint32_t> warned;
-  while (const std::optional<NodeId> id = graph.TakeReady()) {
-    Digest key;
-    const absl::StatusOr<std::optional<Reason>> reason = project.reuse.Decide(*id, key);
-    if (absl::IsFailedPrecondition(reason.status())) {  // The file is right, but the folder is not.
-      if (warned.insert(graph.dag()[*id].stage).second)
-        cli::Say(absl::StrCat("task ", PathText(graph.task(*id).id),
-                              " would fail: ", reason.status().message()));
-      running.emplace(*id, project.reuse.Foresee(*id));
-      continue;
+  std::map<NodeId, Decision> decisions;  // without the plain reuses
+  const auto take = [&](NodeId id, const Decision& decision) {
+    if (decision.action == Decision::Action::kRun) project.temporaries.Require(id);
+    if (decision.action != Decision::Action::kReuse || !decision.reason.word.empty())
+      decisions.emplace(id, decision);
+    return true;
+  };
+  std::map<std::string, Reason> certain;  // These tasks run, although they now wait for a product.
+  for (project.Preview(take); project.NeedsRound(); project.Preview(take)) {
+    for (const auto& [id, decision] : std::exchange(decisions, {})) {
+      if (decision.action == Decision::Action::kRun)
+        certain.emplace(graph.task(id).id, decision.reason);
     }
-    if (!reason.ok()) return absl::InvalidArgumentError(reason.status().message());
-    if (reason->has_value()) running.emplace(*id, **reason);
+    if (absl::Status begun = project.BeginRound(); !begun.ok()) return begun;
+  }
+  for (const std::string& path : project.remade) {
+    if (const auto maker = graph.tree().OwnerOf(path); maker && *maker != kNoNode)
+      certain.emplace(graph.task(*maker).id, Reason{"temporary", path});
+  }
+  std::set<uint32_t> warned;
+  for (auto& [id, decision] : decisions) {
+    if (decision.action != Decision::Action::kFail) continue;
+    // With kFailedPrecondition, the file is right, but the folder is not.
+    if (!absl::IsFailedPrecondition(decision.fault))
+      return absl::InvalidArgumentError(decision.fault.message());
+    if (warned.insert(graph.dag()[id].stage).second)
+      cli::Say(absl::StrCat("task ", PathText(graph.task(id).id),
+                            " would fail: ", decision.fault.message()));
+    decision.reason = project.reuse.Foresee(id);
   }
   if (absl::Status fault = graph.FirstFault(); !fault.ok()) return fault;
   for (NodeId id = 0; id < graph.dag().size(); ++id) {
     const Vertex& node = graph.dag()[id];
     if (!node.is_task() || !node.is_wanted) continue;
-    if (node.has_succeeded()) {
-      steps.push_back({id, "reuse", {}});
+    if (const auto decided = decisions.find(id); decided != decisions.end()) {
+      steps.push_back({id, node.has_succeeded() ? "reuse" : "run", decided->second.reason});
+    } else if (node.has_succeeded()) {
+      steps.push_back(graph.has_ready() && project.temporaries.MayRunAgain(id)
+                          ? Step{id, "maybe", {"temporary"}}
+                          : Step{id, "reuse", {}});
     } else {
-      steps.push_back(running.contains(id) ? Step{id, "run", running[id]}
-                                           : Step{id, "maybe", project.reuse.Foresee(id)});
+      const auto known = certain.find(graph.task(id).id);
+      steps.push_back(known != certain.end() ? Step{id, "run", known->second}
+                                             : Step{id, "maybe", project.reuse.Foresee(id)});
     }
   }
   if (!project.pipeline.is_plain())
     std::ranges::stable_sort(steps, {},
                              [&](const Step& step) { return graph.dag()[step.task].stage; });
   return steps;
+}
+
+// With scratch = false, `send` and `watch` mean the same.
+Words SentBy(const Graph& graph, NodeId task) {
+  Words patterns;
+  for (const NodeId parent : graph.dag()[task].parents) {
+    if (graph.dag()[parent].type != Vertex::Type::kFiles) continue;
+    const Input& input = graph.inputs()[parent];
+    if (input.use == Input::Use::kSend || !graph.SettingsOf(task).has_scratch())
+      patterns.push_back(input.pattern);
+  }
+  return patterns;
+}
+
+// Only a glob keeps its escapes.
+Words AsShown(Words patterns) {
+  for (std::string& pattern : patterns) {
+    if (!HasWildcard(pattern)) pattern = WithoutEscapes(pattern);
+  }
+  return patterns;
 }
 
 std::string PlanJson(const Graph& graph, const std::vector<Step>& steps) {
@@ -81,7 +121,11 @@ std::string PlanJson(const Graph& graph, const std::vector<Step>& steps) {
                        {"stage", graph.pipeline().stages[graph.dag()[step.task].stage].name},
                        {"action", step.action},
                        {"reason", or_null(step.reason.word)},
-                       {"detail", or_null(step.reason.detail)}};
+                       {"detail", or_null(step.reason.detail)},
+                       {"run", ScriptOf(graph.pipeline(), graph.task(step.task))},
+                       {"send", AsShown(SentBy(graph, step.task))},
+                       {"return", AsShown(ReturnsOf(graph.pipeline(), graph.task(step.task)))},
+                       {"log", or_null(graph.LogOf(step.task))}};
     absl::StrAppend(&text, line.dump(-1, ' ', false, Json::error_handler_t::replace), "\n");
   }
   return text;
@@ -95,6 +139,9 @@ std::string ReasonText(const Step& step, bool has_others) {
   if (word == "command") return "command changed";
   if (word == "software")
     return step.reason.detail.empty() ? "software removed" : "software changed: " + detail;
+  if (word == "temporary")
+    return step.reason.detail.empty() ? "temporary product deleted, but a reader may run"
+                                      : "temporary product needed again: " + detail;
   if (step.reason.detail.empty()) return word;
   if (word == "after") return "after " + detail;
   if (word == "output") return "output changed or missing: " + detail;
@@ -182,12 +229,13 @@ int Plan(const Request& request) {
   Project& project = *loaded->release();  // Its destructor would only take time.
   const absl::StatusOr<std::vector<Step>> steps = MakePlan(project);
   if (!steps.ok()) return cli::Complain(steps.status());
-  if (const Words leftovers = project.graph.Leftovers(); !leftovers.empty()) {
-    cli::Say(absl::StrCat("ignoring ", CountText(leftovers.size(), "leftover"),
-                          " that no task returns", leftovers.size() == 1 ? ": " : ", such as ",
-                          PathText(leftovers[0])));
+  const Leftovers leftovers = FindLeftovers(project);
+  if (const Words& paths = leftovers.products; !paths.empty()) {
+    cli::Say(absl::StrCat("ignoring ", CountText(paths.size(), "leftover"), " that no task returns",
+                          paths.size() == 1 ? ": " : ", such as ", PathText(paths[0]),
+                          "; fanmill pipeline clean deletes leftovers"));
   }
-  for (const std::string& notice : project.graph.Notices()) cli::Say(notice);
+  for (const std::string& notice : NoticesOf(project, leftovers)) cli::Say(notice);
   if (request.dot) return cli::PrintOut(PlanDot(project.graph));
   if (request.json) return cli::PrintOut(PlanJson(project.graph, *steps));
   const uint32_t slots = request.slots != 0

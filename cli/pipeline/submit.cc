@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <set>
 #include <string>
 
@@ -10,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/receipts.h"
 #include "cli/fleet/supervisor/drivers.h"
-#include "cli/pipeline/driver/flight.h"
+#include "cli/pipeline/driver/driver.h"
 #include "cli/pipeline/graph/project.h"
 #include "cli/pipeline/graph/timing.h"
 #include "cli/pipeline/watcher.h"
@@ -39,23 +40,48 @@ void ContinueStoppedRun(const RunFolder& folder, const std::string& text, rows::
       ReadWholeFile(folder.File("text")).value_or("") != text)
     return;
   if (!order.forced().empty() && !std::ranges::equal(order.forced(), last->forced())) return;
+  if (order.halt().SerializeAsString() != last->halt().SerializeAsString() ||
+      !std::ranges::equal(order.assignments(), last->assignments()))
+    return;
   *order.mutable_forced() = last->forced();
   order.set_run(last->run());
   order.set_began_unix_us(last->began_unix_us());
 }
 
-// Checks the pipeline, and writes the files of its run. REQUIRES: the caller has the folder's lock.
-absl::Status PrepareRun(const Request& request) {
+// Returns true if all tasks are reusable. It leaves the large files to the driver.
+bool HasNothingToDo(Project& project) {
+  project.versions.ReadLargeFilesWith([](const std::string&) {});
+  project.Preview(
+      [](NodeId, const Decision& decision) { return decision.action == Decision::Action::kReuse; });
+  return !project.graph.has_ready() && project.graph.failures().empty() && !project.NeedsRound();
+}
+
+// Does the work of a driver that sends no task.
+absl::Status EndAtOnce(Project& project, const rows::Order& order, rows::Summary& summary) {
+  if (absl::Status opened = project.record.log().Open(DEFFILEMODE); !opened.ok()) return opened;
+  Sweeper(project, order.keeps_temporary()).Finish();
+  AddNotices(project, summary);
+  summary.set_state(rows::Summary::DONE);
+  return project.record.Tidy();
+}
+
+// Checks the pipeline, and writes the files of its run. Returns its first summary, which is also
+// the last one if it needs no driver. REQUIRES: the caller has the folder's lock.
+absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   const RunFolder& folder = request.folder;
   rows::Order order = request.order;
   const Stamp before = Stamp::Of(order.file());
-  const auto project = Project::Load(order, order.file(), request.shown);
+  auto project = Project::Load(order, order.file(), request.shown);
   absl::Status status = project.ok() ? (*project)->graph.FirstFault() : project.status();
-  if (status.ok()) status = LockProject(order.file()).status();
+  const absl::StatusOr<FileDescriptor> lock = status.ok() ? LockProject(order.file()) : status;
+  status = lock.status();
   const absl::StatusOr<std::string> text = status.ok() ? ReadWholeFile(order.file()) : status;
   if (!text.ok()) return text.status();
   if (Stamp::Of(order.file()) != before) return InputHasChanged(request.shown);
-  const auto cluster = Reach(request.state, order, client::Options().patience);
+  auto reached =
+      std::async(std::launch::async, Reach, request.state, order, client::Options().patience);
+  const bool is_done = !folder.Has("batches") && HasNothingToDo(**project);
+  const auto cluster = reached.get();
   status = cluster.status();
   std::set<std::string> notices;
   for (const Settings& settings : (*project)->pipeline.settings) {
@@ -78,10 +104,17 @@ absl::Status PrepareRun(const Request& request) {
   summary.clear_pid();
   Summarise((*project)->graph, DriverTime(), summary);
   for (const char* name : {"cancel", "log"}) folder.Remove(name);
-  status = ReplaceFile(folder.File("order"), order.SerializeAsString());
+  if (is_done) {
+    summary.set_slots(ReadySlots((*cluster)->BriefStatus().value_or(pb::CommandReply())));
+    status =
+        EndAtOnce(*project->release(), order, summary);  // Its destructor would only take time.
+  }
+  if (status.ok()) status = ReplaceFile(folder.File("order"), order.SerializeAsString(), !is_done);
   if (status.ok()) status = folder.WriteSummary(summary);
-  if (status.ok()) status = folder.Create("batches");
-  return status.ok() ? ReplaceFile(folder.File("text"), *text) : status;
+  if (status.ok() && !is_done) status = folder.Create("batches");
+  if (status.ok() && !is_done) status = ReplaceFile(folder.File("text"), *text);
+  if (!status.ok()) return status;
+  return summary;
 }
 
 int ConcludeWait(const Request& request, const absl::StatusOr<rows::Summary>& summary) {
@@ -126,7 +159,9 @@ int Submit(const Request& request) {
   if (const auto file = OpenPipeline(request.order.file(), request.shown); !file.ok())
     return cli::Complain(file.status());
   absl::StatusOr<FileDescriptor> lock = folder.Lock();
-  absl::Status status = lock.ok() ? PrepareRun(request) : lock.status();
+  const absl::StatusOr<rows::Summary> first = lock.ok() ? PrepareRun(request) : lock.status();
+  if (first.ok() && HasEnded(*first)) return Conclude(*first);
+  absl::Status status = first.status();
   Watcher watcher(request);
   if (status.ok() && request.wait) status = watcher.AddOutputs();
   if (status.ok()) status = fleet::StartDriver(request.state, folder.path(), lock->get());

@@ -21,6 +21,7 @@ struct Request {
   bool wait = false;
   bool json = false;
   bool dot = false;
+  bool is_dry_run = false;
   std::string html;
   std::string timeout;
 
@@ -35,6 +36,7 @@ int Status(const Request& request);
 int Wait(const Request& request);
 int Cancel(const Request& request);
 int Report(const Request& request);
+int Clean(const Request& request);
 
 // The process that `submit` leaves behind. REQUIRES: its stdin has the folder's lock.
 int Drive(const std::string& state, const RunFolder& folder);
@@ -42,6 +44,7 @@ int Drive(const std::string& state, const RunFolder& folder);
 // Returns a connection whose controller has replied. kFailedPrecondition: the cluster is down.
 absl::StatusOr<std::unique_ptr<client::Cluster>> Reach(const std::string& state,
                                                        const rows::Order& order, Duration patience);
+uint32_t ReadySlots(const pb::CommandReply& status);
 // Cancels the batches of the folder's log, and deletes the log. REQUIRES: the caller has the lock.
 absl::Status CancelLogged(client::Cluster& cluster, const RunFolder& folder);
 

@@ -53,7 +53,7 @@ inline bool WalkGraph(pipeline::Definition& read) {
   pipeline::Record record("", read.folder);
   record.SetStages(read);
   pipeline::Graph graph(read, record);
-  if (!graph.Begin({}).ok() || !graph.FirstFault().ok()) return false;
+  if (!graph.Begin().ok() || !graph.FirstFault().ok()) return false;
   while (const auto task = graph.TakeReady()) {
     FANMILL_CHECK(graph.dag()[*task].is_open(), "a task is ready only once");
     graph.End(*task, pipeline::Vertex::State::kDone);

@@ -1,10 +1,10 @@
 # The file, the graph and the reuse of a pipeline, with `plan` and `run`.
-add_executable(pipeline_graph_test graph_test.cc)
-target_link_libraries(pipeline_graph_test PRIVATE fanmill_pipeline_graph GTest::gtest_main)
+add_executable(pipeline_graph_test graph_test.cc outcome_test.cc)
+target_link_libraries(pipeline_graph_test PRIVATE fanmill_pipeline_driver GTest::gtest_main)
 add_test(NAME pipeline_graph_test COMMAND pipeline_graph_test)
 
 # These need no daemons, so they also run the driver and the worker's files under the sanitizers.
-set(names reuse run)
+set(names options reuse run temporary user_files)
 if(NOT FANMILL_SANITIZE)
   list(APPEND names bad_input file software)
 endif()

@@ -155,11 +155,10 @@ Words RunProject(const TempDir& folder, uint64_t run, PackFormat format = PackFo
   Graph& graph = project->graph;
   Words ran;
   while (const std::optional<NodeId> task = graph.TakeReady()) {
-    Digest key;
-    const std::optional<Reason> reason = project->reuse.Decide(*task, key).value();
-    if (!reason) continue;
+    const Decision decision = project->reuse.Decide(*task);
+    if (decision.action == Decision::Action::kReuse) continue;
     const std::string& id = graph.task(*task).id;
-    ran.push_back(absl::StrCat(id, " ", std::string(reason->word)));
+    ran.push_back(absl::StrCat(id, " ", std::string(decision.reason.word)));
     std::string text;
     for (const NodeId parent : graph.dag()[*task].parents) {
       if (graph.dag()[parent].type != Vertex::Type::kFiles) continue;
@@ -169,8 +168,9 @@ Words RunProject(const TempDir& folder, uint64_t run, PackFormat format = PackFo
     WriteFile(folder / id, text);
     FileSet products = {{id, ReadVersion(folder / id).value()}};
     products[0].version.stamp.is_young &= is_on_cluster;  // A young file has no facts in its row.
-    EXPECT_TRUE(graph.Admit(*task, products).ok());
-    project->reuse.Succeed(*task, products, is_on_cluster);
+    EXPECT_TRUE(graph.Admit(*task, products, rows::File::PRODUCT).ok());
+    project->versions.Set(id, products[0].version, !is_on_cluster);
+    project->reuse.Succeed(*task, products);
   }
   EXPECT_EQ(project->versions.FindChanged(), Words{});
   EXPECT_TRUE(project->record.log().Open(DEFFILEMODE).ok() && project->record.Tidy().ok());
@@ -193,6 +193,27 @@ TEST(Project, RepeatsATaskOfTheFirstFormatOnlyIfAClusterHasIgnoredItsSentPackage
     EXPECT_EQ(RunProject(folder, 2), is_on_cluster ? Words{"a software"} : Words{});
     WriteFile(folder / "env/var/cache/fonts", "1");
     EXPECT_EQ(RunProject(folder, 3), Words{});
+  }
+}
+
+TEST(Reuse, AwaitsTheHashOfALargeFileAndThenRunsOrFails) {
+  using enum Decision::Action;
+  for (const bool is_readable : {true, false}) {
+    const TempDir folder;
+    WriteFile(folder / "p.toml", R"(stage = [{name = "a", run = ":", send = "in*"}])");
+    WriteFile(folder / "in", std::string(kLargeFileBytes, 'x'));
+    rows::Order order;
+    order.set_file(folder / "p.toml");
+    const auto project = Project::Load(order, order.file(), "p.toml").value();
+    Words requested;
+    project->versions.ReadLargeFilesWith(
+        [&](const std::string& path) { requested.push_back(path); });
+    const NodeId task = project->graph.TakeReady().value_or(kNoNode);
+    EXPECT_EQ(project->reuse.Decide(task).action, kAwaitHash);
+    EXPECT_EQ(project->reuse.Decide(task).path, "in");
+    EXPECT_EQ(requested, Words{"in"});
+    project->versions.OnRead("in", ReadVersion(folder / (is_readable ? "in" : "missing")));
+    EXPECT_EQ(project->reuse.Decide(task).action, is_readable ? kRun : kFail);
   }
 }
 

@@ -54,6 +54,12 @@ class PipelineTest(unittest.TestCase):
         return subprocess.check_output(["sh", "-ec", script], cwd=self.work, env=self.env,
                                        text=True)
 
+    def words(self, script):
+        return " ".join(self.shell(script).split())
+
+    def rewrite(self, text):
+        (self.work / self.file).write_text(text)
+
     def start(self, verb, *words):
         process = self.enterContext(subprocess.Popen(
             ["fanmill", "pipeline", verb, self.file, *words], cwd=self.work, env=self.env,

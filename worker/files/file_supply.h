@@ -64,6 +64,7 @@ struct Returned {
 
   uint64_t task = 0;
   uint64_t number = 0;  // as users see it
+  bool has_failed = false;
   WorkRoot& root;
   const std::string prefix = root.NewName();
   pb::FileList list;  // Its files are not hashed yet, and its links have no PathOf.

@@ -250,6 +250,7 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
     returned->task = task.task;
     returned->number = task.number;
     fault.Update(folder_->Clear(patterns_, status == pb::OK && fault.ok(), *returned));
+    returned->has_failed = status != pb::OK || !fault.ok();
     if (returned->list.ByteSizeLong() > 0) end.returned = std::move(returned);
   }
   if (status == pb::OK && fault.ok() && !warning->empty() && !batch_->has_warned.exchange(true)) {

@@ -1,5 +1,8 @@
 #include "cli/pipeline/driver/backlog.h"
 
+#include <algorithm>
+
+#include "lib/core/limits.h"
 #include "lib/core/needs.h"
 
 namespace fanmill::pipeline {
@@ -9,11 +12,17 @@ constexpr int64_t kFlightsPerLineMax = 10'000;  // besides two for each slot
 constexpr Duration kShortRun = Millis(20);
 constexpr Duration kIdlePatience = Millis(500);
 constexpr int64_t kShortRunsMin = 32;
+constexpr int64_t kTemporaryFlightsPerSlot = 3;  // One runs, and the files of the others travel.
+constexpr uint32_t kDepths = 32;
+constexpr Duration kRanksPerDepth = Micros(kDurationMax / kDepths);
 
 }  // namespace
 
-void Backlog::Add(NodeId task, const Digest& key) {
-  lines_[graph_.task(task).settings].waiting.push({graph_.dag()[task].rank, task, key});
+void Backlog::Add(NodeId task, const Digest& key, uint32_t depth) {
+  Duration rank = std::min(graph_.dag()[task].rank, Micros(kDurationMax));
+  if (graph_.has_temporary())
+    rank = std::min(rank, kRanksPerDepth) + std::min(depth, kDepths - 1) * kRanksPerDepth;
+  lines_[graph_.task(task).settings].waiting.push({rank, task, key});
 }
 
 void Backlog::LookAtSlots(Instant now) {
@@ -37,29 +46,38 @@ std::optional<Backlog::Entry> Backlog::Take() {
   return entry;
 }
 
-void Backlog::OnLanded(NodeId task, Duration run) {
-  Count(task, -1);
-  Line& line = lines_[graph_.task(task).settings];
-  line.short_in_a_row = run <= kShortRun ? line.short_in_a_row + 1 : 0;
+void Backlog::OnLanded(const Flight& flight) {
+  Count(flight, -1);
+  Line& line = lines_[flight.task->settings];
+  line.short_in_a_row = flight.run <= kShortRun ? line.short_in_a_row + 1 : 0;
 }
 
 // The flights of short tasks are a long queue, which a task of another batch must not wait for.
 bool Backlog::MaySend(const Line& line) const {
   const int64_t slots = site_.slots;
   if (line.flights >= kFlightsPerLineMax + 2 * slots) return false;
-  if (site_.log() != nullptr || cpus_ < slots || idle_slots_ > 0 ||
+  // A cluster without workers gets all tasks, so that a scheduler sees the demand.
+  if (graph_.SettingsOf(line.waiting.top().task).is_temporary && slots > 0 && idle_slots_ <= 0 &&
+      temporary_cpus_ + line.own_temporary_cpus >= kTemporaryFlightsPerSlot * slots)
+    return false;
+  if (site_.IsCluster() || cpus_ < slots || idle_slots_ > 0 ||
       (cpus_ > 2 * slots && line.flights < slots))
     return true;
   return line.short_in_a_row >= kShortRunsMin &&
          graph_.task(line.waiting.top().task).cost <= kShortRun;
 }
 
-void Backlog::Count(NodeId task, int64_t change) {
+void Backlog::Count(const Flight& flight, int64_t change) {
+  Line& line = lines_[flight.task->settings];
   flights_ += change;
-  lines_[graph_.task(task).settings].flights += change;
-  const pb::Spec& spec = graph_.SettingsOf(task).spec;
-  if (spec.max_running() == 0 && spec.needs().memory_bytes() == 0 && spec.needs().items().empty())
-    cpus_ += change * CpusOf(spec.needs());
+  line.flights += change;
+  const pb::Spec& spec = graph_.SettingsOf(flight.node).spec;
+  const int64_t cpus = change * CpusOf(spec.needs());
+  const bool has_own_places = spec.max_running() != 0 || !spec.needs().items().empty();
+  if (!has_own_places && spec.needs().memory_bytes() == 0) cpus_ += cpus;
+  if (flight.makes_temporary || flight.reads_temporary)
+    (has_own_places || !spec.needs().on().empty() ? line.own_temporary_cpus : temporary_cpus_) +=
+        cpus;
 }
 
 }  // namespace fanmill::pipeline

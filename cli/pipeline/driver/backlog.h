@@ -1,6 +1,6 @@
 // Backlog: the tasks that have to run, until they are sent. It limits the flights of each batch,
 // which saves memory. On this machine, a task also waits for a free slot, so that the child of an
-// ended task can still overtake it.
+// ended task can still overtake it. A task that makes temporary files waits for their readers.
 #ifndef FANMILL_CLI_PIPELINE_DRIVER_BACKLOG_H_
 #define FANMILL_CLI_PIPELINE_DRIVER_BACKLOG_H_
 
@@ -32,14 +32,15 @@ class Backlog {
   Backlog(const Graph& graph, Site& site)
       : graph_(graph), site_(site), lines_(graph.pipeline().settings.size()) {}
 
-  void Add(NodeId task, const Digest& key);
+  // `depth` is that of Temporaries::DepthOf. A deeper task frees files, so it outranks all others.
+  void Add(NodeId task, const Digest& key, uint32_t depth);
   // A flight may leave its slot idle, as in a retry delay or while its products are copied. If
   // slots have been idle at each call for a while, this lets further tasks have them.
   void LookAtSlots(Instant now);
   // Returns the highest rank that may be sent now. Without flights, any task may be.
   std::optional<Entry> Take();
-  void OnSent(NodeId task) { Count(task, 1); }
-  void OnLanded(NodeId task, Duration run);
+  void OnSent(const Flight& flight) { Count(flight, 1); }
+  void OnLanded(const Flight& flight);
 
   bool has_flights() const { return flights_ > 0; }
 
@@ -49,10 +50,11 @@ class Backlog {
     std::priority_queue<Entry, std::deque<Entry>> waiting;
     int64_t flights = 0;
     int64_t short_in_a_row = 0;
+    int64_t own_temporary_cpus = 0;  // of flights that wait for places which other lines cannot use
   };
 
   bool MaySend(const Line& line) const;
-  void Count(NodeId task, int64_t change);
+  void Count(const Flight& flight, int64_t change);
 
   const Graph& graph_;
   Site& site_;
@@ -60,7 +62,8 @@ class Backlog {
   Instant busy_at_ = kNever;
   int64_t idle_slots_ = 0;
   int64_t flights_ = 0;
-  int64_t cpus_ = 0;  // of the flights that can wait for nothing but slots
+  int64_t cpus_ = 0;            // of the flights that can wait for nothing but slots
+  int64_t temporary_cpus_ = 0;  // of the other flights that make or read temporary files
 };
 
 }  // namespace fanmill::pipeline

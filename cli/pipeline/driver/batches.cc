@@ -18,8 +18,8 @@ constexpr size_t kOpenFilesPerLocalBatch = 16;
 Batches::Batches(BatchContext& context, const Graph& graph)
     : context_(context),
       graph_(graph),
-      started_max_(RaiseFileLimit() / (context.site.log() != nullptr ? kOpenFilesPerClusterBatch
-                                                                     : kOpenFilesPerLocalBatch)) {}
+      started_max_(RaiseFileLimit() / (context.site.IsCluster() ? kOpenFilesPerClusterBatch
+                                                                : kOpenFilesPerLocalBatch)) {}
 
 void Batches::Adopt(rows::BatchRow row,
                     std::unordered_map<std::string, std::shared_ptr<Flight>>& flights) {
@@ -32,6 +32,8 @@ void Batches::Adopt(rows::BatchRow row,
   for (const rows::Sent& sent : all_sent) {
     const auto flight = std::make_shared<Flight>();
     flight->fate = Flight::Fate::kUndecided;
+    flight->is_adopted = true;
+    flight->has_log = sent.has_log();
     flight->ticket = Digest::From(sent.ticket());
     flight->ready = Micros(sent.ready_unix_us());
     if (const auto older = std::exchange(flights[sent.id()], flight))
@@ -57,6 +59,9 @@ void Batches::Add(const std::shared_ptr<Flight>& flight, const SentEditables& ed
       spec.add_env(absl::StrCat(kFenceVariable, "=", context_.fence));
     }
     editables.WriteTo(spec);
+    // The ventilator learns of a failure sooner than the driver does.
+    if (context_.halt.count() > 0 && context_.site.IsCluster())
+      *spec.mutable_halt() = context_.halt;
     spec.set_group(context_.run);
     spec.set_costs_only_rank(true);
     spec.set_owner(client::OwnName());
@@ -81,6 +86,10 @@ void Batches::Flush() {
 void Batches::Retire(const StageBatch* batch) {
   if (std::erase_if(open_, [batch](const auto& entry) { return entry.second == batch; }) > 0)
     live_.at(batch)->Flush(true);
+}
+
+void Batches::RetireAll() {
+  for (const auto& [kind, batch] : std::exchange(open_, {})) batch->Flush(true);
 }
 
 void Batches::OnEnd(const StageBatch* batch) {

@@ -33,6 +33,7 @@ class Batches {
   void Flush();
   // Seals the batch, so that further tasks get a new one.
   void Retire(const StageBatch* batch);
+  void RetireAll();
   void OnEnd(const StageBatch* batch);
 
   size_t started_max() const { return started_max_; }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "cli/base/software.h"
 #include "cli/batch/file_sender.h"
 #include "lib/client/store.h"
@@ -153,7 +154,7 @@ absl::Status ClusterSite::Print(bool is_stderr, const std::string& text) {
 
 TransferWatch ClusterSite::Watch() const {
   return [this](const TransferNews&) {
-    return phase == Phase::kRunning ? absl::OkStatus() : absl::CancelledError("");
+    return phase <= Phase::kHalting ? absl::OkStatus() : absl::CancelledError("");
   };
 }
 
@@ -164,9 +165,11 @@ absl::StatusOr<pb::Content> ClusterSite::Pack(const std::string& folder, const F
   const TransferWatch watch = Watch();
   pb::FileList list;
   for (const FileAt* file : *files) {
+    const Stamp& stamp = file->version.stamp;
+    const std::string key = absl::StrCat(file->path, "/", stamp.changed_s, ".", stamp.changed_ns);
     std::unique_lock lock(mutex_);
-    const bool is_known = large_files_.contains(file->path);
-    auto hashed = is_known ? large_files_[file->path] : std::pair<pb::FileEntry, Parcel>();
+    const bool is_known = large_files_.contains(key);
+    auto hashed = is_known ? large_files_[key] : std::pair<pb::FileEntry, Parcel>();
     lock.unlock();
     const absl::Status read =
         is_known ? absl::OkStatus() : ReadInput(folder, *file, watch, hashed.second, hashed.first);
@@ -174,8 +177,7 @@ absl::StatusOr<pb::Content> ClusterSite::Pack(const std::string& folder, const F
     *list.add_files() = hashed.first;
     parcel.AddAll(hashed.second);
     lock.lock();
-    if (hashed.second.bytes() >= kLargeFileBytes)
-      large_files_.emplace(file->path, std::move(hashed));
+    if (hashed.second.bytes() >= kLargeFileBytes) large_files_.emplace(key, std::move(hashed));
   }
   return parcel.AddBytes(list.SerializeAsString());
 }

@@ -24,12 +24,17 @@ class ClusterSite final : public Site {
       : options_(std::move(options)), folder_(folder), log_(folder.File("batches")) {}
 
   client::Options ClientOptions() override;
-  BatchLog* log() override { return &log_; }
+  bool IsCluster() const override { return true; }
+  absl::Status Log(client::BatchToken token, const rows::BatchRow& row, bool is_synced) override {
+    return log_.Add(token, row, is_synced);
+  }
   std::unique_ptr<Carrier> NewCarrier(Delivery& delivery) override;
   absl::Status Print(bool is_stderr, const std::string& text) override;
+  void Halt() override { phase = std::max(phase.load(), Phase::kHalting); }
   void Stop() override { phase = Phase::kAborted; }
   void Cancel() override { phase = std::max(phase.load(), Phase::kCancelling); }
 
+  BatchLog& log() { return log_; }
   // Returns a watch that ends the work when the run stops.
   TransferWatch Watch() const;
   // Hashes the files and their list into the parcel. Thread-safe.
@@ -41,7 +46,7 @@ class ClusterSite final : public Site {
   BatchLog log_;
   StoredTemporaries temporaries_;
   std::mutex mutex_;
-  // Many tasks may send the same large file, which has only one version in a run.
+  // Many tasks may send the same large file. The key has its path and the time of its version.
   std::map<std::string, std::pair<pb::FileEntry, Parcel>> large_files_;
 };
 

@@ -10,8 +10,10 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "cli/output/failures.h"
+#include "cli/pipeline/driver/in_place.h"
+#include "cli/pipeline/graph/notices.h"
 #include "cli/pipeline/graph/timing.h"
-#include "lib/core/limits.h"
+#include "lib/core/halt.h"
 #include "lib/os/await_events.h"
 
 namespace fanmill::pipeline {
@@ -34,18 +36,28 @@ std::vector<Item> AwaitItems(Mailbox<Item>& mailbox, Duration timeout) {
 
 }  // namespace
 
-Driver::Driver(Project& project, Site& site, const RunFolder& folder, uint64_t run,
+void AddNotices(Project& project, rows::Summary& summary) {
+  Leftovers leftovers = FindLeftovers(project);
+  for (const std::string& notice : NoticesOf(project, leftovers)) summary.add_notices(notice);
+  Words& paths = leftovers.products;
+  summary.set_leftover_count(paths.size());
+  paths.resize(std::min(paths.size(), kPathsInSummaryMax));
+  summary.mutable_leftovers()->Assign(paths.begin(), paths.end());
+}
+
+Driver::Driver(Project& project, Site& site, const RunFolder& folder, const rows::Order& order,
                rows::Summary head)
-    : project_(project), site_(site), folder_(folder), head_(std::move(head)) {
+    : project_(project),
+      site_(site),
+      folder_(folder),
+      head_(std::move(head)),
+      sweeper_(project, order.keeps_temporary()) {
   project.reuse.VoidForced();
-  context_.run = run;
-  if (!head_.is_local()) context_.fence = FenceOf(head_.file());
-  context_.admit = [this](const Flight& flight) {
-    const std::lock_guard lock(mutex_);
-    return Admit(flight);
-  };
+  context_.run = order.run();
+  context_.halt = order.halt();
+  if (site.IsCluster()) context_.fence = FenceOf(head_.file());
   context_.on_outcome = [this](const StageBatch* batch, std::shared_ptr<Flight> flight) {
-    steps_.Put([this, batch, flight = std::move(flight)] { OnOutcome(batch, *flight); });
+    steps_.Put([this, batch, flight = std::move(flight)] { OnOutcome(batch, flight); });
   };
   context_.on_end = [this](const StageBatch* batch, bool is_over) {
     steps_.Put([=, this] { OnBatchEnd(batch, is_over); });
@@ -53,6 +65,15 @@ Driver::Driver(Project& project, Site& site, const RunFolder& folder, uint64_t r
   context_.on_error = std::bind_front(&Driver::Stop, this);
   project.versions.ReadLargeFilesWith([this](const std::string& path) { large_files_.Put(path); });
   std::thread(&Driver::ReadLargeFiles, this).detach();
+}
+
+// The failures that have halted the run are counted again later.
+void Driver::Adopt(rows::BatchRow row) {
+  if (row.is_halted() && row.spec().group() == context_.run) {
+    halted_.emplace();
+    site_.Halt();
+  }
+  batches_.Adopt(std::move(row), adopted_);
 }
 
 rows::Summary Driver::Run() {
@@ -80,76 +101,127 @@ void Driver::Stop(const absl::Status& why) {
 // Returns false if the run is over.
 bool Driver::Turn() {
   // After the deletion of its state, no command could show or cancel a submitted run.
-  if (!is_cancelled_ &&
-      (folder_.Has("cancel") || (site_.log() != nullptr && !folder_.Has("batches")))) {
+  if (!is_cancelled_ && (folder_.Has("cancel") || (site_.IsCluster() && !folder_.Has("batches")))) {
     is_cancelled_ = true;
     site_.Cancel();
   }
   for (const Instant end = Now() + kTurnMax;
        why_stopped_.ok() && graph_.has_ready() && Now() < end;)
     Decide(*graph_.TakeReady());
+  if (is_surveying_ && !graph_.has_ready() && awaiting_.empty()) EndSurvey();
+  CheckHalt();
   backlog_.LookAtSlots(Now());
-  while (why_stopped_.ok() && !is_cancelled_) {
+  while (MaySend()) {
     const std::optional<Backlog::Entry> next = backlog_.Take();
     if (!next) break;
-    Send(next->task, next->key, nullptr);
+    Send(*next);
+    CheckHalt();
   }
-  OnError(project_.record.log().Flush());
   batches_.Flush();
   CheckSoftware();
+  const absl::Status recorded = project_.record.log().Flush();
+  OnError(recorded);
+  if (recorded.ok() && !is_surveying_) sweeper_.Sweep();
   if (!why_stopped_.ok()) return !batches_.empty();
-  if (graph_.has_ready() || backlog_.has_flights() || (!awaiting_.empty() && !is_cancelled_))
+  if (graph_.has_ready() || backlog_.has_flights() || (!awaiting_.empty() && MaySend()))
     return true;
   for (const auto& [id, flight] : std::exchange(adopted_, {}))
     flight->fate = Flight::Fate::kUnwanted;
-  return !batches_.empty();
+  batches_.RetireAll();
+  return !batches_.empty() || BeginRound();
 }
 
 void Driver::Decide(NodeId id) {
-  Digest key;
-  const absl::StatusOr<std::optional<Reason>> reason = project_.reuse.Decide(id, key);
-  const std::string error(reason.status().message());
-  if (absl::IsUnavailable(reason.status())) return awaiting_[error].push_back(id);
-  auto entry = adopted_.extract(graph_.task(id).id);
-  if (reason.ok() && reason->has_value()) {
-    if (graph_.task(id).ready == Duration{0}) graph_.task(id).ready = DriverTime();
-    return entry && !entry.mapped()->has_landed ? Send(id, key, entry.mapped())
-                                                : backlog_.Add(id, key);
+  using enum Decision::Action;
+  const Decision decision = project_.reuse.Decide(id);
+  if (decision.action == kAwaitHash) return awaiting_[decision.path].push_back(id);
+  if (decision.action == kRun && !project_.temporaries.Require(id)) return;  // It awaits a round.
+  if (is_surveying_) return surveyed_.push_back(id);
+  TaskNode& task = graph_.task(id);
+  auto adopted = adopted_.extract(task.id);
+  if (decision.action != kRun) {
+    if (adopted) adopted.mapped()->fate = Flight::Fate::kUnwanted;
+    if (decision.action == kFail) graph_.Fail(id, std::string(decision.fault.message()));
+    return;
   }
-  if (entry) entry.mapped()->fate = Flight::Fate::kUnwanted;
-  if (!reason.ok()) graph_.Fail(id, error);
+  if (task.ready == Duration{0}) task.ready = DriverTime();
+  if (adopted && !adopted.mapped()->has_landed) return Resume(id, decision.key, *adopted.mapped());
+  if (failed_.contains(task.id) && failed_[task.id]->ticket == TicketOf(id, decision.key))
+    return Conclude(id, failed_[task.id]);
+  // Send has to know whether a task has written the old products.
+  const std::string unread =
+      task.products_in_place.empty() ? "" : project_.reuse.HashOldProducts(id);
+  if (!unread.empty()) return awaiting_[unread].push_back(id);
+  backlog_.Add(id, decision.key, project_.temporaries.DepthOf(id));
 }
 
-// An outdated flight has to end first, because its task may write to the folder.
-void Driver::Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted) {
-  const bool is_new = adopted == nullptr;
-  const std::shared_ptr<Flight> flight = is_new ? std::make_shared<Flight>() : std::move(adopted);
+void Driver::EndSurvey() {
+  is_surveying_ = false;
+  const std::vector<NodeId> surveyed = std::move(surveyed_);
+  if (BeginRound()) return;
+  for (const NodeId id : surveyed) {
+    if (graph_.dag()[id].is_open()) {
+      graph_.PutBack(id);
+    } else if (const auto adopted = adopted_.extract(graph_.task(id).id)) {
+      adopted.mapped()->fate = Flight::Fate::kUnwanted;
+    }
+  }
+}
+
+// Returns false if the run needs no further round. REQUIRES: no task is sent, or waits to be sent.
+bool Driver::BeginRound() {
+  if (!MaySend() || !project_.NeedsRound()) return false;
+  if (has_sent_) std::ranges::copy(project_.versions.FindChanged(), std::back_inserter(changed_));
+  repeated_.clear();
+  sweeper_.OnNewRound();
+  OnError(project_.BeginRound());
+  return true;
+}
+
+void Driver::CheckHalt() {
+  if (is_surveying_ || (halted_ && !halted_->why().empty())) return;
+  const std::optional<pb::Halted> due =
+      fanmill::CheckHalt(context_.halt, graph_.ok_count(), graph_.failed_count());
+  if (!due) return;
+  halted_ = due;
+  context_.halt.now() ? site_.Cancel() : site_.Halt();
+}
+
+void Driver::Send(const Backlog::Entry& entry) {
+  const NodeId id = entry.task;
+  const auto flight = std::make_shared<Flight>();
   Fill(id, *flight);
   absl::Status status = site_.Refusal(flight->task->settings);
   if (status.ok()) status = project_.software.Check(graph_.SettingsOf(id));
-  if (status.ok() && !flight->products.empty()) status = Admit(*flight);
-  if (status.ok() && is_new) status = DeleteOldProducts(project_.pipeline.folder, *flight);
-  if (!status.ok() && is_new)
-    return absl::IsInvalidArgument(status) ? graph_.Fail(id, std::string(status.message()))
-                                           : OnError(status);
-  backlog_.OnSent(id);
+  if (status.ok()) status = ClearProductsInPlace(book_, *flight);
+  if (!status.ok()) {
+    const Outcome outcome = OutcomeOf({Outcome::Kind::kOk}, status, false);
+    return outcome.stops_run() ? OnError(status) : graph_.Fail(id, outcome.cause);
+  }
+  backlog_.OnSent(*flight);
   has_sent_ = true;
   graph_.MarkSent(id);
-  if (!is_new) {
-    flight->fate =
-        flight->ticket == TicketOf(id, key) ? Flight::Fate::kWanted : Flight::Fate::kUnwanted;
-    return;
-  }
-  flight->ticket = TicketOf(id, key);
+  flight->has_log = !flight->log.empty();
+  flight->ticket = TicketOf(id, entry.key);
   flight->ready = graph_.task(id).ready;
-  flight->rank = std::min(graph_.dag()[id].rank, Micros(kDurationMax));
+  flight->rank = entry.rank;
   flight->sent = FilesOf(id, Input::Use::kSend, false);
   batches_.Add(flight, EditablesOf(id), [&] { return FilesOf(id, Input::Use::kSend, true); });
 }
 
+// An outdated flight has to end first too, because its task may write to the folder.
+void Driver::Resume(NodeId id, const Digest& key, Flight& adopted) {
+  Fill(id, adopted);
+  backlog_.OnSent(adopted);
+  has_sent_ = true;
+  graph_.MarkSent(id);
+  adopted.fate =
+      adopted.ticket == TicketOf(id, key) ? Flight::Fate::kWanted : Flight::Fate::kUnwanted;
+}
+
 // A local task uses its software in place.
 SentEditables Driver::EditablesOf(NodeId id) {
-  if (head_.is_local()) return {};
+  if (!site_.IsCluster()) return {};
   const SentEditables& editables = project_.software.SentWith(graph_, id);
   if (editables_notice_.empty() && !editables.notice.empty()) {
     editables_notice_ = absl::StrCat(
@@ -162,7 +234,9 @@ void Driver::Fill(NodeId id, Flight& flight) {
   flight.node = id;
   flight.task = &graph_.task(id);
   flight.watched = FilesOf(id, Input::Use::kWatch, false);
-  for (const std::string& path : flight.task->products_in_place) flight.products.push_back({path});
+  flight.log = graph_.LogOf(id);
+  flight.makes_temporary = graph_.SettingsOf(id).is_temporary;
+  flight.reads_temporary = project_.temporaries.DepthOf(id) > 0;
 }
 
 // Sent files are common if all tasks of the batch have them.
@@ -187,39 +261,43 @@ Digest Driver::TicketOf(NodeId id, const Digest& key) {
   return Digest::Of({key.view(), graph_.SettingsOf(id).digest.view(), absl::StrCat(sum)});
 }
 
-absl::Status Driver::Admit(const Flight& flight) {
-  absl::Status status = CheckFolders(project_.pipeline.folder, project_.record, flight);
-  if (status.ok()) status = graph_.Admit(flight.node, flight.products);
-  return status.ok() ? project_.record.log().Flush() : status;
+void Driver::OnOutcome(const StageBatch* batch, const std::shared_ptr<Flight>& flight) {
+  flight->has_landed = true;
+  const NodeId id = flight->node;
+  if (id == kNoNode) return;
+  backlog_.OnLanded(*flight);
+  graph_.task(id).start = {};
+  // A task fails when it is lost for the second time. Only the losses of this driver count.
+  if (flight->outcome.kind == Outcome::Kind::kRunAgain &&
+      (flight->is_adopted || !MaySend() || repeated_.insert(id).second)) {
+    batches_.Retire(batch);
+    return graph_.PutBack(id);
+  }
+  flight->end = DriverTime();
+  Conclude(id, flight);
 }
 
-void Driver::OnOutcome(const StageBatch* batch, Flight& flight) {
-  flight.has_landed = true;
-  if (flight.node == kNoNode) return;
-  TaskNode& task = graph_.task(flight.node);
-  backlog_.OnLanded(flight.node, flight.run);
-  task.start = {};
-  if (flight.outcome == Flight::Outcome::kLost) {
-    const bool is_free = flight.rank == Duration{0} || is_cancelled_ ||
-                         !why_stopped_.ok();  // Only its own flights count.
-    if (is_free || repeated_.insert(flight.node).second) {
-      batches_.Retire(batch);
-      return graph_.PutBack(flight.node);
-    }
-  }
-  task.ready = flight.ready;
-  task.end = DriverTime();
-  task.start = flight.start == Duration{0} ? task.end : flight.start;
-  task.run = flight.run;
-  const pb::Spec& spec = graph_.SettingsOf(flight.node).spec;
-  lacked_module_ |= !spec.has_software() && cli::NamesMissingModule(flight.cause);
-  if (flight.outcome != Flight::Outcome::kOk) return graph_.Fail(flight.node, flight.cause);
-  if (head_.is_local() && spec.software().has_files()) {
-    unchecked_[flight.node] = flight.products;
-    return;
-  }
-  project_.reuse.Succeed(flight.node, flight.products,
-                         site_.log() != nullptr && graph_.SettingsOf(flight.node).has_scratch());
+void Driver::Conclude(NodeId id, const std::shared_ptr<Flight>& flight) {
+  TaskNode& task = graph_.task(id);
+  task.ready = flight->ready;
+  task.end = flight->end;
+  task.start = flight->start == Duration{0} ? task.end : flight->start;
+  task.run = flight->run;
+  const pb::Spec& spec = graph_.SettingsOf(id).spec;
+  if (flight->outcome.kind == Outcome::Kind::kOk)
+    return !site_.IsCluster() && spec.software().has_files() ? unchecked_.push_back(flight)
+                                                             : Succeed(*flight);
+  lacked_module_ |= !spec.has_software() && cli::NamesMissingModule(flight->outcome.cause);
+  if (graph_.has_temporary()) failed_[task.id] = flight;
+  graph_.Fail(id, flight->outcome.cause, flight->has_written_log ? flight->log : "");
+}
+
+// Without the recorded success, the next driver would take a restored time for an edit.
+void Driver::Succeed(const Flight& flight) {
+  DeleteRestOfFolders(project_, flight.node, flight.products);
+  project_.reuse.Succeed(flight.node, flight.products);
+  if (!flight.old_products.empty() && project_.record.log().Flush().ok())
+    RestoreTimes(book_, flight);
 }
 
 // A local task uses its software in place, so its success counts only if that is still the same.
@@ -231,23 +309,21 @@ void Driver::CheckSoftware() {
     return;
   project_.software.FindChanged(true);
   check_software_at_ = Now() + (Now() - began) * kSoftwarePausePerCost;
-  for (const auto& [id, products] : std::exchange(unchecked_, {})) {
-    const absl::Status same = project_.software.Check(graph_.SettingsOf(id));
-    same.ok() ? project_.reuse.Succeed(id, products, false)
-              : graph_.Fail(id, std::string(same.message()));
+  for (const auto& flight : std::exchange(unchecked_, {})) {
+    const absl::Status same = project_.software.Check(graph_.SettingsOf(flight->node));
+    same.ok() ? Succeed(*flight) : graph_.Fail(flight->node, std::string(same.message()));
   }
-  OnError(project_.record.log().Flush());
 }
 
 void Driver::OnBatchEnd(const StageBatch* batch, bool is_over) {
   // The next driver reads all batches with failures at once. Beyond its room, it repeats the tasks.
   if (!is_over && why_stopped_.ok()) is_over = ++failed_batches_ > batches_.started_max();
-  if (is_over && site_.log() != nullptr) {
+  if (is_over && site_.IsCluster()) {
     absl::Status status = project_.record.log().Flush();
     if (status.ok()) status = project_.record.log().Sync();
     rows::BatchRow row;
     row.set_is_over(true);
-    OnError(status.ok() ? site_.log()->Add(batch->token(), row) : status);
+    OnError(status.ok() ? site_.Log(batch->token(), row, false) : status);
   }
   batches_.OnEnd(batch);
 }
@@ -255,7 +331,7 @@ void Driver::OnBatchEnd(const StageBatch* batch, bool is_over) {
 void Driver::ReadLargeFiles() {
   while (true) {
     for (const std::string& path : AwaitItems(large_files_, Seconds(3600))) {
-      steps_.Put([this, path, version = ReadVersion(PathIn(project_.pipeline.folder, path))] {
+      steps_.Put([this, path, version = ReadVersion(PathIn(book_.folder(), path))] {
         project_.versions.OnRead(path, version);
         for (const NodeId id : awaiting_[path]) graph_.PutBack(id);
         awaiting_.erase(path);
@@ -275,34 +351,36 @@ rows::Summary Driver::Summarise() {
   summary.set_slots(site_.slots);
   GuessStarts(graph_, site_.slots, DriverTime());
   pipeline::Summarise(graph_, DriverTime(), summary);
-  if (site_.log() != nullptr) batches_.Describe(summary);
+  if (site_.IsCluster()) batches_.Describe(summary);
+  book_.Describe(summary);
+  if (halted_) *summary.mutable_halted() = *halted_;
   return summary;
 }
 
 rows::Summary Driver::Finish() {
   const bool is_whole = why_stopped_.ok() && !is_cancelled_;
-  Words changed = is_whole && has_sent_ ? project_.versions.FindChanged() : Words();
-  if (is_whole && has_sent_)
-    std::ranges::copy(project_.software.FindChanged(false), std::back_inserter(changed));
-  Words leftovers = graph_.Leftovers();
+  if (is_whole) sweeper_.Finish();
+  if (is_whole && has_sent_) {
+    std::ranges::copy(project_.versions.FindChanged(), std::back_inserter(changed_));
+    std::ranges::copy(project_.software.FindChanged(false), std::back_inserter(changed_));
+  }
   rows::Summary summary = Summarise();
+  AddNotices(project_, summary);
   if (is_whole) OnError(project_.record.Tidy());
-  for (const std::string& notice : graph_.Notices()) summary.add_notices(notice);
   if (!editables_notice_.empty()) summary.add_notices(editables_notice_);
-  if (lacked_module_ && !head_.is_local()) {
+  if (lacked_module_ && site_.IsCluster()) {
     summary.add_notices(
         "a host lacks a Python module; to send your conda environment or venv, as --software does, "
         "add software = \"DIR\" to the stage");
   }
-  summary.set_leftover_count(leftovers.size());
-  for (Words* paths : {&changed, &leftovers})
-    paths->resize(std::min(paths->size(), kPathsInSummaryMax));
-  summary.mutable_changed()->Assign(changed.begin(), changed.end());
-  summary.mutable_leftovers()->Assign(leftovers.begin(), leftovers.end());
+  changed_.resize(std::min(changed_.size(), kPathsInSummaryMax));
+  summary.mutable_changed()->Assign(changed_.begin(), changed_.end());
   summary.set_why_stopped(std::string(why_stopped_.message()));
-  summary.set_state(graph_.failures().empty() && changed.empty() ? rows::Summary::DONE
-                                                                 : rows::Summary::FAILED);
-  if (is_cancelled_) summary.set_state(rows::Summary::CANCELLED);
+  summary.set_state((graph_.failures().empty() || halted_) && changed_.empty()
+                        ? rows::Summary::DONE
+                        : rows::Summary::FAILED);
+  if (is_cancelled_ || (halted_ && !context_.halt.on_ok()))
+    summary.set_state(rows::Summary::CANCELLED);
   if (!why_stopped_.ok()) summary.set_state(rows::Summary::STOPPED);
   summary.clear_pid();
   return summary;

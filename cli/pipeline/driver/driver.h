@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
@@ -17,21 +18,26 @@
 #include "absl/status/status.h"
 #include "cli/pipeline/driver/backlog.h"
 #include "cli/pipeline/driver/batches.h"
+#include "cli/pipeline/driver/deletion.h"
 #include "cli/pipeline/driver/run_folder.h"
 #include "cli/pipeline/graph/project.h"
 #include "lib/os/mailbox.h"
 
 namespace fanmill::pipeline {
 
+// Adds the notices and the leftovers to the last summary of a run.
+void AddNotices(Project& project, rows::Summary& summary);
+
 class Driver {
  public:
   // `head` has the fields of the summary that never change. The references outlive it.
   // REQUIRES: the record's log is open.
-  Driver(Project& project, Site& site, const RunFolder& folder, uint64_t run, rows::Summary head);
+  Driver(Project& project, Site& site, const RunFolder& folder, const rows::Order& order,
+         rows::Summary head);
   ~Driver() = delete;
 
   // Call it before Run.
-  void Adopt(rows::BatchRow row) { batches_.Adopt(std::move(row), adopted_); }
+  void Adopt(rows::BatchRow row);
   // Returns the last summary, which the caller writes.
   rows::Summary Run();
   const absl::Status& why_stopped() const { return why_stopped_; }
@@ -44,42 +50,56 @@ class Driver {
 
   bool Turn();
   void Decide(NodeId id);
-  void Send(NodeId id, const Digest& key, std::shared_ptr<Flight> adopted);
+  void EndSurvey();
+  bool BeginRound();
+  void CheckHalt();
+  void Send(const Backlog::Entry& entry);
+  void Resume(NodeId id, const Digest& key, Flight& adopted);
   void Fill(NodeId id, Flight& flight);
   SentEditables EditablesOf(NodeId id);
   FileSets FilesOf(NodeId id, Input::Use use, bool wants_common);
   Digest TicketOf(NodeId id, const Digest& key);
-  absl::Status Admit(const Flight& flight);
-  void OnOutcome(const StageBatch* batch, Flight& flight);
+  void OnOutcome(const StageBatch* batch, const std::shared_ptr<Flight>& flight);
+  void Conclude(NodeId id, const std::shared_ptr<Flight>& flight);
+  void Succeed(const Flight& flight);
   void CheckSoftware();
   void OnBatchEnd(const StageBatch* batch, bool is_over);
   void ReadLargeFiles();
   void OnError(const absl::Status& why);
   rows::Summary Summarise();
   rows::Summary Finish();
+  bool MaySend() const { return why_stopped_.ok() && !is_cancelled_ && !halted_; }
 
   Project& project_;
   Graph& graph_ = project_.graph;
   Site& site_;
   const RunFolder& folder_;
   const rows::Summary head_;
-  BatchContext context_{site_};
   Mailbox<Step> steps_;
   Mailbox<std::string> large_files_;
 
-  std::mutex mutex_;  // guards the project and the rest
+  std::recursive_mutex mutex_;  // guards the project and the rest
+  ProductBook book_{project_, mutex_};
+  BatchContext context_{site_, book_};
+  Sweeper sweeper_;
   Batches batches_{context_, graph_};
   std::unordered_map<std::string, std::shared_ptr<Flight>> adopted_;  // until their tasks are ready
   std::map<std::string, std::vector<NodeId>> awaiting_;               // the hash of a large file
   std::unordered_set<NodeId> repeated_;                               // after a lost flight
   Backlog backlog_{graph_, site_};
-  std::map<NodeId, FileSet> unchecked_;  // successes with software in place, and their products
+  // Before it sends any task, the driver looks for the deleted products that the run requires.
+  bool is_surveying_ = project_.record.has_temporary();
+  std::vector<NodeId> surveyed_;
+  std::unordered_map<std::string, std::shared_ptr<Flight>> failed_;  // for a later round, by the id
+  Words changed_;      // the sources that have changed in an earlier round
+  Flights unchecked_;  // successes with software in place
   Instant check_software_at_{};
   std::string editables_notice_;
   bool lacked_module_ = false;
   size_t failed_batches_ = 0;
   bool has_sent_ = false;
   bool is_cancelled_ = false;
+  std::optional<pb::Halted> halted_;
   absl::Status why_stopped_;
 };
 

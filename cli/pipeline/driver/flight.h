@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/pipeline/driver/outcome.h"
 #include "cli/pipeline/graph/file_tree.h"
 #include "lib/os/clock.h"
 
@@ -19,10 +20,12 @@ using FileSets = std::vector<std::shared_ptr<const FileSet>>;
 struct Flight {
   // A flight of an earlier driver is undecided until its task is ready again.
   enum class Fate : uint8_t { kWanted, kUndecided, kUnwanted };
-  enum class Outcome : uint8_t { kOk, kFailed, kLost };  // A lost task is worth another flight.
 
   std::atomic<Fate> fate = Fate::kWanted;
-  Outcome outcome = Outcome::kLost;
+  bool is_adopted = false;  // An earlier driver has sent it.
+  bool has_log = false;     // Its output is not printed.
+  bool has_written_log = false;
+  bool has_failed = false;  // Its returned files are those of `return-failed`.
   bool has_landed = false;  // Only the driver uses it.
   bool makes_temporary = false;
   bool reads_temporary = false;
@@ -32,11 +35,15 @@ struct Flight {
   Duration rank{0};
   FileSets sent;  // without the common files of its batch
   FileSets watched;
-  FileSet products;   // With scratch = false, their paths are known from the start.
-  Duration ready{0};  // This time and the next one count from 1970.
+  std::string log;
+  FileSet old_products;  // that were deleted for a task with scratch = false
+  FileSet products;
+  Duration ready{0};  // This time and the next two count from 1970.
   Duration start{0};
+  Duration end{0};
   Duration run{0};
-  std::string cause;
+  std::string local_fault;  // why the worker of this machine could not write its files
+  Outcome outcome;
 };
 
 using Flights = std::vector<std::shared_ptr<Flight>>;

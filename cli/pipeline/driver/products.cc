@@ -9,9 +9,10 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "lib/journal/disk.h"
-#include "lib/os/process.h"
+#include "cli/pipeline/driver/replacer.h"
+#include "lib/transfer/partial_file.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -19,121 +20,111 @@ namespace {
 // Admit finds the conflicts. With one number, a run also replaces the partial files of a killed
 // one.
 constexpr uint64_t kAnyTask = 1;
-constexpr Duration kNetworkDiskPatience = Seconds(60);
-constexpr Duration kNetworkDiskPause = Millis(100);
-constexpr Duration kOwnClockError = Millis(5);
-constexpr Duration kOtherClockError = Seconds(2);
 
 }  // namespace
 
-Delivery::Delivery(const pb::Spec& spec, bool is_synced, Admit admit)
+Delivery::Delivery(const pb::Spec& spec, bool is_synced, ProductBook& book)
     : target_(spec.cwd(), is_synced, [](const std::string&) {}),
       opened_(ReturnsFiles(spec) ? target_.Open(spec) : absl::OkStatus()),
-      admit_(std::move(admit)) {}
+      is_synced_(is_synced),
+      book_(book) {}
 
 absl::Status Delivery::Write(const pb::FileList& list, const TransferWatch& watch, Fetch fetch,
                              Flight& flight) {
-  FileSet& products = flight.products = {};
+  if (!opened_.ok()) return opened_;
+  if (flight.has_failed) return WriteFailed(watch, fetch, flight);
+  FileSet products;
   for (const pb::FileEntry& folder : list.folders()) products.push_back({folder.path() + "/"});
+  FileSet& written = flight.products = products;
   for (const pb::FileEntry& file : list.files())
     products.push_back({file.path(), {}, file.is_link() ? file.content().name() : ""});
-  absl::Status status = opened_.ok() ? admit_(flight) : opened_;
+  absl::Status status = book_.Admit(flight.node, products);
+  for (const FileAt& folder : written) {
+    if (status.ok()) status = Replacer(book_, flight.node).ClearFolders(folder.path);
+  }
   if (status.ok()) status = target_.WriteFolders(list, kAnyTask);
   if (!status.ok()) return status;
-  const auto write = [&](const pb::FileEntry& file, FillFile fill) {
-    const std::string path = PathIn(target_.path(), file.path());
-    absl::Status written = target_.Write(file, kAnyTask, watch, fill);
-    // An earlier driver may have written the file, and let the sink delete it.
-    if (absl::IsDataLoss(written) && HasContent(path, file.content())) written = absl::OkStatus();
-    if (!written.ok() || file.is_link()) return written;
-    Stamp stamp = Stamp::Of(path);
-    stamp.is_young |=
-        stamp.modified_ns != file.modified_ns() || stamp.size != file.content().size();
-    std::ranges::lower_bound(products.begin() + list.folders_size(), products.end(), file.path(),
-                             {}, &FileAt::path)
-        ->version = {stamp, FileDigest(file.content(), (stamp.mode & S_IXUSR) != 0)};
-    return written;
-  };
-  status = fetch(target_, write);
+  status = fetch(target_, [&](const pb::FileEntry& file, FillFile fill) {
+    const absl::StatusOr<FileAt> product = WriteOne(flight.node, file, watch, fill);
+    if (product.ok()) written.push_back(*product);
+    return product.status();
+  });
+  book_.NoteWritten(flight.node, written, status.ok() ? rows::File::PRODUCT : rows::File::FAILED,
+                    is_synced_);
   return status.ok() ? target_.WriteFolders(list, kAnyTask) : status;
 }
 
-absl::Status CheckFolders(const std::string& top, const Record& record, const Flight& flight) {
-  for (const FileAt& product : flight.products) {
-    for (size_t at = 0; (at = product.path.find('/', at + 1)) != std::string::npos;) {
-      const std::string folder = product.path.substr(0, at);
-      if (record.StageOfFile(folder) == Record::kSource) continue;
-      const mode_t mode = Stamp::OfName(AT_FDCWD, PathIn(top, folder).c_str()).mode;
-      if (mode == 0 || S_ISDIR(mode)) continue;
-      return absl::InvalidArgumentError(
-          absl::StrCat(PathText(folder),
-                       " must be a folder, but a task has returned it as a file or link; choose "
-                       "another path, or delete it if it is obsolete"));
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status DeleteOldProducts(const std::string& folder, const Flight& flight) {
-  for (const FileAt& product : flight.products) {
-    const std::string path = PathIn(folder, product.path);
-    std::error_code error;
-    std::filesystem::create_directories(FolderOf(path), error);
-    if (!error && (unlink(path.c_str()) == 0 || errno == ENOENT)) continue;
-    const int cause = error ? error.value() : errno;
-    return absl::InvalidArgumentError(
-        absl::StrCat("cannot replace ", PathText(product.path), ": ", ErrorText(cause),
-                     cause == EISDIR ? "; with scratch = false, name its files in 'return'" : ""));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status ReadProductsInPlace(const std::string& folder, const TransferWatch& watch,
-                                 Flight& flight) {
-  for (FileAt& product : flight.products) {
-    const std::string path = PathIn(folder, product.path);
-    while (access(path.c_str(), F_OK) != 0) {
-      if (DiskAt(path).kind == DiskKind::kLocal ||
-          DriverTime() > flight.start + flight.run + kNetworkDiskPatience) {
-        return absl::InvalidArgumentError(
-            absl::StrCat("the task has not written ", PathText(product.path),
-                         "; with scratch = false, its host must share this folder"));
-      }
-      if (absl::Status goes_on = watch({}); !goes_on.ok()) return goes_on;
-      WaitFor(kNetworkDiskPause);
-      // NFS checks its cached names when their folder is opened.
-      const FileDescriptor parent(open(std::string(FolderOf(path)).c_str(), O_RDONLY | O_CLOEXEC));
-    }
-    const absl::StatusOr<FileVersion> version = ReadVersion(path);
-    if (!version.ok()) return version.status();
-    product.version = *version;
-  }
-  return absl::OkStatus();
-}
-
-bool HasLaterProduct(const std::string& folder, const Flight& flight, const std::string& host,
-                     Duration end) {
-  end += host == HostName() && DiskAt(folder).kind == DiskKind::kLocal ? kOwnClockError
-                                                                       : kOtherClockError;
-  return std::ranges::any_of(flight.products, [end](const FileAt& product) {
-    const Stamp& stamp = product.version.stamp;
-    return Seconds(stamp.changed_s) + Micros(stamp.changed_ns / 1000) > end;
+// A conflict of one file does not keep the others away.
+absl::Status Delivery::WriteFailed(const TransferWatch& watch, Fetch fetch, const Flight& flight) {
+  absl::Status conflict;
+  const absl::Status fetched = fetch(target_, [&](pb::FileEntry file, FillFile fill) {
+    const absl::StatusOr<std::string> path = book_.AdmitFailed(flight.node, file.path());
+    file.set_path(path.value_or(""));
+    file.clear_sent();
+    const absl::StatusOr<FileAt> written =
+        path.ok() ? WriteOne(flight.node, file, watch, fill) : path.status();
+    if (written.ok()) book_.NoteWritten(flight.node, {*written}, rows::File::FAILED, is_synced_);
+    if (!absl::IsInvalidArgument(written.status())) return written.status();
+    conflict.Update(written.status());
+    return absl::OkStatus();
   });
+  return fetched.ok() ? conflict : fetched;
 }
 
-// Equal bytes with a new time are a change too, because the task may have seen others in between.
-absl::Status CheckWatched(const std::string& folder, const Flight& flight, CheckedSets& checked) {
-  for (const auto& files : flight.watched) {
-    if (checked.contains(files)) continue;
-    for (const FileAt& file : *files) {
-      const std::string path = PathIn(folder, file.path);
-      if (file.is_folder() ||
-          (Stamp::Of(path).HasDataOf(file.version.stamp) && HasVersion(path, file.version)))
-        continue;
-      return InputHasChanged(file.path);
-    }
-    checked.insert(files);
+// An old file with the same bytes stays, and so keeps its time. An earlier driver may also have
+// written it, and let the sink delete it.
+absl::StatusOr<FileAt> Delivery::WriteOne(NodeId task, const pb::FileEntry& file,
+                                          const TransferWatch& watch, FillFile fill) {
+  const std::string path = PathIn(target_.path(), file.path());
+  FileAt next{file.path(), {}, file.is_link() ? file.content().name() : ""};
+  if (next.is_file()) {
+    next.version.digest = FileDigest(file.content(), file.is_executable());
+    next.version.stamp.size = file.content().size();
   }
+  Replacer replacer(book_, task);
+  if (absl::Status cleared = replacer.ClearFolders(next.path); !cleared.ok()) return cleared;
+  const absl::StatusOr<std::optional<FileVersion>> room = replacer.MakeRoom(next);
+  if (!room.ok()) return room.status();
+  if (const std::optional<FileVersion>& same = *room;
+      same && (file.mode() == 0 || file.mode() == (same->stamp.mode & ACCESSPERMS))) {
+    next.version = *same;
+    const FileDescriptor old(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    if (!is_synced_ || fdatasync(old.get()) == 0) return next;
+  }
+  // The user may save a file during a long download.
+  const Stamp before = Stamp::Of(path);
+  const absl::Status written = target_.Write(file, kAnyTask, watch, [&](int fd) {
+    const absl::Status filled = fill(fd);
+    return filled.ok() && Stamp::Of(path) != before ? replacer.MakeRoom(next).status() : filled;
+  });
+  if (!written.ok()) return written;
+  if (file.is_link()) return next;
+  Stamp stamp = Stamp::Of(path);
+  stamp.is_young |= stamp.modified_ns != file.modified_ns() || stamp.size != file.content().size();
+  next.version = {stamp, FileDigest(file.content(), (stamp.mode & S_IXUSR) != 0)};
+  return next;
+}
+
+absl::Status Delivery::WriteLog(const Flight& flight, FillFile fill) {
+  Replacer replacer(book_, flight.node);
+  absl::Status status = book_.Announce(flight.node, flight.log, rows::File::LOG);
+  if (status.ok()) status = replacer.ClearFolders(flight.log);
+  if (!status.ok()) return status;
+  const std::string path = PathIn(target_.path(), flight.log);
+  std::error_code error;
+  std::filesystem::create_directories(FolderOf(path), error);
+  const auto partial = PartialFile::TryCreate(
+      AT_FDCWD,
+      JoinPath(FolderOf(path), ".fanmill-" + absl::BytesToHexString(Sha256(path).substr(0, 8))),
+      DEFFILEMODE);
+  if (partial == nullptr) return DiskError(path, error ? error.value() : errno);
+  status = fill(partial->fd());
+  const absl::StatusOr<FileVersion> version = status.ok() ? ReadVersion(partial->name()) : status;
+  if (!version.ok()) return version.status();
+  const FileAt log{flight.log, *version};
+  if (status = replacer.MakeRoom(log).status(); !status.ok()) return status;
+  if (!partial->Rename(path)) return DiskError(path, errno);
+  book_.NoteWritten(flight.node, {log}, rows::File::LOG, false);
   return absl::OkStatus();
 }
 

@@ -126,6 +126,9 @@ absl::StatusOr<FileDescriptor> LockProject(const std::string& file) {
   const std::string path = PathOfOwnFile(file, ".lock");
   const std::string folder(FolderOf(path));
   if (mkdir(folder.c_str(), ACCESSPERMS) != 0 && errno != EEXIST) return DiskError(folder, errno);
+  const FileDescriptor ignore(
+      open((folder + "/.gitignore").c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, DEFFILEMODE));
+  if (ignore.get() >= 0) WriteAll(ignore.get(), "*\n");
   FileDescriptor lock(open(path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, DEFFILEMODE));
   if (lock.get() < 0) return DiskError(path, errno);
   if (!AwaitLock(lock.get())) {

@@ -25,7 +25,7 @@ class Carrier {
   virtual absl::Status Begin(client::BatchWriter& writer) = 0;
   virtual absl::Status Send(client::BatchWriter& writer, const Flights& flights) = 0;
 
-  // Gives a successful flight its products. kDataLoss: the cluster no longer has them.
+  // Writes the returned files of a flight. kDataLoss: the cluster no longer has them.
   virtual absl::Status Fetch(client::Cluster& cluster, uint32_t batch, const client::Result& result,
                              Flight& flight) = 0;
   // Lets the cluster delete the products so far. `is_whole`: the batch has no further ones.
@@ -36,6 +36,7 @@ class Site {
  public:
   enum class Phase {
     kRunning,
+    kHalting,     // The readers pause their batches, and cancel them when no task runs.
     kCancelling,  // The readers cancel their batches, and read them to the end.
     kLastRead,    // No task runs any more. The readers take the results that exist.
     kAborted,     // All calls to the cluster return at once.
@@ -44,7 +45,11 @@ class Site {
   virtual ~Site() = default;
 
   virtual client::Options ClientOptions() = 0;
-  virtual BatchLog* log() { return nullptr; }  // Only a cluster outlives the driver.
+  virtual bool IsCluster() const = 0;
+  // Adds a row to the BatchLog. Only a cluster outlives the driver, and so has one.
+  virtual absl::Status Log(client::BatchToken token, const rows::BatchRow& row, bool is_synced) {
+    return absl::OkStatus();
+  }
   // Returns an error if the tasks with these settings could never start.
   virtual absl::Status Refusal(uint32_t settings) const { return absl::OkStatus(); }
   // Returns the number of running tasks. Only this machine knows it.
@@ -52,7 +57,8 @@ class Site {
   // The delivery outlives the carrier.
   virtual std::unique_ptr<Carrier> NewCarrier(Delivery& delivery) = 0;
   virtual absl::Status Print(bool is_stderr, const std::string& text) = 0;
-  // Both lead to a later phase.
+  // These lead to a later phase. Halt lets the running tasks end, and starts no others.
+  virtual void Halt() = 0;
   virtual void Stop() = 0;
   virtual void Cancel() = 0;
 

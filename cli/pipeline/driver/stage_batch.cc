@@ -10,8 +10,8 @@
 #include "cli/base/command.h"
 #include "cli/batch/steering.h"
 #include "cli/fleet/jobs/jobs_view.h"
-#include "cli/output/failures.h"
-#include "cli/pipeline/file/keys.h"
+#include "cli/pipeline/driver/in_place.h"
+#include "cli/pipeline/driver/log_spool.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
 #include "lib/core/size_text.h"
@@ -22,7 +22,6 @@ namespace {
 
 using Phase = Site::Phase;
 using Fate = Flight::Fate;
-using Outcome = Flight::Outcome;
 
 constexpr Duration kBatchWait = Millis(100);
 constexpr Duration kAdoptionWait = Millis(10);
@@ -64,18 +63,18 @@ class StageBatch::Reader {
     if (batch_.is_adopted_) {
       const absl::StatusOr<uint64_t> tasks = SealAsItIs(cluster_, number_);
       if (!tasks.ok()) return tasks.status();
-      DropFrom(*tasks, Outcome::kLost, "");  // They have never run. R208
+      DropFrom(*tasks, {Outcome::Kind::kRunAgain});  // They have never run. R208
       is_cancel_ours_ = *tasks == UINT64_MAX || spec_.group() != batch_.context_.run;
     }
     if (absl::Status read = ReadAll(); !read.ok()) return read;
     if (printing_.owns_lock()) printing_.unlock();
     const bool is_cancelled =
         results_.end() && results_.end()->cancelled && (is_cancel_ours_ || !IsCancelledForLoss());
-    const bool is_by_user = is_cancelled && !is_cancel_ours_;
-    DropFrom(0, is_by_user ? Outcome::kFailed : Outcome::kLost,
-             absl::StrCat("batch ", number_,
-                          is_cancelled ? " was cancelled"
-                                       : " was lost by a server; submit the pipeline again"));
+    const bool is_by_user = is_cancelled && !is_cancel_ours_ && !HasHalted();
+    DropFrom(0, {is_by_user ? Outcome::Kind::kTaskFailed : Outcome::Kind::kRunAgain,
+                 absl::StrCat("batch ", number_,
+                              is_cancelled ? " was cancelled"
+                                           : " was lost by a server; submit the pipeline again")});
     while (!undecided_.empty() && site_.phase != Phase::kAborted) {
       WaitFor(kAdoptionWait);
       if (absl::Status landed = LandDecided(); !landed.ok()) return landed;
@@ -99,7 +98,7 @@ class StageBatch::Reader {
       if (absl::IsDataLoss(next.status())) return absl::UnavailableError(next.status().message());
       if (!next.ok() && !absl::IsNotFound(next.status())) return next.status();
       // A new cluster at the same address may have another batch with this number.
-      if (site_.log() != nullptr && cluster_.connection().self().cluster != batch_.row_.cluster())
+      if (site_.IsCluster() && cluster_.connection().self().cluster != batch_.row_.cluster())
         return absl::UnavailableError("the cluster was replaced");
       const bool has_result = next.ok() && next->has_value();
       if (!has_result && (phase == Phase::kLastRead || results_.end())) break;
@@ -117,7 +116,32 @@ class StageBatch::Reader {
                        : cluster_.connection().known().IsLost(number_);
   }
 
+  bool HasHalted() {
+    const absl::StatusOr<client::BatchStatus> status = cluster_.StatusOf(number_);
+    return status.ok() && status->progress.has_halted();
+  }
+
+  // The log comes first, so that no later driver waits for the paused tasks. R155
+  absl::Status Halt() {
+    if (!std::exchange(is_paused_, true)) {
+      rows::BatchRow row;
+      row.set_is_halted(true);
+      if (absl::Status logged = batch_.Log(row, true); !logged.ok()) return logged;
+      cli::Steering(cluster_, number_, pb::SteerBatch::PAUSE)
+          .Request()
+          .IgnoreError();  // It may have ended.
+    }
+    const absl::StatusOr<client::BatchStatus> status = cluster_.StatusOf(number_);
+    if (status.ok() && (status->progress.paused() || status->progress.has_halted()) &&
+        status->progress.outstanding() == 0)
+      CancelBatch();
+    return absl::OkStatus();
+  }
+
   absl::Status BeforeRead(Phase phase) {
+    if (phase == Phase::kHalting || batch_.row_.is_halted()) {
+      if (absl::Status halted = Halt(); !halted.ok()) return halted;
+    }
     if (phase == Phase::kCancelling) CancelBatch();
     const absl::Status landed = LandDecided();
     checked_.clear();
@@ -134,7 +158,9 @@ class StageBatch::Reader {
     std::shared_ptr<Flight> flight = entry->second;
     if (!result.part) batch_.open_.erase(entry);
     lock.unlock();
-    if (absl::Status printed = Print(result); !printed.ok() || result.part) return printed;
+    if (absl::Status printed = flight->has_log ? spool_.Add(result) : Print(result);
+        !printed.ok() || result.part)
+      return printed;
     if (flight->fate != Fate::kUndecided) return Land(result, std::move(flight));
     result.out = {};
     undecided_.emplace_back(std::move(result), std::move(flight));
@@ -142,10 +168,8 @@ class StageBatch::Reader {
   }
 
   absl::Status Print(const client::Result& result) {
-    const bool has_run = result.status != pb::NOT_STARTED && result.status != pb::LOST &&
-                         result.status != pb::CANCELLED;
     const bool has_text =
-        has_run && !(result.text.empty() && result.out.empty() && result.err.empty());
+        HasRun(result) && !(result.text.empty() && result.out.empty() && result.err.empty());
     if (printed_.Contains(result.task) || !(has_text || printing_.owns_lock()))
       return absl::OkStatus();
     if (!printing_.owns_lock()) printing_.lock();
@@ -175,54 +199,40 @@ class StageBatch::Reader {
     if (flight->fate == Fate::kWanted) {
       flight->run = result.run;
       flight->start = std::max(flight->ready, std::min(StartOf(result), DriverTime() - result.run));
-      absl::Status status = result.ok() ? TakeProducts(result, *flight) : FailureOf(result);
-      if (absl::IsPermissionDenied(status) && site_.phase == Phase::kCancelling)
-        status = absl::DataLossError(status.message());
-      if (!status.ok() && !absl::IsInvalidArgument(status) && !absl::IsDataLoss(status))
-        return status;
-      flight->outcome = status.ok()                ? Outcome::kOk
-                        : absl::IsDataLoss(status) ? Outcome::kLost
-                                                   : Outcome::kFailed;
-      flight->cause = std::string(status.message());
-      has_failures_ = has_failures_ || flight->outcome == Outcome::kFailed;
+      flight->has_failed = !result.ok();
+      const BatchFacts facts{site_.IsCluster(), is_cancel_ours_,
+                             spec_.group() != batch_.context_.run};
+      const Outcome own =
+          result.ok() ? Outcome{Outcome::Kind::kOk} : FailureOf(result, spec_, facts);
+      absl::Status files = HasRun(result) ? TakeFiles(result, *flight) : absl::OkStatus();
+      flight->has_written_log = flight->has_log && !flight->log.empty() && HasRun(result);
+      if (flight->has_written_log) {
+        files.Update(batch_.delivery_.WriteLog(
+            *flight, [&](int fd) { return spool_.CopyTo(result.task, fd); }));
+      }
+      flight->outcome = OutcomeOf(own, files, site_.phase == Phase::kCancelling);
+      if (flight->outcome.stops_run()) return files;
+      has_failures_ = has_failures_ || flight->outcome.kind == Outcome::Kind::kTaskFailed;
     }
+    spool_.Forget(result.task);
     batch_.context_.on_outcome(&batch_, std::move(flight));
     return absl::OkStatus();
   }
 
-  absl::Status TakeProducts(const client::Result& result, Flight& flight) {
+  absl::Status TakeFiles(const client::Result& result, Flight& flight) {
+    absl::Status status =
+        result.ok() ? CheckWatched(spec_.cwd(), flight, checked_) : absl::OkStatus();
+    if (spec_.has_files())
+      return status.ok() ? batch_.carrier_->Fetch(cluster_, number_, result, flight) : status;
     const TransferWatch watch = [this](const TransferNews&) {
       return cluster_.connection().Interrupted();
     };
-    absl::Status status = CheckWatched(spec_.cwd(), flight, checked_);
-    if (!status.ok()) return status;
-    if (spec_.has_files()) return batch_.carrier_->Fetch(cluster_, number_, result, flight);
-    status = ReadProductsInPlace(spec_.cwd(), watch, flight);
-    // The user may have edited or deleted a product while no driver lived.
-    const bool is_spoiled = batch_.is_adopted_ && (absl::IsInvalidArgument(status) ||
-                                                   HasLaterProduct(spec_.cwd(), flight, result.host,
-                                                                   result.start + result.run));
-    return is_spoiled ? absl::DataLossError("a product has changed") : status;
-  }
-
-  // A task may not have started because the sink has lost its inputs. A new run repeats failures.
-  absl::Status FailureOf(const client::Result& result) const {
-    const bool repeats = (result.status == pb::NOT_STARTED && site_.log() != nullptr &&
-                          (spec_.has_files() || spec_.software().has_files())) ||
-                         (result.status == pb::CANCELLED && is_cancel_ours_) ||
-                         spec_.group() != batch_.context_.run;
-    std::string cure;
-    if (result.status == pb::FAILED && !spec_.software().image().empty())
-      cure = cli::ContainerAdvice(result.error_line + result.err, KeyName);
-    if (result.note == pb::LACKS_FILES && !spec_.has_files())
-      cure = "in a pipeline, remove scratch = false";
-    return {repeats ? absl::StatusCode::kDataLoss : absl::StatusCode::kInvalidArgument,
-            cli::FailureText(result, KeyName) + (cure.empty() ? "" : " (" + cure + ")")};
+    return TakeProductsInPlace(batch_.context_.book, result, status, watch, flight);
   }
 
   // A worker's clock may differ from the driver's, so the batch's start is the better origin.
   Duration StartOf(const client::Result& result) {
-    if (!origin_ && site_.log() != nullptr) {
+    if (!origin_ && site_.IsCluster()) {
       const absl::StatusOr<pb::CommandReply> reply = cluster_.Status(number_);
       const uint64_t age =
           reply.ok() && !reply->states().empty() ? reply->states(0).start_age_us() : 0;
@@ -232,7 +242,7 @@ class StageBatch::Reader {
   }
 
   absl::Status OnIdle() {
-    if (site_.log() == nullptr || Now() < ask_at_) return absl::OkStatus();
+    if (!site_.IsCluster() || Now() < ask_at_) return absl::OkStatus();
     ask_at_ = Now() + kAskStatusEvery;
     const absl::StatusOr<client::BatchStatus> status = cluster_.StatusOf(number_);
     const bool is_gone = status.ok()
@@ -243,7 +253,7 @@ class StageBatch::Reader {
     const pb::BatchProgress& progress = status->progress;
     if (progress.results_dropped()) lost_answers_ = kLostAfterAnswers;
     const pb::WaitKind kind = client::WaitKindOf(progress);
-    const bool is_usual = progress.passing() || kind == pb::WAIT_TURN ||
+    const bool is_usual = progress.passing() || is_paused_ || kind == pb::WAIT_TURN ||
                           kind == pb::WAIT_SUBMITTER || kind == pb::WAIT_SUBMITTER_GONE;
     const std::string why =
         is_usual ? "" : cli::WaitingInFleet(cluster_.connection().options().controller, progress);
@@ -277,14 +287,13 @@ class StageBatch::Reader {
     cluster_.Cancel(number_).IgnoreError();
   }
 
-  void DropFrom(uint64_t first, Outcome outcome, const std::string& cause) {
+  void DropFrom(uint64_t first, const Outcome& outcome) {
     const std::lock_guard lock(batch_.mutex_);
     batch_.has_ended_ = true;
     batch_.changed_.notify_all();
     for (auto next = batch_.open_.lower_bound(first); next != batch_.open_.end();
          next = batch_.open_.erase(next)) {
       next->second->outcome = outcome;
-      next->second->cause = cause;
       batch_.context_.on_outcome(&batch_, next->second);
     }
   }
@@ -296,6 +305,7 @@ class StageBatch::Reader {
   const uint32_t number_ = batch_.number_;
   client::ResultReader results_{cluster_, number_};
   std::unique_lock<std::mutex> printing_{batch_.context_.printing, std::defer_lock};
+  LogSpool spool_{spec_.cwd() + "/.fanmill"};
   CheckedSets checked_;  // since the last read
   RangeSet printed_;     // by an earlier driver
   std::list<std::pair<client::Result, std::shared_ptr<Flight>>> undecided_;
@@ -305,13 +315,14 @@ class StageBatch::Reader {
   int lost_answers_ = 0;         // So often in a row, the batch seemed to be gone.
   bool is_cancel_ours_ = false;  // This driver has cancelled the batch, or an earlier one may have.
   bool has_failures_ = false;
+  bool is_paused_ = false;
 };
 
 StageBatch::StageBatch(BatchContext& context, rows::BatchRow row, FileSets common)
     : context_(context),
       row_(std::move(row)),
       common_(std::move(common)),
-      delivery_(row_.spec(), context.site.log() != nullptr, context.admit),
+      delivery_(row_.spec(), context.site.IsCluster(), context.book),
       carrier_(context.site.NewCarrier(delivery_)) {}
 
 StageBatch::~StageBatch() { thread_.join(); }
@@ -379,7 +390,8 @@ absl::Status StageBatch::SendAll(client::BatchWriter& writer) {
     std::unique_lock lock(mutex_);
     changed_.wait_for(lock, kBatchWait,
                       [&] { return added_ > writer.added() || is_complete_ || has_ended_; });
-    if (has_ended_ || context_.site.phase == Phase::kCancelling) break;
+    const Phase phase = context_.site.phase;
+    if (has_ended_ || phase == Phase::kHalting || phase == Phase::kCancelling) break;
     Flights flights;
     for (auto next = open_.lower_bound(writer.added());
          next != open_.end() && flights.size() < kTasksAtOnceMax; ++next)
@@ -394,16 +406,16 @@ absl::Status StageBatch::SendAll(client::BatchWriter& writer) {
       sent.set_id(flight->task->id);
       sent.set_ticket(flight->ticket.text());
       sent.set_ready_unix_us(flight->ready.count());
+      sent.set_has_log(flight->has_log);
     }
-    if (!flights.empty()) status = Log(std::move(row), true);
+    if (!flights.empty()) status = Log(row, true);
     if (status.ok()) status = carrier_->Send(writer, flights);
   }
   return status;
 }
 
-absl::Status StageBatch::Log(rows::BatchRow row, bool is_synced) const {
-  BatchLog* const log = context_.site.log();
-  return log == nullptr ? absl::OkStatus() : log->Add(token(), std::move(row), is_synced);
+absl::Status StageBatch::Log(const rows::BatchRow& row, bool is_synced) const {
+  return context_.site.Log(token(), row, is_synced);
 }
 
 // Only the sink remembers a failure, so a later driver has to read such a batch again.

@@ -26,15 +26,16 @@ class StageBatch;
 // The part that all batches of a driver share. The threads of the batches call its functions.
 class BatchContext {
  public:
-  explicit BatchContext(Site& at) : site(at) {}
+  BatchContext(Site& at, ProductBook& products) : site(at), book(products) {}
 
   // A connection returns to a pool after its use, because a new one takes several round trips.
   absl::StatusOr<std::shared_ptr<client::Cluster>> Connect();
 
   Site& site;
+  ProductBook& book;
   uint64_t run = 0;
   std::string fence;  // empty on this machine
-  Delivery::Admit admit;
+  pb::Halt halt;
   std::function<void(const StageBatch*, std::shared_ptr<Flight>)> on_outcome;
   // Both threads have ended. `is_over`: a later driver will not need the batch's results.
   std::function<void(const StageBatch*, bool is_over)> on_end;
@@ -75,7 +76,7 @@ class StageBatch {
   void Serve(FileSets common);
   absl::StatusOr<std::unique_ptr<client::BatchWriter>> Open(client::Cluster& cluster);
   absl::Status SendAll(client::BatchWriter& writer);
-  absl::Status Log(rows::BatchRow row, bool is_synced = false) const;
+  absl::Status Log(const rows::BatchRow& row, bool is_synced = false) const;
   bool Read();
 
   BatchContext& context_;

@@ -48,6 +48,8 @@ class Dag {
   std::vector<NodeId> TakeReleased() { return std::exchange(released_, {}); }
   std::vector<NodeId> TakeSkipped() { return std::exchange(skipped_, {}); }
 
+  std::vector<NodeId> TakeSucceeded() { return std::exchange(succeeded_, {}); }
+
   // Returns the nodes with parents first, but none in or behind a cycle.
   std::vector<NodeId> InOrder() const;
   // Returns nodes of which each waits for the next one, and the last for the first.
@@ -64,6 +66,7 @@ class Dag {
   std::deque<Vertex> nodes_;
   std::vector<NodeId> released_;
   std::vector<NodeId> skipped_;
+  std::vector<NodeId> succeeded_;
   size_t edges_ = 0;
 };
 

@@ -1,5 +1,6 @@
 // FileTree: the pipeline's folder as a stage sees it: the sources, and the products of the stages
-// above, also those that do not exist yet. It hides leftovers, and reads each folder at most once.
+// above, also those that do not exist yet. It hides leftovers and logs, and reads each folder at
+// most once.
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_FILE_TREE_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_FILE_TREE_H_
 
@@ -26,6 +27,10 @@ namespace fanmill::pipeline {
 using NodeId = uint32_t;
 inline constexpr NodeId kNoNode = UINT32_MAX;
 
+// Maps the paths under which a task reads temporary products to those under which they were
+// returned.
+using TemporaryNames = std::map<std::string, std::string>;
+
 class FileTree {
   struct Entry;
 
@@ -39,7 +44,13 @@ class FileTree {
     uint32_t stage;                        // It sees the products of the stages below this number.
     Wants wants = Wants::kContents;
     bool is_in_place = false;  // The task runs in the folder, where it sees all files.
+    std::function<bool(const std::string& path)> is_named;  // A task sends or watches it by name.
   };
+
+  // The files that a pattern matches, but does not take. Each has the stage whose `return` it fits,
+  // or kRecorded if the record has it as a product or a log.
+  using Omitted = std::map<std::string, int>;
+  static constexpr int kRecorded = -1;
 
   struct Found {
     Words paths;  // sorted; among contents, the path of a folder ends in a slash
@@ -47,7 +58,8 @@ class FileTree {
     std::vector<NodeId> deciding;  // These tasks may add paths, because they may return a folder.
     std::vector<Entry*> sources;
     Words behind_links;  // the pattern, as it continues behind each source that is a link
-    Words leftovers;
+    Omitted omitted;
+    TemporaryNames temporaries;
     std::string orphan;  // a source that may be an old product
     std::string error;
     NodeId later_producer = kNoNode;  // It returns the path in `error`.
@@ -59,15 +71,23 @@ class FileTree {
   Found Find(const Query& query);
   // Call it when no task can change the answer any more.
   void Accept(const Found& found);
-  // Returns the candidates and the leftovers of the queries, unless a task has returned them.
-  Words Leftovers(const Words& candidates);
+  const Omitted& omitted() const { return omitted_; }  // by the accepted queries
   LinkedFolders& folders() { return folders_; }
   const std::string& orphan() const { return orphan_; }  // of the accepted queries; "": none
 
-  // Both return the task that has the path already, kNoNode if it is an input, and otherwise
+  // These three return the task that has the path already, kNoNode if it is an input, and otherwise
   // nothing.
   std::optional<NodeId> Promise(NodeId task, uint32_t stage, const std::string& path);
   std::optional<NodeId> Add(NodeId task, uint32_t stage, const FileAt& product);
+  std::optional<NodeId> PromiseLog(NodeId task, const std::string& path);
+  // `name` is the path under which its task has returned it.
+  void MarkTemporary(const std::string& path, const std::string& name) {
+    temporaries_[&At(path)] = name;
+  }
+
+  // Returns the task that has the path as its product or log, kNoNode if it is an input, and
+  // otherwise nothing.
+  std::optional<NodeId> OwnerOf(const std::string& path);
 
   // Returns true if the path belongs to the software of a stage, which is an input of all stages.
   bool IsSoftware(const std::string& path) const;
@@ -101,6 +121,7 @@ class FileTree {
   // Without a glob, it returns all children.
   std::vector<Child*> Matches(Entry& folder, const char* glob);
   Entry& At(const std::string& path, bool is_product = false);
+  void AddIfTemporary(const Entry& entry, const std::string& path, Found& found) const;
 
   const Definition& pipeline_;
   const Record& record_;
@@ -113,7 +134,10 @@ class FileTree {
   std::unordered_map<std::string, Entry*> products_;  // those whose path is also their pattern
   std::map<const Entry*, Search> searches_;
   std::set<std::string> software_;
-  std::set<std::string> leftovers_;
+  std::unordered_map<const Entry*, std::string> temporaries_;
+  std::unordered_map<std::string, NodeId> logs_;
+  std::map<std::string, std::set<uint32_t>> named_;  // the stages that read each path by its name
+  Omitted omitted_;
   std::string orphan_;
 };
 

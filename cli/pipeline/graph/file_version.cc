@@ -1,9 +1,12 @@
 #include "cli/pipeline/graph/file_version.h"
 
+#include <filesystem>
+
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -20,6 +23,31 @@ Duration YouthLeft(const Stamp& stamp) {
 }
 
 }  // namespace
+
+absl::Status ListProduct(const std::string& folder, const std::string& path, FileSet& files) {
+  for (std::vector<std::string> rest = {path}; !rest.empty();) {
+    const std::string next = std::move(rest.back());
+    rest.pop_back();
+    const std::string whole = PathIn(folder, next);
+    const mode_t mode = Stamp::Of(whole).mode;
+    const std::string link = S_ISREG(mode) ? "" : LinkTargetAt(whole);
+    if (!link.empty() && !PathBehindLink(next, link)) {
+      return absl::InvalidArgumentError(PathText(next) +
+                                        " is a link to a folder, or a broken one, so its target "
+                                        "must be relative and lie in the pipeline's folder");
+    }
+    files.push_back({S_ISDIR(mode) && link.empty() ? next + "/" : next, {}, link});
+    if (!files.back().is_folder()) continue;
+    std::error_code error;
+    for (std::filesystem::directory_iterator child(whole, error), end; !error && child != end;
+         child.increment(error))
+      rest.push_back(JoinPath(next, child->path().filename().string()));
+    if (error)
+      return absl::InvalidArgumentError(
+          absl::StrCat("cannot read ", PathText(next), ": ", ErrorText(error.value())));
+  }
+  return absl::OkStatus();
+}
 
 Digest FileDigest(const pb::Content& content, bool is_executable) {
   return Digest::Of({absl::StrCat(content.size(), is_executable ? "x" : ""), content.name()});
@@ -41,6 +69,20 @@ absl::StatusOr<FileVersion> ReadVersion(const std::string& path) {
 
   return FileVersion{stamp, FileDigest(entry.content(), entry.is_executable())};
 }
+
+FileVersion PresentVersion(const std::string& path, const FileVersion& known) {
+  if (Stamp::Of(path) == known.stamp && !known.stamp.is_young) return known;
+  return ReadVersion(path).value_or(FileVersion());
+}
+
+uint64_t MarkOf(const Digest& digest) {
+  uint64_t mark = 0;
+  for (const char byte : digest.view().substr(0, sizeof mark))
+    mark = mark << 8 | static_cast<uint8_t>(byte);
+  return mark | 1;
+}
+
+uint64_t MarkOfLink(const std::string& target) { return MarkOf(Digest::Of({"link", target})); }
 
 absl::Status ReadInput(const std::string& folder, const FileAt& file, const TransferWatch& watch,
                        Parcel& parcel, pb::FileEntry& entry) {

@@ -24,6 +24,7 @@ struct FileVersion {
 // The path of a folder ends in a slash, and a folder has no version.
 struct FileAt {
   bool is_folder() const { return path.ends_with('/'); }
+  bool is_file() const { return !is_folder() && link.empty(); }
 
   std::string path;
   FileVersion version = {};
@@ -36,9 +37,25 @@ inline std::string PathIn(const std::string& folder, const std::string& path) {
   return path.starts_with('/') ? path : folder + "/" + path;
 }
 
+// A broken link exists too.
+inline bool Exists(const std::string& path) {
+  return Stamp::OfName(AT_FDCWD, path.c_str()).mode != 0;
+}
+
+// Adds the file at the path, or the folder with all its content, without versions. A link to a file
+// counts as that file.
+absl::Status ListProduct(const std::string& folder, const std::string& path, FileSet& files);
+
 Digest FileDigest(const pb::Content& content, bool is_executable);
 
 absl::StatusOr<FileVersion> ReadVersion(const std::string& path);
+
+// Returns `known` if its stamp proves it, and otherwise reads the file. An error gives no version.
+FileVersion PresentVersion(const std::string& path, const FileVersion& known);
+
+// These return the short forms by which the record knows what a task has written. None is 0.
+uint64_t MarkOf(const Digest& digest);
+uint64_t MarkOfLink(const std::string& target);
 
 // Reads an input into the parcel, and describes it. Fails if it no longer has its version.
 absl::Status ReadInput(const std::string& folder, const FileAt& file, const TransferWatch& watch,

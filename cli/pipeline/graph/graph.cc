@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/pipeline/file/keys.h"
+#include "cli/pipeline/graph/depth_first.h"
 #include "lib/command/template.h"
 
 namespace fanmill::pipeline {
@@ -28,10 +29,11 @@ Graph::Graph(Definition& pipeline, Record& record)
     : pipeline_(pipeline),
       record_(record),
       tree_(pipeline, record),
-      inputs_(pipeline, tree_, dag_, std::bind_front(&Graph::NameOf, this)),
-      counts_(pipeline.settings.size()) {}
+      inputs_(pipeline, record, tree_, dag_, std::bind_front(&Graph::NameOf, this)),
+      counts_(pipeline.settings.size()),
+      has_temporary_(std::ranges::any_of(pipeline.settings, &Settings::is_temporary)) {}
 
-absl::Status Graph::Begin(const std::set<uint32_t>& until) {
+absl::Status Graph::Begin() {
   const uint32_t stages = pipeline_.stages.size();
   for (uint32_t stage = 0; stage < stages; ++stage) {
     dag_.Add({.type = Type::kValues, .stage = stage});
@@ -42,7 +44,6 @@ absl::Status Graph::Begin(const std::set<uint32_t>& until) {
   }
   for (uint32_t stage = 0; stage < stages; ++stage) BeginStage(stage);
   Settle();
-  if (!until.empty()) KeepOnly(until);
   return CheckCycle();
 }
 
@@ -157,7 +158,20 @@ absl::Status Graph::AddTask(NewTask& made, NodeId& id) {
           Conflict(id, *rival, WithoutEscapes(pattern)));
     }
   }
-  return absl::OkStatus();
+  return made.ties.log.empty() ? absl::OkStatus() : AddLog(id, made.ties.log);
+}
+
+absl::Status Graph::AddLog(NodeId id, const std::string& path) {
+  logs_[id] = path;
+  const std::optional<NodeId> rival = tree_.PromiseLog(id, path);
+  if (!rival && !S_ISDIR(Stamp::Of(PathIn(pipeline_.folder, path)).mode)) return absl::OkStatus();
+  return pipeline_.Fault(
+      pipeline_.is_plain() ? task(id).line : pipeline_.stages[dag_[id].stage].LineOf("log"),
+      absl::StrCat("the log ", PathText(path), " of task ", PathText(task(id).id), " is ",
+                   !rival              ? "a folder"
+                   : *rival == kNoNode ? "also an input"
+                                       : "also a file of " + NameOf(*rival),
+                   "; give each log a name of its own, with the task's values in it"));
 }
 
 // Without a scratch folder, no file travels.
@@ -198,35 +212,45 @@ void Graph::PutBack(NodeId id) {
   std::ranges::push_heap(ready_, std::greater());
 }
 
-absl::Status Graph::Admit(NodeId id, const FileSet& products) {
-  FileSet behind_links;
+absl::Status Graph::Admit(NodeId id, const FileSet& products, Record::Kind kind) {
   for (const FileAt& product : products) {
-    if (auto real = tree_.folders().RealPath(product.path))
-      behind_links.push_back({*std::move(real), {}, product.link});
+    const std::optional<std::string> real = tree_.folders().RealPath(product.path);
+    absl::Status claimed =
+        real ? Claim(id, {*real, {}, product.link}, product.path) : absl::OkStatus();
+    if (claimed.ok()) claimed = Claim(id, product, product.path);
+    if (!claimed.ok()) return claimed;
   }
-  const absl::Status claimed = Claim(id, behind_links);
-  return claimed.ok() ? Claim(id, products) : claimed;
+  for (const FileAt& product : products) Mark(id, product.path, kind);
+  return absl::OkStatus();
 }
 
-absl::Status Graph::Claim(NodeId id, const FileSet& products) {
-  for (const FileAt& product : products) {
-    const std::optional<NodeId> rival =
-        IsWithin(product.path, ".fanmill") ? kNoNode : tree_.Add(id, dag_[id].stage, product);
-    if (rival) return absl::InvalidArgumentError(Conflict(id, *rival, product.path));
-  }
-  for (const FileAt& product : products) record_.MarkProduct(product.path, dag_[id].stage);
+absl::Status Graph::Claim(NodeId id, const FileAt& file, const std::string& name) {
+  const std::optional<NodeId> rival =
+      IsWithin(file.path, ".fanmill") ? kNoNode : tree_.Add(id, dag_[id].stage, file);
+  if (rival) return absl::InvalidArgumentError(Conflict(id, *rival, file.path));
+  if (SettingsOf(id).is_temporary && file.is_file()) tree_.MarkTemporary(file.path, name);
   return absl::OkStatus();
+}
+
+void Graph::Mark(NodeId id, const std::string& path, Record::Kind kind) {
+  record_.MarkProduct(path, dag_[id].stage, kind);
+  if (!tree_.folders().has_links()) return;
+  if (const auto real = tree_.folders().RealPath(path))
+    record_.MarkProduct(*real, dag_[id].stage, kind);
 }
 
 void Graph::End(NodeId id, State state) {
   MarkSent(id);
+  if (state == State::kDone) ++ok_count_;
   dag_.End(id, state);
   Settle();
 }
 
-void Graph::Fail(NodeId id, const std::string& cause) {
+void Graph::Fail(NodeId id, const std::string& cause, const std::string& log) {
+  if (dag_[id].is_wanted) ++failed_count_;
   if (failures_.size() < kFailuresKeptMax && dag_[id].is_wanted) {
     failures_.emplace_back().set_cause(cause);
+    failures_.back().set_log(log);
     failures_.back().set_id(dag_[id].is_task() ? task(id).id
                                                : pipeline_.stages[dag_[id].stage].name);
   }
@@ -262,10 +286,8 @@ void Graph::Advance(NodeId id) {
 }
 
 // A stage with unknown values is wanted whole, with all stages that it may need.
-void Graph::KeepOnly(const std::set<uint32_t>& stages) {
+void Graph::KeepOnly(std::vector<NodeId> wanted) {
   for (NodeId id = 0; id < dag_.size(); ++id) dag_[id].is_wanted = false;
-  std::vector<NodeId> wanted;
-  std::ranges::transform(stages, std::back_inserter(wanted), EndOf);
   while (!wanted.empty()) {
     Vertex& node = dag_[wanted.back()];
     wanted.pop_back();
@@ -279,6 +301,7 @@ void Graph::KeepOnly(const std::set<uint32_t>& stages) {
   std::erase_if(failures_, [this](const rows::Failure& failure) {
     return !dag_[ValuesOf(*pipeline_.FindStage(failure.id()))].is_wanted;
   });
+  failed_count_ = failures_.size();
   Rank();
 }
 
@@ -297,6 +320,8 @@ void Graph::Rank() {
     node.rank += std::max(task(id).cost.value_or(kUnknownCost), Micros(1));
     if (node.state == State::kWaiting) ++counts_[task(id).settings].unsent;
   }
+  if (has_temporary_)
+    RankDepthFirst(dag_, order, [this](NodeId id) { return SettingsOf(id).is_temporary; });
   for (auto& [rank, id] : ready_) rank = -dag_[id].rank;
   std::ranges::make_heap(ready_, std::greater());
 }
@@ -307,51 +332,6 @@ std::optional<Duration> Graph::MeanCost(uint32_t stage) const {
   const Record::StageCosts& costs = record_.CostsOf(stage);
   return costs.tasks == 0 ? std::nullopt
                           : std::optional(costs.total / static_cast<int64_t>(costs.tasks));
-}
-
-// A stage that has not ended may still return its old products.
-Words Graph::Leftovers() {
-  Words unused;
-  for (const auto& [path, file] : record_.files()) {
-    if (!file.is_current && file.stage >= 0 && dag_[EndOf(file.stage)].has_succeeded() &&
-        !path.ends_with('/') && S_ISREG(Stamp::Of(PathIn(pipeline_.folder, path)).mode))
-      unused.push_back(tree_.folders().RealPath(path).value_or(path));
-  }
-  Words paths = tree_.Leftovers(unused);
-  std::erase_if(paths, [this](const std::string& path) {
-    const int stage = record_.StageOfFile(path);
-    if (stage < 0 || dag_[EndOf(stage)].has_succeeded()) return false;
-    return !IsExpanded(stage) || std::ranges::any_of(pipeline_.stages[stage].ties.returned, IsOpen);
-  });
-  return paths;
-}
-
-Words Graph::Notices() const {
-  Words notices = pipeline_.notices;
-  if (!tree_.orphan().empty()) {
-    notices.push_back(absl::StrCat("some inputs, such as ", PathText(tree_.orphan()),
-                                   ", count as sources, but lie among products or stem from a "
-                                   "removed stage; delete them if they are obsolete"));
-  }
-  for (const Stage& stage : pipeline_.stages) {
-    Words words = stage.ties.sent;
-    words.insert(words.end(), stage.ties.watched.begin(), stage.ties.watched.end());
-    const auto has_value = [](const std::string& word) { return !InBraces(word).empty(); };
-    const auto has_each = [&](const std::string& word) {
-      return has_value(word) || MayOverlap(PartsOfPath(word), PartsOfPath(stage.each));
-    };
-    if (!stage.each.empty() && std::ranges::none_of(words, has_each)) {
-      notices.push_back(absl::StrCat("the files of 'each' are no inputs of the stage '", stage.name,
-                                     "'; if it reads them, add send = \"{}\""));
-    }
-    if (stage.has_values && !has_value(stage.run) && std::ranges::none_of(words, has_value) &&
-        std::ranges::none_of(stage.ties.returned, has_value)) {
-      notices.push_back(absl::StrCat(
-          "the stage '", stage.name,
-          "' uses no placeholder, so it has only one task; write {} where its value belongs"));
-    }
-  }
-  return notices;
 }
 
 absl::Status Graph::CheckCycle() const {

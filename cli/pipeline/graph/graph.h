@@ -7,8 +7,8 @@
 #include <deque>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -31,8 +31,10 @@ class Graph {
   // The arguments outlive it. It takes the tasks out of the definition.
   Graph(Definition& pipeline, Record& record);
 
-  // With `until`, only those stages and their ancestors are wanted. An error ends the graph's use.
-  absl::Status Begin(const std::set<uint32_t>& until);
+  // An error ends the graph's use.
+  absl::Status Begin();
+  // From now on, only these nodes and their ancestors are wanted. REQUIRES: no task has failed.
+  void KeepOnly(std::vector<NodeId> wanted);
   // Returns the first fault of a wanted input or stage. Such a fault only fails its tasks.
   absl::Status FirstFault() const;
 
@@ -42,16 +44,22 @@ class Graph {
   // Makes a taken task ready again, whether it was sent or not.
   void PutBack(NodeId task);
   // Gives the paths to the task, unless they are inputs or products of another one.
-  absl::Status Admit(NodeId task, const FileSet& products);
+  absl::Status Admit(NodeId task, const FileSet& products, Record::Kind kind);
+  // Only records that the path is of the task's stage, also under its name behind links.
+  void Mark(NodeId task, const std::string& path, Record::Kind kind);
   void End(NodeId task, Vertex::State state);
-  void Fail(NodeId id, const std::string& cause);
+  void Fail(NodeId id, const std::string& cause, const std::string& log = "");
+  std::vector<NodeId> TakeSucceeded() { return dag_.TakeSucceeded(); }
 
   const Definition& pipeline() const { return pipeline_; }
   const Dag& dag() const { return dag_; }
   const Inputs& inputs() const { return inputs_; }
+  FileTree& tree() { return tree_; }
   TaskNode& task(NodeId id) { return tasks_[dag_[id].index]; }
   const TaskNode& task(NodeId id) const { return tasks_[dag_[id].index]; }
   const Settings& SettingsOf(NodeId id) const { return pipeline_.settings[task(id).settings]; }
+  std::string LogOf(NodeId id) const { return logs_.contains(id) ? logs_.at(id) : ""; }
+  bool has_temporary() const { return has_temporary_; }
   bool IsExpanded(uint32_t stage) const { return dag_[ValuesOf(stage)].has_succeeded(); }
   // Returns the declared or recorded run time of one task of the stage.
   std::optional<Duration> MeanCost(uint32_t stage) const;
@@ -60,9 +68,8 @@ class Graph {
   uint32_t TasksWith(uint32_t settings) const { return counts_[settings].all; }
   uint32_t UnsentWith(uint32_t settings) const { return counts_[settings].unsent; }
   const std::vector<rows::Failure>& failures() const { return failures_; }
-  Words Leftovers();
-  // Returns a line for each kind of likely mistake that is no fault.
-  Words Notices() const;
+  uint64_t ok_count() const { return ok_count_; }  // of the tasks that have run
+  uint64_t failed_count() const { return failed_count_; }
 
  private:
   struct Counts {
@@ -75,10 +82,10 @@ class Graph {
   absl::Status Expand(uint32_t stage);
   absl::Status AddTask(NewTask& made, NodeId& id);
   NodeId InputOf(std::string pattern, uint32_t settings, uint32_t line, Input::Use use);
-  absl::Status Claim(NodeId id, const FileSet& products);
+  absl::Status AddLog(NodeId id, const std::string& path);
+  absl::Status Claim(NodeId id, const FileAt& file, const std::string& name);
   void Settle();
   void Advance(NodeId id);
-  void KeepOnly(const std::set<uint32_t>& stages);
   void Rank();
   absl::Status CheckCycle() const;
   std::string NameOf(NodeId id) const;
@@ -91,11 +98,15 @@ class Graph {
   Inputs inputs_;
   std::deque<TaskNode> tasks_;
   std::vector<Counts> counts_;
+  const bool has_temporary_;
+  std::unordered_map<NodeId, std::string> logs_;
   NodeId advanced_ = 0;  // The nodes from here on are new.
   bool has_ranks_ = false;
   std::vector<std::pair<Duration, NodeId>> ready_;  // a heap of negative ranks
   std::map<uint32_t, absl::Status> stage_faults_;
   std::vector<rows::Failure> failures_;
+  uint64_t ok_count_ = 0;
+  uint64_t failed_count_ = 0;
 };
 
 }  // namespace fanmill::pipeline

@@ -4,15 +4,24 @@
 #include <bitset>
 
 #include "absl/strings/str_cat.h"
-#include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 
 namespace fanmill::pipeline {
 namespace {
 
 constexpr const char* kKeysOfUses[] = {"send", "watch", "each", "arg-file"};
+constexpr char kAllowEmpty[] = ". If it may match nothing, add allow-empty = true";
 
 }  // namespace
+
+std::string WhyLeftOut(const Definition& pipeline, int stage) {
+  return absl::StrCat(
+      ", because it ",
+      stage == FileTree::kRecorded
+          ? "has the name of a file that a task has returned"
+          : absl::StrCat("fits the return of stage '", pipeline.stages[stage].name, "'"),
+      "; if it is a source, name it in send");
+}
 
 NodeId Inputs::NodeOf(Input input) {
   for (auto [next, end] = by_pattern_.equal_range(input.pattern); next != end; ++next) {
@@ -64,19 +73,29 @@ void Inputs::Advance(NodeId id) {
     for (const NodeId parent : parents) {
       if (!std::ranges::binary_search(known, parent)) dag_.Connect(parent, id);
     }
-    if (dag_[id].missing > 0) return;
+    if (dag_[id].missing > 0) {
+      if (!found.behind_links.empty()) behind_links_[id] = std::move(found.behind_links);
+      return;
+    }
   }
+  if (AdoptAsSource(input, found)) found = tree_.Find(query);
   input.fault.Update(FaultOf(input, found));
-  if (query.is_in_place && !found.leftovers.empty()) {
-    input.fault.Update(absl::FailedPreconditionError(absl::StrCat(
-        "with scratch = false, the task would read ", CountText(found.leftovers.size(), "leftover"),
-        " of an earlier run; delete ", PathText(std::ranges::min(found.leftovers)),
-        found.leftovers.size() > 1 ? " and the others" : "")));
-  }
+  if (query.is_in_place) input.fault.Update(CheckInPlace(found.omitted));
+  if (!found.temporaries.empty()) temporaries_[id] = std::move(found.temporaries);
   tree_.Accept(found);
   input.is_one_file = found.paths.size() == 1 && found.paths[0] == input.pattern;
   if (!input.is_one_file) input.matches = std::move(found.paths);
   dag_.End(id, Vertex::State::kDone);
+}
+
+const TemporaryNames& Inputs::TemporariesOf(NodeId id) const {
+  static const TemporaryNames none;
+  return temporaries_.contains(id) ? temporaries_.at(id) : none;
+}
+
+const Words& Inputs::BehindLinks(NodeId id) const {
+  static const Words none;
+  return behind_links_.contains(id) ? behind_links_.at(id) : none;
 }
 
 // .fanmillignore keeps files from travelling. It must not hide the change of a watched file.
@@ -90,7 +109,8 @@ FileTree::Query Inputs::QueryOf(const Input& input) const {
           globs.subspan(input.use == Input::Use::kSend ? settings.own_excluded : globs.size()),
           pipeline_.is_plain() ? UINT32_MAX : settings.stage,
           input.use == Input::Use::kEach ? values : Wants::kContents,
-          input.use == Input::Use::kWatch && !settings.has_scratch()};
+          input.use == Input::Use::kWatch && !settings.has_scratch(),
+          [this](const std::string& path) { return by_pattern_.contains(WithEscapes(path)); }};
 }
 
 // Adds the nodes of the first stages that may still add a match of the pattern.
@@ -129,6 +149,19 @@ void Inputs::FindOpen(const std::string& pattern, uint32_t stages, std::vector<N
     next = look(next);
 }
 
+// The user has put a file in the place of an old product, and names it.
+bool Inputs::AdoptAsSource(const Input& input, const FileTree::Found& found) {
+  if (found.omitted.size() != 1 || HasWildcard(input.pattern)) return false;
+  const std::string& path = found.omitted.begin()->first;
+  const Record::File* const file = record_.FindFile(path);
+  if (file == nullptr || file->kind == rows::File::ARRIVING ||
+      !S_ISREG(Stamp::Of(PathIn(pipeline_.folder, WithoutEscapes(input.pattern))).mode) ||
+      IsLeftover(path))
+    return false;
+  record_.MarkSource(path);
+  return true;
+}
+
 absl::Status Inputs::FaultOf(const Input& input, const FileTree::Found& found) const {
   const bool is_too_large = input.use == Input::Use::kSend && found.paths.size() > kFilesPerListMax;
   if (found.error.empty() && !found.paths.empty() && !is_too_large) return absl::OkStatus();
@@ -145,13 +178,21 @@ absl::Status Inputs::FaultOf(const Input& input, const FileTree::Found& found) c
   } else if (is_too_large) {
     why = absl::StrCat(shown, " has more than ", kFilesPerListMax,
                        " files; merge them in two stages, or use scratch = false");
-  } else if (why.empty() && !found.leftovers.empty()) {
-    why = absl::StrCat(shown, found.leftovers[0] == path ? " is a leftover" : " has only leftovers",
-                       " of an earlier run, which ", producers,
-                       " returns. To use such a file as a source, copy it to another name");
+  } else if (why.empty() && pipeline_.settings[input.settings].allows_empty &&
+             (IsOpen(input.pattern) || input.use == Input::Use::kEach)) {
+    return absl::OkStatus();
+  } else if (why.empty() && !found.omitted.empty()) {
+    const auto& [first, stage] = *found.omitted.begin();
+    why = first == path || IsLeftover(first)
+              ? absl::StrCat(shown, first == path ? " is a leftover" : " has only leftovers",
+                             " of an earlier run, which ", producers,
+                             " returns. To use such a file as a source, copy it to another name",
+                             first == path ? "" : kAllowEmpty)
+              : absl::StrCat(shown, " has no files. It leaves out ", PathText(first),
+                             WhyLeftOut(pipeline_, stage));
   } else if (why.empty() && (is_glob || input.use == Input::Use::kEach)) {
     why = absl::StrCat(shown, " matches no ", input.pattern.ends_with('/') ? "folder" : "file",
-                       ", and ", producers, " returns one");
+                       ", and ", producers, " returns one", kAllowEmpty);
   } else if (why.empty()) {
     // All files of the folder may be excluded.
     if (S_ISDIR(Stamp::Of(PathIn(pipeline_.folder, path)).mode)) return absl::OkStatus();
@@ -164,6 +205,26 @@ absl::Status Inputs::FaultOf(const Input& input, const FileTree::Found& found) c
   const char* const key = kKeysOfUses[was_sent ? 0 : static_cast<int>(input.use)];
   return pipeline_.Fault(pipeline_.is_plain() ? input.line : stage.LineOf(key),
                          absl::StrCat("stage '", stage.name, "': ", why));
+}
+
+// A task in place would read the omitted files too.
+absl::Status Inputs::CheckInPlace(const FileTree::Omitted& omitted) const {
+  for (const auto& [path, stage] : omitted) {
+    const Record::File* const file = record_.FindFile(path);
+    if (file != nullptr && file->kind == rows::File::LOG) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "with scratch = false, the task would read ",
+        IsLeftover(path)
+            ? absl::StrCat("a leftover of an earlier run; delete ", PathText(path),
+                           " and any others with fanmill pipeline clean")
+            : absl::StrCat(PathText(path), ", which is no input", WhyLeftOut(pipeline_, stage))));
+  }
+  return absl::OkStatus();
+}
+
+bool Inputs::IsLeftover(const std::string& path) const {
+  const Record::File* const file = record_.FindFile(path);
+  return file != nullptr && file->IsWrittenAt(PathIn(pipeline_.folder, path));
 }
 
 std::set<uint32_t> Inputs::GuessParents(uint32_t index) const {

@@ -41,13 +41,21 @@ struct Input {
   absl::Status fault = {};  // It fails the readers.
 };
 
+// Returns the reason why an input lacks a file that no task has written, and the cure. `stage` is
+// its value in FileTree::Omitted.
+std::string WhyLeftOut(const Definition& pipeline, int stage);
+
 class Inputs {
  public:
   using NameOf = std::function<std::string(NodeId task)>;
 
   // The references outlive it.
-  Inputs(const Definition& pipeline, FileTree& tree, Dag& dag, NameOf name_of)
-      : pipeline_(pipeline), tree_(tree), dag_(dag), name_of_(std::move(name_of)) {}
+  Inputs(const Definition& pipeline, Record& record, FileTree& tree, Dag& dag, NameOf name_of)
+      : pipeline_(pipeline),
+        record_(record),
+        tree_(tree),
+        dag_(dag),
+        name_of_(std::move(name_of)) {}
 
   // Returns the node, which is new only at the first use.
   NodeId NodeOf(Input input);
@@ -58,6 +66,11 @@ class Inputs {
 
   // Connects the node to all that may still change its files. If there is nothing, it is done.
   void Advance(NodeId id);
+
+  // REQUIRES: the node is done.
+  const TemporaryNames& TemporariesOf(NodeId id) const;
+  // Returns the patterns with which an open node has continued behind links.
+  const Words& BehindLinks(NodeId id) const;
 
   // Returns the stages above whose `return` may overlap a path of this stage.
   std::set<uint32_t> GuessParents(uint32_t index) const;
@@ -71,13 +84,19 @@ class Inputs {
 
   FileTree::Query QueryOf(const Input& input) const;
   void FindOpen(const std::string& pattern, uint32_t stages, std::vector<NodeId>& nodes);
+  bool AdoptAsSource(const Input& input, const FileTree::Found& found);
   absl::Status FaultOf(const Input& input, const FileTree::Found& found) const;
+  absl::Status CheckInPlace(const FileTree::Omitted& omitted) const;
+  bool IsLeftover(const std::string& path) const;
 
   const Definition& pipeline_;
+  Record& record_;
   FileTree& tree_;
   Dag& dag_;
   const NameOf name_of_;
   std::deque<Input> inputs_;
+  std::unordered_map<NodeId, TemporaryNames> temporaries_;
+  std::unordered_map<NodeId, Words> behind_links_;
   std::unordered_multimap<std::string_view, NodeId> by_pattern_;
   std::multimap<std::string, OpenReturn, std::less<>> open_;  // by their LiteralStart
 };

@@ -13,27 +13,24 @@
 namespace fanmill::pipeline {
 namespace {
 
-absl::Status FindStages(const Definition& pipeline, const char* option, const auto& names,
-                        std::set<uint32_t>& stages) {
-  for (const std::string& name : names) {
-    const absl::StatusOr<uint32_t> stage = pipeline.FindStage(name);
-    if (!stage.ok())
-      return absl::NotFoundError(absl::StrCat(option, ": ", stage.status().message()));
-    stages.insert(*stage);
-  }
-  return absl::OkStatus();
+// The references to the object stay valid.
+template <typename Object, typename... Arguments>
+void Renew(Object& object, Arguments&... arguments) {
+  std::destroy_at(&object);
+  std::construct_at(&object, arguments...);
 }
 
-absl::Status ReadSoftware(Project& project, bool activates) {
-  for (Settings& settings : project.pipeline.settings) {
-    if (!project.graph.dag()[ValuesOf(settings.stage)].is_wanted) continue;
-    absl::Status read = project.software.Read(settings, activates);
-    if (absl::IsInvalidArgument(read))
-      return project.pipeline.Fault(settings.line, std::string(read.message()));
-    if (!read.ok()) return read;
-  }
-  return absl::OkStatus();
+absl::Status UnknownName(const Definition& pipeline, const char* option, const std::string& name) {
+  const std::string hint =
+      "fanmill pipeline plan --json lists the tasks and products that are known before the run";
+  if (name.find_first_of(":/.") != std::string::npos)
+    return absl::NotFoundError(
+        absl::StrCat(option, ": unknown stage, task or product ", PathText(name), "; ", hint));
+  return absl::NotFoundError(
+      absl::StrCat(option, ": ", pipeline.FindStage(name).status().message()));
 }
+
+bool TakeAll(NodeId, const Decision&) { return true; }
 
 }  // namespace
 
@@ -52,10 +49,9 @@ absl::StatusOr<FileDescriptor> OpenPipeline(const std::string& path, const std::
   return file;
 }
 
-Project::Project(Definition read, Record recorded, uint64_t run, std::set<uint32_t> forced)
-    : pipeline(std::move(read)),
-      record(std::move(recorded)),
-      reuse(graph, record, versions, software, std::move(forced), run) {
+Project::Project(Definition read, Record recorded, uint64_t run)
+    : pipeline(std::move(read)), record(std::move(recorded)) {
+  wishes.run = run;
   record.SetStages(pipeline);
 }
 
@@ -71,27 +67,118 @@ absl::StatusOr<std::unique_ptr<Project>> Project::Load(const rows::Order& order,
   pipeline.assignments.assign(order.assignments().begin(), order.assignments().end());
   Record record(PathOfOwnFile(order.file(), ".record"), pipeline.folder);
   std::future<absl::Status> recorded = std::async(&Record::Read, &record);
-  std::set<uint32_t> forced;
-  std::set<uint32_t> until;
   absl::Status status = (pipeline.is_plain() ? ReadPlain : ReadToml)(file->get(), pipeline);
-  if (status.ok()) status = FindStages(pipeline, "--force", order.forced(), forced);
-  if (status.ok()) status = FindStages(pipeline, "--until", order.until(), until);
   status.Update(recorded.get());
   if (!status.ok()) return status;
-  auto project = std::make_unique<Project>(std::move(pipeline), std::move(record), order.run(),
-                                           std::move(forced));
-  // An edit of a table during the run has to be noticed too.
-  for (const Stage& stage : project->pipeline.stages) {
-    const std::string table = CleanPath(stage.options.file).value_or(stage.options.file);
-    if (!table.empty()) project->versions.Of(table).IgnoreError();
-  }
+  auto project = std::make_unique<Project>(std::move(pipeline), std::move(record), order.run());
+  if (project->graph.has_temporary() || !project->pipeline.is_plain())
+    project->original_ = project->pipeline;
+  project->ReadTables();
   const std::future<void> looked = std::async(&Versions::LookAhead, &project->versions);
-  status = project->graph.Begin(until);
+  status = project->graph.Begin();
   looked.wait();
-  // A driver, which reads a copy, may lack the variables that the activation had in `submit`.
-  if (status.ok()) status = ReadSoftware(*project, text == order.file());
+  if (status.ok()) status = project->Select(order, text != order.file());
   if (!status.ok()) return status;
   return project;
+}
+
+// A driver, which reads a copy, may lack the variables that the activation had in `submit`.
+absl::Status Project::Select(const rows::Order& order, bool is_driver) {
+  Words forced(order.forced().begin(), order.forced().end());
+  Words until(order.until().begin(), order.until().end());
+  Words accepted(order.accepted().begin(), order.accepted().end());
+  const auto take = [&] {
+    wishes.forced.Take(graph, forced);
+    wishes.until.Take(graph, until);
+    wishes.accepted.Take(graph, accepted);
+    return forced.empty() && until.empty() && accepted.empty();
+  };
+  if (take()) {
+    KeepGoals();
+    return ReadSoftware(!is_driver);
+  }
+  // The reusable tasks may reveal further ones.
+  if (!pipeline.is_plain()) {
+    if (absl::Status read = ReadSoftware(!is_driver); !read.ok()) return read;
+    Preview(TakeAll);
+    take();
+  }
+  if (!until.empty()) return UnknownName(pipeline, "--until", until[0]);
+  if (!accepted.empty()) return UnknownName(pipeline, "--accept", accepted[0]);
+  // An earlier driver has voided the forced successes, which hides their products.
+  if (!forced.empty() && (!is_driver || !original_))
+    return UnknownName(pipeline, "--force", forced[0]);
+  return BeginRound();
+}
+
+absl::Status Project::ReadSoftware(bool activates) {
+  for (Settings& settings : pipeline.settings) {
+    if (!graph.dag()[ValuesOf(settings.stage)].is_wanted) continue;
+    absl::Status read = software.Read(settings, activates);
+    if (absl::IsInvalidArgument(read))
+      return pipeline.Fault(settings.line, std::string(read.message()));
+    if (!read.ok()) return read;
+  }
+  return absl::OkStatus();
+}
+
+void Project::KeepGoals() {
+  if (wishes.until.HasLateTask(graph)) Preview(TakeAll);
+  if (!wishes.until.empty()) graph.KeepOnly(wishes.until.Nodes(graph));
+}
+
+void Project::Preview(absl::FunctionRef<bool(NodeId, const Decision&)> take) {
+  std::vector<NodeId> open;
+  while (const std::optional<NodeId> id = graph.TakeReady()) {
+    const Decision decision = reuse.Decide(*id);
+    if (decision.action != Decision::Action::kReuse) open.push_back(*id);
+    if (!take(*id, decision)) break;
+  }
+  for (const NodeId id : open) graph.PutBack(id);
+}
+
+bool Project::NeedsRound() {
+  if (!graph.has_temporary()) return false;
+  // Some tasks still wait for others, but will run in any case.
+  for (NodeId id = 0; id < graph.dag().size(); ++id) {
+    const Vertex& node = graph.dag()[id];
+    if (!node.is_task() || !node.is_open() || !node.is_wanted || node.missing == 0 ||
+        wishes.accepted.Has(graph, id))
+      continue;
+    const std::string_view reason = reuse.Foresee(id).word;
+    if (reason != "input" && reason != "after") temporaries.Require(id);
+  }
+  const size_t before = remade.size();
+  for (const std::string& path : temporaries.Missing()) {
+    if (remade.insert(path).second) ++rounds_[path];
+  }
+  return remade.size() > before;
+}
+
+absl::Status Project::BeginRound() {
+  const std::deque<Settings> used = std::move(pipeline.settings);
+  pipeline = original_.value();
+  for (size_t i = 0; i < used.size(); ++i) {
+    if (used[i].spec.has_software())
+      *pipeline.settings[i].spec.mutable_software() = used[i].spec.software();
+  }
+  versions.Reset();
+  software.ForgetGraph();
+  Renew(graph, pipeline, record);
+  Renew(temporaries, graph, record, wishes.until);
+  Renew(reuse, graph, record, versions, software, temporaries, wishes, remade);
+  ReadTables();
+  absl::Status begun = graph.Begin();
+  if (begun.ok()) KeepGoals();
+  return begun;
+}
+
+// An edit of a table during the run has to be noticed too.
+void Project::ReadTables() {
+  for (const Stage& stage : pipeline.stages) {
+    const std::string table = CleanPath(stage.options.file).value_or(stage.options.file);
+    if (!table.empty()) versions.Of(table).IgnoreError();
+  }
 }
 
 }  // namespace fanmill::pipeline

@@ -1,12 +1,16 @@
-// Project: a pipeline's file together with its record and its graph.
+// Project: a pipeline's file together with its record and its graph. A graph only moves forward, so
+// a run that has to make a deleted product again takes a further round, with a new graph.
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_PROJECT_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_PROJECT_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "cli/pipeline/graph/reuse.h"
 #include "cli/pipeline/graph/software_versions.h"
@@ -18,7 +22,8 @@ std::string PathOfOwnFile(const std::string& file, const char* suffix);
 
 absl::StatusOr<FileDescriptor> OpenPipeline(const std::string& path, const std::string& shown);
 
-struct Project {
+class Project {
+ public:
   // Reads the pipeline of the order from `text`, which is its file or a copy. It writes only to the
   // cache, but an activation may write to its environment. The caller still has to check
   // Graph::FirstFault.
@@ -26,14 +31,39 @@ struct Project {
                                                        const std::string& text,
                                                        const std::string& shown);
 
-  Project(Definition read, Record recorded, uint64_t run, std::set<uint32_t> forced);
+  Project(Definition read, Record recorded, uint64_t run);
+
+  // Ends all tasks that are reusable without a run, and passes each decision until `take` returns
+  // false. The other tasks stay ready.
+  void Preview(absl::FunctionRef<bool(NodeId, const Decision&)> take);
+  // Returns true if further deleted products have to be made again, which takes a new round.
+  // REQUIRES: Temporaries::Require has seen each ready task that has to run.
+  bool NeedsRound();
+  // Replaces the graph and the two members behind it, in their places. All NodeIds become void.
+  absl::Status BeginRound();
+  // Returns how often this process has needed a round for the product.
+  int RoundsFor(const std::string& path) const {
+    return rounds_.contains(path) ? rounds_.at(path) : 0;
+  }
 
   Definition pipeline;
   Record record;
+  Wishes wishes;
+  std::set<std::string> remade;  // the deleted products that this round makes again
   Versions versions{pipeline.folder, record};
   SoftwareVersions software;
   Graph graph{pipeline, record};
-  Reuse reuse;
+  Temporaries temporaries{graph, record, wishes.until};
+  Reuse reuse{graph, record, versions, software, temporaries, wishes, remade};
+
+ private:
+  absl::Status Select(const rows::Order& order, bool is_driver);
+  absl::Status ReadSoftware(bool activates);
+  void KeepGoals();
+  void ReadTables();
+
+  std::optional<Definition> original_;  // A graph consumes parts of its definition.
+  std::map<std::string, int> rounds_;
 };
 
 }  // namespace fanmill::pipeline

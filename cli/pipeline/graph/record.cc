@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/os/process.h"
+#include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -50,6 +51,14 @@ bool IsReplaced(const std::string& path, const rows::Hashed& product, const rows
 
 }  // namespace
 
+bool Record::File::IsWrittenAt(const std::string& path) const {
+  if (written == 0) return false;
+  if (const std::string link = LinkTargetAt(path); !link.empty() && MarkOfLink(link) == written)
+    return true;
+  const FileVersion now = PresentVersion(path, version);
+  return now.stamp.mode != 0 && MarkOf(now.digest) == written;
+}
+
 Record::Record(std::string path, std::string folder)
     : folder_(std::move(folder)), boot_(BootId() | 1), log_(std::move(path)) {}
 
@@ -62,8 +71,10 @@ absl::Status Record::Read() {
   absl::Status read = log_.Read([&](std::string_view bytes) {
     if (!row.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
     for (const rows::File& file : row.files()) Take(file);
-    if (!row.success().empty() && success.ParseFromString(row.success()) && IsPlausible(success))
+    if (!row.success().empty() && success.ParseFromString(row.success()) && IsPlausible(success)) {
       Take(success, row.success());
+      if (lacks_marks_) TakeMarks(success);
+    }
     if (row.has_listing()) listings_[row.listing().digest()] = ListingRow(row, bytes);
   });
   read_bytes_ = log_.size();
@@ -77,8 +88,12 @@ void Record::SetStages(const Definition& pipeline) {
     const int16_t index = IndexOf(stage.name);
     if (recorded.contains(stage.name)) present[recorded.at(stage.name)] = index;
   }
+  for (const Settings& settings : pipeline.settings) {
+    if (settings.is_temporary) temporary_stages_.insert(static_cast<int>(settings.stage));
+  }
   for (auto& [path, file] : files_) {
     if (file.stage >= 0) file.stage = present[file.stage];
+    if (IsTemporary(file)) temporary_folders_.emplace(FolderOf(path));
     if (file.stage == kOfRemovedStage && file.version.stamp.mode != 0 &&
         !HasVersion(PathIn(folder_, path), file.version))
       file.stage = kSource;  // The user has replaced it.
@@ -86,7 +101,7 @@ void Record::SetStages(const Definition& pipeline) {
   costs_.resize(stages_.size());
   for (auto& [id, entry] : by_id_) {
     if (entry.stage >= 0) entry.stage = present[entry.stage];
-    if (entry.stage < 0 || costs_[entry.stage].tasks == kTasksMax) continue;
+    if (entry.stage < 0 || !entry.has_run || costs_[entry.stage].tasks == kTasksMax) continue;
     ++costs_[entry.stage].tasks;
     costs_[entry.stage].total += entry.run;
   }
@@ -114,7 +129,9 @@ void Record::FindReplacedWithoutStamp() {
 
 absl::Status Record::Tidy() {
   const auto is_gone = [this](const auto& file) {
-    if (file.second.is_current) return false;
+    if (file.second.is_current ||
+        (IsTemporary(file.second) && file.second.kind == rows::File::PRODUCT))
+      return false;
     const mode_t mode = Stamp::OfName(AT_FDCWD, PathIn(folder_, file.first).c_str()).mode;
     return mode == 0 || (S_ISDIR(mode) && !file.first.ends_with('/'));
   };
@@ -156,6 +173,11 @@ void Record::ListLiveRows(absl::FunctionRef<void(std::string_view)> take) const 
   }
 }
 
+const Record::File* Record::FindFile(const std::string& path) const {
+  const auto file = files_.find(path);
+  return file == files_.end() ? nullptr : &file->second;
+}
+
 int Record::StageOfFile(const std::string& path) const {
   const auto file = files_.find(path);
   return file == files_.end() ? kSource : file->second.stage;
@@ -163,9 +185,19 @@ int Record::StageOfFile(const std::string& path) const {
 
 void Record::SaveFile(const std::string& path) { log_.Add(RowOf(path, files_[path])); }
 
-void Record::MarkProduct(const std::string& path, uint32_t stage) {
-  const auto index = static_cast<int16_t>(stage);
-  if (std::exchange(files_[path].stage, index) != index) SaveFile(path);
+void Record::MarkProduct(const std::string& path, uint32_t stage, Kind kind) {
+  File& file = files_[path];
+  file.is_claimed = true;
+  if (file.stage == int64_t{stage} && file.kind == kind) return;
+  file.stage = static_cast<int16_t>(stage);
+  file.kind = kind;
+  if (IsTemporary(file)) temporary_folders_.emplace(FolderOf(path));
+  SaveFile(path);
+}
+
+void Record::MarkSource(const std::string& path) {
+  files_[path].stage = kSource;
+  SaveFile(path);
 }
 
 bool Record::FindById(const std::string& id, rows::Success& success) const {
@@ -191,21 +223,23 @@ void Record::Add(const rows::Success& success) {
 }
 
 void Record::Void(uint32_t stage, uint64_t run) {
-  rows::Success success;
-  for (auto& [id, entry] : by_id_) {
-    if (entry.stage != int64_t{stage} || !success.ParseFromString(entry.success) ||
-        success.run() == run || success.key().empty())
-      continue;
-    success.clear_key();
-    log_.Add(SuccessRow(entry.success = success.SerializeAsString()));
+  for (const auto& [id, entry] : by_id_) {
+    if (entry.stage == int64_t{stage}) Void(id, run);
   }
+}
+
+void Record::Void(const std::string& id, uint64_t run) {
+  rows::Success success;
+  if (!FindById(id, success) || success.run() == run || success.key().empty()) return;
+  success.clear_key();
+  log_.Add(SuccessRow(by_id_[id].success = success.SerializeAsString()));
 }
 
 std::optional<Duration> Record::NotePresent(const std::string& id) {
   const auto entry = by_id_.find(id);
   if (entry == by_id_.end()) return std::nullopt;
   entry->second.is_present = true;
-  return entry->second.run;
+  return entry->second.has_run ? std::optional(entry->second.run) : std::nullopt;
 }
 
 rows::Listing Record::FindListing(const std::string& digest) const {
@@ -233,7 +267,16 @@ void Record::AddListing(const Digest& digest, std::span<const std::string> paths
 }
 
 void Record::Take(const rows::File& row) {
-  File& file = files_[row.path()] = {{}, IndexOf(row.stage()), row.boot() != 0};
+  File& file = files_[row.path()];
+  file = {.version = {},
+          .written = row.has_written() ? row.written() : file.written,
+          .kind = row.kind(),
+          .stage = IndexOf(row.stage()),
+          .is_unsynced = row.boot() != 0,
+          .lacks_mark = !row.has_written() && !row.stage().empty()};
+  lacks_marks_ |= file.lacks_mark;
+  if (file.lacks_mark && file.written == 0 && !row.digest().empty())
+    file.written = MarkOf(Digest::From(row.digest()));
   if (row.stamp_size() != kStampNumbers || (file.is_unsynced && row.boot() != boot_)) return;
   file.version.digest = Digest::From(row.digest());
   Stamp& stamp = file.version.stamp;
@@ -246,10 +289,19 @@ void Record::Take(const rows::File& row) {
   stamp.mode = row.stamp(6);
 }
 
+void Record::TakeMarks(const rows::Success& success) {
+  for (const rows::Hashed& product : success.products()) {
+    const auto file = files_.find(product.name());
+    if (file == files_.end() || !file->second.lacks_mark) continue;
+    file->second.written = product.link().empty() ? MarkOf(Digest::From(product.digest()))
+                                                  : MarkOfLink(product.link());
+  }
+}
+
 Record::Entry& Record::Take(const rows::Success& success, std::string bytes) {
   Entry& entry = by_id_[success.id()];
   entry = {std::move(bytes), Micros(std::min(success.run_us(), kRunUsMax)),
-           IndexOf(success.stage())};
+           IndexOf(success.stage()), false, success.run() != 0 || success.run_us() != 0};
   by_key_[std::hash<std::string>()(success.key())] = &entry;
   return entry;
 }
@@ -258,7 +310,11 @@ std::string Record::RowOf(const std::string& path, const File& file) const {
   rows::RecordRow whole;
   rows::File& row = *whole.add_files();
   row.set_path(path);
-  if (file.stage != kSource) row.set_stage(file.stage >= 0 ? stages_[file.stage] : "?");
+  if (file.stage != kSource) {
+    row.set_stage(file.stage >= 0 ? stages_[file.stage] : "?");
+    row.set_written(file.written);
+    row.set_kind(file.kind);
+  }
   const Stamp& stamp = file.version.stamp;
   if (stamp.is_young || stamp.mode == 0) return whole.SerializeAsString();
   row.set_digest(file.version.digest.text());

@@ -6,9 +6,11 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -26,12 +28,22 @@ class Record {
   static constexpr int16_t kSource = -1;
   static constexpr int16_t kOfRemovedStage = -2;  // Such a product may serve as a source.
 
+  using Kind = rows::File::Kind;
+
   struct File {
+    // Returns true if the path has what a task has written there. It may have to read the file.
+    bool IsWrittenAt(const std::string& path) const;
+
     FileVersion version;
+    uint64_t written = 0;  // the mark of what a task has written; 0: none is known
+    Kind kind = rows::File::PRODUCT;
     int16_t stage = kSource;
     bool is_unsynced = false;
     bool was_intact = false;  // at Versions::LookAhead
     bool is_current = false;  // This process has checked the version.
+    bool is_claimed = false;  // A task of the present graph has returned it.
+    bool is_deleted = false;  // It is a temporary product that is gone, and has only its digest.
+    bool lacks_mark = false;  // Its row is older than `written`, so the successes supply that.
   };
 
   struct StageCosts {
@@ -47,21 +59,27 @@ class Record {
   void SetStages(const Definition& pipeline);
   // The changes reach the disk through it. Without Open, they stay in memory.
   RowLog& log() { return log_; }
-  // Forgets deleted files and their tasks, and rewrites the file if half of it is dead. Call it
-  // last.
+  // Forgets deleted files and their tasks, unless they are temporary. Rewrites the file if half of
+  // it is dead. Call it last.
   absl::Status Tidy();
 
   std::unordered_map<std::string, File>& files() { return files_; }
+  const File* FindFile(const std::string& path) const;  // null: it is unknown
   int StageOfFile(const std::string& path) const;
   void SaveFile(const std::string& path);
   // Call it before the product appears, so that no later run takes it for a source.
-  void MarkProduct(const std::string& path, uint32_t stage);
+  void MarkProduct(const std::string& path, uint32_t stage, Kind kind);
+  void MarkSource(const std::string& path);
+  // Returns true if a temporary product has been in this folder, which may thus be empty.
+  bool HadTemporary(const std::string& folder) const { return temporary_folders_.contains(folder); }
+  bool has_temporary() const { return !temporary_folders_.empty(); }
 
   bool FindById(const std::string& id, rows::Success& success) const;
   bool FindByKey(const std::string& key, rows::Success& success) const;
   void Add(const rows::Success& success);
   // Takes the keys from the stage's successes of other runs. Their run times stay.
   void Void(uint32_t stage, uint64_t run);
+  void Void(const std::string& id, uint64_t run);
   // Returns the task's last run time. Tidy keeps the task.
   std::optional<Duration> NotePresent(const std::string& id);
   const StageCosts& CostsOf(uint32_t stage) const { return costs_[stage]; }
@@ -76,11 +94,16 @@ class Record {
     Duration run{0};
     int16_t stage = 0;
     bool is_present = false;
+    bool has_run = true;  // An accepted task may have no run time.
   };
 
   void FindReplacedWithoutStamp();
   void ListLiveRows(absl::FunctionRef<void(std::string_view)> take) const;
   void Take(const rows::File& row);
+  void TakeMarks(const rows::Success& success);
+  bool IsTemporary(const File& file) const {
+    return file.stage >= 0 && temporary_stages_.contains(file.stage);
+  }
   Entry& Take(const rows::Success& success, std::string bytes);
   std::string RowOf(const std::string& path, const File& file) const;
   int16_t IndexOf(const std::string& stage);
@@ -97,6 +120,9 @@ class Record {
   std::unordered_map<size_t, const Entry*> by_key_;        // by a hash of the key
   std::unordered_map<std::string, std::string> listings_;  // their whole rows
   std::vector<StageCosts> costs_;
+  std::set<int> temporary_stages_;
+  std::unordered_set<std::string> temporary_folders_;
+  bool lacks_marks_ = false;
 };
 
 }  // namespace fanmill::pipeline

@@ -52,45 +52,140 @@ void SetKey(rows::Success& success) {
   success.set_key(Digest::Of(parts).text());
 }
 
-}  // namespace
-
-void Reuse::VoidForced() {
-  for (const uint32_t stage : forced_) {
-    if (graph_.dag()[ValuesOf(stage)].is_wanted) record_.Void(stage, run_);
+void AddProducts(const FileSet& products, rows::Success& success) {
+  for (const FileAt& product : products) {
+    AddHashed(*success.mutable_products(), product.path, product.version.digest);
+    if (!product.link.empty()) success.mutable_products()->rbegin()->set_link(product.link);
   }
 }
 
-absl::StatusOr<std::optional<Reason>> Reuse::Decide(NodeId id, Digest& key) {
-  if (absl::Status described = Describe(id, now_); !described.ok()) return described;
-  key = Digest::From(now_.key());
+uint64_t IdentityOf(const rows::Success& success) {
+  return success.identity() != 0 ? success.identity() : success.run() + success.ready_unix_us();
+}
+
+// Returns true if the file stems from a task that has not succeeded.
+bool IsPartial(const Record::File* file, const Digest& digest) {
+  return file != nullptr && file->stage != Record::kSource &&
+         (file->kind == rows::File::ARRIVING ||
+          (file->kind == rows::File::FAILED && file->written == MarkOf(digest)));
+}
+
+}  // namespace
+
+void Reuse::VoidForced() {
+  const Dag& dag = graph_.dag();
+  for (const uint32_t stage : wishes_.forced.stages) {
+    if (dag[EndOf(stage)].is_wanted) record_.Void(stage, wishes_.run);
+  }
+  for (const auto& [id, stage] : wishes_.forced.tasks) {
+    if (dag[EndOf(stage)].is_wanted) record_.Void(id, wishes_.run);
+  }
+  for (NodeId id = 0; !wishes_.forced.empty() && id < dag.size(); ++id) {
+    if (dag[id].is_task() && dag[id].is_wanted && wishes_.forced.Has(graph_, id))
+      record_.Void(graph_.task(id).id, wishes_.run);
+  }
+}
+
+Decision Reuse::Decide(NodeId id) {
+  if (const absl::Status described = Describe(id, now_); !described.ok())
+    return Undecided(described);
+  Decision decision = CheckSuccess(id);
+  if (decision.action != Decision::Action::kRun || RunsAnyway(id) ||
+      !wishes_.accepted.Has(graph_, id))
+    return decision;
+  return Accept(id).value_or(decision);
+}
+
+Decision Reuse::CheckSuccess(NodeId id) {
+  const auto run = [this](Reason reason) {
+    return Decision{Decision::Action::kRun, std::move(reason), Digest::From(now_.key())};
+  };
   const bool is_known = record_.FindById(now_.id(), last_);
   if (is_known && last_.key() != now_.key()) Upgrade(id, last_);
   const bool is_same = is_known && last_.key() == now_.key();
-  if (RunsAnyway(id) && !(is_same && last_.run() == run_)) return Foresee(id);
-  if (is_known && last_.key().empty()) return Reason{"forced"};
+  if (RunsAnyway(id) && !(is_same && last_.run() == wishes_.run)) return run(Foresee(id));
+  if (is_known && last_.key().empty()) return run({"forced"});
   // The task may have had another name.
   if (rows::Success other; !is_same) {
-    if (!record_.FindByKey(now_.key(), other) || other.run() == run_)
-      return is_known ? Compare(id, last_, now_) : Reason{"new"};
+    if (!record_.FindByKey(now_.key(), other) || other.run() == wishes_.run)
+      return run(is_known ? Compare(id, last_, now_) : Reason{"new"});
     last_ = std::move(other);
   }
   FileSet products;
-  const absl::StatusOr<std::string> changed = FindChangedProduct(last_, products);
-  if (!changed.ok()) return changed.status();
-  if (!changed->empty()) return Reason{"output", *changed};
-  if (absl::Status admitted = graph_.Admit(id, products); !admitted.ok()) return admitted;
+  const absl::StatusOr<std::optional<Reason>> changed = CheckProducts(id, products);
+  if (!changed.ok()) return Undecided(changed.status());
+  if (changed->has_value()) return run(**changed);
+  if (const absl::Status admitted = graph_.Admit(id, products, rows::File::PRODUCT); !admitted.ok())
+    return Undecided(admitted);
   if (last_.id() != now_.id() || last_.stage() != now_.stage()) {
     last_.set_id(now_.id());
     last_.set_stage(now_.stage());
     record_.Add(last_);
   }
   End(id, last_);
-  return std::nullopt;
+  return {Decision::Action::kReuse};
+}
+
+// Returns nothing if the task lacks a product. The files get no mark, because no task has written
+// them.
+std::optional<Decision> Reuse::Accept(NodeId id) {
+  if (!record_.FindById(now_.id(), last_)) last_.Clear();
+  if (last_.run() == wishes_.run) return std::nullopt;
+  const std::string& folder = graph_.pipeline().folder;
+  FileSet products;
+  for (const std::string& pattern : ReturnsOf(graph_.pipeline(), graph_.task(id))) {
+    const std::string path = WithoutEscapes(pattern);
+    if (IsOpen(pattern) || IsPartial(record_.FindFile(path), {})) return std::nullopt;
+    const size_t before = products.size();
+    for (const rows::Hashed& old : last_.products()) {
+      if (!IsWithin(old.name(), path) || !IsDeleted(id, old.name())) continue;
+      if (remade_.contains(old.name())) return std::nullopt;
+      products.push_back({old.name(), {}, old.link()});
+      if (products.back().is_file()) versions_.SetDeleted(old.name(), Digest::From(old.digest()));
+    }
+    if (Exists(PathIn(folder, path)) ? !ListProduct(folder, path, products).ok()
+                                     : products.size() == before)
+      return std::nullopt;
+  }
+  std::erase_if(products, [&](const FileAt& file) {
+    return graph_.tree().OwnerOf(file.path).value_or(id) != id || file.path == graph_.LogOf(id);
+  });
+  absl::Status status;
+  for (FileAt& product : products) {
+    const absl::StatusOr<FileVersion> version =
+        product.is_file() ? VersionOf(product.path) : FileVersion();
+    status.Update(version.status());
+    product.version = version.value_or(FileVersion());
+    if (IsPartial(record_.FindFile(product.path), product.version.digest)) return std::nullopt;
+  }
+  if (status.ok()) status = graph_.Admit(id, products, rows::File::PRODUCT);
+  if (!status.ok()) return Undecided(status);
+  AddProducts(products, now_);
+  now_.set_identity(last_.id().empty() ? wishes_.run : IdentityOf(last_));
+  now_.set_run_us(last_.run_us());
+  record_.Add(now_);
+  End(id, now_);
+  return Decision{Decision::Action::kReuse, {"accepted"}};
+}
+
+Decision Reuse::Undecided(const absl::Status& why) const {
+  if (absl::IsUnavailable(why)) return {.action = Decision::Action::kAwaitHash, .path = awaited_};
+  return {.action = Decision::Action::kFail, .fault = why};
+}
+
+std::string Reuse::HashOldProducts(NodeId id) {
+  awaited_.clear();
+  if (!record_.FindById(graph_.task(id).id, last_)) return "";
+  for (const rows::Hashed& product : last_.products()) {
+    if (!product.name().ends_with('/') && record_.StageOfFile(product.name()) != Record::kSource)
+      VersionOf(product.name()).IgnoreError();
+  }
+  return awaited_;
 }
 
 Reason Reuse::Foresee(NodeId id) {
   const Dag& dag = graph_.dag();
-  if (RunsAnyway(id)) return {forced_.contains(dag[id].stage) ? "forced" : "always"};
+  if (RunsAnyway(id)) return {wishes_.forced.Has(graph_, id) ? "forced" : "always"};
   if (!record_.FindById(graph_.task(id).id, last_)) return {"new"};
   if (last_.command() != graph_.task(id).command.view()) return {"command"};
   if (HasOtherSoftware(last_, graph_.SettingsOf(id)) && !HasFirstFormat(id, last_))
@@ -106,16 +201,16 @@ Reason Reuse::Foresee(NodeId id) {
   return {"input"};
 }
 
-void Reuse::Succeed(NodeId id, const FileSet& products, bool are_synced) {
+void Reuse::Succeed(NodeId id, const FileSet& products) {
   versions_.OnTaskEnd();
   Describe(id, now_).IgnoreError();  // Decide has found all versions.
-  for (const FileAt& product : products) {
-    if (!product.is_folder()) versions_.Set(product.path, product.version, !are_synced);
-    AddHashed(*now_.mutable_products(), product.path, product.version.digest);
-    if (!product.link.empty()) now_.mutable_products()->rbegin()->set_link(product.link);
-  }
+  AddProducts(products, now_);
+  // A task that only makes its temporary products again does not repeat those that come `after` it.
+  if (graph_.SettingsOf(id).is_temporary && graph_.task(id).has_returns &&
+      record_.FindById(now_.id(), last_) && last_.key() == now_.key())
+    now_.set_identity(IdentityOf(last_));
   const TaskNode& task = graph_.task(id);
-  now_.set_run(run_);
+  now_.set_run(wishes_.run);
   now_.set_ready_unix_us(task.ready.count());
   now_.set_start_unix_us(task.start.count());
   now_.set_run_us(task.run.count());
@@ -126,13 +221,17 @@ void Reuse::Succeed(NodeId id, const FileSet& products, bool are_synced) {
 
 void Reuse::End(NodeId id, const rows::Success& success) {
   TaskNode& task = graph_.task(id);
-  task.identity = success.run() + success.ready_unix_us();
-  if (success.run() != run_) return graph_.End(id, Vertex::State::kReused);
-  task.ready = Micros(success.ready_unix_us());
-  task.start = Micros(success.start_unix_us());
-  task.run = Micros(success.run_us());
-  task.end = Micros(success.end_unix_us());
-  graph_.End(id, Vertex::State::kDone);
+  task.identity = IdentityOf(success);
+  const bool has_run = success.run() == wishes_.run;
+  if (has_run) {
+    task.ready = Micros(success.ready_unix_us());
+    task.start = Micros(success.start_unix_us());
+    task.run = Micros(success.run_us());
+    task.end = Micros(success.end_unix_us());
+  }
+  for (const rows::Hashed& product : success.products()) remade_.erase(product.name());
+  graph_.End(id, has_run ? Vertex::State::kDone : Vertex::State::kReused);
+  temporaries_.OnSuccess(id, success);
 }
 
 std::shared_ptr<const FileSet> Reuse::FilesOf(NodeId input) {
@@ -142,8 +241,7 @@ std::shared_ptr<const FileSet> Reuse::FilesOf(NodeId input) {
   const auto files = std::make_shared<FileSet>();
   files->reserve(graph_.inputs()[input].paths().size());
   for (const std::string& path : graph_.inputs()[input].paths()) {
-    files->push_back(
-        {path, path.ends_with('/') ? FileVersion() : versions_.Of(path).value_or(FileVersion())});
+    files->push_back({path, VersionIn(input, path).value_or(FileVersion())});
   }
   if (graph_.dag()[input].children.size() > 1 && files->size() > 1) sets_[input] = files;
   return files;
@@ -206,10 +304,9 @@ void Reuse::Upgrade(NodeId id, rows::Success& success) {
 absl::StatusOr<Digest> Reuse::DigestOf(NodeId id) {
   const Vertex& node = graph_.dag()[id];
   if (node.is_task()) return Digest::Of({absl::StrCat(graph_.task(id).identity)});
-  if (const auto known = digests_.find(id); known != digests_.end()) {
-    if (known->second.ok() || versions_.IsBeingRead(std::string(known->second.status().message())))
-      return known->second;
-  }
+  if (const auto known = digests_.find(id); known != digests_.end()) return known->second;
+  if (awaited_by_.contains(id) && versions_.IsBeingRead(awaited_by_[id]))
+    return VersionOf(awaited_by_[id]).status();
   if (node.type == Vertex::Type::kEnd) {
     uint64_t sum = 0;
     for (const NodeId each : node.parents)
@@ -221,40 +318,61 @@ absl::StatusOr<Digest> Reuse::DigestOf(NodeId id) {
   if (!status.ok()) return status;
   std::string packed;
   for (const std::string& path : input.paths()) {
-    const absl::StatusOr<FileVersion> version =
-        path.ends_with('/') ? FileVersion() : versions_.Of(path);
+    const absl::StatusOr<FileVersion> version = VersionIn(id, path);
     if (!version.ok()) status = version.status();
     if (!version.ok()) continue;
     if (input.is_one_file) return Digest::Of({path, version->digest.view()});
     PackValue(path, packed);
     PackValue(version->digest.view(), packed);
   }
-  if (!status.ok()) return digests_[id] = status;
+  if (absl::IsUnavailable(status)) awaited_by_[id] = awaited_;
+  if (!status.ok()) return status;
   const Digest digest = Digest::From(Sha256(std::exchange(packed, {})));
   record_.AddListing(digest, input.paths());
   return digests_[id] = digest;
 }
 
-// Returns "" if all products are as recorded.
-absl::StatusOr<std::string> Reuse::FindChangedProduct(const rows::Success& success,
-                                                      FileSet& products) {
-  absl::StatusOr<std::string> changed = "";
-  for (const rows::Hashed& product : success.products()) {
+absl::StatusOr<FileVersion> Reuse::VersionOf(const std::string& path) {
+  absl::StatusOr<FileVersion> version = versions_.Of(path);
+  if (absl::IsUnavailable(version.status())) awaited_ = path;
+  return version;
+}
+
+// A deleted product has a version only under its own name.
+absl::StatusOr<FileVersion> Reuse::VersionIn(NodeId input, const std::string& path) {
+  if (path.ends_with('/')) return FileVersion();
+  const TemporaryNames& names = graph_.inputs().TemporariesOf(input);
+  const auto name = names.find(path);
+  return VersionOf(name == names.end() ? path : name->second);
+}
+
+// Returns no reason if all products are as `last_` has them.
+absl::StatusOr<std::optional<Reason>> Reuse::CheckProducts(NodeId id, FileSet& products) {
+  absl::StatusOr<std::optional<Reason>> result = std::nullopt;
+  for (const rows::Hashed& product : last_.products()) {
     const std::string& path = product.name();
-    products.push_back({path, {}, product.link()});
-    if (products.back().is_folder() || !product.link().empty()) {
+    const bool is_file = products.emplace_back(FileAt{path, {}, product.link()}).is_file();
+    if (product.link().empty() && IsDeleted(id, path)) {
+      if (remade_.contains(path)) return Reason{"temporary", path};
+      if (is_file) versions_.SetDeleted(path, Digest::From(product.digest()));
+    } else if (!is_file) {
       const std::string whole = PathIn(graph_.pipeline().folder, path);
       if (product.link().empty() ? !S_ISDIR(Stamp::Of(whole).mode)
                                  : LinkTargetAt(whole) != product.link())
-        return path;
-    } else if (const absl::StatusOr<FileVersion> version = versions_.Of(path);
+        return Reason{"output", path};
+    } else if (const absl::StatusOr<FileVersion> version = VersionOf(path);
                absl::IsUnavailable(version.status())) {
-      changed = version.status();
+      result = version.status();
     } else if (!version.ok() || version->digest.view() != product.digest()) {
-      return path.empty() ? "." : path;
+      return Reason{"output", path.empty() ? "." : path};
     }
   }
-  return changed;
+  return result;
+}
+
+// It does not matter who has deleted a temporary product, so the record need not know it.
+bool Reuse::IsDeleted(NodeId id, const std::string& path) const {
+  return graph_.SettingsOf(id).is_temporary && !Exists(PathIn(graph_.pipeline().folder, path));
 }
 
 Reason Reuse::Compare(NodeId id, const rows::Success& last, const rows::Success& now) {

@@ -16,50 +16,75 @@
 #include "absl/status/statusor.h"
 #include "cli/pipeline/graph/graph.h"
 #include "cli/pipeline/graph/software_versions.h"
+#include "cli/pipeline/graph/temporaries.h"
 #include "cli/pipeline/graph/versions.h"
 
 namespace fanmill::pipeline {
 
 struct Reason {
-  std::string_view
-      word;  // new, command, variable, software, input, output, after, always or forced
+  // new, command, variable, software, input, output, after, always, forced, temporary or accepted
+  std::string_view word;
   std::string detail = {};
+};
+
+// What has to happen with a ready task.
+struct Decision {
+  enum class Action : uint8_t {
+    kReuse,      // Its success holds, and the graph has ended it.
+    kRun,        // It has to run for the `reason`, with the `key`.
+    kAwaitHash,  // Decide again when the large file at `path` is hashed.
+    kFail,       // It cannot run because of the `fault`.
+  };
+
+  Action action;
+  Reason reason = {};
+  Digest key = {};
+  std::string path = {};
+  absl::Status fault = {};
 };
 
 class Reuse {
  public:
-  // The references outlive it. A success of the same `run` holds even for a forced task.
+  // The arguments outlive it. A success of the same run holds even for a forced task. The deleted
+  // products in `remade` do not count as present, until their tasks succeed.
   Reuse(Graph& graph, Record& record, Versions& versions, SoftwareVersions& software,
-        std::set<uint32_t> forced, uint64_t run)
+        Temporaries& temporaries, const Wishes& wishes, std::set<std::string>& remade)
       : graph_(graph),
         record_(record),
         versions_(versions),
         software_(software),
-        forced_(std::move(forced)),
-        run_(run) {}
+        temporaries_(temporaries),
+        wishes_(wishes),
+        remade_(remade) {}
 
   // Makes the forced tasks stay forced if this run does not get to their success.
   void VoidForced();
-  // Ends a ready task if its success holds. Otherwise it returns the reason, and the task's key.
-  // The errors are those of Versions::Of, and the faults of the task.
-  absl::StatusOr<std::optional<Reason>> Decide(NodeId task, Digest& key);
+  Decision Decide(NodeId task);
+  // Returns a large file of the task's last success that is being hashed, or "".
+  std::string HashOldProducts(NodeId task);
   // Returns the reason as far as it is known while the task waits for others.
   Reason Foresee(NodeId task);
   // Records the success of a task, with the times of its node, and ends it.
-  void Succeed(NodeId task, const FileSet& products, bool are_synced);
+  void Succeed(NodeId task, const FileSet& products);
 
   // REQUIRES: Decide has succeeded for a reader of these files.
   std::shared_ptr<const FileSet> FilesOf(NodeId input);
   bool RunsAnyway(NodeId task) const {
-    return !graph_.task(task).has_returns || forced_.contains(graph_.dag()[task].stage);
+    return !graph_.task(task).has_returns || wishes_.forced.Has(graph_, task);
   }
 
  private:
+  Decision CheckSuccess(NodeId id);
+  std::optional<Decision> Accept(NodeId id);
+  Decision Undecided(const absl::Status& why) const;
+  absl::StatusOr<FileVersion> VersionOf(const std::string& path);
+  absl::StatusOr<FileVersion> VersionIn(NodeId input, const std::string& path);
   absl::Status Describe(NodeId id, rows::Success& success);
   bool HasFirstFormat(NodeId id, const rows::Success& success);
   void Upgrade(NodeId id, rows::Success& success);
   absl::StatusOr<Digest> DigestOf(NodeId id);
-  absl::StatusOr<std::string> FindChangedProduct(const rows::Success& success, FileSet& products);
+  absl::StatusOr<std::optional<Reason>> CheckProducts(NodeId id, FileSet& products);
+  bool IsDeleted(NodeId id, const std::string& path) const;
   Reason Compare(NodeId id, const rows::Success& last, const rows::Success& now);
   std::string ChangedFile(const rows::Hashed& last, const rows::Hashed& now);
   void End(NodeId id, const rows::Success& success);
@@ -68,12 +93,15 @@ class Reuse {
   Record& record_;
   Versions& versions_;
   SoftwareVersions& software_;
-  const std::set<uint32_t> forced_;
-  const uint64_t run_;
-  rows::Success now_;  // These two keep their memory from task to task.
+  Temporaries& temporaries_;
+  const Wishes& wishes_;
+  std::set<std::string>& remade_;
+  std::string awaited_;  // the last file for which VersionOf has returned kUnavailable
+  rows::Success now_;    // These two keep their memory from task to task.
   rows::Success last_;
   // The rest has only the nodes of several files or tasks.
-  std::unordered_map<NodeId, absl::StatusOr<Digest>> digests_;
+  std::unordered_map<NodeId, Digest> digests_;
+  std::unordered_map<NodeId, std::string> awaited_by_;
   std::unordered_map<NodeId, std::weak_ptr<const FileSet>> sets_;
   std::map<std::string, std::string> changed_files_;  // by the two digests
 };

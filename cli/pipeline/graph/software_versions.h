@@ -33,6 +33,10 @@ class SoftwareVersions {
   Digest FirstDigest(const Settings& settings);
   // Returns the editable packages among the task's sent files. REQUIRES: the task is ready.
   const SentEditables& SentWith(const Graph& graph, NodeId task);
+  void ForgetGraph() {
+    matters_.clear();
+    sent_.clear();
+  }
 
  private:
   struct Times {

@@ -19,7 +19,7 @@ absl::StatusOr<FileVersion> Versions::Of(const std::string& path) {
   if (file.is_current) return file.version;
   if (request_ && now.size >= kLargeFileBytes) {
     request_(path);
-    return requested_[path] = absl::UnavailableError(path);
+    return requested_[path] = absl::UnavailableError("the file is being hashed");
   }
   absl::StatusOr<FileVersion> version = ReadVersion(PathIn(folder_, path));
   if (version.ok()) Set(path, *version, false);
@@ -39,9 +39,22 @@ bool Versions::IsBeingRead(const std::string& path) const {
 void Versions::Set(const std::string& path, const FileVersion& version, bool is_unsynced) {
   requested_.erase(path);
   Record::File& file = record_.files()[path];
-  const bool had_row = file.version.stamp.mode != 0;
-  file = {version, file.stage, is_unsynced, false, version.stamp.mode != 0};
-  if (had_row || !version.stamp.is_young) record_.SaveFile(path);
+  file.version = version;
+  file.is_unsynced = is_unsynced;
+  file.is_current = version.stamp.mode != 0;
+  file.was_intact = file.is_deleted = false;
+  record_.SaveFile(path);
+}
+
+void Versions::SetDeleted(const std::string& path, Digest digest) {
+  Record::File& file = record_.files()[path];
+  file.version = {{}, digest};
+  file.is_current = file.is_deleted = true;
+}
+
+void Versions::Reset() {
+  for (auto& [path, file] : record_.files())
+    file.was_intact = file.is_current = file.is_claimed = file.is_deleted = false;
 }
 
 Words Versions::FindChanged() {
@@ -55,6 +68,7 @@ Words Versions::FindChanged() {
     if (!is_source && file.version.stamp.size >= kLargeFileBytes) continue;
     const FileVersion now = ReadVersion(whole).value_or(FileVersion());
     if (is_source && now.digest != file.version.digest) changed.push_back(path);
+    if (now.stamp.mode != 0 && now.stamp.is_young && file.version.stamp.is_young) continue;
     Set(path, now, file.is_unsynced);
   }
   std::ranges::sort(changed);

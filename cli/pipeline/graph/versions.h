@@ -19,7 +19,7 @@ class Versions {
   Versions(std::string folder, Record& record) : folder_(std::move(folder)), record_(record) {}
 
   // From now on, Of does not read a large file itself. It passes the path to `request` once, and
-  // returns kUnavailable with the path as its message until OnRead.
+  // returns kUnavailable until OnRead.
   void ReadLargeFilesWith(std::function<void(const std::string&)> request) {
     request_ = std::move(request);
   }
@@ -33,6 +33,10 @@ class Versions {
 
   absl::StatusOr<FileVersion> Of(const std::string& path);
   void Set(const std::string& path, const FileVersion& version, bool is_unsynced);
+  // Gives a missing temporary product the digest that it had.
+  void SetDeleted(const std::string& path, Digest digest);
+  // Forgets all that the last graph has checked and claimed.
+  void Reset();
 
   // Returns the sources that no longer have their versions. It also reads the young files again,
   // which spares the next run that work.

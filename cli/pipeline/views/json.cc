@@ -47,9 +47,12 @@ std::string StatusJson(const Summary& summary) {
   json["host"] = summary.host();
   json["file"] = summary.file();
   json["left_s"] = OrNull(summary.state() == Summary::RUNNING, ToSeconds(summary.left_us()));
+  json["halted"] = OrNull(summary.has_halted(), summary.halted().why());
   Json& failures = json["failures"] = Json::array();
   for (const auto& failure : summary.failures()) {
-    failures.push_back({{"id", failure.id()}, {"cause", failure.cause()}});
+    failures.push_back({{"id", failure.id()},
+                        {"cause", failure.cause()},
+                        {"log", OrNull(!failure.log().empty(), failure.log())}});
   }
   return JsonLine(json);
 }

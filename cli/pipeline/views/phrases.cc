@@ -80,18 +80,21 @@ std::string ListText(const Texts& names, uint64_t count) {
 Texts FailureLines(const Summary& summary) {
   Texts causes;
   Texts ids[kListedMax];
+  Texts logs[kListedMax];
   uint64_t listed = 0;
   for (const auto& failure : summary.failures()) {
     const size_t i = std::ranges::find(causes, failure.cause()) - causes.begin();
     if (i == kListedMax) continue;
     if (i == causes.size()) causes.push_back(failure.cause());
     ids[i].push_back(failure.id());
+    if (!failure.log().empty()) logs[i].push_back(failure.log());
     ++listed;
   }
   Texts lines;
   for (size_t i = 0; i < causes.size(); ++i) {
     lines.push_back(ListText(ids[i], ids[i].size()) +
-                    " failed: " + Printable(causes[i], kTextBytesShown));
+                    " failed: " + Printable(causes[i], kTextBytesShown) +
+                    (logs[i].empty() ? "" : "; see " + ListText(logs[i], logs[i].size())));
   }
   const StageSummary sum = SumOfStages(summary);
   const uint64_t failed = std::max<uint64_t>(sum.failed(), summary.failures_size());
@@ -99,6 +102,13 @@ Texts FailureLines(const Summary& summary) {
   if (sum.skipped() > 0) {
     lines.push_back(CountText(sum.skipped(), "task") + " did not start because of " +
                     (failed == 1 ? "this failure" : "these failures"));
+  }
+  if (summary.has_halted()) {
+    const std::string& why = summary.halted().why();
+    lines.push_back(absl::StrCat(
+        "--halt: ", why.empty() ? "its condition was met" : Printable(why, kTextBytesShown), "; ",
+        CountText(sum.waiting() + sum.sent(), "task"), " remain",
+        sum.waiting() + sum.sent() == 1 ? "s" : ""));
   }
   if (const auto& files = summary.changed(); !files.empty()) {
     lines.push_back(ListText({files.begin(), files.end()}, files.size()) +

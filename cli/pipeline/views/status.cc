@@ -113,6 +113,14 @@ std::vector<std::string> ClosingLines(const Summary& summary) {
     const uint64_t count = std::max<uint64_t>(summary.leftover_count(), files.size());
     lines.insert(lines.begin(), absl::StrCat("ignored ", CountText(count, "leftover file"),
                                              " that no task returns: ",
+                                             ListText({files.begin(), files.end()}, count),
+                                             "; fanmill pipeline clean deletes leftovers"));
+  }
+  if (const auto& files = summary.set_aside(); !files.empty()) {
+    const uint64_t count = std::max<uint64_t>(summary.set_aside_count(), files.size());
+    lines.insert(lines.begin(), absl::StrCat("replaced ", CountText(count, "file"),
+                                             " that no finished task had written, and kept ",
+                                             count == 1 ? "it" : "them", " as ",
                                              ListText({files.begin(), files.end()}, count)));
   }
   for (const std::string& notice : summary.notices())

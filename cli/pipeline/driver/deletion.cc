@@ -1,0 +1,90 @@
+#include "cli/pipeline/driver/deletion.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
+#include "lib/os/process.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+// Returns the literal one of the patterns that has the path, or "".
+std::string LiteralAbove(const Words& patterns, const std::string& path) {
+  for (const std::string& pattern : patterns) {
+    if (!IsOpen(pattern) && IsWithin(path, WithoutEscapes(pattern))) return WithoutEscapes(pattern);
+  }
+  return "";
+}
+
+bool IsInReturnedFolder(const Project& project, const std::string& path) {
+  return project.record.StageOfFile(std::string(FolderOf(path)) + "/") != Record::kSource;
+}
+
+}  // namespace
+
+absl::StatusOr<bool> DeleteProduct(Project& project, const std::string& path,
+                                   const std::string& top) {
+  const std::string whole = PathIn(project.pipeline.folder, path);
+  const Record::File* const file = project.record.FindFile(path);
+  if (file == nullptr || !file->IsWrittenAt(whole)) return false;
+  int error = unlink(whole.c_str()) == 0 ? 0 : errno;
+  if (error == EACCES && IsInReturnedFolder(project, path)) {  // Its task has made it read-only.
+    const std::string folder(FolderOf(whole));
+    const mode_t mode = Stamp::Of(folder).mode;
+    if (chmod(folder.c_str(), mode | S_IWUSR) == 0 && unlink(whole.c_str()) == 0) error = 0;
+    chmod(folder.c_str(), mode);
+  }
+  if (error != 0)
+    return absl::PermissionDeniedError(
+        absl::StrCat("cannot delete ", PathText(path), ": ", ErrorText(error)));
+  FileTree& tree = project.graph.tree();
+  for (std::string folder(FolderOf(path)); !folder.empty() && IsWithin(folder, top);
+       folder.resize(FolderOf(folder).size())) {
+    const std::optional<NodeId> owner = tree.OwnerOf(folder);
+    if ((owner && owner != tree.OwnerOf(path)) ||
+        rmdir(PathIn(project.pipeline.folder, folder).c_str()) != 0)
+      break;
+  }
+  return true;
+}
+
+void DeleteRestOfFolders(Project& project, NodeId task, const FileSet& products) {
+  rows::Success last;
+  if (std::ranges::none_of(products, &FileAt::is_folder) ||
+      !project.record.FindById(project.graph.task(task).id, last))
+    return;
+  const Words patterns = ReturnsOf(project.pipeline, project.graph.task(task));
+  for (const rows::Hashed& old : last.products()) {
+    if (project.graph.tree().OwnerOf(old.name())) continue;
+    const std::string top = LiteralAbove(patterns, old.name());
+    if (!top.empty())
+      DeleteProduct(project, old.name(), top).IgnoreError();  // It stays a leftover.
+  }
+}
+
+void Sweeper::Sweep() {
+  for (const std::string& path : project_.temporaries.TakeUnneeded())
+    project_.RoundsFor(path) < 2 ? Delete(path) : spared_.push_back(path);
+}
+
+void Sweeper::Finish() {
+  Sweep();
+  for (const std::string& path : spared_) Delete(path);
+}
+
+// Other tasks may be writing into any folder but a literal one of this task.
+void Sweeper::Delete(const std::string& path) {
+  if (keeps_all_) return;
+  Graph& graph = project_.graph;
+  std::string top;
+  if (const auto task = graph.tree().OwnerOf(path); task && IsInReturnedFolder(project_, path))
+    top = LiteralAbove(ReturnsOf(project_.pipeline, graph.task(*task)), path);
+  const absl::StatusOr<bool> is_deleted = DeleteProduct(project_, path, top.empty() ? path : top);
+  if (!is_deleted.ok()) cli::Say(std::string(is_deleted.status().message()));
+  if (is_deleted.value_or(false))
+    project_.versions.SetDeleted(path, project_.record.FindFile(path)->version.digest);
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,111 @@
+#include "cli/pipeline/driver/product_book.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "lib/transfer/listing.h"
+
+namespace fanmill::pipeline {
+
+absl::Status ProductBook::Admit(NodeId task, const FileSet& products) {
+  const std::lock_guard lock(mutex_);
+  const absl::Status admitted = project_.graph.Admit(task, products, rows::File::ARRIVING);
+  return admitted.ok() ? project_.record.log().Flush() : admitted;
+}
+
+absl::Status ProductBook::Announce(NodeId task, const std::string& path, Record::Kind kind) {
+  const std::lock_guard lock(mutex_);
+  project_.graph.Mark(task, path, kind);
+  return project_.record.log().Flush();
+}
+
+absl::StatusOr<std::string> ProductBook::AdmitFailed(NodeId task, const std::string& path) {
+  const std::lock_guard lock(mutex_);
+  Graph& graph = project_.graph;
+  const std::string& id = graph.task(task).id;
+  const auto is_taken = [&](const std::string& name) {
+    if (const auto owner = graph.tree().OwnerOf(name))
+      return *owner != task || name == graph.LogOf(task);
+    const Record::File file = Look(name);
+    const bool is_replaceable = file.stage == int64_t{graph.dag()[task].stage} ||
+                                (file.stage != Record::kSource && file.kind == rows::File::LOG);
+    return (!is_replaceable && Exists(PathIn(folder_, name))) ||
+           failed_.try_emplace(name, id).first->second != id;
+  };
+  const std::string name =
+      is_taken(path) ? absl::StrCat(path, ".task-", graph.dag()[task].index + 1) : path;
+  if (name != path && graph.tree().OwnerOf(name))
+    return absl::InvalidArgumentError(absl::StrCat("it cannot return ", PathText(path)));
+  if (name != path && suffixed_.empty())
+    suffixed_ = absl::StrCat(PathText(name), " of task ", PathText(id));
+  const bool is_product = std::ranges::any_of(
+      ReturnsOf(project_.pipeline, graph.task(task)), [&](const std::string& pattern) {
+        const absl::StatusOr<PathPattern> parsed = PathPattern::Parse(pattern);
+        return parsed.ok() && parsed->Matches(name) != PathPattern::Match::kNo;
+      });
+  const absl::Status announced =
+      Announce(task, name, is_product ? rows::File::ARRIVING : rows::File::LOG);
+  if (!announced.ok()) return announced;
+  return name;
+}
+
+void ProductBook::NoteWritten(NodeId task, const FileSet& files, Record::Kind kind,
+                              bool are_synced) {
+  const std::lock_guard lock(mutex_);
+  const bool is_in_place = !project_.graph.SettingsOf(task).has_scratch();
+  for (const FileAt& written : files) {
+    const std::string link =
+        is_in_place ? LinkTargetAt(PathIn(folder_, written.path)) : written.link;
+    const auto note = [&](const std::string& path) {
+      Record::File& file = project_.record.files()[path];
+      file.written = link.empty() ? MarkOf(written.version.digest) : MarkOfLink(link);
+      file.stage = static_cast<int16_t>(project_.graph.dag()[task].stage);
+      if (file.kind != rows::File::LOG) file.kind = kind;
+      project_.versions.Set(path, written.version, !are_synced);
+    };
+    note(written.path);
+    if (const auto real = project_.graph.tree().folders().RealPath(written.path)) note(*real);
+  }
+}
+
+Record::File ProductBook::Look(const std::string& path) {
+  const std::lock_guard lock(mutex_);
+  const Record::File* const file = project_.record.FindFile(path);
+  return file == nullptr ? Record::File() : *file;
+}
+
+// A task that still waits for others will find its product missing, and make it again.
+absl::Status ProductBook::CheckRemoval(NodeId task, const std::string& path,
+                                       const std::string& product) {
+  const std::lock_guard lock(mutex_);
+  Graph& graph = project_.graph;
+  const NodeId owner = graph.tree().OwnerOf(path).value_or(task);
+  if (owner == task || (owner != kNoNode && graph.dag()[owner].missing > 0))
+    return absl::OkStatus();
+  const std::string clash =
+      IsWithin(path, product)
+          ? absl::StrCat(PathText(product), " would replace ", PathText(path), ", which is ")
+          : PathText(path) + " must be a folder, but it is ";
+  return absl::InvalidArgumentError(absl::StrCat(
+      clash, owner == kNoNode ? "an input" : "a file of task " + PathText(graph.task(owner).id),
+      "; choose another path"));
+}
+
+void ProductBook::NoteSetAside(const std::string& new_path) {
+  const std::lock_guard lock(mutex_);
+  set_aside_.push_back(new_path);
+}
+
+void ProductBook::Describe(rows::Summary& summary) {
+  constexpr int kPathsMax = 100;
+  const std::lock_guard lock(mutex_);
+  summary.set_set_aside_count(summary.set_aside_count() + set_aside_.size());
+  for (size_t i = 0; i < set_aside_.size() && summary.set_aside_size() < kPathsMax; ++i)
+    summary.add_set_aside(set_aside_[i]);
+  if (!suffixed_.empty())
+    summary.add_notices(
+        "some files of failed tasks have a suffix because their names were taken, such as " +
+        suffixed_);
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,52 @@
+// ProductBook: the graph and the record, for the threads that write files into the pipeline's
+// folder. Thread-safe. kInvalidArgument is a failure of the task.
+#ifndef FANMILL_CLI_PIPELINE_DRIVER_PRODUCT_BOOK_H_
+#define FANMILL_CLI_PIPELINE_DRIVER_PRODUCT_BOOK_H_
+
+#include <mutex>
+#include <string>
+#include <unordered_map>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "cli/pipeline/graph/project.h"
+
+namespace fanmill::pipeline {
+
+class ProductBook {
+ public:
+  // The arguments outlive it. The mutex guards the project.
+  ProductBook(Project& project, std::recursive_mutex& mutex) : project_(project), mutex_(mutex) {}
+
+  const std::string& folder() const { return folder_; }
+  std::unique_lock<std::recursive_mutex> Lock() { return std::unique_lock(mutex_); }
+
+  // These three name the files in the record before they appear.
+  absl::Status Admit(NodeId task, const FileSet& products);
+  absl::Status Announce(NodeId task, const std::string& path, Record::Kind kind);
+  // Returns the path for a file of `return-failed`. It has a suffix if its own path is taken.
+  absl::StatusOr<std::string> AdmitFailed(NodeId task, const std::string& path);
+
+  // Records that the task has written these files. `kind` applies unless a file is a log.
+  void NoteWritten(NodeId task, const FileSet& files, Record::Kind kind, bool are_synced);
+
+  Record::File Look(const std::string& path);
+  // Fails if the task must not remove the file, because it is an input or belongs to another task.
+  absl::Status CheckRemoval(NodeId task, const std::string& path, const std::string& product);
+
+  void NoteSetAside(const std::string& new_path);
+  // Adds the files that were set aside or have got a suffix.
+  void Describe(rows::Summary& summary);
+
+ private:
+  Project& project_;
+  std::recursive_mutex& mutex_;
+  const std::string folder_ = project_.pipeline.folder;
+  std::unordered_map<std::string, std::string> failed_;  // the id of the task, by the path
+  std::string suffixed_;                                 // the first such path
+  Words set_aside_;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_DRIVER_PRODUCT_BOOK_H_

@@ -1,0 +1,77 @@
+#include "cli/pipeline/graph/leftovers.h"
+
+#include <algorithm>
+#include <set>
+#include <unordered_set>
+
+namespace fanmill::pipeline {
+namespace {
+
+// A task that has not succeeded may return the files of its last success again.
+std::unordered_set<std::string> PendingProducts(const Project& project) {
+  const Graph& graph = project.graph;
+  std::unordered_set<std::string> paths;
+  rows::Success last;
+  for (NodeId id = 0; id < graph.dag().size(); ++id) {
+    const Vertex& node = graph.dag()[id];
+    if (!node.is_task() || node.has_succeeded() ||
+        !project.record.FindById(graph.task(id).id, last))
+      continue;
+    for (const rows::Hashed& product : last.products()) paths.insert(product.name());
+  }
+  return paths;
+}
+
+// The record gets the version, so that the next run need not read the file.
+bool HasWrittenBytes(Project& project, const std::string& path) {
+  const Record::File* const file = project.record.FindFile(path);
+  if (file == nullptr || file->written == 0) return false;
+  const std::string whole = PathIn(project.pipeline.folder, path);
+  const FileVersion now = PresentVersion(whole, file->version);
+  if (MarkOf(now.digest) == file->written && now.stamp != file->version.stamp)
+    project.versions.Set(path, now, false);
+  return file->IsWrittenAt(whole);
+}
+
+}  // namespace
+
+Leftovers FindLeftovers(Project& project) {
+  Graph& graph = project.graph;
+  FileTree& tree = graph.tree();
+  Leftovers found{{}, tree.omitted()};
+  std::set<std::string> old;
+  for (const auto& [path, file] : project.record.files()) {
+    if (file.stage == Record::kSource || (file.is_claimed && found.others.empty()) ||
+        path.ends_with('/'))
+      continue;
+    if (found.others.contains(path) ||
+        (!file.is_claimed && file.stage >= 0 && file.kind != rows::File::LOG))
+      old.insert(path);
+  }
+  const auto pending = old.empty() ? std::unordered_set<std::string>() : PendingProducts(project);
+  std::set<std::string> products;
+  for (const std::string& path : old) {
+    const Record::File& file = *project.record.FindFile(path);
+    if (tree.OwnerOf(path)) continue;
+    const bool may_return =
+        pending.contains(path) || (file.stage >= 0 && !graph.IsExpanded(file.stage));
+    if ((may_return && !found.others.contains(path)) || !HasWrittenBytes(project, path)) continue;
+    found.others.erase(path);
+    if (!may_return && !file.is_claimed && file.kind != rows::File::LOG) products.insert(path);
+  }
+  // A product has a row for its own name, and one for that behind links.
+  for (const std::string& path : pending) {
+    if (const auto real = tree.folders().RealPath(path)) products.erase(*real);
+  }
+  std::set<std::string> real_paths;
+  for (const std::string& path : products) {
+    const std::string real = tree.folders().RealPath(path).value_or(path);
+    found.others.erase(real);
+    if (real_paths.insert(real).second) found.products.push_back(path);
+  }
+  std::erase_if(found.others,
+                [&](const auto& other) { return tree.OwnerOf(other.first).has_value(); });
+  return found;
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,19 @@
+// Finds the old products that no task returns any more, and the other files that inputs leave out.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_LEFTOVERS_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_LEFTOVERS_H_
+
+#include "cli/pipeline/graph/project.h"
+
+namespace fanmill::pipeline {
+
+struct Leftovers {
+  Words products;  // They still have the bytes that a task has written. Sorted.
+  FileTree::Omitted others;
+};
+
+// It spares the stages with unknown values. REQUIRES: no task runs.
+Leftovers FindLeftovers(Project& project);
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_LEFTOVERS_H_

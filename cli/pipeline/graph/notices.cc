@@ -1,0 +1,86 @@
+#include "cli/pipeline/graph/notices.h"
+
+#include <algorithm>
+#include <ranges>
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/count_text.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+constexpr size_t kLeftOutShownMax = 10;
+
+void AddAboutValues(const Definition& pipeline, Words& notices) {
+  for (const Stage& stage : pipeline.stages) {
+    Words words = stage.ties.sent;
+    words.insert(words.end(), stage.ties.watched.begin(), stage.ties.watched.end());
+    const auto has_value = [](const std::string& word) { return !InBraces(word).empty(); };
+    const auto has_each = [&](const std::string& word) {
+      return has_value(word) || MayOverlap(PartsOfPath(word), PartsOfPath(stage.each));
+    };
+    if (!stage.each.empty() && std::ranges::none_of(words, has_each)) {
+      notices.push_back(absl::StrCat("the files of 'each' are no inputs of the stage '", stage.name,
+                                     "'; if it reads them, add send = \"{}\""));
+    }
+    if (stage.has_values && !has_value(stage.run) && std::ranges::none_of(words, has_value) &&
+        std::ranges::none_of(stage.ties.returned, has_value)) {
+      notices.push_back(absl::StrCat(
+          "the stage '", stage.name,
+          "' uses no placeholder, so it has only one task; write {} where its value belongs"));
+    }
+  }
+}
+
+void AddAboutStages(const Project& project, Words& notices) {
+  const Graph& graph = project.graph;
+  for (uint32_t stage = 0; stage < project.pipeline.stages.size(); ++stage) {
+    const Vertex& values = graph.dag()[ValuesOf(stage)];
+    if (values.is_wanted && values.state == Vertex::State::kSkipped) {
+      notices.push_back(
+          absl::StrCat("the whole stage '", project.pipeline.stages[stage].name,
+                       "' did not start, because its values depend on a failed task"));
+    }
+  }
+  std::set<uint32_t> named;
+  for (NodeId id = 0; !project.wishes.accepted.empty() && id < graph.dag().size(); ++id) {
+    const Vertex& node = graph.dag()[id];
+    if (!node.is_task() || node.state == Vertex::State::kReused ||
+        !project.wishes.accepted.Has(graph, id))
+      continue;
+    if (std::ranges::any_of(ReturnsOf(project.pipeline, graph.task(id)), IsOpen) &&
+        named.insert(node.stage).second) {
+      notices.push_back(absl::StrCat("--accept does not apply to the stage '",
+                                     project.pipeline.stages[node.stage].name,
+                                     "', because its 'return' is not literal; name each file or "
+                                     "folder, without a wildcard or a final slash"));
+    }
+  }
+}
+
+}  // namespace
+
+Words NoticesOf(Project& project, const Leftovers& leftovers) {
+  Words notices = project.pipeline.notices;
+  size_t shown = 0;
+  for (const auto& [path, stage] : leftovers.others) {
+    if (shown++ == kLeftOutShownMax) {
+      notices.push_back(absl::StrCat(
+          "left out ", CountText(leftovers.others.size() - kLeftOutShownMax, "more such file")));
+      break;
+    }
+    notices.push_back(
+        absl::StrCat("left out ", PathText(path), WhyLeftOut(project.pipeline, stage)));
+  }
+  if (const std::string& orphan = project.graph.tree().orphan(); !orphan.empty()) {
+    notices.push_back(
+        absl::StrCat("some inputs, such as ", PathText(orphan),
+                     ", count as sources, but lie among products or stem from a "
+                     "removed stage; if they are obsolete, leave them out with 'exclude'"));
+  }
+  AddAboutValues(project.pipeline, notices);
+  AddAboutStages(project, notices);
+  return notices;
+}
+
+}  // namespace fanmill::pipeline

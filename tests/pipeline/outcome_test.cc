@@ -1,0 +1,75 @@
+// What the driver makes of a result, and of the status of its files.
+#include "cli/pipeline/driver/outcome.h"
+
+#include <gtest/gtest.h>
+
+namespace fanmill::pipeline {
+namespace {
+
+using enum Outcome::Kind;
+
+TEST(FailureOf, RepeatsOnlyWhatTheTaskHasNotCaused) {
+  const struct {
+    const char* story;
+    pb::Status status;
+    bool has_files;
+    BatchFacts facts;
+    Outcome::Kind kind;
+  } rows[] = {
+      {"an exit code", pb::FAILED, true, {.is_on_cluster = true}, kTaskFailed},
+      {"an exit code during a cancel", pb::FAILED, true, {.is_cancel_ours = true}, kTaskFailed},
+      {"a failure of an earlier run", pb::FAILED, true, {.is_of_other_run = true}, kRunAgain},
+      {"inputs that the sink may have lost",
+       pb::NOT_STARTED,
+       true,
+       {.is_on_cluster = true},
+       kRunAgain},
+      {"no start without files", pb::NOT_STARTED, false, {.is_on_cluster = true}, kTaskFailed},
+      {"no start on this machine", pb::NOT_STARTED, true, {}, kTaskFailed},
+      {"the driver's cancel", pb::CANCELLED, true, {.is_cancel_ours = true}, kRunAgain},
+      {"the user's cancel", pb::CANCELLED, true, {.is_on_cluster = true}, kTaskFailed},
+      {"too many lost workers", pb::LOST, true, {.is_on_cluster = true}, kTaskFailed},
+  };
+  for (const auto& row : rows) {
+    client::Result result;
+    result.status = row.status;
+    pb::Spec spec;
+    if (row.has_files) spec.mutable_files()->set_scratch(true);
+    EXPECT_EQ(FailureOf(result, spec, row.facts).kind, row.kind) << row.story;
+  }
+}
+
+TEST(FailureOf, NamesTheKeyIfAHostLacksTheFolder) {
+  client::Result result;
+  result.status = pb::NOT_STARTED;
+  result.note = pb::LACKS_FILES;
+  EXPECT_TRUE(FailureOf(result, {}, {}).cause.ends_with("remove scratch = false)"));
+}
+
+TEST(OutcomeOf, KeepsTheFailureOfAScriptUnlessTheRunHasToStop) {
+  using Code = absl::StatusCode;
+  const struct {
+    Code files;
+    bool is_cancelling;
+    Outcome::Kind after_success;
+    Outcome::Kind after_failure;
+  } rows[] = {
+      {Code::kOk, false, kOk, kTaskFailed},
+      {Code::kInvalidArgument, false, kTaskFailed, kTaskFailed},
+      {Code::kDataLoss, false, kRunAgain, kTaskFailed},
+      {Code::kPermissionDenied, false, kDiskFailed, kDiskFailed},
+      {Code::kPermissionDenied, true, kRunAgain, kTaskFailed},
+      {Code::kUnavailable, true, kNoContact, kNoContact},
+      {Code::kCancelled, false, kNoContact, kNoContact},
+  };
+  for (const auto& row : rows) {
+    const absl::Status files(row.files, "why");
+    EXPECT_EQ(OutcomeOf({kOk}, files, row.is_cancelling).kind, row.after_success) << files;
+    EXPECT_EQ(OutcomeOf({kTaskFailed}, files, row.is_cancelling).kind, row.after_failure) << files;
+  }
+  EXPECT_EQ(OutcomeOf({kTaskFailed, "one"}, absl::DataLossError("two"), false).cause,
+            "one (and two)");
+}
+
+}  // namespace
+}  // namespace fanmill::pipeline
