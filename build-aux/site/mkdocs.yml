@@ -41,6 +41,7 @@ nav:
           - docs/CONTINUE.md
           - docs/PIPE.md
           - docs/PIPELINES.md
+          - docs/PIPELINE-RECIPES.md
       - Use a cluster:
           - docs/CLUSTER.md
           - docs/BATCHES.md
@@ -77,6 +78,7 @@ nav:
           - docs/reference/order.md
           - docs/reference/pipelines.md
           - docs/reference/pipeline-settings.md
+          - docs/reference/pipeline-files.md
           - docs/reference/pipeline-runs.md
       - Files and software:
           - docs/reference/files.md

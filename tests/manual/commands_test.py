@@ -190,14 +190,15 @@ class Pages(Page):
         self.assert_works((DOCS / "TUTORIAL.md").read_text())
 
     def test_pipelines(self):
-        self.assert_works((DOCS / "reference/pipelines.md").read_text())
-        self.assert_works((DOCS / "reference/pipeline-settings.md").read_text())
+        for page in "pipelines", "pipeline-settings", "pipeline-files":
+            self.assert_works((DOCS / f"reference/{page}.md").read_text())
         example = DOCS.parent / "examples/search_index"
         commands = "".join(re.findall(r"(?m)^#   (.*\n)", (example / "pipeline.toml").read_text()))
         self.assert_works(
             f'```sh\ncp "$EXAMPLE"/* .\n{commands}grep ^zebra index.txt\n```\n```text\n'
             "fanmill: done: ... 0 reused ...\npatent ... GPL-3:23 ...\n"
-            "fanmill: done: 3 tasks run ...\nzebra BSD:1\n```\n", EXAMPLE=example)
+            "fanmill: done: 3 tasks run ...\nfanmill: done: ... 6 reused ...\nzebra BSD:1\n```\n",
+            EXAMPLE=example)
 
     def test_recipes(self):
         proxy = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), BusyProxy))

@@ -22,6 +22,13 @@ class LogTest(PipelineTest):
                 self.assertEqual(self.words("cat l/a .fanmill/replaced/l/*"), f"{number} why mine")
             self.assertIn("a failed: exit code 1: why; see l/a", self.stderr)
 
+    def test_bash_reads_no_start_file_below_an_ssh_login(self):
+        self.begin(stage("a", "bash -c 'echo 1'", shell="bash -u", log="log"),
+                   "echo 'echo greeting' >../.bashrc")
+        self.env.update(SSH_CLIENT="127.0.0.1 1 22", HOME=str(self.top))
+        self.assert_runs(1)
+        self.assertEqual(self.words("cat log"), "1")
+
     def test_a_large_output_arrives_whole(self):
         self.begin(stage("a", "seq {} 500000; seq 300000 >&2", values=[1, 2], log="{}.log"))
         self.assert_runs(2)
@@ -61,6 +68,7 @@ class GoalTest(PipelineTest):
         self.assert_runs(1, "--until", "map:a")
         self.assert_runs(1)
         self.assertEqual(self.plan("--force", f"{self.work}/o/a"), "map:a forced")
+        self.assertEqual(self.plan("--force", "map:b"), "map:b c forced")
         self.assert_runs(1, "--force", "map", "--until", "e/a")
         self.assert_runs(0)
         self.pipeline("run", "--until", "e/x", code=2)

@@ -50,6 +50,12 @@ class InputTest(PipelineTest):
         self.assert_runs(0)
         self.assertEqual(self.words("cat t"), "1 3")
 
+    def test_an_empty_cell_that_hides_a_product_gets_a_notice(self):
+        self.begin(stage("a", ":>o/{1}.x", None, "o/{1}.x", arg_file="rows", csv=True),
+                   "echo ,b >rows")
+        self.assert_runs(1)
+        self.assertIn("returns the hidden file 'o/.x'", self.stderr)
+
     def test_globs_may_match_nothing_with_allow_empty(self):
         self.begin(stage("find", "split -l1 in hits/", "in", "hits/")
                    + stage("each", "cp {} o/", "{}", "o/{/}", each="hits/*", allow_empty=True)

@@ -58,6 +58,8 @@ void Batches::Add(const std::shared_ptr<Flight>& flight, const SentEditables& ed
       spec.clear_files();
       spec.add_env(absl::StrCat(kFenceVariable, "=", context_.fence));
     }
+    // Below an ssh login, the first level of bash would read the user's .bashrc.
+    if (!settings.shell.empty()) spec.add_env("SHLVL=1");
     editables.WriteTo(spec);
     // The ventilator learns of a failure sooner than the driver does.
     if (context_.halt.count() > 0 && context_.site.IsCluster())

@@ -68,6 +68,12 @@ bool Applies(const KeyRule& rule, bool is_plain) {
   return rule.form != (is_plain ? Form::kToml : Form::kPlain);
 }
 
+// The words of Snakemake, Nextflow and DVC.
+constexpr std::pair<const char*, const char*> kForeignKeys[] = {
+    {"input", "send"},   {"deps", "send"},      {"output", "return"},
+    {"outs", "return"},  {"cmd", "run"},        {"script", "run"},
+    {"threads", "cpus"}, {"temp", "temporary"}, {"conda", "software"}};
+
 const KeyRule* RuleOf(std::string_view name, bool is_plain) {
   const KeyRule* const rule = std::ranges::find_if(
       kKeyRules, [&](const KeyRule& each) { return each.name == name && Applies(each, is_plain); });
@@ -99,6 +105,11 @@ const char* ExpectedType(Takes takes, Key::Type type) {
 absl::Status CheckKey(const Definition& pipeline, Key& key) {
   const KeyRule* const rule = RuleOf(key.name, pipeline.is_plain());
   if (rule == nullptr) {
+    for (const auto& [foreign, own] : kForeignKeys) {
+      if (key.name == foreign)
+        return pipeline.Fault(
+            key.line, absl::StrCat("unknown key '", foreign, "'; did you mean '", own, "'?"));
+    }
     Words names;
     for (const KeyRule& each : kKeyRules) {
       if (Applies(each, pipeline.is_plain())) names.emplace_back(each.name);

@@ -209,6 +209,22 @@ class TaskMaker {
   std::set<size_t> used_;  // the indexes of values; SIZE_MAX stands for all
 };
 
+bool IsHidden(const std::string& path) {
+  return std::ranges::any_of(PartsOfPath(path),
+                             [](const std::string& part) { return part[0] == '.'; });
+}
+
+// An empty cell turns out/{sample}.bam into a name that no glob matches.
+void NoteHiddenProduct(Definition& pipeline, const Stage& stage, const NewTask& made) {
+  const auto hidden = std::ranges::find_if(made.ties.returned, IsHidden);
+  if (hidden == made.ties.returned.end() || std::ranges::any_of(stage.ties.returned, IsHidden))
+    return;
+  pipeline.Note(stage.LineOf("return"),
+                absl::StrCat("task ", PathText(made.task.id), " returns the hidden file ",
+                             PathText(*hidden), ", which * does not match; check its row in ",
+                             PathText(stage.options.file), " for an empty cell"));
+}
+
 Digest DigestOfWork(const NewTask& made) {
   std::vector<std::string_view> parts(made.ties.sent.begin(), made.ties.sent.end());
   parts.push_back(made.task.command.view());
@@ -253,6 +269,7 @@ absl::StatusOr<std::deque<NewTask>> TasksOfStage(Definition& pipeline, uint32_t 
     if (!works.insert(DigestOfWork(made)).second) continue;
     while (!ids.insert(made.task.id).second) made.task.id += '\'';  // Values may contain blanks.
     made.task.settings = index;
+    if (!stage.options.file.empty()) NoteHiddenProduct(pipeline, stage, made);
     tasks.push_back(std::move(made));
   }
   return tasks;

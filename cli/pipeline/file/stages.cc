@@ -120,8 +120,9 @@ absl::Status CheckValueKeys(const Keys& keys, Stage& stage) {
       }
       if (stage.has_values || name == "run" || braces.empty()) continue;
       return keys.Fault(
-          name, absl::StrCat(name, ": ", PathText(word), " has a placeholder, but the stage '",
-                             stage.name, "' has no values; add 'each' or 'values'"));
+          name, absl::StrCat(
+                    name, ": ", PathText(word), " has a placeholder, but the stage '", stage.name,
+                    "' has no values; add 'each' or 'values', or write * to gather all files"));
     }
   }
   return absl::OkStatus();

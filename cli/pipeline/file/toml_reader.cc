@@ -131,7 +131,10 @@ absl::Status ReadToml(int fd, Definition& pipeline) {
     return pipeline.Fault(
         error.source().begin.line,
         absl::StrCat("invalid TOML: ", error.what(),
-                     text.starts_with('{') ? ". A file of JSON Lines must end in .jsonl" : ""));
+                     text.starts_with('{') ? ". A file of JSON Lines must end in .jsonl"
+                     : pipeline.shown.ends_with(".toml")
+                         ? ""
+                         : ". If this file is the goal, write --until before it"));
   }
   for (const auto& [name, node] : top) {
     if (name == "stage" && node.is_array_of_tables()) continue;

@@ -52,6 +52,7 @@ StageGlob::StageGlob(const Stage& stage, const std::string& word) {
   std::string glob;
   size_t done = 0;
   for (const std::string_view inside : InBraces(word)) {
+    if (inside.ends_with('\\')) continue;  // An escaped brace is text.
     const std::string text = word.substr(done, inside.data() - word.data() - 1 - done);
     const std::string values = GlobOfPlaceholder(inside, stage.each);
     glob += text + values;

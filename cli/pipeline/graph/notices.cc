@@ -1,7 +1,7 @@
 #include "cli/pipeline/graph/notices.h"
 
 #include <algorithm>
-#include <ranges>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"
@@ -62,6 +62,9 @@ void AddAboutStages(const Project& project, Words& notices) {
 
 Words NoticesOf(Project& project, const Leftovers& leftovers) {
   Words notices = project.pipeline.notices;
+  if (!leftovers.products.empty() && !project.pipeline.assignments.empty())
+    notices.emplace_back(
+        "give clean the same --set, or it may take the products of these parameters for leftovers");
   size_t shown = 0;
   for (const auto& [path, stage] : leftovers.others) {
     if (shown++ == kLeftOutShownMax) {

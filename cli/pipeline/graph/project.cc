@@ -43,8 +43,12 @@ absl::StatusOr<FileDescriptor> OpenPipeline(const std::string& path, const std::
   FileDescriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   if (file.get() < 0 || !S_ISREG(Stamp::Of(file.get()).mode)) {
     const std::string why = file.get() < 0 ? ErrorText(errno) : "it is not a regular file";
-    return absl::InvalidArgumentError(absl::StrCat("cannot read the pipeline ", PathText(shown),
-                                                   ": ", why, "; see fanmill pipeline --help"));
+    return absl::InvalidArgumentError(
+        absl::StrCat("cannot read the pipeline ", PathText(shown), ": ", why,
+                     shown.ends_with(".toml") || shown.ends_with(".jsonl")
+                         ? ""
+                         : "; if it is the goal, write --until before it",
+                     "; see fanmill pipeline --help"));
   }
   return file;
 }

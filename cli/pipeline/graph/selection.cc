@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <string_view>
-#include <unordered_map>
 
 namespace fanmill::pipeline {
 
@@ -13,7 +12,7 @@ void Selection::Take(Graph& graph, Words& names) {
     return stage.ok();
   });
   if (names.empty()) return;
-  std::unordered_map<std::string_view, NodeId> ids;
+  std::map<std::string_view, NodeId> ids;
   for (NodeId id = 0; id < graph.dag().size(); ++id) {
     if (graph.dag()[id].is_task()) ids.emplace(graph.task(id).id, id);
   }
@@ -22,8 +21,15 @@ void Selection::Take(Graph& graph, Words& names) {
     const std::string path =
         CleanPath(IsWithin(name, folder) ? "./" + name.substr(folder.size()) : name).value_or("");
     const NodeId id = ids.contains(name) ? ids[name] : graph.tree().OwnerOf(path).value_or(kNoNode);
-    if (id != kNoNode) tasks.emplace(graph.task(id).id, graph.dag()[id].stage);
-    return id != kNoNode;
+    std::vector<NodeId> named;
+    if (id != kNoNode) named.push_back(id);
+    // The first values of an id are enough.
+    const std::string start = name + " ";
+    for (auto next = ids.lower_bound(start);
+         id == kNoNode && next != ids.end() && next->first.starts_with(start); ++next)
+      named.push_back(next->second);
+    for (const NodeId each : named) tasks.emplace(graph.task(each).id, graph.dag()[each].stage);
+    return !named.empty();
   });
 }
 
