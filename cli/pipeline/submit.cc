@@ -48,6 +48,15 @@ void ContinueStoppedRun(const RunFolder& folder, const std::string& text, rows::
   order.set_began_unix_us(last->began_unix_us());
 }
 
+// The driver may not find the task of a product, because a stage above it has to run first.
+void NameByIds(const Definition& pipeline, const Selection& selection,
+               google::protobuf::RepeatedPtrField<std::string>& names) {
+  if (pipeline.is_plain() || selection.tasks.empty()) return;
+  names.Clear();
+  for (const uint32_t stage : selection.stages) *names.Add() = pipeline.stages[stage].name;
+  for (const auto& [id, stage] : selection.tasks) *names.Add() = id;
+}
+
 // Returns true if all tasks are reusable. It leaves the large files to the driver.
 bool HasNothingToDo(Project& project) {
   project.versions.ReadLargeFilesWith([](const std::string&) {});
@@ -99,6 +108,10 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
 
   const std::set<std::string>& used = (*project)->pipeline.used_variables;
   order.mutable_variables()->Assign(used.begin(), used.end());
+  const Wishes& wishes = (*project)->wishes;
+  NameByIds((*project)->pipeline, wishes.forced, *order.mutable_forced());
+  NameByIds((*project)->pipeline, wishes.until, *order.mutable_until());
+  NameByIds((*project)->pipeline, wishes.accepted, *order.mutable_accepted());
   ContinueStoppedRun(folder, *text, order);
   rows::Summary summary = HeadOf(order);
   summary.clear_pid();

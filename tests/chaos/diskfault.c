@@ -5,7 +5,7 @@
 //   FAULT_CALL   which calls count: open write fsync ftruncate rename, with commas between; without
 //                it all of them. write is write, pwrite and fallocate, fsync is fsync and
 //                fdatasync. What writes nothing but zeros lays out a file, and never counts. read
-//                (pread) counts only if it is named here
+//                (pread) and unlink count only if they are named here
 //   FAULT_WHILE  calls count only while this file exists
 //   FAULT_AT     the first call to fail, 1 without it
 //   FAULT_COUNT  how many fail from there on, 1 without it, 0: all
@@ -284,6 +284,10 @@ DEFINE_FTRUNCATE(ftruncate64, off64_t)
 
 int rename(const char* from, const char* to) {
   return FaultOf("rename", to) == kNone ? REAL(rename)(from, to) : -1;
+}
+
+int unlink(const char* path) {
+  return getenv("FAULT_CALL") == NULL || FaultOf("unlink", path) == kNone ? REAL(unlink)(path) : -1;
 }
 
 #define DEFINE_OPEN(name)                                                         \

@@ -42,10 +42,13 @@ class Pipeline:
 
     def begin(self):
         """Afterwards first:a has ended, first:b and second:a run, and batch 2 is not sealed."""
-        for task in ("first:b", "second:a"):
-            (self.folder / f"hold-{task}").touch()
+        self.hold("first:b", "second:a")
         self.pipeline("submit")
         self.until(lambda: len(self.runs()) == 3)
+
+    def hold(self, *tasks):
+        for task in tasks:
+            (self.folder / f"hold-{task}").touch()
 
     def release(self):
         for hold in self.folder.glob("hold-*"):

@@ -102,8 +102,10 @@ class DriverTest(driver_rig.Pipeline, rig.ClusterTest):
         self.finish()
 
     def test_cancel_drops_a_product_that_cannot_be_written(self):
-        (self.work / "first/b").mkdir(parents=True)
+        (self.work / "first").mkdir()
+        (self.work / "first/b").symlink_to("../a/b")
         self.pipeline("submit", "--wait", code=5)
+        self.pipeline("wait", code=5)
         self.pipeline("cancel")
         self.await_quiet()
 

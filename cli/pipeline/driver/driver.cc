@@ -69,10 +69,7 @@ Driver::Driver(Project& project, Site& site, const RunFolder& folder, const rows
 
 // The failures that have halted the run are counted again later.
 void Driver::Adopt(rows::BatchRow row) {
-  if (row.is_halted() && row.spec().group() == context_.run) {
-    halted_.emplace();
-    site_.Halt();
-  }
+  if (row.is_halted() && row.spec().group() == context_.run) Halt({});
   batches_.Adopt(std::move(row), adopted_);
 }
 
@@ -182,8 +179,12 @@ void Driver::CheckHalt() {
   if (is_surveying_ || (halted_ && !halted_->why().empty())) return;
   const std::optional<pb::Halted> due =
       fanmill::CheckHalt(context_.halt, graph_.ok_count(), graph_.failed_count());
-  if (!due) return;
-  halted_ = due;
+  if (due) Halt(*due);
+}
+
+void Driver::Halt(pb::Halted why) {
+  halted_ = std::move(why);
+  context_.is_halted = site_.IsCluster();
   context_.halt.now() ? site_.Cancel() : site_.Halt();
 }
 

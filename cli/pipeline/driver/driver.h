@@ -53,6 +53,7 @@ class Driver {
   void EndSurvey();
   bool BeginRound();
   void CheckHalt();
+  void Halt(pb::Halted why);
   void Send(const Backlog::Entry& entry);
   void Resume(NodeId id, const Digest& key, Flight& adopted);
   void Fill(NodeId id, Flight& flight);

@@ -64,7 +64,8 @@ class StageBatch::Reader {
       const absl::StatusOr<uint64_t> tasks = SealAsItIs(cluster_, number_);
       if (!tasks.ok()) return tasks.status();
       DropFrom(*tasks, {Outcome::Kind::kRunAgain});  // They have never run. R208
-      is_cancel_ours_ = *tasks == UINT64_MAX || spec_.group() != batch_.context_.run;
+      is_cancel_ours_ =
+          *tasks == UINT64_MAX || batch_.row_.is_halted() || spec_.group() != batch_.context_.run;
     }
     if (absl::Status read = ReadAll(); !read.ok()) return read;
     if (printing_.owns_lock()) printing_.unlock();
@@ -121,7 +122,8 @@ class StageBatch::Reader {
     return status.ok() && status->progress.has_halted();
   }
 
-  // The log comes first, so that no later driver waits for the paused tasks. R155
+  // The log comes first, so that no later driver waits for the paused tasks, or takes the cancel
+  // for the user's. R155
   absl::Status Halt() {
     if (!std::exchange(is_paused_, true)) {
       rows::BatchRow row;
@@ -139,7 +141,7 @@ class StageBatch::Reader {
   }
 
   absl::Status BeforeRead(Phase phase) {
-    if (phase == Phase::kHalting || batch_.row_.is_halted()) {
+    if (batch_.context_.is_halted || batch_.row_.is_halted()) {
       if (absl::Status halted = Halt(); !halted.ok()) return halted;
     }
     if (phase == Phase::kCancelling) CancelBatch();

@@ -36,6 +36,7 @@ class BatchContext {
   uint64_t run = 0;
   std::string fence;  // empty on this machine
   pb::Halt halt;
+  std::atomic<bool> is_halted = false;  // Its condition is met. Only a cluster's batches get this.
   std::function<void(const StageBatch*, std::shared_ptr<Flight>)> on_outcome;
   // Both threads have ended. `is_over`: a later driver will not need the batch's results.
   std::function<void(const StageBatch*, bool is_over)> on_end;

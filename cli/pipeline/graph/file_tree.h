@@ -44,6 +44,7 @@ class FileTree {
     uint32_t stage;                        // It sees the products of the stages below this number.
     Wants wants = Wants::kContents;
     bool is_in_place = false;  // The task runs in the folder, where it sees all files.
+    bool allows_empty = false;
     std::function<bool(const std::string& path)> is_named;  // A task sends or watches it by name.
   };
 

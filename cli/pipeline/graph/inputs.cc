@@ -110,6 +110,7 @@ FileTree::Query Inputs::QueryOf(const Input& input) const {
           pipeline_.is_plain() ? UINT32_MAX : settings.stage,
           input.use == Input::Use::kEach ? values : Wants::kContents,
           input.use == Input::Use::kWatch && !settings.has_scratch(),
+          settings.allows_empty,
           [this](const std::string& path) { return by_pattern_.contains(WithEscapes(path)); }};
 }
 

@@ -104,14 +104,18 @@ absl::Status Project::Select(const rows::Order& order, bool is_driver) {
   // The reusable tasks may reveal further ones.
   if (!pipeline.is_plain()) {
     if (absl::Status read = ReadSoftware(!is_driver); !read.ok()) return read;
-    Preview(TakeAll);
-    take();
+    if (is_driver) {  // `submit` has found the ids.
+      wishes.forced.TakeIds(pipeline, forced);
+      wishes.until.TakeIds(pipeline, until);
+      wishes.accepted.TakeIds(pipeline, accepted);
+    } else {
+      Preview(TakeAll);
+      take();
+    }
   }
   if (!until.empty()) return UnknownName(pipeline, "--until", until[0]);
   if (!accepted.empty()) return UnknownName(pipeline, "--accept", accepted[0]);
-  // An earlier driver has voided the forced successes, which hides their products.
-  if (!forced.empty() && (!is_driver || !original_))
-    return UnknownName(pipeline, "--force", forced[0]);
+  if (!forced.empty()) return UnknownName(pipeline, "--force", forced[0]);
   return BeginRound();
 }
 

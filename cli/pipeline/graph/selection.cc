@@ -33,6 +33,14 @@ void Selection::Take(Graph& graph, Words& names) {
   });
 }
 
+void Selection::TakeIds(const Definition& pipeline, Words& names) {
+  std::erase_if(names, [&](const std::string& id) {
+    const absl::StatusOr<uint32_t> stage = pipeline.FindStage(id.substr(0, id.find(':')));
+    if (stage.ok()) tasks.emplace(id, *stage);
+    return stage.ok();
+  });
+}
+
 bool Selection::HasLateTask(const Graph& graph) const {
   return std::ranges::any_of(tasks,
                              [&](const auto& task) { return !graph.IsExpanded(task.second); });

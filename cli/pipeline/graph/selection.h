@@ -15,6 +15,8 @@ struct Selection {
   // Takes each name of a stage, a task or a product that the graph knows, in this order of
   // preference. The other names stay in the list.
   void Take(Graph& graph, Words& names);
+  // Takes the ids of a TOML file's tasks, even if their stages have unknown values.
+  void TakeIds(const Definition& pipeline, Words& names);
 
   bool empty() const { return stages.empty() && tasks.empty(); }
   bool Has(const Graph& graph, NodeId task) const {

@@ -260,9 +260,11 @@ class FileTree::Walk {
       };
       return stage == place.folder_stage || std::ranges::any_of(tree_.returns_[stage], fits);
     });
-    if (fitting == stages_.end()) return std::nullopt;
+    std::optional<int> maker = query_.allows_empty ? EmptyStageOf(place) : std::nullopt;
+    if (fitting != stages_.end()) maker = *fitting;
+    if (!maker) return std::nullopt;
     if (recorded == Record::kOfRemovedStage) return kRecorded;
-    return IsKnownSource(place) && !ComesByName(place) ? std::nullopt : std::optional(*fitting);
+    return IsKnownSource(place) && !ComesByName(place) ? std::nullopt : maker;
   }
 
   bool IsKnownSource(const Place& place) const {
@@ -288,11 +290,15 @@ class FileTree::Walk {
 
   bool MayBeOldProduct(const Place& source) const {
     if (RecordedStage(source) == Record::kOfRemovedStage) return true;
-    if (source.entry->is_source) return false;
+    return !source.entry->is_source && (EmptyStageOf(source) || source.folder_stage >= 0);
+  }
+
+  // Returns a stage above that has no products, but could have returned the file.
+  std::optional<int> EmptyStageOf(const Place& file) const {
     for (size_t stage = 0; stage < std::min<size_t>(query_.stage, tree_.returns_.size()); ++stage) {
-      if (tree_.depths_[stage] == 0 && !source.is_named && IsInFolderOf(stage, source)) return true;
+      if (tree_.depths_[stage] == 0 && !file.is_named && IsInFolderOf(stage, file)) return stage;
     }
-    return source.folder_stage >= 0;
+    return std::nullopt;
   }
 
   bool IsInFolderOf(size_t stage, const Place& place) const {
