@@ -236,7 +236,10 @@ absl::Status TargetFolder::Sync() {
   const std::lock_guard lock(mutex_);
   absl::Status synced;
   for (const std::string& folder : std::exchange(unsynced_, {})) {
-    synced.Update(SyncDirectory(folder));
+    // A pipeline may have deleted the folder of a temporary product.
+    const absl::Status one = SyncDirectory(folder);
+    if (!one.ok() && (access(folder.c_str(), F_OK) == 0 || access(real_path_.c_str(), F_OK) != 0))
+      synced.Update(one);
   }
   return synced;
 }

@@ -89,6 +89,15 @@ class GoalTest(PipelineTest):
         self.assertEqual(self.words(f"mkdir o e; echo 1 >'o/b c'; {row['run']}; cat e/*"), "1")
 
 
+class ParameterTest(PipelineTest):
+    def test_no_hidden_arithmetic_runs_a_value(self):
+        for script in ("[[ 1 &&\n$V\t-gt 1 ]]", "RANDOM=$V", "a[$V]+=1", 'read "$V"',
+                       'declare "$V=1"'):
+            self.begin("[params]\nV = 1\n" + stage("a", script, shell="bash"))
+            self.pipeline("run", "--set", "V=a[$(date)]", code=2)
+            self.assertIn("as code", self.stderr)
+
+
 class AcceptTest(PipelineTest):
     def test_only_the_tasks_that_lack_a_product_run(self):
         self.begin(MAP, "mkdir o; echo mine >o/a")

@@ -127,6 +127,24 @@ class TemporaryTest(PipelineTest):
                 self.assert_runs(0)
                 self.assertEqual(self.words("ls tmp; cat t; rm t"), "1")
 
+    def test_a_link_in_place_keeps_the_product_beside_it(self):
+        self.begin(stage("a", "echo 1 >m; ln -s m l", None, ["m", "l"], temporary=True,
+                         scratch=False)
+                   + stage("b", "cp m b", "m", "b") + stage("c", "cat l b >c", ["l", "b"], "c"))
+        self.assert_runs(3)
+        self.assert_runs(0)
+
+    def test_few_files_wait_for_an_index_or_for_a_further_round(self):
+        keys = {"array": "1-70", "temporary": True}
+        self.begin(stage("index", "seq 3000000 | sort -r | cksum >i", None, "i")
+                   + stage("a", ":>tmp/a/{}", None, "tmp/a/{}", **keys)
+                   + stage("b", "cp in tmp/b/{}", "in", "tmp/b/{}", **keys)
+                   + stage("c", "echo $TOP/work/tmp/*/* | wc -w; :>o/{}", ["i", "tmp/*/{}"], "o/{}",
+                           array="1-70"))
+        for text in "12":
+            self.shell(f"echo {text} >in")
+            self.assertLessEqual(max(map(int, self.pipeline("run", "-j2").split())), 35)
+
     def test_few_of_the_files_exist_at_once(self):
         look = "ls $TOP/work/tmp | wc -l"
         for second, third in ("tmp/a{}", "tmp/b{}"), (None, ["tmp/a{}", "tmp/b{}"]):

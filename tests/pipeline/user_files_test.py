@@ -56,6 +56,19 @@ class InputTest(PipelineTest):
         self.assert_runs(1)
         self.assertIn("returns the hidden file 'o/.x'", self.stderr)
 
+    def test_a_file_in_the_place_of_an_old_log_gets_a_notice(self):
+        self.begin(stage("a", ":", "d", log="d/notes"), "mkdir d; touch d/x")
+        self.assert_runs(1)
+        self.shell("sed -i /^log/d p.toml; echo mine >d/notes")
+        self.assert_runs(1)
+        self.assertIn("left out 'd/notes'", self.stderr)
+
+    def test_a_glob_in_place_that_matches_a_log_gets_a_notice(self):
+        self.begin(stage("a", ":>r/x", None, "r/x", log="r/log")
+                   + stage("b", "cat r/*", "r/*", scratch=False))
+        self.assert_runs(2)
+        self.assertIn("also matches the log 'r/log'", self.stderr)
+
     def test_globs_may_match_nothing_with_allow_empty(self):
         self.begin(stage("find", "split -l1 in hits/", "in", "hits/")
                    + stage("each", "cp {} o/", "{}", "o/{/}", each="hits/*", allow_empty=True)
@@ -88,6 +101,9 @@ class ReplaceTest(PipelineTest):
             self.begin(stage("a", "echo 1 >o", None, "o", **keys), "echo mine >raw; ln -s raw o")
             self.assert_runs(1)
             self.assertEqual(self.words("cat o raw"), "1 mine")
+            self.shell("mv o raw; ln -s raw o; sed -i s/1/2/ p.toml")
+            self.assert_runs(1)
+            self.assertEqual(self.words("cat o raw"), "2 1")
 
     def test_a_link_to_a_missing_file_names_the_place_of_the_product(self):
         self.begin(stage("a", "cp in o", "in", "o"), "ln -s ../big o")
@@ -113,6 +129,12 @@ class ReplaceTest(PipelineTest):
             self.assertEqual(self.words("cat o; echo 2 >in"), "1")
             self.assert_runs(1, "--accept", "a")
             self.assertFalse((self.work / ".fanmill/replaced").exists())
+
+    def test_the_folder_of_a_killed_task_is_not_accepted(self):
+        self.begin(stage("a", "mkdir o; :>o/half; exec sleep 999", None, "o", scratch=False)
+                   + stage("b", "until [ -e $TOP/work/o/half ]; do sleep 0.02; done; false"))
+        self.pipeline("run", "-j2", "--halt", "now,fail=1", code=3)
+        self.assertEqual(self.plan("--accept", "a"), "a new, b always")
 
     def test_the_same_bytes_keep_their_time(self):
         for keys in PLACES:
@@ -154,6 +176,12 @@ class ReplaceTest(PipelineTest):
 
 
 class CleanTest(PipelineTest):
+    def test_it_spares_a_file_with_the_bytes_of_a_deleted_product(self):
+        self.begin(CONVERT + "temporary = true\n" + SUM, "mkdir d; echo 1 | tee d/a.tsv d/b.tsv")
+        self.assert_runs(3)
+        self.shell("mv d/a.tsv d/a.csv")
+        self.assertEqual(self.pipeline("clean"), "")
+
     def test_it_deletes_only_unchanged_leftovers(self):
         self.begin(SPLIT)
         for self.env["N"] in "52":

@@ -16,6 +16,26 @@ constexpr int64_t kTemporaryFlightsPerSlot = 3;  // One runs, and the files of t
 constexpr uint32_t kDepths = 32;
 constexpr Duration kRanksPerDepth = Micros(kDurationMax / kDepths);
 
+// Returns true if a reader of the task also waits for a sent task that serves many, such as an
+// index. A reader of many files would not free them sooner, so it does not count.
+bool HasBlockedReader(const Graph& graph, NodeId task) {
+  constexpr size_t kFewParents = 16;
+  const Dag& dag = graph.dag();
+  const auto has_few = [&](NodeId id) { return dag[id].parents.size() <= kFewParents; };
+  const auto is_sent = [&](NodeId id) { return dag[id].state == Vertex::State::kSent; };
+  const auto blocks = [&](NodeId input) {
+    return dag[input].children.size() > 1 && has_few(input) &&
+           std::ranges::any_of(dag[input].parents, is_sent);
+  };
+  return std::ranges::any_of(dag[task].children, [&](NodeId files) {
+    if (dag[files].type != Vertex::Type::kFiles || !has_few(files)) return false;
+    const NodeId reader = dag[files].children[0];
+    return has_few(reader) && std::ranges::any_of(dag[reader].parents, [&](NodeId input) {
+             return input != files && blocks(input);
+           });
+  });
+}
+
 }  // namespace
 
 void Backlog::Add(NodeId task, const Digest& key, uint32_t depth) {
@@ -23,6 +43,15 @@ void Backlog::Add(NodeId task, const Digest& key, uint32_t depth) {
   if (graph_.has_temporary())
     rank = std::min(rank, kRanksPerDepth) + std::min(depth, kDepths - 1) * kRanksPerDepth;
   lines_[graph_.task(task).settings].waiting.push({rank, task, key});
+}
+
+bool Backlog::empty() const {
+  return std::ranges::all_of(lines_, [](const Line& line) { return line.waiting.empty(); });
+}
+
+void Backlog::OnNewRound() {
+  lines_.assign(lines_.size(), {});
+  deferred_ = 0;
 }
 
 void Backlog::LookAtSlots(Instant now) {
@@ -43,6 +72,8 @@ std::optional<Backlog::Entry> Backlog::Take() {
   const Entry entry = best->waiting.top();
   best->waiting.pop();
   --idle_slots_;
+  if (graph_.SettingsOf(entry.task).is_temporary)
+    best->ahead = HasBlockedReader(graph_, entry.task) ? best->ahead + 1 : 0;
   return entry;
 }
 
@@ -56,15 +87,21 @@ void Backlog::OnLanded(const Flight& flight) {
 bool Backlog::MaySend(const Line& line) const {
   const int64_t slots = site_.slots;
   if (line.flights >= kFlightsPerLineMax + 2 * slots) return false;
-  // A cluster without workers gets all tasks, so that a scheduler sees the demand.
-  if (graph_.SettingsOf(line.waiting.top().task).is_temporary && slots > 0 && idle_slots_ <= 0 &&
-      temporary_cpus_ + line.own_temporary_cpus >= kTemporaryFlightsPerSlot * slots)
-    return false;
+  if (WaitsForReaders(line)) return false;
   if (site_.IsCluster() || cpus_ < slots || idle_slots_ > 0 ||
       (cpus_ > 2 * slots && line.flights < slots))
     return true;
   return line.short_in_a_row >= kShortRunsMin &&
          graph_.task(line.waiting.top().task).cost <= kShortRun;
+}
+
+// A cluster without workers gets all tasks, so that a scheduler sees the demand.
+bool Backlog::WaitsForReaders(const Line& line) const {
+  const NodeId next = line.waiting.top().task;
+  const int64_t window = kTemporaryFlightsPerSlot * site_.slots;
+  return graph_.SettingsOf(next).is_temporary && window > 0 &&
+         (temporary_cpus_ + line.own_temporary_cpus >= window || deferred_ >= window ||
+          (line.ahead >= window && HasBlockedReader(graph_, next)));
 }
 
 void Backlog::Count(const Flight& flight, int64_t change) {
@@ -75,9 +112,9 @@ void Backlog::Count(const Flight& flight, int64_t change) {
   const int64_t cpus = change * CpusOf(spec.needs());
   const bool has_own_places = spec.max_running() != 0 || !spec.needs().items().empty();
   if (!has_own_places && spec.needs().memory_bytes() == 0) cpus_ += cpus;
-  if (flight.makes_temporary || flight.reads_temporary)
-    (has_own_places || !spec.needs().on().empty() ? line.own_temporary_cpus : temporary_cpus_) +=
-        cpus;
+  if (!flight.makes_temporary && !flight.reads_temporary) return;
+  const bool is_apart = !flight.reads_temporary && (has_own_places || !spec.needs().on().empty());
+  (is_apart ? line.own_temporary_cpus : temporary_cpus_) += cpus;
 }
 
 }  // namespace fanmill::pipeline

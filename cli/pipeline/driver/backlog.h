@@ -37,11 +37,17 @@ class Backlog {
   // A flight may leave its slot idle, as in a retry delay or while its products are copied. If
   // slots have been idle at each call for a while, this lets further tasks have them.
   void LookAtSlots(Instant now);
-  // Returns the highest rank that may be sent now. Without flights, any task may be.
+  // Returns the highest rank that may be sent now. Without flights and deferred readers, any task
+  // may be.
   std::optional<Entry> Take();
   void OnSent(const Flight& flight) { Count(flight, 1); }
   void OnLanded(const Flight& flight);
 
+  // A reader waits for the next round, and so do its temporary files.
+  void OnDeferred() { ++deferred_; }
+  void OnNewRound();
+
+  bool empty() const;
   bool has_flights() const { return flights_ > 0; }
 
  private:
@@ -50,10 +56,12 @@ class Backlog {
     std::priority_queue<Entry, std::deque<Entry>> waiting;
     int64_t flights = 0;
     int64_t short_in_a_row = 0;
+    int64_t ahead = 0;  // So many tasks in a row have made temporary files for blocked readers.
     int64_t own_temporary_cpus = 0;  // of flights that wait for places which other lines cannot use
   };
 
   bool MaySend(const Line& line) const;
+  bool WaitsForReaders(const Line& line) const;
   void Count(const Flight& flight, int64_t change);
 
   const Graph& graph_;
@@ -62,6 +70,7 @@ class Backlog {
   Instant busy_at_ = kNever;
   int64_t idle_slots_ = 0;
   int64_t flights_ = 0;
+  int64_t deferred_ = 0;
   int64_t cpus_ = 0;            // of the flights that can wait for nothing but slots
   int64_t temporary_cpus_ = 0;  // of the other flights that make or read temporary files
 };

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "lib/os/process.h"
+#include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -39,7 +40,10 @@ absl::StatusOr<bool> DeleteProduct(Project& project, const std::string& path,
   if (error != 0)
     return absl::PermissionDeniedError(
         absl::StrCat("cannot delete ", PathText(path), ": ", ErrorText(error)));
+  // A later file with the same bytes is the user's.
   FileTree& tree = project.graph.tree();
+  project.record.DropMark(path);
+  if (const auto real = tree.folders().RealPath(path)) project.record.DropMark(*real);
   for (std::string folder(FolderOf(path)); !folder.empty() && IsWithin(folder, top);
        folder.resize(FolderOf(folder).size())) {
     const std::optional<NodeId> owner = tree.OwnerOf(folder);
@@ -76,7 +80,10 @@ void Sweeper::Finish() {
 
 // Other tasks may be writing into any folder but a literal one of this task.
 void Sweeper::Delete(const std::string& path) {
-  if (keeps_all_) return;
+  // The user's link to another disk has to serve the next run too.
+  const std::string link = LinkTargetAt(PathIn(project_.pipeline.folder, path));
+  if (keeps_all_ || (!link.empty() && project_.record.FindFile(path)->written != MarkOfLink(link)))
+    return;
   Graph& graph = project_.graph;
   std::string top;
   if (const auto task = graph.tree().OwnerOf(path); task && IsInReturnedFolder(project_, path))

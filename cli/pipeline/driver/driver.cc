@@ -132,7 +132,7 @@ void Driver::Decide(NodeId id) {
   using enum Decision::Action;
   const Decision decision = project_.reuse.Decide(id);
   if (decision.action == kAwaitHash) return awaiting_[decision.path].push_back(id);
-  if (decision.action == kRun && !project_.temporaries.Require(id)) return;  // It awaits a round.
+  if (decision.action == kRun && !project_.temporaries.Require(id)) return backlog_.OnDeferred();
   if (is_surveying_) return surveyed_.push_back(id);
   TaskNode& task = graph_.task(id);
   auto adopted = adopted_.extract(task.id);
@@ -165,9 +165,12 @@ void Driver::EndSurvey() {
   }
 }
 
-// Returns false if the run needs no further round. REQUIRES: no task is sent, or waits to be sent.
+// Returns false if the run needs no further round. REQUIRES: no task is sent.
 bool Driver::BeginRound() {
+  // The deferred readers have ended this round early, and the next ones would do the same.
+  if (!backlog_.empty()) project_.temporaries.RequireForSiblings();
   if (!MaySend() || !project_.NeedsRound()) return false;
+  backlog_.OnNewRound();
   if (has_sent_) std::ranges::copy(project_.versions.FindChanged(), std::back_inserter(changed_));
   repeated_.clear();
   sweeper_.OnNewRound();

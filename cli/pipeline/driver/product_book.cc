@@ -54,11 +54,11 @@ void ProductBook::NoteWritten(NodeId task, const FileSet& files, Record::Kind ki
   const std::lock_guard lock(mutex_);
   const bool is_in_place = !project_.graph.SettingsOf(task).has_scratch();
   for (const FileAt& written : files) {
-    const std::string link =
-        is_in_place ? LinkTargetAt(PathIn(folder_, written.path)) : written.link;
+    const std::string link = LinkTargetAt(PathIn(folder_, written.path));
+    const bool is_own_link = !link.empty() && (is_in_place || link == written.link);
     const auto note = [&](const std::string& path) {
       Record::File& file = project_.record.files()[path];
-      file.written = link.empty() ? MarkOf(written.version.digest) : MarkOfLink(link);
+      file.written = is_own_link ? MarkOfLink(link) : MarkOf(written.version.digest, link);
       file.stage = static_cast<int16_t>(project_.graph.dag()[task].stage);
       if (file.kind != rows::File::LOG) file.kind = kind;
       project_.versions.Set(path, written.version, !are_synced);

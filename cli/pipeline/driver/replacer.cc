@@ -65,7 +65,7 @@ absl::StatusOr<std::optional<FileVersion>> Replacer::MakeRoom(const FileAt& next
   if (takes_file && S_ISREG(stamp.mode) &&
       (file.written != 0 || stamp.size == next.version.stamp.size)) {
     const FileVersion old = PresentVersion(whole, file.version);
-    const bool is_written = old.stamp.mode != 0 && MarkOf(old.digest) == file.written;
+    const bool is_written = old.stamp.mode != 0 && MarkOf(old.digest, link) == file.written;
     if (old.digest == next.version.digest && (link.empty() || is_written)) return old;
     if (is_written) return std::nullopt;
   }

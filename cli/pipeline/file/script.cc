@@ -122,6 +122,16 @@ std::set<std::string> NamesInArithmetic(std::string_view script) {
   ForEachBehind(script, "[", "=\n", [&](std::string_view index) {
     if (index.ends_with(']') && !index.starts_with(' ') && !index.starts_with('[')) add(index);
   });
+  // These may evaluate a value in further ways. The name _ stands for the unknown names.
+  for (const char* word : {"[[", "]+=", "RANDOM", "OPTIND", "SECONDS", "HISTCMD", "read", "declare",
+                           "local", "typeset", "let", "unset", "wait", "-v"}) {
+    const std::string_view start = word;
+    for (size_t at = 0; (at = script.find(start, at)) != script.npos; at += start.size()) {
+      if (!absl::ascii_isalpha(start.back()) ||
+          LeadingName(script.substr(at + start.size())).empty())
+        names.emplace("_");
+    }
+  }
   return names;
 }
 

@@ -35,6 +35,7 @@ void FileTree::Accept(const Found& found) {
   for (Entry* source : found.sources) source->is_source = true;
   if (orphan_.empty()) orphan_ = found.orphan;
   omitted_.insert(found.omitted.begin(), found.omitted.end());
+  for (const std::string& path : found.hidden) omitted_.emplace(path, kRecorded);
 }
 
 std::optional<NodeId> FileTree::Promise(NodeId task, uint32_t stage, const std::string& path) {

@@ -60,6 +60,8 @@ class FileTree {
     std::vector<Entry*> sources;
     Words behind_links;  // the pattern, as it continues behind each source that is a link
     Omitted omitted;
+    Words hidden;  // A stage that is not above has returned these, but the user may have replaced
+                   // them.
     TemporaryNames temporaries;
     std::string orphan;  // a source that may be an old product
     std::string error;

@@ -75,9 +75,10 @@ FileVersion PresentVersion(const std::string& path, const FileVersion& known) {
   return ReadVersion(path).value_or(FileVersion());
 }
 
-uint64_t MarkOf(const Digest& digest) {
+uint64_t MarkOf(const Digest& digest, const std::string& link) {
+  const Digest whole = link.empty() ? digest : Digest::Of({digest.view(), link});
   uint64_t mark = 0;
-  for (const char byte : digest.view().substr(0, sizeof mark))
+  for (const char byte : whole.view().substr(0, sizeof mark))
     mark = mark << 8 | static_cast<uint8_t>(byte);
   return mark | 1;
 }

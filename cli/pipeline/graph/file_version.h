@@ -54,7 +54,8 @@ absl::StatusOr<FileVersion> ReadVersion(const std::string& path);
 FileVersion PresentVersion(const std::string& path, const FileVersion& known);
 
 // These return the short forms by which the record knows what a task has written. None is 0.
-uint64_t MarkOf(const Digest& digest);
+// `link` is the target of the link through which the task has written the file, or "".
+uint64_t MarkOf(const Digest& digest, const std::string& link = "");
 uint64_t MarkOfLink(const std::string& target);
 
 // Reads an input into the parcel, and describes it. Fails if it no longer has its version.

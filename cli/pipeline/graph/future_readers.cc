@@ -46,26 +46,41 @@ void FutureReaders::AddNewNodes() {
 }
 
 void FutureReaders::Add(NodeId node, const std::string& pattern) {
-  readers_[LiteralStart(pattern)].push_front({node, pattern});
+  const std::string_view end = HasWildcard(pattern) ? LiteralEnd(pattern) : "";
+  readers_[LiteralStart(pattern)][absl::StrJoin(PartsOfPath(end), "/")].push_front({node, pattern});
 }
 
+// A pattern may also match a folder above the path, so its end may stand before any slash.
 NodeId FutureReaders::FindByName(const std::string& path, uint32_t stage) {
-  const std::string whole = path + "/";
+  const std::string with_slash = path + "/";
+  const std::string_view whole = with_slash;
   for (size_t size = 0; size <= whole.size(); ++size) {
-    const auto entry = readers_.find(std::string_view(whole).substr(0, size));
-    if (entry == readers_.end()) continue;
-    std::list<Reader>& readers = entry->second;
-    int comparisons = 0;
-    for (auto next = readers.begin(); next != readers.end();) {
-      if (IsKnown(next->node)) {
-        next = readers.erase(next);
-        continue;
+    const auto by_end = readers_.find(whole.substr(0, size));
+    if (by_end == readers_.end()) continue;
+    for (size_t end = 0; (end = whole.find('/', end + 1)) != whole.npos;) {
+      for (size_t begin = 0; begin <= end; ++begin) {
+        const auto readers = by_end->second.find(whole.substr(begin, end - begin));
+        const NodeId found =
+            readers == by_end->second.end() ? kNoNode : FindAmong(readers->second, path, stage);
+        if (found != kNoNode) return found;
       }
-      const bool sees = graph_.pipeline().is_plain() || graph_.dag()[next->node].stage > stage;
-      if (++comparisons > kComparisonsMax || (sees && MayMatch(next->pattern, path)))
-        return next->node;
-      ++next;
     }
+  }
+  return kNoNode;
+}
+
+NodeId FutureReaders::FindAmong(std::list<Reader>& readers, const std::string& path,
+                                uint32_t stage) const {
+  int comparisons = 0;
+  for (auto next = readers.begin(); next != readers.end();) {
+    if (IsKnown(next->node)) {
+      next = readers.erase(next);
+      continue;
+    }
+    const bool sees = graph_.pipeline().is_plain() || graph_.dag()[next->node].stage > stage;
+    if (++comparisons > kComparisonsMax || (sees && MayMatch(next->pattern, path)))
+      return next->node;
+    ++next;
   }
   return kNoNode;
 }

@@ -25,14 +25,17 @@ class FutureReaders {
     std::string pattern;
   };
 
+  using ByEnd = std::map<std::string, std::list<Reader>, std::less<>>;  // by their LiteralEnd
+
   void AddNewNodes();
   void Add(NodeId node, const std::string& pattern);
   NodeId FindByName(const std::string& path, uint32_t stage);
+  NodeId FindAmong(std::list<Reader>& readers, const std::string& path, uint32_t stage) const;
   bool IsKnown(NodeId node) const;
 
   Graph& graph_;
   NodeId added_ = 0;
-  std::map<std::string, std::list<Reader>, std::less<>> readers_;  // by their LiteralStart
+  std::map<std::string, ByEnd, std::less<>> readers_;  // by their LiteralStart
 };
 
 }  // namespace fanmill::pipeline

@@ -169,7 +169,7 @@ absl::Status Graph::AddLog(NodeId id, const std::string& path) {
       pipeline_.is_plain() ? task(id).line : pipeline_.stages[dag_[id].stage].LineOf("log"),
       absl::StrCat("the log ", PathText(path), " of task ", PathText(task(id).id), " is ",
                    !rival              ? "a folder"
-                   : *rival == kNoNode ? "also an input"
+                   : *rival == kNoNode ? "also an input (if it is an old log, delete it)"
                                        : "also a file of " + NameOf(*rival),
                    "; give each log a name of its own, with the task's values in it"));
 }

@@ -22,6 +22,14 @@ std::unordered_set<std::string> PendingProducts(const Project& project) {
   return paths;
 }
 
+bool IsInPendingFolder(Graph& graph, std::string_view path) {
+  while (!(path = FolderOf(path)).empty()) {
+    const NodeId owner = graph.tree().OwnerOf(std::string(path)).value_or(kNoNode);
+    if (owner != kNoNode && !graph.dag()[owner].has_succeeded()) return true;
+  }
+  return false;
+}
+
 // The record gets the version, so that the next run need not read the file.
 bool HasWrittenBytes(Project& project, const std::string& path) {
   const Record::File* const file = project.record.FindFile(path);
@@ -53,8 +61,9 @@ Leftovers FindLeftovers(Project& project) {
   for (const std::string& path : old) {
     const Record::File& file = *project.record.FindFile(path);
     if (tree.OwnerOf(path)) continue;
-    const bool may_return =
-        pending.contains(path) || (file.stage >= 0 && !graph.IsExpanded(file.stage));
+    const bool may_return = pending.contains(path) ||
+                            (file.stage >= 0 && !graph.IsExpanded(file.stage)) ||
+                            IsInPendingFolder(graph, path);
     if ((may_return && !found.others.contains(path)) || !HasWrittenBytes(project, path)) continue;
     found.others.erase(path);
     if (!may_return && !file.is_claimed && file.kind != rows::File::LOG) products.insert(path);
@@ -69,8 +78,10 @@ Leftovers FindLeftovers(Project& project) {
     found.others.erase(real);
     if (real_paths.insert(real).second) found.products.push_back(path);
   }
-  std::erase_if(found.others,
-                [&](const auto& other) { return tree.OwnerOf(other.first).has_value(); });
+  std::erase_if(found.others, [&](const auto& other) {
+    return tree.OwnerOf(other.first) ||
+           !S_ISREG(Stamp::Of(PathIn(project.pipeline.folder, other.first)).mode);
+  });
   return found;
 }
 

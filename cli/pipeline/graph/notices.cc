@@ -1,6 +1,7 @@
 #include "cli/pipeline/graph/notices.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -28,6 +29,30 @@ void AddAboutValues(const Definition& pipeline, Words& notices) {
       notices.push_back(absl::StrCat(
           "the stage '", stage.name,
           "' uses no placeholder, so it has only one task; write {} where its value belongs"));
+    }
+  }
+}
+
+// Only a private folder can hide a log from the script's own glob.
+void AddAboutLogs(const Graph& graph, Words& notices) {
+  const Definition& pipeline = graph.pipeline();
+  std::map<uint32_t, std::string> logs;  // one of each stage
+  for (NodeId id = 0; !pipeline.is_plain() && id < graph.dag().size(); ++id) {
+    const Vertex& node = graph.dag()[id];
+    if (node.is_task() && !logs.contains(node.stage)) logs[node.stage] = graph.LogOf(id);
+  }
+  for (const Settings& settings : pipeline.settings) {
+    const Stage& stage = pipeline.stages[settings.stage];
+    for (const std::string& word : settings.has_scratch() ? Words() : stage.ties.sent) {
+      const auto log = std::ranges::find_if(logs, [&](const auto& each) {
+        return !each.second.empty() && HasWildcard(word) && DepthOf(word) == DepthOf(each.second) &&
+               StageGlob(stage, word).Fits(each.second, 0);
+      });
+      if (log == logs.end()) continue;
+      notices.push_back(absl::StrCat("with scratch = false, ", PathText(word),
+                                     " in the script of stage '", stage.name,
+                                     "' also matches the log ", PathText(log->second),
+                                     "; give the logs a folder of their own"));
     }
   }
 }
@@ -83,6 +108,7 @@ Words NoticesOf(Project& project, const Leftovers& leftovers) {
   }
   AddAboutValues(project.pipeline, notices);
   AddAboutStages(project, notices);
+  AddAboutLogs(project.graph, notices);
   return notices;
 }
 

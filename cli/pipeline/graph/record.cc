@@ -53,10 +53,10 @@ bool IsReplaced(const std::string& path, const rows::Hashed& product, const rows
 
 bool Record::File::IsWrittenAt(const std::string& path) const {
   if (written == 0) return false;
-  if (const std::string link = LinkTargetAt(path); !link.empty() && MarkOfLink(link) == written)
-    return true;
+  const std::string link = LinkTargetAt(path);
+  if (!link.empty() && MarkOfLink(link) == written) return true;
   const FileVersion now = PresentVersion(path, version);
-  return now.stamp.mode != 0 && MarkOf(now.digest) == written;
+  return now.stamp.mode != 0 && MarkOf(now.digest, link) == written;
 }
 
 Record::Record(std::string path, std::string folder)
@@ -93,6 +93,8 @@ void Record::SetStages(const Definition& pipeline) {
   }
   for (auto& [path, file] : files_) {
     if (file.stage >= 0) file.stage = present[file.stage];
+    if (file.lacks_mark && file.written == 0)
+      file.kind = rows::File::ARRIVING;  // It has no success.
     if (IsTemporary(file)) temporary_folders_.emplace(FolderOf(path));
     if (file.stage == kOfRemovedStage && file.version.stamp.mode != 0 &&
         !HasVersion(PathIn(folder_, path), file.version))
@@ -133,7 +135,8 @@ absl::Status Record::Tidy() {
         (IsTemporary(file.second) && file.second.kind == rows::File::PRODUCT))
       return false;
     const mode_t mode = Stamp::OfName(AT_FDCWD, PathIn(folder_, file.first).c_str()).mode;
-    return mode == 0 || (S_ISDIR(mode) && !file.first.ends_with('/'));
+    return mode == 0 ||
+           (S_ISDIR(mode) && !file.first.ends_with('/') && file.second.kind == rows::File::PRODUCT);
   };
   const bool has_forgotten = std::erase_if(files_, is_gone) > 0;
   absl::Status flushed = log_.Flush();
@@ -198,6 +201,10 @@ void Record::MarkProduct(const std::string& path, uint32_t stage, Kind kind) {
 void Record::MarkSource(const std::string& path) {
   files_[path].stage = kSource;
   SaveFile(path);
+}
+
+void Record::DropMark(const std::string& path) {
+  if (std::exchange(files_[path].written, 0) != 0) SaveFile(path);
 }
 
 bool Record::FindById(const std::string& id, rows::Success& success) const {

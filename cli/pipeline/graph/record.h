@@ -70,9 +70,10 @@ class Record {
   // Call it before the product appears, so that no later run takes it for a source.
   void MarkProduct(const std::string& path, uint32_t stage, Kind kind);
   void MarkSource(const std::string& path);
+  void DropMark(const std::string& path);
   // Returns true if a temporary product has been in this folder, which may thus be empty.
   bool HadTemporary(const std::string& folder) const { return temporary_folders_.contains(folder); }
-  bool has_temporary() const { return !temporary_folders_.empty(); }
+  bool knows_temporary() const { return !temporary_folders_.empty(); }
 
   bool FindById(const std::string& id, rows::Success& success) const;
   bool FindByKey(const std::string& key, rows::Success& success) const;

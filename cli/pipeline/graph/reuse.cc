@@ -67,7 +67,7 @@ uint64_t IdentityOf(const rows::Success& success) {
 bool IsPartial(const Record::File* file, const Digest& digest) {
   return file != nullptr && file->stage != Record::kSource &&
          (file->kind == rows::File::ARRIVING ||
-          (file->kind == rows::File::FAILED && file->written == MarkOf(digest)));
+          (file->kind != rows::File::PRODUCT && file->written == MarkOf(digest)));
 }
 
 }  // namespace
@@ -150,6 +150,7 @@ std::optional<Decision> Reuse::Accept(NodeId id) {
   std::erase_if(products, [&](const FileAt& file) {
     return graph_.tree().OwnerOf(file.path).value_or(id) != id || file.path == graph_.LogOf(id);
   });
+  if (std::ranges::all_of(products, &FileAt::is_folder)) return std::nullopt;
   absl::Status status;
   for (FileAt& product : products) {
     const absl::StatusOr<FileVersion> version =
@@ -205,9 +206,10 @@ void Reuse::Succeed(NodeId id, const FileSet& products) {
   versions_.OnTaskEnd();
   Describe(id, now_).IgnoreError();  // Decide has found all versions.
   AddProducts(products, now_);
-  // A task that only makes its temporary products again does not repeat those that come `after` it.
+  // A task that makes the same temporary products again does not repeat those that come `after` it.
   if (graph_.SettingsOf(id).is_temporary && graph_.task(id).has_returns &&
-      record_.FindById(now_.id(), last_) && last_.key() == now_.key())
+      record_.FindById(now_.id(), last_) && last_.key() == now_.key() &&
+      !FirstDifference(last_.products(), now_.products()))
     now_.set_identity(IdentityOf(last_));
   const TaskNode& task = graph_.task(id);
   now_.set_run(wishes_.run);

@@ -56,7 +56,16 @@ bool Temporaries::Require(NodeId task) {
     }
     is_complete &= input->second.is_complete == true;
   }
+  if (!is_complete) lacking_stages_.insert(graph_.dag()[task].stage);
   return is_complete;
+}
+
+void Temporaries::RequireForSiblings() {
+  for (NodeId id = 0; id < graph_.dag().size(); ++id) {
+    const Vertex& node = graph_.dag()[id];
+    if (node.is_task() && node.is_open() && node.is_wanted && lacking_stages_.contains(node.stage))
+      Require(id);
+  }
 }
 
 std::set<std::string> Temporaries::Missing() {
@@ -86,7 +95,7 @@ uint32_t Temporaries::DepthOf(NodeId task) const {
 
 // A returned link would break without its target.
 void Temporaries::KeepTargetsOfLinks(NodeId task, const rows::Success& success) {
-  if (DepthOf(task) == 0) return;
+  if (DepthOf(task) == 0 && !graph_.SettingsOf(task).is_temporary) return;
   const std::string& folder = graph_.pipeline().folder;
   std::error_code error;
   std::set<std::filesystem::path> targets;
@@ -96,12 +105,17 @@ void Temporaries::KeepTargetsOfLinks(NodeId task, const rows::Success& success) 
       targets.insert(std::filesystem::canonical(path, error));
   }
   if (targets.empty()) return;
+  const auto keep_if_target = [&](const std::string& path) {
+    for (auto real = std::filesystem::canonical(PathIn(folder, path), error);
+         real.has_relative_path(); real = real.parent_path())
+      products_[path].stays |= targets.contains(real);
+  };
   for (const NodeId parent : graph_.dag()[task].parents) {
-    for (const auto& [read, path] : graph_.inputs().TemporariesOf(parent)) {
-      for (auto real = std::filesystem::canonical(PathIn(folder, path), error);
-           real.has_relative_path(); real = real.parent_path())
-        products_[path].stays |= targets.contains(real);
-    }
+    for (const auto& [read, path] : graph_.inputs().TemporariesOf(parent)) keep_if_target(path);
+  }
+  for (const rows::Hashed& file : success.products()) {
+    if (products_.contains(file.name()) && LinkTargetAt(PathIn(folder, file.name())).empty())
+      keep_if_target(file.name());
   }
 }
 

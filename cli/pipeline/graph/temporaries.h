@@ -27,6 +27,8 @@ class Temporaries {
 
   // Call it for a task that has to run. Returns false if it reads a deleted product.
   bool Require(NodeId task);
+  // Does the same for all open tasks of the stages for which Require has returned false.
+  void RequireForSiblings();
   // Returns the deleted products that are required, or that a clean run would leave.
   std::set<std::string> Missing();
   // Returns true if the task has a deleted product whose readers may still have to run.
@@ -67,6 +69,7 @@ class Temporaries {
   Words unchecked_;
   Words unneeded_;
   Words required_;
+  std::set<uint32_t> lacking_stages_;
 };
 
 }  // namespace fanmill::pipeline

@@ -42,6 +42,8 @@ class FileTree::Walk {
         }
       } else if (place.entry->type != Type::kFolder && IsMissed(place)) {
         found_.omitted.emplace(place.real, *omitted);
+      } else if (tree_.record_.StageOfFile(place.real) >= int64_t{query_.stage}) {
+        found_.hidden.push_back(place.real);
       }
     }
     std::ranges::reverse(found_.paths);  // They are then sorted in most cases.
