@@ -91,6 +91,19 @@ class OptionsTest(Case):
             (self.work / "core-b").unlink()
         self.assertEqual((len(self.runs()), self.names(".fanmill/replaced")), (4, []))
 
+    def test_a_task_that_has_restored_its_old_product_gets_its_log_from_a_new_driver(self):
+        self.pipeline("submit", "--wait", "--until", "first/a")
+        self.write({**self.stages[0], "log": "logs/{}"})
+        (self.work / "first/a").unlink()
+        self.submit_until_killed("open,write", "logs/", "--until", "first/a")
+        self.assertIn("1 task run", self.pipeline("wait").stderr)
+        self.assertEqual((self.names("logs"), self.runs()), (["a"], ["first:a"] * 2))
+
+    def test_a_task_in_place_gets_that_log_too(self):
+        self.stages[0]["scratch"] = False
+        self.write(*self.stages)
+        self.test_a_task_that_has_restored_its_old_product_gets_its_log_from_a_new_driver()
+
     def test_a_new_driver_keeps_the_goal_the_parameters_and_the_accepted_products(self):
         self.write(*self.stages, {"name": "end", "run": 'echo "$X" | cat - second/a >"$X"',
                                   "send": "second/a", "return": "${X}"})

@@ -206,12 +206,7 @@ class StageBatch::Reader {
                              spec_.group() != batch_.context_.run};
       const Outcome own =
           result.ok() ? Outcome{Outcome::Kind::kOk} : FailureOf(result, spec_, facts);
-      absl::Status files = HasRun(result) ? TakeFiles(result, *flight) : absl::OkStatus();
-      flight->has_written_log = flight->has_log && !flight->log.empty() && HasRun(result);
-      if (flight->has_written_log) {
-        files.Update(batch_.delivery_.WriteLog(
-            *flight, [&](int fd) { return spool_.CopyTo(result.task, fd); }));
-      }
+      absl::Status files = HasRun(result) ? TakeAll(result, *flight) : absl::OkStatus();
       flight->outcome = OutcomeOf(own, files, site_.phase == Phase::kCancelling);
       if (flight->outcome.stops_run()) return files;
       has_failures_ = has_failures_ || flight->outcome.kind == Outcome::Kind::kTaskFailed;
@@ -219,6 +214,21 @@ class StageBatch::Reader {
     spool_.Forget(result.task);
     batch_.context_.on_outcome(&batch_, std::move(flight));
     return absl::OkStatus();
+  }
+
+  // Once the products are recorded, a later driver may reuse an older success. So the log comes
+  // first, unless its folder would pass for a product.
+  absl::Status TakeAll(const client::Result& result, Flight& flight) {
+    flight.has_written_log = flight.has_log && !flight.log.empty();
+    if (!flight.has_written_log) return TakeFiles(result, flight);
+    const bool is_in_product =
+        std::ranges::any_of(flight.task->products_in_place,
+                            [&](const auto& path) { return IsWithin(flight.log, path); });
+    absl::Status status = is_in_product ? TakeFiles(result, flight) : absl::OkStatus();
+    status.Update(
+        batch_.delivery_.WriteLog(flight, [&](int fd) { return spool_.CopyTo(result.task, fd); }));
+    if (!is_in_product) status.Update(TakeFiles(result, flight));
+    return status;
   }
 
   absl::Status TakeFiles(const client::Result& result, Flight& flight) {

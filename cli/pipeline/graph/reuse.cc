@@ -365,7 +365,8 @@ absl::StatusOr<std::optional<Reason>> Reuse::CheckProducts(NodeId id, FileSet& p
     } else if (const absl::StatusOr<FileVersion> version = VersionOf(path);
                absl::IsUnavailable(version.status())) {
       result = version.status();
-    } else if (!version.ok() || version->digest.view() != product.digest()) {
+    } else if (!version.ok() || version->digest.view() != product.digest() ||
+               record_.files()[path].kind == rows::File::ARRIVING) {  // Its task may still run.
       return Reason{"output", path.empty() ? "." : path};
     }
   }
