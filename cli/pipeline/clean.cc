@@ -1,4 +1,5 @@
 // fanmill pipeline clean: deletes the leftovers that still have the bytes of their tasks.
+#include <algorithm>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -11,6 +12,30 @@
 #include "lib/core/size_text.h"
 
 namespace fanmill::pipeline {
+namespace {
+
+Words LeftoversOf(Project& project) {
+  project.Preview([](NodeId, const Decision&) { return true; });
+  return FindLeftovers(project).products;
+}
+
+// A forgotten --set must not cost the results of the last run.
+void SpareLastRun(const Request& request, Words& leftovers) {
+  const rows::Order last = request.folder.ReadSummary().value_or(rows::Summary()).asked();
+  if (!request.order.assignments().empty() || last.assignments().empty()) return;
+  rows::Order order = request.order;
+  *order.mutable_assignments() = last.assignments();
+  const auto project = Project::Load(order, order.file(), request.shown);
+  const Words then = project.ok() ? LeftoversOf(**project) : Words();
+  const size_t spared = std::erase_if(
+      leftovers, [&](const std::string& path) { return !std::ranges::binary_search(then, path); });
+  if (spared == 0) return;
+  cli::Say(absl::StrCat("spared ", CountText(spared, "file"), ", because the last run had --set ",
+                        PathText(last.assignments(0)),
+                        "; to choose the parameters, give clean a --set too"));
+}
+
+}  // namespace
 
 int Clean(const Request& request) {
   const std::string& file = request.order.file();
@@ -22,13 +47,13 @@ int Clean(const Request& request) {
   absl::Status status = loaded.ok() ? (*loaded)->graph.FirstFault() : loaded.status();
   if (!status.ok()) return cli::Complain(status);
   Project& project = **loaded;
-  project.Preview([](NodeId, const Decision&) { return true; });
+  Words leftovers = LeftoversOf(project);
+  SpareLastRun(request, leftovers);
   int code = cli::kExitOk;
   uint64_t files = 0;
   uint64_t bytes = 0;
   std::string text;
-  for (const Leftovers leftovers = FindLeftovers(project);
-       const std::string& path : leftovers.products) {
+  for (const std::string& path : leftovers) {
     const uint64_t size =
         Stamp::OfName(AT_FDCWD, PathIn(project.pipeline.folder, path).c_str()).size;
     const absl::StatusOr<bool> is_deleted =

@@ -164,6 +164,7 @@ class DriverProcess {
   }
 
   bool Publish(rows::Summary::State state, const std::string& why) {
+    summary_.clear_asked();
     summary_.MergeFrom(HeadOf(order_));
     summary_.set_state(state);
     summary_.set_why_stopped(why);

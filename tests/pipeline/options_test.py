@@ -42,6 +42,17 @@ class LogTest(PipelineTest):
             self.assertNotRegex(self.stderr, "left|replaced")
             self.assertEqual(self.words("cat t"), "x")
 
+    def test_the_habits_of_other_engines_get_a_message(self):
+        strict = '[defaults]\nshell = "bash -o pipefail"\n'
+        for text, code, message in (
+                (stage("a", ": 2>a.log", log="a.log"), 0, "the script names its log"),
+                (strict + stage("a", "#!/bin/bash -x\n:"), 0, "replaces the shell of [defaults]"),
+                (stage("a", log="l/a") + stage("b", ":", "l/*"), 2, "no files besides logs"),
+                (stage("a", threads=2), 2, "did you mean 'cpus'")):
+            self.begin(text)
+            self.pipeline("run", code=code)
+            self.assertIn(message, self.stderr)
+
     def test_a_log_needs_a_name_of_its_own(self):
         for text in (stage("a", ": {}", values=[1, 2], log="x"), stage("a", log="p.toml"),
                      stage("a", ":", "in", log="in"), stage("a", ":", None, "o", log="o")):
@@ -90,6 +101,21 @@ class GoalTest(PipelineTest):
 
 
 class ParameterTest(PipelineTest):
+    def test_a_plain_clean_spares_the_products_of_the_last_parameters(self):
+        self.begin("[params]\nN = 1\n" + stage("a", ":>o/{}", None, "o/{}", array="1-${N}"))
+        for number in "32":
+            self.pipeline("run", "--set", f"N={number}")
+        self.assertEqual(self.pipeline("clean"), "o/3\n")
+        self.assertEqual(self.pipeline("clean", "--set", "N=1"), "o/2\n")
+
+    def test_the_command_to_resume_has_the_options(self):
+        self.begin("[params]\nN = 1\n" + stage("a", ":>$TOP/on; exec sleep $N"))
+        run = self.start("run", "--set", "N=999", "--until", "a")
+        self.until((self.top / "on").exists)
+        run.terminate()
+        self.finish(run, 143)
+        self.assertRegex(self.stderr, "p.toml --set '?N=999'? --until a")
+
     def test_no_hidden_arithmetic_runs_a_value(self):
         for script in ("[[ 1 &&\n$V\t-gt 1 ]]", "RANDOM=$V", "a[$V]+=1", 'read "$V"',
                        'declare "$V=1"'):
@@ -119,6 +145,20 @@ class AcceptTest(PipelineTest):
         self.assert_runs(0, "--accept", "a")
         self.shell("rm d/f")
         self.assertEqual(self.plan(), "a temporary x, b output d/f")
+
+    def test_a_finished_project_needs_no_temporary_products(self):
+        self.begin(MAP.replace("values", "temporary = true\nvalues", 1), "mkdir e; echo mine >e/a")
+        self.assert_runs(2, "--accept", "map", "--accept", "end")
+        self.assert_runs(0)
+        self.assertEqual(self.words("cat e/*; rm e/a"), "mine b c")
+        self.assert_runs(2)
+
+    def test_a_missing_temporary_folder_is_made_for_a_reader_of_its_files(self):
+        for send in "d/f", "*/f", "d", "d/":
+            self.begin(stage("a", "mkdir d; echo 1 >d/f", None, "d", temporary=True)
+                       + stage("b", "cp d/f t", send, "t"), "mkdir e; touch e/f")
+            self.assert_runs(2, "--accept", "a")
+            self.assert_runs(0)
 
     def test_a_glob_is_not_accepted(self):
         self.begin(stage("a", ":>d/f", None, "d/*"), "mkdir d; touch d/f")

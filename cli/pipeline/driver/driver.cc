@@ -119,6 +119,7 @@ bool Driver::Turn() {
   const absl::Status recorded = project_.record.log().Flush();
   OnError(recorded);
   if (recorded.ok() && !is_surveying_) sweeper_.Sweep();
+  if (!unchecked_.empty()) return true;
   if (!why_stopped_.ok()) return !batches_.empty();
   if (graph_.has_ready() || backlog_.has_flights() || (!awaiting_.empty() && MaySend()))
     return true;
@@ -307,9 +308,10 @@ void Driver::Succeed(const Flight& flight) {
 // A local task uses its software in place, so its success counts only if that is still the same.
 // A check looks at each file, and therefore serves all tasks that have ended since the last one.
 void Driver::CheckSoftware() {
+  // A leaving worker kills all children of this process, and a check may start Python.
+  if (!MaySend() && site_.phase != Site::Phase::kLastRead) return;
   const Instant began = Now();
-  if (unchecked_.empty() ||
-      (began < check_software_at_ && backlog_.has_flights() && why_stopped_.ok()))
+  if (unchecked_.empty() || (began < check_software_at_ && backlog_.has_flights() && MaySend()))
     return;
   project_.software.FindChanged(true);
   check_software_at_ = Now() + (Now() - began) * kSoftwarePausePerCost;

@@ -89,7 +89,7 @@ class Driver {
   std::unordered_set<NodeId> repeated_;                               // after a lost flight
   Backlog backlog_{graph_, site_};
   // Before it sends any task, the driver looks for the deleted products that the run requires.
-  bool is_surveying_ = project_.record.knows_temporary();
+  bool is_surveying_ = project_.record.knows_temporary() || !project_.wishes.accepted.empty();
   std::vector<NodeId> surveyed_;
   std::unordered_map<std::string, std::shared_ptr<Flight>> failed_;  // for a later round, by the id
   Words changed_;      // the sources that have changed in an earlier round

@@ -147,6 +147,11 @@ rows::Summary HeadOf(const rows::Order& order) {
   head.set_began_unix_us(order.began_unix_us());
   head.set_host(HostName());
   head.set_pid(getpid());
+  rows::Order& asked = *head.mutable_asked();
+  *asked.mutable_assignments() = order.assignments();
+  *asked.mutable_until() = order.until();
+  *asked.mutable_accepted() = order.accepted();
+  asked.set_keeps_temporary(order.keeps_temporary());
   return head;
 }
 

@@ -139,8 +139,8 @@ void Parameters::NoteUnused() const {
   for (const auto& [name, parameter] : all_) {
     if (parameter.is_used) continue;
     pipeline_.Note(parameter.line,
-                   absl::StrCat("no stage names the parameter '", name,
-                                "'; if a program reads it as a variable, add env = \"", name,
+                   absl::StrCat("no stage names the parameter '", name, "' as ${", name,
+                                "}; if a program reads it as a variable, add env = \"", name,
                                 "\" to its stage"));
   }
 }

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/pipeline/file/keys.h"
@@ -128,6 +129,13 @@ absl::Status CheckValueKeys(const Keys& keys, Stage& stage) {
   return absl::OkStatus();
 }
 
+// Snakemake's scripts write their logs themselves.
+bool NamesOwnLog(const Stage& stage) {
+  const Words words = absl::StrSplit(stage.run, absl::ByAnyChar(" \t\n<>&|;()='\""));
+  return !stage.ties.log.empty() && stage.ties.log != "{log}" &&
+         std::ranges::count(words, "{log}") + std::ranges::count(words, stage.ties.log) > 0;
+}
+
 absl::Status AddStage(const Keys& keys, uint32_t line, Definition& pipeline) {
   Stage stage;
   for (const Key& key : keys.all()) stage.lines.emplace(key.name, key.line);
@@ -142,6 +150,11 @@ absl::Status AddStage(const Keys& keys, uint32_t line, Definition& pipeline) {
                                            twin->line, "; rename one of them"));
   }
   if (absl::Status checked = CheckValueKeys(keys, stage); !checked.ok()) return checked;
+  if (NamesOwnLog(stage)) {
+    pipeline.Note(stage.LineOf("log"),
+                  "the script names its log, but the log gets only its stdout and stderr; drop any "
+                  "redirection, or name the file in 'return' and 'return-failed' instead");
+  }
   // Cleaning would break a placeholder such as {//}, so each task cleans its own paths.
   Ties ties = stage.ties;
   std::string key = "each";
@@ -196,6 +209,13 @@ absl::Status AddStages(const KeyTable& params, const KeyTable& defaults,
     status = ReadKeys(table, common, pipeline, keys);
     if (status.ok()) status = AddStage(keys, table.line, pipeline);
     if (!status.ok()) return status;
+    if (keys.List("shell").empty() && !pipeline.settings.back().shell.empty() &&
+        !absl::StrContains(keys.Text("run"), "pipefail") &&
+        absl::StrContains(common.Text("shell"), "pipefail")) {
+      pipeline.Note(pipeline.stages.back().LineOf("run"),
+                    "the #! line replaces the shell of [defaults], so a failure inside a pipe "
+                    "stays unnoticed; write its options as a set command instead");
+    }
     names_shell = names_shell || !keys.List("shell").empty();
     if (pipe_line == 0) pipe_line = keys.LineOfPipe();
   }

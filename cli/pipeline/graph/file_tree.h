@@ -88,6 +88,9 @@ class FileTree {
     temporaries_[&At(path)] = name;
   }
 
+  // Returns true if a query would have looked into the temporary file, were it a folder.
+  bool WasEntered(const std::string& name) const { return entered_.contains(name); }
+
   // Returns the task that has the path as its product or log, kNoNode if it is an input, and
   // otherwise nothing.
   std::optional<NodeId> OwnerOf(const std::string& path);
@@ -140,6 +143,7 @@ class FileTree {
   std::unordered_map<const Entry*, std::string> temporaries_;
   std::unordered_map<std::string, NodeId> logs_;
   std::map<std::string, std::set<uint32_t>> named_;  // the stages that read each path by its name
+  std::set<std::string> entered_;
   Omitted omitted_;
   std::string orphan_;
 };

@@ -12,6 +12,18 @@ namespace {
 constexpr const char* kKeysOfUses[] = {"send", "watch", "each", "arg-file"};
 constexpr char kAllowEmpty[] = ". If it may match nothing, add allow-empty = true";
 
+bool MayNameLogs(const Definition& pipeline, const Input& input) {
+  return input.pattern != "./" && std::ranges::any_of(pipeline.stages, [&](const Stage& stage) {
+           if (stage.ties.log.empty()) return false;
+           const StageGlob log(stage, stage.ties.log);
+           const auto overlaps = [&](const std::string& word) {
+             return MayOverlap(PartsOfPath(input.pattern), StageGlob(stage, word).parts());
+           };
+           return !log.folder().empty() && overlaps(stage.ties.log) &&
+                  std::ranges::none_of(stage.ties.returned, overlaps);
+         });
+}
+
 }  // namespace
 
 std::string WhyLeftOut(const Definition& pipeline, int stage) {
@@ -182,6 +194,10 @@ absl::Status Inputs::FaultOf(const Input& input, const FileTree::Found& found) c
   } else if (why.empty() && pipeline_.settings[input.settings].allows_empty &&
              (IsOpen(input.pattern) || input.use == Input::Use::kEach)) {
     return absl::OkStatus();
+  } else if (why.empty() && MayNameLogs(pipeline_, input)) {
+    why = shown +
+          " has no files besides logs, which are never inputs; to read such a file, let its script "
+          "write it, and name it in 'return'";
   } else if (why.empty() && !found.omitted.empty()) {
     const auto& [first, stage] = *found.omitted.begin();
     why = first == path || IsLeftover(first)

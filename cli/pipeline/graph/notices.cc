@@ -88,8 +88,7 @@ void AddAboutStages(const Project& project, Words& notices) {
 Words NoticesOf(Project& project, const Leftovers& leftovers) {
   Words notices = project.pipeline.notices;
   if (!leftovers.products.empty() && !project.pipeline.assignments.empty())
-    notices.emplace_back(
-        "give clean the same --set, or it may take the products of these parameters for leftovers");
+    notices.emplace_back("to delete these leftovers, give clean the same --set");
   size_t shown = 0;
   for (const auto& [path, stage] : leftovers.others) {
     if (shown++ == kLeftOutShownMax) {

@@ -21,13 +21,12 @@ void Renew(Object& object, Arguments&... arguments) {
 }
 
 absl::Status UnknownName(const Definition& pipeline, const char* option, const std::string& name) {
-  const std::string hint =
-      "fanmill pipeline plan --json lists the tasks and products that are known before the run";
-  if (name.find_first_of(":/.") != std::string::npos)
-    return absl::NotFoundError(
-        absl::StrCat(option, ": unknown stage, task or product ", PathText(name), "; ", hint));
+  const bool may_be_stage = name.find_first_of(":/.") == std::string::npos;
   return absl::NotFoundError(
-      absl::StrCat(option, ": ", pipeline.FindStage(name).status().message()));
+      absl::StrCat(option, ": ",
+                   may_be_stage ? std::string(pipeline.FindStage(name).status().message())
+                                : "unknown stage, task or product " + PathText(name),
+                   " (fanmill pipeline plan --json lists the known tasks and products)"));
 }
 
 bool TakeAll(NodeId, const Decision&) { return true; }

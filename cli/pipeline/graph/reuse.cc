@@ -143,6 +143,11 @@ std::optional<Decision> Reuse::Accept(NodeId id) {
       products.push_back({old.name(), {}, old.link()});
       if (products.back().is_file()) versions_.SetDeleted(old.name(), Digest::From(old.digest()));
     }
+    // Another engine has deleted the product, so its digest stays empty until a reader needs it.
+    if (products.size() == before && IsDeleted(id, path) && !remade_.contains(path)) {
+      products.push_back({path});
+      versions_.SetDeleted(path, {});
+    }
     if (Exists(PathIn(folder, path)) ? !ListProduct(folder, path, products).ok()
                                      : products.size() == before)
       return std::nullopt;

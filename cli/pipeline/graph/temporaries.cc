@@ -72,7 +72,9 @@ std::set<std::string> Temporaries::Missing() {
   for (const auto& [path, product] : products_) {
     if (!IsDeleted(path) || product.task == kNoNode || !graph_.dag()[product.task].is_wanted)
       continue;
-    if (product.stays ||
+    // A product that was accepted in its absence may be a folder.
+    const bool is_unseen = record_.FindFile(path)->version.digest == Digest();
+    if (product.stays || (is_unseen && graph_.tree().WasEntered(path)) ||
         (!product.has_reader && future_.Find(path, graph_.dag()[product.task].stage) == kNoNode))
       required_.push_back(path);
   }

@@ -122,6 +122,8 @@ class FileTree::Walk {
     if (entry.is_promised && !is_value) found_.deciding.push_back(entry.task);
     if (entry.is_promised || entry.type != Type::kLink || is_value) {
       if (takes_file) Emit(place);
+      if (!takes_file && tree_.temporaries_.contains(&entry))
+        tree_.entered_.insert(tree_.temporaries_[&entry]);
       if (takes_file && !is_value) tree_.AddIfTemporary(entry, place.path, found_);
     } else {
       GoTo(place, tree_.links_[&entry]);

@@ -105,10 +105,10 @@ Texts FailureLines(const Summary& summary) {
   }
   if (summary.has_halted()) {
     const std::string& why = summary.halted().why();
+    const uint64_t rest = sum.waiting() + sum.sent();
     lines.push_back(absl::StrCat(
-        "--halt: ", why.empty() ? "its condition was met" : Printable(why, kTextBytesShown), "; ",
-        CountText(sum.waiting() + sum.sent(), "task"), " remain",
-        sum.waiting() + sum.sent() == 1 ? "s" : ""));
+        "--halt: ", why.empty() ? "its condition was met" : Printable(why, kTextBytesShown),
+        rest == 0 ? "" : "; " + CountText(rest, "task") + (rest == 1 ? " remains" : " remain")));
   }
   if (const auto& files = summary.changed(); !files.empty()) {
     lines.push_back(ListText({files.begin(), files.end()}, files.size()) +

@@ -25,8 +25,16 @@ std::string StateText(const Summary& summary) {
 
 std::string ResumeText(const Summary& summary) {
   if (summary.state() != Summary::STOPPED) return "";
+  const auto& asked = summary.asked();
+  Texts words = {summary.file()};
+  for (const auto& [option, values] : {std::pair("--set", &asked.assignments()),
+                                       {"--until", &asked.until()},
+                                       {"--accept", &asked.accepted()}}) {
+    for (const std::string& value : *values) words.insert(words.end(), {option, value});
+  }
+  if (asked.keeps_temporary()) words.emplace_back("--keep-temporary");
   return absl::StrCat("; to resume: fanmill pipeline ", summary.is_local() ? "run" : "submit", " ",
-                      Printable(ShellQuote(summary.file()), kTextBytesShown));
+                      Printable(ShellQuote(words), kTextBytesShown));
 }
 
 std::string ClockRow(const Summary& summary) {
