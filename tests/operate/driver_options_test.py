@@ -52,6 +52,19 @@ class TemporaryTest(Case):
         self.finish("first:a", "second:a")
         self.assertEqual(self.names("first"), [])
 
+    def test_a_new_driver_keeps_a_task_whose_product_it_does_not_yet_miss(self):
+        self.write(self.stages[0], {**self.stage("all", "first/*"), "values": ["x"]})
+        self.pipeline("submit", "--wait")
+        (self.work / "all/x").unlink()
+        self.hold("first:a", "first:b")
+        self.pipeline("submit")
+        self.until(lambda: len(self.runs()) == 5)
+        self.kill_driver()
+        (self.work / "first/a").write_text("this hides that all:x has to run")
+        self.release()
+        self.pipeline("wait")
+        self.assertEqual(self.runs(), sorted(["all:x", "first:a", "first:b"] * 2))
+
     def test_a_kill_in_a_later_round_repeats_neither_a_task_nor_a_failure(self):
         self.write(self.stages[0], {**self.stage("all", "first/*"), "values": ["x"]},
                    {"name": "bad", "run": f"echo bad >>{self.folder}/runs; false"})

@@ -18,9 +18,11 @@ def check_tasks(project, started):
 
 
 def check_products(project, products, is_swept):
+    """A temporary file counts as the user's if a damaged record ends with its last deletion."""
     for name, wanted in products.items():
         path = project.folder / name
-        if project.is_temporary(name) and (is_swept or not path.exists()):
+        must_go = is_swept and name not in project.forgotten
+        if project.is_temporary(name) and (must_go or not path.exists()):
             assert not path.exists(), f"the temporary file {name} has stayed"
         else:
             assert path.read_bytes() == wanted, f"{name} differs"

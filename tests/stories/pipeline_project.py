@@ -53,6 +53,7 @@ class Project:
         self.defaults, self.params, self.assignments = {}, {"FILE": "in/c"}, []
         self.user_bytes = set()  # the contents of the files that the user has put among products
         self.knows_products = True  # No damage or kill has cost the record a row.
+        self.forgotten = set()  # the products that existed when the record was damaged
         self.file = dice.choice(["pipeline.toml", "pipeline.toml", "graph.jsonl"])
         self.entries = self.draw_stages() if self.file.endswith("toml") else self.draw_tasks()
         self.sources = {}
@@ -289,6 +290,7 @@ class Project:
 
     def damage_record(self):
         self.knows_products = False
+        self.forgotten.update(self.products_in(self.folder))
         for failed in list(self.folder.glob("sums/*.task-*")):  # They would look like sources.
             self.delete(failed)
         path = self.folder / f".fanmill/{self.file}.record"

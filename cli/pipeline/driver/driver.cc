@@ -70,6 +70,15 @@ Driver::Driver(Project& project, Site& site, const RunFolder& folder, const rows
 // The failures that have halted the run are counted again later.
 void Driver::Adopt(rows::BatchRow row) {
   if (row.is_halted() && row.spec().group() == context_.run) Halt({});
+  if (is_surveying_ && graph_.has_temporary() && row.spec().group() == context_.run) {
+    for (rows::Success last; const rows::Sent& sent : row.sent()) {
+      if (!project_.record.FindById(sent.id(), last) || last.run() == context_.run) continue;
+      for (const rows::Hashed& product : last.products()) {
+        if (!Exists(PathIn(book_.folder(), product.name())))
+          being_remade_.push_back(product.name());
+      }
+    }
+  }
   batches_.Adopt(std::move(row), adopted_);
 }
 
@@ -170,7 +179,12 @@ void Driver::EndSurvey() {
 bool Driver::BeginRound() {
   // The deferred readers have ended this round early, and the next ones would do the same.
   if (!backlog_.empty()) project_.temporaries.RequireForSiblings();
-  if (!MaySend() || !project_.NeedsRound()) return false;
+  if (!MaySend()) return false;
+  bool is_needed = project_.NeedsRound();
+  // An earlier driver may have seen a need that now lies behind an unfinished task.
+  for (const std::string& path : std::exchange(being_remade_, {}))
+    is_needed |= project_.remade.insert(path).second;
+  if (!is_needed) return false;
   backlog_.OnNewRound();
   if (has_sent_) std::ranges::copy(project_.versions.FindChanged(), std::back_inserter(changed_));
   repeated_.clear();

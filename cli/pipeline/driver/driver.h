@@ -91,6 +91,7 @@ class Driver {
   // Before it sends any task, the driver looks for the deleted products that the run requires.
   bool is_surveying_ = project_.record.knows_temporary() || !project_.wishes.accepted.empty();
   std::vector<NodeId> surveyed_;
+  Words being_remade_;  // the missing products of the adopted flights
   std::unordered_map<std::string, std::shared_ptr<Flight>> failed_;  // for a later round, by the id
   Words changed_;      // the sources that have changed in an earlier round
   Flights unchecked_;  // successes with software in place
