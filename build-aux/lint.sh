@@ -10,7 +10,7 @@ cd "$root"
 . build-aux/prepare.sh
 since=f03827e
 # If this script has become slow, move this commit forward to one at which it passes.
-passed=8f24b7fdfd715a7d8f2d3c62ad2eda3d86b42b64
+passed=44895fddeecfea9f3549a145f5e5d3970a846d80
 build="build-lint"
 
 case $* in
