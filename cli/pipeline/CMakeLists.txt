@@ -11,7 +11,7 @@ add_library(fanmill_pipeline_graph STATIC graph/dag.cc graph/file_tree.cc graph/
             graph/graph.cc graph/inputs.cc graph/linked_folders.cc graph/name_index.cc graph/project.cc
             graph/record.cc graph/reuse.cc graph/row_log.cc graph/software_versions.cc graph/timing.cc
             graph/versions.cc graph/depth_first.cc graph/future_readers.cc graph/leftovers.cc graph/notices.cc
-            graph/selection.cc graph/temporaries.cc graph/tree_walk.cc)
+            graph/selection.cc graph/success.cc graph/temporaries.cc graph/tree_walk.cc)
 target_link_libraries(fanmill_pipeline_graph PUBLIC fanmill_cli_output fanmill_pipeline_toml fanmill_pipeline_proto)
 
 add_subdirectory(views)

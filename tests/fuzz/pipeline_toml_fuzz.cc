@@ -8,13 +8,14 @@ namespace fanmill::fuzz {
 
 std::vector<std::string> Samples() {
   return {
-      "[[stage]]\nname='a'\nrun='echo $A'\nsend='table'\nreturn='p/'\n"
-      "[[stage]]\nname='b'\neach='p/*'\nrun='cat {}'\nsend=['{}']\nreturn='d/*/{/}'\nafter='a'\n",
-      "[[stage]]\nname='a'\nvalues=[[1,2.5],['x',true]]\nrun='''\n: {1}'''\nreturn='o/{1}-{2}'\n"
-      "[[stage]]\nname='b'\nrun=\"\\u00e4\"\nsend='o/**'\nexclude='*x'\nscratch=false # c\n",
-      "[params]\nP='o{}'\nN=2\nF=false\n[defaults]\nshell='bash -e'\nenv=['P','Q=${N}']\ncsv=true\n"
-      "[[stage]]\nname='a'\nvalues=['${N}']\nrun='set -u; ./table $((N)) {}|cat'\nscratch='${F}'\n"
-      "return='${P}/{}'\nlog='l/{}'\nreturn-failed='.'\ntemporary=true\nallow-empty=true\n",
+      ("[[stage]]\nname='a'\nrun='echo $A'\nsend='table'\nreturn='p/'\n"
+       "[[stage]]\nname='b'\neach='p/*'\nrun='cat {}'\nsend=['{}']\nreturn='d/*/{/}'\nafter='a'\n"),
+      ("[[stage]]\nname='a'\nvalues=[[1,2.5],['x',true]]\nrun='''\n: {1}'''\nreturn='o/{1}-{2}'\n"
+       "[[stage]]\nname='b'\nrun=\"\\u00e4\"\nsend='o/**'\nexclude='*x'\nscratch=false # c\n"),
+      ("[params]\nP='o{}'\nN=2\nF=false\n[defaults]\nshell='bash "
+       "-e'\nenv=['P','Q=${N}']\ncsv=true\n"
+       "[[stage]]\nname='a'\nvalues=['${N}']\nrun='set -u; ./table $((N)) {}|cat'\nscratch='${F}'\n"
+       "return='${P}/{}'\nlog='l/{}'\nreturn-failed='.'\ntemporary=true\nallow-empty=true\n"),
       "stage=[{name='a',arg-file='table',csv=true,header=true,run=': {b}',expect='{a}'}]",
       "[[stage]]\r\nname='a'\narray='1-3'\nrun=': {}'\nenv=['A','B=2']\nwatch='../{}'\ncpus=2\n"};
 }

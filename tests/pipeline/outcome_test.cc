@@ -1,4 +1,4 @@
-// What the driver makes of a result, and of the status of its files.
+// The driver turns a result and the status of its files into an outcome.
 #include "cli/pipeline/driver/outcome.h"
 
 #include <gtest/gtest.h>

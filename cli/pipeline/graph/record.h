@@ -38,12 +38,13 @@ class Record {
     uint64_t written = 0;  // the mark of what a task has written; 0: none is known
     Kind kind = rows::File::PRODUCT;
     int16_t stage = kSource;
-    bool is_unsynced = false;
-    bool was_intact = false;  // at Versions::LookAhead
-    bool is_current = false;  // This process has checked the version.
-    bool is_claimed = false;  // A task of the present graph has returned it.
-    bool is_deleted = false;  // It is a temporary product that is gone, and has only its digest.
-    bool lacks_mark = false;  // Its row is older than `written`, so the successes supply that.
+    bool was_intact = false;  // at Versions::LookAhead, whose thread needs a whole byte
+    bool is_unsynced : 1 = false;
+    bool is_current : 1 = false;  // This process has checked the version.
+    bool is_claimed : 1 = false;  // A task of the present graph has returned it.
+    bool is_deleted : 1 =
+        false;  // It is a temporary product that is gone, and has only its digest.
+    bool lacks_mark : 1 = false;  // Its row is older than `written`, so the successes supply that.
   };
 
   struct StageCosts {

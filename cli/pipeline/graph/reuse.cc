@@ -5,63 +5,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/pipeline/graph/software_versions.h"
+#include "cli/pipeline/graph/success.h"
 #include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
 namespace {
-
-using HashedList = google::protobuf::RepeatedPtrField<rows::Hashed>;
-
-constexpr char kKeyFormat[] = "1";
-constexpr char kSoftwareInput[] = "";  // The software is the first input. No pattern has this name.
-
-void AddHashed(HashedList& list, const std::string& name, const Digest& digest) {
-  rows::Hashed& added = *list.Add();
-  added.set_name(name);
-  added.set_digest(digest.bytes.data(), digest.bytes.size());
-}
-
-// Returns the old and the new entry of the first name that differs. A missing one has no digest.
-std::optional<std::pair<rows::Hashed, rows::Hashed>> FirstDifference(const HashedList& last,
-                                                                     const HashedList& now) {
-  std::map<std::string_view, std::pair<rows::Hashed, rows::Hashed>> pairs;
-  for (const rows::Hashed& each : last) pairs[each.name()].first = each;
-  for (const rows::Hashed& each : now) pairs[each.name()].second = each;
-  for (auto& [name, pair] : pairs) {
-    pair.second.set_name(std::string(name));
-    if (pair.first.digest() != pair.second.digest()) return pair;
-  }
-  return std::nullopt;
-}
-
-bool HasOtherSoftware(const rows::Success& last, const Settings& settings) {
-  const bool had_software = !last.inputs().empty() && last.inputs(0).name() == kSoftwareInput;
-  return had_software ? last.inputs(0).digest() != SoftwareDigest(settings).view()
-                      : settings.spec.has_software();
-}
-
-// The order of the parts and their names do not count, but each digest covers its paths.
-void SetKey(rows::Success& success) {
-  std::vector<std::string_view> parts = {kKeyFormat, success.command()};
-  for (const HashedList* list : {&success.variables(), &success.inputs(), &success.after()}) {
-    const size_t begin = parts.size();
-    for (const rows::Hashed& each : *list) parts.emplace_back(each.digest());
-    std::sort(parts.begin() + begin, parts.end());
-    parts.emplace_back();
-  }
-  success.set_key(Digest::Of(parts).text());
-}
-
-void AddProducts(const FileSet& products, rows::Success& success) {
-  for (const FileAt& product : products) {
-    AddHashed(*success.mutable_products(), product.path, product.version.digest);
-    if (!product.link.empty()) success.mutable_products()->rbegin()->set_link(product.link);
-  }
-}
-
-uint64_t IdentityOf(const rows::Success& success) {
-  return success.identity() != 0 ? success.identity() : success.run() + success.ready_unix_us();
-}
 
 // Returns true if the file stems from a task that has not succeeded.
 bool IsPartial(const Record::File* file, const Digest& digest) {

@@ -27,7 +27,7 @@ struct Reason {
   std::string detail = {};
 };
 
-// What has to happen with a ready task.
+// The next step for a ready task.
 struct Decision {
   enum class Action : uint8_t {
     kReuse,      // Its success holds, and the graph has ended it.

@@ -1,0 +1,32 @@
+// Builds and compares the parts of a recorded success.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_SUCCESS_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_SUCCESS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cli/pipeline/graph/record.h"
+
+namespace fanmill::pipeline {
+
+using HashedList = google::protobuf::RepeatedPtrField<rows::Hashed>;
+
+// The software is the first input. No pattern has this name.
+inline constexpr char kSoftwareInput[] = "";
+
+void AddHashed(HashedList& list, const std::string& name, const Digest& digest);
+void AddProducts(const FileSet& products, rows::Success& success);
+void SetKey(rows::Success& success);
+
+// Returns the old and the new entry of the first name that differs. A missing one has no digest.
+std::optional<std::pair<rows::Hashed, rows::Hashed>> FirstDifference(const HashedList& last,
+                                                                     const HashedList& now);
+bool HasOtherSoftware(const rows::Success& last, const Settings& settings);
+// Returns the number by which `after` knows this execution of the task.
+uint64_t IdentityOf(const rows::Success& success);
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_SUCCESS_H_
