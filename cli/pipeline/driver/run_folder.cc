@@ -102,8 +102,9 @@ absl::StatusOr<rows::Summary> RunFolder::ReadSummary() const {
 
 absl::Status RunFolder::WriteSummary(const rows::Summary& summary) const {
   const std::string bytes = summary.SerializeAsString();
-  absl::Status replaced =
-      ReplaceFile(File("summary"), bytes, HasEnded(summary) && !summary.is_local());
+  // The end of a run has to be durable before its batches are forgotten.
+  absl::Status replaced = ReplaceFile(File("summary"), bytes,
+                                      HasEnded(summary) && !summary.is_local() && Has("batches"));
   if (replaced.ok() || summary.state() != rows::Summary::STOPPED) return replaced;
   // On a full disk, the last block of the old file usually has room for the reason.
   const FileDescriptor file(open(File("summary").c_str(), O_WRONLY | O_CLOEXEC));

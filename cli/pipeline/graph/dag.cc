@@ -22,7 +22,7 @@ void Dag::End(NodeId id, Vertex::State state) {
   Vertex& node = nodes_[id];
   node.state = state;
   if (!node.has_succeeded()) return Skip({node.children.begin(), node.children.end()});
-  succeeded_.push_back(id);
+  if (lists_successes_) succeeded_.push_back(id);
   for (const NodeId child : node.children) {
     if (--nodes_[child].missing == 0) released_.push_back(child);
   }

@@ -48,6 +48,8 @@ class Dag {
   std::vector<NodeId> TakeReleased() { return std::exchange(released_, {}); }
   std::vector<NodeId> TakeSkipped() { return std::exchange(skipped_, {}); }
 
+  // From now on, TakeSucceeded returns the nodes that have succeeded.
+  void ListSuccesses() { lists_successes_ = true; }
   std::vector<NodeId> TakeSucceeded() { return std::exchange(succeeded_, {}); }
 
   // Returns the nodes with parents first, but none in or behind a cycle.
@@ -67,6 +69,7 @@ class Dag {
   std::vector<NodeId> released_;
   std::vector<NodeId> skipped_;
   std::vector<NodeId> succeeded_;
+  bool lists_successes_ = false;
   size_t edges_ = 0;
 };
 

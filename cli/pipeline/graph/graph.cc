@@ -34,6 +34,7 @@ Graph::Graph(Definition& pipeline, Record& record)
       has_temporary_(std::ranges::any_of(pipeline.settings, &Settings::is_temporary)) {}
 
 absl::Status Graph::Begin() {
+  if (has_temporary_) dag_.ListSuccesses();
   const uint32_t stages = pipeline_.stages.size();
   for (uint32_t stage = 0; stage < stages; ++stage) {
     dag_.Add({.type = Type::kValues, .stage = stage});

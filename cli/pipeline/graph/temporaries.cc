@@ -10,7 +10,6 @@
 namespace fanmill::pipeline {
 
 void Temporaries::OnSuccess(NodeId task, const rows::Success& success) {
-  const std::vector<NodeId> succeeded = graph_.TakeSucceeded();
   if (!graph_.has_temporary()) return;
   const uint32_t depth = DepthOf(task) + 1;
   for (const rows::Hashed& file : success.products()) {
@@ -24,7 +23,7 @@ void Temporaries::OnSuccess(NodeId task, const rows::Success& success) {
     if (IsDeleted(path)) ++awaited_[task];
   }
   KeepTargetsOfLinks(task, success);
-  for (const NodeId id : succeeded) {
+  for (const NodeId id : graph_.TakeSucceeded()) {
     if (!graph_.inputs().TemporariesOf(id).empty()) OnInput(id);
     for (const NodeId parent : graph_.dag()[id].parents) CountReaders(parent);
     if (const auto held = held_.extract(id))
