@@ -79,6 +79,25 @@ class TemporaryTest(rig.FilesTest):
         self.assertLess(self.gate.moved[UP], 1.25 * total)
         self.until(lambda: disk_bytes(self.folder / "state/sink") <= total / 4)
 
+    def test_a_folder_may_go_before_the_driver_has_synced_it(self) -> None:
+        self.write("pipeline.toml", """
+            [[stage]]
+            name = "a"
+            array = "1-40"
+            run = "mkdir a/{}; seq {} 999 > a/{}/x"
+            return = "a/{}"
+            temporary = true
+
+            [[stage]]
+            name = "b"
+            array = "1-40"
+            run = "test -s a/{}/x"
+            send = "a/{}"
+            """)
+        self.start_host("far", slots=2)
+        self.fanmill("pipeline", "submit", "--wait")
+        self.assertEqual(self.tree("a"), {})
+
     def test_a_quarter_of_their_bytes_is_enough_for_the_sink_and_the_host(self) -> None:
         quarter = self.prepare(7 * MIB // 4) // 4
         self.kill("sink")
