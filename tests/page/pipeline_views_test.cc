@@ -84,7 +84,8 @@ TEST(PipelineViews, ClosingLinesGroupAndBoundTheFailures) {
   summary.add_changed("in");
   EXPECT_THAT(
       ClosingLines(summary),
-      ElementsAre("ignored 5 leftover files that no task returns: old and 4 more",
+      ElementsAre("ignored 5 leftover files that no task returns: old and 4 more; fanmill pipeline "
+                  "clean deletes leftovers",
                   "a, b failed: exit 1", "3 tasks did not start because of these failures",
                   "in changed during the run; run the pipeline again",
                   "failed: 6 tasks run (2 failed), 0 reused; elapsed 20.0 s, expected 18.0 s"));
