@@ -23,7 +23,7 @@ const QUERIES = {
   '--after-any': 'docs/reference/order.html',
   '--sink-state': 'docs/reference/commands.html',
   'FANMILL_MEMORY': 'docs/reference/resources.html',
-  'fanmill: ignored 7 leftover files': 'docs/reference/pipelines.html',
+  'fanmill: ignored 7 leftover files': 'docs/reference/pipeline-files.html',
 };
 
 const server = createServer((request, reply) => {
