@@ -80,6 +80,7 @@ class LocalSite final : public Site, public FileSupply {
     const std::shared_ptr<Flight> flight = Find(errand.batch, task.task).first;
     auto own = flight != nullptr ? Locate(errand, flight->sent) : absl::CancelledError("");
     if (!own.ok()) return own.status();
+    flight->local_fault.clear();  // It may stem from an earlier attempt.
     return TaskFiles{*std::move(own)};
   }
 

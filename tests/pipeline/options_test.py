@@ -53,6 +53,12 @@ class LogTest(PipelineTest):
             self.pipeline("run", code=code)
             self.assertIn(message, self.stderr)
 
+    def test_a_conflict_of_a_failed_attempt_does_not_fail_its_retry(self):
+        script = "if mkdir $TOP/tried; then rm in; mkdir in; :>in/x; false; fi"
+        self.begin(stage("a", script, "in", return_failed=".", retries=1), "echo mine >in")
+        self.assert_runs(1)
+        self.assertEqual(self.words("cat in"), "mine")
+
     def test_a_log_needs_a_name_of_its_own(self):
         for text in (stage("a", ": {}", values=[1, 2], log="x"), stage("a", log="p.toml"),
                      stage("a", ":", "in", log="in"), stage("a", ":", None, "o", log="o")):
