@@ -42,6 +42,8 @@ struct Flight {
   Duration start{0};
   Duration end{0};
   Duration run{0};
+  Duration cpu{0};
+  uint64_t peak_bytes = 0;
   std::string local_fault;  // why the worker of this machine could not write its files
   Outcome outcome;
 };

@@ -200,6 +200,8 @@ class StageBatch::Reader {
   absl::Status Land(const client::Result& result, std::shared_ptr<Flight> flight) {
     if (flight->fate == Fate::kWanted) {
       flight->run = result.run;
+      flight->cpu = result.cpu;
+      flight->peak_bytes = result.peak_bytes;
       flight->start = std::max(flight->ready, std::min(StartOf(result), DriverTime() - result.run));
       flight->has_failed = !result.ok();
       const BatchFacts facts{site_.IsCluster(), is_cancel_ours_,
