@@ -209,6 +209,9 @@ void DescribeSteering(const pb::Envelope& e, Line& line) {
       line.Number("batch", e.steered().batch()).Number("tasks", e.steered().tasks());
       line.Flag("complete", e.steered().complete()).Text("error", e.steered().error());
       break;
+    case pb::Envelope::kEstimates:
+      line.Number("batch", e.estimates().batch());
+      break;
     case pb::Envelope::kOutputRequest:
     case pb::Envelope::kPeek: {
       const pb::OutputRequest& request = e.has_peek() ? e.peek() : e.output_request();

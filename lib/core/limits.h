@@ -11,14 +11,15 @@ namespace fanmill {
 inline constexpr uint32_t kProtocolVersion = 1;
 
 // A revision names additions to the protocol that an older process would ignore. R153
-inline constexpr uint32_t kRevisionSteering = 1;  // R154 to R161
-inline constexpr uint32_t kRevisionSharing = 2;   // R162 to R174
-inline constexpr uint32_t kRevisionFiles = 3;     // R175 to R183
-inline constexpr uint32_t kRevisionRepeats = 4;   // R184 to R202
-inline constexpr uint32_t kRevisionCalls = 5;     // R203 to R207
-inline constexpr uint32_t kRevisionSoftware = 6;  // R209
-inline constexpr uint32_t kRevisionMounts = 7;    // Software.mounts
-inline constexpr uint32_t kRevision = kRevisionMounts;
+inline constexpr uint32_t kRevisionSteering = 1;   // R154 to R161
+inline constexpr uint32_t kRevisionSharing = 2;    // R162 to R174
+inline constexpr uint32_t kRevisionFiles = 3;      // R175 to R183
+inline constexpr uint32_t kRevisionRepeats = 4;    // R184 to R202
+inline constexpr uint32_t kRevisionCalls = 5;      // R203 to R207
+inline constexpr uint32_t kRevisionSoftware = 6;   // R209
+inline constexpr uint32_t kRevisionMounts = 7;     // Software.mounts
+inline constexpr uint32_t kRevisionEstimates = 8;  // R221
+inline constexpr uint32_t kRevision = kRevisionEstimates;
 
 // Frames. One frame is one message; larger ones are refused before they are parsed.
 inline constexpr size_t kControlFrameBytesMax = 4 << 20;
@@ -35,6 +36,7 @@ inline constexpr uint64_t kTasksPerBatchMax = uint64_t{1} << 40;
 inline constexpr uint32_t kTasksPerChunkMax = 4096;
 inline constexpr uint64_t kTasksPerAppendMax = uint64_t{1} << 40;  // as a range
 inline constexpr uint32_t kPayloadsPerAppendMax = 65536;
+inline constexpr int kEstimatesMax = 1 << 18;  // for one batch
 inline constexpr size_t kTaskPayloadBytesMax = 1 << 20;
 inline constexpr size_t kChunkPayloadBytesMax = 1 << 20;  // one task larger than this goes alone
 inline constexpr size_t kAppendPayloadBytesMax = 4 << 20;

@@ -55,6 +55,8 @@ constexpr Route kRoutes[] = {
     {v1::Envelope::kActivityReply, "ActivityReply", Channel::kIntake, From(v1::VENTILATOR)},
     {v1::Envelope::kSteer, "SteerBatch", Channel::kIntake, From(v1::CLIENT)},
     {v1::Envelope::kSteered, "Steered", Channel::kIntake, From(v1::VENTILATOR)},
+    {v1::Envelope::kEstimates, "Estimates", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kEstimated, "Estimated", Channel::kIntake, From(v1::VENTILATOR)},
     {v1::Envelope::kOutputRequest, "OutputRequest", Channel::kIntake, From(v1::CLIENT)},
     {v1::Envelope::kOutputReply, "OutputReply", Channel::kIntake, From(v1::VENTILATOR)},
     {v1::Envelope::kFactsRequest, "FactsRequest", Channel::kFacts, From(v1::VENTILATOR)},

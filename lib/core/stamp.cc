@@ -34,6 +34,8 @@ uint32_t StampedBatch(const pb::Envelope& envelope) {
       return envelope.activity_request().batch();
     case pb::Envelope::kSteer:
       return envelope.steer().batch();
+    case pb::Envelope::kEstimates:
+      return envelope.estimates().batch();
     case pb::Envelope::kOutputRequest:
       return envelope.output_request().batch();
     case pb::Envelope::kReadReply:

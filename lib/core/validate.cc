@@ -360,6 +360,17 @@ const char* WhyInvalid(const v1::SteerBatch& steer) {
   return WhyNoTasks(steer.tasks());
 }
 
+const char* WhyInvalid(const v1::Estimates& estimates) {
+  const int count = estimates.rank_us_size();
+  if (count > kEstimatesMax || estimates.tasks().step_size() > 2 * count)
+    return "too many estimates";
+  RangeSet tasks;
+  const bool fits = RangeSet::Unpack(estimates.tasks(), kTasksPerBatchMax, &tasks) &&
+                    tasks.size() == static_cast<uint64_t>(count) &&
+                    estimates.cost_us_size() == count;
+  return fits ? nullptr : "the estimates do not match their tasks";
+}
+
 const char* WhyInvalid(const v1::OutputReply& reply) {
   const bool fits = reply.stdout_bytes().size() <= kLiveOutputBytesMax &&
                     reply.stderr_bytes().size() <= kLiveOutputBytesMax;
@@ -441,6 +452,8 @@ const char* WhyBodyInvalid(const v1::Envelope& e) {
       return WhyNoTasks(e.steered().withdrawn());
     case v1::Envelope::kSteer:
       return WhyInvalid(e.steer());
+    case v1::Envelope::kEstimates:
+      return WhyInvalid(e.estimates());
     case v1::Envelope::kPeeked:
       return WhyInvalid(e.peeked());
     case v1::Envelope::kOutputReply:
@@ -449,6 +462,7 @@ const char* WhyBodyInvalid(const v1::Envelope& e) {
       return WhyInvalid(e.store_request());
     case v1::Envelope::kStoreReply:
       return WhyInvalid(e.store_reply());
+    case v1::Envelope::kEstimated:
     case v1::Envelope::kPeek:
     case v1::Envelope::kOutputRequest:
     case v1::Envelope::kValuesRequest:

@@ -162,6 +162,8 @@ void AddIntake(Samples& samples) {
   samples.Add(Channel::kIntake, v1::VENTILATOR).mutable_activity_reply()->add_tasks()->set_batch(1);
   samples.Add(Channel::kIntake, v1::CLIENT).mutable_steer()->set_batch(1);
   samples.Add(Channel::kIntake, v1::VENTILATOR).mutable_steered()->set_complete(true);
+  samples.Add(Channel::kIntake, v1::CLIENT).mutable_estimates()->set_batch(1);
+  samples.Add(Channel::kIntake, v1::VENTILATOR).mutable_estimated()->set_request(1);
   samples.Add(Channel::kIntake, v1::CLIENT).mutable_output_request()->set_batch(1);
   samples.Add(Channel::kIntake, v1::VENTILATOR).mutable_output_reply()->set_stdout_bytes("out");
   samples.Add(Channel::kLease, v1::VENTILATOR).mutable_peek()->set_batch(1);
