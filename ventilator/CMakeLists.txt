@@ -4,7 +4,7 @@ add_library(ventilator_core STATIC
             ready_hosts.cc round_trips.cc visitors.cc
             batch/back_off.cc batch/batch.cc batch/copies.cc batch/fresh_tasks.cc batch/gate.cc
             batch/host_record.cc batch/outcomes.cc batch/payload_blocks.cc batch/retries.cc
-            batch/ended_jobs.cc batch/item_record.cc batch/waiting_tasks.cc
+            batch/ended_jobs.cc batch/estimates.cc batch/item_record.cc batch/waiting_tasks.cc
             intake/intake.cc intake/intake_recovery.cc intake/intake_settled.cc intake/refill.cc
             intake/room.cc intake/stored_values.cc intake/value_reads.cc
             lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/opening.cc

@@ -7,6 +7,7 @@
 #include "lib/core/count_text.h"
 #include "ventilator/activity.h"
 #include "ventilator/lanes/acks.h"
+#include "ventilator/schedule/groups.h"
 
 namespace fanmill {
 
@@ -276,6 +277,8 @@ void Dispatcher::OnIntake(Instant now, PeerId from, const pb::Envelope& envelope
           from, ventilator::AnswerActivity(now, mill_, lanes_, envelope.activity_request()));
     case pb::Envelope::kSteer:
       return steering_.OnRequest(from, envelope.epoch(), envelope.steer());
+    case pb::Envelope::kEstimates:
+      return outbox.Send(from, ventilator::AnswerEstimates(mill_, envelope.estimates()));
     case pb::Envelope::kOutputRequest:
       return output_reads_.OnRequest(now, from, envelope.output_request(), outbox);
     case pb::Envelope::kValuesRequest:

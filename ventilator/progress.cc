@@ -211,6 +211,7 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   progress.set_cancelled(batch.life.cancelled());
   progress.set_expected_us(batch.blocks.expected_us());
   progress.set_cost_us((batch.costs.learned_ns() + 999) / 1000);
+  progress.set_estimate_us(batch.blocks.estimates().MeanUs(batch.states, batch.accepted()));
   progress.set_retried(batch.states.retried());
   progress.set_age_us(static_cast<uint64_t>((now - batch.opened).count()));
   progress.set_name(batch.spec.name());

@@ -56,6 +56,22 @@ TEST(CheckHalt, CountsFailuresOrSuccessesOrTheirShare) {  // R156
   EXPECT_EQ(CheckHalt(halt, 3, 3).value_or(v1::Halted()).why(), "3 of 6 finished tasks succeeded");
 }
 
+TEST(SteeringDecoding, RefusesEstimatesThatDoNotMatchTheirTasks) {  // R1, R221
+  const auto takes = [](uint64_t first, int tasks, int ranks, int costs) {
+    return Takes(v1::Envelope::kEstimates, [=](v1::Envelope& e) {
+      e.mutable_estimates()->mutable_tasks()->add_step(first);
+      e.mutable_estimates()->mutable_tasks()->add_step(tasks);
+      e.mutable_estimates()->mutable_rank_us()->Resize(ranks, 1);
+      e.mutable_estimates()->mutable_cost_us()->Resize(costs, 1);
+    });
+  };
+  EXPECT_TRUE(takes(5, 2, 2, 2));
+  EXPECT_FALSE(takes(5, 3, 2, 2));
+  EXPECT_FALSE(takes(5, 2, 2, 1));
+  EXPECT_FALSE(takes(kTasksPerBatchMax, 2, 2, 2));
+  EXPECT_FALSE(takes(5, kEstimatesMax + 1, kEstimatesMax + 1, kEstimatesMax + 1));
+}
+
 TEST(SteeringDecoding, RefusesBrokenRangesAndLargeOutputs) {  // R1
   using E = v1::Envelope;
   EXPECT_FALSE(Takes(E::kSteer, [](E& e) { e.mutable_steer()->mutable_tasks()->add_step(1); }));

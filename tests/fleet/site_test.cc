@@ -40,6 +40,27 @@ TEST(SimulatedSite, AQuickTaskDoesNotStopTheGrowth) {
   }
 }
 
+TEST(SimulatedSite, AFleetGrowsForLongTasksWhateverTheirEstimate) {  // R221
+  for (const Duration estimate : {Millis(1), kHour, kForEver}) {
+    Plan plan = WithLongTasks(20);
+    plan.batches[0].expected = Duration{0};
+    plan.batches[0].estimate = estimate;
+    const Outcome outcome = Checked(plan);
+    EXPECT_EQ(outcome.workers, 10u);
+    EXPECT_LE(outcome.grown,
+              2 * (plan.queue_wait + plan.setup) + (estimate < kHour ? kMinute : Seconds(15)));
+  }
+}
+
+TEST(SimulatedSite, AnEstimateKeepsAFleetSmallAfterTheLongestTask) {  // R221
+  Plan plan;
+  plan.batches = {{std::vector<Duration>(6, Seconds(1))}};
+  plan.batches[0].tasks[0] = Seconds(35);
+  EXPECT_GT(Checked(plan).jobs, 1u);
+  plan.batches[0].estimate = Seconds(1);
+  EXPECT_EQ(Checked(plan).jobs, 1u);
+}
+
 TEST(SimulatedSite, AFreePlaceUnderAQuotaIsUsedWithinTwoLists) {
   for (const uint32_t quota : {1, 4}) {
     Plan plan = FullQuota(quota);

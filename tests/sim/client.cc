@@ -87,6 +87,7 @@ void Client::AskController(Instant now, Outbox& outbox) {
 
 void Client::AskIntake(Outbox& outbox) {
   if (batch_ != 0 && !sealed_) Append(outbox);
+  if (batch_ != 0 && plan_.group != 0 && plan_.tasks > 0 && !closed_) Estimate(outbox);
   const bool again = plan_.clumsy && random_.Uniform(10) == 0;
   if (batch_ != 0 && !again) return;
   const std::optional<pb::Order> order = KnownOrder();
@@ -185,6 +186,21 @@ void Client::AppendAt(uint64_t first, Outbox& outbox) {
   outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
 }
 
+// The estimates are wild, and may name tasks that have ended or do not exist. R221
+void Client::Estimate(Outbox& outbox) {
+  pb::Envelope envelope = NewRequest();
+  pb::Estimates& estimates = *envelope.mutable_estimates();
+  const uint64_t count = 1 + random_.Uniform(kTasksPerAppend);
+  estimates.set_batch(batch_);
+  estimates.mutable_tasks()->add_step(random_.Uniform(plan_.tasks));
+  estimates.mutable_tasks()->add_step(count);
+  for (uint64_t index = 0; index < count; ++index) {
+    estimates.add_rank_us(plan_.rank_base + random_.Uniform(400'000));
+    estimates.add_cost_us(random_.Uniform(uint64_t{1} << random_.Uniform(64)));
+  }
+  outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
+}
+
 void Client::Read(Outbox& outbox) {
   pb::Envelope envelope = NewRequest();
   pb::ReadRequest& read = *envelope.mutable_read_request();
@@ -259,6 +275,8 @@ void Client::Handle(Instant now, PeerId from, const Message& message, Outbox& ou
       [[fallthrough]];
     case pb::Envelope::kPruneReply:
       pruning_ = false;
+      return;
+    case pb::Envelope::kEstimated:
       return;
     default:
       ++counters_["client_unexpected"];

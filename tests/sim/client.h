@@ -55,6 +55,7 @@ class Client final : public Node {
   void AskController(Instant now, Outbox& outbox);
   void Append(Outbox& outbox);
   void AppendAt(uint64_t first, Outbox& outbox);
+  void Estimate(Outbox& outbox);
   void Command(pb::Command::Verb verb, Outbox& outbox);
   void Read(Outbox& outbox);
   void ReadDetails(Instant now, Outbox& outbox);

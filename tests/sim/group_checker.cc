@@ -7,14 +7,26 @@
 
 namespace fanmill::sim {
 
+// A simulated client estimates one range of tasks. R221
+uint64_t GroupChecker::Stage::RankOf(uint64_t task, uint64_t declared) const {
+  const auto& steps = estimates.tasks().step();
+  const bool is_estimated = !steps.empty() && task >= steps[0] && task - steps[0] < steps[1];
+  return is_estimated ? estimates.rank_us(static_cast<int>(task - steps[0])) : declared;
+}
+
 void GroupChecker::OnStart(uint64_t durable_rows) {
   ApplyRows(durable_rows);
   pending_.clear();
   if (durable_rows == 0) stages_.clear();
+  for (auto& [batch, stage] : stages_) stage.estimates.Clear();
 }
 
 void GroupChecker::OnReceives(const Message& message) {
   if (const auto* durable = std::get_if<JournalDurable>(&message)) ApplyRows(durable->through);
+  if (const auto* wire = std::get_if<Wire>(&message)) {
+    const v1::Estimates& estimates = wire->envelope->estimates();
+    if (stages_.contains(estimates.batch())) stages_.at(estimates.batch()).estimates = estimates;
+  }
 }
 
 void GroupChecker::OnSends(const Message& message) {
@@ -47,15 +59,18 @@ void GroupChecker::CheckChunk(const v1::TaskChunk& chunk, Stage& stage) {
     if (task >= stage.durable) {
       checker_.Fail("task " + std::to_string(task) + " of a group was sent before it was durable");
     }
-    if (const auto fresh = stage.unsent.extract(task)) highest = std::max(highest, fresh.mapped());
+    if (const auto fresh = stage.unsent.extract(task))
+      highest = std::max(highest, stage.RankOf(task, fresh.mapped()));
   }
   if (checks_ranks_ && highest != 0) CheckRank(highest);
 }
 
 void GroupChecker::CheckRank(uint64_t rank) {
   coverage_.Count("seen.rank_checked");
-  const auto is_higher = [rank](const auto& task) { return task.second > rank; };
   for (const auto& [batch, stage] : stages_) {
+    const auto is_higher = [rank, &of = stage](const auto& task) {
+      return of.RankOf(task.first, task.second) > rank;
+    };
     if (stage.has_started && std::ranges::any_of(stage.unsent, is_higher)) {
       checker_.Fail("a task has overtaken a higher rank of batch " + std::to_string(batch));
     }

@@ -24,6 +24,9 @@ class GroupChecker {
 
  private:
   struct Stage {
+    uint64_t RankOf(uint64_t task, uint64_t declared) const;
+
+    v1::Estimates estimates;
     uint64_t durable = 0;
     bool has_started = false;
     std::map<uint64_t, uint64_t> unsent;  // the rank of each such durable task

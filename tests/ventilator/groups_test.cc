@@ -36,6 +36,20 @@ class Groups : public testing::Test, public Rig {
     all.insert(all.end(), ranks.begin(), ranks.end());
   }
 
+  // The estimates are for the tasks from 0 on. Held and End still return the declared ranks.
+  void Estimate(uint32_t batch, const Ranks& ranks, std::vector<Duration> costs = {}) {
+    costs.resize(ranks.size());
+    Say(client, pb::CLIENT, 1, [&](pb::Envelope& e) {
+      pb::Estimates& estimates = *e.mutable_estimates();
+      estimates.set_batch(batch);
+      estimates.mutable_tasks()->add_step(0);
+      estimates.mutable_tasks()->add_step(ranks.size());
+      estimates.mutable_rank_us()->Add(ranks.begin(), ranks.end());
+      for (const Duration cost : costs) estimates.add_cost_us(cost.count());
+    });
+    EXPECT_EQ(Sent(pb::Envelope::kEstimated).size(), 1u);
+  }
+
   // Returns the ranks of the tasks that the worker holds, in the order of their arrival.
   Ranks Held() {
     Pass(Millis(5));
@@ -83,6 +97,55 @@ TEST_F(Groups, TasksThatAreAppendedOneByOneOvertakeLowerRanks) {  // R208
   Add(batch, {9});
   Add(batch, {2, 6});
   EXPECT_EQ(End(9), (Ranks{8, 9, 6, 3, 3, 2, 1}));
+}
+
+TEST_F(Groups, EstimatesReorderTheWaitingTasks) {  // R221
+  const uint32_t first = Stage({9, 8, 7});
+  const uint32_t second = Stage({2, 2, 2});
+  Ready(1, 1);
+  EXPECT_EQ(Held(), Ranks{9});
+  Estimate(first, {90, 20, 40});
+  Estimate(second, {10, 50, 30});
+  EXPECT_EQ(End(9), (Ranks{9, 2, 7, 2, 8, 2}));
+}
+
+TEST_F(Groups, EstimatesReplaceTheLastOnesAndMayPrecedeTheirTasks) {  // R221
+  const uint32_t batch = Stage({3});
+  Estimate(batch, {3, 1, 99});
+  Estimate(batch, {3, 9});
+  Add(batch, {1, 2});
+  Ready(1, 1);
+  EXPECT_EQ(End(9), (Ranks{1, 3, 2}));
+}
+
+TEST_F(Groups, EstimatesChangeNoOtherKindOfBatch) {  // R221
+  const uint32_t batch = Open();
+  Append(batch, 0, 1);
+  for (const uint32_t each : {0u, batch, batch + 1}) Estimate(each, {1}, {Seconds(1)});
+  EXPECT_EQ(Progress(batch).estimate_us(), 0u);
+}
+
+TEST_F(Groups, TheProgressHasTheMeanEstimateOfTheOpenTasks) {  // R221
+  const uint32_t batch = Stage({3, 2, 1});
+  Estimate(batch, {3, 2, 1, 1}, {Seconds(300), Seconds(100), Seconds(0), Seconds(1)});
+  EXPECT_EQ(Progress(batch).estimate_us(), 200'000'000u);
+  Estimate(batch, {3, 2, 1}, {Seconds(9000), Seconds(4), Seconds(2)});
+  EXPECT_EQ(Progress(batch).estimate_us(), 22'000'000u);
+  Ready(1, 1);
+  End(1);
+  EXPECT_EQ(Progress(batch).estimate_us(), 3'000'000u);
+}
+
+TEST_F(Groups, AnEstimateOnlyLowersTheTimeThatATaskWants) {  // R168, R221
+  const uint32_t batch = Stage({3, 2, 1});
+  Estimate(batch, {3, 2, 1}, std::vector(3, Seconds(9000)));
+  JoinWorker(*this, 1, {.slots = 1, .time_left = Seconds(600)});
+  EXPECT_EQ(End(9, 900'000'000), Ranks{3});
+  EXPECT_EQ(Progress(batch).time_wanted_us(), 900'000'000u);
+  Estimate(batch, {3, 2, 1}, {Seconds(900), Seconds(700), Seconds(5)});
+  EXPECT_EQ(Progress(batch).time_wanted_us(), 700'000'000u);
+  Estimate(batch, {3, 2, 1}, {Seconds(900), Seconds(9), Seconds(5)});
+  EXPECT_EQ(End(9), (Ranks{2, 1}));
 }
 
 TEST_F(Groups, OtherGroupsOwnersAndNeedsKeepTheirTurns) {  // R208

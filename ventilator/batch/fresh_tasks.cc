@@ -79,6 +79,13 @@ const LookAhead::Entry* FreshTasks::PeekLongest(uint64_t cost_us_max) {
   return nullptr;
 }
 
+void FreshTasks::OnNewRanks() {
+  const LookAhead old = TakeLookAhead();
+  for (const LookAhead::Entry& entry : old.entries()) {
+    if (states_.IsFree(entry.task)) ahead_.Add({blocks_.Rank(entry.task), entry.task});
+  }
+}
+
 void FreshTasks::TakeLongest(uint64_t cost_us_max) {
   const LookAhead::Entry* entry = ahead_.Longest(cost_us_max);
   states_.Hold(entry->task);

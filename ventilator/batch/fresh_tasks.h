@@ -99,6 +99,7 @@ class FreshTasks {
   // Returns the longest fresh task of the look-ahead that has at most this cost, or null. R168
   const LookAhead::Entry* PeekLongest(uint64_t cost_us_max = UINT64_MAX);
   void TakeLongest(uint64_t cost_us_max = UINT64_MAX);  // the task that PeekLongest has returned
+  void OnNewRanks();
   bool FitsLookAhead() const { return Unsorted() <= LookAhead::kTasksMax; }
   const LookAhead& ahead() const { return ahead_; }
   LookAhead TakeLookAhead() { return std::exchange(ahead_, {}); }

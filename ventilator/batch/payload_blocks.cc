@@ -170,7 +170,15 @@ uint64_t PayloadBlocks::expected_us() const {
   return only_rank_ ? Saturated(Wide{expected_us_} * size_) : declared_us_;
 }
 
+bool PayloadBlocks::SetEstimates(Estimates estimates) {
+  if (!only_rank_ || estimates == estimates_) return false;
+  estimates_ = std::move(estimates);
+  costs_vary_ = true;
+  return true;
+}
+
 uint64_t PayloadBlocks::Rank(uint64_t task) const {
+  if (const Estimates::Entry* estimate = estimates_.Find(task)) return estimate->rank;
   const Block& block = At(task);
   if (!block.costs.empty()) return block.costs[task - block.first];
   if (block.sleeps) return ValueCost(block.start, block.step, task);
@@ -258,6 +266,7 @@ void PayloadBlocks::Undone(uint64_t task) {
 
 void PayloadBlocks::Free() {
   std::vector<Block>().swap(blocks_);
+  estimates_ = {};
   bytes_ = open_blocks_ = 0;
   last_ = absent_from_ = 0;
   spent_.clear();

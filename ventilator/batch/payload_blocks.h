@@ -11,6 +11,7 @@
 
 #include "lib/core/range_set.h"
 #include "proto/fanmill.pb.h"
+#include "ventilator/batch/estimates.h"
 #include "ventilator/batch/task_list.h"
 
 namespace fanmill::ventilator {
@@ -39,6 +40,10 @@ class PayloadBlocks {
   // Whether two tasks may have different declared costs: only then is any order better.
   bool costs_vary() const { return costs_vary_; }
   bool times_vary() const { return costs_vary_ && !only_rank_; }
+
+  // Their ranks replace the declared ones. Returns false if nothing has changed. R221
+  bool SetEstimates(Estimates estimates);
+  const Estimates& estimates() const { return estimates_; }
 
   uint64_t Rank(uint64_t task) const;  // The task with the highest one goes first.
   // Returns the declared run time, or 0.
@@ -109,6 +114,7 @@ class PayloadBlocks {
   uint64_t open_blocks_ = 0;  // with a task that is not terminal, of those that have bytes
   uint64_t declared_us_ = 0;
   bool costs_vary_ = false;
+  Estimates estimates_;
   RangeSet dropped_;
   std::vector<uint64_t> spent_;  // the first tasks of the blocks that DropSpent has to examine
   uint64_t spent_bytes_ = 0;

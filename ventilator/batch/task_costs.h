@@ -31,6 +31,13 @@ class TaskCosts {
     const uint64_t declared = task < blocks_.size() ? blocks_.CostUs(task) : 0;
     return declared != 0 ? std::min(declared, kCostUsMax) * 1000 : learned_ns_;
   }
+  // Returns the time that a worker must have left for the task. An estimate only lowers the mean,
+  // which comes from the longest tasks. R168, R221
+  uint64_t TimeWantedNs(uint64_t task) const {
+    const Estimates::Entry* estimate = blocks_.estimates().Find(task);
+    const bool counts = estimate != nullptr && estimate->cost_us != 0 && blocks_.CostUs(task) == 0;
+    return counts ? std::min(learned_ns_, estimate->cost_us * 1000) : CostNs(task);
+  }
   // Of `left` tasks: the sum in the look-ahead, and what is not there as if each took so long.
   double LeftNs(uint64_t left, uint64_t cost_ns) const {
     const bool known = blocks_.times_vary() && fresh_.FitsLookAhead();

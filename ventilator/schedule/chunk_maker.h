@@ -68,7 +68,7 @@ inline bool GoesOneByOne(const Batch& batch) {
 // Returns true if the task can end before the lane's worker does. R168
 inline bool HasTime(Instant now, const Lane& lane, const Batch& batch, uint64_t task) {
   return lane.ends == kNever ||
-         Micros(static_cast<int64_t>(batch.costs.CostNs(task) / 1000)) <= lane.ends - now;
+         Micros(static_cast<int64_t>(batch.costs.TimeWantedNs(task) / 1000)) <= lane.ends - now;
 }
 bool SpoolHasRoom(const Lane& lane);  // R24, R41
 

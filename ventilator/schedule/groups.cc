@@ -85,4 +85,17 @@ bool NeedsFreeSlot(const Batch& batch, uint64_t task, const Lane& lane) {
          RankOfTask(batch, task) > ahead[ahead.size() / 2].cost_us + kRankLeadUsMax;
 }
 
+pb::Envelope AnswerEstimates(Mill& mill, const pb::Estimates& estimates) {
+  Batch* const batch = mill.Find(estimates.batch());
+  if (batch != nullptr && batch->life.live() && batch->blocks.SetEstimates(Estimates(estimates))) {
+    batch->fresh.OnNewRanks();
+    mill.Activate(*batch);  // The controller has to hear the new mean.
+    mill.feed_all = true;
+    mill.Count("R221");
+  }
+  pb::Envelope envelope = mill.NewEnvelope();
+  envelope.mutable_estimated()->set_request(estimates.request());
+  return envelope;
+}
+
 }  // namespace fanmill::ventilator

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "ventilator/mill.h"
 #include "ventilator/schedule/bids.h"
 
 namespace fanmill::ventilator {
@@ -17,6 +18,9 @@ bool DropLowerRanks(Instant now, const std::vector<Bid>& kept, std::vector<Bid>&
 
 // Returns true if the batch has a group, and the task must not be sent in advance.
 bool NeedsFreeSlot(const Batch& batch, uint64_t task, const Lane& lane);
+
+// Gives the estimates to their batch, and returns the reply. R221
+pb::Envelope AnswerEstimates(Mill& mill, const pb::Estimates& estimates);
 
 }  // namespace fanmill::ventilator
 

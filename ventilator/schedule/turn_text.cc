@@ -93,7 +93,7 @@ std::string OutlookText(const Shares& shares, const BatchShares& batch) {
 Duration TimeWanted(const Batch& batch) {
   uint64_t least_ns = UINT64_MAX;
   const auto consider = [&](uint64_t task) {
-    if (batch.states.IsFree(task)) least_ns = std::min(least_ns, batch.costs.CostNs(task));
+    if (batch.states.IsFree(task)) least_ns = std::min(least_ns, batch.costs.TimeWantedNs(task));
   };
   // The frontier of a batch with no_rerun cannot pass over a task. R151
   const uint64_t searched =
@@ -101,7 +101,8 @@ Duration TimeWanted(const Batch& batch) {
   if (!batch.waiting.again().empty()) consider(batch.waiting.again().ranges().begin()->first);
   const std::vector<LookAhead::Entry>& ahead = batch.fresh.ahead().entries();
   for (uint64_t back = 1; back <= std::min<uint64_t>(searched, ahead.size()); ++back) {
-    consider(ahead[ahead.size() - back].task);
+    // Ranks keep their order, so the highest one has to fit.
+    consider(ahead[batch.blocks.times_vary() ? ahead.size() - back : 0].task);
   }
   const uint64_t next = batch.fresh.next();
   for (uint64_t task = next; task < std::min(batch.accepted(), next + searched); ++task) {

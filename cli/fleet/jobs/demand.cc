@@ -42,7 +42,10 @@ double MinutesPerTask(const pb::BatchProgress& batch, const Pace& pace) {
   // A task that has failed does not show how long the others take.
   const uint64_t declared_us =
       batch.ok() > 0 || batch.tasks() == 0 ? 0 : batch.expected_us() / batch.tasks();
-  const auto cost_us = std::max<uint64_t>(std::max(mean, pace.Cost()).count(), declared_us);
+  // The longest tasks of a pipeline go first, so their mean says little about the others. R221
+  const uint64_t expected_us =
+      batch.estimate_us() > 0 ? batch.estimate_us() : std::max<uint64_t>(mean.count(), declared_us);
+  const auto cost_us = std::max<uint64_t>(pace.Cost().count(), expected_us);
   return static_cast<double>(cost_us) / static_cast<double>(kMinute.count());
 }
 

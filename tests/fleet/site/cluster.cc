@@ -134,6 +134,7 @@ pb::CommandReply Cluster::Status() const {
     progress.set_startable(batch.waiting.size());
     progress.set_expected_us(batch.plan.expected.count() * progress.tasks());
     progress.set_cost_us(batch.mean.count());
+    progress.set_estimate_us(batch.plan.estimate.count());
     progress.set_age_us((now_ - kStart - batch.plan.arrives).count());
     if (batch.plan.shape.gpus > 0) {
       AddGpus(batch.plan.shape.gpus, *progress.mutable_needs()->mutable_items());

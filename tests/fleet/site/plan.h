@@ -29,6 +29,7 @@ struct BatchPlan {
   Duration expected{0};         // as with --expect
   Duration arrives{0};
   fleet::JobShape shape = {};
+  Duration estimate{0};  // of each task, by the driver of a pipeline
 };
 
 struct Plan {
