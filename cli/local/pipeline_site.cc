@@ -261,6 +261,7 @@ int DriveHere(const LocalRun& run, cli::LocalWorker& worker, SlotTable& table,
   absl::Status status = project.ok() ? (*project)->graph.FirstFault() : project.status();
   if (status.ok()) status = FitWorker(**project, worker, site);
   if (status.ok()) status = (*project)->record.log().Open(DEFFILEMODE);
+  run.folder.KeepReport();
   if (status.ok()) status = run.folder.WriteSummary(head);
   if (status.ok()) status = run.on_checked();
   if (status.ok()) status = StartCluster(run, worker, table, site);

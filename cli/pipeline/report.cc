@@ -3,7 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
+#include <memory>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -21,15 +21,14 @@ namespace {
 // The rest of the report needs no cluster, so it does not wait long for one.
 constexpr Duration kTransfersPatience = Seconds(2);
 
-// Returns nullopt unless the cluster has the report of each batch of the run.
-std::optional<rows::Transfers> AskForTransfers(const Request& request,
-                                               const rows::Summary& summary) {
+// Adds nothing unless the cluster has the report of each batch of the run.
+void AddTransfers(const Request& request, const RunFolder& folder, rows::Summary& summary) {
   const auto has_batches = [](const auto& stage) { return !stage.batches().empty(); };
-  if (std::ranges::none_of(summary.stages(), has_batches)) return std::nullopt;
-  const absl::StatusOr<rows::Order> order = request.folder.ReadOrder();
+  if (std::ranges::none_of(summary.stages(), has_batches)) return;
+  const absl::StatusOr<rows::Order> order = folder.ReadOrder();
   const auto cluster =
       order.ok() ? Reach(request.state, *order, kTransfersPatience) : order.status();
-  if (!cluster.ok()) return std::nullopt;
+  if (!cluster.ok()) return;
   rows::Transfers transfers;
   for (const rows::StageSummary& stage : summary.stages()) {
     bool is_link_bound = false;
@@ -37,14 +36,24 @@ std::optional<rows::Transfers> AskForTransfers(const Request& request,
       const absl::StatusOr<pb::BatchReport> report =
           client::AwaitReport(**cluster, batch, summary.state() == rows::Summary::DONE);
       // A new cluster may have another batch with this number.
-      if (!report.ok() || report->group() != order->run()) return std::nullopt;
+      if (!report.ok() || report->group() != order->run()) return;
       const TimingReport timing = MakeTimingReport(*report);
       AddFileBytes(timing.file_bytes, *transfers.mutable_bytes());
       is_link_bound |= timing.link_bound.has_value();
     }
     if (is_link_bound) transfers.add_link_bound(stage.name());
   }
-  return transfers;
+  *summary.mutable_transfers() = std::move(transfers);
+}
+
+// Returns null if no earlier run is kept.
+std::unique_ptr<rows::Summary> EarlierSummary(const Request& request) {
+  const RunFolder folder = request.folder.Earlier();
+  absl::StatusOr<rows::Summary> summary = folder.ReadSummary();
+  if (!summary.ok() || !HasTimes(*summary)) return nullptr;
+  if (!HasEnded(*summary)) summary->set_state(rows::Summary::STOPPED);
+  AddTransfers(request, folder, *summary);
+  return std::make_unique<rows::Summary>(*std::move(summary));
 }
 
 }  // namespace
@@ -58,16 +67,18 @@ int Status(const Request& request) {
 int Report(const Request& request) {
   absl::StatusOr<rows::Summary> summary = PresentSummary(request);
   if (!summary.ok()) return cli::Complain(summary.status());
-  if (std::optional<rows::Transfers> transfers = AskForTransfers(request, *summary))
-    *summary->mutable_transfers() = *std::move(transfers);
+  AddTransfers(request, request.folder, *summary);
+  const auto earlier = WasIdle(*summary) ? EarlierSummary(request) : nullptr;
   if (!request.html.empty()) {
     absl::StatusOr<cli::TextFile> file = cli::TextFile::CreatePrivate(request.html);
-    absl::Status written = file.ok() ? file->Append(ReportHtml(*summary)) : file.status();
+    absl::Status written =
+        file.ok() ? file->Append(ReportHtml(*summary, earlier.get())) : file.status();
     if (written.ok()) written = file->Flush();
     if (!written.ok()) return cli::Complain(written);
     if (!request.json) return cli::kExitOk;
   }
-  return cli::PrintOut(request.json ? ReportJson(*summary) : ReportText(*summary));
+  return cli::PrintOut(request.json ? ReportJson(*summary, earlier.get())
+                                    : ReportText(*summary, earlier.get()));
 }
 
 }  // namespace fanmill::pipeline

@@ -122,6 +122,7 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
     status =
         EndAtOnce(*project->release(), order, summary);  // Its destructor would only take time.
   }
+  folder.KeepReport();
   if (status.ok()) status = ReplaceFile(folder.File("order"), order.SerializeAsString(), !is_done);
   if (status.ok()) status = folder.WriteSummary(summary);
   if (status.ok() && !is_done) status = folder.Create("batches");

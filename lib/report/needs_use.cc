@@ -20,14 +20,6 @@ namespace {
 constexpr double kCpuNoise = 0.05;  // A task that used 1.03 CPUs needs one.
 constexpr uint64_t kProposedBytesMin = 64 << 20;
 
-// Adds a fifth to the peak, and rounds up to a size of the series 1G, 1536M, 2G, 3G, 4G, 6G.
-uint64_t MemoryFor(uint64_t peak_bytes) {
-  const uint64_t peak = std::min(peak_bytes, kMemoryBytesMax);
-  const uint64_t wanted = std::max(peak + peak / 5, kProposedBytesMin);
-  const uint64_t power = std::bit_ceil(wanted);
-  return wanted <= power / 4 * 3 ? power / 4 * 3 : power;
-}
-
 std::string SmallerOptions(const TimingReport& report) {
   // The use of the tasks that did not run to their end is not known.
   if (!report.ended || report.ok == 0 || report.ok < report.tasks) return "";
@@ -50,6 +42,13 @@ std::string SmallerOptions(const TimingReport& report) {
 }
 
 }  // namespace
+
+uint64_t MemoryFor(uint64_t peak_bytes) {
+  const uint64_t peak = std::min(peak_bytes, kMemoryBytesMax);
+  const uint64_t wanted = std::max(peak + peak / 5, kProposedBytesMin);
+  const uint64_t power = std::bit_ceil(wanted);
+  return wanted <= power / 4 * 3 ? power / 4 * 3 : power;
+}
 
 NeedsUse NeedsUseOf(const TimingReport& report) {
   const pb::Needs& needs = report.needs;

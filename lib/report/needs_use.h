@@ -3,6 +3,7 @@
 #ifndef FANMILL_LIB_REPORT_NEEDS_USE_H_
 #define FANMILL_LIB_REPORT_NEEDS_USE_H_
 
+#include <cstdint>
 #include <string>
 
 #include "lib/report/timing_report.h"
@@ -17,6 +18,9 @@ struct NeedsUse {
 };
 
 NeedsUse NeedsUseOf(const TimingReport& report);
+
+// Adds a fifth to the peak, and rounds up to a size of the series 1G, 1536M, 2G, 3G, 4G, 6G.
+uint64_t MemoryFor(uint64_t peak_bytes);
 
 }  // namespace fanmill
 

@@ -193,8 +193,13 @@ class SpreadTest(PeersTest):
         self.assertEqual([counts[name] // SIZE for name in ("fetched", "from_peers", "cached",
                                                             "returned")], [1, 1, 1, 3])
         self.assertIn("6 MiB from peers", self.fanmill("pipeline", "report").stdout)
+        for verb in "submit", "run", "submit":  # These have nothing to do.
+            self.fanmill("pipeline", verb)
+            report = json.loads(self.fanmill("pipeline", "report", "--json").stdout)
+            self.assertEqual((report["file_bytes"], report["earlier"]["file_bytes"]),
+                             (None, counts))
         self.kill("controller")
-        report = json.loads(self.fanmill("pipeline", "report", "--json").stdout)
+        report = json.loads(self.fanmill("pipeline", "report", "--json").stdout)["earlier"]
         self.assertEqual((report["state"], report["file_bytes"]), ("done", None))
 
 

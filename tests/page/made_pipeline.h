@@ -39,6 +39,39 @@ inline Summary MakePipeline(int stages, int64_t links, const std::string& text =
   return summary;
 }
 
+// Adds a task to the chart of a stage. A negative size is unknown.
+inline auto& AddPoint(Summary& summary, int stage, const std::string& id, int64_t bytes,
+                      int64_t run_us, int64_t expected_us) {
+  auto& point = *summary.mutable_stages(stage)->mutable_costs()->add_points();
+  point.set_id(id);
+  if (bytes >= 0) point.set_bytes(bytes);
+  point.set_run_us(run_us);
+  point.set_expected_us(expected_us);
+  return point;
+}
+
+// Gives the stages costs. Their sizes are in turn usual, of all kinds, equal, and a single one.
+inline void AddCosts(Summary& summary, const std::string& text = "") {
+  summary.set_replayed_us(summary.elapsed_us());
+  for (int stage = 0; stage < summary.stages_size(); ++stage) {
+    auto& costs = *summary.mutable_stages(stage)->mutable_costs();
+    costs.set_expected_work_us(summary.stages(stage).work_us() / 2);
+    costs.set_measured_us(summary.stages(stage).work_us());
+    costs.set_cpu_us(costs.measured_us() * (stage == 0 ? 2 : 1));
+    costs.set_memory_bytes(stage == 1 ? uint64_t{8} << 30 : 0);
+    costs.set_peak_bytes(300 << 20);
+    for (int64_t i = 0; i < (stage % 4 == 3 ? 1 : 12); ++i) {
+      const int64_t sizes[] = {(i + 2) << 20, i < 2 ? i - 1 : int64_t{1} << 3 * i, 5000, 0};
+      const int64_t bytes = sizes[stage % 4];
+      const int64_t time = 9000 + bytes / 2;
+      auto& point = AddPoint(summary, stage, "t" + std::to_string(i) + text, bytes,
+                             time * (i == 4 ? 60 : 9 + i % 4) / 10, time);
+      point.set_is_odd(i == 4);
+      point.set_has_failed(i == 7 && summary.stages(stage).failed() > 0);
+    }
+  }
+}
+
 // Adds a failed task to the first stage.
 inline void AddFailure(Summary& summary, const std::string& id, const std::string& cause) {
   summary.set_state(Summary::FAILED);

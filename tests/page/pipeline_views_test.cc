@@ -119,6 +119,8 @@ More slots would save at most 6.00 s.
 STAGE  START   END     WORK    TASKS
 s0     2.00 s  10.0 s  14.0 s  2 ok
 s1     12.0 s  20.0 s  14.0 s  2 ok
+
+The run took 2.00 s longer than expected, and did not record the cause.
 )");
   EXPECT_THAT(ReportHtml(summary), HasSubstr("<i class=ran style='left:60%;width:35%'>"));
   summary.set_slots(0);

@@ -48,8 +48,11 @@ int main(int argc, char** argv) {
       {"huge", MakePipeline(256, 100'000)},
       {"hostile", MakePipeline(4, 3, text)}};
   fanmill::pipeline::AddFailure(pipelines["hostile"], text, text);
-  for (const auto& [name, summary] : pipelines) {
+  const auto idle = MakePipeline(4, 0);
+  for (auto& [name, summary] : pipelines) {
+    // The browser's checks of 256 charts would take a minute.
+    if (name != "huge") fanmill::pipeline::AddCosts(summary, name == "hostile" ? text : "");
     std::ofstream file(std::string(argv[1]) + "/pipeline-" + name + ".html");
-    if (!(file << fanmill::pipeline::ReportHtml(summary))) return 1;
+    if (!(file << fanmill::pipeline::ReportHtml(idle, &summary))) return 1;
   }
 }

@@ -4,7 +4,7 @@ target_link_libraries(pipeline_graph_test PRIVATE fanmill_pipeline_driver GTest:
 add_test(NAME pipeline_graph_test COMMAND pipeline_graph_test)
 
 # These need no daemons, so they also run the driver and the worker's files under the sanitizers.
-set(names options reuse run temporary user_files)
+set(names options report reuse run temporary user_files)
 if(NOT FANMILL_SANITIZE)
   list(APPEND names bad_input file software)
 endif()

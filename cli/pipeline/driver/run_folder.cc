@@ -12,6 +12,7 @@
 #include "cli/fleet/supervisor/drivers.h"
 #include "cli/output/text_file.h"
 #include "cli/pipeline/graph/project.h"
+#include "cli/pipeline/views/report.h"
 #include "cli/pipeline/views/status.h"
 #include "lib/core/printable.h"
 #include "lib/os/clock.h"
@@ -115,6 +116,22 @@ absl::Status RunFolder::WriteSummary(const rows::Summary& summary) const {
 
 absl::StatusOr<rows::Order> RunFolder::ReadOrder() const {
   return ReadMessage<rows::Order>(File("order"));
+}
+
+// The originals stay, so the next run repeats these steps after a kill between them.
+void RunFolder::KeepReport() const {
+  const absl::StatusOr<rows::Summary> summary = ReadSummary();
+  const RunFolder earlier = Earlier();
+  if (!summary.ok() || !HasTimes(*summary) || !MakeOwnDirectory(earlier.path()).ok()) return;
+  const auto keep = [&](const char* name) {
+    earlier.Remove(name);
+    if (link(File(name).c_str(), earlier.File(name).c_str()) == 0) return;
+    // Some file systems have no hard links.
+    ReplaceFile(earlier.File(name), ReadWholeFile(File(name)).value_or(""), false).IgnoreError();
+  };
+  keep("summary");
+  if (ReadOrder().value_or(rows::Order()).began_unix_us() == summary->began_unix_us())
+    keep("order");
 }
 
 absl::Status RunFolder::Create(const char* name) const {

@@ -8,6 +8,7 @@
 //   batches         the BatchLog, until the run has ended
 //   log             the messages of the driver
 //   stdout, stderr  the output of tasks, while `submit --wait` prints it
+// The folder `earlier` has the summary and the order of the last run before it that ran a task.
 #ifndef FANMILL_CLI_PIPELINE_DRIVER_RUN_FOLDER_H_
 #define FANMILL_CLI_PIPELINE_DRIVER_RUN_FOLDER_H_
 
@@ -36,6 +37,11 @@ class RunFolder {
   absl::StatusOr<rows::Summary> ReadSummary() const;
   absl::Status WriteSummary(const rows::Summary& summary) const;
   absl::StatusOr<rows::Order> ReadOrder() const;
+
+  // Keeps the last run in Earlier() if it ran a task. A new run calls it before its first write,
+  // and does not depend on its success. REQUIRES: the caller has the lock.
+  void KeepReport() const;
+  RunFolder Earlier() const { return RunFolder(File("earlier")); }
 
   const std::string& path() const { return path_; }
   std::string File(const char* name) const { return path_ + "/" + name; }

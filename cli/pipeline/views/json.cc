@@ -1,8 +1,10 @@
 // The JSON forms of status.h and report.h.
 #include <nlohmann/json.hpp>
 
+#include "cli/pipeline/views/cause.h"
 #include "cli/pipeline/views/phrases.h"
 #include "cli/pipeline/views/report.h"
+#include "cli/pipeline/views/requests.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -35,29 +37,36 @@ Json CommonFields(const Summary& summary) {
           {"stages", stages}};
 }
 
-std::string JsonLine(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
-}
-
-}  // namespace
-
-std::string StatusJson(const Summary& summary) {
-  Json json = CommonFields(summary);
-  json["pid"] = OrNull(summary.pid() != 0, summary.pid());
-  json["host"] = summary.host();
-  json["file"] = summary.file();
-  json["left_s"] = OrNull(summary.state() == Summary::RUNNING, ToSeconds(summary.left_us()));
-  json["halted"] = OrNull(summary.has_halted(), summary.halted().why());
-  Json& failures = json["failures"] = Json::array();
-  for (const auto& failure : summary.failures()) {
-    failures.push_back({{"id", failure.id()},
-                        {"cause", failure.cause()},
-                        {"log", OrNull(!failure.log().empty(), failure.log())}});
+Json CostFields(const StageSummary& stage) {
+  const StageCosts& costs = stage.costs();
+  Json points = Json::array();
+  for (const Point& point : costs.points()) {
+    points.push_back(
+        {{"id", point.id()},
+         {"bytes", OrNull(point.has_bytes(), point.bytes())},
+         {"run_s", ToSeconds(point.run_us())},
+         {"expected_s", OrNull(point.has_expected_us(), ToSeconds(point.expected_us()))},
+         {"peak_memory_bytes", OrNull(point.peak_bytes() > 0, point.peak_bytes())},
+         {"odd", point.is_odd()},
+         {"failed", point.has_failed()}});
   }
-  return JsonLine(json);
+  const std::optional<double> used = UsedCpus(stage);
+  return {{"expected_work_s",
+           OrNull(costs.has_expected_work_us(), ToSeconds(costs.expected_work_us()))},
+          {"cpus", OrNull(stage.has_costs(), RequestedCpus(stage))},
+          {"cpus_used", used ? Json(*used) : Json()},
+          {"memory_bytes", OrNull(costs.memory_bytes() > 0, costs.memory_bytes())},
+          {"peak_memory_bytes", OrNull(costs.peak_bytes() > 0, costs.peak_bytes())},
+          {"points", points}};
 }
 
-std::string ReportJson(const Summary& summary) {
+Json CauseFields(const Cause& cause) {
+  return {{"kind", cause.kind},
+          {"stage", cause.stage != nullptr ? Json(cause.stage->name()) : Json()},
+          {"text", cause.text}};
+}
+
+Json ReportFields(const Summary& summary) {
   Json json = CommonFields(summary);
   json["critical_path_s"] = ToSeconds(summary.critical_path_us());
   json["work_s"] = ToSeconds(summary.work_us());
@@ -80,6 +89,42 @@ std::string ReportJson(const Summary& summary) {
                      {"run_s", ToSeconds(link.run_us())},
                      {"overhead_s", ToSeconds(link.overhead_us())}});
   }
+  for (int i = 0; i < summary.stages_size(); ++i)
+    json["stages"][i].update(CostFields(summary.stages(i)));
+  json["started_unix_s"] = ToSeconds(summary.began_unix_us());
+  json["replayed_s"] = OrNull(summary.replayed_us() > 0, ToSeconds(summary.replayed_us()));
+  json["cause"] = HasTimes(summary) ? CauseFields(MainCause(summary)) : Json();
+  Json& advice = json["advice"] = Json::array();
+  for (const auto& [stage, key, line, text] : AdviceFor(summary))
+    advice.push_back({{"stage", stage->name()}, {"key", key}, {"line", line}, {"text", text}});
+  return json;
+}
+
+std::string JsonLine(const Json& json) {
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+}
+
+}  // namespace
+
+std::string StatusJson(const Summary& summary) {
+  Json json = CommonFields(summary);
+  json["pid"] = OrNull(summary.pid() != 0, summary.pid());
+  json["host"] = summary.host();
+  json["file"] = summary.file();
+  json["left_s"] = OrNull(summary.state() == Summary::RUNNING, ToSeconds(summary.left_us()));
+  json["halted"] = OrNull(summary.has_halted(), summary.halted().why());
+  Json& failures = json["failures"] = Json::array();
+  for (const auto& failure : summary.failures()) {
+    failures.push_back({{"id", failure.id()},
+                        {"cause", failure.cause()},
+                        {"log", OrNull(!failure.log().empty(), failure.log())}});
+  }
+  return JsonLine(json);
+}
+
+std::string ReportJson(const Summary& last, const Summary* earlier) {
+  Json json = ReportFields(last);
+  json["earlier"] = earlier != nullptr ? ReportFields(*earlier) : Json();
   return JsonLine(json);
 }
 

@@ -11,7 +11,10 @@
 
 namespace fanmill::pipeline::views {
 
+using v1::pipeline::Guess;
 using v1::pipeline::Link;
+using v1::pipeline::Point;
+using v1::pipeline::StageCosts;
 using v1::pipeline::StageSummary;
 using Texts = std::vector<std::string>;
 
@@ -38,6 +41,11 @@ std::vector<int> BestIndices(int count, int most, Score score) {
 
 // Adds up the counts of all stages, except for those in `omitted`, which must ascend.
 StageSummary SumOfStages(const Summary& summary, const std::vector<int>& omitted = {});
+
+// Returns the number of tasks that have run, as a divisor: it is at least 1.
+inline double TasksRun(const StageSummary& stage) {
+  return std::max(static_cast<double>(stage.ok() + stage.failed()), 1.0);
+}
 
 // An unknown state counts as stopped.
 Summary::State StateOf(const Summary& summary);

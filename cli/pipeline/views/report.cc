@@ -6,10 +6,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/civil_time.h"
 #include "cli/page/frame.h"
 #include "cli/page/words.h"
+#include "cli/pipeline/views/cause.h"
 #include "cli/pipeline/views/embedded.h"
 #include "cli/pipeline/views/phrases.h"
+#include "cli/pipeline/views/requests.h"
+#include "cli/pipeline/views/size_charts.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 #include "lib/core/size_text.h"
@@ -93,7 +97,60 @@ std::string Conclusion(const Summary& summary) {
   const StageSummary sum = SumOfStages(summary);
   if (sum.ok() == 0) return sum.reused() > 0 ? "All tasks were reused." : "No task ran.";
   const double saved = ToSeconds(summary.elapsed_us()) - ToSeconds(summary.critical_path_us());
-  return "More slots would save " + (saved > 0 ? "at most " + TimeText(saved) : "nothing") + ".";
+  return "More slots would save " + (saved > 0 ? "at most " + TimeText(saved) : "nothing") + "." +
+         (saved > 0 && WaitedBesideFreeSlots(summary)
+              ? " They may save nothing: tasks also waited for something else, such as `memory`, "
+                "`need`, `max-running`, a retry or a worker."
+              : "");
+}
+
+std::string EarlierText(const Summary& last, const Summary& earlier) {
+  const absl::CivilSecond date =
+      absl::CivilSecond() + static_cast<int64_t>(ToSeconds(earlier.began_unix_us()));
+  return absl::StrFormat(
+      "The last run %s. This is the report of the run of %d-%02d-%02d %02d:%02d UTC.",
+      last.state() == Summary::DONE
+          ? "had nothing to do"
+          : absl::StrCat("was ", StateName(last), " before it reported a task"),
+      date.year(), date.month(), date.day(), date.hour(), date.minute());
+}
+
+// Returns a row for each stage that has run: its name, and a pair each for work, CPUs and memory.
+std::vector<Texts> CostRows(const Summary& summary) {
+  const auto size = [](uint64_t bytes) { return bytes > 0 ? SizeText(bytes) : "-"; };
+  std::vector<Texts> rows;
+  for (const StageSummary& stage : summary.stages()) {
+    if (!stage.has_costs()) continue;
+    const StageCosts& costs = stage.costs();
+    const std::optional<double> used = UsedCpus(stage);
+    rows.push_back(
+        {Printable(stage.name(), kNameBytesShown),
+         costs.has_expected_work_us() ? TimeText(ToSeconds(costs.expected_work_us())) : "-",
+         TimeText(ToSeconds(stage.work_us())), absl::StrCat(RequestedCpus(stage)),
+         used ? absl::StrFormat("%.1f", *used) : "-", size(costs.memory_bytes()),
+         size(costs.peak_bytes())});
+  }
+  return rows;
+}
+
+// The table is indented, so that only one line of the report starts with a stage's name.
+Texts CostLines(const Summary& summary) {
+  if (!HasTimes(summary)) return {};
+  Texts lines = {"", MainCause(summary).text};
+  std::vector<Texts> rows = CostRows(summary);
+  if (rows.empty()) return lines;
+  rows.insert(rows.begin(), {"STAGE", "EXPECTED WORK", "WORK", "CPUS", "USED", "MEMORY", "PEAK"});
+  for (const std::string& line : AlignColumns(rows)) lines.push_back("  " + line);
+  Texts odd;
+  for (const StageSummary& stage : summary.stages()) {
+    for (const Point& point : stage.costs().points()) {
+      if (point.is_odd()) odd.push_back(point.id());
+    }
+  }
+  if (!odd.empty())
+    lines.push_back("Tasks with an odd time for their size: " + ListText(odd, odd.size()));
+  for (const Advice& advice : AdviceFor(summary)) lines.push_back(advice.text);
+  return lines;
 }
 
 // Returns no line if the run has moved no files, or if that is not known.
@@ -171,6 +228,28 @@ Html StageSection(const Summary& summary) {
       Phrase(CountsText(summary, sum)), rows);
 }
 
+Html CostSection(const Summary& summary) {
+  Html rows;
+  for (const Texts& row : CostRows(summary)) {
+    rows += Fill("\n<tr><th>{}", UserText(row[0], kNameBytesShown));
+    for (size_t i = 1; i < row.size(); ++i) rows += Fill("<td class=n>{}", Phrase(row[i]));
+  }
+  if (rows.empty()) return {};
+  Html advice;
+  for (const auto& [stage, key, line, text] : AdviceFor(summary)) {
+    advice += Fill("<p><bdi dir=ltr>{}</bdi><code>{}</code></p>",
+                   Phrase(text.substr(0, text.size() - line.size())), Phrase(line));
+  }
+  return Fill(
+      "<section class=use><h2>Work, CPUs and memory</h2><p class=soft>Work is the run time "
+      "multiplied by "
+      "the requested CPUs. The CPUs and the memory are those of one task.</p><table><thead><tr>"
+      "<th>Stage<th class=n>Work expected<th class=n>Work elapsed<th class=n>CPUs requested"
+      "<th class=n>CPUs used<th class=n>Memory requested<th class=n>Memory "
+      "peak<tbody>{}</table>{}</section>\n",
+      rows, advice);
+}
+
 Html ChainSection(const Summary& summary) {
   if (summary.chain().empty()) return {};
   const auto cell = [](double seconds) {
@@ -191,7 +270,18 @@ Html ChainSection(const Summary& summary) {
 
 }  // namespace
 
-std::string ReportText(const Summary& summary) {
+bool HasTimes(const Summary& summary) {
+  return std::ranges::any_of(summary.stages(),
+                             [](const auto& stage) { return stage.end_us() > 0; });
+}
+
+bool WasIdle(const Summary& summary) {
+  return summary.state() != Summary::RUNNING && !HasTimes(summary) &&
+         SumOfStages(summary).sent() == 0 && FailureLines(summary).empty();
+}
+
+std::string ReportText(const Summary& last, const Summary* earlier) {
+  const Summary& summary = earlier != nullptr ? *earlier : last;
   Texts lines = {absl::StrCat(StateName(summary), ": ", CountsText(summary, SumOfStages(summary))),
                  "elapsed " + TimeText(ToSeconds(summary.elapsed_us())) + BoundText(summary)};
   if (summary.expected_us() > 0) {
@@ -215,11 +305,13 @@ std::string ReportText(const Summary& summary) {
                     time(stage.end_us()), time(stage.work_us()), CountsText(summary, stage)});
   }
   const std::string failures = JoinLines(FailureLines(summary));
-  return absl::StrCat(JoinLines(lines), "\n", JoinLines(AlignColumns(rows)),
-                      failures.empty() ? "" : "\n", failures);
+  return absl::StrCat(earlier != nullptr ? EarlierText(last, *earlier) + "\n\n" : "",
+                      JoinLines(lines), "\n", JoinLines(AlignColumns(rows)),
+                      failures.empty() ? "" : "\n", failures, JoinLines(CostLines(summary)));
 }
 
-std::string ReportHtml(const Summary& summary) {
+std::string ReportHtml(const Summary& last, const Summary* earlier) {
+  const Summary& summary = earlier != nullptr ? *earlier : last;
   static constexpr std::pair<page::Sign, const char*> kVerdicts[Summary::State_ARRAYSIZE] = {
       {page::kSignRunning, "is still running after"},
       {page::kSignStopped, "stopped after"},
@@ -242,14 +334,19 @@ std::string ReportHtml(const Summary& summary) {
     failures += Fill("<p><bdi dir=ltr>{}</bdi></p>", Phrase(line));
   }
   if (!failures.empty()) failures = Fill("<section><h2>Failures</h2>{}</section>\n", failures);
-  const Html top = page::PageTop(
+  Html top = page::PageTop(
       page::Escape(summary.file().substr(summary.file().rfind('/') + 1), kNameBytesShown),
       Fill("<b>Fanmill report</b><code>{}</code><span>started {}</span>",
            UserText(summary.file(), kTextBytesShown),
            page::Date(std::max<int64_t>(summary.began_unix_us(), 0))),
       {sign, Fill("The pipeline {} {}", verb, elapsed)}, kPipelineCss);
-  return Fill("{}<p class=lead>{}</p></header>\n<main>{}{}{}</main>\n{}", top, lead, failures,
-              StageSection(summary), ChainSection(summary), page::PageEnd())
+  if (earlier != nullptr)
+    top += Fill("<p class=earlier>{}</p>", Phrase(EarlierText(last, *earlier)));
+  if (HasTimes(summary))
+    top += Fill("<p class=lead><bdi dir=ltr>{}</bdi></p>", Phrase(MainCause(summary).text));
+  return Fill("{}<p>{}</p></header>\n<main>{}{}{}{}{}</main>\n{}", top, lead, failures,
+              StageSection(summary), CostSection(summary), SizeCharts(summary),
+              ChainSection(summary), page::PageEnd())
       .text();
 }
 

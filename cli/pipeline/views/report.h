@@ -9,10 +9,17 @@
 
 namespace fanmill::pipeline {
 
-std::string ReportText(const Summary& summary);
-std::string ReportJson(const Summary& summary);
+// Returns true if a task of the run has ended.
+bool HasTimes(const Summary& summary);
+// Returns true if the run is over, and has no task or failure to report.
+bool WasIdle(const Summary& summary);
+
+// If the last run was idle, `earlier` is the last one with times, if any. The text and the page
+// then show that run, and the JSON has both.
+std::string ReportText(const Summary& last, const Summary* earlier = nullptr);
+std::string ReportJson(const Summary& last, const Summary* earlier = nullptr);
 // Returns one page, which has no script and loads nothing.
-std::string ReportHtml(const Summary& summary);
+std::string ReportHtml(const Summary& last, const Summary* earlier = nullptr);
 
 }  // namespace fanmill::pipeline
 

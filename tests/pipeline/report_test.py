@@ -1,0 +1,57 @@
+#!/usr/bin/env python3
+"""The report of real runs, and the report that a run with nothing to do keeps."""
+import json
+from typing import Any
+
+import harness
+from rig import PipelineTest, stage
+
+COPY = stage("copy", "cp {} {/}.out", "{}", "{/}.out", each="in/*")
+INPUTS = "mkdir in; echo a > in/a; echo bbb > in/b"
+
+
+class Report(PipelineTest):
+    def report(self) -> Any:
+        return json.loads(self.pipeline("report", "--json"))
+
+    def test_runs_with_nothing_to_do_keep_the_last_report(self) -> None:
+        self.begin(COPY, INPUTS)
+        for tasks in 2, 1:
+            self.assert_runs(tasks)
+            text, report = self.pipeline("report"), self.report()
+            self.assertIsNone(report.pop("earlier"))
+            for _ in range(2):
+                self.assert_runs(0)
+                line, rest = self.pipeline("report").split("\n\n", 1)
+                self.assertRegex(line, r"^The last run had nothing to do\..* 2\d{3}-.* UTC\.$")
+                self.assertEqual(rest, text)
+                last = self.report()
+                self.assertEqual((last["work_s"], last["earlier"]), (0, report))
+            self.assertIn("2 reused", self.pipeline("status"))
+            self.pipeline("report", "--html", "page")
+            self.assertIn(line, self.shell("cat page"))
+            self.shell("echo more >> in/a")
+
+    def test_a_run_that_was_killed_at_its_start_keeps_the_report(self) -> None:
+        self.begin(COPY, INPUTS)
+        self.assert_runs(2)
+        self.assert_runs(0)
+        summary, = self.top.glob("state/pipelines/*/summary")
+        summary.write_bytes(b"")  # It is running, and has no stages yet.
+        self.assertRegex(self.pipeline("report"), "^The last run was stopped .*\n\ndone: 2 ok")
+        self.assert_runs(0)
+        self.assertIn("done: 2 ok", self.pipeline("report"))
+        (summary.parent / "earlier/summary").write_bytes(b"\xff")
+        self.assertIn("All tasks were reused.", self.pipeline("report"))
+
+    def test_an_earlier_report_hides_no_failure(self) -> None:
+        self.begin(COPY, INPUTS)
+        self.assert_runs(2)
+        self.rewrite(COPY + stage("fail", "false"))
+        self.pipeline("run", code=1)
+        report = self.report()
+        self.assertEqual((report["cause"]["kind"], report["earlier"]), ("failures", None))
+
+
+if __name__ == "__main__":
+    harness.main()
