@@ -47,6 +47,10 @@ endif()
 add_executable(forecast_tape forecast_tape.cc)
 target_link_libraries(forecast_tape PRIVATE fanmill_cli_dashboard fanmill_version)
 
+# The rule of a pipeline's costs, on the traces of real workflows.
+add_executable(cost_traces cost_traces.cc)
+target_link_libraries(cost_traces PRIVATE fanmill_pipeline_rule absl::strings)
+
 # What a step of each machine costs.
 find_package(benchmark QUIET)
 if(benchmark_FOUND)
@@ -56,7 +60,7 @@ endif()
 
 # No test runs these, so they are built only on demand: cmake --build build --target benchmarks
 add_custom_target(benchmarks)
-foreach(name bare_splitter forecast_tape nodes_bench recovery_bench spawn_bench spread_sim)
+foreach(name bare_splitter cost_traces forecast_tape nodes_bench recovery_bench spawn_bench spread_sim)
   if(TARGET ${name})
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     add_dependencies(benchmarks ${name})

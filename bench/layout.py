@@ -130,6 +130,9 @@ TABLES = {
         "bench/pipelines.py build-graphs/rnaseq.jsonl:3 build-graphs/montage.jsonl:16",
         "bench/pipelines.py build-graphs/rnaseq.jsonl:3 --bound 1 --runs 1", 420)],
     "pipelines": [Command("bench/pipelines.py", "bench/pipelines.py --tasks 20 --runs 1", 250)],
+    "costs": [Command("bench/costs.py", "bench/costs.py --unit 1000 --runs 1", 120)],
+    "traces": [Command("build/bin/cost_traces build-graphs/Lotaru-traces",
+                       "build/bin/cost_traces build-graphs/Lotaru-traces", 1)],
     "restart": [
         Command("build/bin/recovery_bench DIR 10000000", "build/bin/recovery_bench DIR 10000", 10,
                 recovered({r"ledger.* 512 in a row \| checkpoint": "sink, finished batch",

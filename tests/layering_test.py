@@ -14,6 +14,7 @@ PURE_TARGETS = {
     "lib/command": "fanmill_command",
     "lib/files": "fanmill_files",
     "cli/page": "fanmill_page",
+    "cli/pipeline/costs": "fanmill_pipeline_rule",
     "cli/pipeline/views": "fanmill_pipeline_views",
     "lib/details": "fanmill_details",
     "lib/daemon": "fanmill_health_reporter",

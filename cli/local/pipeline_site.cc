@@ -223,7 +223,7 @@ absl::Status FitWorker(const Project& project, cli::LocalWorker& worker, LocalSi
                           settings.line,
                           absl::StrCat("stage '", project.pipeline.stages[settings.stage].name,
                                        "': ", why)));
-    if (!refusal.ok() && project.graph.RecordedTasks(settings.stage) == 0 &&
+    if (!refusal.ok() && project.record.RecordedTasks(settings.stage) == 0 &&
         project.graph.dag()[ValuesOf(settings.stage)].is_wanted)
       return refusal;
   }
@@ -246,7 +246,9 @@ absl::Status StartCluster(const LocalRun& run, const cli::LocalWorker& worker, S
   const absl::StatusOr<EmbeddedCluster*> cluster = EmbeddedCluster::Start(options, table);
   if (!cluster.ok()) return cluster.status();
   site.cluster = *cluster;
-  site.slots = worker.slots;
+  Fleet own;
+  AddWorker(worker.slots, worker.resources.ToOffer(), own);
+  site.OnWorkers(own);
   site.cluster->StartWorker();
   return absl::OkStatus();
 }

@@ -1,4 +1,4 @@
-# `fanmill pipeline`. Each folder uses only those before it: file, graph, views, driver, and the verbs.
+# `fanmill pipeline`. Each folder uses only those before it: file, graph, costs, views, driver, and the verbs.
 add_library(fanmill_pipeline_file STATIC file/key_rules.cc file/keys.cc file/parameters.cc file/payload.cc
             file/plain_reader.cc file/program.cc file/script.cc file/stage_tasks.cc file/stages.cc file/ties.cc)
 target_link_libraries(fanmill_pipeline_file PUBLIC fanmill_cli_input)
@@ -9,18 +9,19 @@ target_include_directories(fanmill_pipeline_toml SYSTEM PRIVATE ${TOML_INCLUDE_D
 
 add_library(fanmill_pipeline_graph STATIC graph/dag.cc graph/file_tree.cc graph/file_version.cc graph/globs.cc
             graph/graph.cc graph/inputs.cc graph/linked_folders.cc graph/name_index.cc graph/project.cc
-            graph/record.cc graph/reuse.cc graph/row_log.cc graph/software_versions.cc graph/timing.cc
+            graph/record.cc graph/reuse.cc graph/row_log.cc graph/software_versions.cc graph/history.cc
             graph/versions.cc graph/depth_first.cc graph/future_readers.cc graph/leftovers.cc graph/notices.cc
             graph/selection.cc graph/success.cc graph/temporaries.cc graph/tree_walk.cc)
 target_link_libraries(fanmill_pipeline_graph PUBLIC fanmill_cli_output fanmill_pipeline_toml fanmill_pipeline_proto)
 
+add_subdirectory(costs)
 add_subdirectory(views)
 
 add_library(fanmill_pipeline_driver STATIC driver/backlog.cc driver/batch_log.cc driver/batches.cc
             driver/cluster_site.cc driver/driver.cc driver/products.cc driver/run_folder.cc driver/stage_batch.cc
             driver/deletion.cc driver/in_place.cc driver/log_spool.cc driver/outcome.cc driver/product_book.cc driver/replacer.cc)
-target_link_libraries(fanmill_pipeline_driver PUBLIC fanmill_cli_batch fanmill_pipeline_graph fanmill_pipeline_views)
+target_link_libraries(fanmill_pipeline_driver PUBLIC fanmill_cli_batch fanmill_pipeline_costs fanmill_pipeline_views)
 
-add_library(fanmill_cli_pipeline STATIC clean.cc drive.cc pipeline.cc plan.cc report.cc submit.cc watcher.cc)
+add_library(fanmill_cli_pipeline STATIC clean.cc drive.cc pipeline.cc plan.cc plan_costs.cc report.cc submit.cc watcher.cc)
 target_link_libraries(fanmill_cli_pipeline PUBLIC fanmill_pipeline_here)
 fanmill_cold(fanmill_pipeline_toml fanmill_pipeline_driver fanmill_cli_pipeline)

@@ -71,7 +71,7 @@ int Clean(const Request& request) {
   }
   if (const int printed = cli::PrintOut(text); printed != cli::kExitOk) return printed;
   for (uint32_t stage = 0; stage < project.pipeline.stages.size(); ++stage) {
-    if (project.graph.IsExpanded(stage) || project.graph.RecordedTasks(stage) == 0) continue;
+    if (project.graph.IsExpanded(stage) || project.record.RecordedTasks(stage) == 0) continue;
     cli::Say(absl::StrCat("spared the stage '", project.pipeline.stages[stage].name,
                           "', because its values are unknown; run the pipeline first"));
   }

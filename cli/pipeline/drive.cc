@@ -62,7 +62,7 @@ absl::Status CheckMembers(client::Cluster& cluster, Site& site) {
                                                  "; to find the cause: fanmill doctor"));
     }
   }
-  site.slots = std::max(site.slots.load(), ReadySlots(*reply));
+  site.OnWorkers(ReadyWorkers(*reply));
   return absl::OkStatus();
 }
 
@@ -121,6 +121,7 @@ class DriverProcess {
     if (!cluster_.ok()) return cluster_.status();
     client::Cluster& cluster = **cluster_;
     ClusterSite& site = *new ClusterSite(cluster.connection().options(), folder_);
+    site.OnWorkers(summary_.workers());
     site.slots = summary_.slots();
     if (absl::Status checked = CheckMembers(cluster, site); !checked.ok()) return checked;
     if (absl::Status loaded = Load(); !loaded.ok()) {
@@ -209,11 +210,12 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Reach(const std::string& state,
   return cluster;
 }
 
-uint32_t ReadySlots(const pb::CommandReply& status) {
-  uint32_t slots = 0;
-  for (const pb::Member& member : status.members())
-    slots += client::IsReadyWorker(member) ? member.slots() : 0;
-  return slots;
+Fleet ReadyWorkers(const pb::CommandReply& status) {
+  Fleet ready;
+  for (const pb::Member& member : status.members()) {
+    if (client::IsReadyWorker(member)) AddWorker(member.slots(), member.offer(), ready);
+  }
+  return ready;
 }
 
 absl::Status CancelLogged(client::Cluster& cluster, const RunFolder& folder) {

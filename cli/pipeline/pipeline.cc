@@ -36,7 +36,7 @@ constexpr char kAboutPipeline[] =
     "same command again.";
 
 constexpr char kPipelineFooter[] =
-    "  fanmill pipeline plan             # which tasks would run, and why\n"
+    "  fanmill pipeline plan             # which tasks would run, why, and for how long\n"
     "  fanmill pipeline run              # on this machine\n"
     "  fanmill pipeline submit --wait    # on the cluster, also after a logout\n"
     "  fanmill pipeline status           # likewise: wait, cancel\n"
@@ -64,7 +64,7 @@ struct Verb {
 };
 
 constexpr Verb kVerbs[] = {
-    {"plan", Plan, "--set --force --until --accept --keep-temporary --slots --json --dot"},
+    {"plan", Plan, "--set --force --until --accept --keep-temporary --slots --offer --json --dot"},
     {"run", Run, "--set --force --until --accept --keep-temporary --halt --slots --offer"},
     {"submit", Submit, "--set --force --until --accept --keep-temporary --halt --wait"},
     {"status", Status, "--json"},

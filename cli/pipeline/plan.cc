@@ -13,13 +13,15 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/base/stdout.h"
+#include "cli/local/local_worker.h"
 #include "cli/local/pipeline_site.h"
 #include "cli/pipeline/graph/notices.h"
 #include "cli/pipeline/graph/project.h"
-#include "cli/pipeline/graph/timing.h"
+#include "cli/pipeline/plan_costs.h"
 #include "cli/pipeline/verbs.h"
 #include "cli/pipeline/views/phrases.h"
 #include "lib/core/count_text.h"
@@ -112,20 +114,41 @@ Words AsShown(Words patterns) {
   return patterns;
 }
 
-std::string PlanJson(const Graph& graph, const std::vector<Step>& steps) {
+void AddCostFields(const std::optional<Estimate>& expected, const Sizes& sizes,
+                   nlohmann::ordered_json& line) {
+  using Json = nlohmann::ordered_json;
+  const Estimate known = expected.value_or(Estimate());
+  const auto seconds = [&](double value) {
+    return expected ? Json(InSeconds(CostOfSeconds(value))) : Json();
+  };
+  const auto bytes = [](int64_t size) { return size == Sizes::kUnknown ? Json() : Json(size); };
+  line["input_bytes"] = bytes(sizes.inputs);
+  line["source_bytes"] = bytes(sizes.sources);
+  line["expected_s"] = seconds(known.value);
+  line["low_s"] = seconds(known.low);
+  line["high_s"] = seconds(known.high);
+  line["guess"] = known.guess == rows::NO_GUESS
+                      ? Json()
+                      : Json(absl::AsciiStrToLower(rows::Guess_Name(known.guess).substr(6)));
+}
+
+std::string PlanJson(const Graph& graph, const Costs& costs, const std::vector<Step>& steps) {
   using Json = nlohmann::ordered_json;
   const auto or_null = [](std::string_view text) { return text.empty() ? Json() : Json(text); };
   std::string text;
   for (const Step& step : steps) {
-    const Json line = {{"id", graph.task(step.task).id},
-                       {"stage", graph.pipeline().stages[graph.dag()[step.task].stage].name},
-                       {"action", step.action},
-                       {"reason", or_null(step.reason.word)},
-                       {"detail", or_null(step.reason.detail)},
-                       {"run", ScriptOf(graph.pipeline(), graph.task(step.task))},
-                       {"send", AsShown(SentBy(graph, step.task))},
-                       {"return", AsShown(ReturnsOf(graph.pipeline(), graph.task(step.task)))},
-                       {"log", or_null(graph.LogOf(step.task))}};
+    Json line = {{"id", graph.task(step.task).id},
+                 {"stage", graph.pipeline().stages[graph.dag()[step.task].stage].name},
+                 {"action", step.action},
+                 {"reason", or_null(step.reason.word)},
+                 {"detail", or_null(step.reason.detail)},
+                 {"run", ScriptOf(graph.pipeline(), graph.task(step.task))},
+                 {"send", AsShown(SentBy(graph, step.task))},
+                 {"return", AsShown(ReturnsOf(graph.pipeline(), graph.task(step.task)))},
+                 {"log", or_null(graph.LogOf(step.task))}};
+    const bool is_open = costs.has_begun() && graph.dag()[step.task].is_open();
+    AddCostFields(is_open ? costs.Expected(step.task) : std::nullopt,
+                  is_open ? costs.SizesOf(step.task) : Sizes(), line);
     absl::StrAppend(&text, line.dump(-1, ' ', false, Json::error_handler_t::replace), "\n");
   }
   return text;
@@ -158,7 +181,7 @@ std::string AwaitedStages(const Graph& graph, uint32_t stage) {
 }
 
 // A stage has a row for each action and reason.
-std::string PlanText(const Graph& graph, const std::vector<Step>& steps, uint32_t slots) {
+std::string PlanText(const Graph& graph, const std::vector<Step>& steps) {
   struct Group {
     const Step* first;
     uint64_t tasks = 0;
@@ -190,13 +213,23 @@ std::string PlanText(const Graph& graph, const std::vector<Step>& steps, uint32_
                        ReasonText(*group.first, group.has_other_details)});
     }
   }
-  std::string text = views::JoinLines(views::AlignColumns(table));
-  const Forecast forecast = Simulate(graph, slots, Ahead::kWhole);
-  if (forecast.work == Duration{0}) return text;
-  return absl::StrCat(text, "expected: ", forecast.is_partial ? "at least " : "",
-                      views::TimeText(InSeconds(forecast.work)), " of work, ",
-                      views::TimeText(InSeconds(forecast.time)), " on ", CountText(slots, "slot"),
-                      forecast.is_partial ? " (some costs are unknown)" : "", "\n");
+  return views::JoinLines(views::AlignColumns(table));
+}
+
+// Returns the workers of the last run on a cluster, or else this machine.
+absl::StatusOr<Fleet> FleetFor(const Request& request, const Definition& pipeline,
+                               const rows::Summary& last, uint32_t slots) {
+  if (request.offers.empty() && !last.is_local() && !last.workers().empty()) return last.workers();
+  cli::LocalWorker worker;
+  if (absl::Status added = worker.AddOffers(request.offers); !added.ok()) return added;
+  for (const Settings& settings : pipeline.settings)
+    worker.Offer(settings.spec.needs()).IgnoreError();  // A cluster may meet the need.
+  pb::Offer offer = worker.resources.ToOffer();
+  if (request.offers.empty() && offer.items().empty() && !last.workers().empty())
+    *offer.mutable_items() = last.workers(0).offer().items();
+  Fleet fleet;
+  AddWorker(slots, offer, fleet);
+  return fleet;
 }
 
 // The name of a stage has neither quotes nor backslashes.
@@ -237,11 +270,18 @@ int Plan(const Request& request) {
   }
   for (const std::string& notice : NoticesOf(project, leftovers)) cli::Say(notice);
   if (request.dot) return cli::PrintOut(PlanDot(project.graph));
-  if (request.json) return cli::PrintOut(PlanJson(project.graph, *steps));
-  const uint32_t slots = request.slots != 0
-                             ? request.slots
-                             : request.folder.ReadSummary().value_or(rows::Summary()).slots();
-  return cli::PrintOut(PlanText(project.graph, *steps, slots != 0 ? slots : DefaultSlots()));
+  Costs costs(project);
+  if (project.graph.has_ready()) costs.Update();
+  const rows::Summary last = request.folder.ReadSummary().value_or(rows::Summary());
+  const uint32_t slots = request.slots != 0  ? request.slots
+                         : last.slots() != 0 ? last.slots()
+                                             : DefaultSlots();
+  const absl::StatusOr<Fleet> fleet = FleetFor(request, project.pipeline, last, slots);
+  if (!fleet.ok()) return cli::Complain(fleet.status());
+  if (request.json) return cli::PrintOut(PlanJson(project.graph, costs, *steps));
+  return cli::PrintOut(
+      PlanText(project.graph, *steps) +
+      (costs.has_begun() ? PlanCostsText(project.graph, costs, slots, *fleet) : ""));
 }
 
 }  // namespace fanmill::pipeline

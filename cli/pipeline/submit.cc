@@ -11,9 +11,9 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/receipts.h"
 #include "cli/fleet/supervisor/drivers.h"
+#include "cli/pipeline/costs/summary.h"
 #include "cli/pipeline/driver/driver.h"
 #include "cli/pipeline/graph/project.h"
-#include "cli/pipeline/graph/timing.h"
 #include "cli/pipeline/watcher.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
@@ -115,10 +115,14 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   ContinueStoppedRun(folder, *text, order);
   rows::Summary summary = HeadOf(order);
   summary.clear_pid();
-  Summarise((*project)->graph, DriverTime(), summary);
+  Costs costs(**project);
+  if (!is_done) costs.Update();
+  Summarise((*project)->graph, costs, DriverTime(), summary);
   for (const char* name : {"cancel", "log"}) folder.Remove(name);
   if (is_done) {
-    summary.set_slots(ReadySlots((*cluster)->BriefStatus().value_or(pb::CommandReply())));
+    *summary.mutable_workers() =
+        ReadyWorkers((*cluster)->BriefStatus().value_or(pb::CommandReply()));
+    summary.set_slots(SlotsOf(summary.workers()));
     status =
         EndAtOnce(*project->release(), order, summary);  // Its destructor would only take time.
   }

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/base/command.h"
+#include "cli/pipeline/costs/capacity.h"
 #include "cli/pipeline/driver/run_folder.h"
 
 namespace fanmill::pipeline {
@@ -44,7 +45,7 @@ int Drive(const std::string& state, const RunFolder& folder);
 // Returns a connection whose controller has replied. kFailedPrecondition: the cluster is down.
 absl::StatusOr<std::unique_ptr<client::Cluster>> Reach(const std::string& state,
                                                        const rows::Order& order, Duration patience);
-uint32_t ReadySlots(const pb::CommandReply& status);
+Fleet ReadyWorkers(const pb::CommandReply& status);
 // Cancels the batches of the folder's log, and deletes the log. REQUIRES: the caller has the lock.
 absl::Status CancelLogged(client::Cluster& cluster, const RunFolder& folder);
 

@@ -62,7 +62,7 @@ target_sources(kept_run_fuzz PRIVATE ../../cli/local/failed_tasks.cc ../../cli/l
                ../../cli/local/run_progress.cc ../../cli/output/text_file.cc)
 fuzz_target(offer 10000 fanmill_core worker_process)
 fuzz_target(pipeline_plain 3000 fanmill_pipeline_graph)
-fuzz_target(pipeline_record 500 fanmill_pipeline_graph)
+fuzz_target(pipeline_record 500 fanmill_pipeline_costs)
 fuzz_target(pipeline_toml 3000 fanmill_pipeline_graph)
 fuzz_target(records 10000 fanmill_files)
 fuzz_target(recovery 10000 fanmill_verify controller_core sink_core ventilator_core)

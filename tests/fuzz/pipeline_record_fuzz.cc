@@ -1,5 +1,6 @@
 // The record of a pipeline: whatever it contains, a new success survives in it. An input has rows,
 // which get valid checksums, and then a raw end. kRowEnd stands behind each row.
+#include "cli/pipeline/costs/stage_model.h"
 #include "cli/pipeline/graph/record.h"
 #include "lib/core/check.h"
 #include "tests/fuzz/target.h"
@@ -33,6 +34,14 @@ std::vector<std::string> Samples() {
   row.mutable_listing()->set_digest("listed");
   row.mutable_listing()->add_files()->set_name("in");
   rows::RecordRow files;
+  rows::History history;
+  history.add_stages()->set_name("s");
+  for (int64_t size = 1; size <= 4; ++size) {
+    rows::Sample& sample = *history.mutable_stages(0)->add_samples();
+    sample.set_input_bytes(size);
+    sample.set_run_us(size * 100'000);
+  }
+  files.set_history(history.SerializeAsString());
   rows::File& file = *files.add_files();
   file.set_path("out");
   file.set_stage("s");
@@ -64,8 +73,14 @@ bool Holds(std::string_view input) {
   Record record(folder / "record", read.folder);
   if (!record.Read().ok()) return false;
   record.SetStages(read);
-  FANMILL_CHECK(record.CostsOf(0).total >= Duration{0});
-  const std::optional<Duration> old = record.NotePresent("old");
+  const pipeline::StageModel model(record.SaveHistory(1).stages(0), 1);
+  const auto cost =
+      model.PriorOf({9, 9, 99}, nullptr, false).estimate.value_or(pipeline::Estimate());
+  FANMILL_CHECK(model.known_tasks() <= pipeline::kSamplesPerStageMax);
+  FANMILL_CHECK(0 <= cost.low && cost.low <= cost.value && cost.value <= cost.high);
+  record.NotePresent("old");
+  rows::Success old;
+  const bool has_old = record.FindById("old", old);
   record.FindListing("listed");
   record.Add(SuccessOf("new"));
   FANMILL_CHECK(record.log().Open(DEFFILEMODE).ok() && record.Tidy().ok());
@@ -73,8 +88,10 @@ bool Holds(std::string_view input) {
   Record again(folder / "record", read.folder);
   rows::Success found;
   FANMILL_CHECK(again.Read().ok() && again.FindById("new", found) && found.key() == "key of new");
-  FANMILL_CHECK(again.NotePresent("old") == old, "a present task keeps its success");
-  return old.has_value();
+  FANMILL_CHECK(
+      again.FindById("old", found) == has_old && (!has_old || found.run_us() == old.run_us()),
+      "a present task keeps its success");
+  return has_old;
 }
 
 }  // namespace fanmill::fuzz

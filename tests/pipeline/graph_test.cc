@@ -170,7 +170,7 @@ Words RunProject(const TempDir& folder, uint64_t run, PackFormat format = PackFo
     products[0].version.stamp.is_young &= is_on_cluster;  // A young file has no facts in its row.
     EXPECT_TRUE(graph.Admit(*task, products, rows::File::PRODUCT).ok());
     project->versions.Set(id, products[0].version, !is_on_cluster);
-    project->reuse.Succeed(*task, products);
+    project->reuse.Succeed(*task, products, {});
   }
   EXPECT_EQ(project->versions.FindChanged(), Words{});
   EXPECT_TRUE(project->record.log().Open(DEFFILEMODE).ok() && project->record.Tidy().ok());

@@ -11,6 +11,7 @@ namespace {
 constexpr int64_t kFlightsPerLineMax = 10'000;  // besides two for each slot
 constexpr Duration kShortRun = Millis(20);
 constexpr Duration kIdlePatience = Millis(500);
+constexpr Duration kHashPatience = Seconds(2);
 constexpr int64_t kShortRunsMin = 32;
 constexpr int64_t kTemporaryFlightsPerSlot = 3;  // One runs, and the files of the others travel.
 constexpr uint32_t kDepths = 32;
@@ -38,11 +39,29 @@ bool HasBlockedReader(const Graph& graph, NodeId task) {
 
 }  // namespace
 
-void Backlog::Add(NodeId task, const Digest& key, uint32_t depth) {
-  Duration rank = std::min(graph_.dag()[task].rank, Micros(kDurationMax));
-  if (graph_.has_temporary())
-    rank = std::min(rank, kRanksPerDepth) + std::min(depth, kDepths - 1) * kRanksPerDepth;
-  lines_[graph_.task(task).settings].waiting.push({rank, task, key});
+void Backlog::Add(NodeId task, const Digest& key) {
+  std::deque<Entry>& waiting = lines_[graph_.task(task).settings].waiting;
+  waiting.push_back({RankOf(task), task, key});
+  std::push_heap(waiting.begin(), waiting.end());
+}
+
+Duration Backlog::RankOf(NodeId task) const {
+  const Duration rank = std::min(graph_.dag()[task].rank, Micros(kDurationMax));
+  if (!graph_.has_temporary()) return rank;
+  return std::min(rank, kRanksPerDepth) +
+         std::min(temporaries_.DepthOf(task), kDepths - 1) * kRanksPerDepth;
+}
+
+void Backlog::OnNewRanks() {
+  for (Line& line : lines_) {
+    for (Entry& entry : line.waiting) entry.rank = RankOf(entry.task);
+    std::make_heap(line.waiting.begin(), line.waiting.end());
+  }
+}
+
+void Backlog::OnHashing(NodeId task, Instant now) {
+  if (hashing_.empty()) hashing_since_ = now;
+  hashing_.insert(task);
 }
 
 bool Backlog::empty() const {
@@ -59,18 +78,22 @@ void Backlog::LookAtSlots(Instant now) {
   if (idle <= 0 || cpus_ < site_.slots || busy_at_ == kNever) busy_at_ = now;
   idle_slots_ = now - busy_at_ >= kIdlePatience ? idle : 0;
   if (idle_slots_ > 0) busy_at_ = now;
+  rank_min_ = {};
+  if (now - hashing_since_ >= kHashPatience) return;
+  for (const NodeId task : hashing_) rank_min_ = std::max(rank_min_, RankOf(task));
 }
 
 std::optional<Backlog::Entry> Backlog::Take() {
   Line* best = nullptr;
   for (Line& line : lines_) {
-    if (!line.waiting.empty() && (best == nullptr || best->waiting.top() < line.waiting.top()) &&
-        MaySend(line))
+    if (!line.waiting.empty() &&
+        (best == nullptr || best->waiting.front() < line.waiting.front()) && MaySend(line))
       best = &line;
   }
-  if (best == nullptr) return std::nullopt;
-  const Entry entry = best->waiting.top();
-  best->waiting.pop();
+  if (best == nullptr || best->waiting.front().rank < rank_min_) return std::nullopt;
+  const Entry entry = best->waiting.front();
+  std::pop_heap(best->waiting.begin(), best->waiting.end());
+  best->waiting.pop_back();
   --idle_slots_;
   if (graph_.SettingsOf(entry.task).is_temporary)
     best->ahead = HasBlockedReader(graph_, entry.task) ? best->ahead + 1 : 0;
@@ -92,12 +115,12 @@ bool Backlog::MaySend(const Line& line) const {
       (cpus_ > 2 * slots && line.flights < slots))
     return true;
   return line.short_in_a_row >= kShortRunsMin &&
-         graph_.task(line.waiting.top().task).cost <= kShortRun;
+         graph_.task(line.waiting.front().task).cost <= kShortRun;
 }
 
 // A cluster without workers gets all tasks, so that a scheduler sees the demand.
 bool Backlog::WaitsForReaders(const Line& line) const {
-  const NodeId next = line.waiting.top().task;
+  const NodeId next = line.waiting.front().task;
   const int64_t window = kTemporaryFlightsPerSlot * site_.slots;
   return graph_.SettingsOf(next).is_temporary && window > 0 &&
          (temporary_cpus_ + line.own_temporary_cpus >= window || deferred_ >= window ||

@@ -7,12 +7,12 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
-#include <queue>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "cli/pipeline/driver/site.h"
-#include "cli/pipeline/graph/graph.h"
+#include "cli/pipeline/graph/temporaries.h"
 
 namespace fanmill::pipeline {
 
@@ -29,16 +29,24 @@ class Backlog {
   };
 
   // The arguments outlive it.
-  Backlog(const Graph& graph, Site& site)
-      : graph_(graph), site_(site), lines_(graph.pipeline().settings.size()) {}
+  Backlog(const Graph& graph, const Temporaries& temporaries, Site& site)
+      : graph_(graph),
+        temporaries_(temporaries),
+        site_(site),
+        lines_(graph.pipeline().settings.size()) {}
 
-  // `depth` is that of Temporaries::DepthOf. A deeper task frees files, so it outranks all others.
-  void Add(NodeId task, const Digest& key, uint32_t depth);
+  void Add(NodeId task, const Digest& key);
+  // A task that is deeper among the temporary files frees some, so it outranks all others.
+  Duration RankOf(NodeId task) const;
+  void OnNewRanks();
+  // The task's large input is being hashed. Lower ranks would take its slot, so they wait briefly.
+  void OnHashing(NodeId task, Instant now);
+  void OnHashed(NodeId task) { hashing_.erase(task); }
   // A flight may leave its slot idle, as in a retry delay or while its products are copied. If
   // slots have been idle at each call for a while, this lets further tasks have them.
   void LookAtSlots(Instant now);
-  // Returns the highest rank that may be sent now. Without flights and deferred readers, any task
-  // may be.
+  // Returns the highest rank that may be sent now. Without flights, hashes and deferred readers,
+  // any task may be.
   std::optional<Entry> Take();
   void OnSent(const Flight& flight) { Count(flight, 1); }
   void OnLanded(const Flight& flight);
@@ -53,7 +61,7 @@ class Backlog {
  private:
   // The tasks with the same settings.
   struct Line {
-    std::priority_queue<Entry, std::deque<Entry>> waiting;
+    std::deque<Entry> waiting;  // a heap
     int64_t flights = 0;
     int64_t short_in_a_row = 0;
     int64_t ahead = 0;  // So many tasks in a row have made temporary files for blocked readers.
@@ -65,7 +73,11 @@ class Backlog {
   void Count(const Flight& flight, int64_t change);
 
   const Graph& graph_;
+  const Temporaries& temporaries_;
   Site& site_;
+  std::set<NodeId> hashing_;
+  Instant hashing_since_{};
+  Duration rank_min_{0};
   std::vector<Line> lines_;
   Instant busy_at_ = kNever;
   int64_t idle_slots_ = 0;

@@ -10,9 +10,10 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "cli/output/failures.h"
+#include "cli/pipeline/costs/forecast.h"
+#include "cli/pipeline/costs/summary.h"
 #include "cli/pipeline/driver/in_place.h"
 #include "cli/pipeline/graph/notices.h"
-#include "cli/pipeline/graph/timing.h"
 #include "lib/core/halt.h"
 #include "lib/os/await_events.h"
 
@@ -24,6 +25,8 @@ constexpr Duration kLookForCancelEvery = Millis(50);
 constexpr Duration kSummaryPauseMin = Millis(100);
 constexpr Duration kIdleSummaryPause = Seconds(1);
 constexpr int kSummaryPausePerCost = 30;
+constexpr int kUpdatePausePerCost = 100;
+constexpr NodeId kSmallGraphNodes = 300;  // Such a graph gets new costs after each task.
 constexpr int kSoftwarePausePerCost = 5;
 constexpr size_t kPathsInSummaryMax = 100;
 
@@ -116,6 +119,8 @@ bool Driver::Turn() {
     Decide(*graph_.TakeReady());
   if (is_surveying_ && !graph_.has_ready() && awaiting_.empty()) EndSurvey();
   CheckHalt();
+  if (costs_->has_begun() && (graph_.dag().size() <= kSmallGraphNodes || Now() >= update_costs_at_))
+    UpdateCosts();
   backlog_.LookAtSlots(Now());
   while (MaySend()) {
     const std::optional<Backlog::Entry> next = backlog_.Take();
@@ -141,7 +146,9 @@ bool Driver::Turn() {
 void Driver::Decide(NodeId id) {
   using enum Decision::Action;
   const Decision decision = project_.reuse.Decide(id);
-  if (decision.action == kAwaitHash) return awaiting_[decision.path].push_back(id);
+  if (decision.action != kReuse && !graph_.has_ranks()) UpdateCosts();
+  if (decision.action != kReuse) costs_->OnReady(id);
+  if (decision.action == kAwaitHash) return AwaitHash(id, decision.path);
   if (decision.action == kRun && !project_.temporaries.Require(id)) return backlog_.OnDeferred();
   if (is_surveying_) return surveyed_.push_back(id);
   TaskNode& task = graph_.task(id);
@@ -158,8 +165,21 @@ void Driver::Decide(NodeId id) {
   // Send has to know whether a task has written the old products.
   const std::string unread =
       task.products_in_place.empty() ? "" : project_.reuse.HashOldProducts(id);
-  if (!unread.empty()) return awaiting_[unread].push_back(id);
-  backlog_.Add(id, decision.key, project_.temporaries.DepthOf(id));
+  if (!unread.empty()) return AwaitHash(id, unread);
+  backlog_.Add(id, decision.key);
+}
+
+void Driver::AwaitHash(NodeId id, const std::string& path) {
+  awaiting_[path].push_back(id);
+  backlog_.OnHashing(id, Now());
+}
+
+void Driver::UpdateCosts() {
+  if (costs_->is_current()) return;
+  const Instant began = Now();
+  costs_->Update();
+  backlog_.OnNewRanks();
+  update_costs_at_ = Now() + (Now() - began) * kUpdatePausePerCost;
 }
 
 void Driver::EndSurvey() {
@@ -190,6 +210,7 @@ bool Driver::BeginRound() {
   repeated_.clear();
   sweeper_.OnNewRound();
   OnError(project_.BeginRound());
+  costs_ = std::make_unique<Costs>(project_);
   return true;
 }
 
@@ -302,6 +323,7 @@ void Driver::Conclude(NodeId id, const std::shared_ptr<Flight>& flight) {
   task.end = flight->end;
   task.start = flight->start == Duration{0} ? task.end : flight->start;
   task.run = flight->run;
+  costs_->SetPeakBytes(id, flight->peak_bytes);
   const pb::Spec& spec = graph_.SettingsOf(id).spec;
   if (flight->outcome.kind == Outcome::Kind::kOk)
     return !site_.IsCluster() && spec.software().has_files() ? unchecked_.push_back(flight)
@@ -314,7 +336,10 @@ void Driver::Conclude(NodeId id, const std::shared_ptr<Flight>& flight) {
 // Without the recorded success, the next driver would take a restored time for an edit.
 void Driver::Succeed(const Flight& flight) {
   DeleteRestOfFolders(project_, flight.node, flight.products);
-  project_.reuse.Succeed(flight.node, flight.products);
+  rows::Sample sample = costs_->SampleFor(flight.node);
+  sample.set_cpu_us(flight.cpu.count());
+  sample.set_peak_bytes(flight.peak_bytes);
+  project_.reuse.Succeed(flight.node, flight.products, sample);
   if (!flight.old_products.empty() && project_.record.log().Flush().ok())
     RestoreTimes(book_, flight);
 }
@@ -353,7 +378,10 @@ void Driver::ReadLargeFiles() {
     for (const std::string& path : AwaitItems(large_files_, Seconds(3600))) {
       steps_.Put([this, path, version = ReadVersion(PathIn(book_.folder(), path))] {
         project_.versions.OnRead(path, version);
-        for (const NodeId id : awaiting_[path]) graph_.PutBack(id);
+        for (const NodeId id : awaiting_[path]) {
+          backlog_.OnHashed(id);
+          graph_.PutBack(id);
+        }
         awaiting_.erase(path);
       });
     }
@@ -369,8 +397,11 @@ void Driver::OnError(const absl::Status& why) {
 rows::Summary Driver::Summarise() {
   rows::Summary summary = head_;
   summary.set_slots(site_.slots);
-  GuessStarts(graph_, site_.slots, DriverTime());
-  pipeline::Summarise(graph_, DriverTime(), summary);
+  *summary.mutable_workers() = site_.workers();
+  if (costs_->has_begun() || graph_.ok_count() > 0) UpdateCosts();
+  if (has_sent_ && summary.slots() > 0)
+    GuessStarts(graph_, {project_.pipeline, summary.slots(), summary.workers()}, DriverTime());
+  pipeline::Summarise(graph_, *costs_, DriverTime(), summary);
   if (site_.IsCluster()) batches_.Describe(summary);
   book_.Describe(summary);
   if (halted_) *summary.mutable_halted() = *halted_;

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "cli/pipeline/costs/costs.h"
 #include "cli/pipeline/driver/backlog.h"
 #include "cli/pipeline/driver/batches.h"
 #include "cli/pipeline/driver/deletion.h"
@@ -50,6 +51,8 @@ class Driver {
 
   bool Turn();
   void Decide(NodeId id);
+  void AwaitHash(NodeId id, const std::string& path);
+  void UpdateCosts();
   void EndSurvey();
   bool BeginRound();
   void CheckHalt();
@@ -87,7 +90,9 @@ class Driver {
   std::unordered_map<std::string, std::shared_ptr<Flight>> adopted_;  // until their tasks are ready
   std::map<std::string, std::vector<NodeId>> awaiting_;               // the hash of a large file
   std::unordered_set<NodeId> repeated_;                               // after a lost flight
-  Backlog backlog_{graph_, site_};
+  Backlog backlog_{graph_, project_.temporaries, site_};
+  std::unique_ptr<Costs> costs_ = std::make_unique<Costs>(project_);  // of this round
+  Instant update_costs_at_{};
   // Before it sends any task, the driver looks for the deleted products that the run requires.
   bool is_surveying_ = project_.record.knows_temporary() || !project_.wishes.accepted.empty();
   std::vector<NodeId> surveyed_;

@@ -5,9 +5,11 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <string>
 
 #include "absl/status/status.h"
+#include "cli/pipeline/costs/capacity.h"
 #include "cli/pipeline/driver/batch_log.h"
 #include "cli/pipeline/driver/products.h"
 #include "lib/client/result_reader.h"
@@ -62,8 +64,22 @@ class Site {
   virtual void Stop() = 0;
   virtual void Cancel() = 0;
 
+  // It keeps the fleet that has had the most slots. Thread-safe.
+  void OnWorkers(const Fleet& ready) {
+    const std::lock_guard lock(workers_mutex_);
+    if (SlotsOf(ready) >= slots) slots = SlotsOf(workers_ = ready);
+  }
+  Fleet workers() const {
+    const std::lock_guard lock(workers_mutex_);
+    return workers_;
+  }
+
   std::atomic<Phase> phase = Phase::kRunning;
   std::atomic<uint32_t> slots = 0;
+
+ private:
+  mutable std::mutex workers_mutex_;
+  Fleet workers_;
 };
 
 }  // namespace fanmill::pipeline

@@ -61,10 +61,12 @@ std::vector<NodeId> SearchDepthFirst(const Dag& dag, const std::vector<NodeId>& 
 
 }  // namespace
 
-void RankDepthFirst(Dag& dag, const std::vector<NodeId>& order,
-                    absl::FunctionRef<bool(NodeId task)> is_temporary) {
-  const std::vector<NodeId> tasks =
-      SearchDepthFirst(dag, order, FindInvolved(dag, order, is_temporary));
+std::vector<NodeId> OrderDepthFirst(const Dag& dag, const std::vector<NodeId>& order,
+                                    absl::FunctionRef<bool(NodeId task)> is_temporary) {
+  return SearchDepthFirst(dag, order, FindInvolved(dag, order, is_temporary));
+}
+
+void RankInOrder(Dag& dag, const std::vector<NodeId>& tasks) {
   std::vector<Duration> ranks;
   ranks.reserve(tasks.size());
   for (const NodeId id : tasks) ranks.push_back(dag[id].rank);

@@ -9,10 +9,12 @@
 
 namespace fanmill::pipeline {
 
-// Exchanges the ranks among the open tasks that lead to a reader of temporary files, so that they
-// follow a depth-first search. `order` has the nodes with parents first.
-void RankDepthFirst(Dag& dag, const std::vector<NodeId>& order,
-                    absl::FunctionRef<bool(NodeId task)> is_temporary);
+// Returns the open tasks that lead to a reader of temporary files, in the order of a depth-first
+// search that follows their ranks. `order` has the nodes with parents first.
+std::vector<NodeId> OrderDepthFirst(const Dag& dag, const std::vector<NodeId>& order,
+                                    absl::FunctionRef<bool(NodeId task)> is_temporary);
+// Exchanges the ranks among the tasks, so that they descend.
+void RankInOrder(Dag& dag, const std::vector<NodeId>& tasks);
 
 }  // namespace fanmill::pipeline
 

@@ -18,8 +18,6 @@ using State = Vertex::State;
 using Type = Vertex::Type;
 using Use = Input::Use;
 
-constexpr Duration kUnknownCost = Seconds(1);
-constexpr Duration kCostMax = Seconds(30L * 24 * 3600);  // A million of them fit into a sum.
 constexpr size_t kFailuresKeptMax = 1000;
 constexpr size_t kCycleShownMax = 10;
 
@@ -135,10 +133,11 @@ absl::Status Graph::AddTask(NewTask& made, NodeId& id) {
                  .index = static_cast<uint32_t>(tasks_.size())});
   TaskNode& added = tasks_.emplace_back(TaskNode{std::move(made.task)});
   added.has_returns = !made.ties.returned.empty();
-  const std::optional<Duration> last = record_.NotePresent(added.id);
-  added.cost = added.cost ? std::min(*added.cost, kCostMax) : last ? last : MeanCost(stage);
+  record_.NotePresent(added.id);
+  added.is_declared = added.cost && !SettingsOf(id).spec.costs_only_rank();
+  if (added.cost) added.cost = std::min(*added.cost, kCostMax);
   ++counts_[added.settings].all;
-  has_ranks_ = false;
+  has_counts_ = false;
   dag_.Connect(ValuesOf(stage), id);
   dag_.Connect(id, EndOf(stage));
   for (const Use use : {Use::kSend, Use::kWatch}) {
@@ -269,7 +268,7 @@ void Graph::Settle() {
     moves = !released.empty();
   }
   const std::vector<NodeId> skipped = dag_.TakeSkipped();
-  if (!has_ranks_) return Rank();
+  if (!has_counts_) return CountUnsent();
   for (const NodeId id : skipped) {
     if (dag_[id].is_task() && dag_[id].is_wanted) --counts_[task(id).settings].unsent;
   }
@@ -303,36 +302,42 @@ void Graph::KeepOnly(std::vector<NodeId> wanted) {
     return !dag_[ValuesOf(*pipeline_.FindStage(failure.id()))].is_wanted;
   });
   failed_count_ = failures_.size();
-  Rank();
+  CountUnsent();
 }
 
-void Graph::Rank() {
-  has_ranks_ = true;
+void Graph::CountUnsent() {
+  has_counts_ = true;
   for (Counts& counts : counts_) counts.unsent = 0;
-  const std::vector<NodeId> order = dag_.InOrder();
+  for (NodeId id = 0; id < dag_.size(); ++id) {
+    if (dag_[id].is_task() && dag_[id].is_wanted && dag_[id].state == State::kWaiting)
+      ++counts_[task(id).settings].unsent;
+  }
+}
+
+void Graph::Rank(const std::vector<NodeId>& order, absl::FunctionRef<Duration(NodeId)> weight_of) {
   for (const NodeId id : order | std::views::reverse) {
     Vertex& node = dag_[id];
     if (!node.is_open()) continue;
     node.rank = {};
     if (!node.is_wanted) continue;
-    for (const NodeId child : node.children) node.rank = std::max(node.rank, dag_[child].rank);
-    if (node.type == Type::kValues) node.rank += MeanCost(node.stage).value_or(kUnknownCost);
-    if (!node.is_task()) continue;
-    node.rank += std::max(task(id).cost.value_or(kUnknownCost), Micros(1));
-    if (node.state == State::kWaiting) ++counts_[task(id).settings].unsent;
+    for (const NodeId child : node.children) {
+      if (dag_[child].is_open()) node.rank = std::max(node.rank, dag_[child].rank);
+    }
+    if (node.is_task() || node.type == Type::kValues)
+      node.rank += std::clamp(weight_of(id), Micros(1), kCostMax);
   }
-  if (has_temporary_)
-    RankDepthFirst(dag_, order, [this](NodeId id) { return SettingsOf(id).is_temporary; });
+  // A new search would leave the temporary files of half-served readers behind.
+  if (std::exchange(ranked_, dag_.size()) != dag_.size() && has_temporary_)
+    depth_first_ =
+        OrderDepthFirst(dag_, order, [this](NodeId id) { return SettingsOf(id).is_temporary; });
+  std::erase_if(depth_first_, [this](NodeId id) { return !dag_[id].is_open(); });
+  RankInOrder(dag_, depth_first_);
   for (auto& [rank, id] : ready_) rank = -dag_[id].rank;
   std::ranges::make_heap(ready_, std::greater());
 }
 
-std::optional<Duration> Graph::MeanCost(uint32_t stage) const {
-  const uint64_t declared = pipeline_.is_plain() ? 0 : pipeline_.settings[stage].spec.expected_us();
-  if (declared > 0) return std::min(Micros(declared), kCostMax);
-  const Record::StageCosts& costs = record_.CostsOf(stage);
-  return costs.tasks == 0 ? std::nullopt
-                          : std::optional(costs.total / static_cast<int64_t>(costs.tasks));
+void Graph::ShiftRank(NodeId id, Duration change) {
+  if (depth_first_.empty()) dag_[id].rank = std::max(dag_[id].rank + change, Micros(1));
 }
 
 absl::Status Graph::CheckCycle() const {

@@ -12,10 +12,13 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "cli/pipeline/graph/inputs.h"
 
 namespace fanmill::pipeline {
+
+inline constexpr Duration kCostMax = Seconds(30L * 24 * 3600);  // A million of them fit into a sum.
 
 struct TaskNode : Task {
   Duration ready{0};  // This time and the next two count from 1970.
@@ -24,6 +27,7 @@ struct TaskNode : Task {
   Duration run{0};
   uint64_t identity = 0;  // of its execution, for `after`
   bool has_returns = false;
+  bool is_declared = false;  // `cost` is from `expect`; otherwise it changes during the run
 };
 
 class Graph {
@@ -37,6 +41,13 @@ class Graph {
   void KeepOnly(std::vector<NodeId> wanted);
   // Returns the first fault of a wanted input or stage. Such a fault only fails its tasks.
   absl::Status FirstFault() const;
+
+  // Gives each open node the sum of the weights on its longest path to the end. Until then, its
+  // rank is 0. `order` has the nodes with parents first.
+  void Rank(const std::vector<NodeId>& order, absl::FunctionRef<Duration(NodeId)> weight_of);
+  // Corrects the rank of a taken task, unless temporary files decide the order.
+  void ShiftRank(NodeId task, Duration change);
+  bool has_ranks() const { return ranked_ == dag_.size(); }
 
   std::optional<NodeId> TakeReady();
   bool has_ready() const { return !ready_.empty(); }
@@ -61,9 +72,6 @@ class Graph {
   std::string LogOf(NodeId id) const { return logs_.contains(id) ? logs_.at(id) : ""; }
   bool has_temporary() const { return has_temporary_; }
   bool IsExpanded(uint32_t stage) const { return dag_[ValuesOf(stage)].has_succeeded(); }
-  // Returns the declared or recorded run time of one task of the stage.
-  std::optional<Duration> MeanCost(uint32_t stage) const;
-  uint64_t RecordedTasks(uint32_t stage) const { return record_.CostsOf(stage).tasks; }
   // These count the tasks with the settings: all, and those that may still be sent.
   uint32_t TasksWith(uint32_t settings) const { return counts_[settings].all; }
   uint32_t UnsentWith(uint32_t settings) const { return counts_[settings].unsent; }
@@ -86,7 +94,7 @@ class Graph {
   absl::Status Claim(NodeId id, const FileAt& file, const std::string& name);
   void Settle();
   void Advance(NodeId id);
-  void Rank();
+  void CountUnsent();
   absl::Status CheckCycle() const;
   std::string NameOf(NodeId id) const;
   std::string Conflict(NodeId task, NodeId rival, const std::string& path) const;
@@ -101,7 +109,9 @@ class Graph {
   const bool has_temporary_;
   std::unordered_map<NodeId, std::string> logs_;
   NodeId advanced_ = 0;  // The nodes from here on are new.
-  bool has_ranks_ = false;
+  bool has_counts_ = false;
+  NodeId ranked_ = 0;  // the number of nodes at the last Rank
+  std::vector<NodeId> depth_first_;
   std::vector<std::pair<Duration, NodeId>> ready_;  // a heap of negative ranks
   std::map<uint32_t, absl::Status> stage_faults_;
   std::vector<rows::Failure> failures_;

@@ -244,12 +244,15 @@ bool Inputs::IsLeftover(const std::string& path) const {
   return file != nullptr && file->IsWrittenAt(PathIn(pipeline_.folder, path));
 }
 
-std::set<uint32_t> Inputs::GuessParents(uint32_t index) const {
+std::set<uint32_t> Inputs::GuessParents(uint32_t index, bool needs_placeholder) const {
   const Stage& stage = pipeline_.stages[index];
   std::set<uint32_t> parents;
-  for (const std::string& name : stage.ties.after) parents.insert(*pipeline_.FindStage(name));
+  for (const std::string& name : stage.ties.after) {
+    if (!needs_placeholder) parents.insert(*pipeline_.FindStage(name));
+  }
   for (const Words* words : {&stage.ties.sent, &stage.ties.watched}) {
     for (const std::string& word : *words) {
+      if (needs_placeholder && InBraces(word).empty()) continue;
       const StageGlob read(stage, word);
       const auto overlaps = [&](const StageGlob& glob) {
         return MayOverlap(read.parts(), glob.parts());

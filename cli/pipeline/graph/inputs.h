@@ -72,8 +72,9 @@ class Inputs {
   // Returns the patterns with which an open node has continued behind links.
   const Words& BehindLinks(NodeId id) const;
 
-  // Returns the stages above whose `return` may overlap a path of this stage.
-  std::set<uint32_t> GuessParents(uint32_t index) const;
+  // Returns the stages above whose `return` may overlap a path of this stage. With
+  // `needs_placeholder`, only the paths that differ among its tasks count.
+  std::set<uint32_t> GuessParents(uint32_t index, bool needs_placeholder = false) const;
 
  private:
   // The tasks of a stage whose open patterns have the same LiteralStart.

@@ -5,6 +5,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "cli/pipeline/graph/history.h"
 #include "lib/os/process.h"
 #include "lib/transfer/listing.h"
 
@@ -14,7 +15,6 @@ namespace {
 constexpr float kLoadFactor = 0.5;
 constexpr uint64_t kRowsPerWrite = 1000;
 constexpr int kStampNumbers = 7;
-constexpr int64_t kRunUsMax = 1'000'000'000'000;  // A million of them fit into a sum.
 constexpr int64_t kUnixUsMax = 10'000'000'000'000'000;
 
 std::string SuccessRow(const std::string& success) {
@@ -23,9 +23,16 @@ std::string SuccessRow(const std::string& success) {
   return row.SerializeAsString();
 }
 
+std::string HistoryRow(const std::string& history) {
+  rows::RecordRow row;
+  row.set_history(history);
+  return row.SerializeAsString();
+}
+
 // Returns the row's bytes with only its listing, so that Tidy copies no outdated fact with it.
 std::string ListingRow(const rows::RecordRow& row, std::string_view bytes) {
-  if (row.files().empty() && row.success().empty()) return std::string(bytes);
+  if (row.files().empty() && row.success().empty() && row.history().empty())
+    return std::string(bytes);
   rows::RecordRow alone;
   *alone.mutable_listing() = row.listing();
   return alone.SerializeAsString();
@@ -76,6 +83,9 @@ absl::Status Record::Read() {
       if (lacks_marks_) TakeMarks(success);
     }
     if (row.has_listing()) listings_[row.listing().digest()] = ListingRow(row, bytes);
+    if (row.history().empty()) return;
+    history_ = row.history();
+    ++histories_;
   });
   read_bytes_ = log_.size();
   return read;
@@ -100,12 +110,11 @@ void Record::SetStages(const Definition& pipeline) {
         !HasVersion(PathIn(folder_, path), file.version))
       file.stage = kSource;  // The user has replaced it.
   }
-  costs_.resize(stages_.size());
+  recorded_tasks_.resize(stages_.size());
   for (auto& [id, entry] : by_id_) {
     if (entry.stage >= 0) entry.stage = present[entry.stage];
-    if (entry.stage < 0 || !entry.has_run || costs_[entry.stage].tasks == kTasksMax) continue;
-    ++costs_[entry.stage].tasks;
-    costs_[entry.stage].total += entry.run;
+    if (entry.stage >= 0 && entry.has_run && recorded_tasks_[entry.stage] < kTasksMax)
+      ++recorded_tasks_[entry.stage];
   }
   FindReplacedWithoutStamp();
 }
@@ -142,7 +151,7 @@ absl::Status Record::Tidy() {
   absl::Status flushed = log_.Flush();
   if (!flushed.ok() || (!has_forgotten && (log_.size() == read_bytes_ || read_bytes_ == 0)))
     return flushed;
-  uint64_t live = 0;
+  uint64_t live = history_.size();
   ListLiveRows([&live](std::string_view row) { live += row.size(); });
   if (!has_forgotten && live > log_.size() / 2) return absl::OkStatus();
   // The old file stays valid if the disk has no room for the new one.
@@ -153,6 +162,7 @@ absl::Status Record::Tidy() {
     if (is_written) fresh.Add(row);
     if (is_written && ++rows % kRowsPerWrite == 0) is_written = fresh.Flush().ok();
   });
+  if (is_written) fresh.Add(HistoryRow(HistoryBefore(0).SerializeAsString()));
   if (!is_written || !fresh.Flush().ok() || !fresh.Sync().ok() ||
       rename(fresh.path().c_str(), log_.path().c_str()) != 0)
     unlink(fresh.path().c_str());
@@ -242,11 +252,31 @@ void Record::Void(const std::string& id, uint64_t run) {
   log_.Add(SuccessRow(by_id_[id].success = success.SerializeAsString()));
 }
 
-std::optional<Duration> Record::NotePresent(const std::string& id) {
-  const auto entry = by_id_.find(id);
-  if (entry == by_id_.end()) return std::nullopt;
-  entry->second.is_present = true;
-  return entry->second.has_run ? std::optional(entry->second.run) : std::nullopt;
+void Record::NotePresent(const std::string& id) {
+  if (const auto entry = by_id_.find(id); entry != by_id_.end()) entry->second.is_present = true;
+}
+
+rows::History Record::SaveHistory(uint64_t run) {
+  if (History stored(history_); stored.before_run() == run) return stored.Take(stages_);
+  rows::History history = HistoryBefore(run);
+  history_ = history.SerializeAsString();
+  ++histories_;
+  log_.Add(HistoryRow(history_));
+  return history;
+}
+
+// An accepted task may have no run time.
+rows::History Record::HistoryBefore(uint64_t run) const {
+  History history(history_);
+  rows::Success success;
+  for (const auto& [id, entry] : by_id_) {
+    if (entry.histories == histories_ && success.ParseFromString(entry.success) &&
+        success.run_us() != 0 && (run == 0 || success.run() != run))
+      history.Add(success);
+  }
+  rows::History row = history.Take(stages_);
+  row.set_before_run(run);
+  return row;
 }
 
 rows::Listing Record::FindListing(const std::string& digest) const {
@@ -307,8 +337,8 @@ void Record::TakeMarks(const rows::Success& success) {
 
 Record::Entry& Record::Take(const rows::Success& success, std::string bytes) {
   Entry& entry = by_id_[success.id()];
-  entry = {std::move(bytes), Micros(std::min(success.run_us(), kRunUsMax)),
-           IndexOf(success.stage()), false, success.run() != 0 || success.run_us() != 0};
+  entry = {std::move(bytes), histories_, IndexOf(success.stage()), false,
+           success.run() != 0 || success.run_us() != 0};
   by_key_[std::hash<std::string>()(success.key())] = &entry;
   return entry;
 }

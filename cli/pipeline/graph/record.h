@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -47,11 +46,6 @@ class Record {
     bool lacks_mark : 1 = false;  // Its row is older than `written`, so the successes supply that.
   };
 
-  struct StageCosts {
-    uint64_t tasks = 0;
-    Duration total{0};
-  };
-
   // Its paths are relative to the folder.
   Record(std::string path, std::string folder);
 
@@ -82,9 +76,12 @@ class Record {
   // Takes the keys from the stage's successes of other runs. Their run times stay.
   void Void(uint32_t stage, uint64_t run);
   void Void(const std::string& id, uint64_t run);
-  // Returns the task's last run time. Tidy keeps the task.
-  std::optional<Duration> NotePresent(const std::string& id);
-  const StageCosts& CostsOf(uint32_t stage) const { return costs_[stage]; }
+  // Lets Tidy keep the task's success.
+  void NotePresent(const std::string& id);
+  uint64_t RecordedTasks(uint32_t stage) const { return recorded_tasks_[stage]; }
+  // Returns the samples of each stage from before the run, and stores them. Call it before the run
+  // replaces any success.
+  rows::History SaveHistory(uint64_t run);
 
   rows::Listing FindListing(const std::string& digest) const;
   // REQUIRES: the files have their present versions.
@@ -92,14 +89,15 @@ class Record {
 
  private:
   struct Entry {
-    std::string success;  // serialised
-    Duration run{0};
+    std::string success;     // serialised
+    uint32_t histories = 0;  // So many rows of history came before it.
     int16_t stage = 0;
     bool is_present = false;
     bool has_run = true;  // An accepted task may have no run time.
   };
 
   void FindReplacedWithoutStamp();
+  rows::History HistoryBefore(uint64_t run) const;
   void ListLiveRows(absl::FunctionRef<void(std::string_view)> take) const;
   void Take(const rows::File& row);
   void TakeMarks(const rows::Success& success);
@@ -121,7 +119,9 @@ class Record {
   std::deque<Entry> replaced_;                             // Their tasks may have other ids now.
   std::unordered_map<size_t, const Entry*> by_key_;        // by a hash of the key
   std::unordered_map<std::string, std::string> listings_;  // their whole rows
-  std::vector<StageCosts> costs_;
+  std::vector<uint64_t> recorded_tasks_;
+  std::string history_;  // the last one, serialised
+  uint32_t histories_ = 0;
   std::set<int> temporary_stages_;
   std::unordered_set<std::string> temporary_folders_;
   bool lacks_marks_ = false;

@@ -117,6 +117,7 @@ std::optional<Decision> Reuse::Accept(NodeId id) {
   AddProducts(products, now_);
   now_.set_identity(last_.id().empty() ? wishes_.run : IdentityOf(last_));
   now_.set_run_us(last_.run_us());
+  now_.set_sample(last_.sample());
   record_.Add(now_);
   End(id, now_);
   return Decision{Decision::Action::kReuse, {"accepted"}};
@@ -155,7 +156,7 @@ Reason Reuse::Foresee(NodeId id) {
   return {"input"};
 }
 
-void Reuse::Succeed(NodeId id, const FileSet& products) {
+void Reuse::Succeed(NodeId id, const FileSet& products, const rows::Sample& sample) {
   versions_.OnTaskEnd();
   Describe(id, now_).IgnoreError();  // Decide has found all versions.
   AddProducts(products, now_);
@@ -170,6 +171,7 @@ void Reuse::Succeed(NodeId id, const FileSet& products) {
   now_.set_start_unix_us(task.start.count());
   now_.set_run_us(task.run.count());
   now_.set_end_unix_us(task.end.count());
+  now_.set_sample(sample.SerializeAsString());
   record_.Add(now_);
   End(id, now_);
 }

@@ -65,7 +65,7 @@ class Reuse {
   // Returns the reason as far as it is known while the task waits for others.
   Reason Foresee(NodeId task);
   // Records the success of a task, with the times of its node, and ends it.
-  void Succeed(NodeId task, const FileSet& products);
+  void Succeed(NodeId task, const FileSet& products, const rows::Sample& sample);
 
   // REQUIRES: Decide has succeeded for a reader of these files.
   std::shared_ptr<const FileSet> FilesOf(NodeId input);

@@ -322,7 +322,7 @@ class FileTree::Walk {
     if (stage != Record::kOfRemovedStage || place.is_named) return stage;
     const auto fits = [&](const StageGlob& glob) { return glob.Fits(place.path); };
     for (int each = 0; each < std::ssize(tree_.returns_); ++each) {
-      if (record.CostsOf(each).tasks == 0
+      if (record.RecordedTasks(each) == 0
               ? std::ranges::any_of(tree_.returns_[each], fits)
               : each < int64_t{query_.stage} && IsInFolderOf(each, place))
         return each;

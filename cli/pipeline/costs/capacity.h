@@ -1,0 +1,42 @@
+// Capacity: how many tasks a fleet can run at once. Stages share the sum of the workers' resources,
+// but each task has to fit on one worker. It ignores tags.
+#ifndef FANMILL_CLI_PIPELINE_COSTS_CAPACITY_H_
+#define FANMILL_CLI_PIPELINE_COSTS_CAPACITY_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cli/pipeline/file/definition.h"
+#include "lib/core/suits.h"
+#include "proto/pipeline.pb.h"
+
+namespace fanmill::pipeline {
+
+using Fleet = google::protobuf::RepeatedPtrField<v1::pipeline::Workers>;
+
+void AddWorker(uint32_t slots, pb::Offer offer, Fleet& fleet);
+uint32_t SlotsOf(const Fleet& fleet);
+
+struct Capacity {
+  // The tasks with the same settings.
+  struct Line {
+    Amounts need;
+    int64_t places = 1;
+    std::string scarce = {};  // the resource that allows fewer places than the slots do
+  };
+
+  // The slots replace those of the fleet. An empty fleet has memory and items for all of them. A
+  // task that fits nowhere still gets one place.
+  Capacity(const Definition& pipeline, uint32_t slots, const Fleet& fleet);
+
+  Amounts room;
+  std::vector<Line> lines;
+};
+
+// Takes the needs of so many tasks from the room, or returns them if the number is negative.
+void Occupy(const Amounts& need, int64_t tasks, Amounts& room);
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_COSTS_CAPACITY_H_

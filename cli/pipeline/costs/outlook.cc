@@ -1,0 +1,39 @@
+#include "cli/pipeline/costs/outlook.h"
+
+#include <algorithm>
+#include <map>
+
+#include "cli/pipeline/costs/forecast.h"
+#include "lib/core/duration_text.h"
+#include "lib/core/needs.h"
+
+namespace fanmill::pipeline {
+
+StageOutlook OutlookOf(const Graph& graph, const Costs& costs, std::span<const NodeId> nodes) {
+  constexpr double kGuessedPartMin = 0.1;
+  StageOutlook outlook;
+  std::map<Guess, double> guessed;
+  for (const NodeId id : nodes) {
+    const StageModel& model = costs.model(graph.dag()[id].stage);
+    const pb::Needs& needs = graph.pipeline().settings[SettingsIndexOf(graph, id)].spec.needs();
+    outlook.tasks += costs.TasksOf(id);
+    outlook.is_declared &= graph.dag()[id].is_task() && graph.task(id).is_declared;
+    outlook.growth = std::max(outlook.growth, model.GrowthOf(costs.SizesOf(id)));
+    outlook.peak_bytes = std::max(outlook.peak_bytes, model.PeakBytes(costs.SizesOf(id)));
+    outlook.cpus = std::max(outlook.cpus, CpusOf(needs));
+    outlook.memory_bytes = std::max(outlook.memory_bytes, needs.memory_bytes());
+    if (!costs.Expected(id) || costs.TasksOf(id) == 0) ++outlook.unknown;
+    const Estimate expected = costs.Expected(id).value_or(Estimate());
+    const double seconds = InSeconds(CostOfSeconds(expected.value));
+    const double count =
+        static_cast<double>(std::max<uint64_t>(costs.TasksOf(id), 1)) * CpusOf(needs);
+    outlook.work += seconds * count;
+    guessed[expected.guess] += expected.high * count;
+  }
+  for (const auto& [guess, work] : guessed) {
+    if (work >= kGuessedPartMin * outlook.work) outlook.guess = guess;
+  }
+  return outlook;
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,57 @@
+// StageModel: all that earlier runs and the ended tasks of this run show about the costs of one
+// stage. Times are seconds.
+#ifndef FANMILL_CLI_PIPELINE_COSTS_STAGE_MODEL_H_
+#define FANMILL_CLI_PIPELINE_COSTS_STAGE_MODEL_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "cli/pipeline/costs/rule.h"
+#include "cli/pipeline/graph/history.h"
+
+namespace fanmill::pipeline {
+
+// A task's cost by the earlier runs.
+struct Prior {
+  std::optional<Estimate> estimate;
+  bool is_own = false;  // It stems from the last time of this very task.
+};
+
+Sizes SizesOf(const v1::pipeline::Sample& sample);
+
+class StageModel {
+ public:
+  // The recipe is that of the present script.
+  StageModel(const v1::pipeline::History::Stage& history, uint32_t recipe);
+
+  // `last` is the task's last run, or null. A variant differs from other tasks only by its values.
+  Prior PriorOf(const Sizes& sizes, const v1::pipeline::Sample* last, bool is_variant) const;
+  // Returns 0 if it is unknown. It exceeds the known peaks only if these grow with the sizes.
+  double PeakBytes(const Sizes& sizes) const;
+  double GrowthOf(const Sizes& sizes) const { return times_.GrowthOf(sizes); }
+  uint32_t recipe() const { return recipe_; }
+  size_t known_tasks() const { return known_tasks_; }
+
+  // The sample counts from the next Learn. Its `expected_us` is that of its Prior.
+  void AddEnded(v1::pipeline::Sample sample);
+  void Learn();
+  std::optional<double> Correct(const Sizes& sizes, const Prior& prior) const;
+
+ private:
+  uint32_t recipe_;
+  uint32_t known_recipe_ = 0;
+  size_t known_tasks_;
+  CostRule times_;
+  CostRule peaks_;
+  double peak_bytes_ = 0;
+
+  Samples ended_;
+  bool has_news_ = false;
+  CostRule ended_times_;
+  double expected_sum_ = 0;  // These two cover the usual tasks in `ended_`.
+  double real_sum_ = 0;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_COSTS_STAGE_MODEL_H_

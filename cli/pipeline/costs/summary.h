@@ -1,0 +1,15 @@
+// The figures of a run's summary: the stages, the times, and the chain that has decided them.
+#ifndef FANMILL_CLI_PIPELINE_COSTS_SUMMARY_H_
+#define FANMILL_CLI_PIPELINE_COSTS_SUMMARY_H_
+
+#include "cli/pipeline/costs/costs.h"
+
+namespace fanmill::pipeline {
+
+// REQUIRES: the summary has its slots, its workers and its begin. The costs are current, or have
+// not begun.
+void Summarise(const Graph& graph, const Costs& costs, Duration now, rows::Summary& summary);
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_COSTS_SUMMARY_H_
