@@ -42,6 +42,7 @@ nav:
           - docs/PIPE.md
           - docs/PIPELINES.md
           - docs/PIPELINE-RECIPES.md
+          - docs/ESTIMATING.md
       - Use a cluster:
           - docs/CLUSTER.md
           - docs/BATCHES.md
@@ -80,6 +81,7 @@ nav:
           - docs/reference/pipeline-settings.md
           - docs/reference/pipeline-files.md
           - docs/reference/pipeline-runs.md
+          - docs/reference/pipeline-costs.md
       - Files and software:
           - docs/reference/files.md
           - docs/reference/transfers.md
