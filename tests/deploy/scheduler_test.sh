@@ -103,6 +103,17 @@ check "down reports a failed list" gives 6 "may still be running" fanmill down
 check "and cancels the jobs that it knows" test ! -e "$queue/1.4.job"
 rm "$queue/before-list"
 
+# The two tasks wait for each other, and would give up before their age brings a second job.
+up --slots 1 --max-workers 2 2>/dev/null
+mkdir project
+for pair in ab ba; do
+  printf '{"id": "%s", "stage": "meet", "expect": "9h", "timeout": "40s", "run": "%s"}\n' $pair \
+    "touch $work/${pair:0:1}; until [ -e $work/${pair:1} ]; do sleep 0.05; done"
+done >project/graph.jsonl
+check "the costs of a pipeline bring jobs at once, even if they exceed --time" gives 0 "" \
+  timeout 100 fanmill pipeline submit --wait project/graph.jsonl
+fanmill down --now 2>/dev/null
+
 # The site admits one job, and lists it as running until it is cancelled.
 echo '! ls "$queue"/*.job >/dev/null 2>&1 || { echo over quota >&2; exit 1; }' >"$queue/before-submit"
 printf '%s\n' 'ls "$queue" | sed -n "s/\(.*\)\.job/job \1 running/p"; exit 0' >"$queue/before-list"

@@ -32,6 +32,27 @@ class DriverTest(driver_rig.Pipeline, rig.ClusterTest):
         self.until(lambda: self.runs().count("first:b") == 2)
         self.finish("first:b")
 
+    def test_new_ranks_reach_adopted_tasks_and_a_new_ventilator(self):  # R221
+        def sent():
+            return sum(batch["tasks"] for batch in self.objects("list", "--json"))
+
+        mass = {"name": "mass", "values": [str(n) for n in range(60)], "expect": "1m",
+                "return": "mass/{}",
+                "run": f"touch mass/{{}}; cd {self.folder}; echo mass >> runs; "
+                       "grep -q first runs || sleep 1"}
+        self.fanmill("submit", "--shell", "touch busy{}; exec sleep 600", ":::", 1, 2)
+        self.until(lambda: len(list(self.folder.glob("busy?"))) == 2)
+        self.write(mass, self.stages[0])
+        self.pipeline("submit")
+        self.until(lambda: sent() == 64)
+        self.kill_driver()
+        self.write(mass, self.stages[0], {**self.stages[1], "expect": "1h"})
+        self.pipeline("submit")
+        self.restart("ventilator")
+        self.fanmill("cancel", 1)
+        self.pipeline("wait")
+        self.assertLess((self.folder / "runs").read_text().split().index("first:a"), 55)
+
     def test_a_product_in_place_that_changes_without_a_driver_is_made_again(self):
         self.write(*[{**stage, "scratch": False} for stage in self.stages])
         self.begin()

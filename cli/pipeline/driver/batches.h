@@ -38,6 +38,7 @@ class Batches {
 
   size_t started_max() const { return started_max_; }
   bool empty() const { return live_.empty(); }
+  const auto& live() const { return live_; }
   // Adds the numbers and the obstacles to the stages.
   void Describe(rows::Summary& summary) const;
 

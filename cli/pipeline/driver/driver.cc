@@ -129,6 +129,7 @@ bool Driver::Turn() {
     CheckHalt();
   }
   batches_.Flush();
+  if (MaySend() && graph_.has_ranks()) estimates_.SendIfDue();
   CheckSoftware();
   const absl::Status recorded = project_.record.log().Flush();
   OnError(recorded);
@@ -178,7 +179,9 @@ void Driver::UpdateCosts() {
   if (costs_->is_current()) return;
   const Instant began = Now();
   costs_->Update();
+  if (context_.has_fixed_ranks()) RankAsBeforeRun(*costs_, graph_);
   backlog_.OnNewRanks();
+  if (has_sent_) estimates_.OnNewCosts();
   update_costs_at_ = Now() + (Now() - began) * kUpdatePausePerCost;
 }
 
@@ -239,6 +242,7 @@ void Driver::Send(const Backlog::Entry& entry) {
     return outcome.stops_run() ? OnError(status) : graph_.Fail(id, outcome.cause);
   }
   backlog_.OnSent(*flight);
+  estimates_.OnSent();
   has_sent_ = true;
   graph_.MarkSent(id);
   flight->has_log = !flight->log.empty();
@@ -253,6 +257,7 @@ void Driver::Send(const Backlog::Entry& entry) {
 void Driver::Resume(NodeId id, const Digest& key, Flight& adopted) {
   Fill(id, adopted);
   backlog_.OnSent(adopted);
+  estimates_.OnSent();
   has_sent_ = true;
   graph_.MarkSent(id);
   adopted.fate =
@@ -335,6 +340,7 @@ void Driver::Conclude(NodeId id, const std::shared_ptr<Flight>& flight) {
 
 // Without the recorded success, the next driver would take a restored time for an edit.
 void Driver::Succeed(const Flight& flight) {
+  estimates_.OnSuccess(flight.node);
   DeleteRestOfFolders(project_, flight.node, flight.products);
   rows::Sample sample = costs_->SampleFor(flight.node);
   sample.set_cpu_us(flight.cpu.count());

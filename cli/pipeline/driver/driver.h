@@ -20,6 +20,7 @@
 #include "cli/pipeline/driver/backlog.h"
 #include "cli/pipeline/driver/batches.h"
 #include "cli/pipeline/driver/deletion.h"
+#include "cli/pipeline/driver/estimate_sender.h"
 #include "cli/pipeline/driver/run_folder.h"
 #include "cli/pipeline/graph/project.h"
 #include "lib/os/mailbox.h"
@@ -91,6 +92,7 @@ class Driver {
   std::map<std::string, std::vector<NodeId>> awaiting_;               // the hash of a large file
   std::unordered_set<NodeId> repeated_;                               // after a lost flight
   Backlog backlog_{graph_, project_.temporaries, site_};
+  EstimateSender estimates_{context_, graph_, backlog_, batches_};
   std::unique_ptr<Costs> costs_ = std::make_unique<Costs>(project_);  // of this round
   Instant update_costs_at_{};
   // Before it sends any task, the driver looks for the deleted products that the run requires.

@@ -28,29 +28,8 @@ constexpr Duration kAdoptionWait = Millis(10);
 constexpr Duration kAskStatusEvery = Seconds(1);
 constexpr int kLostAfterAnswers = 6;
 constexpr size_t kTasksAtOnceMax = 1000;
-constexpr size_t kIdleConnectionsMax = 16;
 
 }  // namespace
-
-absl::StatusOr<std::shared_ptr<client::Cluster>> BatchContext::Connect() {
-  const std::lock_guard lock(mutex_);
-  if (idle_.empty()) {
-    client::Options options = site.ClientOptions();
-    options.interrupted = [this] { return site.phase == Phase::kAborted; };
-    auto cluster = client::Cluster::Connect(options);
-    if (!cluster.ok()) return cluster.status();
-    idle_.push_back(*std::move(cluster));
-  }
-  const std::shared_ptr<client::Cluster> taken(idle_.back().release(),
-                                               [this](client::Cluster* used) {
-                                                 std::unique_ptr<client::Cluster> owned(used);
-                                                 const std::lock_guard again(mutex_);
-                                                 if (idle_.size() < kIdleConnectionsMax)
-                                                   idle_.push_back(std::move(owned));
-                                               });
-  idle_.pop_back();
-  return taken;
-}
 
 // Turns the results of the batch into outcomes.
 class StageBatch::Reader {

@@ -6,7 +6,6 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -14,42 +13,13 @@
 #include <thread>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/pipeline/driver/site.h"
+#include "cli/pipeline/driver/batch_context.h"
 #include "lib/client/status.h"
 
 namespace fanmill::pipeline {
-
-class StageBatch;
-
-// The part that all batches of a driver share. The threads of the batches call its functions.
-class BatchContext {
- public:
-  BatchContext(Site& at, ProductBook& products) : site(at), book(products) {}
-
-  // A connection returns to a pool after its use, because a new one takes several round trips.
-  absl::StatusOr<std::shared_ptr<client::Cluster>> Connect();
-
-  Site& site;
-  ProductBook& book;
-  uint64_t run = 0;
-  std::string fence;  // empty on this machine
-  pb::Halt halt;
-  std::atomic<bool> is_halted = false;  // Its condition is met. Only a cluster's batches get this.
-  std::function<void(const StageBatch*, std::shared_ptr<Flight>)> on_outcome;
-  // Both threads have ended. `is_over`: a later driver will not need the batch's results.
-  std::function<void(const StageBatch*, bool is_over)> on_end;
-  std::function<void(const absl::Status&)> on_error;
-
-  std::mutex printing;                     // The parts of one output stay together.
-  std::mutex opening;                      // It guards the next member.
-  std::map<std::string, uint32_t> limits;  // the first batch with each digest of settings. R163
-
- private:
-  std::mutex mutex_;
-  std::vector<std::unique_ptr<client::Cluster>> idle_;
-};
 
 class StageBatch {
  public:
@@ -70,6 +40,11 @@ class StageBatch {
   const std::string& name() const { return name_; }
   uint32_t number() const { return number_; }  // 0: it is not open yet
   std::string obstacle() const;
+  // Visits the flights that have no result yet, in the order of their positions.
+  void ForEachOpen(absl::FunctionRef<void(uint64_t position, const Flight&)> visit) const {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [position, flight] : open_) visit(position, *flight);
+  }
 
  private:
   class Reader;

@@ -1,0 +1,35 @@
+#include "cli/pipeline/driver/batch_context.h"
+
+#include <utility>
+
+#include "lib/client/connection.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+constexpr size_t kIdleConnectionsMax = 16;
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<client::Cluster>> BatchContext::Connect() {
+  const std::lock_guard lock(mutex_);
+  if (idle_.empty()) {
+    client::Options options = site.ClientOptions();
+    options.interrupted = [this] { return site.phase == Site::Phase::kAborted; };
+    auto cluster = client::Cluster::Connect(options);
+    if (!cluster.ok()) return cluster.status();
+    if (revision_ == 0) revision_ = (*cluster)->connection().Revision().value_or(0);
+    idle_.push_back(*std::move(cluster));
+  }
+  const std::shared_ptr<client::Cluster> taken(idle_.back().release(),
+                                               [this](client::Cluster* used) {
+                                                 std::unique_ptr<client::Cluster> owned(used);
+                                                 const std::lock_guard again(mutex_);
+                                                 if (idle_.size() < kIdleConnectionsMax)
+                                                   idle_.push_back(std::move(owned));
+                                               });
+  idle_.pop_back();
+  return taken;
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,55 @@
+// BatchContext: the part that all batches of a driver share. Their threads call its functions.
+#ifndef FANMILL_CLI_PIPELINE_DRIVER_BATCH_CONTEXT_H_
+#define FANMILL_CLI_PIPELINE_DRIVER_BATCH_CONTEXT_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "cli/pipeline/driver/site.h"
+#include "lib/core/limits.h"
+
+namespace fanmill::pipeline {
+
+class StageBatch;
+
+class BatchContext {
+ public:
+  BatchContext(Site& at, ProductBook& products) : site(at), book(products) {}
+
+  // A connection returns to a pool after its use, because a new one takes several round trips.
+  absl::StatusOr<std::shared_ptr<client::Cluster>> Connect();
+  // Returns true if the cluster is known to take no estimates. The first Connect finds that out.
+  bool has_fixed_ranks() const { return revision_ != 0 && revision_ < kRevisionEstimates; }
+
+  Site& site;
+  ProductBook& book;
+  uint64_t run = 0;
+  std::string fence;  // empty on this machine
+  pb::Halt halt;
+  std::atomic<bool> is_halted = false;  // Its condition is met. Only a cluster's batches get this.
+  std::function<void(const StageBatch*, std::shared_ptr<Flight>)> on_outcome;
+  // Both threads have ended. `is_over`: a later driver will not need the batch's results.
+  std::function<void(const StageBatch*, bool is_over)> on_end;
+  std::function<void(const absl::Status&)> on_error;
+
+  std::mutex printing;                     // The parts of one output stay together.
+  std::mutex opening;                      // It guards the next member.
+  std::map<std::string, uint32_t> limits;  // the first batch with each digest of settings. R163
+
+ private:
+  std::atomic<uint32_t> revision_ = 0;
+  std::mutex mutex_;
+  std::vector<std::unique_ptr<client::Cluster>> idle_;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_DRIVER_BATCH_CONTEXT_H_
