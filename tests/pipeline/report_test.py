@@ -14,6 +14,23 @@ class Report(PipelineTest):
     def report(self) -> Any:
         return json.loads(self.pipeline("report", "--json"))
 
+    def test_a_wrong_expect_is_the_cause(self) -> None:
+        self.begin(COPY + 'expect = "1h"\ncpus = 2\nmemory = "100M"\n', INPUTS)
+        self.assert_runs(2, "-j", "2")
+        report = self.report()
+        row, = report["stages"]
+        self.assertEqual((report["cause"]["kind"], report["cause"]["stage"]), ("expect", "copy"))
+        self.assertEqual((row["expected_work_s"], row["cpus"], row["memory_bytes"]),
+                         (4 * 3600, 2, 100 << 20))
+        self.assertCountEqual([point["bytes"] for point in row["points"]], [2, 4])
+        self.assertIn(report["cause"]["text"], self.pipeline("report"))
+
+    def test_a_task_that_was_killed_for_its_memory_gets_advice(self) -> None:
+        self.begin(stage("a", "python3 -c 'import signal; a = b\"a\" * 2**26; signal.pause()'",
+                         memory="32M"))
+        self.pipeline("run", code=1)
+        self.assertRegex(self.pipeline("report"), r'as a next try, write: memory = "\d+M"')
+
     def test_runs_with_nothing_to_do_keep_the_last_report(self) -> None:
         self.begin(COPY, INPUTS)
         for tasks in 2, 1:
