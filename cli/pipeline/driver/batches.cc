@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/needs.h"
 #include "lib/os/process.h"
 
 namespace fanmill::pipeline {
@@ -12,6 +13,15 @@ namespace {
 // Both leave a share for the rest of the process. libzmq aborts if it gets no descriptor.
 constexpr size_t kOpenFilesPerClusterBatch = 56;
 constexpr size_t kOpenFilesPerLocalBatch = 16;
+
+bool HasLargeInputs(const Flight& flight) {
+  constexpr uint64_t kLargeBytes = 8 << 20;
+  uint64_t bytes = 0;
+  for (const auto& files : flight.sent) {
+    for (const FileAt& file : *files) bytes += file.version.stamp.size;
+  }
+  return bytes >= kLargeBytes;
+}
 
 }  // namespace
 
@@ -45,6 +55,7 @@ void Batches::Adopt(rows::BatchRow row,
 
 void Batches::Add(const std::shared_ptr<Flight>& flight, const SentEditables& editables,
                   absl::FunctionRef<FileSets()> common) {
+  if (context_.site.IsCluster()) PlanHeadStart(*flight);
   StageBatch*& batch = open_[{flight->task->settings, editables.variables}];
   while (batch == nullptr || !batch->Add(flight)) {
     const Settings& settings = graph_.SettingsOf(flight->node);
@@ -73,7 +84,21 @@ void Batches::Add(const std::shared_ptr<Flight>& flight, const SentEditables& ed
   if (std::ranges::find(filled_, batch) == filled_.end()) filled_.push_back(batch);
 }
 
+// The flights come with the highest rank first. Only those that would find no slot have to wait.
+void Batches::PlanHeadStart(Flight& flight) {
+  added_cpus_ += CpusOf(graph_.SettingsOf(flight.node).spec.needs());
+  if (added_cpus_ <= context_.site.slots) {
+    if (!HasLargeInputs(flight)) return;
+    if (head_start_ == nullptr) head_start_ = std::make_shared<HeadStart>(Now());
+    head_start_->AddLeader();
+    flight.leads = true;
+  }
+  flight.head_start = head_start_;
+}
+
 void Batches::Flush() {
+  added_cpus_ = 0;
+  head_start_ = nullptr;
   for (StageBatch* batch : std::exchange(filled_, {})) batch->Flush(false);
   for (; !unstarted_.empty() && HasRoom(); unstarted_.pop_front()) unstarted_.front()->Start();
   std::erase_if(open_, [this](const auto& entry) {

@@ -45,6 +45,7 @@ class Batches {
  private:
   StageBatch& Keep(rows::BatchRow row, FileSets common);
   bool HasRoom() const;
+  void PlanHeadStart(Flight& flight);
 
   BatchContext& context_;
   const Graph& graph_;
@@ -54,6 +55,8 @@ class Batches {
   std::deque<StageBatch*> unstarted_;
   std::vector<StageBatch*> filled_;        // since the last Flush, the highest rank first
   std::map<uint32_t, std::string> ended_;  // the names, by the numbers
+  uint64_t added_cpus_ = 0;                // since the last Flush
+  std::shared_ptr<HeadStart> head_start_;  // likewise
 };
 
 }  // namespace fanmill::pipeline

@@ -12,6 +12,7 @@
 #include "cli/batch/file_sender.h"
 #include "lib/client/store.h"
 #include "lib/os/file_lock.h"
+#include "lib/os/process.h"
 #include "lib/software/pack.h"
 
 namespace fanmill::pipeline {
@@ -21,6 +22,7 @@ namespace {
 constexpr Duration kEndlessPatience = Seconds(365L * 24 * 3600);
 constexpr uint64_t kUnreleasedBytesMax = 1 << 20;
 constexpr Duration kReleaseEvery = Millis(100);
+constexpr Duration kLookAtLeadersEvery = Millis(5);
 
 class StoreCarrier final : public Carrier {
  public:
@@ -56,8 +58,13 @@ class StoreCarrier final : public Carrier {
           common_fault_.ok() ? site_.Pack(spec_->cwd(), flight->sent, files) : common_fault_;
       if (!flight->reads_temporary) flight->sent = {};
       if (absl::IsCancelled(list.status())) return absl::FailedPreconditionError("");
-      absl::Status added =
-          sender_->AddHashed({flight->task->payload, flight->rank}, list, std::move(files));
+      absl::Status added = AwaitLeaders(*flight);
+      if (added.ok())
+        added = sender_->AddHashed({flight->task->payload, flight->rank}, list, std::move(files));
+      if (added.ok() && flight->leads) {
+        added = sender_->Flush();
+        flight->head_start->OnLeaderSent(Now());
+      }
       if (!added.ok()) return added;
     }
     return sender_->Flush();
@@ -99,6 +106,15 @@ class StoreCarrier final : public Carrier {
   }
 
  private:
+  absl::Status AwaitLeaders(const Flight& flight) {
+    if (flight.leads || flight.head_start == nullptr || flight.head_start->IsOver(Now()))
+      return absl::OkStatus();
+    absl::Status sent = sender_->Flush();
+    while (!flight.head_start->IsOver(Now()) && site_.phase == Site::Phase::kRunning)
+      WaitFor(kLookAtLeadersEvery);
+    return sent;
+  }
+
   // After an error, the sink only keeps the files until it needs their space.
   void DropTemporaries(bool is_whole) {
     if (is_whole && temporaries_.OnRead(common_sets_, software_bytes_, spent_makers_))

@@ -41,16 +41,19 @@ void EstimateSender::SendIfDue() {
   if (is_sending_ || now < pause_ends_ + (has_news_ ? Duration{0} : kRepeatEstimatesAfter)) return;
   has_news_ = false;
   std::vector<pb::Estimates> all;
+  int64_t flights = 0;
   for (const auto& [batch, owner] : batches_.live()) {
     if (batch->number() == 0) {
       has_news_ = has_news_ || batch->is_started();
     } else if (pb::Estimates estimates = EstimatesOf(*batch); !estimates.rank_us().empty()) {
+      flights += estimates.rank_us_size();
       all.push_back(std::move(estimates));
     }
   }
   pause_ends_ = now + std::clamp((Now() - now) * kEstimatePausePerCost, kEstimatePauseMin,
                                  kRepeatEstimatesAfter);
-  if (all.empty()) return;
+  // On this machine, the estimates matter only if several tasks wait.
+  if (flights <= (context_.site.IsCluster() ? 0 : context_.site.Running() + 1)) return;
   is_sending_ = true;
   std::thread([this, all = std::move(all)]() mutable {
     Send(std::move(all));

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/pipeline/driver/head_start.h"
 #include "cli/pipeline/driver/outcome.h"
 #include "cli/pipeline/graph/file_tree.h"
 #include "lib/os/clock.h"
@@ -29,11 +30,13 @@ struct Flight {
   bool has_landed = false;  // Only the driver uses it.
   bool makes_temporary = false;
   bool reads_temporary = false;
+  bool leads = false;  // It has the head start, and does not wait for its end.
   NodeId node = kNoNode;
   const Task* task = nullptr;
   Digest ticket;
   Duration rank{0};
-  FileSets sent;  // without the common files of its batch
+  std::shared_ptr<HeadStart> head_start;  // It may be null.
+  FileSets sent;                          // without the common files of its batch
   FileSets watched;
   std::string log;
   FileSet old_products;  // that were deleted for a task with scratch = false

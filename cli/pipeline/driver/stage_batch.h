@@ -1,5 +1,5 @@
 // StageBatch: one batch of a pipeline. One thread sends its tasks with their inputs, and another
-// one reads its results, so a large transfer delays no other batch.
+// one reads its results, so a large transfer delays no other batch beyond a HeadStart.
 #ifndef FANMILL_CLI_PIPELINE_DRIVER_STAGE_BATCH_H_
 #define FANMILL_CLI_PIPELINE_DRIVER_STAGE_BATCH_H_
 
