@@ -2,7 +2,7 @@
 add_library(fanmill_simulator STATIC checker.cc checker_details.cc checker_order.cc client.cc
             cluster.cc copy_checker.cc disk.cc doctor.cc executor.cc faults.cc files.cc
             grant_checker.cc lister.cc network.cc plan.cc prober.cc process.cc roles.cc rollbacks.cc
-            group_checker.cc sharing_plan.cc spread.cc steering.cc)
+            group_checker.cc operators.cc sharing_plan.cc spread.cc steering.cc)
 target_link_libraries(fanmill_simulator PUBLIC controller_core ventilator_core worker_core sink_core
                       fanmill_doctor fanmill_health_reporter fanmill_report)
 set_target_properties(fanmill_simulator PROPERTIES FANMILL_HEAT hot)
