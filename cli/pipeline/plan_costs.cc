@@ -21,6 +21,7 @@ namespace {
 using views::TimeText;
 
 std::string GrowthText(double growth) {
+  if (growth <= 1) return "its known inputs were empty";
   return absl::StrFormat("inputs up to %.*f times the largest known size", growth < 10 ? 1 : 0,
                          growth);
 }
@@ -43,7 +44,7 @@ std::string BasisText(const StageOutlook& outlook, size_t known_tasks) {
     case rows::GUESS_CHANGED:
       return "a guess: its command or its settings have changed";
     case rows::GUESS_VALUES:
-      return "a guess: its values are unknown, and it had " + CountText(outlook.tasks, "task");
+      return "a guess: its values are unknown, and count as " + CountText(outlook.tasks, "task");
     default:
       return "from " + CountText(known_tasks, "known task");
   }
@@ -110,14 +111,22 @@ class PlanCosts {
     }
     const std::string others = TimesText({slots_ / 2, slots_ * 2, slots_ * 4}, fleet_);
     if (!others.empty()) lines.push_back(absl::StrCat("other slots: ", least, others));
+    const auto lacks_values = [](const auto& entry) {
+      return entry.second.guess == rows::GUESS_VALUES;
+    };
+    if (std::ranges::any_of(outlooks_, lacks_values) &&
+        On(slots_ * 4, fleet_, Times::kDivided).time < On(slots_ * 4, fleet_).time * 0.9)
+      lines.push_back("if more data gives more tasks: " +
+                      TimesText({slots_, slots_ * 2, slots_ * 4}, fleet_, Times::kDivided));
     AddLimits(lines);
   }
 
   // Fewer slots than the largest task needs could not run the pipeline.
-  std::string TimesText(const std::vector<uint32_t>& choices, const Fleet& fleet) const {
+  std::string TimesText(const std::vector<uint32_t>& choices, const Fleet& fleet,
+                        Times times = Times::kExpected) const {
     Words parts;
     for (const uint32_t slots : choices) {
-      if (slots >= cpus_max_) parts.push_back(SlotsText(On(slots, fleet).time, slots));
+      if (slots >= cpus_max_) parts.push_back(SlotsText(On(slots, fleet, times).time, slots));
     }
     return absl::StrJoin(parts, ", ");
   }

@@ -31,6 +31,8 @@ class Plan(PipelineTest):
         for text, sizes in (
                 (task("a", ":", ["in/a", "ref"]) + task("b", ":", ["in/b", "ref"]), [100, 300]),
                 (stage("a", ": {1}", ["{1}", "{2}"], arg_file="t", csv=True), [100, 300]),
+                (task("a", ":", ["in/a", "ref"]) + task("b", ":", ["in/b", "ref"]) + task("c"),
+                 [100, 300, None]),
                 (index + stage("a", ": {}", ["{}", "i"], each="in/*"), [90000, 100, 300]),
                 (stage("a", ": {}", ["{}", "ref"], each="in/*", scratch=False), [100, 300]),
                 (stage("a", ": {}", ["{}", "ref"], each="in/a*"), [100]),
@@ -45,7 +47,25 @@ class Plan(PipelineTest):
         self.assertEqual(self.column("source_bytes"), [None, 100, 100, 100, 100, 400])
         self.assert_runs(5)
         self.shell("truncate -s 800 big")
-        self.assertRegex(self.pipeline("plan"), "copy: .* values are unknown, and it had 4 tasks")
+        self.assertRegex(self.pipeline("plan"), "copy: .* values are unknown, and count as 4")
+
+    def test_unknown_values_wait_for_an_index_and_skip_reused_samples(self):
+        self.begin(stage("index", ":>i", "ref", "i", expect="30s")
+                   + stage("split", "split -n2 {} p/{/}/", "{}", "p/{/}/", each="in/*", expect="1s")
+                   + stage("use", ":>o/{}", ["{}", "i"], "o/{}", each="p/*/*", expect="10s"), FILES)
+        self.assert_runs(7)
+        self.assertIn(" 40.0 s on 8", self.pipeline("plan", "-j8", "--force", "index",
+                                                    "--force", "split"))
+        self.shell("truncate -s 400 in/c")
+        self.assertIn("count as 2 tasks", self.pipeline("plan"))
+
+    def test_a_script_in_a_folder_changes_the_command_but_the_name_of_the_data_does_not(self):
+        self.begin('[params]\nD = "in/a"\n' + stage("a", "cp $D o", ["${D}", "bin"], "o"),
+                   FILES + "; mkdir bin; touch bin/a.sh")
+        self.assert_runs(1)
+        self.assertEqual(self.column("guess", "--set", "D=in/b"), ["few_sizes"])
+        self.shell("echo >bin/a.sh")
+        self.assertEqual(self.column("guess"), ["changed"])
 
     def test_a_download_counts_as_a_source(self):
         self.begin(stage("get", "truncate -s {} in/{}", None, "in/{}", values=[10, 20]) + COPY

@@ -70,6 +70,11 @@ TEST(CostRule, GivesTheFiguresOfTheTable) {
       {"a task that gave up", {{100, 1}, {200, 2}, {300, 3}, {900, 0.01}}, 600, 6},
       {"one large task", {{100, 1}, {100, 1}, {100, 1}, {9000, 90}}, 5000, 50},
       {"a sweep", {{9, 1}, {9, 20}, {9, 2}, {9, 40}, {9, 2}, {9, 25}}, 9, 15, GUESS_SCATTER},
+      {"a slow setting",
+       {{9, 1}, {9, 1}, {9, 1}, {9, 1}, {9, 11}, {9, 1}, {9, 1}, {9, 1}, {9, 1}, {9, 11}},
+       9,
+       3,
+       GUESS_SCATTER},
       {"a sweep on two sizes", {{10, 1}, {10, 5}, {10, 3}, {30, 3}, {30, 15}, {30, 9}}, 30, 9},
   };
   for (const auto& row : table) {
@@ -89,6 +94,7 @@ TEST(CostRule, ChoosesTheSizeThatExplainsTheTimes) {
       {"uneven parts", {{{10, 50}, 1}, {{20, 50}, 2}, {{30, 50}, 3}}, {80, 50}, 8},
       {"no inputs yet", {{{1, 10}, 1}, {{2, 20}, 2}, {{3, 30}, 3}}, {kNoSize, 80}, 8},
       {"a short form", {{{9, 10}, 1}, {{9, 20}, 2}, {{9, 30}, 3}}, {9, 80}, 8},
+      {"a plot of a summary", {{{10, 9000}, 1}}, {kNoSize, 90'000}, 1},
       {"a reference", {{{10, 10, 9000}, 1}}, {40, 40, 9000}, 4},
       {"settings for new data", {{{10, 10, 9000}, 1}}, {11, 11, 36'000}, 4},
   };
@@ -152,10 +158,28 @@ TEST(History, IsBoundedAndKeepsTheRareSizes) {
   EXPECT_NEAR(PriorAt(history, 0), 10, 0.01);
 }
 
-TEST(History, PrefersNewTimesAndForgetsAnOldScript) {
+TEST(History, PrefersNewTimes) {
   const auto first = After({}, {{100, 1}, {200, 2}});
   EXPECT_NEAR(PriorAt(After(first, {{100, 2}, {200, 4}}), 300), 6, 0.01);
-  EXPECT_NEAR(PriorAt(After(first, {{300, 30}}, 3), 300), 30, 0.01);
+}
+
+TEST(History, BorrowsFromAnOldScriptOnlyUntilTheNewOneHasItsSizes) {
+  const auto old = After({}, {{1, 10}, {1000, 20}, {2000, 30}}, 3);
+  EXPECT_NEAR(PriorAt(After(old, {{1, 20}}), 3000), 80, 3);
+  EXPECT_NEAR(PriorAt(After(After(old, {{1, 5}}, 5), {{1, 20}}), 3000), 80, 3);
+  EXPECT_NEAR(PriorAt(After(old, {{1, 7}, {1000, 7}, {2000, 7}}), 3000), 7, 0.01);
+}
+
+TEST(StageModel, KeepsTheLastTimesOfARecordWithoutSizes) {
+  const StageModel model(After(After({}, {{kNoSize, 5}, {kNoSize, 9}}, 0), {{1, 2}}).stages(0), 1);
+  v1::pipeline::Sample last;
+  last.set_run_us(9'000'000);
+  EXPECT_NEAR(FigureOf(model.PriorOf({.sources = 900}, &last, false).estimate), 9, 0.01);
+}
+
+TEST(StageModel, FindsTheReferenceOfASingleSampleLater) {
+  const StageModel model(After({}, {{9100, 10}}).stages(0), 1, 9000);
+  EXPECT_NEAR(FigureOf(model.PriorOf({400, 400, 9000}, nullptr, false).estimate), 40, 0.1);
 }
 
 TEST(StageModel, ScalesTheLastTimeOnlyOfAVariantOrOfTheSameInput) {

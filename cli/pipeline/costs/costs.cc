@@ -2,14 +2,10 @@
 
 #include <algorithm>
 #include <cmath>
-#include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
+#include "cli/pipeline/costs/recipe.h"
 #include "lib/core/duration_text.h"
-#include "lib/core/needs.h"
-#include "lib/journal/crc32c.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -18,22 +14,6 @@ constexpr double kUnknownSeconds = 1;
 constexpr double kUnknownSecondsPerByte = 1e-7;
 constexpr double kUnknownSecondsMax = 24 * 3600;
 constexpr double kTieSecondsPerDoubling = 2e-5;
-
-// It covers all that is likely to change the time for the same inputs, and is never 0.
-uint32_t RecipeOf(const Definition& pipeline, const Record& record, uint32_t index) {
-  if (pipeline.is_plain()) return 1;
-  const Stage& stage = pipeline.stages[index];
-  const Settings& settings = pipeline.settings[index];
-  std::string text = absl::StrCat(stage.run, "\n", CpusOf(settings.spec.needs()), settings.software,
-                                  absl::StrJoin(settings.spec.env(), "\n"));
-  for (const std::string& pattern : LiteralInputsOf(pipeline, stage)) {
-    const std::string path = PathIn(pipeline.folder, pattern);
-    if (IsProgramOf(stage, pattern) && record.StageOfFile(pattern) < 0 &&
-        Stamp::Of(path).size < kLargeFileBytes)
-      text += ReadWholeFile(path).value_or("");
-  }
-  return Crc32c(text) | 1;
-}
 
 Estimate Exactly(Duration cost, Guess guess = rows::NO_GUESS) {
   const auto seconds = static_cast<float>(InSeconds(cost));
@@ -47,20 +27,20 @@ Duration CostOfSeconds(double seconds) {
 }
 
 void Costs::Update() {
-  if (!has_begun()) Begin();
   const std::vector<NodeId> order = dag_.InOrder();
   sizes_.MeasureAll(order);
+  if (!has_begun()) Begin();
   ok_count_ = graph_.ok_count();
   std::vector<NodeId> open;
   for (NodeId id = 0; id < dag_.size(); ++id) {
     const Vertex& node = dag_[id];
-    if (node.type == Vertex::Type::kValues && node.is_open()) PriceValues(id);
     if (!node.is_task()) continue;
     if (node.index == tasks_.size()) tasks_.emplace_back();
     if (node.state == Vertex::State::kDone && !tasks_[node.index].is_learned) LearnFrom(id);
     if (node.is_open() && node.is_wanted) open.push_back(id);
   }
   for (OfStage& stage : stages_) stage.model.Learn();
+  PriceUnknownValues();
   double seconds = 0;
   double bytes = 0;
   for (const NodeId id : open) {
@@ -76,8 +56,9 @@ void Costs::Update() {
 
 void Costs::Begin() {
   const rows::History history = project_.record.SaveHistory(project_.wishes.run);
-  for (const rows::History::Stage& stage : history.stages())
-    stages_.push_back({{stage, RecipeOf(project_.pipeline, project_.record, stages_.size())}});
+  const std::vector<uint32_t> recipes = RecipesOf(graph_);
+  for (int i = 0; i < history.stages_size(); ++i)
+    stages_.push_back({{history.stages(i), recipes[i], sizes_[EndOf(i)].shared}});
 }
 
 void Costs::OnReady(NodeId task) {
@@ -143,6 +124,35 @@ void Costs::PriceTask(NodeId id) {
   task.cost = seconds ? std::optional(CostOfSeconds(*seconds)) : std::nullopt;
 }
 
+// Behind reused tasks, the future ones are likely to be reused too.
+void Costs::PriceUnknownValues() {
+  const auto new_part_of = [this](uint32_t stage) {
+    if (!graph_.IsExpanded(stage)) return stages_[stage].new_part;
+    double all = 0;
+    double reused = 0;
+    for (const NodeId id : dag_[EndOf(stage)].parents) {
+      const double bytes =
+          dag_[id].is_task() ? std::max(static_cast<double>(sizes_[id].sources), 1.0) : 0;
+      all += bytes;
+      reused += dag_[id].state == Vertex::State::kReused ? bytes : 0;
+    }
+    return all > 0 ? 1 - reused / all : 0;
+  };
+  std::vector<double> new_parts;
+  for (uint32_t stage = 0; stage < stages_.size(); ++stage) {
+    if (!dag_[ValuesOf(stage)].is_open()) continue;
+    while (new_parts.size() < stage) new_parts.push_back(new_part_of(new_parts.size()));
+    double part = 0;
+    for (const uint32_t above : graph_.inputs().GuessParents(stage))
+      part = std::max(part, new_parts[above]);
+    const bool runs_whole = part == 0 || model(stage).has_new_recipe() ||
+                            project_.wishes.forced.stages.contains(stage) ||
+                            project_.pipeline.stages[stage].ties.returned.empty();
+    stages_[stage].new_part = runs_whole ? 1 : part;
+    PriceValues(ValuesOf(stage));
+  }
+}
+
 // The new sources may also make more tasks of the old size, or the same number of larger ones.
 void Costs::PriceValues(NodeId id) {
   OfStage& stage = stages_[dag_[id].stage];
@@ -165,12 +175,17 @@ std::optional<Duration> Costs::Present(NodeId id) const {
 uint64_t Costs::TasksOf(NodeId id) const {
   if (dag_[id].is_task()) return 1;
   const uint64_t recorded = project_.record.RecordedTasks(dag_[id].stage);
-  return recorded > 0 ? recorded : model(dag_[id].stage).known_tasks();
+  const OfStage& stage = stages_[dag_[id].stage];
+  return std::llround(std::ceil(
+      stage.new_part * static_cast<double>(recorded > 0 ? recorded : stage.model.known_tasks())));
 }
 
 Sizes Costs::SizesOf(NodeId id) const {
   Sizes sizes = sizes_[id];
-  if (sizes.sources > 0) sizes.sources /= static_cast<int64_t>(std::max<uint64_t>(TasksOf(id), 1));
+  if (dag_[id].is_task() || sizes.sources <= 0) return sizes;
+  const double share =
+      stages_[dag_[id].stage].new_part / std::max(static_cast<double>(TasksOf(id)), 1.0);
+  sizes.sources = std::llround(static_cast<double>(sizes.sources) * share);
   return sizes;
 }
 

@@ -62,12 +62,14 @@ class Costs {
   struct OfStage {
     StageModel model;
     Entry values = {};
+    double new_part = 1;  // of the tasks of its unknown values
     Usage usage = {};
   };
 
   void Begin();
   void LearnFrom(NodeId task);
   void PriceTask(NodeId id);
+  void PriceUnknownValues();
   void PriceValues(NodeId id);
   Duration WeightOf(NodeId id) const;
   const Entry& EntryOf(NodeId id) const;

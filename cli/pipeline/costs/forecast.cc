@@ -1,6 +1,7 @@
 #include "cli/pipeline/costs/forecast.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <queue>
 #include <ranges>
@@ -46,9 +47,15 @@ class Simulation {
       if (!counts || !node.is_wanted) continue;
       const std::optional<Duration> cost = CostFor(graph_, costs, id, times);
       forecast_.is_partial |= !cost || costs.TasksOf(id) == 0;
-      const auto tasks = static_cast<int64_t>(std::max<uint64_t>(costs.TasksOf(id), 1));
+      auto tasks = static_cast<int64_t>(std::max<uint64_t>(costs.TasksOf(id), 1));
       const Capacity::Line& line = capacity_.lines[SettingsIndexOf(graph_, id)];
-      const Duration each = std::min(cost.value_or(Duration{0}), kCostMax);
+      Duration each = std::min(cost.value_or(Duration{0}), kCostMax);
+      if (!node.is_task() && (times == Times::kDivided || times == Times::kLow)) {
+        const auto parts = std::llround(
+            std::clamp(costs.model(node.stage).GrowthOf(costs.SizesOf(id)), 1.0, 1.0 * kTasksMax));
+        tasks *= parts;
+        each /= parts;
+      }
       Load& load = loads_[id];
       load.places = static_cast<int32_t>(std::min(tasks, line.places));
       load.time = std::min(each * ((tasks + load.places - 1) / load.places), kStageTimeMax);
@@ -56,6 +63,7 @@ class Simulation {
       if (times != Times::kLeft || node.state != Vertex::State::kSent ||
           graph_.task(id).start == Duration{0})
         continue;
+      forecast_.is_partial |= now - graph_.task(id).start > 2 * load.time + Seconds(1);
       load.time -= std::min(load.time, now - graph_.task(id).start);
       running_.push_back(id);
     }
@@ -65,8 +73,9 @@ class Simulation {
   Forecast Run() {
     if (forecast_.work == Duration{0}) return forecast_;
     Rank();
+    GuessEdges();
     for (NodeId id = 0; id < dag_.size(); ++id) {
-      loads_[id].missing = dag_[id].parents.size();
+      loads_[id].missing += dag_[id].parents.size();
       if (loads_[id].missing == 0) Release(id);
     }
     while (!ends_.empty()) {
@@ -98,6 +107,17 @@ class Simulation {
     for (const NodeId id : running_) loads_[id].rank = Duration::max();
   }
 
+  // A stage with unknown values has no edges from its inputs yet.
+  void GuessEdges() {
+    for (uint32_t stage = 0; stage < graph_.pipeline().stages.size(); ++stage) {
+      if (loads_[ValuesOf(stage)].places == 0) continue;
+      for (const uint32_t above : graph_.inputs().GuessParents(stage)) {
+        guessed_.emplace(EndOf(above), ValuesOf(stage));
+        ++loads_[ValuesOf(stage)].missing;
+      }
+    }
+  }
+
   void Release(NodeId id) {
     if (loads_[id].places == 0) return void(ends_.emplace(-forecast_.time, id));
     lines_[SettingsIndexOf(graph_, id)].ready.emplace(loads_[id].rank, id);
@@ -109,6 +129,9 @@ class Simulation {
     if (loads_[id].places > 0) Hold(SettingsIndexOf(graph_, id), -loads_[id].places);
     for (const NodeId child : dag_[id].children) {
       if (--loads_[child].missing == 0) Release(child);
+    }
+    for (auto [edge, end] = guessed_.equal_range(id); edge != end; ++edge) {
+      if (--loads_[edge->second].missing == 0) Release(edge->second);
     }
   }
 
@@ -146,7 +169,8 @@ class Simulation {
   std::vector<Load> loads_{dag_.size()};
   std::vector<Line> lines_{capacity_.lines.size()};
   std::vector<NodeId> running_;
-  Ranked ends_;  // with negative times
+  std::multimap<NodeId, NodeId> guessed_;  // edges
+  Ranked ends_;                            // with negative times
   Forecast forecast_;
 };
 

@@ -10,13 +10,14 @@ namespace fanmill::pipeline {
 struct Forecast {
   Duration work{0};
   Duration time{0};
-  bool is_partial = false;  // Some costs are unknown, and count as 0.
+  bool is_partial = false;  // Some costs are unknown, and count as 0, or a task is overdue.
 };
 
 // All but the last cover the tasks that have run or may run.
 enum class Times {
   kExpected,
-  kLow,
+  kDivided,  // as expected, but larger sources give a stage with unknown values more tasks
+  kLow,      // likewise
   kHigh,
   kReal,
   kLeft,  // the open tasks by their present costs; a sent one has been running since its start

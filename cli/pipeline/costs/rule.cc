@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <numeric>
 
 namespace fanmill::pipeline {
@@ -13,7 +14,8 @@ constexpr double kDiverseRatio = 1.5;
 constexpr double kFarRatio = 3;
 constexpr double kProportionRatioMax = 2000;
 constexpr double kSharedRatioMin = 10;  // Own inputs that are so much smaller may be mere settings.
-constexpr double kOddRatio = 2.5;
+constexpr double kOtherDataRatio = 50;  // of inputs and their sources
+constexpr size_t kTasksPerAccident = 20;
 constexpr double kRiseMin = 0.05;  // of the mean
 constexpr double kScatterMin = 0.5;
 constexpr double kNoiseSeconds = 0.002;
@@ -40,11 +42,19 @@ double OddnessOf(const Observation& own, const Observation& one, const Observati
   return std::max({1.0, value / (high + kStartSeconds), (low + kStartSeconds) / value});
 }
 
-std::vector<Observation> WithoutOdd(std::span<const Observation> all) {
+// Odd values that occur more often are a part of the work, such as the slow setting of a sweep.
+std::vector<Observation> WithoutAccidents(std::span<const Observation> all) {
   const std::vector<bool> is_odd = FindOdd(all);
+  std::vector<double> odd;
+  for (size_t i = 0; i < all.size(); ++i) {
+    if (is_odd[i]) odd.push_back(all[i].value);
+  }
+  std::ranges::sort(odd, std::greater());
+  const size_t most = std::max<size_t>(all.size() / kTasksPerAccident, 1);
+  const double kept_below = odd.size() > most ? kOddRatio * odd[most] : 0;
   std::vector<Observation> usual;
   for (size_t i = 0; i < all.size(); ++i) {
-    if (!is_odd[i]) usual.push_back(all[i]);
+    if (!is_odd[i] || all[i].value < kept_below) usual.push_back(all[i]);
   }
   return usual;
 }
@@ -89,7 +99,7 @@ std::vector<bool> FindOdd(std::span<const Observation> all) {
 }
 
 CostLine::CostLine(std::span<const Observation> all) {
-  const std::vector<Observation> usual = WithoutOdd(all);
+  const std::vector<Observation> usual = WithoutAccidents(all);
   if (usual.empty()) return;
   count_ = static_cast<double>(usual.size());
   smallest_ = std::ranges::min(usual, {}, &Observation::size).size;
@@ -129,6 +139,7 @@ CostLine::CostLine(std::span<const Observation> all) {
   }
   slope_ = slope_from(base_);
   error_ = ErrorOfLine(usual, base_, slope_);
+  whole_error_ = std::max(error_, ErrorOfLine(all, base_, slope_));
 }
 
 bool CostLine::IsNearKnown(double size) const {
@@ -141,9 +152,9 @@ std::optional<Estimate> CostLine::At(double size) const {
   if (shape_ == Shape::kProportion && growth > kProportionRatioMax) return std::nullopt;
   const double value = base_ + slope_ * size;
   const double distance = std::log(growth);
-  const double doubt = error_ + 0.3 / count_ + 0.04 * distance * distance;
-  double low = value / (1.1 + doubt);
-  double high = value * (1.25 + doubt);
+  const double doubt = 0.3 / count_ + 0.04 * distance * distance;
+  double low = value / (1.1 + error_ + doubt);
+  double high = value * (1.25 + whole_error_ + doubt);
   if (shape_ == Shape::kProportion) {
     low = std::min(low, mean_);
     high = std::max(high, mean_);
@@ -151,7 +162,8 @@ std::optional<Estimate> CostLine::At(double size) const {
   // The noise of the small tasks may hide a slope.
   if (slope_ == 0) high += (error_ * mean_ + kNoiseSeconds) * (growth - 1);
   Guess guess = error_ > kScatterMin ? GUESS_SCATTER : NO_GUESS;
-  if (!IsNearKnown(size) && (shape_ == Shape::kProportion || count_ < 3)) guess = GUESS_FEW_SIZES;
+  const bool is_new = count_ > 1 ? !IsNearKnown(size) : std::abs(size - largest_) > largest_ / 100;
+  if (is_new && (shape_ == Shape::kProportion || count_ < 3)) guess = GUESS_FEW_SIZES;
   if (growth > kFarRatio) guess = GUESS_FAR_BEYOND;
   return Estimate{static_cast<float>(value), static_cast<float>(low), static_cast<float>(high),
                   guess};
@@ -161,26 +173,40 @@ CostRule::CostRule(std::span<const Known> tasks)
     : by_inputs_(LineOver(tasks, &Sizes::inputs)),
       by_sources_(LineOver(tasks, &Sizes::sources)),
       by_shared_(LineOver(tasks, &Sizes::shared)),
-      unsized_(LineOver(tasks, nullptr)) {}
+      unsized_(LineOver(tasks, nullptr)),
+      has_one_task_(tasks.size() == 1) {}
 
 std::optional<Estimate> CostRule::At(const Sizes& sizes) const {
   const Choice choice = Choose(sizes);
   if (!choice.line.Serves(choice.size)) return std::nullopt;
   std::optional<Estimate> estimate = choice.line.At(static_cast<double>(choice.size));
-  const bool has_sizes = sizes.Best() != Sizes::kUnknown || by_inputs_.Serves(0);
-  if (estimate && &choice.line == &unsized_ && has_sizes)
-    estimate->guess = v1::pipeline::GUESS_NO_SIZES;
-  if (estimate && GrowthOf(sizes) > kFarRatio) estimate->guess = v1::pipeline::GUESS_FAR_BEYOND;
+  if (!estimate) return estimate;
+  const auto doubt = [&](Guess guess) { estimate->guess = std::max(estimate->guess, guess); };
+  if (&choice.line == &unsized_ && (sizes.Best() != Sizes::kUnknown || by_inputs_.Serves(0)))
+    doubt(v1::pipeline::GUESS_NO_SIZES);
+  if (&choice.line == &by_sources_ && by_inputs_.Serves(0) && !by_sources_.is_proven()) {
+    // The sources only name the data, as a list of downloads does.
+    if (by_inputs_.largest() > kOtherDataRatio * by_sources_.largest())
+      doubt(v1::pipeline::GUESS_NO_SIZES);
+    // A task that reads a small summary, as a plot does, spends most of its time on its start.
+    if (has_one_task_ && kOtherDataRatio * by_inputs_.largest() < by_sources_.largest())
+      estimate->value = static_cast<float>(by_sources_.mean());
+  }
+  if (const double growth = SharedGrowthOf(sizes);
+      growth > kNearRatio && &choice.line != &by_shared_) {
+    doubt(growth > kFarRatio ? v1::pipeline::GUESS_FAR_BEYOND : v1::pipeline::GUESS_FEW_SIZES);
+    estimate->high *= static_cast<float>(std::min(growth, kProportionRatioMax));
+  }
   return estimate;
 }
 
 double CostRule::GrowthOf(const Sizes& sizes) const {
-  const auto growth = [](const Choice& of) {
-    return of.line.Serves(of.size) ? static_cast<double>(of.size) / std::max(of.line.largest(), 1.0)
-                                   : 0;
-  };
-  return std::max(growth(Choose(sizes)),
-                  sizes.shared > sizes.Best() ? growth({by_shared_, sizes.shared}) : 0);
+  const Choice choice = Choose(sizes);
+  return std::max(choice.line.GrowthOf(choice.size), SharedGrowthOf(sizes));
+}
+
+double CostRule::SharedGrowthOf(const Sizes& sizes) const {
+  return sizes.shared > sizes.Best() ? by_shared_.GrowthOf(sizes.shared) : 0;
 }
 
 // The inputs are nearer to the task than their sources, but may be only a short form of them.

@@ -42,10 +42,12 @@ struct Observation {
   double value;
 };
 
+inline constexpr double kOddRatio = 2.5;
+
 // Marks the values that are far from those of the nearest sizes, whether or not sizes matter.
 std::vector<bool> FindOdd(std::span<const Observation> all);
 
-// The values over one kind of size, without the odd ones.
+// The values over one kind of size, without rare odd ones.
 class CostLine {
  public:
   CostLine() = default;
@@ -56,6 +58,10 @@ class CostLine {
   bool Serves(int64_t size) const { return count_ > 0 && size != Sizes::kUnknown; }
   bool IsNearKnown(double size) const;
   bool is_proven() const { return shape_ == Shape::kProven; }
+  double GrowthOf(int64_t size) const {
+    return size > 0 && largest_ > 0 ? static_cast<double>(size) / largest_ : 0;
+  }
+  double mean() const { return mean_; }
   double error() const { return error_; }
   double largest() const { return largest_; }
 
@@ -69,7 +75,8 @@ class CostLine {
   double mean_ = 0;
   double base_ = 0;
   double slope_ = 0;
-  double error_ = 0;  // the mean miss, as a part of the mean
+  double error_ = 0;        // the mean miss, as a part of the mean
+  double whole_error_ = 0;  // with the odd values
 };
 
 class CostRule {
@@ -95,11 +102,13 @@ class CostRule {
   };
 
   Choice Choose(const Sizes& sizes) const;
+  double SharedGrowthOf(const Sizes& sizes) const;
 
   CostLine by_inputs_;
   CostLine by_sources_;
   CostLine by_shared_;
   CostLine unsized_;  // It has all tasks, with the size 0.
+  bool has_one_task_ = false;
 };
 
 }  // namespace fanmill::pipeline

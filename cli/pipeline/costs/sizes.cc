@@ -3,12 +3,8 @@
 #include <algorithm>
 #include <bitset>
 #include <ranges>
-#include <string_view>
 
-#include "cli/pipeline/file/keys.h"
-#include "cli/pipeline/file/program.h"
-#include "cli/pipeline/file/ties.h"
-#include "lib/command/template.h"
+#include "cli/pipeline/costs/recipe.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -16,8 +12,6 @@ namespace {
 constexpr int64_t kSizeMax = int64_t{1} << 56;
 constexpr int64_t kPathsPerSourceMax = 16;  // Their number may double with each stage.
 constexpr size_t kFewChildren = 8;
-constexpr std::string_view kProgramEndings[] = {".py",  ".sh", ".R",  ".r",   ".pl", ".jl",
-                                                ".awk", ".rb", ".js", ".jar", ".sql"};
 
 void AddKnown(int64_t bytes, int64_t& sum) {
   if (bytes != Sizes::kUnknown) sum = std::min(std::max<int64_t>(sum, 0) + bytes, kSizeMax);
@@ -35,23 +29,6 @@ bool IsReadByTasks(const Graph& graph, NodeId id) {
 }
 
 }  // namespace
-
-bool IsProgramOf(const Stage& stage, const std::string& path) {
-  return std::ranges::any_of(kProgramEndings,
-                             [&](std::string_view end) { return path.ends_with(end); }) ||
-         CleanPath(ProgramOf(stage.run).path).value_or("") == path;
-}
-
-std::set<std::string> LiteralInputsOf(const Definition& pipeline, const Stage& stage) {
-  std::set<std::string> patterns;
-  for (const Words* words : {&stage.ties.sent, &stage.ties.watched}) {
-    for (std::string word : *words) {
-      if (InBraces(word).empty() && CleanPattern(pipeline.folder, true, word).ok())
-        patterns.insert(word);
-    }
-  }
-  return patterns;
-}
 
 SizeMeter::SizeMeter(const Graph& graph, const Record& record) : graph_(graph), record_(record) {
   for (const Stage& stage : graph.pipeline().stages)
@@ -121,6 +98,7 @@ void SizeMeter::MeasureTask(NodeId id) {
   }
   Sizes sizes;
   int64_t shared = Sizes::kUnknown;
+  int64_t gathered = Sizes::kUnknown;
   bool lacks_inputs = false;
   bool lacks_sources = false;
   node.is_variant = true;
@@ -133,13 +111,16 @@ void SizeMeter::MeasureTask(NodeId id) {
       lacks_inputs |= files.sizes.inputs == Sizes::kUnknown;
       lacks_sources |= files.sizes.sources == Sizes::kUnknown;
       node.is_variant &= dag_[parent].children.size() > 1;
-    } else if (files.kind == Kind::kShared || files.kind == Kind::kChosen) {
-      AddKnown(files.sizes.sources, shared);
+    } else if (files.kind != Kind::kProgram) {
+      AddKnown(files.sizes.sources, files.kind == Kind::kGathered ? gathered : shared);
     }
   }
   if (lacks_inputs) sizes.inputs = Sizes::kUnknown;
   sizes.sources =
       lacks_sources ? Sizes::kUnknown : std::min(sizes.sources, kPathsPerSourceMax * all_sources_);
+  // Fewer bytes may stem from this stage's own samples, and then grow with their mere number.
+  if (gathered / kPathsPerSourceMax / graph_.TasksWith(graph_.task(id).settings) > sizes.sources)
+    AddKnown(gathered, shared);
   sizes.shared = std::max(sizes.shared, shared);
   node.has_changed |= std::exchange(node.sizes, sizes) != sizes;
 }
@@ -171,7 +152,8 @@ void SizeMeter::MeasureEnd(NodeId id) {
 SizeMeter::Kind SizeMeter::KindOf(NodeId files, bool is_gathered) const {
   const Input& input = graph_.inputs()[files];
   const Vertex& node = dag_[files];
-  if (node.children.size() < graph_.TasksWith(input.settings)) return Kind::kOwn;
+  if (node.children.size() < graph_.TasksWith(input.settings))
+    return node.children.size() > 1 ? Kind::kOfSeveral : Kind::kOwn;
   if (!graph_.pipeline().is_plain() && !literals_[node.stage].contains(input.pattern))
     return Kind::kChosen;
   if (IsProgramOf(graph_.pipeline().stages[node.stage], input.pattern) &&

@@ -16,11 +16,6 @@
 
 namespace fanmill::pipeline {
 
-// Returns true if the path is a program of the stage, whose size has no effect on its time.
-bool IsProgramOf(const Stage& stage, const std::string& path);
-// Returns the clean patterns of `send` and `watch` that have no placeholder.
-std::set<std::string> LiteralInputsOf(const Definition& pipeline, const Stage& stage);
-
 class SizeMeter {
  public:
   // The arguments outlive it.
@@ -45,6 +40,7 @@ class SizeMeter {
     kShared,    // The stage names it, as it does a reference.
     kGathered,  // The stage names it, but it stems from the inputs of single tasks.
     kChosen,    // A value names it, but for all tasks.
+    kOfSeveral,
     kOwn,
   };
 

@@ -1,6 +1,7 @@
 #include "cli/pipeline/driver/backlog.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "lib/core/limits.h"
 #include "lib/core/needs.h"
@@ -78,9 +79,10 @@ void Backlog::LookAtSlots(Instant now) {
   if (idle <= 0 || cpus_ < site_.slots || busy_at_ == kNever) busy_at_ = now;
   idle_slots_ = now - busy_at_ >= kIdlePatience ? idle : 0;
   if (idle_slots_ > 0) busy_at_ = now;
-  rank_min_ = {};
+  reserved_.clear();
   if (now - hashing_since_ >= kHashPatience) return;
-  for (const NodeId task : hashing_) rank_min_ = std::max(rank_min_, RankOf(task));
+  for (const NodeId task : hashing_) reserved_.push_back(RankOf(task));
+  std::ranges::sort(reserved_, std::greater());
 }
 
 std::optional<Backlog::Entry> Backlog::Take() {
@@ -90,8 +92,10 @@ std::optional<Backlog::Entry> Backlog::Take() {
         (best == nullptr || best->waiting.front() < line.waiting.front()) && MaySend(line))
       best = &line;
   }
-  if (best == nullptr || best->waiting.front().rank < rank_min_) return std::nullopt;
+  if (best == nullptr) return std::nullopt;
   const Entry entry = best->waiting.front();
+  const int64_t spare = std::max<int64_t>(int64_t{site_.slots} - std::max(cpus_, flights_) - 1, 0);
+  if (spare < std::ssize(reserved_) && reserved_[spare] > entry.rank) return std::nullopt;
   std::pop_heap(best->waiting.begin(), best->waiting.end());
   best->waiting.pop_back();
   --idle_slots_;

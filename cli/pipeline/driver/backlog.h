@@ -39,7 +39,7 @@ class Backlog {
   // A task that is deeper among the temporary files frees some, so it outranks all others.
   Duration RankOf(NodeId task) const;
   void OnNewRanks();
-  // The task's large input is being hashed. Lower ranks would take its slot, so they wait briefly.
+  // The task's large input is being hashed. Lower ranks leave it a slot for a while.
   void OnHashing(NodeId task, Instant now);
   void OnHashed(NodeId task) { hashing_.erase(task); }
   // A flight may leave its slot idle, as in a retry delay or while its products are copied. If
@@ -77,7 +77,7 @@ class Backlog {
   Site& site_;
   std::set<NodeId> hashing_;
   Instant hashing_since_{};
-  Duration rank_min_{0};
+  std::vector<Duration> reserved_;  // the ranks of those that keep a slot, the highest first
   std::vector<Line> lines_;
   Instant busy_at_ = kNever;
   int64_t idle_slots_ = 0;

@@ -29,6 +29,7 @@ constexpr int kUpdatePausePerCost = 100;
 constexpr NodeId kSmallGraphNodes = 300;  // Such a graph gets new costs after each task.
 constexpr int kSoftwarePausePerCost = 5;
 constexpr size_t kPathsInSummaryMax = 100;
+constexpr uint64_t kHugeFileBytes = 256 << 20;
 
 template <typename Item>
 std::vector<Item> AwaitItems(Mailbox<Item>& mailbox, Duration timeout) {
@@ -66,8 +67,12 @@ Driver::Driver(Project& project, Site& site, const RunFolder& folder, const rows
     steps_.Put([=, this] { OnBatchEnd(batch, is_over); });
   };
   context_.on_error = std::bind_front(&Driver::Stop, this);
-  project.versions.ReadLargeFilesWith([this](const std::string& path) { large_files_.Put(path); });
-  std::thread(&Driver::ReadLargeFiles, this).detach();
+  project.versions.ReadLargeFilesWith([this](const std::string& path) {
+    (Stamp::Of(PathIn(book_.folder(), path)).size < kHugeFileBytes ? large_files_ : huge_files_)
+        .Put(path);
+  });
+  for (auto* paths : {&large_files_, &huge_files_})
+    std::thread(&Driver::ReadFiles, this, std::ref(*paths)).detach();
 }
 
 // The failures that have halted the run are counted again later.
@@ -379,9 +384,9 @@ void Driver::OnBatchEnd(const StageBatch* batch, bool is_over) {
   batches_.OnEnd(batch);
 }
 
-void Driver::ReadLargeFiles() {
+void Driver::ReadFiles(Mailbox<std::string>& paths) {
   while (true) {
-    for (const std::string& path : AwaitItems(large_files_, Seconds(3600))) {
+    for (const std::string& path : AwaitItems(paths, Seconds(3600))) {
       steps_.Put([this, path, version = ReadVersion(PathIn(book_.folder(), path))] {
         project_.versions.OnRead(path, version);
         for (const NodeId id : awaiting_[path]) {

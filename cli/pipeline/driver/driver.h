@@ -69,7 +69,7 @@ class Driver {
   void Succeed(const Flight& flight);
   void CheckSoftware();
   void OnBatchEnd(const StageBatch* batch, bool is_over);
-  void ReadLargeFiles();
+  void ReadFiles(Mailbox<std::string>& paths);
   void OnError(const absl::Status& why);
   rows::Summary Summarise();
   rows::Summary Finish();
@@ -82,6 +82,8 @@ class Driver {
   const rows::Summary head_;
   Mailbox<Step> steps_;
   Mailbox<std::string> large_files_;
+  Mailbox<std::string>
+      huge_files_;  // These come first by their ranks, but must not delay the others.
 
   std::recursive_mutex mutex_;  // guards the project and the rest
   ProductBook book_{project_, mutex_};

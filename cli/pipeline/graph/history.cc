@@ -15,6 +15,18 @@ namespace {
 
 constexpr int64_t kSampleUsMax = 1'000'000'000'000;  // A million of them fit into a sum.
 
+// Returns the most frequent older recipe, or the newest one if that has enough samples.
+uint32_t OtherRecipeOf(const Samples& samples) {
+  std::map<uint32_t, size_t> counts;
+  for (const auto& sample : samples) ++counts[sample.recipe()];
+  uint32_t other = samples[0].recipe();
+  if (std::exchange(counts[other], 0) >= kSamplesPerStageMax / 2) return other;
+  for (const auto& sample : samples) {
+    if (counts[sample.recipe()] > counts[other]) other = sample.recipe();
+  }
+  return other;
+}
+
 void Clamp(v1::pipeline::Sample& sample) {
   const auto clamp = [](int64_t us) { return std::clamp<int64_t>(us, 0, kSampleUsMax); };
   sample.set_run_us(clamp(sample.run_us()));
@@ -37,15 +49,18 @@ v1::pipeline::Sample SampleOf(const v1::pipeline::Success& success) {
 }
 
 void KeepFirstSamples(Samples& samples) {
-  std::array<size_t, 64> counts = {};
-  std::set<std::tuple<uint32_t, int64_t, int64_t>> seen;
+  if (samples.empty()) return;
+  const uint32_t other = OtherRecipeOf(samples);
+  std::array<std::array<size_t, 64>, 2> counts = {};
+  std::set<std::tuple<bool, uint32_t, int64_t, int64_t>> seen;
   std::vector<std::pair<size_t, size_t>> turns;  // the place among its size, and the index
   for (size_t i = 0; i < samples.size(); ++i) {
     const v1::pipeline::Sample& sample = samples[i];
     const int64_t size = sample.has_input_bytes() ? sample.input_bytes() : sample.source_bytes();
-    size_t& count = counts[std::bit_width(static_cast<uint64_t>(size))];
-    if (count < kSamplesPerStageMax && sample.recipe() == samples[0].recipe() &&
-        seen.emplace(sample.task(), size, sample.shared_bytes()).second)
+    const bool is_newest = sample.recipe() == samples[0].recipe();
+    size_t& count = counts[is_newest ? 0 : 1][std::bit_width(static_cast<uint64_t>(size))];
+    if (count < kSamplesPerStageMax && (is_newest || sample.recipe() == other) &&
+        seen.emplace(is_newest, sample.task(), size, sample.shared_bytes()).second)
       turns.emplace_back(count++, i);
   }
   std::ranges::sort(turns);

@@ -20,8 +20,9 @@ using Samples = std::vector<v1::pipeline::Sample>;
 // Returns the sample of the success, within the limits that later sums need.
 v1::pipeline::Sample SampleOf(const v1::pipeline::Success& success);
 
-// Keeps the first samples with the recipe of the very first one. Each doubling of the size gets an
-// equal share, so that many tasks of one size do not replace all others.
+// Keeps the first samples, with the recipe of the very first one and at most one other. Each
+// doubling of the size gets an equal share, so that many tasks of one size do not replace all
+// others.
 void KeepFirstSamples(Samples& samples);
 // Does the same for tasks of one run. The hashes decide, because the last tasks are the shortest.
 void KeepAnySamples(Samples& samples);
