@@ -45,7 +45,8 @@ TEST(CostRule, GivesTheFiguresOfTheTable) {
       {"far beyond it", {{100, 3}, {200, 4}, {400, 6}}, 40'000, 402, GUESS_FAR_BEYOND},
       {"its start", {{100, 3}, {200, 4}, {400, 6}}, 0, 2},
       {"a start below zero", {{100, 0.5}, {200, 2}, {300, 3.5}}, 600, 6},
-      {"a square", {{100, 1}, {200, 4}, {400, 16}, {800, 64}}, 1500, 85},
+      {"a square", {{100, 1}, {200, 4}, {400, 16}, {800, 64}}, 750, 42.5, GUESS_SCATTER},
+      {"a sure start below zero", {{200, 1}, {300, 3}, {400, 5}, {500, 7}}, 1000, 15.7},
       {"no effect", {{100, 5}, {200, 6}, {400, 4}, {800, 5}}, 1600, 5},
       {"a tiny rise", {{100, 5}, {200, 5.01}, {300, 5.02}}, 900'000, 5.01, GUESS_FAR_BEYOND},
       {"a fall", {{100, 6}, {200, 5}, {300, 4}}, 900, 5},
@@ -57,7 +58,7 @@ TEST(CostRule, GivesTheFiguresOfTheTable) {
       {"a mere start", {{100, 0.004}}, 100'000, 0.004, GUESS_FAR_BEYOND},
       {"two samples", {{100, 3}, {200, 4}}, 400, 6, GUESS_FEW_SIZES},
       {"similar sizes", {{99, 4}, {100, 5}, {101, 6}}, 200, 10, GUESS_FEW_SIZES},
-      {"empty files", {{0, 1}, {0, 2}, {0, 3}}, 0, 2},
+      {"empty files", {{0, 1}, {0, 2}, {0, 3}}, 0, 2, GUESS_SCATTER},
       {"data after empty files", {{0, 1}, {0, 2}}, 1'000'000, kNoFigure},
       {"one empty file", {{0, 0}, {100, 1}, {200, 2}}, 400, 4},
       {"no time", {{100, 0}, {200, 0}}, 200, 0},
@@ -75,7 +76,11 @@ TEST(CostRule, GivesTheFiguresOfTheTable) {
        9,
        3,
        GUESS_SCATTER},
-      {"a sweep on two sizes", {{10, 1}, {10, 5}, {10, 3}, {30, 3}, {30, 15}, {30, 9}}, 30, 9},
+      {"a sweep on two sizes",
+       {{10, 1}, {10, 5}, {10, 3}, {30, 3}, {30, 15}, {30, 9}},
+       30,
+       9,
+       GUESS_SCATTER},
   };
   for (const auto& row : table) {
     const std::optional<Estimate> estimate = RuleOf(row.known).At({.sources = row.size});

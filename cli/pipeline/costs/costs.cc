@@ -15,6 +15,10 @@ constexpr double kUnknownSecondsPerByte = 1e-7;
 constexpr double kUnknownSecondsMax = 24 * 3600;
 constexpr double kTieSecondsPerDoubling = 2e-5;
 
+std::optional<Duration> CostOf(const std::optional<Estimate>& estimate) {
+  return estimate ? std::optional(CostOfSeconds(estimate->value)) : std::nullopt;
+}
+
 Estimate Exactly(Duration cost, Guess guess = rows::NO_GUESS) {
   const auto seconds = static_cast<float>(InSeconds(cost));
   return {seconds, seconds, seconds, guess};
@@ -26,7 +30,7 @@ Duration CostOfSeconds(double seconds) {
   return Micros(std::llround(std::fmin(seconds, InSeconds(kCostMax)) * 1e6));
 }
 
-void Costs::Update() {
+void Costs::Update(bool keeps_scale) {
   const std::vector<NodeId> order = dag_.InOrder();
   sizes_.MeasureAll(order);
   if (!has_begun()) Begin();
@@ -50,7 +54,8 @@ void Costs::Update() {
     seconds += InSeconds(*task.cost);
     bytes += static_cast<double>(sizes_[id].Best());
   }
-  seconds_per_byte_ = bytes > 0 ? seconds / bytes : kUnknownSecondsPerByte;
+  keeps_scale_ = keeps_scale;
+  seconds_per_byte_ = bytes > 0 && !keeps_scale ? seconds / bytes : kUnknownSecondsPerByte;
   graph_.Rank(order, [this](NodeId id) { return WeightOf(id); });
 }
 
@@ -114,7 +119,10 @@ void Costs::PriceTask(NodeId id) {
     const bool is_known = project_.record.FindById(task.id, success_) && success_.run_us() > 0 &&
                           success_.run() != project_.wishes.run;
     const rows::Sample last = is_known ? SampleOf(success_) : rows::Sample();
-    entry.prior = stage.PriorOf(sizes_[id], is_known ? &last : nullptr, sizes_.IsVariant(id));
+    // A plain file without stages mixes all kinds of tasks.
+    const bool is_mixed = project_.pipeline.is_plain() && stages_.size() == 1;
+    entry.prior =
+        stage.PriorOf(sizes_[id], is_known ? &last : nullptr, is_mixed || sizes_.IsVariant(id));
     if (entry.prior.is_own && entry.prior.estimate && success_.command() != task.command.view())
       entry.prior.estimate->guess = rows::GUESS_CHANGED;
     if (!std::exchange(entry.is_priced, true) || graph_.ok_count() == 0)
@@ -167,9 +175,7 @@ void Costs::PriceValues(NodeId id) {
 }
 
 std::optional<Duration> Costs::Present(NodeId id) const {
-  if (dag_[id].is_task()) return graph_.task(id).cost;
-  const std::optional<Estimate>& expected = Expected(id);
-  return expected ? std::optional(CostOfSeconds(expected->value)) : std::nullopt;
+  return dag_[id].is_task() ? graph_.task(id).cost : CostOf(Expected(id));
 }
 
 uint64_t Costs::TasksOf(NodeId id) const {
@@ -191,7 +197,7 @@ Sizes Costs::SizesOf(NodeId id) const {
 
 // Among equal or unknown costs, the larger input goes first.
 Duration Costs::WeightOf(NodeId id) const {
-  const std::optional<Duration> cost = Present(id);
+  const std::optional<Duration> cost = keeps_scale_ ? CostOf(Expected(id)) : Present(id);
   if (cost && dag_[id].is_task() && graph_.task(id).is_declared) return *cost;
   const double bytes = std::max(static_cast<double>(SizesOf(id).Best()), 0.0);
   const double seconds =

@@ -17,7 +17,7 @@ constexpr double kSharedRatioMin = 10;  // Own inputs that are so much smaller m
 constexpr double kOtherDataRatio = 50;  // of inputs and their sources
 constexpr size_t kTasksPerAccident = 20;
 constexpr double kRiseMin = 0.05;  // of the mean
-constexpr double kScatterMin = 0.5;
+constexpr double kScatterMin = 0.3;
 constexpr double kNoiseSeconds = 0.002;
 constexpr double kStartSeconds = 0.01;  // A script needs this time for no bytes.
 
@@ -133,6 +133,10 @@ CostLine::CostLine(std::span<const Observation> all) {
       slope * (largest_ - smallest_) > std::max(kRiseMin * mean_, kNoiseSeconds)) {
     shape_ = Shape::kProven;
     base_ = std::max(mean_ - slope * mean_size, 0.0);
+    // Many programs get slower for each byte as their data outgrows a cache.
+    if (count_ > 3)
+      sure_slope_ =
+          slope - std::sqrt(std::max(of_values - slope * of_both, 0.0) / (count_ - 2) / of_sizes);
   } else if (is_diverse ? proportion_error < 0.8 * mean_error : !is_steady) {
     shape_ = Shape::kProportion;
     base_ = start;
@@ -150,11 +154,12 @@ std::optional<Estimate> CostLine::At(double size) const {
   using enum v1::pipeline::Guess;
   const double growth = std::max(size / std::max(largest_, 1.0), 1.0);
   if (shape_ == Shape::kProportion && growth > kProportionRatioMax) return std::nullopt;
-  const double value = base_ + slope_ * size;
+  const double value =
+      base_ + slope_ * size + std::max(sure_slope_ - slope_, 0.0) * std::max(size - largest_, 0.0);
   const double distance = std::log(growth);
   const double doubt = 0.3 / count_ + 0.04 * distance * distance;
   double low = value / (1.1 + error_ + doubt);
-  double high = value * (1.25 + whole_error_ + doubt);
+  double high = value * (1.25 + whole_error_ + doubt + 0.2 * distance);
   if (shape_ == Shape::kProportion) {
     low = std::min(low, mean_);
     high = std::max(high, mean_);

@@ -75,6 +75,7 @@ class CostLine {
   double mean_ = 0;
   double base_ = 0;
   double slope_ = 0;
+  double sure_slope_ = 0;   // If it is steeper, it counts beyond the largest size.
   double error_ = 0;        // the mean miss, as a part of the mean
   double whole_error_ = 0;  // with the odd values
 };

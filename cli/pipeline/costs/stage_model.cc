@@ -184,7 +184,7 @@ std::optional<double> StageModel::Correct(const Sizes& sizes, const Prior& prior
   const std::optional<Estimate> fresh = ended_times_.At(WithoutReference(sizes));
   if (!prior.estimate) return fresh ? std::optional<double>(fresh->value) : std::nullopt;
   const bool lacks_sizes = prior.estimate->guess == GUESS_NO_SIZES;
-  if (fresh && !prior.is_own && (fresh->guess == NO_GUESS || lacks_sizes)) return fresh->value;
+  if (fresh && !prior.is_own && (fresh->guess <= GUESS_SCATTER || lacks_sizes)) return fresh->value;
   const double value = prior.estimate->value;
   const double damping = kEvidenceMin * value;
   return value > 0 ? value * (real_sum_ + damping) / (expected_sum_ + damping) : 0;

@@ -183,8 +183,7 @@ void Driver::AwaitHash(NodeId id, const std::string& path) {
 void Driver::UpdateCosts() {
   if (costs_->is_current()) return;
   const Instant began = Now();
-  costs_->Update();
-  if (context_.has_fixed_ranks()) RankAsBeforeRun(*costs_, graph_);
+  costs_->Update(context_.has_fixed_ranks());
   backlog_.OnNewRanks();
   if (has_sent_) estimates_.OnNewCosts();
   update_costs_at_ = Now() + (Now() - began) * kUpdatePausePerCost;

@@ -18,15 +18,6 @@ constexpr int kEstimatePausePerCost = 500;
 
 }  // namespace
 
-void RankAsBeforeRun(const Costs& costs, Graph& graph) {
-  constexpr double kSecondsPerByte = 1e-7;
-  graph.Rank(graph.dag().InOrder(), [&costs](NodeId id) {
-    const std::optional<Estimate>& expected = costs.Expected(id);
-    const double bytes = std::max(static_cast<double>(costs.SizesOf(id).Best()), 0.0);
-    return CostOfSeconds(expected ? expected->value : 1 + kSecondsPerByte * bytes);
-  });
-}
-
 void EstimateSender::OnSuccess(NodeId id) {
   const TaskNode& task = graph_.task(id);
   if (!task.is_declared) return;

@@ -8,14 +8,10 @@
 #include <map>
 #include <vector>
 
-#include "cli/pipeline/costs/costs.h"
 #include "cli/pipeline/driver/backlog.h"
 #include "cli/pipeline/driver/batches.h"
 
 namespace fanmill::pipeline {
-
-// An older cluster keeps the ranks of the sent tasks, so later ones need the same scale.
-void RankAsBeforeRun(const Costs& costs, Graph& graph);
 
 class EstimateSender {
  public:
