@@ -25,7 +25,8 @@ bool IsPlain(const TaskOutcome& outcome) {
 
 void ExecLoop::OnEnded(uint32_t slot_number, Ending ending) {
   Slot& slot = slots_[slot_number];
-  const Instant ended = Now();
+  const Instant ended =
+      slot.phase == Phase::kTrailing && slot.rest.is_empty ? slot.rest.since : Now();
   timers_.Set(slot_number, kNever);
   watch_output_.Set(slot_number, kNever);
   ReleaseHolder(slot);

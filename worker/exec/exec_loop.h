@@ -109,6 +109,7 @@ class ExecLoop {
     std::string text;  // for a person, if it had to be killed
     pb::Note note = pb::NO_NOTE;
     std::optional<Phase> before_unread = std::nullopt;
+    bool is_empty = false;  // Nothing is left, and the slot waits only for a signal. R66
   };
   struct Slot {
     Phase phase = Phase::kIdle;

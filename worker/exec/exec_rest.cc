@@ -52,6 +52,7 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
   }
   if (!trails && !(runs && AwaitsStop(slot, now))) return OnEnded(slot_number, slot.rest.first);
   slot.phase = Phase::kTrailing;
+  slot.rest.is_empty = !trails;
   watch_output_.Set(slot_number, kNever);
   if (slot.capture) WatchOutput(slot_number);
   LookAtRest(slot_number);
