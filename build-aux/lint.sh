@@ -10,7 +10,7 @@ cd "$root"
 . build-aux/prepare.sh
 since=f03827e
 # If this script has become slow, move this commit forward to one at which it passes.
-passed=44895fddeecfea9f3549a145f5e5d3970a846d80
+passed=2902c1b9
 build="build-lint"
 
 case $* in

@@ -136,10 +136,18 @@ class PlanCosts {
     const size_t before = lines.size();
     for (const auto& [stage, outlook] : outlooks_) {
       const Capacity::Line& line = most.lines[SettingsIndexOf(graph_, open_.at(stage)[0])];
-      if (line.scarce.empty() || std::cmp_less_equal(outlook.tasks, line.places)) continue;
-      lines.push_back(absl::StrCat("limit: the ", line.scarce, " is enough for ",
-                                   CountText(line.places, "task"), " of ", NameOf(stage),
-                                   " at a time"));
+      if (outlook.cpus > slots_) {
+        lines.push_back(absl::StrCat("limit: a task of ", NameOf(stage), " needs ", outlook.cpus,
+                                     " slots; raise -j"));
+      } else if (!line.fits) {
+        lines.push_back(absl::StrCat("limit: no known worker has the ", line.scarce,
+                                     " for a task of ", NameOf(stage),
+                                     "; the times assume 1 task at a time"));
+      } else if (!line.scarce.empty() && std::cmp_greater(outlook.tasks, line.places)) {
+        lines.push_back(absl::StrCat("limit: ", line.scarce, " allows ",
+                                     CountText(line.places, "task"), " of ", NameOf(stage),
+                                     " at a time"));
+      }
     }
     if (lines.size() > before && On(slots_ * 4, {}).time < On(slots_ * 4, fleet_).time) {
       lines.push_back("without such limits: " + TimesText({slots_, slots_ * 2, slots_ * 4}, {}));
@@ -147,12 +155,10 @@ class PlanCosts {
   }
 
   void AddMemory(Words& lines) const {
-    constexpr double kNotableBytes = 1 << 30;
+    constexpr uint64_t kNotableBytes = 1 << 30;
     for (const auto& [stage, outlook] : outlooks_) {
-      const auto peak = static_cast<uint64_t>(std::min(outlook.peak_bytes, 1e18));
-      if (outlook.memory_bytes != 0 ? peak <= outlook.memory_bytes
-                                    : outlook.peak_bytes < kNotableBytes)
-        continue;
+      const uint64_t peak = outlook.peak_bytes;
+      if (outlook.memory_bytes != 0 ? peak <= outlook.memory_bytes : peak < kNotableBytes) continue;
       lines.push_back(absl::StrCat(
           "memory: a task of ", NameOf(stage), " may need ", SizeText(peak), ", but requests ",
           outlook.memory_bytes == 0 ? "none" : SizeText(outlook.memory_bytes)));

@@ -79,6 +79,8 @@ TEST_F(PipelineCosts, ANarrowStageOutweighsMoreWorkOnManySlots) {
 TEST_F(PipelineCosts, OtherCausesBlameNoStage) {
   run_.set_replayed_us(13 * kS);
   EXPECT_STREQ(MainCause(run_).kind, "waiting");
+  stage_.mutable_costs()->set_retried(1);
+  EXPECT_THAT(Sentence(), HasSubstr("1 task of stage s0 needed several attempts"));
   stage_.set_ok(10'000);
   EXPECT_THAT(Sentence(), HasSubstr("2.80 ms between two tasks"));
   run_.mutable_chain(0)->set_overhead_us(4 * kS);
@@ -87,7 +89,7 @@ TEST_F(PipelineCosts, OtherCausesBlameNoStage) {
   EXPECT_STREQ(MainCause(run_).kind, "as_expected");
   run_.clear_expected_us();
   costs_.clear_expected_work_us();
-  EXPECT_THAT(Sentence(), HasSubstr("stage s0 had no history yet"));
+  EXPECT_THAT(Sentence(), HasSubstr("stage s0 had no usable history"));
   run_.mutable_halted();
   EXPECT_STREQ(MainCause(run_).kind, "incomplete");
   AddFailure(run_, "a", "exit 1");

@@ -140,12 +140,18 @@ TEST_F(PlayedPipeline, CorrectsTheOrderAmongStages) {
   EXPECT_EQ(Step(10), "a:in/1");
 }
 
+TEST_F(PlayedPipeline, MeasuresAnUnknownStageEarly) {
+  Begin(StageOver("a", "in") + "[[stage]]\nname='b'\nrun=':'\nreturn='b'", {100, 200});
+  EXPECT_EQ(Step(1), "a:in/1");
+  EXPECT_EQ(Step(0), "b");
+}
+
 TEST_F(PlayedPipeline, LetsADeclaredCostWin) {
   const std::string text = StageOver("a", "in", "expect='7s'\n");
   Begin(text, {100, 200});
   Finish(1);
   Begin(text, {400, 800});
-  EXPECT_EQ(Step(1), "a:in/0");
+  EXPECT_EQ(Step(1), "a:in/1");
   EXPECT_EQ(Time(Times::kExpected), 14);
   EXPECT_EQ(Time(Times::kLeft), 7);
 }

@@ -105,12 +105,29 @@ class Plan(PipelineTest):
             text = self.pipeline("plan", "-j4")
             self.assertIn("40.0 s on 4 slots", text)
             self.assertIn("40.0 s on 16 slots", text)
-            self.assertRegex(text, "enough for 1 task of b at a time\n.* 5.00 s on 16 slots")
+            self.assertRegex(text, "no known worker .* of b; .*\n.* 5.00 s on 16 slots")
         self.assertIn("20.0 s on 4 slots", self.pipeline("plan", "-j4", "--offer", "gpu=0,1"))
         self.pipeline("plan", "--offer", "=", code=2)
         self.assert_runs(9, "-j4", "--offer", "gpu=0,1")
         self.assertEqual(json.loads(self.pipeline("report", "--json"))["expected_s"], 20)
-        self.assertIn("20.0 s on 4 slots", self.pipeline("plan"))
+        self.assertRegex(self.pipeline("plan"), "(?s)20.0 s on 4 slots.*gpu allows 2 tasks of a")
+
+    def test_it_names_the_other_limits(self):
+        self.begin(stage("a", ": {}", array="1-4", expect="5s", max_running=1)
+                   + stage("b", expect="1s", cpus=8))
+        self.assertRegex(self.pipeline("plan", "-j2"),
+                         "(?s)28.0 s of work.*max-running allows 1 task of a.*b needs 8 slots")
+
+    def test_it_does_not_read_the_data_of_a_new_task(self):
+        self.begin(COPY, FILES + "; truncate -s 1T in/b")
+        self.assertEqual(self.column("input_bytes"), [100, 1 << 40])
+
+    def test_the_wait_for_the_signal_of_a_scheduler_is_no_run_time(self):
+        self.begin(stage("a", "sleep 0.25"))
+        self.env["SLURM_JOB_ID"] = "1"
+        self.assert_runs(1)
+        report = json.loads(self.pipeline("report", "--json"))
+        self.assertGreaterEqual(report["elapsed_s"] - report["work_s"], 0.5)
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ constexpr uint64_t kCostUsMax = UINT64_MAX / kEstimatesMax;  // Their sum has to
 
 }  // namespace
 
-Estimates::Estimates(const pb::Estimates& message) {
+Estimates::Estimates(const v1::Estimates& message) {
   RangeSet tasks;
   RangeSet::Unpack(message.tasks(), kTasksPerBatchMax, &tasks);
   entries_.reserve(tasks.size());

@@ -22,7 +22,7 @@ class Estimates {
   };
 
   Estimates() = default;
-  explicit Estimates(const pb::Estimates& message);  // REQUIRES: it is valid.
+  explicit Estimates(const v1::Estimates& message);  // REQUIRES: it is valid.
   bool operator==(const Estimates&) const = default;
 
   // Returns null if the task has no estimate.

@@ -73,7 +73,7 @@ class TaskStates {
     return true;
   }
   // Takes the sink's counts. `quarantined` tasks were still waiting for their end.
-  void Close(const pb::BatchClosed& closed, uint64_t tasks, uint64_t quarantined) {
+  void Close(const v1::BatchClosed& closed, uint64_t tasks, uint64_t quarantined) {
     terminal_ = failures_ = {};
     cancels_.OnClose();
     ok_ = closed.ok();

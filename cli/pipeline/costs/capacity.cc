@@ -1,6 +1,7 @@
 #include "cli/pipeline/costs/capacity.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "lib/core/needs.h"
@@ -49,22 +50,24 @@ Capacity::Capacity(const Definition& pipeline, uint32_t slots, const Fleet& flee
     for (const auto& [name, count] : line.need.items)
       room.items[name] = std::max(room.items[name], count);
     line.places = room.cpus / line.need.cpus;
-    if (settings.spec.max_running() != 0)
-      line.places = std::min<int64_t>(line.places, settings.spec.max_running());
+    const auto limit = [&line](double places, std::string_view scarce) {
+      if (places >= static_cast<double>(line.places)) return;
+      line.places = std::max<int64_t>(static_cast<int64_t>(places), 1);
+      line.scarce = scarce;
+      line.fits = places > 0;
+    };
+    if (settings.spec.max_running() != 0) limit(settings.spec.max_running(), "max-running");
     double fitting = 0;
+    std::string_view scarce;
     for (const auto& workers : fleet) {
       Amounts each = AmountsOfEach(workers);
       if (!has_own_slots) each.cpus = UINT32_MAX;
       const uint32_t places = Places(each, line.need);
       fitting += 1.0 * places * workers.count();
       Occupy(line.need, places, each);
-      if (each.cpus >= line.need.cpus) line.scarce = Scarce(each, line.need);
+      if (each.cpus >= line.need.cpus) scarce = Scarce(each, line.need);
     }
-    if (fleet.empty() || std::max(fitting, 1.0) >= static_cast<double>(line.places)) {
-      line.scarce.clear();
-    } else {
-      line.places = std::max<int64_t>(static_cast<int64_t>(fitting), 1);
-    }
+    if (!fleet.empty()) limit(fitting, scarce);
   }
 }
 

@@ -24,6 +24,7 @@ struct Capacity {
     Amounts need;
     int64_t places = 1;
     std::string scarce = {};  // the resource that allows fewer places than the slots do
+    bool fits = true;         // False: no worker has enough of that resource.
   };
 
   // The slots replace those of the fleet. An empty fleet has memory and items for all of them. A

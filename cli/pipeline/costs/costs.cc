@@ -47,15 +47,18 @@ void Costs::Update(bool keeps_scale) {
   PriceUnknownValues();
   double seconds = 0;
   double bytes = 0;
+  longest_seconds_ = 0;
   for (const NodeId id : open) {
     PriceTask(id);
     const TaskNode& task = graph_.task(id);
-    if (task.is_declared || !task.cost || sizes_[id].Best() <= 0) continue;
+    if (task.is_declared || !task.cost || keeps_scale) continue;
+    longest_seconds_ = std::max(longest_seconds_, InSeconds(*task.cost));
+    if (sizes_[id].Best() <= 0) continue;
     seconds += InSeconds(*task.cost);
     bytes += static_cast<double>(sizes_[id].Best());
   }
   keeps_scale_ = keeps_scale;
-  seconds_per_byte_ = bytes > 0 && !keeps_scale ? seconds / bytes : kUnknownSecondsPerByte;
+  seconds_per_byte_ = bytes > 0 ? seconds / bytes : kUnknownSecondsPerByte;
   graph_.Rank(order, [this](NodeId id) { return WeightOf(id); });
 }
 
@@ -102,6 +105,7 @@ void Costs::LearnFrom(NodeId task) {
   if (sample.has_expected_us())
     entry.expected = Exactly(Micros(sample.expected_us()), sample.guess());
   SetPeakBytes(task, sample.peak_bytes());
+  if (sample.was_retried()) ++stage.usage.retried;
   stage.usage.cpu += Micros(sample.cpu_us());
   if (sample.cpu_us() > 0) stage.usage.run += Micros(sample.run_us());
   if (entry.prior.estimate)
@@ -195,14 +199,15 @@ Sizes Costs::SizesOf(NodeId id) const {
   return sizes;
 }
 
-// Among equal or unknown costs, the larger input goes first.
+// Among equal or unknown costs, the larger input goes first. An unknown cost counts as a high one,
+// so that its stage is measured early.
 Duration Costs::WeightOf(NodeId id) const {
   const std::optional<Duration> cost = keeps_scale_ ? CostOf(Expected(id)) : Present(id);
-  if (cost && dag_[id].is_task() && graph_.task(id).is_declared) return *cost;
   const double bytes = std::max(static_cast<double>(SizesOf(id).Best()), 0.0);
   const double seconds =
       cost ? InSeconds(*cost)
-           : std::min(kUnknownSeconds + seconds_per_byte_ * bytes, kUnknownSecondsMax);
+           : std::min(kUnknownSeconds + (bytes > 0 ? seconds_per_byte_ * bytes : longest_seconds_),
+                      kUnknownSecondsMax);
   return CostOfSeconds(seconds + kTieSecondsPerDoubling * std::log2(1 + bytes));
 }
 

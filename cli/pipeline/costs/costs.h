@@ -19,10 +19,11 @@ Duration CostOfSeconds(double seconds);
 
 class Costs {
  public:
-  // The measured successes of a stage in this run.
+  // The successes of a stage in this run.
   struct Usage {
     Duration cpu{0};
-    Duration run{0};
+    Duration run{0};  // of those with a CPU time
+    uint64_t retried = 0;
   };
 
   // The project's present graph outlives it.
@@ -84,6 +85,7 @@ class Costs {
   std::deque<Entry> tasks_;
   uint64_t ok_count_ = 0;        // at the last Update
   double seconds_per_byte_ = 0;  // for the order of tasks without a cost
+  double longest_seconds_ = 0;   // likewise, if they have no size either
   bool keeps_scale_ = false;
   rows::Success success_;  // It keeps its memory from task to task.
 };

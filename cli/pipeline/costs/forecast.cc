@@ -59,7 +59,8 @@ class Simulation {
       Load& load = loads_[id];
       load.places = static_cast<int32_t>(std::min(tasks, line.places));
       load.time = std::min(each * ((tasks + load.places - 1) / load.places), kStageTimeMax);
-      work_us += static_cast<double>(each.count() * tasks) * line.need.cpus;
+      work_us += static_cast<double>(each.count() * tasks) *
+                 CpusOf(graph_.pipeline().settings[SettingsIndexOf(graph_, id)].spec.needs());
       if (times != Times::kLeft || node.state != Vertex::State::kSent ||
           graph_.task(id).start == Duration{0})
         continue;

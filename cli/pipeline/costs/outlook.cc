@@ -19,7 +19,9 @@ StageOutlook OutlookOf(const Graph& graph, const Costs& costs, std::span<const N
     outlook.tasks += costs.TasksOf(id);
     outlook.is_declared &= graph.dag()[id].is_task() && graph.task(id).is_declared;
     outlook.growth = std::max(outlook.growth, model.GrowthOf(costs.SizesOf(id)));
-    outlook.peak_bytes = std::max(outlook.peak_bytes, model.PeakBytes(costs.SizesOf(id)));
+    outlook.peak_bytes =
+        std::max(outlook.peak_bytes,
+                 static_cast<uint64_t>(std::min(model.PeakBytes(costs.SizesOf(id)), 1e18)));
     outlook.cpus = std::max(outlook.cpus, CpusOf(needs));
     outlook.memory_bytes = std::max(outlook.memory_bytes, needs.memory_bytes());
     if (!costs.Expected(id) || costs.TasksOf(id) == 0) ++outlook.unknown;

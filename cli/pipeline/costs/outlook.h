@@ -16,7 +16,7 @@ struct StageOutlook {
   bool is_declared = true;
   Guess guess = rows::NO_GUESS;  // It ignores doubts about a small part of the work.
   double growth = 0;             // This field and the next ones are the highest among the tasks.
-  double peak_bytes = 0;
+  uint64_t peak_bytes = 0;
   uint32_t cpus = 0;
   uint64_t memory_bytes = 0;
 };

@@ -107,6 +107,8 @@ rows::StageCosts CostsOfStage(const Graph& graph, const Costs& costs, std::vecto
   row.set_guess(outlook.guess);
   row.set_growth(outlook.growth);
   row.set_cpus(outlook.cpus);
+  row.set_expected_peak_bytes(outlook.peak_bytes);
+  row.set_retried(costs.usage(stage).retried);
   row.set_memory_bytes(outlook.memory_bytes);
   row.set_cpu_us(costs.usage(stage).cpu.count());
   row.set_measured_us(costs.usage(stage).run.count());

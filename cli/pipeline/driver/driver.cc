@@ -349,6 +349,7 @@ void Driver::Succeed(const Flight& flight) {
   rows::Sample sample = costs_->SampleFor(flight.node);
   sample.set_cpu_us(flight.cpu.count());
   sample.set_peak_bytes(flight.peak_bytes);
+  sample.set_was_retried(flight.was_retried);
   project_.reuse.Succeed(flight.node, flight.products, sample);
   if (!flight.old_products.empty() && project_.record.log().Flush().ok())
     RestoreTimes(book_, flight);

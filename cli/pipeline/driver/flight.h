@@ -26,6 +26,7 @@ struct Flight {
   bool is_adopted = false;  // An earlier driver has sent it.
   bool has_log = false;     // Its output is not printed.
   bool has_written_log = false;
+  bool was_retried = false;
   bool has_failed = false;  // Its returned files are those of `return-failed`.
   bool has_landed = false;  // Only the driver uses it.
   bool makes_temporary = false;

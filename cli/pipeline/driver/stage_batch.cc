@@ -180,6 +180,7 @@ class StageBatch::Reader {
     if (flight->fate == Fate::kWanted) {
       flight->run = result.run;
       flight->cpu = result.cpu;
+      flight->was_retried = result.attempt > 1;
       flight->peak_bytes = result.peak_bytes;
       flight->start = std::max(flight->ready, std::min(StartOf(result), DriverTime() - result.run));
       flight->has_failed = !result.ok();

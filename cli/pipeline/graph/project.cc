@@ -137,7 +137,7 @@ void Project::KeepGoals() {
 void Project::Preview(absl::FunctionRef<bool(NodeId, const Decision&)> take) {
   std::vector<NodeId> open;
   while (const std::optional<NodeId> id = graph.TakeReady()) {
-    const Decision decision = reuse.Decide(*id);
+    const Decision decision = reuse.DecideWithoutKey(*id);
     if (decision.action != Decision::Action::kReuse) open.push_back(*id);
     if (!take(*id, decision)) break;
   }

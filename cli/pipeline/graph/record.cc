@@ -228,6 +228,17 @@ bool Record::FindByKey(const std::string& key, rows::Success& success) const {
          success.key() == key;
 }
 
+bool Record::IsNew(const Task& task) {
+  if (by_id_.contains(task.id)) return false;
+  const std::hash<std::string_view> hash;
+  if (rows::Success success; commands_.empty()) {
+    for (const auto& [key, entry] : by_key_) {
+      if (success.ParseFromString(entry->success)) commands_.insert(hash(success.command()));
+    }
+  }
+  return !commands_.contains(hash(task.command.view()));
+}
+
 void Record::Add(const rows::Success& success) {
   if (rows::Success old; FindById(success.id(), old) && old.command() != success.command()) {
     const Entry*& by_key = by_key_[std::hash<std::string>()(old.key())];

@@ -72,6 +72,8 @@ class Record {
 
   bool FindById(const std::string& id, rows::Success& success) const;
   bool FindByKey(const std::string& key, rows::Success& success) const;
+  // Returns true if no success from before the first call has the id or the command.
+  bool IsNew(const Task& task);
   void Add(const rows::Success& success);
   // Takes the keys from the stage's successes of other runs. Their run times stay.
   void Void(uint32_t stage, uint64_t run);
@@ -124,6 +126,7 @@ class Record {
   uint32_t histories_ = 0;
   std::set<int> temporary_stages_;
   std::unordered_set<std::string> temporary_folders_;
+  std::unordered_set<size_t> commands_;  // their hashes
   bool lacks_marks_ = false;
 };
 

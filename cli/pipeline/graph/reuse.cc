@@ -44,6 +44,26 @@ Decision Reuse::Decide(NodeId id) {
   return Accept(id).value_or(decision);
 }
 
+Decision Reuse::DecideWithoutKey(NodeId id) {
+  const bool runs = record_.IsNew(graph_.task(id)) && !wishes_.accepted.Has(graph_, id) &&
+                    std::ranges::all_of(graph_.dag()[id].parents,
+                                        [this](NodeId parent) { return IsReadable(parent); });
+  return runs ? Decision{Decision::Action::kRun, Foresee(id)} : Decide(id);
+}
+
+bool Reuse::IsReadable(NodeId input) {
+  if (graph_.dag()[input].type != Vertex::Type::kFiles || readable_.contains(input)) return true;
+  const Input& files = graph_.inputs()[input];
+  const TemporaryNames& temporary = graph_.inputs().TemporariesOf(input);
+  const bool is_readable =
+      files.fault.ok() && std::ranges::all_of(files.paths(), [&](const std::string& path) {
+        return temporary.contains(path) ||
+               access(PathIn(graph_.pipeline().folder, path).c_str(), R_OK) == 0;
+      });
+  if (is_readable && !files.is_one_file) readable_.insert(input);
+  return is_readable;
+}
+
 Decision Reuse::CheckSuccess(NodeId id) {
   const auto run = [this](Reason reason) {
     return Decision{Decision::Action::kRun, std::move(reason), Digest::From(now_.key())};

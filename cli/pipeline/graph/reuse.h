@@ -60,6 +60,8 @@ class Reuse {
   // Makes the forced tasks stay forced if this run does not get to their success.
   void VoidForced();
   Decision Decide(NodeId task);
+  // The same, but a new task gets no key, which spares reading its inputs.
+  Decision DecideWithoutKey(NodeId task);
   // Returns a large file of the task's last success that is being hashed, or "".
   std::string HashOldProducts(NodeId task);
   // Returns the reason as far as it is known while the task waits for others.
@@ -74,6 +76,7 @@ class Reuse {
   }
 
  private:
+  bool IsReadable(NodeId input);
   Decision CheckSuccess(NodeId id);
   std::optional<Decision> Accept(NodeId id);
   Decision Undecided(const absl::Status& why) const;
@@ -100,6 +103,7 @@ class Reuse {
   rows::Success now_;    // These two keep their memory from task to task.
   rows::Success last_;
   // The rest has only the nodes of several files or tasks.
+  std::set<NodeId> readable_;
   std::unordered_map<NodeId, Digest> digests_;
   std::unordered_map<NodeId, std::string> awaited_by_;
   std::unordered_map<NodeId, std::weak_ptr<const FileSet>> sets_;

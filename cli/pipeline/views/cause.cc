@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "cli/pipeline/views/requests.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
@@ -42,7 +43,7 @@ Cause LackOfHistory(const Summary& summary) {
                                                   ListText(unknown, unknown.size());
   return {"no_history",
           absl::StrCat(
-              "The run had no expected time, because ", names, " had no history yet",
+              "The run had no expected time, because ", names, " had no usable history",
               summary.stages_size() > 1 ? "; " + StageWords(most) + " had the most work." : ".")};
 }
 
@@ -153,14 +154,24 @@ Cause CauseBetweenTasks(const Summary& summary, double lost) {
   for (const StageSummary& stage : summary.stages()) {
     if (stage.end_us() > 0) first = std::min(first, ToSeconds(stage.start_us()));
   }
-  const std::string awaited = summary.is_local() ? "files" : "workers, other batches, files";
+  const auto retried = [](const StageSummary& stage) { return stage.costs().retried(); };
+  const StageSummary& most = *std::ranges::max_element(summary.stages(), {}, retried);
+  const std::string retries = retried(most) == 0
+                                  ? ""
+                                  : absl::StrCat("; ", CountText(retried(most), "task"), " of ",
+                                                 StageWords(most), " needed several attempts");
+  Texts awaited = {"files"};
+  if (!summary.is_local()) awaited.insert(awaited.end(), {"workers", "other batches"});
+  if (first < lost / 2) awaited.emplace_back("each other");
+  if (!retries.empty()) awaited.insert(awaited.begin(), "retries");
+  if (retries.empty() && !summary.transfers().link_bound().empty())
+    awaited = {"the transfer of their files"};
   if (first < lost / 2 && IsOverheadOfTasks(summary, lost)) {
     const double each = lost * SlotCount(summary) / TasksRun(SumOfStages(summary));
     return {"overhead", "the slots lost " + TimeText(each) + " between two tasks, on average"};
   }
-  return {"waiting",
-          absl::StrCat("tasks waited ", TimeText(lost - overhead), " longer, for ", awaited,
-                       first < lost / 2 ? ", retries or each other" : " or retries")};
+  return {"waiting", absl::StrCat("tasks waited ", TimeText(lost - overhead), " longer, for ",
+                                  absl::StrJoin(awaited, " or "), retries)};
 }
 
 }  // namespace

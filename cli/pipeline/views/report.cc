@@ -100,7 +100,7 @@ std::string Conclusion(const Summary& summary) {
   return "More slots would save " + (saved > 0 ? "at most " + TimeText(saved) : "nothing") + "." +
          (saved > 0 && WaitedBesideFreeSlots(summary)
               ? " They may save nothing: tasks also waited for something else, such as `memory`, "
-                "`need`, `max-running`, a retry or a worker."
+                "`need`, `max-running`, files, a retry or a worker."
               : "");
 }
 

@@ -81,9 +81,10 @@ std::optional<Proposal> ProposeMemory(const Summary& summary, const StageSummary
     return point.has_failed() && point.peak_bytes() > request;
   };
   if (request > 0 && peak > request && std::ranges::any_of(stage.costs().points(), was_cut_short)) {
-    return Proposal{start + "reached " + SizeText(peak) +
-                        ", and a failed task may need far more; as a next try,",
-                    quoted(MemoryFor(peak + peak / 2))};
+    return Proposal{
+        start + "reached " + SizeText(peak) +
+            ", and a failed task may need far more; as a next try,",
+        quoted(MemoryFor(std::max(peak + peak / 2, stage.costs().expected_peak_bytes())))};
   }
   const uint64_t enough = MemoryFor(peak);
   const bool is_low =
