@@ -36,7 +36,7 @@ constexpr char kAboutPipeline[] =
     "same command again.";
 
 constexpr char kPipelineFooter[] =
-    "  fanmill pipeline plan             # which tasks would run, why, and for how long\n"
+    "  fanmill pipeline plan             # what would run, why, and for how long\n"
     "  fanmill pipeline run              # on this machine\n"
     "  fanmill pipeline submit --wait    # on the cluster, also after a logout\n"
     "  fanmill pipeline status           # likewise: wait, cancel\n"

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The programs under a seccomp filter that makes system calls fail, as on an old kernel.
 Usage: old_kernel_test.py BIN_DIR [TEST...]"""
+import contextlib
 import errno
 import os
 import pathlib
@@ -99,7 +100,8 @@ class WithoutPidfdOpen(Case):
         for pid, start in starts.items():
             stat = stat_of(pid)
             if stat is not None and stat[19] == start:
-                os.kill(pid, signal.SIGKILL)
+                with contextlib.suppress(ProcessLookupError):  # A zombie may be reaped just now.
+                    os.kill(pid, signal.SIGKILL)
 
     def worker_on(self, host):
         record, = self.work.glob(f"homes/{host}/.cache/fanmill/*/{host}/worker")
