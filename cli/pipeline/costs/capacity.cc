@@ -4,8 +4,6 @@
 #include <string_view>
 #include <utility>
 
-#include "lib/core/needs.h"
-
 namespace fanmill::pipeline {
 namespace {
 

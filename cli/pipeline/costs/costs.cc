@@ -168,7 +168,7 @@ void Costs::PriceUnknownValues() {
 // The new sources may also make more tasks of the old size, or the same number of larger ones.
 void Costs::PriceValues(NodeId id) {
   OfStage& stage = stages_[dag_[id].stage];
-  std::optional<Estimate>& expected = stage.values.expected;
+  std::optional<Estimate>& expected = stage.expected;
   const uint64_t declared_us = project_.pipeline.settings[dag_[id].stage].spec.expected_us();
   expected = declared_us > 0 ? Exactly(Micros(declared_us))
                              : stage.model.PriorOf(SizesOf(id), nullptr, false).estimate;
@@ -176,6 +176,10 @@ void Costs::PriceValues(NodeId id) {
   expected->guess = rows::GUESS_VALUES;
   expected->high = std::max(expected->high,
                             static_cast<float>(stage.model.GrowthOf(SizesOf(id))) * expected->low);
+}
+
+const std::optional<Estimate>& Costs::Expected(NodeId id) const {
+  return dag_[id].is_task() ? tasks_[dag_[id].index].expected : stages_[dag_[id].stage].expected;
 }
 
 std::optional<Duration> Costs::Present(NodeId id) const {
@@ -209,10 +213,6 @@ Duration Costs::WeightOf(NodeId id) const {
            : std::min(kUnknownSeconds + (bytes > 0 ? seconds_per_byte_ * bytes : longest_seconds_),
                       kUnknownSecondsMax);
   return CostOfSeconds(seconds + kTieSecondsPerDoubling * std::log2(1 + bytes));
-}
-
-const Costs::Entry& Costs::EntryOf(NodeId id) const {
-  return dag_[id].is_task() ? tasks_[dag_[id].index] : stages_[dag_[id].stage].values;
 }
 
 }  // namespace fanmill::pipeline

@@ -46,11 +46,13 @@ class Costs {
   rows::Sample SampleFor(NodeId task) const;
 
   // Returns the expectation from before the run, or from the moment when the task became known.
-  const std::optional<Estimate>& Expected(NodeId id) const { return EntryOf(id).expected; }
+  const std::optional<Estimate>& Expected(NodeId id) const;
   std::optional<Duration> Present(NodeId id) const;
   uint64_t TasksOf(NodeId id) const;  // 0: unknown
   Sizes SizesOf(NodeId id) const;
-  uint64_t PeakBytesOf(NodeId task) const { return uint64_t{EntryOf(task).peak_kib} << 10; }
+  uint64_t PeakBytesOf(NodeId task) const {
+    return uint64_t{tasks_[dag_[task].index].peak_kib} << 10;
+  }
   const StageModel& model(uint32_t stage) const { return stages_[stage].model; }
   const Usage& usage(uint32_t stage) const { return stages_[stage].usage; }
 
@@ -64,8 +66,8 @@ class Costs {
   };
   struct OfStage {
     StageModel model;
-    Entry values = {};
-    double new_part = 1;  // of the tasks of its unknown values
+    std::optional<Estimate> expected = {};  // for each task of its unknown values
+    double new_part = 1;                    // of the tasks of its unknown values
     Usage usage = {};
   };
 
@@ -75,7 +77,6 @@ class Costs {
   void PriceUnknownValues();
   void PriceValues(NodeId id);
   Duration WeightOf(NodeId id) const;
-  const Entry& EntryOf(NodeId id) const;
 
   Project& project_;
   Graph& graph_ = project_.graph;

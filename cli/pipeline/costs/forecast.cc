@@ -59,8 +59,7 @@ class Simulation {
       Load& load = loads_[id];
       load.places = static_cast<int32_t>(std::min(tasks, line.places));
       load.time = std::min(each * ((tasks + load.places - 1) / load.places), kStageTimeMax);
-      work_us += static_cast<double>(each.count() * tasks) *
-                 CpusOf(graph_.pipeline().settings[SettingsIndexOf(graph_, id)].spec.needs());
+      work_us += static_cast<double>(each.count() * tasks) * CpusOf(NeedsOfNode(graph_, id));
       if (times != Times::kLeft || node.state != Vertex::State::kSent ||
           graph_.task(id).start == Duration{0})
         continue;
@@ -206,6 +205,10 @@ void GuessStarts(Graph& graph, const Capacity& capacity, Duration now) {
 
 uint32_t SettingsIndexOf(const Graph& graph, NodeId id) {
   return graph.dag()[id].is_task() ? graph.task(id).settings : graph.dag()[id].stage;
+}
+
+const pb::Needs& NeedsOfNode(const Graph& graph, NodeId id) {
+  return graph.pipeline().settings[SettingsIndexOf(graph, id)].spec.needs();
 }
 
 Duration Bounded(double microseconds) {

@@ -32,6 +32,7 @@ void GuessStarts(Graph& graph, const Capacity& capacity, Duration now);
 
 // Returns the index of the settings of a task, or of a stage with unknown values.
 uint32_t SettingsIndexOf(const Graph& graph, NodeId id);
+const pb::Needs& NeedsOfNode(const Graph& graph, NodeId id);
 // Returns a sum or a product of times, which stays far from an overflow.
 Duration Bounded(double microseconds);
 

@@ -15,7 +15,7 @@ StageOutlook OutlookOf(const Graph& graph, const Costs& costs, std::span<const N
   std::map<Guess, double> guessed;
   for (const NodeId id : nodes) {
     const StageModel& model = costs.model(graph.dag()[id].stage);
-    const pb::Needs& needs = graph.pipeline().settings[SettingsIndexOf(graph, id)].spec.needs();
+    const pb::Needs& needs = NeedsOfNode(graph, id);
     outlook.tasks += costs.TasksOf(id);
     outlook.is_declared &= graph.dag()[id].is_task() && graph.task(id).is_declared;
     outlook.growth = std::max(outlook.growth, model.GrowthOf(costs.SizesOf(id)));
