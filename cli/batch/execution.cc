@@ -181,8 +181,7 @@ class Execution {
       if (is_printed.value_or(false)) is_printed = live.PrintStored(result);
     };
     watch.on_idle = [&](bool sink_replies) {
-      const absl::Status printed =
-          result_.has_value() ? absl::OkStatus() : live.PrintLive().status();
+      const absl::Status printed = result_.has_value() ? absl::OkStatus() : PrintLive(live);
       watch.wait = live.NextPause();
       return printed.ok() ? OnLongWait(sink_replies) : printed;
     };
@@ -191,6 +190,12 @@ class Execution {
     if (!is_printed.ok()) return is_printed.status();
     if (*is_printed || !followed.ok() || !followed->ended) return followed;
     return FollowStored({});
+  }
+
+  absl::Status PrintLive(LivePrinter& live) {
+    const auto state = live.PrintLive();
+    if (state.ok() && *state == pb::OutputReply::RUNNING) notices_.OnWait(pb::WAIT_NONE);
+    return state.status();
   }
 
   Watch WatchOfTask() {
@@ -206,6 +211,7 @@ class Execution {
       quiet_until = kNever;
       SayWaiting(batch_, why);
     };
+    watch.on_wait = std::bind_front(&JobNotices::OnWait, &notices_);
     watch.reword = std::bind_front(WaitingInFleet, options_.controller);
     watch.on_outage = [](uint32_t batch, const char* server, bool silent) {
       SayAbout(batch, client::OutageText(server, silent));

@@ -145,12 +145,15 @@ absl::Status AddAndSeal(const NewTasks& tasks, client::BatchWriter& writer,
 }
 
 Watch WatchOfNewBatch(const ClusterOptions& options) {
-  const auto stop = [notices = std::make_shared<JobNotices>(options.controller)] {
+  const auto notices = std::make_shared<JobNotices>(options.controller);
+  const auto stop = [notices] {
     notices->Update();
     return SignalSeen() != 0;
   };
-  return {
-      .stop = stop, .reword = std::bind_front(WaitingInFleet, options.controller), .is_new = true};
+  return {.stop = stop,
+          .on_wait = std::bind_front(&JobNotices::OnWait, notices),
+          .reword = std::bind_front(WaitingInFleet, options.controller),
+          .is_new = true};
 }
 
 }  // namespace

@@ -106,6 +106,7 @@ class BatchWaiter {
       return SignalSeen() != 0 || Now() >= deadline_;
     };
     const auto say_reason = [&](const pb::BatchProgress& now) {
+      notices_.OnWait(client::WaitKindOf(now));
       if (!reasons_.IsNew(now)) return;
       SayWaiting(now.batch(), WaitingInFleet(options_.controller, now));
     };

@@ -177,14 +177,17 @@ class Follower {
 
   void OnReason(const pb::BatchProgress& batch) {
     is_stuck_ = client::WaitKindOf(batch) == pb::WAIT_SINK_FULL && IsStuck();
-    if (watch_.on_pause) {
-      is_still_ = !batch.waiting().empty();
-      watch_.on_pause(batch.waiting(), client::WaitKindOf(batch));
-    }
+    ReportWait(batch.waiting(), client::WaitKindOf(batch));
     const bool is_trouble = !output_.HoldsBack() && !batch.passing();
     if ((!watch_.on_pause || is_trouble) && reasons_.IsNew(batch)) {
       SayWaiting(batch_, watch_.reword(batch));
     }
+  }
+
+  void ReportWait(const std::string& why, pb::WaitKind kind) {
+    is_still_ = kind != pb::WAIT_NONE;
+    if (watch_.on_pause) watch_.on_pause(why, kind);
+    if (watch_.on_wait) watch_.on_wait(kind);
   }
 
   absl::Status OnResult(client::Result& result, Followed& followed) {
@@ -193,7 +196,7 @@ class Follower {
           watch_.files->Take(cluster_, batch_, output_.NumberOf(result.task), result);
       if (!taken.ok()) return taken;
     }
-    if (std::exchange(is_still_, false)) watch_.on_pause("", pb::WAIT_NONE);
+    if (is_still_) ReportWait("", pb::WAIT_NONE);
     has_news_ = true;
     highest_ = std::max(highest_, result.task);
     if (!result.part) pause_.OnTaken();

@@ -31,6 +31,8 @@ struct Watch {
   // Why no more is read, since the output is full, or why nothing moves; empty: it goes on. Without
   // this it is said on stderr, and so is, in any case, what is the matter where nothing moves.
   std::function<void(const std::string& why, pb::WaitKind)> on_pause = nullptr;
+  // Receives the controller's reason while no results arrive, and WAIT_NONE at the next result.
+  std::function<void(pb::WaitKind)> on_wait = nullptr;
   // Returns the text to print for the reason why a batch waits.
   std::function<std::string(const pb::BatchProgress&)> reword = &pb::BatchProgress::waiting;
   // The batch was just opened: its sink is waited for though it has never answered.

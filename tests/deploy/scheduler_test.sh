@@ -29,7 +29,7 @@ up() { fanmill up --scheduler ./site --time 1h --port 0 --durability os "$@" -- 
 status_has() { gives 0 "$1" fanmill status; }
 submissions_are() { [ "$(grep -c submit "$queue/calls")" = "$1" ]; }
 has_ended() { ! grep -qs '^State:.[^Z]' "/proc/$1/status"; }
-kill_allocator() { kill -9 "$(awk '$3 == "allocate" {print $1}' "$FANMILL_STATE/pids")"; }
+signal_allocator() { kill "-$1" "$(awk '$3 == "allocate" {print $1}' "$FANMILL_STATE/pids")"; }
 
 check "an unknown name is refused" gives 2 "unknown scheduler 'site'.*htcondor" fanmill up --scheduler site --time 1h
 check "so is a missing file" gives 2 "No such file" fanmill up --scheduler ./none --time 1h
@@ -66,7 +66,7 @@ echo 'sleep 600 & echo $! >submitting; wait' >"$queue/after-submit"
 busy=$(fanmill submit --cpus 2 --memory 100M --shell 'echo $$ >$FANMILL_JOB_ID.task; exec sleep' ::: 600)
 within test -s submitting -a -s 1.2.task
 rm "$queue/after-submit"
-kill_allocator
+signal_allocator KILL
 check "the script ends with the allocator" within has_ended "$(cat submitting)"
 check "the next one knows the job and its shape" within status_has "for tasks with 2 CPUs.*: 1 worker"
 check "and submits no second one" submissions_are 2
@@ -112,6 +112,30 @@ for pair in ab ba; do
 done >project/graph.jsonl
 check "the costs of a pipeline bring jobs at once, even if they exceed --time" gives 0 "" \
   timeout 100 fanmill pipeline submit --wait project/graph.jsonl
+fanmill down --now 2>/dev/null
+
+# The allocator's report grows old while the worker joins. A command reads it each second, also during its task.
+up --slots 3 --max-workers 1 --setup "until [ -e $work/join ]; do sleep 0.05; done" 2>/dev/null
+# follow SECONDS
+follow() {
+  timeout 100 fanmill submit --wait sleep ::: "$1" 2>submit.said &
+  timeout 100 fanmill exec sleep "$1" 2>exec.said &
+  timeout 100 fanmill wait "$(fanmill submit sleep ::: "$1")" 2>wait.said &
+}
+follow 0
+for verb in submit exec wait; do
+  check "$verb shows the jobs while its batch lacks a worker" within gives 0 "0 workers, 1 job" cat $verb.said
+done
+signal_allocator STOP
+touch join
+wait
+follow 2
+wait
+check "the report is out of date" status_has "0 workers, 1 job"
+for verb in submit exec wait; do
+  check "$verb omits it while its batch runs" gives 1 ^0 grep -c "0 workers, 1 job" $verb.said
+done
+signal_allocator CONT
 fanmill down --now 2>/dev/null
 
 # The site admits one job, and lists it as running until it is cancelled.

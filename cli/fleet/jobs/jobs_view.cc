@@ -70,7 +70,8 @@ void JobNotices::Update() {
   if (due_.has_value() && now < *due_) return;
   // The first call only starts the clock, so that a short batch reads no file.
   if (!std::exchange(due_, After(now, kJobNoticeEvery)).has_value()) return;
-  const fleet::JobReport report = JobReportOf(controller_);
+  fleet::JobReport report = JobReportOf(controller_);
+  if (!lacks_workers_ && report.problems.empty()) report.is_awaited = false;
   SayFailures(report);
   if (!report.is_awaited) return;
   const std::set<std::string> before = std::exchange(lines_, {});
@@ -78,6 +79,11 @@ void JobNotices::Update() {
     if (!before.contains(WithoutDigits(line))) Say(report.kind.Title() + ": " + line);
     lines_.insert(WithoutDigits(line));
   }
+}
+
+void JobNotices::OnWait(pb::WaitKind kind) {
+  lacks_workers_ =
+      kind == pb::WAIT_NO_WORKER || kind == pb::WAIT_FEW_WORKERS || kind == pb::WAIT_SILENT_WORKER;
 }
 
 void JobNotices::SayFailures(const fleet::JobReport& report) {

@@ -25,8 +25,8 @@ fleet::JobReport JobReportOf(const std::string& controller);
 // hosts, a lack of workers gets the advice for that kind of cluster.
 std::string WaitingInFleet(const std::string& controller, const pb::BatchProgress& batch);
 
-// Prints the report's summary to stderr while a batch waits for a job, and then each new line.
-// It also prints each new reason of a failed job.
+// Prints the report's summary to stderr while the caller's batch waits for a job or the fleet has a
+// problem, and then each new line. It also prints each new reason of a failed job.
 class JobNotices {
  public:
   explicit JobNotices(std::string controller) : controller_(std::move(controller)) {}
@@ -34,11 +34,16 @@ class JobNotices {
   // Reads the report at most once a second, so the caller may call it for each result.
   void Update();
 
+  // The report lags behind the workers and covers all batches, so it cannot show whether the
+  // caller's batch waits. WAIT_NONE: the batch moves.
+  void OnWait(pb::WaitKind kind);
+
  private:
   void SayFailures(const fleet::JobReport& report);
 
   std::string controller_;
   std::optional<Instant> due_;
+  bool lacks_workers_ = false;
   std::set<std::string> lines_;                  // of the last summary, without their digits
   std::optional<std::set<std::string>> failed_;  // the jobs of the last report
   std::set<std::string> reasons_;                // that are printed, without their digits
