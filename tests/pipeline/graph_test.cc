@@ -139,6 +139,26 @@ TEST(RowLog, KeepsTheRowsBeforeAnyDamageAndContinuesThere) {
   }
 }
 
+TEST(RowLog, ReadsAnAddedRowBeforeAndAfterItsFlushUnlessItIsDamaged) {
+  const TempDir folder;
+  RowLog log(folder / "log");
+  EXPECT_FALSE(log.Add("early").has_value());
+  ASSERT_TRUE(log.Open(DEFFILEMODE).ok());
+  const RowLog::Place one = log.Add("one").value_or(RowLog::Place());
+  const RowLog::Place two = log.Add("two").value_or(RowLog::Place());
+  const auto both = [&] { return Words{log.RowAt(one), log.RowAt(two)}; };
+  EXPECT_EQ(both(), (Words{"one", "two"}));
+  ASSERT_TRUE(log.Flush().ok());
+  EXPECT_EQ(both(), (Words{"one", "two"}));
+  const std::string whole = ReadFile(log.path());
+  for (size_t at = two.offset; at < whole.size(); ++at) {
+    for (const std::string& rest : {std::string(), "~" + whole.substr(at + 1)}) {
+      WriteFile(log.path(), whole.substr(0, at) + rest);
+      EXPECT_EQ(both(), (Words{"one", ""})) << at;
+    }
+  }
+}
+
 // Acts as the driver. A task writes its inputs to the file that has its id as the name. Returns the
 // ids and the reasons of the tasks that have run.
 Words RunProject(const TempDir& folder, uint64_t run, PackFormat format = PackFormat::kCurrent,

@@ -42,6 +42,7 @@ void Dag::Skip(std::vector<NodeId> ids) {
 
 std::vector<NodeId> Dag::InOrder() const {
   std::vector<NodeId> order;
+  order.reserve(size());
   std::vector<uint32_t> missing(size());
   for (NodeId id = 0; id < size(); ++id) {
     missing[id] = nodes_[id].parents.size();

@@ -17,9 +17,9 @@ constexpr uint64_t kRowsPerWrite = 1000;
 constexpr int kStampNumbers = 7;
 constexpr int64_t kUnixUsMax = 10'000'000'000'000'000;
 
-std::string SuccessRow(const std::string& success) {
+std::string SuccessRow(const rows::Success& success) {
   rows::RecordRow row;
-  row.set_success(success);
+  row.set_success(success.SerializeAsString());
   return row.SerializeAsString();
 }
 
@@ -125,7 +125,7 @@ void Record::FindReplacedWithoutStamp() {
   std::unordered_map<File*, bool> is_original;
   rows::Success success;
   for (const auto& [id, entry] : by_id_) {
-    if (entry.stage != kOfRemovedStage || !success.ParseFromString(entry.success)) continue;
+    if (entry.stage != kOfRemovedStage || !Load(entry, success)) continue;
     for (const rows::Hashed& product : success.products()) {
       if (StageOfFile(product.name()) != kOfRemovedStage) continue;
       File& file = files_[product.name()];
@@ -174,11 +174,11 @@ void Record::ListLiveRows(absl::FunctionRef<void(std::string_view)> take) const 
   std::unordered_set<std::string> listed;
   rows::Success success;
   for (const auto& [id, entry] : by_id_) {
-    success.ParseFromString(entry.success);
+    if (!Load(entry, success)) continue;
     if (!entry.is_present &&
         (success.products().empty() || !files_.contains(success.products().rbegin()->name())))
       continue;
-    take(SuccessRow(entry.success));
+    take(SuccessRow(success));
     for (const rows::Hashed& input : success.inputs()) {
       if (listings_.contains(input.digest()) && listed.insert(input.digest()).second)
         take(listings_.at(input.digest()));
@@ -219,13 +219,12 @@ void Record::DropMark(const std::string& path) {
 
 bool Record::FindById(const std::string& id, rows::Success& success) const {
   const auto entry = by_id_.find(id);
-  return entry != by_id_.end() && success.ParseFromString(entry->second.success);
+  return entry != by_id_.end() && Load(entry->second, success);
 }
 
 bool Record::FindByKey(const std::string& key, rows::Success& success) const {
   const auto entry = by_key_.find(std::hash<std::string>()(key));
-  return entry != by_key_.end() && success.ParseFromString(entry->second->success) &&
-         success.key() == key;
+  return entry != by_key_.end() && Load(*entry->second, success) && success.key() == key;
 }
 
 bool Record::IsNew(const Task& task) {
@@ -233,7 +232,7 @@ bool Record::IsNew(const Task& task) {
   const std::hash<std::string_view> hash;
   if (rows::Success success; commands_.empty()) {
     for (const auto& [key, entry] : by_key_) {
-      if (success.ParseFromString(entry->success)) commands_.insert(hash(success.command()));
+      if (Load(*entry, success)) commands_.insert(hash(success.command()));
     }
   }
   return !commands_.contains(hash(task.command.view()));
@@ -245,9 +244,7 @@ void Record::Add(const rows::Success& success) {
     if (Entry& last = by_id_[old.id()]; by_key == &last)
       by_key = &replaced_.emplace_back(std::move(last));
   }
-  Entry& entry = Take(success, success.SerializeAsString());
-  entry.is_present = true;
-  log_.Add(SuccessRow(entry.success));
+  Take(success, Store(success)).is_present = true;
 }
 
 void Record::Void(uint32_t stage, uint64_t run) {
@@ -260,7 +257,7 @@ void Record::Void(const std::string& id, uint64_t run) {
   rows::Success success;
   if (!FindById(id, success) || success.run() == run || success.key().empty()) return;
   success.clear_key();
-  log_.Add(SuccessRow(by_id_[id].success = success.SerializeAsString()));
+  by_id_[id].success = Store(success);
 }
 
 void Record::NotePresent(const std::string& id) {
@@ -281,8 +278,8 @@ rows::History Record::HistoryBefore(uint64_t run) const {
   History history(history_);
   rows::Success success;
   for (const auto& [id, entry] : by_id_) {
-    if (entry.histories == histories_ && success.ParseFromString(entry.success) &&
-        success.run_us() != 0 && (run == 0 || success.run() != run))
+    if (entry.histories == histories_ && Load(entry, success) && success.run_us() != 0 &&
+        (run == 0 || success.run() != run))
       history.Add(success);
   }
   rows::History row = history.Take(stages_);
@@ -346,12 +343,25 @@ void Record::TakeMarks(const rows::Success& success) {
   }
 }
 
-Record::Entry& Record::Take(const rows::Success& success, std::string bytes) {
+Record::Entry& Record::Take(const rows::Success& success, Stored stored) {
   Entry& entry = by_id_[success.id()];
-  entry = {std::move(bytes), histories_, IndexOf(success.stage()), false,
+  entry = {std::move(stored), histories_, IndexOf(success.stage()), false,
            success.run() != 0 || success.run_us() != 0};
   by_key_[std::hash<std::string>()(success.key())] = &entry;
   return entry;
+}
+
+Record::Stored Record::Store(const rows::Success& success) {
+  if (const auto place = log_.Add(SuccessRow(success))) return *place;
+  return success.SerializeAsString();
+}
+
+bool Record::Load(const Entry& entry, rows::Success& success) const {
+  if (const auto* bytes = std::get_if<std::string>(&entry.success))
+    return success.ParseFromString(*bytes);
+  rows::RecordRow row;
+  return row.ParseFromString(log_.RowAt(std::get<RowLog::Place>(entry.success))) &&
+         !row.success().empty() && success.ParseFromString(row.success());
 }
 
 std::string Record::RowOf(const std::string& path, const File& file) const {

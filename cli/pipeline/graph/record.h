@@ -10,6 +10,7 @@
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
+#include <variant>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -90,8 +91,12 @@ class Record {
   void AddListing(const Digest& digest, std::span<const std::string> paths);
 
  private:
+  // A serialised success, or the place of its row. A run rarely reads its own successes, so they
+  // stay out of the memory.
+  using Stored = std::variant<std::string, RowLog::Place>;
+
   struct Entry {
-    std::string success;     // serialised
+    Stored success;
     uint32_t histories = 0;  // So many rows of history came before it.
     int16_t stage = 0;
     bool is_present = false;
@@ -106,7 +111,9 @@ class Record {
   bool IsTemporary(const File& file) const {
     return file.stage >= 0 && temporary_stages_.contains(file.stage);
   }
-  Entry& Take(const rows::Success& success, std::string bytes);
+  Entry& Take(const rows::Success& success, Stored stored);
+  Stored Store(const rows::Success& success);
+  bool Load(const Entry& entry, rows::Success& success) const;
   std::string RowOf(const std::string& path, const File& file) const;
   int16_t IndexOf(const std::string& stage);
 

@@ -22,6 +22,13 @@ uint32_t NumberAt(std::string_view bytes) {
   return number;
 }
 
+// Returns "" if the first row is damaged or incomplete.
+std::string_view FirstRowOf(std::string_view bytes) {
+  if (bytes.size() <= kFrameBytes) return {};
+  const std::string_view row = bytes.substr(kFrameBytes, NumberAt(bytes));
+  return row.size() == NumberAt(bytes) && Crc32c(row) == NumberAt(bytes.substr(4)) ? row : "";
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> ReadWholeFile(const std::string& path) {
@@ -53,10 +60,8 @@ absl::Status RowLog::Read(absl::FunctionRef<void(std::string_view)> take) {
                                          " is from a newer version of Fanmill; use that version, "
                                          "or delete the file to run all tasks again");
   }
-  for (rest.remove_prefix(kHead.size()); rest.size() > kFrameBytes;) {
-    const std::string_view row = rest.substr(kFrameBytes, NumberAt(rest));
-    if (row.empty() || row.size() != NumberAt(rest) || Crc32c(row) != NumberAt(rest.substr(4)))
-      break;
+  rest.remove_prefix(kHead.size());
+  for (std::string_view row = FirstRowOf(rest); !row.empty(); row = FirstRowOf(rest)) {
     take(row);
     rest.remove_prefix(kFrameBytes + row.size());
   }
@@ -66,12 +71,25 @@ absl::Status RowLog::Read(absl::FunctionRef<void(std::string_view)> take) {
 
 absl::Status RowLog::Open(mode_t mode) {
   file_ = FileDescriptor(
-      open(path_.c_str(), O_WRONLY | O_CREAT | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC, mode));
+      open(path_.c_str(), O_RDWR | O_CREAT | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC, mode));
   if (file_.get() < 0 ||
       (Stamp::Of(file_.get()).size != size_ && ftruncate(file_.get(), size_) != 0))
     return DiskError(path_, errno);
   if (size_ == 0) waiting_.insert(0, kHead);
   return Flush();
+}
+
+std::optional<RowLog::Place> RowLog::Add(std::string_view row) {
+  const Place place{size_ + waiting_.size(), kFrameBytes + row.size()};
+  Frame(row, waiting_);
+  return file_.get() >= 0 ? std::optional(place) : std::nullopt;
+}
+
+std::string RowLog::RowAt(Place place) const {
+  if (place.offset >= size_)
+    return std::string(FirstRowOf(std::string_view(waiting_).substr(place.offset - size_)));
+  std::string bytes(place.bytes, '\0');
+  return ReadAllAt(file_.get(), bytes, place.offset) ? std::string(FirstRowOf(bytes)) : "";
 }
 
 absl::Status RowLog::Flush() {

@@ -4,6 +4,7 @@
 #define FANMILL_CLI_PIPELINE_GRAPH_ROW_LOG_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -25,14 +26,22 @@ class RowLog {
  public:
   static constexpr std::string_view kHead = "fanmill rows 1\n";
 
+  // Where a row stands in the file, with its size and its checksum.
+  struct Place {
+    uint64_t offset;
+    uint64_t bytes;
+  };
+
   explicit RowLog(std::string path) : path_(std::move(path)) {}
 
   // Call it first. A missing file has no rows, and a newer format is an error.
   absl::Status Read(absl::FunctionRef<void(std::string_view)> take);
   // It creates the file, and cuts off a damaged end.
   absl::Status Open(mode_t mode);
-  // The row waits in memory until Flush.
-  void Add(std::string_view row) { Frame(row, waiting_); }
+  // The row waits in memory until Flush. Returns its place, or nullopt before Open.
+  std::optional<Place> Add(std::string_view row);
+  // Returns "" if the row is damaged or cannot be read.
+  std::string RowAt(Place place) const;
   absl::Status Flush();
   absl::Status Sync() const;  // It may run beside the other methods.
 
