@@ -60,7 +60,10 @@ std::string OtherOwner(const std::string& endpoint) {
 }  // namespace
 
 Connection::Connection(Options options)
-    : options_(std::move(options)), self_{v1::CLIENT, RandomId(), 0}, request_(RandomId() >> 1) {}
+    : options_(std::move(options)),
+      sockets_(options_.sockets),
+      self_{v1::CLIENT, RandomId(), 0},
+      request_(RandomId() >> 1) {}
 
 absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const Options& given) {
   Options options = given;

@@ -64,6 +64,7 @@ class Connection {
   // Returns the sink's endpoint for facts. `again`: asks the controller whether it has moved.
   absl::StatusOr<std::string> FindSink(bool again);
   KnownBatches& known() const { return *options_.known; }
+  std::shared_ptr<ClientSockets> sockets() const { return sockets_; }  // It may be null.
   const Identity& self() const { return self_; }
   const KeyPair* key() const { return key_.get(); }  // null: none
   // Examines the port of a silent controller, which may take two seconds.
@@ -97,7 +98,7 @@ class Connection {
 
   Options options_;
   std::unique_ptr<KeyPair> key_;
-  std::unique_ptr<ClientSockets> sockets_;  // null until the first one is needed
+  std::shared_ptr<ClientSockets> sockets_;  // null until the first one is needed
   Identity self_;
   std::map<Channel, Conversation> conversations_;
   std::map<uint32_t, std::deque<v1::Appended>> inboxes_;

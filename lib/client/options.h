@@ -9,8 +9,9 @@
 #include "lib/core/instant.h"
 
 namespace fanmill {
+class ClientSockets;
 class Hub;
-}
+}  // namespace fanmill
 
 namespace fanmill::client {
 
@@ -32,6 +33,8 @@ struct Options {
   Hub* inside = nullptr;
   // Connections that serve the same batches share this. Null: the connection creates its own.
   std::shared_ptr<KnownBatches> known;
+  // Connections with the same key may share this, to save threads and memory. Null: as above.
+  std::shared_ptr<ClientSockets> sockets;
 };
 
 }  // namespace fanmill::client

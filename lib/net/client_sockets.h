@@ -59,6 +59,7 @@ class Router {
 };
 
 // Creates the sockets of one client, which share the threads of one context. It outlives them.
+// Several threads may connect at once.
 class ClientSockets {
  public:
   // `key` is null without CURVE.

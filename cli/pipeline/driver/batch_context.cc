@@ -8,6 +8,8 @@ namespace fanmill::pipeline {
 namespace {
 
 constexpr size_t kIdleConnectionsMax = 16;
+// A context of libzmq has a limited number of sockets, and the number of batches has no such limit.
+constexpr size_t kConnectionsPerContextMax = 64;
 
 }  // namespace
 
@@ -16,9 +18,11 @@ absl::StatusOr<std::shared_ptr<client::Cluster>> BatchContext::Connect() {
   if (idle_.empty()) {
     client::Options options = site.ClientOptions();
     options.interrupted = [this] { return site.phase == Site::Phase::kAborted; };
+    if (connections_++ % kConnectionsPerContextMax != 0) options.sockets = sockets_;
     auto cluster = client::Cluster::Connect(options);
     if (!cluster.ok()) return cluster.status();
     if (revision_ == 0) revision_ = (*cluster)->connection().Revision().value_or(0);
+    sockets_ = (*cluster)->connection().sockets();
     idle_.push_back(*std::move(cluster));
   }
   const std::shared_ptr<client::Cluster> taken(idle_.back().release(),

@@ -47,6 +47,8 @@ class BatchContext {
  private:
   std::atomic<uint32_t> revision_ = 0;
   std::mutex mutex_;
+  size_t connections_ = 0;                  // so far
+  std::shared_ptr<ClientSockets> sockets_;  // of the last connection
   std::vector<std::unique_ptr<client::Cluster>> idle_;
 };
 
