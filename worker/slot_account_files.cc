@@ -19,6 +19,8 @@ void SlotAccounts::AddFiles(const TasksRan& ran) {
   bytes.set_in_place(bytes.in_place() + ran.in_place_bytes);
   bytes.set_from_peers(bytes.from_peers() + ran.peer_bytes);
   bytes.set_link_us(bytes.link_us() + ran.link_us);
+  bytes.set_from_remote(bytes.from_remote() + ran.remote_bytes);
+  bytes.set_remote_us(bytes.remote_us() + ran.remote_us);
 }
 
 void SlotAccounts::AddReturned(uint32_t batch, const Uploaded& uploaded) {
@@ -27,6 +29,8 @@ void SlotAccounts::AddReturned(uint32_t batch, const Uploaded& uploaded) {
   pb::FileBytes& bytes = known->second.file_bytes;
   bytes.set_returned(bytes.returned() + uploaded.bytes);
   bytes.set_link_us(bytes.link_us() + uploaded.link_us);
+  bytes.set_to_remote(bytes.to_remote() + uploaded.remote_bytes);
+  bytes.set_remote_us(bytes.remote_us() + uploaded.remote_us);
 }
 
 }  // namespace fanmill::worker

@@ -116,6 +116,7 @@ absl::Status RequireTerms(Cluster& cluster, const pb::Spec& spec, OptionName nam
   }
   if (spec.costs_only_rank()) require(kRevisionSteering, "--expect size");
   if (spec.has_files()) require(kRevisionFiles, "sending files, stdin or large values");
+  if (spec.files().has_remote()) require(kRevisionRemote, "--remote");
   if (!spec.files().returned_failed().empty()) require(kRevisionRepeats, "--return-failed");
   if (!spec.files().return_excluded().empty()) require(kRevisionRepeats, "--return-exclude");
   if (!knows.ok()) return knows;

@@ -19,7 +19,8 @@ inline constexpr uint32_t kRevisionCalls = 5;      // R203 to R207
 inline constexpr uint32_t kRevisionSoftware = 6;   // R209
 inline constexpr uint32_t kRevisionMounts = 7;     // Software.mounts
 inline constexpr uint32_t kRevisionEstimates = 8;  // R221
-inline constexpr uint32_t kRevision = kRevisionEstimates;
+inline constexpr uint32_t kRevisionRemote = 9;     // R222 and R223
+inline constexpr uint32_t kRevision = kRevisionRemote;
 
 // Frames. One frame is one message; larger ones are refused before they are parsed.
 inline constexpr size_t kControlFrameBytesMax = 4 << 20;
@@ -61,6 +62,9 @@ inline constexpr uint64_t kFileBytesMax = uint64_t{1} << 40;
 inline constexpr uint64_t kBlockBytesMax = uint64_t{1} << 30;  // also of a record or a large value
 inline constexpr size_t kFilesPerListMax = 100'000;
 inline constexpr uint64_t kFileListBytesMax = 128 << 20;
+inline constexpr int kRemoteFoldersMax = 64;
+inline constexpr int kStallsMax = 64;  // in one heartbeat
+inline constexpr size_t kStallBytesMax = 600;
 
 // The ledger keeps the store's rows under these numbers, which no batch has.
 inline constexpr uint32_t kPieceRows = UINT32_MAX - 2;

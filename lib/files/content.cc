@@ -3,6 +3,19 @@
 #include "lib/files/paths.h"
 
 namespace fanmill {
+namespace {
+
+bool IsValidObject(const pb::FileEntry& file) {
+  const pb::Object& object = file.object();
+  const pb::Content& content = object.content();
+  return file.content().size() == 0 && file.content().name() == kObjectMark && !file.is_link() &&
+         !file.is_folder() && content.size() <= kFileBytesMax &&
+         (content.name().empty() || IsValid(content)) && object.time_s() >= 0 &&
+         object.time_s() <= UINT32_MAX &&
+         object.staged().find_first_not_of("0123456789abcdef") == std::string::npos;
+}
+
+}  // namespace
 
 pb::Content IndexOf(const pb::Content& content) {
   pb::Content index = content;
@@ -27,7 +40,8 @@ std::optional<pb::FileList> ParseFileList(std::string_view bytes) {
     for (const pb::FileEntry& file : *entries) {
       const pb::Content& content = file.content();
       const bool is_valid =
-          file.is_link()
+          file.has_object() ? IsValidObject(file)
+          : file.is_link()
               ? content.size() == 0 && PathBehindLink(file.path(), content.name())  // R185
               : IsValid(content);
       if (file.path() <= before || !IsCleanPath(file.path()) || !is_valid || file.mode() > 0777)

@@ -46,11 +46,20 @@ bool IsValid(const pb::Content& content, uint64_t bytes_max = kFileBytesMax);
 std::optional<pb::FileList> ParseFileList(std::string_view bytes);
 std::optional<pb::Attachment> ParseAttachment(std::string_view bytes);
 
+// An entry of a remote folder has this content. An older reader rejects it, and the store has no
+// piece for it. R222
+inline constexpr char kObjectMark[] = "object";
+inline pb::Object& MakeObject(pb::FileEntry& file) {
+  file.clear_content();
+  file.mutable_content()->set_name(kObjectMark);
+  return *file.mutable_object();
+}
+
 inline bool ReturnsFiles(const pb::Spec& spec) {
   return !spec.files().returned().empty() || !spec.files().returned_failed().empty();
 }
 
-// Returns the bytes of all files.
+// Returns the bytes of all files, without those in remote folders.
 uint64_t BytesOf(const pb::FileList& list);
 
 }  // namespace fanmill

@@ -18,6 +18,7 @@ struct TransferNews {
   uint64_t hashed = 0;
   Duration silence{0};            // for how long the sink has not replied
   std::string_view no_room = {};  // why the sink takes no more pieces now
+  std::string_view outage = {};   // why an object store does not serve the work now
 };
 
 // The working thread calls it for each piece, and several times a second while it waits. An error
