@@ -104,6 +104,7 @@ struct WorkerFlags {
   std::string spill_dir = TemporaryDirectory();
   std::string cache = DefaultCache();
   uint64_t cache_bytes = 0;
+  std::string remote_env;
   std::string serve = "yes";
   std::string serve_ports = "any";
   worker::DepartureOptions departure;
@@ -169,6 +170,11 @@ void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
       ->Check(Bytes(1, kMemoryBytesMax))
       ->ValueName("SIZE")
       ->Default("a quarter of the free space or of $FANMILL_JOB_DISK_MIB, at most 50G");
+  app.AddOption("--remote-env", flags.remote_env,
+                "give the NAME=VALUE lines of this file, such as the keys of an object store, to "
+                "rclone but not to tasks. The file may change or appear later")
+      ->Check(NotEmpty)
+      ->ValueName("FILE");
   OneOf(app.AddOption("--serve", flags.serve,
                       "let other workers of a cluster with a key fetch large files from the cache"),
         {"yes", "no"})

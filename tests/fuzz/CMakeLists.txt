@@ -72,3 +72,4 @@ target_sources(script_answer_fuzz PRIVATE ../../cli/fleet/jobs/job_report.cc ../
 fuzz_target(template 10000 fanmill_command absl::strings)
 fuzz_target(tool_answers 10000 fanmill_core)
 target_sources(tool_answers_fuzz PRIVATE ../../worker/tool/answer_reader.cc)
+fuzz_target(variables 10000 fanmill_os)

@@ -1,0 +1,28 @@
+// A file of NAME=VALUE lines, as --remote-env takes it. The values are secrets, so no error repeats
+// any text of the file. No shell reads the file, and nothing in it is expanded.
+#ifndef FANMILL_LIB_OS_VARIABLES_FILE_H_
+#define FANMILL_LIB_OS_VARIABLES_FILE_H_
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+namespace fanmill {
+
+inline constexpr size_t kVariablesFileBytesMax = 32 << 10;
+
+// Returns one NAME=VALUE for each name, with its last value. The error is kNotFound for a missing
+// file, and otherwise kInvalidArgument. It never waits for a pipe.
+absl::StatusOr<std::vector<std::string>> ReadVariablesFile(const std::string& path);
+
+// These are its two steps. The second uses `path` only in errors.
+absl::StatusOr<std::string> ReadVariablesText(const std::string& path);
+absl::StatusOr<std::vector<std::string>> ParseVariables(std::string_view text,
+                                                        const std::string& path);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_OS_VARIABLES_FILE_H_
