@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
+#include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/names.h"
 #include "lib/core/printable.h"
@@ -206,6 +207,27 @@ void Membership::Drain(Member& worker) {
   ready_.Remove(worker.incarnation);
 }
 
+void Membership::SetStalls(const Member& worker, const pb::Heartbeat& heartbeat) {
+  stalls_.erase(worker.incarnation);
+  for (const pb::Stall& stall : heartbeat.stalls())
+    stalls_[worker.incarnation][stall.batch()] = Printable(stall.why(), kStallBytesMax);
+}
+
+std::string Membership::StallText(uint32_t batch) const {
+  std::map<std::string_view, std::string_view> by_host;
+  for (const auto& [incarnation, stalls] : stalls_) {
+    const Member& worker = workers_.at(incarnation);
+    if (worker.live() && stalls.contains(batch))
+      by_host.emplace(worker.hello.host(), stalls.at(batch));
+  }
+  if (by_host.empty()) return "";
+  const auto [host, why] = *by_host.begin();
+  return absl::StrCat(
+      "on ", std::string(host),
+      by_host.size() == 1 ? "" : " and " + CountText(by_host.size() - 1, "other host"), ", ",
+      std::string(why));
+}
+
 void Membership::SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWorker>& all) {
   for (auto& [incarnation, worker] : workers_) worker.ready = false;
   std::set<uint64_t> taking;
@@ -241,6 +263,7 @@ Membership::Swept Membership::Sweep(Instant now) {
     if (away <= limits_.gone_max && now < After(since, limits_.gone_shown)) break;
     swept.forgotten.push_back(workers_.at(incarnation));
     workers_.erase(incarnation);
+    stalls_.erase(incarnation);
     --away;
   }
   next_sweep_ = kNever;
@@ -274,6 +297,7 @@ void Membership::BeginAfresh() {
   ventilator_.reset();
   sink_.reset();
   workers_.clear();
+  stalls_.clear();
 }
 
 std::vector<const Member*> Membership::Everybody() const {

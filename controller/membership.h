@@ -99,6 +99,11 @@ class Membership {
   // The worker takes no more tasks.
   void Drain(Member& worker);
 
+  // Replaces the worker's stalls by those of its heartbeat. R224
+  void SetStalls(const Member& worker, const pb::Heartbeat& heartbeat);
+  // Returns which hosts wait for an object store in the batch, and why, or "".
+  std::string StallText(uint32_t batch) const;
+
   // The ventilator's complete list of ready workers. R23
   void SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWorker>& all);
   // It lacks those that drain or have left. R90
@@ -137,6 +142,7 @@ class Membership {
   std::optional<Member> sink_;
   std::map<uint64_t, Member> workers_;
   ReadyWorkers ready_;
+  std::map<uint64_t, std::map<uint32_t, std::string>> stalls_;  // by worker, then by batch
   uint32_t last_number_ = 0;
   Instant next_sweep_ = kNever;  // at or before the first moment at which a sweep has work
 };

@@ -304,11 +304,11 @@ class GuardedSession final : public WrappedNode {
   WorkerIdentity told_{};
 };
 
-// The session, from which the files learn where the sink is and which batches have ended.
+// The session, from which the files learn where the sink is and which batches have ended. It
+// learns their stalls in return.
 class SessionWithFiles final : public WrappedNode {
  public:
-  SessionWithFiles(Node& node, const Session& session, StoreLink& link, Peers& peers,
-                   FileStage& stage)
+  SessionWithFiles(Node& node, Session& session, StoreLink& link, Peers& peers, FileStage& stage)
       : WrappedNode(node), session_(session), link_(link), peers_(peers), stage_(stage) {}
 
   void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override {
@@ -323,10 +323,11 @@ class SessionWithFiles final : public WrappedNode {
     peers_.OnControl(now, session_.member().identity(),
                      wire != nullptr && !wire->envelope->heartbeat_reply().peers().empty());
     stage_.KeepOnly([this](uint32_t batch) { return session_.HasSpec(batch); });
+    session_.SetStalls(now, stage_.Stalls(now));
   }
 
  private:
-  const Session& session_;
+  Session& session_;
   StoreLink& link_;
   Peers& peers_;
   FileStage& stage_;

@@ -4,6 +4,7 @@
 
 #include "lib/core/bulk_results.h"
 #include "lib/core/check.h"
+#include "lib/core/limits.h"
 
 namespace fanmill {
 namespace {
@@ -320,6 +321,11 @@ void Session::OnStopped(Instant now, const TasksStopped& stopped) {
   if (stopped.left == 0) batches_.Stopped(now, stopped.batch);
 }
 
+void Session::SetStalls(Instant now, std::map<uint32_t, std::string> stalls) {
+  if (stalls != stalls_) member_.News(now);
+  stalls_ = std::move(stalls);
+}
+
 void Session::Fill(Instant now, pb::Heartbeat& heartbeat) {
   batches_.AddReceipts(heartbeat);
   leaving_.AddReceipts(heartbeat);
@@ -328,6 +334,12 @@ void Session::Fill(Instant now, pb::Heartbeat& heartbeat) {
     if (batches_.IsClosingTools(batch.batch()) && !leaving_.leaving()) continue;  // R207
     pb::SlotAccount& account = *heartbeat.add_accounts() = accounts_.Account(now, batch.batch());
     account.set_stamp(batches_.stamps().Of(batch.batch()));
+  }
+  for (const auto& [batch, why] : stalls_) {  // R224
+    if (heartbeat.stalls_size() == kStallsMax) break;
+    pb::Stall& stall = *heartbeat.add_stalls();
+    stall.set_batch(batch);
+    stall.set_why(why.substr(0, kStallBytesMax));
   }
   heartbeat.set_running(running());
   if (const uint32_t busy = tasks_.schedule().busy(); busy != running())

@@ -42,6 +42,9 @@ class Session final : public Node {
   bool is_cut_off() const { return departure_.is_lost(); }  // for the whole controller timeout
   std::vector<std::string> TakeNotices() override { return std::exchange(notices_, {}); }
 
+  // Sets the batches that wait for an object store, with the reasons. R224
+  void SetStalls(Instant now, std::map<uint32_t, std::string> stalls);
+
   // For whoever must know it from outside, such as the guardian.
   uint64_t cluster() const { return member_.identity().cluster; }
   const std::string& lease_endpoint() const { return member_.state().ventilator().lease(); }
@@ -88,6 +91,7 @@ class Session final : public Node {
   worker::TaskFlow tasks_{context_, held_, accounts_, batches_, results_};
   worker::Lane lane_{context_, leaving_, held_, accounts_, batches_, results_, tasks_};
   worker::LiveOutput live_output_{context_, held_, batches_, tasks_.schedule()};
+  std::map<uint32_t, std::string> stalls_;
   Instant contradicted_since_ = kNever;  // by the controller's state
   bool begins_again_ = false;
   Instant ticked_{};  // last

@@ -181,9 +181,10 @@ void Watch::UpdateForecasts(const Sample& sample) {
       if (active.batch() != id) AddOther(active, input);
     }
     batch.left = batch.forecaster.Update(input);
-    // The forecast knows neither the delays of retries nor when a suiting worker will join.
+    // The forecast does not know the delays of retries, or when a worker or a store will appear.
     const pb::WaitKind wait = batch.progress.wait_kind();
-    if (wait == pb::WAIT_BACK_OFF || wait == pb::WAIT_NO_WORKER) batch.left.reset();
+    if (wait == pb::WAIT_BACK_OFF || wait == pb::WAIT_NO_WORKER || wait == pb::WAIT_REMOTE)
+      batch.left.reset();
   }
 }
 

@@ -12,6 +12,7 @@ void WorkerReceipts::OnReceipts(Instant now, Member& worker, const pb::Heartbeat
   worker.running = worker.left ? 0 : heartbeat.running();
   worker.busy_slots = worker.left ? 0 : heartbeat.busy_slots();
   worker.ran = worker.ran || worker.running > 0;
+  state_.members.SetStalls(worker, heartbeat);
   if (heartbeat.draining() && !worker.draining) state_.members.Drain(worker);
   for (const pb::SlotAccount& account : heartbeat.accounts()) {
     if (!state_.IsOfOtherBatch(account)) OnAccount(worker, account, heartbeat.leaving());

@@ -52,6 +52,7 @@ void SetWait(Wait wait, pb::BatchProgress& shown) {
   std::erase(wait.clauses, std::string());
   shown.set_waiting(absl::StrJoin(wait.clauses, "; "));
   shown.set_wait_kind(wait.clauses.empty() ? pb::WAIT_NONE : wait.kind);
+  if (wait.kind == pb::WAIT_REMOTE) shown.clear_passing();
 }
 
 // REQUIRES: the batch is FORMING. `joining` is computed when it is first needed.
@@ -76,6 +77,15 @@ Wait WhyNotStarted(const ControllerState& state, const Batch& batch,
   // The mismatch of needs repeats them.
   const bool is_enough = suiting.has_handler && progress.has_needs();
   return {pb::WAIT_NO_WORKER, {is_enough ? "" : WaitingText(batch, 0), suiting.mismatch, *joining}};
+}
+
+// A stall replaces a reason that passes by itself, and follows any other. R224
+Wait WhyRunningWaits(const ControllerState& state, const Batch& batch) {
+  const pb::BatchProgress& progress = batch.progress;
+  const std::string stall = state.members.StallText(batch.id);
+  if (!stall.empty() && (progress.waiting().empty() || progress.passing()))
+    return {pb::WAIT_REMOTE, {stall}};
+  return {progress.wait_kind(), {progress.waiting(), stall}};
 }
 
 // Who is missing comes first: while nobody does its work, the rest explains nothing.
@@ -106,8 +116,7 @@ Wait WhyItWaits(const ControllerState& state, Instant now, const Batch& batch,
     return wait;
   }
   if (batch.phase != pb::DRAINING) {
-    return {server_or(batch.progress.wait_kind()),
-            {silent.empty() ? batch.progress.waiting() : silent}};
+    return silent.empty() ? WhyRunningWaits(state, batch) : Wait{pb::WAIT_SERVER, {silent}};
   }
   const auto owed = OwedReceipts(batch, state.members);
   if (!owed.empty()) {

@@ -192,6 +192,10 @@ const char* WhyInvalid(const v1::Heartbeat& heartbeat, v1::Role role) {
   }
   if (!RangeSet::IsValid(heartbeat.quiet(), kNumberLimit)) return "invalid batch ranges";
   if (heartbeat.health().size() > kHealthBytesMax) return "health report too large";
+  if (heartbeat.stalls_size() > kStallsMax) return "too many stalls";
+  for (const v1::Stall& stall : heartbeat.stalls()) {
+    if (stall.why().size() > kStallBytesMax) return "reason of a stall too long";
+  }
   if (heartbeat.next_us() > kDurationMax) return "duration above 10 years";
   if (const char* why = WhyAnyInvalid(heartbeat.accounts())) return why;
   if (const char* why = WhyAnyInvalid(heartbeat.batches())) return why;

@@ -21,6 +21,18 @@ class WaitKindTest : public ControllerTest {
     progress.set_wait_kind(kind);
     Tell(progress);
   }
+  void ReportStall(uint64_t worker, uint32_t batch, const std::string& why) {
+    pb::Envelope beat = Beat(pb::WORKER, worker);
+    pb::Stall& stall = *beat.mutable_heartbeat()->add_stalls();
+    stall.set_batch(batch);
+    stall.set_why(why);
+    Give(worker, beat);
+  }
+  void Join(uint64_t worker, const std::string& host) {
+    pb::Envelope hello = WorkerHello(worker);
+    hello.mutable_hello()->set_host(host);
+    Give(worker, hello);
+  }
   void CloseAsCancelled() {
     pb::BatchSummary summary = Closed(1, 0);
     summary.set_cancelled(true);
@@ -115,6 +127,41 @@ TEST_F(WaitKindTest, TheReplyToAShutdownOmitsTheKindWithTheSentence) {  // R152
   EXPECT_EQ(Ask(pb::Command::SHUTDOWN).batches(0).wait_kind(), pb::WAIT_NONE);
   EXPECT_EQ(Sentence(), "");
   EXPECT_EQ(KindOf(1), pb::WAIT_SHUTDOWN);
+}
+
+TEST_F(WaitKindTest, AStallNamesItsHostsUntilTheyRecoverOrLeave) {  // R224
+  RunBatch(1);
+  Join(7, "south");
+  Join(8, "north");
+  ReportStall(7, 2, "another batch");
+  EXPECT_EQ(KindOf(1), pb::WAIT_NONE);
+  ReportStall(7, 1, "the store\x1b\xff");
+  ReportStall(8, 1, "the store does not answer");
+  EXPECT_EQ(KindOf(1), pb::WAIT_REMOTE);
+  EXPECT_EQ(Sentence(), "on north and 1 other host, the store does not answer");
+  Give(8, Beat(pb::WORKER, 8));
+  EXPECT_EQ(KindOf(1), pb::WAIT_REMOTE);
+  EXPECT_TRUE(Sentence().starts_with("on south, the store"));
+  EXPECT_EQ(Sentence().find_first_of("\x1b\xff"), std::string::npos);
+  Give(7, Death(7, true));
+  EXPECT_EQ(KindOf(1), pb::WAIT_NONE);
+}
+
+TEST_F(WaitKindTest, AStallReplacesOnlyAPassingReason) {  // R224
+  RunBatch(1);
+  Join(7, "south");
+  ReportStall(7, 1, "no answer");
+  ReportWait("paused", pb::WAIT_PAUSED);
+  EXPECT_EQ(KindOf(1), pb::WAIT_PAUSED);
+  EXPECT_EQ(Sentence(), "paused; on south, no answer");
+  pb::BatchProgress progress = Progress(1);
+  progress.set_waiting("waiting for more tasks");
+  progress.set_wait_kind(pb::WAIT_SUBMITTER);
+  progress.set_passing(true);
+  Tell(progress);
+  EXPECT_EQ(KindOf(1), pb::WAIT_REMOTE);
+  EXPECT_EQ(Sentence(), "on south, no answer");
+  EXPECT_FALSE(Answer().batches(0).passing()) << "clients hide a passing reason";
 }
 
 }  // namespace

@@ -120,5 +120,17 @@ TEST(AttachmentDecoding, NeedsOneOfLimitedSizeForEachTask) {  // R177
   EXPECT_EQ(takes(1, 1), 0);
 }
 
+TEST(StoreDecoding, TakesStallsUpToTheLimits) {  // R224
+  const auto takes = [](int count, size_t bytes) {
+    return Takes(v1::Envelope::kHeartbeat, [=](v1::Envelope& e) {
+      for (int i = 0; i < count; ++i)
+        e.mutable_heartbeat()->add_stalls()->set_why(std::string(bytes, 'x'));
+    });
+  };
+  EXPECT_TRUE(takes(kStallsMax, kStallBytesMax));
+  EXPECT_FALSE(takes(kStallsMax + 1, 1));
+  EXPECT_FALSE(takes(1, kStallBytesMax + 1));
+}
+
 }  // namespace
 }  // namespace fanmill

@@ -89,12 +89,13 @@ TEST_F(AllocationTest, RequestsNothingForABatchThatWaitsForMoreThanWorkers) {
   EXPECT_EQ(Look().submit, 1u);
 }
 
-// R152
+// R152, R224
 TEST_F(AllocationTest, GoesByTheKindOfAReasonAndRequestsJobsIfItIsUnknown) {
   AddWorker("here");
   pb::BatchProgress& batch = AddBatch(1000, kMinute);
   batch.set_waiting("all slots are taken");
-  for (const pb::WaitKind kind : {pb::WAIT_NO_WORKER, pb::WAIT_SERVER, pb::WAIT_BACK_OFF}) {
+  for (const pb::WaitKind kind :
+       {pb::WAIT_NO_WORKER, pb::WAIT_SERVER, pb::WAIT_BACK_OFF, pb::WAIT_REMOTE}) {
     batch.set_wait_kind(kind);
     EXPECT_EQ(LookAtQueue().submit, 0u) << kind;
   }

@@ -1,6 +1,8 @@
 // The session's part in files: it announces waiting tasks, and holds a result back for its upload.
+#include "lib/core/limits.h"
 #include "lib/core/outcome_code.h"
 #include "tests/worker/stage.h"
+#include "worker/files/store_outage.h"
 
 namespace fanmill {
 namespace {
@@ -76,6 +78,35 @@ TEST_F(Uploads, ADroppedChunkStopsItsUpload) {  // R183
   stage_.HearVerdict(1, pb::DROP);
   EXPECT_EQ(stage_.SaidLocal<OutputDone>().at(0).handle, kUpload);
   EXPECT_EQ(ResultAfter({kUpload, Chunk(1), "files"}).batch(), 0U);
+}
+
+TEST_F(Uploads, AHeartbeatHasTheStallsUpToItsLimits) {  // R224
+  stage_.Join();
+  const auto heartbeat_with = [this](const std::map<uint32_t, std::string>& stalls) {
+    stage_.session.SetStalls(stage_.now, stalls);
+    stage_.Wait(Seconds(1));
+    return stage_.Said(pb::Envelope::kHeartbeat).heartbeat();
+  };
+  std::map<uint32_t, std::string> stalls;
+  for (int i = 0; i <= kStallsMax; ++i) stalls[i + 7] = std::string(kStallBytesMax + 1, 'x');
+  const pb::Heartbeat full = heartbeat_with(stalls);
+  ASSERT_EQ(full.stalls_size(), kStallsMax);
+  EXPECT_EQ(full.stalls(0).batch(), 7U);
+  EXPECT_EQ(full.stalls(0).why(), std::string(kStallBytesMax, 'x'));
+  EXPECT_EQ(heartbeat_with({}).stalls_size(), 0);
+}
+
+TEST(StoreOutage, KeepsItsFirstReasonWhileItHoldsAndEndsByItself) {  // R224
+  const auto at = [](int ms) { return Instant(Millis(ms)); };
+  StoreOutage outage;
+  EXPECT_EQ(outage.Why(at(0)), "");
+  outage.Note(at(0), "a");
+  outage.Note(at(900), "a");
+  outage.Note(at(1800), "b");
+  EXPECT_EQ(outage.Why(at(1800)), "a");
+  outage.Note(at(1900), "b");
+  EXPECT_EQ(outage.Why(at(3899)), "b");
+  EXPECT_EQ(outage.Why(at(3900)), "");
 }
 
 }  // namespace

@@ -229,6 +229,7 @@ bool FileStage::StartTransfer(uint64_t handle, Transfer transfer,
   const bool has_started = jobs_.Start([=, this, spec = batch.spec, files = batch.files] {
     Instant refused = kNever;
     const TransferWatch watch = [&](const TransferNews& news) {
+      if (!news.outage.empty()) files->outage.Note(Now(), news.outage);
       if (!news.no_room.empty()) {
         refused = std::min(refused, Now());
         if (Now() - refused >= kUploadStall) files->stalled_until = Now() + kUploadStall;
@@ -269,6 +270,15 @@ void FileStage::KeepOnly(absl::FunctionRef<bool(uint32_t)> is_live) {
     jobs_.Start([ended = std::move(entry->second)] {});
     batches_.erase(entry);
   }
+}
+
+std::map<uint32_t, std::string> FileStage::Stalls(Instant now) const {
+  std::map<uint32_t, std::string> stalls;
+  for (const auto& [number, batch] : batches_) {
+    if (std::string why = batch.files->outage.Why(now); !why.empty())
+      stalls[number] = std::move(why);
+  }
+  return stalls;
 }
 
 FileStage::Batch& FileStage::BatchOf(uint32_t number, const std::shared_ptr<const pb::Spec>& spec) {

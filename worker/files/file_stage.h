@@ -35,6 +35,8 @@ class FileStage final : public LocalPeer {
 
   // Deletes the folders of the batches that the session no longer has.
   void KeepOnly(absl::FunctionRef<bool(uint32_t batch)> is_live);
+  // Returns the batches that wait for an object store, with the reasons. R224
+  std::map<uint32_t, std::string> Stalls(Instant now) const;
 
  private:
   struct Batch {

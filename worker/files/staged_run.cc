@@ -16,6 +16,7 @@ namespace fanmill {
 namespace {
 
 constexpr Duration kStagedWait = Millis(5);
+constexpr Duration kOutageWait = Seconds(1);
 constexpr int kGatherTriesMax = 3;
 constexpr int kFilesFailedCode = 1;
 
@@ -72,12 +73,21 @@ absl::StatusOr<RunTasks> StagedRun::Prepare() {
   return gathered;
 }
 
+absl::Status StagedRun::OnNews(const TransferNews& news) {
+  if (!news.outage.empty()) batch_->outage.Note(Now(), news.outage);
+  return is_stopped_ ? absl::CancelledError("stopped") : absl::OkStatus();
+}
+
 absl::Status StagedRun::AwaitUploads() {
+  const Instant began = Now();
   std::unique_lock lock(mutex_);
   while (batch_->uploads >= tools_.uploads_max && !is_stopped_) {
     batch_->upload_ended.wait_for(lock, kStagedWait);
     // The tasks go back, because other batches may need the slot.
     if (Now() < batch_->stalled_until.load()) return absl::CancelledError("the sink is full");
+    // The ventilator knows no outage, and may send the same tasks again at once. R224
+    if (Now() >= began + kOutageWait && !batch_->outage.Why(Now()).empty())
+      return absl::CancelledError("an object store does not answer");
   }
   return watch_({});
 }

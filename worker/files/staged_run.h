@@ -19,6 +19,7 @@
 #include "worker/files/feed.h"
 #include "worker/files/file_supply.h"
 #include "worker/files/scratch_folder.h"
+#include "worker/files/store_outage.h"
 
 namespace fanmill {
 
@@ -33,6 +34,7 @@ struct BatchFiles {
   std::atomic<uint32_t> uploads{0};
   std::condition_variable_any upload_ended;
   std::atomic<Instant> stalled_until{};  // An upload has long been waiting for space. R188
+  StoreOutage outage;
 };
 
 class StagedRun {
@@ -71,6 +73,7 @@ class StagedRun {
   void OnRan(TasksRan ran);
 
  private:
+  absl::Status OnNews(const TransferNews& news);
   absl::Status AwaitUploads();
   absl::Status ExpandPatterns();
   // The result has no lock if the tasks were stopped meanwhile.
@@ -91,9 +94,7 @@ class StagedRun {
   const std::shared_ptr<BatchFiles> batch_;
   const std::shared_ptr<ScratchFolder> folder_;
   std::atomic<bool> is_stopped_{false};
-  const TransferWatch watch_ = [this](const TransferNews&) {
-    return is_stopped_ ? absl::CancelledError("stopped") : absl::OkStatus();
-  };
+  const TransferWatch watch_ = [this](const TransferNews& news) { return OnNews(news); };
   TaskFiles files_;
   ReturnPatterns patterns_;
   std::optional<Feed> feed_;

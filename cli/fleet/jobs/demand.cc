@@ -16,9 +16,9 @@ uint64_t Surplus(uint64_t count, uint64_t other) { return count - std::min(count
 // Returns true if further workers cannot cure the reason why a running batch waits. R152
 bool IsBeyondWorkers(const pb::BatchProgress& batch, bool has_counts) {
   constexpr pb::WaitKind kKinds[] = {
-      pb::WAIT_SERVER,         pb::WAIT_SINK_DISK, pb::WAIT_SINK_FULL,
-      pb::WAIT_SILENT_WORKER,  pb::WAIT_BACK_OFF,  pb::WAIT_SUBMITTER,
-      pb::WAIT_SUBMITTER_GONE, pb::WAIT_SHUTDOWN,  pb::WAIT_ENDING};
+      pb::WAIT_SERVER,   pb::WAIT_SINK_DISK, pb::WAIT_SINK_FULL,      pb::WAIT_SILENT_WORKER,
+      pb::WAIT_BACK_OFF, pb::WAIT_SUBMITTER, pb::WAIT_SUBMITTER_GONE, pb::WAIT_SHUTDOWN,
+      pb::WAIT_ENDING,   pb::WAIT_REMOTE};
   const pb::WaitKind kind = client::WaitKindOf(batch);
   // In an older cluster, the workers of all jobs are alike.
   return std::ranges::count(kKinds, kind) > 0 || (!has_counts && kind == pb::WAIT_NO_WORKER);
