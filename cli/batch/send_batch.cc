@@ -11,6 +11,7 @@
 #include "cli/base/batch_names.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_progress.h"
+#include "cli/batch/own_link.h"
 #include "cli/batch/size_warning.h"
 #include "cli/batch/temporary_batch.h"
 #include "cli/doctor/ready_offers.h"
@@ -25,6 +26,7 @@
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/files/paths.h"
+#include "lib/os/clock.h"
 
 namespace fanmill::cli {
 namespace {
@@ -38,7 +40,7 @@ int Detached(uint32_t batch, int signal) {
   return kExitSignalBase + signal;
 }
 
-int ConcludeWait(uint32_t batch, Following& follow) {
+int ConcludeWait(uint32_t batch, Following& follow, Instant began) {
   const absl::StatusOr<Followed>& followed = follow.Result();
   if (!followed.ok()) {
     const int code = Complain(followed.status());
@@ -51,6 +53,7 @@ int ConcludeWait(uint32_t batch, Following& follow) {
     follow.cluster().SetPatience(client::kLeavingPatience);  // the results are complete without it
     const absl::StatusOr<client::BatchStatus> status = follow.cluster().StatusOf(batch);
     if (status.ok()) SaySetAside(status->progress);
+    if (status.ok()) NoteSlowLink(follow.cluster(), batch, Now() - began);
     return Conclude(batch, *followed);
   }
   if (followed->over) {
@@ -274,6 +277,7 @@ int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& task
     follow.emplace(*std::move(second), batch, **output, std::move(watch));
     if (!tasks.are_typed) line.emplace(options, batch, wanted.progress);
   }
+  const Instant began = Now();
   const absl::Status sent = AddAndSeal(tasks, **writer, over, wanted.wait ? &values : nullptr);
   const std::optional<std::string> halted = WhyHalted(options, spec, batch, sent);
   if (!sent.ok() && !halted.has_value() && !(over() && files.has_set_aside())) {
@@ -285,7 +289,7 @@ int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& task
     follow->Result().IgnoreError();
     line.reset();
     if (files.has_set_aside()) (*output)->Finish().IgnoreError();
-    const int code = files.ExitCode(ConcludeWait(batch, *follow));
+    const int code = files.ExitCode(ConcludeWait(batch, *follow, began));
     SayHowToCopy(cure, is_in_pod);
     if (!unsent.value_or("").empty())
       Say("the error names a file that was not sent, and a retry cannot add it. If the tasks read "

@@ -53,6 +53,13 @@ Section StarvedSection(const BatchView& batch, const Starvation& starvation) {
           170};
 }
 
+Section LinkSection(const TimingReport& timing, const LinkWait& link) {
+  std::string text = LinkText(timing);
+  std::ranges::replace(text, '\n', ' ');
+  return {Fill("The batch was limited by {}", Escape(LinkWords(link.kind), 64)),
+          Fill("<p>{}</p>", Escape(text, text.size())), 200};
+}
+
 // Continues the word "if".
 Html Condition(const BatchView& batch, Change change) {
   std::vector<Html> names;
@@ -125,6 +132,7 @@ Html HowToStartLongestFirst(const BatchView& batch) {
 }  // namespace
 
 Section ReplaySection(const BatchView& batch) {
+  if (const auto& link = batch.timing.link) return LinkSection(batch.timing, *link);
   if (!CanAdvise(batch)) return {};
   if (const auto starvation = StarvationOf(batch)) return StarvedSection(batch, *starvation);
   const std::vector<Estimate> estimates = Estimates(batch);
@@ -168,7 +176,8 @@ Section ReplaySection(const BatchView& batch) {
 
 Section MoreSlotsSection(const BatchView& batch) {
   const double slots = batch.timing.slots.value_or(0);
-  if (!CanAdvise(batch) || slots <= 0 || StarvationOf(batch).has_value()) return {};
+  if (!CanAdvise(batch) || slots <= 0 || batch.timing.link || StarvationOf(batch).has_value())
+    return {};
   const double run_s = InSeconds(batch.timing.task_run_us);
   const double cpus = batch.timing.cpus;
   const Html fewest = cpus == 1 ? "one slot" : Plural(batch.timing.cpus, "slot");

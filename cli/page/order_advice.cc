@@ -59,7 +59,7 @@ OrderAdvice AdviceFor(const PageFacts& facts, double better_s) {
 }  // namespace
 
 bool MayAdviseOrder(const TimingReport& timing) {
-  if (!timing.lower_bound_us.has_value()) return false;
+  if (!timing.lower_bound_us.has_value() || timing.link.has_value()) return false;
   return IsWorthAdvice(InSeconds(timing.elapsed_us), InSeconds(*timing.lower_bound_us));
 }
 

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "absl/strings/str_replace.h"
 #include "cli/page/sections.h"
 #include "cli/page/words.h"
 #include "lib/core/size_text.h"
@@ -103,11 +102,14 @@ Section FileSection(const BatchView& batch) {  // R182
   }
   std::ranges::stable_sort(workers, std::greater(), [](const WorkerView* worker) {
     const pb::FileBytes& bytes = worker->timing.file_bytes;
-    return bytes.fetched() + bytes.from_peers() + bytes.returned();
+    return bytes.fetched() + bytes.from_peers() + bytes.returned() + bytes.from_remote() +
+           bytes.to_remote();
   });
   workers.resize(std::min(workers.size(), kFileRowsShown));
   const auto size = [](uint64_t bytes) { return Escape(SizeText(bytes), 32); };
+  const pb::FileBytes& all = batch.timing.file_bytes;
   Html rows;
+  Html remote_rows;
   for (const WorkerView* worker : workers) {
     const pb::FileBytes& bytes = worker->timing.file_bytes;
     rows += Fill(
@@ -115,21 +117,26 @@ Section FileSection(const BatchView& batch) {  // R182
         "<td class=n>{}</td><td class=n>{}</td></tr>",
         worker->Name(), size(bytes.fetched()), size(bytes.from_peers()), size(bytes.cached()),
         size(bytes.in_place()), size(bytes.returned()));
+    remote_rows += Fill("<tr><th scope=row>{}</th><td class=n>{}</td><td class=n>{}</td></tr>",
+                        worker->Name(), size(bytes.from_remote()), size(bytes.to_remote()));
   }
+  const Html remote = Fill(
+      "<table><thead><tr><th scope=col>worker</th><th class=n scope=col>from object storage</th>"
+      "<th class=n scope=col>to object storage</th></tr></thead><tbody>{}</tbody></table>",
+      remote_rows);
   const size_t omitted = batch.workers.size() - workers.size();
-  const pb::FileBytes& all = batch.timing.file_bytes;
-  return {
-      Fill("The workers fetched {} of files and returned {}",
-           size(all.fetched() + all.from_peers()), size(all.returned())),
-      Fill("<table><thead><tr><th scope=col>worker</th><th class=n scope=col>from sink</th>"
-           "<th class=n scope=col>from peers</th>"
-           "<th class=n scope=col>cached</th><th class=n scope=col>in place</th>"
-           "<th class=n scope=col>returned</th></tr></thead><tbody>{}</tbody></table>"
-           "<p class=cap>A worker does not fetch a file that is in its cache, or in place at "
-           "the submitter's path.{} {}</p>",
-           rows, omitted == 0 ? "" : Fill(" The table leaves out {}.", Plural(omitted, "worker")),
-           Escape(absl::StrReplaceAll(LinkSentence(batch.timing), {{"\n", " "}}), 400)),
-      200 + 36 * workers.size()};
+  return {Fill("The workers fetched {} of files and returned {}",
+               size(all.fetched() + all.from_peers() + all.from_remote()),
+               size(all.returned() + all.to_remote())),
+          Fill("<table><thead><tr><th scope=col>worker</th><th class=n scope=col>from sink</th>"
+               "<th class=n scope=col>from peers</th>"
+               "<th class=n scope=col>cached</th><th class=n scope=col>in place</th>"
+               "<th class=n scope=col>returned</th></tr></thead><tbody>{}</tbody></table>{}"
+               "<p class=cap>A worker does not fetch a file that is in its cache, or in place at "
+               "the submitter's path.{}</p>",
+               rows, HasRemote(all) ? remote : Html(),
+               omitted == 0 ? "" : Fill(" The table leaves out {}.", Plural(omitted, "worker"))),
+          200 + (HasRemote(all) ? 72 : 36) * workers.size()};
 }
 
 }  // namespace fanmill::page

@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "cli/batch/own_link.h"
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/supervisor/drivers.h"
@@ -133,6 +134,7 @@ class DriverProcess {
     rows::Summary head = HeadOf(order_);
     *head.mutable_set_aside() = summary_.set_aside();
     head.set_set_aside_count(summary_.set_aside_count());
+    if (!cli::IsBesideSink(cluster)) *head.mutable_own_link() = summary_.own_link();
     Driver& driver = *new Driver(**project_, site, folder_, order_, head);
     for (; !batches->empty(); batches->pop_front()) driver.Adopt(std::move(batches->front()));
     std::thread([&] { driver.Stop(WatchCluster(cluster, site, order_)); }).detach();

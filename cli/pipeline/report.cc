@@ -3,8 +3,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -21,6 +24,20 @@ namespace {
 // The rest of the report needs no cluster, so it does not wait long for one.
 constexpr Duration kTransfersPatience = Seconds(2);
 
+// Sums the waits of each worker over its batches, and keeps the longest sums.
+void AddLongestWaits(const std::vector<LinkWait>& waits, rows::Transfers& transfers) {
+  std::map<std::pair<LinkWait::Kind, std::string>, rows::LinkWait> sums;
+  for (const LinkWait& wait : waits) {
+    rows::LinkWait& sum = sums[{wait.kind, wait.worker}];
+    sum.set_name(wait.worker);
+    sum.set_us(static_cast<int64_t>(sum.us() + wait.us));
+    sum.set_bytes(sum.bytes() + wait.bytes);
+    rows::LinkWait& longest = wait.kind == LinkWait::Kind::kRemote ? *transfers.mutable_for_remote()
+                                                                   : *transfers.mutable_for_sink();
+    if (sum.us() > longest.us()) longest = sum;
+  }
+}
+
 // Adds nothing unless the cluster has the report of each batch of the run.
 void AddTransfers(const Request& request, const RunFolder& folder, rows::Summary& summary) {
   const auto has_batches = [](const auto& stage) { return !stage.batches().empty(); };
@@ -30,6 +47,7 @@ void AddTransfers(const Request& request, const RunFolder& folder, rows::Summary
       order.ok() ? Reach(request.state, *order, kTransfersPatience) : order.status();
   if (!cluster.ok()) return;
   rows::Transfers transfers;
+  std::vector<LinkWait> waits;
   for (const rows::StageSummary& stage : summary.stages()) {
     bool is_link_bound = false;
     for (const uint32_t batch : stage.batches()) {
@@ -39,10 +57,12 @@ void AddTransfers(const Request& request, const RunFolder& folder, rows::Summary
       if (!report.ok() || report->group() != order->run()) return;
       const TimingReport timing = MakeTimingReport(*report);
       AddFileBytes(timing.file_bytes, *transfers.mutable_bytes());
-      is_link_bound |= timing.link_bound.has_value();
+      is_link_bound |= timing.IsLinkBound();
+      for (const LinkWait& wait : WaitsOfWorkers(timing)) waits.push_back(wait);
     }
     if (is_link_bound) transfers.add_link_bound(stage.name());
   }
+  AddLongestWaits(waits, transfers);
   *summary.mutable_transfers() = std::move(transfers);
 }
 

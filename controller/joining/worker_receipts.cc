@@ -6,6 +6,17 @@
 #include "lib/core/suits.h"
 
 namespace fanmill::control {
+namespace {
+
+// Returns true if no network lies between the two. Equal names alone do not prove that. R182
+bool SharesMachine(const Member& worker, const Member* sink) {
+  if (sink == nullptr || sink->hello.host() != worker.hello.host()) return false;
+  const std::string& endpoint = sink->hello.endpoints().facts();
+  return endpoint.starts_with("tcp://127.") || endpoint.starts_with("tcp://[::1]") ||
+         endpoint.starts_with("ipc:");
+}
+
+}  // namespace
 
 void WorkerReceipts::OnReceipts(Instant now, Member& worker, const pb::Heartbeat& heartbeat,
                                 Outbox& outbox) {
@@ -91,7 +102,9 @@ void WorkerReceipts::OnAccount(Member& worker, const pb::SlotAccount& account, b
   if (found == state_.batches.end()) return state_.Count("stray_account");
   const auto served = found->second.served.find(worker.incarnation);
   if (served == found->second.served.end()) return state_.Count("stray_account");
-  served->second.account = account;
+  pb::SlotAccount& kept = served->second.account.emplace(account);
+  if (kept.has_file_bytes() && SharesMachine(worker, state_.members.sink()))
+    kept.mutable_file_bytes()->clear_link_us();
   if (const pb::BatchProgress& batch = found->second.progress; batch.has_needs()) {
     const Needs needs = NeedsOf(batch);
     Offer offer = OfferOf(worker.hello);

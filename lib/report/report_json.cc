@@ -47,8 +47,11 @@ Json WorkerJson(const TimingReport& report, const WorkerTiming& worker) {
                         {"cached", worker.file_bytes.cached()},
                         {"in_place", worker.file_bytes.in_place()},
                         {"returned", worker.file_bytes.returned()},
-                        {"from_peers", worker.file_bytes.from_peers()}};
+                        {"from_peers", worker.file_bytes.from_peers()},
+                        {"from_remote", worker.file_bytes.from_remote()},
+                        {"to_remote", worker.file_bytes.to_remote()}};
   json["link_s"] = InSeconds(worker.file_bytes.link_us());
+  json["remote_s"] = InSeconds(worker.file_bytes.remote_us());
   return json;
 }
 
@@ -135,7 +138,10 @@ std::string ToJson(const TimingReport& report) {
   AddUsage(report, json);
   json["longest_first"] = AdviceJson(report.advice);
   AddSharing(report, json);
-  if (report.has_files) json["is_link_bound"] = report.link_bound.has_value();
+  if (report.has_files) {
+    json["is_link_bound"] = report.IsLinkBound();
+    json["deciding_link"] = report.link ? Json(LinkName(report.link->kind)) : Json(nullptr);
+  }
   return json.dump(2) + "\n";
 }
 

@@ -151,26 +151,44 @@ std::string Workers(const TimingReport& report) {
   return text;
 }
 
-std::string FileRows(const TimingReport& report) {  // R182
-  if (!report.has_files) return "";
-  std::string text = "\nFiles\n";
-  const auto add_row = [&text](const std::string& number, const std::string& name, auto... cells) {
-    absl::StrAppendFormat(&text, "%6s  %-17s %10s %10s %10s %10s %10s\n", number, name, cells...);
+struct ByteColumn {
+  const char* name;
+  uint64_t (pb::FileBytes::*count)() const;
+};
+
+std::string ByteTable(const TimingReport& report, const char* title,
+                      std::initializer_list<ByteColumn> columns) {
+  std::string text = absl::StrFormat("\n%s\n%6s  %-17s", title, "worker", "name");
+  for (const ByteColumn& column : columns) absl::StrAppendFormat(&text, " %10s", column.name);
+  const auto add_row = [&](const std::string& number, const std::string& name,
+                           const pb::FileBytes& bytes, bool is_known) {
+    absl::StrAppendFormat(&text, "\n%6s  %-17s", number, name);
+    for (const ByteColumn& column : columns)
+      absl::StrAppendFormat(&text, " %10s", is_known ? SizeText((bytes.*column.count)()) : "?");
   };
-  const auto add_bytes = [&](const std::string& number, const std::string& name,
-                             const pb::FileBytes& bytes, bool is_known) {
-    const auto size = [&](uint64_t count) { return is_known ? SizeText(count) : "?"; };
-    add_row(number, name, size(bytes.fetched()), size(bytes.cached()), size(bytes.in_place()),
-            size(bytes.returned()), size(bytes.from_peers()));
-  };
-  add_row("worker", "name", "fetched", "cached", "in place", "returned", "via peers");
   for (size_t i = 0; i < std::min(report.per_worker.size(), kWorkerLinesMax); ++i) {
     const WorkerTiming& worker = report.per_worker[i];
-    add_bytes(absl::StrCat(worker.number), Printable(worker.name, 17), worker.file_bytes,
-              worker.slots != 0);
+    add_row(absl::StrCat(worker.number), Printable(worker.name, 17), worker.file_bytes,
+            worker.slots != 0);
   }
-  if (report.per_worker.size() > 1) add_bytes("", "all workers", report.file_bytes, true);
-  return report.link_bound.has_value() ? text + "\n" + LinkSentence(report) + "\n" : text;
+  if (report.per_worker.size() > 1) add_row("", "all workers", report.file_bytes, true);
+  return text + "\n";
+}
+
+std::string FileRows(const TimingReport& report) {  // R182
+  if (!report.has_files) return "";
+  using Bytes = pb::FileBytes;
+  std::string text = ByteTable(report, "Files",
+                               {{"fetched", &Bytes::fetched},
+                                {"cached", &Bytes::cached},
+                                {"in place", &Bytes::in_place},
+                                {"returned", &Bytes::returned},
+                                {"via peers", &Bytes::from_peers}});
+  if (HasRemote(report.file_bytes)) {
+    text += ByteTable(report, "Files in object storage",
+                      {{"downloaded", &Bytes::from_remote}, {"uploaded", &Bytes::to_remote}});
+  }
+  return report.link.has_value() ? text + "\n" + LinkText(report) + "\n" : text;
 }
 
 std::string Missing(const TimingReport& report) {
@@ -192,22 +210,6 @@ std::string Missing(const TimingReport& report) {
 }
 
 }  // namespace
-
-std::string LinkSentence(const TimingReport& report) {
-  if (!report.link_bound.has_value()) return "";
-  const WorkerTiming& worker = report.per_worker[*report.link_bound];
-  const pb::FileBytes& own = worker.file_bytes;
-  const pb::FileBytes& all = report.file_bytes;
-  const auto rate = [](uint64_t bytes, uint64_t us) {
-    return absl::StrFormat("%.1f MB/s", static_cast<double>(bytes) / static_cast<double>(us));
-  };
-  const uint64_t link_us = std::min(own.link_us(), report.elapsed_us);
-  return absl::StrCat("Links decided the time: ", Printable(worker.name, 17), " waited ",
-                      Short(link_us), " for its transfers.\nIt moved files at ",
-                      rate(own.fetched() + own.from_peers() + own.returned(), link_us),
-                      ", and the sink at ", rate(all.fetched() + all.returned(), report.elapsed_us),
-                      " on average.");
-}
 
 std::string ToText(const TimingReport& report) {
   return absl::StrCat(ExpectedLine(report), ElapsedLine(report), Work(report), Wall(report),

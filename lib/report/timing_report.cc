@@ -242,24 +242,6 @@ void AddWorkers(const pb::BatchReport& report, TimingReport& timing) {
   AddRatios(offered_us, usable_us, timing);
 }
 
-// A link decided the time if a worker waited for transfers during half of the batch, and longer
-// than it ran tasks. One slot may fetch the files for which all slots wait.
-std::optional<size_t> FindLinkBound(const TimingReport& timing) {
-  constexpr uint64_t kElapsedUsMin = 1'000'000;
-  std::optional<size_t> found;
-  uint64_t longest_us = timing.elapsed_us / 2;
-  for (size_t i = 0; i < timing.per_worker.size() && timing.elapsed_us >= kElapsedUsMin; ++i) {
-    WorkerTiming worker = timing.per_worker[i];
-    const uint64_t link_us = worker.file_bytes.link_us();
-    const uint64_t slots_us =
-        Lost(worker.lost_us, Cause::kFiles) + Lost(worker.lost_us, Cause::kSoftware);
-    if (link_us < longest_us || std::max(link_us, slots_us) < worker.run_us) continue;
-    longest_us = link_us;
-    found = i;
-  }
-  return found;
-}
-
 }  // namespace
 
 void AddFileBytes(const pb::FileBytes& bytes, pb::FileBytes& sum) {
@@ -269,6 +251,9 @@ void AddFileBytes(const pb::FileBytes& bytes, pb::FileBytes& sum) {
   sum.set_returned(sum.returned() + bytes.returned());
   sum.set_from_peers(sum.from_peers() + bytes.from_peers());
   sum.set_link_us(sum.link_us() + bytes.link_us());
+  sum.set_from_remote(sum.from_remote() + bytes.from_remote());
+  sum.set_to_remote(sum.to_remote() + bytes.to_remote());
+  sum.set_remote_us(sum.remote_us() + bytes.remote_us());
 }
 
 TimingReport MakeTimingReport(const pb::BatchReport& report) {
@@ -298,7 +283,7 @@ TimingReport MakeTimingReport(const pb::BatchReport& report) {
   if (report.expected_us() != 0) timing.expected_us = report.expected_us();
   timing.longest_us = summary.longest_us();
   AddWorkers(report, timing);
-  timing.link_bound = FindLinkBound(timing);
+  timing.link = DecidingLink(timing, report.group() != 0);
   AddPercentiles(summary, timing);
   timing.cpu = CpuTimeOf(summary);
   timing.memory = PeakMemoryOf(report);

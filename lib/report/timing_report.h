@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/report/links.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill {
@@ -103,6 +104,8 @@ struct TimingReport {
     if (cause == Cause::kSoftware) return lost_us[static_cast<size_t>(cause)] > 0;
     return cause != Cause::kFiles || has_files;
   }
+  // Returns true if the transfers of the workers have decided the time.
+  bool IsLinkBound() const { return link.has_value() && link->kind != LinkWait::Kind::kSupply; }
 
   uint32_t batch = 0;
   std::string name;
@@ -134,10 +137,9 @@ struct TimingReport {
   uint64_t capacity_us = 0;
   uint64_t longest_us = 0;
   LostTime lost_us{};
-  bool has_files = false;    // false: no output names Cause::kFiles or the bytes of files
-  pb::FileBytes file_bytes;  // of all workers
-  // The index in `per_worker` of the longest wait for transfers, if these decided the time. R182
-  std::optional<size_t> link_bound;
+  bool has_files = false;        // false: no output names Cause::kFiles or the bytes of files
+  pb::FileBytes file_bytes;      // of all workers
+  std::optional<LinkWait> link;  // the wait that has decided the time. R182
   // The largest parts come first. Older workers name none, so the parts may add up to less.
   std::vector<NamedTime> other_owners;
   std::vector<NamedTime> scarce;
@@ -166,9 +168,9 @@ struct TimingReport {
 TimingReport MakeTimingReport(const pb::BatchReport& report);
 
 void AddFileBytes(const pb::FileBytes& bytes, pb::FileBytes& sum);
-
-// Returns the sentence for `link_bound`, or "". It contains a worker's printable name.
-std::string LinkSentence(const TimingReport& report);
+inline bool HasRemote(const pb::FileBytes& bytes) {
+  return bytes.from_remote() + bytes.to_remote() > 0;
+}
 
 // For people, 80 columns wide; opens with the two lines of the ZeroMQ Guide's pipeline.
 std::string ToText(const TimingReport& report);

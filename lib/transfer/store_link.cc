@@ -8,6 +8,7 @@
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
 #include "lib/os/stop_signals.h"
+#include "lib/transfer/link_meter.h"
 
 namespace fanmill {
 namespace {
@@ -48,6 +49,10 @@ absl::StatusOr<pb::StoreReply> StoreLink::Exchange::Receive() {
   }
   if (!oldest.reply.has_value()) return link_.trouble_;
   pb::StoreReply reply = *std::move(oldest.reply);
+  if (oldest.is_large && reply.no_room().empty()) {
+    LinkMeter::OfProcess().Add(std::max(began, oldest.sent), Now(),
+                               oldest.envelope.ByteSizeLong() + reply.ByteSizeLong());
+  }
   open_.pop_front();
   return reply;
 }

@@ -298,5 +298,25 @@ TEST(Reports, ASummaryWithEndlessColumnsIsCut) {
   EXPECT_EQ(kept.workers_size(), control::kSummaryWorkersMax);
 }
 
+TEST_F(ReportsTest, CountsNoLinkBetweenAWorkerAndTheSinkOfItsMachine) {  // R182
+  RunBatch(2);  // The report stays open for the second worker.
+  pb::Envelope account = Account(101, 1);
+  account.mutable_heartbeat()->mutable_accounts(0)->mutable_file_bytes()->set_link_us(5);
+  uint64_t epoch = 900;
+  const auto link_us = [&](const std::string& host, const char* endpoint) {
+    pb::Envelope sink = Hello(pb::SINK, ++epoch);
+    sink.mutable_hello()->set_host(host);
+    sink.mutable_hello()->mutable_endpoints()->set_facts(endpoint);
+    Give(epoch, sink);
+    Give(101, account);
+    Summary(Closed(1, 1));
+    return Ask(pb::Command::REPORT, 1).report().workers(0).account().file_bytes().link_us();
+  };
+  const std::string own = WorkerHello(101).hello().host();
+  EXPECT_EQ(link_us(own, "tcp://10.0.0.1:9"), 5U);
+  EXPECT_EQ(link_us("other", "tcp://127.0.0.1:9"), 5U);
+  EXPECT_EQ(link_us(own, "tcp://127.0.0.1:9"), 0U);
+}
+
 }  // namespace
 }  // namespace fanmill

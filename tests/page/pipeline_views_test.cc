@@ -144,7 +144,36 @@ TEST(PipelineViews, TheReportNamesTheSourcesOfFilesAndTheStagesThatLinksDecided)
   EXPECT_THAT(ReportText(summary), HasSubstr("\nLinks decided the time of 1 stage: s1.\n"));
   EXPECT_THAT(ReportHtml(summary), HasSubstr(sources + " Links decided"));
   EXPECT_THAT(ReportJson(summary),
-              HasSubstr(R"("from_peers":58720256},"link_bound_stages":["s1"])"));
+              HasSubstr(R"("from_peers":58720256,"from_remote":0,"to_remote":0},)"
+                        R"("link_bound_stages":["s1"])"));
+  bytes.set_from_remote(1 << 20);
+  bytes.set_to_remote(2 << 20);
+  EXPECT_THAT(ReportText(summary), HasSubstr("1 MiB from object storage, and uploaded 2 MiB.\n"));
+}
+
+TEST(PipelineViews, TheReportNamesTheDecidingLinkInsteadOfMoreSlots) {
+  Summary summary = MakePipeline(2, 2);  // Its bound is 14 s.
+  summary.set_elapsed_us(40'000'000);
+  const auto expect = [&](const std::string& name, const std::string& words) {
+    EXPECT_THAT(ReportJson(summary), HasSubstr("\"deciding_link\":" + name));
+    for (const std::string& text : {ReportText(summary), ReportHtml(summary)}) {
+      EXPECT_THAT(text, HasSubstr(words));
+      EXPECT_EQ(text.find("More slots would save") != std::string::npos, name == "null");
+    }
+  };
+  summary.mutable_own_link()->set_us(19'000'000);
+  expect("null", "at most");
+  summary.mutable_own_link()->set_us(30'000'000);
+  expect("\"submitter\"", "([remote]), or run the driver beside the servers.");
+  summary.mutable_transfers()->mutable_for_sink()->set_us(35'000'000);
+  expect("\"sink\"", "bypass the sink");
+  summary.mutable_transfers()->mutable_for_remote()->set_us(39'000'000);
+  expect("\"remote\"", "the links to the object store decided the time");
+  summary.set_replayed_us(35'000'000);
+  expect("null", "at most");
+  summary.clear_replayed_us();
+  summary.set_work_us(140'000'000);
+  expect("null", "at most");
 }
 
 TEST(PipelineViews, AReusedRunNamesTheLimitsOfReuse) {

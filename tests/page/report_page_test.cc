@@ -355,6 +355,11 @@ TEST(ReportPage, NamesTheWaitForFilesAndTheirBytes) {  // R182
   EXPECT_THAT(Headings(facts), Contains("Smaller files or a faster network would have helped"));
   EXPECT_THAT(Headings(facts), Contains("The workers fetched 3 MiB of files and returned 2 KiB"));
   EXPECT_THAT(TextOf(facts), HasSubstr("77 KiB"));
+  bytes.set_from_remote(5 << 20);
+  bytes.set_remote_us(100 * summary.elapsed_us());
+  EXPECT_THAT(Headings(facts), Contains("The batch was limited by the links to the object store"));
+  EXPECT_THAT(Headings(facts), Contains("The workers fetched 8 MiB of files and returned 2 KiB"));
+  EXPECT_THAT(TextOf(facts), HasSubstr("5 MiB"));
 }
 
 TEST(ReportPage, CallsTasksCancelledIfNoOtherTaskFailed) {  // R154

@@ -109,15 +109,17 @@ absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& 
 absl::Status StoreSupply::Upload(const Errand& errand, uint64_t task, const Parcel& parcel) {
   uint64_t moved = 0;
   bool has_waited_for_room = false;
+  const Instant began = Now();
+  Instant arrived = began;  // After that, the upload waits for the sink's disk.
   const TransferWatch watch = [&](const TransferNews& news) {
     moved += news.moved;
+    if (news.moved > 0) arrived = Now();
     has_waited_for_room |= !news.no_room.empty();
     return errand.watch(news);
   };
   const Shipment shipment{pb::Hold::RETURNED, task, &parcel};
-  const Instant began = Now();
   absl::Status sent = fanmill::Upload(link_, errand.batch, {&shipment, 1}, watch).status();
-  if (!has_waited_for_room) errand.AddLinkTime(moved, Now() - began);
+  if (!has_waited_for_room) errand.AddLinkTime(moved, arrived - began);
   return sent;
 }
 

@@ -16,6 +16,7 @@
 #include "cli/pipeline/graph/notices.h"
 #include "lib/core/halt.h"
 #include "lib/os/await_events.h"
+#include "lib/transfer/link_meter.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -415,6 +416,11 @@ rows::Summary Driver::Summarise() {
   pipeline::Summarise(graph_, *costs_, DriverTime(), summary);
   if (site_.IsCluster()) batches_.Describe(summary);
   book_.Describe(summary);
+  if (head_.has_own_link()) {
+    const auto [waited, bytes] = LinkMeter::OfProcess().Read();
+    summary.mutable_own_link()->set_us(head_.own_link().us() + waited.count());
+    summary.mutable_own_link()->set_bytes(head_.own_link().bytes() + bytes);
+  }
   if (halted_) *summary.mutable_halted() = *halted_;
   return summary;
 }

@@ -146,6 +146,10 @@ Cause CauseBetweenTasks(const Summary& summary, double lost) {
   if (lost < 0) return {"order", "its tasks overlapped better than in the forecast"};
   double overhead = 0;
   for (const Link& link : summary.chain()) overhead += ToSeconds(link.overhead_us());
+  if (const std::optional<LinkWait> link = DecidingLinkOf(summary)) {
+    return {overhead >= lost / 2 ? "overhead" : "waiting",
+            absl::StrCat("its files waited for ", LinkWords(link->kind))};
+  }
   if (overhead >= lost / 2) {
     return {"overhead", "of " + TimeText(overhead) +
                             " of overhead, such as checking inputs and returning files"};
@@ -200,6 +204,19 @@ Cause MainCause(const Summary& summary) {
                                         : CauseBetweenTasks(summary, extra - of_tasks);
   cause.text = absl::StrCat(start, ", mainly because ", cause.text, ".");
   return cause;
+}
+
+std::optional<LinkWait> DecidingLinkOf(const Summary& summary) {
+  const auto in_us = [](double seconds) { return static_cast<uint64_t>(seconds * 1e6); };
+  const auto wait = [&](LinkWait::Kind kind, const v1::pipeline::LinkWait& row) {
+    return LinkWait{kind, row.name(), in_us(ToSeconds(row.us())), row.bytes()};
+  };
+  // The replay also knows the limits of memory, items and `max-running`.
+  return DecidingLink({wait(LinkWait::Kind::kSubmitter, summary.own_link()),
+                       wait(LinkWait::Kind::kSink, summary.transfers().for_sink()),
+                       wait(LinkWait::Kind::kRemote, summary.transfers().for_remote())},
+                      in_us(ToSeconds(summary.elapsed_us())),
+                      in_us(std::max(BoundSeconds(summary), ToSeconds(summary.replayed_us()))));
 }
 
 bool WaitedBesideFreeSlots(const Summary& summary) {

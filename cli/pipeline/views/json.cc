@@ -76,8 +76,13 @@ Json ReportFields(const Summary& summary) {
                                                         {"cached", bytes.cached()},
                                                         {"in_place", bytes.in_place()},
                                                         {"returned", bytes.returned()},
-                                                        {"from_peers", bytes.from_peers()}});
+                                                        {"from_peers", bytes.from_peers()},
+                                                        {"from_remote", bytes.from_remote()},
+                                                        {"to_remote", bytes.to_remote()}});
   json["link_bound_stages"] = OrNull(summary.has_transfers(), summary.transfers().link_bound());
+  const std::optional<LinkWait> deciding = DecidingLinkOf(summary);
+  json["deciding_link"] = deciding ? Json(LinkName(deciding->kind)) : Json();
+  json["submitter_link_s"] = OrNull(summary.has_own_link(), ToSeconds(summary.own_link().us()));
   json["bound_s"] = BoundSeconds(summary);
   Json& chain = json["chain"] = Json::array();
   for (const Link& link : summary.chain()) {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/civil_time.h"
 #include "cli/page/frame.h"
 #include "cli/page/words.h"
@@ -17,6 +18,7 @@
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 #include "lib/core/size_text.h"
+#include "lib/report/timing_report.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -93,7 +95,12 @@ std::string BoundText(const Summary& summary) {
 }
 
 std::string Conclusion(const Summary& summary) {
-  if (summary.state() != Summary::DONE) return "The figures cover only the tasks that have ended.";
+  const std::optional<LinkWait> link = DecidingLinkOf(summary);
+  if (summary.state() != Summary::DONE) {
+    return "The figures cover only the tasks that have ended." +
+           (link ? "\n" + LinkText(*link, true) : "");
+  }
+  if (link) return LinkText(*link, true);
   const StageSummary sum = SumOfStages(summary);
   if (sum.ok() == 0) return sum.reused() > 0 ? "All tasks were reused." : "No task ran.";
   const double saved = ToSeconds(summary.elapsed_us()) - ToSeconds(summary.critical_path_us());
@@ -160,6 +167,11 @@ Texts TransferLines(const Summary& summary) {
   Texts lines = {absl::StrCat("The hosts got ", SizeText(bytes.fetched()), " from the sink, ",
                               SizeText(bytes.from_peers()), " from peers and ",
                               SizeText(bytes.cached()), " from their caches.")};
+  if (HasRemote(bytes)) {
+    lines.push_back(absl::StrCat("They downloaded ", SizeText(bytes.from_remote()),
+                                 " from object storage, and uploaded ", SizeText(bytes.to_remote()),
+                                 "."));
+  }
   const auto& stages = summary.transfers().link_bound();
   if (stages.empty()) return lines;
   lines.push_back(absl::StrCat("Links decided the time of ", CountText(stages.size(), "stage"),
@@ -327,7 +339,7 @@ std::string ReportHtml(const Summary& last, const Summary* earlier) {
   if (BoundSeconds(summary) > 0) {
     lead += Fill("The elapsed time is {}{}. ", elapsed, Phrase(BoundText(summary)));
   }
-  lead += Phrase(Conclusion(summary));
+  lead += Phrase(absl::StrReplaceAll(Conclusion(summary), {{"\n", " "}}));
   for (const std::string& line : TransferLines(summary)) lead += Fill(" {}", Phrase(line));
   Html failures;
   for (const std::string& line : FailureLines(summary)) {
