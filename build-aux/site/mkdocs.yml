@@ -74,6 +74,8 @@ nav:
           - docs/PERFORMANCE.md
       - Batches and pipelines:
           - docs/reference/operating.md
+          - docs/reference/report.md
+          - docs/reference/dashboard.md
           - docs/reference/retry.md
           - docs/reference/resources.md
           - docs/reference/order.md

@@ -1,5 +1,5 @@
 // The reply to GET /metrics, in the text format of Prometheus. No label contains the value or the
-// output of a task. docs/SEEING.md lists the metrics.
+// output of a task. docs/reference/dashboard.md lists the metrics.
 #ifndef FANMILL_CLI_DASHBOARD_METRICS_H_
 #define FANMILL_CLI_DASHBOARD_METRICS_H_
 

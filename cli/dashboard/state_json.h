@@ -1,4 +1,5 @@
-// The reply to GET /state: everything that the page draws. docs/SEEING.md lists the fields.
+// The reply to GET /state: everything that the page draws. docs/reference/dashboard.md lists the
+// fields.
 #ifndef FANMILL_CLI_DASHBOARD_STATE_JSON_H_
 #define FANMILL_CLI_DASHBOARD_STATE_JSON_H_
 
