@@ -45,6 +45,7 @@
 #include "worker/departure.h"
 #include "worker/exec/executor.h"
 #include "worker/files/file_stage.h"
+#include "worker/files/remote_supply.h"
 #include "worker/files/store_supply.h"
 #include "worker/handler_flags.h"
 #include "worker/offer_flags.h"
@@ -361,7 +362,9 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
               log);
   StoreSupply supply(root, link, peers, flags.cache_bytes);
   supply.on_notice = log;
-  FileStage stage(executor, supply, root, HostName(), flags.slots);
+  Rclone rclone({.variables_file = [&flags] { return flags.remote_env; }, .on_notice = log});
+  RemoteSupply with_objects(supply, root, rclone, flags.cache_bytes);
+  FileStage stage(executor, with_objects, root, HostName(), flags.slots);
   SessionOptions options = SessionOptionsOf(flags, *controller);
   options.file_port = peers.port();
   Session session(options);

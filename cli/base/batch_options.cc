@@ -108,6 +108,12 @@ void BatchOptions::AddInputTo(CommandSpec& app) {
                     "%N at the end stands for --max-running N")
           ->Check(NotEmpty)
           ->ValueName("RANGE");
+  auto* from_glob = app.AddOption("--each", each,
+                                  "the values are the local or remote files that match GLOB, "
+                                  "sorted; put it in quotes. It may have *, ?, [] and **")
+                        ->Check(NotEmpty)
+                        ->ValueName("GLOB")
+                        ->Excludes(from_array);
   auto* together = app.AddOption("-n,--max-args", per_task,
                                  "give each task N values: {1}, {2} ...; with --pipe, N records")
                        ->Check(WhyNotWithoutValues)
@@ -121,6 +127,7 @@ void BatchOptions::AddInputTo(CommandSpec& app) {
       ->ValueName("TEXT");
   for (auto* other : {from_file, nul_ended, json, comma, separated, named}) {
     from_array->Excludes(other);
+    from_glob->Excludes(other);
   }
   for (auto* other : {nul_ended, comma, separated, named, together}) json->Excludes(other);
   for (auto* other : {comma, separated}) other->Excludes(nul_ended);
@@ -135,7 +142,7 @@ std::string BatchOptions::ValueOf(const char* option, const char* absent) const 
 bool BatchOptions::ReadsStdin() const {
   const bool listed =
       std::ranges::any_of(command, [](const std::string& word) { return word.starts_with(":::"); });
-  return array.empty() && !listed && (file.empty() || file == "-");
+  return array.empty() && each.empty() && !listed && (file.empty() || file == "-");
 }
 
 std::optional<std::string> BatchOptions::ExpectColumn() const {

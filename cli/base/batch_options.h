@@ -34,6 +34,7 @@ struct BatchOptions {
   Duration tool_start_timeout{0};  // 0: that of the workers
   std::string file;  // -a; empty: stdin, unless an array is given, or values after :::
   std::string array;
+  std::string each;
   bool nul = false;  // values end in NUL
   bool skip_blank = false;
   bool csv = false;

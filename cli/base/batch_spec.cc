@@ -31,6 +31,8 @@ using Words = std::vector<std::string>;
 
 absl::Status CheckCommand(const BatchOptions& options, const Words& command) {
   if (command.empty()) {
+    if (!options.each.empty())
+      return Wrong("COMMAND is missing: name the program for the files of --each");
     if (options.array.empty()) return absl::OkStatus();  // each value is a command
     return Wrong("COMMAND is missing: the numbers of --array cannot be commands");
   }

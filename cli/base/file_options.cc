@@ -15,6 +15,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "cli/base/command.h"
+#include "cli/base/input_files.h"
 #include "cli/base/software.h"
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
@@ -100,7 +102,9 @@ std::vector<std::string> OptionsToSend(const v1::Spec& spec, const std::string& 
     *word.Add() = words[i];
     const auto paths = ExpandPaths(word, recipe, payload, 1, ValuesAre::kPaths);
     const auto is_here = [&](const std::string& path) {
-      return is_wanted(path) && IsHere(spec, path);
+      return is_wanted(path) &&
+             (IsHere(spec, path) ||
+              (RemoteFolderOf(spec.files().remote(), path) != nullptr && SizeOfInput(spec, path)));
     };
     const bool is_own = HasPlaceholder(words[i], recipe);
     if (IsInSoftware(spec.software().folder(), spec.cwd(), words[i])) continue;
@@ -146,6 +150,7 @@ void FileOptions::AddTo(CommandSpec& app) {
                 "leave matching files out of sent folders, as each line of .fanmillignore does")
       ->Check(NotEmpty)
       ->ValueName("GLOB");
+  AddRemoteOption(app, remote);
   app.AddAlias("--transferfile,--transfer-file,--tf,--basefile,--bf", *send)->Group(kUnlisted);
   app.Add("--cleanup", Option::Takes::kNothing)->Group(kUnlisted);
 }
@@ -171,12 +176,17 @@ absl::Status FileOptions::WriteTo(v1::Spec& spec) const {
   if (!returns && !return_excluded.empty()) {
     return OfOption("--return-exclude", "it needs --return or --return-failed");
   }
-  if (paths.empty() && !returns && !scratch) return absl::OkStatus();
+  if (paths.empty() && !returns && !scratch && remote.empty()) return absl::OkStatus();
   if (!HasCommand(spec.handler())) {
     return absl::InvalidArgumentError("--send, --return and --scratch need COMMAND, not --handler");
   }
   v1::Files& files = *spec.mutable_files();
   files.set_scratch(true);
+  if (!remote.empty()) {
+    absl::Status opened = AddRemoteOptions(remote, *files.mutable_remote());
+    if (opened.ok()) opened = OpenRemotes(spec.cwd(), *files.mutable_remote());
+    if (!opened.ok()) return opened;
+  }
   files.mutable_sent()->Assign(paths.begin(), paths.end());
   files.mutable_excluded()->Assign(excluded.begin(), excluded.end());
   ExcludeSoftware(spec);
@@ -187,7 +197,10 @@ absl::Status FileOptions::WriteTo(v1::Spec& spec) const {
     for (const std::string& pattern : *patterns) {
       // A folder that exists here also exists when the task starts.
       std::error_code error;
-      const bool is_folder = std::filesystem::is_directory(JoinPath(spec.cwd(), pattern), error);
+      const RemoteFolder* const top = RemoteFolderOfPattern(files.remote(), pattern);
+      const bool is_folder = std::filesystem::is_directory(JoinPath(spec.cwd(), pattern), error) ||
+                             (top != nullptr && top->path() == CleanPath(pattern).value_or(""));
+      NoteUrlAsFolder("--return", pattern);
       *list->Add() = is_folder ? pattern + "/" : pattern;
     }
   }
@@ -236,6 +249,13 @@ absl::Status CheckSentProgram(const v1::Spec& spec, const std::string& program) 
   }
   return absl::InvalidArgumentError(
       absl::StrCat("cannot run ", PathText(program), ": it is not executable; use chmod +x"));
+}
+
+void NoteUrlAsFolder(const char* option, const std::string& path) {
+  if (!LooksLikeUrl(path)) return;
+  Say(absl::StrCat(option, " takes no URL, so the files go to the local folder ",
+                   PathText(path.substr(0, path.find('/'))),
+                   ". For a bucket, write --remote out=s3://BUCKET/PREFIX --return out/FILE"));
 }
 
 void AddReturnTo(CommandSpec& app, std::string& folder, const char* by_default) {

@@ -19,6 +19,7 @@ class FileOptions {
   std::vector<std::string> returned_failed;
   std::vector<std::string> excluded;
   std::vector<std::string> return_excluded;
+  std::vector<std::string> remote;
   bool scratch = false;
 
   void AddTo(CommandSpec& app);
@@ -43,6 +44,9 @@ std::string ProgramToSend(const std::string& word,
                           const v1::Spec& spec = v1::Spec::default_instance());
 // Returns an error if the program exists, but no host could run its copy.
 absl::Status CheckSentProgram(const v1::Spec& spec, const std::string& program);
+
+// Prints a notice if the value of the option looks like a URL.
+void NoteUrlAsFolder(const char* option, const std::string& path);
 
 // Adds --return-to.
 void AddReturnTo(CommandSpec& app, std::string& folder, const char* by_default);

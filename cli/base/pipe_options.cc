@@ -72,6 +72,7 @@ std::string WhyNotForBlocks(const BatchOptions& options) {
   for (const auto& [is_set, other] :
        {std::pair(has_lists, "::: (name the input with -a FILE)"),
         {!options.array.empty(), "--array"},
+        {!options.each.empty(), "--each"},
         {options.jsonl, "--jsonl (lines of JSON need no option)"},
         {options.skip_blank, "-r"},
         {!options.colsep.empty() && !options.csv, "--colsep, except with --csv"},

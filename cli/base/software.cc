@@ -6,11 +6,11 @@
 #include <optional>
 
 #include "cli/base/command.h"
+#include "cli/base/input_files.h"
 #include "cli/base/transfer_line.h"
 #include "lib/client/earlier_outputs.h"
 #include "lib/command/shell_quote.h"
 #include "lib/files/paths.h"
-#include "lib/transfer/listing.h"
 
 namespace fanmill::cli {
 namespace {
@@ -78,7 +78,7 @@ PackWatch WithProgress(PackWatch watch) {
 absl::Status PackWithProgress(pb::Spec& spec, Parcel& parcel) {
   if (!spec.has_software()) return absl::OkStatus();
   const auto& paths = spec.files().common_paths();
-  const pb::FileList list = ListFiles(spec, {paths.begin(), paths.end()}).value_or(pb::FileList());
+  const pb::FileList list = ListInputs(spec, {paths.begin(), paths.end()}).value_or(pb::FileList());
   NamedFiles sent;
   for (const pb::FileEntry& file : list.files())
     sent[file.path()] = JoinPath(spec.cwd(), file.path());

@@ -20,6 +20,7 @@
 #include "cli/base/caller_variables.h"
 #include "cli/base/command.h"
 #include "cli/base/command_words.h"
+#include "cli/base/remote.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/exec_files.h"
 #include "cli/batch/execution.h"
@@ -104,11 +105,12 @@ absl::Status RefuseLargeVariables(const pb::Spec& spec) {
 }
 
 // The variables of --env come last, so that they win.
-void AddCallerVariables(pb::Spec& spec) {
+void AddCallerVariables(bool has_remote, pb::Spec& spec) {
   const auto typed = std::exchange(*spec.mutable_env(), {});
   std::vector<std::string> all;
   for (char** entry = environ; *entry != nullptr; ++entry) all.emplace_back(*entry);
   for (const std::string& entry : all) {
+    if (has_remote && IsRemoteSecret(entry)) continue;
     std::optional<std::string> sent = VariableForTask(entry);
     if (sent.has_value()) sent = VariableWithSoftware(*sent, spec.software(), all);
     if (!sent.has_value() || IsSetByWorker(*sent, spec.needs())) continue;
@@ -129,7 +131,7 @@ absl::StatusOr<pb::Spec> ExecSpec(const ExecOptions& options,
   spec.set_packed(true);
   spec.set_name(ExecBatchName(words));
   if (absl::Status written = options.batch.WriteSettings(spec); !written.ok()) return written;
-  if (!options.clean_env) AddCallerVariables(spec);
+  if (!options.clean_env) AddCallerVariables(!options.batch.files.remote.empty(), spec);
   if (spec.timeout_percent() != 0) {
     return absl::InvalidArgumentError(
         "--timeout needs a duration here, such as 30s: a single task has no median run time");

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "cli/base/remote.h"
 #include "cli/base/software.h"
 #include "cli/batch/file_sender.h"
 #include "lib/os/process.h"
@@ -64,6 +65,8 @@ absl::StatusOr<ExecFiles> ReadExecFiles(const ExecFileOptions& options, FileOpti
       common.push_back(words[0]);
     }
   }
+  if (absl::Status usable = CheckRemotesOf(spec); !usable.ok()) return usable;
+  if (absl::Status added = AddRemoteTools(spec); !added.ok()) return added;
   ExecFiles files;
   pb::FileEntry script;
   if (options.script) {

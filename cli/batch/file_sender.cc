@@ -7,12 +7,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/base/command.h"
+#include "cli/base/input_files.h"
 #include "cli/base/software.h"
 #include "cli/output/follow.h"
 #include "lib/core/size_text.h"
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
-#include "lib/transfer/listing.h"
 
 namespace fanmill::cli {
 namespace {
@@ -66,7 +66,7 @@ absl::Status NameLargest(const Parcel& parcel, const pb::Spec& spec, const absl:
 absl::Status HashCommonFiles(const std::vector<std::string>& paths, pb::Spec& spec, Parcel& parcel,
                              const pb::FileEntry* extra) {
   if (paths.empty() && extra == nullptr) return absl::OkStatus();
-  absl::StatusOr<pb::FileList> list = ListFiles(spec, paths);
+  absl::StatusOr<pb::FileList> list = ListInputs(spec, paths);
   if (!list.ok()) return list.status();
   NoteIfLarge(*list);
   TransferLine line(TransferLine::Work::kReading, BytesOf(*list));
@@ -93,6 +93,15 @@ FileSender::FileSender(client::BatchWriter& writer, const pb::Spec& spec)
       group_bytes_(kFirstGroupBytes) {}
 
 absl::Status FileSender::SendSoftware(Parcel software) {
+  if (spec_.files().remote().has_tools()) {
+    const Shipment tools{pb::Hold::COMMON, 0, &RemoteTools()};
+    absl::Status sent = store_.Connect();
+    if (sent.ok())
+      sent = NameLargest(RemoteTools(), spec_,
+                         Upload({&tools, 1}, TransferLine::Work::kSendingSoftware));
+    if (!sent.ok())
+      return absl::IsAborted(sent) ? absl::InvalidArgumentError(sent.message()) : sent;
+  }
   if (!spec_.software().has_files()) return absl::OkStatus();
   absl::Status sent = store_.Connect();
   if (sent.ok() && software.items().empty()) sent = NameList(spec_.software().files(), software);
@@ -149,6 +158,9 @@ absl::Status FileSender::Add(Task task) {
   if (std::optional<std::string>& block = waiting.task.block; block.has_value()) {
     *waiting.attachment.mutable_block() =
         waiting.rest.AddBytes(*std::exchange(block, std::nullopt));
+  } else if (spec_.files().has_remote()) {
+    unlisted_.push_back(std::move(waiting));
+    return unlisted_.size() < kGroupTasksMax ? absl::OkStatus() : EnqueueUnlisted();
   }
   if (absl::Status hashed = HashOwnFiles(waiting); !hashed.ok()) return hashed;
   return Enqueue(std::move(waiting));
@@ -173,15 +185,38 @@ absl::Status FileSender::AddHashed(Task task, const absl::StatusOr<pb::Content>&
   return Enqueue(std::move(waiting));
 }
 
+absl::Status FileSender::EnqueueUnlisted() {
+  if (unlisted_.empty()) return absl::OkStatus();
+  const auto expand = [this](const auto& words, ValuesAre values_are) {
+    std::vector<std::string> all;
+    for (const Waiting& each : unlisted_)
+      std::ranges::move(
+          ExpandPaths(words, recipe_, each.task.payload, each.task.number, values_are),
+          std::back_inserter(all));
+    return all;
+  };
+  const pb::Files& files = spec_.files();
+  absl::Status status = CheckRemoteTargets(
+      files.remote(), expand(files.returned(), ValuesAre::kLiteralInPatterns), store_.watch());
+  if (status.ok())
+    status = ForeseeInputs(spec_, expand(files.sent(), ValuesAre::kPaths), store_.watch());
+  for (Waiting& waiting : std::exchange(unlisted_, {})) {
+    if (status.ok()) status = HashOwnFiles(waiting);
+    if (status.ok()) status = Enqueue(std::move(waiting));
+  }
+  return status;
+}
+
 // A task whose files are unreadable carries the reason instead.
 absl::Status FileSender::HashOwnFiles(Waiting& waiting) {
   if (spec_.files().sent().empty()) return absl::OkStatus();
   const Task& task = waiting.task;
   waiting.files = {};
   waiting.attachment.clear_error();
-  absl::StatusOr<pb::FileList> list = ListFiles(
+  absl::StatusOr<pb::FileList> list = ListInputs(
       spec_,
-      ExpandPaths(spec_.files().sent(), recipe_, task.payload, task.number, ValuesAre::kPaths));
+      ExpandPaths(spec_.files().sent(), recipe_, task.payload, task.number, ValuesAre::kPaths),
+      store_.watch());
   absl::Status hashed = list.status();
   if (hashed.ok()) {
     NoteIfLarge(*list);
@@ -200,17 +235,22 @@ absl::Status FileSender::Enqueue(Waiting waiting) {
   const uint64_t bytes = waiting.files.bytes() + waiting.rest.bytes() + waiting.task.payload.size();
   // The tasks before a large one need not wait for it.
   if (bytes > group_bytes_) {
-    if (absl::Status sent = Flush(); !sent.ok()) return sent;
+    if (absl::Status sent = SendWaiting(); !sent.ok()) return sent;
   }
   if (waiting_.empty()) send_at_ = Now() + kGroupWait;
   waiting_bytes_ += bytes;
   waiting_.push_back(std::move(waiting));
   const bool is_due =
       waiting_bytes_ >= group_bytes_ || waiting_.size() >= kGroupTasksMax || Now() >= send_at_;
-  return is_due ? Flush() : absl::OkStatus();
+  return is_due ? SendWaiting() : absl::OkStatus();
 }
 
 absl::Status FileSender::Flush() {
+  const absl::Status listed = EnqueueUnlisted();
+  return listed.ok() ? SendWaiting() : listed;
+}
+
+absl::Status FileSender::SendWaiting() {
   const absl::Status together = Send(waiting_);
   const bool goes_alone = absl::IsAborted(together) || absl::IsResourceExhausted(together);
   absl::Status sent = goes_alone ? absl::OkStatus() : together;

@@ -36,7 +36,8 @@ class FileSender {
   // The writer and the spec outlive it.
   FileSender(client::BatchWriter& writer, const pb::Spec& spec);
 
-  // Sends the spec's software, if it has any. The parcel is empty for that of an earlier batch.
+  // Sends the spec's software and its rclone, if it has any. The parcel is empty for that of an
+  // earlier batch.
   absl::Status SendSoftware(Parcel software);
   // Call one of these two before the first task. The second one is for the spec of an earlier
   // batch.
@@ -54,7 +55,7 @@ class FileSender {
   // Likewise for a task whose files are hashed into `files`. An error of the list fails the task.
   absl::Status AddHashed(Task task, const absl::StatusOr<pb::Content>& list, Parcel files);
   absl::Status Flush();
-  uint64_t added() const { return writer_.added() + waiting_.size(); }
+  uint64_t added() const { return writer_.added() + waiting_.size() + unlisted_.size(); }
 
  private:
   struct Waiting {
@@ -70,8 +71,10 @@ class FileSender {
     Parcel rest = {};
   };
 
+  absl::Status EnqueueUnlisted();
   absl::Status HashOwnFiles(Waiting& waiting);
   absl::Status Enqueue(Waiting waiting);
+  absl::Status SendWaiting();
   absl::Status SendAlone(Waiting& waiting, bool may_have_changed);
   absl::Status Send(std::span<const Waiting> tasks);
   absl::Status Upload(std::span<const Shipment> shipments,
@@ -85,6 +88,7 @@ class FileSender {
   const pb::Spec& spec_;
   const Recipe recipe_ = RecipeOf(spec_);
   client::Store store_;
+  std::vector<Waiting> unlisted_;  // Their objects are requested together.
   std::vector<Waiting> waiting_;
   uint64_t waiting_bytes_ = 0;
   uint64_t group_bytes_;  // So many are sent together.

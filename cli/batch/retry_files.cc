@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
+#include "cli/base/input_files.h"
 #include "cli/base/software.h"
 #include "cli/batch/exec_files.h"
 #include "cli/batch/file_sender.h"
@@ -20,7 +21,6 @@
 #include "lib/files/block.h"
 #include "lib/files/paths.h"
 #include "lib/os/file.h"
-#include "lib/transfer/listing.h"
 #include "lib/transfer/part_file.h"
 
 namespace fanmill::cli {
@@ -62,7 +62,7 @@ class RetryFiles {
 
  private:
   absl::Status Compare(const pb::Content& stored, const std::vector<std::string>& paths);
-  static bool Differs(const pb::FileEntry& stored, const std::string& path);
+  bool Differs(const pb::FileEntry& stored, const std::string& path) const;
 
   pb::Spec& spec_;
   const Recipe recipe_ = RecipeOf(spec_);
@@ -165,14 +165,19 @@ absl::Status RetryFiles::Compare(const pb::Content& stored, const std::vector<st
         is_script ? spec_.files().script_path() : JoinPath(spec_.cwd(), file.path());
     if (Differs(file, path)) changed_.push_back(is_script ? path : file.path());
   }
-  const pb::FileList now = ListFiles(spec_, paths).value_or(pb::FileList());
+  const pb::FileList now = ListInputs(spec_, paths).value_or(pb::FileList());
   for (const pb::FileEntry& file : now.files()) {
     if (seen_.insert(file.path()).second) added_.push_back(file.path());
   }
   return absl::OkStatus();
 }
 
-bool RetryFiles::Differs(const pb::FileEntry& stored, const std::string& path) {
+bool RetryFiles::Differs(const pb::FileEntry& stored, const std::string& path) const {
+  if (RemoteFolderOf(spec_.files().remote(), stored.path()) != nullptr) {
+    const auto now = IndexOfObjects(spec_.files().remote()).Find(stored.path(), WatchRemoteWork);
+    return now.ok() && (now->size != stored.object().content().size() ||
+                        now->time_s != stored.object().time_s());
+  }
   const bool is_script = stored.path().starts_with(kScriptPrefix);
   struct stat status = {};
   if (stat(path.c_str(), &status) != 0) return !is_script;
@@ -239,6 +244,12 @@ absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
                           const RangeSet& chosen, const EarlierStages& stages, bool resends,
                           pb::Spec& spec, RetryParcels& parcels) {
   if (!spec.has_files() && !spec.software().has_files()) return absl::OkStatus();
+  if (spec.files().has_remote()) {
+    absl::Status usable = OpenRemotes(spec.cwd(), *spec.mutable_files()->mutable_remote());
+    if (usable.ok()) usable = CheckRemotesOf(spec);
+    if (usable.ok()) usable = AddRemoteTools(spec);
+    if (!usable.ok()) return usable;
+  }
   RetryFiles files(cluster, spec);
   if (absl::Status opened = files.Open(); !opened.ok()) return opened;
   absl::Status piped = CheckPipedFile(spec, resends || stages.newest_retry > earlier.batch);

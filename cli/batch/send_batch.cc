@@ -199,6 +199,12 @@ absl::Status CheckDirectory(const pb::Spec& spec) {
 // A tag, a resource or the name of a worker's tool may be misspelt. It is no error, because a
 // suitable worker may still join.
 void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spec) {
+  if (spec.files().has_remote() && ReturnsFiles(spec)) {
+    Say(
+        absl::StrCat("returned files get their names, also in a remote folder, only with: fanmill "
+                     "results --return-to . ",
+                     batch));
+  }
   const bool is_selective = spec.has_needs() || IsWorkersTool(spec.handler());
   if (!is_selective && !spec.has_order()) return;
   const absl::StatusOr<pb::CommandReply> reply = cluster.Status(batch);

@@ -43,7 +43,8 @@ struct NewTasks {
 absl::Status CheckDirectory(const pb::Spec& spec);
 
 // Prints a line if the new batch will not run as things are: no worker suits it, or it was
-// cancelled because of an earlier batch. REQUIRES: the controller knows the batch.
+// cancelled because of an earlier batch. Also names the command that publishes its objects.
+// REQUIRES: the controller knows the batch.
 void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spec);
 
 // Returns true if the task has failed because its host lacks the directory or a file in it.

@@ -14,6 +14,7 @@
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/base/foreign_options.h"
+#include "cli/base/remote.h"
 #include "cli/base/software.h"
 #include "cli/batch/file_sender.h"
 #include "cli/batch/fresh_inputs.h"
@@ -25,6 +26,7 @@
 #include "cli/input/task_source.h"
 #include "cli/input/task_values.h"
 #include "lib/client/batch_writer.h"
+#include "lib/files/paths.h"
 
 namespace fanmill::cli {
 namespace {
@@ -96,13 +98,14 @@ absl::StatusOr<client::InputCheck> PrepareSubmit(const ClusterOptions& options,
   const auto common = TakeCommonPaths(copy);
   const bool sends = !spec.files().sent().empty() || (common.ok() && !common->empty());
   const InputUse use{.waits = submit.waiting.wait,
-                     .sends = sends || batch.pipe.any(),
+                     .sends = sends || !batch.each.empty() || batch.pipe.any(),
                      .sends_stdin = batch.pipe.any() && batch.ReadsStdin()};
   const auto cluster = Connect(options);
   if (!cluster.ok()) return cluster.status();
   absl::StatusOr<client::InputCheck> check = PrepareOrder(**cluster, batch.sharing, use, spec);
   if (!check.ok()) return check;
-  const std::string input = PathOfInput(batch);
+  const absl::StatusOr<PathPattern> each = PathPattern::Parse(batch.each);
+  const std::string input = each.ok() ? JoinPath(spec.cwd(), each->Literal()) : PathOfInput(batch);
   const absl::Status fresh =
       batch.pipe.any() ? check->CheckSent(spec, ".", input) : check->CheckValues(spec, input);
   return fresh.ok() ? check : fresh;
@@ -143,6 +146,8 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   Parcel common;
   absl::Status read =
       paths.ok() ? CheckInputs(submit.batch, *spec, *paths, *check) : paths.status();
+  if (read.ok()) read = CheckRemotesOf(*spec, submit.batch.each);
+  if (read.ok()) read = AddRemoteTools(*spec);
   if (read.ok()) read = HashCommonFiles(*paths, *spec, common);
   Parcel software;
   if (read.ok()) read = PackWithProgress(*spec, software);

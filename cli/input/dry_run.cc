@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
+#include "cli/base/input_files.h"
 #include "cli/base/software.h"
 #include "cli/base/stdout.h"
 #include "lib/client/value_reader.h"
@@ -12,7 +13,6 @@
 #include "lib/core/handlers.h"
 #include "lib/core/size_text.h"
 #include "lib/files/paths.h"
-#include "lib/transfer/listing.h"
 
 namespace fanmill::cli {
 namespace {
@@ -24,7 +24,10 @@ std::string FileLines(const char* what, const pb::FileList& list) {
   std::string lines;
   for (const pb::FileEntry& file : list.files()) {
     absl::StrAppend(&lines, what, PathText(file.path()), ", ",
-                    file.is_folder() ? "an empty folder" : SizeText(file.content().size()), "\n");
+                    file.is_folder()    ? "an empty folder"
+                    : file.has_object() ? SizeText(file.object().content().size()) + ", remote"
+                                        : SizeText(file.content().size()),
+                    "\n");
   }
   return lines;
 }
@@ -32,7 +35,7 @@ std::string FileLines(const char* what, const pb::FileList& list) {
 absl::Status PrintCommonFiles(pb::Spec& spec) {
   const absl::StatusOr<std::vector<std::string>> paths = TakeCommonPaths(spec);
   if (!paths.ok() || paths->empty()) return paths.status();
-  const absl::StatusOr<pb::FileList> list = ListFiles(spec, *paths);
+  const absl::StatusOr<pb::FileList> list = ListInputs(spec, *paths);
   if (!list.ok()) return list.status();
   return WriteStdout(absl::StrCat(FileLines("# common: ", *list),
                                   "# common in total: ", CountText(list->files().size(), "file"),
@@ -42,8 +45,8 @@ absl::Status PrintCommonFiles(pb::Spec& spec) {
 std::string OwnFileLines(const pb::Spec& spec, std::string_view payload, uint64_t number) {
   if (!spec.files().scratch()) return "";
   const Recipe recipe = RecipeOf(spec);
-  const absl::StatusOr<pb::FileList> list =
-      ListFiles(spec, ExpandPaths(spec.files().sent(), recipe, payload, number, ValuesAre::kPaths));
+  const absl::StatusOr<pb::FileList> list = ListInputs(
+      spec, ExpandPaths(spec.files().sent(), recipe, payload, number, ValuesAre::kPaths));
   std::string lines = list.ok()
                           ? FileLines("#   sends ", *list)
                           : absl::StrCat("#   does not start: ", list.status().message(), "\n");

@@ -11,6 +11,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
+#include "cli/base/input_files.h"
 #include "cli/input/block_source.h"
 #include "cli/input/grouped_source.h"
 #include "cli/input/jsonl_source.h"
@@ -386,6 +387,11 @@ absl::StatusOr<OpenedSource> OpenSource(const BatchOptions& options, pb::Spec& s
   if (options.pipe.any()) return OpenInput(options, spec, rules);
   absl::StatusOr<CommandAndLists> words = SplitValueLists(options.command);
   if (!words.ok()) return words.status();
+  if (!options.each.empty()) {
+    absl::StatusOr<std::vector<std::string>> matches = MatchesOfEach(spec, options.each);
+    if (!matches.ok()) return matches.status();
+    words->lists.insert(words->lists.begin(), {*std::move(matches)});
+  }
   if (absl::Status lists = CheckLists(options, words->lists); !lists.ok()) return lists;
   spec.set_packed(options.csv || !options.colsep.empty() || options.jsonl || options.header ||
                   options.per_task > 1 || words->lists.size() > 1);

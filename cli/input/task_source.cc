@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/base/command.h"
+#include "cli/base/input_files.h"
 #include "cli/base/option_advice.h"
 #include "cli/base/shell_script.h"
 #include "cli/input/names.h"
@@ -154,7 +155,7 @@ absl::StatusOr<TaskSource> TaskSource::Open(const BatchOptions& options, pb::Spe
   }
   if (width > 0) source.values_needed_ = 0;  // -n: the last task may have fewer
   if (absl::Status cost = source.TakeCost(options, recipe); !cost.ok()) return cost;
-  if (options.ExpectsSize()) source.files_in_ = spec.cwd();
+  if (options.ExpectsSize()) source.files_in_ = spec;
   const bool values_are_payloads =
       !spec.packed() && !source.cost_index_.has_value() && !options.ExpectsSize();
   source.may_be_quoted_ = !options.csv && (options.colsep == "\\t" || options.colsep == "\t");
@@ -296,7 +297,7 @@ absl::StatusOr<Got> TaskSource::Read(Duration timeout, Task& task) {
 absl::Status TaskSource::MakeTask(Task& task) {
   absl::StatusOr<std::optional<Duration>> cost = TakeCostOfTask();
   if (!cost.ok()) return cost.status();
-  task.cost = files_in_.has_value() ? SizeOfFiles() : *cost;
+  task.cost = files_in_.has_value() ? SizeOfFiles(*files_in_) : *cost;
   if (values_needed_ > values_.size()) {
     return absl::InvalidArgumentError(absl::StrCat(name_of_("COMMAND"), " contains {",
                                                    values_needed_, "}, but this task has ",
@@ -322,15 +323,13 @@ absl::Status TaskSource::MakeTask(Task& task) {
 
 // Returns a microsecond for each byte in the files that the values name, and one more, because a
 // cost of 0 is none.
-Duration TaskSource::SizeOfFiles() {
-  const std::filesystem::path directory = files_in_.value_or("");
+Duration TaskSource::SizeOfFiles(const pb::Spec& spec) {
   uint64_t bytes = 0;
   bool has_file = false;
   for (const std::string_view value : values_) {
-    std::error_code error;
-    const uint64_t size = std::filesystem::file_size(directory / value, error);
-    if (!error) bytes = std::min(bytes + size, kDurationMax - 1);
-    has_file = has_file || !error;
+    const std::optional<uint64_t> size = SizeOfInput(spec, value);
+    bytes = std::min(bytes + size.value_or(0), kDurationMax - 1);
+    has_file = has_file || size.has_value();
   }
   if (!has_file && !std::exchange(lacked_file_, true)) {
     Say(absl::StrCat("--expect size: ", source_->Where(), " names no file",

@@ -87,7 +87,7 @@ class TaskSource {
   absl::Status TakeCost(const BatchOptions& options, const Recipe& recipe);
   absl::StatusOr<Got> Read(Duration timeout, Task& task);
   absl::Status MakeTask(Task& task);
-  Duration SizeOfFiles();
+  Duration SizeOfFiles(const pb::Spec& spec);
   void NoteQuotes();
   absl::StatusOr<std::optional<Duration>> TakeCostOfTask();
 
@@ -102,10 +102,10 @@ class TaskSource {
   bool packed_ = false;
   std::optional<std::vector<std::string>> json_keys_;  // for a tool; empty: it gets an array
   bool may_be_quoted_ = false;                         // spreadsheets put some columns into quotes
-  size_t values_needed_ = 0;             // by COMMAND, where that can only be told from the values
-  std::optional<size_t> cost_index_;     // which value is the task's cost; kLastValue: and no more
-  std::optional<std::string> files_in_;  // with --expect size: the directory of the tasks
-  bool lacked_file_ = false;             // a task has named no file, and a notice was printed
+  size_t values_needed_ = 0;          // by COMMAND, where that can only be told from the values
+  std::optional<size_t> cost_index_;  // which value is the task's cost; kLastValue: and no more
+  std::optional<pb::Spec> files_in_;  // with --expect size: it has the folders of the tasks
+  bool lacked_file_ = false;          // a task has named no file, and a notice was printed
   std::optional<RunTimes> times_;
   std::deque<std::string> read_ahead_;  // payloads that Expect has read, and Next returns first
   uint64_t returned_ = 0;               // tasks, counted only with `times_`

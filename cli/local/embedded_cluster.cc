@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/remote.h"
 #include "controller/controller.h"
 #include "lib/core/check.h"
 #include "lib/core/wrapped_node.h"
@@ -18,6 +19,7 @@
 #include "lib/os/process.h"
 #include "sink/ledger.h"
 #include "ventilator/dispatcher.h"
+#include "worker/files/remote_supply.h"
 #include "worker/session.h"
 
 namespace fanmill {
@@ -264,7 +266,9 @@ void EmbeddedCluster::AddWorker() {
   using enum Channel;
   LocalPeer* executor = &*executor_;
   if (options_.supply != nullptr) {
-    executor = &stage_.emplace(*executor_, *options_.supply, *options_.root, "", table_.slots());
+    auto* supply =
+        new RemoteSupply(*options_.supply, *options_.root, cli::OwnRclone(), std::nullopt);
+    executor = &stage_.emplace(*executor_, *supply, *options_.root, "", table_.slots());
   }
   hub_.Add({*session, {}, {{kExecutor, executor}, {kPerson, &person_}}, left});
 }

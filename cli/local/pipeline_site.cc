@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/base/progress.h"
+#include "cli/base/remote.h"
 #include "cli/base/stdout.h"
 #include "cli/local/embedded_cluster.h"
 #include "cli/local/local_worker.h"
@@ -91,6 +92,7 @@ class LocalSite final : public Site, public FileSupply {
       absl::Status status;
       for (int i = 0; i < returned.list.files_size() && status.ok(); ++i) {
         pb::FileEntry& file = *returned.list.mutable_files(i);
+        if (file.has_object()) continue;
         pb::FileEntry hashed = file;
         if (!file.is_link()) status = Parcel().AddFile(returned.PathOf(i), errand.watch, hashed);
         *file.mutable_content() = hashed.content();
@@ -105,7 +107,9 @@ class LocalSite final : public Site, public FileSupply {
       return status;
     };
     flight->has_failed = returned.has_failed;
-    const absl::Status written = delivery->Write(returned.list, errand.watch, copy_all, *flight);
+    absl::Status written = delivery->Write(returned.list, errand.watch, copy_all, *flight);
+    if (written.ok() && errand.spec.files().has_remote())
+      written = delivery->objects().Publish(errand.batch, returned.list, errand.watch, *flight);
     if (absl::IsPermissionDenied(written)) driver->Stop(written);
     flight->local_fault = std::string(written.message());  // A retry of the task would not help.
     if (absl::IsCancelled(written)) return written;
@@ -135,6 +139,10 @@ class LocalSite final : public Site, public FileSupply {
     found->sources.reserve(files->size());
     for (const FileAt* file : *files) {
       Source& source = found->sources.emplace_back();
+      if (file->is_file() && driver->book().files().IsRemote(file->path)) {
+        source.entry = driver->book().EntryOf(*file);
+        continue;
+      }
       source.kind = Source::Kind::kOriginal;
       source.path = PathIn(errand.spec.cwd(), file->path);
       struct stat status = {};
@@ -230,6 +238,14 @@ absl::Status FitWorker(const Project& project, cli::LocalWorker& worker, LocalSi
   return absl::OkStatus();
 }
 
+// A run with nothing to do writes nothing to a store.
+absl::Status CheckTargetsOfWork(Project& project) {
+  if (!project.record.folder().has_remote()) return absl::OkStatus();
+  project.Preview(
+      [](NodeId, const Decision& decision) { return decision.action == Decision::Action::kReuse; });
+  return project.graph.has_ready() ? project.CheckTargets() : project.record.folder().fault();
+}
+
 absl::Status StartCluster(const LocalRun& run, const cli::LocalWorker& worker, SlotTable& table,
                           LocalSite& site) {
   EmbeddedOptions options;
@@ -259,9 +275,13 @@ int DriveHere(const LocalRun& run, cli::LocalWorker& worker, SlotTable& table,
   spdlog::set_level(spdlog::level::err);
   cli::Stopping stopping(signals_fd);
   LocalSite site;
+  cli::OwnRemoteSettings().gives_up = [&] {
+    return stopping.signal() != 0 || (site.driver != nullptr && run.folder.Has("cancel"));
+  };
   const auto project = Project::Load(run.order, run.order.file(), run.shown);
   absl::Status status = project.ok() ? (*project)->graph.FirstFault() : project.status();
   if (status.ok()) status = FitWorker(**project, worker, site);
+  if (status.ok()) status = CheckTargetsOfWork(**project);
   if (status.ok()) status = (*project)->record.log().Open(DEFFILEMODE);
   run.folder.KeepReport();
   if (status.ok()) status = run.folder.WriteSummary(head);

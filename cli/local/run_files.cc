@@ -10,9 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/base/file_options.h"
+#include "cli/base/input_files.h"
 #include "cli/output/returned_files.h"
 #include "lib/os/process.h"
-#include "lib/transfer/listing.h"
 #include "lib/transfer/partial_file.h"
 
 namespace fanmill::cli {
@@ -21,18 +21,15 @@ absl::Status RunFiles::Begin(pb::Spec& spec, Place place) {
   absl::StatusOr<std::vector<std::string>> paths = TakeCommonPaths(spec);
   if (!paths.ok()) return paths.status();
   if (!paths->empty()) {
-    if (absl::Status listed = ListFiles(spec, *paths).status(); !listed.ok()) return listed;
+    if (absl::Status listed = ListInputs(spec, *paths).status(); !listed.ok()) return listed;
   }
   const absl::StatusOr<std::string> folder = TargetOf(spec, place.return_to);
   supply_.on_notice = [](const std::string& text) { Say(text); };
   supply_.SetPaths(*std::move(paths), folder.value_or(""));
   if (!folder.ok() || folder->empty()) return folder.status();
   if (!spec.has_numbers()) number_of_ = std::move(place.number_of);
-  target_.emplace(*folder, place.is_synced, [this](const std::string& conflict) {
-    has_conflict_ = true;
-    Log(0, conflict);
-    Say(conflict);
-  });
+  target_.emplace(*folder, place.is_synced, std::bind_front(&RunFiles::OnConflict, this));
+  NoteUrlAsFolder("--return-to", *folder);
   absl::Status opened = target_->Open(spec);
   return opened.ok() && !place.kept.empty() ? OpenLog(place.kept + "/returned") : opened;
 }
@@ -61,12 +58,15 @@ absl::Status RunFiles::OpenLog(const std::string& path) {
   return absl::UnavailableError(absl::StrCat("cannot write ", path, ": ", ErrorText(errno)));
 }
 
-absl::Status RunFiles::Deliver(const Returned& returned, const TransferWatch& watch) {
+absl::Status RunFiles::Deliver(const Errand& errand, const Returned& returned) {
+  const TransferWatch& watch = errand.watch;
   const uint64_t number = number_of_ ? number_of_(returned.number - 1) : returned.number;
   target_->WriteFolders(returned.list, number).IgnoreError();  // The second call reports it.
-  absl::Status all;
+  absl::Status all = Publish(errand, returned);
+  if (absl::IsCancelled(all)) return all;
   for (int i = 0; i < returned.list.files_size(); ++i) {
     const pb::FileEntry& file = returned.list.files(i);
+    if (file.has_object()) continue;
     const absl::Status written = target_->Write(file, number, watch, [&](int to) {
       const FileDescriptor from(open(returned.PathOf(i).c_str(), O_RDONLY | O_CLOEXEC));
       if (from.get() < 0) return root_.Error(errno);
@@ -86,12 +86,30 @@ absl::Status RunFiles::Deliver(const Returned& returned, const TransferWatch& wa
   return all;
 }
 
+absl::Status RunFiles::Publish(const Errand& errand, const Returned& returned) {
+  if (StagedIn(returned.list).empty()) return absl::OkStatus();
+  if (const std::lock_guard lock(mutex_); !publisher_) {
+    publisher_.emplace(
+        ObjectStore(OwnRclone(), errand.spec.files().remote(), ObjectStore::Patience::kKeepsWork),
+        errand.batch, std::bind_front(&RunFiles::OnConflict, this), Say);
+  }
+  return publisher_->Publish(returned.list, returned.number, errand.watch);
+}
+
+void RunFiles::OnConflict(const std::string& text) {
+  has_conflict_ = true;
+  Log(0, text);
+  Say(text);
+}
+
 void RunFiles::Log(uint64_t number, const std::string& text) {
   if (log_.get() >= 0) WriteAll(log_.get(), absl::StrCat(number, " ", text) + '\0');
 }
 
 int RunFiles::End(int code) {
   root_.Remove();
+  if (const std::lock_guard lock(mutex_); publisher_ && code <= kExitTaskFailed)
+    publisher_->Finish();
   if (target_.has_value()) target_->Close();
   if (supply_.has_failed() && code == kExitCancelled) return kExitUnable;
   return ExitCodeWithFiles(code, has_conflict_, supply_.has_failed());

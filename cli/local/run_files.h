@@ -6,11 +6,14 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "absl/status/status.h"
+#include "cli/base/input_files.h"
+#include "lib/remote/publisher.h"
 #include "lib/transfer/target_folder.h"
 #include "worker/files/local_supply.h"
 
@@ -41,15 +44,19 @@ class RunFiles {
 
  private:
   absl::Status OpenLog(const std::string& path);
-  absl::Status Deliver(const Returned& returned, const TransferWatch& watch);
+  absl::Status Deliver(const Errand& errand, const Returned& returned);
+  absl::Status Publish(const Errand& errand, const Returned& returned);
+  void OnConflict(const std::string& text);
   void Log(uint64_t number, const std::string& text);
 
   WorkRoot root_{DefaultCache()};
   BlockShelf shelf_;
-  LocalSupply supply_{root_, shelf_, std::bind_front(&RunFiles::Deliver, this)};
+  LocalSupply supply_{root_, shelf_, ListInputs, std::bind_front(&RunFiles::Deliver, this)};
   std::function<uint64_t(uint64_t)> number_of_;
   std::function<void()> stop_;
   std::optional<TargetFolder> target_;
+  std::mutex mutex_;  // guards the creation of the publisher
+  std::optional<Publisher> publisher_;
   FileDescriptor log_;
   std::atomic<bool> has_conflict_{false};
 };

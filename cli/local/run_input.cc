@@ -274,7 +274,9 @@ absl::Status RunInput::Changed(const RunOrder& order, const std::string& how) co
     }
   }
   return absl::InvalidArgumentError(
-      absl::StrCat(name.empty() ? "stdin" : Printable(name, kValueShownBytesMax),
+      absl::StrCat(!order.options.batch.each.empty() ? "the list of --each"
+                   : name.empty()                    ? "stdin"
+                                                     : Printable(name, kValueShownBytesMax),
                    " has changed since this run started (", absl::StrJoin(changes, "; "),
                    "). Restore it, or start a new run"));
 }

@@ -133,6 +133,12 @@ int Running::ShowOnly() {
 
 int Running::BeginIn(EmbeddedCluster& cluster) {
   if (absl::Status found = FindProgram(spec_); !found.ok()) return Complain(found);
+  if (absl::Status usable = CheckRemotesOf(spec_, options_.batch.each); !usable.ok())
+    return Complain(usable);
+  if (spec_.files().has_remote() && order_.kept.has_value()) {  // All rounds share the token. R223
+    const size_t place = std::hash<std::string>()(HostName() + order_.kept->path());
+    spec_.mutable_files()->mutable_remote()->set_token(place + order_.facts.began_s);
+  }
   const absl::Status has_files = files_.Begin(
       spec_, {options_.output.return_to, order_.kept.has_value() ? order_.kept->path() : "",
               order_.facts.durability == Durability::kFull,

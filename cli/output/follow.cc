@@ -94,7 +94,7 @@ class Follower {
   // One piece of output, one result, or a short wait for one.
   absl::Status Step(Followed& followed) {
     if (output_.Due()) return output_.Advance();
-    if (!results_.reader().buffered()) {
+    if (!results_.reader().buffered() && ahead_.empty()) {
       if (absl::Status shown = Show(); !shown.ok()) return shown;
     }
     if (!output_.Full()) {
@@ -102,11 +102,13 @@ class Follower {
     } else if (!pause_.Wait()) {
       return absl::OkStatus();
     }
+    if (!ahead_.empty()) return TakeFromAhead(followed);
     const bool last = watch_.no_more && watch_.no_more();  // asked before looking
     absl::StatusOr<std::optional<client::Result>> next =
         results_.Next(last ? Duration{0} : std::exchange(wait_, watch_.wait));
     if (!next.ok()) return next.status();
-    if (next->has_value()) return OnResult(**next, followed);
+    if (next->has_value())
+      return WantsMore() ? PutAhead(**std::move(next)) : OnResult(**next, followed);
     if (last && results_.caught_up() && !results_.reader().end().has_value()) {
       followed.over = true;
       return absl::OkStatus();
@@ -118,6 +120,25 @@ class Follower {
   }
 
  private:
+  // The objects of several results are published at a time. R223
+  bool WantsMore() const { return watch_.files != nullptr && watch_.files->WantsMore(); }
+
+  absl::Status PutAhead(client::Result result) {
+    const client::Result& kept = ahead_.emplace_back(std::move(result));
+    return watch_.files->Foresee(cluster_, batch_, output_.NumberOf(kept.task), kept);
+  }
+
+  absl::Status TakeFromAhead(Followed& followed) {
+    if (results_.reader().buffered() && WantsMore()) {
+      absl::StatusOr<std::optional<client::Result>> next = results_.Next(Duration{0});
+      if (!next.ok()) return next.status();
+      if (next->has_value()) return PutAhead(**std::move(next));
+    }
+    client::Result result = std::move(ahead_.front());
+    ahead_.pop_front();
+    return OnResult(result, followed);
+  }
+
   absl::Status Show() {
     absl::Status shown = output_.Flush();
     if (shown.ok() && watch_.files != nullptr) ReportUsed(watch_.files->Report());
@@ -236,6 +257,7 @@ class Follower {
   Output& output_;
   const Watch& watch_;
   client::BatchFollower results_;
+  std::deque<client::Result> ahead_;
   client::WaitingReasons reasons_;
   bool is_still_ = false;  // as the watch was told
   Duration wait_ = watch_.first_wait;

@@ -13,6 +13,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
+#include "cli/base/file_options.h"
+#include "cli/base/remote.h"
 #include "cli/output/follow.h"
 #include "lib/command/shell_quote.h"
 #include "lib/files/paths.h"
@@ -44,10 +46,9 @@ ReturnedFiles::~ReturnedFiles() {
 
 absl::Status ReturnedFiles::OpenTarget(const std::string& folder, const pb::Spec& spec) {
   folder_ = folder;
-  target_.emplace(folder, true, [this](const std::string& conflict) {
-    has_conflict_ = true;
-    Say(conflict);
-  });
+  target_.emplace(folder, true, std::bind_front(&ReturnedFiles::OnConflict, this));
+  if (spec.files().has_remote()) remotes_ = spec.files().remote();
+  NoteUrlAsFolder("--return-to", folder);
   is_retry_ = spec.retry_of() != 0;
   return target_->Open(spec);
 }
@@ -61,27 +62,54 @@ absl::Status ReturnedFiles::WriteTo(const std::string& return_to, pb::Spec& spec
   return OpenTarget(*folder, spec);
 }
 
+absl::Status ReturnedFiles::Connect(client::Cluster& cluster, uint32_t batch, bool has_files) {
+  if (store_.has_value()) return absl::OkStatus();
+  batch_ = batch;
+  if (target_ && HasLastingCluster()) family_.emplace(cluster, batch, is_retry_, *target_);
+  if (!target_ && has_files) {
+    const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+    has_driver_ = status.ok() && status->progress.group() != 0 && status->progress.retry_of() == 0;
+  }
+  const auto on_news = [this](const TransferNews& news) {
+    if (line_.has_value()) line_->Add(news);
+    return absl::OkStatus();
+  };
+  store_.emplace(cluster, batch, on_news, std::bind_front(SayOutage, batch, "the sink"));
+  if (remotes_) {
+    const auto patience =
+        HasLastingCluster() ? ObjectStore::Patience::kUsual : ObjectStore::Patience::kKeepsWork;
+    publisher_.emplace(ObjectStore(OwnRclone(), *remotes_, patience), batch,
+                       std::bind_front(&ReturnedFiles::OnConflict, this), Say);
+  }
+  return store_->Connect();
+}
+
+absl::Status ReturnedFiles::Foresee(client::Cluster& cluster, uint32_t batch, uint64_t number,
+                                    const client::Result& result) {
+  if (!remotes_ || publications_.contains(result.task)) return absl::OkStatus();
+  const auto attachment = ParseAttachment(result.attachment).value_or(pb::Attachment());
+  if (!attachment.has_files()) return absl::OkStatus();
+  if (absl::Status found = Connect(cluster, batch, true); !found.ok()) return found;
+  absl::StatusOr<pb::FileList> list = store_->downloader().List(attachment.files());
+  if (!list.ok()) return absl::IsDataLoss(list.status()) ? absl::OkStatus() : list.status();
+  Publication& publication = publications_[result.task];
+  publication.list = *std::move(list);
+  objects_ahead_ += std::max(1, publication.list.files_size());
+  publication.work.emplace([this, &publication, number](const TransferWatch& watch) {
+    return publisher_->Publish(publication.list, number, watch);
+  });
+  return absl::OkStatus();
+}
+
 absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint64_t number,
                                  client::Result& result) {
   if (result.attachment.empty()) return absl::OkStatus();
   const std::optional<pb::Attachment> attachment = ParseAttachment(result.attachment);
   if (!attachment.has_value())
     return Note(absl::DataLossError("its attachment is invalid"), number);
-  if (!store_.has_value()) {
-    batch_ = batch;
-    if (target_ && HasLastingCluster()) family_.emplace(cluster, batch, is_retry_, *target_);
-    if (!target_ && attachment->has_files()) {
-      const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
-      has_driver_ =
-          status.ok() && status->progress.group() != 0 && status->progress.retry_of() == 0;
-    }
-    const auto on_news = [this](const TransferNews& news) {
-      if (line_.has_value()) line_->Add(news);
-      return absl::OkStatus();
-    };
-    store_.emplace(cluster, batch, on_news, std::bind_front(SayOutage, batch, "the sink"));
-    if (absl::Status found = store_->Connect(); !found.ok()) return found;
-  }
+  if (absl::Status found = Connect(cluster, batch, attachment->has_files()); !found.ok())
+    return found;
+  if (absl::Status begun = Foresee(cluster, batch, number, result); !begun.ok()) return begun;
   if (attachment->has_value()) {
     absl::StatusOr<std::string> value =
         store_->downloader().Bytes(attachment->value(), "its result");
@@ -92,11 +120,13 @@ absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint6
   if (attachment->has_files()) {
     is_left_in_store_ = is_left_in_store_ || !target_.has_value();
     if (!target_.has_value()) return absl::OkStatus();
-    absl::StatusOr<pb::FileList> list = store_->downloader().List(attachment->files());
+    absl::Status published;
+    absl::StatusOr<pb::FileList> list = TakeList(result.task, attachment->files(), published);
     if (!list.ok()) return Note(list.status(), number);
     absl::Status written =
         family_ ? family_->Protect(*list, number, store_->watch()) : absl::OkStatus();
     if (written.ok()) written = Deliver(*list, number);
+    if (written.ok()) written = Note(published, number);
     line_.reset();
     is_left_in_store_ = is_left_in_store_ || is_list_unwritten_;
     if (!written.ok() || is_list_unwritten_) return written;
@@ -107,6 +137,27 @@ absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint6
   unreported_bytes_ += bytes;
   if (unreported_bytes_ >= kUnreportedBytesMax) Report();
   return Note(noted, number);
+}
+
+// Returns the list when its objects have been published.
+absl::StatusOr<pb::FileList> ReturnedFiles::TakeList(uint64_t task, const pb::Content& list,
+                                                     absl::Status& published) {
+  if (const auto ahead = publications_.extract(task)) {
+    objects_ahead_ -= std::max(1, ahead.mapped().list.files_size());
+    published = ahead.mapped().work->Await(store_->watch());
+    return ahead.mapped().list;
+  }
+  absl::StatusOr<pb::FileList> files = store_->downloader().List(list);
+  if (files.ok() && !StagedIn(*files).empty())
+    published = absl::PermissionDeniedError(
+        "cannot publish its objects, because the ventilator has not supplied the URLs of the "
+        "batch; see fanmill doctor");
+  return files;
+}
+
+void ReturnedFiles::OnConflict(const std::string& text) {
+  has_conflict_ = true;
+  Say(text);
 }
 
 // A run waits until one of its two folders takes the files, because they would be lost otherwise.
@@ -197,6 +248,7 @@ void ReturnedFiles::End(bool is_whole) {
              absl::StrCat("to write them: fanmill results --return-to DIR ", batch_));
   } else if (is_whole && !has_failed_) {
     store_->ReportDelivered().IgnoreError();  // Without it, the sink only keeps them longer.
+    if (publisher_) publisher_->Finish();
   }
 }
 

@@ -4,7 +4,9 @@
 #ifndef FANMILL_CLI_OUTPUT_RETURNED_FILES_H_
 #define FANMILL_CLI_OUTPUT_RETURNED_FILES_H_
 
+#include <atomic>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -14,6 +16,8 @@
 #include "cli/output/family_files.h"
 #include "lib/client/result_reader.h"
 #include "lib/client/store.h"
+#include "lib/remote/publisher.h"
+#include "lib/transfer/parallel.h"
 #include "lib/transfer/target_folder.h"
 
 namespace fanmill::cli {
@@ -28,6 +32,11 @@ class ReturnedFiles {
   // It records the folder in the spec, for retries and later stages.
   absl::Status WriteTo(const std::string& return_to, pb::Spec& spec);
 
+  // Returns true if Foresee should get a further result.
+  bool WantsMore() const { return remotes_.has_value() && objects_ahead_ < kRequestsAtOnceMax; }
+  // Starts to publish the objects of a result that Take will get.
+  absl::Status Foresee(client::Cluster& cluster, uint32_t batch, uint64_t number,
+                       const client::Result& result);
   // Writes the files of a result, and gives it its value. The cluster is the same in each call.
   absl::Status Take(client::Cluster& cluster, uint32_t batch, uint64_t number,
                     client::Result& result);
@@ -40,6 +49,15 @@ class ReturnedFiles {
   int ExitCode(int code) const;
 
  private:
+  struct Publication {
+    pb::FileList list;
+    std::optional<Background> work;
+  };
+
+  absl::Status Connect(client::Cluster& cluster, uint32_t batch, bool has_files);
+  absl::StatusOr<pb::FileList> TakeList(uint64_t task, const pb::Content& list,
+                                        absl::Status& published);
+  void OnConflict(const std::string& text);
   absl::Status Deliver(const pb::FileList& list, uint64_t number);
   absl::Status SetAside(const pb::FileList& list, uint64_t number);
   absl::Status WriteList(TargetFolder& target, const pb::FileList& list, uint64_t number);
@@ -60,8 +78,12 @@ class ReturnedFiles {
   bool is_list_unwritten_ = false;  // a part of the last one
   bool is_quiet_ = false;           // The same errors were printed before.
   bool is_left_in_store_ = false;
-  bool has_conflict_ = false;
+  std::atomic<bool> has_conflict_ = false;
   bool has_failed_ = false;
+  std::optional<pb::Remotes> remotes_;
+  std::optional<Publisher> publisher_;
+  std::map<uint64_t, Publication> publications_;  // by the task
+  size_t objects_ahead_ = 0;
 };
 
 // Returns the folder for the returned files of a new batch, or "" if it returns none.

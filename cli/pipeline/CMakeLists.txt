@@ -11,6 +11,7 @@ add_library(fanmill_pipeline_graph STATIC graph/dag.cc graph/file_tree.cc graph/
             graph/graph.cc graph/inputs.cc graph/linked_folders.cc graph/name_index.cc graph/project.cc
             graph/record.cc graph/reuse.cc graph/row_log.cc graph/software_versions.cc graph/history.cc
             graph/versions.cc graph/depth_first.cc graph/future_readers.cc graph/leftovers.cc graph/notices.cc
+            graph/object_contents.cc graph/object_deleter.cc graph/project_folder.cc graph/remote_paths.cc
             graph/selection.cc graph/success.cc graph/temporaries.cc graph/tree_walk.cc)
 target_link_libraries(fanmill_pipeline_graph PUBLIC fanmill_cli_output fanmill_pipeline_toml fanmill_pipeline_proto)
 
@@ -19,7 +20,7 @@ add_subdirectory(views)
 
 add_library(fanmill_pipeline_driver STATIC driver/backlog.cc driver/batch_log.cc driver/batches.cc
             driver/cluster_site.cc driver/driver.cc driver/products.cc driver/run_folder.cc driver/stage_batch.cc
-            driver/batch_context.cc driver/estimate_sender.cc
+            driver/batch_context.cc driver/estimate_sender.cc driver/object_delivery.cc
             driver/deletion.cc driver/in_place.cc driver/log_spool.cc driver/outcome.cc driver/product_book.cc driver/replacer.cc)
 target_link_libraries(fanmill_pipeline_driver PUBLIC fanmill_cli_batch fanmill_pipeline_costs fanmill_pipeline_views)
 

@@ -26,7 +26,8 @@ void SpareLastRun(const Request& request, Words& leftovers) {
   rows::Order order = request.order;
   *order.mutable_assignments() = last.assignments();
   const auto project = Project::Load(order, order.file(), request.shown);
-  const Words then = project.ok() ? LeftoversOf(**project) : Words();
+  Words then = project.ok() ? LeftoversOf(**project) : Words();
+  if (project.ok() && !(*project)->record.folder().fault().ok()) then.clear();
   const size_t spared = std::erase_if(
       leftovers, [&](const std::string& path) { return !std::ranges::binary_search(then, path); });
   if (spared == 0) return;
@@ -49,13 +50,13 @@ int Clean(const Request& request) {
   Project& project = **loaded;
   Words leftovers = LeftoversOf(project);
   SpareLastRun(request, leftovers);
+  if (status = project.record.folder().fault(); !status.ok()) return cli::Complain(status);
   int code = cli::kExitOk;
   uint64_t files = 0;
   uint64_t bytes = 0;
   std::string text;
   for (const std::string& path : leftovers) {
-    const uint64_t size =
-        Stamp::OfName(AT_FDCWD, PathIn(project.pipeline.folder, path).c_str()).size;
+    const uint64_t size = project.record.folder().OwnStampOf(path).size;
     const absl::StatusOr<bool> is_deleted =
         request.is_dry_run ? true : DeleteProduct(project, path, "");
     if (!is_deleted.ok()) code = cli::Complain(is_deleted.status());
@@ -64,6 +65,8 @@ int Clean(const Request& request) {
     bytes += size;
     absl::StrAppend(&text, Printable(path, PATH_MAX), "\n");
   }
+  project.deleter.Finish();
+  if (status = project.record.folder().fault(); !status.ok()) return cli::Complain(status);
   if (files > 0 && !request.is_dry_run) {
     status = project.record.log().Open(DEFFILEMODE);
     if (status.ok()) status = project.record.Tidy();

@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "cli/base/remote.h"
 #include "cli/batch/own_link.h"
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/record/cluster_record.h"
@@ -248,6 +249,10 @@ int Drive(const std::string& state, const RunFolder& folder) {
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);
   setenv("FANMILL_STATE", state.c_str(), 1);
+  for (const std::string& entry : order->remote_variables())
+    setenv(entry.substr(0, entry.find('=')).c_str(), entry.substr(entry.find('=') + 1).c_str(), 1);
+  cli::OwnRemoteSettings() = {state, true,
+                              [&] { return folder.Has("cancel") || IsDown(state, *order); }};
   umask(order->umask());
   RaiseFileLimit();
   ShareOneHeap();

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/base/remote.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/supervisor/drivers.h"
 #include "cli/local/pipeline_site.h"
@@ -64,14 +65,15 @@ struct Verb {
 };
 
 constexpr Verb kVerbs[] = {
-    {"plan", Plan, "--set --force --until --accept --keep-temporary --slots --offer --json --dot"},
-    {"run", Run, "--set --force --until --accept --keep-temporary --halt --slots --offer"},
-    {"submit", Submit, "--set --force --until --accept --keep-temporary --halt --wait"},
+    {"plan", Plan,
+     "--set --remote --force --until --accept --keep-temporary --slots --offer --json --dot"},
+    {"run", Run, "--set --remote --force --until --accept --keep-temporary --halt --slots --offer"},
+    {"submit", Submit, "--set --remote --force --until --accept --keep-temporary --halt --wait"},
     {"status", Status, "--json"},
     {"wait", Wait, "--timeout"},
     {"cancel", Cancel, ""},
     {"report", Report, "--json --html"},
-    {"clean", Clean, "--set --dry-run"},
+    {"clean", Clean, "--set --remote --dry-run"},
 };
 
 struct Typed {
@@ -80,6 +82,7 @@ struct Typed {
   Words until;
   Words assignments;
   Words accepted;
+  Words remotes;
   bool keeps_temporary = false;
   std::string halt = "never";
   Request request;
@@ -133,6 +136,12 @@ int RunVerb(const CommandSpec& command, const cli::CommandLine& line, Typed& typ
   umask(order.umask());
   request.state = cli::AbsolutePath(request.state.empty() ? OwnState() : request.state);
   request.folder = RunFolder::Of(request.state, order.file());
+  order.mutable_remotes()->Assign(typed.remotes.begin(), typed.remotes.end());
+  // Without the remote folders of the last run, the record would lose their products.
+  if (verb.run == Clean && typed.remotes.empty())
+    *order.mutable_remotes() =
+        request.folder.ReadSummary().value_or(rows::Summary()).asked().remotes();
+  cli::OwnRemoteSettings().state = request.state;
   // The address and the key of the user's own cluster may change with the next `fanmill up`.
   if (!fleet::IsRecordedController(request.state, line.cluster.controller)) {
     order.set_controller(line.cluster.controller);
@@ -199,6 +208,7 @@ void AddCommands(CommandSpec& app, cli::CommandLine& line) {
   command.option_group = kExecutionOptions;
   command.AddOption("--set", typed->assignments, "give a parameter of [params] this value")
       ->ValueName("NAME=VALUE");
+  cli::AddRemoteOption(command, typed->remotes);
   command
       .AddOption("--force", typed->forced,
                  "run this stage, this task or the task of this product, even if it is reusable")

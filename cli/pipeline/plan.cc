@@ -261,8 +261,10 @@ int Plan(const Request& request) {
   if (!loaded.ok()) return cli::Complain(loaded.status());
   Project& project = *loaded->release();  // Its destructor would only take time.
   const absl::StatusOr<std::vector<Step>> steps = MakePlan(project);
+  const Leftovers leftovers = steps.ok() ? FindLeftovers(project) : Leftovers();
+  if (const absl::Status fault = project.record.folder().fault(); !fault.ok())
+    return cli::Complain(fault);
   if (!steps.ok()) return cli::Complain(steps.status());
-  const Leftovers leftovers = FindLeftovers(project);
   if (const Words& paths = leftovers.products; !paths.empty()) {
     cli::Say(absl::StrCat("ignoring ", CountText(paths.size(), "leftover"), " that no task returns",
                           paths.size() == 1 ? ": " : ", such as ", PathText(paths[0]),

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/receipts.h"
+#include "cli/base/remote.h"
 #include "cli/fleet/supervisor/drivers.h"
 #include "cli/pipeline/costs/summary.h"
 #include "cli/pipeline/driver/driver.h"
@@ -41,7 +42,8 @@ void ContinueStoppedRun(const RunFolder& folder, const std::string& text, rows::
     return;
   if (!order.forced().empty() && !std::ranges::equal(order.forced(), last->forced())) return;
   if (order.halt().SerializeAsString() != last->halt().SerializeAsString() ||
-      !std::ranges::equal(order.assignments(), last->assignments()))
+      !std::ranges::equal(order.assignments(), last->assignments()) ||
+      !std::ranges::equal(order.remotes(), last->remotes()))
     return;
   *order.mutable_forced() = last->forced();
   order.set_run(last->run());
@@ -100,6 +102,12 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
       status = (*cluster)->Require(kRevisionSoftware, "the keys 'software' and 'container'");
     if (status.ok() && !settings.spec.software().mounts().empty())
       status = (*cluster)->Require(kRevisionMounts, "the key 'mount'");
+  }
+  if (status.ok() && (*project)->record.folder().has_remote()) {
+    status = (*cluster)->Require(kRevisionRemote, "remote folders");
+    if (status.ok())
+      status = is_done ? (*project)->record.folder().fault() : (*project)->CheckTargets();
+    for (std::string& entry : cli::RemoteVariables()) order.add_remote_variables(std::move(entry));
   }
   if (status.ok() && folder.Has("batches") && !folder.Has("text"))
     status = CancelLogged(**cluster, folder);

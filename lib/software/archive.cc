@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/os/process.h"
-#include "lib/software/parallel.h"
+#include "lib/transfer/parallel.h"
 #include "lib/transfer/partial_file.h"
 
 namespace fanmill {

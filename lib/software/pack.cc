@@ -12,8 +12,8 @@
 #include "lib/software/editables.h"
 #include "lib/software/environment.h"
 #include "lib/software/pack_cache.h"
-#include "lib/software/parallel.h"
 #include "lib/software/venv_base.h"
+#include "lib/transfer/parallel.h"
 #include "lib/transfer/pieces.h"
 
 namespace fanmill {

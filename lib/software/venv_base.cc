@@ -13,7 +13,7 @@
 #include "lib/files/paths.h"
 #include "lib/os/subprocess.h"
 #include "lib/software/environment.h"
-#include "lib/software/parallel.h"
+#include "lib/transfer/parallel.h"
 
 namespace fanmill {
 namespace {

@@ -40,6 +40,7 @@ absl::Status FetchFiles(const Downloader& store, const pb::FileList& list,
   std::vector<const pb::FileEntry*> small;
   uint64_t bytes = 0;
   for (const pb::FileEntry& file : list.files()) {
+    if (file.has_object()) continue;
     absl::Status written;
     if (file.content().size() > kPieceBytesMax) {
       written = fetch_one(&file);

@@ -12,7 +12,8 @@ namespace fanmill {
 using FillFile = absl::FunctionRef<absl::Status(int fd)>;
 using WriteFile = absl::FunctionRef<absl::Status(const pb::FileEntry& file, FillFile fill)>;
 
-// Calls `write` for each file, with the `fill` for TargetFolder::Write. Stops at the first error.
+// Calls `write` for each local file, with the `fill` for TargetFolder::Write. Stops at the first
+// error.
 absl::Status FetchFiles(const Downloader& store, const pb::FileList& list,
                         const TargetFolder& target, WriteFile write);
 

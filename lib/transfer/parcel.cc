@@ -116,7 +116,7 @@ absl::Status Parcel::AddFile(const std::string& path, const TransferWatch& watch
 absl::Status Parcel::AddFiles(const std::string& folder, pb::FileList& list,
                               const TransferWatch& watch) {
   for (pb::FileEntry& entry : *list.mutable_files()) {
-    if (entry.is_folder()) continue;
+    if (entry.is_folder() || entry.has_object()) continue;
     absl::Status added = AddFile(JoinPath(folder, entry.path()), watch, entry);
     if (!added.ok()) return added;
   }

@@ -15,6 +15,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
+#include "lib/files/remote.h"
 #include "lib/os/process.h"
 #include "lib/transfer/listing.h"
 #include "lib/transfer/parcel.h"
@@ -60,6 +61,8 @@ bool Differs(int fd, int folder, const std::string& name) {
   return false;
 }
 
+}  // namespace
+
 std::string TwoTasksText(const std::string& path, uint64_t first, uint64_t later,
                          const std::string& other) {
   return absl::StrCat(
@@ -68,7 +71,10 @@ std::string TwoTasksText(const std::string& path, uint64_t first, uint64_t later
       ". Give each task's file a name of its own, such as {#}.out");
 }
 
-}  // namespace
+std::string EditedText(const std::string& path, uint64_t number, const std::string& other) {
+  return absl::StrCat(PathText(path), " has changed here since it was sent, and also in task ",
+                      number, ". Your file stays, and the task's is in ", other);
+}
 
 absl::Status TargetFolder::Open(const pb::Spec& spec) {
   std::error_code error;
@@ -81,6 +87,7 @@ absl::Status TargetFolder::Open(const pb::Spec& spec) {
   }
   is_origin_ = std::filesystem::equivalent(path_, spec.cwd(), error) ||
                !std::filesystem::exists(spec.cwd(), error);  // It may have been renamed.
+  remotes_ = spec.files().remote();
   const Recipe recipe = RecipeOf(spec);
   for (const auto* words : {&spec.files().returned(), &spec.files().returned_failed()}) {
     for (const std::string& word : *words) {
@@ -106,6 +113,7 @@ absl::Status TargetFolder::Open(const pb::Spec& spec) {
 absl::Status TargetFolder::WriteFolders(const pb::FileList& list, uint64_t number) {
   absl::Status all;
   for (const pb::FileEntry& entry : list.folders()) {
+    if (RemoteFolderOf(remotes_, entry.path()) != nullptr) continue;
     absl::StatusOr<Place> place = FollowLinks(entry, number);
     all.Update(place.status());
     if (!place.ok()) continue;
@@ -203,11 +211,8 @@ absl::Status TargetFolder::Publish(const std::string& path, uint64_t number, con
     const bool is_beside = place.base == real_path_ && place.below == path;
     const std::string other =
         PathText((is_beside ? path : JoinPath(place.base, place.below)) + suffix);
-    on_conflict_(has_writer
-                     ? TwoTasksText(path, first->second, number, other)
-                     : absl::StrCat(PathText(path),
-                                    " has changed here since it was sent, and also in task ",
-                                    number, ". Your file stays, and the task's is in ", other));
+    on_conflict_(has_writer ? TwoTasksText(path, first->second, number, other)
+                            : EditedText(path, number, other));
   }
   writers_.emplace(path + suffix, number);
   if (is_synced_) unsynced_.emplace(JoinPath(place.base, FolderOf(place.below)));

@@ -21,6 +21,11 @@
 
 namespace fanmill {
 
+// These describe the two kinds of conflict. `other` is the quoted path that the file has got.
+std::string TwoTasksText(const std::string& path, uint64_t first, uint64_t later,
+                         const std::string& other);
+std::string EditedText(const std::string& path, uint64_t number, const std::string& other);
+
 class TargetFolder {
  public:
   // With `is_synced`, a file is on the disk before it gets its name. `on_conflict` gets a sentence
@@ -82,6 +87,7 @@ class TargetFolder {
   std::string real_path_;
   bool is_origin_ = false;  // The batch's files may have been sent from here.
   std::vector<Named> named_;
+  pb::Remotes remotes_;
   std::mutex mutex_;
   std::map<std::string, uint64_t> writers_;  // the task that has returned each path
   std::set<std::string> unsynced_;           // folders

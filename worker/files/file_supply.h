@@ -33,6 +33,7 @@ struct Source {
   std::string path = {};
   Stamp stamp = {};            // of `path`, when it had the right bytes
   bool may_be_linked = false;  // No task writes to it, so it needs no copy. R184
+  bool may_be_moved = false;   // Nothing else needs it.
 };
 
 // The cache keeps the files of `sources` as long as this exists.
@@ -93,7 +94,11 @@ class FileSupply {
 
   virtual absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand) = 0;
   virtual absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) = 0;
-  virtual void FetchAhead(const Errand& errand, const std::string& attachment) {}
+  // Returns the task's own files, or null.
+  virtual std::shared_ptr<const Furnishing> FetchAhead(const Errand& errand,
+                                                       const std::string& attachment) {
+    return nullptr;
+  }
   // An empty list lets the tasks use their software in place. R209
   virtual absl::StatusOr<pb::FileList> ListSoftware(const Errand& errand) { return pb::FileList(); }
   // `files` is a part of that list.

@@ -38,6 +38,8 @@ class HostCache {
   void Remove(const pb::Content& content);
   // Returns true if so many bytes may be fetched before a task needs them.
   bool HasRoomAhead(uint64_t bytes);
+  void CountAdded(uint64_t bytes);
+  const std::string& folder() const { return folder_; }
 
  private:
   struct Checked {
@@ -62,7 +64,7 @@ class HostCache {
   // Returns true if the source's path has the bytes of its entry, and sets its stamp.
   absl::StatusOr<bool> Check(const std::string& name, const TransferWatch& watch, Source& source);
   void Remember(const std::string& name, Checked checked);
-  void CountAdded(uint64_t bytes);
+
   uint64_t BytesMax();
 
   WorkRoot& root_;

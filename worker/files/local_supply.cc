@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "lib/command/shell_quote.h"
 #include "lib/files/paths.h"
-#include "lib/transfer/listing.h"
 
 namespace fanmill {
 namespace {
@@ -49,7 +48,7 @@ absl::StatusOr<TaskFiles> LocalSupply::FilesOf(const Errand& errand, const TaskT
 }
 
 absl::StatusOr<std::string> LocalSupply::Return(const Errand& errand, Returned& returned) {
-  const absl::Status delivered = deliver_(returned, errand.watch);
+  const absl::Status delivered = deliver_(errand, returned);
   errand.bytes.set_returned(BytesOf(returned.list));
   if (delivered.ok()) return "";
   if (absl::IsCancelled(delivered)) return delivered;
@@ -65,7 +64,7 @@ absl::StatusOr<std::string> LocalSupply::Return(const Errand& errand, Returned& 
 
 absl::StatusOr<std::shared_ptr<const Furnishing>> LocalSupply::Locate(
     const Errand& errand, const std::vector<std::string>& paths) {
-  const absl::StatusOr<pb::FileList> list = ListFiles(errand.spec, paths);
+  const absl::StatusOr<pb::FileList> list = list_(errand.spec, paths, errand.watch);
   if (!list.ok()) return list.status();
   auto found = std::make_shared<Furnishing>(root_);
   for (const pb::FileEntry& entry : list->files()) {

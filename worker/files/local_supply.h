@@ -19,11 +19,13 @@ namespace fanmill {
 class LocalSupply final : public FileSupply {
  public:
   // Copies the returned files to their target.
-  using Deliver = std::function<absl::Status(const Returned& returned, const TransferWatch& watch)>;
+  using Deliver = std::function<absl::Status(const Errand& errand, const Returned& returned)>;
+  using List = std::function<absl::StatusOr<pb::FileList>(
+      const pb::Spec& spec, const std::vector<std::string>& paths, const TransferWatch& watch)>;
 
   // The root and the shelf outlive it.
-  LocalSupply(WorkRoot& root, BlockShelf& shelf, Deliver deliver)
-      : root_(root), shelf_(shelf), deliver_(std::move(deliver)) {}
+  LocalSupply(WorkRoot& root, BlockShelf& shelf, List list, Deliver deliver)
+      : root_(root), shelf_(shelf), list_(std::move(list)), deliver_(std::move(deliver)) {}
   // REQUIRES: no task has started.
   void SetPaths(std::vector<std::string> common, std::string target) {
     common_paths_ = std::move(common);
@@ -46,6 +48,7 @@ class LocalSupply final : public FileSupply {
 
   WorkRoot& root_;
   BlockShelf& shelf_;
+  const List list_;
   const Deliver deliver_;
   std::vector<std::string> common_paths_;
   std::string target_;

@@ -81,6 +81,8 @@ class ReturnList {
     }
     if (const SentCopy* copy = CopyOf(file); copy != nullptr && !copy->entry.is_link()) {
       *entry.mutable_sent() = copy->entry.content();
+      if (copy->entry.has_object())
+        entry.mutable_object()->set_sent_time_s(copy->entry.object().time_s());
     }
     if (S_ISLNK(file.stamp.mode)) return TakeLink(file, entry);
     if (S_ISREG(file.stamp.mode)) return TakeFile(file, entry);

@@ -22,11 +22,16 @@ absl::Status SourceHasChanged(const Source& source) {
 
 absl::Status SentCopy::Write(const Source& source, const std::string& path, const WorkRoot& root,
                              const TransferWatch& watch) {
-  const FileDescriptor copy(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-                                 entry.is_executable() ? 0777 : 0666));
+  FileDescriptor copy(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                           entry.is_executable() ? 0777 : 0666));
   if (copy.get() < 0) return root.Error(errno);
   if (source.kind == Source::Kind::kInEntry) {
     if (!WriteAll(copy.get(), entry.content().name())) return root.Error(errno);
+  } else if (source.may_be_moved) {
+    const mode_t mode = Stamp::Of(copy.get()).mode;
+    copy = FileDescriptor(open(source.path.c_str(), O_RDONLY | O_CLOEXEC));
+    if (fchmod(copy.get(), mode) != 0 || rename(source.path.c_str(), path.c_str()) != 0)
+      return SourceHasChanged(source);
   } else {
     const FileDescriptor from(open(source.path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
     if (from.get() < 0 && errno != ENOENT && errno != EACCES) return root.Error(errno);

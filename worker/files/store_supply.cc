@@ -60,14 +60,16 @@ absl::StatusOr<TaskFiles> StoreSupply::FilesOf(const Errand& errand, const TaskT
 }
 
 // The task's own start repeats whatever fails here, and reports it.
-void StoreSupply::FetchAhead(const Errand& errand, const std::string& bytes) {
+std::shared_ptr<const Furnishing> StoreSupply::FetchAhead(const Errand& errand,
+                                                          const std::string& bytes) {
   const pb::Attachment attachment = ParseAttachment(bytes).value_or(pb::Attachment());
   const auto own = Downloader(link_, errand.batch, errand.watch).List(attachment.files());
   WorkFolder probe(root_);  // The cache's directory has to exist.
-  if (!own.ok() || !probe.Make().ok()) return;
-  if (!cache_.HasRoomAhead(BytesOf(*own) + attachment.block().size())) return;
-  Locate(errand, *own, errand.spec.cwd(), true).IgnoreError();
+  if (!own.ok() || !probe.Make().ok()) return nullptr;
+  if (!cache_.HasRoomAhead(BytesOf(*own) + attachment.block().size())) return nullptr;
+
   Locate(errand, ListOfBlock(attachment.block()), "", true).IgnoreError();
+  return Locate(errand, *own, errand.spec.cwd(), true).value_or(nullptr);
 }
 
 absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& returned) {
@@ -75,7 +77,7 @@ absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& 
   pb::Attachment attachment;
   for (int i = 0; i < returned.list.files_size(); ++i) {
     pb::FileEntry& entry = *returned.list.mutable_files(i);
-    if (entry.is_link()) continue;
+    if (entry.is_link() || entry.has_object()) continue;
     pb::FileEntry hashed;
     if (absl::Status read = parcel.AddFile(returned.PathOf(i), errand.watch, hashed); !read.ok())
       return read;

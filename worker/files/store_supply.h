@@ -24,7 +24,8 @@ class StoreSupply final : public FileSupply {
 
   absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand) override;
   absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) override;
-  void FetchAhead(const Errand& errand, const std::string& attachment) override;
+  std::shared_ptr<const Furnishing> FetchAhead(const Errand& errand,
+                                               const std::string& attachment) override;
   absl::StatusOr<pb::FileList> ListSoftware(const Errand& errand) override {
     return Downloader(link_, errand.batch, errand.watch).List(errand.spec.software().files());
   }

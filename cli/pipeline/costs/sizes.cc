@@ -169,7 +169,7 @@ int64_t SizeMeter::BytesOnDisk(const Input& input) const {
     const Record::File* const file = record_.FindFile(path);
     const Stamp stamp = file != nullptr && (file->is_current || file->was_intact)
                             ? file->version.stamp
-                            : Stamp::Of(PathIn(graph_.pipeline().folder, path));
+                            : record_.folder().StampOf(path);
     if (stamp.mode == 0) return Sizes::kUnknown;
     AddKnown(static_cast<int64_t>(std::min<uint64_t>(stamp.size, kSizeMax)), sum);
   }

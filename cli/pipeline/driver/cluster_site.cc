@@ -8,11 +8,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/remote.h"
 #include "cli/base/software.h"
 #include "cli/batch/file_sender.h"
 #include "lib/client/store.h"
 #include "lib/os/file_lock.h"
 #include "lib/os/process.h"
+#include "lib/remote/publisher.h"
 #include "lib/software/pack.h"
 
 namespace fanmill::pipeline {
@@ -31,13 +33,15 @@ class StoreCarrier final : public Carrier {
 
   void SetCommon(FileSets common, pb::Spec& spec) override {
     spec_ = &spec;
-    const absl::StatusOr<pb::Content> list = site_.Pack(spec.cwd(), common, common_);
+    const absl::StatusOr<pb::Content> list = site_.Pack(delivery_.book(), common, common_);
     common_fault_ = list.status();
     common_sets_ = std::move(common);
+    common_fault_.Update(cli::AddRemoteTools(spec));
+    if (spec.files().has_remote()) software_bytes_ = cli::RemoteTools().bytes();
     if (list.ok() && list->size() > 0) *spec.mutable_files()->mutable_common() = *list;
     if (!spec.software().has_files()) return;
     if (common_fault_.ok()) common_fault_ = PackAgain(spec);
-    software_bytes_ = software_.bytes();
+    software_bytes_ += software_.bytes();
     if (common_fault_.ok()) return;
     spec.clear_software();
     spec.mutable_files();  // The workers then read the fault from each task.
@@ -55,7 +59,7 @@ class StoreCarrier final : public Carrier {
     for (const auto& flight : flights) {
       Parcel files;
       const absl::StatusOr<pb::Content> list =
-          common_fault_.ok() ? site_.Pack(spec_->cwd(), flight->sent, files) : common_fault_;
+          common_fault_.ok() ? site_.Pack(delivery_.book(), flight->sent, files) : common_fault_;
       if (!flight->reads_temporary) flight->sent = {};
       if (absl::IsCancelled(list.status())) return absl::FailedPreconditionError("");
       absl::Status added = AwaitLeaders(*flight);
@@ -85,6 +89,8 @@ class StoreCarrier final : public Carrier {
       return FetchFiles(store_->downloader(), *list, target, write);
     };
     status = delivery_.Write(*list, store_->watch(), fetch, flight);
+    if (status.ok() && !StagedIn(*list).empty())
+      flight.staged = std::make_unique<pb::FileList>(*list);
     if (!status.ok() || BytesOf(*list) <= kInlineContentBytesMax) return status;
     if (flight.makes_temporary && result.ok())
       temporaries_.OnMade(store_->ReturnedBy(result.task, attachment->files()), *list);
@@ -174,13 +180,17 @@ TransferWatch ClusterSite::Watch() const {
   };
 }
 
-absl::StatusOr<pb::Content> ClusterSite::Pack(const std::string& folder, const FileSets& sets,
+absl::StatusOr<pb::Content> ClusterSite::Pack(ProductBook& book, const FileSets& sets,
                                               Parcel& parcel) {
   const absl::StatusOr<std::vector<const FileAt*>> files = MergeSets(sets);
   if (!files.ok()) return files.status();
   const TransferWatch watch = Watch();
   pb::FileList list;
   for (const FileAt* file : *files) {
+    if (file->is_file() && book.files().IsRemote(file->path)) {
+      *list.add_files() = book.EntryOf(*file);
+      continue;
+    }
     const Stamp& stamp = file->version.stamp;
     const std::string key = absl::StrCat(file->path, "/", stamp.changed_s, ".", stamp.changed_ns);
     std::unique_lock lock(mutex_);
@@ -188,7 +198,8 @@ absl::StatusOr<pb::Content> ClusterSite::Pack(const std::string& folder, const F
     auto hashed = is_known ? large_files_[key] : std::pair<pb::FileEntry, Parcel>();
     lock.unlock();
     const absl::Status read =
-        is_known ? absl::OkStatus() : ReadInput(folder, *file, watch, hashed.second, hashed.first);
+        is_known ? absl::OkStatus()
+                 : ReadInput(book.folder(), *file, watch, hashed.second, hashed.first);
     if (!read.ok()) return read;
     *list.add_files() = hashed.first;
     parcel.AddAll(hashed.second);

@@ -38,7 +38,7 @@ class ClusterSite final : public Site {
   // Returns a watch that ends the work when the run stops.
   TransferWatch Watch() const;
   // Hashes the files and their list into the parcel. Thread-safe.
-  absl::StatusOr<pb::Content> Pack(const std::string& folder, const FileSets& sets, Parcel& parcel);
+  absl::StatusOr<pb::Content> Pack(ProductBook& book, const FileSets& sets, Parcel& parcel);
 
  private:
   const client::Options options_;

@@ -28,8 +28,12 @@ bool IsInReturnedFolder(const Project& project, const std::string& path) {
 absl::StatusOr<bool> DeleteProduct(Project& project, const std::string& path,
                                    const std::string& top) {
   const std::string whole = PathIn(project.pipeline.folder, path);
-  const Record::File* const file = project.record.FindFile(path);
-  if (file == nullptr || !file->IsWrittenAt(whole)) return false;
+  if (!project.record.IsWritten(path)) return false;
+  if (project.record.folder().IsRemote(
+          path)) {  // Its mark stays, because no later object has its version.
+    project.deleter.Add(path);
+    return true;
+  }
   int error = unlink(whole.c_str()) == 0 ? 0 : errno;
   if (error == EACCES && IsInReturnedFolder(project, path)) {  // Its task has made it read-only.
     const std::string folder(FolderOf(whole));
@@ -71,18 +75,21 @@ void DeleteRestOfFolders(Project& project, NodeId task, const FileSet& products)
 void Sweeper::Sweep() {
   for (const std::string& path : project_.temporaries.TakeUnneeded())
     project_.RoundsFor(path) < 2 ? Delete(path) : spared_.push_back(path);
+  project_.deleter.Continue();
 }
 
 void Sweeper::Finish() {
   Sweep();
   for (const std::string& path : spared_) Delete(path);
+  project_.deleter.Finish();
 }
 
 // Other tasks may be writing into any folder but a literal one of this task.
 void Sweeper::Delete(const std::string& path) {
   // The user's link to another disk has to serve the next run too.
   const std::string link = LinkTargetAt(PathIn(project_.pipeline.folder, path));
-  if (keeps_all_ || (!link.empty() && project_.record.FindFile(path)->written != MarkOfLink(link)))
+  if (keeps_all_ || !project_.record.folder().fault().ok() ||
+      (!link.empty() && project_.record.FindFile(path)->written != MarkOfLink(link)))
     return;
   Graph& graph = project_.graph;
   std::string top;

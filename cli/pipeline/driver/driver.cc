@@ -83,8 +83,7 @@ void Driver::Adopt(rows::BatchRow row) {
     for (rows::Success last; const rows::Sent& sent : row.sent()) {
       if (!project_.record.FindById(sent.id(), last) || last.run() == context_.run) continue;
       for (const rows::Hashed& product : last.products()) {
-        if (!Exists(PathIn(book_.folder(), product.name())))
-          being_remade_.push_back(product.name());
+        if (!book_.files().Has(product.name())) being_remade_.push_back(product.name());
       }
     }
   }
@@ -120,8 +119,7 @@ bool Driver::Turn() {
     is_cancelled_ = true;
     site_.Cancel();
   }
-  for (const Instant end = Now() + kTurnMax;
-       why_stopped_.ok() && graph_.has_ready() && Now() < end;)
+  for (const Instant end = Now() + kTurnMax; CheckStores() && graph_.has_ready() && Now() < end;)
     Decide(*graph_.TakeReady());
   if (is_surveying_ && !graph_.has_ready() && awaiting_.empty()) EndSurvey();
   CheckHalt();
@@ -150,9 +148,17 @@ bool Driver::Turn() {
   return !batches_.empty() || BeginRound();
 }
 
+// Returns false if the run has stopped. A cancel goes on without the stores.
+bool Driver::CheckStores() {
+  const absl::Status fault = book_.files().fault();
+  if (!fault.ok() && !folder_.Has("cancel")) OnError(fault);
+  return why_stopped_.ok();
+}
+
 void Driver::Decide(NodeId id) {
   using enum Decision::Action;
   const Decision decision = project_.reuse.Decide(id);
+  if (!book_.files().fault().ok()) return;
   if (decision.action != kReuse && !graph_.has_ranks()) UpdateCosts();
   if (decision.action != kReuse) costs_->OnReady(id);
   if (decision.action == kAwaitHash) return AwaitHash(id, decision.path);
@@ -429,6 +435,8 @@ rows::Summary Driver::Finish() {
   const bool is_whole = why_stopped_.ok() && !is_cancelled_;
   if (is_whole) sweeper_.Finish();
   if (is_whole && has_sent_) {
+    book_.files().Refresh();
+    book_.AwaitSettled();
     std::ranges::copy(project_.versions.FindChanged(), std::back_inserter(changed_));
     std::ranges::copy(project_.software.FindChanged(false), std::back_inserter(changed_));
   }

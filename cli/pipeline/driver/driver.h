@@ -42,6 +42,7 @@ class Driver {
   void Adopt(rows::BatchRow row);
   // Returns the last summary, which the caller writes.
   rows::Summary Run();
+  ProductBook& book() { return book_; }
   const absl::Status& why_stopped() const { return why_stopped_; }
 
   // Sends no more tasks, and lets Run return. The first reason counts. Thread-safe.
@@ -51,6 +52,7 @@ class Driver {
   using Step = std::function<void()>;
 
   bool Turn();
+  bool CheckStores();
   void Decide(NodeId id);
   void AwaitHash(NodeId id, const std::string& path);
   void UpdateCosts();
@@ -73,7 +75,9 @@ class Driver {
   void OnError(const absl::Status& why);
   rows::Summary Summarise();
   rows::Summary Finish();
-  bool MaySend() const { return why_stopped_.ok() && !is_cancelled_ && !halted_; }
+  bool MaySend() const {
+    return why_stopped_.ok() && !is_cancelled_ && !halted_ && project_.record.folder().fault().ok();
+  }
 
   Project& project_;
   Graph& graph_ = project_.graph;

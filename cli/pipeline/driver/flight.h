@@ -42,7 +42,8 @@ struct Flight {
   std::string log;
   FileSet old_products;  // that were deleted for a task with scratch = false
   FileSet products;
-  Duration ready{0};  // This time and the next two count from 1970.
+  std::unique_ptr<pb::FileList> staged;  // It has objects that the reader still has to publish.
+  Duration ready{0};                     // This time and the next two count from 1970.
   Duration start{0};
   Duration end{0};
   Duration run{0};

@@ -133,13 +133,13 @@ void RestoreTimes(ProductBook& book, const Flight& flight) {
 }
 
 // Equal bytes with a new time are a change too, because the task may have seen others in between.
-absl::Status CheckWatched(const std::string& folder, const Flight& flight, CheckedSets& checked) {
+absl::Status CheckWatched(const ProjectFolder& folder, const Flight& flight, CheckedSets& checked) {
   for (const auto& files : flight.watched) {
     if (checked.contains(files)) continue;
     for (const FileAt& file : *files) {
-      const std::string path = PathIn(folder, file.path);
-      if (file.is_folder() ||
-          (Stamp::Of(path).HasDataOf(file.version.stamp) && HasVersion(path, file.version)))
+      if (file.is_folder() || folder.IsRemote(file.path) ||
+          (folder.StampOf(file.path).HasDataOf(file.version.stamp) &&
+           folder.HasVersion(file.path, file.version)))
         continue;
       return InputHasChanged(file.path);
     }

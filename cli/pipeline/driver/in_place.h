@@ -26,7 +26,7 @@ void RestoreTimes(ProductBook& book, const Flight& flight);
 // Returns an error if a file that the task has read in place has changed meanwhile.
 // `checked` has the sets that were unchanged after the task had ended, and gets further ones.
 using CheckedSets = std::set<std::shared_ptr<const FileSet>>;
-absl::Status CheckWatched(const std::string& folder, const Flight& flight, CheckedSets& checked);
+absl::Status CheckWatched(const ProjectFolder& folder, const Flight& flight, CheckedSets& checked);
 
 }  // namespace fanmill::pipeline
 

@@ -20,6 +20,7 @@ absl::Status ProductBook::Announce(NodeId task, const std::string& path, Record:
 }
 
 absl::StatusOr<std::string> ProductBook::AdmitFailed(NodeId task, const std::string& path) {
+  if (files().IsRemote(path)) files().Find(path);  // No request then blocks the other threads.
   const std::lock_guard lock(mutex_);
   Graph& graph = project_.graph;
   const std::string& id = graph.task(task).id;
@@ -29,7 +30,7 @@ absl::StatusOr<std::string> ProductBook::AdmitFailed(NodeId task, const std::str
     const Record::File file = Look(name);
     const bool is_replaceable = file.stage == int64_t{graph.dag()[task].stage} ||
                                 (file.stage != Record::kSource && file.kind == rows::File::LOG);
-    return (!is_replaceable && Exists(PathIn(folder_, name))) ||
+    return (!is_replaceable && files().Has(name)) ||
            failed_.try_emplace(name, id).first->second != id;
   };
   const std::string name =
@@ -66,6 +67,36 @@ void ProductBook::NoteWritten(NodeId task, const FileSet& files, Record::Kind ki
     note(written.path);
     if (const auto real = project_.graph.tree().folders().RealPath(written.path)) note(*real);
   }
+}
+
+FileAt ProductBook::NotePublished(NodeId task, const std::string& path,
+                                  const pb::FileEntry& product, const ObjectFacts& facts,
+                                  Record::Kind kind) {
+  const std::lock_guard lock(mutex_);
+  files().index().Set(path, facts);
+  project_.record.objects().Set(path, product);
+  FileAt published{path,
+                   {files().StampOfObject(path, facts.size, facts.time_s),
+                    FileDigest(product.object().content(), product.is_executable())}};
+  NoteWritten(task, {published}, kind, true);
+  if (!last_published_ || last_published_->version.stamp.changed_s < facts.time_s)
+    last_published_ = published;
+  return published;
+}
+
+void ProductBook::AwaitSettled() {
+  const std::lock_guard lock(mutex_);
+  if (last_published_)
+    files().index().AwaitSettled(last_published_->path, last_published_->version.stamp.changed_s);
+}
+
+pb::FileEntry ProductBook::EntryOf(const FileAt& object) {
+  std::unique_lock lock(mutex_);
+  pb::FileEntry entry = project_.record.objects().EntryOf(object);
+  lock.unlock();
+  if (!IsValid(entry.object().content()))
+    files().index().AwaitSettled(object.path, entry.object().time_s());
+  return entry;
 }
 
 Record::File ProductBook::Look(const std::string& path) {

@@ -19,6 +19,7 @@ class ProductBook {
   ProductBook(Project& project, std::recursive_mutex& mutex) : project_(project), mutex_(mutex) {}
 
   const std::string& folder() const { return folder_; }
+  const ProjectFolder& files() const { return project_.record.folder(); }
   std::unique_lock<std::recursive_mutex> Lock() { return std::unique_lock(mutex_); }
 
   // These three name the files in the record before they appear.
@@ -30,6 +31,13 @@ class ProductBook {
   // Records that the task has written these files. `kind` applies unless a file is a log.
   void NoteWritten(NodeId task, const FileSet& files, Record::Kind kind, bool are_synced);
 
+  // Likewise for a published object. Returns it with its version.
+  FileAt NotePublished(NodeId task, const std::string& path, const pb::FileEntry& product,
+                       const ObjectFacts& facts, Record::Kind kind);
+  // Waits until the user's next edit of a published object would change its version.
+  void AwaitSettled();
+  // Returns the entry with which a task gets the object, when no other bytes can get its version.
+  pb::FileEntry EntryOf(const FileAt& object);
   Record::File Look(const std::string& path);
   // Fails if the task must not remove the file, because it is an input or belongs to another task.
   absl::Status CheckRemoval(NodeId task, const std::string& path, const std::string& product);
@@ -45,6 +53,7 @@ class ProductBook {
   std::unordered_map<std::string, std::string> failed_;  // the id of the task, by the path
   std::string suffixed_;                                 // the first such path
   Words set_aside_;
+  std::optional<FileAt> last_published_;
 };
 
 }  // namespace fanmill::pipeline

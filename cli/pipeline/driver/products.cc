@@ -27,7 +27,8 @@ Delivery::Delivery(const pb::Spec& spec, bool is_synced, ProductBook& book)
     : target_(spec.cwd(), is_synced, [](const std::string&) {}),
       opened_(ReturnsFiles(spec) ? target_.Open(spec) : absl::OkStatus()),
       is_synced_(is_synced),
-      book_(book) {}
+      book_(book),
+      objects_(spec.files().remote(), is_synced, book) {}
 
 absl::Status Delivery::Write(const pb::FileList& list, const TransferWatch& watch, Fetch fetch,
                              Flight& flight) {

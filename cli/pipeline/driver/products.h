@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/pipeline/driver/flight.h"
+#include "cli/pipeline/driver/object_delivery.h"
 #include "cli/pipeline/driver/product_book.h"
 #include "lib/transfer/fetch_files.h"
 
@@ -23,11 +24,14 @@ class Delivery {
   // The book outlives it.
   Delivery(const pb::Spec& spec, bool is_synced, ProductBook& book);
 
-  // Writes the products, or the files of a failed task. REQUIRES: `fetch` passes hashed files.
+  // Writes the local products, or the local files of a failed task. REQUIRES: `fetch` passes hashed
+  // files.
   absl::Status Write(const pb::FileList& list, const TransferWatch& watch, Fetch fetch,
                      Flight& flight);
   absl::Status WriteLog(const Flight& flight, FillFile fill);
   TargetFolder& target() { return target_; }
+  ObjectDelivery& objects() { return objects_; }
+  ProductBook& book() { return book_; }
 
  private:
   absl::Status WriteFailed(const TransferWatch& watch, Fetch fetch, const Flight& flight);
@@ -38,6 +42,7 @@ class Delivery {
   const absl::Status opened_;
   const bool is_synced_;
   ProductBook& book_;
+  ObjectDelivery objects_;
 };
 
 // Returns the files of all sets in the order of a FileList, each once.

@@ -167,6 +167,7 @@ rows::Summary HeadOf(const rows::Order& order) {
   head.set_pid(getpid());
   rows::Order& asked = *head.mutable_asked();
   *asked.mutable_assignments() = order.assignments();
+  *asked.mutable_remotes() = order.remotes();
   *asked.mutable_until() = order.until();
   *asked.mutable_accepted() = order.accepted();
   asked.set_keeps_temporary(order.keeps_temporary());

@@ -12,6 +12,7 @@
 #include "cli/fleet/jobs/jobs_view.h"
 #include "cli/pipeline/driver/in_place.h"
 #include "cli/pipeline/driver/log_spool.h"
+#include "cli/pipeline/driver/publications.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
 #include "lib/core/size_text.h"
@@ -55,11 +56,13 @@ class StageBatch::Reader {
                  absl::StrCat("batch ", number_,
                               is_cancelled ? " was cancelled"
                                            : " was lost by a server; submit the pipeline again")});
-    while (!undecided_.empty() && site_.phase != Phase::kAborted) {
+    while (HasUnlanded() && site_.phase != Phase::kAborted) {
       WaitFor(kAdoptionWait);
       if (absl::Status landed = LandDecided(); !landed.ok()) return landed;
     }
-    return undecided_.empty() ? batch_.carrier_->Release(true) : absl::CancelledError("");
+    if (HasUnlanded()) return absl::CancelledError("");
+    if (results_.end()) batch_.delivery_.objects().Finish(number_);
+    return batch_.carrier_->Release(true);
   }
 
   bool has_failures() const { return has_failures_; }
@@ -72,8 +75,8 @@ class StageBatch::Reader {
           !done.ok())
         return done;
       auto next = results_.Next(phase == Phase::kLastRead ? Duration{0}
-                                : undecided_.empty()      ? kBatchWait
-                                                          : kAdoptionWait);
+                                : HasUnlanded()           ? kAdoptionWait
+                                                          : kBatchWait);
       if (!next.ok() && cluster_.connection().known().IsLost(number_)) break;
       if (absl::IsDataLoss(next.status())) return absl::UnavailableError(next.status().message());
       if (!next.ok() && !absl::IsNotFound(next.status())) return next.status();
@@ -126,7 +129,7 @@ class StageBatch::Reader {
     if (phase == Phase::kCancelling) CancelBatch();
     const absl::Status landed = LandDecided();
     checked_.clear();
-    results_.SetUsed(undecided_.empty());
+    results_.SetUsed(!HasUnlanded());
     return landed.ok() ? batch_.carrier_->Release(false) : landed;
   }
 
@@ -166,8 +169,10 @@ class StageBatch::Reader {
     return printed.ok() ? batch_.Log(row) : printed;
   }
 
+  bool HasUnlanded() const { return !undecided_.empty() || !publications_.empty(); }
+
   absl::Status LandDecided() {
-    absl::Status status;
+    absl::Status status = publications_.Collect(Duration{0});
     std::erase_if(undecided_, [&](const auto& entry) {
       if (entry.second->fate == Fate::kUndecided || !status.ok()) return false;
       status = Land(entry.first, entry.second);
@@ -177,6 +182,7 @@ class StageBatch::Reader {
   }
 
   absl::Status Land(const client::Result& result, std::shared_ptr<Flight> flight) {
+    absl::Status files;
     if (flight->fate == Fate::kWanted) {
       flight->run = result.run;
       flight->cpu = result.cpu;
@@ -186,14 +192,22 @@ class StageBatch::Reader {
       flight->has_failed = !result.ok();
       const BatchFacts facts{site_.IsCluster(), is_cancel_ours_,
                              spec_.group() != batch_.context_.run};
-      const Outcome own =
-          result.ok() ? Outcome{Outcome::Kind::kOk} : FailureOf(result, spec_, facts);
-      absl::Status files = HasRun(result) ? TakeAll(result, *flight) : absl::OkStatus();
-      flight->outcome = OutcomeOf(own, files, site_.phase == Phase::kCancelling);
-      if (flight->outcome.stops_run()) return files;
-      has_failures_ = has_failures_ || flight->outcome.kind == Outcome::Kind::kTaskFailed;
+      flight->outcome = result.ok() ? Outcome{Outcome::Kind::kOk} : FailureOf(result, spec_, facts);
+      if (HasRun(result)) files = TakeAll(result, *flight);
     }
     spool_.Forget(result.task);
+    if (!files.ok() || flight->staged == nullptr) return Conclude(std::move(flight), files);
+    publications_.Add(flight);
+    while (files.ok() && publications_.is_full())
+      files = site_.phase == Phase::kAborted ? absl::CancelledError("")
+                                             : publications_.Collect(kAdoptionWait);
+    return files;
+  }
+
+  absl::Status Conclude(std::shared_ptr<Flight> flight, const absl::Status& files) {
+    flight->outcome = OutcomeOf(flight->outcome, files, site_.phase == Phase::kCancelling);
+    if (flight->outcome.stops_run()) return files;
+    has_failures_ = has_failures_ || flight->outcome.kind == Outcome::Kind::kTaskFailed;
     batch_.context_.on_outcome(&batch_, std::move(flight));
     return absl::OkStatus();
   }
@@ -207,15 +221,17 @@ class StageBatch::Reader {
         std::ranges::any_of(flight.task->products_in_place,
                             [&](const auto& path) { return IsWithin(flight.log, path); });
     absl::Status status = is_in_product ? TakeFiles(result, flight) : absl::OkStatus();
-    status.Update(
-        batch_.delivery_.WriteLog(flight, [&](int fd) { return spool_.CopyTo(result.task, fd); }));
+    const auto fill = [&](int fd) { return spool_.CopyTo(result.task, fd); };
+    status.Update(batch_.context_.book.files().IsRemote(flight.log)
+                      ? batch_.delivery_.objects().WriteLog(number_, flight, fill)
+                      : batch_.delivery_.WriteLog(flight, fill));
     if (!is_in_product) status.Update(TakeFiles(result, flight));
     return status;
   }
 
   absl::Status TakeFiles(const client::Result& result, Flight& flight) {
-    absl::Status status =
-        result.ok() ? CheckWatched(spec_.cwd(), flight, checked_) : absl::OkStatus();
+    absl::Status status = result.ok() ? CheckWatched(batch_.context_.book.files(), flight, checked_)
+                                      : absl::OkStatus();
     if (spec_.has_files())
       return status.ok() ? batch_.carrier_->Fetch(cluster_, number_, result, flight) : status;
     const TransferWatch watch = [this](const TransferNews&) {
@@ -253,9 +269,10 @@ class StageBatch::Reader {
         is_usual ? "" : cli::WaitingInFleet(cluster_.connection().options().controller, progress);
     if (reasons_.IsNew(why)) cli::SayWaiting(number_, why);
     if (batch_.is_adopted_) CancelUnwanted(progress.started());
-    const std::lock_guard lock(batch_.mutex_);
+    std::unique_lock lock(batch_.mutex_);
     batch_.obstacle_ = why;
-    return absl::OkStatus();
+    lock.unlock();
+    return kind == pb::WAIT_REMOTE ? batch_.delivery_.objects().AwaitStores() : absl::OkStatus();
   }
 
   // The cancelled tasks of a batch that has not started would get no results. R154
@@ -310,6 +327,8 @@ class StageBatch::Reader {
   bool is_cancel_ours_ = false;  // This driver has cancelled the batch, or an earlier one may have.
   bool has_failures_ = false;
   bool is_paused_ = false;
+  Publications publications_{batch_.delivery_.objects(), number_,
+                             std::bind_front(&Reader::Conclude, this)};
 };
 
 StageBatch::StageBatch(BatchContext& context, rows::BatchRow row, FileSets common)

@@ -89,6 +89,7 @@ struct Stage {
   std::string run;
   std::string each;
   std::string guessed_program;  // the last of its inputs in `ties`, or empty
+  std::string table_copy;       // of a remote arg-file, while the stage is expanded
   bool has_values = false;
   Ties ties;                              // with their placeholders
   cli::BatchOptions options;              // It has the other sources of values.
@@ -114,6 +115,7 @@ struct Definition {
 
   Words notices;  // a line for each likely mistake in the file or its tables
   std::set<std::string> used_variables;
+  pb::Remotes remotes;
   std::deque<Stage> stages;
   std::deque<Settings> settings;
   std::deque<NewTask> tasks;  // of the plain form

@@ -70,6 +70,7 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(Definition& pipeline, uint32_t ind
   if (!options.command.empty()) options.command.insert(options.command.begin(), ":::");
   options.command.insert(options.command.begin(), "sh");
   if (!options.file.empty()) options.file = std::filesystem::path(spec.cwd()) / options.file;
+  if (!stage.table_copy.empty()) options.file = stage.table_copy;
   options.skip_blank = !options.file.empty();
   // The source looks for the names of values in these paths.
   Words& inputs = options.files.sent = stage.ties.sent;
@@ -244,7 +245,10 @@ absl::StatusOr<std::deque<NewTask>> TasksOfStage(Definition& pipeline, uint32_t 
   pb::Spec& spec = settings.has_scratch() ? settings.spec : copy;
   absl::StatusOr<std::deque<ValueRow>> rows = ReadRows(pipeline, index, matches, room, spec);
   if (!rows.ok() || rows->size() > room) {
-    const std::string why = rows.ok() ? kTooManyTasks : std::string(rows.status().message());
+    const std::string why = rows.ok()
+                                ? kTooManyTasks
+                                : absl::StrReplaceAll(rows.status().message(),
+                                                      {{stage.table_copy, stage.options.file}});
     return pipeline.Fault(stage.LineOf(why.starts_with("'run'") ? "run" : ""),
                           absl::StrCat("stage '", stage.name, "': ", why));
   }

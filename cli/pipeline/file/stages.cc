@@ -11,6 +11,7 @@
 #include "cli/pipeline/file/keys.h"
 #include "cli/pipeline/file/payload.h"
 #include "cli/pipeline/file/script.h"
+#include "lib/files/remote.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -191,15 +192,32 @@ absl::Status CheckAfter(const Definition& pipeline) {
   return absl::OkStatus();
 }
 
+// A parameter may give an empty URL, which leaves the folder local.
+absl::Status ReadRemotes(const KeyTable& table, Parameters& parameters, Definition& pipeline) {
+  for (Key key : table.keys) {
+    const std::string folder = std::exchange(key.name, "remote");
+    if (key.type != Key::Type::kText)
+      return pipeline.Fault(
+          key.line, R"(remote: write a folder and its URL, as in "data/reads" = "s3://lab/reads")");
+    if (absl::Status filled = parameters.Fill(key); !filled.ok()) return filled;
+    const absl::Status added = key.words.empty()
+                                   ? absl::OkStatus()
+                                   : AddRemoteFolder(folder, key.words[0], pipeline.remotes);
+    if (!added.ok()) return pipeline.Fault(key.line, absl::StrCat("remote: ", added.message()));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
-absl::Status AddStages(const KeyTable& params, const KeyTable& defaults,
+absl::Status AddStages(const KeyTable& params, const KeyTable& remote, const KeyTable& defaults,
                        const std::vector<KeyTable>& stages, Definition& pipeline) {
   Parameters parameters(pipeline);
   Keys common(pipeline, defaults.line, &parameters);
   absl::Status status;
   for (const Key& key : params.keys) status.Update(parameters.Declare(key));
   if (status.ok()) status = parameters.Assign(params.line);
+  if (status.ok()) status = ReadRemotes(remote, parameters, pipeline);
   if (status.ok()) status = ReadDefaults(defaults, pipeline, common);
   if (!status.ok()) return status;
   uint32_t pipe_line = 0;

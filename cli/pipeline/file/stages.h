@@ -15,7 +15,7 @@ struct KeyTable {
   std::vector<Key> keys;
 };
 
-absl::Status AddStages(const KeyTable& params, const KeyTable& defaults,
+absl::Status AddStages(const KeyTable& params, const KeyTable& remote, const KeyTable& defaults,
                        const std::vector<KeyTable>& stages, Definition& pipeline);
 
 }  // namespace fanmill::pipeline

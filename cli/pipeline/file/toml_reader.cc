@@ -138,11 +138,13 @@ absl::Status ReadToml(int fd, Definition& pipeline) {
   }
   for (const auto& [name, node] : top) {
     if (name == "stage" && node.is_array_of_tables()) continue;
-    if ((name == "params" || name == "defaults") && node.is_table()) continue;
-    return pipeline.Fault(name.source().begin.line,
-                          absl::StrCat("unexpected key ", PathText(name.str()),
-                                       "; start each stage with the line [[stage]], common keys "
-                                       "with [defaults], and parameters with [params]"));
+    if ((name == "params" || name == "defaults" || name == "remote") && node.is_table()) continue;
+    return pipeline.Fault(
+        name.source().begin.line,
+        absl::StrCat(
+            "unexpected key ", PathText(name.str()),
+            "; start each stage with the line [[stage]], common keys "
+            "with [defaults], remote folders with [remote], and parameters with [params]"));
   }
   if (!top.contains("stage"))
     return pipeline.Fault(1, "the file has no stage; start one with the line [[stage]]");
@@ -155,8 +157,8 @@ absl::Status ReadToml(int fd, Definition& pipeline) {
     }
     stages.push_back(ReadTable(table.as_table()));
   }
-  return AddStages(ReadTable(top["params"].as_table()), ReadTable(top["defaults"].as_table()),
-                   stages, pipeline);
+  return AddStages(ReadTable(top["params"].as_table()), ReadTable(top["remote"].as_table()),
+                   ReadTable(top["defaults"].as_table()), stages, pipeline);
 }
 
 }  // namespace fanmill::pipeline

@@ -3,10 +3,13 @@
 #include <fnmatch.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <filesystem>
 #include <utility>
 
 #include "absl/strings/str_join.h"
 #include "cli/base/software.h"
+#include "lib/os/process.h"
 
 namespace fanmill::pipeline {
 
@@ -93,6 +96,51 @@ void FileTree::AddIfTemporary(const Entry& entry, const std::string& path, Found
 bool FileTree::IsSoftware(const std::string& path) const {
   return std::ranges::any_of(software_,
                              [&](const std::string& each) { return IsWithin(path, each); });
+}
+
+absl::Status FileTree::ReadType(const std::string& path, Entry& entry) const {
+  const ProjectFolder& files = record_.folder();
+  struct stat status = {};
+  if (files.IsRemote(path)) {
+    if (absl::Status fault = files.Find(path).fault; !fault.ok()) return fault;
+    status.st_mode = files.StampOf(path).mode;
+  } else {
+    const std::string whole = PathIn(pipeline_.folder, path);
+    const bool exists = lstat(whole.c_str(), &status) == 0;
+    entry.is_link = exists && S_ISLNK(status.st_mode);
+    if ((entry.is_link ? stat(whole.c_str(), &status) != 0 : !exists) && errno != ENOENT &&
+        errno != ENOTDIR)
+      return absl::InvalidArgumentError(ErrorText(errno));
+    if (!exists && files.IsAboveRemote(path)) status.st_mode = S_IFDIR;
+  }
+  entry.type = S_ISDIR(status.st_mode)   ? Type::kFolder
+               : S_ISREG(status.st_mode) ? Type::kFile
+               : status.st_mode == 0     ? Type::kMissing
+                                         : Type::kOther;
+  return absl::OkStatus();
+}
+
+absl::Status FileTree::ReadNames(const std::string& path, Entry& folder) const {
+  if (folder.is_listed || folder.type != Type::kFolder) return absl::OkStatus();
+  if (record_.folder().IsRemote(path)) {
+    const absl::StatusOr<Words> names = record_.folder().NamesIn(path);
+    for (const std::string& name : names.value_or(Words())) folder.children.try_emplace(name);
+    folder.is_listed = names.ok();
+    return names.status();
+  }
+  folder.is_empty = !record_.folder().IsAboveRemote(path);
+  std::error_code error;
+  for (std::filesystem::directory_iterator next(PathIn(pipeline_.folder, path), error), end;
+       !error && next != end; next.increment(error)) {
+    Entry& child = folder.children[next->path().filename()];
+    std::error_code unknown;
+    if (child.type == Type::kUnknown && !next->is_symlink(unknown) &&
+        next->is_regular_file(unknown))
+      child.type = Type::kFile;
+    folder.is_empty = false;
+  }
+  folder.is_listed = !error || error.value() == ENOENT;  // A product's folder may be on its way.
+  return folder.is_listed ? absl::OkStatus() : absl::InvalidArgumentError(ErrorText(error.value()));
 }
 
 // A folder gets an index when its globs have wasted about as much time as the index costs.

@@ -124,6 +124,9 @@ class FileTree {
   };
   class Walk;
 
+  // These two complete the entry from the disk or the store.
+  absl::Status ReadType(const std::string& path, Entry& entry) const;
+  absl::Status ReadNames(const std::string& path, Entry& folder) const;
   // Without a glob, it returns all children.
   std::vector<Child*> Matches(Entry& folder, const char* glob);
   Entry& At(const std::string& path, bool is_product = false);

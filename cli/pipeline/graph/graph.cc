@@ -10,6 +10,7 @@
 #include "cli/pipeline/file/keys.h"
 #include "cli/pipeline/graph/depth_first.h"
 #include "lib/command/template.h"
+#include "lib/remote/temporary_folder.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -41,6 +42,10 @@ absl::Status Graph::Begin() {
   if (pipeline_.is_plain()) {
     if (absl::Status added = BeginPlain(); !added.ok()) return added;
   }
+  for (uint32_t stage = 0; stage < stages && !pipeline_.is_plain(); ++stage) {
+    if (absl::Status added = remote_.AddStage(stage); !added.ok()) return added;
+  }
+  remote_.Foresee();
   for (uint32_t stage = 0; stage < stages; ++stage) BeginStage(stage);
   Settle();
   return CheckCycle();
@@ -108,9 +113,17 @@ absl::Status Graph::BeginPlain() {
 
 absl::Status Graph::Expand(uint32_t stage) {
   std::span<const std::string> matches;
+  std::optional<TemporaryFolder> copies;
   for (const NodeId source : dag_[ValuesOf(stage)].parents) {
     if (!inputs_[source].fault.ok()) return inputs_[source].fault;
-    if (inputs_[source].use == Use::kEach) matches = inputs_[source].paths();
+    const Input& input = inputs_[source];
+    if (input.use == Use::kEach) matches = input.paths();
+    if (input.use != Use::kArgFile || !record_.folder().IsRemote(WithoutEscapes(input.pattern)))
+      continue;
+    const std::string& copy = pipeline_.stages[stage].table_copy = copies.emplace() / "table";
+    if (absl::Status fetched = remote_.FetchTable(WithoutEscapes(input.pattern), copy);
+        !fetched.ok())
+      return fetched;
   }
   auto tasks = TasksOfStage(pipeline_, stage, matches, kTasksMax - tasks_.size());
   if (!tasks.ok()) return tasks.status();
@@ -127,6 +140,7 @@ absl::Status Graph::Expand(uint32_t stage) {
 
 absl::Status Graph::AddTask(NewTask& made, NodeId& id) {
   const uint32_t stage = pipeline_.settings[made.task.settings].stage;
+  absl::Status is_usable = remote_.AddTask(made);
   id = dag_.Add({.type = Type::kTask,
                  .is_wanted = dag_[ValuesOf(stage)].is_wanted,
                  .stage = stage,
@@ -140,6 +154,7 @@ absl::Status Graph::AddTask(NewTask& made, NodeId& id) {
   has_counts_ = false;
   dag_.Connect(ValuesOf(stage), id);
   dag_.Connect(id, EndOf(stage));
+  if (!is_usable.ok()) return is_usable;
   for (const Use use : {Use::kSend, Use::kWatch}) {
     for (std::string& pattern : use == Use::kSend ? made.ties.sent : made.ties.watched) {
       dag_.Connect(InputOf(std::move(pattern), added.settings, added.line, use), id);
@@ -260,6 +275,7 @@ void Graph::Fail(NodeId id, const std::string& cause, const std::string& log) {
 // A new task is released when its stage's values are done, and new files need a first look.
 void Graph::Settle() {
   for (bool moves = true; moves;) {
+    remote_.Foresee();
     for (; advanced_ < dag_.size(); ++advanced_) {
       if (dag_[advanced_].type == Type::kFiles) Advance(advanced_);
     }

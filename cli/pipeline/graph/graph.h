@@ -15,6 +15,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "cli/pipeline/graph/inputs.h"
+#include "cli/pipeline/graph/remote_paths.h"
 
 namespace fanmill::pipeline {
 
@@ -66,6 +67,7 @@ class Graph {
   const Dag& dag() const { return dag_; }
   const Inputs& inputs() const { return inputs_; }
   FileTree& tree() { return tree_; }
+  const RemotePaths& remote() const { return remote_; }
   TaskNode& task(NodeId id) { return tasks_[dag_[id].index]; }
   const TaskNode& task(NodeId id) const { return tasks_[dag_[id].index]; }
   const Settings& SettingsOf(NodeId id) const { return pipeline_.settings[task(id).settings]; }
@@ -104,6 +106,7 @@ class Graph {
   FileTree tree_;
   Dag dag_;
   Inputs inputs_;
+  RemotePaths remote_{pipeline_, record_};
   std::deque<TaskNode> tasks_;
   std::vector<Counts> counts_;
   const bool has_temporary_;

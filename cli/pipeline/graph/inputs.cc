@@ -4,6 +4,7 @@
 #include <bitset>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "lib/core/limits.h"
 
 namespace fanmill::pipeline {
@@ -168,8 +169,8 @@ bool Inputs::AdoptAsSource(const Input& input, const FileTree::Found& found) {
   const std::string& path = found.omitted.begin()->first;
   const Record::File* const file = record_.FindFile(path);
   if (file == nullptr || file->kind == rows::File::ARRIVING ||
-      !S_ISREG(Stamp::Of(PathIn(pipeline_.folder, WithoutEscapes(input.pattern))).mode) ||
-      IsLeftover(path))
+      !S_ISREG(record_.folder().StampOf(WithoutEscapes(input.pattern)).mode) ||
+      record_.IsWritten(path))
     return false;
   record_.MarkSource(path);
   return true;
@@ -180,7 +181,9 @@ absl::Status Inputs::FaultOf(const Input& input, const FileTree::Found& found) c
   if (found.error.empty() && !found.paths.empty() && !is_too_large) return absl::OkStatus();
   const bool is_glob = HasWildcard(input.pattern);
   const std::string path = WithoutEscapes(input.pattern);
-  const std::string shown = PathText(is_glob ? input.pattern : path);
+  std::string shown = PathText(is_glob ? input.pattern : path);
+  if (const RemoteFolder* remote = RemoteFolderOfPattern(pipeline_.remotes, input.pattern))
+    absl::StrAppend(&shown, " (in ", remote->url(), ")");
   const char* const producers = pipeline_.is_plain() ? "no task" : "no stage above";
   std::string why = found.error;
   if (found.later_producer != kNoNode) {
@@ -194,13 +197,16 @@ absl::Status Inputs::FaultOf(const Input& input, const FileTree::Found& found) c
   } else if (why.empty() && pipeline_.settings[input.settings].allows_empty &&
              (IsOpen(input.pattern) || input.use == Input::Use::kEach)) {
     return absl::OkStatus();
+  } else if (why.empty() && LooksLikeUrl(absl::StrReplaceAll(path, {{":/", "://"}}))) {
+    why =
+        R"(a path cannot be a URL; give its folder a name under [remote], as in reads = "s3://BUCKET/PREFIX")";
   } else if (why.empty() && MayNameLogs(pipeline_, input)) {
     why = shown +
           " has no files besides logs, which are never inputs; to read such a file, let its script "
           "write it, and name it in 'return'";
   } else if (why.empty() && !found.omitted.empty()) {
     const auto& [first, stage] = *found.omitted.begin();
-    why = first == path || IsLeftover(first)
+    why = first == path || record_.IsWritten(first)
               ? absl::StrCat(shown, first == path ? " is a leftover" : " has only leftovers",
                              " of an earlier run, which ", producers,
                              " returns. To use such a file as a source, copy it to another name",
@@ -212,7 +218,7 @@ absl::Status Inputs::FaultOf(const Input& input, const FileTree::Found& found) c
                        ", and ", producers, " returns one", kAllowEmpty);
   } else if (why.empty()) {
     // All files of the folder may be excluded.
-    if (S_ISDIR(Stamp::Of(PathIn(pipeline_.folder, path)).mode)) return absl::OkStatus();
+    if (S_ISDIR(record_.folder().StampOf(path).mode)) return absl::OkStatus();
     why = absl::StrCat(shown, " does not exist, and ", producers, " returns it");
   }
   const Settings& settings = pipeline_.settings[input.settings];
@@ -231,17 +237,12 @@ absl::Status Inputs::CheckInPlace(const FileTree::Omitted& omitted) const {
     if (file != nullptr && file->kind == rows::File::LOG) continue;
     return absl::FailedPreconditionError(absl::StrCat(
         "with scratch = false, the task would read ",
-        IsLeftover(path)
+        record_.IsWritten(path)
             ? absl::StrCat("a leftover of an earlier run; delete ", PathText(path),
                            " and any others with fanmill pipeline clean")
             : absl::StrCat(PathText(path), ", which is no input", WhyLeftOut(pipeline_, stage))));
   }
   return absl::OkStatus();
-}
-
-bool Inputs::IsLeftover(const std::string& path) const {
-  const Record::File* const file = record_.FindFile(path);
-  return file != nullptr && file->IsWrittenAt(PathIn(pipeline_.folder, path));
 }
 
 std::set<uint32_t> Inputs::GuessParents(uint32_t index, bool needs_placeholder) const {

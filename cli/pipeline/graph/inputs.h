@@ -88,7 +88,6 @@ class Inputs {
   bool AdoptAsSource(const Input& input, const FileTree::Found& found);
   absl::Status FaultOf(const Input& input, const FileTree::Found& found) const;
   absl::Status CheckInPlace(const FileTree::Omitted& omitted) const;
-  bool IsLeftover(const std::string& path) const;
 
   const Definition& pipeline_;
   Record& record_;

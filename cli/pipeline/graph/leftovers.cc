@@ -34,11 +34,11 @@ bool IsInPendingFolder(Graph& graph, std::string_view path) {
 bool HasWrittenBytes(Project& project, const std::string& path) {
   const Record::File* const file = project.record.FindFile(path);
   if (file == nullptr || file->written == 0) return false;
-  const std::string whole = PathIn(project.pipeline.folder, path);
-  const FileVersion now = PresentVersion(whole, file->version);
+
+  const FileVersion now = project.record.folder().PresentVersion(path, file->version);
   if (MarkOf(now.digest) == file->written && now.stamp != file->version.stamp)
     project.versions.Set(path, now, false);
-  return file->IsWrittenAt(whole);
+  return project.record.IsWritten(path);
 }
 
 }  // namespace
@@ -79,8 +79,7 @@ Leftovers FindLeftovers(Project& project) {
     if (real_paths.insert(real).second) found.products.push_back(path);
   }
   std::erase_if(found.others, [&](const auto& other) {
-    return tree.OwnerOf(other.first) ||
-           !S_ISREG(Stamp::Of(PathIn(project.pipeline.folder, other.first)).mode);
+    return tree.OwnerOf(other.first) || !S_ISREG(project.record.folder().StampOf(other.first).mode);
   });
   return found;
 }

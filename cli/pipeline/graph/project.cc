@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "cli/base/remote.h"
 #include "lib/os/process.h"
 
 namespace fanmill::pipeline {
@@ -27,6 +28,23 @@ absl::Status UnknownName(const Definition& pipeline, const char* option, const s
                    may_be_stage ? std::string(pipeline.FindStage(name).status().message())
                                 : "unknown stage, task or product " + PathText(name),
                    " (fanmill pipeline plan --json lists the known tasks and products)"));
+}
+
+// A flight of an earlier driver with other URLs must not count, so the digests cover them.
+absl::Status AddRemotes(const rows::Order& order, Definition& pipeline) {
+  pb::Remotes& remotes = pipeline.remotes;
+  absl::Status status =
+      cli::AddRemoteOptions({order.remotes().begin(), order.remotes().end()}, remotes);
+  if (!status.ok() || remotes.folders().empty()) return status;
+  remotes.set_token(order.run());
+  status = cli::OpenRemotes(pipeline.folder, remotes);
+  for (Settings& settings : pipeline.settings) {
+    if (!settings.has_scratch()) continue;
+    *settings.spec.mutable_files()->mutable_remote() = remotes;
+    for (const RemoteFolder& folder : remotes.folders())
+      settings.digest = Digest::Of({settings.digest.view(), folder.path(), folder.url()});
+  }
+  return status;
 }
 
 bool TakeAll(NodeId, const Decision&) { return true; }
@@ -72,6 +90,7 @@ absl::StatusOr<std::unique_ptr<Project>> Project::Load(const rows::Order& order,
   std::future<absl::Status> recorded = std::async(&Record::Read, &record);
   absl::Status status = (pipeline.is_plain() ? ReadPlain : ReadToml)(file->get(), pipeline);
   status.Update(recorded.get());
+  if (status.ok()) status = AddRemotes(order, pipeline);
   if (!status.ok()) return status;
   auto project = std::make_unique<Project>(std::move(pipeline), std::move(record), order.run());
   if (project->graph.has_temporary() || !project->pipeline.is_plain())
@@ -81,6 +100,8 @@ absl::StatusOr<std::unique_ptr<Project>> Project::Load(const rows::Order& order,
   status = project->graph.Begin();
   looked.wait();
   if (status.ok()) status = project->Select(order, text != order.file());
+  if (status.ok()) project->record.ForeseeObjects(false);
+  if (absl::Status fault = project->record.folder().fault(); !fault.ok()) return fault;
   if (!status.ok()) return status;
   return project;
 }
@@ -162,7 +183,13 @@ bool Project::NeedsRound() {
   return remade.size() > before;
 }
 
+absl::Status Project::CheckTargets() const {
+  const absl::Status fault = record.folder().fault();
+  return fault.ok() ? cli::CheckRemoteTargets(pipeline.remotes, graph.remote().targets()) : fault;
+}
+
 absl::Status Project::BeginRound() {
+  deleter.Finish();
   const std::deque<Settings> used = std::move(pipeline.settings);
   pipeline = original_.value();
   for (size_t i = 0; i < used.size(); ++i) {

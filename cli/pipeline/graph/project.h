@@ -12,6 +12,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "cli/pipeline/graph/object_deleter.h"
 #include "cli/pipeline/graph/reuse.h"
 #include "cli/pipeline/graph/software_versions.h"
 
@@ -41,6 +42,8 @@ class Project {
   bool NeedsRound();
   // Replaces the graph and the two members behind it, in their places. All NodeIds become void.
   absl::Status BeginRound();
+  // Tries a write in each remote folder that gets products.
+  absl::Status CheckTargets() const;
   // Returns how often this process has needed a round for the product.
   int RoundsFor(const std::string& path) const {
     return rounds_.contains(path) ? rounds_.at(path) : 0;
@@ -48,6 +51,7 @@ class Project {
 
   Definition pipeline;
   Record record;
+  ObjectDeleter deleter{record.folder()};
   Wishes wishes;
   std::set<std::string> remade;  // the deleted products that this round makes again
   Versions versions{pipeline.folder, record};

@@ -92,6 +92,8 @@ absl::Status Record::Read() {
 }
 
 void Record::SetStages(const Definition& pipeline) {
+  project_folder_.SetRemotes(pipeline.remotes);
+  ForeseeObjects(true);
   std::vector<int16_t> present(std::exchange(stages_, {}).size(), kOfRemovedStage);
   const auto recorded = std::exchange(indexes_, {});
   for (const Stage& stage : pipeline.stages) {
@@ -107,7 +109,7 @@ void Record::SetStages(const Definition& pipeline) {
       file.kind = rows::File::ARRIVING;  // It has no success.
     if (IsTemporary(file)) temporary_folders_.emplace(FolderOf(path));
     if (file.stage == kOfRemovedStage && file.version.stamp.mode != 0 &&
-        !HasVersion(PathIn(folder_, path), file.version))
+        !project_folder_.HasVersion(path, file.version))
       file.stage = kSource;  // The user has replaced it.
   }
   recorded_tasks_.resize(stages_.size());
@@ -143,12 +145,15 @@ absl::Status Record::Tidy() {
     if (file.second.is_current ||
         (IsTemporary(file.second) && file.second.kind == rows::File::PRODUCT))
       return false;
-    const mode_t mode = Stamp::OfName(AT_FDCWD, PathIn(folder_, file.first).c_str()).mode;
+    if (file.second.is_claimed && file.first.ends_with('/') && project_folder_.IsRemote(file.first))
+      return false;
+    const mode_t mode = project_folder_.OwnStampOf(file.first).mode;
     return mode == 0 ||
            (S_ISDIR(mode) && !file.first.ends_with('/') && file.second.kind == rows::File::PRODUCT);
   };
   const bool has_forgotten = std::erase_if(files_, is_gone) > 0;
   absl::Status flushed = log_.Flush();
+  flushed.Update(project_folder_.fault());
   if (!flushed.ok() || (!has_forgotten && (log_.size() == read_bytes_ || read_bytes_ == 0)))
     return flushed;
   uint64_t live = history_.size();
@@ -194,6 +199,24 @@ const Record::File* Record::FindFile(const std::string& path) const {
 int Record::StageOfFile(const std::string& path) const {
   const auto file = files_.find(path);
   return file == files_.end() ? kSource : file->second.stage;
+}
+
+bool Record::IsWritten(const std::string& path) const {
+  const File* const file = FindFile(path);
+  if (file == nullptr) return false;
+  if (!project_folder_.IsRemote(path)) return file->IsWrittenAt(PathIn(folder_, path));
+  return MarkOf(file->version.digest) == file->written &&
+         project_folder_.HasVersion(path, file->version);
+}
+
+void Record::ForeseeObjects(bool wants_products) const {
+  if (!project_folder_.has_remote()) return;
+  Words patterns;
+  for (const auto& [path, file] : files_) {
+    if ((file.stage != kSource) == wants_products) patterns.push_back(WithEscapes(path));
+  }
+  project_folder_.Foresee(
+      patterns, wants_products ? ObjectIndex::Reach::kFolders : ObjectIndex::Reach::kMatches);
 }
 
 void Record::SaveFile(const std::string& path) { log_.Add(RowOf(path, files_[path])); }
@@ -320,6 +343,7 @@ void Record::Take(const rows::File& row) {
           .is_unsynced = row.boot() != 0,
           .lacks_mark = !row.has_written() && !row.stage().empty()};
   lacks_marks_ |= file.lacks_mark;
+  if (row.has_object()) objects_.Set(row.path(), row.object());
   if (file.lacks_mark && file.written == 0 && !row.digest().empty())
     file.written = MarkOf(Digest::From(row.digest()));
   if (row.stamp_size() != kStampNumbers || (file.is_unsynced && row.boot() != boot_)) return;
@@ -377,6 +401,8 @@ std::string Record::RowOf(const std::string& path, const File& file) const {
   if (stamp.is_young || stamp.mode == 0) return whole.SerializeAsString();
   row.set_digest(file.version.digest.text());
   row.set_boot(file.is_unsynced ? boot_ : 0);
+  if (auto object = objects_.Find(path, file.version.digest))
+    *row.mutable_object() = *std::move(object);
   const auto add = [&row](auto... numbers) { (row.add_stamp(static_cast<int64_t>(numbers)), ...); };
   add(stamp.inode, stamp.size, stamp.modified_ns, stamp.changed_s, stamp.changed_ns, stamp.links,
       stamp.mode);

@@ -16,6 +16,8 @@
 #include "absl/status/status.h"
 #include "cli/pipeline/file/definition.h"
 #include "cli/pipeline/graph/file_version.h"
+#include "cli/pipeline/graph/object_contents.h"
+#include "cli/pipeline/graph/project_folder.h"
 #include "cli/pipeline/graph/row_log.h"
 #include "proto/pipeline.pb.h"
 
@@ -55,6 +57,7 @@ class Record {
   void SetStages(const Definition& pipeline);
   // The changes reach the disk through it. Without Open, they stay in memory.
   RowLog& log() { return log_; }
+  const ProjectFolder& folder() const { return project_folder_; }
   // Forgets deleted files and their tasks, unless they are temporary. Rewrites the file if half of
   // it is dead. Call it last.
   absl::Status Tidy();
@@ -62,7 +65,12 @@ class Record {
   std::unordered_map<std::string, File>& files() { return files_; }
   const File* FindFile(const std::string& path) const;  // null: it is unknown
   int StageOfFile(const std::string& path) const;
+  // Works as File::IsWrittenAt does, also for an object.
+  bool IsWritten(const std::string& path) const;
   void SaveFile(const std::string& path);
+  ObjectContents& objects() { return objects_; }  // SaveFile writes its changes.
+  // Asks the stores for the recorded products, or for the sources.
+  void ForeseeObjects(bool wants_products) const;
   // Call it before the product appears, so that no later run takes it for a source.
   void MarkProduct(const std::string& path, uint32_t stage, Kind kind);
   void MarkSource(const std::string& path);
@@ -118,12 +126,14 @@ class Record {
   int16_t IndexOf(const std::string& stage);
 
   std::string folder_;
+  ProjectFolder project_folder_{folder_};
   const uint64_t boot_;
   RowLog log_;
   uint64_t read_bytes_ = 0;
   Words stages_;  // Until SetStages, these are the names in the rows.
   std::unordered_map<std::string, int16_t> indexes_;
   std::unordered_map<std::string, File> files_;
+  ObjectContents objects_;
   std::unordered_map<std::string, Entry> by_id_;
   std::deque<Entry> replaced_;                             // Their tasks may have other ids now.
   std::unordered_map<size_t, const Entry*> by_key_;        // by a hash of the key

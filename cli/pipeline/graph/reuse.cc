@@ -57,7 +57,7 @@ bool Reuse::IsReadable(NodeId input) {
   const TemporaryNames& temporary = graph_.inputs().TemporariesOf(input);
   const bool is_readable =
       files.fault.ok() && std::ranges::all_of(files.paths(), [&](const std::string& path) {
-        return temporary.contains(path) ||
+        return temporary.contains(path) || record_.folder().IsRemote(path) ||
                access(PathIn(graph_.pipeline().folder, path).c_str(), R_OK) == 0;
       });
   if (is_readable && !files.is_one_file) readable_.insert(input);
@@ -99,7 +99,7 @@ Decision Reuse::CheckSuccess(NodeId id) {
 std::optional<Decision> Reuse::Accept(NodeId id) {
   if (!record_.FindById(now_.id(), last_)) last_.Clear();
   if (last_.run() == wishes_.run) return std::nullopt;
-  const std::string& folder = graph_.pipeline().folder;
+  const ProjectFolder& folder = record_.folder();
   FileSet products;
   for (const std::string& pattern : ReturnsOf(graph_.pipeline(), graph_.task(id))) {
     const std::string path = WithoutEscapes(pattern);
@@ -116,15 +116,14 @@ std::optional<Decision> Reuse::Accept(NodeId id) {
       products.push_back({path});
       versions_.SetDeleted(path, {});
     }
-    if (Exists(PathIn(folder, path)) ? !ListProduct(folder, path, products).ok()
-                                     : products.size() == before)
+    if (folder.Has(path) ? !folder.ListProduct(path, products).ok() : products.size() == before)
       return std::nullopt;
   }
   std::erase_if(products, [&](const FileAt& file) {
     return graph_.tree().OwnerOf(file.path).value_or(id) != id || file.path == graph_.LogOf(id);
   });
   if (std::ranges::all_of(products, &FileAt::is_folder)) return std::nullopt;
-  absl::Status status;
+  absl::Status status = folder.fault();
   for (FileAt& product : products) {
     const absl::StatusOr<FileVersion> version =
         product.is_file() ? VersionOf(product.path) : FileVersion();
@@ -332,6 +331,8 @@ absl::StatusOr<std::optional<Reason>> Reuse::CheckProducts(NodeId id, FileSet& p
     if (product.link().empty() && IsDeleted(id, path)) {
       if (remade_.contains(path)) return Reason{"temporary", path};
       if (is_file) versions_.SetDeleted(path, Digest::From(product.digest()));
+    } else if (path.ends_with('/') && record_.folder().IsRemote(path)) {
+      continue;  // An empty folder exists only in the record.
     } else if (!is_file) {
       const std::string whole = PathIn(graph_.pipeline().folder, path);
       if (product.link().empty() ? !S_ISDIR(Stamp::Of(whole).mode)
@@ -350,7 +351,7 @@ absl::StatusOr<std::optional<Reason>> Reuse::CheckProducts(NodeId id, FileSet& p
 
 // It does not matter who has deleted a temporary product, so the record need not know it.
 bool Reuse::IsDeleted(NodeId id, const std::string& path) const {
-  return graph_.SettingsOf(id).is_temporary && !Exists(PathIn(graph_.pipeline().folder, path));
+  return graph_.SettingsOf(id).is_temporary && !record_.folder().Has(path);
 }
 
 Reason Reuse::Compare(NodeId id, const rows::Success& last, const rows::Success& now) {

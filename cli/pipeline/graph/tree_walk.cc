@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/pipeline/graph/file_tree.h"
-#include "lib/os/process.h"
 #include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
@@ -172,6 +171,7 @@ class FileTree::Walk {
 
   void GoTo(Place& place, const std::string& target) {
     if (++place.links > kLinksMax) return Fail(place, "its links form a loop");
+    if (folder_.IsRemote(target)) return Fail(place, "a link cannot lead into a remote folder");
     place.real = target;
     place.is_target = true;
     place.entry = &tree_.At(target);
@@ -190,7 +190,8 @@ class FileTree::Walk {
     }
     if (HasWildcard(part)) return PushChildren(place, part.c_str(), place.part + 1);
     // One listing costs less than a call for each of many names.
-    if (place.entry->children.size() == kNamesBeforeListing) List(place, false);
+    if (place.entry->children.size() == kNamesBeforeListing && !folder_.IsRemote(place.real))
+      List(place, false);
     const auto [child, is_new] = place.entry->children.try_emplace(WithoutEscapes(part));
     Place below = Below(place, *child, place.part + 1);
     if (is_new && TypeOf(below) == Type::kMissing) {
@@ -230,6 +231,7 @@ class FileTree::Walk {
 
   // .fanmillignore hides a product only from a task that gets the whole folder.
   bool IsExcluded(Place& place) {
+    if (!starts_in_remote_ && folder_.IsRemote(place.real)) return true;
     const auto excludes = [&](const PathPattern& glob) {
       if (!glob.Excludes(place.path, true)) return false;
       return glob.Excludes(place.path, false) || !place.entry->children.empty() ||
@@ -289,7 +291,7 @@ class FileTree::Walk {
   bool IsMissed(const Place& omitted) const {
     return (omitted.is_named ||
             (RecordedStage(omitted) < int64_t{query_.stage} && !ComesByName(omitted))) &&
-           Exists(PathIn(tree_.pipeline_.folder, omitted.real));
+           folder_.Has(omitted.real);
   }
 
   bool MayBeOldProduct(const Place& source) const {
@@ -337,41 +339,15 @@ class FileTree::Walk {
   }
 
   Type TypeOf(const Place& place) {
-    Type& type = place.entry->type;
-    if (type != Type::kUnknown) return type;
-    const std::string path = PathIn(tree_.pipeline_.folder, place.real);
-    struct stat status = {};
-    const bool exists = lstat(path.c_str(), &status) == 0;
-    place.entry->is_link = exists && S_ISLNK(status.st_mode);
-    if (place.entry->is_link ? stat(path.c_str(), &status) == 0 : exists) {
-      return type = S_ISDIR(status.st_mode)   ? Type::kFolder
-                    : S_ISREG(status.st_mode) ? Type::kFile
-                                              : Type::kOther;
-    }
-    if (errno == ENOENT || errno == ENOTDIR) return type = exists ? Type::kOther : Type::kMissing;
-    Fail(place, ErrorText(errno));
-    return Type::kMissing;
+    if (place.entry->type != Type::kUnknown) return place.entry->type;
+    const absl::Status read = tree_.ReadType(place.real, *place.entry);
+    if (!read.ok()) Fail(place, std::string(read.message()));
+    return read.ok() ? place.entry->type : Type::kMissing;
   }
 
   void List(const Place& place, bool is_needed = true) {
-    Entry& folder = *place.entry;
-    if (folder.is_listed || folder.type != Type::kFolder) return;
-    folder.is_empty = true;
-    std::error_code error;
-    for (std::filesystem::directory_iterator
-             next(PathIn(tree_.pipeline_.folder, place.real), error),
-         end;
-         !error && next != end; next.increment(error)) {
-      Entry& child = folder.children[next->path().filename()];
-      std::error_code unknown;
-      if (child.type == Type::kUnknown && !next->is_symlink(unknown) &&
-          next->is_regular_file(unknown))
-        child.type = Type::kFile;
-      folder.is_empty = false;
-    }
-    // A product's folder may be on its way.
-    folder.is_listed = !error || error.value() == ENOENT;
-    if (!folder.is_listed && is_needed) Fail(place, ErrorText(error.value()));
+    const absl::Status read = tree_.ReadNames(place.real, *place.entry);
+    if (!read.ok() && is_needed) Fail(place, std::string(read.message()));
   }
 
   void Fail(const Place& place, const std::string& why) {
@@ -384,8 +360,12 @@ class FileTree::Walk {
   static constexpr size_t kNamesBeforeListing = 256;
 
   FileTree& tree_;
+  const ProjectFolder& folder_ = tree_.record_.folder();
   const Query& query_;
   const Words parts_ = PartsOfPath(query_.pattern);
+  // A local folder or glob leaves the remote folders out.
+  const bool starts_in_remote_ =
+      RemoteFolderOfPattern(tree_.pipeline_.remotes, query_.pattern) != nullptr;
   std::vector<Place> places_;
   std::vector<Place> unclaimed_;                      // files and empty folders
   std::set<int> stages_;                              // whose products it takes

@@ -6,7 +6,8 @@
 namespace fanmill::pipeline {
 
 void Versions::LookAhead() {
-  for (auto& [path, file] : record_.files()) file.was_intact = StampOf(path) == file.version.stamp;
+  for (auto& [path, file] : record_.files())
+    file.was_intact = !record_.folder().IsRemote(path) && StampOf(path) == file.version.stamp;
 }
 
 absl::StatusOr<FileVersion> Versions::Of(const std::string& path) {
@@ -17,11 +18,11 @@ absl::StatusOr<FileVersion> Versions::Of(const std::string& path) {
   const Stamp now = StampOf(path);
   file.is_current = now == file.version.stamp && !file.version.stamp.is_young;
   if (file.is_current) return file.version;
-  if (request_ && now.size >= kLargeFileBytes) {
+  if (request_ && now.size >= kLargeFileBytes && !record_.folder().IsRemote(path)) {
     request_(path);
     return requested_[path] = absl::UnavailableError("the file is being hashed");
   }
-  absl::StatusOr<FileVersion> version = ReadVersion(PathIn(folder_, path));
+  absl::StatusOr<FileVersion> version = record_.folder().ReadVersion(path);
   if (version.ok()) Set(path, *version, false);
   return version;
 }
@@ -61,12 +62,13 @@ Words Versions::FindChanged() {
   Words changed;
   for (auto& [path, file] : record_.files()) {
     const bool is_source = file.stage < 0;
-    const std::string whole = PathIn(folder_, path);
+
     if (!file.is_current ||
-        (!file.version.stamp.is_young && (!is_source || Stamp::Of(whole) == file.version.stamp)))
+        (!file.version.stamp.is_young && (!is_source || StampOf(path) == file.version.stamp)))
       continue;
     if (!is_source && file.version.stamp.size >= kLargeFileBytes) continue;
-    const FileVersion now = ReadVersion(whole).value_or(FileVersion());
+    const FileVersion now = record_.folder().ReadVersion(path).value_or(FileVersion());
+    if (!record_.folder().fault().ok()) break;
     if (is_source && now.digest != file.version.digest) changed.push_back(path);
     if (now.stamp.mode != 0 && now.stamp.is_young && file.version.stamp.is_young) continue;
     Set(path, now, file.is_unsynced);
@@ -76,6 +78,7 @@ Words Versions::FindChanged() {
 }
 
 Stamp Versions::StampOf(const std::string& path) const {
+  if (record_.folder().IsRemote(path)) return record_.folder().StampOf(path);
   struct stat status = {};
   return fstatat(opened_.get(), path.c_str(), &status, 0) == 0 ? Stamp(status) : Stamp();
 }

@@ -16,7 +16,8 @@ namespace fanmill::pipeline {
 
 class Versions {
  public:
-  Versions(std::string folder, Record& record) : folder_(std::move(folder)), record_(record) {}
+  Versions(const std::string& folder, Record& record)
+      : opened_(open(folder.c_str(), O_PATH | O_CLOEXEC)), record_(record) {}
 
   // From now on, Of does not read a large file itself. It passes the path to `request` once, and
   // returns kUnavailable until OnRead.
@@ -45,8 +46,7 @@ class Versions {
  private:
   Stamp StampOf(const std::string& path) const;
 
-  const std::string folder_;
-  const FileDescriptor opened_{open(folder_.c_str(), O_PATH | O_CLOEXEC)};
+  const FileDescriptor opened_;
   Record& record_;
   bool has_task_ended_ = false;
   std::function<void(const std::string&)> request_;

@@ -28,6 +28,7 @@ std::string ResumeText(const Summary& summary) {
   const auto& asked = summary.asked();
   Texts words = {summary.file()};
   for (const auto& [option, values] : {std::pair("--set", &asked.assignments()),
+                                       {"--remote", &asked.remotes()},
                                        {"--until", &asked.until()},
                                        {"--accept", &asked.accepted()}}) {
     for (const std::string& value : *values) words.insert(words.end(), {option, value});

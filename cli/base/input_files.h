@@ -1,0 +1,37 @@
+// Finds the files of --send and --each, in local and in remote folders. R222
+#ifndef FANMILL_CLI_BASE_INPUT_FILES_H_
+#define FANMILL_CLI_BASE_INPUT_FILES_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cli/base/remote.h"
+
+namespace fanmill::cli {
+
+// Works as ListFiles does. kInvalidArgument concerns only these paths, and any other error the
+// store. It returns when no other bytes can get the versions of the objects.
+absl::StatusOr<pb::FileList> ListInputs(const pb::Spec& spec, const std::vector<std::string>& paths,
+                                        const TransferWatch& watch = WatchRemoteWork);
+// Asks for the objects of many tasks at once, so that ListInputs need not.
+absl::Status ForeseeInputs(const pb::Spec& spec, const std::vector<std::string>& paths,
+                           const TransferWatch& watch);
+
+// Returns the sorted files that match, or the folders if the glob ends in a slash. Fails if there
+// is none.
+absl::StatusOr<std::vector<std::string>> MatchesOfEach(const pb::Spec& spec,
+                                                       const std::string& glob);
+
+// Returns nullopt if the path is no file.
+std::optional<uint64_t> SizeOfInput(const pb::Spec& spec, std::string_view path);
+
+// Returns the entry of a source with this version.
+pb::FileEntry EntryOfObject(const std::string& path, uint64_t size, int64_t time_s);
+
+}  // namespace fanmill::cli
+
+#endif  // FANMILL_CLI_BASE_INPUT_FILES_H_

@@ -1,0 +1,227 @@
+#include "cli/base/remote.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <mutex>
+#include <set>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
+#include "lib/files/paths.h"
+#include "lib/flags/checks.h"
+#include "lib/flags/option_text.h"
+#include "lib/net/own_cluster.h"
+#include "lib/os/process.h"
+
+namespace fanmill::cli {
+namespace {
+
+constexpr Duration kFirstContactMax = Seconds(15);
+
+bool HasVariable(const char* name) {
+  const char* const value = std::getenv(name);
+  return value != nullptr && *value != '\0';
+}
+
+// Returns "" if the user's own variables name an identity.
+std::string FileOfVariables() {
+  if (HasVariable("AWS_ACCESS_KEY_ID") || HasVariable("AWS_PROFILE")) return "";
+  if (const char* const named = std::getenv("FANMILL_REMOTE_ENV")) return named;
+  const std::string& state = OwnRemoteSettings().state;
+  std::ifstream file((state.empty() ? OwnState() : state) + "/remote-env.path");
+  std::string path;
+  std::getline(file, path);
+  return path;
+}
+
+// Empty folders do not count, because a project often has them in place of its data.
+bool HasLocalFiles(const std::string& path) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  const fs::file_status status = fs::symlink_status(path, error);
+  if (!fs::is_directory(status)) return fs::exists(status);
+  for (fs::recursive_directory_iterator next(path, error), end; !error && next != end;
+       next.increment(error)) {
+    if (!fs::is_directory(next->symlink_status(error))) return true;
+  }
+  return false;
+}
+
+struct PackedTools {
+  PackedTools() {
+    for (const auto& [name, path] :
+         {std::pair<const char*, std::string>(kCertificatesTool, FindCertificates()),
+          {kRcloneTool, FindRclone()}}) {
+      if (path.empty()) continue;
+      pb::FileEntry& file = *list.add_files();
+      file.set_path(name);
+      status.Update(parcel.AddFile(path, WatchRemoteWork, file));
+    }
+  }
+
+  pb::FileList list;
+  Parcel parcel;
+  absl::Status status;
+};
+
+const PackedTools& OwnTools() {
+  static const auto* const tools = new PackedTools;
+  return *tools;
+}
+
+}  // namespace
+
+RemoteSettings& OwnRemoteSettings() {
+  static auto* const settings = new RemoteSettings;
+  return *settings;
+}
+
+Rclone& OwnRclone() {
+  static auto* const rclone =
+      new Rclone({.variables_file = FileOfVariables,
+                  .file_wins = false,
+                  .first_patience = OwnRemoteSettings().is_patient
+                                        ? RemotePatience()
+                                        : std::min(kFirstContactMax, RemotePatience()),
+                  .on_notice = Say});
+  return *rclone;
+}
+
+ObjectIndex& IndexOfObjects(const pb::Remotes& remotes) {
+  static std::mutex mutex;
+  static auto* const indexes = new std::map<std::string, ObjectIndex>;
+  std::string key;
+  for (const RemoteFolder& folder : remotes.folders())
+    absl::StrAppend(&key, folder.path(), "\n", folder.url(), "\n");
+  const std::lock_guard lock(mutex);
+  if (!indexes->contains(key)) indexes->try_emplace(key, ObjectStore(OwnRclone(), remotes));
+  return indexes->at(key);
+}
+
+absl::Status WatchRemoteWork(const TransferNews& news) {
+  if (!news.outage.empty() && OwnRemoteSettings().gives_up())
+    return absl::UnavailableError(std::string(news.outage));
+  return SignalSeen() == 0 ? absl::OkStatus() : absl::CancelledError("interrupted");
+}
+
+Option* AddRemoteOption(CommandSpec& app, std::vector<std::string>& entries) {
+  return app
+      .AddOption("--remote", entries,
+                 "keep FOLDER in an object store, such as s3://BUCKET/PREFIX. The hosts move its "
+                 "files directly, with rclone")
+      ->Check(NotEmpty)
+      ->ValueName("FOLDER=URL");
+}
+
+absl::Status AddRemoteOptions(const std::vector<std::string>& entries, pb::Remotes& remotes) {
+  std::set<std::string> named;
+  for (const std::string& entry : entries) {
+    const std::string folder = entry.substr(0, entry.find('='));
+    absl::Status added =
+        AddRemoteFolder(folder, entry.substr(std::min(entry.size(), folder.size() + 1)), remotes);
+    if (added.ok() && !named.insert(CleanPath(folder).value_or("")).second)
+      added = absl::InvalidArgumentError(PathText(folder) + " is named twice; drop one of them");
+    if (!added.ok()) return absl::InvalidArgumentError(absl::StrCat("--remote: ", added.message()));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status OpenRemotes(const std::string& directory, pb::Remotes& remotes) {
+  for (const RemoteFolder& folder : remotes.folders()) {
+    if (!HasLocalFiles(JoinPath(directory, folder.path()))) continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        PathText(folder.path()), " cannot be remote, because it has local files; move them to ",
+        folder.url(), " or aside, or choose another name"));
+  }
+  const auto session = OwnRclone().Connect(WatchRemoteWork);
+  if (!session.ok()) return AsWrongUsage(session.status());
+  remotes.set_endpoint((*session)->Endpoint(remotes.endpoint()));
+  remotes.set_region((*session)->Region(remotes.region()));
+  if (remotes.token() == 0) remotes.set_token(RandomId());
+  if (remotes.endpoint().find_first_of("@?") == std::string::npos) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "AWS_ENDPOINT_URL cannot have a password or a query, because Fanmill stores it; put the keys "
+      "into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+}
+
+// Only one thread of a command submits.
+absl::Status CheckRemoteTargets(const pb::Remotes& remotes,
+                                const std::vector<std::string>& patterns,
+                                const TransferWatch& watch) {
+  static auto* const checked = new std::set<std::string>;
+  for (const std::string& pattern : patterns) {
+    const RemoteFolder* const folder = RemoteFolderOfPattern(remotes, pattern);
+    if (folder == nullptr || !checked->insert(folder->path()).second) continue;
+    const absl::Status written =
+        ObjectStore(OwnRclone(), remotes).CheckWritable(*folder, true, watch);
+    if (!written.ok()) return AsWrongUsage(written);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckRemotesOf(const pb::Spec& spec, const std::string& each) {
+  const pb::Files& files = spec.files();
+  if (!files.has_remote()) return absl::OkStatus();
+  for (const RemoteFolder& folder : files.remote().folders()) {
+    const absl::Status read =
+        ObjectStore(OwnRclone(), files.remote()).CheckReadable(folder, WatchRemoteWork);
+    if (!read.ok()) return AsWrongUsage(read);
+  }
+  google::protobuf::RepeatedPtrField<std::string> words = files.returned();
+  words.MergeFrom(files.returned_failed());
+  return CheckRemoteTargets(files.remote(),
+                            each.empty() || spec.packed()
+                                ? std::vector<std::string>(words.begin(), words.end())
+                                : ExpandPaths(words, RecipeOf(spec), each, 1, ValuesAre::kPaths));
+}
+
+absl::Status AddRemoteTools(pb::Spec& spec) {
+  if (!spec.files().has_remote()) return absl::OkStatus();
+  *spec.mutable_files()->mutable_remote()->mutable_tools() = OwnTools().list;
+  return OwnTools().status;
+}
+
+const Parcel& RemoteTools() { return OwnTools().parcel; }
+
+// A driver runs in another directory.
+std::vector<std::string> RemoteVariables() {
+  std::vector<std::string> entries = {"FANMILL_RCLONE=" + FindRclone()};
+  for (const char* name : {"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "RCLONE_S3_ENDPOINT",
+                           "RCLONE_S3_PROVIDER", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_PROFILE",
+                           "AWS_EC2_METADATA_DISABLED", "FANMILL_REMOTE_PATIENCE"}) {
+    if (const char* const value = std::getenv(name);
+        value != nullptr && !absl::StrContains(value, '@'))
+      entries.push_back(absl::StrCat(name, "=", value));
+  }
+  std::error_code error;
+  for (const char* name : {"AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_CA_BUNDLE",
+                           "SSL_CERT_FILE", "RCLONE_CONFIG", "FANMILL_REMOTE_ENV"}) {
+    if (const char* const path = std::getenv(name))
+      entries.push_back(absl::StrCat(name, "=", std::filesystem::absolute(path, error).string()));
+  }
+  return entries;
+}
+
+bool IsRemoteSecret(std::string_view entry) {
+  constexpr std::string_view kStarts[] = {"AWS_ACCESS_KEY",
+                                          "AWS_SECRET_",
+                                          "AWS_SESSION_TOKEN=",
+                                          "AWS_SECURITY_TOKEN=",
+                                          "AWS_CONTAINER_AUTHORIZATION_TOKEN=",
+                                          "RCLONE_"};
+  return std::ranges::any_of(kStarts,
+                             [entry](std::string_view start) { return entry.starts_with(start); });
+}
+
+absl::Status AsWrongUsage(const absl::Status& status) {
+  return absl::IsFailedPrecondition(status) || absl::IsPermissionDenied(status)
+             ? absl::NotFoundError(status.message())
+             : status;
+}
+
+}  // namespace fanmill::cli

@@ -1,0 +1,167 @@
+#include "cli/pipeline/driver/object_delivery.h"
+
+#include <fcntl.h>
+
+#include <cerrno>
+#include <optional>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cli/base/remote.h"
+#include "lib/remote/object_transfer.h"
+#include "lib/remote/publisher.h"
+#include "lib/remote/temporary_folder.h"
+#include "lib/transfer/parallel.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+// A store that fails stops the run, as a disk does.
+absl::Status AsFaultOfFolder(const absl::Status& status) {
+  const bool stays = status.ok() || absl::IsInvalidArgument(status) || absl::IsDataLoss(status) ||
+                     absl::IsCancelled(status);
+  return stays ? status : absl::PermissionDeniedError(status.message());
+}
+
+}  // namespace
+
+// Only a cluster keeps the results for a later driver.
+ObjectDelivery::ObjectDelivery(const pb::Remotes& remotes, bool is_on_cluster, ProductBook& book)
+    : store_(cli::OwnRclone(), remotes,
+             is_on_cluster ? ObjectStore::Patience::kUsual : ObjectStore::Patience::kKeepsWork),
+      book_(book) {}
+
+absl::Status ObjectDelivery::Publish(uint32_t batch, const pb::FileList& list,
+                                     const TransferWatch& watch, Flight& flight) {
+  const std::vector<const pb::FileEntry*> files = StagedIn(list);
+  FileSet published(files.size());
+  const auto publish = [&](size_t i, const TransferWatch& own) {
+    const pb::FileEntry& file = *files[i];
+    if (!book_.files().IsRemote(file.path()))
+      return absl::DataLossError("its list of files is invalid");
+    const absl::StatusOr<std::string> path =
+        flight.has_failed ? book_.AdmitFailed(flight.node, file.path()) : file.path();
+    const Record::Kind kind = flight.has_failed ? rows::File::FAILED : rows::File::PRODUCT;
+    const absl::StatusOr<FileAt> product =
+        path.ok() ? PublishOne({flight.node, batch, file, *path, kind, own}) : path.status();
+    if (product.ok()) published[i] = *product;
+    return product.status();
+  };
+  const absl::Status status = RunParts(files.size(), watch, publish, kRequestsAtOnceMax);
+  if (status.ok() && !flight.has_failed)
+    flight.products.insert(flight.products.end(), published.begin(), published.end());
+  return AsFaultOfFolder(status);
+}
+
+absl::Status ObjectDelivery::WriteLog(uint32_t batch, const Flight& flight, FillFile fill) {
+  const TransferWatch watch = cli::WatchRemoteWork;
+  const TemporaryFolder folder;
+  const std::string local = folder / "log";
+  const FileDescriptor file(open(local.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
+  absl::Status status = file.get() < 0 ? DiskError(local, errno) : fill(file.get());
+  pb::FileEntry log;
+  log.set_path(flight.log);
+  if (status.ok()) status = CheckProductPath(store_.remotes(), flight.log);
+  if (status.ok()) status = book_.Announce(flight.node, flight.log, rows::File::LOG);
+  if (status.ok()) status = StageObject(store_, batch, 0, local, watch, log);
+  if (status.ok())
+    status = PublishOne({flight.node, batch, log, flight.log, rows::File::LOG, watch}).status();
+  return AsFaultOfFolder(status);
+}
+
+absl::Status ObjectDelivery::AwaitStores() const {
+  for (const RemoteFolder& folder : store_.remotes().folders()) {
+    const absl::Status read = store_.CheckReadable(folder, cli::WatchRemoteWork);
+    if (absl::IsUnavailable(read) && !cli::OwnRemoteSettings().gives_up())
+      return AsFaultOfFolder(read);
+  }
+  return absl::OkStatus();
+}
+
+void ObjectDelivery::Finish(uint32_t batch) const { DeleteStaging(store_, batch); }
+
+absl::StatusOr<FileAt> ObjectDelivery::PublishOne(const Arrival& arrival) {
+  if (absl::Status cleared = ClearOtherKinds(arrival); !cleared.ok()) return cleared;
+  const StagedProduct product(store_, arrival.batch, arrival.file, arrival.watch);
+  const PathLock lock(arrival.path);
+  absl::StatusOr<ObjectFacts> present = store_.Stat(arrival.path, arrival.watch);
+  if (!present.ok() && !absl::IsNotFound(present.status())) return present.status();
+  const absl::StatusOr<bool> stays = present.ok() ? MakeRoom(arrival, product, *present) : false;
+  if (!stays.ok()) return stays.status();
+  if (!*stays) {
+    const absl::Status moved = product.MoveTo(arrival.path);
+    present = moved.ok() ? product.FindAt(arrival.path) : moved;
+  }
+  if (!present.ok()) return present.status();
+  return book_.NotePublished(arrival.task, arrival.path, arrival.file, *present, arrival.kind);
+}
+
+// An old product with the same bytes stays, and so keeps its version.
+absl::StatusOr<bool> ObjectDelivery::MakeRoom(const Arrival& arrival, const StagedProduct& product,
+                                              const ObjectFacts& present) {
+  if (IsWritten(arrival, arrival.path, present)) return product.Equals(present);
+  absl::StatusOr<bool> is_published = product.IsPublishedAs(present);
+  if (is_published.value_or(true) || product.Equals(present)) return is_published;
+  absl::Status status = product.CheckExists();
+  if (status.ok()) status = SetAside(arrival.path, arrival.watch);
+  if (!status.ok()) return status;
+  return false;
+}
+
+// Removes a file where the product needs a folder, and the files of a folder in its own place.
+absl::Status ObjectDelivery::ClearOtherKinds(const Arrival& arrival) {
+  const ProjectFolder& files = book_.files();
+  const std::string pattern = WithEscapes(arrival.path);
+  files.Foresee({&pattern, 1}, ObjectIndex::Reach::kFolders);
+  FileSet others;
+  for (std::string above(FolderOf(arrival.path)); files.IsRemote(above);
+       above.resize(FolderOf(above).size())) {
+    if (S_ISREG(files.StampOf(above).mode)) others.push_back({above});
+  }
+  absl::Status status = S_ISDIR(files.StampOf(arrival.path).mode)
+                            ? files.ListProduct(arrival.path, others)
+                            : files.fault();
+  std::erase_if(others, [](const FileAt& other) { return other.is_folder(); });
+  for (const FileAt& other : others)
+    status.Update(book_.CheckRemoval(arrival.task, other.path, arrival.path));
+  for (size_t i = 0; i < others.size() && status.ok(); ++i) {
+    const std::string& path = others[i].path;
+    const PathLock lock(path);
+    if (!S_ISREG(files.StampOf(path).mode))
+      continue;  // Another product has needed the same folder.
+    const absl::StatusOr<ObjectFacts> present = store_.Stat(path, arrival.watch);
+    if (!present.ok() && !absl::IsNotFound(present.status())) return present.status();
+    if (present.ok())
+      status = IsWritten(arrival, path, *present) ? store_.Delete(path, arrival.watch)
+                                                  : SetAside(path, arrival.watch);
+    if (status.ok()) files.index().Set(path, std::nullopt);
+  }
+  return status;
+}
+
+absl::Status ObjectDelivery::SetAside(const std::string& path, const TransferWatch& watch) {
+  const RemoteFolder& folder = *RemoteFolderOf(store_.remotes(), path);
+  const std::string wanted =
+      absl::StrCat(folder.path(), "/", kReplacedFolder, path.substr(folder.path().size()));
+  for (int number = 1;; ++number) {
+    const std::string aside = number == 1 ? wanted : absl::StrCat(wanted, ".", number);
+    const PathLock lock(aside);
+    absl::Status status = store_.Stat(aside, watch).status();
+    if (status.ok()) continue;
+    if (absl::IsNotFound(status)) status = store_.Move(path, aside, watch);
+    if (!status.ok() && !absl::IsNotFound(status)) return status;  // The first reply may be lost.
+    book_.NoteSetAside(UrlOf(folder, aside));
+    return absl::OkStatus();
+  }
+}
+
+// The user's edit within the same second has the version of the product, but no label.
+bool ObjectDelivery::IsWritten(const Arrival& arrival, const std::string& path,
+                               const ObjectFacts& present) {
+  const Record::File old = book_.Look(path);
+  return old.version.stamp == book_.files().StampOfObject(path, present.size, present.time_s) &&
+         MarkOf(old.version.digest) == old.written &&
+         (present.label.content != 0 || !arrival.file.object().is_labelled());
+}
+
+}  // namespace fanmill::pipeline

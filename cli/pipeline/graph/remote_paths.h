@@ -1,0 +1,43 @@
+// RemotePaths: checks the remote paths of new tasks, and collects them, so that their objects are
+// requested together.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_REMOTE_PATHS_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_REMOTE_PATHS_H_
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "cli/pipeline/graph/inputs.h"
+
+namespace fanmill::pipeline {
+
+class RemotePaths {
+ public:
+  // The arguments outlive it.
+  RemotePaths(const Definition& pipeline, Record& record) : pipeline_(pipeline), record_(record) {}
+
+  // Call AddStage before the stage's values are known.
+  absl::Status AddStage(uint32_t index);
+  absl::Status AddTask(const NewTask& made);
+  // Requests all that was added since the last call.
+  void Foresee();
+  // Downloads a remote arg-file.
+  absl::Status FetchTable(const std::string& path, const std::string& to);
+
+  // Returns a pattern for each remote folder that gets products.
+  Words targets() const { return {targets_.begin(), targets_.end()}; }
+
+ private:
+  absl::Status Check(const Settings& settings, uint32_t line, const Ties& ties);
+
+  const Definition& pipeline_;
+  Record& record_;
+  Words products_;
+  Words values_;
+  Words inputs_;
+  std::set<std::string> targets_;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_REMOTE_PATHS_H_

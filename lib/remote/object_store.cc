@@ -1,0 +1,298 @@
+#include "lib/remote/object_store.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "lib/files/paths.h"
+#include "lib/os/clock.h"
+#include "lib/os/process.h"
+#include "lib/remote/temporary_folder.h"
+
+namespace fanmill {
+namespace {
+
+constexpr Duration kFirstStorePause = Millis(50);
+constexpr Duration kStorePauseMax = Seconds(5);
+constexpr Duration kSilentStoreAfter = Seconds(10);
+constexpr int kDamagedTriesMax = 3;
+
+// With its own inner encoding, rclone translates no name.
+constexpr char kPlainNames[] = ",encoding='Slash,Ctl,Del,Dot'";
+// Without filesOnly, rclone takes a failed request for a missing file.
+constexpr char kStatOptions[] = R"("opt":{"noMimeType":true,"filesOnly":true,"metadata":true})";
+constexpr char kListOptions[] = R"("opt":{"noMimeType":true})";
+constexpr char kDeepListOptions[] = R"("opt":{"noMimeType":true,"recurse":true})";
+
+std::string Setting(const char* name, const std::string& value) {
+  return value.empty()
+             ? ""
+             : absl::StrCat(",", name, "='", absl::StrReplaceAll(value, {{"'", "''"}}), "'");
+}
+
+// Returns rclone's name for the root of the URL.
+std::string RootOf(const RemoteUrl& url, const pb::Remotes& remotes,
+                   const Rclone::Session& session) {
+  if (url.kind == RemoteUrl::Kind::kRclone) return url.root;
+  if (url.kind == RemoteUrl::Kind::kWeb)
+    return absl::StrCat(":http", Setting("url", url.root + "/"), ":");
+  const std::string endpoint = session.Endpoint(remotes.endpoint());
+  const char* const provider = session.variables.contains("RCLONE_S3_PROVIDER") ? ""
+                               : endpoint.empty()                               ? "AWS"
+                                                                                : "Other";
+  return absl::StrCat(":s3", Setting("provider", provider), Setting("endpoint", endpoint),
+                      Setting("region", session.Region(remotes.region())),
+                      url.kind == RemoteUrl::Kind::kS3
+                          ? ",env_auth=true"
+                          : ",env_auth=false,access_key_id='',secret_access_key=''",
+                      kPlainNames, ":", url.root);
+}
+
+std::string UnusedPathIn(const RemoteFolder& folder) {
+  return absl::StrCat(folder.path(), "/", kStagingFolder, "/probe-", absl::Hex(RandomId()));
+}
+
+absl::Status FinalError(const StoreError& error, const RemoteFolder& folder,
+                        const std::string& path, bool writes) {
+  using enum StoreError::Kind;
+  const std::string start = writes ? "cannot write to " : "cannot read ";
+  const std::string of_store = absl::StrCat(start, folder.url(), ": ");
+  const std::string of_object =
+      absl::StrCat(start, PathText(UrlOf(folder, path)), ": ", error.cause);
+  switch (error.kind) {
+    case kNoObject:
+      return absl::NotFoundError(of_object);
+    case kNoFolder:
+      return absl::FailedPreconditionError(
+          of_store +
+          "the bucket does not exist; check its name and AWS_ENDPOINT_URL, or create it");
+    case kBadObject:
+      return absl::InvalidArgumentError(of_object +
+                                        (writes ? "" : "; if it is archived, restore it"));
+    case kDamaged:
+      return absl::PermissionDeniedError(
+          of_object + "; if the bucket uses KMS, set RCLONE_S3_SERVER_SIDE_ENCRYPTION=aws:kms");
+    case kDiskFull:
+      return absl::ResourceExhaustedError(of_object);
+    case kUnexplained:
+      return absl::PermissionDeniedError(of_object);
+    case kBadKey:
+      return absl::FailedPreconditionError(absl::StrCat(
+          of_store, error.cause,
+          "; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, for hosts with --remote-env FILE"));
+    default:
+      return IsOnWeb(folder) ? absl::PermissionDeniedError(of_object)
+                             : absl::FailedPreconditionError(of_store + error.cause);
+  }
+}
+
+}  // namespace
+
+// An absolute path is local.
+struct ObjectStore::Request {
+  bool writes() const { return !to.empty() ? !to.starts_with('/') : method == "deletefile"; }
+  const std::string& remote_path() const { return !to.empty() && writes() ? to : path; }
+
+  std::string method;
+  std::string path;
+  std::string to = {};
+  std::string options = {};  // further members of the JSON object
+};
+
+struct ObjectStore::Answer {
+  RcloneReply reply;
+  std::optional<StoreError> error = {};
+};
+
+absl::StatusOr<ObjectFacts> ObjectStore::Stat(const std::string& path,
+                                              const TransferWatch& watch) const {
+  const absl::StatusOr<RcloneReply> reply = Call({"stat", path, "", kStatOptions}, watch);
+  if (!reply.ok()) return reply.status();
+  if (reply->objects.empty()) return absl::NotFoundError(PathText(path) + " does not exist");
+  return reply->objects.front();
+}
+
+absl::StatusOr<std::vector<ObjectFacts>> ObjectStore::List(const std::string& folder, bool is_deep,
+                                                           const TransferWatch& watch) const {
+  absl::StatusOr<RcloneReply> reply =
+      Call({"list", folder, "", is_deep ? kDeepListOptions : kListOptions}, watch);
+  if (!reply.ok()) return reply.status();
+  return std::move(reply->objects);
+}
+
+absl::Status ObjectStore::Download(const std::string& path, const std::string& local,
+                                   const TransferWatch& watch) const {
+  return Call({"copyfile", path, local}, watch).status();
+}
+
+absl::Status ObjectStore::Upload(const std::string& local, const std::string& path,
+                                 const ObjectLabel& label, const TransferWatch& watch) const {
+  return Call({"copyfile", local, path,
+               absl::StrCat(R"("_config":{"UploadHeaders":[{"Key":"X-Amz-Meta-Fanmill","Value":")",
+                            label.Text(), R"("}]})")},
+              watch)
+      .status();
+}
+
+absl::Status ObjectStore::Move(const std::string& from, const std::string& to,
+                               const TransferWatch& watch) const {
+  return Call({"movefile", from, to}, watch).status();
+}
+
+absl::Status ObjectStore::Delete(const std::string& path, const TransferWatch& watch) const {
+  const absl::Status deleted = Call({"deletefile", path}, watch).status();
+  return absl::IsNotFound(deleted) ? absl::OkStatus() : deleted;
+}
+
+absl::Status ObjectStore::DeleteFolder(const std::string& path, const TransferWatch& watch) const {
+  return Call({"purge", path}, watch).status();
+}
+
+// A public bucket may serve its objects without a listing.
+absl::Status ObjectStore::CheckReadable(const RemoteFolder& folder,
+                                        const TransferWatch& watch) const {
+  if (IsOnWeb(folder)) return absl::OkStatus();
+  const absl::Status listed = List(UnusedPathIn(folder), false, watch).status();
+  return folder.url().starts_with("s3+") && absl::StrContains(listed.message(), "AccessDenied")
+             ? absl::OkStatus()
+             : listed;
+}
+
+absl::Status ObjectStore::CheckWritable(const RemoteFolder& folder, bool moves,
+                                        const TransferWatch& watch) const {
+  if (absl::Status takes = CheckTakesProducts(remotes_, folder); !takes.ok()) return takes;
+  const absl::StatusOr<RcloneReply> store = Call({"fsinfo", folder.path()}, watch);
+  if (!store.ok()) return store.status();
+  if (!store->can_move) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "cannot return files to ", folder.url(),
+        ": it can neither move nor copy on its server; return them to another folder"));
+  }
+  const TemporaryFolder local;
+  const std::string first = UnusedPathIn(folder);
+  const std::string last = moves ? UnusedPathIn(folder) : first;
+  absl::Status status = ReplaceFile(local / "probe", "", false);
+  if (status.ok()) status = Upload(local / "probe", first, {}, watch);
+  if (!status.ok()) return status;
+  if (moves) status = Move(first, last, watch);
+  if (absl::IsNotFound(status)) status = absl::OkStatus();  // The first reply was lost.
+  With(Patience::kNone).Delete(status.ok() ? last : first, watch).IgnoreError();
+  return status;
+}
+
+absl::StatusOr<RcloneReply> ObjectStore::Call(const Request& request,
+                                              const TransferWatch& watch) const {
+  using enum StoreError::Kind;
+  const RemoteFolder* const folder = RemoteFolderOf(remotes_, request.remote_path());
+  if (folder == nullptr)
+    return absl::InvalidArgumentError(PathText(request.remote_path()) +
+                                      " lies in no remote folder");
+  const std::string start = absl::StrCat("the store of ", folder->url(), " is not available: ");
+  const Instant began = Now();
+  std::string outage;
+  const TransferWatch with_outage = [&](const TransferNews&) {
+    if (outage.empty() && request.method == "stat" && Now() - began > kSilentStoreAfter)
+      outage = start + "it is silent";
+    return watch({.outage = outage});
+  };
+  Instant give_up_at = kNever;
+  int damages = 0;
+  for (Duration pause = kFirstStorePause;; pause = std::min(2 * pause, kStorePauseMax)) {
+    absl::StatusOr<Answer> answer = CallAndCheck(*folder, request, with_outage);
+    if (!answer.ok()) return answer.status();
+    const std::optional<StoreError>& error = answer->error;
+    if (!error && request.method != "fsinfo") rclone_.OnAnswer(folder->url());
+    if (!error) return std::move(answer->reply);
+    if (error->kind == kDamaged && ++damages < kDamagedTriesMax) continue;
+    const bool keeps_work = patience_ == Patience::kKeepsWork;
+    const bool is_outage =
+        error->kind == kOutage || (error->kind == kBadKey && rclone_.HasAnswered(folder->url()));
+    const bool is_refusal =
+        error->kind == kRefused || error->kind == kNoFolder || error->kind == kBadKey;
+    give_up_at = std::min(give_up_at, Now() + RemotePatience());
+    if (!is_outage && !(keeps_work && is_refusal && Now() < give_up_at))
+      return FinalError(*error, *folder, request.remote_path(), request.writes());
+    outage = start + error->cause;
+    const bool is_short = patience_ != Patience::kNone && rclone_.OnOutage(folder->url(), outage) &&
+                          Now() < give_up_at;
+    if (!is_short && !keeps_work)
+      return absl::UnavailableError(outage + "; check its address and the network, then try again");
+    for (const Instant end = Now() + pause; Now() < end; WaitFor(kFirstStorePause)) {
+      if (absl::Status goes_on = with_outage({}); !goes_on.ok()) return goes_on;
+    }
+  }
+}
+
+absl::StatusOr<ObjectStore::Answer> ObjectStore::CallAndCheck(const RemoteFolder& folder,
+                                                              const Request& request,
+                                                              const TransferWatch& watch) const {
+  using enum StoreError::Kind;
+  absl::StatusOr<Answer> answer = CallOnce(folder, request, watch);
+  if (!answer.ok()) return answer;
+  std::optional<StoreError>& error = answer->error;
+  if (error && error->kind == kUnexplained) {
+    absl::StatusOr<Answer> listed =
+        CallOnce(folder, {"list", UnusedPathIn(folder), "", kListOptions}, watch);
+    return !listed.ok() || listed->error ? listed : CallOnce(folder, request, watch);
+  }
+  if (request.method != "list" || !answer->reply.objects.empty()) return answer;
+  if (error && error->kind == kNoFolder) {  // A store without buckets has real folders.
+    const absl::StatusOr<Answer> store = CallOnce(folder, {"fsinfo", folder.path()}, watch);
+    if (store.ok() && !store->error && !store->reply.has_buckets) error.reset();
+  } else if (!error) {  // rclone takes any web page for an empty listing.
+    const absl::StatusOr<Answer> unused =
+        CallOnce(folder, {"stat", UnusedPathIn(folder), "", kStatOptions}, watch);
+    if (!unused.ok()) return unused.status();
+    if (!unused->reply.objects.empty()) error = {kOutage, "a web page answers in its place"};
+  }
+  return answer;
+}
+
+absl::StatusOr<ObjectStore::Answer> ObjectStore::CallOnce(const RemoteFolder& folder,
+                                                          const Request& request,
+                                                          const TransferWatch& watch) const {
+  using enum StoreError::Kind;
+  const auto outage = [](absl::string_view why) {
+    return Answer{{}, StoreError{kOutage, std::string(why)}};
+  };
+  const absl::StatusOr<RemoteUrl> url = RemoteUrl::Parse(folder.url());
+  if (!url.ok()) return url.status();
+  const auto session = rclone_.Connect(watch);
+  // An rclone that has worked may have been killed during its next start.
+  if (absl::IsFailedPrecondition(session.status()) && rclone_.HasAnswered(folder.url()))
+    return outage(session.status().message());
+  if (!session.ok()) return session.status();
+  const auto key_of = [&](const std::string& path) {
+    return JoinPath(url->prefix, path.substr(std::min(path.size(), folder.path().size() + 1)));
+  };
+  const auto place = [&](const char* root, const char* key, const std::string& path) {
+    const bool is_local = path.starts_with('/');
+    return absl::StrCat("\"", root, "\":",
+                        JsonString(is_local ? absl::StrCat(":local", kPlainNames, ":/")
+                                            : RootOf(*url, remotes_, **session)),
+                        ",\"", key, "\":", JsonString(is_local ? path.substr(1) : key_of(path)));
+  };
+  const std::string places = request.to.empty() ? place("fs", "remote", request.path)
+                                                : place("srcFs", "srcRemote", request.path) + "," +
+                                                      place("dstFs", "dstRemote", request.to);
+  const absl::StatusOr<std::string> body = (*session)->process->Post(
+      "operations/" + request.method,
+      absl::StrCat("{", places, request.options.empty() ? "" : ",", request.options, "}"), watch);
+  if (absl::IsAborted(body.status())) return outage(body.status().message());
+  if (!body.ok()) return body.status();
+  std::optional<RcloneReply> reply = ParseRcloneReply(*body);
+  const bool is_list = request.method == "list";
+  if (!reply ||
+      (reply->error.empty() && !reply->has_answer && (is_list || request.method == "stat")))
+    return outage("the reply of rclone is incomplete");
+  Answer answer{*std::move(reply)};
+  if (!answer.reply.error.empty())
+    answer.error = StoreError::Of((*session)->WithoutSecrets(answer.reply.error));
+  const size_t above = is_list ? JoinPath(key_of(request.path), "x").size() - 1 : 0;
+  for (ObjectFacts& object : answer.reply.objects) object.path.erase(0, above);
+  return answer;
+}
+
+}  // namespace fanmill

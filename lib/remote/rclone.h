@@ -1,0 +1,84 @@
+// Rclone: the rclone of one worker or client, with its variables. It starts the program at the
+// first use, after a crash, and after a change of the file of --remote-env. Thread-safe.
+#ifndef FANMILL_LIB_REMOTE_RCLONE_H_
+#define FANMILL_LIB_REMOTE_RCLONE_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "lib/os/stamp.h"
+#include "lib/remote/rclone_process.h"
+
+namespace fanmill {
+
+// These return "" if this machine has none.
+std::string FindRclone();
+std::string FindCertificates();
+// The names of those two files in Remotes.tools.
+inline constexpr char kRcloneTool[] = "rclone";
+inline constexpr char kCertificatesTool[] = "certificates";
+
+// Returns how long an outage of a store may last: $FANMILL_REMOTE_PATIENCE, or 10 minutes.
+Duration RemotePatience();
+
+class Rclone {
+ public:
+  struct Options {
+    std::function<std::string()> variables_file;  // It may return "".
+    bool file_wins = true;                        // over the variables of this process
+    Duration first_patience = RemotePatience();   // with a store that has never answered
+    std::function<void(const std::string&)> on_notice = [](const std::string&) {};
+  };
+  // One start of the program. A request that has begun ends with it, also after a newer start.
+  struct Session {
+    // These two return `otherwise` if the variables have no value.
+    std::string Endpoint(const std::string& otherwise) const;
+    std::string Region(const std::string& otherwise) const;
+    std::string WithoutSecrets(std::string text) const;
+
+    std::map<std::string, std::string> variables;
+    std::shared_ptr<RcloneProcess> process;
+    uint64_t number = 0;
+  };
+
+  explicit Rclone(Options options) : options_(std::move(options)) {}
+
+  // kFailedPrecondition: the program or the file is unusable.
+  absl::StatusOr<std::shared_ptr<const Session>> Connect(const TransferWatch& watch);
+  // Uses the file at `path` as the tool with this name, from the next request on.
+  void UseTool(const std::string& name, const std::string& path);
+
+  // All requests to a store share its outage, so a later one does not wait the whole time again.
+  void OnAnswer(const std::string& url);
+  bool HasAnswered(const std::string& url);
+  // Returns false if the outage has lasted too long.
+  bool OnOutage(const std::string& url, const std::string& why);
+
+ private:
+  struct Contact {
+    bool has_answered = false;
+    bool is_reported = false;
+    Instant failing_since = kNever;
+    Instant last_failure{};
+  };
+
+  absl::Status ReadVariables(const std::string& path, Session& session) const;
+
+  const Options options_;
+  std::mutex mutex_;
+  std::map<std::string, std::string> tools_;
+  std::shared_ptr<const Session> session_;
+  uint64_t sessions_ = 0;
+  Stamp file_stamp_;
+  std::map<std::string, Contact> contacts_;
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_REMOTE_RCLONE_H_
