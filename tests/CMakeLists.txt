@@ -69,7 +69,7 @@ if(real_clusters)
     add_dependencies(part-operate diskfault)
   endif()
 endif()
-add_parts(cli dashboard doctor os page pipeline relay software tools verify NEEDS ${programs})
+add_parts(cli dashboard doctor objects os page pipeline relay software tools verify NEEDS ${programs})
 
 if(NOT real_clusters)
   # Optimised code with ASan takes four times as long to compile. Only the simulator and the fuzzers need it.
