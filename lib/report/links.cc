@@ -37,7 +37,10 @@ std::string LinkCure(LinkWait::Kind kind, bool is_pipeline) {
     return "More hosts help, until the store's own link is full.";
   const std::string remote = absl::StrCat("Keep the files in object storage (",
                                           is_pipeline ? "[remote]" : "--remote", ")");
-  if (kind == LinkWait::Kind::kSink) return remote + ", so that they bypass the sink.";
+  if (kind == LinkWait::Kind::kSink)
+    return remote +
+           ", so that they bypass the sink.\nIf only this worker has waited, check the link of its "
+           "own host.";
   return absl::StrCat(remote, ", or ", is_pipeline ? "run the driver" : "submit",
                       " beside the servers.");
 }
@@ -72,6 +75,12 @@ std::optional<LinkWait> DecidingLink(const std::vector<LinkWait>& waits, uint64_
     return std::nullopt;
   LinkWait longest = *std::ranges::max_element(waits, {}, &LinkWait::us);
   if (longest.us < std::max(elapsed_us / 2, bound_us)) return std::nullopt;
+  // If the submitter and a worker have waited about as long, their common end is the slow one.
+  for (const LinkWait& wait : waits) {
+    if (longest.kind == LinkWait::Kind::kSubmitter && wait.kind == LinkWait::Kind::kSink &&
+        wait.us >= longest.us / 4 * 3)
+      longest = wait;
+  }
   longest.us = std::min(longest.us, elapsed_us);
   return longest;
 }
@@ -88,7 +97,7 @@ const char* LinkName(LinkWait::Kind kind) {
 }
 
 const char* LinkWords(LinkWait::Kind kind) {
-  constexpr const char* kWords[] = {"the sink's link to the hosts", "the links to the object store",
+  constexpr const char* kWords[] = {"the sink's link", "the links to the object store",
                                     "the submitter's link", "the submitter"};
   return kWords[static_cast<size_t>(kind)];
 }

@@ -1,5 +1,5 @@
 // Decides whether a link of the network has decided the time of a batch or a pipeline, and words
-// the verdict. It sees only waits, so it cannot tell which end of a link is the slow one. R182
+// the verdict. It sees only waits, so a host's own slow link looks like that of the sink. R182
 #ifndef FANMILL_LIB_REPORT_LINKS_H_
 #define FANMILL_LIB_REPORT_LINKS_H_
 
@@ -30,7 +30,7 @@ struct LinkWait {
 // Returns the waits of the workers whose transfers have outlasted their tasks.
 std::vector<LinkWait> WaitsOfWorkers(const TimingReport& report);
 
-// Returns the longest wait if it has decided the time. `bound_us` is the time that the tasks would
+// Returns the wait that has decided the time, if any. `bound_us` is the time that the tasks would
 // have needed without any transfer.
 std::optional<LinkWait> DecidingLink(const std::vector<LinkWait>& waits, uint64_t elapsed_us,
                                      uint64_t bound_us);

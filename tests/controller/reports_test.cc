@@ -300,6 +300,7 @@ TEST(Reports, ASummaryWithEndlessColumnsIsCut) {
 
 TEST_F(ReportsTest, CountsNoLinkBetweenAWorkerAndTheSinkOfItsMachine) {  // R182
   RunBatch(2);  // The report stays open for the second worker.
+  Summary(Closed(1, 1));
   pb::Envelope account = Account(101, 1);
   account.mutable_heartbeat()->mutable_accounts(0)->mutable_file_bytes()->set_link_us(5);
   uint64_t epoch = 900;
@@ -309,7 +310,6 @@ TEST_F(ReportsTest, CountsNoLinkBetweenAWorkerAndTheSinkOfItsMachine) {  // R182
     sink.mutable_hello()->mutable_endpoints()->set_facts(endpoint);
     Give(epoch, sink);
     Give(101, account);
-    Summary(Closed(1, 1));
     return Ask(pb::Command::REPORT, 1).report().workers(0).account().file_bytes().link_us();
   };
   const std::string own = WorkerHello(101).hello().host();

@@ -201,6 +201,18 @@ class SpreadTest(PeersTest):
         self.kill("controller")
         report = json.loads(self.fanmill("pipeline", "report", "--json").stdout)["earlier"]
         self.assertEqual((report["state"], report["file_bytes"]), ("done", None))
+        self.assertIsNone(report["submitter_link_s"], "the driver ran beside the sink")
+
+    def test_a_driver_on_another_host_records_its_wait_for_the_sink(self):
+        self.env["FANMILL_STATE"] = str(self.folder / "state")
+        self.start_peers("a")
+        self.write("pipeline.toml", b'[[stage]]\nname = "read"\nsend = "in"\nrun = "true"\n')
+        subprocess.run([*rig.unshare(), "--uts", "sh", "-ec",
+                        "hostname far-away; fanmill pipeline submit --wait"],
+                       env=self.env, cwd=self.work, check=True)
+        report = json.loads(self.fanmill("pipeline", "report", "--json").stdout)
+        self.assertIsInstance(report["submitter_link_s"], float)
+        self.assertNotEqual(report["submitter_link_s"], 0)
 
 
 class FaultTest(PeersTest):

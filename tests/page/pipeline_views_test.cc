@@ -165,7 +165,9 @@ TEST(PipelineViews, TheReportNamesTheDecidingLinkInsteadOfMoreSlots) {
   expect("null", "at most");
   summary.mutable_own_link()->set_us(30'000'000);
   expect("\"submitter\"", "([remote]), or run the driver beside the servers.");
-  summary.mutable_transfers()->mutable_for_sink()->set_us(35'000'000);
+  summary.mutable_transfers()->mutable_for_sink()->set_us(22'000'000);
+  expect("\"submitter\"", "beside the servers");
+  summary.mutable_transfers()->mutable_for_sink()->set_us(23'000'000);
   expect("\"sink\"", "bypass the sink");
   summary.mutable_transfers()->mutable_for_remote()->set_us(39'000'000);
   expect("\"remote\"", "the links to the object store decided the time");

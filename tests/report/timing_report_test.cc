@@ -182,13 +182,9 @@ TEST(Files, TheBytesOfAllAccountsOfAWorkerAddUp) {  // R182
   bytes.set_to_remote(13);
   *schedule.report.add_workers() = schedule.report.workers(0);
   const TimingReport timing = MakeTimingReport(schedule.report);
-  EXPECT_EQ(json::parse(ToJson(timing))["per_worker"][0]["file_bytes"], (json{{"fetched", 6 << 20},
-                                                                              {"cached", 2048},
-                                                                              {"in_place", 10},
-                                                                              {"returned", 14},
-                                                                              {"from_peers", 18},
-                                                                              {"from_remote", 22},
-                                                                              {"to_remote", 26}}));
+  EXPECT_EQ(json::parse(ToJson(timing))["per_worker"][0]["file_bytes"],
+            json::parse(R"({"fetched": 6291456, "cached": 2048, "in_place": 10, "returned": 14,
+                            "from_peers": 18, "from_remote": 22, "to_remote": 26})"));
   EXPECT_THAT(ToText(timing),
               ContainsRegex("1  north:100 +6 MiB +2 KiB +10 bytes +14 bytes +18 bytes\n"));
   EXPECT_THAT(ToText(timing), ContainsRegex("uploaded\n +1  north:100 +22 bytes +26 bytes\n"));
