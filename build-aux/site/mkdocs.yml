@@ -47,7 +47,8 @@ nav:
           - docs/CLUSTER.md
           - docs/BATCHES.md
           - docs/FILES.md
-          - docs/SOFTWARE.md
+                    - docs/OBJECTS.md
+- docs/SOFTWARE.md
           - docs/OPERATING.md
           - docs/SHARING.md
           - docs/SEEING.md
@@ -68,7 +69,8 @@ nav:
           - docs/reference/commands.md
           - docs/reference/exit-codes.md
           - docs/reference/variables.md
-          - docs/reference/guarantees.md
+                    - docs/reference/values.md
+- docs/reference/guarantees.md
           - docs/reference/limits.md
           - docs/FROM-PARALLEL.md
           - docs/PERFORMANCE.md
@@ -87,7 +89,8 @@ nav:
       - Files and software:
           - docs/reference/files.md
           - docs/reference/transfers.md
-          - docs/reference/software.md
+                    - docs/reference/remote.md
+- docs/reference/software.md
           - docs/reference/containers.md
       - Clusters:
           - docs/reference/cluster.md
@@ -117,7 +120,8 @@ nav:
           - docs/design/batches.md
           - docs/design/workers.md
           - docs/design/files.md
-          - docs/design/software.md
+                    - docs/design/objects.md
+- docs/design/software.md
           - docs/design/tools.md
           - docs/design/network.md
           - docs/design/run.md
