@@ -41,6 +41,7 @@
 #include "lib/os/scheduler_signals.h"
 #include "lib/os/stop_signals.h"
 #include "lib/os/user.h"
+#include "lib/os/variables_file.h"
 #include "worker/death_report.h"
 #include "worker/departure.h"
 #include "worker/exec/executor.h"
@@ -174,6 +175,7 @@ void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
   app.AddOption("--remote-env", flags.remote_env,
                 "give the NAME=VALUE lines of this file, such as the keys of an object store, to "
                 "rclone but not to tasks. The file may change or appear later")
+      ->Default("the file that remote-env.path beside the key names")
       ->Check(NotEmpty)
       ->ValueName("FILE");
   OneOf(app.AddOption("--serve", flags.serve,
@@ -454,6 +456,7 @@ int Main(int argc, char** argv) {
   // Here, before there are guardians: they need the key as well.
   if (status.ok()) status = FindCluster(flags.common);
   if (!status.ok()) return Complain(flags.common, status);
+  if (flags.remote_env.empty()) flags.remote_env = VariablesPathFileBeside(flags.common.key_file);
   SlotTable table(flags.slots);
   GuardianHooks hooks;
   hooks.expects_scheduler = true;

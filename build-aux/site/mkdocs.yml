@@ -56,6 +56,7 @@ nav:
           - docs/STORAGE.md
           - docs/SCHEDULERS.md
           - docs/KUBERNETES.md
+          - docs/LAPTOP.md
           - docs/RELAY.md
           - docs/DOCTOR.md
       - Program:
@@ -98,6 +99,7 @@ nav:
           - docs/reference/schedulers.md
           - docs/reference/scheduler-scripts.md
           - docs/reference/kubernetes.md
+          - docs/reference/remote-env.md
           - docs/reference/network.md
           - docs/reference/services.md
           - docs/reference/storage.md

@@ -1,4 +1,5 @@
 // fanmill add: further hosts for a running cluster.
+#include <algorithm>
 #include <filesystem>
 #include <memory>
 #include <string>
@@ -8,6 +9,7 @@
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
+#include "cli/fleet/remote_env.h"
 #include "lib/core/limits.h"
 #include "lib/daemon/flags.h"
 #include "lib/os/clock.h"
@@ -18,6 +20,7 @@ namespace {
 struct AddOptions {
   std::string state;
   HostOptions hosts;
+  std::string remote_env;
   std::string timeout = "30s";
 };
 
@@ -44,7 +47,14 @@ int Add(const AddOptions& options) {
   }
   const auto cluster = Connect({record->address(), record->KeyFile()});
   if (!cluster.ok()) return Complain(cluster.status());
-  return StartHosts(*record, options.hosts.Ssh(*record), *hosts, **cluster, *patience);
+  const fleet::SshOptions ssh = options.hosts.Ssh(*record);
+  int code = kExitOk;
+  if (!options.remote_env.empty()) {
+    const absl::Status recorded = RecordRemoteEnv(options.state, options.remote_env);
+    if (!recorded.ok()) return Complain(recorded);
+    code = RenewRemoteEnv(*record, ssh, *hosts);
+  }
+  return std::max(code, StartHosts(*record, ssh, *hosts, **cluster, *patience));
 }
 
 }  // namespace
@@ -58,6 +68,7 @@ void AddAdd(CommandSpec& app, CommandLine& line) {
       "settings that you do not pass again. A worker that is running already stays.");
   add->option_group = kExecutionOptions;
   options->hosts.AddTo(*add);
+  AddRemoteEnvOption(*add, options->remote_env);
   add->AddOption("--slots", options->hosts.slots, "run N tasks at once on each worker")
       ->Range(1, kSlotsPerWorkerMax)
       ->Default("one per CPU")

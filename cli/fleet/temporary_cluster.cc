@@ -14,6 +14,7 @@
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/hosts/host_workers.h"
 #include "cli/fleet/record/record_file.h"
+#include "cli/fleet/remote_env.h"
 #include "cli/fleet/supervisor/restarts.h"
 #include "lib/client/await.h"
 #include "lib/net/keys.h"
@@ -59,8 +60,11 @@ void DeleteKilledRuns(const std::string& parent, const std::string& prefix) {
 }  // namespace
 
 absl::StatusOr<ClusterOptions> TemporaryCluster::Start(const std::vector<fleet::Host>& hosts,
-                                                       const std::string& ssh) {
+                                                       const std::string& ssh,
+                                                       const std::string& remote_env) {
   if (absl::Status made = MakeDirectory("hosts"); !made.ok()) return made;
+  if (absl::Status kept = RecordRemoteEnv(record_->state(), remote_env); !kept.ok()) return kept;
+  plan_.remote_env = RemoteEnvForHosts(record_->state());
   plan_.ssh = SshOf(record_->state(), ssh);
   if (absl::Status usable = fleet::CheckSsh(plan_.ssh); !usable.ok()) return usable;
   absl::StatusOr<std::string> own = AddressByRoutes(hosts, plan_.ssh);

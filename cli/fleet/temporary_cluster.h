@@ -26,10 +26,10 @@ class TemporaryCluster {
   TemporaryCluster& operator=(const TemporaryCluster&) = delete;
   ~TemporaryCluster();  // stops the running tasks, and all parts
 
-  // Prints why a host has failed, and returns an error if all have. `ssh` may be empty.
+  // Prints why a host has failed, and returns an error if all have. Both texts may be empty.
   // REQUIRES: the main thread calls it, after WatchSignals.
   absl::StatusOr<ClusterOptions> Start(const std::vector<fleet::Host>& hosts,
-                                       const std::string& ssh);
+                                       const std::string& ssh, const std::string& remote_env);
 
   // Nothing restarts a part. If a server or the last worker is lost, the cluster prints that and
   // sends SIGTERM to this process, and this function returns true.

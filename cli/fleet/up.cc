@@ -17,6 +17,7 @@
 #include "cli/fleet/jobs/fleet_jobs.h"
 #include "cli/fleet/jobs/job_options.h"
 #include "cli/fleet/record/record_machine.h"
+#include "cli/fleet/remote_env.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
 #include "cli/fleet/up_address.h"
 #include "cli/fleet/up_notices.h"
@@ -38,6 +39,7 @@ struct UpOptions {
   fleet::ClusterSettings settings;
   HostOptions hosts;
   JobOptions jobs;
+  std::string remote_env;
   bool fresh = false;
   bool restart = false;
   bool no_restart = false;
@@ -193,6 +195,14 @@ absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& recor
                                       requests.all.settings, plan);
   if (status.ok()) status = ChooseKey(record, options, plan.key_file);
   if (status.ok()) status = PrepareJobs(record, requests, checked, plan.listen);
+  if (status.ok() && (options.fresh || !options.remote_env.empty())) {
+    if (plan.key_file.empty() && !record.Running().empty() &&
+        RecordedRemoteEnv(options.state).empty()) {
+      Say("with --no-key, running workers do not get a first --remote-env; restart them with "
+          "fanmill down and fanmill up --no-key");
+    }
+    status = RecordRemoteEnv(options.state, options.remote_env);
+  }
   return status;
 }
 
@@ -279,6 +289,7 @@ int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Request
   const std::vector<fleet::Host> hosts = HostsToVisit(requests, status.members());
   int code = kExitOk;
   if (!hosts.empty()) code = StartHosts(record, ssh, hosts, launch.cluster(), patience);
+  code = std::max(code, RenewRemoteEnv(record, ssh, hosts));
   recorded.Update(ReplaceSupervisor(record, requests.all.settings.restarts.value_or(true)));
   SayHowToUse(record, plan, launch.controller(), requests.all);
   return recorded.ok() ? code : std::max(code, Complain(recorded));
@@ -350,6 +361,7 @@ void AddUp(CommandSpec& app, CommandLine& line) {
       "HOST or a scheduler replaces the earlier hosts and jobs.");
   up->option_group = kExecutionOptions;
   options->hosts.AddTo(*up);
+  AddRemoteEnvOption(*up, options->remote_env);
   up->AddOption("-w,--workers", options->settings.workers, "start N workers on this machine")
       ->Range(0, kWorkersMax)
       ->Default("1, or 0 with a HOST or a scheduler")

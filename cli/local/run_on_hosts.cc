@@ -1,6 +1,7 @@
 #include "cli/local/run_on_hosts.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <string>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "cli/batch/submit.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
+#include "cli/fleet/remote_env.h"
 #include "cli/fleet/temporary_cluster.h"
 #include "lib/flags/checks.h"
 
@@ -82,6 +84,7 @@ void RunHosts::AddTo(CommandSpec& run) {
   run.AddFlag("--tunnel", tunnel,
               "connect the workers through ssh, for hosts that cannot connect to this machine")
       ->Needs(hosts);
+  AddRemoteEnvOption(run, remote_env)->Needs(hosts);
   std::vector<ValueCheck>& checks = run.FindOption("--slots")->checks;
   checks.insert(checks.begin(), [this](std::string& text) {
     has_relative_slots = !std::ranges::all_of(text, absl::ascii_isdigit);
@@ -90,13 +93,14 @@ void RunHosts::AddTo(CommandSpec& run) {
 }
 
 int RunOnHosts(const CommandLine& line, const RunOptions& options, const RunHosts& hosts) {
+  if (!hosts.remote_env.empty()) setenv("FANMILL_REMOTE_ENV", hosts.remote_env.c_str(), 1);
   if (absl::Status fits = CheckRunOnHosts(line, options, hosts); !fits.ok()) return Complain(fits);
   const absl::StatusOr<std::vector<fleet::Host>> listed = ReadRunHosts(hosts, options.slots);
   if (!listed.ok()) return Complain(listed.status());
   TemporaryCluster cluster;
   const int code = SubmitAndWait({}, options.batch, options.output, options.progress, [&] {
     WatchSignals();
-    return cluster.Start(*listed, hosts.ssh);
+    return cluster.Start(*listed, hosts.ssh, hosts.remote_env);
   });
   return cluster.has_failed() ? kExitUnable : code;
 }

@@ -14,6 +14,7 @@ namespace fanmill::cli {
 struct RunHosts {
   std::vector<std::string> lists;  // each is a list of hosts, or a file of such lists
   std::string ssh;
+  std::string remote_env;
   bool tunnel = false;
   bool has_relative_slots = false;  // such as -j 50%
 

@@ -1,6 +1,6 @@
 # A Fanmill cluster inside Kubernetes: the servers and one worker (docs/KUBERNETES.md).
 #   fanmill keygen cluster.key
-#   kubectl create secret generic fanmill --from-file key=cluster.key
+#   kubectl create secret generic fanmill --from-file key=cluster.key  # for object storage, add: --from-file remote-env=FILE
 #   sed "s|localhost/fanmill:local|$IMAGE|" fanmill.yaml | kubectl apply -f -
 ---
 # Only the controller is behind the Service. It sends workers the pod's own address for the ventilator and the sink.
@@ -100,7 +100,7 @@ spec:
         - sh
         - -ec
         - |
-          (umask 077; cat /secret/key >/key/key)
+          (umask 077; cat /secret/key >/key/key; echo /secret/remote-env >/key/remote-env.path)
           exec fanmill-worker --controller "${FANMILL_SERVICE_HOST:-fanmill}" --key /key/key --name "$HOSTNAME" --drain-timeout 60s
         env:
         - {name: USER, value: fanmill}

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -88,12 +89,34 @@ absl::Status AddVariableOfLine(std::string_view line, std::vector<std::string>& 
   return absl::OkStatus();
 }
 
-}  // namespace
-
-absl::StatusOr<std::vector<std::string>> ReadVariablesFile(const std::string& path) {
+// Variables such as LD_PRELOAD run code, and the path file may be in a folder such as /tmp.
+absl::StatusOr<std::string> FollowPathFile(const std::string& path) {
+  struct stat status {};
+  if (!path.ends_with(kVariablesPathFile)) return path;
+  if (lstat(path.c_str(), &status) != 0) return absl::NotFoundError("there is no " + path);
+  if (status.st_uid != geteuid() && status.st_uid != 0) {
+    return absl::InvalidArgumentError(
+        path + " belongs to another user; move the key to a folder of your own");
+  }
   const absl::StatusOr<std::string> text = ReadVariablesText(path);
   if (!text.ok()) return text.status();
-  return ParseVariables(*text, path);
+  if (text->starts_with('/')) return text->substr(0, text->find('\n'));
+  return absl::InvalidArgumentError(path + " must hold the absolute path of a file of variables");
+}
+
+}  // namespace
+
+std::string VariablesPathFileBeside(const std::string& key_file) {
+  if (key_file.empty()) return "";
+  std::error_code error;
+  return std::filesystem::absolute(key_file, error).parent_path().string() + kVariablesPathFile;
+}
+
+absl::StatusOr<std::vector<std::string>> ReadVariablesFile(const std::string& path) {
+  const absl::StatusOr<std::string> file = FollowPathFile(path);
+  const absl::StatusOr<std::string> text = file.ok() ? ReadVariablesText(*file) : file;
+  if (!text.ok()) return text.status();
+  return ParseVariables(*text, *file);
 }
 
 absl::StatusOr<std::string> ReadVariablesText(const std::string& path) {

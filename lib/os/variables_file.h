@@ -14,8 +14,14 @@ namespace fanmill {
 
 inline constexpr size_t kVariablesFileBytesMax = 32 << 10;
 
+// A file of this name has one line: the absolute path of the file of variables.
+inline constexpr char kVariablesPathFile[] = "/remote-env.path";
+// Returns an empty text if `key_file` is empty.
+std::string VariablesPathFileBeside(const std::string& key_file);
+
 // Returns one NAME=VALUE for each name, with its last value. The error is kNotFound for a missing
-// file, and otherwise kInvalidArgument. It never waits for a pipe.
+// file, and otherwise kInvalidArgument. It never waits for a pipe. `path` may also be a
+// kVariablesPathFile of this user or of root.
 absl::StatusOr<std::vector<std::string>> ReadVariablesFile(const std::string& path);
 
 // These are its two steps. The second uses `path` only in errors.

@@ -47,7 +47,7 @@ NOT_IN_DRY_RUN = {"--wait", "--dry-run", "--expect-from"}
 NOT_IN_DRY_RUN |= {"--pipe", "--pipe-part", "--block", "--recend", "--recstart", "--header-prefix",
                    "--may-grow"}
 # These need --hosts in run, and not in the other commands that have them.
-NOT_IN_DRY_RUN |= {"--ssh", "--tunnel"}
+NOT_IN_DRY_RUN |= {"--ssh", "--tunnel", "--remote-env"}
 # Its folder must be an environment. tests/operate/software_test.py has it.
 NOT_IN_DRY_RUN |= {"--software"}
 

@@ -22,6 +22,10 @@ set_tests_properties(restart_test PROPERTIES TIMEOUT 240 LABELS cluster)
 add_test(NAME offers_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/offers_test.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(offers_test PROPERTIES TIMEOUT 240 LABELS cluster)
 
+# The copies of the file of --remote-env.
+add_test(NAME remote_env_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/remote_env_test.sh ${PROJECT_BINARY_DIR})
+set_tests_properties(remote_env_test PROPERTIES TIMEOUT 240 LABELS cluster)
+
 # A Slurm cluster on this machine. Skipped where Slurm is not installed.
 add_test(NAME slurm_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/slurm_test.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(slurm_test PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 400 LABELS cluster)

@@ -19,6 +19,8 @@ foreach(guide CHOOSING CLUSTER ESTIMATING FILES OPERATING PIPELINES PIPELINE-REC
   set_property(TEST manual_guide_${guide}_test APPEND PROPERTY ENVIRONMENT GUIDE=${guide}.md)
 endforeach()
 
-# The commands of this guide need a real Kubernetes; see tests/schedulers/.
-add_page_test(guide_KUBERNETES Guide.test_is_short Guide.test_each_section_is_an_example_or_a_table_with_few_remarks)
-set_property(TEST manual_guide_KUBERNETES_test APPEND PROPERTY ENVIRONMENT GUIDE=KUBERNETES.md)
+# The commands of these guides need real servers; see tests/schedulers/ and tests/objects/.
+foreach(guide KUBERNETES LAPTOP)
+  add_page_test(guide_${guide} Guide.test_is_short Guide.test_each_section_is_an_example_or_a_table_with_few_remarks)
+  set_property(TEST manual_guide_${guide}_test APPEND PROPERTY ENVIRONMENT GUIDE=${guide}.md)
+endforeach()

@@ -41,6 +41,21 @@ TEST(VariablesFile, NamesTheWrongLineWithoutItsText) {
   }
 }
 
+TEST(VariablesFile, FollowsAPathFileOfItsOwnUser) {
+  const TempDir folder;
+  const std::string path = folder / "remote-env.path";
+  EXPECT_TRUE(absl::IsNotFound(ReadVariablesFile(path).status()));
+  WriteFile(path, "A=1");
+  EXPECT_TRUE(absl::IsInvalidArgument(ReadVariablesFile(path).status()));
+  WriteFile(path, folder / "env\n");
+  EXPECT_TRUE(absl::IsNotFound(ReadVariablesFile(path).status()));
+  WriteFile(folder / "env", "A=1");
+  EXPECT_THAT(ReadVariablesFile(path).value(), testing::ElementsAre("A=1"));
+  if (chown(path.c_str(), geteuid() + 1, getegid()) != 0)
+    GTEST_SKIP() << "only root can give a file away";
+  EXPECT_TRUE(absl::IsInvalidArgument(ReadVariablesFile(path).status()));
+}
+
 TEST(VariablesFile, RefusesAllButASmallTextFile) {
   const TempDir folder;
   const auto status = [&](const char* name) { return ReadVariablesFile(folder / name).status(); };

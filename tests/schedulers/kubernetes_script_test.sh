@@ -110,6 +110,11 @@ check "each has the limits" prints 3 grep -cF 'cpu: 2, memory: 2048Mi, nvidia.co
 check "none has an init container" prints 3 grep -cF 'initContainers: []' pods
 check "the Secret has the key" grep -qF "$(base64 <<<hidden)" secret
 check "no pod or command line has it" lacks "hidden"$'\n'"$(base64 <<<hidden)" pods calls
+echo A=hush >"$awkward/env"
+echo "$HOME/$awkward/env" >"$FANMILL_FLEET_FOLDER/remote-env.path"
+verb renew image=a
+check "renew puts the file of --remote-env into the Secret" grep -qF "\"remote-env\": \"$(base64 <<<A=hush)" secret
+check "it leaves the Secret of secret= alone" exits 2 'entry remote-env' verb renew image=a secret=mine
 check "one call submits many pods" prints 45 grep -c ^job <(ADMIT=1 verb COUNT=45 submit image=a)
 check "a slow cluster gets fewer" prints 40 grep -c ^job <(ADMIT=1 TICK=6 verb COUNT=1000 submit image=a)
 check "a refusal ends the call" prints first ids COUNT=1000 SECONDS=300 submit image=a

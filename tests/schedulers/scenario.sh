@@ -40,8 +40,10 @@ submit() {
 }
 busy_job() { fanmill logs "$1.20" 2>&1 | sed -En 's/.* --name (job|slurm)-([^ ]*).*/\2/p' | grep .; }
 
-fanmill up --scheduler "$name" --time 20m --max-workers 4 --slots 1 --idle-timeout 3s -- "$@"
-key=$(tail -n 1 "$FANMILL_STATE/cluster.key" | tr ' ' '\n') # each half is a pattern
+secret=$(mktemp -p /var/tmp)
+echo "SECRET=hush$RANDOM$RANDOM" >"$secret"
+fanmill up --remote-env "$secret" --scheduler "$name" --time 20m --max-workers 4 --slots 1 --idle-timeout 3s -- "$@"
+key=$(tail -n 1 "$FANMILL_STATE/cluster.key" | tr ' ' '\n' | cat - "$secret") # Each half is a pattern, and so is the secret.
 check "the fleet waits for tasks" within 20 shows "no tasks are waiting" fanmill status
 check "it has no job" prints "" all_jobs
 
@@ -75,6 +77,8 @@ check "so has each task of the other shape" prints "$(seq 20)" results_of "$larg
 check "the removed jobs have left no process" within 30 prints "" processes '^sleep 5801'
 
 fanmill cancel "$impossible"
+check "a worker finds the file of --remote-env beside its key" prints "$(md5sum <"$secret")" timeout 120 fanmill submit --wait sh -c \
+  'key=$(xargs -0n1 </proc/$PPID/cmdline | grep "/key$"); md5sum <"$(cat "$(dirname "$key")/remote-env.path")"' ::: 1
 check "the fleet shrinks to zero" within 90 prints "" all_jobs
 
 last=$(submit)

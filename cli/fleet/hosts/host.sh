@@ -2,17 +2,19 @@
 # This script acts on another host for `fanmill up`, `add`, `logs`, `doctor`, `down` and `run`. They send it
 # over ssh, behind lines that set its variables, and read its answers: lines that begin with "@fanmill ". POSIX sh.
 #
-#   verb         client, start, relay, why, look, log or stop
+#   verb         client, start, relay, renew, why, look, log or stop
 #   dir          the user's folder for Fanmill's files; empty: they are in ~/.cache/fanmill
 #   folder       of the worker of this cluster on this host: CLUSTER/HOST
 #   patience     seconds from the first SIGTERM to the second; SIGKILL follows 3 s later
 #   controller_host, controller_port  for start, relay and why
+#   env_bytes    for start and renew: the length of the file of --remote-env on stdin, behind any key.
+#                0 deletes the copy; without a length, it stays
 #
 # For start and relay:
 #   "$@"         the command line, to be run in the home. It has the paths of the default folder
 #   program      the folder of the program
 #   files        the names of the files in that folder
-#   has_archive  the program follows on stdin, behind the key
+#   has_archive  the program follows at the end of stdin
 #   key_bytes    the length of the key on stdin
 #   machine      the processor that the program was built for
 #   cluster      the cluster's own address. If it has changed, a running worker is replaced
@@ -22,6 +24,7 @@
 #   addresses    for relay: it listens at the first one that is free
 #
 # The folder holds the files key, worker ("PID START BOOT"), begun ("CLUSTER CONTROLLER LOG_LINES") and log.
+# With --remote-env, it also holds remote-env and remote-env.path.
 # A relay is treated as a worker. Hosts may share a home, and clusters may share hosts: they have only the
 # program in common.
 controller=$controller_host:$controller_port
@@ -118,6 +121,20 @@ check_exec() {
 
 take_key() { dd bs=1 count="$key_bytes" >"$here/key.new"; }
 
+# A running worker may read both files at any time.
+take_remote_env() {
+  copy=$here/remote-env
+  case ${env_bytes-} in
+    '') ;;
+    0) [ ! -e "$copy" ] || rm -f "$copy" "$copy.path" ;;
+    *)
+      umask 077
+      dd bs=1 count="$env_bytes" >"$copy.new" && [ "$(wc -c <"$copy.new")" -eq "$env_bytes" ] &&
+        mv -f "$copy.new" "$copy" && printf '%s\n' "$copy" >"$copy.new" && mv -f "$copy.new" "$copy.path"
+      ;;
+  esac
+}
+
 free_space() {
   # shellcheck disable=SC2046  # fields
   set -- $(df -Pk "$base" 2>/dev/null | tail -n 1)
@@ -155,6 +172,7 @@ prepare() {
     exit 0
   fi
   attempt "cannot write to $shown" take_key
+  attempt "cannot write to $shown" take_remote_env
   has_program || take_program
   touch "$base/$program"/* # cleaners delete old files
   # An earlier start of this cluster may have had another key.
@@ -307,6 +325,10 @@ case $verb in
   relay)
     role=relay
     start_relay "$@"
+    ;;
+  renew)
+    attempt "cannot write to $shown" take_remote_env
+    answer renewed
     ;;
   why) explain ;;
   look) look ;;

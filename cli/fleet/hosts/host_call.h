@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,8 @@ struct HostPlan {
   // The cluster serves one run. Its workers leave soon without it, and their folders go with them.
   bool is_temporary = false;
   std::function<decltype(StartFree)> start = StartFree;  // for relays and tunnels on this machine
+  // The text of --remote-env. An empty one deletes the hosts' copies, and nullopt keeps them.
+  std::optional<std::string> remote_env = {};
 };
 
 // The variables of host.sh.

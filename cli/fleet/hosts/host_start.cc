@@ -11,6 +11,7 @@
 #include "cli/fleet/hosts/host_workers.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/record/record_file.h"
+#include "cli/fleet/remote_env.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/net/address.h"
@@ -175,6 +176,7 @@ int StartHosts(fleet::ClusterRecord& record, const fleet::SshOptions& ssh,
   if (!program.ok()) return missing(program.status());
   fleet::HostPlan plan{ssh, *id, *controller, fleet::RecordText(record.KeyFile()),
                        *std::move(program)};
+  plan.remote_env = RemoteEnvForHosts(record.state());
   const std::vector<Host> requested = WithRecordedSettings(hosts, record.hosts());
   std::vector<Host> wanted = requested;
   PlanChanges(record, cluster, wanted, plan);

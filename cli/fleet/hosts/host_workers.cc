@@ -105,8 +105,10 @@ void HostStart::Start(Pending& pending, Archive archive) {
   HostVariables variables = VariablesOf(pending.controller);
   // A worker at another address of this machine stays: it may have moved there earlier.
   variables["moves"] = host.route.kind == Route::kAny && !pending.is_second_try ? "" : "yes";
+  if (plan_.remote_env.has_value()) variables["env_bytes"] = absl::StrCat(plan_.remote_env->size());
   RemoteCall call = StartCallOf(plan_, host, "start", plan_.program, archive, std::move(variables),
                                 WithSettings(worker.argv, host.worker));
+  call.input += plan_.remote_env.value_or("");
   call.patience = patience_;
   pending.pid = 0;
   calls_.Add(std::move(call));

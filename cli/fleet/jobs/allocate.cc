@@ -27,6 +27,7 @@
 #include "cli/fleet/launch/child_process.h"
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/record/record_file.h"
+#include "cli/fleet/remote_env.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
@@ -197,8 +198,9 @@ class Allocator {
   size_t Submit(const fleet::Allocation::Step& step) {
     const absl::StatusOr<std::string> program =
         fleet::PrepareNodes(plan_, cluster_.key, fleet::OwnFolder() + "/fanmill-worker");
-    if (!program.ok()) {
-      Fail("not_shared", program.status(),
+    const absl::Status shared = program.ok() ? ShareRemoteEnv(state_, plan_) : program.status();
+    if (!shared.ok()) {
+      Fail("not_shared", shared,
            "name another directory for the jobs' files: run " + plan_.kind.Up() +
                " again with --shared DIR");
       return 0;
@@ -280,6 +282,7 @@ int Allocate(const std::string& state, const ClusterOptions& options) {
 struct AllocateOptions {
   std::string state;
   JobOptions jobs;
+  std::string remote_env;
   uint32_t slots = 0;
 };
 
@@ -301,6 +304,8 @@ int AllocateAlone(const AllocateOptions& options, const ClusterOptions& cluster)
   absl::Status status = CheckScheduler(*record, **plan);
   if (status.ok()) status = RecordJobs(*record, **plan, cluster.controller);
   if (status.ok()) status = fleet::WriteRecordLines(record->AddressFile(), {cluster.controller});
+  if (status.ok()) status = RecordRemoteEnv(options.state, options.remote_env);
+  if (status.ok()) RenewRemoteEnv(*record, {}, record->hosts());
   record->AllowInterruption();
   return status.ok() ? Allocate(options.state, cluster) : Complain(status);
 }
@@ -318,6 +323,7 @@ void AddAllocate(CommandSpec& app, CommandLine& line) {
   allocate->heading = kUnlisted;
   allocate->option_group = kExecutionOptions;
   options->jobs.AddTo(*allocate);
+  AddRemoteEnvOption(*allocate, options->remote_env)->Needs(allocate->FindOption("--scheduler"));
   allocate->AddOption("--slots", options->slots, "run N tasks at once in each job")
       ->Range(1, kSlotsPerWorkerMax)
       ->ValueName("N");

@@ -24,6 +24,7 @@ fanmill_worker=${2:-$fanmill_worker} fanmill_key=${3:-$fanmill_key}
 case $fanmill_key in [!/]*) fanmill_key=$PWD/$fanmill_key ;; esac
 case $fanmill_worker in [!/]*) fanmill_worker=$PWD/$fanmill_worker fanmill_own=$PWD ;; esac
 [ -z "$fanmill_own" ] || export FANMILL_CACHE="$PWD/cache"
+[ -z "$fanmill_own" ] || [ ! -f remote-env ] || (umask 077; printf '%s\n' "$PWD/remote-env" >remote-env.path)
 case $(export -p) in *' PATH='*) ;; *) export PATH="${fanmill_PATH:+$fanmill_PATH:}$PATH" ;; esac
 [ -d "$fanmill_HOME" ] || fanmill_HOME=$PWD
 export HOME="${HOME:-$fanmill_HOME}"

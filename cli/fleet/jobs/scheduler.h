@@ -39,6 +39,8 @@ class Scheduler {
   absl::Status Cancel(const Words& jobs, bool only_waiting = false) const;
   // Cancels Slurm's jobs by their name. Another script needs ids, and gets the `known` ones.
   absl::Status CancelAll(const Words& known, bool only_waiting) const;
+  // Replaces the scheduler's copy of the file of --remote-env.
+  absl::Status Renew() const { return Run("renew", {}).status; }
   // Deletes what the submissions have made besides the jobs.
   absl::Status Close() const { return Run("close", {}).status; }
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/fleet/launch/ports.h"
 #include "lib/net/own_cluster.h"
+#include "lib/os/variables_file.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -95,6 +96,11 @@ Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number) 
   Part worker = Make(plan, "worker", name, {"--controller", controller, "--name", name});
   if (plan.slots > 0) {
     worker.argv.insert(worker.argv.end(), {"--slots", absl::StrCat(plan.slots)});
+  }
+  // Other workers find this file beside their key.
+  const std::string path_file = FullPath(plan.state) + kVariablesPathFile;
+  if (std::error_code error; plan.key_file.empty() && std::filesystem::exists(path_file, error)) {
+    worker.argv.insert(worker.argv.end(), {"--remote-env", path_file});
   }
   worker.argv =
       WithSettings(std::move(worker.argv), ShareOfMachine(plan.worker, number, plan.workers));

@@ -38,6 +38,11 @@ avoidance() {
   [ -z "$(condor_status -limit 1 -af Machine -constraint "$other")" ] || echo "requirements = ($other || time() - QDate > 3600)"
 }
 
+# HTCondor copies the file of --remote-env through this link when a job starts. Fails if there is no such file.
+link_remote_env() {
+  file=$(cat "$FANMILL_FLEET_FOLDER/remote-env.path" 2>/dev/null) && [ -f "$file" ] && ln -sf "$file" "$FANMILL_FLEET_FOLDER/remote-env"
+}
+
 case $verb in
   check)
     env | sed -En 's/^(CONDOR_CONFIG|_(CONDOR|condor)_(SCHEDD_HOST|SCHEDD_NAME|COLLECTOR_HOST))=/place &/p'
@@ -60,11 +65,14 @@ case $verb in
     echo "$nodes" | grep . || fail 1 "$(lack "$@")" ;;
   submit) # env sets the variable, because the command "environment" belongs to the user.
     start="FANMILL_JOB_DISK_MIB=\$\$([int(RequestDisk/1024)]) /bin/sh ./${FANMILL_JOB_SCRIPT##*/}"
+    secrets=key
+    if link_remote_env; then secrets='key, remote-env'; fi
     reply=$(describe "$@" 'executable = /usr/bin/env' 'transfer_executable = false' "initialdir = $FANMILL_FLEET_FOLDER" \
       "arguments = $start \$(Cluster).\$(Process) ./${FANMILL_JOB_PROGRAM##*/}/start ./key" "error = \$(Cluster).\$(Process).log" \
-      "transfer_input_files = $FANMILL_JOB_SCRIPT, $FANMILL_JOB_PROGRAM, key" 'encrypt_input_files = key' |
+      "transfer_input_files = $FANMILL_JOB_SCRIPT, $FANMILL_JOB_PROGRAM, $secrets" "encrypt_input_files = $secrets" |
       condor_submit -terse - -queue "$FANMILL_JOB_COUNT")
     echo "$reply" | awk -F '[. ]' '/^[0-9]+[.][0-9]+ - / { for (n = $2; n <= $5; n++) print "job " $1 "." n }' ;;
+  renew) link_remote_env ;;
   list)
     echo 'explain condor_q -better-analyze {}'
     query "$ours" -af 'strcat("job ", ClusterId, ".", ProcId)' JobStatus 'HoldReasonCode ?: 0' \

@@ -3,7 +3,7 @@
 #   image=IMAGE      Fanmill's image (required)
 #   container=IMAGE  the image in which the tasks run; it needs /bin/sh
 #   patch=FILE       a strategic merge patch for each pod; its container is called "worker"
-#   secret=NAME      an existing Secret whose entry "key" is the cluster's key
+#   secret=NAME      an existing Secret whose entry "key" is the cluster's key. Its entry "remote-env" takes the place of --remote-env
 set -eu
 gpu=nvidia.com/gpu
 drain_seconds=60  # for the running tasks of an evicted pod
@@ -29,7 +29,8 @@ set -- kubectl ${FANMILL_KUBE_CONTEXT:+"--context=$FANMILL_KUBE_CONTEXT"} ${FANM
 
 # Prints a pod. It copies the key, because Fanmill refuses the file of a Secret, which belongs to root.
 plain_pod() {
-  prepare="(umask 077; cat /fanmill/secret/key >/fanmill/job/key); echo $(base64 <"$FANMILL_JOB_SCRIPT" | tr -d '\n') | base64 -d >/fanmill/job/script"
+  prepare="(umask 077; cat /fanmill/secret/key >/fanmill/job/key; echo /fanmill/secret/remote-env >/fanmill/job/remote-env.path)"
+  prepare="$prepare; echo $(base64 <"$FANMILL_JOB_SCRIPT" | tr -d '\n') | base64 -d >/fanmill/job/script"
   limits="cpu: $FANMILL_JOB_CPUS, memory: $((mib > usual_mib ? mib : usual_mib))Mi" deadline=null init='' tolerations=''
   [ "$FANMILL_JOB_GPUS" = 0 ] || limits="$limits, $gpu: $FANMILL_JOB_GPUS" tolerations="{key: $gpu, operator: Exists, effect: NoSchedule}"
   [ "$FANMILL_JOB_SECONDS" = 0 ] || deadline=$((FANMILL_JOB_SECONDS + start_seconds))
@@ -84,6 +85,19 @@ create() {
     1:*'limit to request ratio'*) mib=$usual_mib && create "$count" "$@" ;;
     *) printf '%s\n' "$errors" >&2 && return 1 ;;
   esac
+}
+
+# store ENTRY FILE MANAGER KUBECTL...: replaces an entry of the Secret, and keeps those of other managers.
+# Unlike a plain `apply`, it does not copy the entry into an annotation.
+store() {
+  entry=$1 manager=$3 data=$(base64 <"$2")
+  shift 3
+  printf '{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "%s"}, "data": {"%s": "%s"}}' "$FANMILL_FLEET" "$entry" "$data" |
+    tr -d '\n' | "$@" apply --server-side --force-conflicts "--field-manager=$manager" --validate=false -f - >/dev/null
+}
+store_remote_env() {
+  file=$(cat "$FANMILL_FLEET_FOLDER/remote-env.path" 2>/dev/null) && [ -f "$file" ] && [ -r "$file" ] || return 0
+  store remote-env "$file" fanmill-remote-env "$@"
 }
 
 # Prints the lines "job" and "problem". The state follows the container "worker", because a site may add other containers.
@@ -168,16 +182,15 @@ case $verb in
     dry_run=server && create 1 "$@" >/dev/null ;;
   submit)
     dry_run=none end=$(($(date +%s) + 10))
-    # This also replaces an old key. Unlike a plain `apply`, it does not copy the key into an annotation.
-    if [ -z "$secret" ]; then
-      key=$(base64 <"$FANMILL_FLEET_FOLDER/key")
-      printf '{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "%s"}, "data": {"key": "%s"}}' "$FANMILL_FLEET" "$key" |
-        tr -d '\n' | "$@" apply --server-side --force-conflicts --field-manager=fanmill --validate=false -f - >/dev/null
-    fi
+    [ -n "$secret" ] || store key "$FANMILL_FLEET_FOLDER/key" fanmill "$@"
+    [ -n "$secret" ] || store_remote_env "$@"
     # A refusal or the time ends the loop. Fanmill requests the other pods later.
     for left in $(seq "$FANMILL_JOB_COUNT" -20 1); do
       { create $((left < 20 ? left : 20)) "$@" && [ "$(date +%s)" -lt $end ]; } || break
     done | grep '^job ' ;;
+  renew)
+    [ -z "$secret" ] || refuse "Fanmill does not change secret=$secret; put the file into its entry remote-env, and drop --remote-env"
+    store_remote_env "$@" ;;
   list) list_pods "$@" && explain "$@" ;;
   cancel)
     ids=$FANMILL_JOB_IDS
