@@ -1,0 +1,21 @@
+"""Submitted pipelines with remote folders. R222, R223"""
+import comparison
+import harness
+import rig
+from pipeline_cases import Cases
+
+
+class ComparisonTest(comparison.Comparison, rig.ClusterTest):
+    seed = 2
+
+    def setUp(self):
+        super().setUp()
+        self.start_host("node2")
+
+
+class SubmitTest(Cases, rig.ClusterTest):
+    pass
+
+
+if __name__ == "__main__":
+    harness.main()
