@@ -364,7 +364,11 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
               log);
   StoreSupply supply(root, link, peers, flags.cache_bytes);
   supply.on_notice = log;
-  Rclone rclone({.variables_file = [&flags] { return flags.remote_env; }, .on_notice = log});
+  // The client watches the file that it gets. It reports the error of a wrong path file.
+  const auto variables_file = [&flags] {
+    return FollowPathFile(flags.remote_env).value_or(flags.remote_env);
+  };
+  Rclone rclone({.variables_file = variables_file, .on_notice = log});
   RemoteSupply with_objects(supply, root, rclone, flags.cache_bytes);
   FileStage stage(executor, with_objects, root, HostName(), flags.slots);
   SessionOptions options = SessionOptionsOf(flags, *controller);
@@ -384,6 +388,10 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
       ItemsText(flags.resources), peers.port().endpoint().empty() ? "no" : peers.port().endpoint());
   WarnWithoutKey(flags.common, *controller);
   flags.offer.Warn();
+  if (!flags.remote_env.empty() && !flags.remote_env.ends_with(kVariablesPathFile)) {
+    const absl::Status read = ReadVariablesFile(flags.remote_env).status();
+    if (!read.ok()) log(absl::StrCat("--remote-env is not usable yet: ", read.message()));
+  }
   int code = 0;
   {
     Loop loop(**sockets, {flags.common.program, flags.common.trace_messages});

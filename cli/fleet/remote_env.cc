@@ -20,9 +20,11 @@ namespace fanmill::cli {
 namespace {
 
 absl::StatusOr<std::string> ValidRemoteEnv(const std::string& file) {
-  absl::StatusOr<std::string> text = ReadVariablesText(file);
+  const absl::StatusOr<std::string> text = ReadVariablesText(file);
   const absl::Status valid = text.ok() ? ParseVariables(*text, file).status() : text.status();
-  return valid.ok() ? std::move(text) : valid;
+  if (!valid.ok()) return valid;
+  // An empty text would delete the copies, and a running rclone would then keep its variables.
+  return text->empty() ? "\n" : *text;
 }
 
 // Links stay in the path, because a tool that renews secrets may replace them.

@@ -89,6 +89,8 @@ absl::Status AddVariableOfLine(std::string_view line, std::vector<std::string>& 
   return absl::OkStatus();
 }
 
+}  // namespace
+
 // Variables such as LD_PRELOAD run code, and the path file may be in a folder such as /tmp.
 absl::StatusOr<std::string> FollowPathFile(const std::string& path) {
   struct stat status {};
@@ -103,8 +105,6 @@ absl::StatusOr<std::string> FollowPathFile(const std::string& path) {
   if (text->starts_with('/')) return text->substr(0, text->find('\n'));
   return absl::InvalidArgumentError(path + " must hold the absolute path of a file of variables");
 }
-
-}  // namespace
 
 std::string VariablesPathFileBeside(const std::string& key_file) {
   if (key_file.empty()) return "";

@@ -18,13 +18,15 @@ inline constexpr size_t kVariablesFileBytesMax = 32 << 10;
 inline constexpr char kVariablesPathFile[] = "/remote-env.path";
 // Returns an empty text if `key_file` is empty.
 std::string VariablesPathFileBeside(const std::string& key_file);
+// Returns the file that such a file names. Any other path stays as it is.
+absl::StatusOr<std::string> FollowPathFile(const std::string& path);
 
 // Returns one NAME=VALUE for each name, with its last value. The error is kNotFound for a missing
 // file, and otherwise kInvalidArgument. It never waits for a pipe. `path` may also be a
 // kVariablesPathFile of this user or of root.
 absl::StatusOr<std::vector<std::string>> ReadVariablesFile(const std::string& path);
 
-// These are its two steps. The second uses `path` only in errors.
+// These read and parse the file of variables itself. The second uses `path` only in errors.
 absl::StatusOr<std::string> ReadVariablesText(const std::string& path);
 absl::StatusOr<std::vector<std::string>> ParseVariables(std::string_view text,
                                                         const std::string& path);

@@ -52,6 +52,10 @@ check "their workers stay" prints "$worker" cat "$(folder_on n1)/worker"
 rm "$(folder_on n1)"/remote-env*
 kill -9 "${worker%% *}"
 check "the supervisor brings it with a new worker" within 90 has 3 "$(folder_on n1)"
+: >empty
+fanmill up --remote-env empty
+check "an empty file replaces the copy" prints "" cat "$(folder_on n2)/remote-env"
+fanmill up --remote-env "$file"
 rm "$file"
 check "a lost file is a notice" exits 0 "no new copy" fanmill add n2
 check "the copy stays" has 3 "$(folder_on n2)"

@@ -4,7 +4,7 @@
 # The context `guest` may only use pods and Secrets in the namespace `lab`.
 # TOOLS is the absolute path of a folder that keeps the downloads.
 #   IMAGE_TAR=/PATH/fanmill-VERSION-oci.tar kubernetes.sh TOOLS COMMAND...
-# The node has the images localhost/{fanmill,busybox,kubectl}:local, and can pull no others.
+# The node has the images localhost/{fanmill,busybox,kubectl,rclone}:local, and can pull no others. The user also has minio and rclone.
 # shellcheck source=tests/schedulers/isolate.sh
 . "$(dirname "$0")/isolate.sh"
 require openssl nft busybox
@@ -19,6 +19,9 @@ if [ ! -f "$tools/kubernetes/complete" ]; then
   micromamba create -qy -p "$tools/kubernetes" -c conda-forge kubernetes-{server,node,client}=1.34 etcd coredns
   touch "$tools/kubernetes/complete"
 fi
+for package in rclone minio-server; do
+  [ -d "$tools/$package/bin" ] || { require micromamba && micromamba create -qy -p "$tools/$package" -c conda-forge $package; }
+done
 
 cgroup_of() { echo "/sys/fs/cgroup/${1#name=}$(awk -F: -v c="$1" '$2 == c {print $3}' /proc/self/cgroup)/k8s-${W##*.}"; }
 tidy() {
@@ -106,16 +109,19 @@ END
 END
 }
 
-# Like Kubernetes' own image of kubectl, ours has no shell. Both images have the user root.
+# Like Kubernetes' own image of kubectl, ours has no shell. These images have the user root.
 import_images() {
   install -D "$(command -v busybox)" busybox/bin/busybox
   for program in $(busybox --list); do [ "$program" = busybox ] || ln -s busybox "busybox/bin/$program"; done
   install -D /usr/bin/kubectl kubectl/bin/kubectl
+  install -D /usr/bin/rclone rclone/bin/rclone
+  install -D /dev/null rclone/etc/ssl/certs/ca-certificates.crt
   pack=$here/../../build-aux/image/pack.sh
   "$pack" busybox localhost/busybox:local '{"Env": ["PATH=/bin"], "Cmd": ["sleep", "9999999"]}' busybox.tar
   "$pack" kubectl localhost/kubectl:local '{"Env": ["PATH=/usr/bin:/bin"], "Entrypoint": ["kubectl"]}' kubectl.tar
+  "$pack" rclone localhost/rclone:local '{"Env": ["PATH=/bin"], "Entrypoint": ["rclone"]}' rclone.tar
   within 30 ctr version
-  for image in busybox.tar kubectl.tar "$IMAGE_TAR"; do ctr -n k8s.io images import "$image"; done
+  for image in busybox.tar kubectl.tar rclone.tar "$IMAGE_TAR"; do ctr -n k8s.io images import "$image"; done
 }
 
 create_objects() {
@@ -150,7 +156,7 @@ fi
 cd "$W"
 mount_kernel_files
 write_settings
-install "$tools/kubernetes/bin/kubectl" /usr/bin # The user may be unable to read TOOLS.
+install "$tools"/{kubernetes/bin/kubectl,rclone/bin/rclone,minio-server/bin/minio} /usr/bin # The user may be unable to read TOOLS.
 user_path=$PATH
 export PATH=$tools/kubernetes/bin:$tools/containerd/usr/bin:$tools/containerd/usr/sbin:$PATH KUBECONFIG=$W/kubeconfig
 start etcd --data-dir etcd --unsafe-no-fsync

@@ -83,4 +83,5 @@ check "no object or log has the key" exits 1 ^0 grep -cFf <(tail -n 1 cluster.ke
 kubectl delete -f "$manifests"
 check "no pod remains after kubectl delete" within 90 prints "" kubectl get pods -o name
 check "only the servers' volume stays" within 30 prints persistentvolumeclaim/state-fanmill-0 kubectl get pvc -o name
+kubectl delete secret/fanmill pvc/state-fanmill-0
 exit $failed

@@ -1,12 +1,12 @@
 #!/bin/bash
-# Installs and starts a real Kubernetes, and runs scenario.sh, avoid_cases.sh and kubernetes_{cases,sites,inside}.sh on it.
+# Installs and starts a real Kubernetes, and runs scenario.sh, avoid_cases.sh, kubernetes_{cases,sites,inside}.sh and laptop_kubernetes.sh on it.
 # SCRIPT replaces these tests, such as bench/first_result.sh. Exits with 77 (skipped) where the system cannot run.
 #   kubernetes_test.sh BUILD_DIR IMAGE_TAR [SCRIPT...]
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 [ $# -ge 2 ] || { sed -n '2,/^set/s/^# //p' "$0" >&2 && exit 2; }
 scripts=("${@:3}")
-[ $# -gt 2 ] || scripts=(tests/schedulers/{scenario,avoid_cases,kubernetes_cases,kubernetes_sites,kubernetes_inside}.sh)
+[ $# -gt 2 ] || scripts=(tests/schedulers/{scenario,avoid_cases,kubernetes_cases,kubernetes_sites,kubernetes_inside}.sh tests/objects/laptop_kubernetes.sh)
 
 # The ordinary user may have no access to the clone.
 copy=$(mktemp -d -p /tmp)
@@ -15,7 +15,7 @@ mkdir "$copy/bin"
 cp "$1"/bin/fanmill{,-controller,-ventilator,-sink,-worker,-relay} "$copy/bin"
 cp "$2" "$copy/image.tar"
 cd "$root"
-cp -r --parents tests/schedulers cli/fleet/schedulers deploy/kubernetes build-aux/image bench/first_result.sh "$copy"
+cp -r --parents tests/schedulers tests/objects/laptop* docs/LAPTOP.md cli/fleet/schedulers deploy/kubernetes build-aux/image bench/first_result.sh "$copy"
 chmod -R a+rX "$copy"
 
 # The scripts start in a directory that also exists in the pods.
