@@ -1,12 +1,14 @@
 #!/bin/bash
 # Runs the recipe for ssh of docs/LAPTOP.md with MinIO and real sshds. The nodes have only a static busybox, and no loader.
-# TOOLS has the conda environments rclone and minio-server. Exits with 77 (skipped) without root or namespaces.
+# The folder TOOLS keeps the downloads. Exits with 77 (skipped) without root, namespaces or micromamba.
 #   laptop_ssh.sh BUILD_DIR TOOLS
 # shellcheck source=tests/schedulers/isolate.sh
 . "$(dirname "$0")/../schedulers/isolate.sh"
 [ $# = 2 ] || { sed -n '2,4s/^# //p' "$0" >&2 && exit 2; }
 require rsync busybox ssh /usr/sbin/sshd
-build=$(realpath "$1") tools=$(realpath "$2")
+build=$(realpath "$1") tools=$(realpath -m "$2")
+fetch "$tools" rclone rclone
+fetch "$tools" minio-server minio
 isolate "$@"
 
 # The ordinary user may have no access to the clone.

@@ -9,18 +9,10 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 build=$(realpath "$2")
 tools=$root/build-tools/objects
 
-# fetch PACKAGE PROGRAM
-fetch() {
-  [ ! -x "$tools/$1/bin/$2" ] || return 0
-  require micromamba
-  rm -rf "${tools:?}/$1"
-  micromamba create -q -y -p "$tools/$1" -c conda-forge "$1"
-}
-
 program=minio
 [ "$1" = minio-server ] || program=weed
-fetch rclone rclone
-fetch "$1" $program
+fetch "$tools" rclone rclone
+fetch "$tools" "$1" $program
 isolate "$@"
 
 # The ordinary user may have no access to the clone. A /tmp in memory keeps the server's files and sockets private.

@@ -33,6 +33,14 @@ debs() (
   mv "$1.new" "$1"
 )
 
+# fetch DIR PACKAGE PROGRAM: installs a package of conda-forge into DIR/PACKAGE, unless the program is there.
+fetch() {
+  [ ! -x "$1/$2/bin/$3" ] || return 0
+  require micromamba
+  rm -rf "${1:?}/$2"
+  micromamba create -qy -p "$1/$2" -c conda-forge "$2"
+}
+
 # within SECONDS CONDITION...: waits until the condition holds, or prints the logs of the daemons and fails.
 within() {
   local end=$((SECONDS + $1))

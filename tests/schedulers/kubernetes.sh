@@ -19,9 +19,8 @@ if [ ! -f "$tools/kubernetes/complete" ]; then
   micromamba create -qy -p "$tools/kubernetes" -c conda-forge kubernetes-{server,node,client}=1.34 etcd coredns
   touch "$tools/kubernetes/complete"
 fi
-for package in rclone minio-server; do
-  [ -d "$tools/$package/bin" ] || { require micromamba && micromamba create -qy -p "$tools/$package" -c conda-forge $package; }
-done
+fetch "$tools" rclone rclone
+fetch "$tools" minio-server minio
 
 cgroup_of() { echo "/sys/fs/cgroup/${1#name=}$(awk -F: -v c="$1" '$2 == c {print $3}' /proc/self/cgroup)/k8s-${W##*.}"; }
 tidy() {
