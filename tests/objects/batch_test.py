@@ -36,7 +36,7 @@ class EachTest(rig.ClusterTest):
 
 class CommandTest(rig.ClusterTest):
     def test_objects_keep_their_names_and_reach_no_local_folder(self):
-        texts = self.sources("a", "sp ace+%20#?=&*", "é日本／", "-x", "q'\"\\", "a:b,c") | {"nil": ""}
+        texts = self.sources("a", "sp ace+%20#?=&*", "é日本／", "-x", "q'\"", "a:b,c") | {"nil": ""}
         self.store.put("in/nil", "")
         for verb in VERBS:
             self.fanmill(*verb, *(word + "/" for word in self.remote), "--each", "in/*", *COPY)

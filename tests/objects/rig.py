@@ -52,9 +52,9 @@ def task(name: str, run: str, *paths, **keys) -> str:
     return pipelines.task(name, f'echo {name} >> "$HOME/runs"; {run}', *paths, **keys)
 
 
-def arguments_of(pid: int) -> str:
+def variables_of(pid: int) -> str:
     with contextlib.suppress(OSError):
-        return pathlib.Path(f"/proc/{pid}/cmdline").read_text(errors="replace")
+        return pathlib.Path(f"/proc/{pid}/environ").read_text(errors="replace")
     return ""
 
 
@@ -69,7 +69,6 @@ def signal_family(pid: int, number: int) -> None:
 class LocalTest(files.FilesTest):
     """It has no daemons. The pipelines use `run`."""
     needs_hiding = False
-    maxDiff = None
     verb = ("run", "-j2")
 
     def setUp(self):
@@ -128,9 +127,9 @@ class LocalTest(files.FilesTest):
         return " ".join(sorted(runs))
 
     def rclones(self) -> list[int]:
-        """Returns the ids of the running rclones. The socket rules out a reused id."""
+        """Returns the ids of the running rclones. Their HOME rules out a reused id."""
         return [pid for pid in map(int, (self.folder / "rclones").read_text().split())
-                if f"unix://{self.folder}/" in arguments_of(pid)]
+                if f"HOME={self.folder}\0" in variables_of(pid)]
 
     def await_request(self, rule: store.Rule, name: str | None = None, count: int = 1) -> bool:
         """Returns False if the named process has ended before the rule took the requests."""
