@@ -31,27 +31,18 @@ absl::Status AboutPath(const char* start, const std::string& path, const absl::S
   return absl::InvalidArgumentError(absl::StrCat(start, PathText(path), ": ", why.message()));
 }
 
-// A stream of values may name an object that is younger than the listing.
 absl::StatusOr<Found> FindNamedObject(ObjectIndex& index, const std::string& path,
                                       const TransferWatch& watch) {
   absl::StatusOr<Found> found = index.Find(path, watch);
   if (!found.ok() || found->kind != Found::Kind::kMissing) return found;
-  const RemoteFolder& folder = *RemoteFolderOf(index.store().remotes(), path);
-  const auto now =
-      path == folder.path() ? absl::NotFoundError("") : index.store().Stat(path, watch);
-  if (absl::IsNotFound(now.status())) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        PathText(UrlOf(folder, path)), " does not exist",
-        HasWildcard(path) ? "; --send takes no wildcards, so name the folder, or use --each" : ""));
-  }
-  if (!now.ok()) return now.status();
-  index.Set(path, *now);
-  return index.Find(path, watch);
+  const std::string url = UrlOf(*RemoteFolderOf(index.store().remotes(), path), path);
+  return absl::InvalidArgumentError(absl::StrCat(
+      PathText(url), " does not exist",
+      HasWildcard(path) ? "; --send takes no wildcards, so name the folder, or use --each" : ""));
 }
 
-absl::Status AddObjects(const pb::Spec& spec, const std::string& named, const TransferWatch& watch,
-                        std::map<std::string, pb::FileEntry>& files) {
-  ObjectIndex& index = IndexOfObjects(spec.files().remote());
+absl::Status AddObjects(const pb::Spec& spec, ObjectIndex& index, const std::string& named,
+                        const TransferWatch& watch, std::map<std::string, pb::FileEntry>& files) {
   std::vector<PathPattern> excluded = {PathPattern::OfExclude(".git")};
   for (const std::string& glob : spec.files().excluded())
     excluded.push_back(PathPattern::OfExclude(glob));
@@ -67,7 +58,7 @@ absl::Status AddObjects(const pb::Spec& spec, const std::string& named, const Tr
       continue;
     if (!found->fault.ok()) return AboutPath("cannot send ", path, found->fault);
     if (!is_folder) {
-      index.AwaitSettled(path, found->time_s);
+      index.store().AwaitSettled(path, found->time_s);
       files[path] = EntryOfObject(path, found->size, found->time_s);
       continue;
     }
@@ -138,23 +129,27 @@ absl::StatusOr<std::set<std::string>> FollowPart(const pb::Spec& spec,
 
 }  // namespace
 
-absl::StatusOr<pb::FileList> ListInputs(const pb::Spec& spec, const Paths& paths,
-                                        const TransferWatch& watch) {
+InputLister::InputLister(const pb::Spec& spec, bool is_first) : spec_(spec) {
+  if (spec.files().has_remote() && OwnRemoteSettings().reads_stream)
+    own_.emplace(ObjectStore(OwnRclone(), spec.files().remote()), is_first);
+}
+
+absl::StatusOr<pb::FileList> InputLister::List(const Paths& paths, const TransferWatch& watch) {
   Paths local;
   Paths remote;
   for (const std::string& path : paths) {
-    if (LooksLikeUrl(path) && access(JoinPath(spec.cwd(), path).c_str(), F_OK) != 0)
+    if (LooksLikeUrl(path) && access(JoinPath(spec_.cwd(), path).c_str(), F_OK) != 0)
       return absl::InvalidArgumentError(
           absl::StrCat("--send takes no URL; ", kRemoteForm, "--send in/FILE"));
-    (IsRemotePath(spec, path) ? remote : local).push_back(path);
+    (IsRemotePath(spec_, path) ? remote : local).push_back(path);
   }
-  absl::StatusOr<pb::FileList> list = ListFiles(spec, local);
+  absl::StatusOr<pb::FileList> list = ListFiles(spec_, local);
   if (!list.ok() || remote.empty()) return list;
   std::map<std::string, pb::FileEntry> files;
   for (const pb::FileEntry& file : list->files()) files[file.path()] = file;
-  absl::Status added = ForeseeInputs(spec, remote, watch);
+  absl::Status added = Foresee(remote, watch);
   for (const std::string& path : remote) {
-    if (added.ok()) added = AddObjects(spec, CleanPath(path).value_or(""), watch, files);
+    if (added.ok()) added = AddObjects(spec_, Index(), CleanPath(path).value_or(""), watch, files);
   }
   if (!added.ok()) return added;
   list->clear_files();
@@ -162,11 +157,10 @@ absl::StatusOr<pb::FileList> ListInputs(const pb::Spec& spec, const Paths& paths
   return list;
 }
 
-absl::Status ForeseeInputs(const pb::Spec& spec, const Paths& paths, const TransferWatch& watch) {
+absl::Status InputLister::Foresee(const Paths& paths, const TransferWatch& watch) {
   Paths patterns;
   for (const std::string& path : paths) patterns.push_back(WithEscapes(path));
-  return AsWrongUsage(IndexOfObjects(spec.files().remote())
-                          .Foresee(patterns, ObjectIndex::Reach::kContents, watch));
+  return AsWrongUsage(Index().Foresee(patterns, ObjectIndex::Reach::kContents, watch));
 }
 
 absl::StatusOr<Paths> MatchesOfEach(const pb::Spec& spec, const std::string& glob) {

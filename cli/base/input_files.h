@@ -13,13 +13,31 @@
 
 namespace fanmill::cli {
 
-// Works as ListFiles does. kInvalidArgument concerns only these paths, and any other error the
-// store. It returns when no other bytes can get the versions of the objects.
-absl::StatusOr<pb::FileList> ListInputs(const pb::Spec& spec, const std::vector<std::string>& paths,
-                                        const TransferWatch& watch = WatchRemoteWork);
-// Asks for the objects of many tasks at once, so that ListInputs need not.
-absl::Status ForeseeInputs(const pb::Spec& spec, const std::vector<std::string>& paths,
-                           const TransferWatch& watch);
+// Lists the inputs of tasks whose values have been read before its creation.
+class InputLister {
+ public:
+  // The spec outlives it. Only the first lister of a stream lists a folder to find many names.
+  explicit InputLister(const pb::Spec& spec, bool is_first = false);
+
+  // Asks for the objects of many tasks at once, so that List need not.
+  absl::Status Foresee(const std::vector<std::string>& paths, const TransferWatch& watch);
+  // Works as ListFiles does. kInvalidArgument concerns only these paths, and any other error the
+  // store. It returns when no other bytes can get the versions of the objects.
+  absl::StatusOr<pb::FileList> List(const std::vector<std::string>& paths,
+                                    const TransferWatch& watch);
+
+ private:
+  ObjectIndex& Index() { return own_ ? *own_ : IndexOfObjects(spec_.files().remote()); }
+
+  const pb::Spec& spec_;
+  std::optional<ObjectIndex> own_;
+};
+
+inline absl::StatusOr<pb::FileList> ListInputs(const pb::Spec& spec,
+                                               const std::vector<std::string>& paths,
+                                               const TransferWatch& watch = WatchRemoteWork) {
+  return InputLister(spec).List(paths, watch);
+}
 
 // Returns the sorted files that match, or the folders if the glob ends in a slash. Fails if there
 // is none.

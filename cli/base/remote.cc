@@ -191,9 +191,11 @@ const Parcel& RemoteTools() { return OwnTools().parcel; }
 // A driver runs in another directory.
 std::vector<std::string> RemoteVariables() {
   std::vector<std::string> entries = {"FANMILL_RCLONE=" + FindRclone()};
-  for (const char* name : {"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "RCLONE_S3_ENDPOINT",
-                           "RCLONE_S3_PROVIDER", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_PROFILE",
-                           "AWS_EC2_METADATA_DISABLED", "FANMILL_REMOTE_PATIENCE"}) {
+  for (const char* name :
+       {"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "RCLONE_S3_ENDPOINT", "RCLONE_S3_PROVIDER",
+        "RCLONE_S3_SERVER_SIDE_ENCRYPTION", "RCLONE_S3_SSE_KMS_KEY_ID", "RCLONE_S3_STORAGE_CLASS",
+        "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_PROFILE", "AWS_EC2_METADATA_DISABLED",
+        "FANMILL_REMOTE_PATIENCE"}) {
     if (const char* const value = std::getenv(name);
         value != nullptr && !absl::StrContains(value, '@'))
       entries.push_back(absl::StrCat(name, "=", value));

@@ -16,8 +16,9 @@ namespace fanmill::cli {
 
 // Change them before the first use of a remote folder.
 struct RemoteSettings {
-  std::string state;        // of the cluster whose --remote-env serves a user without keys
-  bool is_patient = false;  // It waits through an outage at its start too.
+  std::string state;          // of the cluster whose --remote-env serves a user without keys
+  bool is_patient = false;    // It waits through an outage at its start too.
+  bool reads_stream = false;  // A value may name an object that is younger than any listing.
   std::function<bool()> gives_up = [] { return false; };  // during an outage
 };
 RemoteSettings& OwnRemoteSettings();

@@ -22,6 +22,8 @@ constexpr uint64_t kGroupBytesMax = 16 << 20;
 constexpr uint64_t kGroupsInStore = 8;  // At least so many fit into the store's space for inputs.
 constexpr size_t kGroupTasksMax = 512;
 constexpr Duration kGroupWait = Millis(20);
+constexpr size_t kUnlistedTasksMax = 16'384;
+constexpr Duration kUnlistedWait = Millis(100);
 constexpr Duration kPrintFullAfter = Seconds(1);
 constexpr uint64_t kNoticeBytes = 100'000'000;
 constexpr size_t kEntriesNamed = 3;
@@ -159,8 +161,10 @@ absl::Status FileSender::Add(Task task) {
     *waiting.attachment.mutable_block() =
         waiting.rest.AddBytes(*std::exchange(block, std::nullopt));
   } else if (spec_.files().has_remote()) {
+    if (unlisted_.empty()) list_at_ = Now() + kUnlistedWait;
     unlisted_.push_back(std::move(waiting));
-    return unlisted_.size() < kGroupTasksMax ? absl::OkStatus() : EnqueueUnlisted();
+    return unlisted_.size() < kUnlistedTasksMax && Now() < list_at_ ? absl::OkStatus()
+                                                                    : EnqueueUnlisted();
   }
   if (absl::Status hashed = HashOwnFiles(waiting); !hashed.ok()) return hashed;
   return Enqueue(std::move(waiting));
@@ -196,10 +200,10 @@ absl::Status FileSender::EnqueueUnlisted() {
     return all;
   };
   const pb::Files& files = spec_.files();
+  InputLister& lister = lister_.emplace(spec_, added() == unlisted_.size());
   absl::Status status = CheckRemoteTargets(
       files.remote(), expand(files.returned(), ValuesAre::kLiteralInPatterns), store_.watch());
-  if (status.ok())
-    status = ForeseeInputs(spec_, expand(files.sent(), ValuesAre::kPaths), store_.watch());
+  if (status.ok()) status = lister.Foresee(expand(files.sent(), ValuesAre::kPaths), store_.watch());
   for (Waiting& waiting : std::exchange(unlisted_, {})) {
     if (status.ok()) status = HashOwnFiles(waiting);
     if (status.ok()) status = Enqueue(std::move(waiting));
@@ -213,8 +217,7 @@ absl::Status FileSender::HashOwnFiles(Waiting& waiting) {
   const Task& task = waiting.task;
   waiting.files = {};
   waiting.attachment.clear_error();
-  absl::StatusOr<pb::FileList> list = ListInputs(
-      spec_,
+  absl::StatusOr<pb::FileList> list = lister_->List(
       ExpandPaths(spec_.files().sent(), recipe_, task.payload, task.number, ValuesAre::kPaths),
       store_.watch());
   absl::Status hashed = list.status();

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cli/base/input_files.h"
 #include "cli/base/transfer_line.h"
 #include "cli/input/task_source.h"
 #include "lib/client/batch_writer.h"
@@ -89,6 +90,8 @@ class FileSender {
   const Recipe recipe_ = RecipeOf(spec_);
   client::Store store_;
   std::vector<Waiting> unlisted_;  // Their objects are requested together.
+  Instant list_at_{};
+  std::optional<InputLister> lister_{spec_};
   std::vector<Waiting> waiting_;
   uint64_t waiting_bytes_ = 0;
   uint64_t group_bytes_;  // So many are sent together.

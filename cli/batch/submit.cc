@@ -26,7 +26,6 @@
 #include "cli/input/task_source.h"
 #include "cli/input/task_values.h"
 #include "lib/client/batch_writer.h"
-#include "lib/files/paths.h"
 
 namespace fanmill::cli {
 namespace {
@@ -104,10 +103,10 @@ absl::StatusOr<client::InputCheck> PrepareSubmit(const ClusterOptions& options,
   if (!cluster.ok()) return cluster.status();
   absl::StatusOr<client::InputCheck> check = PrepareOrder(**cluster, batch.sharing, use, spec);
   if (!check.ok()) return check;
-  const absl::StatusOr<PathPattern> each = PathPattern::Parse(batch.each);
-  const std::string input = each.ok() ? JoinPath(spec.cwd(), each->Literal()) : PathOfInput(batch);
-  const absl::Status fresh =
-      batch.pipe.any() ? check->CheckSent(spec, ".", input) : check->CheckValues(spec, input);
+  const std::string input = PathOfInput(batch);
+  const absl::Status fresh = batch.pipe.any()     ? check->CheckSent(spec, ".", input)
+                             : batch.each.empty() ? check->CheckValues(spec, input)
+                                                  : check->CheckGlob(spec, batch.each);
   return fresh.ok() ? check : fresh;
 }
 

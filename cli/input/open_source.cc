@@ -338,6 +338,7 @@ absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, pb::Spec& sp
     opened.if_empty = name + " has no records";
     return opened;
   }
+  if (!S_ISREG(Stamp::Of(fd).mode)) OwnRemoteSettings().reads_stream = true;
   LineReader lines(fd, name, options.nul ? LineEnd::kNul : LineEnd::kNewline, rules,
                    options.name_of);
   opened.if_empty = absl::StrCat(name, options.nul ? " has no values" : " has no lines");

@@ -81,7 +81,7 @@ class LocalSite final : public Site, public FileSupply {
     const std::shared_ptr<Flight> flight = Find(errand.batch, task.task).first;
     auto own = flight != nullptr ? Locate(errand, flight->sent) : absl::CancelledError("");
     if (!own.ok()) return own.status();
-    flight->local_fault.clear();  // It may stem from an earlier attempt.
+    flight->local_fault = {};  // It may stem from an earlier attempt.
     return TaskFiles{*std::move(own)};
   }
 
@@ -111,7 +111,7 @@ class LocalSite final : public Site, public FileSupply {
     if (written.ok() && errand.spec.files().has_remote())
       written = delivery->objects().Publish(errand.batch, returned.list, errand.watch, *flight);
     if (absl::IsPermissionDenied(written)) driver->Stop(written);
-    flight->local_fault = std::string(written.message());  // A retry of the task would not help.
+    flight->local_fault = written;  // A retry of the task would not help.
     if (absl::IsCancelled(written)) return written;
     return "";
   }
@@ -203,8 +203,9 @@ class LocalCarrier final : public Carrier {
                      Flight& flight) override {
     const std::lock_guard lock(site_.mutex);
     site_.batches[batch].flights.erase(result.task);
-    return flight.local_fault.empty() ? absl::OkStatus()
-                                      : absl::InvalidArgumentError(flight.local_fault);
+    return flight.local_fault.ok() || absl::IsDataLoss(flight.local_fault)
+               ? flight.local_fault
+               : absl::InvalidArgumentError(flight.local_fault.message());
   }
 
  private:

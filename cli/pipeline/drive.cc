@@ -251,8 +251,9 @@ int Drive(const std::string& state, const RunFolder& folder) {
   setenv("FANMILL_STATE", state.c_str(), 1);
   for (const std::string& entry : order->remote_variables())
     setenv(entry.substr(0, entry.find('=')).c_str(), entry.substr(entry.find('=') + 1).c_str(), 1);
-  cli::OwnRemoteSettings() = {state, true,
-                              [&] { return folder.Has("cancel") || IsDown(state, *order); }};
+  cli::OwnRemoteSettings() = {.state = state, .is_patient = true, .gives_up = [&] {
+                                return folder.Has("cancel") || IsDown(state, *order);
+                              }};
   umask(order->umask());
   RaiseFileLimit();
   ShareOneHeap();

@@ -19,6 +19,7 @@
 #include "lib/core/handlers.h"
 #include "lib/core/task_numbers.h"
 #include "lib/files/paths.h"
+#include "lib/files/remote.h"
 #include "lib/transfer/listing.h"
 
 namespace fanmill::client {
@@ -159,7 +160,9 @@ class OutputsOfBatch {
     }
   }
 
-  void AddInput(const std::string& path) { outputs_.inputs.insert(RealPath(spec_.cwd(), path)); }
+  void AddInput(const std::string& path) {
+    outputs_.inputs.insert(PlaceOf(spec_, spec_.cwd(), path));
+  }
 
   void AddTask(const std::string& payload, uint64_t number) {
     const pb::Files& files = spec_.files();
@@ -182,7 +185,7 @@ class OutputsOfBatch {
   // A private folder has only the sent files, so any other path in the command is an output.
   void AddNamed(const std::string& word) {
     if (CleanPath(word).value_or("").empty()) return;
-    const std::string path = RealPath(spec_.cwd(), word);
+    const std::string path = PlaceOf(spec_, spec_.cwd(), word);
     for (std::string_view above = path; !above.empty(); above = FolderOf(above)) {
       if (outputs_.inputs.contains(std::string(above))) return;
     }
@@ -204,7 +207,7 @@ class OutputsOfBatch {
   }
 
   void Keep(const std::string& path, const std::string& rest, OutputKind kind) {
-    auto& patterns = outputs_.paths[RealPath(ReturnFolderOf(spec_), path)];
+    auto& patterns = outputs_.paths[PlaceOf(spec_, ReturnFolderOf(spec_), path)];
     if (patterns.size() < kPatternsPerFolderMax) {
       auto& kept = patterns.insert({rest, {batch_, kind}}).first->second;
       if (kind == OutputKind::kReturned && kept.kind != kind) kept = {batch_, kind};
@@ -243,6 +246,12 @@ std::string RealPath(const std::string& folder, const std::string& path) {
   if (error) real = whole.lexically_normal();
   if (real.ends_with('/')) real.pop_back();
   return real;
+}
+
+std::string PlaceOf(const pb::Spec& spec, const std::string& folder, const std::string& path) {
+  const std::string clean = spec.files().has_remote() ? CleanPath(path).value_or("") : "";
+  const RemoteFolder* const remote = RemoteFolderOf(spec.files().remote(), clean);
+  return remote != nullptr ? UrlOf(*remote, clean) : RealPath(folder, path);
 }
 
 absl::StatusOr<EarlierOutputs> ReadEarlierOutputs(Cluster& cluster, const pb::Order& order,

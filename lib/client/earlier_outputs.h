@@ -13,7 +13,7 @@
 
 namespace fanmill::client {
 
-// All its paths are those of RealPath.
+// All its paths are those of PlaceOf.
 struct EarlierOutputs {
   struct Output {
     enum class Kind {
@@ -39,6 +39,8 @@ struct EarlierOutputs {
 
 // Returns the absolute path, without links as far as it exists.
 std::string RealPath(const std::string& folder, const std::string& path);
+// Likewise for a path of a task, but it returns the URL if that lies in a remote folder.
+std::string PlaceOf(const pb::Spec& spec, const std::string& folder, const std::string& path);
 
 // Without `sends`, it reads only a few tasks of the batches that work in the shared folder.
 absl::StatusOr<EarlierOutputs> ReadEarlierOutputs(Cluster& cluster, const pb::Order& order,

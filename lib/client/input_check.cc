@@ -97,7 +97,7 @@ std::string InputCheck::Notice(const pb::Spec& spec) const {
 absl::Status InputCheck::CheckSent(const pb::Spec& spec, const std::string& folder,
                                    const std::string& path) const {
   if (outputs_.paths.empty() || path.empty()) return absl::OkStatus();
-  return Check(spec, RealPath(folder, path), Use::kSent);
+  return Check(spec, PlaceOf(spec, folder, path), Use::kSent);
 }
 
 absl::Status InputCheck::CheckSoftware(const pb::Spec& spec) const {
@@ -109,6 +109,12 @@ absl::Status InputCheck::CheckSoftware(const pb::Spec& spec) const {
 
 absl::Status InputCheck::CheckValues(const pb::Spec& spec, const std::string& path) const {
   return path.empty() ? absl::OkStatus() : Check(spec, RealPath(".", path), Use::kValues);
+}
+
+absl::Status InputCheck::CheckGlob(const pb::Spec& spec, const std::string& glob) const {
+  const std::string start = glob.substr(
+      0, HasWildcard(glob) ? glob.rfind('/', glob.find_first_of("*?[")) + 1 : glob.size());
+  return Check(spec, PlaceOf(spec, spec.cwd(), WithoutEscapes(start)), Use::kValues);
 }
 
 bool InputCheck::ChecksTasks(const pb::Spec& spec) const {
@@ -125,7 +131,7 @@ absl::Status InputCheck::CheckTask(const pb::Spec& spec, std::string_view payloa
   for (const std::string& path :
        ExpandPaths(spec.files().sent(), recipe, payload, number, ValuesAre::kPaths)) {
     if (path.empty()) continue;
-    fresh.Update(Check(spec, RealPath(spec.cwd(), path), Use::kOwn));
+    fresh.Update(Check(spec, PlaceOf(spec, spec.cwd(), path), Use::kOwn));
   }
   if (spec.files().scratch()) return fresh;
   std::vector<std::string> argv(spec.argv().begin(), spec.argv().end());

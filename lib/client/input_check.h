@@ -37,6 +37,8 @@ class InputCheck {
   bool ChecksTasks(const pb::Spec& spec) const;
   // Checks the file that has the values, which an earlier batch seldom writes without naming it.
   absl::Status CheckValues(const pb::Spec& spec, const std::string& path) const;
+  // Checks the folder in which the glob of --each looks.
+  absl::Status CheckGlob(const pb::Spec& spec, const std::string& glob) const;
 
  private:
   // kOwn: a task sends the path as its own.

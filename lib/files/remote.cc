@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "lib/core/printable.h"
 #include "lib/files/paths.h"
@@ -25,13 +25,17 @@ bool IsWordOf(std::string_view text, std::string_view signs) {
 }
 
 std::string WithoutFinalSlashes(std::string_view url) {
-  while (url.ends_with('/') && !url.ends_with(":/")) url.remove_suffix(1);
+  const bool may_be_root = url.starts_with("rclone:");
+  while (url.ends_with('/') && !(may_be_root && url.ends_with(":/"))) url.remove_suffix(1);
   return std::string(url);
 }
 
 // A public bucket is the same place as a private one of that name.
 std::string PlaceOf(const RemoteFolder& folder) {
-  return absl::StrReplaceAll(folder.url(), {{"s3+anonymous:", "s3/"}, {":", "/"}});
+  const RemoteUrl url = RemoteUrl::Parse(folder.url()).value_or(RemoteUrl());
+  std::string place = JoinPath(url.root, url.prefix);
+  if (url.kind == RemoteUrl::Kind::kRclone) place.insert(place.find(':') + 1, "/");
+  return absl::StrJoin(PartsOfPath(place), "/");
 }
 
 }  // namespace
@@ -132,8 +136,7 @@ absl::Status CheckTakesProducts(const pb::Remotes& remotes, const RemoteFolder& 
     return WrongRemote(absl::StrCat("cannot return files to the remote folder ",
                                     PathText(folder.path()), ": ", why));
   };
-  if (IsOnWeb(folder) || folder.url().starts_with("s3+"))
-    return refusal("it is read-only; return them to another folder");
+  if (IsPublic(folder)) return refusal("it is read-only; return them to another folder");
   for (const RemoteFolder& other : remotes.folders()) {
     if (other.path() != folder.path() &&
         (IsWithin(PlaceOf(other), PlaceOf(folder)) || IsWithin(PlaceOf(folder), PlaceOf(other))))

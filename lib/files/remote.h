@@ -39,6 +39,9 @@ const RemoteFolder* RemoteFolderOfPattern(const pb::Remotes& remotes, std::strin
 // Returns true if the user has most likely meant a URL where a path belongs.
 bool LooksLikeUrl(std::string_view path);
 inline bool IsOnWeb(const RemoteFolder& folder) { return folder.url().starts_with("http"); }
+inline bool IsPublic(const RemoteFolder& folder) {
+  return IsOnWeb(folder) || folder.url().starts_with("s3+");
+}
 // REQUIRES: the path lies in the folder.
 std::string UrlOf(const RemoteFolder& folder, std::string_view path);
 

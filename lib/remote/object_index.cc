@@ -3,13 +3,10 @@
 #include <fnmatch.h>
 
 #include <algorithm>
-#include <ctime>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "lib/files/paths.h"
-#include "lib/os/clock.h"
-#include "lib/os/process.h"
 #include "lib/transfer/parallel.h"
 
 namespace fanmill {
@@ -18,7 +15,6 @@ namespace {
 using EntryKind = ObjectIndex::Entry::Kind;
 
 constexpr uint32_t kAskedSinglyMax = 32;
-constexpr int64_t kClocksDifferSecondsMax = 3600;  // S3 refuses a client beyond 15 minutes.
 
 absl::Status FaultOfObject(const std::string& path, const ObjectFacts& facts) {
   if (facts.size > kFileBytesMax)
@@ -74,18 +70,9 @@ absl::StatusOr<std::vector<std::string>> ObjectIndex::NamesIn(const std::string&
   if (!node.odd_key.ok()) return node.odd_key;
   std::vector<std::string> names;
   for (const auto& [name, child] : node.children) {
-    if (child.entry.kind != EntryKind::kMissing) names.push_back(name);
+    if (child.entry.kind != EntryKind::kMissing && name != kReplacedFolder) names.push_back(name);
   }
   return names;
-}
-
-void ObjectIndex::AwaitSettled(const std::string& path, int64_t time_s) {
-  if (time_s < std::time(nullptr) - kClocksDifferSecondsMax) return;
-  std::unique_lock lock(mutex_);
-  const Duration left =
-      clock_starts_[RemoteFolderOf(store_.remotes(), path)->url()] + Seconds(time_s + 1) - Now();
-  lock.unlock();
-  if (left > Duration{0}) WaitFor(std::min(left, Seconds(1)));
 }
 
 void ObjectIndex::Set(const std::string& path, const std::optional<ObjectFacts>& facts) {
@@ -105,14 +92,15 @@ absl::Status ObjectIndex::Refresh(const TransferWatch& watch) {
   return RequestAll(asked_, watch);
 }
 
-// A listing serves the names in its folder, and costs less than many requests for them.
+// A listing serves the names in its folder, and costs less than many requests for them. A public
+// folder may have none.
 ObjectIndex::Asks ObjectIndex::Plan(std::span<const std::string> patterns, Reach reach) {
   const std::lock_guard lock(mutex_);
   Asks asks;
   for (const std::string& pattern : patterns) PlanOne(pattern, reach, asks);
   std::map<std::string, uint32_t> singles;
   for (const auto& [path, ask] : asks) {
-    if (ask == Ask::kStat && !IsOnWeb(*RemoteFolderOf(store_.remotes(), path)))
+    if (ask == Ask::kStat && lists_for_names_ && !IsPublic(*RemoteFolderOf(store_.remotes(), path)))
       ++singles[std::string(FolderOf(path))];
   }
   for (const auto& [folder, count] : singles) {
@@ -142,12 +130,13 @@ void ObjectIndex::PlanOne(const std::string& pattern, Reach reach, Asks& asks) {
       if (has_listings || wanted == Ask::kStat) asks[at] = std::max(asks[at], wanted);
     };
     const bool is_unknown = node.entry.kind == EntryKind::kUnknown;
-    if (node.is_listed_deeply || (node.is_listed && !node.has_folders)) continue;
+
     if (part == parts.size() && is_unknown && !node.is_no_file && path != top->path()) {
       ask(Ask::kStat);
-    } else if (part == parts.size()
-                   ? reach == Reach::kContents && node.entry.kind != EntryKind::kFile
-                   : parts[part] == "**") {
+    } else if (node.is_listed_deeply || (node.is_listed && !node.has_folders)) {
+      continue;
+    } else if (part == parts.size() ? reach == Reach::kContents && node.entry.size == 0
+                                    : parts[part] == "**") {
       ask(Ask::kDeepList);
     } else if (part == parts.size()) {
       if (is_unknown) ask(Ask::kList);
@@ -176,6 +165,7 @@ absl::Status ObjectIndex::RequestAll(const Asks& asks, const TransferWatch& watc
 }
 
 absl::Status ObjectIndex::Request(const std::string& path, Ask ask, const TransferWatch& watch) {
+  const RemoteFolder& top = *RemoteFolderOf(store_.remotes(), path);
   if (ask != Ask::kStat) {
     const auto objects = store_.List(path, ask == Ask::kDeepList, watch);
     if (!objects.ok() && !absl::IsInvalidArgument(objects.status())) return objects.status();
@@ -183,7 +173,11 @@ absl::Status ObjectIndex::Request(const std::string& path, Ask ask, const Transf
     At(path).odd_key.Update(objects.status());
     for (size_t i = 0; objects.ok() && i < objects->size(); ++i)
       Add(path + "/" + (*objects)[i].path, (*objects)[i]);
-    Close(At(path), ask == Ask::kDeepList);
+    Node& node = At(path);
+    const bool may_be_file =
+        node.entry.kind == EntryKind::kUnknown && !node.is_no_file && path != top.path();
+    Close(node, ask == Ask::kDeepList);
+    if (may_be_file) node.entry.kind = EntryKind::kUnknown;
     return absl::OkStatus();
   }
   const absl::Status named = CheckObjectName(path);
@@ -197,7 +191,7 @@ absl::Status ObjectIndex::Request(const std::string& path, Ask ask, const Transf
   Node& node = At(path);
   node.is_no_file = true;
   if (is_own_fault) node.entry.fault = absl::InvalidArgumentError(facts.status().message());
-  if (IsOnWeb(*RemoteFolderOf(store_.remotes(), path)) && node.entry.kind == EntryKind::kUnknown)
+  if ((IsOnWeb(top) || node.is_listed) && node.entry.kind == EntryKind::kUnknown)
     node.entry.kind = EntryKind::kMissing;
   return absl::OkStatus();
 }
@@ -210,8 +204,7 @@ void ObjectIndex::Add(const std::string& path, const ObjectFacts& facts) {
       entry = {.kind = EntryKind::kFolder, .fault = FaultOfTwins(entry.size)};
   };
   const std::vector<std::string> parts = absl::StrSplit(path.substr(top.path().size() + 1), '/');
-  if (std::ranges::count(parts, kStagingFolder) + std::ranges::count(parts, kReplacedFolder) > 0)
-    return;
+  if (std::ranges::count(parts, kStagingFolder) > 0) return;
   Node* node = &At(top.path());
   for (const std::string& part : parts) {
     make_folder(node->entry);
@@ -228,8 +221,6 @@ void ObjectIndex::Add(const std::string& path, const ObjectFacts& facts) {
   if (node->entry.kind == EntryKind::kFolder) node->entry.fault = FaultOfTwins(facts.size);
   if (node->entry.kind != EntryKind::kUnknown) return;
   node->entry = {EntryKind::kFile, facts.size, facts.time_s, FaultOfObject(path, facts)};
-  Instant& start = clock_starts_[top.url()];
-  start = std::min(start, Now() - Seconds(facts.time_s));
 }
 
 // All that the listing lacks is missing.

@@ -33,7 +33,9 @@ class ObjectIndex {
     kFolders,   // all names in each folder on the way, which suits products
   };
 
-  explicit ObjectIndex(ObjectStore store) : store_(std::move(store)) {}
+  // With `lists_for_names`, it lists a folder instead of asking for many names in it.
+  explicit ObjectIndex(ObjectStore store, bool lists_for_names = true)
+      : store_(std::move(store)), lists_for_names_(lists_for_names) {}
   const ObjectStore& store() const { return store_; }
 
   // Asks in parallel for all that the patterns reach. It skips local ones.
@@ -44,8 +46,6 @@ class ObjectIndex {
   absl::StatusOr<Entry> Find(const std::string& path, const TransferWatch& watch);
   absl::StatusOr<std::vector<std::string>> NamesIn(const std::string& folder,
                                                    const TransferWatch& watch);
-  // Waits until the second of this version has passed, so that no other bytes can get it.
-  void AwaitSettled(const std::string& path, int64_t time_s);
 
   // Records a change that the caller has made or seen. Without facts, the object is deleted.
   void Set(const std::string& path, const std::optional<ObjectFacts>& facts);
@@ -76,12 +76,11 @@ class ObjectIndex {
   Node& At(const std::string& path);
 
   const ObjectStore store_;
+  const bool lists_for_names_;
   std::mutex asking_;  // One thread at a time asks, so that no listing is requested twice.
   Asks asked_;
   std::mutex mutex_;  // guards the rest
   Node root_;
-  // By URL: the store's clock showed 1970 at this instant, or earlier.
-  std::map<std::string, Instant> clock_starts_;
 };
 
 }  // namespace fanmill

@@ -1,6 +1,7 @@
 #include "lib/remote/object_store.h"
 
 #include <algorithm>
+#include <ctime>
 #include <optional>
 
 #include "absl/strings/match.h"
@@ -17,7 +18,8 @@ namespace {
 constexpr Duration kFirstStorePause = Millis(50);
 constexpr Duration kStorePauseMax = Seconds(5);
 constexpr Duration kSilentStoreAfter = Seconds(10);
-constexpr int kDamagedTriesMax = 3;
+constexpr int kQuickTriesMax = 3;
+constexpr int64_t kClocksDifferSecondsMax = 3600;  // S3 refuses a client beyond 15 minutes.
 
 // With its own inner encoding, rclone translates no name.
 constexpr char kPlainNames[] = ",encoding='Slash,Ctl,Del,Dot'";
@@ -54,6 +56,20 @@ std::string UnusedPathIn(const RemoteFolder& folder) {
   return absl::StrCat(folder.path(), "/", kStagingFolder, "/probe-", absl::Hex(RandomId()));
 }
 
+int64_t NewestTimeIn(const RcloneReply& reply) {
+  int64_t newest = 0;
+  for (const ObjectFacts& object : reply.objects)
+    newest = std::max(newest, object.is_folder ? 0 : object.time_s);
+  return newest;
+}
+
+// A web server may lack ranges. An ETag is no checksum with KMS, but that needs TLS, which protects
+// the bytes itself.
+const char* OptionsOfDownload(const RemoteFolder& folder, const std::string& endpoint) {
+  if (IsOnWeb(folder)) return R"("_config":{"MultiThreadStreams":0})";
+  return endpoint.starts_with("http://") ? R"("_config":{"IgnoreChecksum":false})" : "";
+}
+
 absl::Status FinalError(const StoreError& error, const RemoteFolder& folder,
                         const std::string& path, bool writes) {
   using enum StoreError::Kind;
@@ -71,11 +87,12 @@ absl::Status FinalError(const StoreError& error, const RemoteFolder& folder,
     case kBadObject:
       return absl::InvalidArgumentError(of_object +
                                         (writes ? "" : "; if it is archived, restore it"));
-    case kDamaged:
-      return absl::PermissionDeniedError(
-          of_object + "; if the bucket uses KMS, set RCLONE_S3_SERVER_SIDE_ENCRYPTION=aws:kms");
+    case kOtherRegion:
+      return absl::FailedPreconditionError(of_store +
+                                           "the bucket lies in another region; set AWS_REGION");
     case kDiskFull:
       return absl::ResourceExhaustedError(of_object);
+    case kDamaged:
     case kUnexplained:
       return absl::PermissionDeniedError(of_object);
     case kBadKey:
@@ -150,14 +167,20 @@ absl::Status ObjectStore::DeleteFolder(const std::string& path, const TransferWa
   return Call({"purge", path}, watch).status();
 }
 
+void ObjectStore::AwaitSettled(const std::string& path, int64_t time_s) const {
+  if (time_s < std::time(nullptr) - kClocksDifferSecondsMax) return;
+  const Instant start = rclone_.ContactWith(RemoteFolderOf(remotes_, path)->url()).clock_start;
+  const Duration left = start + Seconds(time_s + 1) - Now();
+  if (left > Duration{0}) WaitFor(std::min(left, Seconds(1)));
+}
+
 // A public bucket may serve its objects without a listing.
 absl::Status ObjectStore::CheckReadable(const RemoteFolder& folder,
                                         const TransferWatch& watch) const {
   if (IsOnWeb(folder)) return absl::OkStatus();
   const absl::Status listed = List(UnusedPathIn(folder), false, watch).status();
-  return folder.url().starts_with("s3+") && absl::StrContains(listed.message(), "AccessDenied")
-             ? absl::OkStatus()
-             : listed;
+  return IsPublic(folder) && absl::StrContains(listed.message(), "AccessDenied") ? absl::OkStatus()
+                                                                                 : listed;
 }
 
 absl::Status ObjectStore::CheckWritable(const RemoteFolder& folder, bool moves,
@@ -176,7 +199,7 @@ absl::Status ObjectStore::CheckWritable(const RemoteFolder& folder, bool moves,
   absl::Status status = ReplaceFile(local / "probe", "", false);
   if (status.ok()) status = Upload(local / "probe", first, {}, watch);
   if (!status.ok()) return status;
-  if (moves) status = Move(first, last, watch);
+  status = moves ? Move(first, last, watch) : Stat(first, watch).status();
   if (absl::IsNotFound(status)) status = absl::OkStatus();  // The first reply was lost.
   With(Patience::kNone).Delete(status.ok() ? last : first, watch).IgnoreError();
   return status;
@@ -198,22 +221,25 @@ absl::StatusOr<RcloneReply> ObjectStore::Call(const Request& request,
     return watch({.outage = outage});
   };
   Instant give_up_at = kNever;
-  int damages = 0;
+  int tries = 0;
   for (Duration pause = kFirstStorePause;; pause = std::min(2 * pause, kStorePauseMax)) {
     absl::StatusOr<Answer> answer = CallAndCheck(*folder, request, with_outage);
     if (!answer.ok()) return answer.status();
     const std::optional<StoreError>& error = answer->error;
-    if (!error && request.method != "fsinfo") rclone_.OnAnswer(folder->url());
+    if (!error && request.method != "fsinfo")
+      rclone_.OnAnswer(folder->url(), request.writes(), NewestTimeIn(answer->reply));
     if (!error) return std::move(answer->reply);
-    if (error->kind == kDamaged && ++damages < kDamagedTriesMax) continue;
+    // The first of several parallel requests finds the region for the others.
+    if ((error->kind == kDamaged || error->kind == kOtherRegion) && ++tries < kQuickTriesMax)
+      continue;
     const bool keeps_work = patience_ == Patience::kKeepsWork;
+    const Rclone::Contact contact = rclone_.ContactWith(folder->url());
+    const bool is_refusal = error->kind == kRefused || error->kind == kNoFolder;
     const bool is_outage =
-        error->kind == kOutage || (error->kind == kBadKey && rclone_.HasAnswered(folder->url()));
-    const bool is_refusal =
-        error->kind == kRefused || error->kind == kNoFolder || error->kind == kBadKey;
+        error->kind == kOutage || (error->kind == kBadKey && contact.has_answered) ||
+        (is_refusal && keeps_work && contact.has_written && request.method != "movefile");
+    if (!is_outage) return FinalError(*error, *folder, request.remote_path(), request.writes());
     give_up_at = std::min(give_up_at, Now() + RemotePatience());
-    if (!is_outage && !(keeps_work && is_refusal && Now() < give_up_at))
-      return FinalError(*error, *folder, request.remote_path(), request.writes());
     outage = start + error->cause;
     const bool is_short = patience_ != Patience::kNone && rclone_.OnOutage(folder->url(), outage) &&
                           Now() < give_up_at;
@@ -232,7 +258,7 @@ absl::StatusOr<ObjectStore::Answer> ObjectStore::CallAndCheck(const RemoteFolder
   absl::StatusOr<Answer> answer = CallOnce(folder, request, watch);
   if (!answer.ok()) return answer;
   std::optional<StoreError>& error = answer->error;
-  if (error && error->kind == kUnexplained) {
+  if (error && error->kind == kUnexplained && !IsPublic(folder)) {
     absl::StatusOr<Answer> listed =
         CallOnce(folder, {"list", UnusedPathIn(folder), "", kListOptions}, watch);
     return !listed.ok() || listed->error ? listed : CallOnce(folder, request, watch);
@@ -261,7 +287,8 @@ absl::StatusOr<ObjectStore::Answer> ObjectStore::CallOnce(const RemoteFolder& fo
   if (!url.ok()) return url.status();
   const auto session = rclone_.Connect(watch);
   // An rclone that has worked may have been killed during its next start.
-  if (absl::IsFailedPrecondition(session.status()) && rclone_.HasAnswered(folder.url()))
+  if (absl::IsFailedPrecondition(session.status()) &&
+      rclone_.ContactWith(folder.url()).has_answered)
     return outage(session.status().message());
   if (!session.ok()) return session.status();
   const auto key_of = [&](const std::string& path) {
@@ -277,13 +304,26 @@ absl::StatusOr<ObjectStore::Answer> ObjectStore::CallOnce(const RemoteFolder& fo
   const std::string places = request.to.empty() ? place("fs", "remote", request.path)
                                                 : place("srcFs", "srcRemote", request.path) + "," +
                                                       place("dstFs", "dstRemote", request.to);
+  const bool is_list = request.method == "list";
+  std::string options = request.to.starts_with('/')
+                            ? OptionsOfDownload(folder, (*session)->Endpoint(remotes_.endpoint()))
+                            : request.options;
+  // Some kinds of remote skip an unreadable folder, and only count the error.
+  const std::string group = is_list && url->kind == RemoteUrl::Kind::kRclone
+                                ? absl::StrCat(R"(group":"list)", RandomId(), "\"")
+                                : "";
+  if (!group.empty()) options += ",\"_" + group;
   const absl::StatusOr<std::string> body = (*session)->process->Post(
       "operations/" + request.method,
-      absl::StrCat("{", places, request.options.empty() ? "" : ",", request.options, "}"), watch);
+      absl::StrCat("{", places, options.empty() ? "" : ",", options, "}"), watch);
   if (absl::IsAborted(body.status())) return outage(body.status().message());
   if (!body.ok()) return body.status();
   std::optional<RcloneReply> reply = ParseRcloneReply(*body);
-  const bool is_list = request.method == "list";
+  if (reply && reply->error.empty() && !group.empty()) {
+    const auto counts = ParseRcloneReply(
+        (*session)->process->Post("core/stats", "{\"" + group + "}", watch).value_or(""));
+    counts ? void(reply->error = counts->skipped_error) : reply.reset();
+  }
   if (!reply ||
       (reply->error.empty() && !reply->has_answer && (is_list || request.method == "stat")))
     return outage("the reply of rclone is incomplete");

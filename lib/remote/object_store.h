@@ -22,8 +22,8 @@ inline constexpr size_t kRequestsAtOnceMax = 32;  // that move no bytes through 
 
 class ObjectStore {
  public:
-  // With kKeepsWork, an outage has no limit, and a refusal counts as a limited one. It serves a
-  // product that would be lost otherwise.
+  // kKeepsWork serves a product that would be lost otherwise. An outage then has no limit, and
+  // includes the refusal of an upload by a store that has taken one before.
   enum class Patience { kNone, kUsual, kKeepsWork };
 
   // The rclone outlives it.
@@ -48,6 +48,9 @@ class ObjectStore {
                     const TransferWatch& watch) const;
   absl::Status Delete(const std::string& path, const TransferWatch& watch) const;
   absl::Status DeleteFolder(const std::string& path, const TransferWatch& watch) const;
+
+  // Waits until the second of this version has passed, so that no other bytes can get it.
+  void AwaitSettled(const std::string& path, int64_t time_s) const;
 
   absl::Status CheckReadable(const RemoteFolder& folder, const TransferWatch& watch) const;
   // Writes and deletes a small object. With `moves`, it also tries the move that publishes one.

@@ -153,15 +153,18 @@ void Rclone::UseTool(const std::string& name, const std::string& path) {
   session_.reset();
 }
 
-void Rclone::OnAnswer(const std::string& url) {
+void Rclone::OnAnswer(const std::string& url, bool has_written, int64_t newest_time_s) {
   const std::lock_guard lock(mutex_);
-  if (std::exchange(contacts_[url], {.has_answered = true}).is_reported)
-    options_.on_notice(absl::StrCat("the store of ", url, " answers again"));
+  Contact& contact = contacts_[url];
+  if (contact.is_reported) options_.on_notice(absl::StrCat("the store of ", url, " answers again"));
+  contact = {.has_answered = true,
+             .has_written = contact.has_written || has_written,
+             .clock_start = std::min(contact.clock_start, Now() - Seconds(newest_time_s))};
 }
 
-bool Rclone::HasAnswered(const std::string& url) {
+Rclone::Contact Rclone::ContactWith(const std::string& url) {
   const std::lock_guard lock(mutex_);
-  return contacts_[url].has_answered;
+  return contacts_[url];
 }
 
 bool Rclone::OnOutage(const std::string& url, const std::string& why) {

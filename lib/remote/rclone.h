@@ -47,6 +47,16 @@ class Rclone {
     uint64_t number = 0;
   };
 
+  // What the requests so far have shown about a store.
+  struct Contact {
+    bool has_answered = false;
+    bool has_written = false;
+    bool is_reported = false;
+    Instant failing_since = kNever;
+    Instant last_failure{};
+    Instant clock_start{};  // Its clock showed 1970 at this instant, or earlier.
+  };
+
   explicit Rclone(Options options) : options_(std::move(options)) {}
 
   // kFailedPrecondition: the program or the file is unusable.
@@ -55,19 +65,12 @@ class Rclone {
   void UseTool(const std::string& name, const std::string& path);
 
   // All requests to a store share its outage, so a later one does not wait the whole time again.
-  void OnAnswer(const std::string& url);
-  bool HasAnswered(const std::string& url);
+  void OnAnswer(const std::string& url, bool has_written, int64_t newest_time_s);
+  Contact ContactWith(const std::string& url);
   // Returns false if the outage has lasted too long.
   bool OnOutage(const std::string& url, const std::string& why);
 
  private:
-  struct Contact {
-    bool has_answered = false;
-    bool is_reported = false;
-    Instant failing_since = kNever;
-    Instant last_failure{};
-  };
-
   absl::Status ReadVariables(const std::string& path, Session& session) const;
 
   const Options options_;

@@ -34,7 +34,7 @@ constexpr char kRcloneSettings[] =
     "rcd --rc-no-auth --rc-job-expire-duration=2s --rc-job-expire-interval=2s "
     "--rc-server-read-timeout=0 --rc-server-write-timeout=0 "
     "--log-level=CRITICAL --ask-password=false --no-check-dest --inplace --use-server-modtime "
-    "--s3-no-check-bucket --s3-copy-cutoff=64M "
+    "--s3-no-check-bucket --s3-copy-cutoff=128M --ignore-checksum --s3-use-multipart-etag=false "
     "--low-level-retries=2 --contimeout=10s --timeout=1m --checkers=16";
 
 // Returns "" for a static program.

@@ -54,6 +54,7 @@ StoreError::Kind KindOfError(const std::string& text) {
     return kDamaged;
   if (has({"get credentials", "InvalidAccessKeyId", "InvalidToken", "SignatureDoesNotMatch"}))
     return kBadKey;
+  if (has({"StatusCode: 301"})) return kOtherRegion;
   if (has({"x509: ", "HTTP response to HTTPS client", "StatusCode: 501", "HTTP Error: 501"}))
     return kRefused;
   if (has({"StatusCode: 5", "StatusCode: 429", "StatusCode: 408", "StatusCode: 0", "StatusCode: 20",
@@ -95,6 +96,7 @@ std::optional<RcloneReply> ParseRcloneReply(const std::string& json) {
   try {
     const Json top = Json::parse(json, take);
     reply.error = top.value("error", "");
+    reply.skipped_error = top.value("lastError", "");
     reply.has_answer = top.contains("list") || top.contains("item");
     if (top.contains("item") && !top["item"].is_null()) reply.objects = {FactsIn(top["item"])};
     const Json features = top.value("Features", Json::object());
@@ -119,7 +121,10 @@ bool IsRecentRclone(const std::string& json) {
 StoreError StoreError::Of(const std::string& text) {
   std::string cause = CauseOfError(text);
   if (cause.ends_with('.')) cause.pop_back();
-  return {KindOfError(text), Printable(cause, kCauseBytesMax)};
+  // The key in a quoted URL may have any words.
+  const size_t url = std::min(text.find("\"http"), text.size());
+  const size_t end = std::min(text.find('"', url + 1), text.size());
+  return {KindOfError(text.substr(0, url) + text.substr(end)), Printable(cause, kCauseBytesMax)};
 }
 
 std::string JsonString(const std::string& text) {

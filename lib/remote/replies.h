@@ -24,7 +24,8 @@ struct ObjectFacts {
 };
 
 struct RcloneReply {
-  std::string error;  // empty: none
+  std::string error;          // empty: none
+  std::string skipped_error;  // in the statistics of a request
   std::vector<ObjectFacts> objects;
   bool has_answer = false;  // It has a list or an item, which may be empty.
   bool can_move = false;    // This field and the next one describe a store.
@@ -43,6 +44,7 @@ struct StoreError {
     kBadObject,  // It is archived, or the store refuses its name.
     kDamaged,    // in the transfer
     kDiskFull,   // on this machine
+    kOtherRegion,
     kOutage,
     kBadKey,       // The credentials are missing or unknown, perhaps because they have expired.
     kUnexplained,  // The refusal of a HEAD request has no text.

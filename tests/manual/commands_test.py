@@ -174,7 +174,12 @@ class Guide(Page):
         can_hide = subprocess.run(["unshare", "-mu", "true"], capture_output=True).returncode == 0
         if not can_hide:
             harness.report_skip("namespaces cannot be made here")
-        self.assert_works(self.text, MOCK_HIDES="own" if can_hide else "")
+                with tempfile.TemporaryDirectory() as store:
+            os.mkdir(f"{store}/lab")
+            self.assert_works(self.text, MOCK_HIDES="own" if can_hide else "",
+                              FANMILL_RCLONE=str(HERE.parent / "objects/fake_rclone.py"),
+                              AWS_ENDPOINT_URL=f"file://{store}", AWS_ACCESS_KEY_ID="reader",
+                              AWS_SECRET_ACCESS_KEY="of the manual")
 
 
 class Pages(Page):

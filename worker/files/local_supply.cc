@@ -59,7 +59,9 @@ absl::StatusOr<std::string> LocalSupply::Return(const Errand& errand, Returned& 
       delivered.code(),
       absl::StrCat(
           delivered.message(), ". The task's files are kept; remove the cause, then fetch them: ",
-          "cp -r --preserve=timestamps ", ShellQuote(folder + "/."), " ", ShellQuote(target_)));
+          "cp -r --preserve=timestamps ", ShellQuote(folder + "/."), " ", ShellQuote(target_),
+          errand.spec.files().has_remote() ? " (then move those of remote folders to their stores)"
+                                           : ""));
 }
 
 absl::StatusOr<std::shared_ptr<const Furnishing>> LocalSupply::Locate(

@@ -3,6 +3,8 @@
 #include <unistd.h>
 
 #include <charconv>
+#include <csignal>
+#include <fstream>
 #include <string_view>
 #include <utility>
 
@@ -11,6 +13,14 @@
 
 namespace fanmill {
 namespace {
+
+// A thread that has taken its SIGKILL shows nothing until it exits, but its process still does.
+bool WasKilled(pid_t pid) {
+  std::ifstream status("/proc/" + std::to_string(pid) + "/status");
+  for (std::string word; status >> word && word != "ShdPnd:";) continue;
+  uint64_t pending = 0;
+  return !(status >> std::hex >> pending) || (pending >> (SIGKILL - 1) & 1) != 0;
+}
 
 uint64_t TaskOf(pid_t pid) {
   constexpr std::string_view kName("\0FANMILL_TASK_ID=", 17);
@@ -34,7 +44,7 @@ std::vector<Leftover> FindLeftovers(pid_t group) {
     Leftover leftover{TaskOf(kin.pid), ArgumentsOf(kin.pid)};
     // Last, because a process that ends meanwhile may have shown only a part of this.
     const ProcessStat stat = StatOf(kin.pid);
-    if (leftover.argv.empty() || stat.is_ending || stat.IsDead()) return;
+    if (leftover.argv.empty() || stat.is_ending || stat.IsDead() || WasKilled(kin.pid)) return;
     leftovers.push_back(std::move(leftover));
   });
   return leftovers;

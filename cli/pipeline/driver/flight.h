@@ -13,6 +13,7 @@
 #include "cli/pipeline/driver/outcome.h"
 #include "cli/pipeline/graph/file_tree.h"
 #include "lib/os/clock.h"
+#include "lib/remote/temporary_folder.h"
 
 namespace fanmill::pipeline {
 
@@ -40,7 +41,8 @@ struct Flight {
   FileSets sent;                          // without the common files of its batch
   FileSets watched;
   std::string log;
-  FileSet old_products;  // that were deleted for a task with scratch = false
+  std::unique_ptr<TemporaryFolder> log_copy;  // It has a log for a remote folder until its upload.
+  FileSet old_products;                       // that were deleted for a task with scratch = false
   FileSet products;
   std::unique_ptr<pb::FileList> staged;  // It has objects that the reader still has to publish.
   Duration ready{0};                     // This time and the next two count from 1970.
@@ -49,7 +51,7 @@ struct Flight {
   Duration run{0};
   Duration cpu{0};
   uint64_t peak_bytes = 0;
-  std::string local_fault;  // why the worker of this machine could not write its files
+  absl::Status local_fault;  // why the worker of this machine could not write its files
   Outcome outcome;
 };
 

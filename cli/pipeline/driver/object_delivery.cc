@@ -33,6 +33,7 @@ ObjectDelivery::ObjectDelivery(const pb::Remotes& remotes, bool is_on_cluster, P
 
 absl::Status ObjectDelivery::Publish(uint32_t batch, const pb::FileList& list,
                                      const TransferWatch& watch, Flight& flight) {
+  if (absl::Status logged = PublishLog(batch, watch, flight); !logged.ok()) return logged;
   const std::vector<const pb::FileEntry*> files = StagedIn(list);
   FileSet published(files.size());
   const auto publish = [&](size_t i, const TransferWatch& own) {
@@ -53,15 +54,22 @@ absl::Status ObjectDelivery::Publish(uint32_t batch, const pb::FileList& list,
   return AsFaultOfFolder(status);
 }
 
-absl::Status ObjectDelivery::WriteLog(uint32_t batch, const Flight& flight, FillFile fill) {
-  const TransferWatch watch = cli::WatchRemoteWork;
-  const TemporaryFolder folder;
-  const std::string local = folder / "log";
+absl::Status ObjectDelivery::KeepLog(Flight& flight, FillFile fill) {
+  flight.log_copy = std::make_unique<TemporaryFolder>();
+  flight.staged = std::make_unique<pb::FileList>();
+  const std::string local = *flight.log_copy / "log";
   const FileDescriptor file(open(local.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
-  absl::Status status = file.get() < 0 ? DiskError(local, errno) : fill(file.get());
+  return file.get() < 0 ? DiskError(local, errno) : fill(file.get());
+}
+
+absl::Status ObjectDelivery::PublishLog(uint32_t batch, const TransferWatch& watch,
+                                        Flight& flight) {
+  const std::unique_ptr<TemporaryFolder> folder = std::move(flight.log_copy);
+  if (folder == nullptr) return absl::OkStatus();
+  const std::string local = *folder / "log";
   pb::FileEntry log;
   log.set_path(flight.log);
-  if (status.ok()) status = CheckProductPath(store_.remotes(), flight.log);
+  absl::Status status = CheckProductPath(store_.remotes(), flight.log);
   if (status.ok()) status = book_.Announce(flight.node, flight.log, rows::File::LOG);
   if (status.ok()) status = StageObject(store_, batch, 0, local, watch, log);
   if (status.ok())

@@ -23,7 +23,8 @@ class ObjectDelivery {
   // Adds the objects to the flight's products. REQUIRES: Delivery::Write has had the list.
   absl::Status Publish(uint32_t batch, const pb::FileList& list, const TransferWatch& watch,
                        Flight& flight);
-  absl::Status WriteLog(uint32_t batch, const Flight& flight, FillFile fill);
+  // Keeps the flight's log for Publish.
+  static absl::Status KeepLog(Flight& flight, FillFile fill);
   // Returns when the stores answer, or when their outage has lasted too long.
   absl::Status AwaitStores() const;
   // REQUIRES: the batch has ended, and all its wanted products are published.
@@ -39,6 +40,7 @@ class ObjectDelivery {
     const TransferWatch& watch;
   };
 
+  absl::Status PublishLog(uint32_t batch, const TransferWatch& watch, Flight& flight);
   absl::StatusOr<FileAt> PublishOne(const Arrival& arrival);
   // Returns true if the present object is the product already.
   absl::StatusOr<bool> MakeRoom(const Arrival& arrival, const StagedProduct& product,

@@ -87,7 +87,8 @@ FileAt ProductBook::NotePublished(NodeId task, const std::string& path,
 void ProductBook::AwaitSettled() {
   const std::lock_guard lock(mutex_);
   if (last_published_)
-    files().index().AwaitSettled(last_published_->path, last_published_->version.stamp.changed_s);
+    files().index().store().AwaitSettled(last_published_->path,
+                                         last_published_->version.stamp.changed_s);
 }
 
 pb::FileEntry ProductBook::EntryOf(const FileAt& object) {
@@ -95,7 +96,7 @@ pb::FileEntry ProductBook::EntryOf(const FileAt& object) {
   pb::FileEntry entry = project_.record.objects().EntryOf(object);
   lock.unlock();
   if (!IsValid(entry.object().content()))
-    files().index().AwaitSettled(object.path, entry.object().time_s());
+    files().index().store().AwaitSettled(object.path, entry.object().time_s());
   return entry;
 }
 

@@ -2,6 +2,7 @@
 #ifndef FANMILL_CLI_PIPELINE_DRIVER_PUBLICATIONS_H_
 #define FANMILL_CLI_PIPELINE_DRIVER_PUBLICATIONS_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <list>
@@ -28,7 +29,7 @@ class Publications {
 
   // REQUIRES: the flight has a staged list.
   void Add(const std::shared_ptr<Flight>& flight) {
-    files_ += flight->staged->files_size();
+    files_ += std::max(1, flight->staged->files_size());
     all_.emplace_back(flight, [this, flight](const TransferWatch& watch) {
       const auto both = [&](const TransferNews& news) {
         return watch(news).ok() ? cli::WatchRemoteWork(news) : watch(news);
@@ -47,7 +48,7 @@ class Publications {
       const absl::Status published = next->second.Await(cli::WatchRemoteWork);
       std::shared_ptr<Flight> flight = std::move(next->first);
       next = all_.erase(next);
-      files_ -= std::exchange(flight->staged, nullptr)->files_size();
+      files_ -= std::max(1, std::exchange(flight->staged, nullptr)->files_size());
       if (absl::Status ended = on_end_(std::move(flight), published); !ended.ok()) return ended;
     }
     return absl::OkStatus();

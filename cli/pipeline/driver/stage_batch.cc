@@ -196,17 +196,21 @@ class StageBatch::Reader {
       if (HasRun(result)) files = TakeAll(result, *flight);
     }
     spool_.Forget(result.task);
-    if (!files.ok() || flight->staged == nullptr) return Conclude(std::move(flight), files);
-    publications_.Add(flight);
-    while (files.ok() && publications_.is_full())
-      files = site_.phase == Phase::kAborted ? absl::CancelledError("")
-                                             : publications_.Collect(kAdoptionWait);
-    return files;
+    absl::Status status = Conclude(std::move(flight), files);
+    while (status.ok() && publications_.is_full())
+      status = site_.phase == Phase::kAborted ? absl::CancelledError("")
+                                              : publications_.Collect(kAdoptionWait);
+    return status;
   }
 
+  // A flight with objects comes here again when they are published.
   absl::Status Conclude(std::shared_ptr<Flight> flight, const absl::Status& files) {
     flight->outcome = OutcomeOf(flight->outcome, files, site_.phase == Phase::kCancelling);
     if (flight->outcome.stops_run()) return files;
+    if (flight->staged != nullptr) {
+      publications_.Add(flight);
+      return absl::OkStatus();
+    }
     has_failures_ = has_failures_ || flight->outcome.kind == Outcome::Kind::kTaskFailed;
     batch_.context_.on_outcome(&batch_, std::move(flight));
     return absl::OkStatus();
@@ -223,7 +227,7 @@ class StageBatch::Reader {
     absl::Status status = is_in_product ? TakeFiles(result, flight) : absl::OkStatus();
     const auto fill = [&](int fd) { return spool_.CopyTo(result.task, fd); };
     status.Update(batch_.context_.book.files().IsRemote(flight.log)
-                      ? batch_.delivery_.objects().WriteLog(number_, flight, fill)
+                      ? ObjectDelivery::KeepLog(flight, fill)
                       : batch_.delivery_.WriteLog(flight, fill));
     if (!is_in_product) status.Update(TakeFiles(result, flight));
     return status;

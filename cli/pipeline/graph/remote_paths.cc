@@ -50,7 +50,7 @@ absl::Status RemotePaths::FetchTable(const std::string& path, const std::string&
   const pb::FileEntry entry = record_.objects().EntryOf(
       {path, folder.PresentVersion(path, known != nullptr ? known->version : FileVersion())});
   if (entry.object().content().name().empty())
-    folder.index().AwaitSettled(path, entry.object().time_s());
+    folder.index().store().AwaitSettled(path, entry.object().time_s());
   return folder.Ask(
       [&] { return FetchObject(folder.index().store(), entry, to, cli::WatchRemoteWork); });
 }
