@@ -44,7 +44,8 @@ StoreError::Kind KindOfError(const std::string& text) {
   if (has({"NoSuchUpload", "ExpiredToken", "TokenRefreshRequired", "RequestTimeout",
            "IncompleteBody", "OperationAborted"}))
     return kOutage;
-  if (has({"object not found", "StatusCode: 404", "404 Not Found", "is a directory not a file"}))
+  if (has({"object not found", "StatusCode: 404", "404 Not Found", "is a directory not a file",
+           "Copy Source must mention"}))
     return kNoObject;
   if (has({"InvalidObjectState", "restore first", "KeyTooLong", "InvalidObjectName",
            "EntityTooLarge", "ExistingObjectIs", "ObjectExistsAs", "ParentIsObject"}))

@@ -174,7 +174,7 @@ class Guide(Page):
         can_hide = subprocess.run(["unshare", "-mu", "true"], capture_output=True).returncode == 0
         if not can_hide:
             harness.report_skip("namespaces cannot be made here")
-                with tempfile.TemporaryDirectory() as store:
+        with tempfile.TemporaryDirectory() as store:
             os.mkdir(f"{store}/lab")
             self.assert_works(self.text, MOCK_HIDES="own" if can_hide else "",
                               FANMILL_RCLONE=str(HERE.parent / "objects/fake_rclone.py"),
