@@ -47,7 +47,7 @@ nav:
           - docs/CLUSTER.md
           - docs/BATCHES.md
           - docs/FILES.md
-                    - docs/OBJECTS.md
+          - docs/OBJECTS.md
 - docs/SOFTWARE.md
           - docs/OPERATING.md
           - docs/SHARING.md
@@ -70,7 +70,7 @@ nav:
           - docs/reference/commands.md
           - docs/reference/exit-codes.md
           - docs/reference/variables.md
-                    - docs/reference/values.md
+          - docs/reference/values.md
 - docs/reference/guarantees.md
           - docs/reference/limits.md
           - docs/FROM-PARALLEL.md
@@ -90,7 +90,7 @@ nav:
       - Files and software:
           - docs/reference/files.md
           - docs/reference/transfers.md
-                    - docs/reference/remote.md
+          - docs/reference/remote.md
 - docs/reference/software.md
           - docs/reference/containers.md
       - Clusters:
@@ -122,7 +122,7 @@ nav:
           - docs/design/batches.md
           - docs/design/workers.md
           - docs/design/files.md
-                    - docs/design/objects.md
+          - docs/design/objects.md
 - docs/design/software.md
           - docs/design/tools.md
           - docs/design/network.md
