@@ -133,6 +133,13 @@ class NameTest(rig.ClusterTest):
         for key in "odd//a", "odd/../a":
             self.assert_not_matched(key)
 
+    def test_a_task_may_name_a_replaced_object_but_no_staged_one(self):
+        self.sources(".fanmill/a", ".fanmill-replaced/a")
+        words = ("run", *self.remote, "--send={}", "cat", ":::")
+        self.assertIn("cannot send", self.fanmill(*words, "in/.fanmill/a", code=1).stderr)
+        self.assertEqual(self.fanmill(*words, "in/.fanmill-replaced/a").stdout,
+                         long(".fanmill-replaced/a"))
+
     def test_such_a_product_or_a_link_fails_only_its_task(self):
         scripts = [f": > 'out/{name}'" for name in self.NAMES] + ["ln -s good out/odd"]
         for verb in VERBS:
@@ -184,6 +191,14 @@ class SchemeTest(rig.ClusterTest):
                 done = self.fanmill(*verb, f"--remote=in=s3+anonymous://public/{self.store.prefix}",
                                     "--each=in/*", "--send={}", "cat")
                 self.assertEqual(done.stdout, "public\n")
+
+    def test_a_public_bucket_without_listings_gives_many_named_files(self):
+        for number in range(40):
+            self.store.public.put(f"{self.store.prefix}{number}", b"x")
+        self.store.fail("list", "AccessDenied")
+        done = self.wait(f"--remote=in=s3+anonymous://public/{self.store.prefix}", "--send=in/{}",
+                         "cat", "in/{}", ":::", *range(40))
+        self.assertEqual(done.stdout, "x" * 40)
 
     def test_rclone_gets_its_configuration_but_no_options_from_the_variables(self):
         texts = self.sources("a")

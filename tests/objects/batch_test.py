@@ -1,4 +1,6 @@
 """--remote and --each with each command that makes or reads a batch. R222, R223"""
+import subprocess
+
 import harness
 import rig
 from rig import COPY, VERBS, long
@@ -172,6 +174,33 @@ class VersionTest(rig.ClusterTest):
             rest.end()
             self.assertIn(f"'{path}' has changed", self.assert_ends(verb[0], 1))
             self.assertEqual((self.take_runs(), self.take_products()), ("", {}))
+
+    def test_a_stream_of_values_gets_the_objects_as_they_are_then(self):
+        for verb in VERBS:
+            name = verb[0]
+            self.store.put(f"in/{name}/a", "first\n")
+            values = self.start(name, "fanmill", *verb, "-k", *self.remote, "--send={}", "--shell",
+                                "cat {}/*", cwd=self.work, stdin=subprocess.PIPE, text=True).stdin
+            print(f"in/{name}", file=values, flush=True)
+            self.until(lambda: "first" in (self.folder / f"{name}.log").read_text())
+            for path, text in ("/a", "again\n"), ("/b", "added\n"), ("-new/a", "new\n"):
+                self.store.put(f"in/{name}{path}", text)
+            with values:
+                values.write(f"in/{name}\nin/{name}-new\n")
+            self.assertRegex(self.assert_ends(name), "(?s)first\n.*again\nadded\n.*new\n")
+
+    def test_after_refuses_an_unpublished_product_under_any_name_of_its_folder(self):
+        self.store.put("out/a", "old\n")
+        self.finished_batch("--return=out/a", "--shell", "echo {} > out/a", ":::", "new")
+        readers = [("--after=1", f"--remote={name}={self.store.url('out')}", "--send={}", *words)
+                   for name, words in (("out", ("cat", ":::", "out/a")),
+                                       ("in", ("cat", ":::", "in/a")),
+                                       ("in", ("--each=in/*", "cat")))]
+        for words in readers:
+            self.assertIn("batch 1", self.wait(*words, code=2).stderr)
+        self.publish(1)
+        for words in readers:
+            self.assertEqual(self.wait(*words).stdout, "new\n")
 
     def test_up_to_32_literal_paths_need_no_listing(self):
         paths = [f"in/{name}" for name in self.sources(*map(str, range(33)))]

@@ -1,5 +1,6 @@
 """A driver that is killed, or that loses the store, repeats no finished task. R223"""
 import itertools
+import time
 
 import harness
 import rig
@@ -92,19 +93,32 @@ class DriverTest(rig.ClusterTest):
         self.fanmill("pipeline", "wait")
         self.assertEqual((self.take_runs(), self.take_products()), ("map:a map:b merge", texts))
 
-    def test_a_host_checks_the_hash_of_a_product(self):
+    def assert_survives(self, overwrite):
         self.sources("a")
         self.start_host("node2")
         self.define(MAP + 'on = "node1"\n', MERGE + 'on = "node2"\n')
         download = self.store.hold("get out/a")
         self.fanmill("pipeline", "submit")
         self.await_request(download)
-        self.store.put("out/a", long("b"))
+        overwrite(self.store.prefix + "out/a", long("b").encode())
         download.end()
         self.assertIn("out/a", self.fanmill("pipeline", "wait", code=1).stderr)
         self.assertEqual(self.take_runs(), "map:a")
         self.assertEqual(self.pipeline(), "map:a merge")
         self.assertEqual((self.work / "result").read_text(), long("a"))
+
+    def test_a_host_checks_the_hash_of_a_product(self):
+        def overwrite(key, data):
+            second = int(time.time())
+            self.until(lambda: int(time.time()) > second)
+            self.store.bucket.put(key, data)
+
+        self.assert_survives(overwrite)
+
+    @rig.fake_only
+    def test_the_next_run_repairs_a_product_that_has_other_bytes_but_its_version(self):
+        bucket = self.store.bucket
+        self.assert_survives(lambda key, data: bucket.put(key, data, at=bucket.find(key).time))
 
     def test_cancel_ends_the_wait_for_the_store(self):
         self.sources("a")

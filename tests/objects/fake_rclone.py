@@ -74,9 +74,9 @@ class Bucket:
     def get(self, key: str) -> bytes | None:
         return (found := self.find(key)) and found.data
 
-    def put(self, key: str, data: bytes, label: str = "") -> None:
+    def put(self, key: str, data: bytes, label: str = "", at: float = 0) -> None:
         with open(f"{self.folder}/{os.urandom(8).hex()}", "wb") as file:
-            file.write(json.dumps([time.time(), label]).encode() + b"\n" + data)
+            file.write(json.dumps([at or time.time(), label]).encode() + b"\n" + data)
         os.replace(file.name, self.path(key))
 
     def delete(self, key: str) -> None:

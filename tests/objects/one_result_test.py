@@ -116,6 +116,17 @@ class PublishingTest(rig.ClusterTest):
         self.assert_ends("slow")
         self.assertEqual(self.take_products(), {"a": "new\n"})
 
+    def test_two_readers_keep_all_products_of_one_path(self):
+        self.finished_batch("--return=out/a", "--shell", "echo {} > out/a", ":::", *"123456")
+        copies = self.store.hold("copy out/a$", times=2)
+        for name in "first", "second":
+            self.start_command(name, "results", "--return-to=.", 1)
+        self.await_request(copies, count=2)
+        copies.end()
+        for name in "first", "second":
+            self.assert_ends(name, 1)
+        self.assertEqual(sorted(self.take_products().values()), [f"{n}\n" for n in "123456"])
+
     def test_lost_replies_do_no_harm(self):
         rules = [self.store.fail(pattern, LOST_REPLY, times=1)
                  for pattern in (UPLOAD, "copy out/a", r"delete out/\.fanmill/\d")]

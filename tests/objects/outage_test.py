@@ -54,7 +54,8 @@ class OutageTest(rig.ClusterTest):
         with self.variables(FANMILL_REMOTE_PATIENCE="1ms"):
             self.start_host("node1")
             for verb in VERBS:
-                self.store.fail(UPLOAD, "ExpiredToken", times=5)
+                self.store.fail(UPLOAD, "ExpiredToken", times=3)
+                self.store.fail(UPLOAD, "AccessDenied", times=2)
                 self.begin(verb)
                 self.assert_ran_once(verb)
 

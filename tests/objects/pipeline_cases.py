@@ -114,6 +114,14 @@ class Cases:
             self.assertEqual(self.take_products(), {})
         self.assert_merged("a")
 
+    def test_a_glob_below_an_object_does_not_hide_it(self):
+        self.sources("a", "ab", "d/x")
+        self.define(stage("names", "echo a > {}", "in/{}/*", "{}", values=["a", "d"],
+                          allow_empty=True),
+                    stage("merge", "cat in/* > result", "in/{}*", "result", arg_file="d"))
+        self.pipeline()
+        self.assert_merged(["a", "ab"])
+
     def test_the_option_wins_over_the_table(self):
         self.begin()
         self.assertEqual(self.pipeline(f"--remote=out={self.store.url('new')}"), "map:a map:b")

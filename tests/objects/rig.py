@@ -78,11 +78,11 @@ class LocalTest(files.FilesTest):
         # This script notes each start, and saves the hashing of a real rclone for each batch.
         self.write("../../rclone", '#!/bin/sh\necho $$ >> "$HOME/rclones"\n'
                    f'exec {shlex.quote(store.RCLONE)} "$@"\n', 0o755)
-        for name in "runs", "rclones", "tmp/.keep":
+        for name in "runs", "rclones":
             self.write(f"../../{name}", "")
         self.env.update(
             FANMILL_RCLONE=f"{self.folder}/rclone", FANMILL_STATE=f"{self.folder}/state",
-            TMPDIR=f"{self.folder}/tmp", AWS_EC2_METADATA_DISABLED="true", AWS_REGION="us-east-1",
+            AWS_EC2_METADATA_DISABLED="true", AWS_REGION="us-east-1",
             AWS_ENDPOINT_URL=self.store.endpoint, AWS_ACCESS_KEY_ID=store.KEY_ID,
             AWS_SECRET_ACCESS_KEY=store.SECRET)
         for name in "ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS":
