@@ -75,9 +75,10 @@ struct Returned {
 // The batch for which a thread works.
 struct Errand {
   // The time of a small transfer shows the latency and the sink's disk, and not the link.
+  static constexpr uint64_t kTimedBytesMin = 64 << 10;
+
   void AddLinkTime(uint64_t moved, Duration took) const {
-    constexpr uint64_t kMovedBytesMin = 64 << 10;
-    if (moved >= kMovedBytesMin) bytes.set_link_us(bytes.link_us() + took.count());
+    if (moved >= kTimedBytesMin) bytes.set_link_us(bytes.link_us() + took.count());
   }
 
   uint32_t batch;

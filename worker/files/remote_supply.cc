@@ -37,9 +37,27 @@ absl::StatusOr<std::vector<int>> ProductsIn(const pb::FileList& list, const pb::
   return products;
 }
 
-void AddRemoteTime(const Errand& errand, Instant began) {
-  errand.bytes.set_remote_us(errand.bytes.remote_us() + (Now() - began).count());
-}
+// Times one transfer. Small objects and outages do not show the speed of a link. R182
+class RemoteTimer {
+ public:
+  explicit RemoteTimer(const Errand& errand) : errand_(errand) {}
+
+  TransferWatch Watch() {
+    return [this](const TransferNews& news) {
+      if (!news.outage.empty()) has_met_outage_ = true;
+      return errand_.watch(news);
+    };
+  }
+  void Stop(uint64_t moved) const {
+    if (moved >= Errand::kTimedBytesMin && !has_met_outage_)
+      errand_.bytes.set_remote_us(errand_.bytes.remote_us() + (Now() - began_).count());
+  }
+
+ private:
+  const Errand& errand_;
+  const Instant began_ = Now();
+  std::atomic<bool> has_met_outage_ = false;
+};
 
 }  // namespace
 
@@ -79,7 +97,7 @@ absl::StatusOr<std::string> RemoteSupply::Return(const Errand& errand, Returned&
   if (products->empty()) return inner_.Return(errand, returned);
   if (absl::Status connected = Connect(errand).status(); !connected.ok()) return connected;
   const ObjectStore store(rclone_, remotes, ObjectStore::Patience::kKeepsWork);
-  const Instant began = Now();
+  RemoteTimer timer(errand);
   std::atomic<uint64_t> bytes = 0;
   const auto stage = [&](size_t i, const TransferWatch& watch) {
     const std::string path = returned.PathOf((*products)[i]);
@@ -91,8 +109,8 @@ absl::StatusOr<std::string> RemoteSupply::Return(const Errand& errand, Returned&
     if (errand.spec.group() != 0) cache_.Keep(path, file.object().content());
     return staged;
   };
-  const absl::Status staged = RunParts(products->size(), errand.watch, stage, kObjectsAtOnceMax);
-  AddRemoteTime(errand, began);
+  const absl::Status staged = RunParts(products->size(), timer.Watch(), stage, kObjectsAtOnceMax);
+  timer.Stop(bytes);
   errand.bytes.set_to_remote(bytes);
   cache_.limit().Trim();
   return staged.ok() ? inner_.Return(errand, returned) : staged;
@@ -131,7 +149,7 @@ absl::StatusOr<RemoteSupply::Files> RemoteSupply::WithObjects(const Errand& erra
   if (!status.ok()) return status;
   const ObjectStore store(rclone_, errand.spec.files().remote());
   const std::string endpoint = (*session)->Endpoint(store.remotes().endpoint());
-  const Instant began = Now();
+  RemoteTimer timer(errand);
   std::atomic<uint64_t> downloaded = 0;
   const auto locate = [&](size_t i, const TransferWatch& watch) {
     objects[i]->path = absl::StrCat(all->pins.path(), "/", i);
@@ -139,13 +157,13 @@ absl::StatusOr<RemoteSupply::Files> RemoteSupply::WithObjects(const Errand& erra
     if (is_new.value_or(false)) downloaded += objects[i]->stamp.size;
     return is_new.status();
   };
-  status = RunParts(objects.size(), errand.watch, locate, kObjectsAtOnceMax);
+  status = RunParts(objects.size(), timer.Watch(), locate, kObjectsAtOnceMax);
   if (absl::IsInvalidArgument(status) && errand.spec.files().remote().has_tools() &&
       errand.spec.group() == 0)
     return absl::InvalidArgumentError(
         absl::StrCat(status.message(), "; fanmill retry --resend takes the new version"));
   if (!status.ok()) return status;
-  if (downloaded > 0) AddRemoteTime(errand, began);
+  timer.Stop(downloaded);
   errand.bytes.set_from_remote(errand.bytes.from_remote() + downloaded);
   errand.bytes.set_cached(errand.bytes.cached() + bytes - downloaded);
   return all;

@@ -16,7 +16,7 @@ namespace fanmill {
 namespace {
 
 constexpr Duration kStagedWait = Millis(5);
-constexpr Duration kOutageWait = Seconds(1);
+constexpr Duration kOutageWait = Millis(200);
 constexpr int kGatherTriesMax = 3;
 constexpr int kFilesFailedCode = 1;
 
