@@ -66,6 +66,8 @@ fuzz_target(pipeline_record 500 fanmill_pipeline_costs)
 fuzz_target(pipeline_toml 3000 fanmill_pipeline_graph)
 fuzz_target(records 10000 fanmill_files)
 fuzz_target(recovery 10000 fanmill_verify controller_core sink_core ventilator_core)
+fuzz_target(remote 10000 fanmill_files absl::time nlohmann_json::nlohmann_json)
+target_sources(remote_fuzz PRIVATE ../../lib/remote/replies.cc)
 fuzz_target(script_answer 5000 fanmill_core absl::strings)
 target_sources(script_answer_fuzz PRIVATE ../../cli/fleet/jobs/job_report.cc ../../cli/fleet/jobs/job_shape.cc
                ../../cli/fleet/jobs/script_answer.cc)

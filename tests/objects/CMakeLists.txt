@@ -1,4 +1,8 @@
 # Folders in object stores, with a fake rclone. real.sh runs the same scripts with rclone and a real server.
+add_executable(objects_test remote_test.cc replies_test.cc)
+target_link_libraries(objects_test PRIVATE fanmill_remote GTest::gtest_main)
+add_pure_test(objects_test objects_test)
+
 file(GLOB tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
 if(FANMILL_SANITIZE)
   # This one needs no daemons.
