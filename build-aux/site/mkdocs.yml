@@ -48,7 +48,7 @@ nav:
           - docs/BATCHES.md
           - docs/FILES.md
           - docs/OBJECTS.md
-- docs/SOFTWARE.md
+          - docs/SOFTWARE.md
           - docs/OPERATING.md
           - docs/SHARING.md
           - docs/SEEING.md
@@ -71,7 +71,7 @@ nav:
           - docs/reference/exit-codes.md
           - docs/reference/variables.md
           - docs/reference/values.md
-- docs/reference/guarantees.md
+          - docs/reference/guarantees.md
           - docs/reference/limits.md
           - docs/FROM-PARALLEL.md
           - docs/PERFORMANCE.md
@@ -91,7 +91,7 @@ nav:
           - docs/reference/files.md
           - docs/reference/transfers.md
           - docs/reference/remote.md
-- docs/reference/software.md
+          - docs/reference/software.md
           - docs/reference/containers.md
       - Clusters:
           - docs/reference/cluster.md
@@ -123,7 +123,7 @@ nav:
           - docs/design/workers.md
           - docs/design/files.md
           - docs/design/objects.md
-- docs/design/software.md
+          - docs/design/software.md
           - docs/design/tools.md
           - docs/design/network.md
           - docs/design/run.md
