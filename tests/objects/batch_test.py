@@ -68,12 +68,12 @@ class CommandTest(rig.ClusterTest):
     def test_a_product_in_several_parts_is_published_once(self):
         with self.variables(RCLONE_S3_UPLOAD_CUTOFF="5M"):
             self.start_host("node2")
-        self.finished_batch("--on=node2", "--return={}", "--shell", "yes | head -c 65M > {}", ":::",
+        self.finished_batch("--on=node2", "--return={}", "--shell", "yes | head -c 129M >{}", ":::",
                             "out/a")
         for _ in range(2):
             self.publish(1)
-        self.assertEqual(self.store.seen("copy out/a"), ["copy out/a"] * 2)  # A part has 64 MiB.
-        self.assertTrue(self.take_products() == {"a": "y\n" * (65 << 19)})
+        self.assertEqual(self.store.seen("copy out/a"), ["copy out/a"] * 2)  # A part has 128 MiB.
+        self.assertTrue(self.take_products() == {"a": "y\n" * (129 << 19)})
 
     def test_a_task_mixes_local_and_remote_files(self):
         self.sources("ref/a", "ref/deep/b", "ref/c.tmp")
