@@ -83,5 +83,20 @@ TEST_F(WithFiles, ALongTaskWaitsBehindEachThatRuns) {  // R181
   EXPECT_EQ(sent, 4U);
 }
 
+TEST_F(WithFiles, TasksWithRemoteFoldersSpreadOverTheWorkersAsTheyArrive) {
+  const List lanes = {Ready(1, 4), Ready(2, 4), Ready(3, 4)};
+  pb::Spec spec = SendingSpec(0);
+  spec.mutable_files()->mutable_remote()->set_token(1);
+  const uint32_t batch = Open(spec);
+  StartBatch(batch);
+  List used;
+  for (uint64_t task = 0; task < 6; ++task) {
+    Append(batch, task, 1);
+    Pass(Millis(20));
+    for (const pb::TaskChunk& chunk : Chunks()) used.push_back(chunk.lane());
+  }
+  for (const uint64_t lane : lanes) EXPECT_EQ(std::ranges::count(used, lane), 2);
+}
+
 }  // namespace
 }  // namespace fanmill

@@ -167,10 +167,26 @@ void Feeder::Unlist(BatchShares& shares) {
 // Idle slots come first.
 void Feeder::FeedAll(Instant now, Outbox& outbox) {
   looks_ = 0;
+  const auto is_remote = [](const auto* shares) {
+    return shares->batch->spec.files().has_remote();
+  };
+  if (std::ranges::any_of(waiting_, is_remote)) FeedLeastBusy(now, outbox);
   FeedRounds(now, true, outbox);
   while (FeedRounds(now, false, outbox)) {
   }
   all_lanes_.OnPass(now, PriceOfLooks(looks_));
+}
+
+// Tasks that arrive one by one would otherwise fill the first lanes, and share their links to an
+// object store. A chunk counts until its products are uploaded.
+void Feeder::FeedLeastBusy(Instant now, Outbox& outbox) {
+  std::vector<Lane*> idle;
+  for (auto& [key, lane] : lanes_.all()) {
+    if (lane.IsIdle()) idle.push_back(&lane);
+  }
+  looks_ += lanes_.all().size();
+  std::ranges::stable_sort(idle, {}, [](const Lane* lane) { return lane->chunks.size(); });
+  for (size_t i = 0; i < idle.size() && !waiting_.empty(); ++i) FeedOnce(now, *idle[i], outbox);
 }
 
 // The lanes get one chunk each in turn, so that few tasks spread over many lanes. Returns true if

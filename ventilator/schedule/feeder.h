@@ -41,6 +41,7 @@ class Feeder {
   void ListWaiting(Instant now, Outbox& outbox);
   void Unlist(BatchShares& shares);
   void FeedAll(Instant now, Outbox& outbox);
+  void FeedLeastBusy(Instant now, Outbox& outbox);
   bool FeedRounds(Instant now, bool idle_only, Outbox& outbox);
   void FeedFull(Instant now, Lane& lane, Outbox& outbox);
   bool FeedOnce(Instant now, Lane& lane, Outbox& outbox);
