@@ -119,6 +119,10 @@ TABLES = {
                       peer_by_fanmill)],
     "spread": [Command("bench/spread.py", "bench/spread.py --only deaths --runs 1", 200),
                Command("build/bin/spread_sim", "build/bin/spread_sim", 30)],
+    "objects": [Command("bench/objects.py --only hosts submitter traffic",
+                        "bench/objects.py --only traffic --scale 0.01", 420),
+                Command("bench/objects.py --only many large",
+                        "bench/objects.py --only many large --scale 0.01", 360)],
     "sites": [Command("build/bin/site_sim", "build/bin/site_sim", 60)],
     "placement": [Command(
         "bench/placement.py build-graphs/montage.jsonl:4x4:12x4:48x1 build-graphs/rnaseq.jsonl:4x4 "
