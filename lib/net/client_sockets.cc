@@ -6,6 +6,7 @@
 
 #include "lib/core/wire.h"
 #include "lib/net/line.h"
+#include "lib/net/pace.h"
 #include "lib/net/sockets.h"
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
@@ -75,11 +76,12 @@ class ConnectedDealer final : public Dealer {
 
 class BoundRouter final : public Router {
  public:
-  explicit BoundRouter(Line line) : line_(std::move(line)) {}
+  BoundRouter(Line line, uint16_t port) : line_(std::move(line)), port_(port) {}
 
   std::optional<std::pair<uint64_t, v1::Envelope>> Receive() override {
     while (std::optional<Received> received = line_.Receive()) {
       if (!received->bad.empty()) continue;
+      AdjustPace(SourceDescriptor(*received), port_);
       const Message message = Decode(line_.channel(), std::move(received->frame));
       if (const auto* wire = std::get_if<Wire>(&message))
         return std::pair(received->from.id, TakeEnvelope(*wire));
@@ -94,6 +96,7 @@ class BoundRouter final : public Router {
 
  private:
   Line line_;
+  const uint16_t port_;
 };
 
 class ConnectedEar final : public Ear {
@@ -143,7 +146,8 @@ absl::StatusOr<std::unique_ptr<Router>> ClientSockets::Serve(Channel channel, Op
       sockets_->Bind(channel, port.address, 0, port.socket.get());
   if (!bound.ok()) return bound.status();
   port.socket.Release();
-  return std::make_unique<BoundRouter>(Line(channel, true, std::move(bound->socket)));
+  return std::make_unique<BoundRouter>(Line(channel, true, std::move(bound->socket)),
+                                       port.address.port);
 }
 
 absl::Status SendOnce(Channel channel, const std::string& endpoint, const KeyPair* key,
