@@ -19,6 +19,8 @@ constexpr auto kLookEvery = std::chrono::seconds(1);
 constexpr auto kCalm = std::chrono::milliseconds(20);
 // A commit holds about so much, because the log takes as much space on the disk as its rows.
 constexpr uint64_t kCommitBytesMax = 4 << 20;
+// On a roomy disk, so many deleted bytes keep their space while orders keep coming.
+constexpr uint64_t kUnfreedBytesMax = 2 * kSegmentBytesMax;
 // Room is told again when it changed by this part of what was told.
 constexpr uint64_t kRoomSteps = 64;
 // A larger row is written by the thread in any case.
@@ -156,7 +158,7 @@ bool DurableJournal::TakeOrders(std::vector<Message>& orders) {
 }
 
 std::chrono::milliseconds DurableJournal::PauseBeforeChores() const {
-  if (!HasChores() && !store_.can_shrink()) return kLookEvery;
+  if (!HasChores() && !store_.can_shrink() && !store_.has_unfreed()) return kLookEvery;
   if (chores_rest_) return kFullPause;
   return HasChores() ? std::chrono::milliseconds(0) : kCalm;
 }
@@ -170,7 +172,9 @@ void DurableJournal::Serve() {
       if (!CarryOut(left.first(count))) return;
       left.remove_prefix(count);
     } while (!left.empty());
+    if (orders.empty()) store_.FreeDropped();
   }
+  store_.FreeDropped();
 }
 
 // With one commit. Then it is time for a chore. False: it is over.
@@ -286,7 +290,8 @@ bool DurableJournal::Apply(absl::Span<const Message> orders) {
 absl::Status DurableJournal::InTransaction(absl::FunctionRef<absl::Status()> act) {
   absl::Status status = store_.Begin();
   if (status.ok()) status = act();
-  if (status.ok()) status = store_.Commit();
+  const bool is_roomy = told_room_.bytes > 8 * kUnfreedBytesMax;
+  if (status.ok()) status = store_.Commit(is_roomy ? kUnfreedBytesMax : 0);
   if (!status.ok()) store_.Rollback();
   return status;
 }
@@ -363,6 +368,7 @@ bool DurableJournal::Retry(const absl::Status& why) {
     options_.on_failure(why);
     return false;
   }
+  store_.FreeDropped();
   disk_.OnFull(store_.bytes());
   if (!std::exchange(told_full_, true)) {
     Trouble(why);

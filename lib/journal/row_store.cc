@@ -169,7 +169,7 @@ absl::Status RowStore::Begin() {
   return database_.Run("BEGIN IMMEDIATE");
 }
 
-absl::Status RowStore::Commit() {
+absl::Status RowStore::Commit(uint64_t unfreed_max) {
   if (durability_ == Durability::kFull) {
     if (absl::Status synced = segments_.Sync(); !synced.ok()) return synced;
   }
@@ -179,7 +179,7 @@ absl::Status RowStore::Commit() {
   if (committed.ok()) committed = database_.Run("COMMIT");
   if (!committed.ok()) return committed;
   if (count) counted_ = last_;
-  segments_.Settle();
+  segments_.Settle(unfreed_max);
   if (last_ != last_before_) last_row_.Write(last_);
   return committed;
 }
@@ -322,7 +322,7 @@ absl::StatusOr<RowStore::Page> RowStore::Read(uint32_t batch, uint64_t from, uin
       }
       text = *std::move(large);
     }
-    bytes += text.value_or("").size() + kJournalRowBytes;
+    bytes += (text.has_value() ? text->size() : 0) + kJournalRowBytes;
     if (!page.rows.empty() && bytes > bytes_max) {
       page.next = sequence;
       break;

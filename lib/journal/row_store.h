@@ -46,8 +46,10 @@ class RowStore {
 
   // One transaction. After an error of Commit nothing since Begin is there.
   absl::Status Begin();
-  absl::Status Commit();
+  absl::Status Commit(uint64_t unfreed_max = 0);  // as in Segments::Settle
   void Rollback();
+  bool has_unfreed() const { return segments_.has_unfreed(); }
+  void FreeDropped() { segments_.FreeDropped(); }
 
   absl::Status Write(uint64_t sequence, uint32_t batch, bool is_frame, std::string_view bytes);
   // The rows named; or all of the batch, of which `bytes` are reckoned to be free from now on.

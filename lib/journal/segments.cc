@@ -154,10 +154,31 @@ absl::Status Segments::Sync() {
   return absl::OkStatus();
 }
 
-void Segments::Settle() {
+void Segments::Settle(uint64_t unfreed_max) {
   appended_.clear();
-  std::vector<SegmentSpan> joined;  // One large hole costs far less than many small ones.
   for (const SegmentSpan& span : std::exchange(dropped_, {})) {
+    Segment& segment = segments_[span.segment];
+    segment.live -= span.size;
+    unfreed_.push_back(span);
+    if (segment.live > 0) continue;
+    // Also the newest: what comes next begins another.
+    unlink(PathOf(span.segment).c_str());
+    if (unfreed_max > 0) {  // Closing frees the space, which can take as long as many commits.
+      closed_ = std::async([file = std::move(segment.file)]() mutable { file = FileDescriptor(); });
+    }
+    segments_.erase(span.segment);
+    std::erase_if(unfreed_, [&](const SegmentSpan& each) { return each.segment == span.segment; });
+  }
+  uint64_t bytes = 0;
+  for (const SegmentSpan& span : unfreed_) bytes += span.size;
+  if (bytes > unfreed_max) FreeDropped();
+}
+
+void Segments::FreeDropped() {
+  closed_ = {};
+  std::ranges::sort(unfreed_, {}, [](auto& span) { return std::pair(span.segment, span.offset); });
+  std::vector<SegmentSpan> joined;  // One large hole costs far less than many small ones.
+  for (const SegmentSpan& span : std::exchange(unfreed_, {})) {
     if (!joined.empty() && joined.back().segment == span.segment &&
         joined.back().offset + joined.back().size == span.offset) {
       joined.back().size += span.size;
@@ -165,17 +186,7 @@ void Segments::Settle() {
       joined.push_back(span);
     }
   }
-  for (const SegmentSpan& span : joined) {
-    Segment& segment = segments_[span.segment];
-    segment.live -= span.size;
-    if (segment.live > 0) {
-      PunchOut(segment, span);
-      continue;
-    }
-    // Also the newest: what comes next begins another.
-    unlink(PathOf(span.segment).c_str());
-    segments_.erase(span.segment);
-  }
+  for (const SegmentSpan& span : joined) PunchOut(segments_[span.segment], span);
 }
 
 void Segments::Rollback() {

@@ -8,6 +8,7 @@
 #define FANMILL_LIB_JOURNAL_SEGMENTS_H_
 
 #include <cstdint>
+#include <future>
 #include <map>
 #include <string>
 #include <string_view>
@@ -51,7 +52,11 @@ class Segments {
   absl::StatusOr<std::string> Read(const SegmentSpan& span) const;
   void Drop(const SegmentSpan& span) { dropped_.push_back(span); }
 
-  void Settle();
+  // Up to so many dropped bytes keep their space until FreeDropped. Their whole file may go before
+  // that, which is far cheaper than holes.
+  void Settle(uint64_t unfreed_max = 0);
+  bool has_unfreed() const { return !unfreed_.empty() || closed_.valid(); }
+  void FreeDropped();
   void Rollback();
 
  private:
@@ -75,6 +80,8 @@ class Segments {
   uint64_t newest_ = 0;
   std::vector<SegmentSpan> appended_;  // since the last Settle or Rollback
   std::vector<SegmentSpan> dropped_;
+  std::vector<SegmentSpan> unfreed_;
+  std::future<void> closed_;  // the file that was deleted last
   bool directory_unsynced_ = false;
 };
 

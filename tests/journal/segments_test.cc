@@ -161,6 +161,29 @@ TEST(Segments, MakeRoomBeforeTheWholeFileMayGo) {
   EXPECT_EQ(Got(segments, small), "small");
 }
 
+TEST(Segments, DelayHolesUpToALimit) {
+  const TempDir dir;
+  Segments segments(dir / "s");
+  const SegmentSpan one = Put(segments, "one"), two = Put(segments, "two");
+  const SegmentSpan six = Put(segments, "six"), ten = Put(segments, "ten");
+  const auto drop = [&](const SegmentSpan& span) {
+    segments.Drop(span);
+    segments.Settle(3);
+  };
+  drop(six);
+  EXPECT_EQ(Got(segments, {1, 0, 12}), "onetwosixten");
+  drop(one);
+  EXPECT_EQ(Got(segments, {1, 0, 12}), std::string("\0\0\0two\0\0\0ten", 12));
+  drop(ten);
+  EXPECT_TRUE(segments.has_unfreed());
+  drop(two);
+  EXPECT_EQ(FilesIn(dir / "s"), Names());
+  const SegmentSpan next = Put(segments, "in the next file");
+  segments.FreeDropped();
+  EXPECT_FALSE(segments.has_unfreed());
+  EXPECT_EQ(Got(segments, next), "in the next file");
+}
+
 TEST(Segments, TakeBackWhatWasNotCommitted) {
   const TempDir dir;
   Segments segments(dir / "s");
