@@ -88,12 +88,13 @@ absl::StatusOr<bool> HashFile(const TransferWatch& watch, Parcel::Item& item, st
 
 }  // namespace
 
-pb::Content Parcel::AddBytes(std::string bytes) {
+pb::Content Parcel::AddBytes(std::string bytes, bool is_summed) {
+  const auto name_of = is_summed ? QuickName : Sha256;
   Item item{bytes.size(), "", "", std::move(bytes)};
   for (uint64_t piece = 0; item.size > kInlineContentBytesMax && piece < PieceCount(item.size);
        ++piece) {
     item.names +=
-        Sha256(std::string_view(item.text).substr(piece * kPieceBytesMax, kPieceBytesMax));
+        name_of(std::string_view(item.text).substr(piece * kPieceBytesMax, kPieceBytesMax));
   }
   return Add(std::move(item));
 }

@@ -27,7 +27,8 @@ class Parcel {
     std::vector<uint32_t> sums = {};
   };
 
-  pb::Content AddBytes(std::string bytes);
+  // With `is_summed`, equal bytes get different names, and older readers reject them. R225
+  pb::Content AddBytes(std::string bytes, bool is_summed = false);
   // Hashes the regular file, and sets the entry's content, mode and time. A file that
   // changes meanwhile is read once more. kInvalidArgument: it is unreadable, too large or changing.
   absl::Status AddFile(const std::string& path, const TransferWatch& watch, pb::FileEntry& entry);

@@ -7,11 +7,26 @@
 #include <memory>
 #include <utility>
 
+#include "lib/os/process.h"
+#include "lib/transfer/crc32.h"
+
 namespace fanmill {
 namespace {
 
 constexpr size_t kSampleSlices = 16;
 constexpr size_t kSampleSliceBytes = 512;
+constexpr std::string_view kSummedMark = "fanmill-sum:";
+
+std::string LittleEndian(uint64_t number, size_t size) {
+  std::string bytes;
+  for (; bytes.size() < size; number >>= 8) bytes += static_cast<char>(number);
+  return bytes;
+}
+
+bool MatchesName(std::string_view bytes, std::string_view name) {  // R176, R225
+  return name.starts_with(kSummedMark) ? name.ends_with(LittleEndian(Crc32(bytes), 4))
+                                       : name == Sha256(bytes);
+}
 
 // The result is valid until the thread's next call. After an error, it is the argument.
 std::string_view Compress(std::string_view bytes) {
@@ -48,6 +63,12 @@ std::string Sha256(std::string_view bytes) {
   return name;
 }
 
+std::string QuickName(std::string_view bytes) {
+  if (!IsCrc32Fast()) return Sha256(bytes);
+  return std::string(kSummedMark) + LittleEndian(RandomId(), 8) + LittleEndian(RandomId(), 8) +
+         LittleEndian(Crc32(bytes), 4);
+}
+
 pb::Piece PackPiece(std::string_view name, std::string bytes) {
   const std::string_view packed = SeemsRandom(bytes) ? std::string_view(bytes) : Compress(bytes);
   pb::Piece piece;
@@ -75,7 +96,7 @@ std::optional<std::string> UnpackPiece(pb::Piece piece, size_t size_max) {
     if (ZSTD_isError(size) != 0) return std::nullopt;
     bytes.resize(size);
   }
-  if (bytes.size() > size_max || Sha256(bytes) != piece.name()) return std::nullopt;
+  if (bytes.size() > size_max || !MatchesName(bytes, piece.name())) return std::nullopt;
   return bytes;
 }
 

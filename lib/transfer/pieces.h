@@ -11,6 +11,8 @@
 namespace fanmill {
 
 std::string Sha256(std::string_view bytes);
+// Returns a unique name that has only a checksum of the bytes, if that is faster than a hash. R225
+std::string QuickName(std::string_view bytes);
 
 // Compresses the bytes if that saves an eighth, unless a sample of them seems random.
 pb::Piece PackPiece(std::string_view name, std::string bytes);

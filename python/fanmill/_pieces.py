@@ -8,11 +8,13 @@ import itertools
 import os
 import stat
 import threading
+import zlib
 from typing import BinaryIO, Iterator, Union
 
 PIECE_BYTES = 256 << 10
 NAME_BYTES = 32
 
+_SUMMED_MARK = b"fanmill-sum:"
 _PIECES_PER_THREAD_MIN = 16
 _THREADS_MAX = min(4, os.cpu_count() or 1)
 
@@ -48,6 +50,12 @@ def name_pieces(source: Source, file: BinaryIO) -> tuple[int, bytes]:
         if len(piece) < PIECE_BYTES:
             break
     return size, b"".join(names)
+
+
+def matches_name(piece: bytes | memoryview, name: bytes) -> bool:
+    if name.startswith(_SUMMED_MARK):  # R225
+        return bool(piece) and name.endswith(zlib.crc32(piece).to_bytes(4, "little"))
+    return hashlib.sha256(piece).digest() == name
 
 
 def read_piece(file: BinaryIO, offset: int) -> bytes:

@@ -9,7 +9,6 @@ import contextlib
 import ctypes
 import dataclasses
 import functools
-import hashlib
 import importlib
 import io
 import itertools
@@ -22,8 +21,8 @@ from typing import Any, Callable, Iterable, Iterator, Mapping, Union
 from . import fanmill_pb2 as pb
 from ._connection import Connection, await_message
 from ._errors import Cancelled, Error, Unavailable, printable
-from ._pieces import (NAME_BYTES, PIECE_BYTES, OwnFile, Source, name_pieces, open_source,
-                      read_piece, split_names)
+from ._pieces import (NAME_BYTES, PIECE_BYTES, OwnFile, Source, matches_name, name_pieces,
+                      open_source, read_piece, split_names)
 from ._store_wire import Request
 from ._watch import Watch, log
 from ._window import REQUESTS_MAX, Window
@@ -146,7 +145,7 @@ class Parcel:
                 for name in run:
                     _, offset, size = self.pieces[name]
                     piece = read_piece(file, offset)
-                    if len(piece) != size or may_change and hashlib.sha256(piece).digest() != name:
+                    if len(piece) != size or may_change and not matches_name(piece, name):
                         raise Error(f"{source!r} has changed while it was being sent; send a copy")
                     yield name, piece
 
@@ -274,7 +273,7 @@ class Store:
                 piece: bytes | memoryview = views[at] if at < len(views) else b""
                 if piece and reply.pieces[at].is_compressed:
                     piece = _decompressor()(bytes(piece), PIECE_BYTES)
-                if hashlib.sha256(piece).digest() != name:
+                if not matches_name(piece, name):
                     raise Lost(f"the sink has lost data of batch {self._watch.batch}: it was "
                                "deleted, perhaps to make room after an earlier reader had received "
                                "it, or the disk is damaged (see fanmill verify)")

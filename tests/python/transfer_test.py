@@ -3,6 +3,7 @@
 import contextlib
 import hashlib
 import pickle
+import platform
 import random
 import unittest
 import unittest.mock
@@ -150,6 +151,19 @@ class Results(executor_rig.SharedTest):
             self.assertEqual(call(pool, numpy.max, future), count - 1)
             array[0] = count
             self.assertEqual(call(pool, numpy.max, array), count)
+
+    def test_a_checksum_replaces_the_hash_and_finds_a_changed_byte(self):  # R225
+        pool, names = self.executor(), []
+
+        def check(piece, name):
+            names.append(name)
+            self.assertFalse(_pieces.matches_name(b"", name))
+            self.assertFalse(_pieces.matches_name(bytes([piece[0] ^ 1]) + piece[1:], name))
+            return _pieces.matches_name(piece, name)
+        with unittest.mock.patch("fanmill._store.matches_name", check):
+            for data in NOISE, bytes(2 * MIB):
+                self.assertTrue(call(pool, bytes, data) == data)
+        self.assertEqual(names[-1].startswith(b"fanmill-sum:"), platform.machine() == "x86_64")
 
     def test_a_result_may_mix_buffers_of_all_kinds(self):
         def mixed(data):

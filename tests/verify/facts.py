@@ -1,5 +1,6 @@
 """What each of the three files says of each batch, for verify.py."""
 import hashlib
+import zlib
 
 FAULTS_SHOWN = 20
 PIECE_ROWS, STORE_RECORD_ROWS = 2**32 - 3, 2**32 - 2  # in place of a batch
@@ -209,7 +210,10 @@ class Facts:
         if row.batch != PIECE_ROWS:
             return
         piece = self.fanmill.Piece.FromString(row.bytes)
-        if not piece.is_compressed and hashlib.sha256(piece.bytes).digest() != piece.name:
+        check = (zlib.crc32(piece.bytes).to_bytes(4, "little")  # R225
+                 if piece.name.startswith(b"fanmill-sum:")
+                 else hashlib.sha256(piece.bytes).digest())
+        if not piece.is_compressed and not piece.name.endswith(check):
             self.fault("ledger.db", row.sequence, 0, None, "the piece does not match its SHA-256")
 
     def take_ledger(self, row):

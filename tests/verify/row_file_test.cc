@@ -14,6 +14,7 @@
 #include "cli/verify/prove.h"
 #include "lib/journal/crc32c.h"
 #include "lib/journal/row_store.h"
+#include "lib/transfer/crc32.h"
 #include "lib/transfer/pieces.h"
 #include "tests/os/temp_dir.h"
 #include "tests/verify/journals.h"
@@ -366,6 +367,26 @@ TEST_F(StoredFiles, AreLostWithoutTheirList) {
   Put(bytes_);
   Succeed();
   EXPECT_THAT(Problems(), ElementsAre(HasSubstr("task 1: the list of returned files is lost")));
+}
+
+TEST(SummedPieces, HaveTheChecksumOfZlibAtEachSize) {  // R225
+  EXPECT_EQ(Crc32("123456789"), 0xcbf43926);
+  uint32_t sum = UINT32_MAX;
+  for (std::string bytes; bytes.size() < 300;) {
+    ASSERT_EQ(Crc32(bytes), ~sum) << bytes.size();
+    bytes += static_cast<char>(bytes.size() * 37);
+    sum ^= static_cast<uint8_t>(bytes.back());
+    for (int bit = 0; bit < 8; ++bit) sum = (sum >> 1) ^ (sum & 1) * 0xedb88320;
+  }
+}
+
+TEST(SummedPieces, RejectOtherBytes) {  // R225
+  const std::string bytes(1000, 'a');
+  const std::string name = QuickName(bytes);
+  EXPECT_EQ(name.size(), kPieceNameBytes);
+  EXPECT_EQ(name != QuickName(bytes), IsCrc32Fast());
+  EXPECT_EQ(UnpackPiece(PackPiece(name, bytes)), bytes);
+  EXPECT_EQ(UnpackPiece(PackPiece(name, bytes.substr(1) + "b")), std::nullopt);
 }
 
 TEST_F(StoredFiles, AreLostIfAPieceHasOtherBytes) {

@@ -87,7 +87,8 @@ absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& 
     *attachment.mutable_files() = parcel.AddBytes(returned.list.SerializeAsString());
   }
   if (returned.value.has_value())
-    *attachment.mutable_value() = parcel.AddBytes(*std::move(returned.value));
+    *attachment.mutable_value() =
+        parcel.AddBytes(*std::move(returned.value), errand.spec.files().summed_values());
   const absl::Status sent = Upload(errand, returned.task, parcel);
   if (absl::IsResourceExhausted(sent)) {
     const auto& files = returned.list.files();

@@ -12,7 +12,8 @@ from typing import Any
 
 from .. import fanmill_pb2 as pb
 from .._cluster import Cluster
-from .._connection import REVISION_CALLS, Connection, ask_about, await_message, pauses
+from .._connection import (REVISION_CALLS, REVISION_SUMS, Connection, ask_about, await_message,
+                           pauses)
 from .._errors import Cancelled, Error, Unavailable, printable
 from .._reader import Cursor
 from .._result import Result, ResultDecoder
@@ -153,6 +154,8 @@ class Pump(threading.Thread):
         submission.is_stopped = lambda: bool(self._kill_error)
         spec.drops_values = spec.has_labels = spec.awaits_tools = is_current
         spec.costs_only_rank = is_current and not home.launch.shares_folder
+        if spec.files.large_values:  # R225
+            spec.files.summed_values = cluster._connection.revision() >= REVISION_SUMS
         if spec.max_running and self.first is not self:
             spec.limit_of = self.first.opened.result()
         return submission
