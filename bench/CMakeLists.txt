@@ -15,6 +15,10 @@ find_package(Threads REQUIRED)
 add_executable(bare_splitter bare_splitter.cc)
 target_link_libraries(bare_splitter PRIVATE Threads::Threads)
 
+# The least that large results can cost on a durable cluster, for functions.py.
+add_executable(bare_results bare_results.cc)
+target_link_libraries(bare_results PRIVATE fanmill_crc32c PkgConfig::fanmill_zmq Threads::Threads)
+
 # The Guide's pipeline, to be measured beside ours by ring_bench.py and compare.
 add_executable(guide_pipeline guide_pipeline.cc)
 target_link_libraries(guide_pipeline PRIVATE PkgConfig::fanmill_zmq)
@@ -60,7 +64,7 @@ endif()
 
 # No test runs these, so they are built only on demand: cmake --build build --target benchmarks
 add_custom_target(benchmarks)
-foreach(name bare_splitter cost_traces forecast_tape nodes_bench recovery_bench spawn_bench spread_sim)
+foreach(name bare_results bare_splitter cost_traces forecast_tape nodes_bench recovery_bench spawn_bench spread_sim)
   if(TARGET ${name})
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     add_dependencies(benchmarks ${name})

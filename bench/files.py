@@ -17,6 +17,7 @@ in namespaces of its own. Each host is an sshd behind a virtual link, with its o
 import argparse
 import contextlib
 import hashlib
+import mmap
 import os
 import pathlib
 import pwd
@@ -176,6 +177,8 @@ def small(args: Options) -> None:
 
 def large(args: Options) -> None:
     size = round(256 * MIB * args.scale)
+    send = f"{SUBMIT} --send big true ::: 1"
+    copy = "scp -F ../ssh_config big h1:; rm ../h1/home/big"
 
     def hashing() -> float:
         began = time.monotonic()
@@ -188,11 +191,20 @@ def large(args: Options) -> None:
         figures: list[float] = []
         for _ in range(2):
             before = link_bytes()
-            figures += [seconds(f"{SUBMIT} --send big true ::: 1"), link_bytes() - before]
-        return figures + [seconds("scp -F ../ssh_config big h1:; rm ../h1/home/big"), hashing()]
+            figures += [seconds(send), link_bytes() - before]
+        return figures + [seconds(copy), hashing()]
+
+    def in_used_memory(command: str) -> float:
+        """A virtual machine may have to get each page that was free for long from its host."""
+        write_random("big", size)
+        os.sync()
+        mmap.mmap(-1, 8 * size, mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
+        return seconds(command)
 
     with cluster("h1", 1):
         first, sent, again, sent_again, scp, hashed = medians(args.runs, to_one)
+    with cluster("h1", 1):
+        warm, warm_scp = medians(args.runs, lambda: [in_used_memory(send), in_used_memory(copy)])
     work = f"{rows.rounded(size / MIB)} MiB to"
     show(work + " one host", "s", first, "scp", scp)
     show("the same batch again", "s", again, "SHA-256 of the file", hashed)
@@ -201,6 +213,7 @@ def large(args: Options) -> None:
     with cluster(" ".join(HOSTS), 1):  # the tasks wait for each other, so each host runs one
         own = seconds(f"{SUBMIT} --send big --shell 'touch /run/began{{}}; until ls /run/began1 "
                       "/run/began2 /run/began3; do sleep 0.02; done' ::: 1 2 3")
+    show(work + " one host, in memory that was just used", "s", warm, "scp", warm_scp)
     show(work + " three hosts", "s", own, "three scps at once", seconds(
         f"echo {' '.join(HOSTS)} | xargs -n1 -P3 sh -c 'scp -F ../ssh_config big $0:'; "
         "rm ../h?/home/big"))

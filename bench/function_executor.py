@@ -8,7 +8,9 @@ import functools
 import gc
 import importlib
 import multiprocessing.pool
+import os
 import statistics
+import subprocess
 import tempfile
 import time
 from typing import Any, Callable, Iterable
@@ -32,7 +34,7 @@ RESULTS = 50
 ROWS = "map", "submits", "loops", "call", "chain", "array", "results", "mapped", "search"
 
 
-def compare(cluster: fanmill.Cluster, scale: float, names: Iterable[str] = ROWS) -> None:
+def compare(cluster: fanmill.Cluster, bin_dir: str, scale: float, names: Iterable[str]) -> None:
     """Measures the rows with these names."""
     # The peers fork, so they start before the threads of the executors.
     with (multiprocessing.Pool(SLOTS) as processes,
@@ -50,7 +52,7 @@ def compare(cluster: fanmill.Cluster, scale: float, names: Iterable[str] = ROWS)
                                       scale, {PRIVATE: chain(private)},
                                       {"one call at a time": single_calls(private, LINKS)}),
                 "array": lambda: shared_array(ours, pool, scale),
-                "results": lambda: large_results(ours, pool, scale),
+                "results": lambda: large_results(ours, pool, f"{bin_dir}/bare_results", scale),
                 "mapped": lambda: mapped_input(private, scale),
                 "search": lambda: grid_search(private, scale)}
             for name in names:
@@ -133,7 +135,7 @@ def shared_array(ours: dict[str, fanmill.Executor], pool: concurrent.futures.Exe
 
 
 def large_results(ours: dict[str, fanmill.Executor], pool: concurrent.futures.Executor,
-                  scale: float) -> None:
+                  baseline: str, scale: float) -> None:
     work = f"{RESULTS} results of {RESULT_BYTES * scale / 1e6:g} MB"
     if not installed("numpy"):
         return rows.show(HEADER, work, "", "NumPy", rows.NOT_INSTALLED)
@@ -144,8 +146,14 @@ def large_results(ours: dict[str, fanmill.Executor], pool: concurrent.futures.Ex
         sizes = [size] * round(RESULTS * part / scale)
         return timed(lambda: [len(array) for array in executor.map(noise, sizes)], sizes)
 
+    def bare_and_private(part: float) -> float:
+        return trial(ours[PRIVATE], part) + float(subprocess.check_output(
+            [baseline, "/var/tmp", str(round(RESULTS * part / scale)), str(8 * size)]))
+
     race(work, " ms", scale, {name: functools.partial(trial, each) for name, each in ours.items()},
-         {POOL: functools.partial(trial, pool)}, rival=PRIVATE)
+         {POOL: functools.partial(trial, pool)})
+    race(work, " ms", scale, {DURABLE: functools.partial(trial, ours[DURABLE])},
+         {"the bare baseline + private": bare_and_private if os.path.exists(baseline) else None})
 
 
 def mapped_input(private: fanmill.Executor, scale: float) -> None:
@@ -194,11 +202,8 @@ def grid_search(private: fanmill.Executor, scale: float) -> None:
 
 
 def race(work: str, unit: str, scale: float, ours: dict[str, Trial],
-         peers: dict[str, Trial | None], rival: str | None = None) -> None:
-    """Runs the trials in turn, and prints a row for each pair. A missing peer is None.
-
-    `rival` names one of `ours`, which is also a peer of the others.
-    """
+         peers: dict[str, Trial | None]) -> None:
+    """Runs the trials in turn, and prints a row for each pair. A missing peer is None."""
     trials = ours | {name: trial for name, trial in peers.items() if trial}
     times: dict[str, list[float]] = {name: [] for name in trials}
     for _ in range(3 if scale >= 0.1 else 1):
@@ -211,9 +216,8 @@ def race(work: str, unit: str, scale: float, ours: dict[str, Trial],
     shown = {name: rows.rounded(1 / median if unit == "/s" else median * 1e3) + unit
              for name, median in medians.items()}
     for name in ours:
-        for peer in [*peers, rival] if rival and rival != name else [*peers]:
-            rows.show(HEADER, f"{work}, {name}", shown[name],
-                      f"`Executor`, {peer}" if peer == rival else peer,
+        for peer in peers:
+            rows.show(HEADER, f"{work}, {name}", shown[name], peer,
                       shown.get(peer, rows.NOT_INSTALLED),
                       medians[peer] / medians[name] if peer in medians else "")
 

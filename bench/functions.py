@@ -149,7 +149,7 @@ def cancel(cluster: fanmill.Cluster, scale: float) -> None:
 def main() -> None:
     parts = {part.__name__: part for part in (call, cancel, crash, noop, peers)}
     parts["executor"] = lambda cluster, scale: function_executor.compare(
-        cluster, scale, args.row or function_executor.ROWS)
+        cluster, args.bin, scale, args.row or function_executor.ROWS)
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=parts, action="append")

@@ -5,7 +5,7 @@
   deaths   a third of 12 hosts are killed, or lose their links, in the middle of the transfer
   blocked  a firewall drops all packets between 12 hosts
   slow     one of 12 hosts has a tenth of the speed
-  busy     a small task and a cancel on a host that receives and serves a file
+  busy     a small task and a cancel on a host that receives and serves a file, only with --only
 
 The script needs root, and the Debian packages iproute2 and nftables. It runs in namespaces of its
 own. A bridge joins the hosts and the machine of the sink and the submitter. Each host has its own
@@ -219,12 +219,16 @@ def busy(args: Options) -> None:
     def idle_and_loaded(serves: bool) -> tuple[list[float], list[float], str]:
         with cluster(chain, serves, slots=4, size=BUSY_FILE_BYTES) as running:
             idle = medians(3 * args.runs, small_commands)
+            began = time.time()
             for host in chain:  # The order of the requests is that of the chain.
                 running.send(1, f"--on {host}")
                 await_true(lambda: running.received(host) > files.MIB, "the transfer")
-            loaded = medians(3 * args.runs, small_commands)
+            loaded = medians(9 * args.runs, small_commands)
             if running.received(middle) > BUSY_FILE_BYTES:
                 return idle, loaded, " (the transfer ended earlier)"
+            if serves:
+                show("60 MB to 3 hosts, beside small tasks", "s", running.await_file(chain) - began,
+                     "the link's rate", BUSY_FILE_BYTES / LINK_BYTES_PER_S)
             has_served = running.sent(middle) > files.MIB
             return idle, loaded, " (it served nothing)" if serves and not has_served else ""
 
@@ -252,7 +256,8 @@ def measure(args: Options, work: pathlib.Path) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", nargs="+", choices=ROWS, metavar="ROW", default=list(ROWS),
+    parser.add_argument("--only", nargs="+", choices=ROWS, metavar="ROW",
+                        default=[name for name in ROWS if name != "busy"],
                         help="measure only these rows")
     parser.add_argument("--runs", type=int, default=3, help="runs of each transfer (default: 3)")
     parser.add_argument("--bin", default=ring.ROOT + "/build/bin", help="folder of the programs")
