@@ -28,6 +28,13 @@ namespace {
 constexpr uint64_t kUnreportedBytesMax = 1 << 20;
 constexpr Duration kDeliverAgainAfter = Seconds(1);
 
+bool ShareAPath(const pb::FileList& few, const pb::FileList& many) {
+  const auto by_path = [](const auto& one, const auto& other) { return one.path() < other.path(); };
+  return std::ranges::any_of(StagedIn(few), [&](const pb::FileEntry* file) {
+    return std::binary_search(many.files().begin(), many.files().end(), *file, by_path);
+  });
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> TargetOf(const pb::Spec& spec, const std::string& return_to) {
@@ -92,6 +99,12 @@ absl::Status ReturnedFiles::Foresee(client::Cluster& cluster, uint32_t batch, ui
   if (absl::Status found = Connect(cluster, batch, true); !found.ok()) return found;
   absl::StatusOr<pb::FileList> list = store_->downloader().List(attachment.files());
   if (!list.ok()) return absl::IsDataLoss(list.status()) ? absl::OkStatus() : list.status();
+  // The first result gets a contested path, so that two readers decide alike.
+  for (const auto& [task, earlier] : publications_) {
+    while (ShareAPath(earlier.list, *list) && !earlier.work->EndsWithin(Millis(20))) {
+      if (absl::Status goes_on = store_->watch()({}); !goes_on.ok()) return goes_on;
+    }
+  }
   Publication& publication = publications_[result.task];
   publication.list = *std::move(list);
   objects_ahead_ += std::max(1, publication.list.files_size());

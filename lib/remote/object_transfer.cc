@@ -24,7 +24,7 @@ absl::Status FetchObject(const ObjectStore& store, const pb::FileEntry& file,
   if (fetched.ok() && !content.name().empty()) {
     pb::FileEntry hashed;
     const absl::Status read = Parcel().AddFile(local, watch, hashed);
-    return !read.ok() || AreEqual(hashed.content(), content) ? read : changed("it has other bytes");
+    return !read.ok() || AreEqual(hashed.content(), content) ? read : changed(kHasOtherBytes);
   }
   const absl::StatusOr<ObjectFacts> now = store.Stat(file.path(), watch);
   if (absl::IsNotFound(

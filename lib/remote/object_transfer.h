@@ -10,6 +10,8 @@
 
 namespace fanmill {
 
+inline constexpr char kHasOtherBytes[] = "it has other bytes";
+
 // Downloads the object to a new file. kInvalidArgument: it no longer has the entry's bytes.
 absl::Status FetchObject(const ObjectStore& store, const pb::FileEntry& file,
                          const std::string& local, const TransferWatch& watch);

@@ -346,6 +346,7 @@ void Driver::Conclude(NodeId id, const std::shared_ptr<Flight>& flight) {
                                                              : Succeed(*flight);
   lacked_module_ |= !spec.has_software() && cli::NamesMissingModule(flight->outcome.cause);
   if (graph_.has_temporary()) failed_[task.id] = flight;
+  book_.NoteFailure(id, flight->outcome.cause);
   graph_.Fail(id, flight->outcome.cause, flight->has_written_log ? flight->log : "");
 }
 
@@ -435,8 +436,7 @@ rows::Summary Driver::Finish() {
   const bool is_whole = why_stopped_.ok() && !is_cancelled_;
   if (is_whole) sweeper_.Finish();
   if (is_whole && has_sent_) {
-    book_.files().Refresh();
-    book_.AwaitSettled();
+    book_.FinishObjects();
     std::ranges::copy(project_.versions.FindChanged(), std::back_inserter(changed_));
     std::ranges::copy(project_.software.FindChanged(false), std::back_inserter(changed_));
   }

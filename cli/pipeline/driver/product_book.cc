@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "lib/remote/object_transfer.h"
 #include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
@@ -84,8 +86,23 @@ FileAt ProductBook::NotePublished(NodeId task, const std::string& path,
   return published;
 }
 
-void ProductBook::AwaitSettled() {
+void ProductBook::NoteFailure(NodeId task, const std::string& cause) {
+  if (!files().has_remote() || !absl::StrContains(cause, kHasOtherBytes)) return;
   const std::lock_guard lock(mutex_);
+  const Graph& graph = project_.graph;
+  for (const NodeId input : graph.dag()[task].parents) {
+    if (graph.dag()[input].type != Vertex::Type::kFiles) continue;
+    for (const std::string& path : graph.inputs()[input].paths()) {
+      if (files().IsRemote(path) && absl::StrContains(cause, PathText(path)))
+        edited_objects_.push_back(path);
+    }
+  }
+}
+
+void ProductBook::FinishObjects() {
+  const std::lock_guard lock(mutex_);
+  for (const std::string& path : edited_objects_) project_.versions.Set(path, {}, false);
+  files().Refresh();
   if (last_published_)
     files().index().store().AwaitSettled(last_published_->path,
                                          last_published_->version.stamp.changed_s);

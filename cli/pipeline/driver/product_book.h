@@ -34,8 +34,12 @@ class ProductBook {
   // Likewise for a published object. Returns it with its version.
   FileAt NotePublished(NodeId task, const std::string& path, const pb::FileEntry& product,
                        const ObjectFacts& facts, Record::Kind kind);
-  // Waits until the user's next edit of a published object would change its version.
-  void AwaitSettled();
+  // An edit in the second of a publication keeps the version, and only a host notices it. This
+  // finds such an object in the cause of a failure.
+  void NoteFailure(NodeId task, const std::string& cause);
+  // Forgets the bytes of those objects, asks the stores again, and waits until a further edit would
+  // change the version.
+  void FinishObjects();
   // Returns the entry with which a task gets the object, when no other bytes can get its version.
   pb::FileEntry EntryOf(const FileAt& object);
   Record::File Look(const std::string& path);
@@ -53,6 +57,7 @@ class ProductBook {
   std::unordered_map<std::string, std::string> failed_;  // the id of the task, by the path
   std::string suffixed_;                                 // the first such path
   Words set_aside_;
+  Words edited_objects_;
   std::optional<FileAt> last_published_;
 };
 
