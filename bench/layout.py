@@ -9,6 +9,7 @@ from rows import Grid, rounded
 Shape = Callable[[list[Grid]], list[Grid]]
 GUIDE = "the Guide's pipeline"
 HANDLERS = "**Fanmill**, handlers"
+BESIDE_PEER = ("work", "Fanmill", "peer", "its figure", "Fanmill / peer")
 
 
 @dataclasses.dataclass
@@ -79,6 +80,11 @@ def halves_in_one_row(grids: list[Grid]) -> list[Grid]:
     return grids
 
 
+def without(words: str, shape: Shape = list) -> Shape:
+    """Drops the rows whose name has these words, because another table shows them."""
+    return lambda grids: shape([[row for row in grid if words not in row[0]] for grid in grids])
+
+
 def simulated(workers: str) -> Shape:
     return pick({"tasks": "workers: tasks", "of the bound": "time / bound",
                  "without delays": "ideal", "core": "core"},
@@ -94,7 +100,10 @@ TABLES = {
                       170, side_by_side)],
     "functions": [Command("PYTHONPATH=build/python bench/functions.py",
                           "PYTHONPATH=build/python bench/functions.py --scale 0.01",
-                          150, executor_first)],
+                          150, without("results of", executor_first))],
+    "results": [Command("PYTHONPATH=build/python bench/functions.py --row results",
+                        "PYTHONPATH=build/python bench/functions.py --row results --scale 0.01",
+                        40)],
     "durability": [Command("bench/ring_bench.py --tasks 5000000",
                            "bench/ring_bench.py --tasks 1000 --runs 1", 15,
                            pick({"": "no-op tasks", "relative to `full`": "relative to `full`"},
@@ -116,8 +125,12 @@ TABLES = {
     "fleet": [Command("bench/operate.py fleet", "bench/operate.py fleet --workers 4 --runs 1", 20)],
     "exec": [Command("bench/operate.py exec", "bench/operate.py exec --runs 1 --batches 8", 60)],
     "files": [Command("bench/files.py", "bench/files.py --runs 1 --scale 0.01", 240,
-                      peer_by_fanmill)],
-    "spread": [Command("bench/spread.py", "bench/spread.py --only deaths --runs 1", 200),
+                      without("MiB to one host", peer_by_fanmill))],
+    "large": [Command("bench/files.py --only large", "bench/files.py --only large --scale 0.01", 50,
+                      pick({name: name for name in BESIDE_PEER}, {r"(.*one host.*?) \|": r"\1"}))],
+    "serving": [Command("bench/spread.py --only busy", "bench/spread.py --only busy --runs 1", 30)],
+    "spread": [Command("bench/spread.py", "bench/spread.py --only deaths --runs 1", 200,
+                       without("serves a file")),
                Command("build/bin/spread_sim", "build/bin/spread_sim", 30)],
     "objects": [Command("bench/objects.py --only hosts submitter traffic",
                         "bench/objects.py --only traffic --scale 0.01", 420),

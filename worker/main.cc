@@ -260,6 +260,11 @@ ExecutorOptions ExecutorOptionsOf(const WorkerFlags& flags) {
   ExecutorOptions options = flags.executor;
   options.spill_dir = flags.spill_dir;
   options.environment = OwnEnvironment();
+  // The shell that has started the worker may have exported the same keys.
+  const auto hidden = ReadVariablesFile(FollowPathFile(flags.remote_env).value_or(""));
+  for (const std::string& entry : hidden.value_or(std::vector<std::string>())) {
+    if (IsRemoteSecret(entry)) std::erase(options.environment, entry);
+  }
   options.host = HostName();
   options.memory_bytes = flags.resources.memory_bytes;
   return options;

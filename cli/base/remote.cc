@@ -17,6 +17,7 @@
 #include "lib/flags/option_text.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/process.h"
+#include "lib/os/variables_file.h"
 
 namespace fanmill::cli {
 namespace {
@@ -28,15 +29,26 @@ bool HasVariable(const char* name) {
   return value != nullptr && *value != '\0';
 }
 
-// Returns "" if the user's own variables name an identity.
-std::string FileOfVariables() {
-  if (HasVariable("AWS_ACCESS_KEY_ID") || HasVariable("AWS_PROFILE")) return "";
+std::string FileOfCluster() {
   if (const char* const named = std::getenv("FANMILL_REMOTE_ENV")) return named;
   const std::string& state = OwnRemoteSettings().state;
   std::ifstream file((state.empty() ? OwnState() : state) + "/remote-env.path");
   std::string path;
   std::getline(file, path);
   return path;
+}
+
+// Returns "" if the user's own variables name an identity.
+std::string FileOfVariables() {
+  return HasVariable("AWS_ACCESS_KEY_ID") || HasVariable("AWS_PROFILE") ? "" : FileOfCluster();
+}
+
+bool UsesKeyOfCluster() {
+  const auto entries = ReadVariablesFile(FileOfCluster());
+  const char* const own = std::getenv("AWS_ACCESS_KEY_ID");
+  return entries.ok() &&
+         (own == nullptr ||
+          std::ranges::count(*entries, absl::StrCat("AWS_ACCESS_KEY_ID=", own)) > 0);
 }
 
 // Empty folders do not count, because a project often has them in place of its data.
@@ -191,6 +203,10 @@ const Parcel& RemoteTools() { return OwnTools().parcel; }
 // A driver runs in another directory.
 std::vector<std::string> RemoteVariables() {
   std::vector<std::string> entries = {"FANMILL_RCLONE=" + FindRclone()};
+  if (UsesKeyOfCluster() &&
+      !HasVariable("AWS_PROFILE"))  // The driver then follows a later change of the file.
+    entries.insert(entries.end(),
+                   {"AWS_ACCESS_KEY_ID=", "AWS_SECRET_ACCESS_KEY=", "AWS_SESSION_TOKEN="});
   for (const char* name :
        {"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "RCLONE_S3_ENDPOINT", "RCLONE_S3_PROVIDER",
         "RCLONE_S3_SERVER_SIDE_ENCRYPTION", "RCLONE_S3_SSE_KMS_KEY_ID", "RCLONE_S3_STORAGE_CLASS",
@@ -207,17 +223,6 @@ std::vector<std::string> RemoteVariables() {
       entries.push_back(absl::StrCat(name, "=", std::filesystem::absolute(path, error).string()));
   }
   return entries;
-}
-
-bool IsRemoteSecret(std::string_view entry) {
-  constexpr std::string_view kStarts[] = {"AWS_ACCESS_KEY",
-                                          "AWS_SECRET_",
-                                          "AWS_SESSION_TOKEN=",
-                                          "AWS_SECURITY_TOKEN=",
-                                          "AWS_CONTAINER_AUTHORIZATION_TOKEN=",
-                                          "RCLONE_"};
-  return std::ranges::any_of(kStarts,
-                             [entry](std::string_view start) { return entry.starts_with(start); });
 }
 
 absl::Status AsWrongUsage(const absl::Status& status) {

@@ -46,8 +46,7 @@ const Parcel& RemoteTools();
 
 // Returns NAME=VALUE for the variables that lead to the stores and are no secrets.
 std::vector<std::string> RemoteVariables();
-// Takes NAME=VALUE.
-bool IsRemoteSecret(std::string_view entry);
+
 // Turns the refusal of a store into an error with the exit code 2.
 absl::Status AsWrongUsage(const absl::Status& status);
 

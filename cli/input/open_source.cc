@@ -323,6 +323,10 @@ absl::StatusOr<OpenedSource> OpenInput(const BatchOptions& options, pb::Spec& sp
     if (absl::Status usable = CheckStdin(options.command.empty() && options.handler == "exec");
         !usable.ok())
       return usable;
+  } else if (RemoteFolderOf(spec.files().remote(), name) != nullptr &&
+             access(name.c_str(), F_OK) != 0) {
+    return absl::InvalidArgumentError(
+        "-a needs a local file; download the object first, or pipe it to stdin");
   } else {
     // --pipe-part refuses a FIFO, and does not wait for its writer first.
     absl::StatusOr<FileDescriptor> file =

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/base/progress.h"
+#include "cli/base/remote.h"
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
 #include "lib/os/clock.h"
@@ -85,6 +86,9 @@ void Stopping::OnSignal(int number) {
     case 1:
       if (running > 0) {
         Say(absl::StrCat("finishing ", CountText(running, "task"), "; ", again, "kill ", them));
+      } else if (OwnRclone().HasOutage()) {
+        Say(absl::StrCat("no task is running, but finished ones may wait for their store; ", again,
+                         "discard their files"));
       } else if (IsStdoutBlocked()) {
         Say(absl::StrCat("no task is running; exiting once the rest of the output is read; ", again,
                          "exit at once"));

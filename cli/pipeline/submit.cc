@@ -195,9 +195,9 @@ int Submit(const Request& request) {
   lock = FileDescriptor();
   if (const auto address = ParseAddress(request.order.controller(), kControlPort);
       address.ok() && !IsLocal(*address)) {
-    cli::Say(
-        "this machine sends the tasks and receives the products, so keep it on and connected until "
-        "the pipeline has ended");
+    cli::Say("this machine (" + HostName() +
+             ") sends the tasks and receives the products, so keep it on and connected until "
+             "the pipeline has ended");
   }
   if (request.wait) return ConcludeWait(request, watcher.Await(false));
   // The next command may ask for the driver's pid.

@@ -60,6 +60,12 @@ bool Shutdowns::ShutDown(Instant now, PeerId from, const Wire& wire, pb::Command
       shown->clear_waiting();
       shown->clear_wait_kind();  // R152
     }
+    const std::string stall = state_.members.StallText(batch.id);  // R224
+    if (shown != nullptr && !waits_for_a_role && state_.wishes.wish() == pb::DRAIN &&
+        !stall.empty()) {
+      shown->set_waiting(stall + "; --now discards the products that wait for it");
+      shown->set_wait_kind(pb::WAIT_REMOTE);
+    }
     return shown != nullptr;
   });
   reply.set_done(state_.wishes.over());

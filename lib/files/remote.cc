@@ -65,7 +65,7 @@ absl::StatusOr<RemoteUrl> RemoteUrl::Parse(std::string_view text) {
   }
   if (scheme != "s3" && scheme != "s3+anonymous") {
     return WrongRemote(
-        "unknown scheme (expected s3://BUCKET/PREFIX, s3+anonymous://BUCKET/PREFIX, "
+        "unknown scheme, or no bucket (expected s3://BUCKET/PREFIX, s3+anonymous://BUCKET/PREFIX, "
         "https://HOST/PATH or rclone:NAME:PATH)");
   }
   if (!IsWordOf(host, "_-.") || !IsCleanPath(host)) {
@@ -158,9 +158,9 @@ absl::Status CheckObjectName(std::string_view path) {
                (sign < "\u2400" || sign > "\u2421") && part != "\uff0e" && part != "\uff0e\uff0e";
   }
   if (is_plain) return absl::OkStatus();
-  return WrongRemote(
-      absl::StrCat("rclone would change the name ", PathText(path),
-                   "; rename it to UTF-8 without control characters, U+201B and U+2400 to U+2421"));
+  return WrongRemote(absl::StrCat(
+      "rclone would change the name ", PathText(path),
+      "; rename it to UTF-8 without control characters, wide dots, U+201B and U+2400 to U+2421"));
 }
 
 absl::Status CheckProductPath(const pb::Remotes& remotes, const std::string& path) {

@@ -75,6 +75,11 @@ absl::StatusOr<std::vector<std::string>> ObjectIndex::NamesIn(const std::string&
   return names;
 }
 
+EntryKind ObjectIndex::KnownKindOf(const std::string& path) {
+  const std::lock_guard lock(mutex_);
+  return At(path).entry.kind;
+}
+
 void ObjectIndex::Set(const std::string& path, const std::optional<ObjectFacts>& facts) {
   const std::lock_guard lock(mutex_);
   Node& node = At(path) = {};

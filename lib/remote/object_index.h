@@ -47,6 +47,8 @@ class ObjectIndex {
   absl::StatusOr<std::vector<std::string>> NamesIn(const std::string& folder,
                                                    const TransferWatch& watch);
 
+  Entry::Kind KnownKindOf(const std::string& path);
+
   // Records a change that the caller has made or seen. Without facts, the object is deleted.
   void Set(const std::string& path, const std::optional<ObjectFacts>& facts);
   // Forgets all facts, and repeats the requests so far.

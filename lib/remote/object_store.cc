@@ -15,9 +15,6 @@
 namespace fanmill {
 namespace {
 
-constexpr Duration kFirstStorePause = Millis(50);
-constexpr Duration kStorePauseMax = Seconds(5);
-constexpr Duration kSilentStoreAfter = Seconds(10);
 constexpr int kQuickTriesMax = 3;
 constexpr int64_t kClocksDifferSecondsMax = 3600;  // S3 refuses a client beyond 15 minutes.
 
@@ -70,6 +67,20 @@ const char* OptionsOfDownload(const RemoteFolder& folder, const std::string& end
   return endpoint.starts_with("http://") ? R"("_config":{"IgnoreChecksum":false})" : "";
 }
 
+const char* CureFor(const std::string& refusal) {
+  const auto has = [&refusal](const char* sign) { return absl::StrContains(refusal, sign); };
+  if (has("certificate"))
+    return "; name the file of its authority in SSL_CERT_FILE, also on each host";
+  if (has("HTTPS client") || has("valid URI"))
+    return "; start AWS_ENDPOINT_URL with the server's http:// or https://";
+  if (has("config profile"))
+    return "; this machine lacks that profile, so give it the keys themselves";
+  if (has("config file")) return "; add that remote with rclone config, also on each host";
+  return has("AccessDenied")
+             ? "; the key needs the rights to list and read, and for products to write and delete"
+             : "";
+}
+
 absl::Status FinalError(const StoreError& error, const RemoteFolder& folder,
                         const std::string& path, bool writes) {
   using enum StoreError::Kind;
@@ -100,8 +111,9 @@ absl::Status FinalError(const StoreError& error, const RemoteFolder& folder,
           of_store, error.cause,
           "; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, for hosts with --remote-env FILE"));
     default:
-      return IsOnWeb(folder) ? absl::PermissionDeniedError(of_object)
-                             : absl::FailedPreconditionError(of_store + error.cause);
+      return IsOnWeb(folder)
+                 ? absl::PermissionDeniedError(of_object)
+                 : absl::FailedPreconditionError(of_store + error.cause + CureFor(error.cause));
   }
 }
 
@@ -212,17 +224,18 @@ absl::StatusOr<RcloneReply> ObjectStore::Call(const Request& request,
   if (folder == nullptr)
     return absl::InvalidArgumentError(PathText(request.remote_path()) +
                                       " lies in no remote folder");
-  const std::string start = absl::StrCat("the store of ", folder->url(), " is not available: ");
-  const Instant began = Now();
-  std::string outage;
+  OutageWatch outage(rclone_, folder->url(), patience_, watch);
   const TransferWatch with_outage = [&](const TransferNews&) {
-    if (outage.empty() && request.method == "stat" && Now() - began > kSilentStoreAfter)
-      outage = start + "it is silent";
-    return watch({.outage = outage});
+    return outage.OnTick([&](const TransferWatch& limited) {
+      // A simple web server answers nothing else during a download.
+      if (IsOnWeb(*folder)) return request.method != "stat";
+      const absl::StatusOr<Answer> probe =
+          CallOnce(*folder, {"stat", UnusedPathIn(*folder), "", kStatOptions}, limited);
+      if (probe.ok() && !probe->error) rclone_.OnAnswer(folder->url(), false, 0);
+      return probe.ok() && (!probe->error || probe->error->kind != kOutage);
+    });
   };
-  Instant give_up_at = kNever;
-  int tries = 0;
-  for (Duration pause = kFirstStorePause;; pause = std::min(2 * pause, kStorePauseMax)) {
+  for (int tries = 0;;) {
     absl::StatusOr<Answer> answer = CallAndCheck(*folder, request, with_outage);
     if (!answer.ok()) return answer.status();
     const std::optional<StoreError>& error = answer->error;
@@ -239,15 +252,7 @@ absl::StatusOr<RcloneReply> ObjectStore::Call(const Request& request,
         error->kind == kOutage || (error->kind == kBadKey && contact.has_answered) ||
         (is_refusal && keeps_work && contact.has_written && request.method != "movefile");
     if (!is_outage) return FinalError(*error, *folder, request.remote_path(), request.writes());
-    give_up_at = std::min(give_up_at, Now() + RemotePatience());
-    outage = start + error->cause;
-    const bool is_short = patience_ != Patience::kNone && rclone_.OnOutage(folder->url(), outage) &&
-                          Now() < give_up_at;
-    if (!is_short && !keeps_work)
-      return absl::UnavailableError(outage + "; check its address and the network, then try again");
-    for (const Instant end = Now() + pause; Now() < end; WaitFor(kFirstStorePause)) {
-      if (absl::Status goes_on = with_outage({}); !goes_on.ok()) return goes_on;
-    }
+    if (absl::Status waited = outage.OnFailure(error->cause); !waited.ok()) return waited;
   }
 }
 
@@ -258,7 +263,8 @@ absl::StatusOr<ObjectStore::Answer> ObjectStore::CallAndCheck(const RemoteFolder
   absl::StatusOr<Answer> answer = CallOnce(folder, request, watch);
   if (!answer.ok()) return answer;
   std::optional<StoreError>& error = answer->error;
-  if (error && error->kind == kUnexplained && !IsPublic(folder)) {
+  if (error && error->kind == kUnexplained &&
+      !(IsPublic(folder) && rclone_.ContactWith(folder.url()).has_answered)) {
     absl::StatusOr<Answer> listed =
         CallOnce(folder, {"list", UnusedPathIn(folder), "", kListOptions}, watch);
     return !listed.ok() || listed->error ? listed : CallOnce(folder, request, watch);

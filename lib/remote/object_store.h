@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "lib/remote/outage_watch.h"
 #include "lib/remote/rclone.h"
 #include "lib/remote/replies.h"
 
@@ -22,9 +23,7 @@ inline constexpr size_t kRequestsAtOnceMax = 32;  // that move no bytes through 
 
 class ObjectStore {
  public:
-  // kKeepsWork serves a product that would be lost otherwise. An outage then has no limit, and
-  // includes the refusal of an upload by a store that has taken one before.
-  enum class Patience { kNone, kUsual, kKeepsWork };
+  using Patience = OutageWatch::Patience;
 
   // The rclone outlives it.
   ObjectStore(Rclone& rclone, pb::Remotes remotes, Patience patience = Patience::kUsual)

@@ -36,7 +36,10 @@ absl::Status FetchObject(const ObjectStore& store, const pb::FileEntry& file,
   if (!now.ok()) return now.status();
   if (!now->HasVersion(content.size(), file.object().time_s()) ||
       (fetched.ok() && Stamp::Of(local).size != content.size()))
-    return changed("it has another size or time");
+    return changed(IsOnWeb(*RemoteFolderOf(store.remotes(), file.path()))
+                       ? "it has another size or time; if its server compresses or generates it, "
+                         "download it in a task"
+                       : "it has another size or time");
   return fetched;
 }
 

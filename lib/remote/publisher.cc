@@ -40,6 +40,7 @@ absl::Status Publisher::PublishOne(const pb::FileEntry& file, uint64_t number,
   const StagedProduct product(store_, batch_, file, watch);
   const ObjectLabel own{store_.remotes().token(), batch_, number,
                         LabelOfContent(file.object().content())};
+  if (absl::Status claimed = ClaimAsFile(file.path(), watch); !claimed.ok()) return claimed;
   const PathLock path_lock(file.path());
   const absl::StatusOr<ObjectFacts> present = store_.Stat(file.path(), watch);
   if (!present.ok() && !absl::IsNotFound(present.status())) return present.status();
@@ -68,6 +69,24 @@ absl::Status Publisher::PublishOne(const pb::FileEntry& file, uint64_t number,
   if (is_taken) on_conflict_(TwoTasksText(file.path(), writer.number, number, PathText(path)));
   if (is_edited) on_conflict_(EditedText(file.path(), number, PathText(path)));
   if (!file.object().is_labelled()) labels_[path] = own;
+  return absl::OkStatus();
+}
+
+// Some stores hide a folder behind an object of its name.
+absl::Status Publisher::ClaimAsFile(const std::string& path, const TransferWatch& watch) {
+  using enum ObjectIndex::Entry::Kind;
+  const std::string pattern = WithEscapes(path);
+  absl::Status listed = names_.Foresee({&pattern, 1}, ObjectIndex::Reach::kFolders, watch);
+  if (!listed.ok() || RemoteFolderOf(store_.remotes(), FolderOf(path)) == nullptr) return listed;
+  const std::lock_guard lock(mutex_);
+  for (std::string at = path; RemoteFolderOf(store_.remotes(), at) != nullptr;
+       at.resize(FolderOf(at).size())) {
+    if (names_.KnownKindOf(at) != (at == path ? kFolder : kFile)) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("cannot publish ", PathText(path), ": ", PathText(at),
+                     at == path ? " is a folder" : " is an object", "; rename or delete it"));
+  }
+  names_.Set(path, ObjectFacts{.time_s = 1});
   return absl::OkStatus();
 }
 

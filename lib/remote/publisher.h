@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/remote/object_index.h"
 #include "lib/remote/staged_product.h"
 
 namespace fanmill {
@@ -33,9 +34,11 @@ class Publisher {
 
  private:
   absl::Status PublishOne(const pb::FileEntry& file, uint64_t number, const TransferWatch& watch);
+  absl::Status ClaimAsFile(const std::string& path, const TransferWatch& watch);
   ObjectLabel WriterOf(const std::string& path, const ObjectFacts& present);
 
   const ObjectStore store_;
+  ObjectIndex names_{store_};
   const uint32_t batch_;
   const OnText on_conflict_;
   const OnText on_notice_;

@@ -66,6 +66,17 @@ std::string FindCertificates() {
   return "";
 }
 
+bool IsRemoteSecret(std::string_view entry) {
+  constexpr std::string_view kStarts[] = {"AWS_ACCESS_KEY",
+                                          "AWS_SECRET_",
+                                          "AWS_SESSION_TOKEN=",
+                                          "AWS_SECURITY_TOKEN=",
+                                          "AWS_CONTAINER_AUTHORIZATION_TOKEN=",
+                                          "RCLONE_"};
+  return std::ranges::any_of(kStarts,
+                             [entry](std::string_view start) { return entry.starts_with(start); });
+}
+
 Duration RemotePatience() {
   static const Duration patience =
       ParseDuration(OwnVariable("FANMILL_REMOTE_PATIENCE")).value_or(Seconds(600));
@@ -141,6 +152,7 @@ absl::Status Rclone::ReadVariables(const std::string& path, Session& session) co
       weak.erase(name);
   }
   strong.merge(weak);
+  if (strong.contains("AWS_CA_BUNDLE")) strong.emplace("SSL_CERT_FILE", strong["AWS_CA_BUNDLE"]);
   if (tools_.contains(kCertificatesTool))
     strong.emplace("SSL_CERT_FILE", tools_.at(kCertificatesTool));
   session.variables = std::move(strong);
@@ -165,6 +177,12 @@ void Rclone::OnAnswer(const std::string& url, bool has_written, int64_t newest_t
 Rclone::Contact Rclone::ContactWith(const std::string& url) {
   const std::lock_guard lock(mutex_);
   return contacts_[url];
+}
+
+bool Rclone::HasOutage() {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::any_of(contacts_,
+                             [](const auto& each) { return each.second.failing_since != kNever; });
 }
 
 bool Rclone::OnOutage(const std::string& url, const std::string& why) {

@@ -24,6 +24,9 @@ std::string FindCertificates();
 inline constexpr char kRcloneTool[] = "rclone";
 inline constexpr char kCertificatesTool[] = "certificates";
 
+// Takes NAME=VALUE.
+bool IsRemoteSecret(std::string_view entry);
+
 // Returns how long an outage of a store may last: $FANMILL_REMOTE_PATIENCE, or 10 minutes.
 Duration RemotePatience();
 
@@ -67,6 +70,7 @@ class Rclone {
   // All requests to a store share its outage, so a later one does not wait the whole time again.
   void OnAnswer(const std::string& url, bool has_written, int64_t newest_time_s);
   Contact ContactWith(const std::string& url);
+  bool HasOutage();
   // Returns false if the outage has lasted too long.
   bool OnOutage(const std::string& url, const std::string& why);
 

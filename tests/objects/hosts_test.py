@@ -62,6 +62,12 @@ class HostTest(rig.ClusterTest):
             self.assertEqual(self.take_runs(), "a b c d")
         self.assertEqual(self.take_products(), texts)
 
+    def test_a_worker_withholds_the_keys_of_its_file_that_it_has_inherited_too(self):
+        self.start_host("node1", "--remote-env", self.write_keys(store.SECRET))
+        variables = self.wait("--scratch", "env", ":::", "A=1").stdout
+        self.assertIn("AWS_ENDPOINT_URL=", variables)
+        self.assertNotIn(store.SECRET, variables)
+
     def test_a_worker_takes_new_keys_from_its_file(self):
         texts = self.sources("a")
         with self.variables(**NO_KEY):

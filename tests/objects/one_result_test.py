@@ -53,6 +53,19 @@ class AttemptTest(rig.ClusterTest):
             self.assertIn(self.take_products(), ({"a": "1\n", "a.task-2": "2\n"},
                                                  {"a": "2\n", "a.task-1": "1\n"}))
 
+    def test_a_product_hides_no_folder_and_is_hidden_by_no_object(self):
+        old = {"d/keep": "mine", "f": "mine"}
+        for name, text in old.items():
+            self.store.put(f"out/{name}", text)
+        done = self.wait(*self.remote, "--return={}", "touch", ":::", "out/d", "out/f/x", code=5)
+        self.assertIn("'out/d' is a folder", done.stderr)
+        self.assertIn("'out/f' is an object", done.stderr)
+        self.assertEqual(self.store.seen("copy out/[df]"), [])
+        for name in old:
+            self.store.delete(f"out/{name}")
+        self.publish(1)
+        self.assertEqual(self.take_products(), {"d": "", "f/x": ""})
+
     def test_that_also_holds_across_retry_and_continue(self):
         for first, again in zip(VERBS, (("retry", "--wait", 1), ("continue", "--failed"))):
             (self.folder / "2").touch()

@@ -20,6 +20,22 @@ class OutageTest(rig.ClusterTest):
         self.texts = self.sources("a")
         self.words = (*self.remote, "--each=in/*", *COPY)
 
+    def test_a_store_that_never_answers_is_an_outage_too(self):
+        self.store.hold(".", times=float("inf"))
+        with self.variables(FANMILL_REMOTE_PATIENCE="0s"):
+            self.assertIn("it does not answer", self.fanmill("run", *self.words, code=5).stderr)
+
+    def test_a_shutdown_names_the_store_for_which_a_product_waits(self):  # R224
+        self.start_host("node1")
+        upload = self.store.fail(UPLOAD)
+        self.fanmill("submit", *self.words)
+        self.await_request(upload)
+        self.start_command("shutdown", "shutdown")
+        self.until(lambda: "--now discards the products" in self.logs())
+        upload.end()
+        self.assert_ends("shutdown")
+        self.assertEqual(len(self.store.staged()), 1)
+
     def begin(self, verb):
         self.start_command(verb[0], *verb, "--output=jsonl", *self.words)
 
