@@ -33,7 +33,7 @@ VALUES = {
     "LIST": "75", "N": "08", "NAME": "x", "NAME[=VALUE]": "X=1", "RANGE": "08-09", "SIZE": "64M",
     "PORT": "08", "TEXT": "x", "WHEN,WHY=N": "soon,fail=1",
     "BATCH": "08", "BATCHES": "08,last", "NAME[=COUNT]": "gpu=2", "SIZE[,LARGEST]": "64M,1G",
-    "TAGS": "x,y", "PATH": "help_test.py", "CODES": "1,08",
+    "TAGS": "x,y", "PATH": "help_test.py", "CODES": "1,08", "GLOB": "*.py",
 }
 COMMAND = "x{}"  # has the placeholder with and without --replace x
 ALSO_NEEDED = {"--retry-on": ["--retries", "1"], "--retry-delay": ["--retries", "1"],
@@ -50,6 +50,8 @@ NOT_IN_DRY_RUN |= {"--pipe", "--pipe-part", "--block", "--recend", "--recstart",
 NOT_IN_DRY_RUN |= {"--ssh", "--tunnel", "--remote-env"}
 # Its folder must be an environment. tests/operate/software_test.py has it.
 NOT_IN_DRY_RUN |= {"--software"}
+# Even a dry run needs rclone. tests/objects/batch_test.py has it.
+NOT_IN_DRY_RUN |= {"--remote"}
 
 
 def run(*words):
