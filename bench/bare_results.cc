@@ -93,6 +93,7 @@ void CheckPiece(const zmq::message_t& piece) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(bugprone-exception-escape): an error of ZeroMQ ends the measurement
 int main(int argc, char** argv) {
   if (argc != 4) return std::fputs("usage: bare_results FOLDER COUNT BYTES\n", stderr), 2;
   mallopt(M_MMAP_THRESHOLD, 2 * kPieceBytes);
