@@ -200,6 +200,11 @@ absl::Status AddRemoteTools(pb::Spec& spec) {
 
 const Parcel& RemoteTools() { return OwnTools().parcel; }
 
+bool IsInRemoteEnv(std::string_view entry) {
+  const auto entries = ReadVariablesFile(FileOfCluster());
+  return entries.ok() && std::ranges::count(*entries, entry) > 0;
+}
+
 // A driver runs in another directory.
 std::vector<std::string> RemoteVariables() {
   std::vector<std::string> entries = {"FANMILL_RCLONE=" + FindRclone()};

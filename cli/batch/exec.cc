@@ -110,7 +110,7 @@ void AddCallerVariables(bool has_remote, pb::Spec& spec) {
   std::vector<std::string> all;
   for (char** entry = environ; *entry != nullptr; ++entry) all.emplace_back(*entry);
   for (const std::string& entry : all) {
-    if (has_remote && IsRemoteSecret(entry)) continue;
+    if (IsRemoteSecret(entry) && (has_remote || IsInRemoteEnv(entry))) continue;
     std::optional<std::string> sent = VariableForTask(entry);
     if (sent.has_value()) sent = VariableWithSoftware(*sent, spec.software(), all);
     if (!sent.has_value() || IsSetByWorker(*sent, spec.needs())) continue;

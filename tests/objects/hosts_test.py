@@ -102,6 +102,14 @@ class HostTest(rig.ClusterTest):
         self.assertEqual([name for name, text in texts.items()
                           if store.SECRET in text or store.KEY_ID in text], ["store.env"])
 
+    def test_exec_without_remote_withholds_only_the_keys_of_the_cluster(self):
+        with self.variables(**NO_KEY):
+            self.start_host("node1")
+        for secret, is_passed in ((store.SECRET, False), ("another-secret", True)):
+            with self.variables(FANMILL_REMOTE_ENV=str(self.write_keys(secret))):
+                variables = self.fanmill("exec", "--scratch", "env").stdout
+            self.assertEqual(store.SECRET in variables, is_passed)
+
     def test_exec_passes_a_key_that_env_names(self):
         with self.variables(**NO_KEY):
             self.start_host("node1")
