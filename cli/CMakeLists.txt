@@ -10,10 +10,12 @@ add_subdirectory(fleet)
 add_subdirectory(batch)
 add_subdirectory(local)
 add_subdirectory(verify)
+add_subdirectory(backup)
+add_subdirectory(people)
 
 add_executable(fanmill main.cc)
 target_link_libraries(fanmill PRIVATE fanmill_cli_pipeline fanmill_run fanmill_cli_dashboard fanmill_cli_doctor fanmill_cli_verify
-                      fanmill_version libzmq_on_demand)
+                      fanmill_cli_backup fanmill_cli_people fanmill_version libzmq_on_demand)
 if(absl_archives AND NOT FANMILL_SANITIZE)
   # The loader needs 2 ms to bind the C++ library. libzmq brings one of its own where it is loaded.
   target_link_options(fanmill PRIVATE -static-libstdc++ -static-libgcc)

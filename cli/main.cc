@@ -24,6 +24,8 @@
 #include "lib/os/kernel_check.h"
 #include "lib/os/last_words.h"
 #include "lib/os/process.h"
+#include "absl/strings/str_join.h"
+#include "lib/net/ticket.h"
 
 namespace fanmill::cli {
 namespace {
@@ -59,7 +61,8 @@ std::string CureForOption(const CommandSpec& command, const std::string& option)
   return command.FindOption(kCommandName) != nullptr ? InsteadOf(option) : "";
 }
 
-void PrintRefusal(const Parsed& parsed) {
+void PrintRefusal(const Parsed& parsed, const CommandLine& line) {
+  if (const absl::Status plain = CheckNoTicketText(absl::StrJoin(line.options, " ")); !plain.ok()) return Say(std::string(plain.message()));
   const std::string instead = CureForOption(*parsed.chosen, parsed.unknown_word);
   Say(Printable(parsed.error, kMessageBytesMax) + "; " +
       (instead.empty() ? WhatToDo(*parsed.chosen, parsed.unknown_word) : instead));
@@ -128,9 +131,21 @@ void AddCommands(CommandSpec& app, CommandLine& line) {
   AddResume(app, line);
   AddRetry(app, line);
   app.lists_cluster_options = false;
+  app.heading = "In a group";
+  AddJoin(app, line);
+  AddLeave(app, line);
+  app.lists_cluster_options = true;
+  AddInvite(app, line);
+  AddRevoke(app, line);
+  AddPeople(app, line);
+  AddUsage(app, line);
+  app.lists_cluster_options = false;
   app.heading = "Cluster maintenance";
   AddKeygen(app, line);
   AddVerify(app, line);
+AddBackup(app, line);
+AddRestore(app, line);
+AddRestart(app, line);
   app.lists_cluster_options = true;
   AddDoctor(app, line);
   AddPrune(app, line);
@@ -162,7 +177,7 @@ int Main(int argc, char** argv) {
   const Parsed parsed = Parse(app, line.options);
   const bool is_exec = parsed.chosen->name == kExecName;
   if (!parsed.error.empty()) {
-    PrintRefusal(parsed);
+    PrintRefusal(parsed, line);
     return is_exec ? kExitExecFailed : kExitUsage;
   }
   if (!parsed.reply.empty()) return PrintOut(parsed.reply);

@@ -13,6 +13,8 @@
 #include "lib/daemon/listening.h"
 #include "lib/net/own_cluster.h"
 #include "relay/relay.h"
+#include "lib/os/own_directory.h"
+#include <sys/socket.h>
 
 namespace fanmill::relay {
 namespace {
@@ -23,7 +25,8 @@ constexpr char kAbout[] =
     "The relay stores nothing. If it dies, start it again with the same --listen; no result is "
     "lost. "
     "It uses the cluster's key on both sides, so the gateway's administrators can run commands on "
-    "the whole cluster.";
+    "the whole cluster.\n\n"
+ "With --door, it runs beside the servers instead, and carries all connections of tickets over one port. It then needs no key. fanmill up --door starts it that way.";
 
 constexpr char kExamples[] =
     "It uses these ports: the one of --listen (21000), up to six above it, and one for each worker "
@@ -49,9 +52,12 @@ struct RelayFlags {
   std::string advertise;
   std::string address_file;
   std::string lane_ports;
+uint16_t door = 0;
+std::string state = OwnState();
 };
 
 absl::StatusOr<LaneOptions> WhereToListen(const RelayFlags& flags) {
+if (flags.listen.empty()) return absl::InvalidArgumentError("--listen is required, unless --door is given");
   const absl::StatusOr<Address> listen = ParseAddress(flags.listen, kControlPort);
   if (!listen.ok()) return listen.status();
   constexpr int kFirstPortMax = 65535 - (kLanePortLast - kControlPort);
@@ -135,7 +141,7 @@ absl::StatusOr<int> Serve(const RelayFlags& flags) {
   Poller poller;
   Site site{**sockets, poller, flags.common.trace_messages,
             options->workers_max * kBackEndsForEachWorker};
-  Gate gate(**sockets, poller, flags.common.key.has_value(), connections_max);
+  Gate gate(poller, flags.common.key.has_value(), connections_max);
   const absl::StatusOr<std::unique_ptr<Relay>> relay = Relay::Open(site, gate, *options);
   if (!relay.ok()) return relay.status();
   if (absl::Status told = Announce(flags, *options, (*relay)->endpoints()); !told.ok()) return told;
@@ -143,6 +149,33 @@ absl::StatusOr<int> Serve(const RelayFlags& flags) {
   watchdog.emplace(0);
   spdlog::info("event=left code=0");
   return 0;
+}
+
+absl::StatusOr<int> ServeDoor(const RelayFlags& flags) {
+  Person person(HangupOf(flags.common));
+  if (absl::Status own = CheckOwnDirectory(flags.state); !own.ok()) return own;
+  Poller poller;
+  Gate gate(poller, true, (std::max(RaiseFileLimit(), kFilesMin) - kOwnFiles) / 2);
+  const bool has_ipv6 = FileDescriptor(socket(AF_INET6, SOCK_STREAM, 0)).get() >= 0;
+  const auto door = gate.OpenDoor({has_ipv6 ? "::" : "0.0.0.0", flags.door, ""}, flags.state);
+  if (!door.ok()) return door.status();
+  const std::string address = (*door)->address.ForPeople();
+  spdlog::info("event=started version={} door={}", Version(), address);
+  if (!flags.address_file.empty()) {
+    if (absl::Status written = ReplaceFile(flags.address_file, address + "\n"); !written.ok()) return written;
+  }
+  RunUntilStopped(poller, person);
+  spdlog::info("event=left code=0");
+  return 0;
+}
+
+void AddDoorFlags(CommandSpec& app, RelayFlags& flags) {
+  Option* door = app.AddOption("--door", flags.door, "be the door of the servers on this machine, and listen on this port of all addresses")
+      ->Range(0, UINT16_MAX)->ValueName("PORT");
+  door->Check([&flags](const std::string&) { flags.common.joins = false; return ""; });
+  for (const char* other : {"--listen", "--advertise", "--lane-ports", "--name"}) door->Excludes(app.FindOption(other));
+  app.AddOption("--state", flags.state, "state directory of the servers behind the door")
+      ->Needs(door)->Check(NotEmpty)->ValueName("DIR")->Default("that of your own cluster");
 }
 
 int Main(int argc, char** argv) {
@@ -153,7 +186,7 @@ int Main(int argc, char** argv) {
   AddControllerFlag(app, flags.common);
   app.AddOption("--listen", flags.listen,
                 "address for the workers and clients behind the relay: HOST[:PORT] or [IPV6]:PORT")
-      ->Required()
+      
       ->Check(NotEmpty)
       ->ValueName("ADDRESS");
   AddAdvertiseFlags(app, flags.advertise, flags.address_file);
@@ -163,7 +196,8 @@ int Main(int argc, char** argv) {
       ->Check(FitsName)
       ->ValueName("NAME")
       ->Default("the host name");
-  return RunDaemon(app, flags.common, argc, argv, [&] { return Serve(flags); });
+  AddDoorFlags(app, flags);
+return RunDaemon(app, flags.common, argc, argv, [&] { return flags.common.joins ? Serve(flags) : ServeDoor(flags); });
 }
 
 }  // namespace

@@ -27,7 +27,7 @@ absl::StatusOr<std::unique_ptr<Relay>> Relay::Open(Site& site, Gate& gate,
   for (const auto& [channel, offset] : kPortOffsets) {
     Address address = options.lanes.listen;
     if (address.port != 0) address.port += offset;
-    absl::StatusOr<Entrance> entrance = gate.Open(channel, address);
+    absl::StatusOr<Entrance> entrance = gate.Open(site.sockets, channel, address);
     if (!entrance.ok()) return entrance.status();
     address = entrance->port->address;
     if (!options.lanes.advertise_host.empty()) address.host = options.lanes.advertise_host;

@@ -63,7 +63,8 @@ void Session::Handle(Instant now, PeerId from, const Message& message, Outbox& o
 
 void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
   const pb::Envelope& envelope = *wire.envelope;
-  if (!envelope.has_welcome() && !member_.IsOurs(envelope.cluster())) return Count("R3");
+  if (envelope.refused().is_revoked()) return OnRevoked(now, envelope.refused(), outbox);
+if (!envelope.has_welcome() && !member_.IsOurs(envelope.cluster())) return Count("R3");
   departure_.OnMessage(now);
   CheckStamp(now, StampedBatch(envelope), envelope.stamp(), outbox);
   switch (from.channel) {
@@ -80,6 +81,13 @@ void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox)
     default:
       return Count("stray");
   }
+}
+
+void Session::OnRevoked(Instant now, const pb::Refused& refused, Outbox& outbox) {  // R227
+  if (std::exchange(is_revoked_, true)) return;
+  Count("R227");
+  notices_.push_back("stopping the running tasks and leaving: " + refused.reason());
+  Obey(now, pb::KILL, false, 0, outbox);
 }
 
 void Session::OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox) {
@@ -141,7 +149,7 @@ bool Session::Done() const { return leaving_.gone() || !member_.refused().empty(
 
 int Session::ExitCode() const {
   if (begins_again_) return kBeginAgain;
-  return member_.refused().empty() && !departure_.is_lost() ? 0 : kCouldNotWork;
+  return member_.refused().empty() && !departure_.is_lost() && !is_revoked_ ? 0 : kCouldNotWork;
 }
 
 void Session::CheckInvariants() const {

@@ -57,7 +57,8 @@ class Session final : public Node {
 
  private:
   void OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
-  void OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox);
+  void OnRevoked(Instant now, const pb::Refused& refused, Outbox& outbox);
+void OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox);
   void NoticePause(Instant now);
   void Settle(Instant now, Outbox& outbox);
   void Count(const char* what) { ++counters_[what]; }
@@ -93,7 +94,8 @@ class Session final : public Node {
   worker::LiveOutput live_output_{context_, held_, batches_, tasks_.schedule()};
   std::map<uint32_t, std::string> stalls_;
   Instant contradicted_since_ = kNever;  // by the controller's state
-  bool begins_again_ = false;
+  bool is_revoked_ = false;
+bool begins_again_ = false;
   Instant ticked_{};  // last
   std::vector<std::string> notices_;
 };

@@ -94,17 +94,17 @@ class ListedBatches {
 
   absl::StatusOr<uint32_t> Last() {
     if (absl::Status whole = RequireWholeList(); !whole.ok()) return whole;
-    const absl::StatusOr<pb::CommandReply> reply = cluster_.LastStatus(client::OwnName());
+    const absl::StatusOr<pb::CommandReply> reply = cluster_.LastStatus(client::OwnName(cluster_));
     if (!reply.ok()) return reply.status();
     uint32_t last = 0;
     for (const pb::BatchProgress& batch : reply->batches()) {
-      if (batch.owner() == client::OwnName()) last = std::max(last, batch.batch());
+      if (batch.owner() == client::OwnName(cluster_)) last = std::max(last, batch.batch());
     }
     if (last != 0) return last;
     if (absl::Status fits = cluster_.Require(kRevisionSteering, "the name last"); !fits.ok()) {
       return fits;
     }
-    return absl::NotFoundError(absl::StrCat("the cluster lists no batch of ", client::OwnName(),
+    return absl::NotFoundError(absl::StrCat("the cluster lists no batch of ", client::OwnName(cluster_),
                                             "; to see all batches: fanmill list"));
   }
 
@@ -146,8 +146,8 @@ class ListedBatches {
     return absl::OkStatus();
   }
 
-  static bool IsOfOthers(const pb::BatchProgress& batch) {
-    return !batch.owner().empty() && batch.owner() != client::OwnName();
+  bool IsOfOthers(const pb::BatchProgress& batch) const {
+    return !batch.owner().empty() && batch.owner() != client::OwnName(cluster_);
   }
 
  private:
@@ -185,7 +185,7 @@ class ListedBatches {
 absl::Status NoticeOtherOwner(client::Cluster& cluster, uint32_t batch) {
   const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
   if (absl::IsUnavailable(status.status())) return status.status();
-  if (status.ok() && ListedBatches::IsOfOthers(status->progress)) {
+  if (status.ok() && ListedBatches(cluster).IsOfOthers(status->progress)) {
     Say(absl::StrCat("batch ", batch, " belongs to ",
                      Printable(status->progress.owner(), kNameBytesMax)));
   }

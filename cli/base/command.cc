@@ -39,7 +39,7 @@ bool CommandLine::Names(const std::string& option) const {
 void AddClusterOptions(CommandSpec& app, ClusterOptions& cluster) {
   app.option_group = kClusterOptions;
   AddControllerOption(app, cluster.controller);
-  app.AddOption("--key", cluster.key, "key file of the cluster")
+  app.AddOption("--key", cluster.key, "key file of the cluster, or a ticket")
       ->Variable("FANMILL_KEY")
       ->Check(NotEmpty)
       ->ValueName("FILE");

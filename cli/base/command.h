@@ -66,6 +66,15 @@ void AddAllocate(CommandSpec& app, CommandLine& line);
 void AddDrain(CommandSpec& app, CommandLine& line);
 void AddPrune(CommandSpec& app, CommandLine& line);
 void AddKeygen(CommandSpec& app, CommandLine& line);
+void AddInvite(CommandSpec& app, CommandLine& line);
+void AddRevoke(CommandSpec& app, CommandLine& line);
+void AddPeople(CommandSpec& app, CommandLine& line);
+void AddJoin(CommandSpec& app, CommandLine& line);
+void AddLeave(CommandSpec& app, CommandLine& line);
+void AddUsage(CommandSpec& app, CommandLine& line);
+void AddBackup(CommandSpec& app, CommandLine& line);
+void AddRestore(CommandSpec& app, CommandLine& line);
+void AddRestart(CommandSpec& app, CommandLine& line);
 void AddVerify(CommandSpec& app, CommandLine& line);
 void AddDemo(CommandSpec& app, CommandLine& line);
 

@@ -34,8 +34,8 @@ bool IsPrunable(const client::BatchStatus& batch) {
 }
 
 // A batch without an owner counts as the caller's.
-std::string OwnerOrCaller(const client::BatchStatus& batch) {
-  return batch.progress.owner().empty() ? client::OwnName() : batch.progress.owner();
+std::string OwnerOrCaller(client::Cluster& cluster, const client::BatchStatus& batch) {
+  return batch.progress.owner().empty() ? client::OwnName(cluster) : batch.progress.owner();
 }
 
 // An older sink reports no batch as read. R109
@@ -56,7 +56,7 @@ absl::StatusOr<bool> NameUnread(client::Cluster& cluster,
                                 const std::vector<client::BatchStatus>& batches) {
   std::map<std::string, RangeSet> by_owner;
   for (const client::BatchStatus& batch : batches) {
-    if (!IsPrunable(batch) || OwnerOrCaller(batch) == client::OwnName()) continue;
+    if (!IsPrunable(batch) || OwnerOrCaller(cluster, batch) == client::OwnName(cluster)) continue;
     const uint32_t number = batch.progress.batch();
     const absl::StatusOr<bool> is_unread = HasUnreadResults(cluster.connection(), number);
     if (!is_unread.ok()) return is_unread.status();
@@ -84,7 +84,7 @@ absl::StatusOr<std::vector<NamedBatch>> Older(client::Cluster& cluster, uint64_t
   if (!status.ok()) return status.status();
   std::vector<client::BatchStatus> ended = client::BatchesOf(*status);
   std::erase_if(ended, [&wanted](const client::BatchStatus& batch) {
-    return !batch.ended() || (!wanted.owner.empty() && OwnerOrCaller(batch) != wanted.owner);
+    return !batch.ended() || (!wanted.owner.empty() && OwnerOrCaller(cluster, batch) != wanted.owner);
   });
   std::ranges::sort(ended, {}, [](const auto& batch) { return batch.progress.batch(); });
   ended.resize(ended.size() - std::min<uint64_t>(keep, ended.size()));
@@ -92,7 +92,7 @@ absl::StatusOr<std::vector<NamedBatch>> Older(client::Cluster& cluster, uint64_t
   if (!has_unread.ok()) return has_unread.status();
   if (*has_unread && !wanted.others) {
     if (wanted.owner.empty())
-      Say("to delete only your own results, add: --owner " + client::OwnName());
+      Say("to delete only your own results, add: --owner " + client::OwnName(cluster));
     if (!ConfirmDeletion()) ended.clear();
   }
   std::vector<NamedBatch> older;

@@ -10,7 +10,7 @@ namespace fanmill::cli {
 
 void WarnOfLargestSize(client::Cluster& cluster, const v1::Spec& spec) {
   if (spec.needs().memory_max_bytes() <= spec.needs().memory_bytes()) return;
-  const absl::StatusOr<v1::CommandReply> status = cluster.LastStatus(client::OwnName());
+  const absl::StatusOr<v1::CommandReply> status = cluster.LastStatus(client::OwnName(cluster));
   if (!status.ok()) return;
   ReadyOffers offers(*status);
   v1::BatchProgress batch;

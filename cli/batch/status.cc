@@ -59,8 +59,7 @@ size_t ScreenWidth() {
   return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : SIZE_MAX;
 }
 
-Batches Filtered(Batches batches, const ListFilter& filter) {
-  const std::string me = filter.mine ? client::OwnName() : "";
+Batches Filtered(Batches batches, const ListFilter& filter, const std::string& me) {
   std::erase_if(batches, [&](const client::BatchStatus& status) {
     const pb::BatchProgress& batch = status.progress;
     return (filter.mine && !batch.owner().empty() && batch.owner() != me) ||
@@ -94,7 +93,7 @@ int List(const ClusterOptions& options, const ListFilter& filter, StatusFormat f
   if (!cluster.ok()) return Complain(cluster.status());
   const absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
   if (!status.ok()) return Complain(status.status());
-  const Batches batches = Filtered(client::BatchesOf(*status), filter);
+  const Batches batches = Filtered(client::BatchesOf(*status), filter, client::OwnName(**cluster));
   const Outlooks outlooks =
       format.HasOutlooks() ? OutlooksFor(**cluster, *status, batches) : Outlooks();
   return PrintOut(format.json ? BatchLines(batches, outlooks)

@@ -12,6 +12,7 @@
 #include "lib/daemon/flags.h"
 #include "lib/journal/state_directory.h"
 #include "lib/os/user.h"
+#include "lib/net/keys.h"
 
 namespace fanmill::cli {
 namespace {
@@ -41,7 +42,7 @@ absl::StatusOr<verify::Wanted> WantedOf(const std::vector<std::string>& batches,
     if (text == kAll) return verify::Wanted();
     uint32_t number = 0;
     const absl::StatusOr<uint32_t> batch =
-        absl::SimpleAtoi(text, &number) ? number : verify::NewestBatchOf(client::OwnName(), states);
+        absl::SimpleAtoi(text, &number) ? number : verify::NewestBatchOf(UserOf(nullptr), states);
     if (!batch.ok()) return batch.status();
     wanted.batches.insert(*batch);
   }

@@ -34,7 +34,7 @@ Session::Session(const ClusterOptions& options)
 bool Session::AllPartsKnowFiles() {  // R175
   constexpr Duration kAnswerLasts = Seconds(10);
   if (Now() < ask_for_parts_at_) return all_know_files_;
-  const absl::StatusOr<pb::CommandReply> status = cluster_->LastStatus(OwnName());
+  const absl::StatusOr<pb::CommandReply> status = cluster_->LastStatus(OwnName(*cluster_));
   if (!status.ok()) return all_know_files_;
   std::set<uint32_t> revisions;
   for (const pb::Member& member : status->members()) {

@@ -15,6 +15,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "lib/os/user.h"
+#include "lib/net/keys.h"
 
 namespace fanmill::client {
 namespace {
@@ -27,7 +28,7 @@ constexpr Duration kPumpEvery = Millis(100);
 constexpr Duration kSpeakAfter = Seconds(6);
 constexpr Duration kFullAfter = Seconds(1);              // without room, until it is told
 constexpr Duration kNarrowCostMax = Micros(UINT32_MAX);  // for a cluster of revision 0
-constexpr size_t kOwnerBytesMax = 64;
+
 
 }  // namespace
 
@@ -213,17 +214,14 @@ v1::Spec NewSpec(const std::string& handler) {
 
 BatchToken BatchToken::New() { return {RandomId(), RandomId()}; }
 
-std::string OwnName() {
-  static const std::string name = Printable(LoginName(), kOwnerBytesMax);
-  return name;
-}
+std::string OwnName(Cluster& cluster) { return UserOf(cluster.connection().key()); }
 
 absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster, v1::Spec spec,
                                                                OptionName name,
                                                                Relatives* relatives) {
   if (absl::Status knows = RequireTerms(cluster, spec, name); !knows.ok()) return knows;
   const auto now = std::chrono::system_clock::now().time_since_epoch();
-  spec.set_owner(OwnName());
+  spec.set_owner(OwnName(cluster));
   const char* const own_batch = std::getenv("FANMILL_BATCH_ID");  // R198
   uint32_t caller = 0;
   spec.set_caller(own_batch != nullptr && absl::SimpleAtoi(own_batch, &caller) ? caller : 0);

@@ -33,9 +33,8 @@ struct Relatives {
 // Returns a spec with the default grace, retry delays and number of workers.
 pb::Spec NewSpec(const std::string& handler);
 
-// Returns the name under which this user owns batches: the login name. A user without an entry in
-// the user database has the name in $USER, or else the user id.
-std::string OwnName();
+// Returns the name under which this user owns batches: that of the ticket, or else the login name.
+std::string OwnName(Cluster& cluster);
 
 class BatchWriter {
  public:

@@ -15,6 +15,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "lib/os/user.h"
+#include "lib/net/door.h"
 
 namespace fanmill::client {
 namespace {
@@ -74,7 +75,7 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const Options& give
   }
   std::unique_ptr<Connection> connection(new Connection(options));
   if (!options.key_file.empty()) {
-    absl::StatusOr<KeyPair> key = LoadKeyFile(options.key_file);
+    absl::StatusOr<KeyPair> key = LoadKeyFor(options.controller, options.key_file);
     if (!key.ok()) return key.status();
     connection->key_ = std::make_unique<KeyPair>(*std::move(key));
   }
@@ -187,20 +188,37 @@ absl::StatusOr<std::string> Connection::FindSink(bool again) {
 
 absl::Status Connection::Interrupted() const {
   const bool now = options_.interrupted && options_.interrupted();
-  return now ? absl::CancelledError("interrupted") : absl::OkStatus();
+  return now ? absl::CancelledError("interrupted") : revoked_;
 }
 
 Connection::Port Connection::ExaminePort() const {
   const absl::StatusOr<Address> address =
       ParseEndpoint(conversations_.at(Channel::kControl).endpoint);
   if (!address.ok()) return Port::kAbsent;
-  Knock::Answer answer = KnockAt(*address, kPortPatience).answer;
+  const auto knock = [&] {
+    const bool has_door = key_ != nullptr && !key_->door().empty();
+    return has_door ? KnockThrough(*address, kPortOfController, kPortPatience).answer : KnockAt(*address, kPortPatience).answer;
+  };
+  Knock::Answer answer = knock();
   if (answer == Knock::Answer::kZeromq) {
     if (IsAdmitted(*address, key_.get(), kPortPatience)) return Port::kAdmits;
-    answer = KnockAt(*address, kPortPatience).answer;  // It may have stalled or ended meanwhile.
+    answer = knock();  // It may have stalled or ended meanwhile.
   }
   if (answer == Knock::Answer::kZeromq) return Port::kRefusesKey;
   return answer == Knock::Answer::kMute ? Port::kStalled : Port::kAbsent;
+}
+
+bool Connection::HasTicket() const { return key_ != nullptr && key_->ticket.has_value(); }
+
+// The bearer of a ticket cannot start a server, and does not use the servers' own addresses.
+absl::Status Connection::GiveUp(Channel channel, Duration waited) {
+  if (!HasTicket()) return absl::UnavailableError(Silent(channel, waited));
+  if (self_.cluster == 0 && waited > kNewSocketAfter) {
+    const absl::Status tried = TryTicket(*key_, kPortPatience);
+    if (!tried.ok()) return absl::UnavailableError(tried.message());
+  }
+  return absl::UnavailableError(absl::StrCat("the ", WhoAnswers(channel), " of the cluster at ", options_.controller, " did not answer within ",
+     FormatDuration(waited), ". To find the cause: fanmill doctor"));
 }
 
 std::string Connection::Silent(Channel channel, Duration waited) const {
@@ -250,6 +268,7 @@ absl::Status Connection::Send(Channel channel, v1::Envelope& request) {
   request.set_protocol(kProtocolVersion);
   request.set_role(self_.role);
   request.set_epoch(self_.epoch);
+if (options_.inside == nullptr) request.set_sender(UserOf(key_.get()));
   // The controller tells the cluster's id; whoever else answers must be of the same one.  R3
   request.set_cluster(channel == Channel::kControl ? 0 : self_.cluster);
   Conversation& conversation = conversations_.at(channel);
@@ -257,7 +276,9 @@ absl::Status Connection::Send(Channel channel, v1::Envelope& request) {
   if ((*dealer)->Send(request)) return absl::OkStatus();
   // The other side has ended the connection, such as one without the right key.
   const Duration waited = Now() - *conversation.unanswered_since;
-  return absl::UnavailableError(Silent(channel, waited - waited % Millis(10)));
+  const absl::Status ticket = HasTicket() ? TryTicket(*key_, options_.patience) : absl::OkStatus();
+  if (absl::IsUnauthenticated(ticket)) return revoked_ = ticket;  // R227
+  return GiveUp(channel, waited - waited % Millis(10));
 }
 
 absl::StatusOr<std::optional<v1::Envelope>> Connection::Receive(Channel channel, Duration timeout) {
@@ -268,6 +289,9 @@ absl::StatusOr<std::optional<v1::Envelope>> Connection::Receive(Channel channel,
   std::optional<v1::Envelope> answer = (*dealer)->Receive(std::min(timeout, kWaitSliceMax));
   if (!answer.has_value()) return answer;
   conversations_.at(channel).unanswered_since.reset();
+  if (answer->refused().is_revoked()) {  // R227
+    return revoked_ = absl::UnauthenticatedError(Printable(answer->refused().reason(), kReasonBytesMax));
+  }
   if (!known().OnReply(*answer)) return std::nullopt;  // The repeated request returns the error.
   if (const auto inbox = inboxes_.find(answer->appended().batch()); inbox != inboxes_.end()) {
     inbox->second.push_back(answer->appended());
@@ -293,13 +317,15 @@ absl::StatusOr<v1::Envelope> Connection::AskFor(Duration patience, Channel chann
       absl::StatusOr<std::optional<v1::Envelope>> answer = Receive(channel, repeat - Now());
       if (!answer.ok()) return answer.status();
       if (!answer->has_value()) continue;
-      if ((*answer)->has_refused()) {  // R2
-        return absl::UnimplementedError(Printable((*answer)->refused().reason(), kReasonBytesMax));
+      if ((*answer)->has_refused()) {  // R2, R226
+        const v1::Refused& refused = (*answer)->refused();
+        if (refused.request() != 0 && refused.request() != request.command().request()) continue;
+        return absl::UnimplementedError(Printable(refused.reason(), kReasonBytesMax));
       }
       if (accept(**answer)) return **std::move(answer);
     }
   }
-  return absl::UnavailableError(Silent(channel, deadline() - begun));
+  return GiveUp(channel, deadline() - begun);
 }
 
 absl::Status Connection::Listen() {

@@ -70,7 +70,8 @@ class Connection {
   // Examines the port of a silent controller, which may take two seconds.
   enum class Port { kAbsent, kStalled, kRefusesKey, kAdmits };
   Port ExaminePort() const;
-  absl::Status Interrupted() const;
+  // Returns the error that ends all waiting: an interrupt, or the refusal of the ticket.
+absl::Status Interrupted() const;
   // Says Hello, and hears from then on whether the cluster is being shut down.
   absl::Status Listen();
   // Whether it is, or was. Then nobody's silence is given the whole patience.
@@ -94,10 +95,13 @@ class Connection {
   absl::StatusOr<Dealer*> DealerFor(Channel channel);
   absl::Status MindSilence(Channel channel);
   absl::Status LookUp(std::vector<Channel> channels, Duration patience);
-  std::string Silent(Channel channel, Duration waited) const;
+  bool HasTicket() const;
+absl::Status GiveUp(Channel channel, Duration waited);
+std::string Silent(Channel channel, Duration waited) const;
 
   Options options_;
   std::unique_ptr<KeyPair> key_;
+absl::Status revoked_;
   std::shared_ptr<ClientSockets> sockets_;  // null until the first one is needed
   Identity self_;
   std::map<Channel, Conversation> conversations_;

@@ -1,5 +1,5 @@
 # The shared pure words: messages, sets, limits, the wire. No socket, clock, thread or file.
-add_library(fanmill_core STATIC chunk_tasks.cc count_text.cc describe.cc duration_text.cc
+add_library(fanmill_core STATIC access.cc chunk_tasks.cc count_text.cc describe.cc duration_text.cc
             failed_results.cc gpu_names.cc halt.cc items_text.cc member.cc names.cc needs.cc peer.cc
             printable.cc random.cc range_set.cc resources.cc retry_on.cc routes.cc signal.cc signal_name.cc
             size_text.cc sketch.cc stamp.cc suits.cc

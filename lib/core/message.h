@@ -12,6 +12,7 @@
 #include "lib/core/peer.h"
 #include "lib/core/signal.h"
 #include "proto/fanmill.pb.h"
+#include "lib/core/bearer.h"
 
 namespace fanmill {
 
@@ -20,6 +21,7 @@ namespace fanmill {
 struct Wire {
   std::shared_ptr<const pb::Envelope> envelope;
   Frame frame;
+  std::shared_ptr<const Bearer> bearer = {};  // of the sender's ticket; null: it has none. R226
 };
 
 using Message =

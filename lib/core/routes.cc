@@ -10,67 +10,74 @@ constexpr unsigned From(v1::Role role) { return 1u << role; }
 constexpr unsigned kMembers =
     From(v1::CLIENT) | From(v1::VENTILATOR) | From(v1::SINK) | From(v1::WORKER);
 
+// A ticket may claim only these roles.
+constexpr unsigned kPersons = From(v1::CLIENT);
+constexpr unsigned kWorkers = From(v1::WORKER) | From(v1::GUARDIAN);
+
 struct Route {
   v1::Envelope::BodyCase body = v1::Envelope::BODY_NOT_SET;
   std::string_view name;
   Channel channel = Channel::kNet;  // no channel of the network
   unsigned senders = 0;
+  unsigned tickets = 0;  // All other senders need the cluster's key.
 };
 constexpr Route kRoutes[] = {
-    {v1::Envelope::kHello, "Hello", Channel::kControl, kMembers},
+    {v1::Envelope::kHello, "Hello", Channel::kControl, kMembers, kPersons | kWorkers},
     {v1::Envelope::kWelcome, "Welcome", Channel::kControl, From(v1::CONTROLLER)},
-    {v1::Envelope::kHeartbeat, "Heartbeat", Channel::kControl, kMembers | From(v1::GUARDIAN)},
+    {v1::Envelope::kHeartbeat, "Heartbeat", Channel::kControl, kMembers | From(v1::GUARDIAN), kWorkers},
     {v1::Envelope::kHeartbeatReply, "HeartbeatReply", Channel::kControl, From(v1::CONTROLLER)},
     {v1::Envelope::kRefused, "Refused", Channel::kControl, From(v1::CONTROLLER)},
-    {v1::Envelope::kCommand, "Command", Channel::kControl, kMembers},
+    {v1::Envelope::kCommand, "Command", Channel::kControl, kMembers, kPersons},
     {v1::Envelope::kCommandReply, "CommandReply", Channel::kControl, From(v1::CONTROLLER)},
     {v1::Envelope::kTasks, "TaskChunk", Channel::kLane, From(v1::VENTILATOR)},
     {v1::Envelope::kProbe, "Probe", Channel::kLane, From(v1::VENTILATOR)},
-    {v1::Envelope::kResults, "ResultChunk", Channel::kResults, From(v1::WORKER)},
-    {v1::Envelope::kOutput, "OutputPart", Channel::kResults, From(v1::WORKER)},
-    {v1::Envelope::kProbeEcho, "ProbeEcho", Channel::kResults, From(v1::WORKER)},
+    {v1::Envelope::kResults, "ResultChunk", Channel::kResults, From(v1::WORKER), kWorkers},
+    {v1::Envelope::kOutput, "OutputPart", Channel::kResults, From(v1::WORKER), kWorkers},
+    {v1::Envelope::kProbeEcho, "ProbeEcho", Channel::kResults, From(v1::WORKER), kWorkers},
     {v1::Envelope::kBatchOpen, "BatchOpen", Channel::kResults, From(v1::VENTILATOR)},
     {v1::Envelope::kAck, "Ack", Channel::kAcks, From(v1::SINK)},
-    {v1::Envelope::kLeaseHello, "LeaseHello", Channel::kLease, From(v1::WORKER)},
+    {v1::Envelope::kLeaseHello, "LeaseHello", Channel::kLease, From(v1::WORKER), kWorkers},
     {v1::Envelope::kLeaseGrant, "LeaseGrant", Channel::kLease, From(v1::VENTILATOR)},
-    {v1::Envelope::kLeaseReport, "LeaseReport", Channel::kLease, From(v1::WORKER)},
+    {v1::Envelope::kLeaseReport, "LeaseReport", Channel::kLease, From(v1::WORKER), kWorkers},
     {v1::Envelope::kLeaseReply, "LeaseReply", Channel::kLease, From(v1::VENTILATOR)},
-    {v1::Envelope::kFinished, "Finished", Channel::kLease, From(v1::WORKER)},
+    {v1::Envelope::kFinished, "Finished", Channel::kLease, From(v1::WORKER), kWorkers},
     {v1::Envelope::kRecall, "Recall", Channel::kLease, From(v1::VENTILATOR)},
-    {v1::Envelope::kSpecRequest, "SpecRequest", Channel::kLease, From(v1::WORKER)},
+    {v1::Envelope::kSpecRequest, "SpecRequest", Channel::kLease, From(v1::WORKER), kWorkers},
     {v1::Envelope::kSpecReply, "SpecReply", Channel::kLease, From(v1::VENTILATOR)},
-    {v1::Envelope::kDeathReport, "DeathReport", Channel::kLease, From(v1::GUARDIAN)},
+    {v1::Envelope::kDeathReport, "DeathReport", Channel::kLease, From(v1::GUARDIAN), kWorkers},
     {v1::Envelope::kPeek, "OutputRequest", Channel::kLease, From(v1::VENTILATOR)},
-    {v1::Envelope::kPeeked, "OutputReply", Channel::kLease, From(v1::WORKER)},
-    {v1::Envelope::kProbeRequest, "ProbeRequest", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kPeeked, "OutputReply", Channel::kLease, From(v1::WORKER), kWorkers},
+    {v1::Envelope::kProbeRequest, "ProbeRequest", Channel::kIntake, From(v1::CLIENT), kPersons},
     {v1::Envelope::kProbeReply, "ProbeReply", Channel::kIntake, From(v1::VENTILATOR)},
-    {v1::Envelope::kOpenBatch, "OpenBatch", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kOpenBatch, "OpenBatch", Channel::kIntake, From(v1::CLIENT), kPersons},
     {v1::Envelope::kBatchOpened, "BatchOpened", Channel::kIntake, From(v1::VENTILATOR)},
-    {v1::Envelope::kAppend, "AppendTasks", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kAppend, "AppendTasks", Channel::kIntake, From(v1::CLIENT), kPersons},
     {v1::Envelope::kAppended, "Appended", Channel::kIntake, From(v1::VENTILATOR)},
-    {v1::Envelope::kSeal, "Seal", Channel::kIntake, From(v1::CLIENT)},
-    {v1::Envelope::kValuesRequest, "ValuesRequest", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kSeal, "Seal", Channel::kIntake, From(v1::CLIENT), kPersons},
+    {v1::Envelope::kValuesRequest, "ValuesRequest", Channel::kIntake, From(v1::CLIENT), kPersons},
     {v1::Envelope::kValuesReply, "ValuesReply", Channel::kIntake, From(v1::VENTILATOR)},
-    {v1::Envelope::kActivityRequest, "ActivityRequest", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kActivityRequest, "ActivityRequest", Channel::kIntake, From(v1::CLIENT), kPersons},
     {v1::Envelope::kActivityReply, "ActivityReply", Channel::kIntake, From(v1::VENTILATOR)},
-    {v1::Envelope::kSteer, "SteerBatch", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kSteer, "SteerBatch", Channel::kIntake, From(v1::CLIENT), kPersons},
     {v1::Envelope::kSteered, "Steered", Channel::kIntake, From(v1::VENTILATOR)},
-    {v1::Envelope::kEstimates, "Estimates", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kEstimates, "Estimates", Channel::kIntake, From(v1::CLIENT), kPersons},
     {v1::Envelope::kEstimated, "Estimated", Channel::kIntake, From(v1::VENTILATOR)},
-    {v1::Envelope::kOutputRequest, "OutputRequest", Channel::kIntake, From(v1::CLIENT)},
+    {v1::Envelope::kOutputRequest, "OutputRequest", Channel::kIntake, From(v1::CLIENT), kPersons},
     {v1::Envelope::kOutputReply, "OutputReply", Channel::kIntake, From(v1::VENTILATOR)},
     {v1::Envelope::kFactsRequest, "FactsRequest", Channel::kFacts, From(v1::VENTILATOR)},
     {v1::Envelope::kFactsReply, "FactsReply", Channel::kFacts, From(v1::SINK)},
     {v1::Envelope::kSummaryRequest, "SummaryRequest", Channel::kFacts, From(v1::CONTROLLER)},
     {v1::Envelope::kSummaryReply, "SummaryReply", Channel::kFacts, From(v1::SINK)},
-    {v1::Envelope::kReadRequest, "ReadRequest", Channel::kFacts, From(v1::CLIENT)},
+    {v1::Envelope::kReadRequest, "ReadRequest", Channel::kFacts, From(v1::CLIENT), kPersons},
     {v1::Envelope::kReadReply, "ReadReply", Channel::kFacts, From(v1::SINK)},
-    {v1::Envelope::kPruneRequest, "PruneRequest", Channel::kFacts, From(v1::CLIENT)},
+    {v1::Envelope::kPruneRequest, "PruneRequest", Channel::kFacts, From(v1::CLIENT), kPersons},
     {v1::Envelope::kPruneReply, "PruneReply", Channel::kFacts, From(v1::SINK)},
     {v1::Envelope::kStoreRequest, "StoreRequest", Channel::kFacts,
-     From(v1::CLIENT) | From(v1::WORKER)},
+     From(v1::CLIENT) | From(v1::WORKER), kPersons | kWorkers},
     {v1::Envelope::kStoreReply, "StoreReply", Channel::kFacts, From(v1::SINK) | From(v1::WORKER)},
 };
+
+constexpr v1::Command::Verb kVerbsOfPersons[] = {v1::Command::STATUS, v1::Command::START, v1::Command::CANCEL, v1::Command::REPORT, v1::Command::ENDPOINTS};
 
 // Every message that arrives is looked up, so the table is indexed by the number of the body.
 constexpr auto kRouteByBody = [] {
@@ -89,13 +96,25 @@ const char* WhyAstray(Channel channel, const v1::Envelope& envelope) {
   if (envelope.body_case() == v1::Envelope::BODY_NOT_SET) return "unknown message type";
   if (!v1::Role_IsValid(envelope.role())) return "unknown sender role";
   const Route& route = RouteOf(envelope.body_case());
-  const bool is_of_server = (channel == Channel::kIntake && envelope.role() == v1::VENTILATOR) ||
-                            (channel == Channel::kFacts && envelope.role() == v1::SINK);
+  const bool is_of_server = envelope.role() != v1::ROLE_UNKNOWN && envelope.role() == RefuserOn(channel);
   if (envelope.has_refused() && is_of_server) return nullptr;  // R215, R217
   if (route.channel != channel) return "wrong channel for this message type";
   if (envelope.role() == v1::VENTILATOR && envelope.probe_echo().timed()) return nullptr;  // R138
   if ((route.senders & From(envelope.role())) == 0) return "wrong sender for this message type";
   return nullptr;
+}
+
+v1::Role RefuserOn(Channel channel) {
+  if (channel == Channel::kControl) return v1::CONTROLLER;
+  if (channel == Channel::kIntake) return v1::VENTILATOR;
+  return channel == Channel::kFacts ? v1::SINK : v1::ROLE_UNKNOWN;
+}
+
+bool MaySend(KeyRole role, const v1::Envelope& envelope) {
+  const Route& route = RouteOf(envelope.body_case());
+  const unsigned roles = route.senders & route.tickets & (role == KeyRole::kPerson ? kPersons : kWorkers);
+  if (!v1::Role_IsValid(envelope.role()) || (roles & From(envelope.role())) == 0) return false;
+  return !envelope.has_command() || std::ranges::count(kVerbsOfPersons, envelope.command().verb()) > 0;
 }
 
 }  // namespace fanmill

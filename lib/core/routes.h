@@ -7,6 +7,7 @@
 
 #include "lib/core/peer.h"
 #include "proto/fanmill.pb.h"
+#include "lib/core/bearer.h"
 
 namespace fanmill {
 
@@ -15,6 +16,13 @@ std::string_view BodyName(v1::Envelope::BodyCase body);
 // Why an envelope with this body and of this sender does not belong on the channel, or null when it
 // does.
 const char* WhyAstray(Channel channel, const v1::Envelope& envelope);
+
+// Returns the server that may send Refused on the channel, or ROLE_UNKNOWN.
+v1::Role RefuserOn(Channel channel);
+
+// Returns true if a ticket of that role may send the message to a server. The server still checks
+// the owner of the batch. R226
+bool MaySend(KeyRole role, const v1::Envelope& envelope);
 
 }  // namespace fanmill
 

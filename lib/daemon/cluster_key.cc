@@ -41,7 +41,7 @@ std::optional<KeyPair> TakeKeptKey() {
 absl::Status ReadKey(CommonFlags& flags) {
   flags.key = TakeKeptKey();
   if (flags.key.has_value() || flags.key_file.empty()) return absl::OkStatus();
-  absl::StatusOr<KeyPair> key = LoadKeyFile(flags.key_file);
+  absl::StatusOr<KeyPair> key = LoadKeyFor(flags.controller, flags.key_file);
   if (!key.ok()) return key.status();
   flags.key = *std::move(key);
   return absl::OkStatus();

@@ -25,6 +25,7 @@
 #include "lib/os/kernel_check.h"
 #include "lib/os/last_words.h"
 #include "lib/os/user.h"
+#include "lib/net/people.h"
 
 namespace fanmill {
 namespace {
@@ -47,6 +48,21 @@ DurableJournalOptions JournalOf(const DaemonFlags& flags, const StateDirectory& 
     _exit(kUnableExitCode);
   };
   return options;
+}
+
+SocketsOptions SocketsOf(const DaemonFlags& flags) {
+  SocketsOptions options{.serves_facts = flags.role == "sink"};
+  if (flags.common.key.has_value()) {
+    options.people_folder = PeopleFolderOf(flags.common.key_file);
+    options.state = flags.state;
+  }
+  return options;
+}
+
+absl::Status FindClusterKey(CommonFlags& flags, bool is_controller) {
+  absl::Status found = is_controller ? ReadKey(flags) : FindCluster(flags);
+  if (!found.ok() || !flags.key.has_value() || !flags.key->ticket.has_value()) return found;
+  return absl::InvalidArgumentError(flags.key_file + " is a ticket, which only workers and commands can use; pass the cluster's own key with --key FILE");
 }
 
 // A journal that exists always opens, so that its results can be read and deleted.
@@ -124,7 +140,7 @@ Daemon::Daemon(const DaemonFlags& flags, Addresses addresses, StateDirectory sta
 absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(const DaemonFlags& flags) {
   RaiseFileLimit();
   absl::StatusOr<std::unique_ptr<Sockets>> sockets =
-      OpenSockets(flags.common, flags.role == "sink");
+      OpenSockets(flags.common, SocketsOf(flags));
   if (!sockets.ok()) return sockets.status();
   absl::StatusOr<Addresses> addresses = Resolve(flags, **sockets);
   if (!addresses.ok()) return addresses.status();
@@ -281,7 +297,7 @@ int RunDaemon(CommandSpec& app, CommonFlags& flags, int argc, char** argv,
   }
   StartLogging(flags);
   const bool is_controller = app.FindOption("--controller") == nullptr;
-  const absl::Status found = is_controller ? ReadKey(flags) : FindCluster(flags);
+  const absl::Status found = flags.joins ? FindClusterKey(flags, is_controller) : absl::OkStatus();
   if (!found.ok()) return Complain(flags, found);
   const absl::StatusOr<int> code = serve();
   if (code.ok() && *code == kBeginAgain) return BeginAgain(flags, argv);

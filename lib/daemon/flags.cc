@@ -18,7 +18,7 @@ void AddCommonFlags(CommandSpec& app, CommonFlags& flags) {
   app.option_group = kClusterOptions;
   app.AddOption("--key", flags.key_file,
                 "key file of the cluster, from fanmill keygen: encrypts all connections, and "
-                "rejects processes without the key")
+                "rejects processes without the key. A worker also accepts a ticket")
       ->Variable("FANMILL_KEY")
       ->Check(NotEmpty)
       ->ValueName("FILE");
@@ -68,12 +68,10 @@ void StartLogging(const CommonFlags& flags) {
   spdlog::set_level(spdlog::level::from_str(flags.log_level));
 }
 
-absl::StatusOr<std::unique_ptr<Sockets>> OpenSockets(const CommonFlags& flags, bool serves_facts) {
-  ShareOneHeap();
-  SocketsOptions options;
+absl::StatusOr<std::unique_ptr<Sockets>> OpenSockets(const CommonFlags& flags, SocketsOptions options) {
+ShareOneHeap();
   options.insecure_network = flags.insecure_network;
   options.key = flags.key;
-  options.serves_facts = serves_facts;
   return Sockets::Open(std::move(options));
 }
 

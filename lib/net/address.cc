@@ -16,6 +16,8 @@
 #include "lib/core/printable.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
+#include <algorithm>
+#include "absl/strings/ascii.h"
 
 namespace fanmill {
 namespace {
@@ -41,25 +43,33 @@ std::string Numeric(const sockaddr* address, socklen_t size) {
   return host;
 }
 
-// The numeric form of `host`, or the resolver's error.
-std::string Resolve(const std::string& host, int flags, int* error) {
+// Returns the numeric forms of `host`, the best one first, or else sets the resolver's error.
+std::vector<std::string> Resolve(const std::string& host, int flags, int* error) {
   addrinfo hints = {};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = flags;
   addrinfo* list = nullptr;
   *error = getaddrinfo(host.c_str(), nullptr, &hints, &list);
-  if (*error != 0) return "";
+  if (*error != 0) return {};
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(list, freeaddrinfo);
-  const addrinfo* best = list;
-  // Daemons listen on 127.0.0.1 by default, and "localhost" is often ::1 first.
+  std::vector<std::string> hosts;
   for (const addrinfo* each = list; each != nullptr; each = each->ai_next) {
-    if (each->ai_family == AF_INET) {
-      best = each;
-      break;
-    }
+    hosts.push_back(Numeric(each->ai_addr, each->ai_addrlen));
   }
-  return Numeric(best->ai_addr, best->ai_addrlen);
+  if (hosts.size() == 1) return hosts;
+  // Daemons listen on 127.0.0.1 by default, and "localhost" is often ::1 first.
+  std::ranges::stable_partition(hosts, [](const std::string& each) { return each.find(':') == std::string::npos; });
+  std::ranges::stable_partition(hosts, [](const std::string& each) { return OwnHostTowards({each, 1, ""}).ok(); });
+  return hosts;
+}
+
+absl::StatusOr<std::vector<std::string>> ResolveHosts(std::string_view host) {
+  int error = 0;
+  std::vector<std::string> hosts = Resolve(std::string(host), 0, &error);
+  if (!hosts.empty()) return hosts;
+  const std::string why = error == EAI_SYSTEM ? ErrorText(errno) : gai_strerror(error);
+  return absl::UnavailableError(absl::StrCat("could not resolve the host \"", Printable(host, kShownBytesMax), "\": ", why, "; check the spelling, or use its IP address"));
 }
 
 std::optional<uint16_t> ParsePort(std::string_view text) {
@@ -130,13 +140,9 @@ std::string Address::ForPeople() const {
 }
 
 absl::StatusOr<std::string> ResolveHost(std::string_view host) {
-  int error = 0;
-  std::string numeric = Resolve(std::string(host), 0, &error);
-  if (!numeric.empty()) return numeric;
-  const std::string why = error == EAI_SYSTEM ? ErrorText(errno) : gai_strerror(error);
-  return absl::UnavailableError(absl::StrCat("could not resolve the host \"",
-                                             Printable(host, kShownBytesMax), "\": ", why,
-                                             "; check the spelling, or use its IP address"));
+  const absl::StatusOr<std::vector<std::string>> hosts = ResolveHosts(host);
+  if (!hosts.ok()) return hosts.status();
+  return hosts->front();
 }
 
 // Connecting a UDP socket only looks up the route and sets the socket's own address (udp(7)).
@@ -163,6 +169,13 @@ absl::StatusOr<std::string> OwnHostTowards(const Address& to) {
 absl::StatusOr<Address> ParseAddress(std::string_view text, uint16_t default_port) {
   std::string_view rest = text;
   if (ConsumePrefix(rest, "ipc://")) return ParsePath(text, rest);
+  const absl::StatusOr<std::vector<Address>> all = ResolveAll(text, default_port);
+  if (!all.ok()) return all.status();
+  return all->front();
+}
+
+absl::StatusOr<std::vector<Address>> ResolveAll(std::string_view text, uint16_t default_port) {
+  std::string_view rest = text;
   ConsumePrefix(rest, "tcp://");  // as it stands in logs
   if (rest.find("://") != std::string_view::npos) return InvalidAddress(text, "unknown transport");
   if (rest.find('\0') != std::string_view::npos) {
@@ -170,12 +183,21 @@ absl::StatusOr<Address> ParseAddress(std::string_view text, uint16_t default_por
   }
   absl::StatusOr<HostAndPort> parts = Split(rest);
   if (!parts.ok()) return InvalidAddress(text, std::string(parts.status().message()));
-  absl::StatusOr<std::string> host = ResolveHost(parts->host);
-  if (!host.ok()) return host.status();
-  Address address;
-  address.host = *std::move(host);
-  address.port = parts->port.value_or(default_port);
-  return address;
+  const absl::StatusOr<std::vector<std::string>> hosts = ResolveHosts(parts->host);
+  if (!hosts.ok()) return hosts.status();
+  std::vector<Address> all;
+  for (const std::string& host : *hosts) all.push_back({host, parts->port.value_or(default_port), ""});
+  return all;
+}
+
+absl::StatusOr<uint16_t> PortOfDoor(std::string_view text) {
+  constexpr size_t kHostBytesMax = 255;
+  const HostAndPort parts = Split(text).value_or(HostAndPort());
+  const bool is_host = parts.host.size() <= kHostBytesMax && std::ranges::all_of(parts.host, [](char c) {
+    return absl::ascii_isalnum(c) || std::string_view(".-_:%").find(c) != std::string_view::npos;
+  });
+  if (const uint16_t port = parts.port.value_or(0); is_host && port != 0) return port;
+  return absl::InvalidArgumentError(absl::StrCat("invalid address '", Printable(text, kShownBytesMax), "' (expected HOST:PORT or [IPV6]:PORT, with a port from 1 to 65535)"));
 }
 
 absl::StatusOr<std::string> ResolveEndpoint(std::string_view text, uint16_t default_port) {
@@ -194,11 +216,9 @@ absl::StatusOr<Address> ParseEndpoint(std::string_view endpoint) {
   if (!parts.ok()) return InvalidAddress(endpoint, std::string(parts.status().message()));
   if (!parts->port.has_value()) return InvalidAddress(endpoint, "missing port");
   int error = 0;
-  Address address;
-  address.host = Resolve(std::string(parts->host), AI_NUMERICHOST, &error);
-  if (address.host.empty()) return InvalidAddress(endpoint, "the host must be a numeric address");
-  address.port = *parts->port;
-  return address;
+  const std::vector<std::string> hosts = Resolve(std::string(parts->host), AI_NUMERICHOST, &error);
+  if (hosts.empty()) return InvalidAddress(endpoint, "the host must be a numeric address");
+  return Address{hosts.front(), *parts->port, ""};
 }
 
 bool IsLocal(const Address& address) {

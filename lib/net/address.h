@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include <vector>
 
 namespace fanmill {
 
@@ -24,8 +25,12 @@ struct Address {
 };
 
 // kInvalidArgument with a sentence for a person when it is no address, kUnavailable when the host
-// cannot be resolved. Where a name has several addresses, the first of IPv4 wins.
+// cannot be resolved. Where a name has several addresses, the first of ResolveAll wins.
 absl::StatusOr<Address> ParseAddress(std::string_view text, uint16_t default_port);
+// Returns all addresses of HOST[:PORT]. Those with a route come first, and among them IPv4.
+absl::StatusOr<std::vector<Address>> ResolveAll(std::string_view text, uint16_t default_port);
+// Checks the form HOST:PORT, in which the port is required and not 0. Resolves nothing.
+absl::StatusOr<uint16_t> PortOfDoor(std::string_view text);
 // The same as the endpoint.
 absl::StatusOr<std::string> ResolveEndpoint(std::string_view text, uint16_t default_port);
 // A host alone, resolved.

@@ -15,7 +15,7 @@
 namespace fanmill {
 namespace {
 
-constexpr size_t kKeyFileBytesMax = 256;
+
 
 absl::Status CheckOwnership(const std::string& path, int fd) {
   struct stat file = {};

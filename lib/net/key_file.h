@@ -10,10 +10,12 @@
 
 namespace fanmill {
 
+inline constexpr size_t kKeyFileBytesMax = 1024;
+
 // Creates the file, 0600, in one step. Never overwrites.
 absl::Status CreateKeyText(const std::string& path, std::string_view text);
 
-// Returns the first 256 bytes. Refuses symbolic links, files of other users, and files that others
+// Returns up to kKeyFileBytesMax bytes. Refuses symbolic links, files of other users, and files that others
 // can read.
 absl::StatusOr<std::string> ReadKeyText(const std::string& path);
 

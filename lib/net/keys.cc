@@ -7,6 +7,10 @@
 #include "lib/core/byte_order_mark.h"
 #include "lib/core/check.h"
 #include "lib/net/key_file.h"
+#include "lib/net/ticket.h"
+#include "lib/os/user.h"
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
 
 namespace fanmill {
 namespace {
@@ -47,9 +51,26 @@ absl::Status MakeKeyFile(const std::string& path) {
 }
 
 absl::StatusOr<KeyPair> LoadKeyFile(const std::string& path) {
-  const absl::StatusOr<std::string> text = ReadKeyText(path);
+  if (absl::Status is_path = CheckNoTicketText(path); !is_path.ok()) return is_path;
+const absl::StatusOr<std::string> text = ReadKeyText(path);
   if (!text.ok()) return text.status();
-  return ParseKey(path, *text);
+  if (!LooksLikeTicket(*text)) return ParseKey(path, *text);
+  absl::StatusOr<KeyPair> key = ParseTicket(*text);
+  if (key.ok()) return key;
+  return absl::InvalidArgumentError("cannot use the ticket " + path + ": " + std::string(key.status().message()));
+}
+
+absl::StatusOr<KeyPair> LoadKeyFor(const std::string& controller, const std::string& path) {
+  absl::StatusOr<KeyPair> key = LoadKeyFile(path);
+  if (!key.ok() || controller.empty()) return key;
+  if (std::optional<Ticket>& ticket = key->ticket; ticket.has_value()) ticket->address = controller;
+  return key;
+}
+
+std::string UserOf(const KeyPair* key) {
+  if (key != nullptr && key->ticket.has_value()) return key->ticket->bearer.name;
+  static const std::string login = Printable(LoginName(), kOwnerBytesMax);
+  return login;
 }
 
 }  // namespace fanmill

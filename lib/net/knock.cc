@@ -16,6 +16,10 @@
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/net/dialer.h"
+#include "lib/net/door.h"
+#include "lib/net/own_cluster.h"
+#include "lib/core/access.h"
 
 namespace fanmill {
 namespace {
@@ -56,6 +60,68 @@ bool MayBeGreeting(std::string_view bytes) {
          (bytes.size() < 11 || bytes[10] >= 3);
 }
 
+Knock Greet(const Address& address, const std::string& call, Duration patience) {
+  using enum Knock::Answer;
+  const Instant deadline = Now() + patience;
+  const absl::StatusOr<FileDescriptor> fd = ConnectPlain(address, patience);
+  if (!fd.ok()) {
+    return {absl::IsNotFound(fd.status()) ? kClosed : kUnreachable,
+            std::string(fd.status().message())};
+  }
+  const std::string first = call + std::string(kGreetingStart);
+send(fd->get(), first.data(), first.size(), MSG_NOSIGNAL);
+  std::string bytes;
+  while (bytes.size() < kMechanismAt + kMechanismBytes) {
+    if (!AwaitReady(fd->get(), POLLIN, deadline)) return {bytes.empty() ? kMute : kForeign, bytes};
+    char more[64];
+    const ssize_t size = recv(fd->get(), more, sizeof more, 0);
+    if (size > 0) bytes.append(more, static_cast<size_t>(size));
+    if (size <= 0 || !MayBeGreeting(bytes)) return {kForeign, bytes};
+  }
+  const std::string mechanism = bytes.substr(kMechanismAt, kMechanismBytes);
+  return {kZeromq, mechanism.substr(0, mechanism.find('\0'))};
+}
+
+enum class Admission { kAdmitted, kRefused, kNoHandshake };
+
+// With ZMQ_IMMEDIATE, a socket takes messages only after the handshake of its connection.
+Admission AwaitHandshake(const Address& address, const KeyPair* key, Duration patience) {
+  namespace option = zmq::sockopt;
+  constexpr char kMonitor[] = "inproc://refusals";
+  zmq::context_t context;
+  StartThreadsOf(context);
+  zmq::socket_t socket(context, zmq::socket_type::dealer);
+  socket.set(option::linger, 0);
+  socket.set(option::ipv6, 1);
+  socket.set(option::immediate, 1);
+  socket.set(option::reconnect_ivl, 1000);  // the other side logs refused connections
+  if (key != nullptr) {
+    socket.set(option::curve_publickey, key->public_key);
+    socket.set(option::curve_secretkey, key->secret_key);
+    socket.set(option::curve_serverkey, key->server_key());
+  }
+  zmq::socket_t refusals(context, zmq::socket_type::pair);
+  zmq_socket_monitor(socket.handle(), kMonitor, ZMQ_EVENT_HANDSHAKE_FAILED_AUTH);
+  refusals.connect(kMonitor);
+  socket.connect(address.Endpoint());
+  zmq_pollitem_t items[] = {{socket.handle(), 0, ZMQ_POLLOUT, 0}, {refusals.handle(), 0, ZMQ_POLLIN, 0}};
+  zmq_poll(items, 2, patience / Millis(1));
+  zmq_socket_monitor(socket.handle(), nullptr, 0);  // An event without a reader would block libzmq.
+  if (items[0].revents != 0) return Admission::kAdmitted;
+  return items[1].revents != 0 ? Admission::kRefused : Admission::kNoHandshake;
+}
+
+Admission TryKey(const Address& address, const KeyPair* key, Duration patience) {
+  try {
+    if (key == nullptr || key->door().empty()) return AwaitHandshake(address, key, patience);
+    Dialer dialer(key->door());
+    const absl::StatusOr<Address> way = dialer.Reach(Channel::kControl, kPortOfController);
+    return way.ok() ? AwaitHandshake(*way, key, patience) : Admission::kNoHandshake;
+  } catch (const std::exception&) {
+    return Admission::kNoHandshake;
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<FileDescriptor> ConnectPlain(const Address& address, Duration patience) {
@@ -77,49 +143,35 @@ absl::StatusOr<FileDescriptor> ConnectPlain(const Address& address, Duration pat
   return ConnectTo(found->ai_addr, found->ai_addrlen, patience);
 }
 
-Knock KnockAt(const Address& address, Duration patience) {
-  using enum Knock::Answer;
-  const Instant deadline = Now() + patience;
-  const absl::StatusOr<FileDescriptor> fd = ConnectPlain(address, patience);
-  if (!fd.ok()) {
-    return {absl::IsNotFound(fd.status()) ? kClosed : kUnreachable,
-            std::string(fd.status().message())};
-  }
-  send(fd->get(), kGreetingStart.data(), kGreetingStart.size(), MSG_NOSIGNAL);
-  std::string bytes;
-  while (bytes.size() < kMechanismAt + kMechanismBytes) {
-    if (!AwaitReady(fd->get(), POLLIN, deadline)) return {bytes.empty() ? kMute : kForeign, bytes};
-    char more[64];
-    const ssize_t size = recv(fd->get(), more, sizeof more, 0);
-    if (size > 0) bytes.append(more, static_cast<size_t>(size));
-    if (size <= 0 || !MayBeGreeting(bytes)) return {kForeign, bytes};
-  }
-  const std::string mechanism = bytes.substr(kMechanismAt, kMechanismBytes);
-  return {kZeromq, mechanism.substr(0, mechanism.find('\0'))};
+Knock KnockAt(const Address& address, Duration patience) { return Greet(address, "", patience); }
+
+Knock KnockThrough(const Address& door, uint16_t port, Duration patience) {
+  Knock knock = Greet(door, DoorCall(port), patience);
+  if (knock.answer != Knock::Answer::kForeign || !knock.detail.empty()) return knock;
+  return {Knock::Answer::kClosed, "the door closed the connection"};
 }
 
-// With ZMQ_IMMEDIATE, a socket takes messages only after the handshake of its connection.
 bool IsAdmitted(const Address& address, const KeyPair* key, Duration patience) {
-  namespace option = zmq::sockopt;
-  try {
-    zmq::context_t context;
-    StartThreadsOf(context);
-    zmq::socket_t socket(context, zmq::socket_type::dealer);
-    socket.set(option::linger, 0);
-    socket.set(option::ipv6, 1);
-    socket.set(option::immediate, 1);
-    socket.set(option::reconnect_ivl, 1000);  // the other side logs refused connections
-    if (key != nullptr) {
-      socket.set(option::curve_publickey, key->public_key);
-      socket.set(option::curve_secretkey, key->secret_key);
-      socket.set(option::curve_serverkey, key->public_key);
-    }
-    socket.connect(address.Endpoint());
-    zmq_pollitem_t item{socket.handle(), 0, ZMQ_POLLOUT, 0};
-    return zmq_poll(&item, 1, patience / Millis(1)) > 0;
-  } catch (const zmq::error_t&) {
-    return false;
+  return TryKey(address, key, patience) == Admission::kAdmitted;
+}
+
+absl::Status TryTicket(const KeyPair& key, Duration patience) {
+  const Ticket ticket = key.ticket.value_or(Ticket());
+  const absl::StatusOr<Address> address = ParseAddress(ticket.address, kControlPort);
+  if (!address.ok()) return address.status();
+  const Admission admission = TryKey(*address, &key, patience);
+  if (admission == Admission::kAdmitted) return absl::OkStatus();
+  if (admission == Admission::kRefused) return absl::UnauthenticatedError(RevokedText(ticket.bearer));
+
+  const Knock knock = ticket.has_door ? KnockThrough(*address, kPortOfController, patience) : KnockAt(*address, patience);
+  if (knock.answer == Knock::Answer::kZeromq) {
+    return absl::FailedPreconditionError(absl::StrCat("the cluster at ", ticket.address, " does not accept the ticket of ", ticket.bearer.name,
+        ": it is another cluster, or has a new key. Ask its administrator for a new ticket"));
   }
+  const std::string why = knock.answer == Knock::Answer::kMute ? "the port is open, but silent"
+     : knock.answer == Knock::Answer::kForeign ? "another program has the port" : knock.detail;
+  return absl::UnavailableError(absl::StrCat("no cluster answers at ", ticket.has_door ? "the door " : "", ticket.address, " (", why,
+     "). Check the network or the tunnel, or ask the cluster's administrator"));
 }
 
 std::string LibzmqVersion() {

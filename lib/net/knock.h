@@ -32,9 +32,15 @@ struct Knock {
 
 // Connects, reads the greeting of ZMTP 3 (RFC 23), and leaves before the handshake.
 Knock KnockAt(const Address& address, Duration patience);
+// Likewise for a port of the cluster behind the door at this address.
+Knock KnockThrough(const Address& door, uint16_t port, Duration patience);
 
 // Returns true if a ROUTER at that address completes the handshake in time. `key`: null for none.
 bool IsAdmitted(const Address& address, const KeyPair* key, Duration patience);
+
+// Tries the key at the address of its ticket. Returns kUnauthenticated if the cluster refuses it,
+// kFailedPrecondition if another cluster replies, and otherwise kUnavailable.
+absl::Status TryTicket(const KeyPair& key, Duration patience);
 
 std::string LibzmqVersion();
 

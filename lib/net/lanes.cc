@@ -76,7 +76,8 @@ absl::StatusOr<Sockets::Bound> Lanes::BindOnRange(uint64_t lane, Instant now) {
 
 absl::StatusOr<std::string> Lanes::Open(uint64_t lane, Instant now) {
   FANMILL_CHECK(Find(lane) == nullptr, "a lane is opened once");
-  if (lanes_.size() >= capacity_) return NoRoom();
+  const bool twins_fit = kFilesReserved + lanes_.size() * (kFilesPerLane + 1) < options_.files_max;
+  if (lanes_.size() >= capacity_ || (!twins_fit && sockets_.LanesHaveTwins())) return NoRoom();
   absl::StatusOr<Sockets::Bound> bound = absl::UnknownError("");
   if (PortCount(options_) > 0) {
     bound = BindOnRange(lane, now);

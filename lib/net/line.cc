@@ -56,6 +56,13 @@ int SourceDescriptor(const Received& received) {
   return zmq_msg_get(message->handle(), ZMQ_SRCFD);
 }
 
+// A peer cannot set this property: in libzmq's mechanism_ready, the handler's properties win.
+std::string_view SourceUser(const Received& received) {
+  const auto* message = static_cast<const zmq::message_t*>(received.frame.owner.get());
+  const char* const user = zmq_msg_gets(message->handle(), "User-Id");
+  return user == nullptr ? "" : user;
+}
+
 Line::Line(Channel channel, bool bound, zmq::socket_t socket)
     : channel_(channel),
       bound_(bound),

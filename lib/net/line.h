@@ -21,6 +21,8 @@ struct Received {
 // Returns the descriptor of the connection on which the message arrived, or -1. The descriptor
 // belongs to libzmq, which may have closed it by now. REQUIRES: Line::Receive returned the message.
 int SourceDescriptor(const Received& received);
+// Likewise, returns the User-Id that the ZAP handler has given to the connection, or "".
+std::string_view SourceUser(const Received& received);
 
 enum class Sent { kTaken, kNoRoom, kUnreachable, kTooLarge };
 

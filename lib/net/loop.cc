@@ -15,6 +15,9 @@
 #include "lib/core/wire.h"
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
+#include "lib/core/access.h"
+#include "lib/core/routes.h"
+#include "lib/net/knock.h"
 
 namespace fanmill {
 namespace {
@@ -25,6 +28,7 @@ constexpr int kMessagesPerTurnMax = 256;
 // belonged to those. Whoever sends on one looks anyway.
 constexpr Duration kTouchEvery = Seconds(10);
 constexpr size_t kBadFrameReasonsMax = 64;
+constexpr Duration kOwnTicketPatience = Seconds(1);
 
 }  // namespace
 
@@ -124,21 +128,47 @@ void Loop::ReceiveFrom(Line& line) {
     std::optional<Received> received = line.Receive();
     if (!received.has_value()) return;
     heard_control_ = heard_control_ || line.channel() == Channel::kControl;
-    const Message message = received->bad.empty() ? Decode(line.channel(), received->frame)
-                                                  : Message(BadFrame{std::string(received->bad)});
-    Give(received->from, message);
-    if (const auto* bad = std::get_if<BadFrame>(&message)) {
-      OnBadFrame(received->from, received->frame, bad->reason);
+    // A connection outlives the revocation of its ticket, so each message is checked. R227
+    const bool admits_tickets = line.bound() && sockets_.tickets() != nullptr;
+    const std::string_view user = admits_tickets ? SourceUser(*received) : kClusterUser;
+    if (user == kClusterUser) {
+      OnFrame(*received, nullptr);
+    } else if (const KnownTickets::Entry ticket = sockets_.tickets()->Find(user); ticket.is_valid) {
+      OnFrame(*received, ticket.bearer);
+    } else if (ticket.bearer != nullptr) {
+      Refuse(received->from, "revoked ticket of " + ticket.bearer->name, RevokedReply(line.channel(), *ticket.bearer));
+    } else {
+      Refuse(received->from, "unknown ticket", std::nullopt);  // An editor may be saving the file.
     }
   }
 }
 
-void Loop::OnBadFrame(PeerId from, const Frame& frame, const std::string& reason) {
-  LogBadFrame(from.channel, reason);
+void Loop::OnFrame(const Received& received, const std::shared_ptr<const Bearer>& bearer) {
+  const PeerId from = received.from;
+  Message message = received.bad.empty() ? Decode(from.channel, received.frame) : Message(BadFrame{std::string(received.bad)});
+  if (auto* wire = std::get_if<Wire>(&message)) return GiveIfAllowed(from, std::move(*wire), bearer);
+  Give(from, message);
+  const auto* bad = std::get_if<BadFrame>(&message);
+  if (bad == nullptr) return;
+  LogBadFrame(from.channel, bad->reason);
   if (from.channel != Channel::kResults) return;
-  if (const std::optional<Wire> failed = FailedResultsOf(frame, reason)) {  // R117
-    Give(from, *failed);
+  if (std::optional<Wire> failed = FailedResultsOf(received.frame, bad->reason)) {  // R117
+    GiveIfAllowed(from, *std::move(failed), bearer);
   }
+}
+
+void Loop::GiveIfAllowed(PeerId from, Wire wire, const std::shared_ptr<const Bearer>& bearer) {
+  const pb::Envelope& envelope = *wire.envelope;
+  if (bearer != nullptr && !MaySend(bearer->role, envelope)) {  // R226
+    return Refuse(from, fmt::format("forbidden {} of {}", BodyName(envelope.body_case()), bearer->name), ForbiddenReply(from.channel, *bearer, envelope));
+  }
+  wire.bearer = bearer;
+  Give(from, std::move(wire));
+}
+
+void Loop::Refuse(PeerId from, const std::string& reason, std::optional<Wire> reply) {
+  LogBadFrame(from.channel, reason);
+  if (reply.has_value()) outbox_.Send(from, *std::move(reply));
 }
 
 // Logs each reason at its first frame, and again whenever its count has doubled. A stranger cannot
@@ -196,6 +226,16 @@ void Loop::SendFrame(Line* line, PeerId to, const Message& message) {
                   FrameBytesMax(to.channel));
   }
   undelivered_.push_back({to, sent == Sent::kUnreachable});
+  if (sent == Sent::kNoRoom && to.channel == Channel::kControl) CheckOwnTicket();
+}
+
+// After a refused handshake, libzmq ends the connection, and the socket takes no more messages.
+void Loop::CheckOwnTicket() {
+  const std::optional<KeyPair>& key = sockets_.key();
+  if (!key.has_value() || !key->ticket.has_value()) return;
+  const Bearer& bearer = key->ticket->bearer;
+  if (!absl::IsUnauthenticated(TryTicket(*key, kOwnTicketPatience))) return;
+  if (std::optional<Wire> refusal = RevokedReply(Channel::kControl, bearer)) to_node_.push_back(*std::move(refusal));
 }
 
 void Loop::OnRequest(Message& request) {

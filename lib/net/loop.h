@@ -58,6 +58,11 @@ class Loop {
   void PreparePoll();
   void ReturnUndelivered();
   void ReceiveFrom(Line& line);
+  // `bearer` is null unless the sender has a ticket.
+  void OnFrame(const Received& received, const std::shared_ptr<const Bearer>& bearer);
+  void GiveIfAllowed(PeerId from, Wire wire, const std::shared_ptr<const Bearer>& bearer);
+  void Refuse(PeerId from, const std::string& reason, std::optional<Wire> reply);
+  void CheckOwnTicket();
   void CollectPeers();
   void Flush();
   void SendOut(PeerId to, Message message);
@@ -68,7 +73,6 @@ class Loop {
   void ConnectLine(const Connect& connect);
   void NoteSilence(const std::string& controller);
   void Give(PeerId from, const Message& message);
-  void OnBadFrame(PeerId from, const Frame& frame, const std::string& reason);
   void LogBadFrame(Channel channel, const std::string& reason);
   void TouchSendOnly(Instant now);
   void Trace(Direction direction, PeerId peer, const Message& message);

@@ -13,22 +13,41 @@
 #include "lib/net/listener.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/user.h"
+#include "lib/net/keys.h"
 
 namespace fanmill {
 namespace {
 
-// The record of `fanmill up` in the state directory. Empty if there is none.
+// The record of `fanmill up` or `fanmill join` in the state directory. Empty if there is none.
 struct Recorded {
   std::string address;
   std::string key_file;
 };
+
+// Returns "" for the cluster's own key.
+absl::StatusOr<std::string> AddressInTicket(const std::string& key_file) {
+  const absl::StatusOr<KeyPair> key = LoadKeyFile(key_file);
+  if (!key.ok()) return key.status();
+  return key->ticket.value_or(Ticket()).address;
+}
+
+absl::StatusOr<Recorded> ReadJoined(const std::string& state) {
+  const std::string ticket = state + "/" + kTicketFile;
+  std::error_code error;
+  if (!std::filesystem::exists(ticket, error)) return Recorded();
+  if (absl::Status own = CheckOwnDirectory(state); !own.ok()) return own;
+  const absl::StatusOr<std::string> address = AddressInTicket(ticket);
+  if (!address.ok()) return address.status();
+  return Recorded{*address, ticket};
+}
 
 // These files decide where commands go, so the directory must be the user's own.
 absl::StatusOr<Recorded> ReadRecord() {
   const std::string state = OwnState();
   Recorded recorded;
   std::error_code error;
-  if (state.empty() || !std::filesystem::exists(state + "/" + kAddressFile, error)) return recorded;
+  if (state.empty()) return recorded;
+if (!std::filesystem::exists(state + "/" + kAddressFile, error)) return ReadJoined(state);
   if (absl::Status own = CheckOwnDirectory(state); !own.ok()) return own;
   std::ifstream file(state + "/" + kAddressFile);
   std::getline(file, recorded.address);
@@ -83,7 +102,9 @@ absl::Status CheckControllersOwner(const std::string& controller) {
 
 absl::Status FindCluster(std::string& controller, std::string& key_file) {
   const bool is_named = !controller.empty() || !key_file.empty();
-  if (!controller.empty() && !key_file.empty()) return absl::OkStatus();
+  // The caller reports an unusable key when it loads it.
+if (controller.empty() && !key_file.empty()) controller = AddressInTicket(key_file).value_or("");
+if (!controller.empty() && !key_file.empty()) return absl::OkStatus();
   absl::StatusOr<Recorded> own = ReadRecord();
   if (!own.ok()) {
     if (controller.empty()) return own.status();

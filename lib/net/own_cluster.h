@@ -15,6 +15,9 @@ inline constexpr char kUsualController[] = "127.0.0.1:21000";
 // `fanmill up` and the systemd units write these files into the state directory.
 inline constexpr char kAddressFile[] = "address";
 inline constexpr char kClusterKeyFile[] = "cluster.key";
+inline constexpr char kDoorFile[] = "door";  // NAME:PORT
+// `fanmill join` writes this one.
+inline constexpr char kTicketFile[] = "ticket";
 
 // Returns the state directory of `fanmill up` if the user names none. Unlike DefaultState it does
 // not need HOME. Empty: this user has no home.
@@ -24,7 +27,7 @@ std::string UsualState();
 std::string OwnState();
 
 // Fills in what is empty: the address and the key of the user's own cluster, which `fanmill up`
-// started, or else the usual address. A cluster that has a key is never used without it. If the
+// started, or of the joined one, or else the usual address. A ticket brings its own address. A cluster that has a key is never used without it. If the
 // user names neither address nor key, refuses a controller that belongs to another user.
 absl::Status FindCluster(std::string& controller, std::string& key_file);
 

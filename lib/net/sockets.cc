@@ -15,6 +15,10 @@
 #include "lib/net/listener.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/net/dialer.h"
+#include "lib/net/door.h"
+#include <spdlog/spdlog.h>
+#include "lib/net/trace.h"
 
 namespace fanmill {
 namespace {
@@ -99,18 +103,18 @@ uint16_t BoundPort(const zmq::socket_t& socket) {
 
 }  // namespace
 
-absl::Status CouldNotListen(const Address& address, int error) {
-  const char* what_to_do = "";
+absl::Status CouldNotListen(const Address& address, int error, const std::string& option) {
+std::string what_to_do;
   switch (error) {
     case EADDRINUSE:
-      what_to_do = "; another Fanmill may be running there: choose another address with --listen";
+      what_to_do = "; another Fanmill may be running there: choose another address with " + option;
       break;
     case EADDRNOTAVAIL:
     case ENODEV:
-      what_to_do = "; choose an address of this machine with --listen";
+      what_to_do = "; choose an address of this machine with " + option;
       break;
     case EACCES:
-      what_to_do = "; choose a port above 1023, or a writable directory, with --listen";
+      what_to_do = "; choose a port above 1023, or a writable directory, with " + option;
       break;
     case EMFILE:
       what_to_do = kRaiseOpenFiles;
@@ -161,6 +165,9 @@ std::string_view SocketTypeName(zmq::socket_type type) {
 
 Sockets::Sockets(SocketsOptions options) : options_(std::move(options)) {
   context_.set(zmq::ctxopt::max_sockets, kSocketsMax);
+  if (!options_.key.has_value()) return;
+  if (!options_.key->door().empty()) dialer_ = std::make_unique<Dialer>(options_.key->door());
+  if (!options_.people_folder.empty()) tickets_ = std::make_unique<KnownTickets>(options_.people_folder);
 }
 
 Sockets::~Sockets() {
@@ -187,7 +194,7 @@ absl::StatusOr<std::unique_ptr<Sockets>> Sockets::Open(SocketsOptions options) {
 
 absl::Status Sockets::PostDoorkeeper() {
   if (zap_ != nullptr) return absl::OkStatus();
-  zap_ = std::make_unique<ZapHandler>(context_, options_.key);
+  zap_ = std::make_unique<ZapHandler>(context_, options_.key, tickets_.get());
   return options_.key.has_value() ? CheckDoorkeeper() : absl::OkStatus();
 }
 
@@ -242,12 +249,16 @@ void Sockets::SetCurve(zmq::socket_t& socket, bool bound, const KeyPair& own) co
     socket.set(zmq::sockopt::curve_server, 1);
     SetDomain(socket, kZapDomain);
   } else {
-    socket.set(zmq::sockopt::curve_serverkey, options_.key->public_key);
+    socket.set(zmq::sockopt::curve_serverkey, options_.key->server_key());
   }
 }
 
 void Sockets::Secure(zmq::socket_t& socket, Channel channel, bool bound, uint64_t lane) const {
-  if (options_.key.has_value()) return SetCurve(socket, bound, *options_.key);
+  if (options_.key.has_value()) {
+ SetCurve(socket, bound, *options_.key);
+ if (bound && channel == Channel::kLane) SetDomain(socket, kWorkersDomain);
+ return;
+}
   if (channel == Channel::kLane) return SetPassword(socket, bound, lane);
   if (bound) SetDomain(socket, kZapDomain);  // see ZapHandler
 }
@@ -276,20 +287,31 @@ absl::StatusOr<Sockets::Bound> Sockets::Bind(Channel channel, const Address& add
     bound.socket.set(zmq::sockopt::use_fd, listening);
     bound.socket.bind(address.Endpoint());
     if (address.tcp() && address.port == 0) bound.address.port = BoundPort(bound.socket);
+if (address.tcp() && !options_.state.empty()) BindTwin(channel, bound);
     return bound;
   } catch (const zmq::error_t& error) {
     return CouldNotListen(address, error.num());
   }
 }
 
-absl::StatusOr<zmq::socket_t> Sockets::Connect(Channel channel, const Address& address,
-                                               const std::vector<std::string>& prefixes,
-                                               uint64_t lane) {
+// A cluster without a door does not need the twin, so a failure only gives a warning.
+void Sockets::BindTwin(Channel channel, Bound& bound) const {
+  if (channel == Channel::kLane && !LanesHaveTwins()) return;
+  const uint16_t port = channel == Channel::kControl ? kPortOfController : bound.address.port;
+  const std::string twin = "ipc://" + TwinOfPort(options_.state, port);
+  if (zmq_bind(bound.socket.handle(), twin.c_str()) == 0) return;
+  spdlog::warn("event=no_twin channel={} text={}", ChannelName(channel),
+     Quoted(absl::StrCat("could not listen on ", twin, ": ", ErrorText(errno), "; a door cannot reach this port")));
+}
+
+absl::StatusOr<zmq::socket_t> Sockets::Connect(Channel channel, const Address& address, const std::vector<std::string>& prefixes, uint64_t lane) {
   if (absl::Status allowed = Allow(address); !allowed.ok()) return allowed;
+  const absl::StatusOr<Address> way = dialer_ == nullptr ? address : dialer_->Reach(channel, address.port);
+  if (!way.ok()) return way.status();
   try {
     zmq::socket_t socket = NewSocket(channel, false, lane);
     for (const std::string& prefix : prefixes) socket.set(zmq::sockopt::subscribe, prefix);
-    while (zmq_connect(socket.handle(), address.Endpoint().c_str()) != 0) {
+    while (zmq_connect(socket.handle(), way->Endpoint().c_str()) != 0) {
       if (zmq_errno() != EINTR) throw zmq::error_t();
     }
     return socket;

@@ -8,6 +8,7 @@
 
 #include "lib/core/check.h"
 #include "lib/net/trace.h"
+#include "lib/net/ticket.h"
 
 namespace fanmill {
 namespace {
@@ -43,13 +44,8 @@ std::string PeerText(const std::string& address) {
 
 }  // namespace
 
-ZapHandler::ZapHandler(zmq::context_t& context, const std::optional<KeyPair>& cluster) {
-  if (cluster.has_value()) {
-    admitted_.resize(32);
-    FANMILL_CHECK(zmq_z85_decode(reinterpret_cast<uint8_t*>(admitted_.data()),
-                                 cluster->public_key.c_str()) != nullptr);
-  }
-  std::promise<void> ready;
+ZapHandler::ZapHandler(zmq::context_t& context, const std::optional<KeyPair>& cluster, KnownTickets* tickets) : cluster_key_(cluster.has_value() ? cluster->public_key : ""), tickets_(tickets) {
+std::promise<void> ready;
   thread_ = std::thread([this, &context, &ready] {
     zmq::socket_t socket(context, zmq::socket_type::rep);
     socket.set(zmq::sockopt::linger, 0);
@@ -62,15 +58,22 @@ ZapHandler::ZapHandler(zmq::context_t& context, const std::optional<KeyPair>& cl
 
 ZapHandler::~ZapHandler() { thread_.join(); }
 
-bool ZapHandler::Admits(const std::vector<std::string>& frames) const {
-  if (frames.size() < kCredentials || frames[kVersion] != "1.0") return false;
-  if (frames[kMechanism] == "NULL") return frames[kDomain] == kZapDomain && admitted_.empty();
-  if (frames[kMechanism] == "CURVE") {
-    return frames.size() == kCurveFrames && frames[kDomain] == kZapDomain && !admitted_.empty() &&
-           frames[kCredentials] == admitted_;
-  }
-  return frames[kMechanism] == "PLAIN" && frames.size() == kPlainFrames &&
+std::string ZapHandler::Identify(const std::vector<std::string>& frames) const {
+  if (frames.size() < kCredentials || frames[kVersion] != "1.0") return "";
+  if (frames[kMechanism] == "CURVE" && frames.size() == kCurveFrames)
+    return IdentifyKey(KeyOfBytes(frames[kCredentials]), frames[kDomain]);
+  const bool is_open = frames[kMechanism] == "NULL" && frames[kDomain] == kZapDomain && cluster_key_.empty();
+  const bool has_password = frames[kMechanism] == "PLAIN" && frames.size() == kPlainFrames &&
          frames[kDomain] == kLaneDomainPrefix + frames[kCredentials + 1];
+  return is_open || has_password ? std::string(kClusterUser) : "";
+}
+
+std::string ZapHandler::IdentifyKey(const std::string& key, const std::string& domain) const {
+  if (domain != kZapDomain && domain != kWorkersDomain) return "";
+  if (key == cluster_key_) return std::string(kClusterUser);
+  if (tickets_ == nullptr) return "";
+  const KnownTickets::Entry ticket = tickets_->Find(key, Duration{0});  // A new ticket works at once.
+  return ticket.is_valid && (domain == kZapDomain || ticket.bearer->role == KeyRole::kWorker) ? key : "";
 }
 
 void ZapHandler::NoteStranger(const std::vector<std::string>& frames) {
@@ -79,21 +82,22 @@ void ZapHandler::NoteStranger(const std::vector<std::string>& frames) {
   spdlog::warn(
       "event=refused peer={} count={} text={}", Quoted(PeerText(frames[kAddress])), strangers_,
       Quoted("rejected a process that knows this cluster's public key but has a key of its "
-             "own; all processes of a cluster need the same --key file"));
+             "own; all processes of a cluster need the same --key file, or a valid ticket"));
 }
 
 void ZapHandler::Serve(zmq::socket_t socket) {
   while (true) {
     try {
       const std::vector<std::string> frames = ReceiveFrames(socket);
-      const bool admit = Admits(frames);
+      const std::string user = Identify(frames);
+const bool admit = !user.empty();
       if (!admit) {
         NoteStranger(frames);
         ++refused_;
       }
       const std::string request = frames.size() > kRequest ? frames[kRequest] : "";
       SendFrames(socket, {"1.0", request, admit ? "200" : "400", admit ? "OK" : "not this cluster",
-                          admit ? "cluster" : "", ""});
+                          user, ""});
     } catch (const zmq::error_t& error) {
       if (error.num() == ETERM) return;
     }

@@ -9,10 +9,13 @@
 
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
-#include "relay/gate/tcp.h"
+#include "lib/net/tcp.h"
+#include "lib/net/door.h"
 
 namespace fanmill::relay {
 namespace {
+
+constexpr Duration kCallPatience = Seconds(3);
 
 void AcceptLater(Port& port) {
   port.watch->Await(0);  // the listener stays readable
@@ -21,27 +24,48 @@ void AcceptLater(Port& port) {
 
 }  // namespace
 
-Gate::Gate(Sockets& sockets, Poller& poller, bool needs_key, size_t connections_max)
-    : sockets_(sockets),
+Gate::Gate(Poller& poller, bool needs_key, size_t connections_max)
+    : 
       poller_(poller),
       needs_key_(needs_key),
       connections_max_(connections_max),
       strangers_(std::min(kStrangersMax, connections_max / 4)) {}
 
-absl::StatusOr<Entrance> Gate::Open(Channel channel, Address address, uint64_t lane) {
-  if (absl::Status allowed = sockets_.Allow(address); !allowed.ok()) return allowed;
-  absl::StatusOr<FileDescriptor> listener = ListenTcp(address);
-  if (!listener.ok()) return listener.status();
+absl::StatusOr<Entrance> Gate::Open(Sockets& sockets, Channel channel, Address address, uint64_t lane) {
+  if (absl::Status allowed = sockets.Allow(address); !allowed.ok()) return allowed;
   const std::string name = fmt::format("@fanmill-relay-{:x}", RandomId());
-  absl::StatusOr<Sockets::Bound> bound = sockets_.Bind(channel, {"", 0, name}, lane);
+  auto port = Listen(std::move(address), "--listen", [this, name](uint64_t id) {
+    FileDescriptor own = ConnectAbstract(name);
+    if (own.get() < 0) return Close(id, ErrorText(errno));
+    Pass(id, std::move(own));
+  });
+  if (!port.ok()) return port.status();
+  absl::StatusOr<Sockets::Bound> bound = sockets.Bind(channel, {"", 0, name}, lane);
   if (!bound.ok()) return bound.status();
-  auto port = std::make_unique<Port>(Port{std::move(address), *std::move(listener), nullptr});
-  port->watch = std::make_unique<Watch>(poller_, port->listener.get(),
-                                        [this, &at = *port, name](uint32_t) { Accept(at, name); });
-  return Entrance{Line(channel, true, std::move(bound->socket)), std::move(port)};
+  return Entrance{Line(channel, true, std::move(bound->socket)), *std::move(port)};
 }
 
-void Gate::Accept(Port& port, const std::string& socket_name) {
+absl::StatusOr<std::unique_ptr<Port>> Gate::OpenDoor(Address address, const std::string& state) {
+  return Listen(std::move(address), "--door", [this, state](uint64_t id) {
+    const auto on_events = [this, id, state](uint32_t events) {
+      if (events == 0) return Close(id, "it did not name a port in time");
+      ReadCall(id, state);
+    };
+    Connection& connection = connections_.at(id);
+    connection.awaits_call = std::make_unique<Watch>(poller_, connection.peer.get(), on_events);
+    connection.awaits_call->CallAt(Now() + kCallPatience);
+  });
+}
+
+absl::StatusOr<std::unique_ptr<Port>> Gate::Listen(Address address, const char* option, const OnConnection& on_connection) {
+  absl::StatusOr<FileDescriptor> listener = ListenTcp(address, option);
+  if (!listener.ok()) return listener.status();
+  auto port = std::make_unique<Port>(Port{std::move(address), *std::move(listener), nullptr});
+  port->watch = std::make_unique<Watch>(poller_, port->listener.get(), [this, &at = *port, on_connection](uint32_t) { Accept(at, on_connection); });
+  return port;
+}
+
+void Gate::Accept(Port& port, const OnConnection& on_connection) {
   if (Now() >= port.paused_from) return AcceptLater(port);
   port.watch->Await(EPOLLIN);
   std::string host;
@@ -57,30 +81,52 @@ void Gate::Accept(Port& port, const std::string& socket_name) {
                                   "or start another relay",
                                   connections_max_));
   }
-  FileDescriptor own = ConnectAbstract(socket_name);
-  if (own.get() < 0) return LogRefusal(host, ErrorText(errno));
-  Add(host, std::move(peer), std::move(own));
-}
-
-void Gate::Add(const std::string& host, FileDescriptor peer, FileDescriptor own) {
   const uint64_t id = ++last_id_;
-  const auto on_event = [this, id](Tunnel::Event event) { OnEvent(id, event); };
-  connections_[id] = {host, std::make_unique<Tunnel>(poller_, std::move(peer), std::move(own),
-                                                     needs_key_, on_event)};
-  if (const std::optional<uint64_t> surplus = strangers_.Add(host, id)) {
-    Close(*surplus, "too many connections have not shown a key yet");
-  }
+  connections_.emplace(id, Connection{host, Handshake(needs_key_), std::move(peer)});
+  const std::optional<uint64_t> surplus = strangers_.Add(host, id);
+  if (surplus.has_value()) Close(*surplus, "too many connections have not shown a key yet");
+  if (surplus != id) on_connection(id);
 }
 
-void Gate::OnEvent(uint64_t id, Tunnel::Event event) {
-  const Connection& connection = connections_.at(id);
-  if (event == Tunnel::Event::kAdmitted) return strangers_.Remove(connection.host, id);
-  Close(id, connection.tunnel->handshake().WhyRefused());
+void Gate::ReadCall(uint64_t id, const std::string& state) {
+  Connection& connection = connections_.at(id);
+  char bytes[kDoorCallBytes];
+  const ssize_t size = recv(connection.peer.get(), bytes, sizeof bytes - connection.call.size(), 0);
+  if (size < 0 && errno == EAGAIN) return;
+  if (size <= 0) return Close(id, "it left before it named a port");
+  connection.call.append(bytes, size);
+  if (connection.call.size() < kDoorCallBytes) return;
+
+  const std::optional<uint16_t> port = ParseDoorCall(connection.call);
+  if (!port.has_value()) return Close(id, "it is not a Fanmill process with a ticket for this door");
+  FileDescriptor own = ConnectAbstract(TwinOfPort(state, *port));
+  // Any user can take the name of an abstract socket.
+  if (PeerOfSocket(own.get()).uid != geteuid()) return Close(id, "no server of this cluster has the port that it named");
+  connection.awaits_call.reset();
+  Pass(id, std::move(own));
+}
+
+void Gate::Pass(uint64_t id, FileDescriptor own) {
+  Connection& connection = connections_.at(id);
+  const Handshake& handshake = connection.handshake;
+  const auto observe = [this, id, &handshake](Tunnel::Origin origin, std::string_view bytes) {
+    return handshake.admitted() || Observe(id, origin, bytes);
+  };
+  const auto on_end = [this, id, &handshake] { Close(id, handshake.WhyRefused()); };
+  connection.tunnel = std::make_unique<Tunnel>(poller_, std::move(connection.peer), std::move(own), observe, on_end);
+}
+
+bool Gate::Observe(uint64_t id, Tunnel::Origin origin, std::string_view bytes) {
+  Connection& connection = connections_.at(id);
+  if (origin == Tunnel::Origin::kPeer) return connection.handshake.OnPeerBytes(bytes);
+  connection.handshake.OnOwnBytes(bytes);
+  if (connection.handshake.admitted()) strangers_.Remove(connection.host, id);
+  return true;
 }
 
 void Gate::Close(uint64_t id, std::string_view refusal) {
   const Connection& connection = connections_.at(id);
-  if (!connection.tunnel->handshake().admitted()) LogRefusal(connection.host, refusal);
+  if (!connection.handshake.admitted()) LogRefusal(connection.host, refusal);
   strangers_.Remove(connection.host, id);
   connections_.erase(id);
 }

@@ -1,4 +1,4 @@
-// Gate: accepts the relay's TCP connections and passes their bytes to its ZeroMQ sockets. libzmq
+// Gate: accepts the TCP connections of a relay or a door, and passes them to ZeroMQ sockets. libzmq
 // checks the key, but it neither limits connections without one nor names a peer with a wrong one.
 // The gate does both.
 #ifndef FANMILL_RELAY_GATE_GATE_H_
@@ -16,7 +16,8 @@
 #include "lib/net/sockets.h"
 #include "lib/os/poller.h"
 #include "relay/gate/strangers.h"
-#include "relay/gate/tunnel.h"
+#include "lib/net/tunnel.h"
+#include "relay/gate/handshake.h"
 #include "relay/warnings.h"
 
 namespace fanmill::relay {
@@ -39,25 +40,34 @@ struct Entrance {
 
 class Gate {
  public:
-  Gate(Sockets& sockets, Poller& poller, bool needs_key, size_t connections_max);
+  Gate(Poller& poller, bool needs_key, size_t connections_max);
 
   // Like Sockets::Bind. The gate outlives the port.
-  absl::StatusOr<Entrance> Open(Channel channel, Address address, uint64_t lane = 0);
+  absl::StatusOr<Entrance> Open(Sockets& sockets, Channel channel, Address address, uint64_t lane = 0);
+  // Opens a port whose connections call a port of the servers of this state directory. R228
+  absl::StatusOr<std::unique_ptr<Port>> OpenDoor(Address address, const std::string& state);
 
  private:
   struct Connection {
     std::string host;
-    std::unique_ptr<Tunnel> tunnel;
+    Handshake handshake;
+    // These three serve until the tunnel exists.
+    FileDescriptor peer;
+    std::string call = {};
+    std::unique_ptr<Watch> awaits_call = {};
+    std::unique_ptr<Tunnel> tunnel = {};
   };
+  using OnConnection = std::function<void(uint64_t id)>;
 
-  void Accept(Port& port, const std::string& socket_name);
-  void Add(const std::string& host, FileDescriptor peer, FileDescriptor own);
-  void OnEvent(uint64_t id, Tunnel::Event event);
+  absl::StatusOr<std::unique_ptr<Port>> Listen(Address address, const char* option, const OnConnection& on_connection);
+  void Accept(Port& port, const OnConnection& on_connection);
+  void ReadCall(uint64_t id, const std::string& state);
+  void Pass(uint64_t id, FileDescriptor own);
+  bool Observe(uint64_t id, Tunnel::Origin origin, std::string_view bytes);
   // `refusal`: the reason for the log, if the connection was not admitted.
   void Close(uint64_t id, std::string_view refusal);
   void LogRefusal(const std::string& host, std::string_view why);
 
-  Sockets& sockets_;
   Poller& poller_;
   const bool needs_key_;
   const size_t connections_max_;

@@ -18,8 +18,10 @@ namespace {
 
 // Workers that reach the controller at the same address are likely to reach each other. A loopback
 // address, such as the end of a tunnel, is the same only within one network namespace.
-uint64_t NetworkOf(const Address& controller) {
-  std::string place = controller.host;
+// Peers need the same key. The name of a door outlasts a move of the servers.
+uint64_t NetworkOf(const Address& controller, const KeyPair& key) {
+  std::string place = key.door().empty() ? controller.host : key.door();
+  if (key.ticket.has_value()) absl::StrAppend(&place, " ", key.public_key);
   if (IsLocal(controller))
     absl::StrAppend(&place, " ", BootId(), " ", Stamp::Of("/proc/self/ns/net").inode);
   uint64_t network = 0;
@@ -34,7 +36,8 @@ Peers::Peers(StoreLink& link, std::optional<KeyPair> key, const Address& control
              std::optional<OpenPort> port, std::function<void(const std::string&)> on_notice)
     : link_(link), key_(std::move(key)), on_notice_(std::move(on_notice)) {
   if (!key_.has_value()) return;
-  port_.set_network(NetworkOf(controller));
+  port_.set_network(NetworkOf(controller, *key_));
+key_->ticket.reset();  // Peers connect directly, and expect their own key at the other end.
   if (!port.has_value()) return;
   port_.set_endpoint(port->address.Endpoint());
   server_.emplace(*key_, *std::move(port));

@@ -53,7 +53,7 @@ class Peers {
   void Notify(pb::SourceRequest request);
 
   StoreLink& link_;
-  const std::optional<KeyPair> key_;
+  std::optional<KeyPair> key_;
   const std::function<void(const std::string&)> on_notice_;
   pb::FilePort port_;
   std::optional<PieceServer> server_;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/needs.h"
 #include "lib/os/process.h"
+#include "lib/net/keys.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -77,7 +78,7 @@ void Batches::Add(const std::shared_ptr<Flight>& flight, const SentEditables& ed
       *spec.mutable_halt() = context_.halt;
     spec.set_group(context_.run);
     spec.set_costs_only_rank(true);
-    spec.set_owner(client::OwnName());
+    spec.set_owner(UserOf(nullptr));  // The ventilator replaces it with the name of a ticket.
     spec.set_submitted_unix_us(DriverTime().count());
     batch = unstarted_.emplace_back(&Keep(std::move(row), common()));
   }

@@ -1,4 +1,4 @@
-#include "relay/gate/tcp.h"
+#include "lib/net/tcp.h"
 
 #include <netdb.h>
 #include <netinet/in.h>
@@ -13,12 +13,34 @@
 
 #include "lib/net/sockets.h"
 
-namespace fanmill::relay {
+namespace fanmill {
 namespace {
 
 constexpr int kSocketFlags = SOCK_NONBLOCK | SOCK_CLOEXEC;
 
-// Accepted connections inherit these options.
+
+Address AddressOf(const sockaddr* address, socklen_t size) {
+  char host[NI_MAXHOST] = "unknown";
+  char port[NI_MAXSERV] = "0";
+  getnameinfo(address, size, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV);
+  constexpr std::string_view kMapped = "::ffff:";
+  const size_t skip = std::string_view(host).starts_with(kMapped) ? kMapped.size() : 0;
+  return {host + skip, static_cast<uint16_t>(std::stoi(port)), ""};
+}
+
+// `attach` is bind or connect.
+FileDescriptor OpenAbstract(const std::string& name, int (*attach)(int, const sockaddr*, socklen_t)) {
+  sockaddr_un address = {};
+  address.sun_family = AF_UNIX;
+  const socklen_t size = offsetof(sockaddr_un, sun_path) + name.copy(address.sun_path, sizeof address.sun_path);
+  address.sun_path[0] = '\0';
+  FileDescriptor fd(socket(AF_UNIX, SOCK_STREAM | kSocketFlags, 0));
+  if (fd.get() < 0 || attach(fd.get(), reinterpret_cast<sockaddr*>(&address), size) == 0) return fd;
+  return FileDescriptor();
+}
+
+}  // namespace
+
 void SetTcpOptions(int fd) {
   const auto set = [fd](int level, int name, int value) {
     setsockopt(fd, level, name, &value, sizeof value);
@@ -32,33 +54,22 @@ void SetTcpOptions(int fd) {
   set(IPPROTO_TCP, TCP_USER_TIMEOUT, kUnacknowledgedMsMax);
 }
 
-Address AddressOf(const sockaddr* address, socklen_t size) {
-  char host[NI_MAXHOST] = "unknown";
-  char port[NI_MAXSERV] = "0";
-  getnameinfo(address, size, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV);
-  constexpr std::string_view kMapped = "::ffff:";
-  const size_t skip = std::string_view(host).starts_with(kMapped) ? kMapped.size() : 0;
-  return {host + skip, static_cast<uint16_t>(std::stoi(port)), ""};
-}
-
-}  // namespace
-
-absl::StatusOr<FileDescriptor> ListenTcp(Address& address) {
+absl::StatusOr<FileDescriptor> ListenTcp(Address& address, const std::string& option) {
   addrinfo hints = {};
   hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   if (getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &found) !=
       0) {
-    return CouldNotListen(address, EADDRNOTAVAIL);
+    return CouldNotListen(address, EADDRNOTAVAIL, option);
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(found, freeaddrinfo);
   FileDescriptor fd(socket(found->ai_family, SOCK_STREAM | kSocketFlags, 0));
-  if (fd.get() < 0) return CouldNotListen(address, errno);
+  if (fd.get() < 0) return CouldNotListen(address, errno, option);
   SetTcpOptions(fd.get());
   if (bind(fd.get(), found->ai_addr, found->ai_addrlen) != 0 || listen(fd.get(), SOMAXCONN) != 0 ||
       getsockname(fd.get(), found->ai_addr, &found->ai_addrlen) != 0) {
-    return CouldNotListen(address, errno);
+    return CouldNotListen(address, errno, option);
   }
   address.port = AddressOf(found->ai_addr, found->ai_addrlen).port;
   return fd;
@@ -73,16 +84,19 @@ FileDescriptor AcceptTcp(int listener, std::string& host) {
   return fd;
 }
 
-FileDescriptor ConnectAbstract(const std::string& name) {
-  sockaddr_un address = {};
-  address.sun_family = AF_UNIX;
-  const socklen_t size =
-      offsetof(sockaddr_un, sun_path) + name.copy(address.sun_path, sizeof address.sun_path);
-  address.sun_path[0] = '\0';
-  FileDescriptor fd(socket(AF_UNIX, SOCK_STREAM | kSocketFlags, 0));
-  if (fd.get() < 0 || connect(fd.get(), reinterpret_cast<sockaddr*>(&address), size) == 0)
-    return fd;
+FileDescriptor ConnectAbstract(const std::string& name) { return OpenAbstract(name, connect); }
+
+FileDescriptor ListenAbstract(const std::string& name) {
+  FileDescriptor fd = OpenAbstract(name, bind);
+  if (fd.get() < 0 || listen(fd.get(), SOMAXCONN) == 0) return fd;
   return FileDescriptor();
 }
 
-}  // namespace fanmill::relay
+ucred PeerOfSocket(int fd) {
+  ucred peer = {-1, static_cast<uid_t>(-1), static_cast<gid_t>(-1)};
+  socklen_t size = sizeof peer;
+  getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size);
+  return peer;
+}
+
+}  // namespace fanmill

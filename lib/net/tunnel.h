@@ -1,7 +1,7 @@
-// Tunnel: copies bytes between a peer's TCP connection and a ZeroMQ socket of the relay. It reads
+// Tunnel: copies bytes between a peer's TCP connection and a local ZeroMQ socket. It reads
 // from one side only while the other side takes the bytes.
-#ifndef FANMILL_RELAY_GATE_TUNNEL_H_
-#define FANMILL_RELAY_GATE_TUNNEL_H_
+#ifndef FANMILL_LIB_NET_TUNNEL_H_
+#define FANMILL_LIB_NET_TUNNEL_H_
 
 #include <cstdint>
 #include <functional>
@@ -11,19 +11,17 @@
 
 #include "lib/os/file.h"
 #include "lib/os/poller.h"
-#include "relay/gate/handshake.h"
 
-namespace fanmill::relay {
+namespace fanmill {
 
 class Tunnel {
  public:
-  enum class Event { kAdmitted, kEnded };
+  enum class Origin { kPeer, kOwn };
+  // Sees the bytes before they pass. Returns false to end the tunnel.
+  using Observer = std::function<bool(Origin, std::string_view)>;
 
-  // At kEnded, `on_event` has to destroy the tunnel.
-  Tunnel(Poller& poller, FileDescriptor peer, FileDescriptor own, bool needs_key,
-         std::function<void(Event)> on_event);
-
-  const Handshake& handshake() const { return handshake_; }
+  // `on_end` has to destroy the tunnel.
+  Tunnel(Poller& poller, FileDescriptor peer, FileDescriptor own, Observer observer, std::function<void()> on_end);
 
  private:
   struct Side {
@@ -38,15 +36,14 @@ class Tunnel {
   void OnEvents(Side& side, Side& other, uint32_t events);
   // These return false if the tunnel has to end.
   bool Copy(Side& from, Side& to);
-  bool Observe(const Side& from, std::string_view bytes);
   static bool Write(Side& to, std::string_view bytes);
 
   Side peer_;
   Side own_;
-  Handshake handshake_;
-  std::function<void(Event)> on_event_;
+  const Observer observer_;
+std::function<void()> on_end_;
 };
 
-}  // namespace fanmill::relay
+}  // namespace fanmill
 
-#endif  // FANMILL_RELAY_GATE_TUNNEL_H_
+#endif  // FANMILL_LIB_NET_TUNNEL_H_

@@ -1,0 +1,59 @@
+// fanmill revoke: makes a ticket invalid.
+#include <vector>
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/people/administration.h"
+#include "lib/net/known_tickets.h"
+#include "lib/net/people.h"
+#include "lib/os/process.h"
+
+namespace fanmill::cli {
+namespace {
+
+struct RevokeOptions {
+  std::string name;
+  std::string state;
+};
+
+absl::Status ListUnfinished(const ClusterOptions& options, const std::string& owner) {
+  const auto cluster = Connect(options);
+  if (!cluster.ok()) return cluster.status();
+  const absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
+  if (!status.ok()) return status.status();
+  std::vector<uint32_t> unfinished;
+  for (const client::BatchStatus& batch : client::BatchesOf(*status)) {
+    if (!batch.ended() && batch.progress.owner() == owner) unfinished.push_back(batch.progress.batch());
+  }
+  if (!unfinished.empty()) {
+    Say(absl::StrCat("the unfinished batches of ", owner, " continue; to stop them: fanmill cancel ", absl::StrJoin(unfinished, " ")));
+  }
+  return absl::OkStatus();
+}
+
+int RevokeOne(const ClusterOptions& given, const RevokeOptions& options) {
+  const absl::StatusOr<std::string> folder = FindPeople(given, options.state);
+  if (!folder.ok()) return Complain(folder.status());
+  if (absl::Status revoked = Revoke(*folder, options.name); !revoked.ok()) return Complain(revoked);
+  const absl::StatusOr<ClusterOptions> cluster = ClusterIn(*folder, given);
+  if (cluster.ok()) WaitFor(KnownTickets::kUsualAge);  // Then no server accepts another message.
+  Say(absl::StrCat("revoked the ticket of ", options.name));
+  if (cluster.ok() && !ListUnfinished(*cluster, options.name).ok()) {
+    Say("the cluster does not answer; when it is back, fanmill list shows the unfinished batches");
+  }
+  return kExitOk;
+}
+
+}  // namespace
+
+void AddRevoke(CommandSpec& app, CommandLine& line) {
+  auto options = std::make_shared<RevokeOptions>();
+  CommandSpec* command = app.AddSubcommand("revoke",
+    "Make a ticket invalid.\n\n"
+    "The servers refuse the ticket at once, also on open connections. A person's batches and results stay, and the command lists the unfinished ones. Workers with the ticket stop their tasks and exit.");
+  command->AddOption("NAME", options->name, "name of the ticket, as in fanmill people")->Required()->ValueName("");
+  AddPeopleState(*command, options->state);
+  command->footer = "  fanmill revoke guest\n\nExit codes: 0 success, 2 the name is unknown, 5 the list of people cannot be changed.";
+  command->run = [&line, options] { return RevokeOne(line.cluster, *options); };
+}
+
+}  // namespace fanmill::cli
