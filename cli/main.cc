@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/strings/str_join.h"
 #include "cli/base/command.h"
 #include "cli/base/command_words.h"
 #include "cli/base/completion.h"
@@ -21,11 +22,10 @@
 #include "lib/flags/help.h"
 #include "lib/flags/man_page.h"
 #include "lib/flags/parse.h"
+#include "lib/net/ticket.h"
 #include "lib/os/kernel_check.h"
 #include "lib/os/last_words.h"
 #include "lib/os/process.h"
-#include "absl/strings/str_join.h"
-#include "lib/net/ticket.h"
 
 namespace fanmill::cli {
 namespace {
@@ -62,7 +62,8 @@ std::string CureForOption(const CommandSpec& command, const std::string& option)
 }
 
 void PrintRefusal(const Parsed& parsed, const CommandLine& line) {
-  if (const absl::Status plain = CheckNoTicketText(absl::StrJoin(line.options, " ")); !plain.ok()) return Say(std::string(plain.message()));
+  if (const absl::Status plain = CheckNoTicketText(absl::StrJoin(line.options, " ")); !plain.ok())
+    return Say(std::string(plain.message()));
   const std::string instead = CureForOption(*parsed.chosen, parsed.unknown_word);
   Say(Printable(parsed.error, kMessageBytesMax) + "; " +
       (instead.empty() ? WhatToDo(*parsed.chosen, parsed.unknown_word) : instead));
@@ -143,9 +144,9 @@ void AddCommands(CommandSpec& app, CommandLine& line) {
   app.heading = "Cluster maintenance";
   AddKeygen(app, line);
   AddVerify(app, line);
-AddBackup(app, line);
-AddRestore(app, line);
-AddRestart(app, line);
+  AddBackup(app, line);
+  AddRestore(app, line);
+  AddRestart(app, line);
   app.lists_cluster_options = true;
   AddDoctor(app, line);
   AddPrune(app, line);

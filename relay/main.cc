@@ -1,6 +1,7 @@
 // fanmill-relay: connects the workers and clients of another network to a cluster.
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <memory>
@@ -12,9 +13,8 @@
 #include "lib/daemon/daemon.h"
 #include "lib/daemon/listening.h"
 #include "lib/net/own_cluster.h"
-#include "relay/relay.h"
 #include "lib/os/own_directory.h"
-#include <sys/socket.h>
+#include "relay/relay.h"
 
 namespace fanmill::relay {
 namespace {
@@ -26,7 +26,8 @@ constexpr char kAbout[] =
     "lost. "
     "It uses the cluster's key on both sides, so the gateway's administrators can run commands on "
     "the whole cluster.\n\n"
- "With --door, it runs beside the servers instead, and carries all connections of tickets over one port. It then needs no key. fanmill up --door starts it that way.";
+    "With --door, it runs beside the servers instead, and carries all connections of tickets over "
+    "one port. It then needs no key. fanmill up --door starts it that way.";
 
 constexpr char kExamples[] =
     "It uses these ports: the one of --listen (21000), up to six above it, and one for each worker "
@@ -52,12 +53,13 @@ struct RelayFlags {
   std::string advertise;
   std::string address_file;
   std::string lane_ports;
-uint16_t door = 0;
-std::string state = OwnState();
+  uint16_t door = 0;
+  std::string state = OwnState();
 };
 
 absl::StatusOr<LaneOptions> WhereToListen(const RelayFlags& flags) {
-if (flags.listen.empty()) return absl::InvalidArgumentError("--listen is required, unless --door is given");
+  if (flags.listen.empty())
+    return absl::InvalidArgumentError("--listen is required, unless --door is given");
   const absl::StatusOr<Address> listen = ParseAddress(flags.listen, kControlPort);
   if (!listen.ok()) return listen.status();
   constexpr int kFirstPortMax = 65535 - (kLanePortLast - kControlPort);
@@ -162,7 +164,8 @@ absl::StatusOr<int> ServeDoor(const RelayFlags& flags) {
   const std::string address = (*door)->address.ForPeople();
   spdlog::info("event=started version={} door={}", Version(), address);
   if (!flags.address_file.empty()) {
-    if (absl::Status written = ReplaceFile(flags.address_file, address + "\n"); !written.ok()) return written;
+    if (absl::Status written = ReplaceFile(flags.address_file, address + "\n"); !written.ok())
+      return written;
   }
   RunUntilStopped(poller, person);
   spdlog::info("event=left code=0");
@@ -170,12 +173,23 @@ absl::StatusOr<int> ServeDoor(const RelayFlags& flags) {
 }
 
 void AddDoorFlags(CommandSpec& app, RelayFlags& flags) {
-  Option* door = app.AddOption("--door", flags.door, "be the door of the servers on this machine, and listen on this port of all addresses")
-      ->Range(0, UINT16_MAX)->ValueName("PORT");
-  door->Check([&flags](const std::string&) { flags.common.joins = false; return ""; });
-  for (const char* other : {"--listen", "--advertise", "--lane-ports", "--name"}) door->Excludes(app.FindOption(other));
+  Option* door =
+      app.AddOption(
+             "--door", flags.door,
+             "be the door of the servers on this machine, and listen on this port of all addresses")
+          ->Range(0, UINT16_MAX)
+          ->ValueName("PORT");
+  door->Check([&flags](const std::string&) {
+    flags.common.joins = false;
+    return "";
+  });
+  for (const char* other : {"--listen", "--advertise", "--lane-ports", "--name"})
+    door->Excludes(app.FindOption(other));
   app.AddOption("--state", flags.state, "state directory of the servers behind the door")
-      ->Needs(door)->Check(NotEmpty)->ValueName("DIR")->Default("that of your own cluster");
+      ->Needs(door)
+      ->Check(NotEmpty)
+      ->ValueName("DIR")
+      ->Default("that of your own cluster");
 }
 
 int Main(int argc, char** argv) {
@@ -186,7 +200,7 @@ int Main(int argc, char** argv) {
   AddControllerFlag(app, flags.common);
   app.AddOption("--listen", flags.listen,
                 "address for the workers and clients behind the relay: HOST[:PORT] or [IPV6]:PORT")
-      
+
       ->Check(NotEmpty)
       ->ValueName("ADDRESS");
   AddAdvertiseFlags(app, flags.advertise, flags.address_file);
@@ -197,7 +211,8 @@ int Main(int argc, char** argv) {
       ->ValueName("NAME")
       ->Default("the host name");
   AddDoorFlags(app, flags);
-return RunDaemon(app, flags.common, argc, argv, [&] { return flags.common.joins ? Serve(flags) : ServeDoor(flags); });
+  return RunDaemon(app, flags.common, argc, argv,
+                   [&] { return flags.common.joins ? Serve(flags) : ServeDoor(flags); });
 }
 
 }  // namespace

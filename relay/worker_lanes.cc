@@ -85,11 +85,13 @@ absl::StatusOr<Entrance> WorkerLanes::Listen(uint64_t token) {
         lanes_max_));
   }
   const std::string& host = options_.listen.host;
-  if (options_.ports.first == 0) return gate_.Open(site_.sockets, Channel::kLane, {host, 0, ""}, token);
+  if (options_.ports.first == 0)
+    return gate_.Open(site_.sockets, Channel::kLane, {host, 0, ""}, token);
   const Instant now = Now();
   while (const std::optional<uint16_t> taken = ports_.Take(now)) {
     const uint16_t port = *taken;
-    absl::StatusOr<Entrance> entrance = gate_.Open(site_.sockets, Channel::kLane, {host, port, ""}, token);
+    absl::StatusOr<Entrance> entrance =
+        gate_.Open(site_.sockets, Channel::kLane, {host, port, ""}, token);
     if (entrance.ok()) return entrance;
     ports_.GiveBack(port, now);
   }

@@ -64,7 +64,7 @@ void Session::Handle(Instant now, PeerId from, const Message& message, Outbox& o
 void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
   const pb::Envelope& envelope = *wire.envelope;
   if (envelope.refused().is_revoked()) return OnRevoked(now, envelope.refused(), outbox);
-if (!envelope.has_welcome() && !member_.IsOurs(envelope.cluster())) return Count("R3");
+  if (!envelope.has_welcome() && !member_.IsOurs(envelope.cluster())) return Count("R3");
   departure_.OnMessage(now);
   CheckStamp(now, StampedBatch(envelope), envelope.stamp(), outbox);
   switch (from.channel) {

@@ -58,7 +58,7 @@ class Session final : public Node {
  private:
   void OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnRevoked(Instant now, const pb::Refused& refused, Outbox& outbox);
-void OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox);
+  void OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox);
   void NoticePause(Instant now);
   void Settle(Instant now, Outbox& outbox);
   void Count(const char* what) { ++counters_[what]; }
@@ -95,7 +95,7 @@ void OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& ou
   std::map<uint32_t, std::string> stalls_;
   Instant contradicted_since_ = kNever;  // by the controller's state
   bool is_revoked_ = false;
-bool begins_again_ = false;
+  bool begins_again_ = false;
   Instant ticked_{};  // last
   std::vector<std::string> notices_;
 };

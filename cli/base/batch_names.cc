@@ -104,7 +104,8 @@ class ListedBatches {
     if (absl::Status fits = cluster_.Require(kRevisionSteering, "the name last"); !fits.ok()) {
       return fits;
     }
-    return absl::NotFoundError(absl::StrCat("the cluster lists no batch of ", client::OwnName(cluster_),
+    return absl::NotFoundError(absl::StrCat("the cluster lists no batch of ",
+                                            client::OwnName(cluster_),
                                             "; to see all batches: fanmill list"));
   }
 

@@ -84,7 +84,8 @@ absl::StatusOr<std::vector<NamedBatch>> Older(client::Cluster& cluster, uint64_t
   if (!status.ok()) return status.status();
   std::vector<client::BatchStatus> ended = client::BatchesOf(*status);
   std::erase_if(ended, [&wanted](const client::BatchStatus& batch) {
-    return !batch.ended() || (!wanted.owner.empty() && OwnerOrCaller(cluster, batch) != wanted.owner);
+    return !batch.ended() ||
+           (!wanted.owner.empty() && OwnerOrCaller(cluster, batch) != wanted.owner);
   });
   std::ranges::sort(ended, {}, [](const auto& batch) { return batch.progress.batch(); });
   ended.resize(ended.size() - std::min<uint64_t>(keep, ended.size()));

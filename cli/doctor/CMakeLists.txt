@@ -9,6 +9,6 @@ target_link_libraries(fanmill_doctor_checks PUBLIC fanmill_address fanmill_docto
                       absl::str_format nlohmann_json::nlohmann_json)
 
 # The command: gets into the cluster, runs the examination, and prints the findings.
-add_library(fanmill_cli_doctor STATIC bundle.cc doctor.cc entrance.cc)
+add_library(fanmill_cli_doctor STATIC bundle.cc doctor.cc entrance.cc team_checks.cc)
 target_link_libraries(fanmill_cli_doctor PUBLIC fanmill_cli_fleet fanmill_doctor_checks)
 fanmill_cold(fanmill_doctor fanmill_doctor_checks fanmill_cli_doctor)

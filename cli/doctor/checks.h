@@ -23,6 +23,10 @@ struct Examined {
   std::string version;   // of this command
   Duration unix_offset;  // of this machine: the time since 1970 minus an Instant
   std::function<Knock(const Address&)> knock;
+  bool uses_door = false;
+
+  // Returns the controller's endpoint, or "" if a door makes the servers' addresses irrelevant.
+  std::string DirectController() const { return uses_door ? "" : controller.Endpoint(); }
 };
 
 // Returns false if the controller's reply allows no further check.

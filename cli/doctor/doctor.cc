@@ -15,6 +15,7 @@
 #include "cli/doctor/entrance.h"
 #include "cli/doctor/examination.h"
 #include "cli/doctor/fleet_checks.h"
+#include "cli/doctor/team_checks.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/jobs/jobs_view.h"
 #include "lib/core/printable.h"
@@ -48,18 +49,23 @@ absl::StatusOr<doctor::Evidence> Examine(const Entrance& entrance, bool insecure
       Sockets::Open({entrance.key, insecure_network});
   if (!sockets.ok()) return sockets.status();
   spdlog::set_level(spdlog::level::off);  // the checks report what the loop would log
-  doctor::Examination examination(
-      {entrance.controller.Endpoint(), RandomId(), options.worker, options.timeout});
+  doctor::Examination examination({entrance.controller.Endpoint(), RandomId(), options.worker,
+                                   options.timeout, !entrance.HasTicket()});
   Loop(**sockets).Run(examination);
   return examination.evidence();
 }
 
 // Returns false if the user named a worker that the cluster does not have.
-bool Judge(const doctor::Evidence& evidence, const Address& controller,
-           const DoctorOptions& options, Findings& findings) {
-  const auto knock = [](const Address& address) { return KnockAt(address, kKnockPatience); };
-  const Examined examined{evidence,        PartsOf(evidence), controller,   options.worker,
-                          options.timeout, Version(),         UnixOffset(), knock};
+bool Judge(const doctor::Evidence& evidence, const Entrance& entrance, const DoctorOptions& options,
+           Findings& findings) {
+  const Address& controller = entrance.controller;
+  const bool uses_door = entrance.key.has_value() && !entrance.key->door().empty();
+  const auto knock = [&](const Address& address) {
+    return uses_door ? KnockThrough(controller, address.port, kKnockPatience)
+                     : KnockAt(address, kKnockPatience);
+  };
+  const Examined examined{evidence,  PartsOf(evidence), controller, options.worker, options.timeout,
+                          Version(), UnixOffset(),      knock,      uses_door};
   if (!CheckController(examined, findings)) return true;
   const bool is_found =
       options.worker.empty() || std::ranges::any_of(examined.parts, &Part::IsWorker);
@@ -145,7 +151,8 @@ int Doctor(const ClusterOptions& cluster, const DoctorOptions& options) {
   if (const std::optional<Entrance> entrance = CheckEntrance(cluster, options.timeout, findings)) {
     evidence = Examine(*entrance, cluster.insecure_network, options);
     if (!evidence.ok()) return Complain(evidence.status());
-    is_found = Judge(*evidence, entrance->controller, options, findings);
+    is_found = Judge(*evidence, *entrance, options, findings);
+    CheckTeam(*entrance, kKnockPatience, findings);
   }
   const FleetFacts facts = JudgeFleet(cluster, options, *evidence, findings);
   is_found = JudgeHost(facts, options, findings) || is_found;

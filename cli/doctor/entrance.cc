@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/doctor/ports.h"
+#include "cli/doctor/team_checks.h"
 #include "lib/net/own_cluster.h"
 
 namespace fanmill::cli {
@@ -39,12 +40,17 @@ std::optional<Address> CheckAddress(ClusterOptions& options, Findings& findings)
 }
 
 // Returns why the controller's port does not admit this machine, or nullopt if it does.
-std::optional<Problem> WhyNotAdmitted(const Entrance& entrance, const std::string& key_file,
-                                      Duration patience) {
+std::optional<Problem> WhyNotAdmitted(const Entrance& entrance, Duration patience) {
+  const std::string& key_file = entrance.key_file;
   const Address& address = entrance.controller;
   const KeyPair* const key = entrance.key.has_value() ? &*entrance.key : nullptr;
   if (IsAdmitted(address, key, std::min(patience, kQuickHandshake))) return std::nullopt;
   const Knock knock = KnockAt(address, patience);
+  if (knock.answer == Knock::Answer::kForeign && IsDoor(address, patience)) {
+    return Problem{"key_missing",
+                   address.ForPeople() + " is the door of a cluster, which needs a ticket",
+                   "ask its administrator for one, and run fanmill join FILE"};
+  }
   const PortOwner owner{"the controller",
                         "start the cluster with fanmill up, or pass its address with --controller"};
   if (std::optional<Problem> problem = PortProblem(knock, address, owner)) return problem;
@@ -74,17 +80,19 @@ std::optional<Entrance> CheckEntrance(ClusterOptions options, Duration patience,
                                       Findings& findings) {
   std::optional<Address> address = CheckAddress(options, findings);
   if (!address.has_value()) return std::nullopt;
-  Entrance entrance{*std::move(address), std::nullopt};
+  Entrance entrance{*std::move(address), std::nullopt, options.key};
   if (!options.key.empty()) {
-    absl::StatusOr<KeyPair> key = LoadKeyFile(options.key);
+    absl::StatusOr<KeyPair> key = LoadKeyFor(options.controller, options.key);
     if (!key.ok()) {
       findings.Add("key", {"key_file", std::string(key.status().message()),
                            absl::StrCat("correct that, or ", kCopyKey)});
       return std::nullopt;
     }
-    entrance.key = *std::move(key);
+    entrance.key = *key;
+    if (entrance.HasTicket())
+      return CheckTicket(*key, patience, findings) ? std::optional(entrance) : std::nullopt;
   }
-  if (std::optional<Problem> problem = WhyNotAdmitted(entrance, options.key, patience)) {
+  if (std::optional<Problem> problem = WhyNotAdmitted(entrance, patience)) {
     const char* const check = problem->cause.starts_with("key") ? "key" : "port";
     findings.Add(check, *std::move(problem));
     return std::nullopt;

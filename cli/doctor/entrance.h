@@ -14,6 +14,9 @@ namespace fanmill::cli {
 struct Entrance {
   Address controller;
   std::optional<KeyPair> key;
+  std::string key_file;
+
+  bool HasTicket() const { return key.has_value() && key->ticket.has_value(); }
 };
 
 // Returns nullopt if it finds a problem, because no further check can run then.

@@ -12,7 +12,7 @@
 namespace fanmill::doctor {
 
 // How far the doctor got as a worker without handlers. R137
-enum class VisitStage { kNotGranted, kGranted, kProbed, kPassed, kNoLane };
+enum class VisitStage { kNotGranted, kGranted, kProbed, kPassed, kNoLane, kForbidden };
 
 // The second measurement of a worker, with large probes. It begins after a small one has arrived.
 struct LargeProbe {
@@ -47,7 +47,10 @@ struct Evidence {
     const auto found = probes.find(incarnation);
     return found == probes.end() ? pb::ProbeReply::default_instance() : found->second;
   }
-  bool IsVisitOver() const { return visit == VisitStage::kPassed || visit == VisitStage::kNoLane; }
+  bool IsVisitOver() const {
+    return visit == VisitStage::kPassed || visit == VisitStage::kNoLane ||
+           visit == VisitStage::kForbidden;
+  }
   bool AreLanesFull() const {
     return probes.contains(0) && ProbeOf(0).lanes() >= ProbeOf(0).lanes_max();
   }

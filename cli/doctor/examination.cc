@@ -31,6 +31,7 @@ std::set<uint64_t> WorkersCalled(const pb::CommandReply& status, const std::stri
 
 void Examination::Start(Instant now, Outbox& outbox) {
   began_ = ask_at_ = now;
+  if (!options_.may_visit) evidence_.visit = VisitStage::kForbidden;
   give_up_ = After(now, options_.patience);
   LeadTo(Channel::kControl, options_.controller, outbox);
 }

@@ -24,6 +24,7 @@ struct ExaminationOptions {
   uint64_t id = 0;         // random, not 0
   std::string worker;      // examines only the workers of this number, name or host; empty: all
   Duration patience = Seconds(5);
+  bool may_visit = true;  // A person's ticket gets no lane. R226
 };
 
 class Examination final : public Node {

@@ -37,6 +37,10 @@ void Findings::Skip(const std::string& check, std::string why) {
   if (!Has(check)) lines_.push_back({check, Result::kSkipped, {"", std::move(why), ""}});
 }
 
+void Findings::Omit(const std::string& check, std::string why) {
+  lines_.push_back({check, Result::kOmitted, {"", std::move(why), ""}});
+}
+
 void Findings::Note(const std::string& check, std::string text) {
   lines_.push_back({check, Result::kFine, {"", std::move(text), ""}});
 }
@@ -66,7 +70,8 @@ size_t Findings::Count(Result result) const {
 }
 
 const char* Findings::NameOf(Result result) {
-  return result == Result::kProblem ? "problem" : result == Result::kSkipped ? "skipped" : "fine";
+  if (result == Result::kSkipped || result == Result::kOmitted) return "skipped";
+  return result == Result::kProblem ? "problem" : "fine";
 }
 
 int Findings::ExitCode() const {

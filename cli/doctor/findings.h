@@ -22,6 +22,8 @@ class Findings {
   // Both do nothing if the check has a line already.
   void Pass(const std::string& check, std::string text);
   void Skip(const std::string& check, std::string why);
+  // Adds a skipped check that the user may not run. It does not change the exit code.
+  void Omit(const std::string& check, std::string why);
   // Adds a line of figures.
   void Note(const std::string& check, std::string text);
   // Adds a line that is no problem, but that the user should read.
@@ -40,7 +42,7 @@ class Findings {
   nlohmann::ordered_json ToJson() const;
 
  private:
-  enum class Result { kFine, kRemark, kProblem, kSkipped };
+  enum class Result { kFine, kRemark, kProblem, kSkipped, kOmitted };
   struct Line {
     std::string check;
     Result result;

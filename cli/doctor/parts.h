@@ -23,6 +23,10 @@ struct Part {
   bool IsSilent() const { return member.gone() || doctor::OwesHealth(member); }
   // Returns the endpoint that it connects to, or "" if that is not known.
   std::string Link(Channel channel) const;
+  // Returns the link to the controller, or "" for a ticket, which may lead through a door.
+  std::string DirectController() const {
+    return member.ticket().empty() ? Link(Channel::kControl) : "";
+  }
 };
 
 // Returns the advice for a member that does not answer. `restart`: what to do if it has exited.

@@ -44,7 +44,7 @@ bool CheckServer(const Examined& examined, pb::Role role, const std::string& end
                  Findings& findings) {
   const std::string check(RoleName(role));
   const pb::Member* const member = examined.evidence.Find(role);
-  const std::string controller = examined.controller.Endpoint();
+  const std::string controller = examined.DirectController();
   if (member == nullptr && HasStrangers(examined.parts.front())) {
     findings.Add(
         check,
@@ -75,7 +75,7 @@ void CheckSignals(const Examined& examined, Findings& findings) {
   const doctor::Evidence& evidence = examined.evidence;
   const std::string effect = ", so it learns of a cancel or a shutdown late";
   if (auto problem =
-          LoopbackProblem(pb::CONTROLLER, evidence.signal, examined.controller.Endpoint())) {
+          LoopbackProblem(pb::CONTROLLER, evidence.signal, examined.DirectController())) {
     return findings.Add("signals", *std::move(problem));
   }
   if (!evidence.signal_heard) {
@@ -91,7 +91,7 @@ void CheckSignals(const Examined& examined, Findings& findings) {
     if (!part.health->deaf()) continue;
     const std::string endpoint = part.Link(Channel::kSignal);
     findings.Add("signals",
-                 LoopbackProblem(pb::CONTROLLER, endpoint, part.Link(Channel::kControl))
+                 LoopbackProblem(pb::CONTROLLER, endpoint, part.DirectController())
                      .value_or(Problem{"signals_lost",
                                        absl::StrCat(part.name, " receives no signals from ",
                                                     EndpointText(endpoint), effect),
@@ -134,6 +134,8 @@ void CheckVisit(const Examined& examined, Findings& findings) {
   if (evidence.visit == VisitStage::kPassed) {
     findings.Pass("ring",
                   "a probe went from the ventilator through this machine to the sink, and back");
+  } else if (evidence.visit == VisitStage::kForbidden) {
+    findings.Omit("ring", "a person's ticket cannot act as a worker");
   } else if (evidence.AreLanesFull() || evidence.visit == VisitStage::kNoLane) {
     findings.Skip("ring", "the ventilator has no free lane");
   } else if (evidence.visit == VisitStage::kNotGranted) {

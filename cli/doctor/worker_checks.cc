@@ -66,7 +66,7 @@ Problem WithMtuIfItWorked(Problem problem, const Part& worker, const std::string
 // Returns the first leg that fails, or nullopt if none does or the cause is not this worker's.
 // REQUIRES: the sink's acks reach the ventilator.
 std::optional<Problem> BrokenLeg(const doctor::Evidence& evidence, const Part& worker) {
-  const std::string controller = worker.Link(Channel::kControl);
+  const std::string controller = worker.DirectController();
   const pb::ProbeReply& probe = evidence.ProbeOf(worker.member.incarnation());
   // A worker of an older version does not report where it connects to.
   const auto link = [&](Channel channel, const std::string& usual) {

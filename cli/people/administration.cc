@@ -1,6 +1,7 @@
 #include "cli/people/administration.h"
 
 #include <filesystem>
+
 #include "absl/strings/str_cat.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "lib/net/own_cluster.h"
@@ -10,13 +11,16 @@ namespace fanmill::cli {
 namespace {
 
 absl::Status OnlyForAdministrator() {
-  return absl::FailedPreconditionError("a ticket gives no access to the list of people; the cluster's administrator runs this command on the servers' machine");
+  return absl::FailedPreconditionError(
+      "a ticket gives no access to the list of people; the cluster's administrator runs this "
+      "command on the servers' machine");
 }
 
 }  // namespace
 
 void AddPeopleState(CommandSpec& command, std::string& state) {
-  AddStateDirectory(command, state, "state directory of the cluster")->Default("that of your own cluster");
+  AddStateDirectory(command, state, "state directory of the cluster")
+      ->Default("that of your own cluster");
 }
 
 absl::StatusOr<std::string> FindPeople(const ClusterOptions& options, const std::string& state) {
@@ -40,10 +44,14 @@ absl::StatusOr<ClusterOptions> ClusterIn(const std::string& folder, ClusterOptio
   if (options.controller.empty()) options.controller = recorded.controller;
   if (options.key.empty()) options.key = recorded.key_file;
   if (options.controller.empty()) {
-    return absl::FailedPreconditionError(absl::StrCat("no cluster runs from ", folder, "; start it with fanmill up, or pass --controller and the servers' own --key file"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "no cluster runs from ", folder,
+        "; start it with fanmill up, or pass --controller and the servers' own --key file"));
   }
   if (options.key.empty()) {
-    return absl::InvalidArgumentError("tickets need a cluster with a key; start it without --no-key, or pass the servers' own --key file");
+    return absl::InvalidArgumentError(
+        "tickets need a cluster with a key; start it without --no-key, or pass the servers' own "
+        "--key file");
   }
   return options;
 }

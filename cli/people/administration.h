@@ -3,6 +3,7 @@
 #define FANMILL_CLI_PEOPLE_ADMINISTRATION_H_
 
 #include <string>
+
 #include "absl/status/statusor.h"
 #include "cli/base/command.h"
 

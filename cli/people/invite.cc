@@ -1,8 +1,9 @@
 // fanmill invite: prints a new ticket.
 #include <sys/stat.h>
 #include <unistd.h>
+
 #include <csignal>
-#include <fstream>
+
 #include "absl/strings/str_cat.h"
 #include "cli/base/stdout.h"
 #include "cli/people/administration.h"
@@ -31,24 +32,28 @@ absl::StatusOr<Ticket> DirectTicket(const ClusterOptions& cluster, const Bearer&
   const absl::StatusOr<KeyPair> key = LoadKeyFile(cluster.key);
   if (!key.ok()) return key.status();
   const Address address = ParseAddress(cluster.controller, kControlPort).value_or(Address());
-  if (!address.tcp()) return absl::InvalidArgumentError("tickets need a cluster with a TCP address; start it with fanmill up");
-  return Ticket{PortOfDoor(cluster.controller).ok() ? cluster.controller : address.ForPeople(), false, key->public_key, bearer};
+  if (!address.tcp())
+    return absl::InvalidArgumentError(
+        "tickets need a cluster with a TCP address; start it with fanmill up");
+  return Ticket{PortOfDoor(cluster.controller).ok() ? cluster.controller : address.ForPeople(),
+                false, key->public_key, bearer};
 }
 
 absl::Status PrintTicket(const std::string& folder, KeyPair key, Ticket ticket) {
   key.ticket = ticket;
   absl::Status status = TryTicket(key, kNewTicketPatience);
   if (absl::IsUnauthenticated(status)) {
-    return absl::FailedPreconditionError(absl::StrCat("the servers do not read ", folder, "/", kPeopleFile, "; run this command on their machine, with their own --key file"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("the servers do not read ", folder, "/", kPeopleFile,
+                     "; run this command on their machine, with their own --key file"));
   }
   if (!status.ok()) return status;
-  std::string door;
-  std::ifstream(folder + "/" + kDoorFile) >> door;
-  if (!door.empty()) {
+  if (const std::string door = DoorIn(folder); !door.empty()) {
     ticket.address = door;
     ticket.has_door = true;
   } else if (IsLocal(ParseAddress(ticket.address, kControlPort).value_or(Address()))) {
-    Say("this ticket works only on this machine; for others, first run: fanmill up --door NAME:PORT");
+    Say("this ticket works only on this machine; for others, first run: fanmill up --door "
+        "NAME:PORT");
   }
   key.ticket = ticket;
   // The shell has created the file of `>FILE` with the user's umask.
@@ -74,7 +79,8 @@ int InviteOne(const ClusterOptions& given, const InviteOptions& options) {
     Revoke(*folder, bearer.name).IgnoreError();  // The name is then free for the next attempt.
     return Complain(printed);
   }
-  Say(absl::StrCat("pass this ticket on like a password; ", bearer.name, " then runs: ", options.is_worker ? "fanmill-worker --key FILE" : "fanmill join FILE"));
+  Say(absl::StrCat("pass this ticket on like a password; ", bearer.name, " then runs: ",
+                   options.is_worker ? "fanmill-worker --key FILE" : "fanmill join FILE"));
   return kExitOk;
 }
 
@@ -82,16 +88,23 @@ int InviteOne(const ClusterOptions& given, const InviteOptions& options) {
 
 void AddInvite(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<InviteOptions>();
-  CommandSpec* command = app.AddSubcommand("invite",
-    "Print a ticket that lets a colleague use your cluster.\n\n"
-    "A ticket is one line with the cluster's address and a key of its own. Its bearer can submit batches and read all results, but cannot change the batches of others or stop the cluster. All tasks still run as the user of the workers. Run this command on the servers' machine.");
-  command->AddOption("NAME", options->name, "name under which the colleague owns batches")->Required()->ValueName("");
-  command->AddFlag("--worker", options->is_worker, "print a ticket for workers, which cannot be used for commands");
+  CommandSpec* command = app.AddSubcommand(
+      "invite",
+      "Print a ticket that lets a colleague use your cluster.\n\n"
+      "A ticket is one line with the cluster's address and a key of its own. Its bearer can submit "
+      "batches and read all results, but cannot change the batches of others or stop the cluster. "
+      "All tasks still run as the user of the workers. Run this command on the servers' machine.");
+  command->AddOption("NAME", options->name, "name under which the colleague owns batches")
+      ->Required()
+      ->ValueName("");
+  command->AddFlag("--worker", options->is_worker,
+                   "print a ticket for workers, which cannot be used for commands");
   AddPeopleState(*command, options->state);
   command->footer =
-    "  fanmill invite guest >guest.ticket\n"
-    "  fanmill invite lab --worker >lab.ticket\n\n"
-    "Exit codes: 0 success, 2 the name is invalid or has a valid ticket, 5 the cluster does not run.";
+      "  fanmill invite guest >guest.ticket\n"
+      "  fanmill invite lab --worker >lab.ticket\n\n"
+      "Exit codes: 0 success, 2 the name is invalid or has a valid ticket, 5 the cluster does not "
+      "run.";
   command->run = [&line, options] { return InviteOne(line.cluster, *options); };
 }
 

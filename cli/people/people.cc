@@ -1,10 +1,12 @@
 // fanmill people: lists the tickets.
+#include "lib/net/people.h"
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
+
 #include "absl/strings/str_format.h"
 #include "cli/base/stdout.h"
 #include "cli/people/administration.h"
-#include "lib/net/people.h"
 #include "lib/net/ticket.h"
 
 namespace fanmill::cli {
@@ -17,10 +19,13 @@ struct PeopleOptions {
 
 std::string PeopleTable(const People& people) {
   int width = 4;
-  for (const Invitation& each : people.invitations) width = std::max(width, static_cast<int>(each.bearer.name.size()));
+  for (const Invitation& each : people.invitations)
+    width = std::max(width, static_cast<int>(each.bearer.name.size()));
   std::string table = absl::StrFormat("%-*s  ROLE    INVITED     STATE\n", width, "NAME");
   for (const Invitation& each : people.invitations) {
-    absl::StrAppendFormat(&table, "%-*s  %s  %s  %s\n", width, each.bearer.name, KeyRoleName(each.bearer.role), each.date, each.is_revoked ? "revoked" : "valid");
+    absl::StrAppendFormat(&table, "%-*s  %s  %s  %s\n", width, each.bearer.name,
+                          KeyRoleName(each.bearer.role), each.date,
+                          each.is_revoked ? "revoked" : "valid");
   }
   return table;
 }
@@ -28,7 +33,10 @@ std::string PeopleTable(const People& people) {
 std::string PeopleJson(const People& people) {
   nlohmann::ordered_json list = nlohmann::ordered_json::array();
   for (const Invitation& each : people.invitations) {
-    list.push_back({{"name", each.bearer.name}, {"role", KeyRoleName(each.bearer.role)}, {"date", each.date}, {"revoked", each.is_revoked}});
+    list.push_back({{"name", each.bearer.name},
+                    {"role", KeyRoleName(each.bearer.role)},
+                    {"date", each.date},
+                    {"revoked", each.is_revoked}});
   }
   return nlohmann::ordered_json{{"schema", "fanmill.people/1"}, {"people", list}}.dump() + "\n";
 }
@@ -46,12 +54,16 @@ int ListPeople(const ClusterOptions& given, const PeopleOptions& options) {
 
 void AddPeople(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<PeopleOptions>();
-  CommandSpec* command = app.AddSubcommand("people",
-    "List the tickets of your cluster.\n\n"
-    "The list has the name, the role and the date of each ticket, and shows whether it is revoked. Run this command on the servers' machine.");
+  CommandSpec* command =
+      app.AddSubcommand("people",
+                        "List the tickets of your cluster.\n\n"
+                        "The list has the name, the role and the date of each ticket, and shows "
+                        "whether it is revoked. Run this command on the servers' machine.");
   command->AddFlag("--json", options->json, "print the list as JSON")->Group(kOutputOptions);
   AddPeopleState(*command, options->state);
-  command->footer = "  fanmill people\n  fanmill people --json\n\nExit codes: 0 success, 2 wrong usage, 5 the list cannot be read.";
+  command->footer =
+      "  fanmill people\n  fanmill people --json\n\nExit codes: 0 success, 2 wrong usage, 5 the "
+      "list cannot be read.";
   command->run = [&line, options] { return ListPeople(line.cluster, *options); };
 }
 

@@ -1,5 +1,6 @@
 // fanmill revoke: makes a ticket invalid.
 #include <vector>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/people/administration.h"
@@ -22,10 +23,12 @@ absl::Status ListUnfinished(const ClusterOptions& options, const std::string& ow
   if (!status.ok()) return status.status();
   std::vector<uint32_t> unfinished;
   for (const client::BatchStatus& batch : client::BatchesOf(*status)) {
-    if (!batch.ended() && batch.progress.owner() == owner) unfinished.push_back(batch.progress.batch());
+    if (!batch.ended() && batch.progress.owner() == owner)
+      unfinished.push_back(batch.progress.batch());
   }
   if (!unfinished.empty()) {
-    Say(absl::StrCat("the unfinished batches of ", owner, " continue; to stop them: fanmill cancel ", absl::StrJoin(unfinished, " ")));
+    Say(absl::StrCat("the unfinished batches of ", owner,
+                     " continue; to stop them: fanmill cancel ", absl::StrJoin(unfinished, " ")));
   }
   return absl::OkStatus();
 }
@@ -47,12 +50,19 @@ int RevokeOne(const ClusterOptions& given, const RevokeOptions& options) {
 
 void AddRevoke(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<RevokeOptions>();
-  CommandSpec* command = app.AddSubcommand("revoke",
-    "Make a ticket invalid.\n\n"
-    "The servers refuse the ticket at once, also on open connections. A person's batches and results stay, and the command lists the unfinished ones. Workers with the ticket stop their tasks and exit.");
-  command->AddOption("NAME", options->name, "name of the ticket, as in fanmill people")->Required()->ValueName("");
+  CommandSpec* command =
+      app.AddSubcommand("revoke",
+                        "Make a ticket invalid.\n\n"
+                        "The servers refuse the ticket at once, also on open connections. A "
+                        "person's batches and results stay, and the command lists the unfinished "
+                        "ones. Workers with the ticket stop their tasks and exit.");
+  command->AddOption("NAME", options->name, "name of the ticket, as in fanmill people")
+      ->Required()
+      ->ValueName("");
   AddPeopleState(*command, options->state);
-  command->footer = "  fanmill revoke guest\n\nExit codes: 0 success, 2 the name is unknown, 5 the list of people cannot be changed.";
+  command->footer =
+      "  fanmill revoke guest\n\nExit codes: 0 success, 2 the name is unknown, 5 the list of "
+      "people cannot be changed.";
   command->run = [&line, options] { return RevokeOne(line.cluster, *options); };
 }
 

@@ -11,8 +11,8 @@
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/journal/state_directory.h"
-#include "lib/os/user.h"
 #include "lib/net/keys.h"
+#include "lib/os/user.h"
 
 namespace fanmill::cli {
 namespace {

@@ -12,10 +12,10 @@
 #include "lib/core/duration_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/net/keys.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "lib/os/user.h"
-#include "lib/net/keys.h"
 
 namespace fanmill::client {
 namespace {
@@ -28,7 +28,6 @@ constexpr Duration kPumpEvery = Millis(100);
 constexpr Duration kSpeakAfter = Seconds(6);
 constexpr Duration kFullAfter = Seconds(1);              // without room, until it is told
 constexpr Duration kNarrowCostMax = Micros(UINT32_MAX);  // for a cluster of revision 0
-
 
 }  // namespace
 

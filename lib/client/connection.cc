@@ -8,6 +8,7 @@
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/net/address.h"
+#include "lib/net/door.h"
 #include "lib/net/hub.h"
 #include "lib/net/knock.h"
 #include "lib/net/listener.h"
@@ -15,7 +16,6 @@
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "lib/os/user.h"
-#include "lib/net/door.h"
 
 namespace fanmill::client {
 namespace {
@@ -28,6 +28,7 @@ constexpr Duration kLookUpEvery = Millis(50);
 // For where a silent conversation goes on: without the controller it goes on where it was.
 constexpr Duration kLookUpAgainPatience = Millis(500);
 constexpr Duration kPortPatience = Seconds(1);
+constexpr Duration kDoorPatience = Millis(300);
 constexpr size_t kReasonBytesMax = 300;
 
 v1::Command CommandOf(v1::Command::Verb verb, uint32_t batch) {
@@ -197,7 +198,8 @@ Connection::Port Connection::ExaminePort() const {
   if (!address.ok()) return Port::kAbsent;
   const auto knock = [&] {
     const bool has_door = key_ != nullptr && !key_->door().empty();
-    return has_door ? KnockThrough(*address, kPortOfController, kPortPatience).answer : KnockAt(*address, kPortPatience).answer;
+    return has_door ? KnockThrough(*address, kPortOfController, kPortPatience).answer
+                    : KnockAt(*address, kPortPatience).answer;
   };
   Knock::Answer answer = knock();
   if (answer == Knock::Answer::kZeromq) {
@@ -217,8 +219,9 @@ absl::Status Connection::GiveUp(Channel channel, Duration waited) {
     const absl::Status tried = TryTicket(*key_, kPortPatience);
     if (!tried.ok()) return absl::UnavailableError(tried.message());
   }
-  return absl::UnavailableError(absl::StrCat("the ", WhoAnswers(channel), " of the cluster at ", options_.controller, " did not answer within ",
-     FormatDuration(waited), ". To find the cause: fanmill doctor"));
+  return absl::UnavailableError(absl::StrCat(
+      "the ", WhoAnswers(channel), " of the cluster at ", options_.controller,
+      " did not answer within ", FormatDuration(waited), ". To find the cause: fanmill doctor"));
 }
 
 std::string Connection::Silent(Channel channel, Duration waited) const {
@@ -231,6 +234,12 @@ std::string Connection::Silent(Channel channel, Duration waited) const {
                         OtherOwner(conversation.endpoint),
                         " Check that the --key file belongs to this cluster. After fanmill down, a "
                         "cluster gets a new key, unless it was started with fanmill up --keep-key");
+  }
+  const Address address = ParseEndpoint(conversation.endpoint).value_or(Address());
+  if (self_.cluster == 0 && waited > kNewSocketAfter && IsDoor(address, kDoorPatience)) {
+    return absl::StrCat(options_.controller,
+                        " is the door of a cluster, which needs a ticket. Ask its administrator "
+                        "for one, and run: fanmill join FILE");
   }
   std::string text =
       absl::StrCat("no ", who, " answered at ", conversation.endpoint, " within ",
@@ -248,7 +257,10 @@ std::string Connection::Silent(Channel channel, Duration waited) const {
                     " Start a cluster with: fanmill up; or pass the address of a running one with"
                     " --controller HOST[:PORT] or FANMILL_CONTROLLER.");
   } else {
-    absl::StrAppend(&text, " If it has stopped, start it again with: fanmill-", who,
+    absl::StrAppend(&text,
+                    " If a firewall or a tunnel passes only some ports, let the cluster use a "
+                    "single one: fanmill up --door NAME:PORT.");
+    absl::StrAppend(&text, " If the ", who, " has stopped, start it again with: fanmill-", who,
                     " --controller ", options_.controller, ".");
   }
   if (key_ == nullptr) {
@@ -268,7 +280,7 @@ absl::Status Connection::Send(Channel channel, v1::Envelope& request) {
   request.set_protocol(kProtocolVersion);
   request.set_role(self_.role);
   request.set_epoch(self_.epoch);
-if (options_.inside == nullptr) request.set_sender(UserOf(key_.get()));
+  if (options_.inside == nullptr) request.set_sender(UserOf(key_.get()));
   // The controller tells the cluster's id; whoever else answers must be of the same one.  R3
   request.set_cluster(channel == Channel::kControl ? 0 : self_.cluster);
   Conversation& conversation = conversations_.at(channel);
@@ -290,7 +302,8 @@ absl::StatusOr<std::optional<v1::Envelope>> Connection::Receive(Channel channel,
   if (!answer.has_value()) return answer;
   conversations_.at(channel).unanswered_since.reset();
   if (answer->refused().is_revoked()) {  // R227
-    return revoked_ = absl::UnauthenticatedError(Printable(answer->refused().reason(), kReasonBytesMax));
+    return revoked_ =
+               absl::UnauthenticatedError(Printable(answer->refused().reason(), kReasonBytesMax));
   }
   if (!known().OnReply(*answer)) return std::nullopt;  // The repeated request returns the error.
   if (const auto inbox = inboxes_.find(answer->appended().batch()); inbox != inboxes_.end()) {

@@ -71,7 +71,7 @@ class Connection {
   enum class Port { kAbsent, kStalled, kRefusesKey, kAdmits };
   Port ExaminePort() const;
   // Returns the error that ends all waiting: an interrupt, or the refusal of the ticket.
-absl::Status Interrupted() const;
+  absl::Status Interrupted() const;
   // Says Hello, and hears from then on whether the cluster is being shut down.
   absl::Status Listen();
   // Whether it is, or was. Then nobody's silence is given the whole patience.
@@ -96,12 +96,12 @@ absl::Status Interrupted() const;
   absl::Status MindSilence(Channel channel);
   absl::Status LookUp(std::vector<Channel> channels, Duration patience);
   bool HasTicket() const;
-absl::Status GiveUp(Channel channel, Duration waited);
-std::string Silent(Channel channel, Duration waited) const;
+  absl::Status GiveUp(Channel channel, Duration waited);
+  std::string Silent(Channel channel, Duration waited) const;
 
   Options options_;
   std::unique_ptr<KeyPair> key_;
-absl::Status revoked_;
+  absl::Status revoked_;
   std::shared_ptr<ClientSockets> sockets_;  // null until the first one is needed
   Identity self_;
   std::map<Channel, Conversation> conversations_;

@@ -20,7 +20,8 @@ std::string Obstacle(const pb::CommandReply& status, const pb::Member& worker, p
     return absl::StrCat("there is no ", name, "; start one with fanmill-", name);
   }
   if (found->gone()) return absl::StrCat("no contact with the ", name);
-  if (!worker.via().empty()) return "";  // only the relay has to reach the address
+  // Only the relay or the door has to reach the address.
+  if (!worker.via().empty() || !worker.ticket().empty()) return "";
   if (!address.ok() || !IsLocal(*address) || found->host() == worker.host()) return "";
   return absl::StrCat("the ", name, " listens on ", address->ForPeople(),
                       ", which other machines cannot reach; restart it with --listen ADDRESS");

@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
@@ -31,20 +32,25 @@ const char* LimitOfTicket(KeyRole role, const pb::Envelope& request) {
 }  // namespace
 
 std::string SenderOf(const Wire& wire) {
-  return wire.bearer != nullptr ? wire.bearer->name : Printable(wire.envelope->sender(), kOwnerBytesMax);
+  return wire.bearer != nullptr ? wire.bearer->name
+                                : Printable(wire.envelope->sender(), kOwnerBytesMax);
 }
 
-bool IsPerson(const Wire& wire) { return wire.bearer != nullptr && wire.bearer->role == KeyRole::kPerson; }
+bool IsPerson(const Wire& wire) {
+  return wire.bearer != nullptr && wire.bearer->role == KeyRole::kPerson;
+}
 
 std::string WhyNotOwner(const Wire& wire, uint32_t batch, std::string_view owner) {
   if (!IsPerson(wire) || wire.bearer->name == owner) return "";
   const std::string name = owner.empty() ? "an unknown owner" : Printable(owner, kNameBytesMax);
-  return absl::StrCat("batch ", batch, " belongs to ", name, ", so the ticket of ", wire.bearer->name,
-      " cannot change it; ask ", owner.empty() ? "" : name + " or ", "the cluster's administrator");
+  return absl::StrCat("batch ", batch, " belongs to ", name, ", so the ticket of ",
+                      wire.bearer->name, " cannot change it; ask ",
+                      owner.empty() ? "" : name + " or ", "the cluster's administrator");
 }
 
 std::string RevokedText(const Bearer& bearer) {
-  return absl::StrCat("the cluster has revoked the ticket of ", bearer.name, ", or does not know it; ask its administrator for a new one");
+  return absl::StrCat("the cluster has revoked the ticket of ", bearer.name,
+                      ", or does not know it; ask its administrator for a new one");
 }
 
 std::optional<Wire> RevokedReply(Channel channel, const Bearer& bearer) {
@@ -54,9 +60,11 @@ std::optional<Wire> RevokedReply(Channel channel, const Bearer& bearer) {
   return RefusalOn(channel, std::move(refused));
 }
 
-std::optional<Wire> ForbiddenReply(Channel channel, const Bearer& bearer, const pb::Envelope& request) {
+std::optional<Wire> ForbiddenReply(Channel channel, const Bearer& bearer,
+                                   const pb::Envelope& request) {
   pb::Refused refused;
-  refused.set_reason(absl::StrCat("the ticket of ", bearer.name, " ", LimitOfTicket(bearer.role, request)));
+  refused.set_reason(
+      absl::StrCat("the ticket of ", bearer.name, " ", LimitOfTicket(bearer.role, request)));
   refused.set_request(request.command().request());
   return RefusalOn(channel, std::move(refused));
 }

@@ -1,5 +1,5 @@
-// Identifies the sender of a request, and words its refusals. routes.h has the table of the messages
-// that each ticket may send. R226, R227, R229
+// Identifies the sender of a request, and words its refusals. routes.h has the table of the
+// messages that each ticket may send. R226, R227, R229
 #ifndef FANMILL_LIB_CORE_ACCESS_H_
 #define FANMILL_LIB_CORE_ACCESS_H_
 
@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+
 #include "lib/core/message.h"
 
 namespace fanmill {
@@ -21,7 +22,8 @@ std::string WhyNotOwner(const Wire& wire, uint32_t batch, std::string_view owner
 std::string RevokedText(const Bearer& bearer);
 // These return the server's reply, or nullopt on a channel that carries no refusals.
 std::optional<Wire> RevokedReply(Channel channel, const Bearer& bearer);
-std::optional<Wire> ForbiddenReply(Channel channel, const Bearer& bearer, const pb::Envelope& request);
+std::optional<Wire> ForbiddenReply(Channel channel, const Bearer& bearer,
+                                   const pb::Envelope& request);
 
 }  // namespace fanmill
 

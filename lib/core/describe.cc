@@ -334,6 +334,9 @@ std::string Describe(const Message& message) {
           [](const JournalWrite& m) {
             return Line("JournalWrite").Number("sequence", m.sequence).Take();
           },
+          [](const JournalSecrets& m) {
+            return Line("JournalSecrets").Number("batch", m.batch).Take();
+          },
           [](const JournalDurable& m) {
             return Line("JournalDurable").Number("through", m.through).Take();
           },

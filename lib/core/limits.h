@@ -20,7 +20,7 @@ inline constexpr uint32_t kRevisionSoftware = 6;   // R209
 inline constexpr uint32_t kRevisionMounts = 7;     // Software.mounts
 inline constexpr uint32_t kRevisionEstimates = 8;  // R221
 inline constexpr uint32_t kRevisionRemote = 9;     // R222 and R223
-inline constexpr uint32_t kRevisionTeam = 10;  // R226 to R239
+inline constexpr uint32_t kRevisionTeam = 10;      // R226 to R239
 inline constexpr uint32_t kRevision = kRevisionTeam;
 
 // Frames. One frame is one message; larger ones are refused before they are parsed.
@@ -75,7 +75,7 @@ inline constexpr uint32_t kStoreRecordRows = UINT32_MAX - 1;
 inline constexpr uint32_t kSlotsPerWorkerMax = 4096;
 inline constexpr uint32_t kHandlersPerWorkerMax = 64;
 inline constexpr size_t kNameBytesMax = 255;
-inline constexpr size_t kOwnerBytesMax = 64;  // of the name of a user or a ticket
+inline constexpr size_t kOwnerBytesMax = 64;        // of the name of a user or a ticket
 inline constexpr size_t kHealthBytesMax = 8 << 10;  // of Heartbeat.health
 inline constexpr int kTriedPeersMax = 8;            // of a worker in a checkup
 inline constexpr uint32_t kRetriesMax = 1000;

@@ -92,6 +92,15 @@ struct JournalWrite {
   uint32_t batch;
   std::string record;
   Frame frame;
+  // No file keeps its bytes once its batch is forgotten. REQUIRES: it is the batch's first row.
+  bool is_private = false;
+};
+// The secrets of a batch, which the journal keeps in a private file beside its rows. Node ->
+// journal: they are durable before the next row, and empty bytes delete them. Journal -> node: each
+// such file, before the recovered rows. R237
+struct JournalSecrets {
+  uint32_t batch;
+  std::string bytes = {};
 };
 // Journal -> node. All rows up to it survive a crash of the machine.
 struct JournalDurable {

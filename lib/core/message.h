@@ -8,11 +8,11 @@
 #include <variant>
 #include <vector>
 
+#include "lib/core/bearer.h"
 #include "lib/core/local.h"
 #include "lib/core/peer.h"
 #include "lib/core/signal.h"
 #include "proto/fanmill.pb.h"
-#include "lib/core/bearer.h"
 
 namespace fanmill {
 
@@ -30,7 +30,7 @@ using Message =
                  JournalCheckpoint, JournalRecovered, JournalRead, JournalRows, JournalRoom,
                  JournalForget, JournalReadAll, RunTasks, TasksRan, StopTasks, StopAttempt,
                  ClearSlot, PeekOutput, OutputPeeked, DrainSlots, TasksStopped, ReadOutput,
-                 OutputRead, OutputDone, FetchAhead, Uploaded, TasksBegan>;
+                 OutputRead, OutputDone, FetchAhead, Uploaded, TasksBegan, JournalSecrets>;
 
 struct Outgoing {
   PeerId to;

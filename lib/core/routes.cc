@@ -24,7 +24,8 @@ struct Route {
 constexpr Route kRoutes[] = {
     {v1::Envelope::kHello, "Hello", Channel::kControl, kMembers, kPersons | kWorkers},
     {v1::Envelope::kWelcome, "Welcome", Channel::kControl, From(v1::CONTROLLER)},
-    {v1::Envelope::kHeartbeat, "Heartbeat", Channel::kControl, kMembers | From(v1::GUARDIAN), kWorkers},
+    {v1::Envelope::kHeartbeat, "Heartbeat", Channel::kControl, kMembers | From(v1::GUARDIAN),
+     kWorkers},
     {v1::Envelope::kHeartbeatReply, "HeartbeatReply", Channel::kControl, From(v1::CONTROLLER)},
     {v1::Envelope::kRefused, "Refused", Channel::kControl, From(v1::CONTROLLER)},
     {v1::Envelope::kCommand, "Command", Channel::kControl, kMembers, kPersons},
@@ -56,7 +57,8 @@ constexpr Route kRoutes[] = {
     {v1::Envelope::kSeal, "Seal", Channel::kIntake, From(v1::CLIENT), kPersons},
     {v1::Envelope::kValuesRequest, "ValuesRequest", Channel::kIntake, From(v1::CLIENT), kPersons},
     {v1::Envelope::kValuesReply, "ValuesReply", Channel::kIntake, From(v1::VENTILATOR)},
-    {v1::Envelope::kActivityRequest, "ActivityRequest", Channel::kIntake, From(v1::CLIENT), kPersons},
+    {v1::Envelope::kActivityRequest, "ActivityRequest", Channel::kIntake, From(v1::CLIENT),
+     kPersons},
     {v1::Envelope::kActivityReply, "ActivityReply", Channel::kIntake, From(v1::VENTILATOR)},
     {v1::Envelope::kSteer, "SteerBatch", Channel::kIntake, From(v1::CLIENT), kPersons},
     {v1::Envelope::kSteered, "Steered", Channel::kIntake, From(v1::VENTILATOR)},
@@ -77,7 +79,9 @@ constexpr Route kRoutes[] = {
     {v1::Envelope::kStoreReply, "StoreReply", Channel::kFacts, From(v1::SINK) | From(v1::WORKER)},
 };
 
-constexpr v1::Command::Verb kVerbsOfPersons[] = {v1::Command::STATUS, v1::Command::START, v1::Command::CANCEL, v1::Command::REPORT, v1::Command::ENDPOINTS};
+constexpr v1::Command::Verb kVerbsOfPersons[] = {v1::Command::STATUS, v1::Command::START,
+                                                 v1::Command::CANCEL, v1::Command::REPORT,
+                                                 v1::Command::ENDPOINTS};
 
 // Every message that arrives is looked up, so the table is indexed by the number of the body.
 constexpr auto kRouteByBody = [] {
@@ -96,7 +100,8 @@ const char* WhyAstray(Channel channel, const v1::Envelope& envelope) {
   if (envelope.body_case() == v1::Envelope::BODY_NOT_SET) return "unknown message type";
   if (!v1::Role_IsValid(envelope.role())) return "unknown sender role";
   const Route& route = RouteOf(envelope.body_case());
-  const bool is_of_server = envelope.role() != v1::ROLE_UNKNOWN && envelope.role() == RefuserOn(channel);
+  const bool is_of_server =
+      envelope.role() != v1::ROLE_UNKNOWN && envelope.role() == RefuserOn(channel);
   if (envelope.has_refused() && is_of_server) return nullptr;  // R215, R217
   if (route.channel != channel) return "wrong channel for this message type";
   if (envelope.role() == v1::VENTILATOR && envelope.probe_echo().timed()) return nullptr;  // R138
@@ -112,9 +117,11 @@ v1::Role RefuserOn(Channel channel) {
 
 bool MaySend(KeyRole role, const v1::Envelope& envelope) {
   const Route& route = RouteOf(envelope.body_case());
-  const unsigned roles = route.senders & route.tickets & (role == KeyRole::kPerson ? kPersons : kWorkers);
+  const unsigned roles =
+      route.senders & route.tickets & (role == KeyRole::kPerson ? kPersons : kWorkers);
   if (!v1::Role_IsValid(envelope.role()) || (roles & From(envelope.role())) == 0) return false;
-  return !envelope.has_command() || std::ranges::count(kVerbsOfPersons, envelope.command().verb()) > 0;
+  return !envelope.has_command() ||
+         std::ranges::count(kVerbsOfPersons, envelope.command().verb()) > 0;
 }
 
 }  // namespace fanmill

@@ -5,9 +5,9 @@
 
 #include <string_view>
 
+#include "lib/core/bearer.h"
 #include "lib/core/peer.h"
 #include "proto/fanmill.pb.h"
-#include "lib/core/bearer.h"
 
 namespace fanmill {
 

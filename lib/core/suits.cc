@@ -92,6 +92,7 @@ Offer OfferOf(const v1::Member& worker) {
 }
 
 Needs NeedsOf(const v1::Spec& spec) {
+  if (!spec.secrets().empty()) return NeedsIn(spec.handler(), kRevisionTeam, spec.needs());  // R237
   if (spec.files().has_remote()) return NeedsIn(spec.handler(), kRevisionRemote, spec.needs());
   if (!spec.software().mounts().empty())
     return NeedsIn(spec.handler(), kRevisionMounts, spec.needs());

@@ -19,13 +19,13 @@
 #include "lib/journal/durable_journal.h"
 #include "lib/net/free_ports.h"
 #include "lib/net/own_cluster.h"
+#include "lib/net/people.h"
 #include "lib/net/trace.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
 #include "lib/os/kernel_check.h"
 #include "lib/os/last_words.h"
 #include "lib/os/user.h"
-#include "lib/net/people.h"
 
 namespace fanmill {
 namespace {
@@ -62,7 +62,9 @@ SocketsOptions SocketsOf(const DaemonFlags& flags) {
 absl::Status FindClusterKey(CommonFlags& flags, bool is_controller) {
   absl::Status found = is_controller ? ReadKey(flags) : FindCluster(flags);
   if (!found.ok() || !flags.key.has_value() || !flags.key->ticket.has_value()) return found;
-  return absl::InvalidArgumentError(flags.key_file + " is a ticket, which only workers and commands can use; pass the cluster's own key with --key FILE");
+  return absl::InvalidArgumentError(flags.key_file +
+                                    " is a ticket, which only workers and commands can use; pass "
+                                    "the cluster's own key with --key FILE");
 }
 
 // A journal that exists always opens, so that its results can be read and deleted.
@@ -139,8 +141,7 @@ Daemon::Daemon(const DaemonFlags& flags, Addresses addresses, StateDirectory sta
 
 absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(const DaemonFlags& flags) {
   RaiseFileLimit();
-  absl::StatusOr<std::unique_ptr<Sockets>> sockets =
-      OpenSockets(flags.common, SocketsOf(flags));
+  absl::StatusOr<std::unique_ptr<Sockets>> sockets = OpenSockets(flags.common, SocketsOf(flags));
   if (!sockets.ok()) return sockets.status();
   absl::StatusOr<Addresses> addresses = Resolve(flags, **sockets);
   if (!addresses.ok()) return addresses.status();

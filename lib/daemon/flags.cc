@@ -68,8 +68,9 @@ void StartLogging(const CommonFlags& flags) {
   spdlog::set_level(spdlog::level::from_str(flags.log_level));
 }
 
-absl::StatusOr<std::unique_ptr<Sockets>> OpenSockets(const CommonFlags& flags, SocketsOptions options) {
-ShareOneHeap();
+absl::StatusOr<std::unique_ptr<Sockets>> OpenSockets(const CommonFlags& flags,
+                                                     SocketsOptions options) {
+  ShareOneHeap();
   options.insecure_network = flags.insecure_network;
   options.key = flags.key;
   return Sockets::Open(std::move(options));

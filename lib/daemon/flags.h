@@ -21,8 +21,8 @@ inline constexpr int kUnableExitCode = 5;
 struct CommonFlags {
   std::string program;     // "fanmill-sink"
   std::string controller;  // empty: as FindCluster says
-  bool joins = true;  // false: the process needs neither the controller nor a key
-bool is_guess = false;   // the user named no cluster: it may not be another user's
+  bool joins = true;       // false: the process needs neither the controller nor a key
+  bool is_guess = false;   // the user named no cluster: it may not be another user's
   std::string log_file;    // empty: stdout and stderr stay as they are
   std::string log_level = "info";
   std::string key_file;
@@ -41,7 +41,8 @@ Option* AddControllerOption(CommandSpec& app, std::string& controller);
 void StartLogging(const CommonFlags& flags);
 
 // Adds the key and --insecure-network of `flags` to the options.
-absl::StatusOr<std::unique_ptr<Sockets>> OpenSockets(const CommonFlags& flags, SocketsOptions options = {});
+absl::StatusOr<std::unique_ptr<Sockets>> OpenSockets(const CommonFlags& flags,
+                                                     SocketsOptions options = {});
 
 // "fanmill-sink: MESSAGE" on stderr; returns the exit code that belongs to the status.
 int Complain(const CommonFlags& flags, const absl::Status& status);

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <memory>
@@ -12,12 +13,11 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "lib/core/printable.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
-#include <algorithm>
-#include "absl/strings/ascii.h"
 
 namespace fanmill {
 namespace {
@@ -59,8 +59,11 @@ std::vector<std::string> Resolve(const std::string& host, int flags, int* error)
   }
   if (hosts.size() == 1) return hosts;
   // Daemons listen on 127.0.0.1 by default, and "localhost" is often ::1 first.
-  std::ranges::stable_partition(hosts, [](const std::string& each) { return each.find(':') == std::string::npos; });
-  std::ranges::stable_partition(hosts, [](const std::string& each) { return OwnHostTowards({each, 1, ""}).ok(); });
+  std::ranges::stable_partition(
+      hosts, [](const std::string& each) { return each.find(':') == std::string::npos; });
+  std::ranges::stable_partition(hosts, [](const std::string& each) {
+    return OwnHostTowards({each, 1, ""}).ok();
+  });
   return hosts;
 }
 
@@ -69,7 +72,9 @@ absl::StatusOr<std::vector<std::string>> ResolveHosts(std::string_view host) {
   std::vector<std::string> hosts = Resolve(std::string(host), 0, &error);
   if (!hosts.empty()) return hosts;
   const std::string why = error == EAI_SYSTEM ? ErrorText(errno) : gai_strerror(error);
-  return absl::UnavailableError(absl::StrCat("could not resolve the host \"", Printable(host, kShownBytesMax), "\": ", why, "; check the spelling, or use its IP address"));
+  return absl::UnavailableError(absl::StrCat("could not resolve the host \"",
+                                             Printable(host, kShownBytesMax), "\": ", why,
+                                             "; check the spelling, or use its IP address"));
 }
 
 std::optional<uint16_t> ParsePort(std::string_view text) {
@@ -186,18 +191,23 @@ absl::StatusOr<std::vector<Address>> ResolveAll(std::string_view text, uint16_t 
   const absl::StatusOr<std::vector<std::string>> hosts = ResolveHosts(parts->host);
   if (!hosts.ok()) return hosts.status();
   std::vector<Address> all;
-  for (const std::string& host : *hosts) all.push_back({host, parts->port.value_or(default_port), ""});
+  for (const std::string& host : *hosts)
+    all.push_back({host, parts->port.value_or(default_port), ""});
   return all;
 }
 
 absl::StatusOr<uint16_t> PortOfDoor(std::string_view text) {
   constexpr size_t kHostBytesMax = 255;
   const HostAndPort parts = Split(text).value_or(HostAndPort());
-  const bool is_host = parts.host.size() <= kHostBytesMax && std::ranges::all_of(parts.host, [](char c) {
-    return absl::ascii_isalnum(c) || std::string_view(".-_:%").find(c) != std::string_view::npos;
-  });
+  const bool is_host =
+      parts.host.size() <= kHostBytesMax && std::ranges::all_of(parts.host, [](char c) {
+        return absl::ascii_isalnum(c) ||
+               std::string_view(".-_:%").find(c) != std::string_view::npos;
+      });
   if (const uint16_t port = parts.port.value_or(0); is_host && port != 0) return port;
-  return absl::InvalidArgumentError(absl::StrCat("invalid address '", Printable(text, kShownBytesMax), "' (expected HOST:PORT or [IPV6]:PORT, with a port from 1 to 65535)"));
+  return absl::InvalidArgumentError(
+      absl::StrCat("invalid address '", Printable(text, kShownBytesMax),
+                   "' (expected HOST:PORT or [IPV6]:PORT, with a port from 1 to 65535)"));
 }
 
 absl::StatusOr<std::string> ResolveEndpoint(std::string_view text, uint16_t default_port) {

@@ -1,17 +1,19 @@
 #include "lib/net/dialer.h"
 
 #include <sys/socket.h>
+
 #include <algorithm>
 #include <system_error>
 #include <vector>
+
 #include "absl/strings/str_cat.h"
 #include "lib/net/door.h"
 #include "lib/net/knock.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/tcp.h"
 #include "lib/os/clock.h"
-#include "lib/os/stop_signals.h"
 #include "lib/os/process.h"
+#include "lib/os/stop_signals.h"
 
 namespace fanmill {
 namespace {
@@ -36,7 +38,8 @@ class Dialer::DoorAddresses {
     const std::vector<Address> addresses = Resolve();
     for (const Address& address : addresses) {
       const bool is_last = &address == &addresses.back();
-      absl::StatusOr<FileDescriptor> fd = ConnectPlain(address, is_last ? kCallPatience : kNextAddressAfter);
+      absl::StatusOr<FileDescriptor> fd =
+          ConnectPlain(address, is_last ? kCallPatience : kNextAddressAfter);
       if (!fd.ok()) continue;
       SetTcpOptions(fd->get());
       if (send(fd->get(), DoorCall(port).data(), kDoorCallBytes, MSG_NOSIGNAL) < 0) continue;
@@ -56,7 +59,8 @@ class Dialer::DoorAddresses {
       known_ = ResolveAll(door_, kControlPort).value_or(known_);
       resolve_at_ = Now() + kResolveEvery;
     }
-    std::ranges::stable_partition(known_, [this](const Address& each) { return each.host == reached_; });
+    std::ranges::stable_partition(known_,
+                                  [this](const Address& each) { return each.host == reached_; });
     return known_;
   }
 
@@ -86,10 +90,12 @@ absl::StatusOr<Address> Dialer::Reach(Channel channel, uint16_t port) {
 
   const std::string name = absl::StrCat("@fanmill-dialer-", absl::Hex(RandomId()));
   FileDescriptor listener = ListenAbstract(name);
-  if (listener.get() < 0) return absl::UnavailableError("could not create a socket for the door: " + ErrorText(errno));
+  if (listener.get() < 0)
+    return absl::UnavailableError("could not create a socket for the door: " + ErrorText(errno));
   targets.push_back(std::make_shared<Target>(Target{port, name, std::move(listener)}));
   jobs_->Put([this, target = targets.back()] {
-    listeners_.try_emplace(target, poller_, target->listener.get(), [this, target](uint32_t) { Accept(target); });
+    listeners_.try_emplace(target, poller_, target->listener.get(),
+                           [this, target](uint32_t) { Accept(target); });
   });
   if (targets.size() > kPortsPerChannelMax) {
     jobs_->Put([this, oldest = targets.front()] { listeners_.erase(oldest); });
@@ -111,10 +117,13 @@ void Dialer::Serve() {
 
 // A call blocks, so it gets a thread. After any failure, libzmq connects again.
 void Dialer::Accept(const std::shared_ptr<Target>& target) {
-  const auto own = std::make_shared<FileDescriptor>(accept4(target->listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
-  if (own->get() < 0) return WaitFor(kCallPauseMin);  // Without free descriptors, the listener stays readable.
+  const auto own = std::make_shared<FileDescriptor>(
+      accept4(target->listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+  if (own->get() < 0)
+    return WaitFor(kCallPauseMin);  // Without free descriptors, the listener stays readable.
   if (PeerOfSocket(own->get()).pid != getpid()) return;  // Every user can find an abstract socket.
-  const auto call = [this, target, own, pause = target->pause, addresses = addresses_, jobs = jobs_] {
+  const auto call = [this, target, own, pause = target->pause, addresses = addresses_,
+                     jobs = jobs_] {
     WaitFor(pause);
     const auto door = std::make_shared<FileDescriptor>(addresses->Call(target->port));
     jobs->Put([this, target, own, door] { AddTunnel(target, std::move(*door), std::move(*own)); });
@@ -126,7 +135,8 @@ void Dialer::Accept(const std::shared_ptr<Target>& target) {
   }
 }
 
-void Dialer::AddTunnel(const std::shared_ptr<Target>& target, FileDescriptor door, FileDescriptor own) {
+void Dialer::AddTunnel(const std::shared_ptr<Target>& target, FileDescriptor door,
+                       FileDescriptor own) {
   target->pause = std::clamp(2 * target->pause, kCallPauseMin, kCallPauseMax);
   if (door.get() < 0) return;
   const auto observe = [target](Tunnel::Origin origin, std::string_view) {
@@ -134,7 +144,8 @@ void Dialer::AddTunnel(const std::shared_ptr<Target>& target, FileDescriptor doo
     return true;
   };
   const int id = own.get();
-  tunnels_.try_emplace(id, poller_, std::move(door), std::move(own), observe, [this, id] { tunnels_.erase(id); });
+  tunnels_.try_emplace(id, poller_, std::move(door), std::move(own), observe,
+                       [this, id] { tunnels_.erase(id); });
 }
 
 }  // namespace fanmill

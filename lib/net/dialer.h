@@ -12,6 +12,7 @@
 #include <mutex>
 #include <string>
 #include <thread>
+
 #include "absl/status/statusor.h"
 #include "lib/core/peer.h"
 #include "lib/net/address.h"

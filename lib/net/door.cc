@@ -1,6 +1,7 @@
 #include "lib/net/door.h"
 
 #include <sys/stat.h>
+
 #include "absl/strings/str_cat.h"
 
 namespace fanmill {
@@ -15,7 +16,8 @@ std::string DoorCall(uint16_t port) {
 }
 
 std::optional<uint16_t> ParseDoorCall(std::string_view bytes) {
-  if (bytes.size() != kDoorCallBytes || !bytes.starts_with(kDoorMarkAndVersion)) return std::nullopt;
+  if (bytes.size() != kDoorCallBytes || !bytes.starts_with(kDoorMarkAndVersion))
+    return std::nullopt;
   bytes.remove_prefix(kDoorMarkAndVersion.size());
   return static_cast<uint8_t>(bytes[0]) << 8 | static_cast<uint8_t>(bytes[1]);
 }

@@ -15,8 +15,6 @@
 namespace fanmill {
 namespace {
 
-
-
 absl::Status CheckOwnership(const std::string& path, int fd) {
   struct stat file = {};
   FANMILL_CHECK(fstat(fd, &file) == 0);

@@ -15,8 +15,8 @@ inline constexpr size_t kKeyFileBytesMax = 1024;
 // Creates the file, 0600, in one step. Never overwrites.
 absl::Status CreateKeyText(const std::string& path, std::string_view text);
 
-// Returns up to kKeyFileBytesMax bytes. Refuses symbolic links, files of other users, and files that others
-// can read.
+// Returns up to kKeyFileBytesMax bytes. Refuses symbolic links, files of other users, and files
+// that others can read.
 absl::StatusOr<std::string> ReadKeyText(const std::string& path);
 
 // "cannot use the key file PATH: WHY; WHAT TO DO"

@@ -6,11 +6,11 @@
 
 #include "lib/core/byte_order_mark.h"
 #include "lib/core/check.h"
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
 #include "lib/net/key_file.h"
 #include "lib/net/ticket.h"
 #include "lib/os/user.h"
-#include "lib/core/limits.h"
-#include "lib/core/printable.h"
 
 namespace fanmill {
 namespace {
@@ -52,12 +52,13 @@ absl::Status MakeKeyFile(const std::string& path) {
 
 absl::StatusOr<KeyPair> LoadKeyFile(const std::string& path) {
   if (absl::Status is_path = CheckNoTicketText(path); !is_path.ok()) return is_path;
-const absl::StatusOr<std::string> text = ReadKeyText(path);
+  const absl::StatusOr<std::string> text = ReadKeyText(path);
   if (!text.ok()) return text.status();
   if (!LooksLikeTicket(*text)) return ParseKey(path, *text);
   absl::StatusOr<KeyPair> key = ParseTicket(*text);
   if (key.ok()) return key;
-  return absl::InvalidArgumentError("cannot use the ticket " + path + ": " + std::string(key.status().message()));
+  return absl::InvalidArgumentError("cannot use the ticket " + path + ": " +
+                                    std::string(key.status().message()));
 }
 
 absl::StatusOr<KeyPair> LoadKeyFor(const std::string& controller, const std::string& path) {

@@ -4,12 +4,12 @@
 #define FANMILL_LIB_NET_KEYS_H_
 
 #include <cstddef>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include <optional>
-#include <string_view>
 #include "lib/core/bearer.h"
 
 namespace fanmill {

@@ -12,14 +12,14 @@
 #include <zmq.hpp>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/access.h"
 #include "lib/net/context_threads.h"
-#include "lib/os/await_events.h"
-#include "lib/os/clock.h"
-#include "lib/os/process.h"
 #include "lib/net/dialer.h"
 #include "lib/net/door.h"
 #include "lib/net/own_cluster.h"
-#include "lib/core/access.h"
+#include "lib/os/await_events.h"
+#include "lib/os/clock.h"
+#include "lib/os/process.h"
 
 namespace fanmill {
 namespace {
@@ -69,7 +69,7 @@ Knock Greet(const Address& address, const std::string& call, Duration patience) 
             std::string(fd.status().message())};
   }
   const std::string first = call + std::string(kGreetingStart);
-send(fd->get(), first.data(), first.size(), MSG_NOSIGNAL);
+  send(fd->get(), first.data(), first.size(), MSG_NOSIGNAL);
   std::string bytes;
   while (bytes.size() < kMechanismAt + kMechanismBytes) {
     if (!AwaitReady(fd->get(), POLLIN, deadline)) return {bytes.empty() ? kMute : kForeign, bytes};
@@ -104,7 +104,8 @@ Admission AwaitHandshake(const Address& address, const KeyPair* key, Duration pa
   zmq_socket_monitor(socket.handle(), kMonitor, ZMQ_EVENT_HANDSHAKE_FAILED_AUTH);
   refusals.connect(kMonitor);
   socket.connect(address.Endpoint());
-  zmq_pollitem_t items[] = {{socket.handle(), 0, ZMQ_POLLOUT, 0}, {refusals.handle(), 0, ZMQ_POLLIN, 0}};
+  zmq_pollitem_t items[] = {{socket.handle(), 0, ZMQ_POLLOUT, 0},
+                            {refusals.handle(), 0, ZMQ_POLLIN, 0}};
   zmq_poll(items, 2, patience / Millis(1));
   zmq_socket_monitor(socket.handle(), nullptr, 0);  // An event without a reader would block libzmq.
   if (items[0].revents != 0) return Admission::kAdmitted;
@@ -151,6 +152,11 @@ Knock KnockThrough(const Address& door, uint16_t port, Duration patience) {
   return {Knock::Answer::kClosed, "the door closed the connection"};
 }
 
+bool IsDoor(const Address& address, Duration patience) {
+  return KnockAt(address, patience).answer == Knock::Answer::kForeign &&
+         KnockThrough(address, kPortOfController, patience).answer == Knock::Answer::kZeromq;
+}
+
 bool IsAdmitted(const Address& address, const KeyPair* key, Duration patience) {
   return TryKey(address, key, patience) == Admission::kAdmitted;
 }
@@ -161,17 +167,22 @@ absl::Status TryTicket(const KeyPair& key, Duration patience) {
   if (!address.ok()) return address.status();
   const Admission admission = TryKey(*address, &key, patience);
   if (admission == Admission::kAdmitted) return absl::OkStatus();
-  if (admission == Admission::kRefused) return absl::UnauthenticatedError(RevokedText(ticket.bearer));
+  if (admission == Admission::kRefused)
+    return absl::UnauthenticatedError(RevokedText(ticket.bearer));
 
-  const Knock knock = ticket.has_door ? KnockThrough(*address, kPortOfController, patience) : KnockAt(*address, patience);
+  const Knock knock = ticket.has_door ? KnockThrough(*address, kPortOfController, patience)
+                                      : KnockAt(*address, patience);
   if (knock.answer == Knock::Answer::kZeromq) {
-    return absl::FailedPreconditionError(absl::StrCat("the cluster at ", ticket.address, " does not accept the ticket of ", ticket.bearer.name,
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the cluster at ", ticket.address, " does not accept the ticket of ", ticket.bearer.name,
         ": it is another cluster, or has a new key. Ask its administrator for a new ticket"));
   }
-  const std::string why = knock.answer == Knock::Answer::kMute ? "the port is open, but silent"
-     : knock.answer == Knock::Answer::kForeign ? "another program has the port" : knock.detail;
-  return absl::UnavailableError(absl::StrCat("no cluster answers at ", ticket.has_door ? "the door " : "", ticket.address, " (", why,
-     "). Check the network or the tunnel, or ask the cluster's administrator"));
+  const std::string why = knock.answer == Knock::Answer::kMute      ? "the port is open, but silent"
+                          : knock.answer == Knock::Answer::kForeign ? "another program has the port"
+                                                                    : knock.detail;
+  return absl::UnavailableError(absl::StrCat(
+      "no cluster answers at ", ticket.has_door ? "the door " : "", ticket.address, " (", why,
+      "). Check the network or the tunnel, or ask the cluster's administrator"));
 }
 
 std::string LibzmqVersion() {

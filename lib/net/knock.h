@@ -34,6 +34,8 @@ struct Knock {
 Knock KnockAt(const Address& address, Duration patience);
 // Likewise for a port of the cluster behind the door at this address.
 Knock KnockThrough(const Address& door, uint16_t port, Duration patience);
+// Returns true if a controller replies behind a door at this address.
+bool IsDoor(const Address& address, Duration patience);
 
 // Returns true if a ROUTER at that address completes the handshake in time. `key`: null for none.
 bool IsAdmitted(const Address& address, const KeyPair* key, Duration patience);

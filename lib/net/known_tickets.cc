@@ -1,7 +1,8 @@
 #include "lib/net/known_tickets.h"
 
-#include <sys/stat.h>
 #include <spdlog/spdlog.h>
+#include <sys/stat.h>
+
 #include "lib/net/people.h"
 #include "lib/net/trace.h"
 #include "lib/os/clock.h"
@@ -27,7 +28,8 @@ void KnownTickets::Refresh(Duration age_max) {
   checked_ = now;
   struct stat file = {};
   lstat((folder_ + "/" + kPeopleFile).c_str(), &file);  // A missing file has only zeros.
-  const decltype(version_) version(file.st_ino, file.st_size, file.st_ctim.tv_sec, file.st_ctim.tv_nsec);
+  const decltype(version_) version(file.st_ino, file.st_size, file.st_ctim.tv_sec,
+                                   file.st_ctim.tv_nsec);
   if (version == version_) return;
 
   const absl::StatusOr<People> people = ReadPeople(folder_);
@@ -35,11 +37,13 @@ void KnownTickets::Refresh(Duration age_max) {
   if (absl::IsUnavailable(people.status())) return;
   version_ = version;
   entries_.clear();
-  if (!people.ok()) return spdlog::error("event=people text={}", Quoted(std::string(people.status().message())));
+  if (!people.ok())
+    return spdlog::error("event=people text={}", Quoted(std::string(people.status().message())));
   for (const Invitation& each : people->invitations) {
     entries_[each.public_key] = {std::make_shared<const Bearer>(each.bearer), !each.is_revoked};
   }
-  spdlog::info("event=people tickets={} damaged_lines={}", entries_.size(), people->damaged_lines.size());
+  spdlog::info("event=people tickets={} damaged_lines={}", entries_.size(),
+               people->damaged_lines.size());
 }
 
 }  // namespace fanmill

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <tuple>
 #include <utility>
+
 #include "lib/core/bearer.h"
 #include "lib/core/instant.h"
 
@@ -36,7 +37,8 @@ class KnownTickets {
   const std::string folder_;
   std::mutex mutex_;  // guards the rest
   Instant checked_{};
-  std::tuple<uint64_t, int64_t, int64_t, int64_t> version_;  // the file's inode, size and time of change
+  std::tuple<uint64_t, int64_t, int64_t, int64_t>
+      version_;  // the file's inode, size and time of change
   std::map<std::string, Entry, std::less<>> entries_;
 };
 

@@ -45,7 +45,8 @@ FORWARD(int, zmq_ctx_term, (void* context), (context))
 FORWARD(void*, zmq_socket, (void* context, int type), (context, type))
 FORWARD(int, zmq_bind, (void* socket, const char* endpoint), (socket, endpoint))
 FORWARD(int, zmq_connect, (void* socket, const char* endpoint), (socket, endpoint))
-FORWARD(int, zmq_socket_monitor, (void* socket, const char* endpoint, int events), (socket, endpoint, events))
+FORWARD(int, zmq_socket_monitor, (void* socket, const char* endpoint, int events),
+        (socket, endpoint, events))
 FORWARD(int, zmq_close, (void* socket), (socket))
 FORWARD(int, zmq_setsockopt, (void* socket, int option, const void* value, size_t size),
         (socket, option, value, size))
@@ -66,7 +67,8 @@ FORWARD(int, zmq_msg_close, (zmq_msg_t * message), (message))
 FORWARD(void*, zmq_msg_data, (zmq_msg_t * message), (message))
 FORWARD(size_t, zmq_msg_size, (const zmq_msg_t* message), (message))
 FORWARD(int, zmq_msg_get, (const zmq_msg_t* message, int property), (message, property))
-FORWARD(const char*, zmq_msg_gets, (const zmq_msg_t* message, const char* property), (message, property))
+FORWARD(const char*, zmq_msg_gets, (const zmq_msg_t* message, const char* property),
+        (message, property))
 FORWARD(int, zmq_msg_more, (const zmq_msg_t* message), (message))
 
 FORWARD(int, zmq_curve_keypair, (char* public_key, char* secret_key), (public_key, secret_key))

@@ -9,15 +9,15 @@
 #include <utility>
 #include <variant>
 
+#include "lib/core/access.h"
 #include "lib/core/bulk_results.h"
 #include "lib/core/check.h"
 #include "lib/core/failed_results.h"
+#include "lib/core/routes.h"
 #include "lib/core/wire.h"
+#include "lib/net/knock.h"
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
-#include "lib/core/access.h"
-#include "lib/core/routes.h"
-#include "lib/net/knock.h"
 
 namespace fanmill {
 namespace {
@@ -136,7 +136,8 @@ void Loop::ReceiveFrom(Line& line) {
     } else if (const KnownTickets::Entry ticket = sockets_.tickets()->Find(user); ticket.is_valid) {
       OnFrame(*received, ticket.bearer);
     } else if (ticket.bearer != nullptr) {
-      Refuse(received->from, "revoked ticket of " + ticket.bearer->name, RevokedReply(line.channel(), *ticket.bearer));
+      Refuse(received->from, "revoked ticket of " + ticket.bearer->name,
+             RevokedReply(line.channel(), *ticket.bearer));
     } else {
       Refuse(received->from, "unknown ticket", std::nullopt);  // An editor may be saving the file.
     }
@@ -145,8 +146,10 @@ void Loop::ReceiveFrom(Line& line) {
 
 void Loop::OnFrame(const Received& received, const std::shared_ptr<const Bearer>& bearer) {
   const PeerId from = received.from;
-  Message message = received.bad.empty() ? Decode(from.channel, received.frame) : Message(BadFrame{std::string(received.bad)});
-  if (auto* wire = std::get_if<Wire>(&message)) return GiveIfAllowed(from, std::move(*wire), bearer);
+  Message message = received.bad.empty() ? Decode(from.channel, received.frame)
+                                         : Message(BadFrame{std::string(received.bad)});
+  if (auto* wire = std::get_if<Wire>(&message))
+    return GiveIfAllowed(from, std::move(*wire), bearer);
   Give(from, message);
   const auto* bad = std::get_if<BadFrame>(&message);
   if (bad == nullptr) return;
@@ -160,7 +163,9 @@ void Loop::OnFrame(const Received& received, const std::shared_ptr<const Bearer>
 void Loop::GiveIfAllowed(PeerId from, Wire wire, const std::shared_ptr<const Bearer>& bearer) {
   const pb::Envelope& envelope = *wire.envelope;
   if (bearer != nullptr && !MaySend(bearer->role, envelope)) {  // R226
-    return Refuse(from, fmt::format("forbidden {} of {}", BodyName(envelope.body_case()), bearer->name), ForbiddenReply(from.channel, *bearer, envelope));
+    return Refuse(from,
+                  fmt::format("forbidden {} of {}", BodyName(envelope.body_case()), bearer->name),
+                  ForbiddenReply(from.channel, *bearer, envelope));
   }
   wire.bearer = bearer;
   Give(from, std::move(wire));
@@ -235,7 +240,8 @@ void Loop::CheckOwnTicket() {
   if (!key.has_value() || !key->ticket.has_value()) return;
   const Bearer& bearer = key->ticket->bearer;
   if (!absl::IsUnauthenticated(TryTicket(*key, kOwnTicketPatience))) return;
-  if (std::optional<Wire> refusal = RevokedReply(Channel::kControl, bearer)) to_node_.push_back(*std::move(refusal));
+  if (std::optional<Wire> refusal = RevokedReply(Channel::kControl, bearer))
+    to_node_.push_back(*std::move(refusal));
 }
 
 void Loop::OnRequest(Message& request) {

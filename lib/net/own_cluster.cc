@@ -10,10 +10,10 @@
 #include <system_error>
 
 #include "lib/net/address.h"
+#include "lib/net/keys.h"
 #include "lib/net/listener.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/user.h"
-#include "lib/net/keys.h"
 
 namespace fanmill {
 namespace {
@@ -47,7 +47,7 @@ absl::StatusOr<Recorded> ReadRecord() {
   Recorded recorded;
   std::error_code error;
   if (state.empty()) return recorded;
-if (!std::filesystem::exists(state + "/" + kAddressFile, error)) return ReadJoined(state);
+  if (!std::filesystem::exists(state + "/" + kAddressFile, error)) return ReadJoined(state);
   if (absl::Status own = CheckOwnDirectory(state); !own.ok()) return own;
   std::ifstream file(state + "/" + kAddressFile);
   std::getline(file, recorded.address);
@@ -88,6 +88,12 @@ std::string OwnState() {
   return state;
 }
 
+std::string DoorIn(const std::string& state) {
+  std::string door;
+  std::ifstream(state + "/" + kDoorFile) >> door;
+  return PortOfDoor(door).ok() ? door : "";
+}
+
 absl::Status CheckControllersOwner(const std::string& controller) {
   const absl::StatusOr<Address> address = ParseAddress(controller, kControlPort);
   if (!address.ok()) return address.status();
@@ -103,8 +109,8 @@ absl::Status CheckControllersOwner(const std::string& controller) {
 absl::Status FindCluster(std::string& controller, std::string& key_file) {
   const bool is_named = !controller.empty() || !key_file.empty();
   // The caller reports an unusable key when it loads it.
-if (controller.empty() && !key_file.empty()) controller = AddressInTicket(key_file).value_or("");
-if (!controller.empty() && !key_file.empty()) return absl::OkStatus();
+  if (controller.empty() && !key_file.empty()) controller = AddressInTicket(key_file).value_or("");
+  if (!controller.empty() && !key_file.empty()) return absl::OkStatus();
   absl::StatusOr<Recorded> own = ReadRecord();
   if (!own.ok()) {
     if (controller.empty()) return own.status();

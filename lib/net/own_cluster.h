@@ -26,9 +26,13 @@ std::string UsualState();
 // that and the directories of the systemd units in which a cluster is recorded.
 std::string OwnState();
 
+// Returns the door of the cluster in this state directory, or "" if it has none.
+std::string DoorIn(const std::string& state);
+
 // Fills in what is empty: the address and the key of the user's own cluster, which `fanmill up`
-// started, or of the joined one, or else the usual address. A ticket brings its own address. A cluster that has a key is never used without it. If the
-// user names neither address nor key, refuses a controller that belongs to another user.
+// started, or of the joined one, or else the usual address. A ticket brings its own address. A
+// cluster that has a key is never used without it. If the user names neither address nor key,
+// refuses a controller that belongs to another user.
 absl::Status FindCluster(std::string& controller, std::string& key_file);
 
 // Not ok if the address is one that only this machine can reach, and another user listens there.

@@ -3,11 +3,13 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <ctime>
 #include <filesystem>
 #include <set>
+
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -29,7 +31,8 @@ PeopleLines LinesOfPeople(std::string_view text) {
 }
 
 bool IsInvitationDate(std::string text) {
-  std::ranges::replace_if(text, [](char c) { return c >= '0' && c <= '9'; }, '0');
+  std::ranges::replace_if(
+      text, [](char c) { return c >= '0' && c <= '9'; }, '0');
   return text == "0000-00-00";
 }
 
@@ -49,12 +52,14 @@ std::optional<Invitation> ParseInvitation(const std::vector<std::string>& words,
 }
 
 std::string InvitationLine(const Invitation& invitation) {
-  return absl::StrCat(invitation.bearer.name, " ", KeyRoleName(invitation.bearer.role), " ", invitation.date,
-    invitation.is_revoked ? " revoked " : " valid ", HexOfKey(invitation.public_key));
+  return absl::StrCat(invitation.bearer.name, " ", KeyRoleName(invitation.bearer.role), " ",
+                      invitation.date, invitation.is_revoked ? " revoked " : " valid ",
+                      HexOfKey(invitation.public_key));
 }
 
 absl::Status PeopleFailure(const char* verb, const std::string& path) {
-  return absl::UnavailableError(absl::StrCat("could not ", verb, " ", path, ": ", ErrorText(errno)));
+  return absl::UnavailableError(
+      absl::StrCat("could not ", verb, " ", path, ": ", ErrorText(errno)));
 }
 
 // The key may lie in a folder such as /tmp, where any user could add this file.
@@ -63,12 +68,17 @@ absl::StatusOr<std::string> ReadPeopleText(const std::string& path) {
   if (file.get() < 0 && errno == ENOENT) return std::string();
   const bool is_foreign = file.get() < 0 && (errno == ELOOP || errno == EACCES);
   struct stat status = {};
-  if (!is_foreign && (file.get() < 0 || fstat(file.get(), &status) != 0)) return PeopleFailure("read", path);
+  if (!is_foreign && (file.get() < 0 || fstat(file.get(), &status) != 0))
+    return PeopleFailure("read", path);
   if (!S_ISREG(status.st_mode) || status.st_uid != geteuid() || (status.st_mode & 022) != 0) {
-    return absl::FailedPreconditionError(absl::StrCat("cannot trust ", path, "; it must be a regular file of the user that runs the cluster and this command, with mode 600"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("cannot trust ", path,
+                     "; it must be a regular file of the user that runs the cluster and this "
+                     "command, with mode 600"));
   }
   if (static_cast<size_t>(status.st_size) > kPeopleBytesMax) {
-    return absl::FailedPreconditionError(absl::StrCat(path, " has more than ", kPeopleBytesMax, " bytes; delete the lines of revoked tickets"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        path, " has more than ", kPeopleBytesMax, " bytes; delete the lines of revoked tickets"));
   }
   std::string text(status.st_size, '\0');
   if (!ReadAllAt(file.get(), text, 0)) return PeopleFailure("read", path);
@@ -76,9 +86,11 @@ absl::StatusOr<std::string> ReadPeopleText(const std::string& path) {
 }
 
 // Comments and damaged lines stay as they are.
-absl::Status EditPeople(const std::string& folder, absl::FunctionRef<absl::Status(const People&, PeopleLines&)> edit) {
+absl::Status EditPeople(const std::string& folder,
+                        absl::FunctionRef<absl::Status(const People&, PeopleLines&)> edit) {
   const std::string path = folder + "/" + kPeopleFile;
-  const FileDescriptor lock(open((path + ".lock").c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
+  const FileDescriptor lock(
+      open((path + ".lock").c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (lock.get() < 0 || flock(lock.get(), LOCK_EX) != 0) return PeopleFailure("lock", path);
   const absl::StatusOr<std::string> text = ReadPeopleText(path);
   if (!text.ok()) return text.status();
@@ -120,7 +132,9 @@ std::string DamageText(const std::string& folder, const People& people) {
   if (lines.empty()) return "";
   const char* const more = lines.size() > kLinesShownMax ? " and others" : "";
   lines.resize(std::min(lines.size(), kLinesShownMax));
-  return absl::StrCat(folder, "/", kPeopleFile, " is damaged in line", lines.size() > 1 ? "s " : " ", absl::StrJoin(lines, ", "), more, "; such a line admits no key");
+  return absl::StrCat(folder, "/", kPeopleFile, " is damaged in line",
+                      lines.size() > 1 ? "s " : " ", absl::StrJoin(lines, ", "), more,
+                      "; such a line admits no key");
 }
 
 std::string PeopleFolderOf(const std::string& key_file) {
@@ -130,7 +144,8 @@ std::string PeopleFolderOf(const std::string& key_file) {
 
 absl::Status CheckTicketName(const std::string& name) {
   if (IsTicketName(name)) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("invalid name '", Printable(name, kTypedBytesShown),
+  return absl::InvalidArgumentError(absl::StrCat(
+      "invalid name '", Printable(name, kTypedBytesShown),
       "' (expected up to 64 of a-z, 0-9, '.', '_' and '-', with a letter or digit first)"));
 }
 
@@ -140,10 +155,14 @@ absl::StatusOr<KeyPair> Invite(const std::string& folder, const Bearer& bearer) 
   const absl::Status added = EditPeople(folder, [&](const People& people, PeopleLines& lines) {
     for (const Invitation& each : people.invitations) {
       if (each.is_revoked || each.bearer.name != bearer.name) continue;
-      return absl::InvalidArgumentError(absl::StrCat(bearer.name, " has had a valid ticket since ", each.date, "; to replace it, first run: fanmill revoke ", bearer.name));
+      return absl::InvalidArgumentError(
+          absl::StrCat(bearer.name, " has had a valid ticket since ", each.date,
+                       "; to replace it, first run: fanmill revoke ", bearer.name));
     }
     if (people.invitations.size() >= kTicketsMax) {
-      return absl::InvalidArgumentError(absl::StrCat(folder, "/", kPeopleFile, " has ", kTicketsMax, " tickets, the maximum; delete the lines of revoked ones"));
+      return absl::InvalidArgumentError(
+          absl::StrCat(folder, "/", kPeopleFile, " has ", kTicketsMax,
+                       " tickets, the maximum; delete the lines of revoked ones"));
     }
     lines.push_back(InvitationLine({bearer, TodayInUtc(), false, key.public_key}));
     return absl::OkStatus();
@@ -157,7 +176,9 @@ absl::Status Revoke(const std::string& folder, const std::string& name) {
   if (!before.ok()) return before.status();
   const auto is_named = [&name](const Invitation& each) { return each.bearer.name == name; };
   if (std::ranges::none_of(before->invitations, is_named)) {
-    return absl::NotFoundError(absl::StrCat(folder, "/", kPeopleFile, " has no ticket of '", Printable(name, kTypedBytesShown), "'; fanmill people lists the names"));
+    return absl::NotFoundError(absl::StrCat(folder, "/", kPeopleFile, " has no ticket of '",
+                                            Printable(name, kTypedBytesShown),
+                                            "'; fanmill people lists the names"));
   }
   return EditPeople(folder, [&](const People& people, PeopleLines& lines) {
     for (Invitation each : people.invitations) {

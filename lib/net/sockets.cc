@@ -1,5 +1,6 @@
 #include "lib/net/sockets.h"
 
+#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -12,13 +13,12 @@
 #include "lib/core/check.h"
 #include "lib/core/wire.h"
 #include "lib/net/context_threads.h"
-#include "lib/net/listener.h"
-#include "lib/os/clock.h"
-#include "lib/os/process.h"
 #include "lib/net/dialer.h"
 #include "lib/net/door.h"
-#include <spdlog/spdlog.h>
+#include "lib/net/listener.h"
 #include "lib/net/trace.h"
+#include "lib/os/clock.h"
+#include "lib/os/process.h"
 
 namespace fanmill {
 namespace {
@@ -104,7 +104,7 @@ uint16_t BoundPort(const zmq::socket_t& socket) {
 }  // namespace
 
 absl::Status CouldNotListen(const Address& address, int error, const std::string& option) {
-std::string what_to_do;
+  std::string what_to_do;
   switch (error) {
     case EADDRINUSE:
       what_to_do = "; another Fanmill may be running there: choose another address with " + option;
@@ -167,7 +167,8 @@ Sockets::Sockets(SocketsOptions options) : options_(std::move(options)) {
   context_.set(zmq::ctxopt::max_sockets, kSocketsMax);
   if (!options_.key.has_value()) return;
   if (!options_.key->door().empty()) dialer_ = std::make_unique<Dialer>(options_.key->door());
-  if (!options_.people_folder.empty()) tickets_ = std::make_unique<KnownTickets>(options_.people_folder);
+  if (!options_.people_folder.empty())
+    tickets_ = std::make_unique<KnownTickets>(options_.people_folder);
 }
 
 Sockets::~Sockets() {
@@ -255,10 +256,10 @@ void Sockets::SetCurve(zmq::socket_t& socket, bool bound, const KeyPair& own) co
 
 void Sockets::Secure(zmq::socket_t& socket, Channel channel, bool bound, uint64_t lane) const {
   if (options_.key.has_value()) {
- SetCurve(socket, bound, *options_.key);
- if (bound && channel == Channel::kLane) SetDomain(socket, kWorkersDomain);
- return;
-}
+    SetCurve(socket, bound, *options_.key);
+    if (bound && channel == Channel::kLane) SetDomain(socket, kWorkersDomain);
+    return;
+  }
   if (channel == Channel::kLane) return SetPassword(socket, bound, lane);
   if (bound) SetDomain(socket, kZapDomain);  // see ZapHandler
 }
@@ -287,7 +288,7 @@ absl::StatusOr<Sockets::Bound> Sockets::Bind(Channel channel, const Address& add
     bound.socket.set(zmq::sockopt::use_fd, listening);
     bound.socket.bind(address.Endpoint());
     if (address.tcp() && address.port == 0) bound.address.port = BoundPort(bound.socket);
-if (address.tcp() && !options_.state.empty()) BindTwin(channel, bound);
+    if (address.tcp() && !options_.state.empty()) BindTwin(channel, bound);
     return bound;
   } catch (const zmq::error_t& error) {
     return CouldNotListen(address, error.num());
@@ -301,12 +302,16 @@ void Sockets::BindTwin(Channel channel, Bound& bound) const {
   const std::string twin = "ipc://" + TwinOfPort(options_.state, port);
   if (zmq_bind(bound.socket.handle(), twin.c_str()) == 0) return;
   spdlog::warn("event=no_twin channel={} text={}", ChannelName(channel),
-     Quoted(absl::StrCat("could not listen on ", twin, ": ", ErrorText(errno), "; a door cannot reach this port")));
+               Quoted(absl::StrCat("could not listen on ", twin, ": ", ErrorText(errno),
+                                   "; a door cannot reach this port")));
 }
 
-absl::StatusOr<zmq::socket_t> Sockets::Connect(Channel channel, const Address& address, const std::vector<std::string>& prefixes, uint64_t lane) {
+absl::StatusOr<zmq::socket_t> Sockets::Connect(Channel channel, const Address& address,
+                                               const std::vector<std::string>& prefixes,
+                                               uint64_t lane) {
   if (absl::Status allowed = Allow(address); !allowed.ok()) return allowed;
-  const absl::StatusOr<Address> way = dialer_ == nullptr ? address : dialer_->Reach(channel, address.port);
+  const absl::StatusOr<Address> way =
+      dialer_ == nullptr ? address : dialer_->Reach(channel, address.port);
   if (!way.ok()) return way.status();
   try {
     zmq::socket_t socket = NewSocket(channel, false, lane);

@@ -24,7 +24,8 @@ class Dialer;
 zmq::socket_type SocketType(Channel channel, bool bound);
 std::string_view SocketTypeName(zmq::socket_type type);  // "PUSH"
 // Returns the error for an errno of bind(2), with what to do about it. `option` sets the address.
-absl::Status CouldNotListen(const Address& address, int error, const std::string& option = "--listen");
+absl::Status CouldNotListen(const Address& address, int error,
+                            const std::string& option = "--listen");
 
 // As many sockets as one process may have, lanes included.
 inline constexpr int kSocketsMax = 8192;
@@ -50,7 +51,7 @@ struct SocketsOptions {
   bool serves_facts = false;  // The sockets for facts carry files, and get their own I/O thread.
   // Only a server with a key has these two folders.
   std::string people_folder = {};  // It admits the tickets of this folder. R227
-  std::string state = {};  // A door of this state directory reaches its ports. R228
+  std::string state = {};          // A door of this state directory reaches its ports. R228
 };
 
 // Owns the context, and belongs to one thread until everything that listens does. Sockets are made
@@ -78,26 +79,26 @@ class Sockets {
   // Strangers that the doorkeeper sent away, the one of the test at start included.
   uint64_t refused() const { return zap_ == nullptr ? 0 : zap_->refused(); }
 
- // Returns null unless this process admits tickets.
+  // Returns null unless this process admits tickets.
   KnownTickets* tickets() const { return tickets_.get(); }
   const std::optional<KeyPair>& key() const { return options_.key; }
   // Only a worker with a ticket can use the twin of a lane, which costs a descriptor.
   bool LanesHaveTwins() const { return tickets_ != nullptr && tickets_->HasAny(); }
 
-private:
+ private:
   explicit Sockets(SocketsOptions options);
   zmq::socket_t NewSocket(Channel channel, bool bound, uint64_t lane);
   void SetCurve(zmq::socket_t& socket, bool bound, const KeyPair& own) const;
   void Secure(zmq::socket_t& socket, Channel channel, bool bound, uint64_t lane) const;
   void BindTwin(Channel channel, Bound& bound) const;
-absl::Status PostDoorkeeper();
+  absl::Status PostDoorkeeper();
   absl::Status CheckDoorkeeper();
 
   SocketsOptions options_;
   zmq::context_t context_;
   std::unique_ptr<KnownTickets> tickets_;
-std::unique_ptr<ZapHandler> zap_;
-std::unique_ptr<Dialer> dialer_;  // null: connections are direct
+  std::unique_ptr<ZapHandler> zap_;
+  std::unique_ptr<Dialer> dialer_;  // null: connections are direct
 };
 
 }  // namespace fanmill

@@ -2,12 +2,13 @@
 #ifndef FANMILL_LIB_NET_TCP_H_
 #define FANMILL_LIB_NET_TCP_H_
 
+#include <sys/socket.h>
+
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "lib/net/address.h"
 #include "lib/os/file.h"
-#include <sys/socket.h>
 
 namespace fanmill {
 

@@ -1,7 +1,9 @@
 #include "lib/net/ticket.h"
 
 #include <zmq.h>
+
 #include <algorithm>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -19,12 +21,25 @@ constexpr char kTicketMark[] = "fanmill-ticket";
 constexpr char kTicketVersion[] = "1";
 constexpr size_t kKeyBytes = 32;
 
-enum TicketWord : size_t { kMarkWord, kVersionWord, kWayWord, kAddressWord, kClusterWord, kNameWord, kRoleWord, kSecretWord, kTicketWords };
+enum TicketWord : size_t {
+  kMarkWord,
+  kVersionWord,
+  kWayWord,
+  kAddressWord,
+  kClusterWord,
+  kNameWord,
+  kRoleWord,
+  kSecretWord,
+  kTicketWords
+};
 
-bool HasUtf16Mark(std::string_view text) { return text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"); }
+bool HasUtf16Mark(std::string_view text) {
+  return text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
+}
 
 absl::Status BadTicket(const char* why) {
-  return absl::InvalidArgumentError(absl::StrCat(why, "; copy the whole line that fanmill invite has printed, and nothing else"));
+  return absl::InvalidArgumentError(
+      absl::StrCat(why, "; copy the whole line that fanmill invite has printed, and nothing else"));
 }
 
 }  // namespace
@@ -32,8 +47,9 @@ absl::Status BadTicket(const char* why) {
 std::string TicketText(const KeyPair& key) {
   FANMILL_CHECK(key.ticket.has_value());
   const Ticket ticket = key.ticket.value_or(Ticket());
-  return absl::StrCat(kTicketMark, " ", kTicketVersion, ticket.has_door ? " door " : " direct ", ticket.address, " ",
-    HexOfKey(ticket.cluster_key), " ", ticket.bearer.name, " ", KeyRoleName(ticket.bearer.role), " ", HexOfKey(key.secret_key), "\n");
+  return absl::StrCat(kTicketMark, " ", kTicketVersion, ticket.has_door ? " door " : " direct ",
+                      ticket.address, " ", HexOfKey(ticket.cluster_key), " ", ticket.bearer.name,
+                      " ", KeyRoleName(ticket.bearer.role), " ", HexOfKey(key.secret_key), "\n");
 }
 
 bool LooksLikeTicket(std::string_view text) {
@@ -43,8 +59,10 @@ bool LooksLikeTicket(std::string_view text) {
 }
 
 absl::Status CheckNoTicketText(std::string_view words) {
-  if (words.find(absl::StrCat(kTicketMark, " ", kTicketVersion, " ")) == std::string_view::npos) return absl::OkStatus();
-  return absl::InvalidArgumentError("this is the text of a ticket; save it in a file, and pass the file's name");
+  if (words.find(absl::StrCat(kTicketMark, " ", kTicketVersion, " ")) == std::string_view::npos)
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "this is the text of a ticket; save it in a file, and pass the file's name");
 }
 
 absl::StatusOr<KeyPair> ParseTicket(std::string_view text) {
@@ -53,21 +71,26 @@ absl::StatusOr<KeyPair> ParseTicket(std::string_view text) {
   if (words.empty()) return BadTicket("it is empty");
   if (words[kMarkWord] != kTicketMark) return BadTicket("it does not begin with 'fanmill-ticket'");
   if (words.size() > kVersionWord && words[kVersionWord] != kTicketVersion) {
-    return absl::InvalidArgumentError("its version is unknown; install the cluster's version of Fanmill");
+    return absl::InvalidArgumentError(
+        "its version is unknown; install the cluster's version of Fanmill");
   }
   if (words.size() > kTicketWords) return BadTicket("it has too many words");
-  if (words.size() < kTicketWords || words[kSecretWord].size() < 2 * kKeyBytes) return BadTicket("it is incomplete");
+  if (words.size() < kTicketWords || words[kSecretWord].size() < 2 * kKeyBytes)
+    return BadTicket("it is incomplete");
 
   const std::optional<Bearer> bearer = ParseBearer(words[kNameWord], words[kRoleWord]);
   const std::string cluster_key = KeyOfHex(words[kClusterWord]);
   const std::string secret_key = KeyOfHex(words[kSecretWord]);
   const bool has_door = words[kWayWord] == "door";
-  const bool has_way = (has_door || words[kWayWord] == "direct") && PortOfDoor(words[kAddressWord]).ok();
+  const bool has_way =
+      (has_door || words[kWayWord] == "direct") && PortOfDoor(words[kAddressWord]).ok();
   char public_key[kKeyChars + 1];
-  if (!bearer.has_value() || !has_way || cluster_key.empty() || secret_key.empty() || zmq_curve_public(public_key, secret_key.c_str()) != 0) {
+  if (!bearer.has_value() || !has_way || cluster_key.empty() || secret_key.empty() ||
+      zmq_curve_public(public_key, secret_key.c_str()) != 0) {
     return BadTicket("it is damaged");
   }
-  return KeyPair{public_key, secret_key, Ticket{words[kAddressWord], has_door, cluster_key, *bearer}};
+  return KeyPair{public_key, secret_key,
+                 Ticket{words[kAddressWord], has_door, cluster_key, *bearer}};
 }
 
 // Mail programs wrap lines, and turn blanks into no-break spaces.
@@ -79,7 +102,8 @@ std::vector<std::string> WordsOfLine(std::string_view text) {
 
 bool IsTicketName(std::string_view name) {
   return !name.empty() && name.size() <= kOwnerBytesMax && absl::ascii_isalnum(name[0]) &&
-         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") == std::string_view::npos;
+         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") ==
+             std::string_view::npos;
 }
 
 const char* KeyRoleName(KeyRole role) { return role == KeyRole::kPerson ? "person" : "worker"; }
@@ -101,7 +125,8 @@ std::string HexOfKey(const std::string& z85) {
 std::string KeyOfHex(const std::string& hex) {
   if (hex.size() != 2 * kKeyBytes || !std::ranges::all_of(hex, absl::ascii_isxdigit)) return "";
   std::string bytes;
-  for (size_t at = 0; at < hex.size(); at += 2) bytes += static_cast<char>(std::stoi(hex.substr(at, 2), nullptr, 16));
+  for (size_t at = 0; at < hex.size(); at += 2)
+    bytes += static_cast<char>(std::stoi(hex.substr(at, 2), nullptr, 16));
   return KeyOfBytes(bytes);
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
 #include "absl/status/statusor.h"
 #include "lib/net/keys.h"
 
@@ -17,8 +18,8 @@ namespace fanmill {
 std::string TicketText(const KeyPair& key);
 // Returns true if the text is meant as a ticket, even if it is damaged.
 bool LooksLikeTicket(std::string_view text);
-// Returns the error for a user who has passed a ticket's text in place of its file. The usual errors
-// would repeat its key.
+// Returns the error for a user who has passed a ticket's text in place of its file. The usual
+// errors would repeat its key.
 absl::Status CheckNoTicketText(std::string_view words);
 // An error names the cause and the cure, and quotes nothing of the text.
 absl::StatusOr<KeyPair> ParseTicket(std::string_view text);

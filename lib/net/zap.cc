@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "lib/core/check.h"
-#include "lib/net/trace.h"
 #include "lib/net/ticket.h"
+#include "lib/net/trace.h"
 
 namespace fanmill {
 namespace {
@@ -44,8 +44,10 @@ std::string PeerText(const std::string& address) {
 
 }  // namespace
 
-ZapHandler::ZapHandler(zmq::context_t& context, const std::optional<KeyPair>& cluster, KnownTickets* tickets) : cluster_key_(cluster.has_value() ? cluster->public_key : ""), tickets_(tickets) {
-std::promise<void> ready;
+ZapHandler::ZapHandler(zmq::context_t& context, const std::optional<KeyPair>& cluster,
+                       KnownTickets* tickets)
+    : cluster_key_(cluster.has_value() ? cluster->public_key : ""), tickets_(tickets) {
+  std::promise<void> ready;
   thread_ = std::thread([this, &context, &ready] {
     zmq::socket_t socket(context, zmq::socket_type::rep);
     socket.set(zmq::sockopt::linger, 0);
@@ -62,9 +64,10 @@ std::string ZapHandler::Identify(const std::vector<std::string>& frames) const {
   if (frames.size() < kCredentials || frames[kVersion] != "1.0") return "";
   if (frames[kMechanism] == "CURVE" && frames.size() == kCurveFrames)
     return IdentifyKey(KeyOfBytes(frames[kCredentials]), frames[kDomain]);
-  const bool is_open = frames[kMechanism] == "NULL" && frames[kDomain] == kZapDomain && cluster_key_.empty();
+  const bool is_open =
+      frames[kMechanism] == "NULL" && frames[kDomain] == kZapDomain && cluster_key_.empty();
   const bool has_password = frames[kMechanism] == "PLAIN" && frames.size() == kPlainFrames &&
-         frames[kDomain] == kLaneDomainPrefix + frames[kCredentials + 1];
+                            frames[kDomain] == kLaneDomainPrefix + frames[kCredentials + 1];
   return is_open || has_password ? std::string(kClusterUser) : "";
 }
 
@@ -72,8 +75,10 @@ std::string ZapHandler::IdentifyKey(const std::string& key, const std::string& d
   if (domain != kZapDomain && domain != kWorkersDomain) return "";
   if (key == cluster_key_) return std::string(kClusterUser);
   if (tickets_ == nullptr) return "";
-  const KnownTickets::Entry ticket = tickets_->Find(key, Duration{0});  // A new ticket works at once.
-  return ticket.is_valid && (domain == kZapDomain || ticket.bearer->role == KeyRole::kWorker) ? key : "";
+  const KnownTickets::Entry ticket =
+      tickets_->Find(key, Duration{0});  // A new ticket works at once.
+  return ticket.is_valid && (domain == kZapDomain || ticket.bearer->role == KeyRole::kWorker) ? key
+                                                                                              : "";
 }
 
 void ZapHandler::NoteStranger(const std::vector<std::string>& frames) {
@@ -90,7 +95,7 @@ void ZapHandler::Serve(zmq::socket_t socket) {
     try {
       const std::vector<std::string> frames = ReceiveFrames(socket);
       const std::string user = Identify(frames);
-const bool admit = !user.empty();
+      const bool admit = !user.empty();
       if (!admit) {
         NoteStranger(frames);
         ++refused_;

@@ -32,7 +32,8 @@ class ZapHandler {
  public:
   // Answers from the moment this returns. REQUIRES: the context has no other handler.
   // Without a key nobody comes in by one. `tickets` outlives the handler, or is null.
-ZapHandler(zmq::context_t& context, const std::optional<KeyPair>& cluster, KnownTickets* tickets = nullptr);
+  ZapHandler(zmq::context_t& context, const std::optional<KeyPair>& cluster,
+             KnownTickets* tickets = nullptr);
   // REQUIRES: the context was shut down.
   ~ZapHandler();
 
@@ -46,11 +47,11 @@ ZapHandler(zmq::context_t& context, const std::optional<KeyPair>& cluster, Known
   void NoteStranger(const std::vector<std::string>& frames);
   void Serve(zmq::socket_t socket);
   // These return the User-Id, or "" to refuse the connection.
-std::string Identify(const std::vector<std::string>& frames) const;
-std::string IdentifyKey(const std::string& key, const std::string& domain) const;
+  std::string Identify(const std::vector<std::string>& frames) const;
+  std::string IdentifyKey(const std::string& key, const std::string& domain) const;
 
   const std::string cluster_key_;  // its public half; empty: none
-KnownTickets* const tickets_;
+  KnownTickets* const tickets_;
   std::atomic<uint64_t> refused_ = 0;
   std::atomic<bool> logs_ = false;
   uint64_t strangers_ = 0;  // that were to be logged

@@ -7,8 +7,8 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "lib/core/secrets.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
 
@@ -21,12 +21,6 @@ std::string_view WithoutOuterBlanks(std::string_view text) {
   const size_t first = text.find_first_not_of(kVariableBlanks);
   if (first == std::string_view::npos) return {};
   return text.substr(first, text.find_last_not_of(kVariableBlanks) + 1 - first);
-}
-
-bool IsNameOfVariable(std::string_view name) {
-  return !name.empty() && !absl::ascii_isdigit(static_cast<unsigned char>(name[0])) &&
-         std::all_of(name.begin(), name.end(),
-                     [](unsigned char c) { return absl::ascii_isalnum(c) || c == '_'; });
 }
 
 // Returns true if text[at] starts a substitution. A lone $ inside a password does not.

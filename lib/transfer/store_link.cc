@@ -175,7 +175,7 @@ std::shared_ptr<StoreLink::Request> StoreLink::TakeNext() {
   if (next == waiting_.end() || rank(*next) == kStoreRequestsMax) return nullptr;
   Request& request = **next;
   request.envelope.MergeFrom(NewEnvelope(self_));
-if (self_.role == pb::CLIENT) request.envelope.set_sender(UserOf(key_ ? &*key_ : nullptr));
+  if (self_.role == pb::CLIENT) request.envelope.set_sender(UserOf(key_ ? &*key_ : nullptr));
   request.sent = Now();
   in_flight_.splice(in_flight_.end(), waiting_, next);
   return in_flight_.back();

@@ -7,10 +7,10 @@
 #include <cerrno>
 #include <utility>
 
+#include "lib/net/door.h"
+#include "lib/net/tcp.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
-#include "lib/net/tcp.h"
-#include "lib/net/door.h"
 
 namespace fanmill::relay {
 namespace {
@@ -25,13 +25,13 @@ void AcceptLater(Port& port) {
 }  // namespace
 
 Gate::Gate(Poller& poller, bool needs_key, size_t connections_max)
-    : 
-      poller_(poller),
+    : poller_(poller),
       needs_key_(needs_key),
       connections_max_(connections_max),
       strangers_(std::min(kStrangersMax, connections_max / 4)) {}
 
-absl::StatusOr<Entrance> Gate::Open(Sockets& sockets, Channel channel, Address address, uint64_t lane) {
+absl::StatusOr<Entrance> Gate::Open(Sockets& sockets, Channel channel, Address address,
+                                    uint64_t lane) {
   if (absl::Status allowed = sockets.Allow(address); !allowed.ok()) return allowed;
   const std::string name = fmt::format("@fanmill-relay-{:x}", RandomId());
   auto port = Listen(std::move(address), "--listen", [this, name](uint64_t id) {
@@ -57,11 +57,14 @@ absl::StatusOr<std::unique_ptr<Port>> Gate::OpenDoor(Address address, const std:
   });
 }
 
-absl::StatusOr<std::unique_ptr<Port>> Gate::Listen(Address address, const char* option, const OnConnection& on_connection) {
+absl::StatusOr<std::unique_ptr<Port>> Gate::Listen(Address address, const char* option,
+                                                   const OnConnection& on_connection) {
   absl::StatusOr<FileDescriptor> listener = ListenTcp(address, option);
   if (!listener.ok()) return listener.status();
   auto port = std::make_unique<Port>(Port{std::move(address), *std::move(listener), nullptr});
-  port->watch = std::make_unique<Watch>(poller_, port->listener.get(), [this, &at = *port, on_connection](uint32_t) { Accept(at, on_connection); });
+  port->watch = std::make_unique<Watch>(
+      poller_, port->listener.get(),
+      [this, &at = *port, on_connection](uint32_t) { Accept(at, on_connection); });
   return port;
 }
 
@@ -98,10 +101,12 @@ void Gate::ReadCall(uint64_t id, const std::string& state) {
   if (connection.call.size() < kDoorCallBytes) return;
 
   const std::optional<uint16_t> port = ParseDoorCall(connection.call);
-  if (!port.has_value()) return Close(id, "it is not a Fanmill process with a ticket for this door");
+  if (!port.has_value())
+    return Close(id, "it is not a Fanmill process with a ticket for this door");
   FileDescriptor own = ConnectAbstract(TwinOfPort(state, *port));
   // Any user can take the name of an abstract socket.
-  if (PeerOfSocket(own.get()).uid != geteuid()) return Close(id, "no server of this cluster has the port that it named");
+  if (PeerOfSocket(own.get()).uid != geteuid())
+    return Close(id, "no server of this cluster has the port that it named");
   connection.awaits_call.reset();
   Pass(id, std::move(own));
 }
@@ -113,7 +118,8 @@ void Gate::Pass(uint64_t id, FileDescriptor own) {
     return handshake.admitted() || Observe(id, origin, bytes);
   };
   const auto on_end = [this, id, &handshake] { Close(id, handshake.WhyRefused()); };
-  connection.tunnel = std::make_unique<Tunnel>(poller_, std::move(connection.peer), std::move(own), observe, on_end);
+  connection.tunnel = std::make_unique<Tunnel>(poller_, std::move(connection.peer), std::move(own),
+                                               observe, on_end);
 }
 
 bool Gate::Observe(uint64_t id, Tunnel::Origin origin, std::string_view bytes) {

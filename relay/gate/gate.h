@@ -14,10 +14,10 @@
 #include "absl/status/statusor.h"
 #include "lib/net/line.h"
 #include "lib/net/sockets.h"
-#include "lib/os/poller.h"
-#include "relay/gate/strangers.h"
 #include "lib/net/tunnel.h"
+#include "lib/os/poller.h"
 #include "relay/gate/handshake.h"
+#include "relay/gate/strangers.h"
 #include "relay/warnings.h"
 
 namespace fanmill::relay {
@@ -43,7 +43,8 @@ class Gate {
   Gate(Poller& poller, bool needs_key, size_t connections_max);
 
   // Like Sockets::Bind. The gate outlives the port.
-  absl::StatusOr<Entrance> Open(Sockets& sockets, Channel channel, Address address, uint64_t lane = 0);
+  absl::StatusOr<Entrance> Open(Sockets& sockets, Channel channel, Address address,
+                                uint64_t lane = 0);
   // Opens a port whose connections call a port of the servers of this state directory. R228
   absl::StatusOr<std::unique_ptr<Port>> OpenDoor(Address address, const std::string& state);
 
@@ -59,7 +60,8 @@ class Gate {
   };
   using OnConnection = std::function<void(uint64_t id)>;
 
-  absl::StatusOr<std::unique_ptr<Port>> Listen(Address address, const char* option, const OnConnection& on_connection);
+  absl::StatusOr<std::unique_ptr<Port>> Listen(Address address, const char* option,
+                                               const OnConnection& on_connection);
   void Accept(Port& port, const OnConnection& on_connection);
   void ReadCall(uint64_t id, const std::string& state);
   void Pass(uint64_t id, FileDescriptor own);

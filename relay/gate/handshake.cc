@@ -47,8 +47,9 @@ std::string_view Handshake::WhyRefused() const {
   if (own_.find("\7WELCOME") != std::string::npos && own_.find("\5ERROR") == std::string::npos) {
     return "it did not finish the handshake";
   }
-  if (has_key && own_.find("\7WELCOME") != std::string::npos) return "it has the wrong key: a ticket that is not valid here";
-return has_key ? "it has the wrong key; pass it the cluster's --key"
+  if (has_key && own_.find("\7WELCOME") != std::string::npos)
+    return "it has the wrong key: a ticket that is not valid here";
+  return has_key ? "it has the wrong key; pass it the cluster's --key"
                  : "it has the wrong password for this lane";
 }
 

@@ -37,7 +37,7 @@ Peers::Peers(StoreLink& link, std::optional<KeyPair> key, const Address& control
     : link_(link), key_(std::move(key)), on_notice_(std::move(on_notice)) {
   if (!key_.has_value()) return;
   port_.set_network(NetworkOf(controller, *key_));
-key_->ticket.reset();  // Peers connect directly, and expect their own key at the other end.
+  key_->ticket.reset();  // Peers connect directly, and expect their own key at the other end.
   if (!port.has_value()) return;
   port_.set_endpoint(port->address.Endpoint());
   server_.emplace(*key_, *std::move(port));

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/needs.h"
-#include "lib/os/process.h"
 #include "lib/net/keys.h"
+#include "lib/os/process.h"
 
 namespace fanmill::pipeline {
 namespace {
