@@ -83,7 +83,7 @@ absl::StatusOr<std::vector<NamedBatch>> Older(client::Cluster& cluster, uint64_t
   absl::StatusOr<pb::CommandReply> status = cluster.Status();
   if (!status.ok()) return status.status();
   std::vector<client::BatchStatus> ended = client::BatchesOf(*status);
-  std::erase_if(ended, [&wanted](const client::BatchStatus& batch) {
+  std::erase_if(ended, [&](const client::BatchStatus& batch) {
     return !batch.ended() ||
            (!wanted.owner.empty() && OwnerOrCaller(cluster, batch) != wanted.owner);
   });
