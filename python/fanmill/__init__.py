@@ -52,7 +52,8 @@ def connect(controller: "str | None" = None, key: "str | PathLike[str] | None" =
     """Connects to a running cluster.
 
     The address `controller` and the key file `key` default to FANMILL_CONTROLLER and FANMILL_KEY,
-    then to the cluster of `fanmill up`. A request fails after `patience` seconds without a reply.
+    then to the cluster of `fanmill up` or `fanmill join`. The key file may be a ticket, which
+    contains the address. A request fails after `patience` seconds without a reply.
     """
     _check_client("connect")
     from ._cluster import Cluster

@@ -22,6 +22,7 @@ from ._nested import before_termination, own_worker
 from ._progress import upload_bar, with_bar
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
+from ._secrets import secret_values
 from ._software import Software
 from ._spec import Command, Tool, Work, add_files, batch_spec, codec_for, function_files
 from ._stale import InputCheck
@@ -49,7 +50,7 @@ class Cluster:
     task reads them at $FANMILL_FILES/NAME. `allow_stale` accepts paths that an earlier batch has
     yet to update. The tasks run in `software`, the path of a conda environment or a venv (True:
     that of this program), which travels to the hosts; or in the image `container`, which also
-    sees the paths `mount`.
+    sees the paths `mount`. `secrets` names variables that the tasks get, but no journal keeps.
 
     `items` may be a function that takes the new Batch and returns the items, for Batch.put().
     """
@@ -216,6 +217,8 @@ class Cluster:
                 software.pack("files", files if isinstance(files, Mapping) else {},
                               options.get("env") or ())
         request = pb.OpenBatch(spec=batch_spec(work, codec, software=software, **options))
+        request.spec.owner = self._connection.owner
+        request.secret_values.extend(secret_values(request.spec.secrets))
         own = function_files(work, software) if callable(work) and software.option else None
 
         def made() -> Iterator[Any]:

@@ -22,6 +22,7 @@ from . import fanmill_pb2 as pb
 from ._discovery import Access
 from ._errors import Error, Unavailable, printable
 from ._known import KnownBatches
+from ._sockets import Sockets
 
 REPEAT_S = 0.5
 _NEW_SOCKET_AFTER_S = 2.0
@@ -84,11 +85,14 @@ class Link:
             self._silent_since = time.monotonic()
         message.protocol = _PROTOCOL
         message.role = pb.CLIENT
+        message.sender = self._connection.owner  # R229
         if not message.HasField("hello"):
             message.cluster = self._connection.cluster  # R3: a later cluster has other batches
         self._connection.known.on_request(message)
-        with contextlib.suppress(zmq.Again):
+        try:
             self.socket.send(b"".join([message.SerializeToString(), *fields]), zmq.NOBLOCK)
+        except zmq.Again:  # ZeroMQ drops the queue after a refused handshake.
+            self._connection.sockets.check_ticket(self._peer, self._endpoint)
 
     def receive(self) -> Iterator[pb.Envelope]:
         """Yields the messages that have arrived."""
@@ -118,16 +122,28 @@ class Link:
                 await_message(self)
                 for reply in filter(is_reply, self.receive()):
                     return reply
-        advice = f"Check that fanmill-{self._peer} is still running"
-        if not self._connection.cluster:
-            advice = ("Start a cluster with `fanmill up`, or use fanmill.local(). If the cluster "
-                      "is running, check the address and the key. The key changes after "
-                      "`fanmill down`, unless `fanmill up` has --keep-key")
-        raise Unavailable(f"no {self._peer} replied at {printable(self._endpoint)} within "
-                          f"{patience:g} s. {advice}")
+        access = self._connection.access
+        if not self.socket.poll(0, zmq.POLLOUT):
+            self._connection.sockets.check_ticket(self._peer, self._endpoint)
+        where = access.endpoint if access.ticket and access.ticket.has_door else self._endpoint
+        raise Unavailable(f"no {self._peer} replied at {printable(where)} within {patience:g} s. "
+                          + self._advice())
+
+    def _advice(self) -> str:
+        if failure := self._connection.sockets.door_failure():
+            return (f"The door is out of reach ({failure}); check the network and any tunnel, or "
+                    "ask the cluster's administrator")
+        if self._connection.cluster:
+            return f"Check that fanmill-{self._peer} is still running"
+        if self._connection.access.ticket:
+            return ("Ask the administrator whether the cluster is running, and whether its address "
+                    "or its key has changed since the invitation")
+        return ("Start a cluster with `fanmill up`, or use fanmill.local(). If the cluster is "
+                "running, check the address and the key. The key changes after `fanmill down`, "
+                "unless `fanmill up` has --keep-key")
 
     def _accept(self, message: pb.Envelope) -> pb.Envelope:
-        if message.HasField("refused"):  # R2, R215
+        if message.HasField("refused"):  # R2, R215, R226, R227
             raise Error(printable(message.refused.reason))
         self._silent_since = None
         self._connection.known.on_reply(message)
@@ -135,7 +151,7 @@ class Link:
 
     def _open(self) -> None:
         self._endpoint = self._connection.endpoint_of(self._peer)
-        self.socket = _connect(zmq.DEALER, self._endpoint, self._connection.access)
+        self.socket = self._connection.sockets.connect(zmq.DEALER, self._peer, self._endpoint)
 
 
 class Connection:
@@ -147,6 +163,8 @@ class Connection:
         if not patience > 0:
             raise ValueError(f"patience must be above 0, not {patience}")
         self.access = access
+        self.owner = access.own_name()
+        self.sockets = Sockets(access)
         self.patience = patience
         self.cluster = 0
         self.known = KnownBatches()
@@ -161,7 +179,11 @@ class Connection:
         self._is_closed = False
         self._all_know_files = False
         self._ask_for_parts_at = 0.0
-        self._join()
+        try:
+            self._join()
+        except BaseException:
+            self.sockets.close()
+            raise
 
     def clone(self) -> Connection:
         clone = Connection(self.access, self.patience, self._has_ended)
@@ -184,6 +206,7 @@ class Connection:
         self._signals.close()  # pyzmq leaves the sockets of a parent process alone
         while self._idle:
             self._idle.popitem()[1].socket.close()
+        self.sockets.close()
 
     @contextlib.contextmanager
     def link(self, peer: str) -> Iterator[Link]:
@@ -238,7 +261,7 @@ class Connection:
             self.endpoint_of(peer)
         return self.command(pb.Command.ENDPOINTS).revision
 
-    def all_parts_know_files(self, owner: str) -> bool:
+    def all_parts_know_files(self) -> bool:
         """Returns True if the cluster has a worker, and none of its parts is too old (R175).
 
         The answer may be some seconds old, so that short batches need no further request.
@@ -248,7 +271,7 @@ class Connection:
             self._ask_for_parts_at = math.inf
         if time.monotonic() >= self._ask_for_parts_at:
             with contextlib.suppress(Unavailable):
-                status = self.command(pb.Command.STATUS, last_of=owner)
+                status = self.command(pb.Command.STATUS, last_of=self.owner)
                 workers = [each.revision for each in status.members
                            if each.role == pb.WORKER and not each.gone]
                 self._all_know_files = min(status.revision, *workers or [0]) >= REVISION_FILES
@@ -277,7 +300,7 @@ class Connection:
         self._idle: dict[str, Link] = {}
         welcome = self._greet()
         self.cluster = self.cluster or welcome.cluster
-        self._signals = _connect(zmq.SUB, welcome.signal, self.access)
+        self._signals = self.sockets.connect(zmq.SUB, "signals", welcome.signal)
         self._signals.subscribe("all DRAIN ")
         self._signals.subscribe("all KILL ")
         self._learn(welcome.state, welcome.state.wish)
@@ -296,19 +319,3 @@ class Connection:
             if endpoint:
                 self._endpoints[peer] = endpoint
         self._wish = wish
-
-
-def _connect(kind: int, endpoint: str, access: Access) -> Any:
-    access.check(endpoint)
-    socket = zmq.Context.instance().socket(kind)  # a forked process gets a new context
-    socket.linger = 0
-    socket.ipv6 = True
-    if access.key is not None:
-        socket.curve_publickey, socket.curve_secretkey = access.key
-        socket.curve_serverkey = access.key[0]
-    try:
-        socket.connect(endpoint)
-    except zmq.ZMQError as error:
-        socket.close()
-        raise Unavailable(f"could not connect to {endpoint!r}: {error}") from None
-    return socket

@@ -15,25 +15,36 @@ import struct
 
 import zmq
 
-from ._errors import Error, Unavailable
+from ._address import is_local, resolve
+from ._errors import Error
+from ._ticket import Ticket, looks_like_ticket, parse_ticket, refuse_pasted_ticket
 
-_USUAL_PORT = 21000
-_IPC_PATH_BYTES_MAX = 107
-_KEY_FILE_BYTES_MAX = 256
-_ADDRESS = r"(?:tcp://)?(?:\[([^]\0]+)\]|([^][:/\0]+))(?::([0-9]{1,5}))?"
+_KEY_FILE_BYTES_MAX = 1024
+_OWNER_BYTES_MAX = 64
 _Z85_KEY = rb"([][0-9a-zA-Z.:+=^!/*?&<>(){}@%$#-]{40})"
 
 
 @dataclasses.dataclass(frozen=True)
 class Access:
-    """The controller's endpoint, and the public and the secret key of the cluster."""
+    """The endpoint of the controller or the door, and the client's public and secret key."""
 
     endpoint: str
     key: tuple[bytes, bytes] | None = dataclasses.field(default=None, repr=False)
     insecure_network: bool = False
+    ticket: Ticket | None = None
+
+    def own_name(self) -> str:
+        """Returns the ticket's name or the login name. Without both: $USER, or else the uid."""
+        if self.ticket:
+            return self.ticket.name
+        try:
+            name = pwd.getpwuid(os.geteuid()).pw_name
+        except KeyError:
+            name = os.environ.get("USER") or str(os.geteuid())
+        return name.encode(errors="replace")[:_OWNER_BYTES_MAX].decode(errors="ignore")
 
     def check(self, endpoint: str) -> None:
-        if self.key is None and not self.insecure_network and not _is_local(endpoint):
+        if self.key is None and not self.insecure_network and not is_local(endpoint):
             raise Error(f"refusing to use {endpoint!r} without a key: pass key=FILE, set "
                         "FANMILL_KEY, or pass insecure_network=True")
 
@@ -42,21 +53,28 @@ def find_cluster(controller: str | None, key: str | os.PathLike[str] | None,
                  insecure_network: bool) -> Access:
     if "" in (controller, key):
         raise ValueError("the address or the name of the key file is empty")
-    address = controller or os.environ.get("FANMILL_CONTROLLER", "")
+    address = controller or os.environ.get("FANMILL_CONTROLLER") or ""
     key_file = os.fspath(key) if key else os.environ.get("FANMILL_KEY", "")
+    for argument in address, key_file:
+        refuse_pasted_ticket(os.fsdecode(argument))
+    if key_file and not address:
+        address = _address_in(key_file)
     if not address:
         own_address, own_key = _read_record()
-        endpoint = _resolve(own_address or "127.0.0.1")
-        key_file = key_file or own_key
+        address, key_file = own_address or "127.0.0.1", key_file or own_key
         if not key_file:
-            _check_listener(endpoint)
-    else:
-        endpoint = _resolve(address)
+            _check_listener(resolve(address))
+    elif not key_file:
         with contextlib.suppress(Error, ValueError):  # the caller may mean another cluster
             own_address, own_key = _read_record()
-            if own_key and not key_file and _resolve(own_address) == endpoint:
+            if own_key and resolve(own_address) == resolve(address):
                 key_file = own_key
-    return Access(endpoint, _load_key(key_file) if key_file else None, insecure_network)
+    pair, ticket = _load_key(key_file) if key_file else (None, None)
+    if ticket and ticket.has_door:  # The dialer resolves the name, also after a move.
+        if address.startswith("ipc://"):
+            raise ValueError(f"invalid address {address!r} for a door (expected HOST:PORT)")
+        return Access("tcp://" + address.removeprefix("tcp://"), pair, insecure_network, ticket)
+    return Access(resolve(address), pair, insecure_network, ticket)
 
 
 def _state_directories() -> list[str]:
@@ -69,56 +87,41 @@ def _state_directories() -> list[str]:
 
 
 def _read_record() -> tuple[str, str]:
-    """Returns the address and the key file that `fanmill up` wrote. Either may be empty."""
-    for state in _state_directories():
-        if not os.path.exists(f"{state}/address"):
-            continue
-        refusal = f"could not use the state directory {state!r}"
-        for owner in {os.lstat(state).st_uid, os.stat(state).st_uid} - {0, os.geteuid()}:
-            raise Error(f"{refusal}: it belongs to {_user(owner)}; set FANMILL_STATE to a "
-                        "directory of your own")
-        if os.stat(state).st_mode & (stat.S_IWGRP | stat.S_IWOTH):
-            raise Error(f"{refusal}: other users can write to it; to prevent that: chmod go-w "
-                        + shlex.quote(state))
+    """Returns the address and the key file of `fanmill up` or `join`. Either may be empty."""
+    states = _state_directories()
+    for state in (each for each in states if os.path.exists(f"{each}/address")):
+        _check_directory(state)
         key = f"{state}/cluster.key"
         try:
             with open(f"{state}/address", encoding="utf-8") as file:
                 return file.readline().rstrip("\n"), key if os.path.lexists(key) else ""
         except OSError as error:
-            raise Error(f"{refusal}: {error}") from None
+            raise Error(f"could not use the state directory {state!r}: {error}") from None
+    if os.path.exists(joined := f"{states[0]}/ticket"):
+        _check_directory(states[0])
+        return _address_in(joined), joined
     return "", ""
 
 
-def _resolve(address: str) -> str:
-    """Returns the numeric ZeroMQ endpoint."""
-    if re.fullmatch(rb"ipc:///[^\0]{1,%d}" % (_IPC_PATH_BYTES_MAX - 1), address.encode()):
-        return address
-    with contextlib.suppress(OSError):
-        bare = address.removeprefix("tcp://")
-        socket.inet_pton(socket.AF_INET6, bare.partition("%")[0])
-        address = f"[{bare}]"
-    parts = re.fullmatch(_ADDRESS, address)
-    if parts is None or (port := int(parts[3] or _USUAL_PORT)) > 65535:
-        raise ValueError(f"invalid address {address!r} (expected HOST:PORT, [IPV6]:PORT or "
-                         "ipc:///PATH)")
-    try:
-        found = socket.getaddrinfo(parts[1] or parts[2], port, type=socket.SOCK_STREAM)
-    except OSError as error:
-        raise Unavailable(f"could not resolve the host of {address!r}: {error.strerror}; check the "
-                          "spelling, or use its IP address") from None
-    # Daemons listen on 127.0.0.1 by default, and "localhost" is often ::1 first.
-    best = min(found, key=lambda entry: entry[0] != socket.AF_INET)
-    host, _ = socket.getnameinfo(best[4], socket.NI_NUMERICHOST | socket.NI_NUMERICSERV)
-    return f"tcp://[{host}]:{port}" if ":" in host else f"tcp://{host}:{port}"
+def _check_directory(state: str) -> None:
+    refusal = f"could not use the state directory {state!r}"
+    for owner in {os.lstat(state).st_uid, os.stat(state).st_uid} - {0, os.geteuid()}:
+        raise Error(f"{refusal}: it belongs to {_user(owner)}; set FANMILL_STATE to a "
+                    "directory of your own")
+    if os.stat(state).st_mode & (stat.S_IWGRP | stat.S_IWOTH):
+        raise Error(f"{refusal}: other users can write to it; to prevent that: chmod go-w "
+                    + shlex.quote(state))
 
 
-def _is_local(endpoint: str) -> bool:
-    return bool(re.match(r"ipc://|tcp://(127\.[0-9.]+|\[::1\]|\[::ffff:127\.[0-9.]+\]):", endpoint))
+def _address_in(key_file: str) -> str:
+    """Returns "" for the cluster's own key."""
+    _, ticket = _load_key(key_file)
+    return ticket.address if ticket else ""
 
 
 def _check_listener(endpoint: str) -> None:
     """Refuses a controller on this machine that belongs to another user."""
-    if endpoint.startswith("ipc://") or not _is_local(endpoint):
+    if endpoint.startswith("ipc://") or not is_local(endpoint):
         return
     host, _, port = endpoint.removeprefix("tcp://").rpartition(":")
     hosts = [host[1:-1]] if ":" in host else [f"::ffff:{host}", host, "::ffff:0.0.0.0", "0.0.0.0"]
@@ -138,7 +141,7 @@ def _check_listener(endpoint: str) -> None:
                         f'fanmill.connect("{host}:{port}")')
 
 
-def _load_key(path: str) -> tuple[bytes, bytes]:
+def _load_key(path: str) -> tuple[tuple[bytes, bytes], Ticket | None]:
     refusal = f"cannot use the key file {path!r}"
     try:
         file = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
@@ -158,10 +161,13 @@ def _load_key(path: str) -> tuple[bytes, bytes]:
         text = os.read(file, _KEY_FILE_BYTES_MAX).removeprefix(codecs.BOM_UTF8)
     finally:
         os.close(file)
+    if looks_like_ticket(text):
+        ticket = parse_ticket(path, text)
+        return (zmq.curve_public(ticket.secret_key), ticket.secret_key), ticket
     pair = re.fullmatch(_Z85_KEY + b" " + _Z85_KEY + rb"\r?\n?", text)
     with contextlib.suppress(zmq.ZMQError):
         if pair is not None and zmq.curve_public(pair[2]) == pair[1]:
-            return pair[1], pair[2]
+            return (pair[1], pair[2]), None
     raise Error(f"{refusal}: it does not contain a Fanmill key; "
                 "for a new cluster, create one with fanmill keygen")
 

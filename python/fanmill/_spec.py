@@ -5,7 +5,6 @@ import contextlib
 import itertools
 import json
 import os
-import pwd
 import re
 import site
 import sys
@@ -18,12 +17,12 @@ from ._connection import Connection
 from ._drift import pin_file
 from ._function import HOME, MODULES_FILE, fingerprint, locate
 from ._futures.values.modules import is_users
+from ._secrets import secret_names
 from ._software import Software, package_files
 from ._store import Data, Files, Parcel
-from ._terms import OWN_HANDLERS, Paths, add_terms, mounted_paths
+from ._terms import OWN_HANDLERS, Paths, Texts, add_terms, mounted_paths
 
 _SPEC_BYTES_MAX = 1 << 20
-_OWNER_BYTES_MAX = 64
 _MODULES_MAX = 10_000
 # Without -P, a file such as types.py in the tasks' directory would replace the standard module.
 _SAFE_PATH = ["-P"] if sys.version_info >= (3, 11) else []
@@ -54,16 +53,18 @@ def codec_for(work: Work, codec: str | None) -> str:
 def batch_spec(work: Work, codec: str, *, name: str = "",
                cwd: str | os.PathLike[str] = ".", env: Mapping[str, str] | None = None,
                python: str | None = None, software: Software = Software(),
-               mount: Paths | None = None, **terms: Any) -> pb.Spec:
+               mount: Paths | None = None, secrets: Texts | None = None, **terms: Any) -> pb.Spec:
     for option in terms.keys() - add_terms.__kwdefaults__:
         raise TypeError(f"this call has no option {option!r}; the options of a batch are "
                         + ", ".join([*batch_spec.__kwdefaults__, "container", "files",
                                      *add_terms.__kwdefaults__]))
     mounts = mounted_paths(mount, software.option == "container")
-    spec = pb.Spec(name=name, owner=_owner())
+    spec = pb.Spec(name=name, secrets=map(os.fsencode, secret_names(secrets, env or ())))
     if isinstance(work, str):
         if env or cwd != ".":
             raise ValueError(f"cwd and env do not apply to {work!r}, a handler of the workers")
+        if spec.secrets:
+            raise ValueError(f"secrets do not apply to {work!r}, a handler of the workers")
         if software.option:
             raise ValueError(f"{software.option} does not apply to {work!r}, a handler of the "
                              "workers; use a function or a fanmill.Tool")
@@ -92,7 +93,8 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
         spec.env.extend(software.sent_copies)
     spec.argv.extend(work.argv)
     spec.cwd = os.fsencode(os.path.abspath(cwd))
-    spec.env.extend(os.fsencode(f"{key}={value}") for key, value in (env or {}).items())
+    spec.env.extend(os.fsencode(f"{key}={value}") for key, value in (env or {}).items()
+                    if os.fsencode(f"{key}") not in spec.secrets)
     if spec.ByteSize() > _SPEC_BYTES_MAX:
         raise ValueError(f"the command line and the environment have {spec.ByteSize()} bytes; the "
                          f"limit is {_SPEC_BYTES_MAX}. Put large data into a file")
@@ -134,7 +136,7 @@ def add_files(connection: Connection, spec: pb.Spec, files: Files | None) -> Par
         elif files:
             raise ValueError(f"files do not apply to {spec.handler!r}, a handler of the workers")
     is_tool = spec.handler == "tool" or spec.handler not in OWN_HANDLERS
-    if is_tool and (files is not None or connection.all_parts_know_files(spec.owner)):
+    if is_tool and (files is not None or connection.all_parts_know_files()):
         spec.files.large_values = True
     return parcel
 
@@ -148,15 +150,6 @@ def _arguments_for(function: Callable[..., Any]) -> list[str]:
     warnings.warn("the program's arguments are too long for a batch, so the tasks do not see them "
                   "in sys.argv. Pass what they need in the items", RuntimeWarning)
     return []
-
-
-def _owner() -> str:
-    """Returns the login name. A user without an entry gets $USER, or else the number."""
-    try:
-        name = pwd.getpwuid(os.geteuid()).pw_name
-    except KeyError:
-        name = os.environ.get("USER") or str(os.geteuid())
-    return name.encode(errors="replace")[:_OWNER_BYTES_MAX].decode(errors="ignore")
 
 
 def _module_path(software: Software) -> str:

@@ -314,6 +314,8 @@ class Store:
                     return
                 if (oldest := next(iter(asked))) in replies:
                     reply, views = replies.pop(oldest)
+                    if reply.error:  # R230
+                        raise Error(printable(reply.error))
                     if reply.has_ended:
                         raise Cancelled(f"batch {self._watch.batch} has ended or was cancelled, "
                                         "and takes no more files")

@@ -23,6 +23,7 @@ _REVISION = 2
 _REVISION_REPEATS = 4
 _REVISION_SOFTWARE = 6
 _REVISION_MOUNTS = 7
+_REVISION_TEAM = 10
 _SECONDS_MAX = 10 * 365 * 86400
 _TIMEOUT_PERCENT_MAX = 1_000_000
 _EXIT_CODE_MAX = 255
@@ -140,6 +141,8 @@ def require_terms(connection: Connection, spec: pb.Spec) -> None:
         used["software" if spec.software.folder else "container"] = _REVISION_SOFTWARE
     if spec.software.mounts:
         used["mount"] = _REVISION_MOUNTS
+    if spec.secrets:
+        used["secrets"] = _REVISION_TEAM
     revision = connection.revision() if used else 0
     for option, needed in used.items():
         if revision < needed:

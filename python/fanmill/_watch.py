@@ -77,6 +77,10 @@ class Watch:
                 return Cancelled(f"batch {self.batch} was stopped by --halt ({printable(why)})")
             if why := "".join(progress.cancel_reason for progress in status.batches):
                 return Cancelled(f"batch {self.batch} was cancelled, because {printable(why)}")
+            for each in status.batches:  # R232
+                if each.owner and each.cancelled_by not in ("", each.owner):
+                    return Cancelled(f"batch {self.batch} was cancelled by "
+                                     + printable(each.cancelled_by))
         return Cancelled(f"batch {self.batch} was cancelled")
 
     def look(self) -> tuple[int, str]:

@@ -37,7 +37,8 @@ class Checks(unittest.TestCase):
         self.assertEqual(len(rows), table.count(".write ="))
         fields = dict(re.findall(r'\{"--([a-z-]+)",[^}]*job\.(\w+)',
                                  (rig.ROOT / "lib/api/arguments.cc").read_text()))
-        self.assertEqual(fields, {row: row.replace("-", "_") for row in rows})
+        self.assertEqual(fields, {row: row.replace("-", "_") for row in rows}
+                         | {"secret": "secrets"})
         options = {*batch_spec.__kwdefaults__, *add_terms.__kwdefaults__, "container"}
         self.assertEqual(options - {"python", "after", "after_any", "after_each", "allow_stale"},
                          set({**fields, "timeout": "task_timeout"}.values()))

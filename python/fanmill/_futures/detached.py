@@ -18,7 +18,6 @@ from .._errors import Cancelled, Error, TaskFailed, printable
 from .._function import HOME
 from .._inputs import Inputs
 from .._result import Result
-from .._spec import _owner
 from .._store import Item, Reference
 from .._terms import numbers_in
 from .._watch import Watch
@@ -80,11 +79,14 @@ def find(home: Home, name: str | int) -> int:
     with home.connect() as cluster:
         connection = cluster._connection
         if isinstance(name, str):
-            batches = [each for each in _list_batches(connection)
-                       if each.name == name and each.owner == _owner() and not each.retry_of]
+            batches = [each for each in _list_batches(connection) if each.name == name
+                       and each.owner == connection.owner and not each.retry_of]
         else:
             batches = [*connection.command(pb.Command.STATUS, cluster.batch(name).id).batches]
         for batch in sorted(batches, key=lambda each: -each.batch):
+            if connection.access.ticket and batch.owner not in ("", connection.owner):  # R236
+                raise Error(f"batch {batch.batch} belongs to {printable(batch.owner)}, and a "
+                            "ticket can attach only to its own calls")
             spec = _spec_of(connection, batch.batch)
             python = [each.partition(b"=")[2].decode() for each in spec.env
                       if each.startswith(f"{_MARK}=".encode())] if spec else []
@@ -97,8 +99,8 @@ def find(home: Home, name: str | int) -> int:
                 raise Error(f"{name!r} has the results of Python {printable(python[0])}; attach to "
                             "it with that version")
             return batch.batch
-    raise Error(f"the cluster has no detached calls {name!r} of the user {_owner()}. They may have "
-                "been pruned; `fanmill list` shows the batches")
+    raise Error(f"the cluster has no detached calls {name!r} of the user {connection.owner}. They "
+                "may have been pruned; `fanmill list` shows the batches")
 
 
 def attach(home: Home, number: int, timeout: float | None,

@@ -26,7 +26,8 @@ from .shapes import Shapes
 
 T = TypeVar("T")
 
-_LAUNCH_OPTIONS = ("cwd", "env", "python", "software", "container", "mount", "fanmillignore")
+_LAUNCH_OPTIONS = ("cwd", "env", "secrets", "python", "software", "container", "mount",
+                   "fanmillignore")
 _CALL_OPTIONS = ("cpus", "memory", "gpus", "need", "on", "not_on", "threads", "retries",
                  "task_timeout", "grace", "priority", "min_workers", "start_timeout")
 _forks = 0  # it differs in a forked process, and is quicker to read than the pid
@@ -124,11 +125,11 @@ class Executor(_Calls):
     The calls run in `software`, the path of a conda environment or a venv (True: that of this
     program), which travels to the hosts; or in the image `container`, which sees the paths `mount`.
 
-    Each call needs `cpus`, `memory`, `gpus` and `need`. The further options are cwd, env, python,
-    task_timeout, grace, min_workers, start_timeout, on, not_on and priority. `mp_context` has no
-    effect, because each process is a new interpreter.
+    Each call needs `cpus`, `memory`, `gpus` and `need`. The further options are cwd, env, secrets,
+    python, task_timeout, grace, min_workers, start_timeout, on, not_on and priority. `mp_context`
+    has no effect, because each process is a new interpreter.
 
-    Results arrive as pickles, so every holder of the cluster's key can run code in this process.
+    Results arrive as pickles, so every holder of a key or a ticket can run code in this process.
     """
 
     def __init__(self, max_workers: int | None = None, mp_context: Any = None,

@@ -17,10 +17,11 @@ import cloudpickle
 
 from .._cures import python_cure
 from .._function import HOME
+from .._secrets import secret_names
 from .._software import PACKAGE, Path, Software, package_files
 from .._spec import Tool, _module_path
 from .._store import Data, EmptyFolder
-from .._terms import Paths, mounted_paths
+from .._terms import Paths, Texts, mounted_paths
 from .ignored import IgnoreFile
 from .messages import EARLY_VARIABLE, SETUP_FILE, Setup
 from .surroundings import Observer
@@ -57,7 +58,8 @@ class Launch:
                  fanmillignore: bool | None = None,
                  cwd: Path | None = None, env: dict[str, str] | None = None,
                  software: bool | Path | None = None, container: Path | None = None,
-                 mount: Paths | None = None) -> None:
+                 mount: Paths | None = None, secrets: Texts | None = None) -> None:
+        self._secrets = secret_names(secrets, env or ())
         self.has_initializer = initializer is not None
         # If this is set, the tools read the executor's folder. Otherwise values pass the store.
         self.shares_folder = is_private and container is None
@@ -88,7 +90,8 @@ class Launch:
     def write_setup(self, blobs: BlobFolder) -> Observer:
         """Takes the snapshot of the initializer. Returns the observer for the calls."""
         self._folder = folder = blobs.path
-        own_variables = [*self._env, *self._variables, *_THREAD_VARIABLES, "CUDA_VISIBLE_DEVICES"]
+        own_variables = [*self._env, *self._secrets, *self._variables, *_THREAD_VARIABLES,
+                         "CUDA_VISIBLE_DEVICES"]
         if self.shares_folder and self.software.folder:  # it may lack these packages
             own_variables.append("PATH")
             os.mkdir(f"{folder}/{HOME}")
@@ -133,7 +136,7 @@ class Launch:
         if options.get("task_timeout") is not None:
             variables[EARLY_VARIABLE] = "1"
         options.update(cwd=self._first_cwd, software=software, mount=self._mounts,
-                       env={**self._variables, **variables, **self._env})
+                       secrets=self._secrets, env={**self._variables, **variables, **self._env})
         if files:
             options["files"] = files
         return tool, options

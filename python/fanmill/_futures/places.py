@@ -13,7 +13,6 @@ from .._cluster import Cluster
 from .._connection import Connection, pauses
 from .._errors import Error
 from .._offers import places_by_need, workers_of
-from .._spec import _owner
 from .._terms import add_terms
 
 _NEEDS = ("cpus", "memory", "need", "on", "not_on")
@@ -75,4 +74,4 @@ def _has_gpus() -> bool:
 
 
 def _workers(connection: Connection) -> list[pb.Member]:
-    return workers_of(connection.command(pb.Command.STATUS, patience=1, last_of=_owner()))
+    return workers_of(connection.command(pb.Command.STATUS, patience=1, last_of=connection.owner))

@@ -59,7 +59,7 @@ def _make_page(connection: Connection, batch: int) -> str:
                    "--controller", access.endpoint]
         if access.key:
             with open(os.open(f"{folder}/key", os.O_WRONLY | os.O_CREAT, 0o600), "wb") as file:
-                file.write(b"%b %b\n" % access.key)
+                file.write(access.ticket.text if access.ticket else b"%b %b\n" % access.key)
             command += ["--key", f"{folder}/key"]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True,
                               env={name: value for name, value in os.environ.items()

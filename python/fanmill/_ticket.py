@@ -1,0 +1,70 @@
+"""Reads the line that `fanmill invite` prints, by the rules of lib/net/ticket.cc."""
+from __future__ import annotations
+
+import codecs
+import dataclasses
+import re
+from typing import Callable
+
+from zmq.utils import z85
+
+from ._errors import Error
+
+_MARK = b"fanmill-ticket"
+_WORDS = 8
+_KEY_DIGITS = 64
+_FIELDS = (r"(?a)(door|direct) ((?:[\w.%-]{1,255}|\[[\w.%:-]{1,255}\]):(\d{1,5})) "
+           r"([0-9a-fA-F]{64}) ([a-z0-9][a-z0-9._-]{0,63}) (?:person|worker) ([0-9a-fA-F]{64})")
+
+
+@dataclasses.dataclass(frozen=True)
+class Ticket:
+    """The keys are in Z85, as ZeroMQ takes them."""
+
+    has_door: bool
+    address: str
+    cluster_key: bytes
+    name: str
+    secret_key: bytes = dataclasses.field(repr=False)
+    text: bytes = dataclasses.field(repr=False)
+
+
+def looks_like_ticket(text: bytes) -> bool:
+    return _MARK in text.replace(b"\0", b"")  # UTF-16 has these zeros.
+
+
+def refuse_pasted_ticket(argument: str) -> None:
+    """Raises ValueError if a ticket stands for a path or an address, which errors would print."""
+    if re.search(r"fanmill-ticket\s+\d+\s", argument):
+        raise ValueError("expected the name of a file or an address, not the text of a ticket; "
+                         "save the ticket in a file, and pass key=FILE")
+
+
+def parse_ticket(path: str, text: bytes) -> Ticket:
+    """Raises an Error that quotes nothing of the text."""
+    def refusal(why: str, cure: str = "") -> Error:
+        cure = cure or "copy the whole line that fanmill invite has printed, and nothing else"
+        return Error(f"cannot use the ticket {path!r}: {why}; {cure}")
+
+    if text.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        raise refusal("it is UTF-16 text", "save it as UTF-8")
+    # Mail programs wrap lines, and turn blanks into no-break spaces.
+    words = re.findall(rb"[^ \t\r\n]+", text.replace(b"\xc2\xa0", b" "))
+    if words[:1] != [_MARK]:
+        raise refusal("it does not begin with 'fanmill-ticket'")
+    if len(words) > 1 and words[1] != b"1":
+        raise refusal("its version is unknown", "install the cluster's version of Fanmill")
+    if len(words) > _WORDS:
+        raise refusal("it has too many words")
+    if len(words) < _WORDS or len(words[-1]) < _KEY_DIGITS:
+        raise refusal("it is incomplete")
+    fields = re.fullmatch(_FIELDS, b" ".join(words[2:]).decode("latin-1"))
+    if fields is None or not 0 < int(fields[3]) <= 65535:
+        raise refusal("it is damaged")
+    way, address, _, cluster_key, name, secret_key = fields.groups()
+    return Ticket(way == "door", address, _to_z85(cluster_key), name, _to_z85(secret_key), text)
+
+
+def _to_z85(digits: str) -> bytes:
+    encode: Callable[[bytes], bytes] = z85.encode
+    return encode(bytes.fromhex(digits))
