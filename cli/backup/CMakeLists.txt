@@ -1,4 +1,5 @@
 # Copies the state of a cluster, and restores it.
-add_library(fanmill_cli_backup STATIC backup.cc restore.cc)
-target_link_libraries(fanmill_cli_backup PUBLIC fanmill_cli_base)
+add_library(fanmill_cli_backup STATIC backup.cc contents.cc journal_copy.cc restore.cc)
+target_link_libraries(fanmill_cli_backup PUBLIC fanmill_cli_base
+                      PRIVATE fanmill_cli_fleet fanmill_verify_files absl::time)
 fanmill_cold(fanmill_cli_backup)

@@ -6,7 +6,8 @@ add_library(fanmill_verify STATIC batch_check.cc book_check.cc file_check.cc fin
 target_link_libraries(fanmill_verify PUBLIC fanmill_core PRIVATE absl::strings
   nlohmann_json::nlohmann_json)
 
-add_library(fanmill_verify_files STATIC prove.cc row_file.cc store_check.cc)
+add_library(fanmill_verify_files STATIC backup_index.cc pinned_files.cc prove.cc row_file.cc
+            store_check.cc)
 target_link_libraries(fanmill_verify_files PUBLIC fanmill_verify fanmill_journal
                       PRIVATE fanmill_transfer)
 

@@ -1,69 +1,17 @@
 #include "cli/verify/prove.h"
 
-#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/verify/pinned_files.h"
 #include "cli/verify/proving.h"
-#include "cli/verify/row_file.h"
 #include "cli/verify/store_check.h"
 
 namespace fanmill::verify {
 namespace {
 
-// How often an instant is tried in which nobody writes; it takes less than a millisecond.
-constexpr int kInstantsTriedMax = 2000;
 // How often the files may change too much while they are read.
 constexpr int kReadingsMax = 5;
-
-struct Files {
-  RowFile book;
-  RowFile manifest;
-  RowFile ledger;
-  std::array<RowFile*, 3> all() { return {&book, &manifest, &ledger}; }
-};
-
-absl::StatusOr<Files> Open(const States& states) {
-  absl::StatusOr<RowFile> book = RowFile::Open(states.controller + "/controller/book.db", "book");
-  if (!book.ok()) return book.status();
-  absl::StatusOr<RowFile> manifest =
-      RowFile::Open(states.ventilator + "/ventilator/manifest.db", "manifest");
-  if (!manifest.ok()) return manifest.status();
-  absl::StatusOr<RowFile> ledger = RowFile::Open(states.sink + "/sink/ledger.db", "ledger");
-  if (!ledger.ok()) return ledger.status();
-  return Files{*std::move(book), *std::move(manifest), *std::move(ledger)};
-}
-
-absl::StatusOr<std::string> Versions(Files& files) {
-  std::string versions;
-  for (RowFile* file : files.all()) {
-    const absl::StatusOr<std::string> version = file->Version();
-    if (!version.ok()) return version.status();
-    absl::StrAppend(&versions, *version, ";");
-  }
-  return versions;
-}
-
-// Pins all three as of one instant: nobody wrote while it was done. Each file has things of which
-// the cause stands in another one, so whatever the order, one pinned too early would be missed.
-absl::Status PinTogether(Files& files) {
-  for (int tried = 0; tried < kInstantsTriedMax; ++tried) {
-    const absl::StatusOr<std::string> before = Versions(files);
-    if (!before.ok()) return before.status();
-    for (RowFile* file : files.all()) {
-      if (absl::Status pinned = file->Pin(); !pinned.ok()) return pinned;
-    }
-    const absl::StatusOr<std::string> after = Versions(files);
-    if (!after.ok()) return after.status();
-    if (*before == *after) return absl::OkStatus();
-    for (RowFile* file : files.all()) {
-      if (absl::Status unpinned = file->Unpin(); !unpinned.ok()) return unpinned;
-    }
-  }
-  return absl::UnavailableError(
-      "the files change too often to be read as of one instant; try again when the cluster is less "
-      "busy");
-}
 
 absl::Status Read(RowFile& rows, File file, Proving& proving, StoreCheck* store = nullptr) {
   absl::Status read = rows.ReadRows([&](const Row& row) {
@@ -97,9 +45,8 @@ absl::Status NoBatch(const std::string& which, const States& states) {
 }
 
 absl::StatusOr<Proofs> ProveOnce(const States& states, const Wanted& wanted) {
-  absl::StatusOr<Files> files = Open(states);
+  absl::StatusOr<Files> files = OpenPinned(states);
   if (!files.ok()) return files.status();
-  if (absl::Status pinned = PinTogether(*files); !pinned.ok()) return pinned;
   Proving proving(wanted);
   if (absl::Status read = ReadAll(*files, proving); !read.ok()) return read;
   for (const uint32_t batch : wanted.batches) {
@@ -110,9 +57,8 @@ absl::StatusOr<Proofs> ProveOnce(const States& states, const Wanted& wanted) {
 
 // An ended batch has its owner in the controller's report, and any other in the ventilator's file.
 absl::StatusOr<uint32_t> FindNewestOnce(const std::string& owner, const States& states) {
-  absl::StatusOr<Files> files = Open(states);
+  absl::StatusOr<Files> files = OpenPinned(states);
   if (!files.ok()) return files.status();
-  if (absl::Status pinned = PinTogether(*files); !pinned.ok()) return pinned;
   uint32_t newest = 0;
   const auto parses_newer = [&newest](const Row& row, auto& record) {
     return row.sound && row.batch > newest &&

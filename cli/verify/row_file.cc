@@ -18,6 +18,10 @@
 namespace fanmill::verify {
 namespace {
 
+constexpr char kNotForgottenSql[] =
+    " LEFT JOIN forgetting ON forgetting.batch = rows.batch"
+    " WHERE (through IS NULL OR through < rows.sequence)";
+
 // Bytes too large for a row lie in files beside the database, where the table `large` says. What is
 // to be forgotten is deleted by and by, and is gone as soon as the table `forgetting` says so.
 std::string RowsSql(bool has_large, bool has_forgetting, std::optional<uint32_t> batch,
@@ -26,12 +30,18 @@ std::string RowsSql(bool has_large, bool has_forgetting, std::optional<uint32_t>
       "SELECT rows.sequence, rows.batch, is_frame, crc, rows.bytes, ",
       has_large ? "ifnull(segment, 0), ifnull(offset, 0), ifnull(length, 0)" : "0, 0, 0",
       " FROM rows", has_large ? " LEFT JOIN large ON large.sequence = rows.sequence" : "",
-      has_forgetting ? " LEFT JOIN forgetting ON forgetting.batch = rows.batch"
-                       " WHERE (through IS NULL OR through < rows.sequence)"
-                     : " WHERE true",
+      has_forgetting ? kNotForgottenSql : " WHERE true",
       batch.has_value() ? absl::StrCat(" AND rows.batch = ", *batch) : "",
       only_row != 0 ? absl::StrCat(" AND rows.sequence = ", only_row) : "",
       " ORDER BY rows.sequence");
+}
+
+Row HeadOf(const Statement& read) {
+  Row row;
+  row.sequence = read.Number(0);
+  row.batch = static_cast<uint32_t>(read.Number(1));
+  row.is_frame = read.Number(2) != 0;
+  return row;
 }
 
 // The checksum covers the row's numbers too: its sequence (8 bytes), its batch (4), whether it is a
@@ -171,10 +181,7 @@ absl::Status RowFile::ReadRows(absl::FunctionRef<void(const Row&)> visit,
     const absl::StatusOr<bool> more = read.Step();
     if (!more.ok()) return more.status();
     if (!*more) break;
-    Row row;
-    row.sequence = read.Number(0);
-    row.batch = static_cast<uint32_t>(read.Number(1));
-    row.is_frame = read.Number(2) != 0;
+    Row row = HeadOf(read);
     std::string bytes = read.Blob(4);
     const bool is_large = read.Number(5) != 0;
     if (is_large) {
@@ -186,13 +193,50 @@ absl::Status RowFile::ReadRows(absl::FunctionRef<void(const Row&)> visit,
     row.bytes = bytes;
     row.sound = read.Number(1) <= UINT32_MAX && read.Number(2) <= 1 && read.Number(3) == SumOf(row);
     if (!row.sound && is_large) {
-      const absl::StatusOr<bool> is_there = IsThereNow(row.sequence);
-      if (!is_there.ok()) return is_there.status();
-      if (!*is_there)
-        return absl::AbortedError(absl::StrCat(file_, ": a row was deleted while it was read"));
+      if (absl::Status there = CheckStillThere(row.sequence); !there.ok()) return there;
     }
     visit(row);
   }
+  return CheckUnwritten();
+}
+
+absl::StatusOr<std::vector<LargeRow>> RowFile::ListLarge() {
+  std::vector<LargeRow> rows;
+  const absl::StatusOr<bool> has_large = HasTable("large");
+  if (!has_large.ok()) return has_large.status();
+  if (!*has_large) return rows;
+  const absl::StatusOr<bool> has_forgetting = HasTable("forgetting");
+  if (!has_forgetting.ok()) return has_forgetting.status();
+  Statement list = reader_.Prepare(
+      absl::StrCat("SELECT sequence, rows.batch, is_frame, crc, segment, offset, length"
+                   " FROM large CROSS JOIN rows USING(sequence)",
+                   *has_forgetting ? kNotForgottenSql : "", " ORDER BY large.sequence"));
+  while (true) {
+    const absl::StatusOr<bool> more = list.Step();
+    if (!more.ok()) return more.status();
+    if (!*more) return rows;
+    rows.push_back({HeadOf(list), list.Number(3), list.Number(4), list.Number(5), list.Number(6)});
+  }
+}
+
+absl::StatusOr<std::string> RowFile::ReadLarge(const LargeRow& large) {
+  absl::StatusOr<std::string> bytes = LargeBytes(large.segment, large.offset, large.length);
+  if (!bytes.ok()) return bytes;
+  Row row = large.head;
+  row.bytes = *bytes;
+  if (SumOf(row) == large.sum) return bytes;
+  if (absl::Status there = CheckStillThere(row.sequence); !there.ok()) return there;
+  return bytes;
+}
+
+absl::Status RowFile::CopyTo(const std::string& file) {
+  absl::Status copied = reader_.CopyTo(file);
+  absl::Status unwritten = CheckUnwritten();
+  return unwritten.ok() ? copied : unwritten;
+}
+
+// A file that had no writer is read without locks, so a pin does not protect it.
+absl::Status RowFile::CheckUnwritten() {
   if (!alone_) return absl::OkStatus();
   const absl::StatusOr<std::string> version = Version();
   if (!version.ok()) return version.status();
@@ -225,11 +269,11 @@ absl::StatusOr<std::string> RowFile::LargeBytes(uint64_t segment, uint64_t offse
 }
 
 // A forgotten row's bytes go with it, though they are still pinned.
-absl::StatusOr<bool> RowFile::IsThereNow(uint64_t sequence) {
+absl::Status RowFile::CheckStillThere(uint64_t sequence) {
   const absl::StatusOr<uint64_t> count =
       OneNumber(watch_, absl::StrCat("SELECT count(*) FROM rows WHERE sequence = ", sequence));
-  if (!count.ok()) return count.status();
-  return *count > 0;
+  if (!count.ok() || *count > 0) return count.status();
+  return absl::AbortedError(absl::StrCat(file_, ": a row was deleted while it was read"));
 }
 
 }  // namespace fanmill::verify

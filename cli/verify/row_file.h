@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -17,6 +18,15 @@
 #include "lib/os/file.h"
 
 namespace fanmill::verify {
+
+// A row that has its bytes in a segment.
+struct LargeRow {
+  Row head;  // without the bytes
+  uint64_t sum = 0;
+  uint64_t segment = 0;
+  uint64_t offset = 0;
+  uint64_t length = 0;
+};
 
 class RowFile {
  public:
@@ -39,6 +49,14 @@ class RowFile {
   absl::Status ReadRows(absl::FunctionRef<void(const Row&)> visit,
                         std::optional<uint32_t> batch = std::nullopt, uint64_t only_row = 0);
 
+  absl::StatusOr<bool> HasTable(const std::string& name);
+  // Returns them in ascending order. REQUIRES: pinned.
+  absl::StatusOr<std::vector<LargeRow>> ListLarge();
+  // Returns the bytes, even damaged ones. kAborted: the writer has deleted them.
+  absl::StatusOr<std::string> ReadLarge(const LargeRow& large);
+  // Copies the database without its segments. REQUIRES: pinned. kAborted: as for ReadRows.
+  absl::Status CopyTo(const std::string& file);
+
  private:
   RowFile(std::string file, bool alone, Database reader, Database watch)
       : file_(std::move(file)),
@@ -47,9 +65,9 @@ class RowFile {
         reader_(std::move(reader)),
         watch_(std::move(watch)) {}
   absl::Status CheckKind(const std::string& what);
-  absl::StatusOr<bool> HasTable(const std::string& name);
+  absl::Status CheckUnwritten();
   absl::StatusOr<std::string> LargeBytes(uint64_t segment, uint64_t offset, uint64_t length);
-  absl::StatusOr<bool> IsThereNow(uint64_t sequence);
+  absl::Status CheckStillThere(uint64_t sequence);
 
   std::string file_;
   uint64_t committed_;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/base/stdout.h"
+#include "cli/verify/backup_index.h"
 #include "cli/verify/prove.h"
 #include "lib/client/batch_writer.h"
 #include "lib/core/printable.h"
@@ -58,6 +59,10 @@ int Verify(const VerifyOptions& options) {
           absl::InvalidArgumentError("the state directory is not set; pass it with --state DIR"));
     }
   }
+  if (const absl::Status whole = verify::CheckIfBackup(states.controller); !whole.ok()) {
+    const int code = Complain(whole);
+    return absl::IsInvalidArgument(whole) ? kExitTaskFailed : code;
+  }
   const absl::StatusOr<verify::Wanted> wanted = WantedOf(options.batches, states);
   if (!wanted.ok()) return Complain(wanted.status());
   const absl::StatusOr<verify::Proofs> proofs = verify::Prove(states, *wanted);
@@ -82,7 +87,8 @@ void AddVerify(CommandSpec& app, CommandLine& line) {
       "The command reads the files of the controller, the ventilator and the sink, while they run "
       "or after they were killed, and changes nothing. It checks that no row is missing or "
       "damaged, that every task has exactly one result, that every result belongs to a task, and "
-      "that the three sets of files agree. It does not contact the cluster.");
+      "that the three sets of files agree. It does not contact the cluster. In a backup, it first "
+      "checks that each file is unchanged.");
   verify
       ->AddOption(
           "BATCH", options->batches,

@@ -20,6 +20,8 @@ constexpr int kOthersPatienceMillis = 10'000;
 // SQLite empties the log into the file after the commit that fills a thousand pages, with 24 bytes
 // before each.
 constexpr uint64_t kLogBytes = 1100 * (kDatabasePageBytes + 24);
+// The log grows while a backup reads the file, and shrinks to this size afterwards.
+constexpr uint64_t kKeptLogBytesMax = 64 << 20;
 constexpr uint64_t kScarceBytes = 64 << 20;  // a disk with no more than this has better uses for it
 
 constexpr char kCheckDisk[] = "; check that the disk works and that the file is writable";
@@ -189,6 +191,7 @@ absl::StatusOr<Database> Database::Open(const std::string& file, bool synchronou
   const std::string settings = absl::StrCat(
       alone ? "PRAGMA locking_mode=EXCLUSIVE;" : "",
       "PRAGMA synchronous=", synchronous ? "FULL" : "OFF", ";",
+      alone ? "" : absl::StrCat("PRAGMA journal_size_limit=", kKeptLogBytesMax, ";"),
       !alone && IsNew(file) ? "PRAGMA auto_vacuum=INCREMENTAL;" : "",  // only a new file takes it
       "PRAGMA journal_mode=WAL; PRAGMA cache_size=-8192; PRAGMA secure_delete=OFF");
   if (absl::Status set = database->Run(settings); !set.ok()) return set;
@@ -221,6 +224,22 @@ void Database::LayOutLog() {
   for (uint64_t at = size; at < kLogBytes; at += page.size()) {
     if (!WriteAllAt(file.get(), page, at)) return;
   }
+}
+
+absl::Status Database::CopyTo(const std::string& file) {
+  absl::StatusOr<Database> copy =
+      OpenFile(file, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, kCheckDisk);
+  if (!copy.ok()) return copy.status();
+  absl::Status set = copy->Run("PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF");
+  if (!set.ok()) return set;
+  sqlite3* const target = copy->database_.get();
+  if (sqlite3_backup* backup = sqlite3_backup_init(target, "main", database_.get(), "main")) {
+    const int result = sqlite3_backup_step(backup, -1);
+    if (sqlite3_backup_finish(backup) == SQLITE_OK && result == SQLITE_DONE) {
+      return absl::OkStatus();
+    }
+  }
+  return DatabaseError(target, absl::StrCat("copy ", NameOf(database_.get()), " to"));
 }
 
 absl::Status Database::Run(const std::string& sql) {

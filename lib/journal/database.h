@@ -61,6 +61,9 @@ class Database {
   // well.
   void LayOutLog();
 
+  // Writes all pages into a new file, as an open transaction sees them. The copy is not synced.
+  absl::Status CopyTo(const std::string& file);
+
   absl::Status Run(const std::string& sql);
   Statement Prepare(std::string sql) const { return Statement(database_.get(), std::move(sql)); }
 

@@ -368,7 +368,7 @@ bool DurableJournal::Retry(const absl::Status& why) {
     options_.on_failure(why);
     return false;
   }
-  store_.FreeDropped();
+  store_.FreeDropped(/*ignores_hold=*/true);
   disk_.OnFull(store_.bytes());
   if (!std::exchange(told_full_, true)) {
     Trouble(why);

@@ -49,7 +49,7 @@ class RowStore {
   absl::Status Commit(uint64_t unfreed_max = 0);  // as in Segments::Settle
   void Rollback();
   bool has_unfreed() const { return segments_.has_unfreed(); }
-  void FreeDropped() { segments_.FreeDropped(); }
+  void FreeDropped(bool ignores_hold = false) { segments_.FreeDropped(ignores_hold); }
 
   absl::Status Write(uint64_t sequence, uint32_t batch, bool is_frame, std::string_view bytes);
   // The rows named; or all of the batch, of which `bytes` are reckoned to be free from now on.

@@ -12,9 +12,18 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
+#include "lib/journal/disk.h"
 #include "lib/os/process.h"
 
 namespace fanmill {
+
+FileDescriptor HoldSegments(const std::string& folder) {
+  FileDescriptor file(open(folder.c_str(), O_RDONLY | O_CLOEXEC));
+  struct flock lock = {};
+  lock.l_type = F_RDLCK;
+  (void)fcntl(file.get(), F_OFD_SETLK, &lock);
+  return file;
+}
 
 std::string Segments::PathOf(uint64_t segment) const {
   return absl::StrCat(directory_, "/", absl::Dec(segment, absl::kZeroPad6));
@@ -156,26 +165,48 @@ absl::Status Segments::Sync() {
 
 void Segments::Settle(uint64_t unfreed_max) {
   appended_.clear();
+  bool has_emptied = false;
   for (const SegmentSpan& span : std::exchange(dropped_, {})) {
     Segment& segment = segments_[span.segment];
     segment.live -= span.size;
+    has_emptied |= segment.live == 0;
     unfreed_.push_back(span);
-    if (segment.live > 0) continue;
-    // Also the newest: what comes next begins another.
-    unlink(PathOf(span.segment).c_str());
-    if (unfreed_max > 0) {  // Closing frees the space, which can take as long as many commits.
-      closed_ = std::async([file = std::move(segment.file)]() mutable { file = FileDescriptor(); });
-    }
-    segments_.erase(span.segment);
-    std::erase_if(unfreed_, [&](const SegmentSpan& each) { return each.segment == span.segment; });
   }
+  if (has_emptied && !IsHeld()) RemoveEmptied(unfreed_max > 0);
   uint64_t bytes = 0;
   for (const SegmentSpan& span : unfreed_) bytes += span.size;
   if (bytes > unfreed_max) FreeDropped();
 }
 
-void Segments::FreeDropped() {
+// This test follows the commit, so a reader that takes its hold later cannot see the dropped rows.
+bool Segments::IsHeld() const {
+  const std::string folder = std::filesystem::path(directory_).parent_path();
+  const FileDescriptor file(open(folder.c_str(), O_RDONLY | O_CLOEXEC));
+  struct flock lock = {};
+  lock.l_type = F_WRLCK;
+  return fcntl(file.get(), F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK &&
+         DiskAt(folder).free > kHoldFreeBytesMin;
+}
+
+// The newest file may go too. The next bytes then begin another one.
+void Segments::RemoveEmptied(bool closes_later) {
+  for (const SegmentSpan& span : unfreed_) {
+    const auto found = segments_.find(span.segment);
+    if (found == segments_.end() || found->second.live > 0) continue;
+    unlink(PathOf(span.segment).c_str());
+    if (closes_later) {  // Closing frees the space, which can take as long as many commits.
+      closed_ =
+          std::async([file = std::move(found->second.file)]() mutable { file = FileDescriptor(); });
+    }
+    segments_.erase(found);
+  }
+  std::erase_if(unfreed_, [&](const auto& span) { return !segments_.contains(span.segment); });
+}
+
+void Segments::FreeDropped(bool ignores_hold) {
   closed_ = {};
+  if (unfreed_.empty() || (!ignores_hold && IsHeld())) return;
+  RemoveEmptied(/*closes_later=*/false);
   std::ranges::sort(unfreed_, {}, [](auto& span) { return std::pair(span.segment, span.offset); });
   std::vector<SegmentSpan> joined;  // One large hole costs far less than many small ones.
   for (const SegmentSpan& span : std::exchange(unfreed_, {})) {

@@ -32,6 +32,11 @@ struct SegmentSpan {
   uint64_t size = 0;
 };
 
+// While the returned file is open, the journals in this folder keep the bytes of deleted rows, if
+// the disk has more than kHoldFreeBytesMin free. Earlier versions ignore the hold. R238
+FileDescriptor HoldSegments(const std::string& folder);
+inline constexpr uint64_t kHoldFreeBytesMin = uint64_t{1} << 30;
+
 class Segments {
  public:
   explicit Segments(std::string directory) : directory_(std::move(directory)) {}
@@ -56,7 +61,7 @@ class Segments {
   // that, which is far cheaper than holes.
   void Settle(uint64_t unfreed_max = 0);
   bool has_unfreed() const { return !unfreed_.empty() || closed_.valid(); }
-  void FreeDropped();
+  void FreeDropped(bool ignores_hold = false);
   void Rollback();
 
  private:
@@ -73,6 +78,8 @@ class Segments {
   absl::Status Adopt(uint64_t segment, uint64_t end);
   absl::Status RemoveUnknown() const;
   absl::Status Failed(const char* what, const std::string& path, int error) const;
+  bool IsHeld() const;
+  void RemoveEmptied(bool closes_later);
   void PunchOut(Segment& segment, const SegmentSpan& span) const;
 
   std::string directory_;

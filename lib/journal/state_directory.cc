@@ -115,7 +115,22 @@ uint64_t TimeAfter(uint64_t last) {
 
 }  // namespace
 
+absl::Status CheckNoBackup(const std::string& state) {
+  const auto has = [&state](const char* name) {
+    return access((std::filesystem::path(state) / name).c_str(), F_OK) == 0;
+  };
+  if (has(kBackupIndexFile)) {
+    return absl::InvalidArgumentError(
+        state + " is a backup; copy it into another state directory with fanmill restore");
+  }
+  if (!has(kRestoringFile)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("the restore into ", state, " has not finished; repeat fanmill restore"));
+}
+
 absl::StatusOr<StateDirectory> StateDirectory::Open(const std::string& path, bool synced) {
+  absl::Status usable = CheckNoBackup(std::filesystem::path(path).parent_path());
+  if (!usable.ok()) return usable;
   if (absl::Status own = MakeOwnDirectory(path, MadeFor::kFanmill); !own.ok()) return own;
   if (DiskAt(path).kind == DiskKind::kNetwork) {
     return UnusableState(path,

@@ -39,6 +39,12 @@ class StateDirectory {
   uint64_t time_ = 0;  // as EpochAt takes it
 };
 
+// The first file marks a backup, and the second one a state that `fanmill restore` still writes.
+inline constexpr char kBackupIndexFile[] = "fanmill-backup.txt";
+inline constexpr char kRestoringFile[] = "fanmill-restoring";
+// Returns an error if a cluster's directory has one of these files. No server starts there. R238
+absl::Status CheckNoBackup(const std::string& state);
+
 // Chunk ids keep the epoch in 24 bits: that many starts, one a second, take half a year.
 inline constexpr uint64_t kEpochMax = (uint64_t{1} << 24) - 1;
 

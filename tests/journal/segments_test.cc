@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/journal/disk.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill {
@@ -226,6 +227,39 @@ TEST(Segments, RemoveWhatNobodyKnowsAndMissWhatIsGone) {
   EXPECT_EQ(Put(gone, "new").segment, 2u) << "never where something is missing";
 }
 
+// R238
+TEST(Segments, KeepDroppedBytesUntilTheLastHoldEnds) {
+  const TempDir dir;
+  if (DiskAt(dir / "").free < 2 * kHoldFreeBytesMin) GTEST_SKIP() << "the disk is too full";
+  Segments segments(dir / "s");
+  const SegmentSpan one = Put(segments, "one"), two = Put(segments, "two");
+  std::vector<FileDescriptor> holds(2);
+  for (FileDescriptor& hold : holds) hold = HoldSegments(dir / "");
+  for (const SegmentSpan& span : {one, two}) {
+    segments.Drop(span);
+    segments.Settle();
+    EXPECT_EQ(Got(segments, one) + Got(segments, two), "onetwo");
+    holds.erase(holds.begin());
+  }
+  EXPECT_TRUE(segments.has_unfreed());
+  segments.FreeDropped();
+  EXPECT_EQ(FilesIn(dir / "s"), Names{});
+}
+
+TEST(Segments, KeepNewBytesInAFileThatBecameEmptyDuringAHold) {
+  const TempDir dir;
+  Segments segments(dir / "s");
+  const FileDescriptor hold = HoldSegments(dir / "");
+  const SegmentSpan old = Put(segments, "old");
+  segments.Drop(old);
+  segments.Settle();
+  const SegmentSpan fresh = Put(segments, "new");
+  segments.Settle();
+  segments.FreeDropped(/*ignores_hold=*/true);
+  EXPECT_FALSE(segments.has_unfreed());
+  EXPECT_EQ(Got(segments, fresh), "new");
+}
+
 // In a file system of 1 MiB of its own, which only root can make.
 TEST(Segments, KeepWhatTheyHadWhenTheDiskIsFull) {
   const TempDir dir;
@@ -240,6 +274,10 @@ TEST(Segments, KeepWhatTheyHadWhenTheDiskIsFull) {
     EXPECT_NE(full.message().find("free some space on that disk"), std::string::npos);
     EXPECT_EQ(Got(segments, fits), "fits");
     EXPECT_EQ(std::filesystem::file_size(dir / "small/s/000001"), 4u);
+    const FileDescriptor hold = HoldSegments(dir / "small");
+    segments.Drop(fits);
+    segments.Settle();
+    EXPECT_EQ(FilesIn(dir / "small/s"), Names{}) << "a hold does not keep scarce space";
   }
   umount((dir / "small").c_str());
 }
