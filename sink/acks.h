@@ -17,6 +17,10 @@ class Acks {
   void Chunk(const pb::ResultChunk& chunk, std::vector<pb::AttemptFailure> failed);
   void Probe(const pb::ProbeEcho& echo) { *ack_.add_probes() = echo, owed_ = true; }
   void Closed(const pb::BatchClosed& closed) { *ack_.add_closed() = closed, owed_ = true; }
+  // Adds the batch to an ack that is owed anyway. R231
+  void Yielding(uint32_t batch) {
+    if (owed_) ack_.add_yielding(batch);
+  }
 
   // Sends what is owed, if anything.
   void Flush(const Identity& self, uint64_t sequence, uint64_t room_bytes, Outbox& outbox);

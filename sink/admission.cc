@@ -64,7 +64,8 @@ std::optional<Wire> Admission::AdmitResults(const Wire& wire, Batch& batch, cons
     for (const auto& each : chunk.large()) bytes += each.task() == large.task() ? each.size() : 0;
     const std::string why = room_.WhyNoOutputOf(bytes);
     if (why.empty() || batch.fold.parts().IsWhole(chunk.chunk(), large)) continue;
-    const bool is_stuck = batch.arriving.empty() && room_.ReportedBytes() == 0;
+    const bool is_stuck =
+        batch.arriving.empty() && (room_.ReportedBytes() == 0 || room_.Yields(batch));
     if (!is_stuck && !batch.fold.IsTerminal(large.task())) continue;
     scene.Count("R188");
     auto failed = std::make_shared<pb::Envelope>(*kept.envelope);
@@ -75,7 +76,7 @@ std::optional<Wire> Admission::AdmitResults(const Wire& wire, Batch& batch, cons
         frees_room |= Discard(batch, std::move(output), scene);
     }
   }
-  if (!frees_room && !HasRoomFor(Commit::BytesOf(kept), scene)) return std::nullopt;
+  if (!frees_room && !HasRoomFor(batch, Commit::BytesOf(kept), scene)) return std::nullopt;
   return kept;
 }
 
@@ -86,25 +87,50 @@ void Admission::OnCounted(const pb::ResultChunk& chunk) {
   }
 }
 
-bool Admission::HasRoomFor(uint64_t bytes, const Scene& scene) {
+bool Admission::HasRoomFor(Batch& batch, uint64_t bytes, const Scene& scene) {
+  if (!SparesShare(batch, bytes, scene)) return false;
   deletions_.MakeRoom(room_.WantedForRow(bytes), scene);
   const bool fits = room_.TakesRow(bytes);
   if (!fits) scene.Count("R65");
   return fits;
 }
 
+// Returns false if the row would use space that its batch has to leave to other owners. R231
+bool Admission::SparesShare(Batch& batch, uint64_t bytes, const Scene& scene) {
+  const LastShare& share = room_.share();
+  if (share.bytes() == 0) return true;
+  const uint64_t kept = share.bytes() + commit_.held_bytes() - commit_.store_bytes();
+  if (room_.Lack(kept + batch.refused_bytes) == 0) batch.refused_bytes = 0;
+  if (room_.Lack(kept + bytes) == 0) return true;
+  if (!share.Excludes(batch) &&
+      !share.Excludes(batch, bytes + commit_.WaitingBytes(batch.fold.batch())))
+    return true;
+  // After a refusal, the ventilator's requests try again, and not each row.
+  if (batch.refused_bytes == 0) deletions_.MakeRoom(kept + bytes, scene);
+  if (room_.Lack(kept + bytes) == 0) return true;
+  scene.Count("R231");
+  batch.refused_bytes = std::max(batch.refused_bytes, bytes);
+  return false;
+}
+
+// Returns true if the batch may use space that the other one may not, so it needs no turn. R231
+bool Admission::GoesBefore(const Batch& batch, const Batch* other) const {
+  return other != nullptr && room_.share().Excludes(*other) && !room_.share().Excludes(batch);
+}
+
 bool Admission::AdmitPart(const Wire& wire, Batch& batch, const Scene& scene) {  // R188
   const pb::OutputPart& part = wire.envelope->output();
   abandoned_at_.reset();
   const Batch* const first = scene.now < turn_.until ? scene.batches.Find(turn_.batch) : nullptr;
-  if (first != nullptr && !first->fold.closed() && !first->fold.IsTerminal(turn_.task)) {
+  if (first != nullptr && !first->fold.closed() && !first->fold.IsTerminal(turn_.task) &&
+      !GoesBefore(batch, first)) {
     if (!turn_.Has(part)) {
       batch.upload_waits_until = scene.now + kOutputAsksWithin;
       return false;
     }
     turn_.until = scene.now + kPartsRepeatWithin;
   }
-  if (HasRoomFor(Commit::BytesOf(wire), scene)) {
+  if (HasRoomFor(batch, Commit::BytesOf(wire), scene)) {
     const uint64_t wanted = room_.WantedForPart(Commit::BytesOf(wire));
     deletions_.MakeRoom(wanted, scene);
     if (room_.Lack(wanted) == 0) return true;
@@ -122,6 +148,7 @@ bool Admission::DiscardAllBut(const OutputTurn& spared, const Scene& scene) {
   bool has_discarded = false;
   for (auto& [number, batch] : scene.batches.all()) {
     if (!options_.has_store || batch.closing || batch.fold.closed()) continue;
+    if (GoesBefore(batch, scene.batches.Find(spared.batch))) continue;
     for (pb::OutputPart& other : batch.fold.parts().Unclaimed()) {
       if (spared.Has(other) || !Discard(batch, std::move(other), scene)) continue;
       scene.Count("R188");
@@ -163,6 +190,9 @@ pb::StoreReply Admission::AdmitPut(const pb::StoreRequest& request, const Scene&
     if (waits) room_.RefuseBehindUnread(scene.now, request.batch(), request.unsent(), room);
     if (room.no_room().empty() && !room_.HasMemoryFor(put.bytes()))
       room.set_no_room(kSinkWritesText);
+    if (room.no_room().empty() && put.kind() != pb::Hold::RETURNED) {
+      room_.share().OnInputs(request.batch(), put.bytes());
+    }
   }
   room.set_input_bytes_max(room_.InputBytesMax());
   return room;
@@ -206,18 +236,24 @@ void Admission::MakeRoomForUpload(uint32_t number, const pb::Unsent& unsent, pb:
 
 // While there is no space, no tasks are handed out, so no result comes that could ask for space.
 void Admission::MakeRoomForTasks(const pb::FactsRequest& request, const Scene& scene) {
-  if (room_.ReportedBytes() > 0) return;
-  bool waits = false;
+  const auto yields = [&](const pb::BatchFacts& facts) {
+    const Batch* const batch = scene.batches.Find(facts.batch());
+    return batch != nullptr && room_.Yields(*batch);
+  };
+  if (!LacksRoom(scene.now) && std::ranges::none_of(request.batches(), yields)) return;
+  // The journal does not report the small change by which an owner comes or goes. R231
+  room_.CountShare();
+  absl::btree_set<uint64_t> wanted;
   for (const pb::BatchFacts& facts : request.batches()) {
     Batch* const batch = scene.batches.Find(facts.batch());
     if (!facts.started() || batch == nullptr || batch->fold.closed()) continue;
-    waits = true;
+    if (room_.ReportedBytes() > 0 && !room_.Yields(*batch)) continue;
+    wanted.insert(room_.WantedForTasks(*batch));
     const bool ends_tasks = !facts.finalise().empty() || facts.delays_finalise();
     batch->stalled_requests = ends_tasks ? 0 : batch->stalled_requests + 1;
   }
-  if (!waits) return;
-  deletions_.MakeRoom(room_.WantedForTasks(), scene);
-  if (!room_.LacksMemoryAlone()) DiscardAbandoned(scene);
+  for (const uint64_t bytes : wanted) deletions_.MakeRoom(bytes, scene);
+  if (!wanted.empty() && !room_.LacksMemoryAlone()) DiscardAbandoned(scene);
 }
 
 void Admission::Report(pb::FactsReply& reply, const Scene& scene) const {
@@ -225,7 +261,10 @@ void Admission::Report(pb::FactsReply& reply, const Scene& scene) const {
   for (pb::KnownFacts& known : *reply.mutable_batches()) {
     const Batch* const batch = scene.batches.Find(known.batch());
     if (batch == nullptr) continue;
-    if (scene.now < batch->upload_waits_until) reply.add_lack_room(known.batch());  // R188
+    if (scene.now < batch->upload_waits_until || room_.Yields(*batch)) {  // R188, R231
+      reply.add_lack_room(known.batch());
+      if (room_.share().Excludes(*batch)) reply.add_yielding(known.batch());
+    }
     if (batch->awaits_below == 0 || !batch->HasReader(scene.now)) continue;
     // The awaited result never comes if an earlier reader has used it.
     const bool will_come =

@@ -1,5 +1,5 @@
 // Admission: decides whether the sink takes a result, a part of an output or a piece of a file now,
-// later or never, and which batches have to pause for lack of space. R65, R180, R188, R189
+// later or never, and which batches have to pause for lack of space. R65, R180, R188, R189, R231
 #ifndef FANMILL_SINK_ADMISSION_H_
 #define FANMILL_SINK_ADMISSION_H_
 
@@ -32,9 +32,7 @@ class Admission {
   void MakeRoomForTasks(const pb::FactsRequest& request, const Scene& scene);
   // Adds the room, and the batches of the reply that have to pause.
   void Report(pb::FactsReply& reply, const Scene& scene) const;
-  bool LacksRoom(Instant now) const {
-    return room_.ReportedBytes() == 0 || now < upload_waits_until_;
-  }
+  bool LacksRoom(Instant now) const { return room_.IsShort() || now < upload_waits_until_; }
 
  private:
   // Outputs have not fitted together, so the sink takes only the parts of this attempt. R188
@@ -48,7 +46,9 @@ class Admission {
     }
   };
 
-  bool HasRoomFor(uint64_t bytes, const Scene& scene);
+  bool HasRoomFor(Batch& batch, uint64_t bytes, const Scene& scene);
+  bool SparesShare(Batch& batch, uint64_t bytes, const Scene& scene);
+  bool GoesBefore(const Batch& batch, const Batch* other) const;
   bool Discard(Batch& batch, pb::OutputPart output, const Scene& scene);
   bool DiscardAllBut(const OutputTurn& spared, const Scene& scene);
   void DiscardAbandoned(const Scene& scene);

@@ -1,5 +1,7 @@
 #include "sink/batches.h"
 
+#include "lib/core/printable.h"
+
 namespace fanmill {
 
 pb::FoldHead Batch::Head(Instant now) const {
@@ -10,8 +12,14 @@ pb::FoldHead Batch::Head(Instant now) const {
   head.set_read(read);
   head.set_released_bytes(released_bytes);
   head.set_released_row(released_row);
+  head.set_owner(owner);
+  head.set_pruned_by(pruned_by);
   end_rows.Save(head);
   return head;
+}
+
+void Batch::TakeOwner(const std::string& name) {
+  if (owner.empty()) owner = Printable(name, kOwnerBytesMax);
 }
 
 bool Batch::HasReader(Instant now) const {

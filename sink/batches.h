@@ -27,6 +27,7 @@ struct Batch {
   pb::FoldHead Head(Instant now) const;
   // Returns true if the ventilator has named it, with its stamp if there is one. R213
   bool IsNamed() const { return opening || fold.opened() || fold.closed(); }
+  void TakeOwner(const std::string& name);  // The first name stands.
   bool HasReader(Instant now) const;
   // Returns true if a reader is busy with results that can go afterwards.
   bool IsBeingUsed(Instant now) const;
@@ -37,19 +38,24 @@ struct Batch {
   uint64_t begun_at = 0;   // the newest heartbeat then
   bool recovered = false;  // known from before this start
   bool keep_open = false;  // a copy of a task may still run. R148
+  std::string owner;       // empty: not known. R230
   // Ended, and its rows were dropped to make room: the row that says so. 0: they were not. R68
   uint64_t forgotten_row = 0;
   bool forgotten() const { return forgotten_row != 0; }
-  uint64_t bytes = 0;  // of its durable rows, also the released ones
-  bool read = false;   // a client has read its results to the end
+  std::string pruned_by;
+  bool was_displaced = false;  // This process has deleted its results for space.
+  uint64_t bytes = 0;          // of its durable rows, also the released ones
+  bool read = false;           // its owner has read its results to the end
   // Its tasks have returned files, which the store counts. R180
   bool has_files = false;
   bool are_files_delivered = false;  // since the start of this process
   uint64_t file_bytes = 0;
-  std::optional<Instant> files_read_at;
+  std::optional<Instant> files_read_at;     // by its owner or a worker
+  std::optional<Instant> files_fetched_at;  // by any sender
   // An upload of returned files waits until so many bytes are free. R188
   uint64_t upload_wants = 0;
   Instant upload_waits_until{};
+  uint64_t refused_bytes = 0;  // of a row that would have used the space of other owners. R231
   // A reader has used the results in the rows below the first number, as it reported last at that
   // time. The sweep has searched the rows below the second number. R189
   uint64_t used_below = 0;

@@ -83,6 +83,8 @@ Batch* Ledger::LoadFold(Instant now, const pb::FoldCheckpoint& saved) {
   if (!saved.has_head()) return batch;
   batch->bytes = saved.head().bytes();
   batch->forgotten_row = saved.head().forgotten_row();
+  batch->owner = saved.head().owner();
+  batch->pruned_by = saved.head().pruned_by();
   batch->read = saved.head().read();
   batch->released_bytes = saved.head().released_bytes();
   batch->released_row = saved.head().released_row();

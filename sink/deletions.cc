@@ -108,6 +108,7 @@ bool Deletions::DropEnded(uint64_t wanted, bool only_read_successes, const Scene
   }
   for (const uint32_t number : room_.ToDelete(wanted, ended)) {
     scene.Count("R68");
+    batches_.Find(number)->was_displaced = true;
     Drop(number, "the sink needs space", scene);
   }
   return room_.Lack(wanted) == 0;
@@ -118,7 +119,7 @@ absl::btree_set<uint32_t> Deletions::BeingRead(const Scene& scene) {
   if (store_.held().holds() == 0) return numbers;
   for (const auto& [number, batch] : batches_.all()) {
     const bool is_wanted = batch.has_files && !batch.are_files_delivered;
-    if (is_wanted && batch.files_read_at > scene.now - kReaderAsksWithin) numbers.insert(number);
+    if (is_wanted && batch.files_fetched_at > scene.now - kReaderAsksWithin) numbers.insert(number);
   }
   return numbers;
 }
@@ -149,6 +150,7 @@ void Deletions::Release(SpentRows spent, bool is_for_space, const Scene& scene) 
   batch->released_bytes += spent.bytes;
   if (options_.journal_lasts) {
     pb::LedgerRecord record;
+    record.set_owner(batch->owner);
     pb::ReleasedFact& released = *record.mutable_released() = batch->fold.Released();
     released.set_bytes(batch->RowBytes() + commit_.WaitingBytes(spent.batch));
     batch->released_ranges = static_cast<uint64_t>(released.failed().step_size()) / 2;
@@ -240,26 +242,47 @@ void Deletions::KeepNewest(const Scene& scene) {
   }
 }
 
-void Deletions::OnPrune(PeerId from, const pb::PruneRequest& request, const Scene& scene) {
+void Deletions::OnPrune(PeerId from, const Wire& wire, const Scene& scene) {
+  const pb::PruneRequest& request = wire.envelope->prune_request();
   scene.Count("R109");
   pb::Envelope envelope = NewEnvelope(member_.identity());
   pb::PruneReply& reply = *envelope.mutable_prune_reply();
   reply.set_batch(request.batch());
   reply.set_request(request.request());
   const std::string name = "batch " + std::to_string(request.batch());
-  const Batch* batch = batches_.Find(request.batch());
+  Batch* const batch = batches_.Find(request.batch());
   if (batch == nullptr) {
     reply.set_no_such_batch(true);
     reply.set_error(NoSuchBatch(request.batch()));
+  } else if (!Sender::Of(wire).MayChange(*batch) &&
+             (!batch->owner.empty() || (batch->fold.closed() && !batch->forgotten()))) {
+    scene.Count("R230");
+    reply.set_error(WhyNotOwner(wire, request.batch(), batch->owner));
   } else if (!batch->fold.closed()) {
     reply.set_error(name + " has not ended, so its results are kept; to end it: fanmill cancel " +
                     std::to_string(request.batch()));
   } else if (!batch->forgotten()) {
     const uint64_t before = batch->RowBytes() + store_.held().bytes();
+    batch->pruned_by = SenderOf(wire);
+    notices_.push_back((batch->pruned_by.empty() ? "an older client" : batch->pruned_by) +
+                       " prunes the results of " + name +
+                       (batch->owner.empty() ? "" : " (owner: " + batch->owner + ")"));
     Forget(request.batch(), scene);
     reply.set_bytes(before - store_.held().bytes());
   }
   scene.outbox.Send(PeerId{Channel::kFacts, from.id}, std::move(envelope));
+}
+
+void Deletions::ListStored(PeerId from, const pb::ReadRequest& request,
+                           Outbox& outbox) const {  // R233
+  RangeSet stored;
+  for (const uint32_t number : ended_) stored.Add(number);
+  pb::Envelope envelope = NewEnvelope(member_.identity());
+  pb::ReadReply& reply = *envelope.mutable_read_reply();
+  reply.set_batch(request.batch());
+  reply.set_request(request.request());
+  *reply.mutable_stored() = stored.Pack();
+  outbox.Send(from, std::move(envelope));
 }
 
 }  // namespace fanmill

@@ -67,7 +67,8 @@ class Deletions {
   // Erases the oldest ended batch that is gone, so that the ledger can take another one.
   void MakePlace(absl::FunctionRef<bool(uint32_t)> is_gone, const Scene& scene);
   void KeepNewest(const Scene& scene);
-  void OnPrune(PeerId from, const pb::PruneRequest& request, const Scene& scene);
+  void OnPrune(PeerId from, const Wire& wire, const Scene& scene);
+  void ListStored(PeerId from, const pb::ReadRequest& request, Outbox& outbox) const;
 
  private:
   bool DropEnded(uint64_t wanted, bool only_read_successes, const Scene& scene);

@@ -35,7 +35,7 @@ const HeldPieces::Entry* HeldPieces::Find(std::string_view name) const {
   return found == pieces_.end() ? nullptr : &found->second;
 }
 
-bool HeldPieces::Renew(uint32_t batch, const pb::Hold& hold) {
+bool HeldPieces::Renew(uint32_t batch, const pb::Hold& hold, const std::string& sender) {
   const uint64_t hash = HashOfHold(hold);
   const auto end = keys_.upper_bound({batch, hold.task(), hash, UINT64_MAX});
   for (auto key = keys_.lower_bound({batch, hold.task(), hash, 0}); key != end; ++key) {
@@ -43,6 +43,7 @@ bool HeldPieces::Renew(uint32_t batch, const pb::Hold& hold) {
     if (has.hold.kind() == hold.kind() && has.hold.is_delivered() == hold.is_delivered() &&
         has.hold.is_task_known() == hold.is_task_known() && has.hold.names() == hold.names()) {
       has.renewal = ++renewals_;
+      if (has.sender != sender) has.sender.clear();
       return true;
     }
   }
@@ -56,7 +57,8 @@ std::vector<uint64_t> HeldPieces::RowsOf(uint32_t batch, uint64_t task) const {
   return rows;
 }
 
-void HeldPieces::AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold) {
+void HeldPieces::AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold,
+                         const std::string& sender) {
   if (hold.is_delivered()) {  // R187
     for (const uint64_t earlier : RowsOf(batch, hold.task())) {
       const pb::Hold& has = holds_.at(earlier).hold;
@@ -68,7 +70,7 @@ void HeldPieces::AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold) {
   } else if (hold.kind() == pb::Hold::RETURNED) {
     upload_rows_.insert(row);
   }
-  holds_.emplace(row, Held{batch, hold, ++renewals_});
+  holds_.emplace(row, Held{batch, hold, ++renewals_, sender});
   keys_.emplace(batch, hold.task(), HashOfHold(hold), row);
   index_bytes_ += kHoldIndexBytes + hold.names().size();
   const bool is_returned = hold.kind() == pb::Hold::RETURNED;
@@ -214,10 +216,13 @@ void HeldPieces::DropDelivered(const pb::StoreRequest& request, Outbox& outbox) 
   Forget(outbox);
 }
 
-void HeldPieces::DropInputs(const pb::StoreRequest& request, Outbox& outbox) {
+void HeldPieces::DropInputs(const pb::StoreRequest& request, const std::string* sender,
+                            Outbox& outbox) {
   for (const pb::Hold& hold : request.dropped()) {
     for (const uint64_t row : RowsOf(request.batch(), hold.task())) {
-      if (holds_.at(row).hold.kind() == hold.kind()) DropHold(row);
+      const Held& held = holds_.at(row);
+      if (held.hold.kind() == hold.kind() && (sender == nullptr || held.sender == *sender))
+        DropHold(row);
     }
   }
   Forget(outbox);

@@ -43,8 +43,8 @@ class HeldPieces {
 
   const Entry* Find(std::string_view name) const;
   // Returns true if the hold exists. Later puts of its task then count for it.
-  bool Renew(uint32_t batch, const pb::Hold& hold);
-  void AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold);
+  bool Renew(uint32_t batch, const pb::Hold& hold, const std::string& sender);
+  void AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold, const std::string& sender);
   void AddPiece(const pb::StoredPiece& piece);
   // Evict spares the unfinished hold of this upload until then.
   void ProtectUpload(uint32_t batch, const pb::Unsent& upload, Instant until);
@@ -63,8 +63,8 @@ class HeldPieces {
   void Evict(Need need, Instant now, absl::FunctionRef<bool()> is_enough, Outbox& outbox);
   // Drops the files that the request reports as delivered.
   void DropDelivered(const pb::StoreRequest& request, Outbox& outbox);
-  // Drops the holds that the request lists in `dropped`. R205
-  void DropInputs(const pb::StoreRequest& request, Outbox& outbox);
+  // Drops the holds that the request lists in `dropped`; with a `sender`, only its own. R205, R230
+  void DropInputs(const pb::StoreRequest& request, const std::string* sender, Outbox& outbox);
   void DropDamaged(std::string_view name, Outbox& outbox);
   // Drops what a crash has left in the middle of a deletion.
   void DropLeftovers(Outbox& outbox);
@@ -82,6 +82,7 @@ class HeldPieces {
     uint32_t batch;
     pb::Hold hold;
     uint64_t renewal;
+    std::string sender;  // empty after a restart, or if several have sent it
     Instant protected_until{};
   };
 

@@ -72,7 +72,8 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
       return OnProbe(now, envelope.probe_echo(), outbox);
     case pb::Envelope::kBatchOpen:
       if (Admits(envelope, now, outbox))
-        Open(envelope.batch_open().batch(), envelope.stamp(), now, outbox);
+        Open(envelope.batch_open().batch(), envelope.stamp(), envelope.batch_open().owner(), now,
+             outbox);
       return;
     case pb::Envelope::kFactsRequest:
       return OnFacts(now, from, envelope, outbox);
@@ -82,13 +83,15 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
       if (envelope.read_request().has_details()) {
         return OnDetails(now, from, envelope.read_request(), outbox);
       }
-      reads_.Ask(from, envelope.read_request(), envelope.stamp(), SceneNow(now, outbox));
+      if (envelope.read_request().wants_stored()) {
+        return deletions_.ListStored(from, envelope.read_request(), outbox);
+      }
+      reads_.Ask(from, wire, SceneNow(now, outbox));
       return deletions_.DeleteReleased(admission_.LacksRoom(now), SceneNow(now, outbox));
     case pb::Envelope::kPruneRequest:
-      return deletions_.OnPrune(from, envelope.prune_request(), SceneNow(now, outbox));
+      return deletions_.OnPrune(from, wire, SceneNow(now, outbox));
     case pb::Envelope::kStoreRequest:
-      if (envelope.store_request().has_source()) return OnSource(now, from, envelope, outbox);
-      return OnStore(now, from, envelope.store_request(), outbox);
+      return OnStore(now, from, wire, outbox);
     default:
       Count("unexpected");
   }
@@ -132,6 +135,9 @@ void Ledger::OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox
       break;
     case Member::Event::kNothing:
       break;
+  }
+  if (member_.IsOurs(envelope.cluster()) && owners_.OnReply(envelope.heartbeat_reply())) {
+    member_.News(now);
   }
   JudgeBegun(now, outbox);
   if (member_.FarewellAnswered()) done_ = true;  // R102
@@ -231,7 +237,11 @@ void Ledger::OnRows(Instant now, const JournalRows& rows, Outbox& outbox) {
   }
 }
 
-void Ledger::OnStore(Instant now, PeerId from, const pb::StoreRequest& request, Outbox& outbox) {
+void Ledger::OnStore(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
+  const pb::StoreRequest& request = wire.envelope->store_request();
+  const LedgerScene scene = SceneNow(now, outbox);
+  if (store_.Declines(from, wire, scene)) return Count("R230");
+  if (request.has_source()) return OnSource(now, from, *wire.envelope, outbox);
   if (!store_.is_loaded()) return Count("too_early");
   if (request.dropped().empty()) {
     Count(request.is_delivered() ? "R180" : request.holds().empty() ? "R179" : "R178");
@@ -239,11 +249,10 @@ void Ledger::OnStore(Instant now, PeerId from, const pb::StoreRequest& request, 
     Count("R205");
     room_.OnInputsDropped(request.batch());
   }
-  const LedgerScene scene = SceneNow(now, outbox);
   pb::StoreReply room = admission_.AdmitPut(request, scene);
   if (std::ranges::any_of(request.holds(), &pb::Hold::is_delivered)) Count("R187");
   const uint64_t piece_bytes = store_.held().bytes();
-  store_.Ask(from, request, std::move(room), scene);
+  store_.Ask(from, Sender::Of(wire), request, std::move(room), scene);
   room_.OnPiecesChanged(piece_bytes);
 }
 
@@ -276,6 +285,7 @@ void Ledger::Tick(Instant now, Outbox& outbox) {
     if (phase_ == Phase::kRecovering) return;
     heartbeat.set_ledger_through(LastOpened());
     deletions_.Report(heartbeat);
+    if (member_.controller_revision() >= kRevisionTeam) owners_.Ask(heartbeat);
   });
   if (now >= leave_by_) done_ = true;
   if (phase_ == Phase::kRecovering) return;

@@ -32,6 +32,7 @@
 #include "sink/early_results.h"
 #include "sink/facts.h"
 #include "sink/options.h"
+#include "sink/owners.h"
 #include "sink/reads.h"
 #include "sink/room.h"
 #include "sink/sources.h"
@@ -80,7 +81,7 @@ class Ledger final : public Node {
                    Outbox& outbox);
   void AnswerAskers(Instant now, Outbox& outbox);
   void OnRows(Instant now, const JournalRows& rows, Outbox& outbox);
-  void OnStore(Instant now, PeerId from, const pb::StoreRequest& request, Outbox& outbox);
+  void OnStore(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnSource(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox);
   LedgerScene SceneNow(Instant now, Outbox& outbox);
 
@@ -101,7 +102,7 @@ class Ledger final : public Node {
   void OnResults(Instant now, const Wire& wire, Outbox& outbox);
   void OnPart(Instant now, const Wire& wire, Outbox& outbox);
   bool Admits(const pb::Envelope& envelope, Instant now, Outbox& outbox);
-  void Open(uint32_t number, uint64_t stamp, Instant now, Outbox& outbox);
+  void Open(uint32_t number, uint64_t stamp, const std::string& owner, Instant now, Outbox& outbox);
   void WriteFacts(const pb::BatchFacts& facts, Instant now, Outbox& outbox);
   void Finalise(Batch& batch, const pb::AttemptFailure& failure, Instant now, Outbox& outbox);
   void Close(Batch& batch, bool cancelled, uint64_t tasks, Instant now, Outbox& outbox);
@@ -132,6 +133,7 @@ class Ledger final : public Node {
   AckLink ack_link_;
   Phase phase_ = Phase::kRecovering;
   Batches batches_;
+  MissingOwners owners_{batches_};
   Commit commit_;
   EarlyResults early_;
   Acks acks_;

@@ -17,13 +17,14 @@ pb::TerminalRow* LastOf(pb::ReadReply& reply) {
   return reply.rows_size() == 0 ? nullptr : reply.mutable_rows(reply.rows_size() - 1);
 }
 
-std::string ReadErrorText(pb::ReadError kind, uint32_t batch) {
+std::string ReadErrorText(pb::ReadError kind, uint32_t batch, const std::string& pruned_by) {
   const std::string number = std::to_string(batch);
   switch (kind) {
     case pb::DELETED:
-      return "the results of batch " + number +
-             " were deleted (disk space, or fanmill prune); for its report: fanmill report " +
-             number;
+      return "the results of batch " + number + " were deleted " +
+             (pruned_by.empty() ? "(disk space, or fanmill prune)"
+                                : "by " + pruned_by + " (fanmill prune)") +
+             "; for its report: fanmill report " + number;
     case pb::RELEASED:
       return "the results of batch " + number +
              " were deleted after their first reader had received them";
@@ -53,8 +54,10 @@ bool Reads::Reader::Asks(const pb::ReadRequest& request) const {
          request.cursor() == cursor;
 }
 
-void Reads::Ask(PeerId from, const pb::ReadRequest& request, uint64_t stamp, const Scene& scene) {
-  if (!request.only_ends()) Remember(from, request, scene.now);
+void Reads::Ask(PeerId from, const Wire& wire, const Scene& scene) {
+  const pb::ReadRequest& request = wire.envelope->read_request();
+  const Sender sender = Sender::Of(wire);
+  if (!request.only_ends()) Remember(from, sender, request, scene.now);
   if (const auto found = readers_.find(from.id);
       found != readers_.end() && found->second.Asks(request)) {
     scene.Count("R79");
@@ -63,11 +66,15 @@ void Reads::Ask(PeerId from, const pb::ReadRequest& request, uint64_t stamp, con
   }
   Reader reader;
   reader.connection = from.id;
-  reader.stamp = stamp;
+  reader.sender = sender;
+  reader.stamp = wire.envelope->stamp();
   reader.cursor = request.cursor();
   reader.tasks = ChosenTasks(request);
   if (reader.tasks.has_value()) scene.Count("R161");
-  reader.releases = !reader.tasks.has_value() && Release(from, request, scene);
+  Batch* const batch = scene.batches.Find(request.batch());
+  reader.wants_release = !reader.tasks.has_value() && request.release();
+  reader.releases = !reader.tasks.has_value() && batch != nullptr && sender.MayChange(*batch) &&
+                    Release(from, request, scene);
   reader.only_ends = request.only_ends();
   reader.only_failed = request.failed();
   reader.asked = scene.now;
@@ -81,8 +88,7 @@ void Reads::Ask(PeerId from, const pb::ReadRequest& request, uint64_t stamp, con
   const bool of_another = request.epoch() != 0 && request.epoch() != scene.self.epoch;
   const Cursor end{(of_another ? recovered_ : scene.durable) + 1, 0};
   reader.is_lost = reader.at.Pack() > end.Pack();
-  if (Batch* const batch = scene.batches.Find(request.batch());
-      batch != nullptr && request.used() != 0 && !reader.is_lost) {  // R189
+  if (batch != nullptr && request.used() != 0 && !reader.is_lost && sender.Owns(*batch)) {  // R189
     const uint64_t below = std::min(Cursor::Unpack(request.used()).sequence, reader.at.sequence);
     batch->used_below = std::max(batch->used_below, below);
     batch->used_at = scene.now;
@@ -105,14 +111,16 @@ void Reads::Ask(PeerId from, const pb::ReadRequest& request, uint64_t stamp, con
 }
 
 // At the limit, in the place of the client that has asked nothing for the longest time.
-void Reads::Remember(PeerId from, const pb::ReadRequest& request, Instant now) {
+void Reads::Remember(PeerId from, const Sender& sender, const pb::ReadRequest& request,
+                     Instant now) {
   if (places_.size() >= limits_.clients && !places_.contains(from.id)) {
     places_.erase(std::ranges::min_element(places_, {},
                                            [](const auto& entry) { return entry.second.asked; }));
   }
   // A reader of chosen tasks may never ask again, so no sweep waits for it. R189
   const uint64_t needs_from = request.has_tasks() ? UINT64_MAX : request.cursor();
-  places_[from.id] = {request.batch(), request.request(), needs_from, request.cursor(), now};
+  places_[from.id] = {request.batch(), request.request(), needs_from, request.cursor(), now,
+                      sender};
 }
 
 absl::btree_set<uint32_t> Reads::BeingRead(const Scene& scene) {
@@ -141,7 +149,6 @@ void Reads::OnUndeliverable(const Undeliverable& undeliverable) {
 
 // R105. Whether this is the one who releases, now or another time.
 bool Reads::Release(PeerId from, const pb::ReadRequest& request, const Scene& scene) {
-  if (scene.batches.Find(request.batch()) == nullptr) return request.release();
   if (!request.release() && !releases_.contains(request.batch())) return false;
   Releases& releases = ReleasesFor(request.batch());
   if (request.release()) releases.BelongTo(from.id);
@@ -167,10 +174,11 @@ std::vector<SpentRows> Reads::TakeSpent(absl::FunctionRef<uint64_t(uint32_t batc
   return taken;
 }
 
-uint64_t Reads::FirstRowInUse(uint32_t batch) const {
+uint64_t Reads::FirstRowInUse(const Batch& batch) const {
   uint64_t first = UINT64_MAX;
   for (const auto& [connection, place] : places_) {
-    if (place.batch == batch) first = std::min(first, Cursor::Unpack(place.cursor).sequence);
+    if (place.batch != batch.fold.batch() || !place.sender.MayChange(batch)) continue;
+    first = std::min(first, Cursor::Unpack(place.cursor).sequence);
   }
   return first;
 }
@@ -224,6 +232,8 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
     return true;
   }
   if (reader.is_lost) return Refuse(reader, pb::CURSOR_LOST, scene);  // R110
+  // The batch or its owner may have become known since the request.
+  reader.releases = reader.releases || (reader.wants_release && reader.sender.MayChange(*batch));
   const auto released = releases_.find(reader.reply.batch());
   if (released != releases_.end() && reader.at.sequence <= released->second.gone() &&
       !reader.releases) {  // R105
@@ -235,7 +245,8 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
   if (turn == Turn::kWaiting) {
     if (fold.closed()) {
       *reader.reply.mutable_closed() = fold.Closed();
-      batch->read = batch->read || (!reader.only_failed && !reader.tasks.has_value());  // R68
+      const bool has_all = !reader.only_failed && !reader.tasks.has_value();
+      batch->read = batch->read || (has_all && reader.sender.Owns(*batch));  // R68, R230
     } else if (reader.reply.rows_size() == 0 && scene.now < reader.deadline) {
       return false;
     }
@@ -374,7 +385,14 @@ void Reads::TakeSource(Reader& reader, const JournalRows& rows, const Scene& sce
 // Returns true, as Continue does after an answer.
 bool Reads::Refuse(Reader& reader, pb::ReadError kind, const Scene& scene) {
   reader.reply.clear_rows();
-  reader.reply.set_error(ReadErrorText(kind, reader.reply.batch()));
+  // The name is left out for a single user, who owns, prunes and reads without a ticket.
+  const Batch* const batch = scene.batches.Find(reader.reply.batch());
+  const bool is_named =
+      batch != nullptr &&
+      (reader.sender.has_ticket || !reader.sender.Owns(*batch) || batch->pruned_by != batch->owner);
+  reader.reply.set_error(
+      ReadErrorText(kind, reader.reply.batch(), is_named ? batch->pruned_by : ""));
+  if (batch != nullptr) reader.reply.set_pruned_by(batch->pruned_by);
   reader.reply.set_error_kind(kind);
   reader.reply.set_lost(kind == pb::CURSOR_LOST);
   Answer(reader, scene);

@@ -26,6 +26,7 @@
 #include "sink/releases.h"
 #include "sink/row_items.h"
 #include "sink/scene.h"
+#include "sink/sender.h"
 
 namespace fanmill {
 
@@ -67,7 +68,7 @@ class Reads {
   void Recovered(uint64_t through) { recovered_ = through; }
   // A connection has one question at a time: a new one replaces the old. The same one, said again
   // by a reader that got no answer yet, changes nothing.  R79
-  void Ask(PeerId from, const pb::ReadRequest& request, uint64_t stamp, const Scene& scene);
+  void Ask(PeerId from, const Wire& wire, const Scene& scene);
   void OnRows(const JournalRows& rows, const Scene& scene);
   void OnUndeliverable(const Undeliverable& undeliverable);
   // Returns the batches whose results a client has begun to read, and neither finished nor given
@@ -76,8 +77,9 @@ class Reads {
   absl::btree_set<uint32_t> BeingRead(const Scene& scene);
   // R105: rows that are to be let go of since the last call, for each batch that has so many.
   std::vector<SpentRows> TakeSpent(absl::FunctionRef<uint64_t(uint32_t batch)> rows_min);
-  // Returns the lowest row from which a client reads the batch, or UINT64_MAX. R189
-  uint64_t FirstRowInUse(uint32_t batch) const;
+  // Returns the lowest row from which a client reads the batch, or UINT64_MAX. Another person's
+  // ticket does not count. R189, R230
+  uint64_t FirstRowInUse(const Batch& batch) const;
   // Goes on with everybody for whom there is news, or whose time is up.
   void Advance(const Scene& scene);
 
@@ -88,10 +90,12 @@ class Reads {
   struct Reader {
     bool Asks(const pb::ReadRequest& request) const;
 
+    Sender sender;
     uint64_t stamp = 0;  // of the request
     uint64_t connection = 0;
     uint64_t cursor = 0;    // as it was asked
     bool releases = false;  // R105
+    bool wants_release = false;
     bool only_failed = false;
     bool only_ends = false;
     std::optional<RangeSet> tasks;  // the chosen ones whose ends the reply lacks; none: all. R161
@@ -117,10 +121,11 @@ class Reads {
     uint64_t cursor;
     uint64_t next;
     Instant asked;
+    Sender sender;
   };
   enum class Turn { kFetching, kWaiting, kFull };
 
-  void Remember(PeerId from, const pb::ReadRequest& request, Instant now);
+  void Remember(PeerId from, const Sender& sender, const pb::ReadRequest& request, Instant now);
   void ForgetSilent(const Scene& scene);
   bool Release(PeerId from, const pb::ReadRequest& request, const Scene& scene);
   Releases& ReleasesFor(uint32_t batch);

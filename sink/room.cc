@@ -94,6 +94,7 @@ void SinkRoom::OnReport(const JournalRoom& room) {
   const uint64_t stored = held_.bytes() + (options_.full_text.empty() ? result_bytes_ : 0);
   space_max_ = std::max(space_max_, less_pieces(reported + stored));
   if (HasLimit()) space_max_ = std::min(space_max_, options_.disk_bytes);
+  CountShare();
   WarnIfNearlyFull(used);
 }
 
@@ -130,10 +131,24 @@ uint64_t SinkRoom::ReserveBytes() const {
   return std::min(space_max_ / kReserveRoomPart, kReserveRoomBytesMax);
 }
 
+uint64_t SinkRoom::FloorBytes(bool leaves_share) const {  // R231
+  if (share_.bytes() == 0) return ReserveBytes();
+  return std::min(ReserveBytes(), share_.SmallBytes()) + (leaves_share ? share_.bytes() : 0);
+}
+
+bool SinkRoom::Yields(const Batch& batch) const {
+  return share_.Excludes(batch) && !batch.fold.closed() && Lack(WantedForTasks(batch)) > 0;
+}
+
+uint64_t SinkRoom::WantedForTasks(const Batch& batch) const {
+  if (!share_.Excludes(batch)) return WantedForTasks();
+  return std::max({lacked_, FloorBytes(true), share_.bytes() + batch.refused_bytes});
+}
+
 // Space that is too small for a row that came counts as none: more such rows would only be dropped.
 uint64_t SinkRoom::ReportedBytes() const {
   const uint64_t free = FreeBytes();
-  return free < lacked_ || journal_room_ < ReserveBytes() ? 0 : std::min(free, journal_room_);
+  return free < lacked_ || journal_room_ < FloorBytes(false) ? 0 : std::min(free, journal_room_);
 }
 
 uint64_t SinkRoom::SpaceBytes() const {
@@ -143,14 +158,17 @@ uint64_t SinkRoom::SpaceBytes() const {
 // If a smaller row found no space, the ventilator's requests try again, and not each row.
 uint64_t SinkRoom::WantedForRow(uint64_t bytes) const {
   const bool is_new_lack = journal_room_ < bytes && (lacked_ == 0 || bytes < lacked_);
-  return is_new_lack ? std::max(bytes, ReserveBytes()) : 0;
+  return is_new_lack ? std::max(bytes, FloorBytes(false)) : 0;
 }
 
 // Files leave more than the reserve, so that batches with few or none keep running.
 uint64_t SinkRoom::WantedForUpload(uint32_t batch, const pb::Unsent& unsent) const {
   const Batch* const owner = batches_.Find(batch);
   const uint64_t files = unsent.bytes() + (owner == nullptr ? 0 : owner->file_bytes);
-  return unsent.bytes() + ReserveBytes() + std::min(files, ReserveBytes() / 2);
+  const bool leaves_share =
+      (owner != nullptr && share_.Excludes(*owner, unsent.bytes())) ||
+      (unsent.kind() != pb::Hold::RETURNED && share_.ExcludesInputs(batch, unsent.bytes()));
+  return unsent.bytes() + FloorBytes(leaves_share) + std::min(files, ReserveBytes() / 2);
 }
 
 uint64_t SinkRoom::WantedForPart(uint64_t bytes) const {
@@ -176,7 +194,8 @@ bool SinkRoom::TakesRow(uint64_t bytes) {  // R65
 // Finished work waits for the space that other files have taken from the sink.
 uint64_t SinkRoom::ReturnedBytesMax() const {
   const uint64_t space = SpaceBytes() < space_max_ - space_max_ / 8 ? space_max_ : SpaceBytes();
-  return space < kUsualSpaceBytesMin ? UINT64_MAX : space - std::min(space, 2 * ReserveBytes());
+  const uint64_t kept = FloorBytes(true) + ReserveBytes();
+  return space < kUsualSpaceBytesMin ? UINT64_MAX : space - std::min(space, kept);
 }
 
 bool SinkRoom::RefusesForGood(Instant now, uint32_t batch, const pb::Unsent& unsent,
@@ -223,6 +242,8 @@ void SinkRoom::RefuseBehindUnread(Instant now, uint32_t batch, const pb::Unsent&
   if (unsent.kind() == pb::Hold::OF_TASK) wanted += held_.InputBytesOf(batch, unsent.task());
   uint64_t lack =
       std::max(Lack(wanted - std::min(wanted, held_.input_bytes())), Lack(WantedForTasks()));
+  if (const Batch* known = batches_.Find(batch))
+    lack = std::max(lack, Lack(WantedForTasks(*known)));
   const absl::btree_set<uint32_t> own(unsent.unread().begin(), unsent.unread().end());
   uint64_t being_read = 0;
   uint64_t unread = 0;
@@ -311,7 +332,8 @@ std::string SinkRoom::WhyNoInputs(Instant now, uint32_t batch) {
 std::string SinkRoom::WhyFull() const {
   if (!options_.full_text.empty()) return options_.full_text;
   return "no space left for results in " + FolderText() + " (available: " + AvailableText() +
-         "). " + SpaceText(batches_, HasLimit()) +
+         (share_.bytes() > 0 && ReportedBytes() > 0 ? ", kept for other owners" : "") + "). " +
+         SpaceText(batches_, HasLimit()) +
          ". Nothing is lost: tasks continue within seconds when there is space";
 }
 

@@ -13,6 +13,7 @@
 #include "sink/batches.h"
 #include "sink/commit.h"
 #include "sink/held_pieces.h"
+#include "sink/share.h"
 
 namespace fanmill {
 
@@ -45,17 +46,25 @@ class SinkRoom {
   void OnPiecesChanged(uint64_t bytes_before);
   void OnInputsDropped(uint32_t batch);  // R205
 
+  LastShare& share() { return share_; }
+  void CountShare() { share_.Count(batches_, std::min(space_max_, SpaceBytes())); }
+  // Returns true if the batch pauses, so that other owners keep some space. R231
+  bool Yields(const Batch& batch) const;
+  // Returns true if at least the large batches have to pause.
+  bool IsShort() const { return ReportedBytes() == 0 || Lack(FloorBytes(true)) > 0; }
+
   uint64_t ReserveBytes() const;
   uint64_t ReportedBytes() const;  // for the ventilator
   // Returns the bytes that have to be deleted before so many are free.
   uint64_t Lack(uint64_t wanted) const { return wanted - std::min(wanted, journal_room_); }
   bool LacksMemoryAlone() const { return FreeBytes() < journal_room_; }
 
-  // These four return how many bytes should be free.
+  // These return how many bytes should be free.
   uint64_t WantedForRow(uint64_t bytes) const;
   // Parts can arrive much faster than the journal reports, so the waiting ones count too.
   uint64_t WantedForPart(uint64_t bytes) const;
-  uint64_t WantedForTasks() const { return std::max({lacked_, ReserveBytes(), uint64_t{1}}); }
+  uint64_t WantedForTasks() const { return std::max({lacked_, FloorBytes(false), uint64_t{1}}); }
+  uint64_t WantedForTasks(const Batch& batch) const;
   uint64_t WantedForUpload(uint32_t batch, const pb::Unsent& unsent) const;
 
   // Returns true if the row fits. Otherwise ReportedBytes is 0 until it would.
@@ -80,6 +89,8 @@ class SinkRoom {
   std::string WhyNoInputs(Instant now, uint32_t batch);
 
  private:
+  // Returns the free space below which a batch starts no tasks.
+  uint64_t FloorBytes(bool leaves_share) const;
   uint64_t FreeBytes() const;
   uint64_t SpaceBytes() const;  // free or used
   uint64_t ReturnedBytesMax() const;
@@ -95,6 +106,7 @@ class SinkRoom {
   const Commit& commit_;
   const HeldPieces& held_;
   std::vector<std::string>& notices_;
+  LastShare share_;
   uint64_t journal_room_ = UINT64_MAX / 4;  // its last report, with the later deletions and pieces
   uint64_t space_max_ = 0;                  // free or used, by any report
   uint64_t journal_beyond_ = 0;             // for what comes though there is no room

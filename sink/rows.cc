@@ -88,15 +88,18 @@ bool Ledger::Admits(const pb::Envelope& envelope, Instant now, Outbox& outbox) {
   return true;
 }
 
-void Ledger::Open(uint32_t number, uint64_t stamp, Instant now, Outbox& outbox) {
+void Ledger::Open(uint32_t number, uint64_t stamp, const std::string& owner, Instant now,
+                  Outbox& outbox) {
   Batch* batch = BatchFor(number, now, outbox);
   if (batch == nullptr) return;
   batch->fold.TakeStamp(stamp);
+  batch->TakeOwner(owner);
   if (batch->fold.opened() || std::exchange(batch->opening, true)) return;
   Count("R78");
   pb::LedgerRecord record;
   record.mutable_opened()->set_batch(number);
   record.mutable_opened()->set_stamp(stamp);
+  record.set_owner(batch->owner);
   commit_.WriteRecord(number, std::move(record), now, outbox);
   for (const Wire& wire : early_.Take(number)) OnWire(now, {Channel::kResults}, wire, outbox);
 }
@@ -108,8 +111,11 @@ void Ledger::WriteFacts(const pb::BatchFacts& facts, Instant now, Outbox& outbox
   Batch* batch = only_asks ? batches_.Find(facts.batch()) : BatchFor(facts.batch(), now, outbox);
   if (batch == nullptr) return;
   if (batch->fold.closed() || StampsDiffer(facts.stamp(), batch->fold.stamp())) return;
-  if (!only_asks) batch->fold.TakeStamp(facts.stamp());
-  if (facts.started()) Open(facts.batch(), facts.stamp(), now, outbox);
+  if (!only_asks) {
+    batch->fold.TakeStamp(facts.stamp());
+    batch->TakeOwner(facts.owner());
+  }
+  if (facts.started()) Open(facts.batch(), facts.stamp(), facts.owner(), now, outbox);
   if (facts.sealed() && !batch->fold.sealed() && !std::exchange(batch->sealing, true)) {
     pb::LedgerRecord record;
     record.mutable_sealed()->set_batch(facts.batch());
@@ -144,6 +150,7 @@ void Ledger::Close(Batch& batch, bool cancelled, uint64_t tasks, Instant now, Ou
   if (batch.fold.closed() || std::exchange(batch.closing, true)) return;
   Count("R77");
   pb::LedgerRecord record;
+  record.set_owner(batch.owner);
   pb::BatchClosed& closed = *record.mutable_closed();
   closed = batch.fold.Closed();
   closed.set_cancelled(cancelled);
@@ -186,6 +193,7 @@ void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
   // R148: only the ventilator knows whether a copy of a task still runs.
   for (auto& [number, batch] : batches_.all()) {
     batch.keep_open = true;
+    owners_.AddIfMissing(batch);
     if (batch.begun) begun_.insert(number);
   }
   touched_.clear();
@@ -200,6 +208,9 @@ void Ledger::OnDurable(Instant now, uint64_t through, Outbox& outbox) {
   while (const std::optional<LedgerRow> row = commit_.TakeDurable(through)) Apply(*row, now);
   const LedgerScene scene = SceneNow(now, outbox);
   deletions_.DeleteDiscarded(scene);
+  for (const uint32_t number : touched_) {
+    if (room_.Yields(*batches_.Find(number))) acks_.Yielding(number);
+  }
   CloseComplete(now, outbox);
   deletions_.KeepNewest(scene);
   reads_.Advance(scene);  // first, for people wait there
@@ -260,6 +271,7 @@ void Ledger::ApplyReleased(const LedgerRow& row) {
   Batch* batch = batches_.Make(released.batch());
   if (batch == nullptr) return Count("stray_batch");
   if (batch->forgotten()) return;
+  batch->TakeOwner(row.record->owner());
   batch->released_row = row.sequence;
   if (released.bytes() > 0) {  // A checkpoint may have counted the deleted rows.
     batch->released_bytes = batch->bytes - std::min(batch->bytes, released.bytes());
@@ -294,6 +306,7 @@ void Ledger::ApplyResults(Batch& batch, const LedgerRow& row, Instant now) {
 
 void Ledger::ApplyRecord(Batch& batch, const LedgerRow& row, Instant now) {
   const pb::LedgerRecord& record = *row.record;
+  batch.TakeOwner(record.owner());
   switch (record.fact_case()) {
     case pb::LedgerRecord::kOpened:
       batch.opening = false;
@@ -311,6 +324,7 @@ void Ledger::ApplyRecord(Batch& batch, const LedgerRow& row, Instant now) {
       if (!batch.fold.closed()) deletions_.OnEnded(row.batch);
       batch.fold.ApplyClosed(record.closed(), now);
       LimitDetails(batch);
+      owners_.AddIfMissing(batch);
       if (ack_link_.connected() && phase_ != Phase::kRecovering) {
         acks_.Closed(batch.fold.Closed());
       }

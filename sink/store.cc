@@ -23,6 +23,25 @@ constexpr Duration kUploadSilenceMax = Seconds(10);
 
 bool IsWanted(const HeldPieces::Entry* entry) { return entry != nullptr && entry->row == 0; }
 
+bool ReportsDelivery(const pb::StoreRequest& request) {
+  return request.is_delivered() || std::ranges::any_of(request.holds(), &pb::Hold::is_delivered);
+}
+
+bool IsAllowed(const Sender& sender, const pb::StoreRequest& request, const Batch* batch) {  // R230
+  if (request.has_source()) return !sender.is_person;
+  if (request.put().empty() && !request.get().empty()) return true;
+  if (ReportsDelivery(request)) {
+    if (batch == nullptr) return !sender.has_ticket;
+    return sender.MayChange(*batch) && (request.release() || sender.Owns(*batch));
+  }
+  if (!sender.is_person) return !sender.has_ticket || request.dropped().empty();
+  if (batch != nullptr && !batch->owner.empty()) return sender.Owns(*batch);
+  // Inputs come before the start of their batch, when the sink does not know the owner yet.
+  return std::ranges::count(request.holds(), pb::Hold::RETURNED, &pb::Hold::kind) == 0 &&
+         (request.put().empty() ||
+          (request.has_unsent() && request.unsent().kind() != pb::Hold::RETURNED));
+}
+
 }  // namespace
 
 void Store::Load(uint64_t from, Outbox& outbox) {
@@ -45,7 +64,7 @@ void Store::OnIndex(const JournalRows& rows, Outbox& outbox) {
     const std::string_view bytes = row.bytes.bytes;
     if (!record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) record.Clear();
     if (record.has_held()) {
-      held_.AddHold(row.sequence, record.batch(), record.held());
+      held_.AddHold(row.sequence, record.batch(), record.held(), "");
     } else if (record.has_stored()) {
       held_.AddPiece(record.stored());
     } else {
@@ -56,6 +75,21 @@ void Store::OnIndex(const JournalRows& rows, Outbox& outbox) {
   if (!rows.rows.empty()) return Load(rows.rows.back().sequence + 1, outbox);
   load_token_ = 0;
   held_.DropLeftovers(outbox);
+}
+
+bool Store::Declines(PeerId from, const Wire& wire, const Scene& scene) const {
+  const pb::StoreRequest& request = wire.envelope->store_request();
+  const Batch* const batch = batches_.Find(request.batch());
+  if (IsAllowed(Sender::Of(wire), request, batch)) return false;
+  pb::StoreReply reply;
+  reply.set_request(request.request());
+  // Each reader reports its deliveries, so those get no error.
+  if (!ReportsDelivery(request) && !(request.holds().empty() && request.put().empty())) {
+    reply.set_has_ended(true);
+    reply.set_error(WhyNotOwner(wire, request.batch(), batch == nullptr ? "" : batch->owner));
+  }
+  Send({from, std::move(reply)}, scene);
+  return true;
 }
 
 pb::Unsent Store::WantedBy(const pb::StoreRequest& request) const {
@@ -78,19 +112,21 @@ void Store::OnPut(const pb::StoreRequest& request, Instant now) {
   held_.ProtectUpload(request.batch(), request.unsent(), now + kUploadSilenceMax);
 }
 
-void Store::Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply room,
-                const Scene& scene) {
+void Store::Ask(PeerId from, const Sender& sender, const pb::StoreRequest& request,
+                pb::StoreReply room, const Scene& scene) {
   Reply reply{from, std::move(room)};
   reply.reply.set_request(request.request());
   Batch* const batch = batches_.Find(request.batch());
   if (!request.get().empty()) {
-    if (batch != nullptr) batch->files_read_at = scene.now;
+    if (batch != nullptr) batch->files_fetched_at = scene.now;
+    if (batch != nullptr && sender.Owns(*batch)) batch->files_read_at = scene.now;
     if (waiting_gets_.size() >= kWaitingRequestsMax) return;
     waiting_gets_.push_back({std::move(reply), request.get()});
     return StartGets(scene);
   }
   if (!request.dropped().empty()) {
-    held_.DropInputs(request, scene.outbox);
+    const bool may_drop_all = !sender.is_person || (batch != nullptr && sender.Owns(*batch));
+    held_.DropInputs(request, may_drop_all ? nullptr : &sender.name, scene.outbox);
   } else if (request.is_delivered()) {
     if (batch != nullptr && batch->fold.closed()) batch->are_files_delivered = true;  // R180
   } else if (std::ranges::any_of(request.holds(), &pb::Hold::is_delivered)) {         // R187
@@ -99,13 +135,13 @@ void Store::Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply roo
     };
     if (batch != nullptr && !batch->forgotten() &&
         std::ranges::all_of(request.holds(), has_ended)) {
-      Hold(request, reply, scene);
+      Hold(sender, request, reply, scene);
       if (request.release()) held_.DropDelivered(request, scene.outbox);
     }
   } else if (batch != nullptr && batch->fold.closed()) {
     reply.reply.set_has_ended(true);
   } else if (!request.holds().empty()) {
-    Hold(request, reply, scene);
+    Hold(sender, request, reply, scene);
   } else if (reply.reply.no_room().empty()) {
     Put(request, scene);
     if (commit_.held_bytes() > kUndurableBytesMax) reply.row = commit_.written();
@@ -116,16 +152,17 @@ void Store::Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply roo
   if (undurable_.size() < kWaitingRequestsMax) undurable_.push_back(std::move(reply));
 }
 
-void Store::Hold(const pb::StoreRequest& request, Reply& reply, const Scene& scene) {  // R178
+void Store::Hold(const Sender& sender, const pb::StoreRequest& request, Reply& reply,
+                 const Scene& scene) {  // R178
   std::string& missing = *reply.reply.mutable_missing();
   for (const pb::Hold& hold : request.holds()) {
-    if (!held_.Renew(request.batch(), hold)) {
+    if (!held_.Renew(request.batch(), hold, sender.name)) {
       pb::StoreRecord record;
       record.set_batch(request.batch());
       *record.mutable_held() = hold;
       const uint64_t row =
           commit_.WriteBytes(kStoreRecordRows, record.SerializeAsString(), scene.outbox);
-      held_.AddHold(row, request.batch(), hold);
+      held_.AddHold(row, request.batch(), hold, sender.name);
     }
     for (size_t i = 0; i < hold.names().size() / kPieceNameBytes; ++i) {
       const std::string_view name = PieceName(hold.names(), i);

@@ -14,6 +14,7 @@
 #include "sink/commit.h"
 #include "sink/held_pieces.h"
 #include "sink/scene.h"
+#include "sink/sender.h"
 
 namespace fanmill {
 
@@ -29,13 +30,16 @@ class Store {
   // Returns false if the rows are for another part.
   bool OnRows(const JournalRows& rows, const Scene& scene);
 
+  // Returns true, and replies, if the request of this sender must have no effect. R230
+  bool Declines(PeerId from, const Wire& wire, const Scene& scene) const;
   // Returns the kind and the bytes of the pieces that a request would add.
   pb::Unsent WantedBy(const pb::StoreRequest& request) const;
   // Protects the upload of this put from eviction, until Ask refuses it.
   // REQUIRES: the request has a piece.
   void OnPut(const pb::StoreRequest& request, Instant now);
   // `room` has the reply's fields about space. With `no_room`, the store takes no piece.
-  void Ask(PeerId from, const pb::StoreRequest& request, pb::StoreReply room, const Scene& scene);
+  void Ask(PeerId from, const Sender& sender, const pb::StoreRequest& request, pb::StoreReply room,
+           const Scene& scene);
   void OnDurable(const Scene& scene);
 
   // Stops when `is_enough` returns true for the bytes that it has freed.
@@ -64,7 +68,8 @@ class Store {
   };
 
   void OnIndex(const JournalRows& rows, Outbox& outbox);
-  void Hold(const pb::StoreRequest& request, Reply& reply, const Scene& scene);
+  void Hold(const Sender& sender, const pb::StoreRequest& request, Reply& reply,
+            const Scene& scene);
   void Put(const pb::StoreRequest& request, const Scene& scene);
   void StartGets(const Scene& scene);
   void OnPiece(const Read& read, const JournalRows& rows, const Scene& scene);

@@ -122,7 +122,7 @@ SpentRows OutputSweep::OnRows(const JournalRows& page, Instant now, Outbox& outb
 }
 
 uint64_t OutputSweep::EndOf(const Batch& batch) const {
-  return std::min(batch.used_below, reads_.FirstRowInUse(batch.fold.batch()));
+  return std::min(batch.used_below, reads_.FirstRowInUse(batch));
 }
 
 }  // namespace fanmill
