@@ -2,7 +2,9 @@
 # CONTRIBUTING.md.
 add_test(NAME chaos_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/chaos.py --seed 1 --for 15s
   --every 0.7s --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-set_tests_properties(chaos_test PROPERTIES TIMEOUT 300 LABELS cluster)
+add_test(NAME chaos_door_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/chaos.py --door --seed 1
+  --for 8s --every 0.7s --batch 50 --rollbacks 0 --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(chaos_test chaos_door_test PROPERTIES TIMEOUT 300 LABELS cluster)
 
 # This library must be loaded first, so it does not work beside a sanitizer.
 add_library(diskfault SHARED diskfault.c)

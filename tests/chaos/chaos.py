@@ -23,6 +23,7 @@ import sys
 import tempfile
 import time
 
+import door
 import faults
 import file_work
 import net_faults
@@ -162,8 +163,8 @@ class Run:
     async def storm(self):
         """Faults and new batches, until the time or the tasks are over."""
         horizon = self.args.seconds or 24 * 3600
-        plan = collections.deque(faults.plan(
-            self.args.seed, horizon, self.args.every, net_faults.KINDS if self.proxy else {}))
+        more = (net_faults.KINDS if self.proxy else {}) | (door.WEIGHTS if self.args.door else {})
+        plan = collections.deque(faults.plan(self.args.seed, horizon, self.args.every, more))
         first = self.make_batch()
         self.start(self.see_through(first))
         while first.id is None and not self.done():
@@ -320,13 +321,17 @@ class Run:
             os.environ["FANMILL_KEY"] = self.folder + "/key"
             subprocess.run([f"{self.args.bin}/fanmill", "keygen", os.environ["FANMILL_KEY"]],
                            check=True, stderr=subprocess.DEVNULL)
-        self.cluster = parts.Cluster(self.args.bin, self.folder, self.args.workers, self.args.slots,
-                                     proxied=self.args.net, relayed=True, offers=True)
-        self.cluster.add_missing_sides()
+        args = self.args
+        self.cluster = (door.Cluster(args.bin, self.folder, args.slots, args.net) if args.door else
+                        parts.Cluster(args.bin, self.folder, args.workers, args.slots,
+                                      proxied=args.net, relayed=True, offers=True))
         try:
+            if args.door:
+                await self.cluster.open_door(args.workers)
+            self.cluster.add_missing_sides()
             if self.args.net:
                 self.proxy = tcpfault.Proxy(self.cluster.proxy_host, self.cluster.host,
-                                            self.cluster.ports())
+                                            self.cluster.ports(), args.door and self.cluster.port)
                 await self.proxy.start()
             if not await self.cluster.await_ready(self.args.workers):
                 self.wrong.append("the cluster did not become ready")
@@ -351,6 +356,7 @@ def replay_line(args):
              f"--workers {args.workers}", f"--slots {args.slots}", f"--batch {args.batch}",
              f"--task-max {args.task_max}s", f"--rollbacks {args.rollbacks}"]
     words += ["--no-net"] if not args.net else []
+    words += ["--door"] if args.door else []
     words += ["--no-key"] if not args.keyed else []
     words += [f"--for {args.seconds}s"] if args.seconds else [f"--tasks {args.tasks}"]
     return "tests/chaos/chaos.py " + " ".join(words)
@@ -401,11 +407,15 @@ def main():
                         help="without a proxy between the parts, and its faults")
     parser.add_argument("--no-key", dest="keyed", action="store_false",
                         help="without a cluster key, and thus without encryption and peers")
+    parser.add_argument("--door", action="store_true",
+                        help="workers and clients use tickets and one port, instead of the relay")
     parser.add_argument("--bin", default=ROOT + "/build/bin", type=os.path.abspath)
     parser.add_argument("--json", action="store_true")
     parser.add_argument("--keep", action="store_true", help="keep state and logs in any case")
     parser.add_argument("--verbose", action="store_true", help="tell each fault on stderr")
     args = parser.parse_args()
+    if args.door and not args.keyed:
+        parser.error("--door needs a key; drop --no-key")
     if args.seconds is None and args.tasks is None:
         args.seconds = 60.0
     folder = tempfile.mkdtemp(prefix="fanmill-chaos-")

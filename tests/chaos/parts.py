@@ -257,6 +257,10 @@ class Cluster:
     def note_end(self, part, pid, code):
         self.ends.append((part.name, pid, code, frozenset(part.why)))
 
+    def access(self, verb):
+        """Returns the variables that lead this command to the cluster."""
+        return {"FANMILL_CONTROLLER": self.address}
+
     async def fanmill(self, *words, given=None, timeout=60, err=asyncio.subprocess.PIPE, cwd=None):
         """`fanmill WORDS`: exit code (None: it did not end in time), stdout, stderr, where that does
         not go into the file `err`."""
@@ -264,7 +268,7 @@ class Cluster:
             f"{self.bin_dir}/fanmill", *words,
             stdin=asyncio.subprocess.PIPE if given is not None else asyncio.subprocess.DEVNULL,
             stdout=asyncio.subprocess.PIPE, stderr=err, cwd=cwd,
-            env={**self.environ, "FANMILL_CONTROLLER": self.address})
+            env={**self.environ, **self.access(words[0])})
         try:
             out, said = await asyncio.wait_for(process.communicate(given), timeout)
         except asyncio.TimeoutError:
@@ -290,7 +294,7 @@ class Cluster:
             part.why.add("asked")
         code, _, said = await self.fanmill("shutdown", "--timeout", f"{timeout:.0f}s",
                                            timeout=timeout + 10)
-        if self.relay:
+        if "relay" in self.parts:
             self.parts["relay"].ask_to_leave()
         await asyncio.wait([p.task for p in self.parts.values()], timeout=LEASE_S)
         return code, said

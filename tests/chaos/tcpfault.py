@@ -13,12 +13,13 @@ import struct
 UP, DOWN = 0, 1  # towards who listens, towards who connected
 RECORDED_MAX = 256 * 1024
 PIECE = 64 * 1024
+DOOR_CALL_BYTES = 10
 
 
 class Link:
     """One connection: two sockets and two pumps."""
 
-    def __init__(self, proxy, port, client):
+    def __init__(self, proxy, port, client, call=b""):
         self.proxy, self.port = proxy, port
         self.reader, self.writer = client
         self.client_port = self.writer.get_extra_info("peername")[1]
@@ -27,16 +28,17 @@ class Link:
         self.delay = [0.0, 0.0]
         self.cut_in = [False, False]  # the next piece is passed on in part, then all is cut
         self.swallows = [False, False]
-        self.recorded = bytearray()   # the first bytes that went up
+        self.recorded = bytearray(call)  # the first bytes that went up
         self.closed = False
         for gate in self.open:
             gate.set()
 
     async def serve(self):
         try:
-            reader, self.target = await asyncio.open_connection(self.proxy.target_host, self.port)
+            reader, self.target = await self.proxy.connect(self.port)
         except OSError:
             return self.close(reset=True)
+        self.target.write(bytes(self.recorded))
         pumps = [asyncio.create_task(self._pump(self.reader, self.target, UP)),
                  asyncio.create_task(self._pump(reader, self.writer, DOWN))]
         try:
@@ -101,7 +103,10 @@ def ports_of(pid):
 
 
 class Proxy:
-    def __init__(self, host, target_host, ports):
+    """With `door`, all connections go to that port, and a link has the port that it calls for."""
+
+    def __init__(self, host, target_host, ports, door=None):
+        self.door = door
         self.host, self.target_host, self.ports = host, target_host, ports
         self.links = set()
         self.servers = []
@@ -115,11 +120,19 @@ class Proxy:
             self.servers.append(await asyncio.start_server(
                 lambda r, w, port=port: self._accept(port, r, w), self.host, port, backlog=512))
 
+    async def connect(self, port):
+        return await asyncio.open_connection(self.target_host, self.door or port)
+
     async def _accept(self, port, reader, writer):
+        try:
+            call = await reader.readexactly(DOOR_CALL_BYTES) if self.door else b""
+        except (OSError, asyncio.IncompleteReadError):
+            return end(writer, reset=True)
+        port = int.from_bytes(call[-2:], "big") or port
         if port in self.refused:
             return end(writer, reset=True)
         self.opened += 1
-        link = Link(self, port, (reader, writer))
+        link = Link(self, port, (reader, writer), call)
         for pid, ways in self.cut_off.items():
             if link.client_port in ports_of(pid):
                 for way in ways:
@@ -198,7 +211,7 @@ class Proxy:
 
         async def again():
             with contextlib.suppress(OSError):
-                reader, writer = await asyncio.open_connection(self.target_host, link.port)
+                reader, writer = await self.connect(link.port)
                 writer.write(said)
                 with contextlib.suppress(asyncio.TimeoutError):
                     async with asyncio.timeout(seconds):
