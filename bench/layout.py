@@ -160,7 +160,9 @@ TABLES = {
                 rows_max=9),
         Command("bench/operate.py supervisor", "bench/operate.py supervisor --runs 1", 5)],
     "relay": [Command("bench/relay.py --runs 3",
-                      "bench/relay.py --runs 1 --tasks 1000 --idle-workers 4 --idle 1", 25)],
+                      "bench/relay.py --runs 1 --tasks 1000 --idle-workers 4 --idle 1", 25),
+              Command("bench/relay.py --door --runs 3",
+                      "bench/relay.py --door --runs 1 --tasks 1000", 60)],
     "doctor": [Command("bench/operate.py doctor",
                        "bench/operate.py doctor --workers 4 --runs 1", 5)],
     "forecast": [Command(
