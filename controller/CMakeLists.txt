@@ -1,6 +1,6 @@
 # The controller's machine: pure, no shell.
 add_library(controller_core STATIC controller.cc membership.cc ready_workers.cc state_view.cc
-            batch/batch_order.cc batch/start_queue.cc batch/attendance.cc
+            batch/batch_order.cc batch/start_queue.cc batch/attendance.cc batch/history.cc batch/owners.cc
             batch/batch_ends.cc batch/batch_life.cc batch/batch_starts.cc batch/batch_updates.cc
             batch/confirmation.cc batch/past_ends.cc batch/reports.cc batch/sink_queries.cc book/book.cc
             book/book_compaction.cc book/book_recovery.cc joining/admission.cc

@@ -1,9 +1,11 @@
 #include "controller/controller.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "controller/batch/owners.h"
 #include "controller/status/status_replies.h"
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
@@ -99,8 +101,29 @@ void Controller::OnCommand(Instant now, PeerId from, const Wire& wire, Outbox& o
     state_.Count("R215");
     return outbox.Send(from, LostBatchReply(state_.identity(), command.batch(), asked));
   }
-  if (command.verb() != pb::Command::STATUS) state_.queue.Wake(state_.batches, command.batch());
+  const std::optional<std::string> refusal = control::WhyForbidden(state_, wire);
+  if (!refusal.has_value()) return state_.Count("before_ventilator");
   pb::CommandReply reply;
+  if (!refusal->empty()) {
+    state_.Count("R232");
+    reply.set_error(*refusal);
+  } else if (!RunCommand(now, from, wire, reply, outbox)) {
+    return;
+  }
+  reply.set_request(command.request());
+  reply.set_wish(state_.wishes.wish());
+  reply.set_revision(state_.members.revision());
+  pb::Envelope envelope = state_.NewReply();
+  envelope.set_stamp(stamp);
+  *envelope.mutable_command_reply() = std::move(reply);
+  outbox.Send(from, std::move(envelope));
+}
+
+// Returns false if the reply has to wait.
+bool Controller::RunCommand(Instant now, PeerId from, const Wire& wire, pb::CommandReply& reply,
+                            Outbox& outbox) {
+  const pb::Command& command = wire.envelope->command();
+  if (command.verb() != pb::Command::STATUS) state_.queue.Wake(state_.batches, command.batch());
   bool answered = true;
   switch (command.verb()) {
     case pb::Command::STATUS:
@@ -138,14 +161,7 @@ void Controller::OnCommand(Instant now, PeerId from, const Wire& wire, Outbox& o
           "the controller does not support this command; use the same version of Fanmill for the "
           "controller and this command");
   }
-  if (!answered) return;
-  reply.set_request(command.request());
-  reply.set_wish(state_.wishes.wish());
-  reply.set_revision(state_.members.revision());
-  pb::Envelope envelope = state_.NewReply();
-  envelope.set_stamp(stamp);
-  *envelope.mutable_command_reply() = std::move(reply);
-  outbox.Send(from, std::move(envelope));
+  return answered;
 }
 
 // Batches that have not started do not stand in the book: after a restart the ventilator tells of

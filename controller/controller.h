@@ -64,6 +64,8 @@ class Controller final : public Node {
   void OnBadFrame(PeerId from, const BadFrame& bad, Outbox& outbox);
   void OnStopAsked();
   void OnCommand(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
+  bool RunCommand(Instant now, PeerId from, const Wire& wire, pb::CommandReply& reply,
+                  Outbox& outbox);
   bool MayComeYet(uint32_t batch) const;
   void OnDurable(Instant now, uint64_t through, Outbox& outbox);
   void NoticePause(Instant now);

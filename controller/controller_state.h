@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "controller/batch/history.h"
 #include "controller/batch/start_queue.h"
 #include "controller/book/book.h"
 #include "controller/state_view.h"
@@ -32,6 +33,8 @@ struct ControllerOptions {
   uint64_t boot = 0;                                   // BootId
   pb::Durability durability = pb::DURABILITY_UNKNOWN;  // of the journal
   std::string signal;                                  // endpoint of the PUB
+  // Returns the time since 1970 minus the Instant, which only dates the reports. It may be null.
+  Duration (*unix_offset)() = nullptr;
 
   Duration heartbeat_every = Millis(500);  // of up to 50 workers; of more the less often. R19
   Duration lease = Seconds(5);
@@ -55,7 +58,9 @@ struct ControllerOptions {
   size_t report_waiters_max = 256;
   size_t reports_max = 1000;
   size_t report_bytes_max = 64 << 20;
-  size_t end_ranges_max = 1 << 17;  // of batches that ended alike. R159
+  size_t end_ranges_max = 1 << 17;  // of batches that ended alike, or have one owner. R159, R233
+  size_t past_owners_max = 4096;    // R233
+  size_t usage_sums_max = 1 << 16;  // R235
 };
 
 namespace control {
@@ -78,6 +83,7 @@ struct ControllerState {
   Wishes wishes;
   WorkerWishes worker_wishes;
   Reports reports{options.reports_max, options.report_bytes_max, options.end_ranges_max};
+  History history{{options.past_owners_max, options.end_ranges_max, options.usage_sums_max}};
   StateView view{options.epoch};
   Checkup checkup{options.epoch};
   std::map<uint32_t, Batch> batches;  // All whose report is not durable, except those in `queue`.

@@ -4,6 +4,7 @@
 #include "controller/controller.h"
 #include "lib/daemon/daemon.h"
 #include "lib/net/own_cluster.h"
+#include "lib/os/clock.h"
 #include "lib/os/file.h"
 
 namespace fanmill {
@@ -38,6 +39,7 @@ absl::StatusOr<int> Serve(const DaemonFlags& flags) {
   options.cluster = (*daemon)->state().id();
   options.signal = *signal;
   options.boot = BootId();
+  options.unix_offset = UnixOffset;
   Controller controller(options);
   // By this file, the supervisor of `fanmill up` tells a shutdown from a crash.
   const std::string marker = (*daemon)->state().path() + "/shut_down";

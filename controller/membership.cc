@@ -61,6 +61,7 @@ pb::Member ToMember(const Member& member, Instant now) {
   shown.set_host(member.hello.host());
   shown.set_user(member.hello.user());
   shown.set_via(member.hello.via());
+  shown.set_ticket(member.hello.ticket());
   shown.set_revision(member.hello.revision());
   shown.set_pid(member.hello.pid());
   shown.set_slots(member.hello.slots());

@@ -10,11 +10,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/base/command.h"
+#include "cli/base/old_batches.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/connection.h"
 #include "lib/client/result_reader.h"
 #include "lib/client/value_reader.h"
+#include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/core/range_algebra.h"
@@ -113,45 +115,58 @@ class ListedBatches {
                         absl::FunctionRef<bool(const client::BatchStatus&)> applies,
                         std::vector<NamedBatch>& found) {
     if (absl::Status read = Read(); !read.ok()) return read;
-    // A batch that is no longer listed has ended, and may have any owner.
-    client::BatchStatus unlisted{{}, pb::DONE};
-    unlisted.progress.set_only_phase(true);
-    const bool takes_unlisted = applies(unlisted) && (choice.others || !choice.changes);
     const uint64_t last = std::min(range.last, batches_.empty() ? 0 : batches_.rbegin()->first);
     const size_t before = found.size();
+    const bool is_confined = choice.changes && HasTicket(cluster_);
     uint64_t of_others = 0;
+    uint64_t of_unknown = 0;
     for (uint64_t number = range.first; number <= last; ++number) {
-      const auto listed = batches_.find(static_cast<uint32_t>(number));
-      if (listed == batches_.end() ? !takes_unlisted : !applies(listed->second)) continue;
-      if (listed != batches_.end() && !choice.others && IsOfOthers(listed->second.progress)) {
-        ++of_others;
+      const std::optional<client::BatchStatus> batch = Find(static_cast<uint32_t>(number));
+      if (!batch.has_value() || !applies(*batch)) continue;
+      const pb::BatchProgress& progress = batch->progress;
+      const bool is_own =
+          IsOwnBatch(cluster_, progress) || (progress.owner().empty() && !choice.changes);
+      if (!is_own && !choice.others) {
+        ++(progress.only_phase() && progress.owner().empty() ? of_unknown : of_others);
+      } else if (!is_own &&
+                 is_confined) {  // The commands ignore a server's refusal within a range.
+        return absl::FailedPreconditionError(
+            absl::StrCat("batch ", number, " belongs to ", OwnerText(progress),
+                         ", so your ticket cannot change it; drop --others"));
       } else {
-        found.push_back({static_cast<uint32_t>(number), std::nullopt, true});
+        found.push_back({progress.batch(), std::nullopt, true});
       }
     }
+    const char* const advice = is_confined ? "" : "; --others includes them";
     const std::string text = absl::StrCat(range.first, "-", range.last);
     if (last < range.first) {
       return absl::NotFoundError(
           absl::StrCat("there is no batch in ", text, "; to see all batches: fanmill list"));
     }
+    if (of_unknown > 0) {
+      Say(absl::StrCat("skipping ", CountText(of_unknown, "old batch"), " in ", text,
+                       " without a known owner", advice));
+    }
     if (of_others > 0 && found.size() == before) {
       return absl::NotFoundError(
-          absl::StrCat("the batches in ", text, " belong to other owners; --others includes them"));
+          absl::StrCat("the batches in ", text, " belong to other owners", advice));
     }
     if (of_others > 0) {
       Say(absl::StrCat("skipping ", of_others, of_others == 1 ? " batch" : " batches", " in ", text,
-                       " of other owners; --others includes them"));
+                       " of other owners", advice));
     } else if (found.size() == before) {
       Say(absl::StrCat("there is nothing to do for the batches in ", text));
     }
     return absl::OkStatus();
   }
 
-  bool IsOfOthers(const pb::BatchProgress& batch) const {
-    return !batch.owner().empty() && batch.owner() != client::OwnName(cluster_);
+ private:
+  std::optional<client::BatchStatus> Find(uint32_t batch) const {
+    if (const auto listed = batches_.find(batch); listed != batches_.end()) return listed->second;
+    if (knows_old_ && !old_.Contains(batch)) return std::nullopt;  // A restore skips numbers.
+    return old_.StatusOf(batch);
   }
 
- private:
   // A restarted controller lacks batches and owners until the ventilator has reported them. It
   // denies that a batch exists only after that report.
   absl::Status RequireWholeList() {
@@ -173,6 +188,10 @@ class ListedBatches {
       const uint32_t number = batch.progress.batch();
       batches_.emplace(number, std::move(batch));
     }
+    absl::StatusOr<OldBatches> old = OldBatches::Read(cluster_, *reply);
+    if (!old.ok()) return old.status();
+    old_ = *std::move(old);
+    knows_old_ = reply->revision() >= kRevisionTeam;
     is_read_ = true;
     return absl::OkStatus();
   }
@@ -180,15 +199,16 @@ class ListedBatches {
   client::Cluster& cluster_;
   bool is_read_ = false;
   std::map<uint32_t, client::BatchStatus> batches_;
+  OldBatches old_;
+  bool knows_old_ = false;  // Otherwise each unlisted number may be an old batch.
 };
 
 // Returns an error only if the controller is silent. The command itself reports a wrong number.
 absl::Status NoticeOtherOwner(client::Cluster& cluster, uint32_t batch) {
   const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
   if (absl::IsUnavailable(status.status())) return status.status();
-  if (status.ok() && ListedBatches(cluster).IsOfOthers(status->progress)) {
-    Say(absl::StrCat("batch ", batch, " belongs to ",
-                     Printable(status->progress.owner(), kNameBytesMax)));
+  if (status.ok() && !status->progress.owner().empty() && !IsOwnBatch(cluster, status->progress)) {
+    Say(absl::StrCat("batch ", batch, " belongs to ", OwnerText(status->progress)));
   }
   return absl::OkStatus();
 }
@@ -273,6 +293,20 @@ absl::StatusOr<NamedBatch> FindBatch(client::Cluster& cluster, const std::string
   return NamedBatch{*batch, std::move(name->numbers)};
 }
 
+bool HasTicket(client::Cluster& cluster) {
+  const KeyPair* key = cluster.connection().key();
+  return key != nullptr && key->ticket.has_value();
+}
+
+bool IsOwnBatch(client::Cluster& cluster, const pb::BatchProgress& batch) {
+  if (batch.owner().empty()) return !batch.only_phase() && !HasTicket(cluster);
+  return batch.owner() == client::OwnName(cluster);
+}
+
+std::string OwnerText(const pb::BatchProgress& batch) {
+  return batch.owner().empty() ? "an unknown owner" : Printable(batch.owner(), kNameBytesMax);
+}
+
 absl::StatusOr<std::vector<NamedBatch>> FindBatches(
     client::Cluster& cluster, const std::vector<std::string>& words, BatchChoice choice,
     absl::FunctionRef<bool(const client::BatchStatus&)> applies) {
@@ -294,7 +328,7 @@ absl::StatusOr<std::vector<NamedBatch>> FindBatches(
       found.push_back({.batch = *batch, .numbers = {}, .is_lost = true});
       continue;
     }
-    if (choice.changes && name->first != 0) {
+    if (choice.changes && name->first != 0 && !HasTicket(cluster)) {  // A ticket gets a refusal.
       if (absl::Status asked = NoticeOtherOwner(cluster, *batch); !asked.ok()) return asked;
     }
     found.push_back({*batch, std::move(name->numbers)});

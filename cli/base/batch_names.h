@@ -59,6 +59,13 @@ struct NamedBatch {
 // Asks the cluster only for a stamp and for `last`, which is the newest batch of this user.
 absl::StatusOr<NamedBatch> FindBatch(client::Cluster& cluster, const std::string& word);
 
+bool HasTicket(client::Cluster& cluster);
+// A batch of an older client has no owner, and counts as the caller's with the cluster's key. A
+// very old batch without a known owner does not.
+bool IsOwnBatch(client::Cluster& cluster, const pb::BatchProgress& batch);
+// Returns the escaped name, or "an unknown owner".
+std::string OwnerText(const pb::BatchProgress& batch);
+
 struct BatchChoice {
   bool others = false;      // a range includes the batches of other owners
   bool changes = false;     // prints a notice if a single number names the batch of another owner
@@ -66,8 +73,7 @@ struct BatchChoice {
 };
 
 // Returns the batches in the order of the words. A range stands for those of its batches for which
-// `applies` returns true, and may be empty; a notice then reports that. A batch without an owner
-// counts as the caller's.
+// `applies` returns true, and may be empty; a notice then reports that.
 absl::StatusOr<std::vector<NamedBatch>> FindBatches(
     client::Cluster& cluster, const std::vector<std::string>& words, BatchChoice choice,
     absl::FunctionRef<bool(const client::BatchStatus&)> applies);

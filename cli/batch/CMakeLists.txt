@@ -5,5 +5,6 @@ add_library(fanmill_cli_batch STATIC array_pairs.cc execution.cc fresh_inputs.cc
             ps_table.cc report.cc results.cc retry.cc retry_files.cc retry_order.cc earlier_batch.cc send_batch.cc
             own_link.cc size_warning.cc start.cc status.cc status_json.cc
             steering.cc submit.cc tables.cc task_log.cc temporary_batch.cc usage.cc wait.cc)
-target_link_libraries(fanmill_cli_batch PUBLIC fanmill_cli_dashboard fanmill_cli_fleet fanmill_cli_page fanmill_doctor_checks)
+target_link_libraries(fanmill_cli_batch PUBLIC fanmill_cli_dashboard fanmill_cli_fleet fanmill_cli_page fanmill_doctor_checks
+                      PRIVATE absl::time)
 fanmill_cold(fanmill_cli_batch)

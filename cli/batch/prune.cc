@@ -1,4 +1,6 @@
 // fanmill prune: drops the results of batches that have ended.
+#include "cli/batch/prune.h"
+
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,10 +13,10 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/command.h"
+#include "cli/base/old_batches.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/connection.h"
 #include "lib/core/count_text.h"
-#include "lib/core/printable.h"
 #include "lib/core/size_text.h"
 #include "lib/daemon/flags.h"
 #include "lib/flags/checks.h"
@@ -33,37 +35,22 @@ bool IsPrunable(const client::BatchStatus& batch) {
   return batch.ended() && !batch.progress.results_dropped();
 }
 
-// A batch without an owner counts as the caller's.
-std::string OwnerOrCaller(client::Cluster& cluster, const client::BatchStatus& batch) {
-  return batch.progress.owner().empty() ? client::OwnName(cluster) : batch.progress.owner();
-}
-
-// An older sink reports no batch as read. R109
-absl::StatusOr<bool> HasUnreadResults(client::Connection& connection, uint32_t batch) {
-  pb::Envelope envelope;
-  pb::ReadRequest& read = *envelope.mutable_read_request();
-  read.set_batch(batch);
-  read.set_only_ends(true);
-  read.set_request(connection.NextRequest());
-  const absl::StatusOr<pb::Envelope> reply =
-      connection.Ask(Channel::kFacts, envelope, &pb::Envelope::read_reply, read.request());
-  if (!reply.ok()) return reply.status();
-  return reply->read_reply().error().empty() && !reply->read_reply().is_read();
-}
-
 // Names the other owners that would lose unread results. Returns false if there is none.
 absl::StatusOr<bool> NameUnread(client::Cluster& cluster,
                                 const std::vector<client::BatchStatus>& batches) {
+  if (HasTicket(cluster)) return false;  // The sink refuses it.
   std::map<std::string, RangeSet> by_owner;
   for (const client::BatchStatus& batch : batches) {
-    if (!IsPrunable(batch) || OwnerOrCaller(cluster, batch) == client::OwnName(cluster)) continue;
+    if (!IsPrunable(batch) || IsOwnBatch(cluster, batch.progress)) continue;
     const uint32_t number = batch.progress.batch();
-    const absl::StatusOr<bool> is_unread = HasUnreadResults(cluster.connection(), number);
-    if (!is_unread.ok()) return is_unread.status();
-    if (*is_unread) by_owner[batch.progress.owner()].Add(number);
+    const absl::StatusOr<pb::ReadReply> reply = AskAboutResults(cluster, number);
+    if (!reply.ok()) return reply.status();
+    // An older sink reports no batch as read. R109
+    if (reply->error().empty() && !reply->is_read())
+      by_owner[OwnerText(batch.progress)].Add(number);
   }
   for (const auto& [owner, numbers] : by_owner) {
-    Say(absl::StrCat("this deletes unread results of ", Printable(owner, kTypedBytesShown),
+    Say(absl::StrCat("this deletes unread results of ", owner,
                      numbers.size() == 1 ? ": batch " : ": batches ", NumbersText(numbers)));
   }
   return !by_owner.empty();
@@ -83,9 +70,17 @@ absl::StatusOr<std::vector<NamedBatch>> Older(client::Cluster& cluster, uint64_t
   absl::StatusOr<pb::CommandReply> status = cluster.Status();
   if (!status.ok()) return status.status();
   std::vector<client::BatchStatus> ended = client::BatchesOf(*status);
+  const absl::StatusOr<OldBatches> old = OldBatches::Read(cluster, *status);
+  if (!old.ok()) return old.status();
+  for (RangeSet rest = old->WithResults(cluster); !rest.empty();) {
+    ended.push_back(old->StatusOf(static_cast<uint32_t>(rest.TakeRun(1).first)));
+  }
+  const bool only_own =
+      wanted.owner.empty() ? HasTicket(cluster) : wanted.owner == client::OwnName(cluster);
   std::erase_if(ended, [&](const client::BatchStatus& batch) {
-    return !batch.ended() ||
-           (!wanted.owner.empty() && OwnerOrCaller(cluster, batch) != wanted.owner);
+    if (!batch.ended()) return true;
+    if (only_own) return !IsOwnBatch(cluster, batch.progress);
+    return !wanted.owner.empty() && batch.progress.owner() != wanted.owner;
   });
   std::ranges::sort(ended, {}, [](const auto& batch) { return batch.progress.batch(); });
   ended.resize(ended.size() - std::min<uint64_t>(keep, ended.size()));
@@ -146,6 +141,18 @@ int Prune(const ClusterOptions& options, const PruneOptions& wanted) {
 
 }  // namespace
 
+absl::StatusOr<pb::ReadReply> AskAboutResults(client::Cluster& cluster, uint32_t batch) {
+  pb::Envelope envelope;
+  pb::ReadRequest& read = *envelope.mutable_read_request();
+  read.set_batch(batch);
+  read.set_only_ends(true);
+  read.set_request(cluster.connection().NextRequest());
+  const absl::StatusOr<pb::Envelope> reply = cluster.connection().Ask(
+      Channel::kFacts, envelope, &pb::Envelope::read_reply, read.request());
+  if (!reply.ok()) return reply.status();
+  return reply->read_reply();
+}
+
 void AddPrune(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<PruneOptions>();
   CommandSpec* prune = app.AddSubcommand(
@@ -172,7 +179,7 @@ void AddPrune(CommandSpec& app, CommandLine& line) {
                   "with --keep: count and delete only the batches of this owner")
       ->Check(NotEmpty)
       ->ValueName("NAME")
-      ->Default("all owners")
+      ->Default("all owners, or with a ticket its name")
       ->Needs(prune->FindOption("--keep"));
   prune->run = [&line, options] { return Prune(line.cluster, *options); };
 }

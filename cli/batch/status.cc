@@ -14,10 +14,12 @@
 #include "absl/strings/str_join.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/command.h"
+#include "cli/base/old_batches.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_settings.h"
 #include "cli/batch/outlook.h"
 #include "cli/batch/overview.h"
+#include "cli/batch/prune.h"
 #include "cli/batch/status_json.h"
 #include "cli/batch/tables.h"
 #include "cli/dashboard/shares.h"
@@ -26,7 +28,6 @@
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
-#include "lib/client/batch_writer.h"
 #include "lib/client/connection.h"
 #include "lib/client/value_reader.h"
 #include "lib/command/values.h"
@@ -59,13 +60,34 @@ size_t ScreenWidth() {
   return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : SIZE_MAX;
 }
 
-Batches Filtered(Batches batches, const ListFilter& filter, const std::string& me) {
-  std::erase_if(batches, [&](const client::BatchStatus& status) {
-    const pb::BatchProgress& batch = status.progress;
-    return (filter.mine && !batch.owner().empty() && batch.owner() != me) ||
-           (filter.running && status.ended()) || (filter.failed && batch.failed() == 0) ||
-           batch.name().find(filter.name) == std::string::npos;
-  });
+bool HasFailures(const client::BatchStatus& status) {
+  const pb::BatchProgress& batch = status.progress;
+  return batch.only_phase() ? status.phase == pb::BATCH_FAILED : batch.failed() > batch.withdrawn();
+}
+
+absl::StatusOr<Batches> Filtered(client::Cluster& cluster, const pb::CommandReply& status,
+                                 const ListFilter& filter) {
+  Batches batches;
+  const auto add = [&](client::BatchStatus batch) {
+    const bool is_hidden = (filter.mine && !IsOwnBatch(cluster, batch.progress)) ||
+                           (filter.running && batch.ended()) ||
+                           (filter.failed && !HasFailures(batch)) ||
+                           batch.progress.name().find(filter.name) == std::string::npos;
+    if (!is_hidden) batches.push_back(std::move(batch));
+  };
+  const absl::StatusOr<OldBatches> old =
+      filter.running || !filter.name.empty() ? OldBatches() : OldBatches::Read(cluster, status);
+  if (!old.ok()) return old.status();
+  RangeSet without_phase;
+  for (RangeSet rest = old->WithResults(cluster); !rest.empty();) {
+    const auto batch = static_cast<uint32_t>(rest.TakeRun(1).first);
+    old->HasPhase(batch) ? add(old->StatusOf(batch)) : without_phase.Add(batch);
+  }
+  if (!without_phase.empty()) {
+    Say("these batches have results too, but are too old to be listed: " +
+        NumbersText(without_phase));
+  }
+  for (client::BatchStatus& batch : client::BatchesOf(status)) add(std::move(batch));
   return batches;
 }
 
@@ -93,11 +115,12 @@ int List(const ClusterOptions& options, const ListFilter& filter, StatusFormat f
   if (!cluster.ok()) return Complain(cluster.status());
   const absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
   if (!status.ok()) return Complain(status.status());
-  const Batches batches = Filtered(client::BatchesOf(*status), filter, client::OwnName(**cluster));
+  absl::StatusOr<Batches> batches = Filtered(**cluster, *status, filter);
+  if (!batches.ok()) return Complain(batches.status());
   const Outlooks outlooks =
-      format.HasOutlooks() ? OutlooksFor(**cluster, *status, batches) : Outlooks();
-  return PrintOut(format.json ? BatchLines(batches, outlooks)
-                              : BatchTableFor(options, batches, outlooks, format));
+      format.HasOutlooks() ? OutlooksFor(**cluster, *status, *batches) : Outlooks();
+  return PrintOut(format.json ? BatchLines(*batches, outlooks)
+                              : BatchTableFor(options, *std::move(batches), outlooks, format));
 }
 
 int Status(const ClusterOptions& options, StatusFormat format) {
@@ -144,6 +167,16 @@ class BatchInquiry {
 
   const Outlooks& outlooks() const { return outlooks_; }
 
+  // Adds the sender of a prune. The controller may not know of the prune of an old batch. R232
+  void ReadDeletion(pb::BatchProgress& batch) {
+    if (!batch.results_dropped() && !batch.only_phase()) return;
+    const absl::StatusOr<pb::ReadReply> reply = AskAboutResults(cluster_, batch.batch());
+    if (absl::IsUnavailable(reply.status())) outlooks_.silent.insert(pb::SINK);
+    if (!reply.ok() || reply->error_kind() != pb::DELETED) return;
+    batch.set_results_dropped(true);
+    batch.set_pruned_by(reply->pruned_by());
+  }
+
   // Returns an empty spec if it cannot be read.
   pb::Spec ReadSpec() {
     if (batch_.only_phase() || outlooks_.silent.contains(pb::VENTILATOR)) return {};
@@ -166,10 +199,15 @@ class BatchInquiry {
   // The causes list each task by its number minus 1, or no tasks if the numbers cannot be read.
   std::optional<std::vector<FailureCause>> ReadNumberedCauses() {
     if (batch_.only_phase()) return std::nullopt;
-    if (batch_.failed() == 0 && batch_.retried() == 0) return std::vector<FailureCause>();
+    if (batch_.failed() <= batch_.withdrawn() && batch_.retried() == 0)
+      return std::vector<FailureCause>();
     if (outlooks_.silent.contains(pb::SINK)) return std::nullopt;
     std::optional<std::vector<FailureCause>> causes = ReadCauses(cluster_, batch_.batch());
     if (!causes.has_value()) return causes;
+    std::erase_if(*causes, [this](const FailureCause& cause) {  // R234
+      return cause.status == pb::CANCELLED && cause.repeated == 0 &&
+             cause.failed <= batch_.withdrawn();
+    });
     const bool is_silent = batch_.retry_of() != 0 && outlooks_.silent.contains(pb::VENTILATOR);
     const absl::StatusOr<TaskNumbers> numbers =
         is_silent ? absl::UnavailableError("") : ReadTaskNumbers(cluster_, batch_);
@@ -198,10 +236,11 @@ void AddCauseLines(const pb::BatchProgress& batch, const std::vector<FailureCaus
                                batch.batch(), " --json"));
 }
 
-int ShowBatch(const ClusterOptions& options, client::Cluster& cluster,
-              const client::BatchStatus& status, StatusFormat format) {
+int ShowBatch(const ClusterOptions& options, client::Cluster& cluster, client::BatchStatus status,
+              StatusFormat format) {
   const pb::BatchProgress& batch = status.progress;
   BatchInquiry inquiry(cluster, status);
+  inquiry.ReadDeletion(status.progress);
   const pb::Spec spec = format.json ? pb::Spec() : inquiry.ReadSpec();
   const std::optional<std::vector<FailureCause>> causes = inquiry.ReadNumberedCauses();
   if (format.json) {
@@ -320,7 +359,8 @@ void AddList(CommandSpec& app, CommandLine& line) {
   CommandSpec* list = app.AddSubcommand(
       "list",
       "List the batches.\n\n"
-      "The list contains the unfinished batches and the newest of those that have ended. With "
+      "The list contains the unfinished batches, the newest of those that have ended, and "
+      "all older ones that still have results. With "
       "several filters, it shows the batches that pass all of them.");
   list->option_group = kOutputOptions;
   ListFilter& filter = options->filter;

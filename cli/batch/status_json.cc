@@ -9,6 +9,7 @@
 #include "cli/batch/tables.h"
 #include "cli/dashboard/batch_notes.h"
 #include "cli/dashboard/queues.h"
+#include "lib/client/batch_end.h"
 #include "lib/core/names.h"
 #include "lib/core/needs.h"
 #include "lib/report/timing_report.h"
@@ -70,16 +71,17 @@ void AddOutlook(const pb::BatchProgress& batch, const Outlook& outlook, Json& js
 
 Json OfBatch(const client::BatchStatus& status, const Outlooks& outlooks) {
   const pb::BatchProgress& batch = status.progress;
+  const uint64_t withdrawn = client::WithdrawnOf(batch);
   const uint64_t submitted = batch.submitted_unix_us();
   Json json = {{"batch", batch.batch()},
                {"name", batch.name()},
                {"phase", PhaseName(status.phase)},
                {"ended", status.ended()},
                {"handler", batch.handler()},
-               {"tasks", batch.tasks()},
+               {"tasks", batch.tasks() - withdrawn},
                {"sealed", batch.sealed()},
                {"ok", batch.ok()},
-               {"failed", batch.failed()},
+               {"failed", batch.failed() - withdrawn},
                {"lost", batch.lost()},
                {"cancelled", batch.cancelled_tasks()},
                {"out", batch.outstanding()},
@@ -96,6 +98,11 @@ Json OfBatch(const client::BatchStatus& status, const Outlooks& outlooks) {
                {"halted", batch.halted().why()}};
   AddOutlook(batch, outlooks.Of(batch.batch()), json);
   AddSharing(status, json);
+  if (withdrawn > 0) json["withdrawn"] = withdrawn;
+  if (status.is_cancelled() && !batch.cancelled_by().empty()) {
+    json["cancelled_by"] = batch.cancelled_by();
+  }
+  if (!batch.pruned_by().empty()) json["pruned_by"] = batch.pruned_by();
   if (!batch.only_phase()) return json;
   for (const char* key :
        {"tasks", "sealed", "ok", "failed", "lost", "cancelled", "out", "retried", "age_s"}) {
@@ -133,22 +140,24 @@ Json OfOffer(const pb::Offer& offer) {
 }
 
 Json OfMember(const pb::CommandReply& status, const pb::Member& member) {
-  return {{"role", RoleName(member.role())},
-          {"number", member.number()},
-          {"name", member.name()},
-          {"host", member.host()},
-          {"pid", member.pid()},
-          {"state", StateOf(member)},
-          {"slots", member.slots()},
-          {"running", member.running()},
-          {"silent_s", InSeconds(member.silent_us())},
-          {"waiting", client::WhyJoining(status, member).text},
-          {"draining", member.draining()},
-          {"via", member.via()},
-          {"end", EndOf(member)},
-          {"death", member.death()},
-          {"busy_slots", BusySlotsOf(member)},
-          {"offer", member.has_offer() ? OfOffer(member.offer()) : Json()}};
+  Json json = {{"role", RoleName(member.role())},
+               {"number", member.number()},
+               {"name", member.name()},
+               {"host", member.host()},
+               {"pid", member.pid()},
+               {"state", StateOf(member)},
+               {"slots", member.slots()},
+               {"running", member.running()},
+               {"silent_s", InSeconds(member.silent_us())},
+               {"waiting", client::WhyJoining(status, member).text},
+               {"draining", member.draining()},
+               {"via", member.via()},
+               {"end", EndOf(member)},
+               {"death", member.death()},
+               {"busy_slots", BusySlotsOf(member)},
+               {"offer", member.has_offer() ? OfOffer(member.offer()) : Json()}};
+  if (!member.ticket().empty()) json["ticket"] = member.ticket();
+  return json;
 }
 
 Json OfOwners(const Outlooks& outlooks) {

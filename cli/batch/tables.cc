@@ -13,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "cli/dashboard/batch_notes.h"
+#include "lib/client/batch_end.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
@@ -68,9 +69,9 @@ std::vector<BatchColumn> ColumnsOf(const std::vector<client::BatchStatus>& batch
     };
     add(absl::StrCat(batch.batch()));
     add(std::string(PhaseName(status.phase)));
-    add_if_kept(batch.tasks(), batch.sealed() ? "" : "+");
+    add_if_kept(batch.tasks() - client::WithdrawnOf(batch), batch.sealed() ? "" : "+");
     add_if_kept(batch.ok());
-    add_if_kept(batch.failed());
+    add_if_kept(batch.failed() - client::WithdrawnOf(batch));
     add_if_kept(batch.outstanding());
     add_if_kept(AgeText(client::AgeOf(batch)));
     add_if_kept(Printable(batch.handler(), kCellBytesMax));
@@ -98,7 +99,7 @@ void FitColumns(size_t screen_width, std::vector<BatchColumn>& columns) {
   }
 }
 
-std::string NotesBelow(const client::BatchStatus& status) {
+std::string NotesBelow(const client::BatchStatus& status, bool is_alone) {
   const pb::BatchProgress& batch = status.progress;
   std::string notes;
   if (batch.lost() > 0) {
@@ -112,7 +113,13 @@ std::string NotesBelow(const client::BatchStatus& status) {
   if (const std::string options = OptionsLine(batch); !options.empty() && !status.ended()) {
     reasons.push_back(options);
   }
-  if (batch.only_phase()) reasons.emplace_back("it ended long ago, and only its phase is kept");
+  if (batch.only_phase() && is_alone) {
+    reasons.emplace_back("it ended long ago, and only its phase is kept");
+  }
+  const std::string cancelled_by = client::ByOtherText(batch.cancelled_by(), batch);
+  if (status.is_cancelled() && !cancelled_by.empty()) reasons.push_back("cancelled" + cancelled_by);
+  const std::string pruned_by = client::ByOtherText(batch.pruned_by(), batch);
+  if (!pruned_by.empty()) reasons.push_back("its results were pruned" + pruned_by);
   if (batch.has_halted()) reasons.push_back("stopped by --halt, because " + batch.halted().why());
   if (!batch.cancel_reason().empty()) {
     reasons.push_back(dashboard::CancelledBecause(batch.cancel_reason()));
@@ -179,7 +186,7 @@ std::string BatchTable(const std::vector<client::BatchStatus>& batches, const Ou
     for (const BatchColumn& column : columns) add(column, column.cells[row]);
     absl::StrAppend(&table, Printable(batch.name(), kCellBytesMax),
                     batch.results_dropped() ? "  (results dropped)" : "", "\n",
-                    NotesBelow(batches[row]));
+                    NotesBelow(batches[row], batches.size() == 1));
   }
   return table;
 }

@@ -10,10 +10,12 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/batch/live_printer.h"
+#include "cli/batch/prune.h"
 #include "cli/output/failures.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
+#include "lib/client/batch_end.h"
 #include "lib/client/batch_follower.h"
 #include "lib/client/outage.h"
 #include "lib/core/handlers.h"
@@ -141,9 +143,11 @@ class TaskLog {
   int OnBatchEnd(bool cancelled) {
     if (!cancelled) return Complain(DamagedOutput());
     const absl::StatusOr<client::BatchStatus> status = cluster_.StatusOf(task_.batch());
-    const std::string why = status.ok() ? status->progress.cancel_reason() : "";
-    SayWaiting(0, absl::StrCat("batch ", task_.batch(), " was cancelled before ", task_.Text(),
-                               " ended", why.empty() ? "" : ", because ", why));
+    const pb::BatchProgress batch = status.ok() ? status->progress : pb::BatchProgress();
+    const std::string& why = batch.cancel_reason();
+    SayWaiting(0, absl::StrCat("batch ", task_.batch(), " was cancelled",
+                               client::ByOtherText(batch.cancelled_by(), batch), " before ",
+                               task_.Text(), " ended", why.empty() ? "" : ", because ", why));
     return kExitCancelled;
   }
 
@@ -169,8 +173,11 @@ class TaskLog {
 
 int PrintTaskLog(client::Cluster& cluster, const ChosenTasks& task, bool follow) {
   if (task.status.progress.results_dropped()) {
+    const pb::ReadReply reply = AskAboutResults(cluster, task.batch()).value_or(pb::ReadReply());
+    const std::string by = client::ByOtherText(reply.pruned_by(), task.status.progress);
     return Complain(absl::DataLossError(absl::StrCat(
-        "the results of batch ", task.batch(), " were deleted (disk space, or fanmill prune)")));
+        "the results of batch ", task.batch(),
+        by.empty() ? " were deleted (disk space, or fanmill prune)" : " were pruned" + by)));
   }
   if (absl::Status listens = cluster.Listen(); !listens.ok()) return Complain(listens);
   const absl::StatusOr<int> code = TaskLog(cluster, task, follow).Print();

@@ -23,8 +23,8 @@ std::string EndText(const pb::BatchReport& report) {
   if (report.phase() == pb::BATCH_CANCELLED) {
     return "was " + CancelledBecause(report.cancel_reason());
   }
-  if (report.summary().failed() == 0) return "ended without a failed task";
-  return "ended with " + CountText(report.summary().failed(), "failed task");
+  if (report.summary().failed() <= report.withdrawn()) return "ended without a failed task";
+  return "ended with " + CountText(report.summary().failed() - report.withdrawn(), "failed task");
 }
 
 // The tasks that Order.after_each has cancelled form one cause, which comes last. Only they have a

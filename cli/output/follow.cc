@@ -395,7 +395,8 @@ void SaySetAside(const pb::BatchProgress& batch) {
 }
 
 int Conclude(uint32_t batch, const Followed& followed) {
-  const client::BatchEnd& end = followed.end;
+  client::BatchEnd end = followed.end;
+  end.failed -= std::min(end.failed, followed.progress.withdrawn());  // R234
   const Problem problem = client::ExplainEnd(batch, end, followed.missing, followed.progress);
   if (problem.cause == "lost") {
     std::string retry;

@@ -169,6 +169,7 @@ BatchView::BatchView(const PageFacts& page_facts)
   for (const pb::FailureGroup& group : details.failures()) {
     if (group.status() == pb::CANCELLED) cancelled_singly += group.failed();
   }
+  cancelled_singly -= std::min(cancelled_singly, facts.report.withdrawn());  // R234
 }
 
 Html BatchView::WorkerName(uint32_t number) const {

@@ -7,10 +7,25 @@
 #include "absl/strings/str_cat.h"
 #include "controller/batch/batch_order.h"
 #include "controller/batch/confirmation.h"
+#include "controller/batch/owners.h"
 #include "controller/status/status_replies.h"
+#include "lib/core/access.h"
+#include "lib/core/handlers.h"
 #include "lib/core/names.h"
+#include "lib/core/printable.h"
 
 namespace fanmill::control {
+namespace {
+
+// The sink may be ahead of the ventilator, and cannot tell the withdrawn calls of a tool from
+// failures. R234
+bool MayHaveNewWithdrawals(const Batch& batch) {
+  const pb::BatchProgress& progress = batch.progress;
+  return batch.phase == pb::RUNNING && batch.listed && IsTool(progress.handler()) &&
+         !progress.closed() && progress.failed() < batch.summary.failed();
+}
+
+}  // namespace
 
 // R92
 bool BatchEnds::CancelBatch(Instant now, PeerId from, const Wire& wire, pb::CommandReply& reply,
@@ -45,7 +60,11 @@ bool BatchEnds::CancelBatch(Instant now, PeerId from, const Wire& wire, pb::Comm
   }
   Batch& batch = found->second;
   if (batch.generation == 0) {
-    if (!batch.kill_asked && !batch.end_asked) WriteKill(batch, out);
+    if (!batch.kill_asked && !batch.end_asked) {
+      batch.cancelled_by = SenderOf(wire);  // R232
+      state_.Notice(absl::StrCat("batch ", id, " is cancelled by ", SenderText(wire)));
+      WriteKill(batch, out);
+    }
     state_.WaitForBook(from, wire);
     return false;
   }
@@ -70,12 +89,17 @@ void BatchEnds::GiveUpIfLost(Instant now, Batch& batch, Outbox& outbox) {
   WriteKill(batch, outbox);
 }
 
-// R156
+// R156, R237
 void BatchEnds::CancelIfHalted(Batch& batch, Outbox& outbox) {
   if (!batch.progress.wants_cancel() || IsEnd(batch.phase) || batch.end_asked) return;
   if (batch.generation != 0 || batch.kill_asked) return;
   state_.Count("R156");
-  state_.Notice(absl::StrCat("batch ", batch.id, " is halted: ", batch.progress.halted().why()));
+  if (batch.progress.cancel_reason().empty()) {
+    state_.Notice(absl::StrCat("batch ", batch.id, " is halted: ", batch.progress.halted().why()));
+  } else {
+    batch.cancel_reason = Printable(batch.progress.cancel_reason(), kReasonBytesMax);
+    state_.Notice(absl::StrCat("batch ", batch.id, " is cancelled: ", batch.cancel_reason));
+  }
   WriteKill(batch, outbox);
 }
 
@@ -95,6 +119,7 @@ void BatchEnds::WriteKill(Batch& batch, Outbox& outbox) {
   batch.kill_asked = true;
   pb::BookRecord record = WishOf(batch);
   record.mutable_batch()->set_cancel_reason(batch.cancel_reason);
+  record.mutable_batch()->set_cancelled_by(batch.cancelled_by);
   record.mutable_batch()->set_generation(state_.wishes.NewGeneration());
   state_.book.Write(std::move(record), batch.id, outbox);
 }
@@ -104,6 +129,7 @@ void BatchEnds::ApplyKill(const pb::BatchWish& wish, Batch& batch, Outbox& outbo
   state_.Count("R92");
   batch.generation = wish.generation();
   batch.cancel_reason = wish.cancel_reason();
+  batch.cancelled_by = wish.cancelled_by();
   state_.Send({Signal::Topic::kBatch, batch.id, Signal::Verb::kKill, batch.generation}, outbox);
   state_.view.Changed();
 }
@@ -117,6 +143,7 @@ void BatchEnds::TryEnd(Instant now, Batch& batch, Outbox& outbox) {
   const bool orphan = batch.phase == pb::DRAINING && batch.unlisted != kNever &&
                       now >= After(batch.unlisted, state_.options.lease);
   if (!batch.closed && !orphan) return;
+  if (now < batch.accounts_due && MayHaveNewWithdrawals(batch)) return;
   const bool killed = batch.phase == pb::DRAINING || batch.kill_asked;
   if (killed && !AllReceipts(batch, state_.members)) return;
   if (!batch.closed) {
@@ -151,7 +178,8 @@ void BatchEnds::ApplyReport(Instant now, const pb::BookRecord& record, Outbox& o
   const auto found = state_.batches.find(record.report().batch());
   if (found == state_.batches.end()) return;
   const pb::BatchSummary& summary = record.report().summary();
-  Move(found->second, EndOf(summary));
+  const uint64_t withdrawn = std::min(record.report().withdrawn(), summary.failed());
+  Move(found->second, EndOf(summary, withdrawn));
   if (found->second.phase == pb::DONE) {
     state_.queue.WakeFollowers(state_.batches, found->first);
   } else {
@@ -160,7 +188,7 @@ void BatchEnds::ApplyReport(Instant now, const pb::BookRecord& record, Outbox& o
   state_.view.Changed();
   if (!state_.recovered) return;
   state_.Notice(absl::StrCat("batch ", record.report().batch(), " ended: ok ", summary.ok(),
-                             ", failed ", summary.failed(), ", cancelled ",
+                             ", failed ", summary.failed() - withdrawn, ", cancelled ",
                              summary.cancelled_tasks()));
   TryReport(now, found->second, outbox);
 }
@@ -177,6 +205,14 @@ void BatchEnds::TryReport(Instant now, Batch& batch, Outbox& outbox) {
   pb::BookRecord record;
   *record.mutable_report() = BuildReport(batch, state_.members);
   record.mutable_report()->set_final(true);  // whoever was there and said nothing is given up
+  if (batch.phase == pb::DONE && EndOf(batch.summary) == BatchEvent::kEndedFailed) {
+    record.mutable_report()->set_phase(pb::BATCH_FAILED);  // R234
+  }
+  if (state_.options.unix_offset != nullptr) {  // R235
+    const Instant end = (batch.closed ? batch.end : now) + state_.options.unix_offset();
+    record.mutable_report()->set_ended_unix_us(
+        static_cast<uint64_t>(end.time_since_epoch().count()));
+  }
   if (batch.generation != 0) {
     for (pb::Member& lacking : Unconfirmed(batch, state_.members)) {
       state_.Count("unconfirmed");
@@ -188,7 +224,12 @@ void BatchEnds::TryReport(Instant now, Batch& batch, Outbox& outbox) {
 
 // The report is durable: the state needs the batch no more.
 void BatchEnds::Retire(const pb::BookRecord& reported, Outbox& outbox) {
-  const pb::BatchReport& report = reported.report();
+  pb::BatchReport report = reported.report();
+  if (report.withdrawn() > 0 &&
+      EndOf(report.summary(), report.withdrawn()) == BatchEvent::kEndedDone) {
+    report.set_phase(pb::DONE);  // R234
+  }
+  if (!state_.reports.HasEnded(report.batch())) state_.history.Add(report);
   const auto found = state_.batches.find(report.batch());
   state_.view.HearOf(report.batch());
   pb::BatchProgress progress;

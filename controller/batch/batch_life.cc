@@ -48,6 +48,7 @@ pb::BookRecord WishOf(const Batch& batch) {
   pb::BatchWish& wish = *record.mutable_batch();
   wish.set_batch(batch.id);
   wish.set_stamp(batch.progress.stamp());
+  wish.set_owner(batch.progress.owner());
   wish.set_released(batch.released);
   wish.set_started(batch.started || batch.start_asked);
   return record;
@@ -60,9 +61,9 @@ bool Move(Batch& batch, BatchEvent event) {
   return true;
 }
 
-BatchEvent EndOf(const pb::BatchSummary& summary) {
+BatchEvent EndOf(const pb::BatchSummary& summary, uint64_t withdrawn) {
   if (summary.cancelled()) return BatchEvent::kEndedCancelled;
-  return summary.failed() > 0 ? BatchEvent::kEndedFailed : BatchEvent::kEndedDone;
+  return summary.failed() > withdrawn ? BatchEvent::kEndedFailed : BatchEvent::kEndedDone;
 }
 
 Duration Believable(uint64_t us) {

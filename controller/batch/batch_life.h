@@ -75,6 +75,7 @@ struct Batch {
   std::string lost;  // why it was given up, for people; empty: it was not. R96
 
   std::string cancel_reason;  // R169
+  std::string cancelled_by;   // R232
 
   pb::BatchSummary summary;  // the sink's last word
   bool closed = false;
@@ -97,8 +98,9 @@ pb::BookRecord WishOf(const Batch& batch);
 
 // Applies the event when the table allows it; returns whether the phase changed.
 bool Move(Batch& batch, BatchEvent event);
-// Which end the sink's summary of a closed batch means.
-BatchEvent EndOf(const pb::BatchSummary& summary);
+// Which end the sink's summary of a closed batch means. The `withdrawn` tasks are no failures.
+// A row of the book ignores them, so that each version of `fanmill verify` accepts it. R234
+BatchEvent EndOf(const pb::BatchSummary& summary, uint64_t withdrawn = 0);
 
 // `offering`: how many ready workers suit the batch. R90
 bool BarrierPassed(const Batch& batch, uint32_t offering, Instant now);

@@ -82,6 +82,7 @@ bool BatchStarts::StartBatch(Instant now, PeerId from, const Wire& wire, pb::Com
       pb::BookRecord record;
       record.mutable_batch()->set_batch(batch.id);
       record.mutable_batch()->set_stamp(batch.progress.stamp());
+      record.mutable_batch()->set_owner(batch.progress.owner());
       record.mutable_batch()->set_released(true);
       state_.book.Write(std::move(record), batch.id, out);
     }

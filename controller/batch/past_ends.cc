@@ -77,9 +77,7 @@ void PastEnds::Save(pb::BygoneFact& fact) const {
     *followers.mutable_batches() = ended.Pack();
   }
   *fact.mutable_ended() = all_.Pack();
-  *fact.mutable_done() = by_phase_.at(pb::DONE).Pack();
-  *fact.mutable_failed() = by_phase_.at(pb::BATCH_FAILED).Pack();
-  *fact.mutable_cancelled() = by_phase_.at(pb::BATCH_CANCELLED).Pack();
+  PackPhases(fact);
 }
 
 bool PastEnds::Load(const pb::BygoneFact& fact) {

@@ -27,6 +27,14 @@ class PastEnds {
   // Returns 0 if no batch has ended.
   uint32_t highest() const;
   size_t range_count() const;
+  const RangeSet& all() const { return all_; }
+  // Fills `done`, `failed` and `cancelled` of the message.
+  template <class WithPhases>
+  void PackPhases(WithPhases& message) const {
+    *message.mutable_done() = by_phase_.at(pb::DONE).Pack();
+    *message.mutable_failed() = by_phase_.at(pb::BATCH_FAILED).Pack();
+    *message.mutable_cancelled() = by_phase_.at(pb::BATCH_CANCELLED).Pack();
+  }
 
   // Call this for each durable report. If its order has ended the batch early, the batches that it
   // followed take its place for Order.after_any. R169

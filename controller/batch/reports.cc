@@ -48,6 +48,7 @@ void CopyTerms(const From& from, To& to) {
   to.set_stamp(from.stamp());
   to.set_max_running(from.max_running());
   to.set_memory_retries(from.memory_retries());
+  to.set_withdrawn(from.withdrawn());
 }
 
 }  // namespace
@@ -72,6 +73,7 @@ pb::BatchProgress FinalProgress(pb::BatchProgress progress, const pb::BatchRepor
   if (report.has_halted()) *progress.mutable_halted() = report.halted();
   CopyTerms(report, progress);
   progress.set_cancel_reason(report.cancel_reason());
+  progress.set_cancelled_by(report.cancelled_by());
   progress.set_startable(0);
   progress.set_blocked(0);
   progress.set_memory_wanted_bytes(0);
@@ -127,6 +129,7 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
   report.set_age_us(batch.closed ? AgeUs(batch, batch.end) : batch.progress.age_us());
   CopyTerms(batch.progress, report);
   report.set_cancel_reason(batch.cancel_reason);
+  report.set_cancelled_by(batch.cancelled_by);
   report.set_expected_us(batch.progress.expected_us());
   report.set_durability(members.durability());
   *report.mutable_summary() = batch.summary;
@@ -188,9 +191,9 @@ void Reports::Keep(const pb::BatchReport& report, const pb::BatchProgress& progr
   }
 }
 
-std::vector<uint32_t> Reports::TakeLetGo() {
+std::vector<uint32_t> Reports::TakeLetGo(size_t other_ranges) {
   constexpr size_t kRangesPerReport = 256;
-  if (let_go_.size() * kRangesPerReport < ends_.range_count()) return {};
+  if (let_go_.size() * kRangesPerReport < ends_.range_count() + other_ranges) return {};
   return std::exchange(let_go_, {});
 }
 

@@ -68,8 +68,8 @@ class Reports {
   PastEnds& ends() { return ends_; }
   const PastEnds& ends() const { return ends_; }
   // Returns the batches whose reports were dropped since the last call, once they are so many
-  // that it pays to write the ends again.
-  std::vector<uint32_t> TakeLetGo();
+  // that it pays to write the ends and `other_ranges` again.
+  std::vector<uint32_t> TakeLetGo(size_t other_ranges);
   const std::map<uint32_t, Ended>& kept() const { return kept_; }
 
  private:

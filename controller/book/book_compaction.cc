@@ -44,14 +44,14 @@ void BookCompaction::ForgetMembers(Outbox& outbox) {
     entry = member_rows_.erase(entry);
   }
   if (rows.empty()) return;
-  WriteBygone(outbox);
+  WriteBygone(/*has_history=*/false, outbox);
   outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, std::move(rows)});
 }
 
 void BookCompaction::ForgetReports(Outbox& outbox) {
-  const std::vector<uint32_t> let_go = state_.reports.TakeLetGo();
+  const std::vector<uint32_t> let_go = state_.reports.TakeLetGo(state_.history.weight());
   if (let_go.empty()) return;
-  WriteBygone(outbox);
+  WriteBygone(/*has_history=*/true, outbox);
   for (const uint32_t batch : let_go) {
     state_.Count("reports_forgotten");
     outbox.Send(PeerId{Channel::kJournal}, JournalForget{batch});
@@ -59,20 +59,33 @@ void BookCompaction::ForgetReports(Outbox& outbox) {
 }
 
 // In the place of the one before. It comes before anything is let go.
-void BookCompaction::WriteBygone(Outbox& outbox) {
+void BookCompaction::WriteBygone(bool has_history, Outbox& outbox) {
   pb::BookRecord record;
   pb::BygoneFact& bygone = *record.mutable_bygone();
   state_.reports.ends().Save(bygone);
   bygone.set_generation(state_.wishes.last_generation());
   bygone.set_last_number(state_.members.last_number());
+  std::vector<uint64_t> replaced = std::exchange(bygone_rows_, {});
+  if (has_history) {
+    *record.mutable_history() = state_.history.Save();
+    replaced.insert(replaced.begin(), history_rows_.begin(), history_rows_.end());
+    history_rows_.clear();
+  }
   state_.book.Write(std::move(record), 0, outbox);
-  const uint64_t row_before = std::exchange(bygone_row_, state_.book.last());
-  if (row_before != 0) outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, {row_before}});
+  (has_history ? history_rows_ : bygone_rows_).push_back(state_.book.last());
+  if (replaced.empty()) return;
+  outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, std::move(replaced)});
 }
 
-void BookCompaction::RecoverBygone(uint64_t row, const pb::BygoneFact& bygone) {
-  bygone_row_ = row;
+void BookCompaction::RecoverBygone(uint64_t row, const pb::BookRecord& record) {
+  const pb::BygoneFact& bygone = record.bygone();
+  (record.has_history() ? history_rows_ : bygone_rows_).push_back(row);
   if (!state_.reports.ends().Load(bygone)) return state_.Count("bad_row");
+  if (record.has_history()) {  // R235
+    RangeSet covered;
+    RangeSet::Unpack(bygone.ended(), UINT32_MAX, &covered);
+    state_.history.Load(record.history(), covered);
+  }
   state_.view.HearOf(state_.reports.ends().highest());
   state_.wishes.SawGeneration(bygone.generation());
   state_.members.SawNumber(bygone.last_number());

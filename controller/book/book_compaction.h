@@ -1,6 +1,6 @@
 // BookCompaction: decides which rows of the book are deleted, so that it does not grow for ever:
 // those of forgotten members, and of ended batches whose report is not kept. One row keeps the
-// facts that must outlive them.
+// facts that must outlive them. The history is large, so the row has it only when reports go.
 #ifndef FANMILL_CONTROLLER_BOOK_BOOK_COMPACTION_H_
 #define FANMILL_CONTROLLER_BOOK_BOOK_COMPACTION_H_
 
@@ -24,14 +24,15 @@ class BookCompaction {
   uint64_t NewestRow(uint64_t worker) const { return member_rows_.at({pb::WORKER, worker}).back(); }
   void ForgetMembers(Outbox& outbox);
   void ForgetReports(Outbox& outbox);
-  void RecoverBygone(uint64_t row, const pb::BygoneFact& bygone);
+  void RecoverBygone(uint64_t row, const pb::BookRecord& record);
 
  private:
-  void WriteBygone(Outbox& outbox);
+  void WriteBygone(bool has_history, Outbox& outbox);
 
   ControllerState& state_;
   std::map<std::pair<pb::Role, uint64_t>, std::vector<uint64_t>> member_rows_;
-  uint64_t bygone_row_ = 0;  // the newest; 0: none
+  std::vector<uint64_t> bygone_rows_;  // without the history
+  std::vector<uint64_t> history_rows_;
 };
 
 }  // namespace fanmill::control

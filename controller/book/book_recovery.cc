@@ -48,7 +48,9 @@ void BookRecovery::Recover(Instant now, uint64_t row, const pb::BookRecord& reco
       state_.wishes.SawGeneration(record.batch().generation());
       const uint32_t id = record.batch().batch();
       if (id == 0 || state_.reports.HasEnded(id)) return state_.Count("bad_row");
-      RecoverBatch(id).progress.set_stamp(record.batch().stamp());
+      pb::BatchProgress& progress = RecoverBatch(id).progress;
+      progress.set_stamp(record.batch().stamp());
+      if (progress.owner().empty()) progress.set_owner(record.batch().owner());  // R232
       return updates_.ApplyWish(now, record.batch(), outbox);
     }
     case pb::BookRecord::kWorker:
@@ -70,7 +72,7 @@ void BookRecovery::Recover(Instant now, uint64_t row, const pb::BookRecord& reco
     case pb::BookRecord::kMember:
       return RecoverMember(now, row, record.member());
     case pb::BookRecord::kBygone:
-      return compaction_.RecoverBygone(row, record.bygone());
+      return compaction_.RecoverBygone(row, record);
     default:
       return state_.Count("bad_row");
   }

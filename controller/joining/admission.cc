@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "controller/batch/owners.h"
+#include "lib/core/access.h"
 #include "lib/core/epoch.h"
 #include "lib/core/names.h"
 #include "lib/core/printable.h"
@@ -40,7 +42,7 @@ bool Same(const pb::Endpoints& a, const pb::Endpoints& b) {
 // R10
 void Admission::OnHello(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
   const pb::Envelope& envelope = *wire.envelope;
-  if (envelope.role() == pb::WORKER) return OnWorkerHello(now, from, envelope, outbox);
+  if (envelope.role() == pb::WORKER) return OnWorkerHello(now, from, wire, outbox);
   if (IsRole(envelope.role())) return OnRoleHello(now, from, wire, outbox);
   if (envelope.role() == pb::CLIENT) return Welcome(now, from, pb::CLIENT, 0, outbox);
   state_.Count("unexpected");
@@ -110,9 +112,10 @@ void Admission::OnRival(Instant now, PeerId from, uint64_t epoch, const Member& 
 }
 
 // R15
-void Admission::OnWorkerHello(Instant now, PeerId from, const pb::Envelope& envelope,
-                              Outbox& outbox) {
+void Admission::OnWorkerHello(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
+  const pb::Envelope& envelope = *wire.envelope;
   pb::Hello hello = Trimmed(envelope.hello());
+  if (wire.bearer != nullptr) hello.set_ticket(wire.bearer->name);  // R239
   const Member* known = state_.members.Find(pb::WORKER, envelope.epoch());
   if (known == nullptr && state_.members.Full()) {
     state_.Count("workers_full");
@@ -265,7 +268,8 @@ void Admission::AnswerHeartbeat(Instant now, PeerId to, const Member& member,
   if (member.role == pb::VENTILATOR && !state_.unknown.empty()) {  // R172
     *reply.mutable_missing() = state_.unknown.Pack();
   }
-  for (const pb::BatchProgress& progress : heartbeat.batches()) {  // R216
+  if (member.role == pb::SINK) NameOwners(state_, heartbeat.ownerless(), reply);  // R230
+  for (const pb::BatchProgress& progress : heartbeat.batches()) {                 // R216
     if (state_.IsOfOtherBatch(progress)) reply.add_taken(progress.batch());
   }
   if (heartbeat.state_version() != state_.view.version()) {

@@ -45,7 +45,7 @@ class Admission {
 
   void OnRival(Instant now, PeerId from, uint64_t epoch, const Member& present, Outbox& outbox);
   void OnRoleHello(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
-  void OnWorkerHello(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox);
+  void OnWorkerHello(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   Member& Join(Instant now, const pb::Envelope& envelope, pb::Hello hello, Outbox& outbox);
   void NoticeJoin(const Member& member);
   Duration TellHowOften(const Member& member) const;

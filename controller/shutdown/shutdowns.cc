@@ -3,12 +3,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "controller/batch/confirmation.h"
+#include "controller/batch/owners.h"
 #include "controller/status/status_replies.h"
+#include "lib/core/count_text.h"
 #include "lib/core/names.h"
 
 namespace fanmill::control {
 namespace {
+
+const char* HowSoon(pb::Wish wish) { return wish == pb::KILL ? " (--now)" : ""; }
 
 // More tasks than run now, which their workers still finish.
 bool HasWaitingTasks(const pb::BatchProgress& batch, uint64_t running) {
@@ -38,6 +43,7 @@ bool Shutdowns::ShutDown(Instant now, PeerId from, const Wire& wire, pb::Command
   if (wish > state_.wishes.wish() && !state_.wishes.over()) {
     if (wish > state_.wishes.asked()) {
       state_.wishes.Ask(wish);
+      state_.Notice(absl::StrCat(SenderText(wire), " shuts the cluster down", HowSoon(wish)));
       pb::BookRecord record;
       record.mutable_whole()->set_wish(wish);
       record.mutable_whole()->set_generation(state_.wishes.NewGeneration());
@@ -160,17 +166,25 @@ bool Shutdowns::DrainWorkers(Instant now, PeerId from, const Wire& wire, pb::Com
   }
   bool is_written = true;
   bool have_left = true;
+  std::string first_drained;
+  uint64_t drained = 0;
   for (const auto& [incarnation, worker] : state_.members.workers()) {
     const auto named = wanted.find(worker.hello.number());
     if (named == wanted.end()) continue;
     if (!worker.left) {
       if (named->second > state_.worker_wishes.Asked(incarnation)) {
         WriteWorkerWish(worker, named->second, outbox);
+        if (drained++ == 0) first_drained = MemberName(worker) + HowSoon(named->second);
       }
       is_written = is_written && named->second <= state_.worker_wishes.Of(incarnation);
     }
     have_left = have_left && !worker.live();
     *reply.add_members() = ToMember(worker, now);
+  }
+  if (drained > 0) {  // R232
+    state_.Notice(
+        absl::StrCat(SenderText(wire), " drains ", first_drained,
+                     drained > 1 ? " and " + CountText(drained - 1, "other worker") : ""));
   }
   if (!is_written) {
     state_.WaitForBook(from, wire);

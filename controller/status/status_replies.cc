@@ -12,6 +12,7 @@
 #include "controller/batch/confirmation.h"
 #include "lib/core/count_text.h"
 #include "lib/core/names.h"
+#include "lib/core/range_algebra.h"
 
 namespace fanmill::control {
 namespace {
@@ -145,6 +146,7 @@ void ShowOnlyPhase(const ControllerState& state, uint32_t batch, pb::CommandRepl
   pb::BatchProgress& shown = *reply.add_batches();
   shown.set_batch(batch);
   shown.set_only_phase(true);
+  shown.set_owner(state.history.OwnerOf(batch));
   shown.set_closed(true);
   shown.set_cancelled(*phase == pb::BATCH_CANCELLED);
   shown.set_results_dropped(state.dropped.Contains(batch));
@@ -185,7 +187,7 @@ void ListBriefly(const ControllerState& state, Instant now, pb::CommandReply& re
   }
 }
 
-// Returns the newest listed batch of the owner, or 0. R174
+// Returns the newest batch of the owner, or 0. R174, R233
 uint32_t NewestOf(const ControllerState& state, const std::string& owner) {
   const auto newest_in = [&owner](const auto& batches) {
     const auto found = std::find_if(batches.rbegin(), batches.rend(), [&owner](const auto& entry) {
@@ -194,7 +196,24 @@ uint32_t NewestOf(const ControllerState& state, const std::string& owner) {
     return found == batches.rend() ? 0 : found->first;
   };
   return std::max({newest_in(state.batches), newest_in(state.queue.batches()),
-                   newest_in(state.reports.kept())});
+                   newest_in(state.reports.kept()), state.history.NewestOf(owner)});
+}
+
+// R233, R235
+pb::CommandReply StatusOfPast(const ControllerState& state, const pb::Command& command) {
+  pb::CommandReply reply;
+  reply.set_done(true);
+  if (command.has_usage_of()) {
+    *reply.mutable_usage() = state.history.UsageOf(command.usage_of());
+    return reply;
+  }
+  RangeSet batches = Subtract(state.reports.ends().all(), state.dropped);
+  for (const auto& [id, ended] : state.reports.kept()) batches.Remove(id);
+  pb::OldBatches& old = *reply.mutable_old_batches();
+  *old.mutable_batches() = batches.Pack();
+  state.reports.ends().PackPhases(old);
+  state.history.ListOwners(old);
+  return reply;
 }
 
 }  // namespace
@@ -202,12 +221,14 @@ uint32_t NewestOf(const ControllerState& state, const std::string& owner) {
 pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& command) {
   constexpr size_t kEndedTermsBytesMax = 512;  // A thousand ended batches have to fit the frame.
   constexpr size_t kFewBatches = 1024;         // Even a brief reply lists so many.
+  if (command.has_usage_of() || command.wants_old_batches()) return StatusOfPast(state, command);
   pb::CommandReply reply;
   const uint32_t batch =
       command.last_of().empty() ? command.batch() : NewestOf(state, command.last_of());
   const Batch* live = state.Find(batch);
   const Reports::Ended* ended = state.reports.Find(batch);
-  if (batch != 0 && live == nullptr && ended == nullptr) {
+  const bool is_listed = live != nullptr || ended != nullptr;
+  if (batch != 0 && !is_listed && command.last_of().empty()) {
     SayNotLive(state, batch, reply);
     ShowOnlyPhase(state, batch, reply);
     return reply;
@@ -226,8 +247,10 @@ pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& 
   if (batch != 0) {
     if (live != nullptr) page.Add(*live);
     if (ended != nullptr) ShowEnded(state, now, *ended, reply);
+    if (!is_listed) ShowOnlyPhase(state, batch, reply);
     return reply;
   }
+  reply.set_omits_old_batches(state.reports.ends().all().size() > state.reports.kept().size());
   if (command.brief() && state.batches.size() + state.queue.batches().size() > kFewBatches) {
     ListBriefly(state, now, reply);
   } else {
@@ -263,6 +286,7 @@ pb::BatchProgress* BatchPage::Add(const Batch& batch) {
   shown.set_hold(batch.IsHeld());
   shown.set_age_us(AgeUs(batch, now_));
   shown.set_cancel_reason(batch.cancel_reason);
+  shown.set_cancelled_by(batch.cancelled_by);
   SetWait(WhyItWaits(state_, now_, batch, joining_), shown);
   *reply_.add_states() = StateOf(batch, now_);
   ++batches_;

@@ -1,17 +1,30 @@
 #include "lib/client/batch_end.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"
+#include "lib/core/limits.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::client {
+
+uint64_t WithdrawnOf(const pb::BatchProgress& progress) {
+  return std::min(progress.withdrawn(), progress.failed());
+}
+
+std::string ByOtherText(const std::string& sender, const pb::BatchProgress& progress) {
+  if (sender.empty() || sender == progress.owner()) return "";
+  return " by " + Printable(sender, kNameBytesMax);
+}
 
 std::string CancelText(const pb::BatchProgress& progress, const std::string& when) {
   constexpr size_t kWhyBytesMax = 400;
   const bool is_halted = progress.has_halted();
   const std::string& why = is_halted ? progress.halted().why() : progress.cancel_reason();
-  return absl::StrCat(is_halted ? "was stopped by --halt" : "was cancelled", when,
-                      why.empty() ? "" : ", because ", Printable(why, kWhyBytesMax));
+  return absl::StrCat(is_halted ? "was stopped by --halt"
+                                : "was cancelled" + ByOtherText(progress.cancelled_by(), progress),
+                      when, why.empty() ? "" : ", because ", Printable(why, kWhyBytesMax));
 }
 
 Problem ExplainEnd(uint32_t batch, const BatchEnd& end, uint64_t missing,

@@ -9,7 +9,14 @@
 
 namespace fanmill::client {
 
-// Returns "was cancelled" or "was stopped by --halt", then `when`, then the reason if it is known.
+// Returns the failed tasks that are no failures, because the submitter has withdrawn them. R234
+uint64_t WithdrawnOf(const pb::BatchProgress& progress);
+
+// Returns " by NAME", or an empty text if the sender is unknown or the batch's own owner. R232
+std::string ByOtherText(const std::string& sender, const pb::BatchProgress& progress);
+
+// Returns "was cancelled [by NAME]" or "was stopped by --halt", then `when`, then the reason if it
+// is known.
 std::string CancelText(const pb::BatchProgress& progress, const std::string& when = "");
 
 // The cause is "lost", "halted" or "cancelled". It is empty if each task has its result. `missing`

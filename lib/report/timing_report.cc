@@ -278,6 +278,9 @@ TimingReport MakeTimingReport(const pb::BatchReport& report) {
   timing.failed = summary.failed();
   timing.cancelled = summary.cancelled_tasks();
   timing.tasks = std::max(summary.tasks(), timing.ok + timing.failed + timing.cancelled);
+  const uint64_t withdrawn = std::min(report.withdrawn(), timing.failed);  // R234
+  timing.failed -= withdrawn;
+  timing.tasks -= withdrawn;
   timing.late = summary.late();
   timing.elapsed_us = summary.elapsed_us();
   if (report.expected_us() != 0) timing.expected_us = report.expected_us();

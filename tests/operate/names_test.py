@@ -20,7 +20,7 @@ class NamesTest(rig.ClusterTest):
     def test_last_and_ranges_skip_the_batches_of_other_owners(self):
         self.assertIn("no batch of", self.fanmill("status", "last", code=2).stderr)
         self.submit("sleep", ":::", "600")
-        self.python("fanmill._spec._owner = lambda: 'another-owner'\n"
+        self.python("fanmill._discovery.Access.own_name = lambda _: 'another-owner'\n"
                     "for _ in range(2): cluster.submit(fanmill.Command('sleep'), ['600'])")
         self.until(lambda: self.phases() == ["running"] * 3)
         self.assertEqual(self.objects("status", "last", "--json")[0]["batch"], 1)
@@ -38,16 +38,36 @@ class NamesTest(rig.ClusterTest):
                       ["cancel", "1.2,,3"], ["wait", "4294967296"]):
             self.assertEqual(self.fanmill(*words, code=2).stderr.count("\n"), 1, words)
 
-    def test_wait_knows_the_end_of_a_batch_whose_report_is_gone(self):  # R159
+    def test_the_commands_cover_a_batch_whose_report_is_gone(self):  # R159, R233, R235
         self.fanmill("submit", "--wait", "true", ":::", "a")
         self.fanmill("submit", "--wait", "false", ":::", "a", code=1)
         self.fanmill("cancel", self.submit("--hold", "true", ":::", "a"))
-        self.python("for _ in range(1010): list(cluster.map('noop', [b'a']))")
+        self.python("fanmill._discovery.Access.own_name = lambda _: 'bob'\n"
+                    "for _ in range(1010): list(cluster.map('noop', [b'a']))")
         self.until(lambda: self.objects("status", "3", "--json")[0]["tasks"] is None)
         self.restart("controller")
         for batch, code in (("1\n", 0), (2, 1), (3, 3), ("4-1013", 0)):
-            self.fanmill("wait", batch, code=code)
+            self.fanmill("wait", "--others", batch, code=code)
         self.assertEqual(self.fanmill("status", "--word", 2).stdout, "failed\n")
+
+        def listed(*filters):
+            return [batch["batch"] for batch in self.objects("list", "--json", *filters)]
+
+        def counted():
+            return sorted(owner["batches"] for owner in self.objects("usage", "--json"))
+
+        self.until(lambda: counted() == [3, 1010])
+        self.assertEqual(sorted(listed()), list(range(1, 1014)))
+        self.assertEqual((listed("--mine"), listed("--failed")), ([1, 2, 3], [2]))
+        self.assertEqual(self.objects("status", "last", "--json")[0]["batch"], 3)
+        self.assertIn("skipping 2 batches", self.fanmill("prune", "2-5").stderr)
+        self.assertIn("batch 4 belongs to bob", self.fanmill("prune", 4).stderr)
+        self.assertIn("of 1008 batches",
+                      self.fanmill("prune", "--keep", 1, "--owner", "bob").stderr)
+        self.restart("controller", "sink")
+        self.assertIn("of 1 batch ", self.fanmill("prune", "--keep", 1).stderr)
+        self.assertEqual((len(listed()), listed("--mine"), counted()), (1000, [], [3, 1010]))
+        self.fanmill("results", 1013)
 
 
 if __name__ == "__main__":

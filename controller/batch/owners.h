@@ -1,0 +1,22 @@
+// The owners of batches: which requests they allow, and how the sink learns them. R230, R232
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "controller/controller_state.h"
+
+namespace fanmill::control {
+
+// Returns the refusal of a command for the batch of another owner, or an empty text if the sender
+// may give it. Returns nothing while the ventilator is about to report the owner.
+std::optional<std::string> WhyForbidden(const ControllerState& state, const Wire& wire);
+
+// Names the sender of a request in the log.
+std::string SenderText(const Wire& wire);
+
+// Answers Heartbeat.ownerless.
+void NameOwners(const ControllerState& state, const pb::Ranges& batches, pb::HeartbeatReply& reply);
+
+}  // namespace fanmill::control
