@@ -7,7 +7,7 @@ add_library(fanmill_fleet STATIC fleet_view.cc hosts/host.cc hosts/host_call.cc
   jobs/allocation_report.cc jobs/demand.cc jobs/job_request.cc jobs/job_shape.cc jobs/scheduler_kind.cc jobs/script_answer.cc
   jobs/growth.cc jobs/job_judge.cc jobs/known_jobs.cc
   jobs/scheduler.cc jobs/job.cc jobs/slurm_options.cc jobs/job_plan.cc jobs/job_report.cc
-  supervisor/drivers.cc supervisor/restarts.cc supervisor/supervisor_record.cc)
+  record/door_record.cc supervisor/drivers.cc supervisor/replacement.cc supervisor/restarts.cc supervisor/supervisor_record.cc)
 target_link_libraries(fanmill_fleet PUBLIC fanmill_client PRIVATE fanmill_journal)
 
 # host.sh becomes a part of the executable. Its comments are not for the hosts.
@@ -28,6 +28,7 @@ target_include_directories(fanmill_fleet PRIVATE ${PROJECT_BINARY_DIR})
 add_library(fanmill_cli_fleet STATIC add.cc demo.cc down.cc drain.cc hosts/fleet_hosts.cc hosts/host_start.cc
   keygen.cc logs.cc outlast_outage.cc shutdown.cc jobs/allocate.cc jobs/fleet_jobs.cc jobs/job_options.cc jobs/jobs_view.cc
   remote_env.cc restart.cc supervisor/supervise.cc
-  supervisor/supervisor.cc temporary_cluster.cc up.cc up_address.cc up_notices.cc up_plan.cc)
+  supervisor/supervisor.cc temporary_cluster.cc up.cc up_address.cc up_notices.cc up_plan.cc
+  supervisor/restart_hosts.cc up_access.cc)
 target_link_libraries(fanmill_cli_fleet PUBLIC fanmill_cli_output fanmill_fleet nlohmann_json::nlohmann_json)
 fanmill_cold(fanmill_fleet fanmill_cli_fleet)

@@ -9,6 +9,7 @@
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/fleet/remote_env.h"
 #include "lib/core/limits.h"
 #include "lib/daemon/flags.h"
@@ -35,6 +36,7 @@ int Add(const AddOptions& options) {
   }
   absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, *patience);
   if (!record.ok()) return Complain(record.status());
+  if (absl::Status own = CheckNotOnlyJoined(*record, "add"); !own.ok()) return Complain(own);
   if (record->Running().empty() || record->address().empty()) {
     return Complain(absl::UnavailableError(absl::StrCat(
         "no cluster is running from ", options.state, "; to start one: fanmill up HOST...")));
@@ -45,6 +47,7 @@ int Add(const AddOptions& options) {
         "the running cluster has no key, and takes no workers on other hosts. To start one that "
         "does: fanmill down, then fanmill up HOST..."));
   }
+  if (absl::Status made = fleet::RenewFleetTicket(*record); !made.ok()) return Complain(made);
   const auto cluster = Connect({record->address(), record->KeyFile()});
   if (!cluster.ok()) return Complain(cluster.status());
   const fleet::SshOptions ssh = options.hosts.Ssh(*record);

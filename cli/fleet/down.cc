@@ -15,6 +15,7 @@
 #include "cli/fleet/hosts/host_workers.h"
 #include "cli/fleet/jobs/fleet_jobs.h"
 #include "cli/fleet/record/record_machine.h"
+#include "cli/fleet/shutdown.h"
 #include "cli/fleet/supervisor/supervisor.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
 #include "cli/fleet/up_plan.h"
@@ -150,12 +151,17 @@ void SayHowToStartAgain(const std::string& state, bool has_key) {
 }
 
 int Down(const DownOptions& options) {
+  if (fleet::IsRunning(fleet::RecordedProcesses(options.state), "controller") &&
+      !ConfirmShutdown(ClusterIn(options.state))) {
+    return kExitUnable;
+  }
   WatchSignals();
   absl::StatusOr<fleet::ClusterRecord> record =
       OpenRecord(options.state, kNever - Now(), [&options] {
         if (options.now) StopRunningTasks(options.state);
       });
   if (!record.ok()) return Complain(record.status());
+  if (absl::Status own = CheckNotOnlyJoined(*record, "down"); !own.ok()) return Complain(own);
   StopJobRequests(*record);
   const bool had_cluster = fleet::StateOfCluster(options.state) != fleet::ClusterState::kNone;
   const bool had_key = !ClusterIn(options.state).key.empty();

@@ -1,4 +1,9 @@
 // fanmill shutdown: stops the whole cluster.
+#include "cli/fleet/shutdown.h"
+
+#include <unistd.h>
+
+#include <cstdio>
 #include <utility>
 #include <vector>
 
@@ -7,7 +12,10 @@
 #include "cli/base/command.h"
 #include "cli/base/receipts.h"
 #include "lib/client/await.h"
+#include "lib/client/batch_writer.h"
+#include "lib/client/connection.h"
 #include "lib/core/count_text.h"
+#include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
 #include "lib/net/address.h"
 #include "lib/net/listener.h"
@@ -23,14 +31,21 @@ constexpr Duration kRestartPatience = Seconds(60);  // for a controller that has
 constexpr Duration kKnockEvery = Millis(5);
 constexpr size_t kUnfinishedShown = 10;  // batches; more are counted
 
+// Returns " of OWNER", or "" if the batch counts as the caller's.
+std::string OfOtherOwner(const pb::BatchProgress& batch, const std::string& caller) {
+  if (batch.owner().empty() || batch.owner() == caller) return "";
+  return " of " + Printable(batch.owner(), kTypedBytesShown);
+}
+
 // Lists the batches that a shutdown leaves unfinished.
-void ShowUnfinished(const std::vector<client::BatchStatus>& batches) {
+void ShowUnfinished(const std::vector<client::BatchStatus>& batches, const std::string& caller) {
   size_t unfinished = 0;
   for (const auto& [batch, phase] : batches) {
     const uint64_t ended = client::EndedOf(batch);
     if (ended >= batch.tasks() || phase == pb::DRAINING) continue;
     if (++unfinished > kUnfinishedShown) continue;
-    Say(absl::StrCat("batch ", batch.batch(), " has ", CountText(batch.tasks() - ended, "task"),
+    Say(absl::StrCat("batch ", batch.batch(), OfOtherOwner(batch, caller), " has ",
+                     CountText(batch.tasks() - ended, "task"),
                      " left and continues when the cluster starts again. To drop it then: fanmill "
                      "cancel ",
                      batch.batch()));
@@ -48,6 +63,32 @@ void AwaitItsEnd(const ClusterOptions& options) {
 }
 
 }  // namespace
+
+bool ConfirmShutdown(const ClusterOptions& options) {
+  // Only an interactive shell makes a command the leader of the terminal's process group.
+  if (tcgetpgrp(STDIN_FILENO) != getpid() || isatty(STDERR_FILENO) == 0) return true;
+  const auto cluster = Connect(options);
+  if (!cluster.ok()) return true;  // The shutdown reports the error, and refuses a ticket.
+  const KeyPair* const key = (*cluster)->connection().key();
+  if (key != nullptr && key->ticket.has_value()) return true;
+  (*cluster)->SetPatience(kEndPatience);
+  const std::string caller = client::OwnName(**cluster);
+  size_t count = 0;
+  for (const auto& [batch, phase] :
+       client::BatchesOf((*cluster)->Status().value_or(pb::CommandReply()))) {
+    const std::string owner = OfOtherOwner(batch, caller);
+    if (IsEnd(phase) || owner.empty() || ++count > kUnfinishedShown) continue;
+    Say(absl::StrCat("batch ", batch.batch(), owner, " is unfinished"));
+  }
+  if (count == 0) return true;
+  if (count > kUnfinishedShown)
+    Say(absl::StrCat("further such batches: ", count - kUnfinishedShown));
+  std::fputs("fanmill: stop the cluster? [y/N] ", stderr);
+  const int letter = std::getchar();
+  if (letter == 'y' || letter == 'Y') return true;
+  Say("the cluster keeps running");
+  return false;
+}
 
 int ShutDown(ClusterOptions options, bool now, const std::string& timeout_text,
              client::Members* silent, const std::string& command,
@@ -74,7 +115,7 @@ int ShutDown(ClusterOptions options, bool now, const std::string& timeout_text,
   if (absl::IsCancelled(last.status()) && asked) Say("the shutdown continues without this command");
   if (!last.ok()) return Complain(last.status());
   if (!last->done()) return receipts.ShowMissing(last->members(), "it", "; the shutdown continues");
-  ShowUnfinished(client::BatchesOf(*last));
+  ShowUnfinished(client::BatchesOf(*last), client::OwnName(**cluster));
   if (silent != nullptr) {
     *silent = receipts.Missing(last->members());
     return kExitOk;
@@ -107,7 +148,8 @@ void AddShutdown(CommandSpec& app, CommandLine& line) {
       "  fanmill shutdown --now --timeout 30s\n\n"
       "Exit codes: 0 all processes stopped, 2 wrong usage, 5 Fanmill itself failed, 6 a process "
       "did not confirm, 128+N ended by signal N.";
-  shutdown->run = [&line, options] {
+  shutdown->run = [&line, options]() -> int {
+    if (!ConfirmShutdown(line.cluster)) return kExitUnable;
     return ShutDown(line.cluster, options->now, options->timeout);
   };
 }

@@ -1,9 +1,6 @@
 // fanmill up: starts what is missing of a cluster, on this machine and on other hosts.
-#include <unistd.h>
-
 #include <algorithm>
-#include <cstdlib>
-#include <filesystem>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -16,18 +13,17 @@
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/jobs/fleet_jobs.h"
 #include "cli/fleet/jobs/job_options.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/fleet/record/record_machine.h"
 #include "cli/fleet/remote_env.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
+#include "cli/fleet/up_access.h"
 #include "cli/fleet/up_address.h"
 #include "cli/fleet/up_notices.h"
 #include "cli/fleet/up_plan.h"
-#include "lib/core/gpu_names.h"
 #include "lib/core/limits.h"
 #include "lib/daemon/flags.h"
-#include "lib/net/keys.h"
 #include "lib/os/clock.h"
-#include "lib/os/kin.h"
 
 namespace fanmill::cli {
 namespace {
@@ -43,9 +39,7 @@ struct UpOptions {
   bool fresh = false;
   bool restart = false;
   bool no_restart = false;
-  bool no_key = false;
-  bool keep_key = false;
-  bool new_key = false;
+  KeyOptions keys;
   bool dry_run = false;
   bool json = false;
   std::string timeout = "30s";
@@ -100,6 +94,11 @@ absl::StatusOr<Requests> WithRemembered(const UpOptions& options, fleet::Request
   }
   if (!options.fresh) {
     requests.kept = fleet::StillApplying(requests.remembered, requests.typed, requests.state);
+    // Tickets without a door contain the cluster's address.
+    if (requests.typed.settings.place.empty() && requests.typed.settings.door.empty() &&
+        !fleet::ValidTickets(options.state).empty()) {
+      requests.kept.settings.place = requests.remembered.settings.place;
+    }
   }
   requests.all = fleet::Combined(requests.kept, requests.typed);
   for (fleet::Host& host : requests.all.hosts) {
@@ -107,7 +106,13 @@ absl::StatusOr<Requests> WithRemembered(const UpOptions& options, fleet::Request
     if (known != nullptr && !options.fresh) host = host.WithDefaults(*known);
   }
   if (absl::Status kept = KeepOfferFromJobs(requests.all); !kept.ok()) return kept;
-  if (options.no_key && requests.all.IsRemote()) {
+  if (options.keys.no_key && !requests.all.settings.door.empty()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("this cluster has a door, which needs a key; drop --no-key. To start without "
+                     "the door: fanmill up --no-key --fresh",
+                     StateWords(options.state)));
+  }
+  if (options.keys.no_key && requests.all.IsRemote()) {
     return absl::InvalidArgumentError(absl::StrCat(
         "this cluster has hosts or jobs, which need a key; drop --no-key. To start without "
         "them: fanmill up --no-key --fresh",
@@ -124,48 +129,13 @@ fleet::Plan PlanOf(const UpOptions& options, const fleet::Request& request) {
   return plan;
 }
 
-absl::Status CopyKey(const std::string& from, const std::string& to) {
-  std::error_code error;
-  std::filesystem::copy_file(from, to, std::filesystem::copy_options::overwrite_existing, error);
-  if (!error) return absl::OkStatus();
-  return absl::UnavailableError(
-      absl::StrCat("cannot copy ", from, " to ", to, ": ", error.message()));
-}
-
-// Only `fanmill down` ends a key, because workers that outlive the servers still have it. Parts
-// that join a running cluster never go without its key.
-absl::Status ChooseKey(const fleet::ClusterRecord& record, const UpOptions& options,
-                       std::string& key_file) {
-  const std::string file = record.KeyFile();
-  const std::string kept = record.state() + "/kept.key";
-  if (options.new_key || (options.fresh && !options.keep_key)) unlink(kept.c_str());
-  if (access(file.c_str(), F_OK) == 0) {
-    if (options.new_key)
-      Say("the cluster keeps its key until fanmill down, and then gets a new one");
-    if (options.no_key) Say("ignoring --no-key: the cluster keeps its key until fanmill down");
-  } else if (options.no_key) {
-    return absl::OkStatus();
-  } else if (!record.Running().empty()) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("the running cluster has no key in ", file,
-                     ". To go on without one: fanmill up --no-key. To get one: fanmill down, then "
-                     "fanmill up"));
-  } else if (access(kept.c_str(), F_OK) == 0) {
-    if (absl::Status copied = CopyKey(kept, file); !copied.ok()) return copied;
-    Say("using the key of the last cluster (--keep-key); to get a new one: fanmill down, then "
-        "fanmill up --new-key");
-  } else if (absl::Status made = MakeKeyFile(file); !made.ok()) {
-    return made;
-  }
-  key_file = file;
-  return options.keep_key ? CopyKey(file, kept) : absl::OkStatus();
-}
-
 // Jobs of a cluster that has moved would hold their nodes, and look for it at its old address.
+// Behind a door, they follow its name.
 absl::Status PrepareJobs(const fleet::ClusterRecord& record, const Requests& requests,
                          const absl::Status& checked, const std::string& listen) {
   if (!requests.all.jobs.has_value()) return absl::OkStatus();
-  const bool has_moved = !record.address().empty() && record.address() != listen;
+  const bool has_moved = requests.remembered.settings.door.empty() && !record.address().empty() &&
+                         record.address() != listen;
   if (has_moved) {
     if (absl::Status ended = EndJobs(record); !ended.ok()) return ended;
   }
@@ -183,6 +153,7 @@ absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& recor
   if (!requests.all.hosts.empty()) {
     if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return usable;
   }
+  if (absl::Status usable = CheckDoor(record, plan.door); !usable.ok()) return usable;
   absl::Status checked;
   if (requests.all.jobs.has_value()) checked = CheckScheduler(record, *requests.all.jobs);
   const bool is_new =
@@ -193,7 +164,11 @@ absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& recor
   plan.listen = *std::move(listen);
   absl::Status status = PlaceJournals(record, requests.remembered.settings.journal_machine,
                                       requests.all.settings, plan);
-  if (status.ok()) status = ChooseKey(record, options, plan.key_file);
+  if (!status.ok()) return status;
+  absl::StatusOr<std::string> key_file = ChooseKey(record, options.keys, options.fresh, plan.door);
+  if (!key_file.ok()) return key_file.status();
+  plan.key_file = *std::move(key_file);
+  status = PrepareDoor(record, requests.all);
   if (status.ok()) status = PrepareJobs(record, requests, checked, plan.listen);
   if (status.ok() && (options.fresh || !options.remote_env.empty())) {
     if (plan.key_file.empty() && !record.Running().empty() &&
@@ -218,38 +193,21 @@ absl::Status Remember(fleet::ClusterRecord& record, const Requests& requests) {
 }
 
 // Returns the hosts without a ready worker, and those with new settings. The others need no login.
-std::vector<fleet::Host> HostsToVisit(const Requests& requests, const fleet::Members& members) {
-  const fleet::WorkersByName workers(&members);
+std::vector<fleet::Host> HostsToVisit(const std::string& state, const Requests& requests,
+                                      const fleet::Members& members) {
+  const std::map<std::string, uint64_t> connected = ConnectedWorkers(state, members);
   std::vector<fleet::Host> hosts = requests.all.hosts;
   std::erase_if(hosts, [&](const fleet::Host& host) {
-    const pb::Member* const worker = workers.Find(host.name);
     const fleet::Host* const known = fleet::FindHost(requests.remembered.hosts, host.name);
-    return worker != nullptr && worker->ready() && !worker->gone() && known != nullptr &&
-           host.HasSameWorker(*known);
+    return connected.contains(host.name) && known != nullptr && host.HasSameWorker(*known);
   });
   return hosts;
-}
-
-// The first worker offers the GPUs in its environment, so its successor needs the same variables.
-void AdoptGpusOfWorker(const fleet::ClusterRecord& record) {
-  const std::vector<fleet::RecordedProcess> running = record.Running();
-  const auto worker = std::ranges::find(running, "worker-1", &fleet::RecordedProcess::name);
-  const std::optional<std::string> variables =
-      worker == running.end() ? std::nullopt : EnvironmentOf(worker->pid);
-  if (!variables.has_value()) return;
-  const std::string entries = '\0' + *variables;
-  for (const char* name : kGpuVariables) {
-    const std::string start = '\0' + absl::StrCat(name, "=");
-    unsetenv(name);
-    const size_t at = entries.find(start);
-    if (at != std::string::npos) setenv(name, &entries[at + start.size()], 1);
-  }
 }
 
 // The new supervisor has the environment of this command, such as its ssh agent, and no pauses.
 absl::Status ReplaceSupervisor(const fleet::ClusterRecord& record, bool restarts) {
   fleet::StopSupervisor(record);
-  AdoptGpusOfWorker(record);
+  fleet::AdoptGpusOfWorker(record);
   absl::Status status = fleet::RecordLeft(record.state(), {});
   if (restarts) status.Update(fleet::StartSupervisor(record));
   return status;
@@ -259,7 +217,7 @@ int ShowPlan(const UpOptions& options, const fleet::Request& typed) {
   const absl::StatusOr<Requests> requests = WithRemembered(options, typed);
   if (!requests.ok()) return Complain(requests.status());
   fleet::Plan plan = PlanOf(options, requests->all);
-  if (!options.no_key) plan.key_file = options.state + "/cluster.key";
+  if (!options.keys.no_key) plan.key_file = options.state + "/cluster.key";
   const std::string id = fleet::RecordedId(options.state);
   plan.journals = LocalJournals(options.state, id.empty() ? "CLUSTER" : id);
   plan.listen = PlannedListen(options.state, requests->all, typed);
@@ -286,11 +244,12 @@ int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Request
   SayUnapplied(record.state(), requests.remembered.settings, requests.typed.settings, earlier,
                status);
   SayContinued(status);
-  const std::vector<fleet::Host> hosts = HostsToVisit(requests, status.members());
+  const std::vector<fleet::Host> hosts = HostsToVisit(record.state(), requests, status.members());
   int code = kExitOk;
   if (!hosts.empty()) code = StartHosts(record, ssh, hosts, launch.cluster(), patience);
   code = std::max(code, RenewRemoteEnv(record, ssh, hosts));
   recorded.Update(ReplaceSupervisor(record, requests.all.settings.restarts.value_or(true)));
+  SayDoor(record, requests.all, status.members());
   SayHowToUse(record, plan, launch.controller(), requests.all);
   return recorded.ok() ? code : std::max(code, Complain(recorded));
 }
@@ -311,7 +270,10 @@ int Up(const UpOptions& options) {
   }
   const absl::Status ended = fleet::AwaitShutdown(*record, HooksOfCommand(), *patience);
   if (!ended.ok()) return Complain(ended);
-  if (fleet::HasShutDown(options.state)) fleet::StopSupervisor(*record);
+  if (fleet::HasShutDown(options.state)) {
+    fleet::StopSupervisor(*record);
+    fleet::StopPart(record->processes(), fleet::kDoorPart);
+  }
   absl::StatusOr<Requests> requests = WithRemembered(options, *typed);
   if (!requests.ok()) return Complain(requests.status());
   if (absl::Status own = fleet::ClaimMachine(options.state); !own.ok()) return Complain(own);
@@ -385,17 +347,7 @@ void AddUp(CommandSpec& app, CommandLine& line) {
       ->ShowDefault();
   up->option_group = kClusterOptions;
   AddPlaceOptions(*up, *options);
-  up->AddFlag("--no-key", options->no_key,
-              "use no key; every user of this machine can then run commands as you")
-      ->Excludes(up->FindOption("HOST"))
-      ->Excludes(up->FindOption("--slurm"))
-      ->Excludes(up->FindOption("--scheduler"))
-      ->Excludes(up->FindOption("--hosts"));
-  up->AddFlag("--keep-key", options->keep_key,
-              "use the same key again after fanmill down, so that its copies stay valid")
-      ->Excludes(up->FindOption("--no-key"));
-  up->AddFlag("--new-key", options->new_key, "undo an earlier --keep-key")
-      ->Excludes(up->FindOption("--keep-key"));
+  AddAccessOptions(*up, options->keys, options->settings.door);
   up->option_group = kGeneralOptions;
   AddStateOption(*up, options->state);
   OneOf(up->AddOption("--durability", options->settings.durability,
@@ -408,6 +360,7 @@ void AddUp(CommandSpec& app, CommandLine& line) {
       "  fanmill up node1 alice@node2\n"
       "  fanmill up --hosts hosts.txt           # lines such as: node3 slots=8\n"
       "  fanmill up gpu1 gpu2 --offer gpu=auto --tag ssd\n"
+      "  fanmill up --door mill.example:7000 node1 node2   # one open port\n"
       "  fanmill up --slurm --time 4h --max-workers 20 -- --partition=p1\n"
       "  fanmill up --scheduler kubernetes -- image=REGISTRY/fanmill:1\n"
       "  seq 100 | fanmill submit --wait --cwd / echo task {}\n"

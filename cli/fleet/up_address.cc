@@ -6,6 +6,7 @@
 #include "cli/fleet/hosts/host_workers.h"
 #include "cli/fleet/jobs/scheduler.h"
 #include "cli/fleet/launch/ports.h"
+#include "cli/fleet/record/door_record.h"
 #include "lib/net/address.h"
 #include "lib/net/free_ports.h"
 #include "lib/net/own_cluster.h"
@@ -40,7 +41,7 @@ absl::StatusOr<std::string> KeepListen(const fleet::Place& place,
                    ". For a second cluster, use another --state"));
 }
 
-bool CanListenAgain(const Address& last) {
+bool CanListenAgain(const Address& last, bool has_door) {
   if (!last.tcp()) return true;
   const bool is_own = fleet::IsOwnHost(last.host);
   for (const Instant deadline = Now() + kPortPatience; is_own && Now() < deadline;) {
@@ -49,15 +50,17 @@ bool CanListenAgain(const Address& last) {
   }
   Say(absl::StrCat("the cluster's last address, ", last.ForPeople(), ", is no longer available: ",
                    is_own ? "another program uses the port" : "it is gone from this machine",
-                   ". The cluster moves, and tasks that still run elsewhere start again"));
+                   ". The cluster moves, and tasks that still run elsewhere start again",
+                   has_door ? ", except behind the door" : ""));
   return false;
 }
 
-// A cluster for this machine alone moves if it gets its first hosts or jobs.
+// A cluster for this machine alone moves if it gets its first hosts or jobs, and has no door.
 bool StaysAt(const Address& last, const std::string& state, const fleet::Request& typed) {
   const bool gets_first_hosts =
       (!typed.hosts.empty() && fleet::RecordedHosts(state).empty()) || typed.jobs.has_value();
-  return typed.settings.place.empty() && !(gets_first_hosts && IsLocal(last));
+  const bool has_door = !typed.settings.door.empty() || !fleet::RecordedDoor(state).empty();
+  return typed.settings.place.empty() && !(gets_first_hosts && !has_door && IsLocal(last));
 }
 
 // Returns the place without a remembered address that is gone.
@@ -74,6 +77,7 @@ fleet::Place UsablePlace(const fleet::Request& request, const fleet::Request& ty
 
 absl::StatusOr<std::string> AddressSeenByWorkers(const fleet::Request& request,
                                                  const fleet::SshOptions& ssh) {
+  if (!request.settings.door.empty()) return kLoopback;
   if (!request.hosts.empty()) return fleet::AddressSeenBy(request.hosts, ssh, HooksOfCommand());
   if (request.jobs.has_value()) return fleet::AddressSeenByNodes(*request.jobs);
   return kLoopback;
@@ -106,15 +110,17 @@ absl::StatusOr<std::string> NewListen(const fleet::Place& place, const fleet::Re
                                       const fleet::SshOptions& ssh) {
   if (!place.listen.empty()) return place.listen;
   // A scheduler script need not name any nodes. If Slurm's names none, Slurm is down.
-  const bool knows_no_nodes = request.hosts.empty() && request.jobs.has_value() &&
-                              request.jobs->nodes.empty() && !request.jobs->kind.IsSlurm();
+  const bool knows_no_nodes = request.settings.door.empty() && request.hosts.empty() &&
+                              request.jobs.has_value() && request.jobs->nodes.empty() &&
+                              !request.jobs->kind.IsSlurm();
   const absl::StatusOr<std::string> host = !place.address.empty()
                                                ? NamedHost(place.address, request, ssh)
                                            : knows_no_nodes ? AddressOfOwnName()
                                                             : AddressSeenByWorkers(request, ssh);
   if (!host.ok()) return host.status();
   if (place.port.has_value()) return Address{*host, *place.port, ""}.ForPeople();
-  const absl::StatusOr<uint16_t> port = fleet::FreePort(*host);
+  const absl::StatusOr<uint16_t> port =
+      fleet::FreePort(*host, fleet::DoorPort(request.settings.door));
   if (!port.ok()) return port.status();
   if (*port != kControlPort) {
     Say(absl::StrCat("port ", kControlPort, " is in use; this cluster uses ports ", *port, " to ",
@@ -131,7 +137,9 @@ absl::StatusOr<std::string> ChooseListen(const fleet::ClusterRecord& record,
   if (const absl::StatusOr<Address> last = ParseAddress(record.address(), kControlPort);
       last.ok()) {
     if (!record.Running().empty()) return KeepListen(typed.settings.place, record, *last);
-    if (StaysAt(*last, record.state(), typed) && CanListenAgain(*last)) return record.address();
+    if (StaysAt(*last, record.state(), typed) &&
+        CanListenAgain(*last, !request.settings.door.empty()))
+      return record.address();
   }
   absl::StatusOr<std::string> listen = NewListen(UsablePlace(request, typed), request, ssh);
   if (!listen.ok()) return listen;
@@ -151,7 +159,7 @@ std::string PlannedListen(const std::string& state, const fleet::Request& reques
   const fleet::Place& place = request.settings.place;
   if (!place.listen.empty()) return place.listen;
   std::string host = place.address.empty() ? kLoopback : place.address;
-  if (place.address.empty() && request.IsRemote()) {
+  if (place.address.empty() && request.IsRemote() && request.settings.door.empty()) {
     host = kUnknownAddress;
     Say(absl::StrCat(host, " stands for the address of this machine that ",
                      request.hosts.empty() ? "a node of " + request.jobs->kind.Title()

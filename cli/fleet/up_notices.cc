@@ -163,6 +163,10 @@ void SayHowToUse(const fleet::ClusterRecord& record, const fleet::Plan& plan,
     Say(absl::StrCat("fanmill up has started no worker; to start one here: fanmill up", state,
                      " --workers 1"));
   }
+  if (HasJoined(record.state())) {
+    Say("you have also joined a cluster with a ticket; commands use your own one until fanmill "
+        "down");
+  }
   Say(absl::StrCat("to try it: seq 10 | fanmill submit --wait", found, place, " echo {}"));
   Say(absl::StrCat("to stop it: fanmill down", state));
 }

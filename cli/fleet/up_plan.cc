@@ -31,6 +31,7 @@ struct PlannedPart {
 // In the order of their start.
 std::vector<PlannedPart> PartsOf(const fleet::Plan& plan, const std::vector<fleet::Host>& hosts) {
   std::vector<PlannedPart> parts = {{"", fleet::ControllerOf(plan, plan.state + "/address")}};
+  if (!plan.door.empty()) parts.push_back({"", fleet::DoorOf(plan)});
   for (fleet::Part& role : fleet::RolesOf(plan, plan.listen))
     parts.push_back({"", std::move(role)});
   for (uint32_t number = 1; number <= plan.workers; ++number) {
@@ -38,8 +39,9 @@ std::vector<PlannedPart> PartsOf(const fleet::Plan& plan, const std::vector<flee
   }
   if (plan.scheduler.has_value()) parts.push_back({"", fleet::AllocateOf(plan, plan.listen)});
   for (const fleet::Host& host : hosts) {
-    fleet::Part worker = fleet::WorkerOn(host, kProgramOnHost,
-                                         absl::StrCat(kFolderOnHost, "/", host.name), plan.listen);
+    fleet::Part worker =
+        fleet::WorkerOn(host, kProgramOnHost, absl::StrCat(kFolderOnHost, "/", host.name),
+                        plan.door.empty() ? plan.listen : plan.door);
     worker.argv = fleet::WithSettings(std::move(worker.argv), host.worker);
     parts.push_back({host.name, std::move(worker)});
   }

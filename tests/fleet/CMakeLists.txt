@@ -8,7 +8,8 @@ add_executable(fleet_test allocation_test.cc cluster_record_test.cc host_test.cc
 target_link_libraries(fleet_test PRIVATE simulated_site GTest::gmock GTest::gtest_main)
 add_dependencies(fleet_test fanmill-worker)
 target_compile_definitions(fleet_test PRIVATE FANMILL_BIN_DIR="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
-target_sources(fleet_test PRIVATE cluster_settings_test.cc job_trouble_test.cc job_shapes_test.cc restarts_test.cc site_test.cc)
+target_sources(fleet_test PRIVATE cluster_settings_test.cc job_trouble_test.cc job_shapes_test.cc restarts_test.cc site_test.cc
+  door_record_test.cc replacement_test.cc)
 add_test(NAME fleet_test COMMAND fleet_test)
 
 # This test runs no compiled code.

@@ -1,17 +1,22 @@
 #include "cli/fleet/hosts/fleet_hosts.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
+#include <set>
 #include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/host_list.h"
+#include "cli/fleet/record/cluster_settings.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/fleet/record/record_file.h"
+#include "cli/fleet/record/record_machine.h"
 #include "cli/input/line_reader.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/gpu_names.h"
@@ -78,9 +83,10 @@ void AddWorkerSettings(CommandSpec& app, fleet::WorkerSettings& worker) {
 
 void AddRouteOptions(CommandSpec& app, HostOptions& options) {
   Option* const via =
-      app.AddOption("--via", options.gateway,
-                    "log in to the hosts through GATEWAY, and start a relay there for their "
-                    "workers. GATEWAY gets the cluster's key")
+      app.AddOption(
+             "--via", options.gateway,
+             "log in to the hosts through GATEWAY, and start a relay there for their "
+             "workers. GATEWAY gets the cluster's key. A cluster with a door uses tunnels instead")
           ->Check(NotEmpty)
           ->Check(
               [](std::string& name) { return std::string(fleet::CheckGateway(name).message()); })
@@ -231,7 +237,39 @@ absl::StatusOr<fleet::ClusterRecord> OpenRecord(const std::string& state, Durati
     return SignalSeen() == 0 && Now() < deadline;
   });
   if (SignalSeen() != 0) return absl::CancelledError("interrupted");
+  if (!record.ok()) return record;
+  if (absl::Status original = fleet::CheckNoCopy(*record); !original.ok()) return original;
   return record;
+}
+
+bool HasJoined(const std::string& state) {
+  return access(absl::StrCat(state, "/", kTicketFile).c_str(), F_OK) == 0;
+}
+
+absl::Status CheckNotOnlyJoined(const fleet::ClusterRecord& record, const char* command) {
+  const std::string& state = record.state();
+  if (!HasJoined(state) || fleet::StateOfCluster(state) != fleet::ClusterState::kNone ||
+      !record.reached_hosts().empty() || fleet::RecordedJobs(state).has_value()) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(absl::StrCat(
+      "you have joined this cluster with a ticket, and only its administrator can run fanmill ",
+      command, ". To stop using the cluster: fanmill leave"));
+}
+
+std::map<std::string, uint64_t> ConnectedWorkers(const std::string& state,
+                                                 const client::Members& members) {
+  const std::set<std::string> tickets = fleet::ValidTickets(state);
+  std::map<std::string, uint64_t> pids;
+  for (const pb::Member& member : members) {
+    if (member.role() != pb::WORKER || member.gone()) continue;
+    const bool is_connected =
+        member.ticket().empty()
+            ? member.ready()
+            : tickets.contains(member.ticket()) && (member.ready() || member.running() > 0);
+    if (is_connected) pids[member.name()] = member.pid();
+  }
+  return pids;
 }
 
 fleet::LaunchHooks HooksOfCommand() {

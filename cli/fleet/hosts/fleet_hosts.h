@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -52,9 +53,20 @@ void AddStateOption(CommandSpec& app, std::string& state);
 std::string StateWords(const std::string& state);
 
 // Opens the record of a cluster. If another command has it open, prints that, calls `on_wait`, and
-// waits up to `patience`.
+// waits up to `patience`. Refuses a copy of a running cluster.
 absl::StatusOr<fleet::ClusterRecord> OpenRecord(const std::string& state, Duration patience,
                                                 const std::function<void()>& on_wait = {});
+
+// Returns true if `fanmill join` has stored a ticket in the directory.
+bool HasJoined(const std::string& state);
+// Returns an error if the user has joined a cluster, and has nothing of an own one to act on.
+absl::Status CheckNotOnlyJoined(const fleet::ClusterRecord& record, const char* command);
+
+// Returns the pids of the ready workers by their names, and of those that have brought running
+// tasks through the door. A worker whose ticket was just revoked still looks ready, and is left
+// out.
+std::map<std::string, uint64_t> ConnectedWorkers(const std::string& state,
+                                                 const client::Members& members);
 
 // A controller on a loopback address serves only hosts that see this machine at such an address.
 // `advice` continues the error's "To use ".

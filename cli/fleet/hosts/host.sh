@@ -17,8 +17,9 @@
 #   has_archive  the program follows at the end of stdin
 #   key_bytes    the length of the key on stdin
 #   machine      the processor that the program was built for
-#   cluster      the cluster's own address. If it has changed, a running worker is replaced
+#   cluster      the cluster's own address, or its door. If it has changed, a running worker is replaced
 #   moves        for start: a running worker is also replaced if its controller or relay has changed
+#   kept_pid     for start: this worker stays, whatever its key and its address
 #   is_outdated  a running worker is replaced; `old_dir` was its `dir`
 #   is_temporary for start: the folder is deleted when the worker has ended
 #   addresses    for relay: it listens at the first one that is free
@@ -158,7 +159,7 @@ take_program() {
   rm -rf "$fresh"
 }
 
-# Puts the program and the key in place. Exits if the program has to be sent first.
+# Puts the program and the key in place. Exits if the program has to be sent first, or if the worker is kept.
 prepare() {
   check_machine
   [ -z "$is_outdated" ] || end_outdated_worker
@@ -175,6 +176,11 @@ prepare() {
   attempt "cannot write to $shown" take_remote_env
   has_program || take_program
   touch "$base/$program"/* # cleaners delete old files
+  if runs && [ "$pid" = "${kept_pid-}" ]; then
+    rm -f "$here/key.new"
+    answer "started $pid"
+    exit 0
+  fi
   # An earlier start of this cluster may have had another key.
   if runs && [ "$(cksum <"$here/key")" != "$(cksum <"$here/key.new")" ]; then end_worker; fi
   ask_begun

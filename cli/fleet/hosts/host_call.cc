@@ -28,14 +28,14 @@ std::string Processor() {
   return name.machine;
 }
 
+}  // namespace
+
 // ProxyJump reads the text behind a colon as a port, so an IPv6 address needs brackets.
 std::string JumpTo(const std::string& gateway) {
   if (absl::StrContains(gateway, "://") || std::ranges::count(gateway, ':') < 2) return gateway;
   const size_t name = gateway.rfind('@') + 1;
   return absl::StrCat(gateway.substr(0, name), "[", gateway.substr(name), "]");
 }
-
-}  // namespace
 
 std::string FolderOn(const std::string& cluster, const Host& host) {
   return absl::StrCat(cluster, "/", host.FileName());
@@ -63,18 +63,20 @@ RemoteCall StartCallOf(const HostPlan& plan, const Host& host, const std::string
                        const ProgramFolder& program, Archive archive, HostVariables variables,
                        const std::vector<std::string>& argv) {
   const Host* const outdated = FindHost(plan.outdated, host.name);
+  const std::string& key = plan.door.has_value() ? plan.ticket : plan.key;
+  if (plan.kept.contains(host.name)) variables["kept_pid"] = absl::StrCat(plan.kept.at(host.name));
   variables.insert({{"is_outdated", outdated == nullptr ? "" : "yes"},
                     {"old_dir", outdated == nullptr ? "" : outdated->dir},
                     {"is_temporary", plan.is_temporary ? "yes" : ""},
                     {"patience", absl::StrCat(kOldWorkerPatience / Seconds(1))},
-                    {"cluster", plan.controller.ForPeople()},
+                    {"cluster", plan.door.value_or(plan.controller).ForPeople()},
                     {"program", program.name},
                     {"files", absl::StrJoin(program.files, " ")},
                     {"has_archive", archive == Archive::kSent ? "yes" : ""},
-                    {"key_bytes", absl::StrCat(plan.key.size())},
+                    {"key_bytes", absl::StrCat(key.size())},
                     {"machine", Processor()}});
   RemoteCall call = CallOf(plan.cluster, host, verb, std::move(variables), argv);
-  call.input = plan.key;
+  call.input = key;
   if (archive == Archive::kSent) call.archive = program.archive;
   return call;
 }
@@ -110,9 +112,11 @@ std::string CauseInLog(const std::string& log) {
 
 std::string FirewallAdvice(uint16_t port) {
   if (!HasOwnPorts(port)) {
-    return "this cluster uses random ports too; for a firewall, pass a multiple of 1000 to --port";
+    return "this cluster uses random ports too; for a firewall, pass a multiple of 1000 to --port, "
+           "or use a single port with fanmill up --door NAME:PORT";
   }
-  return absl::StrCat("allow ports ", port, " to ", port + kPortsOfCluster - 1, " in the firewall");
+  return absl::StrCat("allow ports ", port, " to ", port + kPortsOfCluster - 1,
+                      " in the firewall, or use a single port with fanmill up --door NAME:PORT");
 }
 
 }  // namespace fanmill::fleet

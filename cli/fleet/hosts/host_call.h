@@ -34,6 +34,19 @@ struct HostPlan {
   std::function<decltype(StartFree)> start = StartFree;  // for relays and tunnels on this machine
   // The text of --remote-env. An empty one deletes the hosts' copies, and nullopt keeps them.
   std::optional<std::string> remote_env = {};
+  // Behind a door, the workers get its name and the text of the fleet's ticket.
+  std::optional<Address> door = {};
+  std::string ticket = {};
+  std::map<std::string, uint64_t> kept = {};  // the pids of workers that stay with an earlier key
+
+  // A relay accepts no ticket, so a tunnel through the gateway takes its place behind a door.
+  bool HasTunnel(const Host& host) const {
+    return host.route.kind == Route::kTunnel ||
+           (host.route.kind == Route::kGateway && door.has_value());
+  }
+  bool HasRelay(const Host& host) const {
+    return host.route.kind == Route::kGateway && !door.has_value();
+  }
 };
 
 // The variables of host.sh.
@@ -41,6 +54,9 @@ using HostVariables = std::map<std::string, std::string>;
 
 // Returns the folder of a host's files, below Fanmill's folder there.
 std::string FolderOn(const std::string& cluster, const Host& host);
+
+// Returns the value of ssh's ProxyJump.
+std::string JumpTo(const std::string& gateway);
 
 // `arguments` become the script's "$@".
 RemoteCall CallOf(const std::string& cluster, const Host& host, const std::string& verb,

@@ -10,8 +10,11 @@
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/hosts/host_workers.h"
 #include "cli/fleet/record/cluster_record.h"
+#include "cli/fleet/record/cluster_settings.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/fleet/record/record_file.h"
 #include "cli/fleet/remote_env.h"
+#include "cli/fleet/supervisor/supervisor_record.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/net/address.h"
@@ -94,7 +97,7 @@ void PlanChanges(const fleet::ClusterRecord& record, client::Cluster& cluster,
                        "fanmill drain ", ShellQuote(host.name), "; fanmill add", state, " ",
                        ShellQuote(line)));
     }
-    if (host.route.kind != fleet::Route::kGateway) continue;
+    if (!plan.HasRelay(host)) continue;
     Host relay = fleet::RelayOf(host);
     if (FindHost(plan.relays, relay.name) != nullptr) continue;
     change(relay);
@@ -102,19 +105,36 @@ void PlanChanges(const fleet::ClusterRecord& record, client::Cluster& cluster,
   }
 }
 
+// This makes no ticket, because the supervisor must not undo a revocation.
+absl::Status PlanDoor(const std::string& state, client::Cluster& cluster, fleet::HostPlan& plan) {
+  const std::string door = fleet::RecordedDoor(state);
+  if (door.empty()) return absl::OkStatus();
+  plan.door = fleet::ParseDoor(door);
+  if (!plan.door.has_value() || fleet::FleetTicket(state).empty()) {
+    return absl::FailedPreconditionError(
+        "the hosts have no valid ticket; to make a new one: fanmill up" + StateWords(state));
+  }
+  plan.ticket = fleet::RecordText(fleet::FleetTicketFile(state));
+  const absl::StatusOr<pb::CommandReply> status = cluster.BriefStatus();
+  if (status.ok()) plan.kept = ConnectedWorkers(state, status->members());
+  return status.status();
+}
+
 // Workers elsewhere cannot reach a controller that listens on 127.0.0.1 only.
-absl::Status CheckReach(const Address& controller, const std::vector<Host>& hosts,
-                        const fleet::SshOptions& ssh) {
-  const auto has_tunnel = [](const Host& host) { return host.route.kind == fleet::Route::kTunnel; };
+absl::Status CheckReach(const fleet::HostPlan& plan, const std::vector<Host>& hosts) {
+  const fleet::SshOptions& ssh = plan.ssh;
+  const auto has_tunnel = [&plan](const Host& host) { return plan.HasTunnel(host); };
   if (std::ranges::any_of(hosts, has_tunnel) && !fleet::CallsSsh(ssh)) {
     return absl::FailedPreconditionError(absl::StrCat(
         "a tunnel needs options of ssh, but '", Printable(ssh.command, kTypedBytesShown),
         "' is another program; pass --ssh a command that contains ssh"));
   }
-  if (!IsLocal(controller) || std::ranges::all_of(hosts, has_tunnel)) return absl::OkStatus();
+  if (plan.door.has_value() || !IsLocal(plan.controller) || std::ranges::all_of(hosts, has_tunnel))
+    return absl::OkStatus();
   return CheckSeenAsLocal(
-      controller, fleet::AddressSeenBy(hosts, ssh, HooksOfCommand()),
-      "other hosts: fanmill down, then fanmill up HOST...; its batches continue. Or pass --tunnel");
+      plan.controller, fleet::AddressSeenBy(hosts, ssh, HooksOfCommand()),
+      "other hosts: fanmill down, then fanmill up HOST...; its batches continue. Or pass --tunnel, "
+      "or open one port: fanmill up --door NAME:PORT HOST...");
 }
 
 // Whatever happens after this, `fanmill down` looks for the workers and relays. If a running worker
@@ -177,10 +197,11 @@ int StartHosts(fleet::ClusterRecord& record, const fleet::SshOptions& ssh,
   fleet::HostPlan plan{ssh, *id, *controller, fleet::RecordText(record.KeyFile()),
                        *std::move(program)};
   plan.remote_env = RemoteEnvForHosts(record.state());
+  if (absl::Status door = PlanDoor(record.state(), cluster, plan); !door.ok()) return missing(door);
   const std::vector<Host> requested = WithRecordedSettings(hosts, record.hosts());
   std::vector<Host> wanted = requested;
   PlanChanges(record, cluster, wanted, plan);
-  if (absl::Status reach = CheckReach(*controller, wanted, ssh); !reach.ok()) return missing(reach);
+  if (absl::Status reach = CheckReach(plan, wanted); !reach.ok()) return missing(reach);
 
   const std::vector<Host> reached_before = record.reached_hosts();
   absl::Status recorded = PutOnRecord(record, plan, wanted, requested);
@@ -193,10 +214,17 @@ int StartHosts(fleet::ClusterRecord& record, const fleet::SshOptions& ssh,
                                       : record.DropReachedHost(name));
   }
   recorded.Update(fleet::UpdateHostFailures(record.state(), start.outcomes()));
+  recorded.Update(fleet::AddOutdated(record, start.draining()));
   if (!failed.ok()) return missing(failed.status());
   if (!recorded.ok()) return missing(recorded);
   ReportDoubles(record, wanted, cluster);
   if (*failed == 0) return kExitOk;
+  if (!start.draining().empty()) {
+    Say(fleet::RecordedSettings(record.state()).restarts.value_or(true)
+            ? "a host whose worker drains gets a new one when its running tasks have ended"
+            : "repeat this command when the running tasks there have ended");
+  }
+  if (*failed == start.draining().size()) return kExitNoReceipt;
   Say("if ssh works and a worker does not become ready, fanmill doctor finds the cause");
   return kExitNoReceipt;
 }

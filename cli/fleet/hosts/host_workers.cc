@@ -89,9 +89,9 @@ void HostStart::Begin(const Host& host) {
   Pending& pending = pending_[host.name];
   pending.host = host;
   pending.controller =
-      host.route.kind == Route::kTunnel ? TunnelEntrance(plan_, host) : plan_.controller;
+      plan_.HasTunnel(host) ? TunnelEntrance(plan_, host) : plan_.door.value_or(plan_.controller);
   if (FindHost(plan_.outdated, host.name) != nullptr) CloseTunnel(plan_, host);
-  if (host.route.kind != Route::kGateway) return Start(pending, Archive::kNotSent);
+  if (!plan_.HasRelay(host)) return Start(pending, Archive::kNotSent);
   // The login comes from the gateway, so the host sees the address at which the relay must listen.
   RemoteCall call = CallOf(plan_.cluster, host, "client");
   call.patience = patience_;
@@ -163,16 +163,21 @@ std::string HostStart::OnGatewayAddress(Pending& pending, const std::string& add
 std::string HostStart::OnStarted(Pending& pending, const std::string& pid) {
   if (!absl::SimpleAtoi(pid, &pending.pid) || pending.pid == 0) return "unexpected pid: " + pid;
   pending.started = Now();
-  const bool has_tunnel = pending.host.route.kind == Route::kTunnel;
+  const bool has_tunnel = plan_.HasTunnel(pending.host);
+  const auto kept = plan_.kept.find(pending.host.name);
+  const bool is_kept = kept != plan_.kept.end() && kept->second == pending.pid;
+  if (!is_kept && MissesDoor(plan_, pending.host)) CloseTunnel(plan_, pending.host);
   pending.explain_due = Now() + (has_tunnel ? kExplainEvery : kExplainFirstAfter);
   return has_tunnel ? std::string(OpenTunnel(plan_, pending.host).message()) : "";
 }
 
 // `client`: the address from which the host sees the login.
 std::string HostStart::OnBlocked(Pending& pending, const std::string& client) {
-  const Route::Kind route = pending.host.route.kind;
-  const bool sees_other_address = route == Route::kAny && client != plan_.controller.host &&
-                                  IsOwnHost(client) && !IsLoopback(client);
+  const Route::Kind route =
+      plan_.HasTunnel(pending.host) ? Route::kTunnel : pending.host.route.kind;
+  const bool sees_other_address = route == Route::kAny && !plan_.door.has_value() &&
+                                  client != plan_.controller.host && IsOwnHost(client) &&
+                                  !IsLoopback(client);
   if (pending.is_second_try || (route != Route::kTunnel && !sees_other_address)) {
     return WhyBlocked(pending, client);
   }
@@ -221,6 +226,11 @@ void HostStart::LookForWorkers() {
     if (found == pending_.end() || found->second.pid == 0) continue;
     if (member.gone() || member.pid() != found->second.pid) continue;
     found->second.doubt = client::WhyJoining(*status, member);
+    if (member.draining()) {
+      draining_.insert(member.incarnation());
+      Fail(found, "its worker drains, and takes no more tasks");
+      continue;
+    }
     if (!member.ready()) continue;
     hooks_.say(absl::StrCat(member.name(), ": ready (", CountText(member.slots(), "slot"), ")"));
     outcomes_[member.name()] = "";
@@ -246,13 +256,18 @@ std::string HostStart::WhyBlocked(const Pending& pending, const std::string& cli
   const Host& host = pending.host;
   const std::string address = pending.controller.ForPeople();
   const std::string firewall = FirewallAdvice(pending.controller.port);
-  if (host.route.kind == Route::kTunnel) {
+  if (plan_.HasTunnel(host)) {
     const std::string error = TunnelError(plan_, host);
     return absl::StrCat(
         "its worker cannot connect to the tunnel at ", address, error.empty() ? "" : ": ", error,
         ". Its sshd must allow remote forwarding (AllowTcpForwarding). For other ports: ",
         plan_.is_temporary ? "--hosts " : "fanmill add ",
         ShellQuote(host.name + " route=tunnel:PORT"));
+  }
+  if (plan_.door.has_value()) {
+    return absl::StrCat("its worker cannot connect to the door at ", address,
+                        "; check that the host knows this name and that the firewall allows the "
+                        "port, or pass --tunnel");
   }
   if (plan_.is_temporary) return "its worker cannot connect to " + address + "; pass --tunnel";
   if (host.route.kind == Route::kGateway) {
@@ -273,8 +288,8 @@ std::string HostStart::WhyBlocked(const Pending& pending, const std::string& cli
 
 std::string HostStart::WhyLate(const Pending& pending) const {
   if (!pending.doubt.text.empty()) {
-    const bool may_be_blocked =
-        pending.doubt.cause == "connecting" && pending.host.route.kind != Route::kTunnel;
+    const bool may_be_blocked = pending.doubt.cause == "connecting" && !plan_.door.has_value() &&
+                                pending.host.route.kind != Route::kTunnel;
     const std::string advice =
         plan_.is_temporary ? "pass --tunnel" : FirewallAdvice(pending.controller.port);
     return absl::StrCat("its worker was not ready in time: ", pending.doubt.text,

@@ -37,6 +37,8 @@ class HostStart {
   const std::set<std::string>& unreached() const { return unreached_; }
   // Returns why each host failed. The reason is empty for a host whose worker became ready.
   const HostFailures& outcomes() const { return outcomes_; }
+  // Returns the incarnations of the workers that count as failed because they drain.
+  const std::set<uint64_t>& draining() const { return draining_; }
 
  private:
   struct Pending {
@@ -75,6 +77,7 @@ class HostStart {
   size_t failed_ = 0;
   std::set<std::string> unreached_;
   HostFailures outcomes_;
+  std::set<uint64_t> draining_;
   std::map<std::string, absl::StatusOr<Address>> relays_;  // by gateway
   Instant look_due_;
   // Hosts may share a home: the first host gets the program alone, and the others wait for it.

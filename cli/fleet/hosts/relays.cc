@@ -21,6 +21,7 @@
 #include "lib/journal/crc32c.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/file.h"
+#include "lib/os/kin.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -103,16 +104,27 @@ std::string TunnelExit(const HostPlan& plan, const Host& host) {
                       hash >> 8 & 255);
 }
 
+// Returns the values for ssh's -R. A tunnel to a door needs one port, and no relay.
+std::vector<std::string> ForwardingsOf(const HostPlan& plan, const Host& host) {
+  const Address entrance = TunnelEntrance(plan, host);
+  if (plan.door.has_value())
+    return {absl::StrCat(entrance.ForPeople(), ":127.0.0.1:", plan.door->port)};
+  std::vector<std::string> forwardings;
+  for (int port = entrance.port; port < entrance.port + kPortsOfTunnel; ++port) {
+    forwardings.push_back(
+        absl::StrCat(entrance.host, ":", port, ":", TunnelExit(plan, host), ":", port));
+  }
+  return forwardings;
+}
+
 // ClearAllForwardings would clear these forwardings too, so those of ssh_config must be free to
 // fail. A shared connection (ControlPath) would keep the forwardings after the end of this ssh.
 Part TunnelSsh(const HostPlan& plan, const Host& host) {
   std::vector<std::string> words =
       SshFlags({"ClearAllForwardings=no", "ExitOnForwardFailure=no", "ControlPath=none"});
-  const Address entrance = TunnelEntrance(plan, host);
-  for (int port = entrance.port; port < entrance.port + kPortsOfTunnel; ++port) {
-    words.insert(words.end(), {"-R", absl::StrCat(entrance.host, ":", port, ":",
-                                                  TunnelExit(plan, host), ":", port)});
-  }
+  if (!host.route.gateway.empty())
+    words.insert(words.end(), {"-o", "ProxyJump=" + JumpTo(host.route.gateway)});
+  for (const std::string& each : ForwardingsOf(plan, host)) words.insert(words.end(), {"-R", each});
   words.insert(words.end(), {"-N", "--", host.name});
   return {TunnelName(host), SshCommand(plan.ssh, "false", words)};
 }
@@ -182,6 +194,7 @@ Address TunnelEntrance(const HostPlan& plan, const Host& host) {
 }
 
 absl::Status OpenTunnel(const HostPlan& plan, const Host& host) {
+  if (plan.door.has_value()) return StartMissing(plan, {TunnelSsh(plan, host)});
   const Address entrance = TunnelEntrance(plan, host);
   Part relay = OwnRelay(plan, TunnelRelayName(host), {TunnelExit(plan, host), entrance.port, ""});
   relay.argv.insert(
@@ -189,6 +202,14 @@ absl::Status OpenTunnel(const HostPlan& plan, const Host& host) {
       {"--name", "tunnel", "--advertise", entrance.host, "--lane-ports",
        absl::StrCat(entrance.port + kTunnelLanesOffset, "-", entrance.port + kPortsOfTunnel - 1)});
   return StartMissing(plan, {std::move(relay), TunnelSsh(plan, host)});
+}
+
+bool MissesDoor(const HostPlan& plan, const Host& host) {
+  if (!plan.door.has_value()) return false;
+  return std::ranges::any_of(RunningRelays(plan.ssh.state), [&](const RecordedProcess& process) {
+    return process.name == TunnelName(host) &&
+           std::ranges::count(ArgumentsOf(process.pid), ForwardingsOf(plan, host).front()) == 0;
+  });
 }
 
 void CloseTunnel(const HostPlan& plan, const Host& host) {

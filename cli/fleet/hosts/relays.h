@@ -34,6 +34,8 @@ std::string OwnRelayError(const HostPlan& plan, const Address& listen);
 Address TunnelEntrance(const HostPlan& plan, const Host& host);
 // Starts the processes of the tunnel that do not run. Returns before the tunnel works.
 absl::Status OpenTunnel(const HostPlan& plan, const Host& host);
+// Returns true if the host has a tunnel from before the cluster's door.
+bool MissesDoor(const HostPlan& plan, const Host& host);
 void CloseTunnel(const HostPlan& plan, const Host& host);
 // Returns the last error of the tunnel's processes, or nothing.
 std::string TunnelError(const HostPlan& plan, const Host& host);

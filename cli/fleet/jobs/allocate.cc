@@ -26,6 +26,7 @@
 #include "cli/fleet/jobs/shape_record.h"
 #include "cli/fleet/launch/child_process.h"
 #include "cli/fleet/launch/parts.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/fleet/record/record_file.h"
 #include "cli/fleet/remote_env.h"
 #include "lib/core/limits.h"
@@ -240,7 +241,7 @@ class Allocator {
 
   const fleet::JobPlan plan_;
   const std::string state_;
-  const ClusterOptions cluster_;
+  const ClusterOptions cluster_;  // the address and the key that the jobs get
   const fleet::Scheduler scheduler_;
   fleet::ShapeRecord shapes_;
   fleet::Allocation allocation_;
@@ -263,7 +264,9 @@ int Allocate(const std::string& state, const ClusterOptions& options) {
   }
   const auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  Allocator allocator(*plan, state, options);
+  const std::string door = fleet::RecordedDoor(state);
+  Allocator allocator(*plan, state,
+                      door.empty() ? options : ClusterOptions{door, fleet::FleetTicketFile(state)});
   // Until the controller answers, and through its restarts.
   while (!(*cluster)->Listen().ok()) WaitFor(kListenEvery);
   while (true) {

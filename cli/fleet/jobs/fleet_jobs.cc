@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <csignal>
 #include <set>
 #include <utility>
 
@@ -17,6 +16,7 @@
 #include "cli/fleet/jobs/shape_record.h"
 #include "cli/fleet/jobs/slurm_options.h"
 #include "cli/fleet/record/cluster_settings.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/fleet/record/record_file.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
@@ -26,8 +26,6 @@
 
 namespace fanmill::cli {
 namespace {
-
-constexpr Duration kAllocateEndPatience = Seconds(5);
 
 fleet::Scheduler SchedulerOf(const fleet::JobPlan& plan) {
   fleet::Scheduler scheduler(plan, [] { return SignalSeen() != 0; });
@@ -66,12 +64,7 @@ void SayUnusedVariables(const fleet::JobPlan& plan) {
 
 // `fanmill allocate` may be stopped at any time.
 void StopAllocate(const fleet::ClusterRecord& record, const fleet::JobPlan& plan) {
-  std::vector<fleet::RecordedProcess> running = record.Running();
-  std::erase_if(running, [](const fleet::RecordedProcess& process) {
-    return process.name != fleet::kAllocate;
-  });
-  for (const fleet::RecordedProcess& process : running) process.Signal(SIGTERM);
-  fleet::AwaitEnds(running, kAllocateEndPatience);
+  fleet::StopPart(record.processes(), fleet::kAllocate);
   unlink(plan.FileIn(record.state(), fleet::kReportEnding).c_str());
 }
 
@@ -160,8 +153,10 @@ absl::Status CheckScheduler(const fleet::ClusterRecord& record, fleet::JobPlan& 
 absl::Status RecordJobs(const fleet::ClusterRecord& record, const fleet::JobPlan& plan,
                         const std::string& controller) {
   if (absl::Status own = fleet::MakeSharedDirectory(plan.shared); !own.ok()) return own;
-  if (absl::Status reached = CheckNodesReach(plan, controller); !reached.ok()) return reached;
   const std::string& state = record.state();
+  if (fleet::RecordedDoor(state).empty()) {
+    if (absl::Status reached = CheckNodesReach(plan, controller); !reached.ok()) return reached;
+  }
   const std::string script = fleet::RecordText(plan.script_file);
   if (std::optional<fleet::JobPlan> old = fleet::RecordedJobs(state)) {
     const bool has_moved = std::exchange(old->directory, plan.directory) != plan.directory;

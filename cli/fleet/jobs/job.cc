@@ -85,9 +85,10 @@ Problem FailureOf(const SchedulerKind& kind, const Job& job, const JobLog& log,
       (job.reason.empty() && absl::StrContains(log.end, "event=left code=0"))) {
     return kind.ProblemOf(
         "unreachable", absl::StrCat("its worker got no reply from ", controller),
-        absl::StrCat(
-            "name an address of this machine that the nodes reach: fanmill down, then ", kind.Up(),
-            " with --address HOST. If the address is right, open its ports in the firewall"));
+        absl::StrCat("name an address of this machine that the nodes reach: fanmill down, then ",
+                     kind.Up(),
+                     " with --address HOST. If the address is right, open its ports in the "
+                     "firewall; --door NAME:PORT needs only one"));
   }
   if (const std::string last = LastMessageOf(log); !last.empty()) {
     return failure(last,

@@ -53,6 +53,8 @@ class Launch {
  private:
   absl::Status Start(const std::vector<Part>& parts);
   absl::Status StartController();
+  absl::Status StartDoor();
+  absl::Status AwaitWorkersAtDoor();
   absl::Status EndLastShutdown();
   absl::Status Connect();
   absl::Status AwaitParts();
@@ -69,12 +71,16 @@ class Launch {
   bool is_ready_ = false;
 };
 
+// Ends the process with this name, by force if it does not obey within a few seconds.
+void StopPart(std::vector<RecordedProcess> processes, const std::string& name);
+
 // If the cluster on record is shutting down, waits until it has ended.
 absl::Status AwaitShutdown(const ClusterRecord& record, const LaunchHooks& hooks,
                            Duration patience);
 
 // Waits until all processes on record have ended. Kills those that still run after `patience`,
-// waits for their children too, and returns the killed ones.
+// waits for their children too, and returns the killed ones. A door gets SIGTERM, because no
+// shutdown reaches it.
 std::vector<RecordedProcess> AwaitEnds(const std::vector<RecordedProcess>& processes,
                                        Duration patience);
 

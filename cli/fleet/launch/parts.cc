@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "cli/fleet/launch/ports.h"
+#include "cli/fleet/record/door_record.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/variables_file.h"
 
@@ -107,6 +108,12 @@ Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number) 
   return worker;
 }
 
+Part DoorOf(Plan plan) {
+  plan.key_file.clear();  // It only copies bytes.
+  return Make(plan, "relay", kDoorPart,
+              {"--door", absl::StrCat(DoorPort(plan.door)), "--state", JournalsOf(plan)});
+}
+
 Part AllocateOf(const Plan& plan, const std::string& controller) {
   Part part{kAllocate, {plan.programs + "/fanmill", kAllocate}};
   if (plan.scheduler.has_value() && plan.scheduler->IsSlurm()) part.argv.emplace_back("--slurm");
@@ -117,6 +124,7 @@ Part AllocateOf(const Plan& plan, const std::string& controller) {
 
 std::optional<Part> PartNamed(const Plan& plan, const std::string& name) {
   if (name == "controller") return ControllerOf(plan, absl::StrCat(plan.state, "/", kAddressFile));
+  if (name == kDoorPart && !plan.door.empty()) return DoorOf(plan);
   if (name == kAllocate) return AllocateOf(plan, plan.listen);
   for (Part& role : RolesOf(plan, plan.listen)) {
     if (role.name == name) return std::move(role);

@@ -29,6 +29,7 @@ struct Plan {
   WorkerSettings worker = {};
   std::string journals = {};  // the directory of the servers' journals; empty: `state`
   bool is_temporary = false;  // as in client::Options
+  std::string door = {};      // NAME:PORT; empty: none
 };
 
 struct Part {
@@ -44,6 +45,10 @@ std::vector<Part> RolesOf(const Plan& plan, const std::string& controller);
 
 // `number`: from 1.
 Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number);
+
+// REQUIRES: the plan has a door.
+inline constexpr char kDoorPart[] = "door";
+Part DoorOf(Plan plan);
 
 // Requests jobs with workers.
 inline constexpr char kAllocate[] = "allocate";

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/net/free_ports.h"
+#include "lib/net/listener.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/file.h"
 
@@ -31,12 +32,17 @@ bool ClaimPort(const std::string& host, uint16_t port) {
 
 bool IsOwnHost(const std::string& host) { return CanListen(host, 0, 1); }
 
-absl::StatusOr<uint16_t> FreePort(const std::string& host) {
+bool IsOpenHere(uint16_t port) { return SomebodyListens({"127.0.0.1", port, ""}); }
+
+absl::StatusOr<uint16_t> FreePort(const std::string& host, uint16_t taken) {
   if (!IsOwnHost(host)) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        host, " is not an address of this machine; to list its addresses: ip address"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(host,
+                     " is not an address of this machine; to list its addresses: ip address. For "
+                     "the address of a NAT, pass --door NAME:PORT instead"));
   }
   for (uint16_t port = kControlPort; port <= kLastPort; port += kPortsOfCluster) {
+    if (taken >= port && taken < port + kPortsOfCluster) continue;
     if (ClaimPort(host, port) && CanListen(host, port, kPortsOfParts)) return port;
   }
   return absl::UnavailableError(absl::StrCat("no free ports for a cluster at ", host, ": ports ",

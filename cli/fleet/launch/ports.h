@@ -16,9 +16,12 @@ inline constexpr uint16_t kPortsOfCluster = 1000;
 // Whether the numeric address belongs to this machine.
 bool IsOwnHost(const std::string& host);
 
+// Returns true if a program listens at this port of the loopback address.
+bool IsOpenHere(uint16_t port);
+
 // Returns the first free port of a cluster at this numeric address: 21000, 22000 and so on.
-// Processes that ask at the same time get different ports.
-absl::StatusOr<uint16_t> FreePort(const std::string& host);
+// Processes that ask at the same time get different ports. The cluster leaves `taken` free.
+absl::StatusOr<uint16_t> FreePort(const std::string& host, uint16_t taken = 0);
 
 // Returns whether a cluster with its controller at `port` uses only the thousand from there on.
 // Beside any other port, the parts take free ports.

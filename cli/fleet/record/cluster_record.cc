@@ -8,14 +8,17 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <cstdio>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/fleet/record/record_file.h"
 #include "cli/fleet/record/record_machine.h"
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"
+#include "lib/net/people.h"
 #include "lib/os/clock.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
@@ -155,6 +158,8 @@ absl::Status ClusterRecord::Write() const {
 
 void ClusterRecord::Clear() {
   processes_.clear();
+  if (!ValidTickets(state_).empty() || !ReadPeople(state_).ok())
+    rename(KeyFile().c_str(), KeptKeyFile().c_str());
   for (const std::string& file :
        {state_ + kProcessFile, AddressFile(), KeyFile(), absl::StrCat(state_, "/", kMachineFile)}) {
     unlink(file.c_str());

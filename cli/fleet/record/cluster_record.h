@@ -3,7 +3,7 @@
 //   pids           a line for each process: PID START NAME BOOT
 //   address        of the controller
 //   cluster.key    if the cluster has one
-//   kept.key       the copy of it that `fanmill up --keep-key` makes for the next cluster
+//   kept.key       the copy of it for the next cluster, after --keep-key or for tickets
 //   log/NAME.log   what each process writes
 //   hosts          the other hosts of the cluster, a line for each: HOST [SETTING=VALUE...]
 //   reached_hosts  likewise, where a worker, a relay or the key may still be
@@ -12,7 +12,8 @@
 //   relays         the relays and tunnels on this machine (relays.h)
 //   ended_workers  a name on each line: they ended without a controller, which may still list them
 //   id             names the cluster on its hosts
-// record_machine.h, cluster_settings.h and supervisor_record.h describe further files.
+// record_machine.h, cluster_settings.h, door_record.h and supervisor_record.h describe further
+// files.
 #ifndef FANMILL_CLI_FLEET_RECORD_CLUSTER_RECORD_H_
 #define FANMILL_CLI_FLEET_RECORD_CLUSTER_RECORD_H_
 
@@ -51,7 +52,8 @@ class ClusterRecord {
   absl::Status Add(RecordedProcess process);  // replaces the process of the same name
   // Forgets the processes that have ended.
   absl::Status DropEnded();
-  // Ends the cluster and its key. The logs, the journals, the hosts and the settings stay.
+  // Ends the cluster, and its key unless a ticket needs that. The logs, the journals, the hosts and
+  // the settings stay.
   void Clear();
 
   // The hosts on which `fanmill up` starts workers, whether they can be reached or not.
@@ -75,6 +77,7 @@ class ClusterRecord {
   std::string AddressFile() const { return state_ + "/address"; }
   std::string ReachedHostFile() const { return state_ + "/reached_hosts"; }
   std::string KeyFile() const { return state_ + "/cluster.key"; }
+  std::string KeptKeyFile() const { return state_ + "/kept.key"; }
   std::string LogFolder() const { return state_ + "/log"; }
   std::string LogOf(const std::string& name) const { return LogFolder() + "/" + name + ".log"; }
   const std::string& state() const { return state_; }

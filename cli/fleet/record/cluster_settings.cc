@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/fleet/record/record_file.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/duration_text.h"
@@ -50,6 +51,7 @@ std::vector<std::string> WordsOf(const ClusterSettings& settings) {
   for (const auto& [name, value] : settings.worker.options) add(name.c_str(), value);
   if (settings.durability != Plan().durability) add("--durability", settings.durability);
   if (!settings.restarts.value_or(true)) words.emplace_back("--no-restart");
+  add("--door", settings.door);
   add("--listen", settings.place.listen);
   add("--address", settings.place.address);
   if (settings.place.port.has_value()) add("--port", absl::StrCat(*settings.place.port));
@@ -103,7 +105,9 @@ ClusterSettings ClusterSettings::Parse(const std::vector<std::string>& lines) {
 
 ClusterSettings RecordedSettings(const std::string& state) {
   const std::vector<std::string> lines = RecordLines(state + kSettingsFile);
-  return ClusterSettings::Parse(lines.empty() ? SettingsOfProcesses(state) : lines);
+  auto settings = ClusterSettings::Parse(lines.empty() ? SettingsOfProcesses(state) : lines);
+  settings.door = RecordedDoor(state);
+  return settings;
 }
 
 absl::Status RecordSettings(const ClusterRecord& record, const ClusterSettings& settings) {
@@ -136,6 +140,10 @@ Request StillApplying(Request remembered, const Request& typed, ClusterState sta
   if (!typed.settings.durability.empty()) kept.durability.clear();
   if (typed.settings.restarts.has_value()) kept.restarts.reset();
   if (replaces || !was_remote || !typed.settings.place.empty()) kept.place = {};
+  if (!typed.settings.door.empty()) {
+    if (state == ClusterState::kNone) kept.place = {.port = kept.place.port};
+    kept.door.clear();
+  }
   return remembered;
 }
 
@@ -151,6 +159,7 @@ Request Combined(const Request& kept, const Request& typed) {
   if (!typed.settings.durability.empty()) settings.durability = typed.settings.durability;
   if (typed.settings.restarts.has_value()) settings.restarts = typed.settings.restarts;
   if (!typed.settings.place.empty()) settings.place = typed.settings.place;
+  if (!typed.settings.door.empty()) settings.door = typed.settings.door;
   if (typed.IsRemote() || typed.settings.workers.has_value()) return both;
   // The command names no workers, so its settings are meant for all of them.
   const auto apply = [&wanted = typed.settings](auto& workers) {
@@ -214,6 +223,7 @@ void Apply(const ClusterSettings& settings, Plan& plan) {
   plan.workers = settings.workers.value_or(0);
   plan.slots = settings.slots;
   plan.worker = settings.worker;
+  plan.door = settings.door;
   if (!settings.durability.empty()) plan.durability = settings.durability;
 }
 

@@ -38,6 +38,7 @@ struct ClusterSettings {
   std::vector<std::string> drained = {};  // the names of the workers here that must not start again
   std::string journal_machine = {};       // it has the journals, if they are not in the directory
   std::string gpus = {};                  // the variable that last gave GPUs to a worker here
+  std::string door = {};  // NAME:PORT; it has a file of its own, which RecordDoor writes
 
   // The file `settings` in the cluster's directory has these lines: NAME VALUE.
   std::vector<std::string> Lines() const;
@@ -56,6 +57,11 @@ struct Request {
   std::optional<JobPlan> jobs = {};
 
   bool IsRemote() const { return !hosts.empty() || jobs.has_value(); }
+  // Returns true if the worker of a host or a job has this name.
+  bool HasRemoteWorker(const std::string& name) const {
+    return FindHost(hosts, name) != nullptr ||
+           (jobs.has_value() && name.starts_with(jobs->kind.WorkerOf("")));
+  }
 };
 
 enum class ClusterState {

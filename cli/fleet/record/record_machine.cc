@@ -8,14 +8,16 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/fleet/launch/parts.h"
 #include "cli/fleet/record/cluster_record.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/fleet/record/record_file.h"
-#include "lib/client/cluster.h"
+#include "lib/command/shell_quote.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/journal/state_directory.h"
 #include "lib/net/address.h"
-#include "lib/net/listener.h"
+#include "lib/net/knock.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/file.h"
 #include "lib/os/own_directory.h"
@@ -24,19 +26,28 @@
 namespace fanmill::fleet {
 namespace {
 
+constexpr Duration kOriginalPatience = Seconds(2);
+
 std::string MachineFileIn(const std::string& state) {
   return absl::StrCat(state, "/", kMachineFile);
 }
 
-// Only the key proves that a controller at the recorded address belongs to this cluster.
+bool HasController(const std::string& state) {
+  return StateDirectory::IsHeld(state + "/controller");
+}
+
+// Only the key proves that a controller at a recorded address belongs to this cluster.
+bool AcceptsKey(const std::string& where, const KeyPair& key) {
+  const absl::StatusOr<Address> address = ParseAddress(where, kControlPort);
+  return address.ok() && ConnectPlain(*address, kOriginalPatience).ok() &&
+         IsAdmitted(*address, &key, kOriginalPatience);
+}
+
 bool ControllerRunsSomewhere(const std::string& state) {
-  if (StateDirectory::IsHeld(state + "/controller")) return true;
+  if (HasController(state)) return true;
   const client::Options options = RecordedClient(state);
-  if (options.controller.empty() || options.key_file.empty()) return false;
-  const absl::StatusOr<Address> address = ParseAddress(options.controller, kControlPort);
-  if (!address.ok() || !SomebodyListens(*address)) return false;
-  const auto cluster = client::Cluster::Connect(options);
-  return cluster.ok() && (*cluster)->BriefStatus().ok();
+  const absl::StatusOr<KeyPair> key = LoadKeyFile(options.key_file);
+  return key.ok() && AcceptsKey(options.controller, *key);
 }
 
 }  // namespace
@@ -60,6 +71,31 @@ absl::Status CheckMachine(const std::string& state) {
       "the cluster in ", state, " is running on another machine", name.empty() ? "" : ", " + name,
       ", at ", RecordedClient(state).controller,
       ". Run fanmill up, add and down there, or use another --state for a second cluster"));
+}
+
+absl::Status CheckNoCopy(const ClusterRecord& record) {
+  const std::string& state = record.state();
+  absl::StatusOr<KeyPair> key = LoadKeyFile(record.KeyFile());
+  if (!key.ok()) key = LoadKeyFile(record.KeptKeyFile());
+  if (!key.ok() || HasController(state)) return absl::OkStatus();
+  std::string where = record.address();
+  if (!AcceptsKey(where, *key)) {
+    where = RecordedDoor(state);
+    key->ticket =
+        Ticket{.address = where, .has_door = true, .cluster_key = key->public_key, .bearer = {}};
+    // The handshake would wait in vain at a closed port, and at this cluster's own door.
+    const absl::StatusOr<Address> door = ParseAddress(where, 0);
+    if (!door.ok() || IsRunning(record.processes(), kDoorPart) ||
+        !ConnectPlain(*door, kOriginalPatience).ok() || !TryTicket(*key, kOriginalPatience).ok()) {
+      return absl::OkStatus();
+    }
+  }
+  if (HasController(state)) return absl::OkStatus();  // The supervisor has just started it.
+  return absl::FailedPreconditionError(absl::StrCat(
+      state, " is a copy of the cluster that is running at ", where,
+      ", and this command would stop the workers of that cluster. To move the cluster here, stop "
+      "its servers there first. To test the copy: fanmill verify --state ",
+      ShellQuote(state)));
 }
 
 absl::Status ClaimMachine(const std::string& state) {

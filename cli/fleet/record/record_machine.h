@@ -7,6 +7,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "cli/fleet/record/cluster_record.h"
 
 namespace fanmill::fleet {
 
@@ -16,6 +17,10 @@ inline constexpr char kMachineFile[] = "machine";
 // Returns kFailedPrecondition, with the name of the machine and the cure, if the cluster on record
 // may run on another machine. A restart of this machine is no error.
 absl::Status CheckMachine(const std::string& state);
+
+// Returns kFailedPrecondition if the directory is a copy whose original runs: no controller uses
+// this directory, but its address or its door accepts its key. It may take a few seconds.
+absl::Status CheckNoCopy(const ClusterRecord& record);
 
 // Puts this machine on record. If two machines try that at once, only one succeeds.
 absl::Status ClaimMachine(const std::string& state);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/fleet/launch/parts.h"
+
 namespace fanmill::fleet {
 namespace {
 
@@ -11,6 +13,7 @@ constexpr Duration kFirstProbePause = Seconds(1);
 constexpr Duration kFirstFailedPause = Seconds(4);
 // After this time, a part counts as ready without the word of the controller.
 constexpr Duration kSteadyAfter = Seconds(30);
+constexpr Duration kDoorSteadyAfter = Millis(500);  // It is no member, and fails at once or never.
 
 // Returns `first` for a count of 1, and twice as much for each further one.
 Duration Doubled(Duration first, uint32_t count, Duration max) {
@@ -56,7 +59,8 @@ bool HasLeftInOrder(const pb::Member& worker) {
 }
 
 bool IsNeededForShutdown(const std::string& name, const Members* members) {  // R100, R102
-  if (members == nullptr || (name != "ventilator" && name != "sink")) return name == "controller";
+  if (members == nullptr || (name != "ventilator" && name != "sink"))
+    return name == "controller" || name == kDoorPart;
   return std::ranges::any_of(*members, [&name](const pb::Member& member) {
     return !member.gone() && (member.role() == pb::WORKER || RoleName(member.role()) == name);
   });
@@ -88,7 +92,9 @@ std::vector<std::string> PartRestarts::Next(Instant now, const std::vector<Proce
     const auto tried = attempts_.find(process.name);
     if (process.runs) {
       if (tried != attempts_.end() &&
-          (IsReady(process, members) || now >= tried->second.last + kSteadyAfter)) {
+          (IsReady(process, members) ||
+           now >= tried->second.last +
+                      (process.name == kDoorPart ? kDoorSteadyAfter : kSteadyAfter))) {
         attempts_.erase(tried);
       }
       continue;

@@ -16,6 +16,7 @@
 #include "cli/fleet/hosts/host_call.h"
 #include "cli/fleet/launch/start_free.h"
 #include "cli/fleet/record/cluster_settings.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
 #include "cli/fleet/up_plan.h"
 #include "lib/net/trace.h"
@@ -31,11 +32,9 @@ constexpr Duration kWatchPerPart = Millis(1);  // this bounds the cost of many w
 constexpr Duration kWatchEveryInRepair = Millis(100);
 constexpr Duration kRereadEvery = Seconds(2);
 constexpr Duration kControllerPatience = Seconds(1);
-constexpr Duration kHostStartPatience = Seconds(60);
 // After this time, starts that still wait are repeated together with those of further hosts.
 constexpr Duration kHostStartTurn = Seconds(10);
 constexpr Duration kHostStartEndPatience = Seconds(2);
-constexpr Duration kBusyRecordRetry = Millis(100);
 constexpr uint32_t kProbeFanout = 32;
 constexpr char kProbeScript[] =
     "read -r up rest </proc/uptime; printf '\\n@fanmill %s\\n' \"${up%.*}\"\n";
@@ -49,11 +48,6 @@ fleet::HostRestarts::Probe ProbeOf(const fleet::RemoteAnswer& answer) {
   uint32_t uptime = 0;
   if (!absl::SimpleAtoi(answer.lines.front(), &uptime)) return {};
   return {Result::kReplied, Seconds(uptime)};
-}
-
-std::string WhyRestarted(const pb::Member* worker, const char* otherwise) {
-  if (worker == nullptr || worker->death().empty()) return otherwise;
-  return absl::StrCat("the worker died (", worker->death(), ")");
 }
 
 }  // namespace
@@ -98,11 +92,11 @@ bool Supervisor::Look() {
     if (!IsOnRecord()) return false;
     ReadRecord();
   }
-  return Repair(is_due && !hosts_.empty());
+  return Repair(is_due && (!hosts_.empty() || is_replacing_));
 }
 
 // Returns false if the cluster has shut down.
-bool Supervisor::Repair(bool looks_at_hosts) {
+bool Supervisor::Repair(bool needs_members) {
   std::vector<fleet::PartRestarts::Process> parts;
   parts.reserve(parts_.size());
   for (const fleet::RecordedProcess& part : parts_) {
@@ -110,14 +104,19 @@ bool Supervisor::Repair(bool looks_at_hosts) {
   }
   if (parts.front().runs) Listen();
   absl::StatusOr<pb::CommandReply> status;
+  const Instant asked = Now();
   if (parts.front().runs && cluster_ != nullptr &&
-      (part_restarts_.NeedsMembers(parts) || looks_at_hosts)) {
+      (part_restarts_.NeedsMembers(parts) || needs_members)) {
     status = cluster_->BriefStatus();
   }
   if (cluster_ != nullptr && cluster_->ShutdownHeard()) is_shutting_down_ = true;
+  if (status.ok() && !is_shutting_down_) ReplaceWorkers(asked, *status->mutable_members());
   const fleet::Members* const members = status.ok() ? &status->members() : nullptr;
   std::vector<std::string> ended = part_restarts_.Next(Now(), parts, members);
-  if (!ended.empty() && fleet::HasShutDown(state_)) return false;
+  if (!ended.empty() && fleet::HasShutDown(state_)) {
+    fleet::StopPart(parts_, fleet::kDoorPart);
+    return false;
+  }
   std::erase_if(ended, [&](const std::string& name) {
     return is_shutting_down_ && !fleet::IsNeededForShutdown(name, members);
   });
@@ -173,6 +172,7 @@ bool Supervisor::ReplaceKeeper() const {
 void Supervisor::Listen() {
   if (cluster_ == nullptr || controller_.Line() != parts_.front().Line()) {
     controller_ = parts_.front();
+    first_status_ = kNever;
     client::Options options = fleet::RecordedClient(state_);
     options.patience = kControllerPatience;
     options.interrupted = [this] { return SignalSeen() != 0 || !controller_.Runs(); };
@@ -180,6 +180,35 @@ void Supervisor::Listen() {
         options.controller.empty() ? nullptr : client::Cluster::Connect(options).value_or(nullptr);
   }
   if (cluster_ != nullptr && !cluster_->Listen().ok()) cluster_.reset();
+}
+
+// It acts only with the record open, so no worker drains while `fanmill restart` is at work.
+void Supervisor::ReplaceWorkers(Instant asked, fleet::Members& members) {
+  first_status_ = std::min(first_status_, Now());
+  replacement_ = {fleet::RecordedOutdated(state_), fleet::FleetTicket(state_)};
+  std::set<std::string> returning;
+  for (const fleet::Host& host : hosts_) returning.insert(host.name);
+  for (const fleet::RecordedProcess& part : parts_) returning.insert(part.name);
+  const fleet::Members drained = replacement_.ToDrain(members, returning, asked - first_status_);
+  replacement_.HideDepartures(members);
+  std::set<std::string> unused;
+  if (!replacement_.ticket.empty()) unused = fleet::RetiredTickets(state_);
+  is_replacing_ = !unused.empty();
+  for (const pb::Member& member : members) {
+    if (!member.gone()) unused.erase(member.ticket());
+    is_replacing_ |= replacement_.Includes(member);
+  }
+  if ((drained.empty() && unused.empty()) || host_starts_.has_value())
+    return;  // Open would end that child
+  const std::optional<fleet::ClusterRecord> record = TryRecord();
+  if (!record.has_value() || fleet::FleetTicket(state_) != replacement_.ticket) return;
+  for (const pb::Member& worker : drained)
+    spdlog::info("event=replacing name={}", Quoted(worker.name()));
+  for (const std::string& name : unused) spdlog::info("event=revoking ticket={}", name);
+  absl::Status status = fleet::RevokeTickets(*record, unused);
+  if (!drained.empty()) status.Update(cluster_->Drain(drained, false).status());
+  if (!status.ok()) Complain(status);  // The next look tries again.
+  read_due_ = Now() + kWatchEvery;
 }
 
 void Supervisor::RestartParts(const std::vector<std::string>& names,
@@ -212,8 +241,9 @@ void Supervisor::RestartParts(const std::vector<std::string>& names,
       Say(absl::StrCat("restarted the ", process.name, ", which had died; its log is ",
                        record->LogOf(process.name)));
     }
-    restarts.push_back({std::time(nullptr), process.name,
-                        WhyRestarted(workers.Find(process.name), "its process had ended")});
+    restarts.push_back(
+        {std::time(nullptr), process.name,
+         replacement_.WhyRestarted(workers.Find(process.name), "its process had ended")});
     // On a full disk, a part without a line in the record is better than none.
     if (const absl::Status added = record->Add(process); !added.ok()) Complain(added);
     return absl::OkStatus();
@@ -312,52 +342,6 @@ void Supervisor::WriteNews() {
     (void)fleet::UpdateHostFailures(state_, failures_);
   }
   failures_.clear();  // the next look finds them again
-}
-
-int RestartHosts(const std::string& state, const std::vector<std::string>& names) {
-  WatchSignals();
-  absl::StatusOr<fleet::ClusterRecord> record = fleet::ClusterRecord::Open(state, [] {
-    WaitFor(kBusyRecordRetry);
-    return SignalSeen() == 0;
-  });
-  if (!record.ok()) return Complain(record.status());
-  record->AllowInterruption();
-  const client::Options own = fleet::RecordedClient(state);
-  const auto cluster = Connect({own.controller, own.key_file});
-  if (!cluster.ok()) return Complain(cluster.status());
-  if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
-  const absl::StatusOr<pb::CommandReply> before = (*cluster)->Status();
-  if (!before.ok()) return Complain(before.status());
-  const fleet::WorkersByName earlier(&before->members());
-  std::vector<fleet::Host> hosts = record->hosts();
-  std::erase_if(hosts, [&](const fleet::Host& host) {
-    const pb::Member* const worker = earlier.Find(host.name);
-    return std::ranges::count(names, host.name) == 0 || (worker != nullptr && !worker->gone());
-  });
-  if (hosts.empty() || (*cluster)->ShutdownHeard()) return kExitOk;
-  const fleet::HostFailures failures = fleet::ReadHostFailures(state);
-  const int code = StartHosts(*record, SshOf(state, ""), hosts, **cluster, kHostStartPatience);
-  // This client still works after a signal, which may have ended the wait for another host.
-  client::Options quick = own;
-  quick.patience = kControllerPatience;
-  const auto last = client::Cluster::Connect(quick);
-  const auto after = last.ok() ? (*last)->Status() : last.status();
-  if (!after.ok()) return Complain(after.status());
-  const fleet::WorkersByName later(&after->members());
-  std::vector<fleet::Restart> restarts;
-  for (const fleet::Host& host : hosts) {
-    const pb::Member* const old = earlier.Find(host.name);
-    const pb::Member* const now = later.Find(host.name);
-    // A worker that was only cut off has stayed the same process.
-    if (now == nullptr || now->gone()) continue;
-    if (old != nullptr && old->number() == now->number()) continue;
-    const auto failure = failures.find(host.name);
-    restarts.push_back(
-        {std::time(nullptr), host.name,
-         failure != failures.end() ? failure->second : WhyRestarted(old, "it had no worker")});
-  }
-  const absl::Status recorded = fleet::RecordRestarts(*record, restarts);
-  return recorded.ok() ? code : Complain(recorded);
 }
 
 }  // namespace fanmill::cli

@@ -1,9 +1,9 @@
 // Supervisor: starts the parts and hosts of a cluster again when they fail.
 // cli/fleet/supervisor/restarts.h decides, and this class observes and acts.
 //
-// While all is well, it looks at its processes in /proc twice a second. If the cluster has hosts,
-// it also asks the controller for its status every two seconds. It opens the record only to
-// change it. During a shutdown, it restarts only the servers that are still needed.
+// While all is well, it looks at its processes in /proc twice a second. If the cluster has hosts or
+// outdated workers, it also asks the controller for its status every two seconds. It opens the
+// record only to change it. During a shutdown, it restarts only the servers that are still needed.
 #ifndef FANMILL_CLI_FLEET_SUPERVISOR_SUPERVISOR_H_
 #define FANMILL_CLI_FLEET_SUPERVISOR_SUPERVISOR_H_
 
@@ -19,6 +19,7 @@
 #include "cli/fleet/launch/child_process.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/supervisor/drivers.h"
+#include "cli/fleet/supervisor/replacement.h"
 #include "cli/fleet/supervisor/restarts.h"
 #include "lib/client/cluster.h"
 
@@ -41,12 +42,13 @@ class Supervisor {
 
  private:
   bool Look();
-  bool Repair(bool looks_at_hosts);
+  bool Repair(bool needs_members);
   void ReadRecord();
   bool IsOnRecord() const;
   std::optional<fleet::ClusterRecord> TryRecord() const;
   bool ReplaceKeeper() const;
   void Listen();
+  void ReplaceWorkers(Instant asked, fleet::Members& members);
   void RestartParts(const std::vector<std::string>& names, const fleet::Members* members);
   void LookAtHosts(const fleet::Members& members);
   void Probe(const std::vector<std::string>& names);
@@ -65,6 +67,9 @@ class Supervisor {
   Instant hurry_until_;                // workers start again only after the controller is back
   fleet::RecordedProcess controller_;  // the process that `cluster_` talks to
   std::unique_ptr<client::Cluster> cluster_;
+  Instant first_status_ = kNever;  // of that controller
+  fleet::Replacement replacement_;
+  bool is_replacing_ = true;  // until a status shows that no work is left
   fleet::PartRestarts part_restarts_;
   fleet::HostRestarts host_restarts_;
   fleet::DriverRestarts driver_restarts_;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstdlib>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -13,8 +14,10 @@
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/launch/start_free.h"
 #include "cli/fleet/record/record_file.h"
+#include "lib/core/gpu_names.h"
 #include "lib/core/printable.h"
 #include "lib/os/file.h"
+#include "lib/os/kin.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -22,6 +25,8 @@ namespace {
 constexpr char kSupervisorFile[] = "/supervisor";
 constexpr char kRestartFile[] = "/restarts";
 constexpr char kLeftFile[] = "/left";
+constexpr char kOutdatedFile[] = "/outdated";
+constexpr size_t kOutdatedKeptMax = 20000;  // the newest
 constexpr Duration kSupervisorEndPatience = Seconds(5);
 constexpr size_t kRestartReasonBytesMax = 300;
 
@@ -39,6 +44,22 @@ absl::Status StartSupervisor(const ClusterRecord& record) {
     return ReplaceFile(record.state() + kSupervisorFile, process.Line() + "\n", false);
   };
   return StartFree({SupervisorOf(record.state())}, hooks);
+}
+
+// The first worker offers the GPUs in its environment, so its successor needs the same variables.
+void AdoptGpusOfWorker(const ClusterRecord& record) {
+  const std::vector<RecordedProcess> running = record.Running();
+  const auto worker = std::ranges::find(running, "worker-1", &RecordedProcess::name);
+  const std::optional<std::string> variables =
+      worker == running.end() ? std::nullopt : EnvironmentOf(worker->pid);
+  if (!variables.has_value()) return;
+  const std::string entries = '\0' + *variables;
+  for (const char* name : kGpuVariables) {
+    const std::string start = '\0' + absl::StrCat(name, "=");
+    unsetenv(name);
+    const size_t at = entries.find(start);
+    if (at != std::string::npos) setenv(name, &entries[at + start.size()], 1);
+  }
 }
 
 void StopSupervisor(const ClusterRecord& record) {
@@ -73,7 +94,25 @@ absl::Status RecordRestarts(const ClusterRecord& record, const std::vector<Resta
 }
 
 void ForgetRestarts(const ClusterRecord& record) {
-  for (const char* name : {kRestartFile, kLeftFile}) unlink((record.state() + name).c_str());
+  for (const char* name : {kRestartFile, kLeftFile, kOutdatedFile})
+    unlink((record.state() + name).c_str());
+}
+
+std::set<uint64_t> RecordedOutdated(const std::string& state) {
+  std::set<uint64_t> incarnations;
+  for (const std::string& line : RecordLines(state + kOutdatedFile)) {
+    if (uint64_t each = 0; absl::SimpleAtoi(line, &each)) incarnations.insert(each);
+  }
+  return incarnations;
+}
+
+absl::Status AddOutdated(const ClusterRecord& record, const std::set<uint64_t>& incarnations) {
+  if (incarnations.empty()) return absl::OkStatus();
+  const std::string file = record.state() + kOutdatedFile;
+  std::vector<std::string> lines = RecordLines(file);
+  for (const uint64_t each : incarnations) lines.push_back(absl::StrCat(each));
+  lines.erase(lines.begin(), lines.end() - std::min(lines.size(), kOutdatedKeptMax));
+  return WriteRecordLines(file, lines);
 }
 
 std::set<std::string> RecordedLeft(const std::string& state) {

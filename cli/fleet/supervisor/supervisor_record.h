@@ -3,6 +3,7 @@
 //                of all parts. A supervisor ends when this file no longer names it
 //   restarts     a line for each restart: UNIX_TIME NAME REASON
 //   left         a name on each line: these workers have left in order, and stay away
+//   outdated     an incarnation on each line: these workers drain, and start again
 #ifndef FANMILL_CLI_FLEET_SUPERVISOR_SUPERVISOR_RECORD_H_
 #define FANMILL_CLI_FLEET_SUPERVISOR_SUPERVISOR_RECORD_H_
 
@@ -30,6 +31,8 @@ struct Restart {
 std::optional<RecordedProcess> RecordedSupervisor(const std::string& state);
 // Starts a supervisor, which replaces the one on record.
 absl::Status StartSupervisor(const ClusterRecord& record);
+// Gives this process the GPU variables of the first worker, for the next supervisor.
+void AdoptGpusOfWorker(const ClusterRecord& record);
 // Returns when the supervisor has ended.
 void StopSupervisor(const ClusterRecord& record);
 
@@ -37,6 +40,9 @@ void StopSupervisor(const ClusterRecord& record);
 std::vector<Restart> RecordedRestarts(const std::string& state);
 absl::Status RecordRestarts(const ClusterRecord& record, const std::vector<Restart>& restarts);
 void ForgetRestarts(const ClusterRecord& record);
+
+std::set<uint64_t> RecordedOutdated(const std::string& state);
+absl::Status AddOutdated(const ClusterRecord& record, const std::set<uint64_t>& incarnations);
 
 std::set<std::string> RecordedLeft(const std::string& state);
 absl::Status RecordLeft(const std::string& state, const std::set<std::string>& names);
