@@ -296,10 +296,28 @@ check "the tunnels end" code_of 0 fanmill down
 check "with their relays" test "$(left)" = 0
 check "and their logins" test -z "$(inside 0 | xargs -r ps -o comm= -p | grep -x ssh)"
 
+# A door opens on a running cluster. Tunnels then lead to it, also in the place of a gateway's relay.
+await_ticket() { # N
+  for _ in $(seq 600); do
+    grep -qs ^fanmill-ticket "$(home_of "$1")"/.cache/fanmill/*/*/key && return
+    sleep 0.1
+  done
+  return 1
+}
+check "a cluster has a tunnel" code_of 0 fanmill up --tunnel h2
+check "it gets a door, and further hosts" code_of 0 fanmill up --door h0:7000 h3 'h5 route=via:h1'
+check "the gateway gets no key" test -z "$(find "$(home_of 1)" -name key)"
+check "the cluster restarts" code_of 0 fanmill restart
+check "the first host gets a ticket too" await_ticket 2
+check "all hosts are ready" code_of 0 fanmill up
+check "and work" test "$(hosts_that_work)" = "h2 h3 h5 "
+check "the door closes" code_of 0 fanmill down
+check "nothing of it is left" test "$(left)" = 0
+
 # h2 is in another network of h0, and no longer in the first one.
 cable 10.96.0 0 2
 ip -n "$id-h2" addr flush dev eth0
-check "a cluster comes up in one network" code_of 0 fanmill up h1
+check "a cluster comes up in one network" code_of 0 fanmill up --fresh h1
 check "a host joins from the other" code_of 0 fanmill add h2-lab
 check "at the address that it sees" says 'h2-lab: .* uses a relay on this machine at 10.96.0.10:21000'
 check "both networks go down" code_of 0 fanmill down

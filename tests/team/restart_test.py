@@ -1,0 +1,87 @@
+#!/usr/bin/python3
+"""`fanmill restart`. FANMILL_OLD_BIN may name the programs of an earlier version."""
+import os
+import pathlib
+import shutil
+import signal
+
+import harness
+from fleet_rig import BIN, ROOT, FleetTest, runs
+
+
+class RestartTest(FleetTest):
+    def old_programs(self):
+        """Returns a folder whose worker has another version."""
+        if "FANMILL_OLD_BIN" in os.environ:
+            return pathlib.Path(os.environ["FANMILL_OLD_BIN"])
+        old = self.work / "old"
+        old.mkdir()
+        shutil.copy(BIN / "fanmill", old)
+        for role in ("controller", "ventilator", "sink"):
+            (old / f"fanmill-{role}").symlink_to(BIN / f"fanmill-{role}")
+        worker = old / "fanmill-worker"
+        worker.touch(0o700)
+        worker.write_bytes((BIN / worker.name).read_bytes().replace(b"+git20", b"+git19"))
+        return old
+
+    def are_replaced(self, old):
+        new = self.workers()
+        return new.keys() == old.keys() and not new.items() & old.items()
+
+    def test_an_upgrade_keeps_tasks_and_clients_through_kills(self):
+        self.bin = self.old_programs()
+        self.up("n1", "--workers", "1")
+        self.hold(2)
+        pids, workers = self.pids(), self.workers()
+        self.bin = BIN
+        first = self.start("restart")
+        self.until(lambda: not runs(pids["controller"]))
+        first.kill()
+        self.until(lambda: all(map(runs, self.pids().values())))
+        self.fanmill("restart")
+        self.assertEqual([name for name, pid in pids.items() if runs(pid)], ["worker-1"])
+        self.until(lambda: len(self.workers(draining=True)) == len(self.workers()) == 1)
+        os.kill(self.pids()["supervisor"], signal.SIGKILL)
+        self.release()
+        self.until(lambda: self.are_replaced(workers))
+
+    def test_a_host_moves_behind_a_later_door(self):
+        self.up("n1")
+        self.hold(1)
+        workers = self.workers()
+        self.up("--door", self.door, says="fanmill restart")
+        self.fanmill("add", "n1")
+        self.assertEqual(self.workers(), workers)
+        self.fanmill("restart")
+        self.release()
+        self.until(lambda: self.are_replaced(workers))
+        [key] = self.work.glob("home/.cache/fanmill/*/n1/key")
+        self.assertIn(self.door, key.read_text())
+
+    def test_the_old_worker_key_lasts_until_its_job_has_drained(self):  # R239
+        self.up("--door", self.door, "--scheduler", ROOT / "tests/deploy/scheduler-mock.sh",
+                "--time", "1h", "--", self.work)
+        self.hold(1)
+        self.fanmill("add", "n1")
+        old = self.tickets()
+        host = {"n1": self.workers()["n1"]}
+        self.fanmill("restart", "--new-worker-key")
+        self.until(lambda: self.are_replaced(host))
+        self.assertLess(old, self.tickets())
+        self.release()
+        self.until(lambda: not old & self.tickets())
+        self.assertEqual(self.fanmill("submit", "--wait", "echo", ":::", "a"), "a\n")
+
+    def test_a_refusal_stops_nothing(self):
+        self.fanmill("restart", code=5, says="no cluster")
+        self.up()
+        pids = self.pids()
+        self.fanmill("restart", "--new-worker-key", code=2, says="needs a door")
+        shutil.copy(BIN / "fanmill", self.work)
+        self.bin = self.work
+        self.fanmill("restart", code=5, says="nothing was restarted")
+        self.assertTrue(all(map(runs, pids.values())))
+
+
+if __name__ == "__main__":
+    harness.main()
