@@ -53,6 +53,7 @@ bool ControllerRunsSomewhere(const std::string& state) {
 }  // namespace
 
 absl::Status CheckMachine(const std::string& state) {
+  if (absl::Status usable = CheckNoBackup(state); !usable.ok()) return usable;
   const std::vector<RecordedProcess> processes = RecordedProcesses(state);
   if (std::ranges::any_of(processes, &RecordedProcess::Runs)) return absl::OkStatus();
   const std::string machine = FirstRecordLine(MachineFileIn(state));
