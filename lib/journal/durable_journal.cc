@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
+#include "lib/journal/secret_files.h"
 
 namespace fanmill {
 namespace {
@@ -212,6 +213,7 @@ void DurableJournal::TellDamage(uint64_t rows) {
 }
 
 void DurableJournal::Recover() {
+  for (JournalSecrets& secrets : ReadJournalSecrets(options_.file)) Put(std::move(secrets));
   RecoverRows(RecoverCheckpoint() + 1);
   told_room_ = Room();
   Put(told_room_);
@@ -268,6 +270,7 @@ void DurableJournal::RecoverRows(uint64_t from) {
 bool DurableJournal::Apply(absl::Span<const Message> orders) {
   const auto writes = [](const Message& order) {
     return std::holds_alternative<JournalWrite>(order) ||
+           std::holds_alternative<JournalSecrets>(order) ||
            std::holds_alternative<JournalForget>(order);
   };
   if (std::none_of(orders.begin(), orders.end(), writes)) return true;
@@ -298,6 +301,9 @@ absl::Status DurableJournal::InTransaction(absl::FunctionRef<absl::Status()> act
 
 absl::Status DurableJournal::Apply(const Message& order) {
   if (const auto* write = std::get_if<JournalWrite>(&order)) return Write(*write);
+  if (const auto* secrets = std::get_if<JournalSecrets>(&order)) {
+    return WriteJournalSecrets(options_.file, *secrets, options_.durability == Durability::kFull);
+  }
   if (const auto* forget = std::get_if<JournalForget>(&order)) {
     return store_.Forget(forget->batch, forget->rows, forget->bytes);
   }
@@ -313,7 +319,7 @@ absl::Status DurableJournal::Write(const JournalWrite& write) {
   const bool is_frame = write.frame.owner != nullptr;
   const std::string_view bytes = is_frame ? write.frame.bytes : std::string_view(write.record);
   if (bytes.size() > kAtOnceBytesMax) not_at_hand_ = write.sequence;
-  return store_.Write(write.sequence, write.batch, is_frame, bytes);
+  return store_.Write(write.sequence, write.batch, is_frame, bytes, write.is_private);
 }
 
 // One that comes while another is being written is let go: else a slow disk might finish none.

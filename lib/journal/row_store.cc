@@ -25,6 +25,7 @@ enum : size_t {
   kWriteLarge,
   kReadLarge,
   kLargeOfSlice,
+  kFirstRecordOfSlice,
   kForgetLarge,
   kCountFreePages
 };
@@ -40,6 +41,9 @@ constexpr const char* kSql[] = {
     "SELECT sequence, segment, offset, length FROM large WHERE sequence = ?1",
     "SELECT sequence, segment, offset, length FROM rows"
     " CROSS JOIN large USING(sequence) WHERE batch = ?1 AND sequence <= ?2",
+    ("SELECT segment, offset, length FROM (SELECT sequence, is_frame FROM rows"
+     " WHERE batch = ?1 AND sequence <= ?2 ORDER BY sequence LIMIT 1)"
+     " CROSS JOIN large USING(sequence) WHERE NOT is_frame"),
     "DELETE FROM large WHERE sequence = ?1",
     "PRAGMA freelist_count",
 };
@@ -193,7 +197,7 @@ void RowStore::Rollback() {
 }
 
 absl::Status RowStore::Write(uint64_t sequence, uint32_t batch, bool is_frame,
-                             std::string_view bytes) {
+                             std::string_view bytes, bool is_private) {
   last_ = sequence;
   bytes_ += bytes.size() + kJournalRowBytes;
   statements_[kWrite]
@@ -201,7 +205,8 @@ absl::Status RowStore::Write(uint64_t sequence, uint32_t batch, bool is_frame,
       .Bind(2, batch)
       .Bind(3, is_frame ? 1 : 0)
       .Bind(4, SumOf(sequence, batch, is_frame, bytes));
-  if (bytes.size() <= kRowInlineBytesMax) return statements_[kWrite].Bind(5, bytes).Run();
+  if (bytes.size() <= kRowInlineBytesMax && !is_private)
+    return statements_[kWrite].Bind(5, bytes).Run();
   const absl::StatusOr<SegmentSpan> span = segments_.Append(bytes);
   if (!span.ok()) return span.status();
   if (durability_ == Durability::kFull) segments_.BeginSync(*span);
@@ -236,11 +241,24 @@ absl::Status RowStore::ForgetSome() {
   deletes_ = true;
   const absl::StatusOr<Forgetting::Slice> slice = forgetting_->Next();
   if (!slice.ok()) return slice.status();
+  if (absl::Status erased = EraseFirstRecord(*slice); !erased.ok()) return erased;
   absl::Status dropped =
       DropLarge(statements_[kLargeOfSlice].Bind(1, slice->batch).Bind(2, slice->through));
   if (!dropped.ok()) return dropped;
   bytes_ -= std::min(slice->bytes, bytes_);
   return forgetting_->Delete(*slice, before - bytes_);
+}
+
+// The row may be private. It is erased before the commit, because a restart would no longer know
+// its place. An earlier commit has already made it unreadable.
+absl::Status RowStore::EraseFirstRecord(const Forgetting::Slice& slice) {
+  Statement& first = statements_[kFirstRecordOfSlice].Bind(1, slice.batch).Bind(2, slice.through);
+  const absl::StatusOr<bool> row = first.Step();
+  if (!row.ok() || !*row) return row.status();
+  const bool is_erased = segments_.Erase({first.Number(0), first.Number(1), first.Number(2)});
+  first.Reset();
+  // The journal waits and retries, as it does on a full disk.
+  return is_erased ? absl::OkStatus() : absl::ResourceExhaustedError("a backup reads the row");
 }
 
 uint64_t RowStore::CountFreeBytes() {

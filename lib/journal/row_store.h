@@ -51,7 +51,10 @@ class RowStore {
   bool has_unfreed() const { return segments_.has_unfreed(); }
   void FreeDropped(bool ignores_hold = false) { segments_.FreeDropped(ignores_hold); }
 
-  absl::Status Write(uint64_t sequence, uint32_t batch, bool is_frame, std::string_view bytes);
+  // A private row goes into a segment, because SQLite leaves copies of deleted rows in its pages
+  // and in its log. REQUIRES: as for JournalWrite::is_private.
+  absl::Status Write(uint64_t sequence, uint32_t batch, bool is_frame, std::string_view bytes,
+                     bool is_private = false);
   // The rows named; or all of the batch, of which `bytes` are reckoned to be free from now on.
   // Those are deleted by and by, each time in a transaction of its own.
   absl::Status Forget(uint32_t batch, const std::vector<uint64_t>& rows, uint64_t bytes);
@@ -101,6 +104,7 @@ class RowStore {
   absl::Status UpgradeFrom(uint64_t schema);
   absl::Status ReadTotals();
   absl::Status RecoverSegments();
+  absl::Status EraseFirstRecord(const Forgetting::Slice& slice);
   absl::Status DropLarge(Statement& of);
   // Nothing: its segment has lost it.
   absl::StatusOr<std::optional<std::string>> LargeBytes(uint64_t sequence);

@@ -220,6 +220,18 @@ void Segments::FreeDropped(bool ignores_hold) {
   for (const SegmentSpan& span : joined) PunchOut(segments_[span.segment], span);
 }
 
+// A full disk may refuse the write, and must not prevent a deletion. The hole then has to do.
+bool Segments::Erase(const SegmentSpan& span) {
+  if (IsHeld()) return false;
+  absl::StatusOr<std::string> bytes = Read(span);  // It checks a damaged span.
+  if (!bytes.ok()) return true;
+  Segment& segment = segments_.at(span.segment);
+  if (segment.has_overlap) return true;
+  std::ranges::fill(*bytes, '\0');
+  if (WriteAllAt(segment.file.get(), *bytes, span.offset)) segment.unsynced = true;
+  return true;
+}
+
 void Segments::Rollback() {
   dropped_.clear();
   std::reverse(appended_.begin(), appended_.end());

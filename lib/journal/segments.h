@@ -56,6 +56,9 @@ class Segments {
   // kDataLoss: the file is not there, or too short.
   absl::StatusOr<std::string> Read(const SegmentSpan& span) const;
   void Drop(const SegmentSpan& span) { dropped_.push_back(span); }
+  // Overwrites the bytes at once, also on a file system without holes. Rollback does not undo it.
+  // Returns false during a hold, and the caller tries again later.
+  bool Erase(const SegmentSpan& span);
 
   // Up to so many dropped bytes keep their space until FreeDropped. Their whole file may go before
   // that, which is far cheaper than holes.
