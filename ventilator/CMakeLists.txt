@@ -6,7 +6,8 @@ add_library(ventilator_core STATIC
             batch/host_record.cc batch/outcomes.cc batch/payload_blocks.cc batch/retries.cc
             batch/ended_jobs.cc batch/estimates.cc batch/item_record.cc batch/waiting_tasks.cc
             intake/intake.cc intake/intake_recovery.cc intake/intake_settled.cc intake/refill.cc
-            intake/room.cc intake/stored_values.cc intake/value_reads.cc
+            intake/owners.cc intake/room.cc intake/secrets.cc
+            intake/stored_values.cc intake/value_reads.cc
             lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/opening.cc
             lanes/reports.cc lanes/shares.cc
             order/copy_check.cc order/earlier_batches.cc order/followers.cc

@@ -6,6 +6,7 @@
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
 #include "ventilator/activity.h"
+#include "ventilator/intake/owners.h"
 #include "ventilator/lanes/acks.h"
 #include "ventilator/schedule/groups.h"
 
@@ -30,8 +31,9 @@ void Dispatcher::Take(Instant now, PeerId from, const Message& message, Outbox& 
     return OnRecovered(now, *page, outbox);
   }
   if (const auto* wire = std::get_if<Wire>(&message)) {
-    return OnWire(now, from, *wire->envelope, outbox);
+    return OnWire(now, from, *wire, outbox);
   }
+  if (const auto* file = std::get_if<JournalSecrets>(&message)) return secrets_.OnFile(*file);
   if (std::holds_alternative<StopAsked>(message)) return OnStopAsked();
   if (std::holds_alternative<BadFrame>(message)) return mill_.Count("bad_frame");  // R1
   if (!intake_.recovered()) return;
@@ -57,7 +59,8 @@ void Dispatcher::Take(Instant now, PeerId from, const Message& message, Outbox& 
   }
 }
 
-void Dispatcher::OnWire(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
+void Dispatcher::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
+  const pb::Envelope& envelope = *wire.envelope;
   // The controller alone may be believed before the manifest was read: it says who we are.
   if (from.channel == Channel::kControl) return OnControl(now, envelope, outbox);
   if (!intake_.recovered()) return;
@@ -72,7 +75,7 @@ void Dispatcher::OnWire(Instant now, PeerId from, const pb::Envelope& envelope, 
   }
   if (of_sink && envelope.has_refused()) return OnRefused("the sink", envelope.refused().reason());
   if (from.channel == Channel::kLease) return OnLease(now, from, envelope, outbox);
-  if (from.channel == Channel::kIntake) return OnIntake(now, from, envelope, outbox);
+  if (from.channel == Channel::kIntake) return OnIntake(now, from, wire, outbox);
   if (from.channel == Channel::kAcks && envelope.has_ack()) {
     return OnAck(now, envelope.ack(), outbox);
   }
@@ -120,7 +123,7 @@ void Dispatcher::OnState(Instant now, Outbox& outbox) {
     Batch* batch = mill_.BatchOf(wanted);
     if (batch == nullptr || batch->life.closed()) continue;
     if (wanted.generation() > 0) {
-      CancelBatch(now, *batch);
+      CancelBatch(now, *batch, outbox);
     } else if (wanted.started()) {
       StartBatch(now, *batch, outbox);
     }
@@ -145,11 +148,12 @@ void Dispatcher::StartBatch(Instant now, Batch& batch, Outbox& outbox) {  // R91
   mill_.member.News(now);
 }
 
-void Dispatcher::CancelBatch(Instant now, Batch& batch) {  // R92
+void Dispatcher::CancelBatch(Instant now, Batch& batch, Outbox& outbox) {  // R92
   if (batch.life.cancelled()) return;
   mill_.Count("R92");
   mill_.Activate(batch);
   batch.Cancel();
+  secrets_.Delete(batch.id, outbox);
   lanes_.Forget(batch.id);
   mill_.facts_news = true;
   mill_.member.News(now);
@@ -160,6 +164,7 @@ void Dispatcher::CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& 
   if (batch == nullptr || batch->life.closed()) return;
   mill_.Count(closed.cancelled() ? "R74" : "R73");
   mill_.Close(*batch, closed);
+  secrets_.Delete(batch->id, outbox);
   lanes_.Forget(closed.batch());
   facts_.Forget(closed.batch());
   earlier_.OnClosed(*batch, closed);
@@ -254,7 +259,8 @@ void Dispatcher::AnswerSpec(PeerId to, uint32_t batch, Outbox& outbox) {  // R25
   pb::SpecReply& reply = *envelope.mutable_spec_reply();
   reply.set_batch(batch);
   if (known != nullptr && known->life.live()) {
-    *reply.mutable_spec() = known->spec;
+    if (known->life.lacks_secrets()) return;  // The worker waits for the cancel. R237
+    *reply.mutable_spec() = secrets_.SpecForWorker(*known);
     envelope.set_stamp(known->stamp);
   } else {
     reply.set_unknown(true);
@@ -262,12 +268,17 @@ void Dispatcher::AnswerSpec(PeerId to, uint32_t batch, Outbox& outbox) {  // R25
   outbox.Send(to, std::move(envelope));
 }
 
-void Dispatcher::OnIntake(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
+void Dispatcher::OnIntake(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
+  if (auto refusal = ventilator::RefuseOtherOwner(mill_, intake_, stored_, wire)) {
+    mill_.Count("R236");
+    return outbox.Send(from, *std::move(refusal));
+  }
+  const pb::Envelope& envelope = *wire.envelope;
   switch (envelope.body_case()) {
     case pb::Envelope::kProbeRequest:
       return round_trips_.OnRequest(now, from, envelope.probe_request(), outbox);
     case pb::Envelope::kOpenBatch:
-      return intake_.OnOpen(now, from, envelope.open_batch(), outbox);
+      return intake_.OnOpen(now, from, ventilator::WithTrueOwner(wire), outbox);
     case pb::Envelope::kAppend:
       return intake_.OnAppend(now, from, envelope.append(), outbox);
     case pb::Envelope::kSeal:
@@ -276,13 +287,13 @@ void Dispatcher::OnIntake(Instant now, PeerId from, const pb::Envelope& envelope
       return outbox.Send(
           from, ventilator::AnswerActivity(now, mill_, lanes_, envelope.activity_request()));
     case pb::Envelope::kSteer:
-      return steering_.OnRequest(from, envelope.epoch(), envelope.steer());
+      return steering_.OnRequest(from, wire);
     case pb::Envelope::kEstimates:
       return outbox.Send(from, ventilator::AnswerEstimates(mill_, envelope.estimates()));
     case pb::Envelope::kOutputRequest:
       return output_reads_.OnRequest(now, from, envelope.output_request(), outbox);
     case pb::Envelope::kValuesRequest:
-      return value_reads_.OnRequest(from, envelope.values_request(), outbox);
+      return value_reads_.OnRequest(from, wire, outbox);
     default:
       return mill_.Count("unexpected");
   }
@@ -292,6 +303,9 @@ void Dispatcher::OnAck(Instant now, const pb::Ack& ack, Outbox& outbox) {
   mill_.sink_heard = now;
   if (mill_.sink_room == 0 && ack.room_bytes() > 0) mill_.feed_all = true;  // R65
   mill_.sink_room = ack.room_bytes();
+  for (const uint32_t id : ack.yielding()) {  // R231
+    if (auto* const batch = mill_.Find(id)) batch->lacks_sink_room = true;
+  }
   facts_.Acked(ack.sequence());
   ventilator::ApplyAck(now, mill_, lanes_, ack);
   stored_.DeleteSpent(mill_.options.spent_bytes, outbox);
@@ -311,6 +325,7 @@ void Dispatcher::OnRecovered(Instant now, const JournalRecovered& page, Outbox& 
   if (lost_row_) return;  // without their checkpoint, the rows are incomplete
   intake_.OnRecovered(now, page, outbox);
   if (!page.last) return;
+  secrets_.OnRecovered(outbox);
   ForgetOldest(outbox);
   for (const auto& [id, batch] : mill_.batches) steering_.ListStopped(*batch, outbox);
   facts_.AskAll();
@@ -351,7 +366,10 @@ void Dispatcher::Settle(Instant now, Outbox& outbox) {
     earlier_.Settle(outbox);
     if (facts_.AllAnswered()) followers_.Settle(now, workers_may_return_, outbox);
     steering_.Settle(now, workers_may_return_, outbox);
-    if (facts_.AllAnswered()) refill_.Ask(outbox);
+    if (facts_.AllAnswered()) {
+      secrets_.CancelLost(now);
+      refill_.Ask(outbox);
+    }
     if (!mill_.lacks_bytes && feeder_.Feed(now, outbox)) {
       const auto idle_slots = [&](const Batch& batch) { return feeder_.IdleSlots(batch); };
       intake_.MoveFrontiers(idle_slots, outbox);
@@ -426,6 +444,7 @@ void Dispatcher::CheckInvariants() const {
   for (const auto& [id, batch] : mill_.batches) batch->CheckInvariants();
   lanes_.CheckInvariants();
   intake_.CheckInvariants();
+  secrets_.CheckInvariants();
 }
 
 }  // namespace fanmill

@@ -15,6 +15,7 @@
 //   Heartbeats                 which batches the controller hears of    R172
 //   OutputReads                the output of running tasks              R157
 //   StoredValues, ValueReads   how long values stay, and who reads them R134, R135
+//   Secrets                    where the values of secrets go           R237
 //   Visitors, RoundTrips       the probes of a doctor                   R137, R138
 //
 // It does not decide when a batch starts or is cancelled (the controller), nor when it is over (the
@@ -64,10 +65,10 @@ class Dispatcher final : public Node {
 
  private:
   void Take(Instant now, PeerId from, const Message& message, Outbox& outbox);
-  void OnWire(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox);
+  void OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox);
   void OnLease(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox);
-  void OnIntake(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox);
+  void OnIntake(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnAck(Instant now, const pb::Ack& ack, Outbox& outbox);
   void OnRecovered(Instant now, const JournalRecovered& page, Outbox& outbox);
   void OnState(Instant now, Outbox& outbox);
@@ -75,7 +76,7 @@ class Dispatcher final : public Node {
   void OnRows(const JournalRows& rows, Outbox& outbox);
   void RestartWithAllRows(Outbox& outbox);
   void StartBatch(Instant now, ventilator::Batch& batch, Outbox& outbox);
-  void CancelBatch(Instant now, ventilator::Batch& batch);
+  void CancelBatch(Instant now, ventilator::Batch& batch, Outbox& outbox);
   void CloseBatch(Instant now, const pb::BatchClosed& closed, Outbox& outbox);
   void AnswerSpec(PeerId to, uint32_t batch, Outbox& outbox);
   void CloseTaken(Instant now, uint32_t number, Outbox& outbox);
@@ -94,7 +95,8 @@ class Dispatcher final : public Node {
   ventilator::Opening opening_{mill_, lanes_, leases_, reports_};
   ventilator::StoredValues stored_{mill_};
   ventilator::ValueReads value_reads_{mill_, stored_};
-  ventilator::Intake intake_{mill_, stored_};
+  ventilator::Secrets secrets_{mill_};
+  ventilator::Intake intake_{mill_, stored_, secrets_};
   ventilator::EarlierBatches earlier_{mill_};
   ventilator::CopyCheck copy_check_{mill_, lanes_};
   ventilator::Followers followers_{mill_, intake_, earlier_, copy_check_};

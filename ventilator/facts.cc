@@ -49,6 +49,7 @@ void Facts::OpenBatch(uint32_t batch, Outbox& outbox) const {  // R78
   pb::Envelope envelope = mill_.NewEnvelope();
   envelope.set_stamp(mill_.Find(batch)->stamp);
   envelope.mutable_batch_open()->set_batch(batch);
+  envelope.mutable_batch_open()->set_owner(mill_.Find(batch)->spec.owner());  // R236
   outbox.Send(PeerId{Channel::kResults}, std::move(envelope));
 }
 
@@ -117,6 +118,7 @@ void Facts::Request(Instant now, Outbox& outbox) {
 void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& facts) const {
   facts.set_batch(batch.id);
   facts.set_stamp(batch.stamp);
+  facts.set_owner(batch.spec.owner());
   facts.set_started(batch.life.started());
   // The sink stores nothing of a batch that waits for its start.
   facts.set_sealed(batch.life.sealed() && (batch.life.started() || batch.life.cancelled()));
@@ -152,7 +154,8 @@ void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& fac
     if (budget > 0) AddOverdue(now, mill_, lanes_, batch.id, ask);
     ask.Remove(batch.accepted(), UINT64_MAX);  // what a worker alone knows of. R113
     // A full sink takes no result of a further copy, and would delete the stored failure. R189
-    if (mill_.sink_room == 0 && may_finalise && facts.finalise().empty()) {
+    const bool is_full = mill_.sink_room == 0 || mill_.yielding.Contains(batch.id);
+    if (is_full && may_finalise && facts.finalise().empty()) {
       if (const auto* failure = batch.troubles.FindSpent(ask)) *facts.add_finalise() = *failure;
     }
     facts.set_delays_finalise(facts.finalise().empty() && !batch.waiting.finalising().empty());
@@ -174,6 +177,8 @@ std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& r
   if (mill_.sink_room == 0 && reply.room_bytes() > 0) mill_.feed_all = true;
   mill_.sink_room = reply.room_bytes();
   mill_.sink_full = reply.full();
+  mill_.yielding.Clear();
+  for (const uint32_t id : reply.yielding()) mill_.yielding.Add(id);
   for (const auto& [id, batch] : mill_.active) {
     const bool lacks = std::ranges::count(reply.lack_room(), id) > 0;
     if (std::exchange(batch->lacks_sink_room, lacks) != lacks) mill_.feed_all = true;

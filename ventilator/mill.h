@@ -47,6 +47,7 @@ struct Mill {
 
   uint64_t sink_room = 0;  // R65; 0 until it said so
   std::string sink_full;   // why it has no space at all, or none for the files of some batch
+  RangeSet yielding;       // batches that leave the rest of its space to other owners. R231
   Instant sink_heard{};
   uint64_t journal_room = UINT64_MAX;      // bytes by which the manifest may grow
   uint64_t last_read_token = 0;            // of a JournalRead

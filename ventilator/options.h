@@ -21,6 +21,8 @@ struct DispatcherOptions {
   std::function<uint64_t()> draw_token;
   // Changes the spec of each batch that it recovers. REQUIRES: `workers_are_new`.
   std::function<void(v1::Spec&)> amend_spec;
+  // Returns the value of a secret, in the submitter's own process. No file then keeps it. R237
+  std::function<std::string(const std::string& name)> read_secret;
   std::string version, host, name;
   uint64_t pid = 0;
   v1::Durability durability = v1::DURABILITY_UNKNOWN;  // of the journal

@@ -13,6 +13,7 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr size_t kReasonBytesMax = 400;  // of the sink's message
+constexpr char kLostSecrets[] = "the ventilator has lost the file with its secrets";
 
 struct Reason {
   pb::WaitKind kind = pb::WAIT_NONE;
@@ -68,7 +69,8 @@ Reason WhyOpen(const Lanes& lanes, const Batch& batch) {
 }
 
 Reason WhyStopped(const Batch& batch) {
-  if (batch.halt.reason.has_value()) {  // R156
+  if (batch.life.lacks_secrets()) return {pb::WAIT_ENDING, kLostSecrets};  // R237
+  if (batch.halt.reason.has_value()) {                                     // R156
     return {pb::WAIT_ENDING, "--halt: " + batch.halt.reason->why() +
                                  (batch.spec.halt().now() ? "; stopping the running tasks"
                                                           : "; waiting for the running tasks")};
@@ -222,7 +224,10 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   progress.set_paused(batch.life.paused() && batch.life.live());
   if (batch.halt.reason.has_value()) *progress.mutable_halted() = *batch.halt.reason;
   progress.set_wants_cancel(batch.halt.wants_cancel && batch.life.live());
+  if (progress.wants_cancel() && batch.life.lacks_secrets())
+    progress.set_cancel_reason(kLostSecrets);
   progress.set_cancelled_tasks(batch.states.cancelled());
+  progress.set_withdrawn(batch.withdrawn.size());  // R234
   progress.set_ended_through(batch.states.ended_through());
   const bool disk_catches_up =
       mill.sink_heard != Instant{} && mill.sink_room == 0 && mill.sink_full.empty();

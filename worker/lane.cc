@@ -179,6 +179,7 @@ void Lane::OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
   OnVerdicts(now, reply.verdicts(), outbox);
   for (const pb::RunningTask& task : reply.stop()) tasks_.StopCopy(task, outbox);
   if (tasks_.Cancel(now, reply.cancelled(), outbox) && !reply.ask()) ReportSoon();
+  if (tasks_.Yield(now, reply.yielding()) && !reply.ask()) ReportSoon();
   if (!reply.ask()) return;
   // It said when its next word comes, at the latest: its silence counts from then on.
   silent_since_ = now + std::min(Micros(static_cast<int64_t>(reply.next_us())), kLeaseMax);

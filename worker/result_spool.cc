@@ -156,7 +156,13 @@ void ResultSpool::OnOutputRead(const OutputRead& read, Outbox& outbox) {
 }
 
 uint64_t ResultSpool::SpoolRoom() const {
-  return context_.options.spool_bytes - std::min(context_.options.spool_bytes, held_.spool_bytes());
+  uint64_t used = held_.spool_bytes();
+  if (used >= context_.options.spool_bytes && !yielding_.empty()) {
+    for (const auto& [id, chunk] : held_.chunks()) {
+      if (yielding_.Contains(chunk.batch())) used -= chunk.spool_bytes;
+    }
+  }
+  return context_.options.spool_bytes - std::min(context_.options.spool_bytes, used);
 }
 
 Instant ResultSpool::NextDeadline() const {

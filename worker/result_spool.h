@@ -36,6 +36,8 @@ class ResultSpool {
   void OnBulkFull(Instant now, Outbox& outbox);
 
   uint64_t SpoolRoom() const;
+  // The results of these batches take no room, so that other owners' tasks can run. R231
+  RangeSet& yielding() { return yielding_; }
   Instant NextDeadline() const;
   OutputTransfer& transfer() { return transfer_; }
   void set_unix_offset(Duration offset) { unix_offset_ = offset; }
@@ -64,6 +66,7 @@ class ResultSpool {
   Duration unix_offset_{0};         // as the executor last reported it
   uint64_t sink_epoch_ = 0;
   std::string sink_endpoint_;
+  RangeSet yielding_;
 };
 
 }  // namespace fanmill::worker

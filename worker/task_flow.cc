@@ -56,6 +56,7 @@ bool TaskFlow::HoldChunk(Instant now, std::shared_ptr<const pb::Envelope> envelo
                          bool draining, Outbox& outbox) {
   HeldChunk& chunk = *held_.Add(std::make_shared<const TaskSource>(std::move(envelope)), lane);
   accounts_.TasksCame(now, chunk.batch());
+  results_.yielding().Remove(chunk.batch());
   bool gave_back = draining;
   if (draining) {  // R100
     chunk.GiveBack(chunk.waiting());
@@ -295,6 +296,18 @@ void TaskFlow::GiveBackAll(Instant now) {
   for (auto& [id, chunk] : held_.chunks()) {
     if (chunk.GiveBack(chunk.waiting()) > 0) Changed(now, chunk);
   }
+}
+
+bool TaskFlow::Yield(Instant now, const pb::Ranges& batches) {
+  RangeSet& yielding = results_.yielding();
+  if (!RangeSet::Unpack(batches, UINT32_MAX, &yielding) || yielding.empty()) return false;
+  bool gave_back = false;
+  for (auto& [id, chunk] : held_.chunks()) {
+    if (!yielding.Contains(chunk.batch()) || chunk.GiveBack(chunk.waiting()) == 0) continue;
+    Changed(now, chunk);
+    gave_back = true;
+  }
+  return gave_back;
 }
 
 bool TaskFlow::Runs(const pb::RunningTask& task) const {

@@ -17,7 +17,8 @@ class BatchLife {
     paused_ = paused;
     resumed_ = !paused;
   }
-  void Halt() { halted_ = true; }  // R156
+  void Halt() { halted_ = true; }                // R156
+  void LoseSecrets() { lacks_secrets_ = true; }  // R237
   void Cancel() { cancelled_ = true; }
   void Close(bool cancelled) {
     closed_ = true;
@@ -32,19 +33,21 @@ class BatchLife {
   bool paused() const { return paused_; }
   bool resumed() const { return resumed_; }
   bool halted() const { return halted_; }
+  bool lacks_secrets() const { return lacks_secrets_; }
   bool cancelled() const { return cancelled_; }
   bool closed() const { return closed_; }
   bool settled() const { return settled_; }
   bool deserted() const { return deserted_; }
   bool live() const { return !closed_ && !cancelled_; }
   bool IsRunning() const { return live() && started_; }
-  bool IsStopped() const { return paused_ || halted_; }  // No task may start.
+  bool IsStopped() const { return paused_ || halted_ || lacks_secrets_; }  // No task may start.
   bool HandsOut() const { return IsRunning() && !IsStopped(); }
 
  private:
   uint64_t durable_ = 0;
   bool sealed_ = false, started_ = false, cancelled_ = false, closed_ = false, settled_ = false;
   bool deserted_ = false, paused_ = false, resumed_ = false, halted_ = false;
+  bool lacks_secrets_ = false;
 };
 
 }  // namespace fanmill::ventilator

@@ -6,6 +6,7 @@
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
+#include "lib/core/secrets.h"
 #include "ventilator/intake/room.h"
 
 namespace fanmill::ventilator {
@@ -105,6 +106,7 @@ std::string Intake::Refusal(const pb::OpenBatch& open) const {
   if (mill_.journal_room == 0) return mill_.DiskFullText();
   const std::string spec = RefusalOf(open.spec(), mill_.options.spec_bytes_max);
   if (!spec.empty()) return spec;
+  if (std::string why = WhyBadSecrets(open.spec(), open.secret_values()); !why.empty()) return why;
   if (MissedRetry(mill_, open) != 0) return "another retry of its batch has come first";
   for (const pb::KnownBatch& earlier : open.earlier()) {  // R215
     if (StampsDiffer(earlier.stamp(), StampOf(earlier.batch())))
@@ -135,12 +137,11 @@ std::string Intake::Refusal(const pb::OpenBatch& open) const {
 }
 
 void Intake::OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox& outbox) {
-  const Token token{open.token_high(), open.token_low()};
-  if (const auto seen = tokens_.find(token); seen != tokens_.end()) {  // R80
+  if (const uint32_t seen = BatchOfToken(open); seen != 0) {  // R80
     mill_.Count("R80");
-    if (IsPending(seen->second, Record::kOpened)) return;  // is answered once it is durable
-    if (Batch* batch = mill_.Find(seen->second)) HearFrom(now, from, *batch);
-    return AnswerOpen(from, open, seen->second, {}, outbox);
+    if (IsPending(seen, Record::kOpened)) return;  // is answered once it is durable
+    if (Batch* batch = mill_.Find(seen)) HearFrom(now, from, *batch);
+    return AnswerOpen(from, open, seen, {}, outbox);
   }
   const std::string refusal = Refusal(open);
   if (!refusal.empty()) {
@@ -157,9 +158,11 @@ void Intake::OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox&
   ++last_batch_;
   mill_.has_halts |= open.spec().has_halt();
   const uint32_t batch = last_batch_;
+  const Token token{open.token_high(), open.token_low()};
   tokens_[token] = batch;
   token_of_[batch] = token;
   mill_.Add(batch, open, now);
+  secrets_.Keep(batch, open, outbox);
   Record record;
   record.set_batch(batch);
   record.mutable_opened()->set_token_high(open.token_high());
@@ -317,7 +320,10 @@ void Intake::Write(Record record, uint64_t value, PeerId reply_to, Outbox& outbo
   const uint32_t owner = record.has_forgotten() ? 0 : record.batch();
   std::string bytes = record.SerializeAsString();
   stored_.OnRow(owner, sequence_, bytes.size());
-  outbox.Send(PeerId{Channel::kJournal}, JournalWrite{sequence_, owner, std::move(bytes), {}});
+  const bool is_private =  // R135
+      record.has_opened() && !record.opened().spec().env().empty() && !mill_.options.keeps_rows;
+  outbox.Send(PeerId{Channel::kJournal},
+              JournalWrite{sequence_, owner, std::move(bytes), {}, is_private});
 }
 
 bool Intake::IsPending(uint32_t batch, Record::FactCase fact) const {

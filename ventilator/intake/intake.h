@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "proto/records.pb.h"
+#include "ventilator/intake/secrets.h"
 #include "ventilator/intake/stored_values.h"
 #include "ventilator/mill.h"
 
@@ -19,7 +20,8 @@ namespace fanmill::ventilator {
 
 class Intake {
  public:
-  Intake(Mill& mill, StoredValues& stored) : mill_(mill), stored_(stored) {}
+  Intake(Mill& mill, StoredValues& stored, Secrets& secrets)
+      : mill_(mill), stored_(stored), secrets_(secrets) {}
 
   // ---- clients --------------------------------------------------------------------------------
   void OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox& outbox);
@@ -44,6 +46,8 @@ class Intake {
   uint32_t batches_through() const;        // the highest batch id that has been given
   uint64_t StampOf(uint32_t batch) const;  // 0 if the token is unknown or deleted. R80, R213
   void WriteBlames(Outbox& outbox);        // so that a restart does not forget them. R54
+  // Returns 0 if the token is unknown or deleted.
+  uint32_t BatchOfToken(const pb::OpenBatch& open) const;
   // The batch ended, and others know how: only its token and its values stay. R80, R135
   void SettleBatch(Batch& batch, Outbox& outbox);
   // Keeps the durable frontier ahead of what is handed out. R56, R151
@@ -85,6 +89,7 @@ class Intake {
 
   Mill& mill_;
   StoredValues& stored_;
+  Secrets& secrets_;
   bool recovered_ = false;
   uint64_t sequence_ = 0;  // of the row that was written last
   uint64_t durable_ = 0;

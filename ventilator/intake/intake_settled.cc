@@ -30,9 +30,9 @@ void Intake::SettleBatch(Batch& batch, Outbox& outbox) {
 }
 
 void Intake::RecoverSettled(uint32_t batch) {
+  stored_.Settle(batch);
   mill_.Erase(batch);
   if (!forgotten_.contains(batch)) ForgetToken(batch);
-  stored_.Settle(batch);
 }
 
 void Intake::SaveIfDue(Outbox& outbox) {  // R135
@@ -73,6 +73,11 @@ Intake::Record Intake::TokenRecord(uint32_t batch) const {
 uint64_t Intake::StampOf(uint32_t batch) const {
   const auto token = token_of_.find(batch);
   return token == token_of_.end() ? 0 : StampOfToken(token->second.first, token->second.second);
+}
+
+uint32_t Intake::BatchOfToken(const pb::OpenBatch& open) const {
+  const auto seen = tokens_.find({open.token_high(), open.token_low()});
+  return seen == tokens_.end() ? 0 : seen->second;
 }
 
 void Intake::ForgetToken(uint32_t batch) {

@@ -30,6 +30,7 @@ void StoredValues::Settle(uint32_t batch) {
   const auto rows = unsettled_.extract(batch);
   if (rows.empty()) return;
   AddSettled(batch, rows.mapped().bytes);
+  if (const Batch* known = mill_.Find(batch)) owners_[batch] = known->spec.owner();
   unsaved_bytes_ += rows.mapped().bytes;
 }
 
@@ -43,6 +44,7 @@ void StoredValues::Delete(uint32_t batch, Outbox& outbox) {
   const auto settled = settled_.extract(batch);
   const uint64_t bytes = settled.empty() ? 0 : settled.mapped();
   settled_ranges_.Remove(batch);
+  owners_.erase(batch);
   settled_bytes_ -= bytes;
   unsettled_.erase(batch);
   outbox.Send(PeerId{Channel::kJournal}, JournalForget{batch, {}, bytes});
@@ -124,6 +126,7 @@ uint64_t StoredValues::SaveIfDue(uint64_t durable, pb::ManifestCheckpoint& check
     pb::SettledBatch& saved = *checkpoint.add_batches();
     saved.set_batch(batch);
     saved.set_bytes(bytes);
+    if (const auto owner = OwnerOf(batch)) saved.set_owner(*owner);
   }
   // Rows behind the first one of a live batch stay unsaved. Their bytes are not known.
   unsaved_bytes_ = through == durable ? 0 : unsaved_bytes_ / 2;
@@ -132,8 +135,16 @@ uint64_t StoredValues::SaveIfDue(uint64_t durable, pb::ManifestCheckpoint& check
 
 void StoredValues::Load(uint64_t through, const pb::ManifestCheckpoint& checkpoint) {
   saved_through_ = through;
-  for (const pb::SettledBatch& saved : checkpoint.batches())
+  for (const pb::SettledBatch& saved : checkpoint.batches()) {
     AddSettled(saved.batch(), saved.bytes());
+    if (saved.has_owner()) owners_[saved.batch()] = saved.owner();
+  }
+}
+
+std::optional<std::string> StoredValues::OwnerOf(uint32_t batch) const {
+  if (const Batch* known = mill_.Find(batch)) return known->spec.owner();
+  const auto settled = owners_.find(batch);
+  return settled == owners_.end() ? std::nullopt : std::optional(settled->second);
 }
 
 }  // namespace fanmill::ventilator

@@ -6,6 +6,8 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "lib/core/range_set.h"
@@ -34,6 +36,8 @@ class StoredValues {
 
   bool Has(uint32_t batch) const { return unsettled_.contains(batch) || IsSettled(batch); }
   bool IsSettled(uint32_t batch) const { return settled_.contains(batch); }
+  // Returns nullopt for an unknown batch, or if an older version has written its checkpoint. R236
+  std::optional<std::string> OwnerOf(uint32_t batch) const;
 
   // If a checkpoint is due, adds the settled batches to it, and returns the last row that it
   // covers. Returns 0 if none is due.
@@ -52,8 +56,9 @@ class StoredValues {
 
   Mill& mill_;
   std::map<uint32_t, Rows> unsettled_;
-  std::map<uint32_t, uint64_t> settled_;  // the bytes of each
-  RangeSet settled_ranges_;               // the same batches
+  std::map<uint32_t, uint64_t> settled_;    // the bytes of each
+  RangeSet settled_ranges_;                 // the same batches
+  std::map<uint32_t, std::string> owners_;  // of the same batches
   uint64_t settled_bytes_ = 0;
   uint64_t saved_through_ = 0;
   uint64_t unsaved_bytes_ = 0;  // of settled batches whose rows a restart may still read

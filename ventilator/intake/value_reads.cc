@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "lib/core/access.h"
+
 namespace fanmill::ventilator {
 namespace {
 
@@ -23,6 +25,13 @@ void AddValues(const JournalRow& row, pb::Envelope& envelope) {
   if (record.has_sealed() || record.has_closed() || record.settled()) reply.set_last(true);
 }
 
+void WithholdVariables(const Wire& request, pb::ValuesReply& reply) {  // R236
+  reply.set_not_owner(WhyNotOwner(request, reply.batch(), reply.spec().owner()));
+  if (reply.not_owner().empty()) return;
+  reply.mutable_spec()->clear_env();
+  reply.mutable_spec()->clear_weak_env();
+}
+
 void SetNoValues(const pb::ClusterState& state, pb::ValuesReply& reply) {
   const std::string batch = "batch " + std::to_string(reply.batch());
   if (reply.batch() == 0 ||
@@ -39,10 +48,11 @@ void SetNoValues(const pb::ClusterState& state, pb::ValuesReply& reply) {
 
 }  // namespace
 
-void ValueReads::OnRequest(PeerId from, const pb::ValuesRequest& request, Outbox& outbox) {
+void ValueReads::OnRequest(PeerId from, const Wire& wire, Outbox& outbox) {
+  const pb::ValuesRequest& request = wire.envelope->values_request();
   mill_.Count("R134");
   if (!stored_.Has(request.batch())) {
-    if (mill_.member.joined()) Reply({from, request}, {}, outbox);  // the reason needs the state
+    if (mill_.member.joined()) Reply({from, wire}, {}, outbox);  // the reason needs the state
     return;
   }
   const auto is_same_client = [from](const auto& entry) { return entry.second.client == from; };
@@ -50,7 +60,7 @@ void ValueReads::OnRequest(PeerId from, const pb::ValuesRequest& request, Outbox
     return mill_.Count("value_read_dropped");
   }
   const uint64_t token = ++mill_.last_read_token;
-  reads_[token] = {from, request};
+  reads_[token] = {from, wire};
   const uint64_t row = std::clamp<uint64_t>(request.cursor(), 1, INT64_MAX);
   outbox.Send(PeerId{Channel::kJournal}, JournalRead{token, request.batch(), row, kValuePageBytes});
 }
@@ -60,18 +70,20 @@ void ValueReads::OnRows(const JournalRows& rows, Outbox& outbox) {
 }
 
 void ValueReads::Reply(const Read& read, const JournalRows& rows, Outbox& outbox) const {
+  const pb::ValuesRequest& request = read.wire.envelope->values_request();
   pb::Envelope envelope = mill_.NewEnvelope();
   pb::ValuesReply& reply = *envelope.mutable_values_reply();
-  reply.set_batch(read.request.batch());
-  reply.set_request(read.request.request());
+  reply.set_batch(request.batch());
+  reply.set_request(request.request());
   // A checkpoint may list a batch whose rows were deleted after it.
   const bool is_gone =
-      rows.rows.empty() && stored_.IsSettled(reply.batch()) && read.request.cursor() == 0;
+      rows.rows.empty() && stored_.IsSettled(reply.batch()) && request.cursor() == 0;
   if (is_gone || !stored_.Has(reply.batch())) {
     SetNoValues(mill_.member.state(), reply);
   } else {
     for (const JournalRow& row : rows.rows) AddValues(row, envelope);
-    reply.set_next(rows.rows.empty() ? read.request.cursor() : rows.rows.back().sequence + 1);
+    if (reply.has_spec()) WithholdVariables(read.wire, reply);
+    reply.set_next(rows.rows.empty() ? request.cursor() : rows.rows.back().sequence + 1);
   }
   outbox.Send(read.client, std::move(envelope));
 }

@@ -19,14 +19,14 @@ class ValueReads {
  public:
   ValueReads(Mill& mill, const StoredValues& stored) : mill_(mill), stored_(stored) {}
 
-  void OnRequest(PeerId from, const pb::ValuesRequest& request, Outbox& outbox);
+  void OnRequest(PeerId from, const Wire& wire, Outbox& outbox);
   // Ignores rows that it did not ask for.
   void OnRows(const JournalRows& rows, Outbox& outbox);
 
  private:
   struct Read {
     PeerId client;
-    pb::ValuesRequest request;
+    Wire wire;  // has the ValuesRequest
   };
 
   void Reply(const Read& read, const JournalRows& rows, Outbox& outbox) const;

@@ -50,6 +50,7 @@ pb::Envelope Leases::BeginReply(const Lane& lane) const {
 }
 
 void Leases::AddCauses(const Lane& lane, pb::LeaseReply& reply) const {
+  if (!mill_.yielding.empty()) *reply.mutable_yielding() = mill_.yielding.Pack();  // R231
   if (!still_.dry.empty()) *reply.mutable_dry() = still_.dry.Pack();
   if (!still_.backing_off.empty()) *reply.mutable_backing_off() = still_.backing_off.Pack();
   if (!mill_.stopped.empty()) *reply.mutable_paused() = mill_.stopped.Pack();  // R155

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "lib/core/access.h"
 #include "lib/core/range_algebra.h"
 #include "ventilator/intake/room.h"
 #include "ventilator/steering/holders.h"
@@ -50,6 +51,19 @@ pb::Steered AllEnded(const Batch& batch, const RangeSet& tasks) {
   return NotFound("task " + std::to_string(number) + of + " has already ended");
 }
 
+std::string ChangeText(const Batch& batch, const pb::SteerBatch& change,
+                       const std::string& sender) {
+  const std::string by = sender.empty() ? "" : " by " + sender;
+  if (change.action() == pb::SteerBatch::PAUSE) return BatchText(batch.id) + " is paused" + by;
+  if (change.action() == pb::SteerBatch::RESUME) return BatchText(batch.id) + " is resumed" + by;
+  RangeSet tasks;
+  RangeSet::Unpack(change.tasks(), UINT64_MAX, &tasks);
+  const std::string first = "task " + std::to_string(batch.id) + "." +
+                            std::to_string(batch.numbers.NumberOf(tasks.ranges().begin()->first));
+  if (tasks.size() == 1) return first + " is cancelled" + by;
+  return first + " and " + std::to_string(tasks.size() - 1) + " more are cancelled" + by;
+}
+
 // Returns those of the tasks that a cancel would change.
 RangeSet StillOpen(const Batch& batch, const RangeSet& tasks) {
   if (!batch.life.live()) return {};
@@ -72,14 +86,15 @@ bool ListHolders(Instant now, const Lanes& lanes, const Holds& holds, pb::Steere
 
 // ---- requests -----------------------------------------------------------------------------------
 
-void Steering::OnRequest(PeerId from, uint64_t client, const pb::SteerBatch& request) {
+void Steering::OnRequest(PeerId from, const Wire& wire) {
+  const pb::SteerBatch& request = wire.envelope->steer();
   // After a restart, only the sink knows which tasks have ended.
   const bool withdraws = request.action() == pb::SteerBatch::WITHDRAW_TASKS;
   const bool names_tasks = withdraws || request.action() == pb::SteerBatch::CANCEL_TASKS;
   const bool is_early = !mill_.member.joined() || (names_tasks && !facts_.AllAnswered());
   if (is_early || requests_.size() == kSteersWaitingMax) return mill_.Count("steer_dropped");
-  requests_.push_back({from, request});
-  requests_.back().steer.set_client(client);
+  requests_.push_back({from, request, SenderOf(wire)});
+  requests_.back().steer.set_client(wire.envelope->epoch());
   const Batch* batch = mill_.Find(request.batch());
   if (withdraws && batch != nullptr) requests_.back().tasks = batch->accepted();
 }
@@ -247,6 +262,7 @@ void Steering::ApplyChange(Instant now, Outbox& outbox) {
   }
   if (batch == nullptr || !batch->life.live()) return;
   mill_.Activate(*batch);
+  mill_.notices.push_back(ChangeText(*batch, change, requests_.front().sender));  // R236
   if (change.action() == pb::SteerBatch::CANCEL_TASKS) {
     mill_.Count("R154");
     RangeSet tasks;

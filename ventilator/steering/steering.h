@@ -31,7 +31,7 @@ class Steering {
   Steering(Mill& mill, Lanes& lanes, Leases& leases, Intake& intake, const Facts& facts)
       : mill_(mill), lanes_(lanes), leases_(leases), intake_(intake), facts_(facts) {}
 
-  void OnRequest(PeerId from, uint64_t client, const pb::SteerBatch& request);
+  void OnRequest(PeerId from, const Wire& wire);  // It has a SteerBatch.
   // Repeats a recall that was lost, or that came before a chunk. Call it after Reports.
   void OnReport(uint64_t incarnation, const pb::LeaseReport& report, Outbox& outbox) const;
   // Serves the requests and checks the halts. Call it after every step, before the Feeder.
@@ -46,6 +46,7 @@ class Steering {
   struct Request {
     PeerId client;
     pb::SteerBatch steer;
+    std::string sender;
     uint64_t tasks = 0;  // It waits until so many tasks of its batch can be withdrawn.
   };
 
