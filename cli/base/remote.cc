@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <map>
 #include <mutex>
 #include <set>
@@ -24,31 +23,17 @@ namespace {
 
 constexpr Duration kFirstContactMax = Seconds(15);
 
-bool HasVariable(const char* name) {
-  const char* const value = std::getenv(name);
-  return value != nullptr && *value != '\0';
-}
-
 std::string FileOfCluster() {
   if (const char* const named = std::getenv("FANMILL_REMOTE_ENV")) return named;
   const std::string& state = OwnRemoteSettings().state;
-  std::ifstream file((state.empty() ? OwnState() : state) + "/remote-env.path");
-  std::string path;
-  std::getline(file, path);
-  return path;
+  return FollowPathFile((state.empty() ? OwnState() : state) + kVariablesPathFile).value_or("");
 }
 
 // Returns "" if the user's own variables name an identity.
 std::string FileOfVariables() {
-  return HasVariable("AWS_ACCESS_KEY_ID") || HasVariable("AWS_PROFILE") ? "" : FileOfCluster();
-}
-
-bool UsesKeyOfCluster() {
-  const auto entries = ReadVariablesFile(FileOfCluster());
-  const char* const own = std::getenv("AWS_ACCESS_KEY_ID");
-  return entries.ok() &&
-         (own == nullptr ||
-          std::ranges::count(*entries, absl::StrCat("AWS_ACCESS_KEY_ID=", own)) > 0);
+  return OwnVariable("AWS_ACCESS_KEY_ID").empty() && OwnVariable("AWS_PROFILE").empty()
+             ? FileOfCluster()
+             : "";
 }
 
 // Empty folders do not count, because a project often has them in place of its data.
@@ -208,8 +193,11 @@ bool IsInRemoteEnv(std::string_view entry) {
 // A driver runs in another directory.
 std::vector<std::string> RemoteVariables() {
   std::vector<std::string> entries = {"FANMILL_RCLONE=" + FindRclone()};
-  if (UsesKeyOfCluster() &&
-      !HasVariable("AWS_PROFILE"))  // The driver then follows a later change of the file.
+  const std::string key = OwnVariable("AWS_ACCESS_KEY_ID");
+  const bool uses_file = key.empty() ? ReadVariablesFile(FileOfCluster()).ok()
+                                     : IsInRemoteEnv("AWS_ACCESS_KEY_ID=" + key);
+  // The driver then follows a later change of the file.
+  if (uses_file && OwnVariable("AWS_PROFILE").empty())
     entries.insert(entries.end(),
                    {"AWS_ACCESS_KEY_ID=", "AWS_SECRET_ACCESS_KEY=", "AWS_SESSION_TOKEN="});
   for (const char* name :

@@ -48,8 +48,10 @@ absl::StatusOr<EarlierBatch> ReadEarlierBatch(client::Cluster& cluster, uint32_t
   // The sink does not know a batch before its start.
   if (absl::IsNotFound(ends.status()) && !status->ended()) ends = client::TaskEnds();
   if (!ends.ok()) return ends.status();
-  const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, batch).ReadSpec();
+  client::ValueReader values(cluster, batch);
+  const absl::StatusOr<pb::Spec> spec = values.ReadSpec();
   if (!spec.ok()) return spec.status();
+  if (!values.not_owner().empty()) return absl::PermissionDeniedError(values.not_owner());
   // The controller's count may be late, or it may have forgotten the count.
   uint64_t tasks = status->progress.tasks();
   if (const auto& end = ends->end) tasks = end->ok + end->failed + end->cancelled_tasks;

@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/caller_variables.h"
@@ -35,7 +36,9 @@
 #include "lib/core/gpu_names.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/core/secrets.h"
 #include "lib/os/process.h"
+#include "lib/os/variables_file.h"
 
 namespace fanmill::cli {
 namespace {
@@ -104,12 +107,28 @@ absl::Status RefuseLargeVariables(const pb::Spec& spec) {
       " bytes), or use --clean-env and name the needed variables with --env"));
 }
 
+// The secrets of a task stay secret if that task calls this command.
+void AddCallerSecrets(pb::Spec& spec) {
+  const std::vector<std::string> names =
+      absl::StrSplit(OwnVariable("FANMILL_SECRETS"), ' ', absl::SkipEmpty());
+  for (const std::string& name : names) {
+    const auto sets_it = [&name](const std::string& typed) {
+      return typed.starts_with(name + "=");
+    };
+    if (!OwnVariable(name).empty() && !SetsSecret(name, spec) &&
+        std::ranges::none_of(spec.env(), sets_it))
+      spec.add_secrets(name);
+  }
+}
+
 // The variables of --env come last, so that they win.
 void AddCallerVariables(bool has_remote, pb::Spec& spec) {
+  AddCallerSecrets(spec);
   const auto typed = std::exchange(*spec.mutable_env(), {});
   std::vector<std::string> all;
   for (char** entry = environ; *entry != nullptr; ++entry) all.emplace_back(*entry);
   for (const std::string& entry : all) {
+    if (SetsSecret(entry, spec)) continue;
     if (IsRemoteSecret(entry) && (has_remote || IsInRemoteEnv(entry))) continue;
     std::optional<std::string> sent = VariableForTask(entry);
     if (sent.has_value()) sent = VariableWithSoftware(*sent, spec.software(), all);
@@ -208,7 +227,8 @@ void AddExec(CommandSpec& app, CommandLine& line) {
           "print the output as it arrives, also that of an attempt that is retried or cancelled")
       ->Excludes(exec->FindOption("--detach"));
   exec->AddFlag("--clean-env", options->clean_env,
-                "send only the variables of --env; every owner of the cluster's key can read the "
+                "send only the variables of --env and --secret; every owner of the cluster's key "
+                "can read the "
                 "variables that are sent");
   options->batch.AddSettingsTo(*exec);
   options->batch.AddClusterOptionsTo(*exec);

@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/caller_variables.h"
@@ -39,6 +40,7 @@
 #include "lib/core/count_text.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
+#include "lib/core/printable.h"
 #include "lib/core/range_algebra.h"
 #include "lib/core/range_set.h"
 #include "lib/core/task_numbers.h"
@@ -134,6 +136,20 @@ void PrintRetryNotice(const EarlierBatch& earlier, const client::Family& family,
                           notice);
   }
   if (!notice.empty()) SayAbout(earlier.batch, notice);
+}
+
+void PrintVariablesOfOtherOwner(const EarlierBatch& earlier, const pb::Spec& spec) {
+  const std::string owner = Printable(earlier.spec.owner(), kNameBytesMax);
+  const auto kept = std::ranges::count_if(spec.env(), [&earlier](const std::string& entry) {
+    return !entry.starts_with("FANMILL_") && std::ranges::count(earlier.spec.env(), entry) > 0;
+  });
+  if (kept > 0) {
+    Say(absl::StrCat("this retry uses ", CountText(kept, "variable"), " that ", owner,
+                     " gave to batch ", earlier.batch, "; to replace one, use --env NAME"));
+  }
+  if (earlier.spec.secrets().empty()) return;
+  Say(absl::StrCat("this retry passes your ", absl::StrJoin(earlier.spec.secrets(), ", "),
+                   " to a command of ", owner));
 }
 
 void PrintLeftOut(const client::Family& family, uint32_t batch, const RangeSet& left_out,
@@ -376,6 +392,9 @@ int RetryUnmended(const ClusterOptions& cluster_options, const RetryOptions& opt
   const RangeSet left_out = Subtract(wanted, numbers);
   PrintRetryNotice(*earlier, *family, named, options, *chosen);
   PrintLeftOut(*family, named.batch, left_out, numbers);
+  if (const std::string& owner = earlier->spec.owner();
+      !numbers.empty() && !owner.empty() && owner != client::OwnName(cluster))
+    PrintVariablesOfOtherOwner(*earlier, *spec);
   const int code = numbers.empty() ? kExitOk
                                    : SendRetry(cluster_options, options, cluster, *earlier, *family,
                                                numbers, *spec, relatives);

@@ -17,6 +17,7 @@
 #include "lib/journal/memory_journal.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/os/variables_file.h"
 #include "sink/ledger.h"
 #include "ventilator/dispatcher.h"
 #include "worker/files/remote_supply.h"
@@ -197,6 +198,7 @@ std::unique_ptr<Dispatcher> EmbeddedCluster::MakeVentilator() const {
   options.endpoints.set_acks(Inside(Channel::kAcks));
   options.endpoints.set_lease(Inside(Channel::kLease));
   options.endpoints.set_intake(Inside(Channel::kIntake));
+  options.read_secret = OwnVariable;
   if (options_.state.has_value()) {
     options.directory = options_.state->id;
     options.epoch = options_.state->epoch;

@@ -27,6 +27,7 @@
 #include "lib/client/connection.h"
 #include "lib/os/process.h"
 #include "lib/os/subprocess.h"
+#include "lib/os/variables_file.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -90,10 +91,12 @@ class DriverProcess {
       : state_(state),
         folder_(folder),
         order_(std::move(order)),
-        summary_(folder.ReadSummary().value_or(rows::Summary())) {}
+        summary_(folder.ReadSummary().value_or(rows::Summary())),
+        has_secrets_(folder.RestoreSecrets()) {}
 
   [[noreturn]] void Run() {
     if (!folder_.Has("text") || HasEnded(summary_)) {  // Only its batches are left of the run.
+      folder_.Remove("secrets");
       const auto cluster = Reach(state_, order_, kSilencePatience);
       _exit(cluster.ok() && CancelLogged(**cluster, folder_).ok() ? cli::kExitOk
                                                                   : cli::kExitUnable);
@@ -101,6 +104,8 @@ class DriverProcess {
     const std::string last_reason = summary_.why_stopped();
     Publish(rows::Summary::RUNNING, "");
     const absl::Status why = DriveOnce();
+    // No process may be left to delete them once the end is published.
+    if (why.ok() || folder_.Has("cancel")) folder_.Remove("secrets");
     const std::string reason(why.message());
     if (absl::IsUnavailable(why) && !folder_.Has("cancel") && folder_.Has("batches")) {
       if (reason != last_reason) cli::Say(reason + " (the pipeline waits)");
@@ -164,6 +169,10 @@ class DriverProcess {
     if (!lock_.ok()) return lock_.status();
     project_ = Project::Load(order_, folder_.File("text"),
                              PartOf(order_.file(), Placeholder::Part::kLast));
+    // This process may have inherited other values.
+    if (project_.ok() && !(*project_)->pipeline.secrets.empty() && !has_secrets_)
+      return absl::DataLossError(
+          "the file with the secrets of this run is lost; submit the pipeline again");
     return project_.ok() ? (*project_)->record.log().Open(DEFFILEMODE) : project_.status();
   }
 
@@ -186,6 +195,7 @@ class DriverProcess {
   const RunFolder& folder_;
   const rows::Order order_;
   rows::Summary summary_;
+  const bool has_secrets_;
   absl::StatusOr<std::unique_ptr<client::Cluster>> cluster_;
   absl::StatusOr<FileDescriptor> lock_;
   absl::StatusOr<std::unique_ptr<Project>> project_;
@@ -249,8 +259,7 @@ int Drive(const std::string& state, const RunFolder& folder) {
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);
   setenv("FANMILL_STATE", state.c_str(), 1);
-  for (const std::string& entry : order->remote_variables())
-    setenv(entry.substr(0, entry.find('=')).c_str(), entry.substr(entry.find('=') + 1).c_str(), 1);
+  for (const std::string& entry : order->remote_variables()) SetOwnVariable(entry);
   cli::OwnRemoteSettings() = {.state = state, .is_patient = true, .gives_up = [&] {
                                 return folder.Has("cancel") || IsDown(state, *order);
                               }};

@@ -175,7 +175,7 @@ int Run(const Request& request) {
   if (!project_lock.ok()) return cli::Complain(project_lock.status());
   // If the cluster is down, its supervisor does this later.
   const auto replace_submitted = [&] {
-    folder.Remove("cancel");
+    for (const char* name : {"cancel", "secrets"}) folder.Remove(name);
     const absl::StatusOr<rows::Order> submitted = folder.ReadOrder();
     if (!folder.Has("batches") || !submitted.ok()) return absl::OkStatus();
     folder.Remove("text");

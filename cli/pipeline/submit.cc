@@ -103,6 +103,8 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
     if (status.ok() && !settings.spec.software().mounts().empty())
       status = (*cluster)->Require(kRevisionMounts, "the key 'mount'");
   }
+  if (status.ok() && !(*project)->pipeline.secrets.empty())
+    status = (*cluster)->Require(kRevisionTeam, "the key 'secret'");
   if (status.ok() && (*project)->record.folder().has_remote()) {
     status = (*cluster)->Require(kRevisionRemote, "remote folders");
     if (status.ok())
@@ -126,7 +128,7 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   Costs costs(**project);
   if (!is_done) costs.Update();
   Summarise((*project)->graph, costs, DriverTime(), summary);
-  for (const char* name : {"cancel", "log"}) folder.Remove(name);
+  for (const char* name : {"cancel", "log", "secrets"}) folder.Remove(name);
   if (is_done) {
     *summary.mutable_workers() =
         ReadyWorkers((*cluster)->BriefStatus().value_or(pb::CommandReply()));
@@ -139,6 +141,7 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   if (status.ok()) status = folder.WriteSummary(summary);
   if (status.ok() && !is_done) status = folder.Create("batches");
   if (status.ok() && !is_done) status = ReplaceFile(folder.File("text"), *text);
+  if (status.ok() && !is_done) status = folder.SaveSecrets((*project)->pipeline.secrets);
   if (!status.ok()) return status;
   return summary;
 }

@@ -131,6 +131,10 @@ struct Job {
   std::string software = {};   // the path of a conda environment or a venv; it travels to the hosts
   std::string container = {};  // an image for Apptainer or podman; a .sif file travels to the hosts
   std::vector<std::string> mount = {};  // further paths of the hosts that the container sees
+
+  // The names of this program's variables that the tasks get. No file keeps their values after
+  // the batch.
+  std::vector<std::string> secrets = {};
 };
 
 // The end of one task.

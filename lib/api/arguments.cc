@@ -102,6 +102,7 @@ BatchTerms TermsOf(const Job& job) {
                       {"--software", Typed(job.software)},
                       {"--container", Typed(job.container)},
                       {"--mount", job.mount},
+                      {"--secret", job.secrets},
                       {"--env", job.env},
                       {"--need", job.need},
                       {"--on", job.on},
@@ -134,6 +135,7 @@ void SetTerms(const Job& job, pb::Spec& spec) {
 }  // namespace
 
 std::string FieldOfJob(const std::string& option) {
+  if (option == "--secret") return "Job::secrets";
   return "Job::" + absl::StrReplaceAll(option.substr(2), {{"-", "_"}});
 }
 

@@ -10,11 +10,13 @@
 #include "absl/strings/str_join.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/own_secrets.h"
 #include "lib/client/term_writer.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/needs.h"
 #include "lib/core/printable.h"
+#include "lib/core/secrets.h"
 
 namespace fanmill::client {
 namespace {
@@ -25,6 +27,11 @@ std::string WhyTermsConflict(const pb::Spec& spec, OptionName name) {
   const auto shown = [name](const char* option, const std::string& value) {
     return absl::StrCat(name(option), " '", Printable(value, kTypedBytesShown), "'");
   };
+  for (const std::string& entry : spec.env()) {
+    if (!SetsSecret(entry, spec)) continue;
+    return absl::StrCat(entry.substr(0, entry.find('=')), " is a secret, but ", name("--env"),
+                        " would store its value; remove it there");
+  }
   if (WhyInvalid(needs) != nullptr) {
     return absl::StrCat(name("--on"), " and ", name("--not-on"), " can name at most ", kTagsMax,
                         " tags of ", kTagsBytesMax,
@@ -106,7 +113,7 @@ absl::Status WriteTerms(const BatchTerms& terms, pb::Spec& spec, OptionName name
 }
 
 absl::Status RequireTerms(Cluster& cluster, const pb::Spec& spec, OptionName name) {
-  absl::Status knows;
+  absl::Status knows = ReadOwnSecrets(spec, name).status();  // A retry inherits the names.
   const auto require = [&](uint32_t revision, const std::string& what) {
     if (knows.ok()) knows = cluster.Require(revision, what);
   };

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/client/append_queue.h"
 #include "lib/client/connection.h"
+#include "lib/client/own_secrets.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
@@ -238,6 +239,9 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
   open.set_token_high(token.high);
   open.set_token_low(token.low);
   *open.mutable_spec() = spec;
+  // A batch that is already open needs no values, and the ventilator refuses any other. R237
+  if (const auto values = ReadOwnSecrets(spec); values.ok())
+    *open.mutable_secret_values() = *values;
   if (relatives != nullptr) {
     open.mutable_relatives()->Assign(relatives->known.begin(), relatives->known.end());
   }

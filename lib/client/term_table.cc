@@ -181,6 +181,17 @@ constexpr Term kTerms[] = {
      .help = "run the tasks in DIR",
      .default_text = "this directory",
      .write = [](auto& in, auto& spec) { in.WriteDirectory(spec); }},
+    {.name = "--secret",
+     .value_name = "NAME",
+     .group = kExecutionOptions,
+     .help = "pass your variable NAME to the tasks; no file keeps its value after the batch",
+     .is_list = true,
+     .revision = kRevisionTeam,
+     .write = [](auto& in, auto& spec) { in.WriteSecrets(spec); },
+     .print =
+         [](auto& spec) {
+           return Printable(absl::StrJoin(spec.secrets(), " --secret "), PATH_MAX);
+         }},
     {.name = "--env",
      .value_name = "NAME[=VALUE]",
      .group = kExecutionOptions,

@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
+#include <set>
 #include <system_error>
 #include <utility>
 
@@ -17,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "lib/client/own_secrets.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
@@ -217,17 +219,20 @@ void TermWriter::WriteMounts(pb::Spec& spec) {
   }
 }
 
-pb::Software& TermWriter::ReplaceSoftware(pb::Spec& spec) {
+void TermWriter::RequireCommand(const pb::Spec& spec) {
   if (!HasCommand(spec.handler())) {
     Fail(name_(term_.name), " needs a command or a tool; it does not work with ",
          name_("--handler"));
   }
+}
+
+pb::Software& TermWriter::ReplaceSoftware(pb::Spec& spec) {
+  RequireCommand(spec);
   spec.clear_software();
   return *spec.mutable_software();
 }
 
-// The spec keeps its variables with other names.
-void TermWriter::WriteVariables(pb::Spec& spec) {
+void TermWriter::DropNamedVariables(pb::Spec& spec) const {
   const auto name_of = [](std::string_view entry) { return entry.substr(0, entry.find('=')); };
   for (const std::string& old : std::exchange(*spec.mutable_env(), {})) {
     if (std::ranges::count(values_, name_of(old), name_of) == 0) spec.add_env(old);
@@ -235,6 +240,21 @@ void TermWriter::WriteVariables(pb::Spec& spec) {
   for (const std::string& old : std::exchange(*spec.mutable_weak_env(), {})) {  // R200
     if (std::ranges::count(values_, name_of(old), name_of) == 0) spec.add_weak_env(old);
   }
+}
+
+// The spec keeps its other secrets.
+void TermWriter::WriteSecrets(pb::Spec& spec) {
+  RequireCommand(spec);
+  DropNamedVariables(spec);
+  std::set<std::string> names(values_.begin(), values_.end());
+  names.insert(spec.secrets().begin(), spec.secrets().end());
+  spec.mutable_secrets()->Assign(names.begin(), names.end());
+  if (const auto read = ReadOwnSecrets(spec, name_); !read.ok()) Fail(read.status().message());
+}
+
+// The spec keeps its variables with other names.
+void TermWriter::WriteVariables(pb::Spec& spec) {
+  DropNamedVariables(spec);
   for (const std::string& variable : values_) {
     if (variable.find('=') != std::string::npos && variable[0] != '=') {
       spec.add_env(variable);

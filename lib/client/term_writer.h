@@ -31,6 +31,7 @@ class TermWriter {
   void WriteRetryDelay(pb::Spec& spec);
   void WriteHalt(pb::Spec& spec);
   void WriteDirectory(pb::Spec& spec);
+  void WriteSecrets(pb::Spec& spec);
   void WriteVariables(pb::Spec& spec);
   void WriteEnvironment(pb::Spec& spec);
   void WriteImage(pb::Spec& spec);
@@ -44,6 +45,8 @@ class TermWriter {
  private:
   std::string AddItem(const std::string& text, pb::Needs& needs) const;
   std::string WhyNoResource(const std::string& name) const;
+  void RequireCommand(const pb::Spec& spec);
+  void DropNamedVariables(pb::Spec& spec) const;
   pb::Software& ReplaceSoftware(pb::Spec& spec);
   void AddTags(const std::string& list, google::protobuf::RepeatedPtrField<std::string>& tags);
   const std::string& value() const { return values_.front(); }

@@ -118,7 +118,10 @@ absl::Status ValueReader::Fetch() {
   asked_ = 0;
   v1::ValuesReply& reply = *answer->mutable_values_reply();
   if (!reply.error().empty()) return absl::NotFoundError(reply.error());
-  if (reply.has_spec()) spec_ = reply.spec();
+  if (reply.has_spec()) {
+    spec_ = reply.spec();
+    not_owner_ = reply.not_owner();
+  }
   for (v1::AppendTasks& append : *reply.mutable_tasks()) {
     read_ = append.first() + append.count();
     if (read_ > skipped_) blocks_[read_] = std::make_unique<Block>(std::move(append));

@@ -27,6 +27,8 @@ class ValueReader {
 
   // Returns the spec with which the batch was opened.
   absl::StatusOr<pb::Spec> ReadSpec();
+  // After ReadSpec: why this user may not retry the batch or see its variables, or "". R236
+  const std::string& not_owner() const { return not_owner_; }
   // Returns the payload with which the task was submitted. REQUIRES: the task is not forgotten.
   absl::StatusOr<std::string> Of(uint64_t task);
   // Returns true if the ventilator has stored the task, so that Of does not wait for it.
@@ -51,6 +53,7 @@ class ValueReader {
   Cluster& cluster_;
   uint32_t batch_;
   std::optional<pb::Spec> spec_;
+  std::string not_owner_;
   uint64_t cursor_ = 0;
   uint64_t asked_ = 0;    // the request that has no reply yet; 0: none
   uint64_t read_ = 0;     // all tasks below it were read

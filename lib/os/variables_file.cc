@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
@@ -84,6 +85,16 @@ absl::Status AddVariableOfLine(std::string_view line, std::vector<std::string>& 
 }
 
 }  // namespace
+
+std::string OwnVariable(const std::string& name) {
+  const char* const value = std::getenv(name.c_str());
+  return value == nullptr ? "" : value;
+}
+
+void SetOwnVariable(const std::string& entry) {
+  const size_t equals = entry.find('=');
+  setenv(entry.substr(0, equals).c_str(), entry.substr(equals + 1).c_str(), 1);
+}
 
 // Variables such as LD_PRELOAD run code, and the path file may be in a folder such as /tmp.
 absl::StatusOr<std::string> FollowPathFile(const std::string& path) {

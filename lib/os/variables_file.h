@@ -14,6 +14,11 @@ namespace fanmill {
 
 inline constexpr size_t kVariablesFileBytesMax = 32 << 10;
 
+// Returns the value of a variable of this process, or "" if it is not set.
+std::string OwnVariable(const std::string& name);
+// Takes NAME=VALUE. REQUIRES: this process has only one thread.
+void SetOwnVariable(const std::string& entry);
+
 // A file of this name has one line: the absolute path of the file of variables.
 inline constexpr char kVariablesPathFile[] = "/remote-env.path";
 // Returns an empty text if `key_file` is empty.

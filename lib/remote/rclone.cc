@@ -1,7 +1,6 @@
 #include "lib/remote/rclone.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
 #include <vector>
 
@@ -19,11 +18,6 @@ namespace {
 constexpr Duration kReportOutageAfter = Seconds(1);
 constexpr Duration kOutageIsOverAfter = Seconds(300);  // without a further request
 constexpr size_t kSecretBytesMin = 6;
-
-std::string OwnVariable(const char* name) {
-  const char* const value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
 
 std::string FirstOf(const Rclone::Session& session, std::initializer_list<const char*> names,
                     const std::string& otherwise) {

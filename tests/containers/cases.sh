@@ -47,6 +47,7 @@ check_exec() {
   local words=(--container "$1" sh -c 'echo $OWN $OTHER')
   check "$1: exec keeps the image's variables" prints 'image sent' env OWN=client OTHER=sent fanmill exec "${words[@]}"
   check "$1: --env replaces them" prints client env OWN=client fanmill exec --env OWN "${words[@]}"
+  check "$1: a secret enters" prints 'image hush $a\ "b' env OTHER=$'hush $a\\\n"b' fanmill exec --secret OTHER "${words[@]}"
   OWN=client fanmill exec --container "$1" sh -c '[ $OWN = new ]'
   check "$1: so does --env of retry" prints '' fanmill retry --wait --env OWN=new last
 }

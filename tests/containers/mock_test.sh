@@ -13,6 +13,7 @@ trap 'fanmill down --now &>/dev/null; kill "$(cat pause)"; rm -rf "$MOCK"' EXIT
 OWN=image FANMILL_WORKER_IMAGE=pod start_cluster 1
 check_exec small:1
 check_exec pod
+check "podman stores no secret" exits 1 '^0' grep -ch hush variables arguments
 fanmill exec --container pod --mount /etc --mount /etc/ false
 check "retry keeps the mounts for another image" exits 1 . fanmill retry --wait --container small:1 last
 check "podman gets each mount once" prints dst=/etc grep -o dst=/etc arguments

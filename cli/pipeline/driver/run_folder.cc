@@ -5,9 +5,11 @@
 #include <cerrno>
 #include <cstdint>
 #include <filesystem>
+#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "cli/base/command.h"
 #include "cli/fleet/supervisor/drivers.h"
 #include "cli/output/text_file.h"
@@ -15,10 +17,12 @@
 #include "cli/pipeline/views/report.h"
 #include "cli/pipeline/views/status.h"
 #include "lib/core/printable.h"
+#include "lib/journal/secret_files.h"
 #include "lib/os/clock.h"
 #include "lib/os/file_lock.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
+#include "lib/os/variables_file.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -116,6 +120,19 @@ absl::Status RunFolder::WriteSummary(const rows::Summary& summary) const {
 
 absl::StatusOr<rows::Order> RunFolder::ReadOrder() const {
   return ReadMessage<rows::Order>(File("order"));
+}
+
+absl::Status RunFolder::SaveSecrets(const std::set<std::string>& names) const {
+  std::string entries;
+  for (const std::string& name : names) entries.append(name + "=" + OwnVariable(name)) += '\0';
+  return WriteSecretFile(File("secrets"), entries, true);
+}
+
+bool RunFolder::RestoreSecrets() const {
+  const std::vector<std::string> entries =
+      absl::StrSplit(ReadSecretFile(File("secrets")), '\0', absl::SkipEmpty());
+  for (const std::string& entry : entries) SetOwnVariable(entry);
+  return !entries.empty();
 }
 
 // The originals stay, so the next run repeats these steps after a kill between them.

@@ -391,6 +391,8 @@ absl::StatusOr<std::unique_ptr<client::BatchWriter>> StageBatch::Open(client::Cl
     row_.mutable_spec()->set_limit_of(context_.limits[row_.settings()]);
   }
   absl::Status status = cluster.Require(kRevisionRepeats, "pipelines");
+  if (status.ok() && !row_.spec().secrets().empty())
+    status = cluster.Require(kRevisionTeam, "the key 'secret'");
   row_.set_cluster(cluster.connection().self().cluster);
   if (status.ok()) status = Log(row_, true);
   if (!status.ok()) return status;

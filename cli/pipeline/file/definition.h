@@ -115,6 +115,7 @@ struct Definition {
 
   Words notices;  // a line for each likely mistake in the file or its tables
   std::set<std::string> used_variables;
+  std::set<std::string> secrets;  // the names, of all stages
   pb::Remotes remotes;
   std::deque<Stage> stages;
   std::deque<Settings> settings;

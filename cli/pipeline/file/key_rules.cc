@@ -46,6 +46,7 @@ constexpr KeyRule kKeyRules[] = {
     {"jsonl", Takes::kFlag, true, Form::kToml},
     {"exclude", Takes::kTexts},
     {"env", Takes::kTexts},
+    {"secret", Takes::kTexts},
     {"software", Takes::kText},
     {"container", Takes::kText},
     {"mount", Takes::kTexts},

@@ -252,6 +252,10 @@ absl::Status Keys::AddVariables(Words& options, Words& of_caller) const {
       add(*entry, key.has_parameter);
     }
   }
+  for (const std::string& name : List("secret")) {
+    in_script.erase(name);
+    pipeline_.secrets.insert(name);
+  }
   for (const std::string& name : in_script) {
     // A shell sets _ for each command.
     if (name == "_" || add_parameter(name) || !cli::VariableForTask(name + "=")) continue;

@@ -49,6 +49,18 @@ absl::Status AddRemotes(const rows::Order& order, Definition& pipeline) {
 
 bool TakeAll(NodeId, const Decision&) { return true; }
 
+absl::Status CheckSecretsStaySecret(const Definition& pipeline) {
+  for (const std::string& entry : pipeline.used_variables) {
+    const std::string name = entry.substr(0, entry.find('='));
+    if (!pipeline.secrets.contains(name)) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat(PathText(pipeline.shown), ": ", name,
+                     " is a secret, but a stage would store its value; name it in the key 'secret' "
+                     "of each stage that uses it, and not in 'env'"));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 std::string PathOfOwnFile(const std::string& file, const char* suffix) {
@@ -90,6 +102,7 @@ absl::StatusOr<std::unique_ptr<Project>> Project::Load(const rows::Order& order,
   std::future<absl::Status> recorded = std::async(&Record::Read, &record);
   absl::Status status = (pipeline.is_plain() ? ReadPlain : ReadToml)(file->get(), pipeline);
   status.Update(recorded.get());
+  if (status.ok()) status = CheckSecretsStaySecret(pipeline);
   if (status.ok()) status = AddRemotes(order, pipeline);
   if (!status.ok()) return status;
   auto project = std::make_unique<Project>(std::move(pipeline), std::move(record), order.run());
