@@ -51,6 +51,7 @@ nav:
           - docs/SOFTWARE.md
           - docs/OPERATING.md
           - docs/SHARING.md
+          - docs/TEAM.md
           - docs/SEEING.md
       - Operate:
           - docs/STORAGE.md
@@ -101,6 +102,11 @@ nav:
           - docs/reference/kubernetes.md
           - docs/reference/remote-env.md
           - docs/reference/network.md
+          - docs/reference/tickets.md
+          - docs/reference/secrets.md
+          - docs/reference/usage.md
+          - docs/reference/backup.md
+          - docs/reference/restart.md
           - docs/reference/services.md
           - docs/reference/storage.md
           - deploy/README.md

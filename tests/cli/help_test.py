@@ -34,6 +34,7 @@ VALUES = {
     "PORT": "08", "TEXT": "x", "WHEN,WHY=N": "soon,fail=1",
     "BATCH": "08", "BATCHES": "08,last", "NAME[=COUNT]": "gpu=2", "SIZE[,LARGEST]": "64M,1G",
     "TAGS": "x,y", "PATH": "help_test.py", "CODES": "1,08", "GLOB": "*.py",
+    "HOST:PORT": "127.0.0.1:7000", "NAME:PORT": "127.0.0.1:7000", "DATE": "2026-08-09",
 }
 COMMAND = "x{}"  # has the placeholder with and without --replace x
 ALSO_NEEDED = {"--retry-on": ["--retries", "1"], "--retry-delay": ["--retries", "1"],

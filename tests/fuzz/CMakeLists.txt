@@ -56,6 +56,9 @@ fuzz_target(handshake 10000 relay_core)
 fuzz_target(health 3000 fanmill_doctor_checks)
 fuzz_target(journal 300 fanmill_verify_files)
 fuzz_target(key 1000 fanmill_address)
+fuzz_target(door 10000 fanmill_address)
+fuzz_target(people 10000 fanmill_address)
+fuzz_target(ticket 10000 fanmill_address)
 fuzz_target(kept_run 3000 fanmill_journal nlohmann_json::nlohmann_json)
 # The library of these files would link all roles, and the engine reads their counters for each input.
 target_sources(kept_run_fuzz PRIVATE ../../cli/local/failed_tasks.cc ../../cli/local/run_facts.cc

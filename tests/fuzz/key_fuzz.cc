@@ -24,7 +24,7 @@ bool Holds(std::string_view input) {
   WriteFile(path, std::string(input));
   FANMILL_CHECK(chmod(path.c_str(), 0600) == 0);
   const absl::StatusOr<KeyPair> key = LoadKeyFile(path);
-  if (!key.ok()) return false;
+  if (!key.ok() || key->ticket.has_value()) return false;  // ticket_fuzz.cc covers tickets.
   const std::string line = key->public_key + " " + key->secret_key;
   const size_t at = input.find(line);
   FANMILL_CHECK(at != std::string_view::npos);

@@ -14,7 +14,7 @@ foreach(page readme tutorial recipes pipelines)
   add_page_test(${page} Pages.test_${page})
 endforeach()
 
-foreach(guide CHOOSING CLUSTER ESTIMATING FILES OBJECTS OPERATING PIPELINES PIPELINE-RECIPES PYTHON SCHEDULERS SEEING SHARING SOFTWARE STORAGE TASKS VALUES)
+foreach(guide CHOOSING CLUSTER ESTIMATING FILES OBJECTS OPERATING PIPELINES PIPELINE-RECIPES PYTHON SCHEDULERS SEEING SHARING SOFTWARE STORAGE TASKS TEAM VALUES)
   add_page_test(guide_${guide} Guide)
   set_property(TEST manual_guide_${guide}_test APPEND PROPERTY ENVIRONMENT GUIDE=${guide}.md)
 endforeach()

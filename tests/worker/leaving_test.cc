@@ -119,6 +119,19 @@ TEST_F(SessionLeaving, GivesAReceiptAtOnceForABatchThatNeverRanHere) {  // R92
   EXPECT_EQ(Heartbeat().receipts_size(), 1);
 }
 
+TEST_F(SessionLeaving, StopsItsTasksAndFailsWhenItsTicketIsRevoked) {  // R227
+  pb::Envelope envelope = stage_.From(pb::CONTROLLER, 0);
+  envelope.mutable_refused()->set_is_revoked(true);
+  stage_.Hear(Channel::kControl, envelope);
+  EXPECT_EQ(stage_.Counted("R101"), 1u);
+  stage_.HearOutcome(0, Outcome(1, 0, pb::CANCELLED));
+  stage_.HearOutcome(1, Outcome(1, 1, pb::CANCELLED));
+  HearStopped(0);
+  for (int second = 0; second < 30 && !stage_.session.Done(); ++second) stage_.Wait(Seconds(1));
+  EXPECT_TRUE(stage_.session.Done());
+  EXPECT_EQ(stage_.session.ExitCode(), 5);
+}
+
 TEST_F(SessionLeaving, RefusesChunksOfADeadBatchForEver) {  // R93
   stage_.state().mutable_batches(0)->set_generation(6);
   stage_.HearState();
