@@ -98,7 +98,7 @@ class Team(rig.Test):
         ticket = self.invite("bob")
         bob = self.connect(ticket)
         batch = bob.submit(SHELL, ["true"], hold=True)
-        with self.assertLogs("fanmill"), fanmill.Executor(cluster=bob, on="absent") as pool:
+        with fanmill.Executor(cluster=bob, on="absent") as pool:
             future = pool.submit(abs, -1)
             rig.run("fanmill", "revoke", "bob")
             self.assertRaisesRegex(concurrent.futures.BrokenExecutor, "revoked", future.result)

@@ -1,0 +1,276 @@
+#!/usr/bin/python3
+"""A group lives through a year with one cluster, on the machines of year_machines.sh.
+
+Ada runs the servers behind one open port, and workers on two hosts. Ben and Dan share a desktop,
+and Cleo's laptop gets in only through `ssh -L`. Each client has a task that lasts the whole year,
+and a task for each event. A task waits for a lock that the test releases during that event.
+"""
+import collections
+import fcntl
+import json
+import os
+import pathlib
+import pwd
+import signal
+import socket
+import subprocess
+import sys
+import time
+import unittest
+
+import harness
+
+HERE = pathlib.Path(__file__).resolve().parent
+PATIENCE_S = 120
+STATE = ".local/state/fanmill"
+# All machines see this folder. It has the locks, and a line for each start of a task.
+YEAR = pathlib.Path("/run/year")
+EVENTS = ["join", "revoke", "backup", "restart", "move", "end"]
+TASK = f"""#!/bin/sh
+echo "$1 $2" >>{YEAR}/starts
+exec flock -s {YEAR}/"$2" echo "$2"
+"""
+CLIENT = f"""
+import itertools, subprocess, sys, concurrent.futures, fanmill
+work, *events = sys.argv[1:]
+
+def task(event):
+    return subprocess.check_output(["{YEAR}/task", work, event], text=True)
+
+def reverse(number, data):
+    with open("{YEAR}/starts", "a") as starts:
+        starts.write(f"{{work}} {{number}}\\n")
+    return data[::-1]
+
+with fanmill.Executor(3, cwd="/", cluster=fanmill.connect(patience={PATIENCE_S})) as pool:
+    year, numbers = pool.submit(task, "year"), itertools.count()
+    for event in events:
+        future, size = pool.submit(task, event), 1 << 20
+        while concurrent.futures.wait([future], 0.1).not_done:
+            assert pool.submit(reverse, next(numbers), b"ab" * size).result() == b"ba" * size
+            size = 1
+        print(future.result(), end="")
+    print(year.result(), end="")
+"""
+
+
+def pipeline():
+    """Each stage adds a line to the file of the stage before it."""
+    stages = [("year", "seed"), *zip(EVENTS, ["seed", *EVENTS])]
+    return "".join(f'[[stage]]\nname = "{name}"\nsend = "{before}"\nreturn = "{name}"\n'
+                   f'run = "{YEAR}/task pipeline {name} | cat {before} - >{name}"\n'
+                   for name, before in stages)
+
+
+def starts():
+    return collections.Counter((YEAR / "starts").read_text().splitlines())
+
+
+class Login:
+    """A user's shell on a machine."""
+
+    def __init__(self, user, machine):
+        self.user, self.machine = user, machine
+        self.home = pathlib.Path(os.environ["W"], "disks", machine, user)
+        self.first_pid = int(pathlib.Path(os.environ["W"], f"{machine}.pid").read_text())
+
+    def start(self, line, **options):
+        uid = str(pwd.getpwnam(self.user).pw_uid)
+        return subprocess.Popen(
+            ["nsenter", "-t", str(self.first_pid), "-m", "-u", "-n", "-p", "setpriv",
+             "--reuid", uid, "--regid", uid, "--clear-groups", "bash", "-ec", f"cd; {line}"],
+            env={"HOME": f"/home/{self.user}", "PATH": "/usr/local/bin:/usr/bin:/bin",
+                 "PYTHONPATH": "/usr/local/python"}, text=True, **options)
+
+    def run(self, line, given="", code=0):
+        """Returns stdout, or stderr if the line has to fail."""
+        pipe = subprocess.PIPE
+        process = self.start(line, stdin=pipe, stdout=pipe, stderr=pipe)
+        out, errors = process.communicate(given, PATIENCE_S)
+        assert process.returncode == code, f"{line}: {process.returncode}\n{out[-2000:]}{errors}"
+        return errors if code else out
+
+
+class Work:
+    """A client that waits for its tasks."""
+
+    def __init__(self, login, name, line):
+        self.out, self.errors = login.home / f"{name}.out", login.home / f"{name}.log"
+        self.process = login.start(f"exec >{name}.out 2>{name}.log; {line}",
+                                   stdin=subprocess.DEVNULL)
+
+    def end(self, code=0):
+        assert self.process.wait(PATIENCE_S) == code, self.errors.read_text()
+        return (self.errors if code else self.out).read_text()
+
+
+class Year(unittest.TestCase):
+    def setUp(self):
+        YEAR.mkdir()
+        for name, text in ("task", TASK), ("client.py", CLIENT), ("starts", ""):
+            (YEAR / name).write_text(text)
+            (YEAR / name).chmod(0o777)
+        self.locks = {name: self.enterContext(open(YEAR / name, "w")) for name in [*EVENTS, "year"]}
+        for lock in self.locks.values():
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        self.ada, self.cleo = Login("ada", "first"), Login("cleo", "laptop")
+        self.ben, self.dan = Login("ben", "desk"), Login("dan", "desk")
+        self.hosts = pathlib.Path("/etc/hosts").read_text()
+        self.works = {}
+
+    def test_no_task_runs_twice_and_the_backup_is_whole(self):  # R226 to R228, R238, R239
+        for step in (self.begin, self.join, self.revoke, self.backup, self.restart, self.move,
+                     self.end, self.restore):
+            began = time.monotonic()
+            try:
+                step()
+            except BaseException:
+                self.print_logs()
+                raise
+            print(f"{step.__name__} took {time.monotonic() - began:.1f} s", flush=True)
+
+    def begin(self):
+        self.give_name_to("first")
+        self.ada.run("fanmill up --door mill.test:7000 node1:10 node2:10")
+        for login in self.ben, self.dan:
+            login.run("fanmill join -", self.ada.run(f"fanmill invite {login.user}"))
+        self.ben.run("echo seed >seed; cat >pipeline.toml", pipeline())
+        self.start_batch(self.ben, "batch", EVENTS)
+        self.start_client(self.ben, "python", EVENTS)
+        self.works["pipeline"] = Work(self.ben, "pipeline",
+                                      "fanmill pipeline submit --wait >&2; cat end year")
+        self.start_batch(self.dan, "dan-batch", EVENTS)
+        self.start_client(self.dan, "dan-python", EVENTS)
+        self.await_tasks("year", "join")
+
+    def join(self):
+        self.release("join")
+        self.cleo.run("cat >ticket", self.ada.run("fanmill invite cleo"))
+        for login, port in (self.cleo, 7000), (self.ben, 21000):  # The firewall drops both.
+            login.run(f"timeout 0.3 bash -c ': </dev/tcp/mill.test/{port}'", code=124)
+        self.cleo.run("ssh -fNL 7001:mill.test:7000 -o ExitOnForwardFailure=yes desk &>ssh.log;"
+                      "fanmill join ticket --door 127.0.0.1:7001")
+        self.start_batch(self.cleo, "cleo-batch", EVENTS[1:])
+        self.start_client(self.cleo, "cleo-python", EVENTS[1:])
+        self.await_tasks("year", "revoke")
+        self.assertIn("belongs to ben",
+                      self.cleo.run(f"fanmill cancel {self.number_of('batch')}", code=5))
+        self.assertIn("administrator", self.cleo.run("fanmill shutdown --now", code=5))
+
+    def revoke(self):
+        self.ada.run("fanmill revoke dan")
+        self.assertIn("revoked", self.works.pop("dan-batch").end(code=5))
+        self.assertIn("revoked", self.works.pop("dan-python").end(code=1))
+        self.assertIn("revoked", self.dan.run("fanmill list", code=5))
+        self.release("revoke")
+        self.await_tasks("backup")
+
+    def backup(self):
+        self.ben.run("mkdir archive; cd archive; fanmill submit --name archive --return {}.txt "
+                     "--shell 'seq {} | tee {}.txt' ::: 3 500000 | xargs fanmill wait")
+        self.release("backup")
+        self.ada.run("fanmill backup copy; fanmill verify --state copy")
+        self.await_tasks("restart")
+
+    def restart(self):
+        before = self.server_pids()
+        self.release("restart")
+        self.ada.run("fanmill restart")
+        self.assertTrue(before and before.isdisjoint(self.server_pids()))
+        self.await_tasks("move")
+
+    def move(self):
+        """The machine loses its power, so no peer sees the end of a connection."""
+        old, self.ada = self.ada, Login("ada", "second")
+        subprocess.run(["ip", "link", "set", old.machine, "down"], check=True)
+        os.kill(old.first_pid, signal.SIGKILL)
+        self.until(lambda: not os.path.exists(f"/proc/{old.first_pid}"))
+        self.release("move")
+        (old.home / ".local").rename(self.ada.home / ".local")
+        self.give_name_to("second")
+        self.ada.run(f"rm {STATE}/machine; fanmill up")
+        self.await_tasks("end")
+
+    def end(self):
+        self.release("end", "year")
+        printed = {name: self.works.pop(name).end().split() for name in list(self.works)}
+        self.assertEqual(printed, {
+            "batch": ["year", *EVENTS], "python": [*EVENTS, "year"],
+            "cleo-batch": ["year", *EVENTS[1:]], "cleo-python": [*EVENTS[1:], "year"],
+            "pipeline": ["seed", *EVENTS, "seed", "year"]})
+        self.assert_whole(self.ada, "dan-batch")
+        self.assertEqual([task for task, count in starts().items() if count > 1], [])
+        self.assertIn("revoked", self.dan.run("fanmill list", code=5))
+        self.until(lambda: {"ben", "cleo", "dan"} <= set(self.ada.run("fanmill usage").split()))
+        self.ada.run("fanmill verify; fanmill down; fanmill verify")
+
+    def restore(self):
+        self.ada = Login("ada", "spare")
+        (Login("ada", "first").home / "copy").rename(self.ada.home / "copy")
+        self.give_name_to("spare")
+        self.ada.run("fanmill restore copy; fanmill up")
+        self.ben.run(f"fanmill results -k --return-to again {self.number_of('archive')} >out;"
+                     "(seq 3; seq 500000) | cmp - out; cat again/{3,500000}.txt | cmp - out")
+        self.assert_whole(self.cleo, "batch")
+        self.assertEqual(starts()["batch join"], 1)
+        self.assertIn("revoked", self.dan.run("fanmill list", code=5))
+        self.ada.run("fanmill down; fanmill verify")
+
+    def start_batch(self, login, name, events):
+        self.works[name] = Work(login, name, f"fanmill submit --wait -k --name {name} --cwd / "
+                                f"--max-running 2 {YEAR}/task {name} ::: year {' '.join(events)}")
+
+    def start_client(self, login, name, events):
+        self.works[name] = Work(login, name, f"python3 {YEAR}/client.py {name} {' '.join(events)}")
+
+    def release(self, *events):
+        for event in events:
+            self.locks[event].close()
+
+    def await_tasks(self, *events):
+        self.until(lambda: {f"{work} {event}" for work in self.works for event in events}
+                   <= starts().keys())
+
+    def assert_whole(self, login, name):
+        self.assertEqual(login.run(f"fanmill results -k {self.number_of(name)}").split(),
+                         ["year", *EVENTS])
+
+    def number_of(self, name):
+        def found():
+            rows = map(str.split, self.ada.run("fanmill list").splitlines())
+            return [row[0] for row in rows if name in row and row[0].isdigit()]
+        return self.until(found)[0]
+
+    def server_pids(self):
+        members = json.loads(self.ada.run("fanmill status --json"))["members"]
+        return {each["pid"] for each in members
+                if each["role"] != "worker" and each["state"] == "ready"}
+
+    def give_name_to(self, machine):
+        address = socket.gethostbyname(machine)
+        pathlib.Path("/etc/hosts.new").write_text(f"{self.hosts}{address} mill.test\n")
+        os.rename("/etc/hosts.new", "/etc/hosts")
+
+    def until(self, condition):
+        give_up = time.monotonic() + PATIENCE_S
+        while not (value := condition()):
+            for name, work in self.works.items():
+                self.assertIsNone(work.process.poll(), f"{name} has ended")
+            self.assertLess(time.monotonic(), give_up, "the condition never held")
+            time.sleep(0.05)
+        return value
+
+    def print_logs(self):
+        print("started:", *(task for task in starts() if not task[-1].isdigit()), sep="; ")
+        for log in sorted(pathlib.Path(os.environ["W"], "disks").rglob("*log")):
+            if log.is_file():
+                print(f"-- {log}", *log.read_text(errors="replace").splitlines()[-12:], sep="\n")
+        print(self.ada.run("fanmill status 2>&1 || :"), flush=True)
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] != ["inside"]:
+        build = os.path.abspath(os.environ.get("FANMILL_BUILD", HERE.parents[1] / "build"))
+        os.execvp("bash", ["bash", HERE / "year_machines.sh", build, sys.executable,
+                           HERE / "year_test.py", "inside"])
+    harness.main(own_arguments=1)
