@@ -2,6 +2,7 @@
 """`fanmill restart`. FANMILL_OLD_BIN may name the programs of an earlier version."""
 import os
 import pathlib
+import re
 import shutil
 import signal
 
@@ -21,7 +22,7 @@ class RestartTest(FleetTest):
             (old / f"fanmill-{role}").symlink_to(BIN / f"fanmill-{role}")
         worker = old / "fanmill-worker"
         worker.touch(0o700)
-        worker.write_bytes((BIN / worker.name).read_bytes().replace(b"+git20", b"+git19"))
+        worker.write_bytes(re.sub(rb"(\d\.\d+\.\d+\+)g", rb"\1o", (BIN / worker.name).read_bytes()))
         return old
 
     def are_replaced(self, old):

@@ -271,8 +271,8 @@ std::string HostStart::WhyBlocked(const Pending& pending, const std::string& cli
   }
   if (plan_.is_temporary) return "its worker cannot connect to " + address + "; pass --tunnel";
   if (host.route.kind == Route::kGateway) {
-    return absl::StrCat("its worker cannot connect to the relay at ", address, "; ", firewall,
-                        " of ", host.route.gateway, ", or pass --tunnel instead of --via");
+    return absl::StrCat("its worker cannot connect to the relay at ", address, "; on ",
+                        host.route.gateway, ", ", firewall, ", or pass --tunnel instead of --via");
   }
   if (pending.is_second_try) {
     const std::string error = OwnRelayError(plan_, pending.controller);

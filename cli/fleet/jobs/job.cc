@@ -87,8 +87,8 @@ Problem FailureOf(const SchedulerKind& kind, const Job& job, const JobLog& log,
         "unreachable", absl::StrCat("its worker got no reply from ", controller),
         absl::StrCat("name an address of this machine that the nodes reach: fanmill down, then ",
                      kind.Up(),
-                     " with --address HOST. If the address is right, open its ports in the "
-                     "firewall; --door NAME:PORT needs only one"));
+                     " with --address HOST, or with --door NAME:PORT for a single port. If the "
+                     "address is right, open its ports in the firewall"));
   }
   if (const std::string last = LastMessageOf(log); !last.empty()) {
     return failure(last,
