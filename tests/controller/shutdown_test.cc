@@ -11,6 +11,7 @@ TEST_F(ShutdownTest, GoesInStagesAndEndsWhenAPersonWasTold) {
   Assemble(2);
   EXPECT_EQ(Give(9, Command(pb::Command::SHUTDOWN)),
             (Lines{"row wish", "signal all DRAIN 1", "9 CommandReply"}));
+  EXPECT_EQ(controller_->TakeNotices().back(), "a client without a name shuts the cluster down");
   EXPECT_FALSE(Answer().done());
   EXPECT_EQ(State().wish(), pb::DRAIN);
   EXPECT_EQ(State().leave_stage(), 1u);

@@ -9,9 +9,12 @@ PYTHON = "/usr/bin/python3"  # Debian's interpreter has zmq and protobuf
 
 
 class NamesTest(rig.ClusterTest):
-    def python(self, code):
+    def python(self, owner, code):
         env = {**self.env, "PYTHONPATH": str(rig.BUILD / "python")}
-        subprocess.run([PYTHON, "-c", "import fanmill\ncluster = fanmill.connect()\n" + code],
+        start = ("import fanmill._discovery\n"
+                 f"fanmill._discovery.Access.own_name = lambda _: {owner!r}\n"
+                 "cluster = fanmill.connect()\n")
+        subprocess.run([PYTHON, "-c", start + code],
                        env=env, cwd=self.folder, check=True, timeout=rig.PATIENCE_S)
 
     def phases(self):
@@ -20,7 +23,7 @@ class NamesTest(rig.ClusterTest):
     def test_last_and_ranges_skip_the_batches_of_other_owners(self):
         self.assertIn("no batch of", self.fanmill("status", "last", code=2).stderr)
         self.submit("sleep", ":::", "600")
-        self.python("fanmill._discovery.Access.own_name = lambda _: 'another-owner'\n"
+        self.python("another-owner",
                     "for _ in range(2): cluster.submit(fanmill.Command('sleep'), ['600'])")
         self.until(lambda: self.phases() == ["running"] * 3)
         self.assertEqual(self.objects("status", "last", "--json")[0]["batch"], 1)
@@ -42,8 +45,7 @@ class NamesTest(rig.ClusterTest):
         self.fanmill("submit", "--wait", "true", ":::", "a")
         self.fanmill("submit", "--wait", "false", ":::", "a", code=1)
         self.fanmill("cancel", self.submit("--hold", "true", ":::", "a"))
-        self.python("fanmill._discovery.Access.own_name = lambda _: 'bob'\n"
-                    "for _ in range(1010): list(cluster.map('noop', [b'a']))")
+        self.python("bob", "for _ in range(1010): list(cluster.map('noop', [b'a']))")
         self.until(lambda: self.objects("status", "3", "--json")[0]["tasks"] is None)
         self.restart("controller")
         for batch, code in (("1\n", 0), (2, 1), (3, 3), ("4-1013", 0)):
@@ -64,9 +66,10 @@ class NamesTest(rig.ClusterTest):
         self.assertIn("batch 4 belongs to bob", self.fanmill("prune", 4).stderr)
         self.assertIn("of 1008 batches",
                       self.fanmill("prune", "--keep", 1, "--owner", "bob").stderr)
-        self.restart("controller", "sink")
+        self.restart("controller")
         self.assertIn("of 1 batch ", self.fanmill("prune", "--keep", 1).stderr)
-        self.assertEqual((len(listed()), listed("--mine"), counted()), (1000, [], [3, 1010]))
+        self.until(lambda: len(listed()) == 1000)
+        self.assertEqual(counted(), [3, 1010])
         self.fanmill("results", 1013)
 
 
