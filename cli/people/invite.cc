@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/stdout.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/people/administration.h"
 #include "lib/core/limits.h"
 #include "lib/net/knock.h"
@@ -67,6 +68,10 @@ absl::Status PrintTicket(const std::string& folder, KeyPair key, Ticket ticket) 
 int InviteOne(const ClusterOptions& given, const InviteOptions& options) {
   const Bearer bearer{options.name, options.is_worker ? KeyRole::kWorker : KeyRole::kPerson};
   if (absl::Status named = CheckTicketName(bearer.name); !named.ok()) return Complain(named);
+  if (fleet::IsFleetTicket(bearer.name)) {
+    return Complain(absl::InvalidArgumentError(
+        "fanmill up uses names of this form for its hosts; choose another name"));
+  }
   const absl::StatusOr<std::string> folder = FindPeople(given, options.state);
   if (!folder.ok()) return Complain(folder.status());
   const absl::StatusOr<ClusterOptions> cluster = ClusterIn(*folder, given);

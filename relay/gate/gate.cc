@@ -96,7 +96,7 @@ void Gate::ReadCall(uint64_t id, const std::string& state) {
   char bytes[kDoorCallBytes];
   const ssize_t size = recv(connection.peer.get(), bytes, sizeof bytes - connection.call.size(), 0);
   if (size < 0 && errno == EAGAIN) return;
-  if (size <= 0) return Close(id, "it left before it named a port");
+  if (size <= 0) return Close(id, "");  // A health check only connects.
   connection.call.append(bytes, size);
   if (connection.call.size() < kDoorCallBytes) return;
 
@@ -106,7 +106,7 @@ void Gate::ReadCall(uint64_t id, const std::string& state) {
   FileDescriptor own = ConnectAbstract(TwinOfPort(state, *port));
   // Any user can take the name of an abstract socket.
   if (PeerOfSocket(own.get()).uid != geteuid())
-    return Close(id, "no server of this cluster has the port that it named");
+    return Close(id, "it named a foreign port, or one of a server that is down");
   connection.awaits_call.reset();
   Pass(id, std::move(own));
 }
@@ -132,7 +132,7 @@ bool Gate::Observe(uint64_t id, Tunnel::Origin origin, std::string_view bytes) {
 
 void Gate::Close(uint64_t id, std::string_view refusal) {
   const Connection& connection = connections_.at(id);
-  if (!connection.handshake.admitted()) LogRefusal(connection.host, refusal);
+  if (!connection.handshake.admitted() && !refusal.empty()) LogRefusal(connection.host, refusal);
   strangers_.Remove(connection.host, id);
   connections_.erase(id);
 }

@@ -66,7 +66,7 @@ class Gate {
   void ReadCall(uint64_t id, const std::string& state);
   void Pass(uint64_t id, FileDescriptor own);
   bool Observe(uint64_t id, Tunnel::Origin origin, std::string_view bytes);
-  // `refusal`: the reason for the log, if the connection was not admitted.
+  // `refusal`: the reason for the log, if the connection was not admitted; empty: no line.
   void Close(uint64_t id, std::string_view refusal);
   void LogRefusal(const std::string& host, std::string_view why);
 

@@ -79,6 +79,7 @@ class Tickets(TeamTest):
         for name in ("Guest", ".guest", "a b", "a\nb", "", "a" * 65):
             self.assert_refused(2, "invalid name", "invite", name)
         self.assert_refused(2, "fanmill revoke guest", "invite", "guest")
+        self.assert_refused(2, "for its hosts", "invite", "fleet-0123abcd")
         self.assert_refused(2, "no ticket of 'other'", "revoke", "other")
         (self.folder / "cut").write_text(text[:-2])
         (self.folder / "wide").write_text(text, encoding="utf-16")
