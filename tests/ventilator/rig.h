@@ -31,11 +31,13 @@ inline DispatcherOptions RigOptions() {
 class Rig {
  public:
   explicit Rig(DispatcherOptions options = RigOptions(), std::vector<JournalRow> rows = {},
-               bool lost_end = false, const JournalCheckpoint* checkpoint = nullptr)
+               bool lost_end = false, const JournalCheckpoint* checkpoint = nullptr,
+               const std::vector<JournalSecrets>& secrets = {})
       : dispatcher(std::make_unique<Dispatcher>(options)), journal(std::move(rows)) {
     Outbox outbox;
     dispatcher->Start(now, outbox);
     Keep(outbox);
+    for (const JournalSecrets& file : secrets) Handle(PeerId{Channel::kJournal}, file);
     JournalRecovered page{journal, true, 0, lost_end};
     if (checkpoint != nullptr) {
       Handle(PeerId{Channel::kJournal}, *checkpoint);
@@ -60,7 +62,9 @@ class Rig {
     envelope.set_epoch(epoch);
     envelope.set_cluster(kCluster);
     fill(envelope);
-    Handle(from, Wire{std::make_shared<const pb::Envelope>(std::move(envelope)), {}});
+    Handle(from, Wire{std::make_shared<const pb::Envelope>(std::move(envelope)),
+                      {},
+                      role == pb::CLIENT ? bearer : nullptr});
   }
   // Lets time pass, with a tick at every deadline.
   void Pass(Duration span) {
@@ -121,6 +125,7 @@ class Rig {
 
   // ---- a client -------------------------------------------------------------------------------
   PeerId client{Channel::kIntake, 5};
+  std::shared_ptr<const Bearer> bearer;  // of its ticket; null: it has the cluster's key
   uint32_t Open(const pb::Spec& spec, uint64_t token = 0) {
     if (!joined_) Tell();  // R17
     const uint64_t low = token != 0 ? token : ++tokens_;
