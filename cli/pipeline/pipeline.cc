@@ -22,6 +22,7 @@
 #include "cli/pipeline/verbs.h"
 #include "lib/client/outage.h"
 #include "lib/flags/checks.h"
+#include "lib/net/keys.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
@@ -103,6 +104,20 @@ absl::Status CheckOptions(const CommandSpec& command, const Verb& verb) {
   return absl::OkStatus();
 }
 
+// The order does not name the user's own cluster, whose address and key may change with the next
+// `fanmill up`. It names that of a ticket, which outlives a shutdown in this state directory.
+void WriteCluster(const cli::ClusterOptions& typed, const std::string& state, rows::Order& order) {
+  order.set_insecure_network(typed.insecure_network);
+  const bool is_own = fleet::IsRecordedController(state, typed.controller);
+  if (is_own && typed.key.empty()) return;
+  cli::ClusterOptions found = typed;
+  const bool has_ticket = FindCluster(found.controller, found.key).ok() &&
+                          LoadKeyFile(found.key).value_or(KeyPair()).ticket.has_value();
+  if (is_own && !has_ticket) return;
+  order.set_controller((has_ticket ? found : typed).controller);
+  order.set_key_file(cli::AbsolutePath((has_ticket ? found : typed).key));
+}
+
 int RunVerb(const CommandSpec& command, const cli::CommandLine& line, Typed& typed) {
   const Verb& verb = *std::ranges::find(kVerbs, typed.verb, &Verb::name);
   if (const absl::Status fits = CheckOptions(command, verb); !fits.ok()) return cli::Complain(fits);
@@ -142,12 +157,7 @@ int RunVerb(const CommandSpec& command, const cli::CommandLine& line, Typed& typ
     *order.mutable_remotes() =
         request.folder.ReadSummary().value_or(rows::Summary()).asked().remotes();
   cli::OwnRemoteSettings().state = request.state;
-  // The address and the key of the user's own cluster may change with the next `fanmill up`.
-  if (!fleet::IsRecordedController(request.state, line.cluster.controller)) {
-    order.set_controller(line.cluster.controller);
-    order.set_key_file(cli::AbsolutePath(line.cluster.key));
-  }
-  order.set_insecure_network(line.cluster.insecure_network);
+  WriteCluster(line.cluster, request.state, order);
   return verb.run(request);
 }
 

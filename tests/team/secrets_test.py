@@ -128,6 +128,10 @@ class Secrets(TeamTest):
     def test_the_restarted_driver_of_a_colleague_has_the_value(self):
         self.open_door()
         self.join("ann")
+        # She once had a cluster of her own.
+        earlier = next(self.folder.glob("ann/**/ticket")).with_name("controller")
+        earlier.mkdir()
+        (earlier / "shut_down").touch()
         with self.acting_as("ann"):
             self.env["TOKEN"] = VALUE
             self.submit_pipeline_and_kill_its_driver()
@@ -138,6 +142,14 @@ class Secrets(TeamTest):
             self.env["TOKEN"] = "a new value repeats nothing"
             self.fanmill("pipeline", "submit", "--wait")
         self.assertEqual((self.folder / "length").read_text(), LENGTH)
+
+    def test_a_pipeline_uses_a_named_ticket_beside_an_own_cluster(self):
+        (self.folder / "own").mkdir(0o700)
+        (self.folder / "own/address").write_text(f"{self.head}:21000\n")
+        (self.folder / "pipeline.toml").write_text(PIPELINE)
+        (self.folder / "go").touch()
+        self.fanmill("pipeline", "submit", "--wait", "--state", "own", "--key", self.invite("ann"))
+        self.assertIn("by ann", self.fanmill("status", 1).stdout)
 
     def test_a_driver_without_its_file_stops_and_a_cancel_deletes_the_file(self):
         self.submit_pipeline_and_kill_its_driver()

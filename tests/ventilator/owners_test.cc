@@ -21,7 +21,7 @@ pb::Spec SpecWithVariable() {
   return spec;
 }
 
-TEST(Owners, ComeFromTheTicketAndReachTheSink) {  // R236
+TEST(BatchOwners, ComeFromTheTicketAndReachTheSink) {  // R236
   SteeringRig rig;
   EXPECT_EQ(rig.Progress(rig.Open(SpecWithVariable())).owner(), "claimed");
   UsePersonTicket(rig, "alice");
@@ -32,7 +32,7 @@ TEST(Owners, ComeFromTheTicketAndReachTheSink) {  // R236
   EXPECT_EQ(rig.FactsOf(batch).owner(), "alice");
 }
 
-TEST(Owners, KeepOtherPeopleFromChangingABatch) {  // R236
+TEST(BatchOwners, KeepOtherPeopleFromChangingABatch) {  // R236
   SteeringRig rig;
   UsePersonTicket(rig, "alice");
   const uint32_t batch = rig.Open(SpecWithVariable(), 50);
@@ -65,7 +65,7 @@ TEST(Owners, KeepOtherPeopleFromChangingABatch) {  // R236
   EXPECT_TRUE(rig.Pause(batch).complete());
 }
 
-TEST(Owners, OfEndedBatchesOutlastARestart) {  // R236
+TEST(BatchOwners, OfEndedBatchesOutlastARestart) {  // R236
   DispatcherOptions options = RigOptions();
   options.checkpoint_bytes = 1;
   Rig first(options);
@@ -74,6 +74,7 @@ TEST(Owners, OfEndedBatchesOutlastARestart) {  // R236
   retry.set_retry_of(first.Open());
   first.Close(retry.retry_of(), true, 0);
   first.Tell();
+  first.Open();  // The rig needs a row behind the checkpoint.
   const JournalCheckpoint* saved = nullptr;
   for (const Outgoing& each : first.sent) {
     if (const auto* piece = std::get_if<JournalCheckpoint>(&each.message)) saved = piece;
@@ -88,7 +89,7 @@ TEST(Owners, OfEndedBatchesOutlastARestart) {  // R236
   }
 }
 
-TEST(Owners, HideTheirVariablesFromOtherPeople) {  // R236
+TEST(BatchOwners, HideTheirVariablesFromOtherPeople) {  // R236
   Rig rig;
   UsePersonTicket(rig, "alice");
   const uint32_t batch = rig.Open(SpecWithVariable());
@@ -105,7 +106,7 @@ TEST(Owners, HideTheirVariablesFromOtherPeople) {  // R236
   EXPECT_EQ(read().spec().env_size(), 1);
 }
 
-TEST(Owners, AreLoggedOnceForEachChange) {  // R236
+TEST(BatchOwners, AreLoggedOnceForEachChange) {  // R236
   SteeringRig rig;
   UsePersonTicket(rig, "alice");
   const uint32_t batch = rig.Submit(SpecWithVariable(), 9);
