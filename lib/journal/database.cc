@@ -166,7 +166,10 @@ absl::StatusOr<Database> Database::OpenFile(const std::string& name, int flags,
                                             const std::string& advice) {
   [[maybe_unused]] static const bool configured = Configure();
   sqlite3* opened = nullptr;
-  const int result = sqlite3_open_v2(name.c_str(), &opened,
+  // Some builds of SQLite take such a name for a URI even without the flag.
+  const bool looks_like_uri = (flags & SQLITE_OPEN_URI) == 0 && name.starts_with("file:");
+  const std::string path = looks_like_uri ? "./" + name : name;
+  const int result = sqlite3_open_v2(path.c_str(), &opened,
                                      flags | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE, nullptr);
   Database database(opened);
   if (result != SQLITE_OK) {
@@ -201,7 +204,7 @@ absl::StatusOr<Database> Database::Open(const std::string& file, bool synchronou
 absl::StatusOr<Database> Database::OpenToRead(const std::string& file, bool alone) {
   const char* advice = "; check that it exists and is readable";
   if (!alone) return OpenFile(file, SQLITE_OPEN_READONLY, advice);
-  std::string uri = "file:";
+  std::string uri = file.starts_with("//") ? "file://" : "file:";  // The host stays empty.
   for (const char letter : file) {
     const bool means_something = letter == '?' || letter == '#' || letter == '%';
     absl::StrAppend(
