@@ -16,10 +16,13 @@
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/up_plan.h"
+#include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/flags/checks.h"
 #include "lib/journal/row_store.h"
 #include "lib/journal/state_directory.h"
+#include "lib/net/address.h"
+#include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
@@ -110,7 +113,7 @@ absl::Status RestoreFiles(const RestoreOptions& options, const verify::BackupInd
 
 // On a network file system, the folders of the roles become links to a local disk. That disk may
 // still have the journals of the original under its id, so the restored cluster then gets another.
-absl::Status PlaceRoles(const fleet::ClusterRecord& record) {
+absl::Status PlaceRoles(const fleet::ClusterRecord& record, fleet::ClusterSettings& settings) {
   const std::string& state = record.state();
   std::error_code ignored;
   if (fs::exists(LocalJournals(state, fleet::RecordedId(state)), ignored)) {
@@ -120,8 +123,7 @@ absl::Status PlaceRoles(const fleet::ClusterRecord& record) {
     for (const backup::Journal& journal : backup::kJournals)
       unlink(journal.FolderIn(state).c_str());
   }
-  fleet::ClusterSettings settings = fleet::RecordedSettings(state);
-  const std::string last_machine = std::exchange(settings.journal_machine, "");
+  settings.journal_machine.clear();
   fleet::Plan plan;
   absl::Status status = PlaceJournals(record, "", settings, plan);
   if (!plan.journals.empty()) {
@@ -130,8 +132,21 @@ absl::Status PlaceRoles(const fleet::ClusterRecord& record) {
     }
     if (status.ok()) status = SyncDirectory(plan.journals);
   }
-  if (!status.ok() || settings.journal_machine == last_machine) return status;
-  return RecordSettings(record, settings);
+  return status;
+}
+
+// `fanmill up` drops a remembered address of another machine, but fails on an unknown name.
+absl::Status AdaptToMachine(const fleet::ClusterRecord& record) {
+  const fleet::ClusterSettings saved = fleet::RecordedSettings(record.state());
+  fleet::ClusterSettings settings = saved;
+  for (std::string* name : {&settings.place.listen, &settings.place.address}) {
+    if (name->empty() || !absl::IsUnavailable(ParseAddress(*name, kControlPort).status())) continue;
+    Say(absl::StrCat("the remembered address ", Printable(*name, kNameBytesMax),
+                     " is unknown on this machine, and is not used"));
+    name->clear();
+  }
+  if (absl::Status placed = PlaceRoles(record, settings); !placed.ok()) return placed;
+  return settings == saved ? absl::OkStatus() : RecordSettings(record, settings);
 }
 
 absl::Status AppendRow(const std::string& state, const backup::Journal& journal,
@@ -169,7 +184,7 @@ absl::Status WriteState(const RestoreOptions& options, const verify::BackupIndex
   absl::Status status = ReplaceFile(marker, "");
   if (status.ok()) status = RemoveRestored(state);
   if (status.ok()) status = RestoreFiles(options, index, /*of_roles=*/false);
-  if (status.ok()) status = PlaceRoles(*record);
+  if (status.ok()) status = AdaptToMachine(*record);
   if (status.ok()) status = RestoreFiles(options, index, /*of_roles=*/true);
   if (status.ok()) status = backup::SyncContents(state, index.files);
   if (status.ok()) status = AppendRestoreRows(state, index.last_batch + kSkippedBatches);

@@ -268,10 +268,15 @@ absl::StatusOr<std::string> RowFile::LargeBytes(uint64_t segment, uint64_t offse
   return bytes;
 }
 
-// A forgotten row's bytes go with it, though they are still pinned.
+// A forgotten row's bytes go with it, though they are still pinned. Those of a private row go even
+// before the row itself.
 absl::Status RowFile::CheckStillThere(uint64_t sequence) {
+  const absl::StatusOr<bool> has_forgetting = HasTable("forgetting");
+  if (!has_forgetting.ok()) return has_forgetting.status();
   const absl::StatusOr<uint64_t> count =
-      OneNumber(watch_, absl::StrCat("SELECT count(*) FROM rows WHERE sequence = ", sequence));
+      OneNumber(watch_, absl::StrCat("SELECT count(*) FROM rows",
+                                     *has_forgetting ? kNotForgottenSql : " WHERE true",
+                                     " AND sequence = ", sequence));
   if (!count.ok() || *count > 0) return count.status();
   return absl::AbortedError(absl::StrCat(file_, ": a row was deleted while it was read"));
 }

@@ -127,6 +127,33 @@ TEST(RowFile, SaysSoWhenAFileChangesThatNobodyHadOpen) {
   EXPECT_EQ(file->Pin().code(), absl::StatusCode::kAborted);
 }
 
+// R238
+TEST(RowFile, CopiesThePinnedInstant) {
+  const TempDir dir;
+  RowStore store = Store(dir / "x.db");
+  Write(store, 1, "one");
+  absl::StatusOr<RowFile> file = RowFile::Open(dir / "x.db", "ledger");
+  ASSERT_TRUE(file.ok() && file->Pin().ok());
+  Write(store, 2, "two");
+  ASSERT_TRUE(file->CopyTo(dir / "copy.db").ok());
+  EXPECT_THAT(ReadNow(dir / "copy.db").rows, ElementsAre("1 one"));
+}
+
+TEST(RowFile, FindsNoDamageInARowThatIsErasedBeforeItsDeletionCommits) {
+  const TempDir dir;
+  RowStore store = Store(dir / "x.db");
+  ASSERT_TRUE(store.Begin().ok() && store.Write(1, 7, false, "one", /*is_private=*/true).ok() &&
+              store.Commit().ok());
+  absl::StatusOr<RowFile> file = RowFile::Open(dir / "x.db", "ledger");
+  ASSERT_TRUE(file.ok() && file->Pin().ok());
+  const LargeRow row = file->ListLarge()->at(0);
+  EXPECT_EQ(file->ReadLarge(row).value_or(""), "one");
+  ASSERT_TRUE(store.Begin().ok() && store.Forget(7, {}, 0).ok() && store.Commit().ok());
+  ASSERT_TRUE(store.Begin().ok() && store.ForgetSome().ok());
+  EXPECT_TRUE(absl::IsAborted(file->ReadLarge(row).status()));
+  EXPECT_TRUE(absl::IsAborted(file->ReadRows([](const Row&) {})));
+}
+
 TEST(RowFile, FindsEveryNumberOfARowThatWasChanged) {
   for (const char* change : {"sequence = 9", "batch = 8", "batch = batch + 4294967296",
                              "is_frame = 1", "is_frame = 2", "crc = crc + 1", "bytes = x'41'"}) {
