@@ -79,11 +79,14 @@ class Team(rig.Test):
 
     def test_a_forbidden_request_names_the_owner(self):  # R226, R230, R232
         ann, bob = (self.connect(self.invite(name)) for name in ("ann", "bob"))
-        held = ann.submit(SHELL, ["true"], hold=True)
+        held = ann.submit(SHELL, ["sleep 600"], hold=True)
         held.report()  # This waits until the controller knows the batch.
         foreign = bob.batch(held.id)
-        for request in foreign.cancel, foreign.start, lambda: foreign.put(bytes(1000)):
+        for request in foreign.cancel, foreign.start:
             self.assertRaisesRegex(fanmill.Error, "belongs to ann", request)
+        held.start()  # The sink learns the owner at the start.
+        with self.assertRaisesRegex(fanmill.Error, "belongs to ann"):
+            rig.until(lambda: not foreign.put(bytes(1000)))
         with fanmill.Executor(cluster=bob) as pool:
             self.assertRaisesRegex(fanmill.Error, "belongs to ann", pool.attach, held.id)
         self.admin.batch(held.id).cancel()
