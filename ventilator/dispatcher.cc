@@ -404,7 +404,10 @@ void Dispatcher::Tick(Instant now, Outbox& outbox) {
 
 void Dispatcher::WakeResting(Instant now) {  // R56
   if (!workers_may_return_ || !facts_.AllAnswered()) return;
-  if (rest_until_ == kNever) rest_until_ = now + mill_.options.lease;
+  // After a move, a worker needs one lease to give up the old address, and more to find the new
+  // one.
+  const int leases = mill_.options.has_door ? 4 : 1;
+  if (rest_until_ == kNever) rest_until_ = now + leases * mill_.options.lease;
   const bool may_come =
       mill_.has_copies && !mill_.options.workers_are_new && !opening_.AllAreBack();
   if (may_come && now < rest_until_) return;

@@ -4,6 +4,8 @@
 
 #include "lib/daemon/daemon.h"
 #include "lib/daemon/listening.h"
+#include "lib/net/own_cluster.h"
+#include "lib/net/people.h"
 #include "ventilator/dispatcher.h"
 
 namespace fanmill {
@@ -43,6 +45,8 @@ absl::StatusOr<int> Serve(const DaemonFlags& flags, const std::string& lane_port
   DispatcherOptions options;
   (*daemon)->Introduce(options);
   options.draw_token = RandomId;
+  options.has_door =
+      flags.common.key.has_value() && !DoorIn(PeopleFolderOf(flags.common.key_file)).empty();
   options.controller = (*daemon)->controller();
   options.folder = (*daemon)->state().path();
   options.endpoints.set_acks(*acks);

@@ -36,6 +36,7 @@ struct DispatcherOptions {
   int64_t patience_parts = 4;  // a silent worker keeps a task for this part of its run time,
   Duration patience_max = Seconds(600);  // up to this long. R150
   bool workers_are_new = false;        // none from before this start comes back: nothing rests. R56
+  bool has_door = false;               // Workers may have to follow its name to this machine. R56
   bool values_may_change = false;      // when a task is added again after a crash. R113
   bool keeps_rows = false;             // and reads them at a restart, also of ended batches. R95
   Duration probe_soon = Millis(1);     // from the first probe to the second, and ever longer

@@ -84,32 +84,45 @@ Knock Greet(const Address& address, const std::string& call, Duration patience) 
 
 enum class Admission { kAdmitted, kRefused, kNoHandshake };
 
-// With ZMQ_IMMEDIATE, a socket takes messages only after the handshake of its connection.
-Admission AwaitHandshake(const Address& address, const KeyPair* key, Duration patience) {
+zmq::socket_t ConnectTrial(zmq::context_t& context, const Address& address, const KeyPair* key,
+                           bool is_immediate) {
   namespace option = zmq::sockopt;
-  constexpr char kMonitor[] = "inproc://refusals";
-  zmq::context_t context;
-  StartThreadsOf(context);
   zmq::socket_t socket(context, zmq::socket_type::dealer);
   socket.set(option::linger, 0);
   socket.set(option::ipv6, 1);
-  socket.set(option::immediate, 1);
+  socket.set(option::immediate, is_immediate);
   socket.set(option::reconnect_ivl, 1000);  // the other side logs refused connections
   if (key != nullptr) {
     socket.set(option::curve_publickey, key->public_key);
     socket.set(option::curve_secretkey, key->secret_key);
     socket.set(option::curve_serverkey, key->server_key());
   }
-  zmq::socket_t refusals(context, zmq::socket_type::pair);
-  zmq_socket_monitor(socket.handle(), kMonitor, ZMQ_EVENT_HANDSHAKE_FAILED_AUTH);
-  refusals.connect(kMonitor);
   socket.connect(address.Endpoint());
-  zmq_pollitem_t items[] = {{socket.handle(), 0, ZMQ_POLLOUT, 0},
-                            {refusals.handle(), 0, ZMQ_POLLIN, 0}};
-  zmq_poll(items, 2, patience / Millis(1));
-  zmq_socket_monitor(socket.handle(), nullptr, 0);  // An event without a reader would block libzmq.
-  if (items[0].revents != 0) return Admission::kAdmitted;
-  return items[1].revents != 0 ? Admission::kRefused : Admission::kNoHandshake;
+  return socket;
+}
+
+// Returns the result of zmq_poll: 1, 0, or -1 after a signal.
+int PollForRoom(zmq::socket_t& socket, Duration patience) {
+  zmq_pollitem_t item{socket.handle(), 0, ZMQ_POLLOUT, 0};
+  return zmq_poll(&item, 1, patience / Millis(1));
+}
+
+// With ZMQ_IMMEDIATE, a socket takes messages only after its handshake. Without it, a socket takes
+// them until the peer refuses the handshake, because libzmq then stops reconnecting.
+Admission AwaitHandshake(const Address& address, const KeyPair* key, Duration patience) {
+  constexpr Duration kLookEvery = Millis(20);
+  zmq::context_t context;
+  StartThreadsOf(context);
+  zmq::socket_t shows_admission = ConnectTrial(context, address, key, true);
+  std::optional<zmq::socket_t> shows_refusal;
+  for (const Instant deadline = Now() + patience; Now() < deadline;) {
+    const int room = PollForRoom(shows_admission, kLookEvery);
+    if (room != 0) return room > 0 ? Admission::kAdmitted : Admission::kNoHandshake;
+    if (key == nullptr || !key->ticket.has_value()) continue;
+    if (!shows_refusal.has_value()) shows_refusal = ConnectTrial(context, address, key, false);
+    if (PollForRoom(*shows_refusal, Duration{0}) == 0) return Admission::kRefused;
+  }
+  return Admission::kNoHandshake;
 }
 
 Admission TryKey(const Address& address, const KeyPair* key, Duration patience) {
@@ -167,12 +180,13 @@ absl::Status TryTicket(const KeyPair& key, Duration patience) {
   if (!address.ok()) return address.status();
   const Admission admission = TryKey(*address, &key, patience);
   if (admission == Admission::kAdmitted) return absl::OkStatus();
-  if (admission == Admission::kRefused)
-    return absl::UnauthenticatedError(RevokedText(ticket.bearer));
 
   const Knock knock = ticket.has_door ? KnockThrough(*address, kPortOfController, patience)
                                       : KnockAt(*address, patience);
   if (knock.answer == Knock::Answer::kZeromq) {
+    // A server with another key cannot read the handshake, and only closes the connection.
+    if (admission == Admission::kRefused && knock.detail == "CURVE")
+      return absl::UnauthenticatedError(RevokedText(ticket.bearer));
     return absl::FailedPreconditionError(absl::StrCat(
         "the cluster at ", ticket.address, " does not accept the ticket of ", ticket.bearer.name,
         ": it is another cluster, or has a new key. Ask its administrator for a new ticket"));

@@ -45,8 +45,6 @@ FORWARD(int, zmq_ctx_term, (void* context), (context))
 FORWARD(void*, zmq_socket, (void* context, int type), (context, type))
 FORWARD(int, zmq_bind, (void* socket, const char* endpoint), (socket, endpoint))
 FORWARD(int, zmq_connect, (void* socket, const char* endpoint), (socket, endpoint))
-FORWARD(int, zmq_socket_monitor, (void* socket, const char* endpoint, int events),
-        (socket, endpoint, events))
 FORWARD(int, zmq_close, (void* socket), (socket))
 FORWARD(int, zmq_setsockopt, (void* socket, int option, const void* value, size_t size),
         (socket, option, value, size))

@@ -24,7 +24,7 @@ UNKNOWN = "--no-such-option"
 
 # No command here is to contact a cluster. If one does by mistake, it finds none.
 ENVIRONMENT = {"HOME": "/h", "PATH": os.environ["PATH"], "FANMILL_STATE": "/nonexistent",
-               "FANMILL_CONTROLLER": "ipc:///nonexistent/socket"}
+               "FANMILL_CONTROLLER": "ipc:///nonexistent/socket", "x": "for --secret"}
 
 # An example of each kind of value. 08 is not a number for a parser that reads octal ones.
 VALUES = {
@@ -42,6 +42,9 @@ ALSO_NEEDED = {"--retry-on": ["--retries", "1"], "--retry-delay": ["--retries", 
                "--owner": ["--keep", "1"],
                "--tool-start-timeout": ["--tool"], "--exclude": ["--send", VALUES["PATH"]],
                "--return-exclude": ["--return", "."]}
+# These must join the list of the option that they need.
+NEEDS = {("fanmill", "--mount"): (["--container"], "IMAGE"),
+         ("fanmill-relay", "--state"): (["--door"], "PORT")}
 # The test of run and submit passes the first two itself, and the third needs an earlier run.
 NOT_IN_DRY_RUN = {"--wait", "--dry-run", "--expect-from"}
 # These take no COMMAND with a placeholder. block_source_test.cc has them.
@@ -104,7 +107,7 @@ def operands(command):
     if command == ["fanmill"]:
         return ["list"]
     verb = ["plan"] if " VERB" in usage else []
-    return verb + ["09"] * len(re.findall(r" (?:BATCH|FILE|NAME)\b", usage))
+    return verb + ["09"] * len(re.findall(r" (?:BATCH|DIR|FILE|NAME)\b", usage))
 
 
 def usage_code(command):
@@ -119,8 +122,8 @@ def together(command):
             continue
         line = next(line for line in page_of(command).splitlines() if line.startswith(text))
         excluded = set(re.findall(r"--[a-z-]+", line.partition("not with ")[2]))
-        if names == ["--mount"]:  # It needs --container, so it must join the list of that option.
-            next(one for one in lists if (["--container"], "IMAGE") in one).append((names, value))
+        if needed := NEEDS.get((command[0], names[-1])):
+            next(one for one in lists if needed in one).append((names, value))
             continue
         for each in lists:
             if not excluded.intersection(other[-1] for other, _ in each):
