@@ -2,7 +2,7 @@
 add_library(fanmill_simulator STATIC checker.cc checker_details.cc checker_order.cc client.cc
             cluster.cc copy_checker.cc disk.cc doctor.cc executor.cc faults.cc files.cc
             grant_checker.cc lister.cc network.cc plan.cc prober.cc process.cc roles.cc rollbacks.cc
-            group_checker.cc operators.cc sharing_plan.cc spread.cc steering.cc)
+            group_checker.cc meddler.cc operators.cc sharing_plan.cc spread.cc steering.cc)
 target_link_libraries(fanmill_simulator PUBLIC controller_core ventilator_core worker_core sink_core
                       fanmill_doctor fanmill_health_reporter fanmill_report)
 set_target_properties(fanmill_simulator PROPERTIES FANMILL_HEAT hot)
@@ -35,5 +35,8 @@ else()
                 --require ${CMAKE_CURRENT_SOURCE_DIR}/required_groups.txt)
   add_pure_test(sim_rollback_seeds fanmill-sim --seeds 400 --from 2000000000
                 --require ${CMAKE_CURRENT_SOURCE_DIR}/required_rollbacks.txt)
-  set_tests_properties(sim_group_seeds sim_rollback_seeds PROPERTIES TIMEOUT 400 PROCESSORS 2)
+  add_pure_test(sim_team_seeds fanmill-sim --seeds 200 --from 3000000000
+                --require ${CMAKE_CURRENT_SOURCE_DIR}/required_teams.txt)
+  set_tests_properties(sim_group_seeds sim_rollback_seeds sim_team_seeds
+                       PROPERTIES TIMEOUT 400 PROCESSORS 2)
 endif()

@@ -380,6 +380,9 @@ void Checker::OnReport(uint32_t plan_index, const v1::BatchReport& report) {
   if (summary.ok() != seen.closed->ok() || summary.failed() != seen.closed->failed()) {
     Fail(Text(plan_index, "its report counts otherwise than its end"));
   }
+  if (report.withdrawn() > WithdrawnAtMost(plan_index)) {  // R234
+    Fail(Text(plan_index, "its report has too many withdrawn tasks"));
+  }
   CheckHalted(plan_index, report);
   CheckTiming(plan_index, report);
   uint64_t tasks = 0;

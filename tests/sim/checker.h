@@ -17,6 +17,9 @@
 
 namespace fanmill::sim {
 
+// A read with this request number is not that of the batch's owner. R230
+inline constexpr uint64_t kStrangersRequest = UINT64_MAX;
+
 class Checker {
  public:
   Checker(const ClusterPlan& plan, Coverage& coverage) : plan_(plan), coverage_(coverage) {}
@@ -94,6 +97,7 @@ class Checker {
     RangeSet cancels_asked;       // tasks
     RangeSet cancels_complete;
     RangeSet withdrawn;
+    RangeSet withdrawals_asked;
     bool started = false;
     v1::BatchPhase phase = v1::FORMING;
     std::map<uint64_t, uint32_t> starts;                 // task -> times
@@ -128,6 +132,7 @@ class Checker {
   bool MayHaveEnded(uint32_t plan_index);
   void CheckAfter(const BatchPlan& plan, const Seen& seen);
   void CheckAfterEach(const BatchPlan& plan, const Seen& seen);
+  uint64_t WithdrawnAtMost(uint32_t plan_index);
   void CheckHalted(uint32_t plan_index, const v1::BatchReport& report);
   void CheckRow(uint32_t plan_index, const Seen& seen, const v1::TerminalRow& row);
   void CheckNotStartedRow(uint32_t plan_index, const Seen& seen, uint64_t task);

@@ -58,6 +58,11 @@ bool Checker::MayHaveSucceeded(uint32_t plan_index) {
   const Seen& seen = seen_[plan_index];
   const v1::Halt& halt = plan_.batches[plan_index].halt;
   if (HasSucceeded(plan_index)) return true;
+  if (seen.closed_at_sink && !seen.closed_at_sink->cancelled()) {  // R234
+    const uint64_t withdrawn =
+        seen.report && !plan_.loses_book ? seen.report->withdrawn() : WithdrawnAtMost(plan_index);
+    if (seen.closed_at_sink->failed() <= withdrawn) return true;
+  }
   return (!seen.report || plan_.loses_book) && halt.on_ok() && seen.closed_at_sink &&
          seen.closed_at_sink->ok() >= halt.count();
 }

@@ -45,6 +45,7 @@ class Client final : public Node {
   pb::Envelope NewRequest() const {
     pb::Envelope request = NewEnvelope(self_);
     request.set_stamp(plan_.index + 1);  // the low half of its token. R213
+    request.set_sender(plan_.sender);
     return request;
   }
   void Ask(Instant now, Outbox& outbox);

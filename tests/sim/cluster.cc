@@ -9,6 +9,7 @@
 #include "tests/sim/checker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/doctor.h"
+#include "tests/sim/meddler.h"
 #include "tests/sim/network.h"
 #include "tests/sim/process.h"
 #include "tests/sim/roles.h"
@@ -36,6 +37,7 @@ class Cluster {
         files_(checker_, coverage_),
         network_(scheduler_, random_, run_.faults, coverage_,
                  [this](HostId host, PeerId from, Message message) {
+                   AddTicket(message);
                    const auto found = by_host_.find(host);
                    if (found != by_host_.end()) found->second->Arrive(from, message);
                  }),
@@ -56,6 +58,7 @@ class Cluster {
       }
     }
     if (run_.plan.page_batches_max > 0) StartAfter(Seconds(1), Add(ListerSetup(checker_)));
+    if (run_.plan.has_meddler) StartAfter(Duration{0}, Add(MeddlerSetup(run_.plan, checker_)));
     if (run_.plan.impostors) AddImpostors();
     if (run_.has_doctor) {
       clients_.push_back(Add(DoctorSetup(kDoctorHost, kControllerHost)));
@@ -247,9 +250,11 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   run.seed = seed;
   run.has_doctor = seed % 3 == 0;
   run.plan = ClusterPlan::Draw(random);
-  if (seed >= kFirstGroupSeed) DrawGroups(run.plan, random);
+  const bool is_team = seed >= kFirstTeamSeed;
+  if (is_team) DrawTeam(run.plan, random);
+  if (seed >= kFirstGroupSeed && !is_team) DrawGroups(run.plan, random);
   run.faults = seed % 4 == 0 ? Faults::None() : Faults::Draw(random);
-  if (seed >= kFirstRollbackSeed) DrawRollbacks(run.plan, run.faults, random);
+  if (seed >= kFirstRollbackSeed && !is_team) DrawRollbacks(run.plan, run.faults, random);
   if (run.faults.any() && run.plan.rollbacks.empty() &&
       std::ranges::any_of(run.plan.batches, &BatchPlan::IsLong)) {
     run.faults.until += Seconds(12);

@@ -71,6 +71,7 @@ struct BatchPlan {
   std::vector<SteerStep> steps;
   v1::Halt halt;  // by a count
   std::string owner;
+  std::string sender;  // of its requests; empty: an older client
   int32_t priority = 0;
   uint64_t group = 0;
   uint64_t rank_base = 0;  // In a group, the rank of a task is this plus its run time.
@@ -154,6 +155,7 @@ struct ClusterPlan {
   bool loses_book = false;        // the controller's journal does not
   bool impostors = false;         // a second ventilator and a second sink try to join
   bool is_pipeline = false;       // All batches have one group, and no other options.
+  bool has_meddler = false;
   // These three are limits of the controller; 0: as shipped.
   uint32_t line_width = 0;
   uint32_t started_per_owner_max = 0;

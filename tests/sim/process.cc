@@ -491,7 +491,8 @@ void Process::WatchReads(const Outgoing& outgoing) {
   const auto* wire = std::get_if<Wire>(&outgoing.message);
   if (wire == nullptr || !wire->envelope->has_read_reply()) return;
   const pb::ReadReply& reply = wire->envelope->read_reply();
-  if (reply.has_closed()) world_.checker.OnReadToEnd(reply.batch());
+  if (reply.has_closed() && reply.request() != kStrangersRequest)
+    world_.checker.OnReadToEnd(reply.batch());
 }
 
 }  // namespace fanmill::sim

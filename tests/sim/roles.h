@@ -19,6 +19,7 @@ inline constexpr HostId kOperatorHost = 2000;
 inline constexpr HostId kDoctorHost = 2001;
 inline constexpr HostId kListerHost = 2002;
 inline constexpr HostId kProberHost = 2003;
+inline constexpr HostId kMeddlerHost = 2004;
 inline constexpr HostId kFirstDrainerHost = 3000;  // two for each worker
 
 Process::Setup ControllerSetup(const ClusterPlan& plan, const Faults& faults);

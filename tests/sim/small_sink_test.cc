@@ -133,6 +133,22 @@ TEST_P(SmallSink, RefusesAnUploadForGoodOnlyIfItCanNeverFit) {  // R188
   }
 }
 
+TEST_P(SmallSink, PassesAllKindsOfOutputsBesideTheShareOfAnotherOwner) {  // R230, R231
+  plan_.has_meddler = true;
+  AddBatch(6, 7 << 20).huge.Add(4);
+  AddBatch(20, 1 << 10).reports_used = false;
+  for (BatchPlan& batch : plan_.batches) batch.sender = batch.owner = "person-" + batch.name();
+  EXPECT_GT(RunSeeds(4).Of("node.R231"), 0u);
+  plan_.sink_disk = 512 << 10;
+  BatchPlan& failing = plan_.batches.front();
+  failing.huge.Clear();
+  failing.tasks = 30;
+  failing.output_bytes = 100 << 10;
+  failing.fails_percent = failing.flaky_percent = 30;
+  failing.retries = 1;
+  EXPECT_GT(RunSeeds(4).Of("node.R231"), 0u);
+}
+
 INSTANTIATE_TEST_SUITE_P(NoFault, SmallSink, testing::Values(Harm::kNone));
 INSTANTIATE_TEST_SUITE_P(SinkCrashes, SmallSink, testing::Values(Harm::kSinkCrashes));
 INSTANTIATE_TEST_SUITE_P(AllFaults, SmallSink, testing::Values(Harm::kAll));

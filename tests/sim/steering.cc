@@ -47,6 +47,7 @@ void Steerer::Tick(Instant now, Outbox& outbox) {
 void Steerer::Steer(uint32_t batch, Outbox& outbox) {
   const SteerStep step = step_ < plan_.steps.size() ? plan_.steps[step_] : SteerStep{};
   pb::Envelope envelope = NewEnvelope(self_);
+  envelope.set_sender(plan_.sender);
   pb::SteerBatch& steer = *envelope.mutable_steer();
   steer.set_batch(batch);
   steer.set_request(step_);
@@ -110,6 +111,8 @@ void Checker::OnSteerAsked(uint32_t plan_index, const SteerStep& step) {
   if (!seen.paused) seen.informed.clear();
   if (step.action == pb::SteerBatch::RESUME) seen.paused = false;
   for (const auto& [begin, end] : step.tasks.ranges()) seen.cancels_asked.Add(begin, end);
+  if (step.action != pb::SteerBatch::WITHDRAW_TASKS) return;
+  for (const auto& [begin, end] : step.tasks.ranges()) seen.withdrawals_asked.Add(begin, end);
 }
 
 void Checker::OnSteered(uint32_t plan_index, const SteerStep& step) {
@@ -131,6 +134,14 @@ void Checker::OnWithdrawn(uint32_t plan_index, const v1::Ranges& tasks) {  // R2
     Fail("plan " + std::to_string(plan_index) + ": task " + std::to_string(started->first) +
          " was withdrawn after its start");
   }
+}
+
+// The reply to a withdrawal may be lost, so this counts the requested tasks that never started.
+uint64_t Checker::WithdrawnAtMost(uint32_t plan_index) {
+  RangeSet tasks = seen_[plan_index].withdrawals_asked;
+  if (tasks.empty()) return 0;
+  for (const auto& [task, times] : seen_[plan_index].starts) tasks.Remove(task);
+  return tasks.size();
 }
 
 void Checker::OnLeaseReply(uint64_t incarnation) {
