@@ -213,6 +213,7 @@ class Uploader {
     absl::StatusOr<pb::StoreReply> reply = exchange_.Receive();
     if (!reply.ok()) return reply;
     input_bytes_max_ = reply->input_bytes_max();
+    if (!reply->error().empty()) return absl::PermissionDeniedError(reply->error());
     if (!reply->has_ended()) return reply;
     return absl::FailedPreconditionError(
         absl::StrCat("batch ", batch_, " has ended or was cancelled"));

@@ -116,6 +116,26 @@ TEST_F(SessionHolding, GrantsNoRoomAboveItsSpoolAndBeginsNoChunk) {  // R41
   EXPECT_EQ(stage.Said(pb::Envelope::kLeaseReport).lease_report().spool_room_bytes(), 1000u);
 }
 
+TEST_F(SessionHolding, HasRoomForOtherBatchesWhileAYieldingOneFillsItsSpool) {  // R231
+  SessionOptions options = StageOptions(1);
+  options.spool_bytes = 1000;
+  Stage stage(options);
+  stage.Join();
+  stage.HearChunk(1, 0, 1);
+  stage.HearChunk(2, 1, 1);
+  stage.HearSpec(1);
+  stage.HearOutcome(0, Outcome(1, 0, pb::OK, std::string(999, 'x')));
+  stage.HearReply([](pb::LeaseReply& reply) {
+    reply.mutable_yielding()->add_step(1);
+    reply.mutable_yielding()->add_step(1);
+  });
+  const pb::LeaseReport report = stage.Said(pb::Envelope::kLeaseReport).lease_report();
+  EXPECT_EQ(report.spool_room_bytes(), 1000u);
+  ASSERT_EQ(report.held_size(), 2);
+  EXPECT_TRUE(report.held(1).has_returned());
+  EXPECT_EQ(stage.HearChunk(3, 1, 1), Lines{}) << "a new chunk of the batch ends the exception";
+}
+
 TEST_F(SessionHolding, RefusesChunksAboveItsLimit) {
   SessionOptions options = StageOptions();
   options.chunks_max = 2;
