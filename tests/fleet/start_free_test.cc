@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -67,6 +68,21 @@ TEST_F(StartFreeTest, AnInterruptionLeavesNoneThatWasNotReported) {
   EXPECT_LT(started_.size(), many.size());
   const pid_t session = getsid(started_[0].pid);
   EXPECT_EQ(getsid(started_[1].pid), session) << "so many share one session";
+}
+
+TEST_F(StartFreeTest, AProgramEndsIfItsCallerDiesDuringTheReport) {
+  StartHooks hooks;
+  hooks.log = [this](const std::string& name) { return dir_ / name; };
+  hooks.on_started = [this](const RecordedProcess& process) -> absl::Status {
+    _exit(ReplaceFile(dir_ / "seen", process.Line(), false).ok() ? 0 : 1);
+  };
+  const pid_t caller = fork();
+  if (caller == 0) _exit(StartFree({{"a", {"/bin/sleep", "1000"}}}, hooks).raw_code());
+  waitpid(caller, nullptr, 0);
+  const RecordedProcess seen =
+      RecordedProcess::Parse(ReadFile(dir_ / "seen")).value_or(RecordedProcess());
+  ASSERT_GT(seen.pid, 0);
+  EXPECT_THAT(AwaitEnds({seen}, Seconds(60)), SizeIs(0));
 }
 
 TEST_F(StartFreeTest, AwaitEndsAlsoWaitsForTheChildOfAKilledProcess) {

@@ -1,6 +1,7 @@
 #include "cli/fleet/launch/start_free.h"
 
 #include <fcntl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -34,7 +35,8 @@ struct Report {
 };
 
 // Runs in a child, so that the processes have no parent once it has ended. Holds back SIGTERM until
-// each process that it starts is reported. Ends the last process if the reports have no reader.
+// each process that it starts is reported. Ends the last process if the parent dies before it has
+// confirmed the report, because no record may name that process.
 void StartAll(const std::vector<Prepared>& parts, int reports) {
   sigset_t stop;
   sigemptyset(&stop);
@@ -55,7 +57,9 @@ void StartAll(const std::vector<Prepared>& parts, int reports) {
   for (uint32_t number = 0; number < parts.size() && !SignalWaits(SIGTERM); ++number) {
     const Prepared& part = parts[number];
     const Report report{number, StartProgram(part.argv.data(), part.log.c_str(), begin)};
-    const bool is_told = write(reports, &report, sizeof report) == sizeof report;
+    char receipt = 0;
+    const bool is_told = write(reports, &report, sizeof report) == sizeof report &&
+                         TEMP_FAILURE_RETRY(read(reports, &receipt, 1)) == 1;
     if (!is_told && report.started.error == 0) kill(report.started.pid, SIGKILL);
     if (!is_told || report.started.error != 0) break;
   }
@@ -74,7 +78,7 @@ std::vector<Prepared> Prepare(const std::vector<Part>& parts, const StartHooks& 
 absl::Status StartFree(const std::vector<Part>& parts, const StartHooks& hooks) {
   const std::vector<Prepared> prepared = Prepare(parts, hooks);
   int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) {
+  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
     return absl::UnavailableError(absl::StrCat("cannot start processes: ", ErrorText(errno)));
   }
   const FileDescriptor reports(ends[0]);
@@ -105,6 +109,7 @@ absl::Status StartFree(const std::vector<Part>& parts, const StartHooks& hooks) 
     }
     if ((hooks.interrupted() || !status.ok()) && !std::exchange(asked, true))
       kill(starter, SIGTERM);
+    if (size > 0) send(reports.get(), "", 1, MSG_NOSIGNAL);
   }
   waitpid(starter, nullptr, 0);
   if (status.ok() && asked) return absl::CancelledError("interrupted");
