@@ -193,12 +193,14 @@ absl::Status Remember(fleet::ClusterRecord& record, const Requests& requests) {
 }
 
 // Returns the hosts without a ready worker, and those with new settings. The others need no login.
-std::vector<fleet::Host> HostsToVisit(const std::string& state, const Requests& requests,
+std::vector<fleet::Host> HostsToVisit(const fleet::ClusterRecord& record, const Requests& requests,
                                       const fleet::Members& members) {
-  const std::map<std::string, uint64_t> connected = ConnectedWorkers(state, members);
+  const std::map<std::string, uint64_t> connected = ConnectedWorkers(record.state(), members);
   std::vector<fleet::Host> hosts = requests.all.hosts;
   std::erase_if(hosts, [&](const fleet::Host& host) {
     const fleet::Host* const known = fleet::FindHost(requests.remembered.hosts, host.name);
+    // After a restore, only the visit puts the host on record for `fanmill down`.
+    if (fleet::FindHost(record.reached_hosts(), host.name) == nullptr) return false;
     return connected.contains(host.name) && known != nullptr && host.HasSameWorker(*known);
   });
   return hosts;
@@ -244,7 +246,7 @@ int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Request
   SayUnapplied(record.state(), requests.remembered.settings, requests.typed.settings, earlier,
                status);
   SayContinued(status);
-  const std::vector<fleet::Host> hosts = HostsToVisit(record.state(), requests, status.members());
+  const std::vector<fleet::Host> hosts = HostsToVisit(record, requests, status.members());
   int code = kExitOk;
   if (!hosts.empty()) code = StartHosts(record, ssh, hosts, launch.cluster(), patience);
   code = std::max(code, RenewRemoteEnv(record, ssh, hosts));
