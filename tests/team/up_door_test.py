@@ -69,10 +69,11 @@ class UpTest(FleetTest):
         for name in ("pids", "address"):  # Another machine reaches only the door.
             (copy / name).unlink()
         self.fanmill("up", "--state", copy, code=5, says="running at " + self.door)
+        self.fanmill("restart", "--new-worker-key")  # The move also keeps a worker that drains.
         self.kill_servers()
         self.state = self.state.rename(self.work / "moved")
-        self.fanmill("up")
-        self.until(lambda: self.workers() == workers)
+        self.fanmill("up", code=None)  # It reports the drain if that has begun.
+        self.until(lambda: self.workers(draining=True) == workers)
         self.release()
 
     def test_a_colleague_cannot_act_on_the_fleet(self):

@@ -116,8 +116,15 @@ absl::Status PlanDoor(const std::string& state, client::Cluster& cluster, fleet:
   }
   plan.ticket = fleet::RecordText(fleet::FleetTicketFile(state));
   const absl::StatusOr<pb::CommandReply> status = cluster.BriefStatus();
-  if (status.ok()) plan.kept = ConnectedWorkers(state, status->members());
-  return status.status();
+  if (!status.ok()) return status.status();
+  plan.kept = ConnectedWorkers(state, status->members());
+  // After a crash or a move, a worker that still awaits its replacement may not be back yet.
+  const std::set<std::string> retired = fleet::RetiredTickets(state);
+  for (const pb::Member& member : status->members()) {
+    if (!member.gone() && retired.contains(member.ticket()))
+      plan.kept.emplace(member.name(), member.pid());
+  }
+  return absl::OkStatus();
 }
 
 // Workers elsewhere cannot reach a controller that listens on 127.0.0.1 only.

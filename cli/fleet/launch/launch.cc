@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <csignal>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -22,8 +21,6 @@ namespace fanmill::fleet {
 namespace {
 
 constexpr Duration kLookEvery = Millis(10);
-constexpr Duration kDoorReturnPatience = Seconds(10);
-constexpr Duration kDoorReturnLookEvery = Millis(100);
 constexpr Duration kStopPatience = Seconds(5);
 constexpr Duration kCleanupPatience = Seconds(15);  // for the children of a killed process
 
@@ -191,40 +188,7 @@ absl::Status Launch::StartDoor() {
   absl::Status status = Start({DoorOf(plan_)});
   while (status.ok() && !IsOpenHere(DoorPort(plan_.door)))
     status = StillWaiting("the door does not listen");
-  return status.ok() && !IsRunning(record_.processes(), "ventilator") ? AwaitWorkersAtDoor()
-                                                                      : status;
-}
-
-// A new ventilator hands the tasks of a silent worker out again after one lease (R56). After a
-// move, a worker may need longer to give up its old connection and to resolve the door's name.
-absl::Status Launch::AwaitWorkersAtDoor() {
-  const Instant began = Now();
-  std::set<uint64_t> settled;  // These have returned, or are not awaited.
-  for (bool is_first = true; Now() < began + kDoorReturnPatience; is_first = false) {
-    const Duration waited = Now() - began;
-    const absl::StatusOr<pb::CommandReply> status = cluster_->BriefStatus();
-    if (!status.ok()) return status.status();
-    size_t missing = 0;
-    for (const pb::Member& worker : status->members()) {
-      const Host* const host = FindHost(record_.hosts(), worker.name());
-      // Tunnels open only later.
-      const bool has_tunnel = host != nullptr && (host->route.kind == Route::kTunnel ||
-                                                  host->route.kind == Route::kGateway);
-      if (worker.ticket().empty() || has_tunnel || (is_first && worker.gone()) ||
-          Micros(static_cast<int64_t>(worker.silent_us())) < waited) {
-        settled.insert(worker.incarnation());
-      }
-      if (!settled.contains(worker.incarnation())) ++missing;
-    }
-    if (missing == 0) break;
-    if (is_first)
-      hooks_.say(absl::StrCat("waiting a few seconds for ", CountText(missing, "worker"),
-                              " to return through the door"));
-    if (absl::Status well = Check(); !well.ok()) return well;
-    WaitFor(kDoorReturnLookEvery);
-  }
-  deadline_ = After(deadline_, Now() - began);
-  return absl::OkStatus();
+  return status;
 }
 
 absl::Status Launch::Connect() {

@@ -54,7 +54,6 @@ class Launch {
   absl::Status Start(const std::vector<Part>& parts);
   absl::Status StartController();
   absl::Status StartDoor();
-  absl::Status AwaitWorkersAtDoor();
   absl::Status EndLastShutdown();
   absl::Status Connect();
   absl::Status AwaitParts();
