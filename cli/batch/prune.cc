@@ -77,6 +77,13 @@ absl::StatusOr<std::vector<NamedBatch>> Older(client::Cluster& cluster, uint64_t
   }
   const bool only_own =
       wanted.owner.empty() ? HasTicket(cluster) : wanted.owner == client::OwnName(cluster);
+  const auto ownerless = std::ranges::count_if(ended, [](const client::BatchStatus& batch) {
+    return batch.progress.only_phase() && batch.progress.owner().empty();
+  });
+  if (ownerless > 0 && !wanted.owner.empty()) {
+    Say(absl::StrCat("skipping ", CountText(ownerless, "old batch"),
+                     " without a known owner; to include them, drop --owner"));
+  }
   std::erase_if(ended, [&](const client::BatchStatus& batch) {
     if (!batch.ended()) return true;
     if (only_own) return !IsOwnBatch(cluster, batch.progress);

@@ -84,7 +84,7 @@ int PrintUsage(const ClusterOptions& options, const UsageOptions& wanted) {
   const uint32_t until = ParseDay(wanted.until).value_or(UINT32_MAX);
   if (until <= since) {
     return Complain(absl::InvalidArgumentError(
-        "the period has no day, because it ends before the day of --until; pass a later --until"));
+        "--until must be later than --since, because its own day does not count"));
   }
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());

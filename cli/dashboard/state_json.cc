@@ -30,6 +30,7 @@ std::string GroupText(uint64_t group) { return absl::StrFormat("%016x", group); 
 double Rounded(double number) { return std::round(number * 1000) / 1000; }
 
 Json BatchJson(const View& view, const WatchedBatch& batch) {
+  const uint64_t withdrawn = std::min(batch.failed(), batch.progress.withdrawn());  // R234
   Json json = {{"batch", batch.progress.batch()},
                {"name", Name(batch.name())},
                {"owner", Name(batch.progress.owner())},
@@ -37,9 +38,9 @@ Json BatchJson(const View& view, const WatchedBatch& batch) {
                {"paused", batch.progress.paused() && !batch.ended()},
                {"ended", batch.ended()},
                {"sealed", batch.progress.sealed()},
-               {"tasks", batch.progress.tasks()},
+               {"tasks", batch.progress.tasks() - withdrawn},
                {"ok", batch.ok()},
-               {"failed", batch.failed()},
+               {"failed", batch.failed() - withdrawn},
                {"waiting", Sentence(batch.progress.waiting())},
                {"options", Sentence(SharingOptionsText(batch.progress))},
                {"cancel_reason", Sentence(batch.progress.cancel_reason())},

@@ -15,7 +15,7 @@ void CheckPeople(const std::string& folder, Findings& findings) {
   const absl::StatusOr<People> people = ReadPeople(folder);
   if (!people.ok()) {
     findings.Add("people", {"people_file", std::string(people.status().message()),
-                            "correct that; until then, no ticket works"});
+                            "correct that; until then, the servers ignore the file"});
   } else if (!people->damaged_lines.empty()) {
     findings.Add("people",
                  {"people_damaged", DamageText(folder, *people),

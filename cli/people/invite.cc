@@ -84,7 +84,7 @@ int InviteOne(const ClusterOptions& given, const InviteOptions& options) {
     Revoke(*folder, bearer.name).IgnoreError();  // The name is then free for the next attempt.
     return Complain(printed);
   }
-  Say(absl::StrCat("pass this ticket on like a password; ", bearer.name, " then runs: ",
+  Say(absl::StrCat("pass this ticket on like a password; to use it: ",
                    options.is_worker ? "fanmill-worker --key FILE" : "fanmill join FILE"));
   return kExitOk;
 }

@@ -104,7 +104,7 @@ class DriverProcess {
     const std::string last_reason = summary_.why_stopped();
     Publish(rows::Summary::RUNNING, "");
     const absl::Status why = DriveOnce();
-    // No process may be left to delete them once the end is published.
+    // The secrets go first, because no driver runs after the end is published.
     if (why.ok() || folder_.Has("cancel")) folder_.Remove("secrets");
     const std::string reason(why.message());
     if (absl::IsUnavailable(why) && !folder_.Has("cancel") && folder_.Has("batches")) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "lib/core/secrets.h"
 #include "lib/os/subprocess.h"
@@ -17,6 +18,8 @@ std::string WhySecretIsUnset(const std::string& secret) {
   };
   if (std::ranges::any_of(ProcessVariables(), has_it))
     return "this is the value of a variable; pass its name, without $";
+  if (std::ranges::any_of(secret, absl::ascii_islower))
+    return "the variable is not set or empty; export it first, and pass its name without $";
   return "the variable " + secret + " is not set or empty; export it first";
 }
 

@@ -259,7 +259,8 @@ absl::StatusOr<int> Daemon::Run(Node& node) {
     spdlog::info("event=listening channel={} endpoint={}", ChannelName(channel),
                  address.Endpoint());
   }
-  if (IsLocal(addresses_.listen) && addresses_.advertise_host.empty()) {
+  if (IsLocal(addresses_.listen) && addresses_.advertise_host.empty() &&
+      DoorIn(flags_.state).empty()) {
     spdlog::info(
         "event=local_only text={}",
         Quoted("only processes on this machine can connect; to accept workers and commands "

@@ -220,7 +220,8 @@ void Segments::FreeDropped(bool ignores_hold) {
   for (const SegmentSpan& span : joined) PunchOut(segments_[span.segment], span);
 }
 
-// A full disk may refuse the write, and must not prevent a deletion. The hole then has to do.
+// A full disk may refuse the write, and must not prevent a deletion. Only the hole then erases the
+// bytes.
 bool Segments::Erase(const SegmentSpan& span) {
   if (IsHeld()) return false;
   absl::StatusOr<std::string> bytes = Read(span);  // It checks a damaged span.

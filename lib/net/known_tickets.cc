@@ -33,12 +33,12 @@ void KnownTickets::Refresh(Duration age_max) {
   if (version == version_) return;
 
   const absl::StatusOr<People> people = ReadPeople(folder_);
-  // A passing error, such as a lack of descriptors, must not shut out all workers.
+  // After any error, the last list stays, because refused workers would stop their tasks.
   if (absl::IsUnavailable(people.status())) return;
   version_ = version;
-  entries_.clear();
   if (!people.ok())
     return spdlog::error("event=people text={}", Quoted(std::string(people.status().message())));
+  entries_.clear();
   for (const Invitation& each : people->invitations) {
     entries_[each.public_key] = {std::make_shared<const Bearer>(each.bearer), !each.is_revoked};
   }

@@ -295,15 +295,17 @@ absl::StatusOr<Sockets::Bound> Sockets::Bind(Channel channel, const Address& add
   }
 }
 
-// A cluster without a door does not need the twin, so a failure only gives a warning.
+// Throws as bind does. A cluster without tickets needs no twin, and gets only a warning.
 void Sockets::BindTwin(Channel channel, Bound& bound) const {
   if (channel == Channel::kLane && !LanesHaveTwins()) return;
   const uint16_t port = channel == Channel::kControl ? kPortOfController : bound.address.port;
   const std::string twin = "ipc://" + TwinOfPort(options_.state, port);
   if (zmq_bind(bound.socket.handle(), twin.c_str()) == 0) return;
+  const zmq::error_t error;
   spdlog::warn("event=no_twin channel={} text={}", ChannelName(channel),
-               Quoted(absl::StrCat("could not listen on ", twin, ": ", ErrorText(errno),
+               Quoted(absl::StrCat("could not listen on ", twin, ": ", ErrorText(error.num()),
                                    "; a door cannot reach this port")));
+  if (LanesHaveTwins()) throw zmq::error_t(error);
 }
 
 absl::StatusOr<zmq::socket_t> Sockets::Connect(Channel channel, const Address& address,

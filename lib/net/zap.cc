@@ -84,6 +84,10 @@ std::string ZapHandler::IdentifyKey(const std::string& key, const std::string& d
 void ZapHandler::NoteStranger(const std::vector<std::string>& frames) {
   if (!logs_ || frames.size() != kCurveFrames || frames[kMechanism] != "CURVE") return;
   if (!std::has_single_bit(++strangers_)) return;
+  const auto bearer =
+      tickets_ == nullptr ? nullptr : tickets_->Find(KeyOfBytes(frames[kCredentials])).bearer;
+  if (bearer != nullptr)
+    return spdlog::warn("event=refused ticket={} count={}", bearer->name, strangers_);
   spdlog::warn(
       "event=refused peer={} count={} text={}", Quoted(PeerText(frames[kAddress])), strangers_,
       Quoted("rejected a process that knows this cluster's public key but has a key of its "

@@ -215,6 +215,7 @@ class Uploader {
     input_bytes_max_ = reply->input_bytes_max();
     if (!reply->error().empty()) return absl::PermissionDeniedError(reply->error());
     if (!reply->has_ended()) return reply;
+    if (!reply->error().empty()) return absl::FailedPreconditionError(reply->error());  // R230
     return absl::FailedPreconditionError(
         absl::StrCat("batch ", batch_, " has ended or was cancelled"));
   }

@@ -112,8 +112,8 @@ class Batch:
         _, scarce = max(((each.unfit_us, each.scarce) for each in accounts), default=(0, ""))
         used = summary.run_us * max(1, report.needs.cpus)
         return Report(pb.BatchPhase.Name(report.phase).removeprefix("BATCH_").lower(), summary.ok,
-                      summary.failed, summary.cancelled_tasks, summary.elapsed_us / 1e6,
-                      summary.run_us / 1e6,
+                      max(0, summary.failed - report.withdrawn),  # R234
+                      summary.cancelled_tasks, summary.elapsed_us / 1e6, summary.run_us / 1e6,
                       used / capacity if report.complete and capacity else None, workers,
                       printable(report.halted.why), printable(report.cancel_reason),
                       report.memory_retries, idle, printable(scarce),

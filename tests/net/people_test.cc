@@ -81,12 +81,16 @@ TEST(People, HoldsTheMostTicketsWithTheLongestNames) {
   EXPECT_TRUE(absl::IsInvalidArgument(Invite(folder / ".", {"surplus"}).status()));
 }
 
-TEST(People, AdmitsNoKeyIfOthersCanWriteTheFile) {
+TEST(People, IgnoresAFileThatOthersCanWrite) {
   const TempDir folder;
   const std::string key = Invite(folder / ".", {"guest"})->public_key;
-  EXPECT_TRUE(KnownTickets(folder / ".").Find(key).is_valid);
+  KnownTickets running(folder / ".");
+  EXPECT_TRUE(running.Find(key).is_valid);
+  const std::string later = Invite(folder / ".", {"later"})->public_key;
   ASSERT_EQ(chmod((folder / kPeopleFile).c_str(), 0660), 0);
   EXPECT_FALSE(KnownTickets(folder / ".").Find(key).is_valid);
+  EXPECT_FALSE(running.Find(later, Duration{0}).is_valid);
+  EXPECT_TRUE(running.Find(key).is_valid);
 }
 
 TEST(Dialer, SendsTheCallAndThenCopiesTheBytes) {  // R228

@@ -89,7 +89,7 @@ class OwnersTest(rig.TeamTest):
         self.assertEqual(self.objects("usage", "--json", "--since", day(1)), [])
         for date in "", "2026-02-30", "2026-1-1", "1969-12-31", "yesterday":
             self.assert_refused(2, "2026-11-01", "usage", "--since", date)
-        self.assert_refused(2, "later --until", "usage", "--since", first, "--until", first)
+        self.assert_refused(2, "must be later", "usage", "--since", first, "--until", first)
 
     def test_withdrawn_calls_do_not_fail_their_batch(self):  # R234
         program = self.start("program", "/usr/bin/python3", "-c", WITHDRAWING,

@@ -55,6 +55,12 @@ class Secrets(TeamTest):
         lock, = self.folder.glob(".fanmill/*.lock")
         os.kill(int(lock.read_text().split()[3]), signal.SIGKILL)
 
+    def test_live_output_of_a_retried_attempt_is_whole(self):  # R157
+        done = self.fanmill("exec", "-u", "--retries", 2, "--secret", "TOKEN",
+                            "sh", "-c", "echo $FANMILL_ATTEMPT; exit 1", code=1)
+        self.assertEqual(done.stdout, "1\n2\n3\n")
+        self.assertNotIn("ghp_1", self.fanmill("exec", "--secret", "ghp_1", "id", code=125).stderr)
+
     def test_one_private_file_outlasts_a_kill_and_ends_with_the_batch(self):  # R237
         batch = self.submit_held()
         file, = self.holders()

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "lib/command/live_output.h"
 #include "lib/core/check.h"
 #include "lib/core/stamp.h"
 
@@ -19,6 +20,10 @@ void Secrets::Keep(uint32_t batch, const pb::OpenBatch& open, Outbox& outbox) {
 
 pb::Spec Secrets::SpecForWorker(const Batch& batch) const {
   pb::Spec spec = batch.spec;
+  if (spec.secrets().empty()) return spec;
+  // This entry has to stay the last one. R157
+  const bool is_live = !spec.env().empty() && *spec.env().rbegin() == kLiveOutputEntry;
+  if (is_live) spec.mutable_env()->RemoveLast();
   const auto& read = mill_.options.read_secret;
   std::string names;
   for (int i = 0; i < spec.secrets_size(); ++i) {
@@ -26,7 +31,8 @@ pb::Spec Secrets::SpecForWorker(const Batch& batch) const {
     spec.add_env(name + "=" + (read ? read(name) : files_.at(batch.id).secret_values(i)));
     names.append(i == 0 ? "" : " ").append(name);
   }
-  if (!names.empty()) spec.add_env("FANMILL_SECRETS=" + names);
+  spec.add_env("FANMILL_SECRETS=" + names);
+  if (is_live) spec.add_env(kLiveOutputEntry);
   return spec;
 }
 
