@@ -48,6 +48,7 @@
 #include "worker/files/file_stage.h"
 #include "worker/files/remote_supply.h"
 #include "worker/files/store_supply.h"
+#include "worker/find_controller.h"
 #include "worker/handler_flags.h"
 #include "worker/offer_flags.h"
 #include "worker/peers/peers.h"
@@ -347,7 +348,7 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
       RaiseFileLimitForTasks(flags.slots, FilesOfOneTask(ExecutorOptionsOf(flags)));
   if (!files.ok()) return files;
   if (absl::Status usable = CheckSpillDir(flags.spill_dir); !usable.ok()) return usable;
-  absl::StatusOr<Address> controller = ParseAddress(flags.common.controller, kControlPort);
+  absl::StatusOr<Address> controller = FindController(flags.common, signals_fd);
   if (!controller.ok()) return controller.status();
   absl::StatusOr<std::unique_ptr<Sockets>> sockets = OpenSockets(flags.common);
   if (!sockets.ok()) return sockets.status();

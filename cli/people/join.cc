@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "cli/base/command.h"
 #include "lib/flags/checks.h"
 #include "lib/net/key_file.h"
@@ -46,6 +47,11 @@ absl::StatusOr<KeyPair> ReadTicket(const std::string& path) {
   if (absl::Status is_path = CheckNoTicketText(path); !is_path.ok()) return is_path;
   const absl::StatusOr<std::string> text = ReadTicketText(path);
   absl::StatusOr<KeyPair> key = text.ok() ? ParseTicket(*text) : text.status();
+  if (text.ok() && !key.ok()) {  // A terminal may have wrapped the line inside a word.
+    absl::StatusOr<KeyPair> unwrapped =
+        ParseTicket(absl::StrReplaceAll(*text, {{"\r", ""}, {"\n", ""}}));
+    if (unwrapped.ok()) key = std::move(unwrapped);
+  }
   if (key.ok() && key->Is(KeyRole::kWorker))
     key = absl::InvalidArgumentError("it is for workers; use it with fanmill-worker --key FILE");
   if (key.ok()) return key;
@@ -95,7 +101,8 @@ int Join(const JoinOptions& options) {
 int Leave() {
   const std::string path = OwnState() + "/" + kTicketFile;
   if (unlink(path.c_str()) == 0) {
-    Say("deleted your ticket; your batches continue, and copies of the ticket stay valid");
+    Say("deleted your ticket, but its copies stay valid. Your batches continue; a submitted "
+        "pipeline stops until you join again");
   } else if (errno == ENOENT) {
     Say("you have not joined a cluster");
   } else {

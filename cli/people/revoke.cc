@@ -36,6 +36,8 @@ absl::Status ListUnfinished(const ClusterOptions& options, const std::string& ow
 int RevokeOne(const ClusterOptions& given, const RevokeOptions& options) {
   const absl::StatusOr<std::string> folder = FindPeople(given, options.state);
   if (!folder.ok()) return Complain(folder.status());
+  const std::string damage = DamageText(*folder, ReadPeople(*folder).value_or(People()));
+  if (!damage.empty()) Say(damage);
   if (absl::Status revoked = Revoke(*folder, options.name); !revoked.ok()) return Complain(revoked);
   const absl::StatusOr<ClusterOptions> cluster = ClusterIn(*folder, given);
   if (cluster.ok()) WaitFor(KnownTickets::kUsualAge);  // Then no server accepts another message.

@@ -213,7 +213,6 @@ class Uploader {
     absl::StatusOr<pb::StoreReply> reply = exchange_.Receive();
     if (!reply.ok()) return reply;
     input_bytes_max_ = reply->input_bytes_max();
-    if (!reply->error().empty()) return absl::PermissionDeniedError(reply->error());
     if (!reply->has_ended()) return reply;
     if (!reply->error().empty()) return absl::FailedPreconditionError(reply->error());  // R230
     return absl::FailedPreconditionError(

@@ -95,6 +95,18 @@ class Names(TeamTest):
             self.skipTest("this machine allows no namespaces")
         super().setUp()
 
+    def test_a_worker_waits_until_the_name_of_the_door_resolves(self):
+        door, hosts = f"mill.test:{self.open_door()}", self.folder / "hosts"
+        hosts.touch()
+        (self.folder / "only-files").write_text("hosts: files\n")
+        self.start("lab", "unshare", "-rm", "sh", "-ec", f"""mount --bind hosts /etc/hosts
+            mount --bind only-files /etc/nsswitch.conf
+            exec fanmill-worker --name lab --controller {door} --key "$0" --cache cache""",
+                   self.invite("lab", "--worker"))
+        self.until(lambda: "could not resolve" in (self.folder / "lab.log").read_text())
+        hosts.write_text("127.0.0.1 mill.test\n")
+        self.fanmill("exec", "--on", "lab", "true")
+
     def test_a_client_skips_an_address_without_a_route(self):
         (self.folder / "hosts").write_text("192.0.2.1 mill\n::1 mill\n")
         script = """PATH=$PATH:/usr/sbin; ip link set lo up; mount --bind hosts /etc/hosts

@@ -3,6 +3,7 @@
 import json
 import socket
 import subprocess
+import textwrap
 
 import harness
 from rig import PATIENCE_S, TeamTest
@@ -20,7 +21,8 @@ class Tickets(TeamTest):
                        env=self.env, cwd=self.folder, capture_output=True)
         ticket, stored = self.folder / "ticket", self.folder / "guest" / STORED
         with self.acting_as("guest"):
-            self.fanmill("join", "-", stdin=ticket.read_text())
+            wrapped = textwrap.fill(ticket.read_text(), 50, drop_whitespace=False)
+            self.fanmill("join", "-", stdin=wrapped)
             self.assertEqual(self.fanmill("exec", "echo", "mine").stdout, "mine\n")
         self.assertEqual([path.stat().st_mode & 0o777 for path in (ticket, stored)], [0o600] * 2)
         self.fanmill("exec", "echo", "other")
