@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/stdout.h"
+#include "cli/fleet/record/cluster_settings.h"
 #include "cli/fleet/record/door_record.h"
 #include "cli/people/administration.h"
 #include "lib/core/limits.h"
@@ -32,12 +33,17 @@ absl::StatusOr<Ticket> DirectTicket(const ClusterOptions& cluster, const Bearer&
   if (absl::Status knows = (*client)->Require(kRevisionTeam, "tickets"); !knows.ok()) return knows;
   const absl::StatusOr<KeyPair> key = LoadKeyFile(cluster.key);
   if (!key.ok()) return key.status();
-  const Address address = ParseAddress(cluster.controller, kControlPort).value_or(Address());
+  Address address = ParseAddress(cluster.controller, kControlPort).value_or(Address());
   if (!address.tcp())
     return absl::InvalidArgumentError(
         "tickets need a cluster with a TCP address; start it with fanmill up");
-  return Ticket{PortOfDoor(cluster.controller).ok() ? cluster.controller : address.ForPeople(),
-                false, key->public_key, bearer};
+  // The name of `up --address` can follow a move, unless it means another address here.
+  const std::string name = fleet::RecordedSettings(PeopleFolderOf(cluster.key)).place.address;
+  const bool has_name = !name.empty() && ResolveHost(name).value_or("") == address.host;
+  if (has_name) address.host = name;
+  const bool is_typed = !has_name && PortOfDoor(cluster.controller).ok();
+  return Ticket{is_typed ? cluster.controller : address.ForPeople(), false, key->public_key,
+                bearer};
 }
 
 absl::Status PrintTicket(const std::string& folder, KeyPair key, Ticket ticket) {

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/people/administration.h"
 #include "lib/net/known_tickets.h"
 #include "lib/net/people.h"
@@ -38,10 +39,14 @@ int RevokeOne(const ClusterOptions& given, const RevokeOptions& options) {
   if (!folder.ok()) return Complain(folder.status());
   const std::string damage = DamageText(*folder, ReadPeople(*folder).value_or(People()));
   if (!damage.empty()) Say(damage);
+  const bool is_of_fleet = fleet::FleetTicket(*folder) == options.name;
   if (absl::Status revoked = Revoke(*folder, options.name); !revoked.ok()) return Complain(revoked);
   const absl::StatusOr<ClusterOptions> cluster = ClusterIn(*folder, given);
   if (cluster.ok()) WaitFor(KnownTickets::kUsualAge);  // Then no server accepts another message.
   Say(absl::StrCat("revoked the ticket of ", options.name));
+  if (is_of_fleet)
+    Say("all hosts and jobs had this ticket, and now stop; to start them with a new one: fanmill "
+        "up");
   if (cluster.ok() && !ListUnfinished(*cluster, options.name).ok()) {
     Say("the cluster does not answer; when it is back, fanmill list shows the unfinished batches");
   }

@@ -61,9 +61,11 @@ absl::StatusOr<std::string> ReadKeyText(const std::string& path) {
     if (errno == ELOOP) {
       return UnusableKeyFile(path, "it is a symbolic link", "use the path of the file itself");
     }
-    return absl::InvalidArgumentError(
-        absl::StrCat("could not read the key file ", path, ": ", ErrorText(errno),
-                     errno == ENOENT ? "; for a new cluster, create one with fanmill keygen" : ""));
+    const char* const cure = path.ends_with("/ticket")
+                                 ? "; store a ticket with fanmill join"
+                                 : "; for a new cluster, create one with fanmill keygen";
+    return absl::InvalidArgumentError(absl::StrCat("could not read the key file ", path, ": ",
+                                                   ErrorText(errno), errno == ENOENT ? cure : ""));
   }
   if (absl::Status owned = CheckOwnership(path, file.get()); !owned.ok()) return owned;
   char text[kKeyFileBytesMax];

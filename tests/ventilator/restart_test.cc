@@ -81,13 +81,14 @@ TEST(Restart, LeavesTasksBelowTheFrontierAloneForOneLease) {  // R56
   EXPECT_EQ(Rig::Tasks(rig.Chunks()).size(), 10u);
 }
 
-TEST(Restart, WaitsForFourLeasesBehindADoor) {  // R56
+TEST(Restart, BehindADoorWaitsForFourLeasesAfterTheFirstWorker) {  // R56
   const FirstLife first;
   DispatcherOptions options = SecondEpoch();
   options.has_door = true;
   Rig rig(options, first.rows);
   rig.Tell();
   rig.Facts(Answered(first.batch, 10));
+  rig.Pass(Seconds(100));
   rig.Ready(2, 20);
   rig.worker_answers = true;
   rig.Pass(Millis(19900));
