@@ -407,7 +407,7 @@ void Dispatcher::WakeResting(Instant now) {  // R56
   // After a move, a worker needs one lease to give up the old address. A name server may keep that
   // address for minutes, but without any worker, a wait costs little.
   const int leases_behind_door = lanes_.all().empty() ? 60 : 4;
-  const int leases = mill_.options.has_door ? leases_behind_door : 1;
+  const int leases = mill_.options.has_door && opening_.ExpectsAny() ? leases_behind_door : 1;
   rest_until_ = std::min(rest_until_, now + leases * mill_.options.lease);
   const bool may_come =
       mill_.has_copies && !mill_.options.workers_are_new && !opening_.AllAreBack();

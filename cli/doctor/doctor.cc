@@ -88,6 +88,7 @@ FleetFacts ReadFleetFacts(const std::string& controller, client::Cluster* cluste
   }
   facts.view = fleet::ViewOwnFleet(controller,
                                    facts.status.has_value() ? &facts.status->members() : nullptr);
+  if (facts.view.has_value()) facts.door = DoorIn(OwnState());
   facts.jobs = JobPlanOf(controller);
   facts.report = JobReportOf(controller);
   return facts;

@@ -54,12 +54,15 @@ void CheckWayBack(const FleetFacts& facts, const fleet::Host& host, const fleet:
   const absl::StatusOr<Address> address = ParseAddress(look.controller, 1);
   const bool has_relay =
       host.route.kind == fleet::Route::kTunnel || host.route.kind == fleet::Route::kGateway;
-  findings.Add("connect",
-               {"host_blocked", absl::StrCat(host.name, " cannot connect to ", look.controller),
-                has_relay || !address.ok()
-                    ? "start its tunnel or relay again: fanmill add " + name
-                    : absl::StrCat(fleet::FirewallAdvice(address->port),
-                                   ", or use a tunnel: fanmill add --tunnel ", name)});
+  const std::string tunnel = ", or use a tunnel: fanmill add --tunnel " + name;
+  std::string fix = "start its tunnel or relay again: fanmill add " + name;
+  if (!facts.door.empty() && look.controller == facts.door) {
+    fix = "check the door's name on that host, allow its port in the firewall" + tunnel;
+  } else if (!has_relay && address.ok()) {
+    fix = fleet::FirewallAdvice(address->port) + tunnel;
+  }
+  findings.Add("connect", {"host_blocked",
+                           absl::StrCat(host.name, " cannot connect to ", look.controller), fix});
 }
 
 }  // namespace

@@ -22,6 +22,7 @@ struct FleetFacts {
   std::optional<fleet::FleetView> view;    // empty: fanmill up has not started this cluster
   std::optional<fleet::JobPlan> jobs;      // empty: it uses no jobs
   fleet::JobReport report;
+  std::string door = {};  // empty: the cluster has none
 };
 
 // `worker`: the name that the user gave, or empty. Other hosts are left out.

@@ -86,6 +86,7 @@ TEST(Restart, BehindADoorWaitsForFourLeasesAfterTheFirstWorker) {  // R56
   DispatcherOptions options = SecondEpoch();
   options.has_door = true;
   Rig rig(options, first.rows);
+  rig.workers_before = {1, 2};
   rig.Tell();
   rig.Facts(Answered(first.batch, 10));
   rig.Pass(Seconds(100));

@@ -27,6 +27,7 @@ class Opening {
   void NoteDeath(uint64_t incarnation);  // it gets no lane any more
   // Who may hold tasks of the ventilator before, as the controller knows. None: it does not. R56
   void Expect(const google::protobuf::RepeatedField<uint64_t>& workers);
+  bool ExpectsAny() const { return missing_.has_value(); }
   bool AllAreBack() const { return missing_.has_value() && missing_->empty(); }  // or dead
 
  private:
