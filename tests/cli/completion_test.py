@@ -67,7 +67,7 @@ class BashTest(unittest.TestCase):
     def test_subcommands(self):
         self.assertEqual(self.complete("fanmill ru"), {"run"})
         self.assertEqual(self.complete("fanmill s"), {"submit", "start", "shutdown", "status"})
-        self.assertEqual(self.complete("fanmill p"), {"ps", "pause", "pipeline", "prune"})
+        self.assertEqual(self.complete("fanmill p"), {"ps", "pause", "people", "pipeline", "prune"})
         self.assertEqual(self.complete("fanmill pipeline r"), {"run", "report"})
         self.assertEqual(self.complete("fanmill res"), {"results", "resume"})
         self.assertEqual(self.complete("fanmill "), set(subcommands()))
