@@ -31,7 +31,7 @@ inline constexpr char kLaneDomainPrefix[] = "lane-";
 class ZapHandler {
  public:
   // Answers from the moment this returns. REQUIRES: the context has no other handler.
-  // Without a key nobody comes in by one. `tickets` outlives the handler, or is null.
+  // Without a key, it refuses CURVE. `tickets` outlives the handler, or is null.
   ZapHandler(zmq::context_t& context, const std::optional<KeyPair>& cluster,
              KnownTickets* tickets = nullptr);
   // REQUIRES: the context was shut down.
