@@ -18,7 +18,6 @@ namespace {
 
 constexpr int kSocketFlags = SOCK_NONBLOCK | SOCK_CLOEXEC;
 
-
 Address AddressOf(const sockaddr* address, socklen_t size) {
   char host[NI_MAXHOST] = "unknown";
   char port[NI_MAXSERV] = "0";
@@ -29,10 +28,12 @@ Address AddressOf(const sockaddr* address, socklen_t size) {
 }
 
 // `attach` is bind or connect.
-FileDescriptor OpenAbstract(const std::string& name, int (*attach)(int, const sockaddr*, socklen_t)) {
+FileDescriptor OpenAbstract(const std::string& name,
+                            int (*attach)(int, const sockaddr*, socklen_t)) {
   sockaddr_un address = {};
   address.sun_family = AF_UNIX;
-  const socklen_t size = offsetof(sockaddr_un, sun_path) + name.copy(address.sun_path, sizeof address.sun_path);
+  const socklen_t size =
+      offsetof(sockaddr_un, sun_path) + name.copy(address.sun_path, sizeof address.sun_path);
   address.sun_path[0] = '\0';
   FileDescriptor fd(socket(AF_UNIX, SOCK_STREAM | kSocketFlags, 0));
   if (fd.get() < 0 || attach(fd.get(), reinterpret_cast<sockaddr*>(&address), size) == 0) return fd;

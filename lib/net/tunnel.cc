@@ -10,10 +10,12 @@
 
 namespace fanmill {
 
-Tunnel::Tunnel(Poller& poller, FileDescriptor peer, FileDescriptor own, Observer observer, std::function<void()> on_end)
+Tunnel::Tunnel(Poller& poller, FileDescriptor peer, FileDescriptor own, Observer observer,
+               std::function<void()> on_end)
     : peer_(poller, std::move(peer), [this](uint32_t events) { OnEvents(peer_, own_, events); }),
       own_(poller, std::move(own), [this](uint32_t events) { OnEvents(own_, peer_, events); }),
-      observer_(std::move(observer)), on_end_(std::move(on_end)) {}
+      observer_(std::move(observer)),
+      on_end_(std::move(on_end)) {}
 
 void Tunnel::OnEvents(Side& side, Side& other, uint32_t events) {
   // A side that has hung up may still have bytes to read.

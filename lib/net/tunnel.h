@@ -21,7 +21,8 @@ class Tunnel {
   using Observer = std::function<bool(Origin, std::string_view)>;
 
   // `on_end` has to destroy the tunnel.
-  Tunnel(Poller& poller, FileDescriptor peer, FileDescriptor own, Observer observer, std::function<void()> on_end);
+  Tunnel(Poller& poller, FileDescriptor peer, FileDescriptor own, Observer observer,
+         std::function<void()> on_end);
 
  private:
   struct Side {
@@ -41,7 +42,7 @@ class Tunnel {
   Side peer_;
   Side own_;
   const Observer observer_;
-std::function<void()> on_end_;
+  std::function<void()> on_end_;
 };
 
 }  // namespace fanmill
