@@ -69,7 +69,7 @@ class BashTest(unittest.TestCase):
         self.assertEqual(self.complete("fanmill s"), {"submit", "start", "shutdown", "status"})
         self.assertEqual(self.complete("fanmill p"), {"ps", "pause", "people", "pipeline", "prune"})
         self.assertEqual(self.complete("fanmill pipeline r"), {"run", "report"})
-        self.assertEqual(self.complete("fanmill res"), {"results", "resume"})
+        self.assertEqual(self.complete("fanmill res"), {"restart", "restore", "results", "resume"})
         self.assertEqual(self.complete("fanmill "), set(subcommands()))
         self.assertEqual(self.complete("fanmill --controller head:21000 ru"), {"run"})
 
