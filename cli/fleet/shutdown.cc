@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/batch_names.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/base/receipts.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
-#include "lib/client/connection.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
@@ -69,8 +69,7 @@ bool ConfirmShutdown(const ClusterOptions& options) {
   if (tcgetpgrp(STDIN_FILENO) != getpid() || isatty(STDERR_FILENO) == 0) return true;
   const auto cluster = Connect(options);
   if (!cluster.ok()) return true;  // The shutdown reports the error, and refuses a ticket.
-  const KeyPair* const key = (*cluster)->connection().key();
-  if (key != nullptr && key->ticket.has_value()) return true;
+  if (HasTicket(**cluster)) return true;
   (*cluster)->SetPatience(kEndPatience);
   const std::string caller = client::OwnName(**cluster);
   size_t count = 0;

@@ -7,7 +7,7 @@
 namespace fanmill::verify {
 namespace {
 
-// How often an instant is tried in which nobody writes; it takes less than a millisecond.
+// Limits the tries to find an instant without a write. Each takes less than a millisecond.
 constexpr int kInstantsTriedMax = 2000;
 
 absl::StatusOr<Files> Open(const States& states) {
@@ -31,8 +31,8 @@ absl::StatusOr<std::string> Versions(Files& files) {
   return versions;
 }
 
-// Pins all three as of one instant: nobody wrote while it was done. Each file has things of which
-// the cause stands in another one, so whatever the order, one pinned too early would be missed.
+// Pins all three files while no server writes. Each file has rows whose cause is in another one, so
+// no order of the pins would be safe by itself.
 absl::Status PinTogether(Files& files) {
   for (int tried = 0; tried < kInstantsTriedMax; ++tried) {
     const absl::StatusOr<std::string> before = Versions(files);
