@@ -21,7 +21,8 @@ inline constexpr uint32_t kRevisionMounts = 7;     // Software.mounts
 inline constexpr uint32_t kRevisionEstimates = 8;  // R221
 inline constexpr uint32_t kRevisionRemote = 9;     // R222 and R223
 inline constexpr uint32_t kRevisionTeam = 10;      // R226 to R239
-inline constexpr uint32_t kRevision = kRevisionTeam;
+inline constexpr uint32_t kRevisionShares = 11;    // R240 to R245
+inline constexpr uint32_t kRevision = kRevisionShares;
 
 // Frames. One frame is one message; larger ones are refused before they are parsed.
 inline constexpr size_t kControlFrameBytesMax = 4 << 20;
