@@ -90,6 +90,7 @@ inline constexpr uint32_t kTimeoutPercentMax = 1'000'000;
 inline constexpr uint64_t kMemoryBytesMax = uint64_t{1} << 50;
 inline constexpr size_t kResourcesMax = 16;  // kinds of items, of a worker or a task
 inline constexpr uint32_t kItemsMax = 4096;  // of one kind
+inline constexpr uint32_t kSharesMax = 64;   // tasks on one item. R240
 inline constexpr size_t kResourceNameBytesMax = 32;
 inline constexpr size_t kItemBytesMax = 64;
 inline constexpr size_t kItemsTextBytesMax = 512;   // It names the items of one attempt. R201
@@ -97,6 +98,11 @@ inline constexpr size_t kTagsMax = 256;             // of a worker, or in all of
 inline constexpr size_t kTagsBytesMax = 4096;       // likewise, in sum
 inline constexpr int32_t kPriorityMax = 1'000'000;  // and its negative
 inline constexpr size_t kEarlierBatchesMax = 1024;  // in all of an Order
+
+// The texts of a SlurmJob. They do not count for kProgressBytesMax. R244
+inline constexpr size_t kJobNameBytesMax = 1024;
+inline constexpr size_t kJobArrayBytesMax = 64 << 10;
+inline constexpr size_t kJobBytesMax = kJobArrayBytesMax + 4 * kJobNameBytesMax;
 
 // Unfinished batches.
 inline constexpr uint32_t kBatchesPerOwnerMax = 10'000;

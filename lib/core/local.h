@@ -174,12 +174,31 @@ struct TaskToRun {
   uint64_t number = task + 1;        // as users see it. R158
   std::string_view attachment = {};  // R177
 };
+// Up to `tasks` tasks with an equal share may hold one item of the resource together. R242
+struct ItemShare {
+  std::string resource = {};  // empty: all items are whole
+  uint32_t tasks = 0;
+  std::string owner = {};
+
+  bool operator==(const ItemShare&) const = default;
+};
+// A logical CPU, by the kernel's numbers. R243
+struct LogicalCpu {
+  uint32_t id = 0;
+  uint32_t core = id;  // the lowest id among the threads of its core
+  uint32_t node = 0;   // NUMA
+  bool is_own = true;  // False if it belongs to another worker's part of the mask.
+
+  bool operator==(const LogicalCpu&) const = default;
+};
 // The resources that the tasks in a slot hold. R165
 struct Grant {
   uint32_t cpus = 0;
   uint64_t memory_bytes = 0;  // The executor kills a task that uses more. R166
   // For each resource, such as "gpu", the names of the items.
   std::map<std::string, std::vector<std::string>> items;
+  ItemShare share = {};
+  std::vector<uint32_t> pinned = {};  // the ids of its CPUs, ascending; empty: any CPU. R243
 
   bool operator==(const Grant&) const = default;
 };

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "lib/core/limits.h"
 
 namespace fanmill {
@@ -31,6 +32,8 @@ bool AreAmounts(const google::protobuf::RepeatedPtrField<v1::Amount>& amounts) {
            names.insert(amount.name()).second && names.size() <= kResourcesMax;
   });
 }
+
+bool IsShare(const v1::Amount& amount) { return amount.shares() != 0; }
 
 }  // namespace
 
@@ -61,6 +64,12 @@ const char* WhyInvalid(const v1::Needs& needs) {
     return "invalid largest memory";
   }
   if (!AreAmounts(needs.items())) return "invalid or too many resources";
+  if (const v1::Amount* share = FindShare(needs)) {  // R240
+    if (share->count() != 1 || share->shares() < 2 || share->shares() > kSharesMax) {
+      return "invalid share";
+    }
+    if (std::ranges::count_if(needs.items(), IsShare) > 1) return "shares of several resources";
+  }
   TagBudget budget;
   const bool fine =
       budget.Take(needs.not_on()) && std::ranges::all_of(needs.on(), [&](const v1::Tags& tags) {
@@ -72,6 +81,7 @@ const char* WhyInvalid(const v1::Needs& needs) {
 const char* WhyInvalid(const v1::Offer& offer) {
   if (offer.memory_bytes() > kMemoryBytesMax) return "too much memory";
   if (!AreAmounts(offer.items())) return "invalid or too many resources";
+  if (std::ranges::any_of(offer.items(), IsShare)) return "a share in an offer";
   return TagBudget().Take(offer.tags()) ? nullptr : "invalid or too many tags";
 }
 
@@ -81,6 +91,16 @@ const char* WhyInvalid(const v1::Order& order) {
   const auto zeros =
       std::ranges::count(order.after(), 0) + std::ranges::count(order.after_any(), 0);
   return zeros == 0 ? nullptr : "missing batch id";
+}
+
+const v1::Amount* FindShare(const v1::Needs& needs) {
+  const auto found = std::ranges::find_if(needs.items(), IsShare);
+  return found == needs.items().end() ? nullptr : &*found;
+}
+
+std::string TypedAmount(const v1::Amount& amount) {
+  return absl::StrCat(amount.name(), "=", amount.count(),
+                      IsShare(amount) ? absl::StrCat("/", amount.shares()) : "");
 }
 
 }  // namespace fanmill

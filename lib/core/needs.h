@@ -31,8 +31,15 @@ const char* WhyInvalid(const v1::Order& order);
 inline uint32_t CpusOf(const v1::Needs& needs) { return std::max(1u, needs.cpus()); }
 // Returns true if a task needs a grant from its worker. Tags do not count.
 inline bool NeedsGrant(const v1::Needs& needs) {
-  return needs.cpus() != 0 || needs.memory_bytes() != 0 || !needs.items().empty();
+  return needs.cpus() != 0 || needs.memory_bytes() != 0 || !needs.items().empty() || needs.pin();
 }
+
+// Returns how many tasks may use one item together, which is 1 for whole items. R240
+inline uint32_t SharesOf(const v1::Amount& amount) { return std::max(1u, amount.shares()); }
+// Returns the resource of which a task needs only a share, or null.
+const v1::Amount* FindShare(const v1::Needs& needs);
+// Returns the value of --need, such as "gpu=2" or "gpu=1/4".
+std::string TypedAmount(const v1::Amount& amount);
 
 }  // namespace fanmill
 

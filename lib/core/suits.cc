@@ -32,7 +32,15 @@ Offer OfferIn(const Hello& hello, std::vector<std::string> handlers, uint32_t re
 
 Needs NeedsIn(const std::string& handler, uint32_t revision, const v1::Needs& wanted) {
   Needs needs{handler, revision, {CpusOf(wanted), wanted.memory_bytes()}};
-  for (const v1::Amount& each : wanted.items()) needs.amounts.items[each.name()] = each.count();
+  for (const v1::Amount& each : wanted.items()) {
+    needs.amounts.items[each.name()] = each.count();
+    if (each.shares() <= 1) continue;
+    needs.amounts.shared = each.name();
+    needs.amounts.shares = each.shares();
+  }
+  if (wanted.pin() || needs.amounts.shares > 1) {  // R240, R243
+    needs.revision = std::max(revision, kRevisionShares);
+  }
   for (const v1::Tags& tags : wanted.on()) {
     needs.on.emplace_back(tags.any().begin(), tags.any().end());
   }
@@ -69,7 +77,8 @@ std::string PartsText(const Amounts& amounts, const Amounts& task) {
   }
   if (task.memory_bytes != 0) parts.push_back(SizeText(amounts.memory_bytes) + " of memory");
   for (const auto& [name, count] : task.items) {
-    parts.push_back(absl::StrCat(CountOf(amounts, name), " ", name));
+    const std::string divisor = name == amounts.shared ? absl::StrCat("/", amounts.shares) : "";
+    parts.push_back(absl::StrCat(CountOf(amounts, name), divisor, " ", name));
   }
   const std::string last = std::move(parts.back());
   parts.pop_back();
@@ -132,7 +141,7 @@ uint32_t Places(const Amounts& room, const Amounts& task) {
   uint64_t places = task.cpus == 0 ? UINT32_MAX : room.cpus / task.cpus;
   if (task.memory_bytes != 0) places = std::min(places, room.memory_bytes / task.memory_bytes);
   for (const auto& [name, count] : task.items) {
-    places = std::min<uint64_t>(places, CountOf(room, name) / count);
+    places = std::min(places, uint64_t{CountOf(room, name)} / count * task.SharesOf(name));
   }
   return static_cast<uint32_t>(places);
 }

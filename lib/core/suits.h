@@ -20,7 +20,12 @@ struct Amounts {
   uint32_t cpus = 1;
   uint64_t memory_bytes = 0;
   std::map<std::string, uint32_t> items = {};
+  // Up to `shares` tasks use one item of this resource together. Its count in `items` is 1. R240
+  std::string shared = {};
+  uint32_t shares = 1;
 
+  // Returns the number of such tasks that may use one item of the resource.
+  uint32_t SharesOf(const std::string& name) const { return name == shared ? shares : 1; }
   auto operator<=>(const Amounts&) const = default;
 };
 
@@ -62,7 +67,7 @@ struct Suitability {
 Suitability Suits(const Offer& offer, const Needs& needs);
 
 // Returns the first resource of which `room` has too little for the task, as IdleCause.scarce names
-// it, or an empty text. The result may point into `task`.
+// it, or an empty text. The result may point into `task`. A share needs a whole free item here.
 std::string_view Scarce(const Amounts& room, const Amounts& task);
 // Returns the number of such tasks that fit into `room` together.
 uint32_t Places(const Amounts& room, const Amounts& task);

@@ -62,6 +62,7 @@ template <class Batch>
 const char* WhyInvalidTerms(const Batch& batch) {
   if (batch.priority() < -kPriorityMax || batch.priority() > kPriorityMax)
     return "invalid priority";
+  if (batch.job().ByteSizeLong() > kJobBytesMax) return "job too large";
   const char* why = WhyInvalid(batch.needs());
   return why != nullptr ? why : WhyInvalid(batch.order());
 }
@@ -128,7 +129,8 @@ const char* WhyInvalid(const v1::BatchProgress& progress) {
   if (progress.tasks() > kTasksPerBatchMax) return "too many tasks";
   if (progress.start_timeout_us() > kDurationMax) return "duration above 10 years";
   if (const char* why = WhyInvalidTerms(progress)) return why;
-  return progress.ByteSizeLong() > kProgressBytesMax ? kTooMuch : nullptr;
+  const size_t bytes = progress.ByteSizeLong() - progress.job().ByteSizeLong();
+  return bytes > kProgressBytesMax ? kTooMuch : nullptr;
 }
 
 const char* WhyInvalid(const v1::ReadyWorker& ready) {
