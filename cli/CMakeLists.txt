@@ -12,16 +12,17 @@ add_subdirectory(local)
 add_subdirectory(verify)
 add_subdirectory(backup)
 add_subdirectory(people)
+add_subdirectory(slurm)
 
 add_executable(fanmill main.cc)
 target_link_libraries(fanmill PRIVATE fanmill_cli_pipeline fanmill_run fanmill_cli_dashboard fanmill_cli_doctor fanmill_cli_verify
-                      fanmill_cli_backup fanmill_cli_people fanmill_version libzmq_on_demand)
+                      fanmill_cli_backup fanmill_cli_people fanmill_slurm fanmill_version libzmq_on_demand)
 if(absl_archives AND NOT FANMILL_SANITIZE)
   # The loader needs 2 ms to bind the C++ library. libzmq brings one of its own where it is loaded.
   target_link_options(fanmill PRIVATE -static-libstdc++ -static-libgcc)
 endif()
 fanmill_man_pages(fanmill demo run continue pipeline up add drain down submit exec start cancel pause resume retry shutdown ps list status wait results
-  report dashboard doctor logs prune verify keygen invite join leave people revoke usage backup restore restart)
+  report dashboard doctor logs prune verify keygen invite join leave people revoke usage backup restore restart as-slurm)
 add_custom_command(TARGET fanmill POST_BUILD VERBATIM
   COMMAND ${CMAKE_COMMAND} -E create_symlink fanmill $<TARGET_FILE_DIR:fanmill>/fanmill-cancel
   COMMAND fanmill --completion bash > ${PROJECT_BINARY_DIR}/share/completion.bash

@@ -17,6 +17,7 @@
 #include "cli/batch/exec.h"
 #include "cli/batch/pack.h"
 #include "cli/pipeline/verbs.h"
+#include "cli/slurm/as_slurm.h"
 #include "lib/core/printable.h"
 #include "lib/flags/checks.h"
 #include "lib/flags/help.h"
@@ -118,6 +119,7 @@ void AddCommands(CommandSpec& app, CommandLine& line) {
   AddPack(app);
   AddSubmit(app, line);
   AddExec(app, line);
+  slurm::AddAsSlurm(app, line);
   AddStatus(app, line);
   AddList(app, line);
   AddPs(app, line);
@@ -155,6 +157,7 @@ void AddCommands(CommandSpec& app, CommandLine& line) {
 }
 
 int Main(int argc, char** argv) {
+  if (const std::optional<int> code = slurm::RunIfLink({argv, argv + argc})) return *code;
   // Nobody needs what destructors would tidy up, and they take longer than a short task.
   CommandSpec& app = *new CommandSpec("fanmill", kAbout);
   app.footer = kFooter;
@@ -187,8 +190,10 @@ int Main(int argc, char** argv) {
     return is_exec ? kExitExecFailed : kExitUnable;
   }
   if (is_exec) PrepareLastWords(kExitExecFailed);
+  slurm::HideLinksFrom(parsed.chosen->name);
   const int code = parsed.chosen->run();
-  const bool is_code_of_task = is_exec && SignalSeen() == 0;
+  const bool is_code_of_task =
+      (is_exec || parsed.chosen->name == slurm::kAsSlurmName) && SignalSeen() == 0;
   return code == kExitSignalBase + SIGINT && !is_code_of_task ? DieOfInterrupt() : code;
 }
 

@@ -58,7 +58,7 @@ set_property(DIRECTORY PROPERTY FANMILL_HEAT test)
 add_parts(sim command controller core daemon details flags fleet fuzz journal net process report sink
           ventilator worker)
 if(NOT FANMILL_SANITIZE)
-  add_parts(api chaos containers deploy manual schedulers stories team NEEDS ${programs})
+  add_parts(api chaos containers deploy manual schedulers slurm stories team NEEDS ${programs})
   if(TARGET fanmill_archive)
     add_dependencies(part-deploy fanmill_archive)
   endif()

@@ -13,17 +13,16 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/batch_options.h"
-#include "cli/base/caller_variables.h"
 #include "cli/base/command.h"
 #include "cli/base/command_words.h"
-#include "cli/base/remote.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/exec_files.h"
+#include "cli/batch/exec_variables.h"
 #include "cli/batch/execution.h"
 #include "cli/batch/file_sender.h"
 #include "cli/batch/fresh_inputs.h"
@@ -33,12 +32,10 @@
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/command/values.h"
-#include "lib/core/gpu_names.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
-#include "lib/core/secrets.h"
 #include "lib/os/process.h"
-#include "lib/os/variables_file.h"
+#include "lib/software/members.h"
 
 namespace fanmill::cli {
 namespace {
@@ -68,8 +65,6 @@ constexpr char kExecFooter[] =
     "128+N ended by signal N.";
 
 constexpr size_t kExecNameBytesMax = 80;
-// The owner and the time of the submit are added to the spec later.
-constexpr size_t kExecSpecBytesMax = kSpecBytesMax - 1024;
 
 // Returns the script of a shell, or else the command without the folder of its program.
 std::string ExecBatchName(std::vector<std::string> words) {
@@ -97,52 +92,6 @@ absl::StatusOr<std::string> ExecPayload(const std::vector<std::string>& words) {
                    kTaskPayloadBytesMax, " bytes. Put the arguments into a file"));
 }
 
-absl::Status RefuseLargeVariables(const pb::Spec& spec) {
-  const size_t bytes = spec.ByteSizeLong();
-  if (bytes <= kExecSpecBytesMax || spec.env().empty()) return absl::OkStatus();
-  const std::string& largest = *std::ranges::max_element(spec.env(), {}, &std::string::size);
-  return absl::InvalidArgumentError(absl::StrCat(
-      "the variables have ", bytes, " bytes; the limit is ", kExecSpecBytesMax, ". Unset ",
-      Printable(largest.substr(0, largest.find('=')), kTypedBytesShown), " (", largest.size(),
-      " bytes), or use --clean-env and name the needed variables with --env"));
-}
-
-// The secrets of a task stay secret if that task calls this command.
-void AddCallerSecrets(pb::Spec& spec) {
-  const std::vector<std::string> names =
-      absl::StrSplit(OwnVariable("FANMILL_SECRETS"), ' ', absl::SkipEmpty());
-  for (const std::string& name : names) {
-    const auto sets_it = [&name](const std::string& typed) {
-      return typed.starts_with(name + "=");
-    };
-    if (!OwnVariable(name).empty() && !SetsSecret(name, spec) &&
-        std::ranges::none_of(spec.env(), sets_it))
-      spec.add_secrets(name);
-  }
-}
-
-// The variables of --env come last, so that they win.
-void AddCallerVariables(bool has_remote, pb::Spec& spec) {
-  AddCallerSecrets(spec);
-  const auto typed = std::exchange(*spec.mutable_env(), {});
-  std::vector<std::string> all;
-  for (char** entry = environ; *entry != nullptr; ++entry) all.emplace_back(*entry);
-  for (const std::string& entry : all) {
-    if (SetsSecret(entry, spec)) continue;
-    if (IsRemoteSecret(entry) && (has_remote || IsInRemoteEnv(entry))) continue;
-    std::optional<std::string> sent = VariableForTask(entry);
-    if (sent.has_value()) sent = VariableWithSoftware(*sent, spec.software(), all);
-    if (!sent.has_value() || IsSetByWorker(*sent, spec.needs())) continue;
-    spec.add_env(*sent);
-    if (IsWeakVariable(*sent) && std::ranges::count(typed, *sent) == 0) spec.add_weak_env(*sent);
-    const std::string name = sent->substr(0, sent->find('='));
-    const auto has_name = [&name](const std::string& own) { return own.starts_with(name + "="); };
-    if (spec.has_software() && !IsGpuVariable(*sent) && std::ranges::none_of(typed, has_name))
-      spec.add_weak_env(name);  // R200
-  }
-  spec.mutable_env()->MergeFrom(typed);
-}
-
 absl::StatusOr<pb::Spec> ExecSpec(const ExecOptions& options,
                                   const std::vector<std::string>& words) {
   pb::Spec spec = client::NewSpec("exec");
@@ -160,7 +109,10 @@ absl::StatusOr<pb::Spec> ExecSpec(const ExecOptions& options,
         "the current directory no longer exists, and the task would run there: choose another one "
         "with --cwd");
   }
-  if (absl::Status fits = RefuseLargeVariables(spec); !fits.ok()) return fits;
+  if (absl::Status fits =
+          RefuseLargeVariables(spec, "--clean-env and name the needed variables with --env");
+      !fits.ok())
+    return fits;
   return spec;
 }
 
@@ -191,6 +143,13 @@ absl::Status PrepareExec(const CommandLine& line, const ExecOptions& options,
   return fresh;
 }
 
+void NoteSbatchLines(const std::string& script) {
+  constexpr size_t kHeadBytes = 64 << 10;
+  if (!absl::StrContains("\n" + ReadStart(script, kHeadBytes), "\n#SBATCH")) return;
+  Say("--script ignores the #SBATCH lines; to obey them, run: fanmill as-slurm sbatch " +
+      Printable(ShellQuote(script), PATH_MAX));
+}
+
 int Exec(const CommandLine& line, const ExecOptions& options) {
   absl::StatusOr<std::string> payload = ExecPayload(line.command);
   if (!payload.ok()) return ExecFailed(payload.status());
@@ -204,6 +163,7 @@ int Exec(const CommandLine& line, const ExecOptions& options) {
   std::vector<std::string> words = line.command;
   absl::StatusOr<ExecFiles> files = ReadExecFiles(options.files, options.batch.files, words, *spec);
   if (!files.ok()) return ExecFailed(files.status());
+  if (options.files.script) NoteSbatchLines(line.command[0]);
   if (options.files.sends_stdin) RecordPipedFile(PathOfStdin(), *spec);
   if (options.files.script) payload = ExecPayload(words);
   if (!payload.ok()) return ExecFailed(payload.status());

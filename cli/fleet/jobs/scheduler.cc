@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "cli/fleet/jobs/search_path.h"
 #include "cli/fleet/jobs/slurm_options.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/gpu_names.h"
@@ -180,6 +181,7 @@ Scheduler::Words Scheduler::VariablesOf(const Call& call) const {
     if (!(plan_.kind.IsSlurm() ? IsWithheldFromSlurm(name) : IsGpuVariable(name)))
       values.emplace(name, value);
   }
+  if (values.contains("PATH")) values["PATH"] = WithoutAsSlurm(values["PATH"]);
   Words variables;
   for (const auto& [name, value] : values) variables.push_back(absl::StrCat(name, "=", value));
   return variables;

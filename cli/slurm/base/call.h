@@ -1,0 +1,17 @@
+// One call of a Slurm command.
+#ifndef FANMILL_CLI_SLURM_BASE_CALL_H_
+#define FANMILL_CLI_SLURM_BASE_CALL_H_
+
+#include "cli/base/command.h"
+#include "cli/slurm/base/options.h"
+
+namespace fanmill::slurm {
+
+struct Call {
+  Options options;
+  cli::ClusterOptions cluster;
+};
+
+}  // namespace fanmill::slurm
+
+#endif  // FANMILL_CLI_SLURM_BASE_CALL_H_

@@ -1,0 +1,184 @@
+// The commands and options of Slurm that Fanmill accepts, with Slurm's letters and long names.
+#include "cli/slurm/base/options.h"
+
+namespace fanmill::slurm {
+namespace {
+
+using enum Argument;
+
+constexpr OptionRow kSbatch[] = {
+    {"array", 'a', kRequired, "SBATCH_ARRAY_INX"},
+    {"chdir", 'D', kRequired},
+    {"constraint", 'C', kRequired, "SBATCH_CONSTRAINT"},
+    {"cpus-per-gpu", 0, kRequired, "SBATCH_CPUS_PER_GPU"},
+    {"cpus-per-task", 'c', kRequired},
+    {"dependency", 'd', kRequired},
+    {"error", 'e', kRequired, "SBATCH_ERROR"},
+    {"exclude", 'x', kRequired},
+    {"exclusive", 0, kOptional, "SBATCH_EXCLUSIVE"},
+    {"export", 0, kRequired, "SBATCH_EXPORT"},
+    {"gpus", 'G', kRequired, "SBATCH_GPUS"},
+    {"gpus-per-node", 0, kRequired, "SBATCH_GPUS_PER_NODE"},
+    {"gpus-per-task", 0, kRequired, "SBATCH_GPUS_PER_TASK"},
+    {"gres", 0, kRequired, "SBATCH_GRES"},
+    {"hold", 'H'},
+    {"ignore-pbs"},
+    {"input", 'i', kRequired, "SBATCH_INPUT"},
+    {"job-name", 'J', kRequired, "SBATCH_JOB_NAME"},
+    {"mem", 0, kRequired, "SBATCH_MEM_PER_NODE"},
+    {"mem-per-cpu", 0, kRequired, "SBATCH_MEM_PER_CPU"},
+    {"mem-per-gpu", 0, kRequired, "SBATCH_MEM_PER_GPU"},
+    {"mincpus", 0, kRequired},
+    {"no-requeue", 0, kNone, "SBATCH_NO_REQUEUE"},
+    {"nodelist", 'w', kRequired},
+    {"nodes", 'N', kRequired},
+    {"ntasks", 'n', kRequired},
+    {"ntasks-per-node", 0, kRequired},
+    {"open-mode", 0, kRequired, "SBATCH_OPEN_MODE"},
+    {"output", 'o', kRequired, "SBATCH_OUTPUT"},
+    {"parsable"},
+    {"quiet", 'Q'},
+    {"requeue"},
+    {"tasks-per-node", 0, kRequired},
+    {"test-only"},
+    {"time", 't', kRequired, "SBATCH_TIMELIMIT"},
+    {"wait", 'W', kNone, "SBATCH_WAIT"},
+    {"wrap", 0, kRequired},
+};
+constexpr OptionRow kSbatchIgnored[] = {
+    {"account", 'A', kRequired, "SBATCH_ACCOUNT"},
+    {"clusters", 'M', kRequired},
+    {"comment", 0, kRequired},
+    {"distribution", 'm', kRequired},
+    {"get-user-env", 0, kOptional},
+    {"gres-flags", 0, kRequired},
+    {"hint", 0, kRequired},
+    {"kill-on-invalid-dep", 0, kRequired},
+    {"licenses", 'L', kRequired},
+    {"mail-type", 0, kRequired},
+    {"mail-user", 0, kRequired},
+    {"nice", 0, kOptional},
+    {"ntasks-per-core", 0, kRequired},
+    {"partition", 'p', kRequired, "SBATCH_PARTITION"},
+    {"qos", 'q', kRequired},
+    {"reservation", 0, kRequired},
+    {"signal", 0, kRequired},
+    {"threads-per-core", 0, kRequired},
+    {"wckey", 0, kRequired},
+};
+
+constexpr OptionRow kSrun[] = {
+    {"chdir", 'D', kRequired},
+    {"cpus-per-task", 'c', kRequired},
+    {"error", 'e', kRequired},
+    {"export", 0, kRequired},
+    {"input", 'i', kRequired},
+    {"job-name", 'J', kRequired},
+    {"label", 'l'},
+    {"nodes", 'N', kRequired},
+    {"ntasks", 'n', kRequired},
+    {"ntasks-per-node", 0, kRequired},
+    {"open-mode", 0, kRequired},
+    {"output", 'o', kRequired},
+};
+constexpr OptionRow kSrunIgnored[] = {
+    {"cpu-bind", 0, kRequired},
+    {"cpu_bind", 0, kRequired},
+    {"distribution", 'm', kRequired},
+    {"exact"},
+    {"exclusive", 0, kOptional},
+    {"external-launcher"},
+    {"gpus", 'G', kRequired},
+    {"gres", 0, kRequired},
+    {"hint", 0, kRequired},
+    {"mem", 0, kRequired},
+    {"mem-per-cpu", 0, kRequired},
+    {"mpi", 0, kRequired},
+    {"nodelist", 'w', kRequired},
+    {"overlap"},
+    {"quiet", 'Q'},
+    {"unbuffered", 'u'},
+    {"verbose", 'v'},
+};
+
+constexpr OptionRow kSqueue[] = {
+    {"format", 'o', kRequired},
+    {"jobs", 'j', kOptional},
+    {"long", 'l'},
+    {"me"},
+    {"name", 'n', kRequired},
+    {"noheader", 'h'},
+    {"states", 't', kRequired},
+    {"user", 'u', kRequired},
+    {"users", 0, kRequired},
+};
+constexpr OptionRow kSqueueIgnored[] = {
+    {"all", 'a'},
+    {"array", 'r'},
+    {"clusters", 'M', kRequired},
+    {"only-job-state"},
+    {"partitions", 'p', kRequired},
+};
+
+constexpr OptionRow kSacct[] = {
+    {"allusers", 'a'},        {"brief", 'b'},           {"format", 'o', kRequired},
+    {"helpformat", 'e'},      {"jobs", 'j', kRequired}, {"name", 0, kRequired},
+    {"noheader", 'n'},        {"parsable", 'p'},        {"parsable2", 'P'},
+    {"user", 'u', kRequired},
+};
+constexpr OptionRow kSacctIgnored[] = {
+    {"allocations", 'X'},
+    {"clusters", 'M', kRequired},
+    {"endtime", 'E', kRequired},
+    {"starttime", 'S', kRequired},
+};
+
+constexpr OptionRow kScancel[] = {
+    {"jobname", 0, kRequired},
+    {"me"},
+    {"name", 'n', kRequired},
+    {"user", 'u', kRequired},
+};
+constexpr OptionRow kScancelIgnored[] = {
+    {"clusters", 'M', kRequired},
+    {"quiet", 'Q'},
+};
+
+constexpr OptionRow kSinfo[] = {
+    {"format", 'o', kRequired},
+    {"noheader", 'h'},
+};
+constexpr OptionRow kSinfoIgnored[] = {
+    {"all", 'a'},
+};
+
+constexpr OptionRow kScontrol[] = {
+    {"oneliner", 'o'},
+};
+constexpr OptionRow kScontrolIgnored[] = {
+    {"details", 'd'},
+};
+
+constexpr OptionRow kSacctmgrIgnored[] = {
+    {"associations", 's'},
+    {"noheader", 'n'},
+    {"parsable", 'p'},
+    {"parsable2", 'P'},
+};
+
+constexpr CommandRow kCommands[] = {
+    {"sbatch", "[SCRIPT [ARGS...]]", kSbatch, kSbatchIgnored},
+    {"srun", "COMMAND [ARGS...]", kSrun, kSrunIgnored},
+    {"squeue", "", kSqueue, kSqueueIgnored},
+    {"sacct", "", kSacct, kSacctIgnored},
+    {"scancel", "[ID[_INDEX]...]", kScancel, kScancelIgnored},
+    {"sinfo", "", kSinfo, kSinfoIgnored},
+    {"scontrol", "show job|config|hostnames [...] | release ID", kScontrol, kScontrolIgnored},
+    {"sacctmgr", "list user", {}, kSacctmgrIgnored},
+};
+
+}  // namespace
+
+std::span<const CommandRow> AllCommands() { return kCommands; }
+
+}  // namespace fanmill::slurm

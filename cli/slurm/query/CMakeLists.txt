@@ -1,0 +1,3 @@
+add_library(fanmill_slurm_query STATIC placeholder.cc)
+target_link_libraries(fanmill_slurm_query PUBLIC fanmill_slurm_base)
+fanmill_cold(fanmill_slurm_query)

@@ -1,0 +1,19 @@
+// The commands that list and steer jobs.
+#ifndef FANMILL_CLI_SLURM_QUERY_COMMANDS_H_
+#define FANMILL_CLI_SLURM_QUERY_COMMANDS_H_
+
+#include "absl/status/status.h"
+#include "cli/slurm/base/call.h"
+
+namespace fanmill::slurm {
+
+absl::Status Squeue(const Call& call);
+absl::Status Sacct(const Call& call);
+absl::Status Scancel(const Call& call);
+absl::Status Sinfo(const Call& call);
+absl::Status Scontrol(const Call& call);
+absl::Status Sacctmgr(const Call& call);
+
+}  // namespace fanmill::slurm
+
+#endif  // FANMILL_CLI_SLURM_QUERY_COMMANDS_H_

@@ -1,0 +1,34 @@
+// Checks the options of sbatch, and turns them into the settings of a batch. It needs no cluster.
+#ifndef FANMILL_CLI_SLURM_SBATCH_REQUEST_H_
+#define FANMILL_CLI_SLURM_SBATCH_REQUEST_H_
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "cli/slurm/base/array.h"
+#include "cli/slurm/sbatch/resources.h"
+#include "lib/client/status.h"
+
+namespace fanmill::slurm {
+
+struct Script {
+  std::string name;  // It is the default name of the job.
+  std::string text;
+};
+
+struct Request {
+  Options options;  // of the script, the variables and the command line
+  Script script;
+  Resources resources = {};
+  Array array = {};    // It is empty for a single job.
+  pb::Spec spec = {};  // It lacks the command, the variables, the files and the order.
+  Words notices = {};
+};
+
+// The job gets at least `least_cpus`.
+absl::StatusOr<Request> ReadRequest(const Options& typed, const Script& script,
+                                    uint32_t least_cpus = 1);
+
+}  // namespace fanmill::slurm
+
+#endif  // FANMILL_CLI_SLURM_SBATCH_REQUEST_H_

@@ -1,0 +1,154 @@
+#include "cli/slurm/sbatch/resources.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "lib/core/limits.h"
+#include "lib/core/size_text.h"
+
+namespace fanmill::slurm {
+namespace {
+
+// Each method returns 0 for an option that is absent or invalid. The reader keeps the first error.
+class ResourceReader {
+ public:
+  explicit ResourceReader(const Options& options) : options_(options) {}
+
+  absl::StatusOr<Resources> Read(uint32_t least_cpus) {
+    const uint64_t per_node =
+        Count(options_.LaterOf("ntasks-per-node", "tasks-per-node"), "NTASKS_PER_NODE");
+    const uint64_t named_tasks = options_.Has("ntasks") ? Count("ntasks") : per_node;
+    Describe("NTASKS", named_tasks);
+    Describe("NPROCS", named_tasks);
+    const uint64_t tasks = std::max<uint64_t>(named_tasks, 1);
+    CheckOneHost(tasks, per_node);
+
+    job_.gpus = std::max({Gres(), Gpus("gpus", "GPUS"), Gpus("gpus-per-node", "GPUS_PER_NODE"),
+                          Gpus("gpus-per-task", "GPUS_PER_TASK") * tasks});
+    Describe("GPUS_ON_NODE", job_.gpus);
+
+    const uint64_t named_cpus = Count("cpus-per-task", "CPUS_PER_TASK");
+    const uint64_t each = std::max<uint64_t>(named_cpus, 1);
+    job_.cpus = std::max({std::max(tasks, per_node) * each, Count("mincpus"),
+                          Count("cpus-per-gpu", "CPUS_PER_GPU") * job_.gpus, uint64_t{least_cpus}});
+    job_.threads = named_cpus != 0 ? named_cpus : job_.cpus / tasks;
+    Describe("CPUS_ON_NODE", job_.cpus);
+    Describe("JOB_CPUS_PER_NODE", job_.cpus);
+    Describe("TASKS_PER_NODE", named_tasks != 0 ? named_tasks : job_.cpus / each);
+
+    ReadMemory();
+    if (!status_.ok()) return status_;
+    return job_;
+  }
+
+ private:
+  void CheckOneHost(uint64_t tasks, uint64_t per_node) {
+    const std::string nodes = options_.Last("nodes").value_or("1");
+    const Words ends = absl::StrSplit(nodes, absl::MaxSplits('-', 1));
+    uint32_t least = 0;
+    uint32_t most = 0;
+    if (!absl::SimpleAtoi(ends[0], &least) || !absl::SimpleAtoi(ends.back(), &most) || least != 1 ||
+        most == 0) {
+      Refuse("nodes", "-N 1, because a job of Fanmill runs on one host");
+    }
+    if (per_node != 0 && tasks > per_node) {
+      Refuse("ntasks", "at most --ntasks-per-node, because a job of Fanmill runs on one host");
+    }
+  }
+
+  void ReadMemory() {
+    job_.memory_mib = Mib("mem", "MEM_PER_NODE") + Mib("mem-per-cpu", "MEM_PER_CPU") * job_.cpus +
+                      Mib("mem-per-gpu", "MEM_PER_GPU") * job_.gpus;
+    if (options_.Has("mem") + options_.Has("mem-per-cpu") + options_.Has("mem-per-gpu") > 1) {
+      status_.Update(absl::InvalidArgumentError(
+          "--mem, --mem-per-cpu and --mem-per-gpu exclude each other; keep one of them"));
+    }
+  }
+
+  uint64_t Count(const char* option, const char* variable = nullptr) {
+    const std::optional<std::string> text = options_.Last(option);
+    if (!text.has_value()) return 0;
+    uint32_t count = 0;
+    if (!absl::SimpleAtoi(*text, &count) || count == 0 || count > kSlotsPerWorkerMax) {
+      return Refuse(option, absl::StrCat("a number from 1 to ", kSlotsPerWorkerMax));
+    }
+    if (variable != nullptr) Describe(variable, count);
+    return count;
+  }
+
+  uint64_t Mib(const char* option, const char* variable) {
+    const std::string text = absl::AsciiStrToUpper(options_.Last(option).value_or("0"));
+    const std::string digits = text.substr(0, text.find_first_not_of("0123456789"));
+    std::string unit = digits == text ? "M" : text.substr(digits.size());
+    if (unit.ends_with('B')) unit.pop_back();
+    const bool is_zero = digits.find_first_not_of('0') == std::string::npos;
+    const std::optional<uint64_t> bytes = ParseSize((is_zero ? "1" : digits) + unit);
+    if (digits.empty() || unit.size() != 1 || !bytes.has_value()) {
+      return Refuse(option, "a whole number of MiB, or one with K, M, G or T, such as 4G");
+    }
+    const uint64_t mib = is_zero ? 0 : (*bytes + (1 << 20) - 1) >> 20;
+    Describe(variable, mib);
+    return mib;
+  }
+
+  // Reads a list of gpu[:TYPE][:COUNT].
+  uint64_t Gres() {
+    const std::string text = options_.Last("gres").value_or("");
+    uint64_t sum = 0;
+    for (const absl::string_view item : absl::StrSplit(text, ',', absl::SkipEmpty())) {
+      if (absl::AsciiStrToLower(item) == "none") continue;
+      const Words parts = absl::StrSplit(item, absl::MaxSplits(':', 1));
+      if (parts[0] != "gpu")
+        return Refuse("gres", "gpu[:TYPE][:COUNT]; Fanmill supports no other kind here");
+      sum += parts.size() == 1 ? 1 : TypeAndCount("gres", parts[1]);
+    }
+    return sum;
+  }
+
+  // Reads a list of [TYPE:]COUNT.
+  uint64_t Gpus(const char* option, const char* variable) {
+    const std::optional<std::string> text = options_.Last(option);
+    if (!text.has_value()) return 0;
+    job_.variables[absl::StrCat("SLURM_", variable)] = *text;
+    uint64_t sum = 0;
+    for (const absl::string_view item : absl::StrSplit(*text, ','))
+      sum += TypeAndCount(option, std::string(item));
+    return sum;
+  }
+
+  uint64_t TypeAndCount(const char* option, const std::string& text) {
+    Words parts = absl::StrSplit(text, absl::MaxSplits(':', 1));
+    if (parts.size() == 1 && std::ranges::any_of(text, absl::ascii_isalpha))
+      parts.emplace_back("1");
+    if (parts.size() == 2) job_.gpu_type = parts[0];
+    uint32_t count = 0;
+    if (absl::SimpleAtoi(parts.back(), &count) && count <= kItemsMax) return count;
+    return Refuse(option, absl::StrCat("a whole number of up to ", kItemsMax, " GPUs"));
+  }
+
+  void Describe(const char* variable, uint64_t value) {
+    if (value != 0) job_.variables[absl::StrCat("SLURM_", variable)] = absl::StrCat(value);
+  }
+
+  uint64_t Refuse(const char* option, const std::string& expected) {
+    status_.Update(InvalidValue(option, options_.Last(option).value_or(""), expected));
+    return 0;
+  }
+
+  const Options& options_;
+  Resources job_;
+  absl::Status status_;
+};
+
+}  // namespace
+
+absl::StatusOr<Resources> ReadResources(const Options& options, uint32_t least_cpus) {
+  return ResourceReader(options).Read(least_cpus);
+}
+
+}  // namespace fanmill::slurm

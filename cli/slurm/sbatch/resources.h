@@ -1,0 +1,27 @@
+// Works out what a job needs on its one host, from the options of sbatch.
+#ifndef FANMILL_CLI_SLURM_SBATCH_RESOURCES_H_
+#define FANMILL_CLI_SLURM_SBATCH_RESOURCES_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "cli/slurm/base/options.h"
+
+namespace fanmill::slurm {
+
+struct Resources {
+  uint64_t cpus = 1;
+  uint64_t threads = 1;     // of each task
+  uint64_t memory_mib = 0;  // 0: no limit
+  uint64_t gpus = 0;
+  std::string gpu_type;
+  Variables variables;  // They describe all this to the job.
+};
+
+// The job gets at least `least_cpus`.
+absl::StatusOr<Resources> ReadResources(const Options& options, uint32_t least_cpus);
+
+}  // namespace fanmill::slurm
+
+#endif  // FANMILL_CLI_SLURM_SBATCH_RESOURCES_H_

@@ -1,0 +1,200 @@
+#include "cli/slurm/sbatch/sbatch.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "cli/base/stdout.h"
+#include "cli/batch/exec_variables.h"
+#include "cli/batch/file_sender.h"
+#include "cli/batch/send_batch.h"
+#include "cli/fleet/outlast_outage.h"
+#include "cli/slurm/query/jobs.h"
+#include "cli/slurm/sbatch/dependencies.h"
+#include "cli/slurm/sbatch/directives.h"
+#include "cli/slurm/sbatch/job_files.h"
+#include "cli/slurm/sbatch/variables.h"
+#include "lib/client/await.h"
+#include "lib/client/connection.h"
+#include "lib/command/values.h"
+#include "lib/core/printable.h"
+#include "lib/core/suits.h"
+#include "lib/os/file.h"
+#include "lib/os/process.h"
+#include "lib/os/variables_file.h"
+
+namespace fanmill::slurm {
+namespace {
+
+constexpr int kExitOutOfMemory = 253;  // as in Slurm
+
+// Slurm also searches PATH.
+std::string FindScript(const std::string& name) {
+  if (name.find('/') != std::string::npos || access(name.c_str(), F_OK) == 0) return name;
+  for (const absl::string_view folder : absl::StrSplit(OwnVariable("PATH"), ':')) {
+    std::string path = absl::StrCat(folder, "/", name);
+    if (access(path.c_str(), R_OK) == 0) return path;
+  }
+  return name;
+}
+
+absl::StatusOr<Script> ReadScript(const Options& typed) {
+  const Words& operands = typed.operands();
+  if (const std::optional<std::string> command = typed.Last("wrap")) {
+    if (!operands.empty())
+      return absl::InvalidArgumentError(
+          "--wrap takes no further arguments; put the whole command in quotes");
+    return Script{"wrap", absl::StrCat("#!/bin/sh\n# sbatch --wrap has written this script.\n\n",
+                                       *command, "\n")};
+  }
+  const std::string path = operands.empty() ? "stdin" : FindScript(operands[0]);
+  Script script{operands.empty() ? "sbatch" : path.substr(path.rfind('/') + 1), ""};
+  std::string part(64 << 10, '\0');
+  const FileDescriptor file(operands.empty() ? dup(STDIN_FILENO)
+                                             : open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  while (script.text.size() <= kScriptBytesMax) {
+    const ssize_t got = file.get() < 0 ? -1 : read(file.get(), part.data(), part.size());
+    if (got == 0) break;
+    if (got < 0)
+      return absl::InvalidArgumentError(
+          absl::StrCat("cannot read the script ", path, ": ", ErrorText(errno)));
+    script.text.append(part, 0, got);
+  }
+  return script;
+}
+
+// With "user" or "mcs", the owner's jobs still share a host.
+bool IsExclusive(const Options& options) {
+  const std::optional<std::string> value = options.Last("exclusive");
+  return value == "" || value == "exclusive";
+}
+
+// Returns the slots of the smallest ready worker that suits the job, or 1 if there is none.
+absl::StatusOr<uint32_t> SlotsOfSmallestWorker(client::Cluster& cluster, const pb::Spec& spec) {
+  const absl::StatusOr<pb::CommandReply> status = cluster.BriefStatus();
+  if (!status.ok()) return status.status();
+  Needs needs = NeedsOf(spec);
+  needs.handler.clear();  // A status lacks the handlers.
+  uint32_t slots = UINT32_MAX;
+  for (const pb::Member& member : status->members()) {
+    if (client::IsReadyWorker(member) && Suits(OfferOf(member), needs))
+      slots = std::min(slots, member.slots());
+  }
+  return slots == UINT32_MAX ? 1 : slots;
+}
+
+// Completes the spec, and returns the files.
+absl::StatusOr<Parcel> Prepare(client::Cluster& cluster, const Call& call, Request& job) {
+  absl::Status status = cli::OutlastOutage(cluster, [&] { return cluster.ConnectServers(); });
+  cluster.SetPatience(kQueryPatience);
+  if (status.ok()) status = cluster.Require(kRevisionShares, "sbatch");
+  if (!status.ok()) return status;
+  if (IsExclusive(job.options)) {
+    const absl::StatusOr<uint32_t> slots = SlotsOfSmallestWorker(cluster, job.spec);
+    absl::StatusOr<Request> wider =
+        slots.ok() ? ReadRequest(call.options, job.script, *slots) : slots.status();
+    if (!wider.ok()) return wider.status();
+    job = *std::move(wider);
+  }
+  const Variables variables = AddVariables(job);
+  status = AddDependencies(cluster, job);
+  if (status.ok()) status = cli::RefuseLargeVariables(job.spec, "--export with the needed names");
+  if (!status.ok()) return status;
+  return PackJob(job, variables, call.cluster);
+}
+
+JobIds IdsIn(client::Cluster& cluster) { return JobIds(cluster.connection().self().cluster); }
+
+// The values of a task are the arguments of job/start.sh.
+absl::Status AddElements(client::BatchWriter& writer, const Array& array) {
+  const JobIds ids = IdsIn(writer.cluster());
+  const uint32_t id = ids.IdOf(writer.batch());
+  const auto add = [&](uint32_t index, uint32_t own_id) {
+    std::string payload;
+    for (const uint32_t value : {index, id, own_id}) PackValue(absl::StrCat(value), payload);
+    return writer.Add(payload);
+  };
+  if (array.indexes.empty()) return add(0, id);
+  for (const uint32_t index : array.indexes) {
+    if (absl::Status added = add(index, ids.ElementId(writer.batch(), index)); !added.ok())
+      return added;
+  }
+  return absl::OkStatus();
+}
+
+// Returns the batch. After an error, the job does not run on.
+absl::StatusOr<uint32_t> SendJob(client::Cluster& cluster, const Request& job,
+                                 const Parcel& files) {
+  const auto writer = client::BatchWriter::Open(cluster, job.spec);
+  if (!writer.ok()) return writer.status();
+  const uint32_t batch = (*writer)->batch();
+  (*writer)->OnFull([batch](const std::string& why) { cli::SayWaiting(batch, why); });
+  absl::Status sent = cli::FileSender(**writer, job.spec).SendCommon(files);
+  if (sent.ok()) sent = AddElements(**writer, job.array);
+  if (sent.ok()) sent = (*writer)->Seal();
+  // The ventilator refuses only if the job has been cancelled, which sacct then shows.
+  if (sent.ok() || absl::IsFailedPrecondition(sent)) return batch;
+  client::CancelNew(cluster, batch).IgnoreError();
+  return sent;
+}
+
+absl::Status PrintJobId(const Options& options, uint32_t id) {
+  if (options.Has("quiet")) return absl::OkStatus();
+  const absl::Status written = cli::WriteStdout(
+      absl::StrCat(options.Has("parsable") ? "" : "Submitted batch job ", id, "\n"));
+  return written.ok() ? cli::FlushStdout() : written;
+}
+
+int ExitCodeOf(const Element& element) {
+  if (element.state == JobState::kCompleted) return 0;
+  return element.state == JobState::kOutOfMemory ? kExitOutOfMemory
+                                                 : std::max(element.exit_code, 1);
+}
+
+// Returns the highest exit code among the elements.
+absl::StatusOr<int> AwaitJob(client::Cluster& cluster, uint32_t batch) {
+  const client::WaitObserver observer{
+      .on_still = [](const pb::BatchProgress&) {},
+      .on_outage = [](const char* server,
+                      bool is_silent) { cli::Say(client::OutageText(server, is_silent)); }};
+  const auto ended = client::AwaitEnd(cluster, batch, observer, [] { return false; });
+  const absl::StatusOr<Job> job =
+      ended.ok() ? ReadJob(cluster, IdsIn(cluster).IdOf(batch)) : ended.status();
+  if (!job.ok()) return job.status();
+  int code = 0;
+  for (const Element& element : job->elements) code = std::max(code, ExitCodeOf(element));
+  return code;
+}
+
+}  // namespace
+
+absl::StatusOr<int> Sbatch(const Call& call) {
+  const absl::StatusOr<Script> script = ReadScript(call.options);
+  absl::StatusOr<Request> job = script.ok() ? ReadRequest(call.options, *script) : script.status();
+  if (!job.ok()) return job.status();
+  auto connected = cli::Connect(call.cluster);
+  if (!connected.ok()) return connected.status();
+  // The process ends next, so it does not wait for the threads of its sockets.
+  static client::Cluster& cluster = *connected->release();
+  const absl::StatusOr<Parcel> files = Prepare(cluster, call, *job);
+  if (!files.ok()) return files.status();
+  for (const std::string& notice : job->notices) cli::Say(notice);
+  if (job->options.Has("test-only")) {
+    std::fprintf(stderr, "sbatch: the job is valid, and needs %s; nothing was submitted\n",
+                 AmountsText(NeedsOf(job->spec).amounts).c_str());
+    return 0;
+  }
+
+  const absl::StatusOr<uint32_t> batch = SendJob(cluster, *job, *files);
+  if (!batch.ok()) return batch.status();
+  if (client::AwaitKnown(cluster, *batch).ok()) cli::PrintObstacle(cluster, *batch, job->spec);
+  const absl::Status printed = PrintJobId(job->options, IdsIn(cluster).IdOf(*batch));
+  if (!printed.ok()) return printed;
+  return job->options.Has("wait") ? AwaitJob(cluster, *batch) : 0;
+}
+
+}  // namespace fanmill::slurm

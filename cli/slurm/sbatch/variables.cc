@@ -1,0 +1,181 @@
+#include "cli/slurm/sbatch/variables.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "cli/base/caller_variables.h"
+#include "cli/batch/exec_variables.h"
+#include "cli/fleet/jobs/search_path.h"
+#include "lib/core/secrets.h"
+#include "lib/os/process.h"
+#include "lib/os/user.h"
+#include "lib/os/variables_file.h"
+
+namespace fanmill::slurm {
+namespace {
+
+std::pair<std::string, std::string> NameAndValue(const std::string& entry) {
+  return absl::StrSplit(entry, absl::MaxSplits('=', 1));
+}
+
+bool IsOfSlurm(const std::string& name) {
+  return name.starts_with("SLURM_") || name.starts_with("SLURMD_");
+}
+
+// A comma within quotes does not split. As in Slurm, the quotes stay.
+Words ExportedItems(const std::string& list) {
+  Words items(1);
+  char quote = 0;
+  for (const char next : list) {
+    if (next == quote) {
+      quote = 0;
+    } else if (quote == 0 && (next == '"' || next == '\'')) {
+      quote = next;
+    }
+    if (next == ',' && quote == 0) {
+      items.emplace_back();
+    } else {
+      items.back() += next;
+    }
+  }
+  return items;
+}
+
+// Returns the caller's variables, and names its secrets in the spec.
+Variables CallerVariables(pb::Spec& spec) {
+  pb::Spec all;
+  *all.mutable_needs()->mutable_items() = spec.needs().items();
+  cli::AddCallerVariables(false, all);
+  *spec.mutable_secrets() = all.secrets();
+  Variables variables;
+  for (const std::string& entry : all.env()) {
+    if (IsOfSlurm(entry)) continue;
+    variables.insert(NameAndValue(entry));
+    if (cli::IsWeakVariable(entry)) spec.add_weak_env(entry);
+  }
+  return variables;
+}
+
+Variables ExportedVariables(Request& job) {
+  const Words items = ExportedItems(job.options.Last("export").value_or("ALL"));
+  const auto is_all = [](const std::string& item) { return absl::EqualsIgnoreCase(item, "ALL"); };
+  Variables variables =
+      std::ranges::any_of(items, is_all) ? CallerVariables(job.spec) : Variables();
+  for (const std::string& item : items) {
+    const auto [name, value] = NameAndValue(item);
+    if (name.empty() || SetsSecret(name + "=", job.spec)) continue;
+    if (name != item) {
+      variables[name] = value;
+    } else if (const char* own = std::getenv(name.c_str())) {
+      variables[name] = own;
+    }
+  }
+  return variables;
+}
+
+// A login shell resets PATH on many systems.
+bool MayResetPath(const std::string& script) {
+  const std::string first = script.substr(0, script.find('\n'));
+  const size_t shell = first.find("bash");
+  if (shell == std::string::npos) return false;
+  const Words lines = absl::StrSplit(script, '\n');
+  return first.find('l', shell) != std::string::npos ||
+         std::ranges::any_of(lines, [](const std::string& line) {
+           return absl::StrContains(line, "/etc/profile") ||
+                  (absl::StrContains(" " + line, " PATH=") &&
+                   line.find("PATH") == line.rfind("PATH"));
+         });
+}
+
+// Functions outlast a new PATH. Other scripts get none, because `srun &` would start a subshell,
+// and `kill $!` would miss the command.
+void AddCommandFunctions(Variables& variables) {
+  for (const CommandRow& command : AllCommands()) {
+    variables[absl::StrCat("BASH_FUNC_", command.name, "%%")] =
+        absl::StrCat("() { PATH=$FANMILL_SLURM_PATH:$PATH command ", command.name, " \"$@\"; }");
+  }
+}
+
+Variables ArrayVariables(const std::vector<uint32_t>& indexes) {
+  if (indexes.empty()) return {};
+  // Slurm sees a step only among three or more evenly spaced indexes.
+  const uint32_t step = indexes.size() > 2 ? indexes[1] - indexes[0] : 1;
+  const auto is_uneven = [step](uint32_t one, uint32_t next) { return next - one != step; };
+  const bool is_even = std::ranges::adjacent_find(indexes, is_uneven) == indexes.end();
+  return {{"SLURM_ARRAY_TASK_COUNT", absl::StrCat(indexes.size())},
+          {"SLURM_ARRAY_TASK_MIN", absl::StrCat(indexes.front())},
+          {"SLURM_ARRAY_TASK_MAX", absl::StrCat(indexes.back())},
+          {"SLURM_ARRAY_TASK_STEP", absl::StrCat(is_even ? step : 1)}};
+}
+
+Variables SlurmVariables(const Request& job) {
+  std::error_code error;
+  Variables variables = {
+      {"SLURM_JOB_NAME", job.spec.job().name()},
+      {"SLURM_SUBMIT_DIR", std::filesystem::current_path(error)},
+      {"SLURM_SUBMIT_HOST", HostName()},
+      {"SLURM_JOB_USER", LoginName()},
+      {"SLURM_JOB_UID", absl::StrCat(getuid())},
+      {"SLURM_JOB_GID", absl::StrCat(getgid())},
+      {"SLURM_CLUSTER_NAME", "fanmill"},
+      {"SLURM_JOB_PARTITION", "fanmill"},
+      {"SLURM_NNODES", "1"},
+      {"SLURM_JOB_NUM_NODES", "1"},
+      {"SLURM_PROCID", "0"},
+      {"SLURM_LOCALID", "0"},
+      {"SLURM_NODEID", "0"},
+      {"SLURM_GTIDS", "0"},
+      {"ENVIRONMENT", "BATCH"},
+      {"SLURM_CONF", "/dev/null"}};  // A real Slurm's commands fail without their configuration.
+  const Variables copied = {{"account", "SLURM_JOB_ACCOUNT"},
+                            {"dependency", "SLURM_JOB_DEPENDENCY"},
+                            {"export", "SLURM_EXPORT_ENV"},
+                            {"partition", "SLURM_JOB_PARTITION"},
+                            {"qos", "SLURM_JOB_QOS"}};
+  for (const auto& [option, name] : copied) {
+    const std::string value = job.options.Last(option).value_or("");
+    if (!value.empty() && !(option == "export" && absl::EqualsIgnoreCase(value, "ALL")))
+      variables[name] = value;
+  }
+  if (const auto mode = job.options.Last("open-mode"))
+    variables["SLURM_OPEN_MODE"] = absl::AsciiStrToLower(mode->substr(0, 1));
+  variables.merge(Variables(job.resources.variables));
+  variables.merge(ArrayVariables(job.array.indexes));
+  return variables;
+}
+
+}  // namespace
+
+Variables AddVariables(Request& job) {
+  Variables sent = ExportedVariables(job);
+  sent.emplace("OMP_NUM_THREADS", absl::StrCat(job.resources.threads));
+  // The shell keeps this name of the job's folder only if it is right.
+  sent.emplace("PWD", OwnVariable("PWD"));
+  if (sent.contains("PATH")) sent["PATH"] = fleet::WithoutAsSlurm(sent["PATH"]);
+  if (MayResetPath(job.script.text)) AddCommandFunctions(sent);
+
+  Variables own = SlurmVariables(job);
+  for (const auto& [name, value] : sent) {
+    if (IsOfSlurm(name) && IsPlainVariable(name)) {
+      own.emplace(name, value);
+    } else {
+      job.spec.add_env(absl::StrCat(name, "=", value));
+    }
+  }
+  return own;
+}
+
+bool IsPlainVariable(const std::string& entry) {
+  return !absl::ascii_isdigit(entry[0]) &&
+         std::ranges::all_of(NameAndValue(entry).first,
+                             [](char next) { return next == '_' || absl::ascii_isalnum(next); });
+}
+
+}  // namespace fanmill::slurm

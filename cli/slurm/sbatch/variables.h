@@ -1,0 +1,18 @@
+// Decides which variables a job gets. job/start.sh adds those that depend on its host or its id.
+#ifndef FANMILL_CLI_SLURM_SBATCH_VARIABLES_H_
+#define FANMILL_CLI_SLURM_SBATCH_VARIABLES_H_
+
+#include "cli/slurm/sbatch/request.h"
+
+namespace fanmill::slurm {
+
+// Adds the caller's variables to the spec, as --export selects them. Returns those that the job
+// sets itself, after it has removed the SLURM_* of its worker.
+Variables AddVariables(Request& job);
+
+// Returns false if a shell other than bash would drop the entry, such as an exported function.
+bool IsPlainVariable(const std::string& entry);
+
+}  // namespace fanmill::slurm
+
+#endif  // FANMILL_CLI_SLURM_SBATCH_VARIABLES_H_
