@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "controller/batch/owners.h"
+#include "controller/status/job_list.h"
 #include "controller/status/status_replies.h"
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
@@ -127,7 +128,8 @@ bool Controller::RunCommand(Instant now, PeerId from, const Wire& wire, pb::Comm
   bool answered = true;
   switch (command.verb()) {
     case pb::Command::STATUS:
-      reply = control::Status(state_, now, command);
+      reply = command.has_jobs() ? control::ListJobs(state_, now, command)
+                                 : control::Status(state_, now, command);
       if (command.doctor() != 0) {
         state_.checkup.OnDoctor(now, command.doctor(), state_.members, reply);
       }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "controller/batch/history.h"
+#include "controller/batch/job_records.h"
 #include "controller/batch/start_queue.h"
 #include "controller/book/book.h"
 #include "controller/state_view.h"
@@ -61,6 +62,8 @@ struct ControllerOptions {
   size_t end_ranges_max = 1 << 17;  // of batches that ended alike, or have one owner. R159, R233
   size_t past_owners_max = 4096;    // R233
   size_t usage_sums_max = 1 << 16;  // R235
+  size_t past_jobs_max = 1 << 17;   // R244
+  size_t past_job_bytes_max = 64 << 20;
 };
 
 namespace control {
@@ -84,6 +87,7 @@ struct ControllerState {
   WorkerWishes worker_wishes;
   Reports reports{options.reports_max, options.report_bytes_max, options.end_ranges_max};
   History history{{options.past_owners_max, options.end_ranges_max, options.usage_sums_max}};
+  PastJobs jobs{options.past_jobs_max, options.past_job_bytes_max};
   StateView view{options.epoch};
   Checkup checkup{options.epoch};
   std::map<uint32_t, Batch> batches;  // All whose report is not durable, except those in `queue`.

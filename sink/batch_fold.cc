@@ -22,6 +22,17 @@ AttemptSpan SpanAt(const pb::ResultChunk& chunk, uint64_t index, uint64_t task, 
           .status = StatusAt(chunk, index)};
 }
 
+pb::Ranges PackBitmap(const SparseBitmap& bits, uint64_t ranges_max = UINT64_MAX) {
+  RangeSet tasks;
+  uint64_t begin = bits.NextSet(0);
+  while (begin != SparseBitmap::kNone && tasks.range_count() < ranges_max) {
+    const uint64_t end = bits.NextClear(begin);
+    tasks.Add(begin, end);
+    begin = bits.NextSet(end);
+  }
+  return tasks.Pack();
+}
+
 }  // namespace
 
 void BatchFold::StartClock(Instant at) {
@@ -180,6 +191,7 @@ void BatchFold::ApplyFinalFailed(uint64_t sequence, const pb::AttemptFailure& fa
     totals_.TakeBackFailed(known->worker, known->run_us);
   }
   AddFinalFailed(failure, known);
+  failure_kinds_.Add(failure, known == nullptr ? failure.note() : known->note);
   parts_.KeepOnly(task, known == nullptr ? 0 : known->chunk);
   if (known != nullptr && known->sequence != attempt_row) {
     attempts_.KeepOnly(key);
@@ -254,16 +266,8 @@ pb::ReleasedFact BatchFold::Released() const {
   released.set_opened(opened_);
   released.set_sealed(sealed_);
   released.set_tasks(tasks_);
-  for (const auto& [from, to] :
-       {std::pair(&ok_, released.mutable_ok()), std::pair(&failed_, released.mutable_failed())}) {
-    RangeSet tasks;
-    for (uint64_t begin = from->NextSet(0); begin != SparseBitmap::kNone;) {
-      const uint64_t end = from->NextClear(begin);
-      tasks.Add(begin, end);
-      begin = from->NextSet(end);
-    }
-    *to = tasks.Pack();
-  }
+  *released.mutable_ok() = PackBitmap(ok_);
+  *released.mutable_failed() = PackBitmap(failed_);
   return released;
 }
 
@@ -314,6 +318,13 @@ pb::BatchSummary BatchFold::Summary(Instant now) const {
   }
   totals_.Pack(summary);
   return summary;
+}
+
+void BatchFold::AddEnds(pb::BatchSummary& summary) const {
+  constexpr uint64_t kOkRangesMax = 16384;
+  if (!closed_) return;
+  if (ok_.count() > 0) *summary.add_ends()->mutable_tasks() = PackBitmap(ok_, kOkRangesMax);
+  failure_kinds_.Save(*summary.mutable_ends());
 }
 
 bool BatchFold::IsFirst(uint64_t sequence, uint64_t index) const {

@@ -20,6 +20,7 @@
 #include "proto/records.pb.h"
 #include "sink/checkpoint_writer.h"
 #include "sink/failed_attempts.h"
+#include "sink/failure_kinds.h"
 #include "sink/output_parts.h"
 #include "sink/result_columns.h"
 #include "sink/run_totals.h"
@@ -94,6 +95,7 @@ class BatchFold {
   bool IsComplete() const;                       // sealed, and each of its tasks has its end
   pb::BatchClosed Closed() const;                // as it stands; final when closed()
   pb::BatchSummary Summary(Instant now) const;
+  void AddEnds(pb::BatchSummary& summary) const;  // R244
   const DetailsFold& details() const { return details_; }
 
   // ---- For reading the rows again ----
@@ -133,6 +135,7 @@ class BatchFold {
   uint64_t cancelled_tasks_ = 0;  // when closed
   SparseBitmap ok_;
   SparseBitmap failed_;  // FINAL_FAILED
+  FailureKinds failure_kinds_;
   FailedAttempts attempts_;
   OutputParts parts_;
   RunTotals totals_;

@@ -14,6 +14,7 @@ pb::FoldHead BatchFold::Head(Instant now) const {
   head.set_clock_runs(clock_runs_);
   if (clock_runs_) head.set_start_age_us(static_cast<uint64_t>((now - started_at_).count()));
   head.set_last_terminal_row(last_terminal_row_);
+  failure_kinds_.Save(*head.mutable_failures());
   return head;
 }
 
@@ -75,6 +76,7 @@ void BatchFold::LoadHead(Instant now, const pb::FoldHead& head) {
     ended_at_ = ago(summary.end_age_us());
   }
   last_terminal_row_ = head.last_terminal_row();
+  failure_kinds_.Load(head.failures());
   if (head.forgotten_row() == 0) return;
   ok_ = SparseBitmap::Shed(summary.ok());
   failed_ = SparseBitmap::Shed(summary.failed());

@@ -213,6 +213,7 @@ void Ledger::OnSummary(Instant now, PeerId from, const pb::SummaryRequest& reque
   pb::BatchSummary& summary = *envelope.mutable_summary_reply()->mutable_summary();
   if (const Batch* batch = batches_.Find(request.batch())) {
     summary = batch->fold.Summary(now);
+    if (request.wants_ends()) batch->fold.AddEnds(summary);
   } else {
     summary.set_batch(request.batch());
   }

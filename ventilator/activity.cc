@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
 #include <vector>
 
 #include "lib/command/values.h"
+#include "ventilator/progress.h"
 
 namespace fanmill::ventilator {
 namespace {
@@ -168,6 +170,90 @@ void AddOldest(Instant now, const Mill& mill, bool describe, std::vector<TaskInS
   }
 }
 
+struct JobTasks {
+  RangeSet running;
+  RangeSet ending;
+};
+
+// Adds the tasks that the lane has received since its last report, as far as it has slots for them.
+void AddUnreported(Instant now, const Lane& lane, std::vector<TaskInSlot>& tasks) {
+  uint64_t busy = 0;
+  std::set<std::pair<uint32_t, uint64_t>> reported;
+  for (const TaskInSlot& task : tasks) {
+    busy += lane.windows.CpusOf(task.batch);
+    reported.emplace(task.batch, task.task);
+  }
+  for (const auto& [id, chunk] : lane.chunks) {
+    if (chunk.finished) continue;
+    const uint64_t cpus = lane.windows.CpusOf(chunk.batch);
+    for (uint64_t index = 0; index < chunk.tasks.size() && busy + cpus <= lane.slots; ++index) {
+      const uint64_t task = chunk.tasks[index];
+      if (chunk.gone.Contains(index) || reported.contains({chunk.batch, task})) continue;
+      tasks.push_back({now, &lane, 0, chunk.batch, task, chunk.attempt(index), nullptr});
+      busy += cpus;
+    }
+  }
+}
+
+// Adds the tasks whose results are on their way to the sink.
+void AddFinishedOfJobs(const Lane& lane, std::map<uint32_t, JobTasks>& jobs) {
+  for (const auto& [id, chunk] : lane.chunks) {
+    const auto job = jobs.find(chunk.batch);
+    if (!chunk.finished || job == jobs.end()) continue;
+    for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
+      if (!chunk.gone.Contains(index)) job->second.ending.Add(chunk.tasks[index]);
+    }
+  }
+}
+
+// The sets are complete, even if the reply has no room for the host and the age of each task.
+void AddHeldOfJobs(Instant now, const Lanes& lanes, std::map<uint32_t, JobTasks>& jobs,
+                   pb::ActivityReply& reply) {
+  size_t bytes = 0;
+  for (const auto& [token, lane] : lanes.all()) {
+    AddFinishedOfJobs(lane, jobs);
+    std::vector<TaskInSlot> tasks;
+    AddTasksOf(lane, 0, tasks);
+    AddUnreported(now, lane, tasks);
+    for (const TaskInSlot& task : tasks) {
+      const auto job = jobs.find(task.batch);
+      if (job == jobs.end()) continue;
+      job->second.running.Add(task.task);
+      if (bytes >= kIntakeFrameBytesMax / 2) continue;
+      pb::ActiveTask& active = *reply.add_tasks();
+      active.set_batch(task.batch);
+      active.set_task(task.task);
+      active.set_age_us(AgeUs(now, task));
+      active.set_host(lane.host);
+      bytes += active.ByteSizeLong();
+    }
+  }
+}
+
+// R245
+void AddJobs(Instant now, const Mill& mill, const Lanes& lanes, pb::ActivityReply& reply) {
+  RangeSet open;
+  std::map<uint32_t, JobTasks> jobs;
+  for (const auto& [id, batch] : mill.batches) {
+    if (!IsJob(*batch) || batch->life.settled()) continue;
+    // After a restart, running tasks would seem to wait until their workers have returned. R56
+    if (batch->waiting.resting() > 0 && now < batch->opened + mill.options.lease) return;
+    open.Add(id);
+    RangeSet& ending = jobs[id].ending = batch->states.cancels().tasks();
+    ending.Add(0, batch->life.live() ? batch->states.ended_through() : batch->accepted());
+    for (const auto& [task, failure] : batch->waiting.finalising()) ending.Add(task);
+  }
+  *reply.mutable_open_jobs() = open.Pack();
+  AddHeldOfJobs(now, lanes, jobs, reply);
+  for (const auto& [id, tasks] : jobs) {
+    if (tasks.running.empty() && tasks.ending.empty()) continue;
+    pb::JobActivity& job = *reply.add_jobs();
+    job.set_batch(id);
+    *job.mutable_running() = tasks.running.Pack();
+    *job.mutable_ending() = tasks.ending.Pack();
+  }
+}
+
 }  // namespace
 
 pb::Envelope AnswerActivity(Instant now, const Mill& mill, const Lanes& lanes,
@@ -175,6 +261,10 @@ pb::Envelope AnswerActivity(Instant now, const Mill& mill, const Lanes& lanes,
   pb::Envelope envelope = mill.NewEnvelope();
   pb::ActivityReply& reply = *envelope.mutable_activity_reply();
   reply.set_request(request.request());
+  if (request.only_jobs()) {
+    AddJobs(now, mill, lanes, reply);
+    return envelope;
+  }
   std::vector<TaskInSlot> tasks;
   for (const auto& [token, lane] : lanes.all()) {
     if (!lane.ready) continue;

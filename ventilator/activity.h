@@ -1,5 +1,6 @@
 // Answers a client that asks what the workers are running (R146). The reply repeats the last report
 // of each worker, so it may name a task that has ended since. It changes nothing.
+// For the commands of as-slurm, it lists all jobs and all their running tasks instead (R245).
 #ifndef FANMILL_VENTILATOR_ACTIVITY_H_
 #define FANMILL_VENTILATOR_ACTIVITY_H_
 

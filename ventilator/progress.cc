@@ -191,6 +191,15 @@ void AddSharing(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
                                              : shares->scarce);
 }
 
+// Only the seal lets a job end. After a restart, its submitter needs some time to return. R244
+void AddJob(Instant now, const Mill& mill, const Batch& batch, pb::BatchProgress& progress) {
+  *progress.mutable_job() = batch.spec.job();
+  if (!batch.life.live() || batch.life.sealed() || !batch.life.deserted()) return;
+  if (now < batch.opened + 2 * mill.options.lease) return;
+  progress.set_wants_cancel(true);
+  progress.set_cancel_reason("sbatch ended before it had submitted the whole job");
+}
+
 }  // namespace
 
 pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, const Room& room,
@@ -226,6 +235,7 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   progress.set_wants_cancel(batch.halt.wants_cancel && batch.life.live());
   if (progress.wants_cancel() && batch.life.lacks_secrets())
     progress.set_cancel_reason(kLostSecrets);
+  if (IsJob(batch)) AddJob(now, mill, batch, progress);
   progress.set_cancelled_tasks(batch.states.cancelled());
   progress.set_withdrawn(batch.withdrawn.size());  // R234
   progress.set_ended_through(batch.states.ended_through());

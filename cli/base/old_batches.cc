@@ -5,6 +5,9 @@
 
 #include "cli/base/command.h"
 #include "lib/client/connection.h"
+#include "lib/client/job_records.h"
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
 #include "lib/core/range_algebra.h"
 
 namespace fanmill::cli {
@@ -60,6 +63,22 @@ RangeSet OldBatches::WithResults(client::Cluster& cluster) const {
   return Intersect(undeleted_, UnpackBatches(reply->read_reply().stored()));
 }
 
+absl::StatusOr<RangeSet> OldBatches::ReadJobs(client::Cluster& cluster,
+                                              const pb::CommandReply& status) {
+  RangeSet batches;
+  if (!status.omits_old_batches() || status.revision() < kRevisionShares) return batches;
+  absl::StatusOr<std::vector<pb::JobRecord>> records = client::ReadJobRecords(cluster);
+  if (!records.ok()) return records.status();
+  for (pb::JobRecord& record : *records) {
+    const uint32_t batch = record.batch();
+    if (!HasPhase(batch)) continue;
+    batches.Add(batch);
+    jobs_[batch] = std::move(record);
+  }
+  for (const pb::BatchProgress& batch : status.batches()) batches.Remove(batch.batch());
+  return batches;
+}
+
 bool OldBatches::HasPhase(uint32_t batch) const {
   return std::ranges::any_of(by_phase_,
                              [batch](const auto& entry) { return entry.second.Contains(batch); });
@@ -74,6 +93,11 @@ client::BatchStatus OldBatches::StatusOf(uint32_t batch) const {
   }
   for (const auto& [owner, batches] : by_owner_) {
     if (batches.Contains(batch)) status.progress.set_owner(owner);
+  }
+  if (const auto job = jobs_.find(batch); job != jobs_.end()) {
+    status.progress.mutable_job();
+    status.progress.set_name(Printable(job->second.job().name(), kNameBytesMax));
+    status.progress.set_owner(job->second.owner());
   }
   return status;
 }

@@ -20,6 +20,8 @@ class OldBatches {
   // include others.
   RangeSet WithResults(client::Cluster& cluster) const;
   bool Contains(uint32_t batch) const { return undeleted_.Contains(batch) || HasPhase(batch); }
+  // Reads the names and owners of those that are jobs of sbatch, and returns these batches. R244
+  absl::StatusOr<RangeSet> ReadJobs(client::Cluster& cluster, const pb::CommandReply& status);
   bool HasPhase(uint32_t batch) const;
   // The result has `only_phase`. The phase is DONE if it is unknown.
   client::BatchStatus StatusOf(uint32_t batch) const;
@@ -28,6 +30,7 @@ class OldBatches {
   RangeSet undeleted_;  // as far as the controller knows
   std::map<pb::BatchPhase, RangeSet> by_phase_;
   std::map<std::string, RangeSet> by_owner_;
+  std::map<uint32_t, pb::JobRecord> jobs_;
 };
 
 }  // namespace fanmill::cli

@@ -27,6 +27,7 @@
 #include "cli/fleet/outlast_outage.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
+#include "cli/slurm/base/job_id.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
 #include "lib/client/value_reader.h"
@@ -60,6 +61,8 @@ size_t ScreenWidth() {
   return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : SIZE_MAX;
 }
 
+uint64_t IdOfCluster(client::Cluster& cluster) { return cluster.connection().self().cluster; }
+
 bool HasFailures(const client::BatchStatus& status) {
   const pb::BatchProgress& batch = status.progress;
   return batch.only_phase() ? status.phase == pb::BATCH_FAILED : batch.failed() > batch.withdrawn();
@@ -75,11 +78,14 @@ absl::StatusOr<Batches> Filtered(client::Cluster& cluster, const pb::CommandRepl
                            batch.progress.name().find(filter.name) == std::string::npos;
     if (!is_hidden) batches.push_back(std::move(batch));
   };
-  const absl::StatusOr<OldBatches> old =
-      filter.running || !filter.name.empty() ? OldBatches() : OldBatches::Read(cluster, status);
+  absl::StatusOr<OldBatches> old =
+      filter.running ? OldBatches() : OldBatches::Read(cluster, status);
   if (!old.ok()) return old.status();
+  const absl::StatusOr<RangeSet> jobs =
+      filter.running ? RangeSet() : old->ReadJobs(cluster, status);
+  if (!jobs.ok()) return jobs.status();
   RangeSet without_phase;
-  for (RangeSet rest = old->WithResults(cluster); !rest.empty();) {
+  for (RangeSet rest = filter.name.empty() ? old->WithResults(cluster) : *jobs; !rest.empty();) {
     const auto batch = static_cast<uint32_t>(rest.TakeRun(1).first);
     old->HasPhase(batch) ? add(old->StatusOf(batch)) : without_phase.Add(batch);
   }
@@ -119,7 +125,7 @@ int List(const ClusterOptions& options, const ListFilter& filter, StatusFormat f
   if (!batches.ok()) return Complain(batches.status());
   const Outlooks outlooks =
       format.HasOutlooks() ? OutlooksFor(**cluster, *status, *batches) : Outlooks();
-  return PrintOut(format.json ? BatchLines(*batches, outlooks)
+  return PrintOut(format.json ? BatchLines(*batches, outlooks, nullptr, IdOfCluster(**cluster))
                               : BatchTableFor(options, *std::move(batches), outlooks, format));
 }
 
@@ -244,13 +250,17 @@ int ShowBatch(const ClusterOptions& options, client::Cluster& cluster, client::B
   const pb::Spec spec = format.json ? pb::Spec() : inquiry.ReadSpec();
   const std::optional<std::vector<FailureCause>> causes = inquiry.ReadNumberedCauses();
   if (format.json) {
-    return PrintOut(
-        BatchLines({status}, inquiry.outlooks(), causes.has_value() ? &*causes : nullptr));
+    return PrintOut(BatchLines({status}, inquiry.outlooks(),
+                               causes.has_value() ? &*causes : nullptr, IdOfCluster(cluster)));
   }
   std::vector<std::string> lines = {OutlookText(inquiry.outlooks().Of(batch.batch()))};
   if (causes.has_value()) AddCauseLines(batch, *causes, lines);
   std::ranges::move(SettingsLines(batch, spec), std::back_inserter(lines));
   if (status.ended()) lines.push_back(OptionsLine(batch));
+  if (batch.has_job()) {
+    const slurm::JobIds ids(IdOfCluster(cluster));
+    lines.push_back(absl::StrCat("Slurm job id: ", ids.IdOf(batch.batch())));
+  }
   std::string text = BatchTableFor(options, {status}, inquiry.outlooks(), format);
   for (const std::string& line : lines) {
     if (!line.empty()) absl::StrAppend(&text, "        ", line, "\n");

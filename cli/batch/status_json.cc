@@ -9,6 +9,7 @@
 #include "cli/batch/tables.h"
 #include "cli/dashboard/batch_notes.h"
 #include "cli/dashboard/queues.h"
+#include "cli/slurm/base/job_id.h"
 #include "lib/client/batch_end.h"
 #include "lib/core/names.h"
 #include "lib/core/needs.h"
@@ -212,11 +213,14 @@ std::string LineOf(const Json& json) {
 }  // namespace
 
 std::string BatchLines(const std::vector<client::BatchStatus>& batches, const Outlooks& outlooks,
-                       const std::vector<FailureCause>* causes) {
+                       const std::vector<FailureCause>* causes, uint64_t cluster_id) {
   std::string lines;
   for (const client::BatchStatus& batch : batches) {
     Json line = OfBatch(batch, outlooks);
     if (causes != nullptr) line["failures"] = OfCauses(*causes);
+    if (batch.progress.has_job() && cluster_id != 0) {
+      line["slurm_job_id"] = slurm::JobIds(cluster_id).IdOf(batch.progress.batch());
+    }
     lines += LineOf(line);
   }
   return lines;

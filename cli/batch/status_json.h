@@ -16,9 +16,10 @@
 namespace fanmill::cli {
 
 // {"batch": 3, "phase": "running", ...} for each batch. With `causes`, which are those of the
-// only batch, it has "failures" too.
+// only batch, it has "failures" too. With the id of the cluster, a job of sbatch has
+// "slurm_job_id".
 std::string BatchLines(const std::vector<client::BatchStatus>& batches, const Outlooks& outlooks,
-                       const std::vector<FailureCause>* causes = nullptr);
+                       const std::vector<FailureCause>* causes = nullptr, uint64_t cluster_id = 0);
 // {"members": [...], "batches": [...], "durability": "full", "owners": [...]}; a report that is not
 // empty adds "slurm", "slurm_jobs" and "slurm_problems", or the same fields with "scheduler".
 // With `view`, it also has "hosts", "restarts", "problems" and "supervisor".

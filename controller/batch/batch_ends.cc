@@ -230,6 +230,7 @@ void BatchEnds::Retire(const pb::BookRecord& reported, Outbox& outbox) {
     report.set_phase(pb::DONE);  // R234
   }
   if (!state_.reports.HasEnded(report.batch())) state_.history.Add(report);
+  if (report.has_job()) state_.jobs.Add(RecordOfEndedJob(report));  // R244
   const auto found = state_.batches.find(report.batch());
   state_.view.HearOf(report.batch());
   pb::BatchProgress progress;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "controller/batch/job_records.h"
 #include "lib/core/printable.h"
 #include "lib/core/suits.h"
 
@@ -51,6 +52,8 @@ pb::BookRecord WishOf(const Batch& batch) {
   wish.set_owner(batch.progress.owner());
   wish.set_released(batch.released);
   wish.set_started(batch.started || batch.start_asked);
+  // The ventilator may forget an ended job while the controller is away. R244
+  if (batch.progress.has_job()) *record.mutable_job() = RecordOfJob(batch.progress);
   return record;
 }
 

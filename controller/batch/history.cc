@@ -41,7 +41,7 @@ pb::UsageSum UsageOfBatch(const pb::BatchReport& report) {
   usage.set_cpu_us(summary.cpu_us());
   const uint64_t task_us = usage.slot_us() / CpusOf(report.needs());
   for (const pb::Amount& item : report.needs().items()) {
-    if (item.name() == "gpu") usage.set_gpu_us(task_us * item.count());
+    if (item.name() == "gpu") usage.set_gpu_us(task_us * item.count() / SharesOf(item));
   }
   return usage;
 }

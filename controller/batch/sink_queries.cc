@@ -52,6 +52,7 @@ void SinkQueries::AskSummary(Instant now, Batch& batch, Outbox& outbox) {
   }
   pb::Envelope envelope = state_.NewReply();
   envelope.mutable_summary_request()->set_batch(batch.id);
+  envelope.mutable_summary_request()->set_wants_ends(batch.progress.has_job());  // R244
   outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
 }
 

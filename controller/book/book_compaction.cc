@@ -51,11 +51,28 @@ void BookCompaction::ForgetMembers(Outbox& outbox) {
 void BookCompaction::ForgetReports(Outbox& outbox) {
   const std::vector<uint32_t> let_go = state_.reports.TakeLetGo(state_.history.weight());
   if (let_go.empty()) return;
+  WriteJobs(let_go, outbox);
   WriteBygone(/*has_history=*/true, outbox);
   for (const uint32_t batch : let_go) {
     state_.Count("reports_forgotten");
     outbox.Send(PeerId{Channel::kJournal}, JournalForget{batch});
   }
+}
+
+// R244
+void BookCompaction::WriteJobs(const std::vector<uint32_t>& batches, Outbox& outbox) {
+  for (const uint32_t batch : batches) {
+    const PastJobs::Entry* job = state_.jobs.Find(batch);
+    if (job == nullptr || job->has_row) continue;
+    state_.Count("R244");
+    pb::BookRecord record;
+    record.mutable_bygone();
+    *record.mutable_job() = job->Parse();
+    state_.book.Write(std::move(record), 0, outbox);
+    state_.jobs.NoteRow(batch, state_.book.last());
+  }
+  std::vector<uint64_t> rows = state_.jobs.Trim();
+  if (!rows.empty()) outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, std::move(rows)});
 }
 
 // In the place of the one before. It comes before anything is let go.
@@ -78,6 +95,10 @@ void BookCompaction::WriteBygone(bool has_history, Outbox& outbox) {
 }
 
 void BookCompaction::RecoverBygone(uint64_t row, const pb::BookRecord& record) {
+  if (record.has_job()) {  // R244
+    state_.jobs.Add(record.job());
+    return state_.jobs.NoteRow(record.job().batch(), row);
+  }
   const pb::BygoneFact& bygone = record.bygone();
   (record.has_history() ? history_rows_ : bygone_rows_).push_back(row);
   if (!state_.reports.ends().Load(bygone)) return state_.Count("bad_row");

@@ -27,6 +27,7 @@ class BookCompaction {
   void RecoverBygone(uint64_t row, const pb::BookRecord& record);
 
  private:
+  void WriteJobs(const std::vector<uint32_t>& batches, Outbox& outbox);
   void WriteBygone(bool has_history, Outbox& outbox);
 
   ControllerState& state_;

@@ -51,6 +51,7 @@ void BookRecovery::Recover(Instant now, uint64_t row, const pb::BookRecord& reco
       pb::BatchProgress& progress = RecoverBatch(id).progress;
       progress.set_stamp(record.batch().stamp());
       if (progress.owner().empty()) progress.set_owner(record.batch().owner());  // R232
+      if (record.has_job()) RestoreJob(record.job(), progress);                  // R244
       return updates_.ApplyWish(now, record.batch(), outbox);
     }
     case pb::BookRecord::kWorker:

@@ -129,10 +129,16 @@ Wait WhyItWaits(const ControllerState& state, Instant now, const Batch& batch,
           {silent.empty() ? "waiting for the sink to close the batch" : silent, lacking}};
 }
 
+// The texts of a job would overfill the reply, and an older client would reject them. R244
+void KeepOnlyMarkOfJob(pb::BatchProgress& shown) {
+  if (shown.has_job()) shown.mutable_job()->Clear();
+}
+
 void ShowEnded(const ControllerState& state, Instant now, const Reports::Ended& ended,
                pb::CommandReply& reply) {
   pb::BatchProgress& shown = *reply.add_batches();
   shown = ended.progress;
+  KeepOnlyMarkOfJob(shown);
   const std::string lacking = LackingText(StillUnconfirmed(ended.unconfirmed, state.members, now));
   SetWait({pb::WAIT_OTHER, {ended.progress.waiting(), lacking}}, shown);
   shown.set_results_dropped(state.dropped.Contains(shown.batch()));
@@ -147,6 +153,8 @@ void ShowOnlyPhase(const ControllerState& state, uint32_t batch, pb::CommandRepl
   shown.set_batch(batch);
   shown.set_only_phase(true);
   shown.set_owner(state.history.OwnerOf(batch));
+  if (const PastJobs::Entry* job = state.jobs.Find(batch)) RestoreJob(job->Parse(), shown);
+  KeepOnlyMarkOfJob(shown);
   shown.set_closed(true);
   shown.set_cancelled(*phase == pb::BATCH_CANCELLED);
   shown.set_results_dropped(state.dropped.Contains(batch));
@@ -276,13 +284,13 @@ pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& 
 }
 
 pb::BatchProgress* BatchPage::Add(const Batch& batch) {
-  constexpr size_t kPageBytes = kControlFrameBytesMax / 4;
   if (batches_ == state_.options.page_batches_max || bytes_ >= kPageBytes) {
     reply_.set_batches_next(batch.id);
     return nullptr;
   }
   pb::BatchProgress& shown = *reply_.add_batches();
   shown = batch.progress;
+  KeepOnlyMarkOfJob(shown);
   shown.set_hold(batch.IsHeld());
   shown.set_age_us(AgeUs(batch, now_));
   shown.set_cancel_reason(batch.cancel_reason);
@@ -292,6 +300,11 @@ pb::BatchProgress* BatchPage::Add(const Batch& batch) {
   ++batches_;
   bytes_ += shown.ByteSizeLong();
   return &shown;
+}
+
+pb::WaitKind WaitKindOf(const ControllerState& state, Instant now, const Batch& batch,
+                        std::optional<std::string>& joining) {
+  return WhyItWaits(state, now, batch, joining).kind;
 }
 
 void SayNotLive(const ControllerState& state, uint32_t batch, pb::CommandReply& reply) {

@@ -10,6 +10,8 @@
 
 namespace fanmill::control {
 
+inline constexpr size_t kPageBytes = kControlFrameBytesMax / 4;
+
 // Adds the progress and the state of live batches to a reply, until its page is full.
 class BatchPage {
  public:
@@ -30,6 +32,9 @@ class BatchPage {
 
 // Answers STATUS for one batch, or for all if its batch is 0.
 pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& command);
+// `joining` caches a text between the calls for one reply.
+pb::WaitKind WaitKindOf(const ControllerState& state, Instant now, const Batch& batch,
+                        std::optional<std::string>& joining);
 // Sets the error for a batch that has ended or is unknown.
 void SayNotLive(const ControllerState& state, uint32_t batch, pb::CommandReply& reply);
 std::string HasEndedText(uint32_t batch, pb::BatchPhase phase);

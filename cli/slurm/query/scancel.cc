@@ -1,0 +1,82 @@
+// scancel cancels jobs or elements. It returns when that is durable, and waits for no process.
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cli/slurm/query/commands.h"
+#include "cli/slurm/query/selection.h"
+#include "lib/client/batch_writer.h"
+#include "lib/client/connection.h"
+
+namespace fanmill::slurm {
+namespace {
+
+absl::Status CancelWhole(client::Cluster& cluster, const Job& job) {
+  absl::Status cancelled = cluster.Cancel(job.record.batch()).status();
+  if (!absl::IsFailedPrecondition(cancelled)) return cancelled;
+  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(job.record.batch());
+  return status.ok() && status->ended() ? absl::OkStatus() : cancelled;
+}
+
+absl::Status CancelElements(client::Cluster& cluster, const Job& job) {  // R154
+  if (job.elements.empty()) return absl::OkStatus();
+  RangeSet tasks;
+  for (const Element& element : job.elements) tasks.Add(element.task);
+  pb::Envelope envelope;
+  pb::SteerBatch& steer = *envelope.mutable_steer();
+  steer.set_batch(job.record.batch());
+  steer.set_request(cluster.connection().NextRequest());
+  steer.set_action(pb::SteerBatch::CANCEL_TASKS);
+  *steer.mutable_tasks() = tasks.Pack();
+  const absl::StatusOr<pb::Envelope> reply =
+      cluster.connection().Ask(Channel::kIntake, envelope, &pb::Envelope::steered, steer.request());
+  if (!reply.ok() || reply->steered().error().empty() || reply->steered().not_found())
+    return reply.status();
+  return absl::FailedPreconditionError(reply->steered().error());
+}
+
+// The newest jobs go first, so that the end of a job starts none of the others.
+absl::Status CancelJobs(client::Cluster& cluster, const std::vector<Job>& jobs) {
+  absl::Status refusal;
+  for (auto job = jobs.rbegin(); job != jobs.rend(); ++job) {
+    const absl::Status cancelled =
+        job->is_whole ? CancelWhole(cluster, *job) : CancelElements(cluster, *job);
+    if (cancelled.ok()) continue;
+    refusal = absl::Status(cancelled.code(),
+                           absl::StrCat("cannot cancel job ", job->id, ": ", cancelled.message()));
+    if (!absl::IsFailedPrecondition(cancelled)) break;
+  }
+  return refusal;
+}
+
+}  // namespace
+
+absl::Status Scancel(const Call& call) {
+  const Options& options = call.options;
+  const absl::StatusOr<std::vector<JobName>> ids = ParseJobNames(options.operands());
+  if (!ids.ok()) return ids.status();
+  const std::optional<std::string> name = options.Last(options.LaterOf("name", "jobname"));
+  const std::vector<std::string> users = SplitLists({options.Last("user").value_or("")});
+  // An empty variable in a script must not widen the selection.
+  const bool has_empty =
+      (ids->empty() && !options.operands().empty()) || (users.empty() && options.Has("user"));
+  if (has_empty || (ids->empty() && users.empty() && !name.has_value() && !options.Has("me"))) {
+    return absl::InvalidArgumentError(
+        "No job identification provided; pass a job id, --name NAME, --user USER or --me");
+  }
+  const auto cluster = cli::Connect(call.cluster);
+  if (!cluster.ok()) return cluster.status();
+
+  Selection selection;
+  selection.ids = *ids;
+  if (name.has_value()) selection.names = {*name};
+  selection.users = OwnersFor(**cluster, users);
+  if (options.Has("me") || (ids->empty() && users.empty()))
+    selection.users = {client::OwnName(**cluster)};
+  selection.ended_within = Duration{0};
+  const absl::StatusOr<std::vector<Job>> jobs = ReadJobs(**cluster, selection);
+  return jobs.ok() ? CancelJobs(**cluster, *jobs) : jobs.status();
+}
+
+}  // namespace fanmill::slurm
