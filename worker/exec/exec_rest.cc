@@ -27,6 +27,11 @@ std::string NoteOf(const std::vector<Leftover>& killed) {
       "the worker, ends\n");
 }
 
+// Slurm kills the background processes of a job when its script ends, however long its grace is.
+Duration WaitForRest(const pb::Spec& spec) {
+  return spec.has_job() ? std::min(GraceOf(spec), Seconds(1)) : GraceOf(spec);
+}
+
 }  // namespace
 
 void ExecLoop::OnProcess(uint32_t slot_number) {
@@ -79,7 +84,7 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
   const bool can_write = tools_.lines == nullptr || tools_.lines->HasRoom();
   const Duration trailed = now - slot.rest.since;
   if (!can_write) slot.rest.since = now;  // and is not late
-  const Instant end = After(slot.rest.since, GraceOf(*slot.work.spec));
+  const Instant end = After(slot.rest.since, WaitForRest(*slot.work.spec));
   const pid_t group = slot.rest.first.group;
   const Duration wait =
       can_write ? std::clamp(trailed, kLookAgainMin, kLookAgainMax) : kLookAgainMax;
