@@ -156,6 +156,7 @@ uint64_t HeldChunks::Describe(bool with_tasks, const OutputTransfer& transfer,
       *told.mutable_tasks() = chunk.source->chunk().tasks();
       *told.mutable_attempt() = chunk.source->chunk().attempt();
       told.set_memory_bytes(chunk.source->chunk().memory_bytes());  // R167
+      told.set_team(chunk.source->chunk().team());                  // R242
     }
     bytes += told.ByteSizeLong() + 8;
     if (bytes > kLeaseFrameBytesMax) return last;

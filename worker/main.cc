@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <ctime>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -52,6 +53,7 @@
 #include "worker/handler_flags.h"
 #include "worker/offer_flags.h"
 #include "worker/peers/peers.h"
+#include "worker/process/cpu_watch.h"
 #include "worker/process/guardian.h"
 #include "worker/process/slot_table.h"
 #include "worker/process/slurm_step.h"
@@ -383,7 +385,9 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   GuardedSession guarded(session, table, options);
   HostHealth host(flags.spill_dir, false, port_error);
   SessionWithFiles with_files(guarded, session, link, peers, stage);
-  HealthReporter reporter(with_files, host);
+  CpuWatch with_cpus(with_files, {flags.slots, flags.offer.pin_part(),
+                                  std::bind_front(&Session::SetCpus, &session), log, "--slots"});
+  HealthReporter reporter(with_cpus, host);
   OwnController own(reporter, [&options] { return CheckControllersOwner(options.controller); });
   Node& node = flags.common.is_guess ? static_cast<Node&>(own) : reporter;
   spdlog::info(

@@ -18,6 +18,12 @@ std::string IsMemorySize(const std::string& text) {
                       "' is not a size; write one with a unit, such as 512M or 60G");
 }
 
+std::string IsCpuPart(const std::string& text) {
+  if (ParseCpuPart(text).has_value()) return "";
+  return absl::StrCat("invalid part '", Printable(text, kTypedBytesShown),
+                      "' (expected K/N with K from 1 to N, such as 2/4)");
+}
+
 }  // namespace
 
 void OfferFlags::AddTo(CommandSpec& app) {
@@ -34,6 +40,12 @@ void OfferFlags::AddTo(CommandSpec& app) {
   app.AddOption("--tag", tags_,
                 "give the worker a tag for --on and --not-on. Its host and its name are tags too")
       ->ValueName("TAG");
+  app.AddOption("--pin-part", pin_part_,
+                "give tasks with --pin only the Kth of N equal parts of the usable CPUs, and leave "
+                "the others to other workers of this host")
+      ->Check(IsCpuPart)
+      ->ValueName("K/N")
+      ->Default("1/1");
 }
 
 absl::Status OfferFlags::Fill(const Variables& environment, Resources& resources) {

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "lib/core/resources.h"
 #include "lib/flags/command_spec.h"
+#include "worker/process/cpu_watch.h"
 #include "worker/process/gpus.h"
 #include "worker/process/variables.h"
 
@@ -20,11 +21,13 @@ class OfferFlags {
   // An error names the option.
   absl::Status Fill(const Variables& environment, Resources& resources);
   void Warn() const;  // Logs the offers that are probably mistakes.
+  CpuPart pin_part() const { return ParseCpuPart(pin_part_).value_or(CpuPart()); }
 
  private:
   std::vector<std::string> offers_;
   std::vector<std::string> tags_;
   std::string memory_;
+  std::string pin_part_;
   UnassignedGpus unassigned_;
 };
 

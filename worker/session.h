@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "lib/core/node.h"
@@ -44,6 +45,8 @@ class Session final : public Node {
 
   // Sets the batches that wait for an object store, with the reasons. R224
   void SetStalls(Instant now, std::map<uint32_t, std::string> stalls);
+  // Sets the CPUs for later pinned tasks. Without any, those tasks are not pinned. R243
+  void SetCpus(std::vector<LogicalCpu> cpus) { tasks_.SetCpus(std::move(cpus)); }
 
   // For whoever must know it from outside, such as the guardian.
   uint64_t cluster() const { return member_.identity().cluster; }

@@ -24,13 +24,55 @@ bool MayBeLate(const std::optional<Bite>& bite) {
   return bite.has_value() && bite->end - bite->next > 1 && bite->late_at != kNever;
 }
 
-// Keeps resources of `room` for a task that lacks `scarce`. The task collects its items first, then
-// its memory, then its CPUs. So it leaves the CPUs to other tasks while it waits for an item.
-void Reserve(const Amounts& task, std::string_view scarce, Amounts& room) {
-  for (const auto& [name, count] : task.items)
-    room.items[name] -= std::min(room.items[name], count);
-  if (scarce == kScarceMemory) room.memory_bytes = 0;
+Demand DemandOf(const pb::TaskChunk& chunk, const pb::Spec& spec) {
+  Demand demand{.amounts = NeedsOf(spec).amounts,
+                .granted_cpus = spec.needs().cpus(),
+                .pins = spec.needs().pin(),
+                .is_tool = IsTool(spec.handler())};
+  if (chunk.memory_bytes() != 0) demand.amounts.memory_bytes = chunk.memory_bytes();  // R167
+  if (!demand.amounts.shared.empty()) {                                               // R242
+    demand.share = {demand.amounts.shared, demand.amounts.shares, spec.owner()};
+    demand.team = chunk.team() != 0 ? chunk.team() : chunk.chunk();
+  }
+  return demand;
 }
+
+// The free resources, without those that older chunks wait for.
+class UnreservedRoom {
+ public:
+  explicit UnreservedRoom(const ResourcePool& pool) : pool_(pool) {}
+
+  // Returns the resource that the task lacks, as Scarce does.
+  std::string ScarceFor(const Demand& task) const {
+    const Amounts& room = rest_.has_value() ? *rest_ : pool_.room();
+    const uint32_t members = pool_.MembersOf(task);
+    if (members == 0) return std::string(Scarce(room, task.amounts));
+    // A team that always gets new members would never free its item. R242
+    if (members >= task.share.tasks || std::ranges::count(awaited_, task.share.resource) > 0)
+      return task.share.resource;
+    Amounts others = task.amounts;
+    others.items.erase(task.share.resource);
+    return std::string(Scarce(room, others));
+  }
+
+  // Keeps resources for a task that lacks `scarce`. The task collects its items first, then its
+  // memory, then its CPUs. So it leaves the CPUs to other tasks while it waits for an item.
+  void Reserve(const Demand& task, std::string_view scarce) {
+    Amounts& room = rest_.has_value() ? *rest_ : rest_.emplace(pool_.room());
+    for (const auto& [name, count] : task.amounts.items) {
+      if (name == task.share.resource && pool_.MembersOf(task) > 0) continue;
+      uint32_t& free = room.items[name];
+      if (free < count && std::ranges::count(awaited_, name) == 0) awaited_.push_back(name);
+      free -= std::min(free, count);
+    }
+    if (scarce == kScarceMemory) room.memory_bytes = 0;
+  }
+
+ private:
+  const ResourcePool& pool_;
+  std::optional<Amounts> rest_;       // nullopt: nothing is reserved
+  std::vector<std::string> awaited_;  // An older chunk lacks a free item of these resources.
+};
 
 }  // namespace
 
@@ -42,9 +84,7 @@ bool SlotSchedule::Enqueue(const HeldChunk& chunk, const pb::Spec& spec) {
   if (chunk.waiting() == 0) return true;
   std::optional<Demand> demand;
   if (NeedsGrant(spec.needs())) {
-    demand = {NeedsOf(spec).amounts, spec.needs().cpus()};
-    const uint64_t memory_bytes = chunk.source->chunk().memory_bytes();  // R167
-    if (memory_bytes != 0) demand->amounts.memory_bytes = memory_bytes;
+    demand = DemandOf(chunk.source->chunk(), spec);
     if (!Scarce(pool_.total(), demand->amounts).empty()) return false;
   }
   // Each of these tasks needs its own preparation. R181
@@ -64,8 +104,7 @@ std::optional<SlotSchedule::Start> SlotSchedule::Next(Instant now, HeldChunks& h
   const std::optional<Demand>& demand = entry->second.demand;
   const uint32_t cpus = demand.has_value() ? demand->amounts.cpus : 1;
   const uint32_t slot = demand.has_value()
-                            ? pool_.Take(chunk->batch(), demand->amounts, demand->granted_cpus,
-                                         chunk->source->chunk().avoided())
+                            ? pool_.Take(chunk->batch(), *demand, chunk->source->chunk().avoided())
                             : pool_.TakeOneCpu();
   const bool one_by_one = start_gap_ > Duration{0};
   const uint64_t waiting = held.WaitingOf(chunk->batch());
@@ -85,7 +124,7 @@ Instant SlotSchedule::NextStart(Instant now) const {
 
 std::pair<SlotSchedule::Queue::iterator, HeldChunk*> SlotSchedule::FirstStartable(HeldChunks& held,
                                                                                   bool begun_only) {
-  std::optional<Amounts> unreserved;  // nullopt: all free resources
+  UnreservedRoom room(pool_);
   for (auto next = queue_.begin(); next != queue_.end();) {
     const auto entry = next++;
     HeldChunk* const chunk = held.Find(entry->first);
@@ -95,13 +134,12 @@ std::pair<SlotSchedule::Queue::iterator, HeldChunk*> SlotSchedule::FirstStartabl
     }
     if ((begun_only && !chunk->begun()) || paused_.Contains(chunk->batch())) continue;
     if (!entry->second.demand.has_value()) return {entry, chunk};
-    const Amounts& task = entry->second.demand->amounts;
-    const std::string_view scarce = Scarce(unreserved ? *unreserved : pool_.room(), task);
+    const Demand& task = *entry->second.demand;
+    const std::string scarce = room.ScarceFor(task);
     if (scarce.empty()) return {entry, chunk};
     if (lacking_.empty() || scarce == kScarceCpus) lacking_ = scarce;
     if (scarce == kScarceCpus) break;  // It keeps all idle slots.
-    if (!unreserved.has_value()) unreserved = pool_.room();
-    Reserve(task, scarce, *unreserved);
+    room.Reserve(task, scarce);
   }
   return {queue_.end(), nullptr};
 }

@@ -45,6 +45,8 @@ class SlotSchedule {
  public:
   SlotSchedule(uint32_t slots, const Resources& resources, Duration bite, Duration start_gap);
 
+  void SetCpus(std::vector<LogicalCpu> cpus) { pool_.SetCpus(std::move(cpus)); }
+
   // The chunk's waiting tasks may start from now on (its batch's spec is here). Returns false, and
   // does nothing, if one of them needs more than the worker has.
   bool Enqueue(const HeldChunk& chunk, const pb::Spec& spec);
@@ -102,10 +104,6 @@ class SlotSchedule {
     uint32_t bite_max = 1;  // grows as bites turn out cheap
     bool takes_one = false;
     Instant stalled{};  // when TakeStall last returned true
-  };
-  struct Demand {
-    Amounts amounts;
-    uint32_t granted_cpus;  // as in Needs.cpus
   };
   struct Queued {
     std::optional<Demand> demand;  // nullopt: one CPU, and no grant

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "worker/batch_table.h"
 #include "worker/result_spool.h"
@@ -27,6 +29,7 @@ class TaskFlow {
   bool HoldChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, uint64_t lane,
                  bool draining, Outbox& outbox);
   bool OnSpec(Instant now, const pb::SpecReply& reply, Outbox& outbox);
+  void SetCpus(std::vector<LogicalCpu> cpus) { schedule_.SetCpus(std::move(cpus)); }
   void Feed(Instant now, bool may_start, Outbox& outbox);
   // Takes back the tasks that wait behind slow ones. Returns true if it gave tasks back.
   bool TakeBackIfDue(Instant now, Outbox& outbox);

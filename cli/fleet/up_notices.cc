@@ -79,7 +79,7 @@ void SayUnapplied(const std::string& state, const fleet::ClusterSettings& rememb
   }
   if (outdated.empty()) return;
   Say(absl::StrCat("the running workers here keep their ",
-                   is_memory_only ? "larger parts of the memory" : "earlier settings",
+                   is_memory_only ? "larger parts of the memory and the CPUs" : "earlier settings",
                    ". To change them: ",
                    outdated.size() > kWorkersNamed || !where.empty()
                        ? "fanmill down" + where

@@ -82,6 +82,8 @@ fleet::Plan RecordedPlan(const fleet::ClusterRecord& record,
   // A lower --workers stops no worker, and all of them divide the memory.
   const auto workers = std::ranges::count_if(record.processes(), &fleet::RecordedProcess::IsWorker);
   plan.workers = std::max(plan.workers, static_cast<uint32_t>(workers));
+  for (const fleet::RecordedProcess& process : record.processes()) plan.KeepCpusOf(process.name);
+  for (const std::string& name : settings.drained) plan.KeepCpusOf(name);
   plan.state = record.state();
   plan.journals = LocalJournals(record.state(), record.Id().value_or(""));
   plan.listen = client.controller;

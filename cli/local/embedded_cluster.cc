@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
 #include "cli/base/remote.h"
 #include "controller/controller.h"
 #include "lib/core/check.h"
@@ -21,6 +22,7 @@
 #include "sink/ledger.h"
 #include "ventilator/dispatcher.h"
 #include "worker/files/remote_supply.h"
+#include "worker/process/cpu_watch.h"
 #include "worker/session.h"
 
 namespace fanmill {
@@ -261,7 +263,12 @@ void EmbeddedCluster::AddWorker() {
   options.resources = options_.resources;
   options.start_gap = options_.start_gap;
   // They live as long as the process.
-  auto* session = new CountedSession(*new Session(options), running_, oldest_start_, stage_);
+  auto* session = new Session(options);
+  auto* node = new CpuWatch(*new CountedSession(*session, running_, oldest_start_, stage_),
+                            {.slots = options.slots,
+                             .on_cpus = std::bind_front(&Session::SetCpus, session),
+                             .on_notice = [](const std::string& text) { cli::Say(text); },
+                             .slots_option = "-j"});
   const auto left = [this](int) {
     if (options_.on_worker_left) options_.on_worker_left();
   };
@@ -272,7 +279,7 @@ void EmbeddedCluster::AddWorker() {
         new RemoteSupply(*options_.supply, *options_.root, cli::OwnRclone(), std::nullopt);
     executor = &stage_.emplace(*executor_, *supply, *options_.root, "", table_.slots());
   }
-  hub_.Add({*session, {}, {{kExecutor, executor}, {kPerson, &person_}}, left});
+  hub_.Add({*node, {}, {{kExecutor, executor}, {kPerson, &person_}}, left});
 }
 
 }  // namespace fanmill

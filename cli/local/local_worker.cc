@@ -60,7 +60,7 @@ absl::Status OfferItems(const pb::Amount& need, OptionName name_of, Resources& r
   const auto offered = resources.items.find(name);
   const size_t count = offered == resources.items.end() ? 0 : offered->second.size();
   if (count >= need.count()) return absl::OkStatus();
-  const std::string option = absl::StrCat(name_of("--need"), " ", name, "=", need.count(), ": ");
+  const std::string option = absl::StrCat(name_of("--need"), " ", TypedAmount(need), ": ");
   if (count > 0) {
     return absl::InvalidArgumentError(absl::StrCat(option, "this machine offers only ", count,
                                                    "; lower ", name_of("--need"),

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/core/handlers.h"
 #include "lib/core/size_text.h"
@@ -21,15 +22,26 @@ void SetDefault(const pb::Spec& spec, const std::string& name, const std::string
     SetVariable(task, name, value);
 }
 
-void DescribeCpus(const pb::Spec& spec, uint32_t cpus, Variables& task) {
-  for (const char* name : {"FANMILL_CPUS", "OMP_NUM_THREADS"})
-    SetDefault(spec, name, std::to_string(cpus), task);
+void DescribeCpus(const pb::Spec& spec, const Grant& grant, Variables& task) {
+  if (grant.cpus != 0) {
+    for (const char* name : {"FANMILL_CPUS", "OMP_NUM_THREADS"})
+      SetDefault(spec, name, std::to_string(grant.cpus), task);
+  }
+  const int64_t cpus = grant.pinned.empty() ? grant.cpus : std::ssize(grant.pinned);
   // Each mpirun would bind its ranks to the host's first cores, even outside its affinity mask.
   static const int64_t cpus_of_host = sysconf(_SC_NPROCESSORS_ONLN);
-  if (cpus >= cpus_of_host) return;
+  if (cpus == 0 || cpus >= cpus_of_host) return;
   for (const char* name : kMpiBindingVariables) {
     if (!FindVariable(task, name).has_value()) SetVariable(task, name, "none");
   }
+}
+
+// The fraction is rounded down, so that the shares of one item never add up to more than 1. R242
+void DescribeShare(const std::string& resource, const ItemShare& share, Variables& task) {
+  const std::string name = "FANMILL_SHARE_" + absl::AsciiStrToUpper(resource);
+  if (resource != share.resource) return EraseVariable(task, name);
+  const uint32_t millionths = 1'000'000 / share.tasks;
+  SetVariable(task, name, absl::StrCat(millionths / 1e6));
 }
 
 Command WithTaskVariables(Command command, const RunTasks& work,
@@ -44,7 +56,8 @@ Command WithTaskVariables(Command command, const RunTasks& work,
     }
   }
   if (work.grant == nullptr) return command;
-  if (work.grant->cpus != 0) DescribeCpus(*work.spec, work.grant->cpus, command.env);
+  DescribeCpus(*work.spec, *work.grant, command.env);
+  command.cpus = work.grant->pinned;
   command.memory_bytes = work.grant->memory_bytes;
   if (work.grant->memory_bytes != 0) {
     SetVariable(command.env, "FANMILL_MEMORY", std::to_string(work.grant->memory_bytes));
@@ -52,6 +65,7 @@ Command WithTaskVariables(Command command, const RunTasks& work,
   for (const auto& [resource, items] : work.grant->items) {
     const std::string list = absl::StrJoin(items, ",");
     SetVariable(command.env, "FANMILL_RESOURCE_" + absl::AsciiStrToUpper(resource), list);
+    DescribeShare(resource, work.grant->share, command.env);
     if (resource == kGpuResource) SelectGpus(list, worker_environment, command.env);
   }
   return command;

@@ -2,18 +2,25 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "worker/exec/grant.h"
 
 namespace fanmill {
 namespace {
 
-bool ShareAnItem(const Grant& a, const Grant& b) {
-  return std::ranges::any_of(a.items, [&b](const auto& entry) {
-    const auto other = b.items.find(entry.first);
-    return other != b.items.end() &&
-           std::ranges::find_first_of(entry.second, other->second) != entry.second.end();
-  });
+enum class Overlap { kNone, kShare, kConflict };
+
+Overlap OverlapOf(const Grant& a, const Grant& b) {
+  Overlap overlap = Overlap::kNone;
+  for (const auto& [resource, items] : a.items) {
+    const auto other = b.items.find(resource);
+    if (other == b.items.end() || std::ranges::find_first_of(items, other->second) == items.end())
+      continue;
+    if (resource != a.share.resource || a.share != b.share) return Overlap::kConflict;
+    overlap = Overlap::kShare;
+  }
+  return overlap;
 }
 
 }  // namespace
@@ -57,15 +64,24 @@ std::optional<uint32_t> GrantHolders::TakeSlotToStop() {
   return slots_to_stop_.extract(slots_to_stop_.begin()).value();
 }
 
-// Returns true if no process holds an item of the grant.
+// Returns true if no process holds an item of the grant, except for fewer than N processes with the
+// same share. It ends no more of those than necessary. R242
 bool GrantHolders::FreeItems(const Grant& grant) {
   bool is_free = true;
+  std::vector<GrantHolder*> sharing;
   for (const auto& [id, holder] : holders_) {
-    if (!ShareAnItem(*holder->grant_, grant)) continue;
+    const Overlap overlap = OverlapOf(*holder->grant_, grant);
+    if (overlap == Overlap::kShare) sharing.push_back(holder);
+    if (overlap != Overlap::kConflict) continue;
     is_free = false;
     EndIfIdle(*holder);
   }
-  return is_free;
+  if (sharing.empty() || sharing.size() < grant.share.tasks) return is_free;
+  // The item has exactly N processes, so the end of one is enough.
+  if (std::ranges::any_of(sharing, &GrantHolder::must_end_)) return false;
+  const auto idle = std::ranges::find_if(sharing, &GrantHolder::is_idle_);
+  if (idle != sharing.end()) EndIfIdle(**idle);
+  return false;
 }
 
 // Returns true if the memory is free, or if no idle tool can free more. The tools that stay need

@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "lib/core/gpu_names.h"
 #include "lib/core/printable.h"
+#include "lib/core/range_set.h"
 
 namespace fanmill {
 namespace {
@@ -43,11 +45,34 @@ bool DescribesTask(const std::string& name) {
          name == "OMP_NUM_THREADS";
 }
 
+// Returns "0-3,8", as /proc prints it.
+std::string CpuListText(const std::vector<uint32_t>& ids) {
+  RangeSet set;
+  for (const uint32_t id : ids) set.Add(id);
+  std::string text;
+  for (const auto& [begin, end] : set.ranges()) {
+    absl::StrAppend(&text, text.empty() ? "" : ",", begin);
+    if (end - begin > 1) absl::StrAppend(&text, "-", end - 1);
+  }
+  return text;
+}
+
+// runc and crun may reset the affinity mask, so the shell in the container restores it. R243
+std::string PinAgainScript(const std::vector<uint32_t>& ids) {
+  return absl::StrFormat(
+      R"(; (while read -r key list; do [ "$key$list" != Cpus_allowed_list:%1$s ] || exit 0; done )"
+      "</proc/self/status; exit 1) || taskset -pc %1$s $$ >/dev/null 2>&1 || echo 'fanmill: this "
+      "task is not pinned, because its container has reset its CPUs; install taskset in the "
+      "image' >&2",
+      CpuListText(ids));
+}
+
 }  // namespace
 
 Command InContainer(Command command, const Activation& software, const Variables& worker) {
   // The task's directory may be the home, whose Python packages would replace those of the image.
   std::string setup = "export PYTHONNOUSERSITE=1";
+  if (!command.cpus.empty()) setup += PinAgainScript(command.cpus);
   std::string odd_entries;  // A shell cannot set these.
   const Variables task = std::exchange(command.env, worker);
   for (const std::string& entry : task) {

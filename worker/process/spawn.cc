@@ -23,6 +23,7 @@
 #include "lib/os/system_calls.h"
 #include "lib/os/user.h"
 #include "worker/process/podman.h"
+#include "worker/process/usable_cpus.h"
 
 namespace fanmill {
 namespace {
@@ -32,7 +33,7 @@ constexpr size_t kArgumentBytesMax = 128 << 10;  // the kernel's MAX_ARG_STRLEN,
 std::atomic<bool> spawning_stopped{false};
 std::atomic<int> spawns_under_way{0};
 
-enum class Step { kNone, kClone, kStdin, kOutput, kCwd, kExec };
+enum class Step { kNone, kClone, kStdin, kOutput, kCwd, kPin, kExec };
 
 // What the child is told, and what it tells: it runs in the parent's memory until it execs.
 struct Plan {
@@ -49,6 +50,8 @@ struct Plan {
   const rlimit* file_limit;  // nullptr: as it is
   rlimit64 tag;
   uint64_t memory_bytes;
+  const cpu_set_t* cpus;
+  size_t cpus_bytes;  // 0: it is not pinned
   Step failed_step;
   int error;
 };
@@ -131,6 +134,11 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int RunInChild(vo
     resident.rlim_cur = plan->memory_bytes;
     syscall(SYS_prlimit64, 0, RLIMIT_RSS, &resident, nullptr);
   }
+  // EINVAL means that the worker has lost all of these CPUs since the grant. R243
+  if (plan->cpus_bytes != 0 &&
+      syscall(SYS_sched_setaffinity, 0, plan->cpus_bytes, plan->cpus) < 0 && errno != EINVAL) {
+    Fail(plan, Step::kPin);
+  }
   syscall(SYS_execve, plan->program, plan->argv, plan->env);
   Fail(plan, Step::kExec);
 }
@@ -202,6 +210,9 @@ SpawnFailure Explain(const Command& command, const Plan& plan) {
     case Step::kCwd:
       return {plan.error, what + "cannot enter its working directory " + command.cwd + ": " +
                               reason + "; create it or choose another with --cwd"};
+    case Step::kPin:
+      return {plan.error,
+              what + "sched_setaffinity: " + reason + "; allow that call, or drop --pin"};
     case Step::kExec:
       return {plan.error, what + ExecReason(command, plan.error)};
   }
@@ -399,6 +410,7 @@ Spawned Spawn(const Command& command, int stdout_fd, int stderr_fd, uint64_t cha
   FANMILL_CHECK(stdout_fd > STDERR_FILENO && stderr_fd > STDERR_FILENO);
   const std::vector<char*> argv = Pointers(command.argv);
   const std::vector<char*> env = Pointers(command.env);
+  const std::vector<cpu_set_t> cpus = MaskOf(command.cpus);
   Plan plan{.program = PathOf(command).c_str(),
             .argv = argv.data(),
             .env = env.data(),
@@ -412,6 +424,8 @@ Spawned Spawn(const Command& command, int stdout_fd, int stderr_fd, uint64_t cha
             .file_limit = command.file_limit.has_value() ? &*command.file_limit : nullptr,
             .tag = {command.tag, RLIM64_INFINITY},
             .memory_bytes = command.memory_bytes,
+            .cpus = cpus.data(),
+            .cpus_bytes = cpus.size() * sizeof(cpu_set_t),
             .failed_step = Step::kNone,
             .error = 0};
   Spawned spawned;

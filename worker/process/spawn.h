@@ -27,6 +27,8 @@ struct Command {
   uint64_t tag = 0;
   // It lowers the soft RLIMIT_RSS, which Linux ignores and programs such as sort obey; 0: none.
   uint64_t memory_bytes = 0;
+  // The ascending ids of its CPUs. If none of them is usable, it runs on those of the worker.
+  std::vector<uint32_t> cpus = {};
 };
 
 // Why nothing was started: text for a person, and an errno for the program (EAGAIN: not now;

@@ -14,7 +14,6 @@ namespace fanmill {
 namespace {
 
 constexpr double kNoQuota = std::numeric_limits<double>::infinity();
-constexpr int kCpusMax = 1 << 16;
 
 double Ratio(double quota, double period) {
   return quota > 0 && period > 0 ? quota / period : kNoQuota;
@@ -35,20 +34,28 @@ double QuotaV1(const std::string& folder) {
   return quota_file >> quota && period_file >> period ? Ratio(quota, period) : kNoQuota;
 }
 
-int CpusInMask() {
-  for (int cpus = 1024; cpus <= kCpusMax; cpus *= 2) {
-    cpu_set_t* mask = CPU_ALLOC(static_cast<size_t>(cpus));
-    const size_t bytes = CPU_ALLOC_SIZE(static_cast<size_t>(cpus));
-    const bool known = sched_getaffinity(0, bytes, mask) == 0;
-    const int allowed = known ? CPU_COUNT_S(bytes, mask) : 0;
-    CPU_FREE(mask);
-    if (known) return allowed;
-    if (errno != EINVAL) return 1;  // EINVAL: the kernel's mask is larger
+}  // namespace
+
+std::vector<uint32_t> AffinityMask() {
+  std::vector<cpu_set_t> mask(1);
+  while (sched_getaffinity(0, mask.size() * sizeof(cpu_set_t), mask.data()) != 0) {
+    if (errno != EINVAL || mask.size() * CPU_SETSIZE >= kCpusMax) return {};
+    mask.resize(2 * mask.size());  // The kernel's mask is larger.
   }
-  return 1;
+  const size_t bytes = mask.size() * sizeof(cpu_set_t);
+  const int count = CPU_COUNT_S(bytes, mask.data());
+  std::vector<uint32_t> ids;
+  for (uint32_t id = 0; std::ssize(ids) < count; ++id) {
+    if (CPU_ISSET(id % CPU_SETSIZE, &mask[id / CPU_SETSIZE])) ids.push_back(id);
+  }
+  return ids;
 }
 
-}  // namespace
+std::vector<cpu_set_t> MaskOf(const std::vector<uint32_t>& ids) {
+  std::vector<cpu_set_t> mask(ids.empty() ? 0 : ids.back() / CPU_SETSIZE + 1);
+  for (const uint32_t id : ids) CPU_SET(id % CPU_SETSIZE, &mask[id / CPU_SETSIZE]);
+  return mask;
+}
 
 double CpuQuota(const std::string& memberships, const std::string& mount) {
   double least = kNoQuota;
@@ -60,7 +67,8 @@ double CpuQuota(const std::string& memberships, const std::string& mount) {
 
 int UsableCpus() {
   const double quota = std::ceil(CpuQuota(OwnCgroups(), kCgroupMount));
-  return static_cast<int>(std::max(1.0, std::min<double>(CpusInMask(), quota)));
+  return static_cast<int>(
+      std::max(1.0, std::min(static_cast<double>(AffinityMask().size()), quota)));
 }
 
 }  // namespace fanmill

@@ -143,9 +143,11 @@ absl::Status Launch::Run(Duration patience) {
   if (status.ok()) {
     std::vector<Part> wanted = RolesOf(plan_, controller_);
     // Drained workers may have left gaps in the numbers.
+    Plan plan = plan_;
+    for (const RecordedProcess& process : record_.processes()) plan.KeepCpusOf(process.name);
     auto workers = std::ranges::count_if(record_.Running(), &RecordedProcess::IsWorker);
     for (uint32_t number = 1; workers < plan_.workers; ++number) {
-      wanted.push_back(WorkerOf(plan_, controller_, number));
+      wanted.push_back(WorkerOf(plan, controller_, number));
       if (!runs(wanted.back().name)) ++workers;
     }
     if (plan_.scheduler.has_value()) wanted.push_back(AllocateOf(plan_, controller_));

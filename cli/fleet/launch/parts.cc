@@ -1,5 +1,6 @@
 #include "cli/fleet/launch/parts.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <system_error>
 #include <utility>
@@ -68,7 +69,17 @@ std::vector<std::string> ListenOf(const std::string& role, const std::string& li
           absl::StrCat(port + kLanesOffset, "-", port + kPortsOfCluster - 1)};
 }
 
+// Returns 3 for "worker-3", and 0 for a name without a number.
+uint32_t NumberInName(const std::string& name) {
+  uint32_t number = 0;
+  return absl::SimpleAtoi(name.substr(name.rfind('-') + 1), &number) ? number : 0;
+}
+
 }  // namespace
+
+void Plan::KeepCpusOf(const std::string& name) {
+  highest_worker = std::max(highest_worker, NumberInName(name));
+}
 
 std::string OwnFolder() {
   std::error_code error;
@@ -97,6 +108,10 @@ Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number) 
   Part worker = Make(plan, "worker", name, {"--controller", controller, "--name", name});
   if (plan.slots > 0) {
     worker.argv.insert(worker.argv.end(), {"--slots", absl::StrCat(plan.slots)});
+  }
+  if (const uint32_t parts = std::max(plan.workers, plan.highest_worker); parts > 1) {
+    worker.argv.insert(worker.argv.end(),
+                       {"--pin-part", absl::StrCat(number, "/", std::max(number, parts))});
   }
   // Other workers find this file beside their key.
   const std::string path_file = FullPath(plan.state) + kVariablesPathFile;
@@ -129,9 +144,7 @@ std::optional<Part> PartNamed(const Plan& plan, const std::string& name) {
   for (Part& role : RolesOf(plan, plan.listen)) {
     if (role.name == name) return std::move(role);
   }
-  uint32_t number = 0;
-  if (!absl::SimpleAtoi(name.substr(name.rfind('-') + 1), &number)) return std::nullopt;
-  Part worker = WorkerOf(plan, plan.listen, number);
+  Part worker = WorkerOf(plan, plan.listen, NumberInName(name));
   if (worker.name != name) return std::nullopt;
   return worker;
 }

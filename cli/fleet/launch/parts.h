@@ -30,6 +30,11 @@ struct Plan {
   std::string journals = {};  // the directory of the servers' journals; empty: `state`
   bool is_temporary = false;  // as in client::Options
   std::string door = {};      // NAME:PORT; empty: none
+  uint32_t highest_worker = 0;
+
+  // Leaves this process its part of the CPUs if it is a worker. Its number may exceed `workers`
+  // after a drain. R243
+  void KeepCpusOf(const std::string& name);
 };
 
 struct Part {
