@@ -52,6 +52,7 @@ nav:
           - docs/OPERATING.md
           - docs/SHARING.md
           - docs/TEAM.md
+          - docs/FROM-SLURM.md
           - docs/SEEING.md
       - Operate:
           - docs/STORAGE.md
@@ -98,6 +99,8 @@ nav:
           - docs/reference/cluster.md
           - docs/reference/hosts.md
           - docs/reference/schedulers.md
+          - docs/reference/slurm.md
+          - docs/reference/slurm-queries.md
           - docs/reference/scheduler-scripts.md
           - docs/reference/kubernetes.md
           - docs/reference/remote-env.md

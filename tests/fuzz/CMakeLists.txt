@@ -71,6 +71,10 @@ fuzz_target(records 10000 fanmill_files)
 fuzz_target(recovery 10000 fanmill_verify controller_core sink_core ventilator_core)
 fuzz_target(remote 10000 fanmill_files absl::time nlohmann_json::nlohmann_json)
 target_sources(remote_fuzz PRIVATE ../../lib/remote/replies.cc)
+# Only the parsers get the engine's counters, because it reads all of them for each input.
+fuzz_target(sbatch 5000 $<1:fanmill_slurm_base>)
+target_sources(sbatch_fuzz PRIVATE ../../cli/slurm/sbatch/directives.cc ../../cli/slurm/sbatch/request.cc
+               ../../cli/slurm/sbatch/resources.cc)
 fuzz_target(script_answer 5000 fanmill_core absl::strings)
 target_sources(script_answer_fuzz PRIVATE ../../cli/fleet/jobs/job_report.cc ../../cli/fleet/jobs/job_shape.cc
                ../../cli/fleet/jobs/script_answer.cc)

@@ -94,10 +94,10 @@ class Manual(unittest.TestCase):
 
     def test_the_reference_names_every_command(self):
         usage = subprocess.run([FANMILL, "--help"], capture_output=True, text=True).stdout
-        commands = set(re.findall(r"(?m)^  ([a-z]+)  +[A-Z]", usage))
+        commands = set(re.findall(r"(?m)^  ([a-z][a-z-]*)  +[A-Z]", usage))
         self.assertIn("run", commands)
         table = read("docs/reference/commands.md")
-        self.assertEqual(commands - set(re.findall(r"`(?:fanmill )?([a-z]+)", table)), set())
+        self.assertEqual(commands - set(re.findall(r"`(?:fanmill )?([a-z-]+)", table)), set())
 
 
 class Checker(unittest.TestCase):

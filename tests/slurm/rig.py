@@ -3,9 +3,9 @@ import pathlib
 import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
-from operate.rig import BUILD, PATIENCE_S, SERVERS, ClusterTest  # noqa: E402
+from operate.rig import BUILD, PATIENCE_S, ROOT, SERVERS, ClusterTest  # noqa: E402
 
-__all__ = ["BUILD", "PATIENCE_S", "SERVERS", "ClusterTest", "SlurmTest"]
+__all__ = ["BUILD", "PATIENCE_S", "ROOT", "SERVERS", "ClusterTest", "SlurmTest"]
 
 
 class SlurmTest(ClusterTest):

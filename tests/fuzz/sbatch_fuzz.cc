@@ -1,0 +1,30 @@
+// Job scripts: an accepted one gives a valid batch, and lines after the first command change nothing.
+#include <algorithm>
+#include "cli/slurm/sbatch/request.h"
+#include "lib/core/check.h"
+#include "lib/core/needs.h"
+#include "lib/core/printable.h"
+#include "tests/fuzz/target.h"
+
+namespace fanmill::fuzz {
+
+std::vector<std::string> Samples() {
+  return {"#!/bin/sh\n#SBATCH -J 'a b' --time=1-2:3 -c2 # why\n\n#SBATCH --mem 1GB -o \"%x\\\"\"\ntrue\n",
+          "#!/bin/sh\n#SBATCH -a 1-9:2,4%3 --gres=gpu:a100:2 -N1-2 --ntasks-per-node 2 --mem-per-cpu=9\n",
+          "#!/bin/sh\n#SBATCH -Hw n[01-03],b -xc -C (a|b)&c --gpus-per-task=1 --open-mode=append\n"};
+}
+
+bool Holds(std::string_view input) {
+  const std::string text(input);
+  const auto job = slurm::ReadRequest({}, {"job", text});
+  if (!job.ok()) return false;
+  const pb::Spec& spec = job->spec;
+  FANMILL_CHECK(WhyInvalid(spec.needs()) == nullptr && spec.needs().cpus() > 0);
+  FANMILL_CHECK(IsUtf8(spec.name()) && IsUtf8(spec.job().array()));
+  FANMILL_CHECK(slurm::ParseArray(spec.job().array()).value_or(slurm::Array()).indexes == job->array.indexes);
+  const auto longer = slurm::ReadRequest({}, {"job", text + " \ntrue\n#SBATCH --begin\n"});
+  FANMILL_CHECK(longer.ok() && longer->resources.variables == job->resources.variables);
+  return true;
+}
+
+}  // namespace fanmill::fuzz
