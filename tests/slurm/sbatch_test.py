@@ -128,7 +128,7 @@ class Sbatch(JobTest):
             self.write(f"real/{name}", "#!/bin/sh\necho the real one >&2; exit 1\n")
         env = [f"PATH={self.folder}/real:{self.env['PATH']}", f"HOME={self.folder}"]
         done = self.slurm("env", "-i", *env, "fanmill", "as-slurm", "fanmill", "up", "--slurm",
-                          "--job-time=1h", "--port=0", code=None)
+                          "--time=1h", "--port=0", code=None)
         self.assertIn("the real one", done.stderr)
 
     def test_bad_input_submits_nothing(self):

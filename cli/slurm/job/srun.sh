@@ -52,10 +52,23 @@ fm_check_mpi() {
   esac || fm_fail "$fm_program uses MPI; put the mpiexec of its MPI library first in PATH"
 }
 
+# A cancel sends SIGTERM to the whole process group, and a second one would interrupt a task's handler.
+# The witness is in that group, so its end shows whether the children have had the signal.
+fm_pass_term() {
+  [ -n "$fm_witness" ] || return
+  kill -KILL "$fm_witness"
+  wait "$fm_witness"
+  [ $? = 143 ] || kill -TERM "$@"
+  fm_witness=''
+} 2>/dev/null
+
 # fm_await PID...: passes signals on until these children have ended, and sets fm_code to the highest exit code.
+# shellcheck disable=SC2064  # the traps get the present words
 fm_await() {
-  for fm_signal in HUP TERM USR1 USR2; do
-    # shellcheck disable=SC2064  # the words are known now
+  sleep 999999999 </dev/null >/dev/null 2>&1 &
+  fm_witness=$!
+  trap "fm_is_waiting=1; fm_pass_term $*" TERM
+  for fm_signal in HUP USR1 USR2; do
     trap "fm_is_waiting=1; kill -$fm_signal $* 2>/dev/null" $fm_signal
   done
   fm_code=0
@@ -69,6 +82,7 @@ fm_await() {
     done
     [ "$fm_last" -le "$fm_code" ] || fm_code=$fm_last
   done
+  [ -z "$fm_witness" ] || { kill -KILL "$fm_witness" && wait "$fm_witness"; } 2>/dev/null
 }
 
 # Each task reads all of stdin at its own pace, so stdin goes into a file first.
@@ -85,6 +99,7 @@ fm_follow_input() {
 }
 
 fm_label() {
+  trap '' TERM
   while IFS= read -r fm_line || [ -n "$fm_line" ]; do
     printf "%${#fm_last_task}d: %s\n" "$SLURM_PROCID" "$fm_line"
   done
