@@ -1,0 +1,33 @@
+#!/bin/bash
+# Runs the scripts of jobs/ on a real Slurm and on Fanmill, and compares the results; see compare.py.
+# It needs root and micromamba, and exits with 77 (skipped) where Slurm cannot run.
+#   run.sh BUILD_DIR [SCRIPT...]
+root=$(cd "$(dirname "$0")/../../.." && pwd)
+[ -x "${1:-}/bin/fanmill" ] || { sed -n '2,/^root/s/^# //p' "$0" >&2 && exit 2; }
+# shellcheck source=tests/schedulers/isolate.sh
+. "$root/tests/schedulers/isolate.sh"
+require slurmctld cc
+
+export MPI_TOOLS=$root/build-tools/mpi
+fetch "$MPI_TOOLS" mpich mpiexec
+fetch "$MPI_TOOLS" openmpi mpiexec
+[ -d "$MPI_TOOLS/pmix" ] || debs "$MPI_TOOLS/pmix" '~n^libpmix2' '~n^libevent-core-2' '~n^libevent-pthreads-2'
+
+# The ordinary user may have no access to the clone.
+copy=$(mktemp -d -p /tmp)
+trap 'rm -rf "$copy"' EXIT
+mkdir "$copy"/{bin,jobs}
+cp "$1"/bin/fanmill{,-controller,-ventilator,-sink,-worker,-relay} "$copy/bin"
+shift
+judge=$root/tests/slurm/judge
+[ $# != 0 ] || set -- "$judge"/jobs/*
+cp "$@" "$copy/jobs"
+cp "$judge"/{compare.py,site.sh} "$copy"
+for mpi in mpich openmpi; do
+  cc -o "$copy/bin/ranks-$mpi" "$judge/ranks.c" -I"$MPI_TOOLS/$mpi/include" -L"$MPI_TOOLS/$mpi/lib" -lmpi \
+    -Wl,-rpath,"/run/mpi/$mpi/lib" -Wl,--allow-shlib-undefined
+done
+chmod -R a+rX "$copy"
+
+BEFORE_SLURM=$copy/site.sh "$root/tests/schedulers/slurm.sh" "$MPI_TOOLS" \
+  env PATH="$copy/bin:/usr/bin:/bin" timeout 1200 "$copy/compare.py" "$copy"/jobs/* </dev/null
