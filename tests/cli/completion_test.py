@@ -39,7 +39,7 @@ def said(*words):
 
 def subcommands():
     listed = said("--help").split("\nCluster:\n")[0]
-    return re.findall(r"^  ([a-z]+)  ", listed, re.MULTILINE)
+    return re.findall(r"^  ([a-z][a-z-]*)  ", listed, re.MULTILINE)
 
 
 def options(*command):
@@ -66,6 +66,7 @@ class BashTest(unittest.TestCase):
 
     def test_subcommands(self):
         self.assertEqual(self.complete("fanmill ru"), {"run"})
+        self.assertEqual(self.complete("fanmill as-"), {"as-slurm"})
         self.assertEqual(self.complete("fanmill s"), {"submit", "start", "shutdown", "status"})
         self.assertEqual(self.complete("fanmill p"), {"ps", "pause", "people", "pipeline", "prune"})
         self.assertEqual(self.complete("fanmill pipeline r"), {"run", "report"})

@@ -83,7 +83,7 @@ def page_of(command):
 
 def commands():
     listed = help_of(["fanmill"]).split("\nCluster:\n")[0]
-    names = re.findall(r"^  ([a-z]+)  ", listed, re.MULTILINE)
+    names = re.findall(r"^  ([a-z][a-z-]*)  ", listed, re.MULTILINE)
     return [["fanmill"]] + [["fanmill", name] for name in names] + [[name] for name in DAEMONS]
 
 
@@ -185,7 +185,7 @@ class HelpTest(unittest.TestCase):
                 self.assertLessEqual(main, {each[1].split()[-1] for each in found if each})
 
     def test_the_short_help_names_every_command(self):
-        listed = re.findall(r"\w+", text_of("-h", "fanmill").partition("\nCommands:")[2])
+        listed = re.findall(r"[\w-]+", text_of("-h", "fanmill").partition("\nCommands:")[2])
         self.assertLessEqual({each[1] for each in commands() if each[1:]}, set(listed))
 
     def test_options_are_in_the_same_groups_everywhere(self):

@@ -25,7 +25,7 @@ def said(*words):
 
 def subcommands():
     listed = said("fanmill", "--help").split("\nCluster:\n")[0]
-    return re.findall(r"^  ([a-z]+)  ", listed, re.MULTILINE)
+    return re.findall(r"^  ([a-z][a-z-]*)  ", listed, re.MULTILINE)
 
 
 def commands():

@@ -46,7 +46,8 @@ def all_cases(build):
     for words in ([], ["wrong"], ["list", "wrong"], ["wait"], ["wait", "0"], ["wait", "--", "x"],
                   ["--completion", "bash"], ["--completion", "zsh"]):
         yield ["fanmill"] + words, None
-    names = re.findall(r"^  ([a-z]+)  +[A-Z]", answer(build, ["fanmill", "--help"]), re.MULTILINE)
+    names = re.findall(r"^  ([a-z][a-z-]*)  +[A-Z]", answer(build, ["fanmill", "--help"]),
+                       re.MULTILINE)
     assert "run" in names, "fanmill --help lists no commands"
     for command in [[]] + [[name] for name in names]:
         yield from cases_of(build, ["fanmill"] + command)
