@@ -101,6 +101,21 @@ TEST(JobPlan, RequestsTheShapeForAsManyTasksAsFitIntoTheSlots) {
               HasSubstr(" --slots 6 "));
 }
 
+TEST(JobPlan, RequestsOneGpuForTheTasksThatShareIt) {
+  constexpr JobShape kQuarter{2, uint64_t{1} << 30, 1, 4};
+  EXPECT_THAT(OptionsFor(kQuarter, 3, {}),
+              ElementsAre("--cpus-per-task=6", "--mem=3328M", "--gpus-per-node=1",
+                          "--comment=fanmill:cpus=2:mem=1G:gpus=1:shares=4", "--time=240"));
+  EXPECT_EQ(JobShape::InComment(kQuarter.Comment("")), kQuarter);
+  JobPlan plan = MakePlan("/shared");
+  for (const auto& [slots, tasks] : {std::pair(0u, 4u), {1u, 1u}, {6u, 3u}, {32u, 4u}}) {
+    plan.slots = slots;
+    EXPECT_EQ(TasksPerJob(plan, kQuarter), tasks) << slots;
+  }
+  plan.options = {"--gres=gpu:4"};
+  EXPECT_EQ(TasksPerJob(plan, kQuarter), 16u);
+}
+
 TEST(JobPlan, RequestsNoResourceThatTheUserHasChosen) {
   using Words = std::vector<std::string>;
   const auto requests = [](const char* option, const Words& options, const Words& variables = {}) {
@@ -130,7 +145,9 @@ TEST(JobPlan, RecordsTheShapeBehindTheCommentOfTheUser) {
   EXPECT_THAT(OptionsFor(kLargeShape, 1, {"--comm", "a | fanmill:cpus=9"}),
               ::testing::Contains("--comment=" + comment));
   EXPECT_EQ(JobShape::InComment(comment + " site:gpus=7"), kLargeShape);
-  for (const char* other : {"", "(null)", "fanmill:cpus=0", "fanmill:cpus=2:gpus=x"}) {
+  for (const char* other :
+       {"", "(null)", "fanmill:cpus=0", "fanmill:cpus=2:gpus=x", "fanmill:cpus=2:shares=4",
+        "fanmill:cpus=2:gpus=1:shares=0", "fanmill:cpus=2:gpus=1:shares=65"}) {
     EXPECT_TRUE(JobShape::InComment(other).IsPlain()) << other;
   }
 }

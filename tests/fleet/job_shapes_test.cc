@@ -79,6 +79,24 @@ TEST_F(JobShapes, AGpuBatchGetsItsPartOfTheWorkersFromACpuBatch) {
   EXPECT_EQ(arrays_, submissions) << "no job moves back";
 }
 
+TEST_F(JobShapes, TasksWithAShareFillEachGpuEvenAfterASmallFirstJob) {
+  pb::BatchProgress& batch = AddShaped(1, kOneGpu);
+  batch.mutable_needs()->mutable_items(0)->set_shares(4);
+  EXPECT_EQ(Look().tasks, 1u);
+  StartJobs();
+  status_.mutable_members()->rbegin()->set_revision(kRevisionShares);
+  batch.set_places(1);
+  batch.set_outstanding(1);
+  batch.set_tasks(9);
+  batch.set_startable(8);
+  for (int look = 0; look < 60; ++look) {
+    const Allocation::Step step = Look();
+    EXPECT_TRUE(step.submit == 0 || step.tasks >= 4);
+  }
+  EXPECT_EQ(JobsFor({.gpus = 1, .shares = 4}), 3);
+  EXPECT_THAT(Summary(), HasSubstr("for tasks with 1/4 gpu: 1 worker"));
+}
+
 TEST_F(JobShapes, AShapeWhoseJobWaitsHoldsOnlyOneWorker) {
   AddShaped(1000, {}).set_places(4);
   queue_ = {{"99_1", JobPhase::kRunning, "", "", kOneGpu}};  // from an earlier process

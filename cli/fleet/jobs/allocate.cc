@@ -71,7 +71,8 @@ class Allocator {
         scheduler_(plan_),
         shapes_(plan_.FileIn(state_, fleet::kShapesEnding)),
         allocation_({plan_.workers_max, plan_.job_time, cluster_.controller,
-                     std::bind_front(&Allocator::ReadLog, this), plan_.worker.Tags(), plan_.kind}) {
+                     std::bind_front(&Allocator::ReadLog, this), plan_.worker.Tags(), plan_.kind,
+                     fleet::SlotsPerJob(plan_)}) {
     allocation_.Resume(Now(), shapes_.Recent());
   }
 

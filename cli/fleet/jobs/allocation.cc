@@ -206,11 +206,11 @@ std::vector<JobShape> Allocation::CountJobs() {
 
 // An estimate changes quickly, and a place in the queue may be worth hours. A job therefore stays
 // as long as a task waits for it.
-uint64_t Allocation::Request::CountWanted(Instant now) {
+uint64_t Allocation::Request::CountWanted(Instant now, uint32_t places_min) {
   if (demand == nullptr) return 0;
-  const auto jobs_for = [this](uint64_t tasks) {
-    const uint64_t jobs =
-        std::max<uint64_t>((tasks + judge.places() - 1) / judge.places(), demand->workers_min);
+  const uint32_t places = std::max(judge.places(), places_min);
+  const auto jobs_for = [this, places](uint64_t tasks) {
+    const uint64_t jobs = std::max<uint64_t>((tasks + places - 1) / places, demand->workers_min);
     return jobs == 0 ? 0 : jobs + judge.growth().Spares();
   };
   counts.needed = jobs_for(demand->tasks);
@@ -228,7 +228,7 @@ void Allocation::DivideWorkers(Instant now, const std::vector<JobShape>& order) 
   for (const JobShape& shape : order) {
     Request& request = requests_[shape];
     Counts& counts = request.counts;
-    const uint64_t coming = request.CountWanted(now);
+    const uint64_t coming = request.CountWanted(now, shape.TasksPerGpu(options_.slots));
     counts.wanted = counts.judged - counts.idle;
     needed += counts.judged + counts.needed;
     if (coming == 0) continue;
@@ -307,7 +307,9 @@ void Allocation::ChooseSubmission(Instant now, const std::vector<JobShape>& orde
   step.submit = submitting_jobs_ =
       static_cast<uint32_t>(std::min(counts.share - counts.jobs(), options_.workers_max - taken));
   step.shape = submitting_;
-  step.tasks = (neediest->demand->tasks + step.submit - 1) / step.submit;
+  // A job pays for a whole GPU, so it gets room for all waiting tasks that can share it.
+  step.tasks = std::max((neediest->demand->tasks + step.submit - 1) / step.submit,
+                        std::min<uint64_t>(neediest->demand->startable, step.shape.shares));
   step.avoid = neediest->judge.bad_nodes().ToAvoid(now);
 }
 

@@ -38,6 +38,7 @@ struct AllocationOptions {
   ReadJobLog read_log;
   std::set<std::string> tags = {};  // of each job's worker
   SchedulerKind kind = {};
+  uint32_t slots = 0;  // of each job, at most; 0: no limit
 };
 
 class Allocation {
@@ -113,8 +114,9 @@ class Allocation {
     Counts counts;
 
     bool IsAwaited() const { return demand != nullptr && demand->is_awaited; }
-    // Sets `counts.needed`, and returns the number of jobs that should be coming.
-    uint64_t CountWanted(Instant now);
+    // Sets `counts.needed`, and returns the number of jobs that should be coming. A new job has
+    // room for at least `places_min` tasks, even if the last one was smaller.
+    uint64_t CountWanted(Instant now, uint32_t places_min);
   };
 
   void SeeQueue(Instant now, const std::vector<Job>& queue, Step& step);

@@ -101,9 +101,14 @@ std::string WorkerOptionsOf(const JobPlan& plan, const JobRequest& job, uint64_t
 
 }  // namespace
 
+uint32_t SlotsPerJob(const JobPlan& plan) {
+  return std::min(plan.slots > 0 ? plan.slots : ChoicesOf(plan).cpus, kSlotsPerWorkerMax);
+}
+
 uint32_t TasksPerJob(const JobPlan& plan, const JobShape& shape) {
-  const uint32_t slots = plan.slots > 0 ? plan.slots : ChoicesOf(plan).cpus;
-  return std::max(std::min(slots, kSlotsPerWorkerMax) / shape.cpus, 1u);
+  const uint32_t slots = SlotsPerJob(plan);
+  if (shape.shares > 1 && !ChoicesOf(plan).has_gpus) return shape.TasksPerGpu(slots);
+  return std::max(slots / shape.cpus, shape.TasksPerGpu(slots));
 }
 
 JobRequest RequestOf(const JobPlan& plan, const std::string& controller, const std::string& program,
@@ -113,7 +118,7 @@ JobRequest RequestOf(const JobPlan& plan, const std::string& controller, const s
   JobRequest job;
   job.cpus = CpusToRequest(plan, choices, shape, tasks);
   if (memory_bytes > 0) job.memory_mib = ((memory_bytes + (1 << 20) - 1) >> 20) + kWorkerMemoryMib;
-  if (!choices.has_gpus) job.gpus = shape.gpus * tasks;
+  if (!choices.has_gpus) job.gpus = (shape.gpus * tasks + shape.shares - 1) / shape.shares;
   if (plan.kind.IsSlurm() && !shape.IsPlain())
     job.options = {"--comment=" + shape.Comment(choices.comment)};
   job.program = program;

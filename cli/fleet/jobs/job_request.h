@@ -21,7 +21,10 @@ struct JobRequest {
   std::string script;                // takes the arguments ID [WORKER KEY]
 };
 
-// Returns the number of tasks of this shape that fit into the slots of a job, at least 1.
+// Returns the slots that the user has chosen for a job, or 0.
+uint32_t SlotsPerJob(const JobPlan& plan);
+// Returns the number of tasks of this shape that fit into the slots of a job, at least 1. Tasks
+// with a share must also fit on one GPU, unless the user has chosen the GPUs.
 uint32_t TasksPerJob(const JobPlan& plan, const JobShape& shape);
 
 // The job has room for `tasks` of the shape. A job of the plain shape has the slots of the plan.

@@ -1,5 +1,6 @@
 #include "cli/fleet/jobs/job_shape.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -7,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "lib/core/limits.h"
 #include "lib/core/size_text.h"
 
 namespace fanmill::fleet {
@@ -18,7 +20,8 @@ constexpr char kShapeMark[] = "fanmill:cpus=";
 
 JobShape JobShape::Of(const Amounts& task) {
   const auto found = task.items.find(kGpu);
-  return {task.cpus, task.memory_bytes, found == task.items.end() ? 0 : found->second};
+  return {task.cpus, task.memory_bytes, found == task.items.end() ? 0 : found->second,
+          task.SharesOf(kGpu)};
 }
 
 JobShape JobShape::InComment(const std::string& comment) {
@@ -33,20 +36,29 @@ JobShape JobShape::InComment(const std::string& comment) {
     if (name == "cpus" && (!absl::SimpleAtoi(value, &shape.cpus) || shape.cpus == 0)) return {};
     if (name == "gpus" && !absl::SimpleAtoi(value, &shape.gpus)) return {};
     if (name == "mem") shape.memory_bytes = ParseSize(value).value_or(0);
+    if (name == "shares" && !absl::SimpleAtoi(value, &shape.shares)) return {};
   }
+  if (shape.shares == 0 || shape.shares > (shape.gpus == 1 ? kSharesMax : 1)) return {};
   return shape;
 }
 
 Amounts JobShape::ToAmounts() const {
   Amounts task{cpus, memory_bytes};
   if (gpus > 0) task.items[kGpu] = gpus;
+  if (shares > 1) task.shared = kGpu;
+  task.shares = shares;
   return task;
+}
+
+uint32_t JobShape::TasksPerGpu(uint32_t slots) const {
+  return std::clamp((slots == 0 ? kSlotsPerWorkerMax : slots) / cpus, 1u, shares);
 }
 
 std::string JobShape::Comment(const std::string& of_user) const {
   return absl::StrCat(of_user, of_user.empty() ? "" : " ", kShapeMark, cpus,
                       memory_bytes == 0 ? "" : ":mem=" + FormatSize(memory_bytes),
-                      gpus == 0 ? "" : absl::StrCat(":gpus=", gpus));
+                      gpus == 0 ? "" : absl::StrCat(":gpus=", gpus),
+                      shares == 1 ? "" : absl::StrCat(":shares=", shares));
 }
 
 }  // namespace fanmill::fleet
