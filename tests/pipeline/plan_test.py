@@ -112,6 +112,20 @@ class Plan(PipelineTest):
         self.assertEqual(json.loads(self.pipeline("report", "--json"))["expected_s"], 20)
         self.assertRegex(self.pipeline("plan"), "(?s)20.0 s on 4 slots.*gpu allows 2 tasks of a")
 
+    def test_only_equal_shares_use_an_item_together(self):  # R240
+        for need, time in ("gpu=0.25", "10.0"), ("gpu=1/2", "15.0"), ("gpu", "20.0"):
+            self.begin(stage("a", ": {}", array="1-6", expect="5s", need="gpu=1/4")
+                       + stage("b", ": {}", array="1-2", expect="5s", need=need))
+            self.assertRegex(self.pipeline("plan", "-j8", "--offer", "gpu=0"),
+                             f"(?s)work, {time} s on 8 slots.*gpu allows 4 tasks of a")
+
+    def test_a_share_and_pin_keep_the_results(self):
+        self.begin(stage("a", ": {}", array="1-2"))
+        self.assert_runs(2)
+        with open(self.work / self.file, "a") as file:
+            file.write('need = "gpu=1/4"\npin = true\n')
+        self.assert_runs(0, "--offer", "gpu=0")
+
     def test_it_names_the_other_limits(self):
         self.begin(stage("a", ": {}", array="1-4", expect="5s", max_running=1)
                    + stage("b", expect="1s", cpus=8))

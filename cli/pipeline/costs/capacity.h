@@ -4,7 +4,10 @@
 #define FANMILL_CLI_PIPELINE_COSTS_CAPACITY_H_
 
 #include <cstdint>
+#include <map>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cli/pipeline/file/definition.h"
@@ -35,8 +38,27 @@ struct Capacity {
   std::vector<Line> lines;
 };
 
-// Takes the needs of so many tasks from the room, or returns them if the number is negative.
-void Occupy(const Amounts& need, int64_t tasks, Amounts& room);
+// The resources that running tasks leave free. Tasks with equal shares use as few items as they
+// can.
+class FreeRoom {
+ public:
+  explicit FreeRoom(Amounts all) : free_(std::move(all)) {}
+
+  uint32_t cpus() const { return free_.cpus; }
+  // These are like Places and Scarce, but also count the free shares of the items in use.
+  uint32_t PlacesFor(const Amounts& need) const;
+  std::string_view ScarceFor(const Amounts& need) const;
+
+  // Takes the needs of so many tasks, or returns them if the number is negative.
+  void Occupy(const Amounts& need, int64_t tasks);
+
+ private:
+  // Returns the free amounts, with the shared resource of `need` counted in its shares.
+  Amounts InSharesOf(const Amounts& need) const;
+
+  Amounts free_;
+  std::map<std::pair<std::string, uint32_t>, int64_t> sharers_;  // tasks, by resource and shares
+};
 
 }  // namespace fanmill::pipeline
 

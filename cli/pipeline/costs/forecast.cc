@@ -138,15 +138,15 @@ class Simulation {
   // Other tasks overtake a task that waits for memory or items, but not one that waits for slots.
   bool StartBest() {
     std::optional<uint32_t> best;
-    for (uint32_t i = 0; i < lines_.size() && room_.cpus > 0; ++i) {
+    for (uint32_t i = 0; i < lines_.size() && room_.cpus() > 0; ++i) {
       const Line& line = lines_[i];
       if (line.ready.empty() || line.running >= capacity_.lines[i].places ||
           (best && line.ready.top() < lines_[*best].ready.top()))
         continue;
-      const std::string_view scarce = Scarce(room_, capacity_.lines[i].need);
+      const std::string_view scarce = room_.ScarceFor(capacity_.lines[i].need);
       if (scarce.empty() || scarce == kScarceCpus) best = i;
     }
-    const int64_t free = best ? Places(room_, capacity_.lines[*best].need) : 0;
+    const int64_t free = best ? room_.PlacesFor(capacity_.lines[*best].need) : 0;
     if (!best || free == 0) return false;
     const NodeId id = lines_[*best].ready.top().second;
     lines_[*best].ready.pop();
@@ -159,13 +159,13 @@ class Simulation {
 
   void Hold(uint32_t line, int64_t places) {
     lines_[line].running += places;
-    Occupy(capacity_.lines[line].need, places, room_);
+    room_.Occupy(capacity_.lines[line].need, places);
   }
 
   const Graph& graph_;
   const Dag& dag_ = graph_.dag();
   const Capacity& capacity_;
-  Amounts room_ = capacity_.room;
+  FreeRoom room_{capacity_.room};
   std::vector<Load> loads_{dag_.size()};
   std::vector<Line> lines_{capacity_.lines.size()};
   std::vector<NodeId> running_;
@@ -194,11 +194,11 @@ void GuessStarts(Graph& graph, const Capacity& capacity, Duration now) {
                    ~id);
   }
   std::vector<int64_t> running(capacity.lines.size());
-  for (Amounts room = capacity.room; room.cpus > 0 && !sent.empty(); sent.pop()) {
+  for (FreeRoom room(capacity.room); room.cpus() > 0 && !sent.empty(); sent.pop()) {
     TaskNode& task = graph.task(~sent.top().second);
     const Capacity::Line& line = capacity.lines[task.settings];
-    if (Places(room, line.need) == 0 || running[task.settings]++ >= line.places) continue;
-    Occupy(line.need, 1, room);
+    if (room.PlacesFor(line.need) == 0 || running[task.settings]++ >= line.places) continue;
+    room.Occupy(line.need, 1);
     if (task.start == Duration{0}) task.start = now;
   }
 }

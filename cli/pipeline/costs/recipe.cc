@@ -28,8 +28,10 @@ bool NamesFiles(const Stage& stage, const std::string& variable) {
 }
 
 uint32_t HashOfKeys(const Stage& stage, const Settings& settings) {
-  std::string text =
-      absl::StrCat(stage.run, "\n", CpusOf(settings.spec.needs()), settings.software);
+  const pb::Needs& needs = settings.spec.needs();
+  std::string text = absl::StrCat(stage.run, "\n", CpusOf(needs), settings.software);
+  if (needs.pin()) text += "\n--pin";
+  if (const pb::Amount* share = FindShare(needs)) text += "\n--need " + TypedAmount(*share);
   for (const std::string& variable : settings.spec.env()) {
     if (!NamesFiles(stage, variable)) absl::StrAppend(&text, "\n", variable);
   }

@@ -57,6 +57,7 @@ constexpr KeyRule kKeyRules[] = {
     {"retry-delay", Takes::kScalar},
     {"no-rerun", Takes::kFlag},
     {"cpus", Takes::kScalar},
+    {"pin", Takes::kFlag},
     {"memory", Takes::kScalar},
     {"need", Takes::kTexts},
     {"on", Takes::kTexts},
