@@ -38,7 +38,7 @@ def guide(bin_dir: str, tasks: int, workers: int) -> float:
 
 @contextlib.contextmanager
 def cluster(bin_dir: str, workers: int, durability: str = "full", parent: str | None = None,
-            slots: int = 1) -> Iterator[tuple[str, str]]:
+            slots: int = 1, options: tuple[str, ...] = ()) -> Iterator[tuple[str, str]]:
     """Runs a cluster during the block. Gives the folder of its state, which is in `parent`, and its
     address."""
     with tempfile.TemporaryDirectory(dir=parent) as folder:
@@ -48,7 +48,7 @@ def cluster(bin_dir: str, workers: int, durability: str = "full", parent: str | 
         try:
             subprocess.run(fanmill + ["up", "--workers", str(workers), "--slots", str(slots),
                                       "--listen", "127.0.0.1:0", "--no-key", "--durability",
-                                      durability, "--timeout", f"{30 + workers}s"] + where,
+                                      durability, "--timeout", f"{30 + workers}s", *options] + where,
                            check=True, capture_output=True, timeout=60 + workers)
             with open(state + "/address", encoding="utf-8") as file:
                 yield state, file.read().strip()

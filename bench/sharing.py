@@ -6,6 +6,7 @@
   turns    a short batch behind long tasks, and long tasks behind a stream of short ones
   each     the delay from the end of a task to the start of its follower (--after-each)
   memory   the delay from the moment when a task exceeds --memory to its kill
+  gpus     tasks with a quarter of a GPU, and a whole GPU among them, on two mock GPUs and 16 slots
 """
 import argparse
 import json
@@ -19,6 +20,8 @@ import ring
 import rows
 
 SLOTS = 4
+SLOTS_FOR_GPUS = 16  # Only the GPUs limit the tasks.
+TWO_GPUS = ("--offer", "gpu=0,1")
 SUBMITS_COMPARED = 200
 NOW = "date +%s.%N"
 # The task exceeds the limit at a random moment. Then it prints the time until it is killed.
@@ -150,8 +153,23 @@ def memory(cluster: Cluster) -> None:
                 [times[-1] - times[0] if times else 0 for times in cluster.times(batch, code=1)])
 
 
+def gpus(cluster: Cluster) -> None:
+    began = time.monotonic()
+    cluster.run("wait", cluster.submit(48, "--need", "gpu=1/4", "sleep", str(cluster.scale)))
+    show("48 tasks of 1 s with `gpu=1/4` on two GPUs", time.monotonic() - began, "s")
+    # The first tasks differ in length, so that no GPU becomes free by itself.
+    lengths = [number / 8 for number in range(1, 9)] + [1] * 400
+    stream = cluster.run("submit", "--need", "gpu=1/4", "sleep",
+                         stdin="".join(f"{length * cluster.scale}\n" for length in lengths)).strip()
+    time.sleep(2 * cluster.scale)
+    began = time.time()
+    start = cluster.times(cluster.submit(1, "--need", "gpu", "--shell", NOW))[0][0]
+    cluster.run("cancel", stream)
+    show("a task with a whole GPU behind such tasks: its start", start - began, "s")
+
+
 def main() -> None:
-    parts = {part.__name__: part for part in (waiting, small, turns, each, memory)}
+    parts = {part.__name__: part for part in (waiting, small, turns, each, memory, gpus)}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", nargs="+", choices=parts, default=list(parts), metavar="PART",
@@ -162,7 +180,8 @@ def main() -> None:
     args = parser.parse_args()
     args.bin = os.path.abspath(args.bin)
     for name in args.only:
-        with ring.cluster(args.bin, 1, slots=SLOTS) as (state, address):
+        slots, options = (SLOTS_FOR_GPUS, TWO_GPUS) if name == "gpus" else (SLOTS, ())
+        with ring.cluster(args.bin, 1, slots=slots, options=options) as (state, address):
             parts[name](Cluster(args, state, address))
 
 
