@@ -48,7 +48,8 @@ def cluster(bin_dir: str, workers: int, durability: str = "full", parent: str | 
         try:
             subprocess.run(fanmill + ["up", "--workers", str(workers), "--slots", str(slots),
                                       "--listen", "127.0.0.1:0", "--no-key", "--durability",
-                                      durability, "--timeout", f"{30 + workers}s", *options] + where,
+                                      durability, "--timeout", f"{30 + workers}s",
+                                      *options] + where,
                            check=True, capture_output=True, timeout=60 + workers)
             with open(state + "/address", encoding="utf-8") as file:
                 yield state, file.read().strip()

@@ -84,6 +84,7 @@ constexpr struct {
      "that task runs again with more"},
     {"-c --cpus-per-task --cpus-per-gpu --mincpus --cores --threads",
      "--cpus N gives each task N slots"},
+    {"--cpu-bind", "--pin binds each task to its own CPUs"},
     {"--exclusive", "--cpus N gives each task N slots; use all slots of a worker as N"},
     {"-G --gres --gpu --gpus --gpus-per-task --gpus-per-node",
      "--need gpu=N gives each task N GPUs"},

@@ -47,7 +47,7 @@ std::string TypedLimits(const pb::Spec& spec) {
   std::vector<std::string> options;
   for (const client::Term& term : client::AllTerms()) {
     if (term.revision != kRevisionSharing && term.revision != kRevisionSoftware &&
-        term.revision != kRevisionMounts)
+        term.revision != kRevisionMounts && term.revision != kRevisionShares)
       options.push_back(client::TypedTerm(term, spec));
   }
   std::erase(options, "");

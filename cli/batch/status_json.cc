@@ -31,13 +31,17 @@ Json OfItems(const google::protobuf::RepeatedPtrField<pb::Amount>& items) {
 Json OfNeeds(const pb::Needs& needs) {
   Json on = Json::array();
   for (const pb::Tags& tags : needs.on()) on.push_back(tags.any());
+  Json shares = Json::object();
+  if (const pb::Amount* share = FindShare(needs)) shares[share->name()] = share->shares();
   return {
       {"cpus", CpusOf(needs)},
       {"memory_bytes", NumberOrNull(needs.memory_bytes())},
       {"memory_max_bytes", NumberOrNull(std::max(needs.memory_bytes(), needs.memory_max_bytes()))},
       {"items", OfItems(needs.items())},
       {"on", on},
-      {"not_on", needs.not_on()}};
+      {"not_on", needs.not_on()},
+      {"shares", shares},
+      {"pin", needs.pin()}};
 }
 
 void AddSharing(const client::BatchStatus& status, Json& json) {

@@ -36,12 +36,13 @@ std::string SharingOptionsText(const v1::BatchProgress& batch) {
   };
   const v1::Needs& needs = batch.needs();
   if (needs.cpus() > 0) add("--cpus ", needs.cpus());
+  if (needs.pin()) add("--pin");
   if (needs.memory_bytes() > 0) {
     const bool grows = needs.memory_max_bytes() > needs.memory_bytes();
     add("--memory ", FormatSize(needs.memory_bytes()),
         grows ? "," + FormatSize(needs.memory_max_bytes()) : "");
   }
-  for (const v1::Amount& item : needs.items()) add("--need ", item.name(), "=", item.count());
+  for (const v1::Amount& item : needs.items()) add("--need ", TypedAmount(item));
   for (const v1::Tags& tags : needs.on()) add_list("--on ", tags.any());
   add_list("--not-on ", needs.not_on());
   if (batch.priority() != 0) add("--priority ", batch.priority());

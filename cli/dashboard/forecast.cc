@@ -230,7 +230,8 @@ double PlacesTaken(const pb::BatchProgress& other, const pb::BatchProgress& batc
   const pb::Needs& needs = batch.needs();
   for (const pb::Amount& item : needs.items()) {
     const auto same = std::ranges::find(takes.items(), item.name(), &pb::Amount::name);
-    if (same != takes.items().end()) return ratio(same->count(), item.count());
+    if (same != takes.items().end())
+      return ratio(same->count(), item.count()) * ratio(SharesOf(item), SharesOf(*same));
   }
   if (batch.scarce() == kScarceMemory) return ratio(takes.memory_bytes(), needs.memory_bytes());
   return ratio(CpusOf(takes), CpusOf(needs));

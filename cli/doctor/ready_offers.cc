@@ -1,17 +1,14 @@
 #include "cli/doctor/ready_offers.h"
 
 #include "lib/client/status.h"
-#include "lib/core/limits.h"
-#include "lib/core/needs.h"
 
 namespace fanmill::cli {
 namespace {
 
 Needs NeedsOfResources(const v1::BatchProgress& batch) {
-  Needs needs = NeedsOf(batch);
-  needs.handler.clear();
-  needs.revision = NeedsGrant(batch.needs()) ? kRevisionSharing : 0;
-  return needs;
+  v1::Spec spec;
+  *spec.mutable_needs() = batch.needs();
+  return NeedsOf(spec);
 }
 
 }  // namespace

@@ -117,6 +117,7 @@ Html TopLine(const BatchView& batch) {
     *spec.mutable_needs() = timing.needs;
     line +=
         Fill("<span>{} for each task</span>", UserText(AmountsText(NeedsOf(spec).amounts), 120));
+    if (timing.needs.pin()) line += "<span>pinned CPUs</span>";
   }
   if (batch.workers.empty()) return line;
   return line += Fill("<span>{} on {}</span>", Plural(batch.slots, "slot"),

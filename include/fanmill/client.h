@@ -100,7 +100,7 @@ struct Job {
   // The fields below are the options of `fanmill submit` with the same names.
   uint32_t cpus = 0;                     // slots of each task, and its OMP_NUM_THREADS; 0: one slot
   std::string memory = {};               // "8G", or "8G,32G" to run a killed task again with more
-  std::vector<std::string> need = {};    // "gpu" or "gpu=2"
+  std::vector<std::string> need = {};    // "gpu", "gpu=2", or "gpu=1/4" for a share
   std::vector<std::string> on = {};      // The worker has a tag of each entry, such as "ssd,node7".
   std::vector<std::string> not_on = {};  // The worker has none of these tags.
   int32_t priority = 0;                  // among the batches of this user
@@ -135,6 +135,8 @@ struct Job {
   // The names of this program's variables that the tasks get. No file keeps their values after
   // the batch.
   std::vector<std::string> secrets = {};
+
+  bool pin = false;  // Binds each task to its own CPUs, one for each of its slots.
 };
 
 // The end of one task.

@@ -96,6 +96,7 @@ BatchTerms TermsOf(const Job& job) {
                       {"--min-workers", Typed(job.min_workers)},
                       {"--name", Typed(job.name)},
                       {"--cpus", Typed(job.cpus)},
+                      {"--pin", Typed(job.pin)},
                       {"--memory", Typed(job.memory)},
                       {"--max-running", Typed(job.max_running)},
                       {"--priority", Typed(job.priority)},

@@ -121,6 +121,8 @@ absl::Status RequireTerms(Cluster& cluster, const pb::Spec& spec, OptionName nam
     if (term.revision != 0 && !TypedTerm(term, spec).empty())
       require(term.revision, name(term.name));
   }
+  if (const pb::Amount* share = FindShare(spec.needs()))
+    require(kRevisionShares, absl::StrCat(name("--need"), " ", TypedAmount(*share)));
   if (spec.costs_only_rank()) require(kRevisionSteering, "--expect size");
   if (spec.has_files()) require(kRevisionFiles, "sending files, stdin or large values");
   if (spec.files().has_remote()) require(kRevisionRemote, "--remote");

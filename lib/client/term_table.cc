@@ -9,6 +9,7 @@
 #include "lib/command/shell_quote.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/limits.h"
+#include "lib/core/needs.h"
 #include "lib/core/printable.h"
 #include "lib/core/retry_on.h"
 #include "lib/core/size_text.h"
@@ -68,7 +69,7 @@ std::string TypedMemory(const pb::Spec& spec) {
 
 std::string TypedItems(const pb::Spec& spec) {
   return absl::StrJoin(spec.needs().items(), ",", [](std::string* text, const pb::Amount& item) {
-    absl::StrAppend(text, item.name(), "=", item.count());
+    *text += TypedAmount(item);
   });
 }
 
@@ -253,6 +254,12 @@ constexpr Term kTerms[] = {
      .revision = kRevisionSharing,
      .write = [](auto& in, auto& spec) { spec.mutable_needs()->set_cpus(in.Number()); },
      .print = [](auto& spec) { return absl::StrCat(spec.needs().cpus()); }},
+    {.name = "--pin",
+     .group = kResourceOptions,
+     .help = "bind each task to its own CPUs, one for each of its slots",
+     .revision = kRevisionShares,
+     .write = [](auto& in, auto& spec) { spec.mutable_needs()->set_pin(true); },
+     .print = [](auto& spec) { return std::to_string(spec.needs().pin()); }},
     {.name = "--memory",
      .value_name = "SIZE[,LARGEST]",
      .group = kResourceOptions,
@@ -265,7 +272,8 @@ constexpr Term kTerms[] = {
      .value_name = "NAME[=COUNT]",
      .group = kResourceOptions,
      .help = "give each task its own items of a resource, such as gpu or gpu=2; it finds them in "
-             "FANMILL_RESOURCE_NAME, and GPUs also in CUDA_VISIBLE_DEVICES",
+             "FANMILL_RESOURCE_NAME, and GPUs also in CUDA_VISIBLE_DEVICES. With gpu=1/4, up to "
+             "4 tasks share one GPU",
      .is_list = true,
      .revision = kRevisionSharing,
      .write = [](auto& in, auto& spec) { in.WriteItems(*spec.mutable_needs()); },

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <cmath>
 #include <cstddef>
 #include <cstdlib>
 #include <filesystem>
@@ -48,6 +49,20 @@ bool IsSifFile(const std::string& path) {
   constexpr size_t kMagicOffset = 32;
   constexpr std::string_view kMagic = "SIF_MAGIC";
   return ReadStart(path, kMagicOffset + kMagic.size()).find(kMagic) == kMagicOffset;
+}
+
+// Returns N for "1/N", and the largest N with N * x <= 1 for a decimal x. Returns 0 for any other
+// text, and if N is out of range. R240
+uint32_t ParseShares(absl::string_view text) {
+  constexpr double kRoundingError = 1e-9;  // A program may print 1/11 as 0.09090909090909091.
+  const bool is_ratio = absl::ConsumePrefix(&text, "1/");
+  double number = 0;
+  if (text.find_first_not_of(is_ratio ? "0123456789" : "0123456789.") != absl::string_view::npos ||
+      !absl::SimpleAtod(text, &number) || number == 0) {
+    return 0;
+  }
+  const double shares = is_ratio ? number : std::floor(1 / number + kRoundingError);
+  return shares >= 2 && shares <= kSharesMax ? static_cast<uint32_t>(shares) : 0;
 }
 
 }  // namespace
@@ -315,9 +330,12 @@ std::string TermWriter::AddItem(const std::string& text, pb::Needs& needs) const
   const std::string name = text.substr(0, equals);
   const std::string digits = equals == std::string::npos ? "1" : text.substr(equals + 1);
   if (!IsResourceName(name)) return WhyNoResource(name);
-  uint32_t count = 0;
-  if (!absl::SimpleAtoi(digits, &count) || count == 0 || count > kItemsMax) {
-    return absl::StrCat("the count must be a number from 1 to ", kItemsMax, ", as in ", name, "=2");
+  const uint32_t shares = ParseShares(digits);
+  uint32_t count = 1;
+  if (shares == 0 && (!absl::SimpleAtoi(digits, &count) || count == 0 || count > kItemsMax)) {
+    return absl::StrCat("the count must be a number from 1 to ", kItemsMax,
+                        " without a fraction, as in ", name, "=2, or a share 1/N with N from 2 to ",
+                        kSharesMax, ", as in ", name, "=1/4 or ", name, "=0.25");
   }
   if (std::ranges::count(needs.items(), name, &pb::Amount::name) > 0) {
     return absl::StrCat(name, " is named twice; name it once, with a count such as ", name, "=2");
@@ -325,9 +343,15 @@ std::string TermWriter::AddItem(const std::string& text, pb::Needs& needs) const
   if (static_cast<size_t>(needs.items_size()) == kResourcesMax) {
     return absl::StrCat("a task can need at most ", kResourcesMax, " kinds of resources");
   }
+  if (const pb::Amount* other = FindShare(needs); other != nullptr && shares != 0) {
+    return absl::StrCat(
+        "a task can share only one resource; ask for whole items of the others, as in ",
+        TypedAmount(*other), ",", name, "=1");
+  }
   pb::Amount& amount = *needs.add_items();
   amount.set_name(name);
   amount.set_count(count);
+  amount.set_shares(shares);
   return "";
 }
 

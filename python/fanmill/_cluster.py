@@ -44,7 +44,7 @@ class Cluster:
     `work` is a function, the name of a handler, a Tool or a Command. `codec` is "json" (the
     default for a function) or "bytes". The `options` are name, retries, retry_on, retry_delay,
     ok_exit, no_rerun, halt, task_timeout, grace, min_workers, start_timeout, hold, cwd, env and
-    python; cpus, memory, need, on, not_on, priority and max_running; and after, after_any and
+    python; cpus, pin, memory, need, on, not_on, priority and max_running; and after, after_any and
     after_each, which take a Batch or its number. `expect` has the expected seconds of an item, or
     is a function that returns them for an item. `files` maps names to bytes or paths, and every
     task reads them at $FANMILL_FILES/NAME. `allow_stale` accepts paths that an earlier batch has

@@ -17,8 +17,13 @@ def places_by_need(worker: pb.Member, needs: pb.Needs) -> dict[str, int]:
         places["memory"] = worker.offer.memory_bytes // needs.memory_bytes
     offered = {item.name: item.count for item in worker.offer.items}
     for item in needs.items:
-        places[f"{item.name}={item.count}"] = offered.get(item.name, 0) // item.count
+        places[item_text(item)] = offered.get(item.name, 0) // item.count * (item.shares or 1)
     tags = {*worker.offer.tags, worker.name, worker.host, worker.host.partition(".")[0]}
     if any(tags.isdisjoint(group.any) for group in needs.on) or tags.intersection(needs.not_on):
         places["tags"] = 0
     return places
+
+
+def item_text(item: pb.Amount) -> str:
+    """Returns a text such as "gpu=2" or "gpu=1/4"."""
+    return f"{item.name}={item.count}" + (f"/{item.shares}" if item.shares else "")

@@ -17,6 +17,7 @@ from . import fanmill_pb2 as pb
 from ._batch import Batch
 from ._connection import Connection
 from ._errors import Error
+from ._offers import item_text
 
 _REVISION_STEERING = 1
 _REVISION = 2
@@ -24,6 +25,7 @@ _REVISION_REPEATS = 4
 _REVISION_SOFTWARE = 6
 _REVISION_MOUNTS = 7
 _REVISION_TEAM = 10
+_REVISION_SHARES = 11
 _SECONDS_MAX = 10 * 365 * 86400
 _TIMEOUT_PERCENT_MAX = 1_000_000
 _EXIT_CODE_MAX = 255
@@ -32,6 +34,8 @@ _CPUS_MAX = 4096
 _MEMORY_KIB_MAX = 1 << 40
 _RESOURCES_MAX = 16
 _ITEMS_MAX = 4096
+_SHARES_MAX = 64
+_ROUNDING_ERROR = 1e-9  # 1 / (1 / n) may be a little below n
 _TAG_BYTES_MAX = 255
 _TAGS_MAX = 256
 _TAGS_BYTES_MAX = 4096
@@ -54,8 +58,8 @@ def add_terms(spec: pb.Spec, *, retries: int = 0, no_rerun: bool = False,
               task_timeout: float | str | None = None, grace: float = 5.0,
               expect: float | None = None, min_workers: int = 1,
               start_timeout: float | None = None, hold: bool = False,
-              cpus: int | None = None, memory: str | None = None,
-              need: Texts | Mapping[str, int] | None = None, on: Texts | None = None,
+              cpus: int | None = None, pin: bool = False, memory: str | None = None,
+              need: Texts | Mapping[str, float] | None = None, on: Texts | None = None,
               not_on: Texts | None = None, priority: int = 0, max_running: int | None = None,
               after: Earlier | Iterable[Earlier] | None = None,
               after_any: Earlier | Iterable[Earlier] | None = None,
@@ -76,6 +80,10 @@ def add_terms(spec: pb.Spec, *, retries: int = 0, no_rerun: bool = False,
         spec.start_timeout_us = micros("start_timeout", start_timeout, 0.001)
     if cpus is not None:
         spec.needs.cpus = _number("cpus", cpus, 1, _CPUS_MAX)
+    if pin not in (True, False, None):
+        raise TypeError(f"pin must be True or False, not {pin!r}; the worker chooses the CPUs")
+    if pin:
+        spec.needs.pin = True
     if memory is not None:
         _add_memory(spec.needs, memory)
     for text in need_texts(need):
@@ -100,9 +108,9 @@ def add_terms(spec: pb.Spec, *, retries: int = 0, no_rerun: bool = False,
         spec.allow_stale = bool(allow_stale)
 
 
-def need_texts(need: Texts | Mapping[str, int] | None) -> list[str]:
+def need_texts(need: Texts | Mapping[str, float] | None) -> list[str]:
     if isinstance(need, Mapping):
-        return [f"{name}={count}" for name, count in need.items()]
+        return [f"{name}={count!s}" for name, count in need.items()]
     return _texts("need", need)
 
 
@@ -143,6 +151,10 @@ def require_terms(connection: Connection, spec: pb.Spec) -> None:
         used["mount"] = _REVISION_MOUNTS
     if spec.secrets:
         used["secrets"] = _REVISION_TEAM
+    if needs.pin:
+        used["pin"] = _REVISION_SHARES
+    used |= {f"need with {item_text(item)}": _REVISION_SHARES
+             for item in needs.items if item.shares}
     revision = connection.revision() if used else 0
     for option, needed in used.items():
         if revision < needed:
@@ -269,7 +281,7 @@ def _size(text: str) -> int:
 
 
 def _add_item(needs: pb.Needs, text: str) -> None:
-    found = re.fullmatch(r"([a-z][a-z0-9_]{0,31})(?:=([0-9]{1,9}))?", text)
+    found = re.fullmatch(r"([a-z][a-z0-9_]{0,31})(?:=(.+))?", text)
     if not found:
         raise ValueError(f'invalid need {text!r} (expected NAME or NAME=COUNT such as "gpu=2"; a '
                          "name starts with a letter, and has at most 32 lower-case letters, digits "
@@ -281,8 +293,26 @@ def _add_item(needs: pb.Needs, text: str) -> None:
         raise ValueError(f'need names {name} twice; name it once, with a count such as "{name}=2"')
     if len(needs.items) == _RESOURCES_MAX:
         raise ValueError(f"a task can need at most {_RESOURCES_MAX} kinds of resources")
-    count = _number(f"the count of {name} in need", int(found[2] or 1), 1, _ITEMS_MAX)
-    needs.items.add(name=name, count=count)
+    count = found[2] or "1"
+    if re.fullmatch("[0-9]{1,9}", count) and 1 <= int(count) <= _ITEMS_MAX:
+        needs.items.add(name=name, count=int(count))
+    elif not (shares := _shares(count)):
+        raise ValueError(f"the count of {name} must be an int from 1 to {_ITEMS_MAX}, or a share "
+                         f"1/N with N from 2 to {_SHARES_MAX} such as 1/4 or 0.25, not {count!r}")
+    elif any(item.shares for item in needs.items):
+        raise ValueError(f"need {text!r}: a task can share only one resource; ask for whole items "
+                         f'of the others, as in "{name}=1"')
+    else:
+        needs.items.add(name=name, count=1, shares=shares)
+
+
+def _shares(text: str) -> int:  # R240
+    """Returns N for "1/N", the largest N with N * x <= 1 for a decimal x, and otherwise 0."""
+    found = re.fullmatch(r"1/([0-9]+)|([0-9]*\.[0-9]+)", text)
+    if not found or not (number := float(found[1] or found[2])):
+        return 0
+    shares = number if found[1] else 1 / number + _ROUNDING_ERROR
+    return int(shares) if 2 <= shares < _SHARES_MAX + 1 else 0
 
 
 def _add_tags(needs: pb.Needs, on: list[str], not_on: list[str]) -> None:

@@ -67,6 +67,8 @@ TEST_F(Client, GivesTasksTheirNeeds) {  // R164
                 .priority = -1,
                 .max_running = 1};
   EXPECT_EQ(ByTask(cluster.Submit(job, {"FANMILL_CPUS"}))[0].value, "1\n");
+  EXPECT_EQ(ByTask(cluster.Submit({.command = {"env", "-i"}, .pin = true}, {"nproc"}))[0].value,
+            "1\n");
   Batch unfit = cluster.Submit({.command = {"true"}, .need = {"absent=2"}}, {""});
   EXPECT_TRUE(WaitUntil([&] {
     return unfit.Progress().waiting.find("no worker has 2 absent") != std::string::npos;

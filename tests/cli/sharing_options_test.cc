@@ -60,6 +60,29 @@ TEST(SharingOptions, BecomeTheSpec) {
   EXPECT_EQ(spec->max_running(), 3);
 }
 
+TEST(SharingOptions, TakeAShareAsARatioOrADecimal) {  // R240
+  const std::pair<std::string, uint32_t> cases[] = {
+      {"1/2", 2},       {"1/64", 64}, {"0.5", 2},  {".25", 4},
+      {"0.3", 3},       {"0.34", 2},  {"0.1", 10}, {"0.09090909090909091", 11},
+      {"0.015625", 64}, {"1", 0}};
+  for (const auto& [text, shares] : cases) {
+    const pb::Needs needs = SpecOfLine("--need key=2,gpu=" + text).value().needs();
+    EXPECT_EQ(needs.items(1).count(), 1) << text;
+    EXPECT_EQ(needs.items(1).shares(), shares) << text;
+  }
+}
+
+TEST(SharingOptions, ShowTheFormOfAShareForAnyOtherFraction) {
+  for (const std::string text :
+       {"1.5", "1.0",   "0.6",   "2/3",   "1/0",          "1/1",   "1/65", "0.01",
+        "0.0", "nan",   "inf",   "-0.25", "1/-4",         "1/2.5", "1/",   "/4",
+        ".",   "0.2.5", "1/4/2", "25%",   "1/4294967300", ""}) {
+    EXPECT_THAT(std::string(SpecOfLine("--need gpu=" + text).status().message()),
+                testing::HasSubstr("N from 2 to 64, as in gpu=1/4"))
+        << text;
+  }
+}
+
 TEST(SharingOptions, AskNothingOfTheClusterUnlessTheyAreGiven) {
   const auto spec = SpecOfLine("--priority 0 --array 1-9");
   for (const auto& term : client::AllTerms()) EXPECT_EQ(client::TypedTerm(term, spec.value()), "");
@@ -91,6 +114,7 @@ TEST(SharingOptions, NameTheCauseOfARefusal) {
       {"--cpus 0", "--cpus: '0' is not a number from 1 to"},
       {"--need gpu=0", "--need 'gpu=0': the count must be a number from 1 to 4096"},
       {"--need gpu=4097", "from 1 to 4096"},
+      {"--need gpu=0.5 --need key=1/2", "whole items of the others, as in gpu=1/2,key=1"},
       {"--need GPU=1", "must be in lower case: write gpu"},
       {"--need memory=4", "use --memory instead"},
       {"--need gpu:2", "expected NAME or NAME=COUNT"},

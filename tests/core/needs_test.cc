@@ -49,6 +49,24 @@ TEST(Needs, RejectsRepeatedResourcesAndTooManyTags) {
   EXPECT_NE(WhyInvalid(needs), nullptr);
 }
 
+TEST(Needs, AllowsAShareOfOneItemOfOneResource) {  // R240
+  v1::Needs needs;
+  v1::Amount& gpu = *needs.add_items();
+  gpu.set_name("gpu");
+  gpu.set_count(1);
+  for (const uint32_t shares : {1u, kSharesMax + 1, 2u, kSharesMax}) {
+    gpu.set_shares(shares);
+    EXPECT_EQ(WhyInvalid(needs) == nullptr, shares == 2 || shares == kSharesMax) << shares;
+  }
+  v1::Offer offer;
+  *offer.add_items() = gpu;
+  EXPECT_STREQ(WhyInvalid(offer), "a share in an offer");
+  (*needs.add_items() = gpu).set_name("key");
+  EXPECT_STREQ(WhyInvalid(needs), "shares of several resources");
+  gpu.set_count(2);
+  EXPECT_STREQ(WhyInvalid(needs), "invalid share");
+}
+
 TEST(Suits, ComparesAmountsAndTags) {
   const Offer offer{{"exec"}, kRevision, {16, 60 * kOneGib, {{"gpu", 2}}}, {"h2", "ssd"}};
   Needs needs{"exec", kRevision, {4, 8 * kOneGib, {{"gpu", 1}}}, {{"h7", "ssd"}, {"h2"}}, {"h3"}};

@@ -175,6 +175,10 @@ TEST(Forecast, CountsATaskOfAnotherBatchAsThePlacesThatItTakes) {
     item.set_count(2);
   }
   EXPECT_EQ(PlacesTaken(wide, narrow), 1);
+  narrow.mutable_needs()->mutable_items(0)->set_count(1);
+  narrow.mutable_needs()->mutable_items(0)->set_shares(4);
+  EXPECT_EQ(PlacesTaken(wide, narrow), 8);
+  EXPECT_EQ(PlacesTaken(narrow, wide), 0.125);
 }
 
 TEST(Forecast, IsAbsentWhileOtherBatchesOrLargerWorkersDecideTheEnd) {

@@ -108,6 +108,12 @@ TEST_F(DoctorFleet, ReportsANeedThatNoWorkerOffersAlsoInAQueue) {  // R164
   EXPECT_THAT(Judge().ToText(), HasSubstr("no worker has 3 CPUs; the closest, node1, has 2 CPUs"));
 }
 
+TEST_F(DoctorFleet, ReportsWorkersThatAreTooOldToPin) {  // R243
+  AddReadyWorker();
+  batch().mutable_needs()->set_pin(true);
+  EXPECT_THAT(Judge().ToText(), HasSubstr("the workers are too old for this batch"));
+}
+
 TEST_F(DoctorFleet, ReportsARetryThatIsTooLargeForEachWorker) {  // R167
   AddReadyWorker();
   batch().clear_waiting();

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 """submit, exec and retry with the options for needs, priority, limit and order."""
+import json
+
 import harness
 import rig
 
@@ -53,6 +55,21 @@ class SharingOptionsTest(rig.ClusterTest):
         self.assertEqual(self.fanmill("exec", *needs, *PRINT_GRANT).stdout, "2/5/\n")
         typed = self.fanmill("exec", *needs, "--env", "OMP_NUM_THREADS", *PRINT_GRANT)
         self.assertEqual(typed.stdout, "9/5/\n")
+
+    def test_status_shows_a_share_and_pin_and_retry_copies_them(self):  # R240, R243
+        self.start_worker("node2", 2, "--offer", "gpu=5")
+        show = ("sh", "-c", "echo $CUDA_VISIBLE_DEVICES/$FANMILL_SHARE_GPU/$(env -i nproc)")
+        done = self.fanmill("exec", "--need", "gpu=0.25", "--pin", *show)
+        self.assertEqual(done.stdout, "5/0.25/1\n")
+        self.assertEqual(self.fanmill("retry", "--wait", "last.1").stdout, "5/0.25/1\n")
+        status = self.fanmill("status", "last").stdout
+        self.assertIn(" --pin --need gpu=1/4\n", status)
+        self.assertEqual(status.count("--pin"), 1)
+        needs = json.loads(self.fanmill("status", "--json", "last").stdout)["needs"]
+        self.assertEqual((needs["items"], needs["shares"], needs["pin"]),
+                         ({"gpu": 1}, {"gpu": 4}, True))
+        whole = self.fanmill("retry", "--wait", "--need", "gpu", "last.1")
+        self.assertEqual(whole.stdout, "5//1\n")
 
     def test_retry_copies_the_terms_and_the_order(self):
         first = self.submit("true", ":::", "a")

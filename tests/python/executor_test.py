@@ -314,6 +314,17 @@ class Options(rig.Test):
                 self.assertEqual(set(pool.map(variables, "ab")), {("4", "2", "a"), ("5", "2", "a")})
             self.assertRaisesRegex(fanmill.Error, "need of gpu=3", fanmill.Executor, gpus=3)
 
+    def test_pinned_calls_share_a_gpu(self):  # R240, R243
+        def grant(name):
+            return meet(folder, name, 2) and (os.environ["FANMILL_SHARE_GPU"],
+                                              len(os.sched_getaffinity(0)))
+        folder = self.folder
+        with unittest.mock.patch.dict(os.environ, CUDA_VISIBLE_DEVICES="4"):
+            with fanmill.Executor(3, gpus=0.5, pin=True) as pool:
+                self.assertEqual(list(pool.map(grant, "ab")), [("0.5", 1)] * 2)
+                self.assertEqual(pool._max_workers, 2)
+                self.assertRaisesRegex(ValueError, "such as 1/4", pool.options, gpus=1.5)
+
     def test_runs_an_edited_module_from_its_reload_on(self):
         self.script("def score(): return 1", "edited.py")
         with unittest.mock.patch("sys.path", [str(self.folder), *sys.path]):

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """The settings of a batch."""
+import fractions
 import gzip
 import json
 import re
@@ -43,6 +44,15 @@ class Checks(unittest.TestCase):
         self.assertEqual(options - {"python", "after", "after_any", "after_each", "allow_stale"},
                          set({**fields, "timeout": "task_timeout"}.values()))
 
+    def test_a_share_is_a_ratio_or_a_decimal(self):  # R240
+        cases = [(each, n) for n in range(2, 65) for each in (1 / n, fractions.Fraction(1, n))]
+        for count, shares in *cases, (0.3, 3), (0.34, 2), (".25", 4), (1, 0):
+            item = batch_spec(SHELL, "bytes", need={"gpu": count}).needs.items[0]
+            self.assertEqual((item.count, item.shares), (1, shares), count)
+        for count in 1.5, 0.6, "2/3", "1/0", "1/1", "1/65", 1 / 65, float("nan"), 0.0, -0.25:
+            with self.subTest(count), self.assertRaisesRegex(ValueError, "such as 1/4 or 0.25"):
+                batch_spec(SHELL, "bytes", need={"gpu": count})
+
     def test_empty_lists_add_nothing(self):
         spec = batch_spec(SHELL, "bytes", need={}, on=[], not_on=[], after=[], after_any=())
         self.assertFalse(spec.HasField("needs") or spec.HasField("order"))
@@ -53,6 +63,7 @@ class Checks(unittest.TestCase):
                 ("1024T", {"memory": "1025T"}), ("from 1 to 4096", {"cpus": 0}),
                 ("count of gpu", {"need": "gpu=0"}), ("lower-case", {"need": "GPU=1"}),
                 ("reserved", {"need": {"memory": 4}}), ("twice", {"need": ["gpu", "gpu=2"]}),
+                ("share only one", {"need": {"gpu": 0.5, "key": 0.5}}),
                 ("expect must be from 0", {"expect": float("nan")}),
                 ("invalid halt", {"halt": "now,fail=101%"}), ("need retries", {"retry_delay": 1}),
                 ("longest delay", {"retries": 1, "retry_delay": (2, 1)}),
@@ -69,7 +80,7 @@ class Checks(unittest.TestCase):
                 batch_spec(SHELL, "bytes", **options)
         for options in ({"memory": 8}, {"cpus": 1.5}, {"need": 1}, {"after": "12"},
                         {"after": b"12"}, {"expect": "50ms"},
-                        {"after_each": [1]}):
+                        {"after_each": [1]}, {"pin": [0, 1]}):
             with self.subTest(options), self.assertRaisesRegex(TypeError, next(iter(options))):
                 batch_spec(SHELL, "bytes", **options)
         with self.assertRaisesRegex(ValueError, "a handler of the workers"):
@@ -166,6 +177,10 @@ class Terms(rig.LocalTest):
         with unittest.mock.patch("fanmill._terms._REVISION", 1000):
             with self.assertRaisesRegex(fanmill.Error, "too old for the option priority"):
                 self.cluster.submit(same, [1], priority=1)
+        with unittest.mock.patch("fanmill._terms._REVISION_SHARES", 1000):
+            for text, options in ("pin", {"pin": True}), ("gpu=1/4", {"need": "gpu=0.25"}):
+                with self.assertRaisesRegex(fanmill.Error, f"too old for the option .*{text};"):
+                    self.cluster.submit(same, [1], **options)
 
     def test_the_example(self):
         (self.folder / "a").write_text("2\n1\n")

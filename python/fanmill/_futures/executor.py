@@ -28,7 +28,7 @@ T = TypeVar("T")
 
 _LAUNCH_OPTIONS = ("cwd", "env", "secrets", "python", "software", "container", "mount",
                    "fanmillignore")
-_CALL_OPTIONS = ("cpus", "memory", "gpus", "need", "on", "not_on", "threads", "retries",
+_CALL_OPTIONS = ("cpus", "pin", "memory", "gpus", "need", "on", "not_on", "threads", "retries",
                  "task_timeout", "grace", "priority", "min_workers", "start_timeout")
 _forks = 0  # it differs in a forked process, and is quicker to read than the pid
 
@@ -101,8 +101,8 @@ class _Calls(concurrent.futures.Executor):
     def options(self, **options: Any) -> _Calls:
         """Returns an object with submit(), map() and detach(), whose calls have other needs.
 
-        The options are cpus, memory, gpus, need, on, not_on, threads, retries, task_timeout, grace,
-        priority, min_workers and start_timeout. The others stay as they are.
+        The options are cpus, pin, memory, gpus, need, on, not_on, threads, retries, task_timeout,
+        grace, priority, min_workers and start_timeout. The others stay as they are.
         """
         _check_options("options()", options, _CALL_OPTIONS)
         return _View(self._executor, {**self._options, **options})
@@ -125,7 +125,8 @@ class Executor(_Calls):
     The calls run in `software`, the path of a conda environment or a venv (True: that of this
     program), which travels to the hosts; or in the image `container`, which sees the paths `mount`.
 
-    Each call needs `cpus`, `memory`, `gpus` and `need`. The further options are cwd, env, secrets,
+    Each call needs `cpus`, `memory`, `gpus` and `need`. With `gpus=0.25`, four calls share a GPU.
+    `pin=True` binds each process to its own CPUs. The further options are cwd, env, secrets,
     python, task_timeout, grace, min_workers, start_timeout, on, not_on and priority. `mp_context`
     has no effect, because each process is a new interpreter.
 
@@ -136,7 +137,7 @@ class Executor(_Calls):
                  initializer: Callable[..., object] | None = None, initargs: Iterable[Any] = (), *,
                  max_tasks_per_child: int | None = None, cluster: Cluster | None = None,
                  threads: int | None = None, send: Iterable[Sent] = (), retries: int = 0,
-                 gpus: int = 0, progress: bool = False, name: str = "", **options: Any) -> None:
+                 gpus: float = 0, progress: bool = False, name: str = "", **options: Any) -> None:
         options.update(threads=threads, retries=retries, gpus=gpus)
         _check_options("Executor", options, (*_CALL_OPTIONS, *_LAUNCH_OPTIONS))
         _check(max_workers, mp_context, max_tasks_per_child, cluster, initializer)
@@ -284,16 +285,20 @@ class _Places(int):
 def _batch_options(options: dict[str, Any]) -> dict[str, Any]:
     options = dict(options)
     if gpus := options.pop("gpus"):
-        options["need"] = [*need_texts(options.get("need")), f"gpu={gpus}"]
+        options["need"] = [*need_texts(options.get("need")), f"gpu={gpus!s}"]
     return options
 
 
 def _check_options(call: str, options: dict[str, Any], known: tuple[str, ...]) -> None:
     for option in options.keys() - known:
         raise TypeError(f"{call} has no option {option!r}; help(fanmill.Executor) lists them")
-    for option, least in ("threads", 1), ("cpus", 1), ("retries", 0), ("gpus", 0):
+    for option, least in ("threads", 1), ("cpus", 1), ("retries", 0):
         if option in options and (options[option] is not None or option == "retries"):
             _check_count(option, options[option], least)
+    if (gpus := options.get("gpus")) is not None and not hasattr(gpus, "__float__"):
+        raise TypeError(f"gpus must be a number such as 1 or 0.25, not {gpus!r}")
+    if gpus is not None and gpus < 0:
+        raise ValueError(f"gpus must be >= 0, not {gpus}")
 
 
 def _check(max_workers: int | None, mp_context: Any, calls_max: int | None,

@@ -15,7 +15,7 @@ from .._errors import Error
 from .._offers import places_by_need, workers_of
 from .._terms import add_terms
 
-_NEEDS = ("cpus", "memory", "need", "on", "not_on")
+_NEEDS = ("cpus", "pin", "memory", "need", "on", "not_on")
 
 
 def needs_of(options: dict[str, Any]) -> pb.Needs:
