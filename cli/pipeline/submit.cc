@@ -14,6 +14,7 @@
 #include "cli/fleet/supervisor/drivers.h"
 #include "cli/pipeline/costs/summary.h"
 #include "cli/pipeline/driver/driver.h"
+#include "cli/pipeline/driver/newer_keys.h"
 #include "cli/pipeline/graph/project.h"
 #include "cli/pipeline/watcher.h"
 #include "lib/client/await.h"
@@ -98,13 +99,8 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   for (const Settings& settings : (*project)->pipeline.settings) {
     const std::string notice = PixiNotice(settings.spec, "the key 'env'");
     if (!notice.empty() && notices.insert(notice).second) cli::Say(notice);
-    if (status.ok() && settings.spec.has_software())
-      status = (*cluster)->Require(kRevisionSoftware, "the keys 'software' and 'container'");
-    if (status.ok() && !settings.spec.software().mounts().empty())
-      status = (*cluster)->Require(kRevisionMounts, "the key 'mount'");
+    if (status.ok()) status = RequireNewerKeys(**cluster, settings.spec);
   }
-  if (status.ok() && !(*project)->pipeline.secrets.empty())
-    status = (*cluster)->Require(kRevisionTeam, "the key 'secret'");
   if (status.ok() && (*project)->record.folder().has_remote()) {
     status = (*cluster)->Require(kRevisionRemote, "remote folders");
     if (status.ok())

@@ -120,7 +120,7 @@ class Plan(PipelineTest):
                              f"(?s)work, {time} s on 8 slots.*gpu allows 4 tasks of a")
 
     def test_a_share_and_pin_keep_the_results(self):
-        self.begin(stage("a", ": {}", array="1-2"))
+        self.begin(stage("a", "touch {}.out", returns="{}.out", array="1-2"))
         self.assert_runs(2)
         with open(self.work / self.file, "a") as file:
             file.write('need = "gpu=1/4"\npin = true\n')

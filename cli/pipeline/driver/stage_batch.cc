@@ -12,6 +12,7 @@
 #include "cli/fleet/jobs/jobs_view.h"
 #include "cli/pipeline/driver/in_place.h"
 #include "cli/pipeline/driver/log_spool.h"
+#include "cli/pipeline/driver/newer_keys.h"
 #include "cli/pipeline/driver/publications.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
@@ -391,8 +392,7 @@ absl::StatusOr<std::unique_ptr<client::BatchWriter>> StageBatch::Open(client::Cl
     row_.mutable_spec()->set_limit_of(context_.limits[row_.settings()]);
   }
   absl::Status status = cluster.Require(kRevisionRepeats, "pipelines");
-  if (status.ok() && !row_.spec().secrets().empty())
-    status = cluster.Require(kRevisionTeam, "the key 'secret'");
+  if (status.ok()) status = RequireNewerKeys(cluster, row_.spec());
   row_.set_cluster(cluster.connection().self().cluster);
   if (status.ok()) status = Log(row_, true);
   if (!status.ok()) return status;
