@@ -9,11 +9,11 @@ add_library(ventilator_core STATIC
             intake/owners.cc intake/room.cc intake/secrets.cc
             intake/stored_values.cc intake/value_reads.cc
             lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/opening.cc
-            lanes/reports.cc lanes/shares.cc
+            lanes/reports.cc lanes/shares.cc lanes/teams.cc
             order/copy_check.cc order/earlier_batches.cc order/followers.cc
             schedule/bids.cc schedule/chunk_maker.cc schedule/feeder.cc schedule/idle_causes.cc
             schedule/loans.cc schedule/overdue.cc schedule/recalls.cc schedule/tool_turns.cc
-            schedule/groups.cc schedule/turn_text.cc schedule/turns.cc
+            schedule/closing.cc schedule/groups.cc schedule/turn_text.cc schedule/turns.cc
             steering/holders.cc steering/steering.cc)
 target_link_libraries(ventilator_core PUBLIC fanmill_command fanmill_core absl::btree
                       absl::flat_hash_map absl::inlined_vector)

@@ -102,8 +102,12 @@ void AddOwners(const Lanes& lanes, pb::ActivityReply& reply) {
           window.Places() * std::min(1.0, busy / places) + (cpus - window.Places()) * spare_used;
       held.memory_bytes += window.memory_bytes;
       for (const auto& [name, count] : batch.needs.amounts.items) {
+        if (name == batch.needs.amounts.shared) continue;
         held.items[name] += static_cast<uint32_t>(window.unfinished) * count;
       }
+    }
+    for (const Team& team : lane.teams) {  // R240
+      if (team.members > 0) ++by_owner[team.owner->name].items[team.resource];
     }
   }
   std::vector<std::pair<std::string_view, Held>> order(by_owner.begin(), by_owner.end());

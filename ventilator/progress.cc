@@ -158,6 +158,8 @@ std::string UsedUpItems(Instant now, const Mill& mill, const Lanes& lanes, const
   for (const auto& [name, count] : batch.needs.amounts.items) {
     const auto items = lanes.shares().cluster().items.find(name);
     if (items == lanes.shares().cluster().items.end()) continue;
+    const bool is_shared = name == batch.needs.amounts.shared;
+    if (is_shared && lanes.shares().Find(batch.id)->owner->free_seats > 0) continue;  // R240
     Needs only = batch.needs;
     only.amounts = {0, 0, {{name, count}}};
     const uint64_t offered = mill.ready_hosts.PlacesUntil(only, now) * count;

@@ -181,15 +181,21 @@ bool ItemRecord::HasItemsBesides(const Amounts& offer, const ItemLabels& barred)
   });
 }
 
+ItemLabels ItemRecord::SetAside(uint64_t worker) const {
+  ItemLabels labels;
+  for (const auto& [label, streak] : ItemsOf(worker).streaks) {
+    if (streak.IsSetAside()) labels.insert(label);
+  }
+  return labels;
+}
+
 std::vector<std::string> ItemRecord::Describe() const {
   std::vector<std::string> texts;
   if (workers_.empty()) return texts;
   bool has_place = false;
   for (const auto& [incarnation, worker] : ready_.WithItems(needs_)) {
-    ItemLabels set_aside;
     for (const auto& [label, streak] : ItemsOf(incarnation).streaks) {
       if (!streak.IsSetAside()) continue;
-      set_aside.insert(label);
       // In its first second, the other items may still turn out to be no better.
       const bool is_sure = successes_ > 0 || streak.test_wait > HostRecord::kFirstTestAfter;
       if (!is_sure || texts.size() == kItemsDescribedMax) continue;
@@ -197,7 +203,7 @@ std::vector<std::string> ItemRecord::Describe() const {
                       Printable(label, kNameBytesMax) + " is set aside, because its last " +
                       std::to_string(streak.failures) + " tasks failed");
     }
-    has_place = has_place || HasItemsBesides(worker.amounts, set_aside);
+    has_place = has_place || HasItemsBesides(worker.amounts, SetAside(incarnation));
   }
   if (!has_place) texts.clear();
   return texts;

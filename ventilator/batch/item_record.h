@@ -32,6 +32,8 @@ class ItemRecord {
   std::vector<std::string> Avoided(Instant now, uint64_t worker, TriedHosts* tried) const;
   // Returns true if the other items suffice for a task. REQUIRES: the offer suits the batch.
   bool HasItemsBesides(const Amounts& offer, const ItemLabels& barred) const;
+  // Returns the worker's items that are set aside, also those whose test is due.
+  ItemLabels SetAside(uint64_t worker) const;
 
   // Returns a sentence for each item that is set aside.
   std::vector<std::string> Describe() const;

@@ -88,6 +88,7 @@ void Lane::SetUnfinished(Chunk& chunk, uint64_t now_unfinished) {
   cpus += change * window.cpus;
   window.unfinished += change;
   window.memory_bytes += change * chunk.memory_bytes;
+  if (chunk.team != 0) CountMembers(*this, chunk, now_unfinished);
   chunk.unfinished = now_unfinished;
 }
 
@@ -112,6 +113,7 @@ void Lane::CheckInvariants() const {
   uint64_t bytes = 0;
   uint64_t finished = 0;
   std::map<uint32_t, uint64_t> by_batch;
+  std::map<uint64_t, uint64_t> by_team;
   for (const auto& [id, chunk] : chunks) {
     FANMILL_CHECK(id == chunk.id && chunk.unfinished <= chunk.tasks.size());
     FANMILL_CHECK(chunk.live() > 0 || chunk.late, "an empty chunk must be removed");
@@ -119,7 +121,10 @@ void Lane::CheckInvariants() const {
     bytes += chunk.bytes;
     finished += chunk.finished ? 1 : 0;
     by_batch[chunk.batch] += chunk.unfinished;
+    if (chunk.team != 0) by_team[chunk.team] += chunk.unfinished;
   }
+  for (const Team& team : teams) by_team[team.number] -= team.members;
+  for (const auto& [team, rest] : by_team) FANMILL_CHECK(rest == 0, "a team counts its chunks");
   for (const auto& [batch, sum] : by_batch) FANMILL_CHECK(windows.Unfinished(batch) == sum);
   FANMILL_CHECK(tasks == unfinished && bytes == undurable_bytes && finished == finished_chunks,
                 "the sums must match the chunks");  // R24

@@ -18,6 +18,7 @@
 #include "lib/core/suits.h"
 #include "ventilator/batch/task_list.h"
 #include "ventilator/lanes/batch_windows.h"
+#include "ventilator/lanes/teams.h"
 
 namespace fanmill::ventilator {
 
@@ -38,6 +39,7 @@ struct Chunk {
   std::vector<uint32_t> attempts;  // empty: all 1
   uint64_t bytes = 0;              // what its results are reckoned to take until they are durable
   uint64_t memory_bytes = 0;       // of each task
+  uint64_t team = 0;               // as in TaskChunk
   Instant sent{};
   Instant finished_at{};  // or when RESEND was told last
   Instant resent_at{};    // when RESEND was told first
@@ -97,6 +99,7 @@ struct Lane {
   uint64_t undurable_bytes = 0;
   uint64_t cpus = 0;  // of the unfinished tasks
   uint64_t finished_chunks = 0;
+  std::vector<Team> teams;
   std::vector<Reservation> reservations;  // the oldest first
   uint64_t trial = 0;      // the last chunk that has borrowed their room on trial. R198
   Instant unsold_until{};  // No bid won its room, and the room has not changed since.

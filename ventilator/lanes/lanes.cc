@@ -159,6 +159,7 @@ Chunks Lanes::TakeChunks(Lane& lane) {
   for (BatchWindows::Window& window : lane.windows.all()) {
     window.chunks = window.unfinished = window.memory_bytes = 0;
   }
+  for (Team& team : lane.teams) team.members = 0;
   MarkHungry(lane);
   return std::exchange(lane.chunks, {});
 }

@@ -76,6 +76,10 @@ Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks
     chunk.tasks = TaskList(held.tasks());
     chunk.attempts.assign(held.attempt().begin(), held.attempt().end());
     chunk.memory_bytes = std::max(held.memory_bytes(), batch->needs.amounts.memory_bytes);
+    if (batch->needs.amounts.shares > 1) {  // R240
+      mill_.Count("team_adopted");
+      chunk.team = held.team() != 0 ? held.team() : chunk.id;
+    }
     chunk.bytes = kResultBytesReckoned * chunk.tasks.size();
   }
   if (lanes_.AllTerminal(chunk)) return Row::kDropDone;
@@ -108,6 +112,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   pb::Envelope envelope = leases_.BeginReply(*lane);
   pb::LeaseReply& reply = *envelope.mutable_lease_reply();
   TakeRunning(now, *lane, report, reply);
+  if (!lane->teams.empty()) LearnTeamItems(*lane);
   uint64_t kept = 0;
   for (const pb::HeldChunk& held : report.held()) {
     if (!held.finished()) NoteBusy(*lane, held.batch());

@@ -1,6 +1,7 @@
 #include "ventilator/lanes/shares.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "lib/core/check.h"
 #include "lib/core/duration_text.h"
@@ -27,6 +28,33 @@ void CountReservation(const Reservation& reservation, int64_t sign) {
       sharer->items[name].Reserve(sign * InParts(count));
     }
   }
+}
+
+// Counts the items of so many more tasks of the batch.
+void HoldItems(Instant now, BatchShares& batch, int64_t tasks) {
+  const Amounts& task = batch.batch->needs.amounts;
+  for (const auto& [name, count] : task.items) {
+    if (name == task.shared) {
+      batch.items[name].Hold(now, tasks * (Holding::kWhole / task.shares));
+      continue;
+    }
+    for (Sharer* sharer = &batch; sharer != nullptr; sharer = sharer->group) {
+      sharer->items[name].Hold(now, tasks * InParts(count));
+    }
+  }
+}
+
+void RecountTeams(Instant now, Lane& lane) {
+  for (Team& team : lane.teams) {
+    const uint64_t counted = std::exchange(team.counted, team.members);
+    team.owner->free_seats +=
+        team.FreeSeats() - team.FreeSeatsWith(counted);  // It may wrap around.
+    if ((counted == 0) == (team.members == 0)) continue;
+    for (Sharer* sharer = team.owner; sharer != nullptr; sharer = sharer->group) {
+      sharer->items[team.resource].Hold(now, counted == 0 ? Holding::kWhole : -Holding::kWhole);
+    }
+  }
+  std::erase_if(lane.teams, [](const Team& team) { return team.members == 0; });
 }
 
 }  // namespace
@@ -88,6 +116,7 @@ BatchShares& Shares::Of(Batch& batch) {
   BatchShares& shares = batches_[batch.id];
   if (shares.batch != nullptr) return shares;
   OwnerShares& owner = owners_[batch.spec.owner()];
+  owner.name = batch.spec.owner();
   owner.group = &cluster_;
   ++owner.batches;
   shares.batch = &batch;
@@ -150,13 +179,12 @@ void Shares::Recount(Instant now, Lane& lane) {
     for (Sharer* sharer = window.shares; sharer != nullptr; sharer = sharer->group) {
       sharer->places += holding.places - window.counted.places;
       sharer->slots.Hold(now, holding.slots - window.counted.slots);
-      for (const auto& [name, count] : window.shares->batch->needs.amounts.items) {
-        sharer->items[name].Hold(now, tasks * InParts(count));
-      }
     }
+    HoldItems(now, *window.shares, tasks);
     window.counted = holding;
     lane.unsold_until = {};
   }
+  if (!lane.teams.empty()) RecountTeams(now, lane);
   if (has_empty) lane.windows.CloseEmpty();
 }
 
@@ -180,6 +208,9 @@ void Shares::Release(Lane& lane, const BatchShares& batch) {
   lane.unsold_until = {};
   found->shares->reserved.erase(lane.token);
   lane.reservations.erase(found);
+  for (Team& team : lane.teams) {
+    if (team.closed_for == batch.batch->id) team.closed_for = 0;
+  }
 }
 
 void Shares::ReleaseAll(Lane& lane) {

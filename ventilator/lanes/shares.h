@@ -1,6 +1,8 @@
 // Shares: counts the slots and the items that each batch and each owner holds in the whole cluster,
 // and for how long they have held them. It decides nothing; schedule/turns.h compares the counts.
 // The counts of a lane lag behind its chunks until the next Recount. R162
+//
+// A team counts as one item of its owner, and each member as 1/N of an item of its batch. R240
 #ifndef FANMILL_VENTILATOR_LANES_SHARES_H_
 #define FANMILL_VENTILATOR_LANES_SHARES_H_
 
@@ -59,7 +61,9 @@ struct Sharer {
 };
 
 struct OwnerShares : Sharer {
+  std::string name;
   size_t batches = 0;
+  uint64_t free_seats = 0;            // in all its teams
   std::vector<BatchShares*> waiting;  // The Feeder lists the batches that have tasks to hand out.
   uint64_t listed = 0;                // the last of the Feeder's lists that had the owner
   int32_t highest_priority = 0;       // among those batches
@@ -118,7 +122,7 @@ class Shares {
   // REQUIRES: no lane has a window or a reservation of the batch.
   void Forget(uint32_t batch);
 
-  // Brings the counts in line with the lane's windows, and closes the windows without chunks.
+  // Brings the counts in line with the lane's windows and teams, and deletes the empty ones.
   void Recount(Instant now, Lane& lane);
   void Reserve(Lane& lane, const Reservation& reservation);
   void SetSlots(Reservation& reservation, double slots);

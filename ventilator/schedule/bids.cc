@@ -11,9 +11,21 @@ namespace {
 
 uint64_t LeftOf(uint64_t whole, uint64_t taken) { return whole - std::min(whole, taken); }
 
-bool NeedSameItems(const Bid& a, const Bid& b) {
-  return std::ranges::any_of(a.items(),
-                             [&](const auto& each) { return b.items().contains(each.first); });
+// Returns true if `other` would take an item or a seat that the lane keeps for `first`.
+bool TakesItemsOf(const Bid& first, const Bid& other) {
+  return std::ranges::any_of(first.items(), [&](const auto& each) {
+    if (!other.Joins(each.first)) return other.items().contains(each.first);
+    return other.team == first.team || other.team->closed_for == first.batch().id;
+  });
+}
+
+// Returns true if a reservation before that of the batch keeps the free items of the resource.
+bool KeepsItemsFrom(const Lane& lane, const BatchShares& batch, const std::string& name) {
+  for (const Reservation& each : lane.reservations) {
+    if (each.shares == &batch) break;
+    if (each.awaited == 0 && each.shares->items.contains(name)) return true;
+  }
+  return false;
 }
 
 std::string_view WhyUnsuited(const Lane& lane, const Batch& batch, Suitability::Lack lack) {
@@ -80,6 +92,7 @@ void LaneRoom::SetAside(const Bid& bid, uint64_t tasks) {
   places_ -= static_cast<double>(tasks * bid.cpus);
   sure_places_ -= static_cast<double>(tasks * bid.cpus);
   Take(bid.batch().needs.amounts, tasks, tasks * bid.memory_bytes);
+  if (bid.needs_share()) awaited_shares_.emplace_front(bid.shares, bid.team == nullptr ? tasks : 0);
 }
 
 bool LaneRoom::HasOnlyCrumbs() const { return places_ < std::min(0.6, 0.25 * lane_.slots); }
@@ -90,12 +103,26 @@ uint64_t LaneRoom::FreeItems(const std::string& name) const {
     return found == amounts.items.end() ? 0 : found->second;
   };
   uint64_t free = count_in(lane_.offer.amounts);
-  for (const auto& [task, tasks] : item_tasks_) free = LeftOf(free, tasks * count_in(*task));
+  for (const auto& [task, tasks] : item_tasks_) {
+    if (task->shared != name) free = LeftOf(free, tasks * count_in(*task));
+  }
+  for (const Team& team : lane_.teams) {
+    if (team.members > 0 && team.resource == name) free = LeftOf(free, 1);
+  }
+  for (const auto& [shares, teams] : awaited_shares_) {
+    if (shares->batch->needs.amounts.shared == name) free = LeftOf(free, teams);
+  }
   return free;
 }
 
 uint64_t LaneRoom::UsableItems(const Bid& bid, const std::string& name) const {
   return LeftOf(FreeItems(name), bid.barred == nullptr ? 0 : CountItems(*bid.barred, name));
+}
+
+uint64_t LaneRoom::MissingItems(const Bid& bid, const std::string& name) const {
+  const auto needed = bid.items().find(name);
+  if (bid.lack != Bid::Lack::kItems || needed == bid.items().end() || bid.Joins(name)) return 0;
+  return LeftOf(needed->second, UsableItems(bid, name));
 }
 
 bool LaneRoom::HasNothingFor(const Bid& bid) const {
@@ -136,7 +163,11 @@ std::optional<Bid> LaneRoom::FirstBid(Instant now, BatchShares& shares, const ui
     Bid other(shares, {task});
     return Judge(now, other) != Bid::Lack::kItems;
   };
-  if (bid->barred != nullptr && FreeItems(std::string(bid->scarce)) > 0) {
+  const auto is_avoided = [&](const Team& team) {
+    return team.resource == bid->scarce && HasSeatFor(team, shares);
+  };
+  if ((bid->barred != nullptr && FreeItems(std::string(bid->scarce)) > 0) ||
+      std::ranges::any_of(lane_.teams, is_avoided)) {
     const auto other = PeekTask(now, batch, lane_, free_memory, nullptr, has_items);
     if (other.has_value() && has_items(other->task)) {
       Judge(now, bid.emplace(shares, *other));
@@ -157,11 +188,54 @@ ItemLabels LaneRoom::BarredFor(Instant now, Batch& batch, uint64_t task) const {
 // Returns the barred items that no running task is known to hold, or null if there are none.
 const ItemLabels* LaneRoom::IdleBarredFor(Instant now, Batch& batch, uint64_t task) const {
   ItemLabels barred = BarredFor(now, batch, task);
-  for (auto each = lane_.running.begin(); each != lane_.running.end() && !barred.empty(); ++each) {
-    if (lane_.ChunkOf(*each) == nullptr) continue;
-    for (const std::string& label : ParseLabels(each->items)) barred.erase(label);
-  }
+  if (!barred.empty()) DropHeld(barred);
   return barred.empty() ? nullptr : &barred_.emplace_front(std::move(barred));
+}
+
+void LaneRoom::DropHeld(ItemLabels& labels) const {
+  for (const Team& team : lane_.teams) labels.erase(team.item);
+  for (auto each = lane_.running.begin(); each != lane_.running.end() && !labels.empty(); ++each) {
+    if (lane_.ChunkOf(*each) == nullptr) continue;
+    for (const std::string& label : ParseLabels(each->items)) labels.erase(label);
+  }
+}
+
+// A task that waits for a frontier may need any seat that matches it.
+bool LaneRoom::HasSeatFor(const Team& team, const BatchShares& batch) const {
+  const auto awaits = [&team](const auto& each) { return team.Matches(*each.first); };
+  return team.FreeSeats() > 0 && team.Matches(batch) &&
+         std::ranges::none_of(awaited_shares_, awaits);
+}
+
+// Returns the teams that have a seat for the task, and are sure to have no item that it avoids.
+absl::InlinedVector<const Team*, 8> LaneRoom::TeamsFor(Instant now, const Bid& bid) const {
+  Batch& batch = bid.batch();
+  ItemLabels avoided = batch.items.SetAside(lane_.incarnation);  // A test is only one task. R202
+  if (!batch.items.HasItemsBesides(lane_.offer.amounts, avoided)) avoided.clear();
+  avoided.merge(BarredFor(now, batch, bid.next.task));
+  ItemLabels unplaced = avoided;
+  DropHeld(unplaced);
+  std::erase_if(unplaced, [&batch](const std::string& label) {
+    return !label.starts_with(ItemLabel(batch.needs.amounts.shared, ""));
+  });
+  absl::InlinedVector<const Team*, 8> teams;
+  for (const Team& team : lane_.teams) {
+    const bool is_sound = team.item.empty() ? std::ranges::includes(team.excluded, unplaced)
+                                            : !avoided.contains(team.item);
+    if (is_sound && HasSeatFor(team, *bid.shares)) teams.push_back(&team);
+  }
+  return teams;
+}
+
+// A bid for a closed team fits, but only a loan or a higher priority lets it start.
+void LaneRoom::ChooseTeam(Instant now, Bid& bid) const {
+  if (!bid.needs_share() || bid.next.from == NextTask::From::kLonely) return;
+  const std::string& name = bid.batch().needs.amounts.shared;
+  if (UsableItems(bid, name) > 0 && !KeepsItemsFrom(lane_, *bid.shares, name)) return;
+  const auto teams = TeamsFor(now, bid);
+  if (teams.empty()) return;
+  bid.team = std::ranges::min(
+      teams, {}, [](const Team* team) { return std::pair(team->closed_for != 0, team->members); });
 }
 
 // Fills in the resources that a new bid needs, and the first one that it lacks. Returns that lack.
@@ -180,9 +254,12 @@ Bid::Lack LaneRoom::Judge(Instant now, Bid& bid) const {
   if (is_lonely && (!lane_.chunks.empty() || set_aside_ > 0)) {  // R54
     return lacking(Bid::Lack::kCpus, kScarceCpus);
   }
-  if (!bid.items().empty()) bid.barred = IdleBarredFor(now, batch, bid.next.task);
+  if (!bid.items().empty()) {
+    bid.barred = IdleBarredFor(now, batch, bid.next.task);
+    if (has_teams()) ChooseTeam(now, bid);
+  }
   for (const auto& [name, count] : bid.items()) {
-    if (UsableItems(bid, name) < count) return lacking(Bid::Lack::kItems, name);
+    if (UsableItems(bid, name) < count && !bid.Joins(name)) return lacking(Bid::Lack::kItems, name);
   }
   if (memory_bytes_ < bid.memory_bytes) return lacking(Bid::Lack::kMemory, kScarceMemory);
   // R151: a task that may not run again is lost with its worker, so it waits behind none.
@@ -192,11 +269,19 @@ Bid::Lack LaneRoom::Judge(Instant now, Bid& bid) const {
   return has_cpus ? Bid::Lack::kNothing : lacking(Bid::Lack::kCpus, kScarceCpus);
 }
 
-uint64_t LaneRoom::PlacesFor(const Bid& bid) const {
+uint64_t LaneRoom::PlacesFor(Instant now, const Bid& bid) const {
   uint64_t places = cpus_ / bid.cpus;
   if (bid.memory_bytes != 0) places = std::min(places, memory_bytes_ / bid.memory_bytes);
-  for (const auto& [name, count] : bid.items())
-    places = std::min(places, UsableItems(bid, name) / count);
+  for (const auto& [name, count] : bid.items()) {
+    const uint32_t shares = bid.batch().needs.amounts.SharesOf(name);
+    uint64_t tasks = UsableItems(bid, name) / count * shares;
+    if (shares > 1) {
+      for (const Team* team : TeamsFor(now, bid)) {
+        if (team->closed_for == 0 || team == bid.team) tasks += team->FreeSeats();
+      }
+    }
+    places = std::min(places, tasks);
+  }
   return places;
 }
 
@@ -212,9 +297,8 @@ bool LaneRoom::Blocks(const Bid& first, const Bid& other) const {
   if (Outranks(other, first)) return false;
   const bool uses_idle_item = first.items().empty() && !other.items().empty();
   if (uses_idle_item && !Outranks(first, other) && LeavesRoom(other, first)) return false;
-  if (first.lack == Bid::Lack::kItems) return NeedSameItems(first, other);
-  if (first.lack == Bid::Lack::kMemory)
-    return other.memory_bytes > 0 || NeedSameItems(first, other);
+  if (first.lack == Bid::Lack::kItems) return TakesItemsOf(first, other);
+  if (first.lack == Bid::Lack::kMemory) return other.memory_bytes > 0 || TakesItemsOf(first, other);
   return true;
 }
 

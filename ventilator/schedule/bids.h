@@ -1,6 +1,6 @@
 // A bid is the next task of one batch for one lane. This file decides which task that is, whether
 // it fits into the lane's free room, and which other bids must wait while room is kept for it. It
-// does not decide which bid wins. R163, R164, R168
+// does not decide which bid wins. R163, R164, R168, R240
 #ifndef FANMILL_VENTILATOR_SCHEDULE_BIDS_H_
 #define FANMILL_VENTILATOR_SCHEDULE_BIDS_H_
 
@@ -42,6 +42,7 @@ struct Bid {
   double slots = 1;  // It counts as this many for the turns.
   // The task must not get these items, and they may be free. It is null if there are none. R201
   const ItemLabels* barred = nullptr;
+  const Team* team = nullptr;    // The task joins it. Without one, a share opens a new team.
   std::string_view scarce = {};  // the name of the lack, as in IdleCause
   Lack lack = Lack::kNothing;
   bool insists = false;         // It reserves the lane without a turn, because it has had one.
@@ -52,6 +53,8 @@ struct Bid {
 
   Batch& batch() const { return *shares->batch; }
   const std::map<std::string, uint32_t>& items() const { return batch().needs.amounts.items; }
+  bool needs_share() const { return batch().needs.amounts.shares > 1; }
+  bool Joins(const std::string& name) const { return team != nullptr && team->resource == name; }
   bool fits() const { return lack == Lack::kNothing; }
 };
 static_assert(std::is_trivially_copyable_v<Bid>, "each auction copies the bids of all batches");
@@ -67,12 +70,17 @@ class LaneRoom {
   // Returns the bid for a task of the batch that neither runs alone nor lacks raised memory.
   std::optional<Bid> NarrowBidOf(Instant now, BatchShares& shares) const;
   // Returns the number of such tasks that could start at once.
-  uint64_t PlacesFor(const Bid& bid) const;
+  uint64_t PlacesFor(Instant now, const Bid& bid) const;
   void SetAside(const Bid& bid, uint64_t tasks);
+  // Sets Bid::team. Call it again after the lane has got a reservation, or has closed a team.
+  void ChooseTeam(Instant now, Bid& bid) const;
 
   // Returns true if the free places are too few for a chunk that is worth its message.
   bool HasOnlyCrumbs() const;
   uint64_t FreeItems(const std::string& name) const;
+  // Returns the number of further free items that the bid waits for.
+  uint64_t MissingItems(const Bid& bid, const std::string& name) const;
+  bool has_teams() const { return !lane_.teams.empty(); }
   // Returns true if the bid waits for items, and the lane has none to keep for it.
   bool HasNothingFor(const Bid& bid) const;
   double set_aside() const { return set_aside_; }  // in places
@@ -88,6 +96,9 @@ class LaneRoom {
   ItemLabels BarredFor(Instant now, Batch& batch, uint64_t task) const;
   const ItemLabels* IdleBarredFor(Instant now, Batch& batch, uint64_t task) const;
   uint64_t UsableItems(const Bid& bid, const std::string& name) const;
+  void DropHeld(ItemLabels& labels) const;
+  absl::InlinedVector<const Team*, 8> TeamsFor(Instant now, const Bid& bid) const;
+  bool HasSeatFor(const Team& team, const BatchShares& batch) const;
   void Take(const Amounts& task, uint64_t tasks, uint64_t memory_bytes);
 
   const Lane& lane_;
@@ -99,6 +110,8 @@ class LaneRoom {
   absl::InlinedVector<std::pair<const Amounts*, uint64_t>, 4> item_tasks_;
   uint64_t item_cpus_ = 0;  // of these tasks
   uint64_t item_memory_bytes_ = 0;
+  // The shares of these batches wait for a frontier, and will open so many teams. R151
+  std::forward_list<std::pair<const BatchShares*, uint64_t>> awaited_shares_;
   mutable std::forward_list<ItemLabels> barred_;  // The bids point to these.
 };
 

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "lib/core/limits.h"
+#include "ventilator/lanes/shares.h"
 
 namespace fanmill::ventilator {
 namespace {
@@ -14,6 +15,10 @@ constexpr uint64_t kSpoolBytesAssumed = uint64_t{64} << 20;  // of a worker that
 constexpr uint64_t kLongInPrefetches = 20;
 // On a smaller lane, a fraction of a task would be a large part that no batch can fill.
 constexpr uint32_t kSlotsForFractions = 4;
+// Beside rivals, one chunk adds at most this part to the slots of its batch, or one place.
+constexpr double kGrowthPerChunk = 1.0 / 16;
+// Tasks in advance delay a task that gets none by at most this part of its run time.
+constexpr uint64_t kDelayParts = 8;
 
 bool HasOwnFiles(const pb::Spec& spec) {
   const pb::Files& files = spec.files();
@@ -216,6 +221,20 @@ uint64_t ChunkTasksAim(uint64_t cost_ns, uint64_t chunk_max, uint64_t window) {
   if (cost_ns == 0) return 1;
   // At least two chunks fill the window, so that one runs while the next is on its way.
   return std::clamp<uint64_t>(window / 2, 1, std::min<uint64_t>(chunk_max, kTasksPerChunkMax));
+}
+
+Sharing SharingOf(const Lane& lane, const BatchShares& shares, bool has_rivals,
+                  uint64_t slots_of_all) {
+  uint64_t prefetch_ns = PrefetchNsMost(slots_of_all);
+  for (const BatchWindows::Window& window : lane.windows.all()) {
+    const Batch& other = *window.shares->batch;
+    if (window.shares == &shares || !GetsNoneInAdvance(other)) continue;
+    has_rivals = true;
+    const uint64_t cost = other.costs.learned_ns();
+    if (cost != 0) prefetch_ns = std::clamp(cost / kDelayParts, kPrefetchNsMin, prefetch_ns);
+  }
+  if (!has_rivals) return {};
+  return {prefetch_ns, std::max(1.0, shares.slots.Units() * kGrowthPerChunk)};
 }
 
 std::optional<NextTask> PeekTask(Instant now, Batch& batch, const Lane& lane,

@@ -53,6 +53,8 @@ struct Sharing {
   double places_max = 0;     // of one chunk
   double set_aside = 0;      // These places are kept for tasks that are not on the lane yet.
 };
+Sharing SharingOf(const Lane& lane, const BatchShares& shares, bool has_rivals,
+                  uint64_t slots_of_all);
 
 struct NextTask {
   enum class From : uint8_t { kLonely, kAgain, kFresh };
@@ -64,6 +66,10 @@ struct NextTask {
 // Returns true if each chunk of the batch is one task, and none goes in advance. R163, R164
 inline bool GoesOneByOne(const Batch& batch) {
   return batch.spec.max_running() != 0 || NeedsGrant(batch.spec.needs());
+}
+inline bool GetsNoneInAdvance(const Batch& batch) {
+  return GoesOneByOne(batch) || batch.spec.no_rerun() ||
+         (batch.spec.group() != 0 && !batch.costs.HasProvedShort());
 }
 // Returns true if the task can end before the lane's worker does. R168
 inline bool HasTime(Instant now, const Lane& lane, const Batch& batch, uint64_t task) {

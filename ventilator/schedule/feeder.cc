@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/core/needs.h"
+#include "ventilator/schedule/closing.h"
 #include "ventilator/schedule/groups.h"
 #include "ventilator/schedule/loans.h"
 #include "ventilator/schedule/tool_turns.h"
@@ -12,19 +13,10 @@
 namespace fanmill::ventilator {
 namespace {
 
-// Beside rivals, one chunk adds at most this part to the slots of its batch, or one place.
-constexpr double kGrowthPerChunk = 1.0 / 16;
-// Tasks in advance delay a task that gets none by at most this part of its run time.
-constexpr uint64_t kDelayParts = 8;
 // The bids for unchanged room are repeated after this time, because the shares change.
 constexpr Duration kUnsoldKept = Millis(500);
 constexpr uint64_t kLooksOfRoom = 8;  // Summing a lane's room costs as much as so many looks.
 constexpr uint64_t kLooksOfBid = 2;
-
-bool GetsNoneInAdvance(const Batch& batch) {
-  return GoesOneByOne(batch) || batch.spec.no_rerun() ||
-         (batch.spec.group() != 0 && !batch.costs.HasProvedShort());
-}
 
 uint64_t StartableNow(const BatchShares& shares) {
   return std::min(shares.batch->Startable(), RoomUnderLimit(*shares.batch, &shares));
@@ -43,18 +35,13 @@ bool IsBehindOlder(const LaneRoom& room, const std::vector<Bid>& kept, const Bid
   return std::any_of(kept.data(), &bid, [&](const Bid& older) { return room.Blocks(older, bid); });
 }
 
-Sharing SharingOf(const Lane& lane, const BatchShares& shares, bool has_rivals,
-                  uint64_t slots_of_all) {
-  uint64_t prefetch_ns = PrefetchNsMost(slots_of_all);
-  for (const BatchWindows::Window& window : lane.windows.all()) {
-    const Batch& other = *window.shares->batch;
-    if (window.shares == &shares || !GetsNoneInAdvance(other)) continue;
-    has_rivals = true;
-    const uint64_t cost = other.costs.learned_ns();
-    if (cost != 0) prefetch_ns = std::clamp(cost / kDelayParts, kPrefetchNsMin, prefetch_ns);
-  }
-  if (!has_rivals) return {};
-  return {prefetch_ns, std::max(1.0, shares.slots.Units() * kGrowthPerChunk)};
+bool NeedsShare(const BatchShares* shares) { return shares->batch->needs.amounts.shares > 1; }
+
+bool HasItemToShare(const Lane& lane, const std::vector<BatchShares*>& waiting) {
+  const LaneRoom room(lane);
+  return std::ranges::any_of(waiting, [&room](const BatchShares* each) {
+    return NeedsShare(each) && room.FreeItems(each->batch->needs.amounts.shared) > 0;
+  });
 }
 
 }  // namespace
@@ -164,15 +151,16 @@ void Feeder::Unlist(BatchShares& shares) {
 
 // ---- lanes --------------------------------------------------------------------------------------
 
-// Idle slots come first.
+// Idle slots come first. Shares take the free items of all lanes before they join teams. R240
 void Feeder::FeedAll(Instant now, Outbox& outbox) {
   looks_ = 0;
+  if (std::ranges::any_of(waiting_, NeedsShare)) FeedRounds(now, Round::kItemsToShare, outbox);
   const auto is_remote = [](const auto* shares) {
     return shares->batch->spec.files().has_remote();
   };
   if (std::ranges::any_of(waiting_, is_remote)) FeedLeastBusy(now, outbox);
-  FeedRounds(now, true, outbox);
-  while (FeedRounds(now, false, outbox)) {
+  FeedRounds(now, Round::kIdleSlots, outbox);
+  while (FeedRounds(now, Round::kAll, outbox)) {
   }
   all_lanes_.OnPass(now, PriceOfLooks(looks_));
 }
@@ -191,10 +179,12 @@ void Feeder::FeedLeastBusy(Instant now, Outbox& outbox) {
 
 // The lanes get one chunk each in turn, so that few tasks spread over many lanes. Returns true if
 // any lane got one.
-bool Feeder::FeedRounds(Instant now, bool idle_only, Outbox& outbox) {
+bool Feeder::FeedRounds(Instant now, Round round, Outbox& outbox) {
   const auto feed = [&](Lane& lane) {
     const uint64_t looks = looks_++;
-    const bool is_fed = (!idle_only || lane.IsIdle()) && FeedOnce(now, lane, outbox);
+    if (round != Round::kAll && !lane.IsIdle()) return false;
+    if (round == Round::kItemsToShare && !HasItemToShare(lane, waiting_)) return false;
+    const bool is_fed = FeedOnce(now, lane, outbox);
     if (is_fed) looks_ = looks;
     return is_fed;
   };
@@ -256,6 +246,7 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
   overdue_.Collect(now, room, bids_);
   std::optional<Bid> served;
   const auto keep_room = [&](const Bid& first) {
+    if (room.has_teams() && CloseTeams(now, lane, room, first, bids_)) mill_.Count("R241");
     std::erase_if(bids_, [&](const Bid& other) {
       return other.shares == first.shares || room.Blocks(first, other);
     });
@@ -336,7 +327,7 @@ void Feeder::RenewReservations(Instant now, Lane& lane, LaneRoom& room) {
     const std::optional<Bid> bid = shares.listed == lists_ ? room.BidOf(now, shares) : std::nullopt;
     const bool keeps_frontier = bid.has_value() && bid->fits() && !shares.batch->HasWork() &&
                                 reservation.awaited > 0 &&
-                                reservation.awaited <= room.PlacesFor(*bid);
+                                reservation.awaited <= room.PlacesFor(now, *bid);
     if (keeps_frontier) {
       room.SetAside(*bid, reservation.awaited);
     } else if (!bid.has_value() || (reservation.awaited > 0 && !shares.batch->HasWork()) ||
@@ -396,7 +387,8 @@ void Feeder::DropHarmless(Instant now, const LaneRoom& room) {
   for (size_t index = 0; index < takers_.size() && !harmless_.empty(); ++index) {
     const Bid& taker = *takers_[index];
     std::erase_if(harmless_, [&](Bid* bid) {
-      bid->competes = !(taker.fits() && room.HasNothingFor(*bid)) && room.Blocks(*bid, taker);
+      bid->competes = MayClose(now, room, *bid, taker) ||
+                      (!(taker.fits() && room.HasNothingFor(*bid)) && room.Blocks(*bid, taker));
       if (bid->competes) takers_.push_back(bid);
       return bid->competes;
     });
@@ -437,8 +429,8 @@ bool Feeder::Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid
   if (!batch.HasWork()) {  // R151: the frontier moves for the tasks that have their room.
     lanes_.shares().Release(lane, shares);
     const uint64_t left = StartableNow(shares) - std::min(StartableNow(shares), shares.awaited);
-    const uint64_t tasks = std::min(
-        {has_rivals_ ? uint64_t{1} : room.PlacesFor(bid), left, batch.hosts.Share(now, lane.host)});
+    const uint64_t tasks = std::min({has_rivals_ ? uint64_t{1} : room.PlacesFor(now, bid), left,
+                                     batch.hosts.Share(now, lane.host)});
     if (tasks > 0) Reserve(now, lane, bid, tasks);
     return tasks > 0;
   }
@@ -454,7 +446,10 @@ bool Feeder::Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid
     sharing.set_aside = room.set_aside();
     made = MakeChunk(now, batch, lane, lanes_.ready_slots(), sharing, tasks);
   }
+  const bool opens_team = bid.needs_share() && bid.team == nullptr;
+  if (bid.team != nullptr) tasks.set_team(bid.team->number);
   if (!Send(now, lane, shares, std::move(made), tasks, outbox)) return false;
+  if (opens_team && bid.barred != nullptr) lane.teams.back().excluded = *bid.barred;
   if (!bid.passes_own) lanes_.shares().Release(lane, shares);
   return true;
 }
@@ -468,6 +463,11 @@ bool Feeder::Send(Instant now, Lane& lane, BatchShares& shares, MadeChunk made,
   made.chunk->id = ChunkId(mill_.options.epoch, ++chunks_);
   batch.last_turn = {now, made.chunk->id};
   tasks.set_chunk(made.chunk->id);
+  if (NeedsShare(&shares)) {
+    mill_.Count("R240");
+    if (tasks.team() == 0) tasks.set_team(made.chunk->id);
+    made.chunk->team = tasks.team();
+  }
   pb::Envelope envelope = mill_.NewEnvelope();
   envelope.set_stamp(batch.stamp);
   envelope.mutable_tasks()->Swap(&tasks);

@@ -37,12 +37,14 @@ class Feeder {
   uint64_t IdleSlots(const Batch& batch);
 
  private:
+  enum class Round : uint8_t { kItemsToShare, kIdleSlots, kAll };  // It feeds the lanes with these.
+
   void EndWaits(Instant now, Batch& batch, Outbox& outbox);
   void ListWaiting(Instant now, Outbox& outbox);
   void Unlist(BatchShares& shares);
   void FeedAll(Instant now, Outbox& outbox);
   void FeedLeastBusy(Instant now, Outbox& outbox);
-  bool FeedRounds(Instant now, bool idle_only, Outbox& outbox);
+  bool FeedRounds(Instant now, Round round, Outbox& outbox);
   void FeedFull(Instant now, Lane& lane, Outbox& outbox);
   bool FeedOnce(Instant now, Lane& lane, Outbox& outbox);
   bool HoldAuction(Instant now, Lane& lane, Outbox& outbox);

@@ -1,6 +1,7 @@
 #include "ventilator/schedule/loans.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/functional/function_ref.h"
 
@@ -29,12 +30,18 @@ const Batch& BatchOfChunk(const Lane& lane, const Chunk& chunk) {
 // Returns true if the chunks for which `counts` is true leave no room for `wide` by themselves.
 bool IsKeptOut(const Lane& lane, const Bid& wide, absl::FunctionRef<bool(const Chunk&)> counts) {
   Amounts all{wide.cpus, wide.memory_bytes, wide.items()};
+  std::set<uint64_t> teams;  // Their items are counted.
+  if (wide.team != nullptr) teams.insert(wide.team->number);
   for (const auto& [id, chunk] : lane.chunks) {
     if (!counts(chunk)) continue;
     const Amounts& task = BatchOfChunk(lane, chunk).needs.amounts;
     all.cpus += chunk.unfinished * task.cpus;
     all.memory_bytes += chunk.unfinished * chunk.memory_bytes;
-    for (const auto& [name, count] : task.items) all.items[name] += chunk.unfinished * count;
+    for (const auto& [name, count] : task.items) {
+      if (chunk.unfinished == 0 || (name == task.shared && !teams.insert(chunk.team).second))
+        continue;
+      all.items[name] += chunk.unfinished * count;
+    }
   }
   // The lane keeps only the resources that the task gathers now or has gathered.
   if (wide.lack < Bid::Lack::kMemory) all.memory_bytes = 0;

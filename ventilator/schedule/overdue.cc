@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "ventilator/schedule/closing.h"
+
 namespace fanmill::ventilator {
 namespace {
 
@@ -19,12 +21,24 @@ bool IsOlder(const Bid& a, const Bid& b) {
          std::pair(b.shares->waits_since, b.batch().id);
 }
 
+bool CanGatherNothing(Instant now, const LaneRoom& room, const Bid& bid,
+                      const std::vector<Bid>& bids) {
+  const auto may_close = [&](const Bid& other) { return MayClose(now, room, bid, other); };
+  return room.HasNothingFor(bid) && !(room.has_teams() && std::ranges::any_of(bids, may_close));
+}
+
+// Returns the items of the bid's owner, without that of the team which it joins.
+double OtherItems(const Bid& bid, const std::string& name) {
+  return bid.shares->owner->items[name].Units() - (bid.Joins(name) ? 1 : 0);
+}
+
 // Compares the owners by an item that both bids need, or else by their slots.
 bool OwnerHoldsMore(const Bid& a, const Bid& b) {
   OwnerShares& first = *a.shares->owner;
   OwnerShares& second = *b.shares->owner;
   for (const auto& [name, count] : a.items()) {
-    if (b.items().contains(name)) return first.items[name].Units() > second.items[name].Units();
+    if (!b.items().contains(name)) continue;
+    return &first != &second && OtherItems(a, name) > OtherItems(b, name);
   }
   return first.slots.Units() > second.slots.Units();
 }
@@ -41,7 +55,8 @@ void Overdue::Collect(Instant now, const LaneRoom& room, const std::vector<Bid>&
     const Bid* highest = nullptr;
     const Bid* oldest = nullptr;
     for (; bid != bids.end() && bid->shares->owner == &owner; ++bid) {
-      if (room.HasNothingFor(*bid) || (highest != nullptr && Outranks(*highest, *bid))) continue;
+      if (CanGatherNothing(now, room, *bid, bids)) continue;
+      if (highest != nullptr && Outranks(*highest, *bid)) continue;
       if (highest != nullptr && Outranks(*bid, *highest)) oldest = nullptr;
       highest = &*bid;
       if (HoldsNothing(*bid->shares) && (oldest == nullptr || IsOlder(*bid, *oldest)))

@@ -9,6 +9,23 @@ namespace {
 
 bool BringsTool(const Bid& bid) { return bid.batch().needs.handler == kToolHandler; }
 
+// Returns true if the tool fits into a team of the tools before it. REQUIRES: `bid` is in `bids`.
+bool FitsBesideEarlier(const std::vector<Bid>& bids, const Bid& bid) {
+  const Amounts& task = bid.batch().needs.amounts;
+  const auto mates = std::count_if(bids.data(), &bid, [&](const Bid& other) {
+    const Amounts& its = other.batch().needs.amounts;
+    return BringsTool(other) && other.shares->owner == bid.shares->owner &&
+           its.shares == task.shares && its.shared == task.shared;
+  });
+  return mates % task.shares != 0;
+}
+
+// A turn is good for one slot, or for one team.
+bool IsBelowItsTurn(const Bid& bid) {
+  return bid.shares->slots.Held() + kRoundingError < 1 ||
+         (bid.team != nullptr && bid.shares->tasks < bid.team->seats);
+}
+
 }  // namespace
 
 void KeepToolTurn(Instant now, const Lane& lane, std::vector<Bid>& bids) {
@@ -19,7 +36,10 @@ void KeepToolTurn(Instant now, const Lane& lane, std::vector<Bid>& bids) {
     ++tools;
     all.memory_bytes += bid.memory_bytes;
     for (const auto& [name, count] : bid.items()) all.items[name] += count;
+    if (bid.needs_share() && FitsBesideEarlier(bids, bid))
+      --all.items[bid.batch().needs.amounts.shared];
   }
+  if (tools == 0) return;
   const bool are_many = tools > kIdleBatchToolsMax;
   if (!are_many && Scarce(lane.offer.amounts, all).empty()) return;
   for (Bid& bid : bids) {
@@ -28,7 +48,7 @@ void KeepToolTurn(Instant now, const Lane& lane, std::vector<Bid>& bids) {
   }
   const auto keeper = std::ranges::find_if(bids, [now](const Bid& bid) {
     return bid.displaces_tool && bid.fits() && bid.shares->tool_turn.Lasts(now) &&
-           bid.shares->slots.Held() + kRoundingError < 1;
+           IsBelowItsTurn(bid);
   });
   if (keeper == bids.end()) return;
   std::erase_if(bids, [first = *keeper](const Bid& bid) {

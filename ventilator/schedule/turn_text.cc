@@ -52,8 +52,9 @@ std::string InUseText(const Lanes& lanes, const BatchShares& batch) {
            " in use" + HoldersText(shares, "");
   }
   if (const auto items = task.items.find(scarce); items != task.items.end()) {
-    return "no worker has " + std::to_string(items->second) + " free " + scarce +
-           HoldersText(shares, scarce);
+    const std::string amount =
+        scarce == task.shared ? "a free share of " : std::to_string(items->second) + " free ";
+    return "no worker has " + amount + scarce + HoldersText(shares, scarce);
   }
   if (scarce == kScarceMemory) {
     const uint64_t bytes = std::max(task.memory_bytes, batch.batch->MemoryWanted());

@@ -11,6 +11,8 @@ namespace {
 
 constexpr Duration kLagKeptMin = Millis(250);
 
+bool OnlyJoins(const Bid& bid) { return bid.team != nullptr && bid.items().size() == 1; }
+
 }  // namespace
 
 const Bid& Turns::Choose(Instant now, const Lane& lane, const LaneRoom& room,
@@ -46,26 +48,36 @@ const Bid* Turns::Decide(const LaneRoom& room, Entrants& entrants) {
   };
   Sharer& group = *entrants.front().sharer->group;
   const std::string* resource = nullptr;
+  bool all_join = true;
   for_items_.clear();
   for (Entrant& entrant : entrants) {
     enter(entrant, entrant.sharer->slots, entrant.bid->slots);
     const auto& items = entrant.bid->items();
     if (items.empty()) continue;
+    all_join = all_join && OnlyJoins(*entrant.bid);
     if (resource == nullptr) resource = &items.begin()->first;
     if (const auto needed = items.find(*resource); needed != items.end()) {
-      enter(for_items_.emplace_back(entrant), entrant.sharer->items[*resource], needed->second);
+      Entrant& rival = for_items_.emplace_back(entrant);
+      enter(rival, entrant.sharer->items[*resource], needed->second);
+      if (!entrant.bid->Joins(*resource)) continue;
+      // The batch bids for one more seat. The owner bids for an item that it has already.
+      const bool is_owner = entrant.sharer != entrant.bid->shares;
+      rival.start -= is_owner ? 1 : 0;
+      rival.finish =
+          rival.start + (is_owner ? 1 : 1 / static_cast<double>(entrant.bid->team->seats));
     }
   }
-  if (resource != nullptr) {
+  if (resource != nullptr && !all_join) {
     const Entrant first = Compete(for_items_, group.items[*resource]);
     // Tasks with other items compete with the first by their slots.
     const auto has_other_items = [resource](const Entrant& other) {
       return !other.bid->items().empty() && !other.bid->items().contains(*resource);
     };
-    const bool has_rivals = std::ranges::any_of(entrants, has_other_items);
+    const bool joins = OnlyJoins(*first.bid);
+    const bool has_rivals = joins || std::ranges::any_of(entrants, has_other_items);
     // Tasks with items could fill the lane for ever. Only an entrant without any slot may object.
     std::erase_if(entrants, [&](const Entrant& other) {
-      if (has_other_items(other)) return false;
+      if (has_other_items(other) || (joins && other.bid->items().empty())) return false;
       return !other.bid->items().empty() || other.start > 0 ||
              room.LeavesRoom(*first.bid, *other.bid);
     });

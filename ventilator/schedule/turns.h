@@ -2,7 +2,7 @@
 // own batches of the highest priority, and then the owners compete. Both contests have one rule:
 //
 //   1. A task that needs an idle item goes before tasks that need none. Among tasks that need the
-//   same kind, items count instead of slots.
+//   same kind, items count instead of slots. A task that joins a team needs no idle item. R241
 //   2. The fewest slots in the whole cluster win.
 //   3. Within one task of that, the least slot time wins. This shares what cannot be divided, such
 //      as four slots among five owners.
