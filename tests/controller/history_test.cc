@@ -185,6 +185,12 @@ TEST(History, CountsStoppedAttemptsAndTheWorkOfADeadWorker) {  // R235
   const pb::UsageSum sum = history.UsageOf(DaysFrom(0)).owners(0).usage(0);
   EXPECT_EQ(sum.slot_us(), 100u);
   EXPECT_EQ(sum.gpu_us(), 50u);
+
+  report.set_batch(2);
+  gpus.set_count(1);
+  gpus.set_shares(5);  // R240
+  history.Add(report);
+  EXPECT_EQ(history.UsageOf(DaysFrom(0)).owners(0).usage(0).gpu_us(), 55u);
 }
 
 TEST(History, DropsTheOldestFactsAtItsLimits) {  // R233, R235

@@ -174,6 +174,25 @@ TEST(FoldCheckpoint, WhatIsLoadedKnowsAllThatWasSavedAndGoesOnAlike) {  // R106
   }
 }
 
+TEST(FoldCheckpoint, KeepsTheKindsOfFailuresUpToTheLimit) {  // R244
+  BatchFold fold(kBatch);
+  pb::AttemptFailure failure;
+  failure.set_status(pb::FAILED);
+  for (uint64_t task = 0; task <= FailureKinds::kRangesMax; ++task) {
+    failure.set_task(task);
+    failure.set_code(task % 2 == 0 ? 3 : 4);
+    fold.ApplyFinalFailed(task + 1, failure, kSaved);
+  }
+  fold.ApplyClosed({}, kSaved);
+  pb::BatchSummary summary;
+  Reloaded(fold, kSaved, 64).AddEnds(summary);
+  ASSERT_EQ(summary.ends_size(), 2);
+  EXPECT_EQ(summary.ends(0).code(), 3);
+  RangeSet tasks;
+  RangeSet::Unpack(summary.ends(0).tasks(), UINT64_MAX, &tasks);
+  EXPECT_EQ(tasks.size(), FailureKinds::kRangesMax / 2);
+}
+
 TEST(FoldCheckpoint, WhatAHostLacksIsNoExitCode) {  // R114
   FailedAttempts saved;
   saved.Add({1, 1, 1}, {.status = pb::NOT_STARTED, .host_error = 2});

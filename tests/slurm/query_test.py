@@ -78,6 +78,13 @@ class QueryTest(SlurmTest):
             self.assertEqual(self.ask(line), [])
         self.assertEqual(self.ask("squeue -ho %r"), ["JobHeldUser"] * 2)
 
+    def test_a_release_works_while_the_job_also_waits_for_something_else(self):
+        wide = self.sbatch("-H", "-c99", "--wrap=true")
+        later = self.sbatch("-H", f"-dafterok:{wide}", "--wrap=true")
+        for _ in range(2):
+            self.ask(f"scontrol release {wide},{later}")
+        self.assertEqual(self.ask("squeue -ho %r"), ["ReqNodeNotAvail", "Dependency"])
+
     def test_the_lines_of_nextflow_snakemake_9_and_miniwdl(self):
         (self.folder / "run").write_text(
             "#!/bin/bash\n#SBATCH -J nf-step_(1)\n#SBATCH -o out\n#SBATCH --no-requeue\n"

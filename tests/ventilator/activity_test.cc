@@ -211,5 +211,80 @@ TEST(Activity, DescribesATaskOnlyByItsLabel) {  // R146
   }
 }
 
+pb::Spec SpecOfJob() {
+  pb::Spec spec = SteeringRig::ExecSpec();
+  spec.set_expected_us(1'000'000);
+  spec.mutable_job()->set_name("job");
+  return spec;
+}
+
+pb::ActivityReply AskAboutJobs(Rig& rig) {
+  pb::ActivityRequest request;
+  request.set_only_jobs(true);
+  return AskActivity(rig, request);
+}
+
+TEST(Activity, ListsOnlyJobsAndNotTheirRetries) {  // R244, R245
+  SteeringRig rig;
+  rig.Batch(1);
+  pb::Spec spec = SpecOfJob();
+  const uint32_t job = rig.Submit(spec, 1);
+  spec.set_retry_of(job);
+  const uint32_t retry = rig.Submit(spec, 1);
+  EXPECT_EQ(Members(AskAboutJobs(rig).open_jobs()), SteeringRig::List{job});
+  EXPECT_EQ(rig.Progress(job).job().name(), "job");
+  EXPECT_FALSE(rig.Progress(retry).has_job());
+}
+
+TEST(Activity, ListsAllRunningTasksOfJobsEvenBeforeAReport) {  // R245
+  SteeringRig rig;
+  rig.Tell();
+  rig.Ready(1, ventilator::kActiveTasksMax);
+  rig.Ready(2, 1);
+  rig.Submit(SpecOfJob(), 100'001);
+  const pb::ActivityReply reply = AskAboutJobs(rig);
+  ASSERT_EQ(reply.jobs_size(), 1);
+  EXPECT_EQ(Members(reply.jobs(0).running()).size(), ventilator::kActiveTasksMax + 1);
+}
+
+TEST(Activity, ATaskOfAJobDoesNotWaitAgainAfterItsRun) {  // R245
+  SteeringRig rig;
+  rig.Tell();
+  rig.Ready(1, 1);
+  const uint32_t job = rig.Submit(SpecOfJob(), 1);
+  const pb::TaskChunk chunk = rig.Chunks().at(0);
+  const auto ending = [&rig] { return Members(AskAboutJobs(rig).jobs().at(0).ending()).size(); };
+  EXPECT_EQ(ending(), 0u);
+  rig.Finish(1, chunk, 1000);
+  EXPECT_EQ(ending(), 1u);
+  rig.FailWhole(chunk);
+  EXPECT_EQ(ending(), 1u);
+  rig.Close(job, false, 0, 1);
+  EXPECT_EQ(ending(), 1u);
+}
+
+TEST(Activity, GivesWorkersALeaseToReturnBeforeItListsJobs) {  // R245
+  SteeringRig before;
+  before.Tell();
+  before.Ready(1, 1);
+  before.Submit(SpecOfJob(), 1);
+  Rig rig(SteeringRig::NextEpoch(), before.journal);
+  rig.Tell();
+  EXPECT_FALSE(AskAboutJobs(rig).has_open_jobs());
+  rig.Pass(RigOptions().lease);
+  EXPECT_TRUE(AskAboutJobs(rig).has_open_jobs());
+}
+
+TEST(Activity, AJobWithoutASealAndASubmitterIsCancelled) {  // R244
+  SteeringRig rig;
+  const uint32_t sealed = rig.Submit(SpecOfJob(), 1);
+  const uint32_t job = rig.Open(SpecOfJob());
+  rig.Handle(PeerId{Channel::kNet}, Undeliverable{rig.client, true});
+  EXPECT_FALSE(rig.Progress(job).wants_cancel());
+  rig.Pass(2 * RigOptions().lease);
+  EXPECT_TRUE(rig.Progress(job).wants_cancel());
+  EXPECT_FALSE(rig.Progress(sealed).wants_cancel());
+}
+
 }  // namespace
 }  // namespace fanmill

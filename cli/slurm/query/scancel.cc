@@ -1,5 +1,7 @@
 // scancel cancels jobs or elements. It returns when that is durable, and waits for no process.
+#include <algorithm>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -36,15 +38,34 @@ absl::Status CancelElements(client::Cluster& cluster, const Job& job) {  // R154
   return absl::FailedPreconditionError(reply->steered().error());
 }
 
+// Sends the cancels without waiting, so that they share the commits of the book. CancelWhole
+// repeats each of them, and reports any error.
+void SendAhead(client::Cluster& cluster, std::span<const Job> jobs) {
+  for (const Job& job : jobs) {
+    if (!job.is_whole) continue;
+    pb::Envelope envelope;
+    pb::Command& command = *envelope.mutable_command();
+    command.set_verb(pb::Command::CANCEL);
+    command.set_batch(job.record.batch());
+    command.set_request(cluster.connection().NextRequest());
+    cluster.connection().Send(Channel::kControl, envelope).IgnoreError();
+  }
+}
+
 // The newest jobs go first, so that the end of a job starts none of the others.
-absl::Status CancelJobs(client::Cluster& cluster, const std::vector<Job>& jobs) {
+absl::Status CancelJobs(client::Cluster& cluster, std::vector<Job> jobs) {
+  constexpr size_t kSentAhead = 64;
+  std::ranges::reverse(jobs);
   absl::Status refusal;
-  for (auto job = jobs.rbegin(); job != jobs.rend(); ++job) {
+  for (size_t at = 0; at < jobs.size(); ++at) {
+    if (at % kSentAhead == 0)
+      SendAhead(cluster, {&jobs[at], std::min(kSentAhead, jobs.size() - at)});
+    const Job& job = jobs[at];
     const absl::Status cancelled =
-        job->is_whole ? CancelWhole(cluster, *job) : CancelElements(cluster, *job);
+        job.is_whole ? CancelWhole(cluster, job) : CancelElements(cluster, job);
     if (cancelled.ok()) continue;
     refusal = absl::Status(cancelled.code(),
-                           absl::StrCat("cannot cancel job ", job->id, ": ", cancelled.message()));
+                           absl::StrCat("cannot cancel job ", job.id, ": ", cancelled.message()));
     if (!absl::IsFailedPrecondition(cancelled)) break;
   }
   return refusal;
