@@ -39,8 +39,8 @@ class QueryTest(SlurmTest):
         self.assertEqual(self.ask("squeue"), [
             "             JOBID PARTITION     NAME     USER ST       TIME  NODES NODELIST(REASON)",
             f"{job:18}   fanmill a-long-j {USER:>8.8} PD       0:00      1 (JobHeldUser)"])
-        self.assertEqual(self.ask("squeue -ho '<%.2i|%A|%9T|%C|%l|%m|%B|%N|%S|%K>'"),
-                         [f"<{job}|{job}|PENDING  |2|1:30:00|9M|n/a||N/A|N/A>"])
+        self.assertEqual(self.ask("squeue -ho '<%.2i|%A|%9T|%C|%l|%L|%m|%B|%N|%S|%K>'"),
+                         [f"<{job}|{job}|PENDING  |2|1:30:00|1:30:00|9M|n/a||N/A|N/A>"])
         self.assertEqual(self.ask("sacct"), [
             "JobID           JobName  Partition    Account  AllocCPUS      State ExitCode ",
             "------------ ---------- ---------- ---------- ---------- ---------- -------- ",
@@ -59,6 +59,7 @@ class QueryTest(SlurmTest):
         self.until(lambda: not self.ask(f"squeue -h -j {job}"))
         self.assertRegex(self.ask(f"scontrol -o show jobid -dd {job}")[0],
                          f"^JobId={job} .*JobState=COMPLETED .*ExitCode=0:0 .*NodeList={HOST} ")
+        self.assertIn(f"   WorkDir={self.folder}", self.ask(f"scontrol show job={job}"))
 
     def test_bad_input_is_refused_by_name_and_changes_nothing(self):
         job = self.sbatch("-H", "-a1-2", "--wrap=true")
@@ -164,6 +165,8 @@ class QueryTest(SlurmTest):
         old = self.objects("list", "--name", "old-", "--json")[0]
         self.assertEqual([old[key] for key in ("slurm_job_id", "name", "owner", "phase")],
                          [job, "old-job", USER, "failed"])
+        self.assertIn("ExitCode=2:0", self.ask(f"scontrol -o show job {job}_2")[0])
+        self.fanmill("verify", "--state", self.folder / "state")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 // scontrol shows jobs, settings and host names, and releases held jobs.
 #include <algorithm>
+#include <climits>
 #include <cstdlib>
 #include <string>
 #include <utility>
@@ -12,15 +13,30 @@
 #include "cli/slurm/query/cells.h"
 #include "cli/slurm/query/commands.h"
 #include "cli/slurm/query/selection.h"
+#include "lib/client/value_reader.h"
+#include "lib/core/printable.h"
 
 namespace fanmill::slurm {
 namespace {
 
-std::string JobText(Row row, bool is_one_line) {
+// A script runs from a copy, and finds its own folder through these lines. Only the spec has them.
+absl::StatusOr<Words> PathLines(client::Cluster& cluster, const Job& job) {
+  const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, job.record.batch()).ReadSpec();
+  if (absl::IsUnavailable(spec.status())) return spec.status();
+  if (!spec.ok()) return Words();
+  std::string script = "(null)";
+  for (const std::string& entry : spec->env()) {
+    if (entry.starts_with("FANMILL_SLURM_SCRIPT=")) script = entry.substr(entry.find('=') + 1);
+  }
+  return Words{"Command=" + Printable(script, PATH_MAX),
+               "WorkDir=" + Printable(spec->cwd(), PATH_MAX)};
+}
+
+std::string JobText(Row row, const Words& paths, bool is_one_line) {
   const std::string array = row.job->IsArray() ? absl::StrCat(" ArrayJobId=", row.job->id,
                                                               " ArrayTaskId=", row.element->index)
                                                : "";
-  const Words lines = {
+  Words lines = {
       absl::StrCat("JobId=", row.RawId(), array, " JobName=", row.Name()),
       absl::StrCat("JobState=", row.State(), " Reason=", row.Reason()),
       absl::StrCat("BatchFlag=1 ExitCode=", row.ExitCode()),
@@ -32,6 +48,7 @@ std::string JobText(Row row, bool is_one_line) {
       absl::StrCat("NodeList=", row.Host("(null)")),
       absl::StrCat("NumNodes=1 NumCPUs=", row.Cpus()),
   };
+  lines.insert(lines.end(), paths.begin(), paths.end());
   return absl::StrJoin(lines, is_one_line ? " " : "\n   ") + (is_one_line ? "\n" : "\n\n");
 }
 
@@ -47,8 +64,11 @@ absl::Status ShowJobs(const Call& call, const Words& lists) {
   const absl::StatusOr<std::vector<Job>> jobs = ReadJobs(**cluster, selection);
   if (!jobs.ok()) return jobs.status();
   if (jobs->empty() && !ids->empty()) return UnknownJob(ids->front().id);
+  const absl::StatusOr<Words> paths =
+      jobs->size() == 1 ? PathLines(**cluster, jobs->front()) : Words();
+  if (!paths.ok()) return paths.status();
   std::string text = jobs->empty() ? "No jobs in the system\n" : "";
-  for (const Row row : RowsOf(*jobs)) text += JobText(row, call.options.Has("oneliner"));
+  for (const Row row : RowsOf(*jobs)) text += JobText(row, *paths, call.options.Has("oneliner"));
   return PrintAnswer(text);
 }
 

@@ -36,6 +36,12 @@ std::string HostOrReason(Row row) {
   return has_host ? row.Host("") : absl::StrCat("(", row.Reason(), ")");
 }
 
+std::string TimeLeft(Row row) {
+  const Duration limit = Seconds(int64_t{60} * row.job->record.job().limit_minutes());
+  if (limit == Duration{0}) return row.Limit(true);
+  return SpanText(limit - std::min(limit, row.element->elapsed), true);
+}
+
 struct QueueField {
   char letter;
   const char* title;
@@ -61,6 +67,7 @@ constexpr QueueField kQueueFields[] = {
     {'C', "CPUS", [](Row row) { return row.Cpus(); }},
     {'m', "MIN_MEMORY", [](Row row) { return row.Memory(); }},
     {'l', "TIME_LIMIT", [](Row row) { return row.Limit(true); }},
+    {'L', "TIME_LEFT", TimeLeft},
     {'M', "TIME", [](Row row) { return SpanText(row.element->elapsed, true); }},
     {'S', "START_TIME", [](Row row) { return row.Start("N/A"); }},
     {'V', "SUBMIT_TIME", [](Row row) { return row.Submitted(); }},
@@ -152,7 +159,7 @@ absl::Status Squeue(const Call& call) {
       OwnersFor(**cluster, {options.Last(options.LaterOf("user", "users")).value_or("")});
   if (options.Has("me")) selection.users = {client::OwnName(**cluster)};
   selection.ended_within = states->has_final ? kMinJobAge : Duration{0};
-  selection.wants_runs = format->HasAny("RBNMS");
+  selection.wants_runs = format->HasAny("RBNLMS");
   const absl::StatusOr<std::vector<Job>> jobs = ReadJobs(**cluster, selection);
   if (!jobs.ok()) return jobs.status();
   if (jobs->empty() && ids->size() == 1) {
