@@ -16,6 +16,9 @@ std::vector<std::string> Samples() {
 
 bool Holds(std::string_view input) {
   const std::string text(input);
+// A range with millions of indexes would take all the time.
+const auto is_digit = [](char next, char) { return next >= '0' && next <= '9'; };
+if (!std::ranges::search_n(text, 5, '0', is_digit).empty() && text.find("-a") != std::string::npos) return false;
   const auto job = slurm::ReadRequest({}, {"job", text});
   if (!job.ok()) return false;
   const pb::Spec& spec = job->spec;

@@ -8,10 +8,10 @@ import socket
 import harness
 from rig import BUILD, ROOT, SlurmTest
 
-# Like Open MPI, it splits its words at ":", and stops the other ranks after a failure.
+# Like Open MPI, it reads --mca anywhere, and stops the other ranks after a failure.
 MPIEXEC = """#!/bin/sh
 count=$2; shift 2
-for word; do [ "$word" != : ] || exit 99; done
+for word; do [ "$word" != --mca ] || exit 99; done
 for rank in $(seq 0 $((count - 1))); do OMPI_COMM_WORLD_RANK=$rank "$@" || exit; done
 """
 
@@ -167,14 +167,14 @@ class Sbatch(JobTest):
 class Srun(JobTest):
     def check_tasks(self):
         self.write("task", '#!/bin/sh\necho "$SLURM_NTASKS $(cat) $*"\nexit $((3 - SLURM_PROCID))\n')
-        body = "echo in | srun -ulo out-%s-%t --cpu-b none task : '' -n; echo $?"
+        body = "echo in | srun -ulo out-%s-%t --cpu-b none task --mca '' -n; echo $?"
         self.assertRegex(self.output(body, "--ntasks-per-node=2"), r"^(srun: error: .*\n){2}3\n$")
         for rank in range(2):
-            self.assertEqual(self.read(f"out-0-{rank}"), f"{rank}: 2 in :  -n\n")
+            self.assertEqual(self.read(f"out-0-{rank}"), f"{rank}: 2 in --mca  -n\n")
 
     def test_plain_copies_get_ranks_but_no_mpi_program(self):
         (self.folder / "bin").mkdir()
-        for name in ("cat", "grep", "mkfifo", "rm", "sleep"):
+        for name in ("cat", "grep", "head", "mkfifo", "rm", "sed", "sleep"):
             os.symlink(shutil.which(name), self.folder / "bin" / name)
         self.env["PATH"] = f"{BUILD}/bin:{self.folder}/bin"
         self.check_tasks()
@@ -190,6 +190,20 @@ class Srun(JobTest):
         self.write("ring", "#!/bin/sh\n# libmpich.so.12\n")
         self.assertIn("mpiexec", self.output("srun ring", "-n2", code=1))
 
+    def test_the_streams_of_the_tasks_neither_mix_nor_hang(self):
+        body = ("srun seq 50000 | sort -u | wc -l; yes | srun head -c1; "
+                "srun sh -c 'tail -f /dev/null & echo'")
+        self.assertEqual(self.output(body, "-n2"), "50000\nyy\n\n")
+
+    def test_a_failure_stops_the_other_tasks_on_request(self):
+        body = "! srun -K sh -c '[ $SLURM_PROCID = 0 ] && exec tail -f /dev/null'"
+        self.assertIn("task 1: Exited with exit code 1", self.output(body, "-n2"))
+
+    def test_each_task_has_its_own_gpus(self):
+        self.start_worker("gpus", 2, "--offer", "gpu=0,1,2,3")
+        self.assertEqual(self.output("srun -l printenv CUDA_VISIBLE_DEVICES | sort", "-n2",
+                                     "--gpus-per-task=2"), "0: 0,1\n1: 2,3\n")
+
     def test_each_step_has_its_number_and_variables(self):
         body = "for a in 1 2; do srun --export=ALL,A=$a -os%s printenv A; done; cat s0 s1"
         self.assertEqual(self.output(body), "1\n2\n")
@@ -198,6 +212,7 @@ class Srun(JobTest):
         for words, cause, code in (("--pty echo", "--pty", 1), ("-N2 echo", "--nodes", 1),
                                    ("-n2 echo", "more CPUs", 1), ("-nx echo", "--ntasks", 1),
                                    ("--n 1 echo", "ambiguous", 1), ("-o", "a value", 1),
+                                   ("echo : echo", "':'", 1),
                                    ("", "missing", 1), ("nothing", "not found", 2)):
             self.assertRegex(self.output(f"srun {words}", code=code), f"^srun: error: .*{cause}.*$")
 

@@ -48,6 +48,8 @@ fm_apply() {
     error) fm_error=$1 ;;
     open-mode) fm_mode=${1%"${1#?}"} ;;
     label) fm_has_label=1 ;;
+    kill-on-bad-exit) fm_kills_all=${1:-1} ;;
+    gpus-per-task) export SLURM_GPUS_PER_TASK="$1" ;;
     job-name) export SLURM_JOB_NAME="$1" ;;
     export) fm_export "$1" ;;
     help) printf %s "$fm_help" && exit ;;
@@ -58,7 +60,7 @@ fm_apply() {
 # fm_read_options WORD...: sets fm_used to the number of words before the command.
 fm_read_options() {
   fm_tasks=$SLURM_NTASKS fm_mode=$SLURM_OPEN_MODE fm_folder='' fm_input='' fm_output='' fm_error='' fm_has_label=''
-  fm_used=$#
+  fm_kills_all=0 fm_used=$#
   while :; do
     case $1 in
       --) shift && break ;;

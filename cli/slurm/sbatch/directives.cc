@@ -78,7 +78,7 @@ absl::StatusOr<Directives> ReadDirectives(const std::string& script) {
   if (!options->operands().empty()) {
     return absl::InvalidArgumentError(absl::StrCat(
         "'", Printable(options->operands()[0], kTypedBytesShown),
-        "' in an #SBATCH line is no option; write --NAME=VALUE, and start a comment with #"));
+        "' in an #SBATCH line is not an option; write --NAME=VALUE, and start a comment with #"));
   }
   directives.options = *std::move(options);
   return directives;

@@ -34,7 +34,7 @@ std::string SrunText() {
   }
   return absl::StrCat("#!/bin/sh\n", Assignment("fm_table", table),
                       Assignment("fm_help", HelpOf(srun)), Assignment("fm_version", kVersionLine),
-                      kStreamsScript, kSrunOptionsScript, kSrunScript);
+                      kStreamsScript, kSrunOptionsScript, kSrunTaskScript, kSrunScript);
 }
 
 // The job gets the caller's umask, and the caller's limits as far as its host allows.

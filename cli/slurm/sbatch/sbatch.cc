@@ -26,6 +26,7 @@
 #include "lib/os/file.h"
 #include "lib/os/process.h"
 #include "lib/os/variables_file.h"
+#include <filesystem>
 
 namespace fanmill::slurm {
 namespace {
@@ -53,7 +54,9 @@ absl::StatusOr<Script> ReadScript(const Options& typed) {
   }
   const std::string path = operands.empty() ? "stdin" : FindScript(operands[0]);
   Script script{operands.empty() ? "sbatch" : path.substr(path.rfind('/') + 1), ""};
-  std::string part(64 << 10, '\0');
+  std::error_code error;
+if (!operands.empty()) script.path = std::filesystem::absolute(path, error);
+std::string part(64 << 10, '\0');
   const FileDescriptor file(operands.empty() ? dup(STDIN_FILENO)
                                              : open(path.c_str(), O_RDONLY | O_CLOEXEC));
   while (script.text.size() <= kScriptBytesMax) {

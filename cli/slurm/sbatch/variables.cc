@@ -158,7 +158,9 @@ Variables AddVariables(Request& job) {
   sent.emplace("OMP_NUM_THREADS", absl::StrCat(job.resources.threads));
   // The shell keeps this name of the job's folder only if it is right.
   sent.emplace("PWD", OwnVariable("PWD"));
-  if (sent.contains("PATH")) sent["PATH"] = fleet::WithoutAsSlurm(sent["PATH"]);
+  // `scontrol show job` prints it.
+sent["FANMILL_SLURM_SCRIPT"] = job.script.path.empty() ? "(null)" : job.script.path;
+if (sent.contains("PATH")) sent["PATH"] = fleet::WithoutAsSlurm(sent["PATH"]);
   if (MayResetPath(job.script.text)) AddCommandFunctions(sent);
 
   Variables own = SlurmVariables(job);
