@@ -1,5 +1,7 @@
-// Job scripts: an accepted one gives a valid batch, and lines after the first command change nothing.
+// Job scripts: an accepted one gives a valid batch, and lines after the first command change
+// nothing.
 #include <algorithm>
+
 #include "cli/slurm/sbatch/request.h"
 #include "lib/core/check.h"
 #include "lib/core/needs.h"
@@ -9,22 +11,28 @@
 namespace fanmill::fuzz {
 
 std::vector<std::string> Samples() {
-  return {"#!/bin/sh\n#SBATCH -J 'a b' --time=1-2:3 -c2 # why\n\n#SBATCH --mem 1GB -o \"%x\\\"\"\ntrue\n",
-          "#!/bin/sh\n#SBATCH -a 1-9:2,4%3 --gres=gpu:a100:2 -N1-2 --ntasks-per-node 2 --mem-per-cpu=9\n",
-          "#!/bin/sh\n#SBATCH -Hw n[01-03],b -xc -C (a|b)&c --gpus-per-task=1 --open-mode=append\n"};
+  return {
+      "#!/bin/sh\n#SBATCH -J 'a b' --time=1-2:3 -c2 # why\n\n#SBATCH --mem 1GB -o "
+      "\"%x\\\"\"\ntrue\n",
+      "#!/bin/sh\n#SBATCH -a 1-9:2,4%3 --gres=gpu:a100:2 -N1-2 --ntasks-per-node 2 "
+      "--mem-per-cpu=9\n",
+      "#!/bin/sh\n#SBATCH -Hw n[01-03],b -xd -C (a|b)&c --gpus-per-task=1 --open-mode=append\n"};
 }
 
 bool Holds(std::string_view input) {
   const std::string text(input);
-// A range with millions of indexes would take all the time.
-const auto is_digit = [](char next, char) { return next >= '0' && next <= '9'; };
-if (!std::ranges::search_n(text, 5, '0', is_digit).empty() && text.find("-a") != std::string::npos) return false;
+  // A range with millions of indexes would take all the time.
+  const auto is_digit = [](char next, char) { return next >= '0' && next <= '9'; };
+  if (!std::ranges::search_n(text, 5, '0', is_digit).empty() &&
+      text.find("-a") != std::string::npos)
+    return false;
   const auto job = slurm::ReadRequest({}, {"job", text});
   if (!job.ok()) return false;
   const pb::Spec& spec = job->spec;
   FANMILL_CHECK(WhyInvalid(spec.needs()) == nullptr && spec.needs().cpus() > 0);
   FANMILL_CHECK(IsUtf8(spec.name()) && IsUtf8(spec.job().array()));
-  FANMILL_CHECK(slurm::ParseArray(spec.job().array()).value_or(slurm::Array()).indexes == job->array.indexes);
+  FANMILL_CHECK(slurm::ParseArray(spec.job().array()).value_or(slurm::Array()).indexes ==
+                job->array.indexes);
   const auto longer = slurm::ReadRequest({}, {"job", text + " \ntrue\n#SBATCH --begin\n"});
   FANMILL_CHECK(longer.ok() && longer->resources.variables == job->resources.variables);
   return true;

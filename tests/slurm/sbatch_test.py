@@ -196,7 +196,8 @@ class Srun(JobTest):
         self.assertEqual(self.output(body, "-n2"), "50000\nyy\n\n")
 
     def test_a_failure_stops_the_other_tasks_on_request(self):
-        body = "! srun -K sh -c '[ $SLURM_PROCID = 0 ] && exec tail -f /dev/null'"
+        body = ("mkfifo up; ! srun -K sh -c '[ $SLURM_PROCID = 0 ] || { cat up; exit 1; }; "
+                ": >up; exec tail -f /dev/null'")
         self.assertIn("task 1: Exited with exit code 1", self.output(body, "-n2"))
 
     def test_each_task_has_its_own_gpus(self):

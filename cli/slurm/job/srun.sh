@@ -44,7 +44,6 @@ fm_find_program() {
 
 # A cancel sends SIGTERM to the whole process group, and a second one would interrupt a task's handler.
 # The witness is in that group, so its end shows whether the children have had the signal.
-# shellcheck disable=SC2317  # a trap calls it
 fm_pass_term() {
   [ -n "$fm_witness" ] || return
   kill -KILL "$fm_witness"
@@ -53,12 +52,19 @@ fm_pass_term() {
   fm_witness=''
 } 2>/dev/null
 
+# Keeps a SIGTERM that arrives while the children start, for fm_await.
+fm_defer_term() {
+  fm_has_term=''
+  trap fm_has_term=1 TERM
+}
+
 # fm_await PID...: passes signals on until these children have ended, and sets fm_code to the highest exit code.
 # shellcheck disable=SC2064  # the traps get the present words
 fm_await() {
   sleep 999999999 >/dev/null 2>&1 &
   fm_witness=$!
   trap "fm_is_waiting=1; fm_pass_term $*" TERM
+  [ -z "$fm_has_term" ] || fm_pass_term "$@"
   for fm_signal in HUP USR1 USR2; do
     trap "fm_is_waiting=1; kill -$fm_signal $* 2>/dev/null" $fm_signal
   done
@@ -84,7 +90,7 @@ fm_share_input() {
   true >"$fm_own.reading"
   {
     {
-      (trap '' XFSZ && ulimit -f $((2097152 ${BASH_VERSION:+/ 2})); exec cat) <&3 >"$fm_own.input" &
+      (trap '' XFSZ && ulimit -f $((${#BASH_VERSION} > 0 ? 1048576 : 2097152)); exec cat) <&3 >"$fm_own.input" &
       trap 'kill $!; exit' TERM
       wait $! || true >"$fm_own.cut"
       rm -f "$fm_own.reading"
@@ -162,6 +168,7 @@ if [ "$fm_tasks" = 1 ] && [ -z "$fm_has_label" ]; then
   exec "$fm_program" "$@"
 fi
 fm_share_input
+fm_defer_term
 fm_start_tasks "$@"
 # shellcheck disable=SC2086  # the words are numbers
 fm_await $fm_children

@@ -21,9 +21,11 @@ fm_choose_gpus() {
   fm_count=${SLURM_GPUS_PER_TASK##*:}
   case $fm_count in '' | 0* | *[!0-9]*) return ;; esac
   fm_fields=$((SLURM_PROCID * fm_count + 1))-$((SLURM_PROCID * fm_count + fm_count))
-  fm_gpus=$(echo "$CUDA_VISIBLE_DEVICES," | cut -d, -f "$fm_fields")
+  fm_gpus=$(echo "$FANMILL_RESOURCE_GPU," | cut -d, -f "$fm_fields")
   [ -n "$fm_gpus" ] || fm_fail "--gpus-per-task: the job has no GPU for task $SLURM_PROCID; request more with sbatch"
-  export CUDA_VISIBLE_DEVICES="${fm_gpus%,}"
+  for fm_name in CUDA_VISIBLE_DEVICES HIP_VISIBLE_DEVICES ROCR_VISIBLE_DEVICES GPU_DEVICE_ORDINAL; do
+    [ "$(printenv $fm_name)" != "$FANMILL_RESOURCE_GPU" ] || export "$fm_name=${fm_gpus%,}"
+  done
 }
 
 fm_follow_input() {
@@ -84,6 +86,7 @@ fm_run_task() {
   fm_redirect
   fm_open_input
   fm_open_output
+  fm_defer_term
   "$fm_program" "$@" <"$fm_in" &
   fm_await $!
   fm_close_streams

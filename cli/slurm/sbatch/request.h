@@ -14,7 +14,7 @@ namespace fanmill::slurm {
 struct Script {
   std::string name;  // It is the default name of the job.
   std::string text;
-std::string path = {};  // It is absolute, or empty for stdin and --wrap.
+  std::string path = {};  // It is absolute, or empty for stdin and --wrap.
 };
 
 struct Request {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -26,7 +27,6 @@
 #include "lib/os/file.h"
 #include "lib/os/process.h"
 #include "lib/os/variables_file.h"
-#include <filesystem>
 
 namespace fanmill::slurm {
 namespace {
@@ -55,8 +55,8 @@ absl::StatusOr<Script> ReadScript(const Options& typed) {
   const std::string path = operands.empty() ? "stdin" : FindScript(operands[0]);
   Script script{operands.empty() ? "sbatch" : path.substr(path.rfind('/') + 1), ""};
   std::error_code error;
-if (!operands.empty()) script.path = std::filesystem::absolute(path, error);
-std::string part(64 << 10, '\0');
+  if (!operands.empty()) script.path = std::filesystem::absolute(path, error);
+  std::string part(64 << 10, '\0');
   const FileDescriptor file(operands.empty() ? dup(STDIN_FILENO)
                                              : open(path.c_str(), O_RDONLY | O_CLOEXEC));
   while (script.text.size() <= kScriptBytesMax) {

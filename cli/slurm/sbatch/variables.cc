@@ -159,8 +159,8 @@ Variables AddVariables(Request& job) {
   // The shell keeps this name of the job's folder only if it is right.
   sent.emplace("PWD", OwnVariable("PWD"));
   // `scontrol show job` prints it.
-sent["FANMILL_SLURM_SCRIPT"] = job.script.path.empty() ? "(null)" : job.script.path;
-if (sent.contains("PATH")) sent["PATH"] = fleet::WithoutAsSlurm(sent["PATH"]);
+  sent["FANMILL_SLURM_SCRIPT"] = job.script.path.empty() ? "(null)" : job.script.path;
+  if (sent.contains("PATH")) sent["PATH"] = fleet::WithoutAsSlurm(sent["PATH"]);
   if (MayResetPath(job.script.text)) AddCommandFunctions(sent);
 
   Variables own = SlurmVariables(job);
