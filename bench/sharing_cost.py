@@ -14,7 +14,7 @@ import rows
 import sharing
 
 HEADER = ["batch", "this build, s", "the other, s", "this / other", "range"]
-CASES = {"no-op tasks": (1_000_000, ["--handler", "noop"]),
+CASES = {"no-op tasks": (5_000_000, ["--handler", "noop"]),
          "no-op tasks with `--need gpu`": (5_000, ["--handler", "noop", "--need", "gpu"]),
          "`/bin/true`": (3_000, ["/bin/true"])}
 
