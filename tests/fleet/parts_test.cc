@@ -57,6 +57,14 @@ TEST(Parts, DivideTheMemoryAndOfferEachItemOnce) {  // R164
   }
 }
 
+TEST(Parts, KeepTheirCpusWhenAnotherWorkerHasLeft) {  // R243
+  Plan plan = PlanAt("127.0.0.1:21000");
+  plan.workers = 2;
+  EXPECT_EQ(ValueOf(WorkerOf(plan, plan.listen, 2), "--pin-part"), "2/2");
+  for (const char* name : {"worker-3", "worker-2", "sink"}) plan.KeepCpusOf(name);
+  EXPECT_EQ(ValueOf(WorkerOf(plan, plan.listen, 2), "--pin-part"), "2/3");
+}
+
 TEST(Parts, HaveNoKeyNoLogAndNoSlotsUnlessThePlanNamesThem) {
   const Part worker = WorkerOf(PlanAt("127.0.0.1:21000"), "127.0.0.1:21000", 1);
   EXPECT_THAT(worker.argv, Not(Contains("--key")));

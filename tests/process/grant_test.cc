@@ -17,7 +17,7 @@ std::string GrantVariables(const Variables& worker, const Variables& batch,
   ExecutorOptions options = Rig::DefaultOptions();
   options.environment.insert(options.environment.end(), worker.begin(), worker.end());
   Rig rig(1, options);
-  pb::Spec spec = ScriptSpec("echo $(env | grep -E '_CPUS|^OMP|RESOURCE|VISIBLE' | sort)");
+  pb::Spec spec = ScriptSpec("echo $(env | grep -E '_CPUS|^OMP|RESOURCE|_SHARE_|VISIBLE' | sort)");
   for (const std::string& entry : batch) spec.add_env(entry);
   if (grant.has_value()) rig.grant = std::make_shared<const Grant>(*std::move(grant));
   return rig.RunOne(spec).out;
@@ -44,6 +44,19 @@ TEST(GrantTest, TheItemsWinOverAllOtherVariables) {  // R165
   EXPECT_EQ(GrantVariables({}, caller, grant), "CUDA_VISIBLE_DEVICES=1,3 " + own + "\n");
   EXPECT_EQ(GrantVariables({"ROCR_VISIBLE_DEVICES=1,2,3"}, caller, grant),
             own + " ROCR_VISIBLE_DEVICES=1,3\n");
+}
+
+TEST(GrantTest, OnlyASharedItemHasAFraction) {  // R242
+  const Grant grant{.items = {{"a", {"x"}}, {"b", {"y"}}}, .share = {"a", 6}};
+  EXPECT_EQ(GrantVariables({"FANMILL_SHARE_B=0.5"}, {"FANMILL_SHARE_A=1"}, grant),
+            "FANMILL_RESOURCE_A=x FANMILL_RESOURCE_B=y FANMILL_SHARE_A=0.166666\n");
+}
+
+TEST(GrantTest, ATaskRunsAlthoughItsCpusAreGone) {  // R243
+  Rig rig;
+  const std::string unpinned = rig.RunOne(ScriptSpec("nproc")).out;
+  rig.grant = std::make_shared<const Grant>(Grant{.items = {}, .pinned = {60'000}});
+  EXPECT_EQ(rig.RunOne(ScriptSpec("nproc")).out, unpinned);
 }
 
 TEST(GrantTest, ASlotKeepsItsItemsUntilAllProcessesOfATimedOutTaskAreGone) {  // R165

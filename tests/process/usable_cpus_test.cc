@@ -7,6 +7,9 @@
 #include <filesystem>
 #include <fstream>
 #include <limits>
+#include <vector>
+
+#include "worker/process/cpu_watch.h"
 
 namespace fanmill {
 namespace {
@@ -73,6 +76,34 @@ TEST_F(UsableCpusTest, TheAffinityMaskCounts) {
   sched_setaffinity(0, sizeof before, &before);
   EXPECT_GE(UsableCpus(), 1);
   EXPECT_LE(UsableCpus(), CPU_COUNT(&before));
+}
+
+TEST_F(UsableCpusTest, APartOfTheMaskFollowsNodesAndCores) {  // R243
+  for (int id = 0; id < 8; ++id) {
+    const std::string folder = "cpu/cpu" + std::to_string(id);
+    File(folder + "/node" + std::to_string(id % 2), "");
+    File(folder + "/topology/thread_siblings_list",
+         std::to_string(id % 4) + "," + std::to_string(id % 4 + 4));
+  }
+  const auto own = [this](const std::vector<uint32_t>& mask, CpuPart part) {
+    std::string ids;
+    for (const LogicalCpu& cpu : ReadCpus(mask, part, mount_)) {
+      if (cpu.is_own) ids += std::to_string(cpu.id);
+    }
+    return ids;
+  };
+  const std::vector<uint32_t> all = {0, 1, 2, 3, 4, 5, 6, 7};
+  EXPECT_EQ(own(all, {1, 2}), "0426");
+  EXPECT_EQ(own(all, {4, 4}), "37");
+  EXPECT_EQ(own(all, {1, 3}) + own(all, {2, 3}) + own(all, {3, 3}), own(all, {}));
+  EXPECT_EQ(own({8, 9}, {1, 5}) + own({8, 9}, {5, 5}), "89");  // These two have no files.
+}
+
+TEST_F(UsableCpusTest, AMaskHoldsMoreThan1024Cpus) {  // R243
+  const std::vector<cpu_set_t> mask = MaskOf({1, 2050});
+  const size_t bytes = mask.size() * sizeof(cpu_set_t);
+  EXPECT_EQ(CPU_COUNT_S(bytes, mask.data()), 2);
+  EXPECT_TRUE(CPU_ISSET(2, &mask.at(2)));
 }
 
 }  // namespace

@@ -16,6 +16,9 @@ namespace {
 constexpr uint64_t kToolMib = 1 << 20;
 
 Grant GpuGrant(const std::string& item) { return {.items = {{"gpu", {item}}}}; }
+Grant ShareGrant(uint32_t tasks, const std::string& owner = "alice") {
+  return {.items = {{"gpu", {"0"}}}, .share = {"gpu", tasks, owner}};
+}
 
 class ToolGrant : public ::testing::Test {
  protected:
@@ -76,6 +79,20 @@ TEST_F(ToolGrant, EndsBeforeItsItemGoesToAnotherSlotOrBatch) {  // R165
   const std::string pid = PidIn(1, 2, GpuGrant("0"));
   next_spec_ = ExecSpec({"test", "!", "-e", "/proc/{}"});
   EXPECT_EQ(Run(2, 3, GpuGrant("0"), pid).status, pb::OK);
+}
+
+TEST_F(ToolGrant, KeepsItsPlaceOnASharedItemUntilThatIsFull) {  // R242
+  const std::string first = PidIn(0, 1, ShareGrant(2));
+  const std::string second = PidIn(1, 1, ShareGrant(2));
+  EXPECT_EQ(PidIn(0, 1, ShareGrant(2)), first);
+  EXPECT_EQ(Run(2, 2, ShareGrant(2), Count(first + ", " + second)).value, "1");
+}
+
+TEST_F(ToolGrant, LeavesASharedItemToAnotherOwnerOrFraction) {  // R242
+  for (const Grant& other : {ShareGrant(4, "bob"), ShareGrant(3), GpuGrant("0")}) {
+    const std::string both = PidIn(0, 1, ShareGrant(4)) + ", " + PidIn(1, 1, ShareGrant(4));
+    EXPECT_EQ(Run(2, 2, other, Count(both)).value, "0");
+  }
 }
 
 TEST_F(ToolGrant, EndsOnlyIfItsMemoryIsNeeded) {  // R165
