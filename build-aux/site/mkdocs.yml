@@ -138,6 +138,7 @@ nav:
           - docs/design/run.md
           - docs/design/pipelines.md
           - docs/design/fleets.md
+          - docs/design/slurm.md
           - docs/design/monitoring.md
           - docs/design/libraries.md
           - docs/design/build.md
