@@ -97,5 +97,50 @@ TEST(ExecRest, ACancelEndsItAtOnce) {
   EXPECT_TRUE(mark.Bearers().empty());
 }
 
+// The job's script ends at SIGTERM. Its step ignores that signal, and runs `then` after that end.
+pb::Spec JobWithStep(const std::string& then, uint64_t grace_us) {
+  pb::Spec spec = ScriptSpec(
+      "(trap '' TERM; echo up; while test -e /proc/$$; do sleep 0.01; done; " + then + ") & wait");
+  spec.mutable_job();
+  return Graced(spec, grace_us);
+}
+
+bool AwaitJobOutput(Rig& rig, const std::string& text) {
+  pb::OutputRequest request;
+  request.set_batch(1);
+  request.set_task(1000);
+  return WaitUntil([&] { return rig.Peek(0, request).stdout_bytes() == text; });
+}
+
+TEST(ExecRest, AStepOutlivesTheScriptOfAJobThatHasTimedOut) {
+  Rig rig;
+  pb::Spec spec = JobWithStep("echo saved", kHourUs);
+  TaskOutcome outcome;
+  // On a busy machine, the timeout may come before the step.
+  for (uint64_t limit_us = 50'000; !outcome.out.starts_with("up"); limit_us *= 2) {
+    spec.set_timeout_us(limit_us);
+    outcome = rig.RunOne(spec);
+    ASSERT_EQ(outcome.status, pb::TIMED_OUT);
+  }
+  EXPECT_EQ(outcome.out, "up\nsaved\n");
+}
+
+TEST(ExecRest, AStepOfACancelledJobEndsWithTheGraceOrAKill) {
+  for (const bool kills : {false, true}) {
+    Rig rig;
+    const Mark mark;
+    rig.Run(0, 1, Marked(JobWithStep("echo alone; sleep 1000", kills ? kHourUs : 50'000), mark));
+    ASSERT_TRUE(AwaitJobOutput(rig, "up\n"));
+    rig.Stop(1, false);
+    if (kills) {
+      ASSERT_TRUE(AwaitJobOutput(rig, "up\nalone\n"));
+      rig.Stop(1, true);
+    }
+    ASSERT_TRUE(rig.AwaitIdle());
+    EXPECT_EQ(rig.ended.at(0).status, pb::CANCELLED);
+    EXPECT_TRUE(mark.Bearers().empty());
+  }
+}
+
 }  // namespace
 }  // namespace fanmill

@@ -315,7 +315,7 @@ void ExecLoop::OnTimer(uint32_t slot_number) {
       return EndUnread(slot_number);
     case Phase::kTimedOut:
     case Phase::kStopping:
-      return StopChild(slot_number, true);
+      return slot.child.pid > 0 ? StopChild(slot_number, true) : LookAtStoppedRest(slot_number);
     case Phase::kIdle:
     case Phase::kStopped:
     case Phase::kSweeping:

@@ -12,6 +12,9 @@
 // (exec_rest.cc), and then as if all had ended at once; StopTasks makes it kStopped. So is a task
 // that has ended, until it is clear whether it received a SIGTERM together with its worker.
 //
+// A Slurm job stays kTimedOut or kStopping after the end of its script, until its process group is
+// empty or the grace is over. Its steps may still be saving their state.
+//
 // StopAttempt acts like a timeout, but the task ends as CANCELLED. So does too much memory, without
 // a grace, and the task ends with signal 9. After all three, a slot with a grant is kSweeping until
 // the attempt's processes are gone. Such a slot is kWaiting while an idle tool has its resources.
@@ -127,13 +130,15 @@ class ExecLoop {
     AttemptUsage usage;  // of the attempt, once its first process has ended
     HeldProcesses kin;   // what stemmed from the child when it was told to stop
     Instant began;
+    Duration killed_after{0};    // kTimedOut, kStopping: the grace ends so long after `began`
     int tries = 0;               // how often this task could not be started just now
     std::optional<Tally> tally;  // of what ended and was not told yet; while it has work
     TasksRan answer{};           // kStopped, kSweeping: sent when no process is left
 
     // Returns true if the task in hand has started and has not ended.
     bool Runs() const {
-      return child.pid > 0 || phase == Phase::kTrailing || phase == Phase::kUnread;
+      return child.pid > 0 || phase == Phase::kTrailing || phase == Phase::kUnread ||
+             phase == Phase::kTimedOut || phase == Phase::kStopping;
     }
   };
 
@@ -166,6 +171,7 @@ class ExecLoop {
   void OnProcess(uint32_t slot_number);
   void OnEnded(uint32_t slot_number, Ending ending);
   void LookAtRest(uint32_t slot_number);
+  void LookAtStoppedRest(uint32_t slot_number);
   void KillRestForMemory(uint32_t slot_number);
   static void ReleaseHolder(Slot& slot);
   static void KillRest(const Slot& slot);

@@ -38,7 +38,7 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   if (slot.child.pid < 0) return;  // an event older than the child's end
   const bool runs = slot.phase == Phase::kRunning;
-  const bool spares_rest = runs && slot.work.spec->grace_us() > 0;
+  const bool spares_rest = runs ? slot.work.spec->grace_us() > 0 : slot.work.spec->has_job();
   const std::optional<Ending> ending = Reap(slot.child, spares_rest);
   if (!ending.has_value()) return;
   slot.usage = usage_.End(slot_number, ending->usage);
@@ -56,6 +56,7 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
                                slot.work.grant, GrantHolder::kCommand);
   }
   if (!trails && !(runs && AwaitsStop(slot, now))) return OnEnded(slot_number, slot.rest.first);
+  if (!runs) return LookAtStoppedRest(slot_number);
   slot.phase = Phase::kTrailing;
   slot.rest.is_empty = !trails;
   watch_output_.Set(slot_number, kNever);
@@ -99,6 +100,18 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
     slot.rest.note = pb::LEFT_PROCESSES;
     KillRest(slot);
   }
+  OnEnded(slot_number, slot.rest.first);
+}
+
+void ExecLoop::LookAtStoppedRest(uint32_t slot_number) {
+  const Slot& slot = slots_[slot_number];
+  const Instant now = Now();
+  const Instant end = After(slot.began, slot.killed_after);
+  if (now < end && IsLeftOf(slot.rest.first.group)) {
+    const Duration wait = std::clamp(now - slot.rest.since, kLookAgainMin, kLookAgainMax);
+    return timers_.Set(slot_number, std::min(After(now, wait), end));
+  }
+  KillRest(slot);
   OnEnded(slot_number, slot.rest.first);
 }
 

@@ -109,10 +109,12 @@ void ExecLoop::StopGrantHolders() {  // R165, R166
 // must be continued to hear the TERM.
 void ExecLoop::StopChild(uint32_t slot_number, bool now) {
   Slot& slot = slots_[slot_number];
+  const Duration grace = now ? Duration{0} : GraceOf(*slot.work.spec);
+  slot.killed_after = Now() - slot.began + grace;
+  if (slot.child.pid < 0) return LookAtStoppedRest(slot_number);
   // While their parents live and tell of them. Where all is stopped, every descendant is ended.
   if (stops_.SweepOf(0) == nullptr) slot.kin.AddDescendants(slot.child.pid);
-  const Duration grace = GraceOf(*slot.work.spec);
-  if (now || grace == Duration{0}) {
+  if (grace == Duration{0}) {
     timers_.Set(slot_number, kNever);
     SignalGroup(slot.child, SIGKILL);
     return;
