@@ -127,7 +127,8 @@ uint64_t LaneRoom::MissingItems(const Bid& bid, const std::string& name) const {
 
 bool LaneRoom::HasNothingFor(const Bid& bid) const {
   const auto is_free = [&](const auto& items) { return UsableItems(bid, items.first) > 0; };
-  return bid.lack == Bid::Lack::kItems && std::ranges::none_of(bid.items(), is_free);
+  return bid.lack == Bid::Lack::kItems && bid.team == nullptr &&
+         std::ranges::none_of(bid.items(), is_free);
 }
 
 std::optional<Bid> LaneRoom::BidOf(Instant now, BatchShares& shares,
