@@ -27,7 +27,8 @@ if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
     set_tests_properties(sim_seeds_${first} PROPERTIES TIMEOUT 1400 COST 100)
   endforeach()
   add_pure_test(sim_rollback_seeds fanmill-sim --seeds 20 --from 2000000000 --threads 1)
-  set_tests_properties(sim_rollback_seeds PROPERTIES TIMEOUT 1400)
+  add_pure_test(sim_share_seeds fanmill-sim --seeds 10 --from 4000000000 --threads 1)
+  set_tests_properties(sim_rollback_seeds sim_share_seeds PROPERTIES TIMEOUT 1400)
 else()
   add_pure_test(sim_seeds fanmill-sim --seeds 2000 --require ${CMAKE_CURRENT_SOURCE_DIR}/required.txt)
   set_tests_properties(sim_seeds PROPERTIES TIMEOUT 400 PROCESSORS 2 COST 100)
@@ -37,6 +38,8 @@ else()
                 --require ${CMAKE_CURRENT_SOURCE_DIR}/required_rollbacks.txt)
   add_pure_test(sim_team_seeds fanmill-sim --seeds 200 --from 3000000000
                 --require ${CMAKE_CURRENT_SOURCE_DIR}/required_teams.txt)
-  set_tests_properties(sim_group_seeds sim_rollback_seeds sim_team_seeds
+  add_pure_test(sim_share_seeds fanmill-sim --seeds 200 --from 4000000000
+                --require ${CMAKE_CURRENT_SOURCE_DIR}/required_shares.txt)
+  set_tests_properties(sim_group_seeds sim_rollback_seeds sim_team_seeds sim_share_seeds
                        PROPERTIES TIMEOUT 400 PROCESSORS 2)
 endif()

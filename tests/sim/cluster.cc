@@ -250,11 +250,16 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   run.seed = seed;
   run.has_doctor = seed % 3 == 0;
   run.plan = ClusterPlan::Draw(random);
-  const bool is_team = seed >= kFirstTeamSeed;
-  if (is_team) DrawTeam(run.plan, random);
-  if (seed >= kFirstGroupSeed && !is_team) DrawGroups(run.plan, random);
+  if (seed >= kFirstShareSeed) {
+    DrawShares(run.plan, random);
+  } else if (seed >= kFirstTeamSeed) {
+    DrawTeam(run.plan, random);
+  } else if (seed >= kFirstGroupSeed) {
+    DrawGroups(run.plan, random);
+  }
   run.faults = seed % 4 == 0 ? Faults::None() : Faults::Draw(random);
-  if (seed >= kFirstRollbackSeed && !is_team) DrawRollbacks(run.plan, run.faults, random);
+  if (seed >= kFirstRollbackSeed && seed < kFirstTeamSeed)
+    DrawRollbacks(run.plan, run.faults, random);
   if (run.faults.any() && run.plan.rollbacks.empty() &&
       std::ranges::any_of(run.plan.batches, &BatchPlan::IsLong)) {
     run.faults.until += Seconds(12);

@@ -37,6 +37,16 @@ const char* CheckGrant(const BatchPlan& batch, uint64_t memory_max, const Grant*
   return needed == granted ? nullptr : "it has the wrong number of items";
 }
 
+uint32_t SeatsOf(const BatchPlan& batch, const std::string& name) {
+  const auto amount = std::ranges::find(batch.needs.items(), name, &v1::Amount::name);
+  return amount == batch.needs.items().end() ? 1 : std::max(1u, amount->shares());
+}
+
+int64_t TimesGranted(const Grant* grant, const std::string& name, const std::string& item) {
+  if (grant == nullptr || !grant->items.contains(name)) return 0;
+  return std::ranges::count(grant->items.at(name), item);
+}
+
 }  // namespace
 
 void GrantChecker::OnWorker(uint64_t incarnation, uint32_t index) {
@@ -58,9 +68,9 @@ void GrantChecker::OnStart(Place place, const BatchPlan& batch, uint64_t task,
   if (grant != nullptr && !grant->items.empty()) coverage_.Count("seen.task_with_items");
   for (const char* broken :
        {CheckTags(worker.index, plan_.workers[worker.index], batch.needs),
-        CheckGrant(batch, MemoryMaxOf(batch, task), grant.get()), CheckRoom(place.first),
-        CheckLimit(batch), CheckTime(worker, batch, task),
-        CheckRetry(worker, batch, task, grant.get())}) {
+        CheckGrant(batch, MemoryMaxOf(batch, task), grant.get()), CheckItems(place),
+        CheckRoom(place.first), CheckPins(place), CheckTurns(batch, task), CheckLimit(batch),
+        CheckTime(worker, batch, task), CheckRetry(worker, batch, task, grant.get())}) {
     if (broken == nullptr) continue;
     checker_.Fail("plan " + std::to_string(batch.index) + ": task " + std::to_string(task) +
                   " started, but " + broken);
@@ -104,7 +114,6 @@ const char* GrantChecker::CheckRoom(uint64_t incarnation) const {
   const WorkerPlan& worker = plan_.workers[workers_.at(incarnation).index];
   uint32_t cpus = 0;
   uint64_t memory_bytes = 0;
-  std::set<std::pair<std::string, std::string>> held;
   for (const auto& [place, running] : running_) {
     if (place.first != incarnation) continue;
     cpus += CpusOf(plan_.batches[running.task.first].needs);
@@ -117,13 +126,62 @@ const char* GrantChecker::CheckRoom(uint64_t incarnation) const {
             std::ranges::count(offered->second, item) == 0) {
           return "its worker does not offer its item";
         }
-        if (!held.emplace(name, item).second) return "another task has its item";
       }
     }
   }
   if (cpus > worker.slots) return "its worker has too few CPUs";
   return memory_bytes > worker.resources.memory_bytes ? "its worker has too little memory"
                                                       : nullptr;
+}
+
+const char* GrantChecker::CheckItems(Place place) {
+  const Running& own = running_.at(place);
+  if (own.grant == nullptr) return nullptr;
+  const BatchPlan& batch = plan_.batches[own.task.first];
+  for (const auto& [name, items] : own.grant->items) {
+    const uint32_t seats = SeatsOf(batch, name);
+    for (const std::string& item : items) {
+      int64_t holders = 0;
+      for (const auto& [at, running] : running_) {
+        const int64_t times = TimesGranted(running.grant.get(), name, item);
+        if (at.first != place.first || times == 0) continue;
+        holders += times;
+        const BatchPlan& other = plan_.batches[running.task.first];
+        if (holders > seats || other.owner != batch.owner || SeatsOf(other, name) != seats) {
+          return "another task has its item";
+        }
+      }
+      if (seats > 1 && holders == seats) coverage_.Count("seen.full_team");
+    }
+  }
+  return nullptr;
+}
+
+// A simulated worker has a CPU for each slot.
+const char* GrantChecker::CheckPins(Place place) {
+  const Running& own = running_.at(place);
+  if (own.grant == nullptr) return nullptr;
+  const v1::Needs& needs = plan_.batches[own.task.first].needs;
+  if (own.grant->pinned.size() != (needs.pin() ? CpusOf(needs) : 0)) {
+    return "it is pinned to the wrong number of CPUs";
+  }
+  if (!needs.pin()) return nullptr;
+  coverage_.Count("seen.pinned_task");
+  std::set<uint32_t> pinned;
+  for (const auto& [at, running] : running_) {
+    if (at.first != place.first || running.grant == nullptr) continue;
+    for (const uint32_t cpu : running.grant->pinned) {
+      if (!pinned.insert(cpu).second) return "another task is pinned to its CPU";
+    }
+  }
+  return nullptr;
+}
+
+const char* GrantChecker::CheckTurns(const BatchPlan& batch, uint64_t task) {
+  has_run_.insert(batch.index);
+  if (!batch.is_stream || task + 1 < batch.tasks) return nullptr;
+  coverage_.Count("seen.end_of_stream");
+  return has_run_.size() < plan_.batches.size() ? "another batch has had no turn" : nullptr;
 }
 
 const char* GrantChecker::CheckLimit(const BatchPlan& batch) {

@@ -1,6 +1,6 @@
 // GrantChecker decides whether a task may start in its place: the worker suits it and has room for
 // it, its grant matches its needs, and its batch is below --max-running. It does not use the
-// product's own comparison of needs and offers. R163 to R165, R167, R168, R201
+// product's own comparison of needs and offers. R163 to R165, R167, R168, R201, R240 to R243
 #ifndef FANMILL_TESTS_SIM_GRANT_CHECKER_H_
 #define FANMILL_TESTS_SIM_GRANT_CHECKER_H_
 
@@ -48,6 +48,9 @@ class GrantChecker {
 
   // These return the broken rule, or null.
   const char* CheckRoom(uint64_t incarnation) const;
+  const char* CheckItems(Place place);
+  const char* CheckPins(Place place);
+  const char* CheckTurns(const BatchPlan& batch, uint64_t task);
   const char* CheckLimit(const BatchPlan& batch);
   const char* CheckTime(const Worker& worker, const BatchPlan& batch, uint64_t task);
   const char* CheckRetry(const Worker& worker, const BatchPlan& batch, uint64_t task,
@@ -63,6 +66,7 @@ class GrantChecker {
   Coverage& coverage_;
   std::map<uint64_t, Worker> workers_;  // that live, by incarnation
   std::set<uint32_t> has_started_;      // indexes of workers
+  std::set<uint32_t> has_run_;          // indexes of plans
   std::map<Place, Running> running_;
   std::multimap<Task, uint64_t> ended_on_;  // incarnations
   uint32_t ended_jobs_ = 0;

@@ -78,6 +78,7 @@ struct BatchPlan {
   uint32_t max_running = 0;
   uint32_t limit_of = 0;  // Batches with the same one have the same max_running.
   v1::Needs needs;
+  bool is_stream = false;  // It lasts so long that all other batches must have had a turn. R241
   uint32_t greedy_percent = 0;   // of its tasks use more memory than they get at first
   bool greed_kills_job = false;  // Such a task kills its worker and the guardians. R218
   RangeSet numbers;              // of its tasks, as in a retry; empty: from 1 on
@@ -171,6 +172,9 @@ void DrawSharing(ClusterPlan& plan, Random& random);
 // The seeds from this one on also draw groups.
 inline constexpr uint64_t kFirstGroupSeed = 1'000'000'000;
 void DrawGroups(ClusterPlan& plan, Random& random);
+// The seeds from this one on draw shares of items and pinned tasks.
+inline constexpr uint64_t kFirstShareSeed = 4'000'000'000;
+void DrawShares(ClusterPlan& plan, Random& random);
 
 inline bool OneIn(Random& random, uint64_t n) { return random.Uniform(n) == 0; }
 

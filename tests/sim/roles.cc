@@ -148,7 +148,11 @@ Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults
     if (!worker.only_noop) options.handlers.push_back("exec");
     if (has_tool) options.handlers.push_back("model");
     if (spool_bytes > 0) options.spool_bytes = spool_bytes;
-    return std::make_unique<Session>(std::move(options));
+    auto session = std::make_unique<Session>(std::move(options));
+    std::vector<LogicalCpu> cpus(worker.slots);
+    for (uint32_t id = 0; id < worker.slots; ++id) cpus[id] = {id};
+    session->SetCpus(std::move(cpus));
+    return session;
   };
   return setup;
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "lib/core/limits.h"
 #include "lib/core/needs.h"
 #include "tests/sim/plan.h"
 
@@ -111,6 +112,42 @@ ClusterPlan DrawPipeline(Random& random) {
   return plan;
 }
 
+void NeedShare(const std::string& name, uint32_t shares, v1::Needs& needs) {
+  const auto found = std::ranges::find(*needs.mutable_items(), name, &v1::Amount::name);
+  v1::Amount& amount = found == needs.mutable_items()->end() ? *needs.add_items() : *found;
+  amount.set_name(name);
+  amount.set_count(1);
+  amount.set_shares(shares);
+}
+
+// The first batch could keep all GPUs for a minute, and small batches of each kind want them too.
+ClusterPlan DrawContest(Random& random) {
+  ClusterPlan plan;
+  WorkerPlan& worker = plan.workers.emplace_back();
+  const uint32_t gpus = DrawUpTo(random, 2);
+  worker.slots = 4 + DrawUpTo(random, 5);
+  for (uint32_t gpu = 0; gpu < gpus; ++gpu)
+    worker.resources.items["gpu"].push_back(std::to_string(gpu));
+  plan.batches.resize(1 + DrawUpTo(random, 3));
+  for (uint32_t index = 0; index < plan.batches.size(); ++index) {
+    BatchPlan& batch = plan.batches[index];
+    batch.index = index;
+    batch.seed = random.Next();
+    batch.owner = OneIn(random, 2) ? "a" : "b";
+    batch.is_stream = index == 0;
+    batch.run_min = Millis(900);
+    batch.run_max = Millis(2'100);
+    const uint32_t shares = OneIn(random, 3) ? 1 : 1 + DrawUpTo(random, 3);
+    NeedShare("gpu", shares > 1 ? shares : 0, batch.needs);
+    batch.tasks = batch.is_stream ? 40 * gpus * shares : DrawUpTo(random, 3);
+    if (batch.is_stream) continue;
+    batch.opens = Seconds(3 + DrawUpTo(random, 6));
+    if (shares == 1) batch.needs.mutable_items(0)->set_count(DrawUpTo(random, gpus));
+    if (OneIn(random, 4)) batch.needs.set_cpus(worker.slots);
+  }
+  return plan;
+}
+
 }  // namespace
 
 void DrawSharing(ClusterPlan& plan, Random& random) {
@@ -153,6 +190,25 @@ void DrawGroups(ClusterPlan& plan, Random& random) {
     batch.group = !plan.is_pipeline && OneIn(random, 5) ? 2 : 1;
     batch.rank_base = (uint64_t{1} << 32) - random.Uniform(200'000);
     batch.costs = false;
+  }
+}
+
+void DrawShares(ClusterPlan& plan, Random& random) {
+  if (OneIn(random, 5)) {
+    plan = DrawContest(random);
+    return;
+  }
+  if (plan.workers[0].resources.items.empty()) DrawSharing(plan, random);
+  const uint64_t group = OneIn(random, 5) ? 1 : 0;
+  for (BatchPlan& batch : plan.batches) {
+    batch.needs.set_pin(OneIn(random, 3));
+    if (!OneIn(random, 3)) {
+      const uint32_t shares = OneIn(random, 8) ? kSharesMax : 1 + DrawUpTo(random, 2);
+      NeedShare(OneIn(random, 5) ? "licence" : "gpu", shares, batch.needs);
+    }
+    if (NeedsGrant(batch.needs)) Shrink(batch, kSharingTasksMax);
+    batch.group = group;
+    batch.costs = batch.costs && group == 0;
   }
 }
 

@@ -169,6 +169,18 @@ TEST(BrokenGpu, FailsFewTasksWithoutRetries) {  // R202
   }
 }
 
+TEST(BrokenGpu, IsAvoidedByShares) {  // R240
+  for (const uint32_t retries : {0, 1}) {
+    ClusterPlan plan = BrokenGpuPlan(1, retries);
+    plan.workers[0].slots = 16;
+    plan.batches[0].tasks = 400;
+    plan.batches[0].needs.mutable_items(0)->set_shares(4);
+    const Coverage met = EndsSoon(plan);
+    EXPECT_LE(met.Of("seen.final_failed"), retries == 0 ? 12u : 0u);
+    EXPECT_GT(met.Of("seen.full_team"), 300u);
+  }
+}
+
 TEST(BrokenGpu, IsAvoidedIfEachWorkerHasOne) {  // R115, R201
   for (const uint32_t machine : {0, 1}) {
     ClusterPlan plan = BrokenGpuPlan(1, 1);
@@ -289,6 +301,28 @@ TEST_F(SharingChecks, FailAnItemInTwoTasks) {
   first_.needs.mutable_items(0)->set_count(1);
   EXPECT_EQ(StartTwo(std::make_shared<Grant>(Grant{0, 0, {{"gpu", {"0"}}}})),
             "plan 0: task 1 started, but another task has its item");
+}
+
+TEST_F(SharingChecks, FailAThirdHalfOfAnItem) {
+  first_.needs.add_items()->set_name("gpu");
+  first_.needs.mutable_items(0)->set_count(1);
+  first_.needs.mutable_items(0)->set_shares(2);
+  const auto grant = std::make_shared<Grant>(Grant{0, 0, {{"gpu", {"0"}}}});
+  EXPECT_EQ(StartTwo(grant), "");
+  grants_.OnStart({1, 2}, first_, 2, grant);
+  EXPECT_EQ(Failure(), "plan 0: task 2 started, but another task has its item");
+}
+
+TEST_F(SharingChecks, FailACpuInTwoPinnedTasks) {
+  first_.needs.set_pin(true);
+  EXPECT_EQ(StartTwo(std::make_shared<Grant>(Grant{0, 0, {}, {}, {0}})),
+            "plan 0: task 1 started, but another task is pinned to its CPU");
+}
+
+TEST_F(SharingChecks, FailAStreamThatEndsBeforeAnotherBatchHasRun) {
+  first_.is_stream = true;
+  first_.tasks = 2;
+  EXPECT_EQ(StartTwo(nullptr), "plan 0: task 1 started, but another batch has had no turn");
 }
 
 TEST_F(SharingChecks, FailAWrongWorker) {

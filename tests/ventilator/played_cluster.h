@@ -26,6 +26,7 @@ struct WorkerShape {
   Duration time_left{0};
   uint32_t licences = 0;
   bool is_job = false;
+  uint32_t revision = kRevision;
 };
 
 struct BatchTerms {
@@ -43,6 +44,8 @@ struct BatchTerms {
   uint32_t caller = 0;
   bool is_tool = false;
   uint64_t group = 0;
+  uint32_t shares = 0;  // of its one GPU
+  bool varies = false;  // Its tasks take from 75 % to 125 % of the cost.
 };
 
 template <class Terms, class Message>
@@ -70,6 +73,7 @@ inline pb::Spec SpecWith(const BatchTerms& terms) {
   needs.set_cpus(terms.cpus);
   needs.set_memory_bytes(terms.memory_bytes);
   AddItemsOf(terms, needs);
+  if (terms.shares != 0) needs.mutable_items(0)->set_shares(terms.shares);
   if (!terms.on.empty()) needs.add_on()->add_any(terms.on);
   return spec;
 }
@@ -83,7 +87,7 @@ inline void JoinWorker(Rig& rig, uint64_t worker, const WorkerShape& shape,
     hello.set_name("w" + std::to_string(worker));
     if (rig.hosts.contains(worker)) hello.set_host(rig.hosts.at(worker));
     hello.set_slots(shape.slots);
-    hello.set_revision(kRevision);
+    hello.set_revision(shape.revision);
     hello.add_handlers("exec");
     hello.add_handlers("tool");
     hello.set_time_left_us(static_cast<uint64_t>(shape.time_left.count()));
@@ -179,6 +183,7 @@ class PlayedCluster : public testing::Test {
     uint32_t busy_slots = 0;
     uint64_t memory_bytes = 0;  // of the tasks that it holds
     uint32_t gpus = 0;
+    std::map<uint64_t, uint32_t> members;  // by team
   };
   struct Held {
     pb::TaskChunk chunk;
@@ -194,7 +199,10 @@ class PlayedCluster : public testing::Test {
     worker.queue.insert(worker.queue.end(), tasks, chunk.chunk());
     rig_.holds[number].push_back(chunk.chunk());
     EXPECT_LE(worker.memory_bytes += tasks * terms.memory_bytes, worker.shape.memory_bytes);
-    EXPECT_LE(worker.gpus += tasks * terms.gpus, worker.shape.gpus);
+    EXPECT_EQ(chunk.team() != 0, terms.shares != 0);
+    const uint32_t members = chunk.team() == 0 ? 0 : worker.members[chunk.team()] += tasks;
+    EXPECT_LE(members, terms.shares);
+    EXPECT_LE(worker.gpus += members > 1 ? 0 : tasks * terms.gpus, worker.shape.gpus);
     EXPECT_TRUE(terms.on.empty() || terms.on == worker.shape.tag);
   }
 
@@ -215,7 +223,9 @@ class PlayedCluster : public testing::Test {
         worker.busy_slots += cpus;
         batch.starts.push_back(rig_.now - batch.submitted);
         batch.most_running = std::max(batch.most_running, batch.running());
-        running_.emplace(rig_.now + batch.cost, worker.queue.front());
+        const auto percent =
+            static_cast<int64_t>(batch.terms.varies ? 75 + batch.starts.size() * 19 % 51 : 100);
+        running_.emplace(rig_.now + batch.cost * percent / 100, worker.queue.front());
       }
     }
   }
@@ -226,7 +236,8 @@ class PlayedCluster : public testing::Test {
     Worker& worker = workers_.at(held.worker);
     worker.busy_slots -= std::max(1U, batch.terms.cpus);
     worker.memory_bytes -= batch.terms.memory_bytes;
-    worker.gpus -= batch.terms.gpus;
+    const uint64_t team = held.chunk.team();
+    if (team == 0 || --worker.members[team] == 0) worker.gpus -= batch.terms.gpus;
     if (++batch.ended == batch.tasks) batch.took = rig_.now - batch.submitted;
     if (--held.left > 0) return;
     std::erase(rig_.holds[held.worker], id);

@@ -55,6 +55,8 @@ TEST_F(Starvation, AHigherPriorityThatWaitsForABusyGpuStarvesNoBatch) {
   EXPECT_EQ(plain.ended, 2U);
 }
 
+constexpr uint64_t kFirstSeedWithShares = 1'000'000;  // R241
+
 class RandomNeeds : public PlayedCluster, public testing::WithParamInterface<uint64_t> {
  protected:
   uint32_t UpTo(uint64_t most) { return static_cast<uint32_t>(1 + random_.Uniform(most)); }
@@ -62,21 +64,28 @@ class RandomNeeds : public PlayedCluster, public testing::WithParamInterface<uin
 
   // Each task fits the idle worker.
   BatchTerms DrawTerms(const WorkerShape& worker) {
-    return {.owner = absl::StrCat("owner", UpTo(3)),
-            .priority = static_cast<int32_t>(Sometimes(1)),
-            .max_running = Sometimes(3),
-            .cpus = Sometimes(worker.slots),
-            .memory_bytes = Sometimes(worker.memory_bytes / kGiB) * kGiB,
-            .gpus = Sometimes(worker.gpus),
-            .licences = Sometimes(worker.licences)};
+    BatchTerms terms{.owner = absl::StrCat("owner", UpTo(3)),
+                     .priority = static_cast<int32_t>(Sometimes(1)),
+                     .max_running = Sometimes(3),
+                     .cpus = Sometimes(worker.slots),
+                     .memory_bytes = Sometimes(worker.memory_bytes / kGiB) * kGiB,
+                     .gpus = Sometimes(worker.gpus),
+                     .licences = Sometimes(worker.licences)};
+    if (GetParam() < kFirstSeedWithShares) return terms;
+    terms.varies = true;
+    if (UpTo(2) == 1) return terms;
+    terms.gpus = 1;
+    terms.shares = 2 * UpTo(2);
+    return terms;
   }
 
   static std::string TextOf(const Played& batch) {
     const BatchTerms& terms = batch.terms;
     return absl::StrCat("\nbatch ", batch.id, " of ", terms.owner, ": priority ", terms.priority,
                         ", limit ", terms.max_running, ", ", terms.cpus, " CPUs, ",
-                        terms.memory_bytes / kGiB, " GiB, ", terms.gpus, " GPUs, ", terms.licences,
-                        " licences, ", batch.cost / Millis(1), " ms, ", batch.ended, " ended");
+                        terms.memory_bytes / kGiB, " GiB, ", terms.gpus, "/",
+                        std::max(1U, terms.shares), " GPUs, ", terms.licences, " licences, ",
+                        batch.cost / Millis(1), " ms, ", batch.ended, " ended");
   }
 
  private:
@@ -110,8 +119,11 @@ TEST_P(RandomNeeds, EachBatchWithTheHighestPriorityOfItsOwnerKeepsStartingTasks)
 
 // These seeds have a reservation that needs no turn, or a batch that loses each turn.
 INSTANTIATE_TEST_SUITE_P(Hard, RandomNeeds,
-                         testing::Values(113, 178, 194, 214, 292, 294, 400, 845));
+                         testing::Values(113, 178, 194, 214, 292, 294, 400, 845, 1'000'361,
+                                         1'001'517));
 INSTANTIATE_TEST_SUITE_P(Seeds, RandomNeeds, testing::Range<uint64_t>(0, 60));
+INSTANTIATE_TEST_SUITE_P(WithShares, RandomNeeds,
+                         testing::Range(kFirstSeedWithShares, kFirstSeedWithShares + 40));
 
 }  // namespace
 }  // namespace fanmill
