@@ -8,9 +8,9 @@ import socket
 import harness
 from rig import BUILD, ROOT, SlurmTest
 
-# Like Open MPI, it reads --mca anywhere, and stops the other ranks after a failure.
+# Like Open MPI, it reads --mca anywhere, changes PATH, and stops all ranks after a failure.
 MPIEXEC = """#!/bin/sh
-count=$2; shift 2
+count=$2; shift 2; PATH=/usr/bin:$PATH
 for word; do [ "$word" != --mca ] || exit 99; done
 for rank in $(seq 0 $((count - 1))); do OMPI_COMM_WORLD_RANK=$rank "$@" || exit; done
 """
@@ -122,6 +122,10 @@ class Sbatch(JobTest):
         self.fanmill("wait", "last", code=1)
         self.assertRegex(self.read(f"slurm-{job}.out"), r"^(.+)\nsqueue: error: \1 cannot see")
 
+    def test_a_job_does_not_pass_its_default_threads_on(self):
+        body = "sbatch -QWc2 -oinner --wrap='printenv OMP_NUM_THREADS'; cat inner"
+        self.assertEqual(self.output(body), "2\n")
+
     def test_a_fleet_finds_the_real_commands(self):
         (self.folder / "real").mkdir()
         for name in ("sbatch", "sinfo", "squeue", "scancel", "scontrol"):
@@ -185,6 +189,8 @@ class Srun(JobTest):
         self.write("mpiexec", MPIEXEC)
         self.env["PATH"] = f"{self.folder}:{self.env['PATH']}"
         self.check_tasks()
+        self.write("id", "#!/bin/sh\necho own\n")
+        self.assertEqual(self.output("srun id", "-n2"), "own\nown\n")
         self.write("ring", "#!/bin/sh\n# libmpi.so.40\necho $OMPI_COMM_WORLD_RANK\n")
         self.assertEqual(self.output("srun ring", "-n2"), "0\n1\n")
         self.write("ring", "#!/bin/sh\n# libmpich.so.12\n")
@@ -216,6 +222,11 @@ class Srun(JobTest):
                                    ("echo : echo", "':'", 1),
                                    ("", "missing", 1), ("nothing", "not found", 2)):
             self.assertRegex(self.output(f"srun {words}", code=code), f"^srun: error: .*{cause}.*$")
+
+    def test_tasks_that_handle_a_signal_keep_their_exit_code(self):
+        self.write("task", "#!/bin/sh\ntrap 'exit 5' TERM\n"
+                   ": >up$SLURM_PROCID; while :; do sleep 0.1; done\n")
+        self.output("mkfifo up0 up1; srun task & cat up0 up1; kill $!; wait $!", "-n2", code=5)
 
     def test_a_cancel_reaches_the_trap_of_each_task(self):
         self.write("task", "#!/bin/sh\ntrap 'touch saved$SLURM_PROCID; exit' TERM\n"

@@ -63,7 +63,7 @@ fm_defer_term() {
 fm_await() {
   sleep 999999999 >/dev/null 2>&1 &
   fm_witness=$!
-  trap "fm_is_waiting=1; fm_pass_term $*" TERM
+  trap "fm_is_waiting=1; fm_pass_term $*" TERM INT
   [ -z "$fm_has_term" ] || fm_pass_term "$@"
   for fm_signal in HUP USR1 USR2; do
     trap "fm_is_waiting=1; kill -$fm_signal $* 2>/dev/null" $fm_signal
@@ -75,7 +75,7 @@ fm_await() {
       fm_is_waiting=''
       wait "$fm_child" 2>/dev/null
       fm_last=$?
-      kill -0 "$fm_child" 2>/dev/null || break
+      [ "$fm_last" -gt 128 ] || break # Otherwise a trap may have interrupted the wait.
     done
     [ "$fm_last" -le "$fm_code" ] || fm_code=$fm_last
   done
@@ -110,7 +110,7 @@ fm_start_tasks() {
     export HYDRA_LAUNCHER=fork I_MPI_HYDRA_BOOTSTRAP=fork OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 \
       OMPI_MCA_rmaps_base_oversubscribe=1 PRTE_MCA_rmaps_default_mapping_policy=:oversubscribe \
       OMPI_MCA_hwloc_base_binding_policy=none PRTE_MCA_hwloc_default_binding_policy=none
-    "$fm_file" -n "$fm_tasks" "$@" </dev/null &
+    FANMILL_SLURM_TASK_PATH=$PATH mpiexec -n "$fm_tasks" "$@" </dev/null &
     fm_children=$!
   else
     for SLURM_PROCID in $fm_ranks; do
@@ -136,6 +136,9 @@ fm_conclude() {
 if [ "$1" = --task ]; then
   fm_step=$2 fm_own=$fm_steps.$2 fm_srun=$3
   shift 3
+  # Open MPI may have put its own folder first.
+  PATH=${FANMILL_SLURM_TASK_PATH:-$PATH}
+  unset FANMILL_SLURM_TASK_PATH
   for fm_word; do set -- "$@" "${fm_word#+}" && shift; done
   fm_read_options "$@"
   shift $((fm_used + 1))

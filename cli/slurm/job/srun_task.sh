@@ -23,7 +23,7 @@ fm_choose_gpus() {
   fm_fields=$((SLURM_PROCID * fm_count + 1))-$((SLURM_PROCID * fm_count + fm_count))
   fm_gpus=$(echo "$FANMILL_RESOURCE_GPU," | cut -d, -f "$fm_fields")
   [ -n "$fm_gpus" ] || fm_fail "--gpus-per-task: the job has no GPU for task $SLURM_PROCID; request more with sbatch"
-  for fm_name in CUDA_VISIBLE_DEVICES HIP_VISIBLE_DEVICES ROCR_VISIBLE_DEVICES GPU_DEVICE_ORDINAL; do
+  for fm_name in CUDA_VISIBLE_DEVICES HIP_VISIBLE_DEVICES ROCR_VISIBLE_DEVICES GPU_DEVICE_ORDINAL ZE_AFFINITY_MASK; do
     [ "$(printenv $fm_name)" != "$FANMILL_RESOURCE_GPU" ] || export "$fm_name=${fm_gpus%,}"
   done
 }

@@ -44,6 +44,7 @@ fm_expand() {
 fm_create() {
   fm_expand "$1"
   case $fm_path in
+    /dev/stdout | /dev/stderr) return ;;
     ?*/*) for _ in 1 2 3; do [ -e "${fm_path%/*}" ] || sleep 1; done ;;
   esac
   if [ "$fm_mode" = a ]; then true >>"$fm_path"; else true >"$fm_path"; fi 2>/dev/null && return

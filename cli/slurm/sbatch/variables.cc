@@ -21,6 +21,9 @@
 namespace fanmill::slurm {
 namespace {
 
+// A job does not pass its default of OMP_NUM_THREADS on to the jobs that it submits.
+constexpr char kDefaultThreads[] = "FANMILL_SLURM_THREADS";
+
 std::pair<std::string, std::string> NameAndValue(const std::string& entry) {
   return absl::StrSplit(entry, absl::MaxSplits('=', 1));
 }
@@ -56,7 +59,7 @@ Variables CallerVariables(pb::Spec& spec) {
   *spec.mutable_secrets() = all.secrets();
   Variables variables;
   for (const std::string& entry : all.env()) {
-    if (IsOfSlurm(entry)) continue;
+    if (IsOfSlurm(entry) || entry == "OMP_NUM_THREADS=" + OwnVariable(kDefaultThreads)) continue;
     variables.insert(NameAndValue(entry));
     if (cli::IsWeakVariable(entry)) spec.add_weak_env(entry);
   }
@@ -155,7 +158,8 @@ Variables SlurmVariables(const Request& job) {
 
 Variables AddVariables(Request& job) {
   Variables sent = ExportedVariables(job);
-  sent.emplace("OMP_NUM_THREADS", absl::StrCat(job.resources.threads));
+  const std::string threads = absl::StrCat(job.resources.threads);
+  if (sent.emplace("OMP_NUM_THREADS", threads).second) sent[kDefaultThreads] = threads;
   // The shell keeps this name of the job's folder only if it is right.
   sent.emplace("PWD", OwnVariable("PWD"));
   // `scontrol show job` prints it.
