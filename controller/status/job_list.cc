@@ -46,7 +46,8 @@ class JobPage {
     pb::JobRecord record = RecordOfJob(progress);
     record.set_phase(batch.phase);
     record.set_started(batch.started || progress.started());
-    record.set_wait_kind(WaitKindOf(state_, now_, batch, joining_));
+    const bool is_held = batch.phase == pb::FORMING && batch.IsHeld();  // also in a shutdown
+    record.set_wait_kind(is_held ? pb::WAIT_HELD : WaitKindOf(state_, now_, batch, joining_));
     return Add(std::move(record));
   }
 

@@ -130,6 +130,15 @@ TEST_F(JobsTest, AJobThatEndsBetweenTwoPagesIsInOneOfThem) {  // R245
   EXPECT_EQ(Answer().batches_next(), 0u);
 }
 
+TEST_F(JobsTest, AHoldOutranksOtherReasons) {  // R245
+  pb::BatchProgress held = JobOf(1);
+  held.set_hold(true);
+  Tell(held);
+  Ask(pb::Command::SHUTDOWN);
+  ASSERT_EQ(Page(), Numbers{1});
+  EXPECT_EQ(Answer().jobs(0).wait_kind(), pb::WAIT_HELD);
+}
+
 TEST_F(JobsTest, SelectsByAgeNumberAndName) {  // R245
   Fail(JobOf(1));
   Wait(Seconds(2));

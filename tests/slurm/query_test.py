@@ -91,6 +91,7 @@ class QueryTest(SlurmTest):
             "#!/bin/bash\n#SBATCH -J nf-step_(1)\n#SBATCH -o out\n#SBATCH --no-requeue\n"
             '#SBATCH --signal B:USR2@30\n#SBATCH -t 01:00:00\n#SBATCH --mem 100M\nexec "$@"\n')
         good = self.ask("sbatch run")[0].split()[-1]
+        self.assertIn(f"   Command={self.folder}/run", self.ask(f"scontrol show job {good}"))
         words = "--wait --parsable --job-name call-a --ntasks 1 --mincpu 2 --mem 99M --time 5 run"
         bad = int(self.slurm("sbatch", *words.split(), "sh", "-c", "exit 7", code=7).stdout)
         held = self.sbatch("-H", "--job-name", "uuid", "--export=ALL", "--comment", "rule_a",

@@ -3,6 +3,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -96,8 +97,9 @@ absl::Status Scancel(const Call& call) {
   if (options.Has("me") || (ids->empty() && users.empty()))
     selection.users = {client::OwnName(**cluster)};
   selection.ended_within = Duration{0};
-  const absl::StatusOr<std::vector<Job>> jobs = ReadJobs(**cluster, selection);
-  return jobs.ok() ? CancelJobs(**cluster, *jobs) : jobs.status();
+  absl::StatusOr<std::vector<Job>> jobs = ReadJobs(**cluster, selection);
+  if (!jobs.ok()) return jobs.status();
+  return CancelJobs(**cluster, *std::move(jobs));
 }
 
 }  // namespace fanmill::slurm
