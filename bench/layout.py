@@ -122,6 +122,7 @@ TABLES = {
     "shares": [Command("build/bin/sharing_sim", "build/bin/sharing_sim --only '4 slots: five'",
                        40, halves_in_one_row)],
     "sharing": [Command("bench/sharing.py", "bench/sharing.py --scale 0.01", 200)],
+    "slurm": [Command("bench/slurm.py", "bench/slurm.py --jobs 2 --listed 10", 400)],
     "fleet": [Command("bench/operate.py fleet", "bench/operate.py fleet --workers 4 --runs 1", 20)],
     "exec": [Command("bench/operate.py exec", "bench/operate.py exec --runs 1 --batches 8", 60)],
     "files": [Command("bench/files.py", "bench/files.py --runs 1 --scale 0.01", 240,
