@@ -14,6 +14,9 @@ count=$2; shift 2; PATH=/usr/bin:$PATH
 for word; do [ "$word" != --mca ] || exit 99; done
 for rank in $(seq 0 $((count - 1))); do OMPI_COMM_WORLD_RANK=$rank "$@" || exit; done
 """
+# It prints the rank, and the libraries that would refuse to start.
+ECHO_MPI = """/bin/sh -c 'echo "$OMPI_COMM_WORLD_RANK ${MPIR_CVAR_NOLOCAL:+mpich} \
+${OMPI_MCA_pml:+ompi}"'"""
 
 
 class JobTest(SlurmTest):
@@ -178,12 +181,11 @@ class Srun(JobTest):
 
     def test_plain_copies_get_ranks_but_no_mpi_program(self):
         (self.folder / "bin").mkdir()
-        for name in ("cat", "grep", "head", "mkfifo", "rm", "sed", "sleep"):
+        for name in ("cat", "head", "mkfifo", "rm", "sed", "sleep"):
             os.symlink(shutil.which(name), self.folder / "bin" / name)
         self.env["PATH"] = f"{BUILD}/bin:{self.folder}/bin"
         self.check_tasks()
-        self.write("ring", "#!/bin/sh\n# libmpich.so.12\n")
-        self.assertIn("mpiexec", self.output("srun ring", "-n2", code=1))
+        self.assertEqual(self.output(f"srun {ECHO_MPI}", "-n2"), " mpich ompi\n" * 2)
 
     def test_several_tasks_start_through_the_mpiexec_of_their_library(self):
         self.write("mpiexec", MPIEXEC)
@@ -191,10 +193,7 @@ class Srun(JobTest):
         self.check_tasks()
         self.write("id", "#!/bin/sh\necho own\n")
         self.assertEqual(self.output("srun id", "-n2"), "own\nown\n")
-        self.write("ring", "#!/bin/sh\n# libmpi.so.40\necho $OMPI_COMM_WORLD_RANK\n")
-        self.assertEqual(self.output("srun ring", "-n2"), "0\n1\n")
-        self.write("ring", "#!/bin/sh\n# libmpich.so.12\n")
-        self.assertIn("mpiexec", self.output("srun ring", "-n2", code=1))
+        self.assertEqual(self.output(f"srun {ECHO_MPI} | sort", "-n2"), "0 mpich \n1 mpich \n")
 
     def test_the_streams_of_the_tasks_neither_mix_nor_hang(self):
         body = ("srun seq 50000 | sort -u | wc -l; yes | srun head -c1; "
@@ -227,6 +226,16 @@ class Srun(JobTest):
         self.write("task", "#!/bin/sh\ntrap 'exit 5' TERM\n"
                    ": >up$SLURM_PROCID; while :; do sleep 0.1; done\n")
         self.output("mkfifo up0 up1; srun task & cat up0 up1; kill $!; wait $!", "-n2", code=5)
+
+    def test_the_tasks_of_a_background_step_end_with_the_job(self):
+        pids = self.output("mkfifo up0 up1; srun sh -c 'echo $$ >up$SLURM_PROCID; "
+                           "exec tail -f /dev/null' & cat up0 up1", "-n2").split()
+        self.assertEqual([os.path.exists(f"/proc/{pid}/exe") for pid in pids], [False, False])
+
+    def test_a_script_that_resets_its_path_can_kill_a_step(self):
+        body = ("PATH=/usr/bin:/bin; mkfifo out\nsrun sh -c 'echo; exec sleep inf' >out &\n"
+                "{ read; kill $!; cat; } <out; echo closed")
+        self.assertIn("closed", self.output(body, shell="/bin/bash"))
 
     def test_a_cancel_reaches_the_trap_of_each_task(self):
         self.write("task", "#!/bin/sh\ntrap 'touch saved$SLURM_PROCID; exit' TERM\n"

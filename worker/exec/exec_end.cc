@@ -41,7 +41,10 @@ void ExecLoop::OnEnded(uint32_t slot_number, Ending ending) {
   }
   // No process of the attempt may use its grant beside the next task. R165
   const bool is_timed_out = slot.phase == Phase::kTimedOut;
-  if (slot.work.grant != nullptr && (is_timed_out || !slot.work.grant->items.empty())) {
+  // The tasks of a killed srun are outside the job's process group. R244
+  const bool has_left_steps = slot.work.spec->has_job() && slot.rest.note == pb::LEFT_PROCESSES;
+  if (slot.work.grant != nullptr &&
+      (is_timed_out || has_left_steps || !slot.work.grant->items.empty())) {
     NoteIfLast(outcome);
     return Hold(slot_number, std::move(outcome));
   }

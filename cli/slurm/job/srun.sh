@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# The srun of a job. It contacts no server. sbatch puts streams.sh, srun_options.sh and srun_task.sh before this text.
+# The srun of a job. It contacts no server. sbatch puts streams.sh and srun_*.sh before this text.
 # For several tasks, mpiexec or this script starts it again as: srun --task STEP PID +WORD...
 # The + keeps mpiexec from reading a word as its own option.
 # shellcheck disable=SC2154,SC2034  # the other parts of srun set and read the variables
@@ -42,61 +42,35 @@ fm_find_program() {
   fm_program=$fm_file
 }
 
-# A cancel sends SIGTERM to the whole process group, and a second one would interrupt a task's handler.
-# The witness is in that group, so its end shows whether the children have had the signal.
-fm_pass_term() {
-  [ -n "$fm_witness" ] || return
-  kill -KILL "$fm_witness"
-  wait "$fm_witness"
-  [ $? = 143 ] || kill -TERM "$@"
-  fm_witness=''
+# fm_signal_tasks SIGNAL: a task that starts later obeys the file `stopped` instead.
+# shellcheck disable=SC2317  # the traps call it
+fm_signal_tasks() {
+  fm_was_signalled=1
+  [ "$1" != TERM ] || true >"$fm_own.stopped"
+  while read -r fm_group fm_pid; do kill "-$1" "-$fm_group" || kill "-$1" "$fm_pid"; done <"$fm_own.tasks"
 } 2>/dev/null
 
-# Keeps a SIGTERM that arrives while the children start, for fm_await.
-fm_defer_term() {
-  fm_has_term=''
-  trap fm_has_term=1 TERM
+fm_pass_signals_on() {
+  fm_was_signalled=''
+  trap 'fm_signal_tasks TERM' HUP INT TERM
+  trap 'fm_signal_tasks USR1' USR1
+  trap 'fm_signal_tasks USR2' USR2
 }
 
-# fm_await PID...: passes signals on until these children have ended, and sets fm_code to the highest exit code.
-# shellcheck disable=SC2064  # the traps get the present words
+# fm_await PIDS: a signal in `wait` can make bash miss the end of a child, and a later `wait` would then hang.
 fm_await() {
-  sleep 999999999 >/dev/null 2>&1 &
-  fm_witness=$!
-  trap "fm_is_waiting=1; fm_pass_term $*" TERM INT
-  [ -z "$fm_has_term" ] || fm_pass_term "$@"
-  for fm_signal in HUP USR1 USR2; do
-    trap "fm_is_waiting=1; kill -$fm_signal $* 2>/dev/null" $fm_signal
+  for fm_child in $1; do
+    [ -n "$fm_was_signalled" ] || wait "$fm_child" || fm_code=$?
+    while [ -n "$fm_was_signalled" ] && kill -0 "$fm_child"; do sleep 0.1; done
   done
-  fm_code=0
-  for fm_child; do
-    fm_is_waiting=1
-    while [ -n "$fm_is_waiting" ]; do
-      fm_is_waiting=''
-      wait "$fm_child" 2>/dev/null
-      fm_last=$?
-      [ "$fm_last" -gt 128 ] || break # Otherwise a trap may have interrupted the wait.
-    done
-    [ "$fm_last" -le "$fm_code" ] || fm_code=$fm_last
-  done
-  [ -z "$fm_witness" ] || { kill -KILL "$fm_witness" && wait "$fm_witness"; } 2>/dev/null
-}
+} 2>/dev/null
 
-# Each task reads all of stdin at its own pace, so up to 1 GiB of it go into a file. Bash counts the limit in KiB.
-fm_share_input() {
-  fm_copier=''
-  if [ -n "$fm_input" ] || [ -c /dev/stdin ] || [ ! -e /dev/stdin ]; then return; fi
-  true >"$fm_own.input"
-  true >"$fm_own.reading"
-  {
-    {
-      (trap '' XFSZ && ulimit -f $((${#BASH_VERSION} > 0 ? 1048576 : 2097152)); exec cat) <&3 >"$fm_own.input" &
-      trap 'kill $!; exit' TERM
-      wait $! || true >"$fm_own.cut"
-      rm -f "$fm_own.reading"
-    } >/dev/null 2>&1 &
-  } 3<&0
-  fm_copier=$!
+# fm_start COMMAND...: starts it outside the job's process group, so that each task gets a signal once, and mpiexec gets
+# none. Open MPI would kill a task that saves its state. The & ignores two signals, which the trap undoes.
+fm_start() {
+  fm_search setsid "$PATH" && set -- "$fm_file" "$@"
+  (trap - INT QUIT && exec "$@") </dev/null &
+  fm_children="$fm_children $!"
 }
 
 # fm_start_tasks WORD...
@@ -104,33 +78,33 @@ fm_start_tasks() {
   for fm_word; do set -- "$@" "+$fm_word" && shift; done
   set -- "$0" --task "$fm_step" $$ "$@"
   unset OMPI_COMM_WORLD_RANK PMI_RANK
-  fm_children=''
+  fm_children='' fm_code=1
   if [ "$fm_tasks" -gt 1 ] && fm_search mpiexec "$PATH"; then
     # mpiexec must not call srun, count the cores, bind the tasks of all jobs to the first ones, or refuse root.
     export HYDRA_LAUNCHER=fork I_MPI_HYDRA_BOOTSTRAP=fork OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 \
       OMPI_MCA_rmaps_base_oversubscribe=1 PRTE_MCA_rmaps_default_mapping_policy=:oversubscribe \
       OMPI_MCA_hwloc_base_binding_policy=none PRTE_MCA_hwloc_default_binding_policy=none
-    FANMILL_SLURM_TASK_PATH=$PATH mpiexec -n "$fm_tasks" "$@" </dev/null &
-    fm_children=$!
+    export FANMILL_SLURM_TASK_PATH="$PATH"
+    fm_start mpiexec -n "$fm_tasks" "$@"
   else
-    for SLURM_PROCID in $fm_ranks; do
-      "$@" </dev/null &
-      fm_children="$fm_children $!"
-    done
+    for SLURM_PROCID in $fm_ranks; do fm_start "$@"; done
   fi
 }
 
-# Exits with the highest code of a task, or else with that of mpiexec.
+# Exits with the highest code of a task. If a task has left none, that of mpiexec counts.
 fm_conclude() {
-  fm_highest=0
+  for fm_rank in $fm_ranks; do fm_end_output "$fm_rank"; done
+  fm_await "$fm_copiers"
+  fm_highest=0 fm_ended=0
   while read -r fm_rank fm_last; do
     [ "$fm_last" = 0 ] || echo "srun: error: $SLURMD_NODENAME: task $fm_rank: Exited with exit code $fm_last" >&2
     [ "$fm_last" -le "$fm_highest" ] || fm_highest=$fm_last
+    fm_ended=$((fm_ended + 1))
   done <"$fm_own"
   [ ! -e "$fm_own.reading" ] || kill "$fm_copier" 2>/dev/null
   [ ! -e "$fm_own.misread" ] || fm_fail "stdin was cut at 1 GiB or by a full disk; name a file with --input"
   rm -f "$fm_own".*
-  exit $((fm_highest > 0 ? fm_highest : fm_code))
+  exit $((fm_highest > 0 || fm_ended == fm_tasks ? fm_highest : fm_code))
 }
 
 if [ "$1" = --task ]; then
@@ -170,9 +144,9 @@ if [ "$fm_tasks" = 1 ] && [ -z "$fm_has_label" ]; then
   fm_redirect
   exec "$fm_program" "$@"
 fi
+fm_pass_signals_on
 fm_share_input
-fm_defer_term
+fm_share_output
 fm_start_tasks "$@"
-# shellcheck disable=SC2086  # the words are numbers
-fm_await $fm_children
+fm_await "$fm_children"
 fm_conclude

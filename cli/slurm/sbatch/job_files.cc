@@ -34,7 +34,8 @@ std::string SrunText() {
   }
   return absl::StrCat("#!/bin/sh\n", Assignment("fm_table", table),
                       Assignment("fm_help", HelpOf(srun)), Assignment("fm_version", kVersionLine),
-                      kStreamsScript, kSrunOptionsScript, kSrunTaskScript, kSrunScript);
+                      kStreamsScript, kSrunOptionsScript, kSrunStreamsScript, kSrunTaskScript,
+                      kSrunScript);
 }
 
 // The job gets the caller's umask, and the caller's limits as far as its host allows.

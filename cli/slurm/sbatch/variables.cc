@@ -92,18 +92,22 @@ bool MayResetPath(const std::string& script) {
   return first.find('l', shell) != std::string::npos ||
          std::ranges::any_of(lines, [](const std::string& line) {
            return absl::StrContains(line, "/etc/profile") ||
-                  (absl::StrContains(" " + line, " PATH=") &&
+                  (absl::StrContains(" " + line, " PATH=") && absl::StrContains(line, "/bin") &&
                    line.find("PATH") == line.rfind("PATH"));
          });
 }
 
-// Functions outlast a new PATH. Other scripts get none, because `srun &` would start a subshell,
-// and `kill $!` would miss the command.
+// Functions outlast a new PATH. With them, `kill $!` after `srun &` reaches only a subshell, so the
+// end of that subshell sends SIGTERM to the command.
 void AddCommandFunctions(Variables& variables) {
-  for (const CommandRow& command : AllCommands()) {
-    variables[absl::StrCat("BASH_FUNC_", command.name, "%%")] =
-        absl::StrCat("() { PATH=$FANMILL_SLURM_PATH:$PATH command ", command.name, " \"$@\"; }");
-  }
+  constexpr char kBody[] = R"(() {
+if [ $BASHPID != $$ ] && setpriv --pdeathsig TERM true 2>/dev/null; then
+  PATH=$FANMILL_SLURM_PATH:$PATH setpriv --pdeathsig TERM "$FUNCNAME" "$@"
+else
+  PATH=$FANMILL_SLURM_PATH:$PATH command "$FUNCNAME" "$@"
+fi
+})";
+  for (const CommandRow& command : AllCommands()) variables[absl::StrCat("BASH_FUNC_", command.name, "%%")] = kBody;
 }
 
 Variables ArrayVariables(const std::vector<uint32_t>& indexes) {
