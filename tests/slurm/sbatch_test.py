@@ -157,7 +157,7 @@ class Sbatch(JobTest):
         self.assert_refused(1, "fanmill exec", "as-slurm", "srun", "--pty", "true")
         self.assert_refused(127, "missing.sh", "as-slurm", "missing.sh")
         self.assertEqual(self.slurm("sbatch", "--test-only", "--wrap=true").stdout, "")
-        self.assertEqual(self.sbatch("--wrap=true") % 1000, 1)
+        self.assertEqual(self.sbatch("-W", "--wrap=true") % 1000, 1)
 
     def test_exec_names_sbatch_for_a_script_with_directives(self):
         self.write("job", "#!/bin/sh\n#SBATCH --array=1-3\n")

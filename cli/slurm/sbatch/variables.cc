@@ -107,7 +107,8 @@ else
   PATH=$FANMILL_SLURM_PATH:$PATH command "$FUNCNAME" "$@"
 fi
 })";
-  for (const CommandRow& command : AllCommands()) variables[absl::StrCat("BASH_FUNC_", command.name, "%%")] = kBody;
+  for (const CommandRow& command : AllCommands())
+    variables[absl::StrCat("BASH_FUNC_", command.name, "%%")] = kBody;
 }
 
 Variables ArrayVariables(const std::vector<uint32_t>& indexes) {
