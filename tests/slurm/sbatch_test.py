@@ -167,13 +167,15 @@ class Sbatch(JobTest):
         pages = (ROOT / "docs/reference").glob("slurm*.md")
         listed = set(re.findall(r"-[-\w]+", "".join(page.read_text() for page in pages)))
         for command in ("sbatch", "srun", "squeue", "sacct", "scancel", "sinfo", "scontrol"):
-            for names in re.findall(r"(?:(-\w),)? (--[-\w]+)", self.slurm(command, "--help").stdout):
+            usage = self.slurm(command, "--help").stdout
+            for names in re.findall(r"(?:(-\w),)? (--[-\w]+)", usage):
                 self.assertTrue(listed & set(names), (command, names))
 
 
 class Srun(JobTest):
     def check_tasks(self):
-        self.write("task", '#!/bin/sh\necho "$SLURM_NTASKS $(cat) $*"\nexit $((3 - SLURM_PROCID))\n')
+        self.write("task",
+                   '#!/bin/sh\necho "$SLURM_NTASKS $(cat) $*"\nexit $((3 - SLURM_PROCID))\n')
         body = "echo in | srun -ulo out-%s-%t --cpu-b none task --mca '' -n; echo $?"
         self.assertRegex(self.output(body, "--ntasks-per-node=2"), r"^(srun: error: .*\n){2}3\n$")
         for rank in range(2):
