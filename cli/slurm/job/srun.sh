@@ -80,8 +80,8 @@ fm_start_tasks() {
   unset OMPI_COMM_WORLD_RANK PMI_RANK
   fm_children='' fm_code=1
   if [ "$fm_tasks" -gt 1 ] && fm_search mpiexec "$PATH"; then
-    # mpiexec must not call srun, count the cores, bind the tasks of all jobs to the first ones, or refuse root.
-    export HYDRA_LAUNCHER=fork I_MPI_HYDRA_BOOTSTRAP=fork OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 \
+    # mpiexec must not count the cores, bind the tasks of all jobs to the first ones, or refuse root.
+    export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 \
       OMPI_MCA_rmaps_base_oversubscribe=1 PRTE_MCA_rmaps_default_mapping_policy=:oversubscribe \
       OMPI_MCA_hwloc_base_binding_policy=none PRTE_MCA_hwloc_default_binding_policy=none
     export FANMILL_SLURM_TASK_PATH="$PATH"

@@ -27,6 +27,8 @@ export SLURM_JOB_ID="$3" SLURM_JOBID="$3" SLURM_TASK_PID=$$
 [ -z "$SLURM_GPUS_ON_NODE" ] || export SLURM_JOB_GPUS="$FANMILL_RESOURCE_GPU"
 [ -w "$fm_tmpdir" ] || fm_tmpdir=${TMPDIR:-/tmp}
 export TMPDIR="$fm_tmpdir"
+# The mpiexec of MPICH would call srun, and hangs if a new PATH has only that of a real Slurm.
+export HYDRA_LAUNCHER=fork I_MPI_HYDRA_BOOTSTRAP=fork
 
 # The job's own folder has srun, and stand-ins for the commands that this host cannot see.
 FANMILL_SLURM_PATH=$FANMILL_FILES/job.as-slurm
