@@ -5,6 +5,7 @@
 #include <optional>
 #include <span>
 
+#include "absl/strings/str_cat.h"
 #include "lib/client/result_reader.h"
 #include "lib/core/limits.h"
 #include "lib/os/clock.h"
@@ -75,7 +76,24 @@ absl::Status ReadRuns(client::Cluster& cluster, const RangeSet& tasks, Job& job)
   }
 }
 
+// Returns an error if neither the record nor the results show whether the last element succeeded.
+absl::Status CheckEndsAreKnown(client::Cluster& cluster, const Job& job) {
+  constexpr uint64_t kOkRangesMax = 16384;  // R244
+  RangeSet ok;
+  for (const pb::TaskEnds& ends : job.record.ends()) {
+    if (ends.status() == pb::OK) RangeSet::Unpack(ends.tasks(), kTasksPerBatchMax, &ok);
+  }
+  if (ok.range_count() < kOkRangesMax || job.elements.back().task < ok.ranges().rbegin()->second)
+    return absl::OkStatus();
+  absl::Status read = client::ReadEnds(cluster, job.record.batch()).status();
+  if (!absl::IsNotFound(read)) return read;
+  return absl::DataLossError(
+      absl::StrCat("the states of the later elements of job ", job.id,
+                   " were deleted with its results; select other jobs with -j or --name"));
+}
+
 absl::Status FillEnded(client::Cluster& cluster, const Selection& selection, Job& job) {
+  if (absl::Status known = CheckEndsAreKnown(cluster, job); !known.ok()) return known;
   const pb::JobRecord& record = job.record;
   for (Element& element : job.elements) {
     element.host = record.host();
