@@ -321,7 +321,6 @@ pb::BatchSummary BatchFold::Summary(Instant now) const {
 }
 
 void BatchFold::AddEnds(pb::BatchSummary& summary) const {
-  constexpr uint64_t kOkRangesMax = 16384;
   if (!closed_) return;
   if (ok_.count() > 0) *summary.add_ends()->mutable_tasks() = PackBitmap(ok_, kOkRangesMax);
   failure_kinds_.Save(*summary.mutable_ends());

@@ -104,6 +104,9 @@ inline constexpr size_t kJobNameBytesMax = 1024;
 inline constexpr size_t kJobArrayBytesMax = 64 << 10;
 inline constexpr size_t kJobBytesMax = kJobArrayBytesMax + 4 * kJobNameBytesMax;
 
+// The record of a Slurm job lists this many ranges of successful tasks. R244
+inline constexpr uint64_t kOkRangesMax = 16384;
+
 // Unfinished batches.
 inline constexpr uint32_t kBatchesPerOwnerMax = 10'000;
 inline constexpr uint32_t kBatchesMax = 20'000;
