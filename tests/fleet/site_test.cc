@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "tests/core/rounds.h"
 #include "tests/fleet/site/simulation.h"
 
 namespace fanmill::site {
@@ -22,7 +23,7 @@ Plan WithLongTasks(size_t tasks) {
 }
 
 TEST(SimulatedSite, SeedsBreakNoRule) {
-  for (uint64_t seed = 1; seed <= 40; ++seed) {
+  for (uint64_t seed = 1; seed <= Rounds(40u); ++seed) {
     EXPECT_EQ(Simulate(DrawPlan(seed)).violation, "") << "seed " << seed;
   }
 }

@@ -16,7 +16,10 @@ set_tests_properties(sim_version PROPERTIES PASS_REGULAR_EXPRESSION
 add_executable(sim_test live_output_test.cc sharing_test.cc sim_test.cc small_sink_test.cc
                spread_test.cc)
 target_link_libraries(sim_test PRIVATE fanmill_simulator GTest::gtest_main)
-add_pure_test(sim_test sim_test)
+# As one test, these would keep one processor busy long after all others under a sanitizer.
+add_pure_test(sim_test sim_test --gtest_filter=-*SmallSink.*)
+add_pure_test(sim_small_sink_test sim_test --gtest_filter=*SmallSink.*)
+set_tests_properties(sim_test sim_small_sink_test PROPERTIES COST 200)
 
 # Thousands of clusters; fails too when a fault or a rule in required.txt was never met.
 if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
