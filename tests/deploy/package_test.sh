@@ -28,6 +28,7 @@ make_debian "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" "$root"
 read -ra depends < <(dpkg-deb -f "$deb" Depends | sed 's/([^)]*)//g; s/,/ /g')
 install_in "$root" "${depends[@]}"
 in_root useradd --create-home alice
+install "$(dirname "$0")/first_jobs.sh" "$root"
 files >"$work/before"
 
 cp "$deb" "$root/fanmill.deb"
@@ -35,7 +36,7 @@ check "it can be installed" in_root dpkg -i /fanmill.deb
 rm "$root/fanmill.deb"
 check "its version is that of the program" test \
   "fanmill $(dpkg-deb -f "$deb" Version)" = "$(as_user fanmill --version)"
-check "the demo runs" as_user fanmill demo
+check "the Guide's batch and the README's pipeline run" as_user /first_jobs.sh /usr/share/doc/fanmill
 # shellcheck disable=SC2016  # likewise
 check "a cluster runs" as_user sh -ec 'HOME=$(mktemp -d); fanmill up; fanmill submit --wait echo ::: 1; fanmill down
   rm -r "$HOME"'
@@ -44,7 +45,7 @@ check "fanmill-cancel stops a command" as_user sh -ec 'HOME=$(mktemp -d); cd; fa
   fanmill-cancel "$(fanmill exec --detach sleep 600)"; fanmill down; rm -r "$HOME"'
 check "manual pages are compressed" gzip -t "$root"/usr/share/man/man1/fanmill*.1.gz
 check "all can read every file" test -z "$(find "$root" -path '*fanmill*' ! -type l ! -perm -o=r)"
-for file in copyright licences/cppzmq licences/libprotobuf docs/design/storage.md; do
+for file in copyright CHANGELOG.md licences/cppzmq licences/libprotobuf docs/design/storage.md; do
   check "there is $file" test -s "$root/usr/share/doc/fanmill/$file"
 done
 for file in bash-completion/completions/fanmill zsh/vendor-completions/_fanmill; do

@@ -16,8 +16,9 @@ install="pip install --no-index --no-build-isolation"
 # check PREFIX: the installation has to work while its environment is inactive.
 check() {
   [ "$("$1/bin/fanmill" run -k echo ::: a b | xargs)" = "a b" ]
-  "$1/bin/fanmill" demo >/dev/null
-  "$1/bin/python" -c 'import fanmill
+  PATH=$1/bin:$PATH "$root/tests/deploy/first_jobs.sh" "$root"
+  "$1/bin/python" -c 'import fanmill, importlib.metadata
+assert fanmill.__version__ == importlib.metadata.version("fanmill")
 with fanmill.local(1) as cluster:
     assert list(cluster.map(abs, [-1])) == [1]
 with fanmill.Executor(1) as pool:

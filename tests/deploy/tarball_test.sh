@@ -25,5 +25,5 @@ else
 fi
 add_alice "$root"
 install -m 644 "$tarball" "$root/fanmill.tar.gz"
-install "$here/tarball_user.sh" "$here/user_checks.sh" "$root"
+install "$here/tarball_user.sh" "$here/user_checks.sh" "$here/first_jobs.sh" "$root"
 enter --offline "$root" timeout 120 su - alice -c /tarball_user.sh </dev/null

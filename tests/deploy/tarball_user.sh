@@ -21,6 +21,7 @@ check "its line sets the PATH" "$folder/bin/fanmill" sh -c "$(tail -n 1 output);
 mkdir bin
 ln -s "$folder/bin/fanmill" bin
 PATH=$HOME/bin:$PATH
+check "the Guide's batch and the README's pipeline run" "" /first_jobs.sh "$folder/share/doc/fanmill"
 
 # A module of an HPC system offers other libraries of the same names. The system's own programs need a
 # libc, so only Fanmill gets that one.

@@ -26,5 +26,6 @@ quietly micromamba create -q -y --no-pyc -p "$root/python" --relocate-prefix /py
 mv "$root"/python/*-conda-linux-gnu/sysroot/lib64 "$root"
 chmod a+rX "$root/python"
 install -m 644 "$wheel" "$root"
-install "$here/wheel_user.sh" "$here/user_checks.sh" "$root"
+install "$here/wheel_user.sh" "$here/user_checks.sh" "$here/first_jobs.sh" "$root"
+cp -R --no-preserve=mode "$here/../../README.md" "$here/../../docs" "$root"
 enter --offline "$root" timeout 300 su - alice -c /wheel_user.sh </dev/null

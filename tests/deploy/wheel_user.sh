@@ -36,7 +36,7 @@ PATH=$venv/bin:$HOME/bin:$PATH
 check "the command is the program itself" ELF head -c 4 "$venv/bin/fanmill"
 check "it runs tasks" "task 7" fanmill run echo task ::: 7
 check "it catches a C++ exception" "see fanmill run --help" fails fanmill run -j
-check "the demo runs" "How the slots spent their time" fanmill demo
+check "the Guide's batch and the README's pipeline run" "" /first_jobs.sh /
 
 make_ssh_mock
 export HIDDEN="$venv"
