@@ -1,5 +1,5 @@
-# The version that `--version` prints: 0.1.0+git20261222.f03827e, with the day and the hash of the commit,
-# or 0.1.0 where there is no git. A new commit compiles one small file, and links only the executables that
+# The version that `--version` prints: 1.2.3+git20261222.f03827e, with the day and the hash of the commit,
+# or 1.2.3 where there is no git. A new commit compiles one small file, and links only the executables that
 # have fanmill_version. All others keep the plain version of lib/os/process.cc.
 if(CMAKE_SCRIPT_MODE_FILE)
   cmake_minimum_required(VERSION 3.25)

@@ -27,7 +27,7 @@ add_custom_target(fanmill_archive ALL DEPENDS libfanmill.a)
 
 # Both kinds of files find the installation from their own place, so it can be moved.
 set(config ${CMAKE_INSTALL_LIBDIR}/cmake/Fanmill)
-write_basic_package_version_file(FanmillConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(FanmillConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 file(RELATIVE_PATH lib_to_include ${CMAKE_INSTALL_FULL_LIBDIR} ${CMAKE_INSTALL_FULL_INCLUDEDIR})
 configure_file(FanmillConfig.cmake.in FanmillConfig.cmake @ONLY)
 configure_file(fanmill.pc.in fanmill.pc @ONLY)

@@ -2,6 +2,7 @@
 """How connect() finds a cluster, and what it refuses."""
 import os
 import socket
+import subprocess
 import sys
 import unittest
 from unittest import mock
@@ -10,6 +11,12 @@ import fanmill
 import harness
 import rig
 from fanmill._discovery import Access, find_cluster
+
+
+class Package(unittest.TestCase):
+    def test_has_the_number_of_the_command(self):
+        printed = subprocess.check_output(["fanmill", "--version"], text=True).strip()
+        self.assertEqual(printed.partition("+")[0], f"fanmill {fanmill.__version__}")
 
 
 class Connect(rig.Test):
