@@ -77,7 +77,13 @@ nav:
           - docs/reference/limits.md
           - docs/FROM-PARALLEL.md
           - docs/PERFORMANCE.md
+      - Runs:
+          - docs/reference/run.md
+          - docs/reference/continue.md
+          - docs/reference/pipe.md
       - Batches and pipelines:
+          - docs/reference/batches.md
+          - docs/reference/exec.md
           - docs/reference/operating.md
           - docs/reference/report.md
           - docs/reference/dashboard.md
@@ -105,6 +111,8 @@ nav:
           - docs/reference/kubernetes.md
           - docs/reference/remote-env.md
           - docs/reference/network.md
+          - docs/reference/relay.md
+          - docs/reference/doctor.md
           - docs/reference/tickets.md
           - docs/reference/secrets.md
           - docs/reference/usage.md
@@ -117,6 +125,9 @@ nav:
           - docs/reference/executor.md
           - docs/reference/executor-state.md
           - docs/reference/executor-cluster.md
+          - docs/reference/python-batches.md
+          - docs/reference/python-functions.md
+          - docs/reference/cpp.md
           - docs/reference/tools.md
   - Internals:
       - docs/ARCHITECTURE.md

@@ -75,5 +75,5 @@ class DoctorTest(RelayTest):
         self.assertIn(says, text)
         self.assertTrue(all(each["fix"] for each in problems))
         if cause:
-            self.assertIn(f"`{cause}`", (ROOT / "docs/DOCTOR.md").read_text())
+            self.assertIn(f"`{cause}`", (ROOT / "docs/reference/doctor.md").read_text())
         return text

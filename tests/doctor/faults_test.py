@@ -27,7 +27,7 @@ class Healthy(DoctorTest):
         *checks, last = done.stdout.splitlines()
         self.assertEqual({line.split()[0] for line in checks}, {"fine"})
         self.assertEqual(last, "No problem found.")
-        manual = (ROOT / "docs/DOCTOR.md").read_text()
+        manual = (ROOT / "docs/reference/doctor.md").read_text()
         self.assertEqual([line for line in checks if f"| {line.split()[1]} " not in manual], [])
         self.assertEqual(
             [each["role"] for each in self.status()["members"]], ["ventilator", "sink", "worker"]

@@ -7,6 +7,7 @@ The class Guide tests the page that $GUIDE names.
 The pages may have these blocks, and no others:
     ```sh          is run. Each command succeeds, unless its comment is "# exits with N".
     ```python      is run by python3, in the same shell.
+    ```X           is only saved, if its first line is a comment with the name of a .py or .cc file.
     ```text        follows a block that is run, and shows all that it prints. "..." stands for any
                    text. Times, percentages, bars and the width of spaces may differ.
     ```X not-run   is skipped.
@@ -32,10 +33,14 @@ import harness
 HERE = pathlib.Path(__file__).resolve().parent
 DOCS = HERE.parents[1] / "docs"
 BUILD = pathlib.Path(sys.argv[1]).resolve()
+# These variables stand in for an installed C++ library.
+LIBRARY = {"CPATH": DOCS.parent / "include", "LIBRARY_PATH": BUILD / "build-aux/library",
+           "PKG_CONFIG_PATH": BUILD / "build-aux/library"}
 SILENCE_MAX_S = 60
 GUIDE_WORDS_MAX = 899
 REMARKS_MAX = 3
 TIME = re.compile(r"\b(\d+\.\d+ ?|\d+ )[mu]?s\b|(?<=elapsed time: )\d+")
+FILE_NAME = re.compile(r"(?:#|//) (\w+\.(?:py|cc))\n")
 SHARE = re.compile(r"\b\d+\.\d+ ?%( +#+)?")
 
 Step = collections.namedtuple("Step", "commands shown")
@@ -51,6 +56,8 @@ def steps_of(text):
     for kind, body in blocks:
         if kind == "sh":
             steps.append(Step(body, None))
+        elif kind in ("python", "cpp") and (name := FILE_NAME.match(body)):
+            steps.append(Step(f"cat >{name[1]} <<'PROGRAM'\n{body}PROGRAM\n", None))
         elif kind == "python":
             steps.append(Step(f"python3 <<'PROGRAM'\n{body}PROGRAM\n", None))
         elif kind == "text" and before in ("sh", "python"):
@@ -179,7 +186,7 @@ class Guide(Page):
             self.assert_works(self.text, MOCK_HIDES="own" if can_hide else "",
                               FANMILL_RCLONE=str(HERE.parent / "objects/fake_rclone.py"),
                               AWS_ENDPOINT_URL=f"file://{store}", AWS_ACCESS_KEY_ID="reader",
-                              AWS_SECRET_ACCESS_KEY="of the manual")
+                              AWS_SECRET_ACCESS_KEY="of the manual", **LIBRARY)
 
 
 class Pages(Page):
@@ -223,6 +230,10 @@ class Checker(unittest.TestCase):
         self.assertEqual(faults_of(
             "```sh\nx=1\nfalse  # exits with 1\n```\n```sh not-run\nfalse\n```\n"
             "```sh\necho $x took 0.25 s; seq 3\n```\n```text\n1 took 1.5 s\n...\n3\n```\n"), [])
+
+    def test_saves_a_named_program(self):
+        self.assertEqual(faults_of("```python\n# a.py\nprint('$x')\nexit(3)\n```\n"
+                                   "```sh\npython3 a.py  # exits with 3\n```\n```text\n$x\n```"), [])
 
     def test_finds_a_false_page(self):
         for text in ("```sh\nfalse\ntrue\n```", "```sh\nfalse | cat\n```", "```sh\nexit\n```",

@@ -79,6 +79,14 @@ class Manual(unittest.TestCase):
         linked = {f"docs/{link.partition('#')[0]}" for link in links}
         self.assertEqual((pages_in("docs") | pages_in("docs/reference")) - linked, set())
 
+    def test_every_guide_of_the_contents_has_its_test(self):
+        table = read("docs/README.md").partition("\n## Guides\n")[2].partition("\n## ")[0]
+        lists = re.findall(r"foreach\(guide ([^)]*)", read("tests/manual/CMakeLists.txt"))
+        tested = {f"{name}.md" for names in lists for name in names.split()}
+        # The recipes are a collection, with a test of their own.
+        self.assertEqual(set(links_in(table)) - tested, {"RECIPES.md"},
+                         "add each guide to tests/manual/CMakeLists.txt")
+
     def test_the_tour_links_to_every_design_page(self):
         linked = {f"docs/{link}" for link in links_in(read(TOUR))}
         self.assertEqual(pages_in("docs/design") - linked, set())

@@ -7,7 +7,9 @@ jobs=$HOME/.jobs
 mkdir -p "$jobs"
 case ${0##*/} in
   ssh)
-    set -- "$(dirname "$(realpath "$0")")/../deploy/ssh-mock.sh" "${@: -2}"
+    here=$(dirname "$(realpath "$0")")
+    [ "${*: -3:1}" != -N ] || exec python3 "$here/mock_tunnel.py" "$@"
+    set -- "$here/../deploy/ssh-mock.sh" "${@: -2}"
     [ -n "$MOCK_HIDES" ] || exec "$@"
     # shellcheck disable=SC2016  # the inner shell expands the variables
     exec unshare -mu sh -c 'hostname "$1" && mount -t tmpfs none "$MOCK_HOMES/$MOCK_HIDES" && exec "$0" "$@"' "$@"

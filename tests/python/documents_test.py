@@ -31,15 +31,13 @@ class Documents(rig.Test):
 
     def test_the_programs_of_the_manual_print_what_their_comments_show(self):
         self.enterContext(rig.Parts(self.folder))
-        pages = [*rig.ROOT.glob("docs/reference/*.md"), "docs/PYTHON-BATCHES.md"]
+        pages = rig.ROOT.glob("docs/reference/*.md")
         texts = {text.split()[1]: text for page in pages for text in programs(page)}
         for name, text in texts.items():
             self.script(text, name)
         worker = self.enterContext(subprocess.Popen(
-            ["fanmill-worker", "--log-level", "error", "--tool", "upper=python3 upper.py"],
-            cwd=self.folder))
+            ["fanmill-worker", "--log-level", "error"], cwd=self.folder))
         self.addCleanup(worker.terminate)
-        del texts["upper.py"]
         for name, text in texts.items():
             with self.subTest(name):
                 if "sklearn" in text and not importlib.util.find_spec("sklearn"):

@@ -1,4 +1,4 @@
-"""Runs the tools of docs/TOOLS.md, and checks include/fanmill/tool.h.
+"""Runs the tools of the manual, and checks include/fanmill/tool.h.
     languages_test.py FANMILL CXX"""
 import os
 import pathlib
@@ -44,8 +44,9 @@ class LanguagesTest(unittest.TestCase):
         return [file.with_suffix("")]
 
     def test_each_tool_of_the_manual_works(self):
+        pages = "docs/TOOLS.md", "docs/reference/tools.md"
         tools = re.findall(r"```\w+\n(?:#|//) (upper\.\w+)\n(.*?)```",
-                           (ROOT / "docs/TOOLS.md").read_text(), re.S)
+                           "".join((ROOT / page).read_text() for page in pages), re.S)
         self.assertEqual(len(tools), 5)
         values = ["one", "", " two\nlines \\ ", "5 €", "x" * 70000] + [f"v{i}" for i in range(500)]
         for name, code in tools:
