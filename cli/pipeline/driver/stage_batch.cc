@@ -1,8 +1,7 @@
 #include "cli/pipeline/driver/stage_batch.h"
 
-#include <algorithm>
+#include <functional>
 #include <future>
-#include <list>
 #include <optional>
 #include <utility>
 
@@ -10,10 +9,8 @@
 #include "cli/base/command.h"
 #include "cli/batch/steering.h"
 #include "cli/fleet/jobs/jobs_view.h"
-#include "cli/pipeline/driver/in_place.h"
-#include "cli/pipeline/driver/log_spool.h"
+#include "cli/pipeline/driver/landings.h"
 #include "cli/pipeline/driver/newer_keys.h"
-#include "cli/pipeline/driver/publications.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
 #include "lib/core/size_text.h"
@@ -33,7 +30,7 @@ constexpr size_t kTasksAtOnceMax = 1000;
 
 }  // namespace
 
-// Turns the results of the batch into outcomes.
+// Reads and prints the results of the batch, and steers it until its end.
 class StageBatch::Reader {
  public:
   Reader(StageBatch& batch, client::Cluster& cluster) : batch_(batch), cluster_(cluster) {
@@ -45,28 +42,28 @@ class StageBatch::Reader {
       const absl::StatusOr<uint64_t> tasks = SealAsItIs(cluster_, number_);
       if (!tasks.ok()) return tasks.status();
       DropFrom(*tasks, {Outcome::Kind::kRunAgain});  // They have never run. R208
-      is_cancel_ours_ =
-          *tasks == UINT64_MAX || batch_.row_.is_halted() || spec_.group() != batch_.context_.run;
+      facts_.is_cancel_ours =
+          *tasks == UINT64_MAX || batch_.row_.is_halted() || facts_.is_of_other_run;
     }
     if (absl::Status read = ReadAll(); !read.ok()) return read;
     if (printing_.owns_lock()) printing_.unlock();
-    const bool is_cancelled =
-        results_.end() && results_.end()->cancelled && (is_cancel_ours_ || !IsCancelledForLoss());
-    const bool is_by_user = is_cancelled && !is_cancel_ours_ && !HasHalted();
+    const bool is_cancelled = results_.end() && results_.end()->cancelled &&
+                              (facts_.is_cancel_ours || !IsCancelledForLoss());
+    const bool is_by_user = is_cancelled && !facts_.is_cancel_ours && !HasHalted();
     DropFrom(0, {is_by_user ? Outcome::Kind::kTaskFailed : Outcome::Kind::kRunAgain,
                  absl::StrCat("batch ", number_,
                               is_cancelled ? " was cancelled"
                                            : " was lost by a server; submit the pipeline again")});
-    while (HasUnlanded() && site_.phase != Phase::kAborted) {
+    while (!landings_.empty() && site_.phase != Phase::kAborted) {
       WaitFor(kAdoptionWait);
-      if (absl::Status landed = LandDecided(); !landed.ok()) return landed;
+      if (absl::Status landed = landings_.Continue(facts_); !landed.ok()) return landed;
     }
-    if (HasUnlanded()) return absl::CancelledError("");
+    if (!landings_.empty()) return absl::CancelledError("");
     if (results_.end()) batch_.delivery_.objects().Finish(number_);
     return batch_.carrier_->Release(true);
   }
 
-  bool has_failures() const { return has_failures_; }
+  bool has_failures() const { return landings_.has_failures(); }
 
  private:
   absl::Status ReadAll() {
@@ -76,8 +73,8 @@ class StageBatch::Reader {
           !done.ok())
         return done;
       auto next = results_.Next(phase == Phase::kLastRead ? Duration{0}
-                                : HasUnlanded()           ? kAdoptionWait
-                                                          : kBatchWait);
+                                : landings_.empty()       ? kBatchWait
+                                                          : kAdoptionWait);
       if (!next.ok() && cluster_.connection().known().IsLost(number_)) break;
       if (absl::IsDataLoss(next.status())) return absl::UnavailableError(next.status().message());
       if (!next.ok() && !absl::IsNotFound(next.status())) return next.status();
@@ -128,9 +125,8 @@ class StageBatch::Reader {
       if (absl::Status halted = Halt(); !halted.ok()) return halted;
     }
     if (phase == Phase::kCancelling) CancelBatch();
-    const absl::Status landed = LandDecided();
-    checked_.clear();
-    results_.SetUsed(!HasUnlanded());
+    const absl::Status landed = landings_.Continue(facts_);
+    results_.SetUsed(landings_.empty());
     return landed.ok() ? batch_.carrier_->Release(false) : landed;
   }
 
@@ -143,13 +139,10 @@ class StageBatch::Reader {
     std::shared_ptr<Flight> flight = entry->second;
     if (!result.part) batch_.open_.erase(entry);
     lock.unlock();
-    if (absl::Status printed = flight->has_log ? spool_.Add(result) : Print(result);
+    if (absl::Status printed = flight->has_log ? landings_.AddToLog(result) : Print(result);
         !printed.ok() || result.part)
       return printed;
-    if (flight->fate != Fate::kUndecided) return Land(result, std::move(flight));
-    result.out = {};
-    undecided_.emplace_back(std::move(result), std::move(flight));
-    return absl::OkStatus();
+    return landings_.Add(std::move(result), std::move(flight), facts_);
   }
 
   absl::Status Print(const client::Result& result) {
@@ -168,92 +161,6 @@ class StageBatch::Reader {
     rows::BatchRow row;
     row.add_printed(result.task);
     return printed.ok() ? batch_.Log(row) : printed;
-  }
-
-  bool HasUnlanded() const { return !undecided_.empty() || !publications_.empty(); }
-
-  absl::Status LandDecided() {
-    absl::Status status = publications_.Collect(Duration{0});
-    std::erase_if(undecided_, [&](const auto& entry) {
-      if (entry.second->fate == Fate::kUndecided || !status.ok()) return false;
-      status = Land(entry.first, entry.second);
-      return true;
-    });
-    return status;
-  }
-
-  absl::Status Land(const client::Result& result, std::shared_ptr<Flight> flight) {
-    absl::Status files;
-    if (flight->fate == Fate::kWanted) {
-      flight->run = result.run;
-      flight->cpu = result.cpu;
-      flight->was_retried = result.attempt > 1;
-      flight->peak_bytes = result.peak_bytes;
-      flight->start = std::max(flight->ready, std::min(StartOf(result), DriverTime() - result.run));
-      flight->has_failed = !result.ok();
-      const BatchFacts facts{site_.IsCluster(), is_cancel_ours_,
-                             spec_.group() != batch_.context_.run};
-      flight->outcome = result.ok() ? Outcome{Outcome::Kind::kOk} : FailureOf(result, spec_, facts);
-      if (HasRun(result)) files = TakeAll(result, *flight);
-    }
-    spool_.Forget(result.task);
-    absl::Status status = Conclude(std::move(flight), files);
-    while (status.ok() && publications_.is_full())
-      status = site_.phase == Phase::kAborted ? absl::CancelledError("")
-                                              : publications_.Collect(kAdoptionWait);
-    return status;
-  }
-
-  // A flight with objects comes here again when they are published.
-  absl::Status Conclude(std::shared_ptr<Flight> flight, const absl::Status& files) {
-    flight->outcome = OutcomeOf(flight->outcome, files, site_.phase == Phase::kCancelling);
-    if (flight->outcome.stops_run()) return files;
-    if (flight->staged != nullptr) {
-      publications_.Add(flight);
-      return absl::OkStatus();
-    }
-    has_failures_ = has_failures_ || flight->outcome.kind == Outcome::Kind::kTaskFailed;
-    batch_.context_.on_outcome(&batch_, std::move(flight));
-    return absl::OkStatus();
-  }
-
-  // Once the products are recorded, a later driver may reuse an older success. So the log comes
-  // first, unless its folder would pass for a product.
-  absl::Status TakeAll(const client::Result& result, Flight& flight) {
-    flight.has_written_log = flight.has_log && !flight.log.empty();
-    if (!flight.has_written_log) return TakeFiles(result, flight);
-    const bool is_in_product =
-        std::ranges::any_of(flight.task->products_in_place,
-                            [&](const auto& path) { return IsWithin(flight.log, path); });
-    absl::Status status = is_in_product ? TakeFiles(result, flight) : absl::OkStatus();
-    const auto fill = [&](int fd) { return spool_.CopyTo(result.task, fd); };
-    status.Update(batch_.context_.book.files().IsRemote(flight.log)
-                      ? ObjectDelivery::KeepLog(flight, fill)
-                      : batch_.delivery_.WriteLog(flight, fill));
-    if (!is_in_product) status.Update(TakeFiles(result, flight));
-    return status;
-  }
-
-  absl::Status TakeFiles(const client::Result& result, Flight& flight) {
-    absl::Status status = result.ok() ? CheckWatched(batch_.context_.book.files(), flight, checked_)
-                                      : absl::OkStatus();
-    if (spec_.has_files())
-      return status.ok() ? batch_.carrier_->Fetch(cluster_, number_, result, flight) : status;
-    const TransferWatch watch = [this](const TransferNews&) {
-      return cluster_.connection().Interrupted();
-    };
-    return TakeProductsInPlace(batch_.context_.book, result, status, watch, flight);
-  }
-
-  // A worker's clock may differ from the driver's, so the batch's start is the better origin.
-  Duration StartOf(const client::Result& result) {
-    if (!origin_ && site_.IsCluster()) {
-      const absl::StatusOr<pb::CommandReply> reply = cluster_.Status(number_);
-      const uint64_t age =
-          reply.ok() && !reply->states().empty() ? reply->states(0).start_age_us() : 0;
-      origin_ = age == 0 ? Duration{0} : DriverTime() - Micros(age);
-    }
-    return origin_ > Duration{0} ? *origin_ + result.began : result.start;
   }
 
   absl::Status OnIdle() {
@@ -299,7 +206,7 @@ class StageBatch::Reader {
 
   // The request is repeated until the batch ends, which it may have done by itself.
   void CancelBatch() {
-    is_cancel_ours_ = true;
+    facts_.is_cancel_ours = true;
     cluster_.Cancel(number_).IgnoreError();
   }
 
@@ -321,19 +228,20 @@ class StageBatch::Reader {
   const uint32_t number_ = batch_.number_;
   client::ResultReader results_{cluster_, number_};
   std::unique_lock<std::mutex> printing_{batch_.context_.printing, std::defer_lock};
-  LogSpool spool_{spec_.cwd() + "/.fanmill"};
-  CheckedSets checked_;  // since the last read
-  RangeSet printed_;     // by an earlier driver
-  std::list<std::pair<client::Result, std::shared_ptr<Flight>>> undecided_;
-  std::optional<Duration> origin_;  // 0: the controller no longer knows it
+  RangeSet printed_;  // by an earlier driver
   Instant ask_at_ = Now() + (batch_.is_adopted_ ? Duration{0} : kAskStatusEvery);
   client::WaitingReasons reasons_;
-  int lost_answers_ = 0;         // So often in a row, the batch seemed to be gone.
-  bool is_cancel_ours_ = false;  // This driver has cancelled the batch, or an earlier one may have.
-  bool has_failures_ = false;
+  int lost_answers_ = 0;  // So often in a row, the batch seemed to be gone.
   bool is_paused_ = false;
-  Publications publications_{batch_.delivery_.objects(), number_,
-                             std::bind_front(&Reader::Conclude, this)};
+  BatchFacts facts_{.is_on_cluster = site_.IsCluster(),
+                    .is_of_other_run = spec_.group() != batch_.context_.run};
+  Landings landings_{site_,
+                     cluster_,
+                     number_,
+                     spec_,
+                     batch_.delivery_,
+                     *batch_.carrier_,
+                     std::bind_front(batch_.context_.on_outcome, &batch_)};
 };
 
 StageBatch::StageBatch(BatchContext& context, rows::BatchRow row, FileSets common)
