@@ -14,10 +14,11 @@
 #include "cli/fleet/supervisor/drivers.h"
 #include "cli/pipeline/costs/summary.h"
 #include "cli/pipeline/driver/driver.h"
-#include "cli/pipeline/driver/newer_keys.h"
+#include "cli/pipeline/file/keys.h"
 #include "cli/pipeline/graph/project.h"
 #include "cli/pipeline/watcher.h"
 #include "lib/client/await.h"
+#include "lib/client/batch_terms.h"
 #include "lib/client/connection.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
@@ -95,16 +96,16 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   const bool is_done = !folder.Has("batches") && HasNothingToDo(**project);
   const auto cluster = reached.get();
   status = cluster.status();
+  const bool has_remote = (*project)->record.folder().has_remote();
+  if (status.ok() && has_remote) status = (*cluster)->Require(kRevisionRemote, "remote folders");
   std::set<std::string> notices;
   for (const Settings& settings : (*project)->pipeline.settings) {
     const std::string notice = PixiNotice(settings.spec, "the key 'env'");
     if (!notice.empty() && notices.insert(notice).second) cli::Say(notice);
-    if (status.ok()) status = RequireNewerKeys(**cluster, settings.spec);
+    if (status.ok()) status = client::RequireTerms(**cluster, settings.spec, KeyPhrase);
   }
-  if (status.ok() && (*project)->record.folder().has_remote()) {
-    status = (*cluster)->Require(kRevisionRemote, "remote folders");
-    if (status.ok())
-      status = is_done ? (*project)->record.folder().fault() : (*project)->CheckTargets();
+  if (status.ok() && has_remote) {
+    status = is_done ? (*project)->record.folder().fault() : (*project)->CheckTargets();
     for (std::string& entry : cli::RemoteVariables()) order.add_remote_variables(std::move(entry));
   }
   if (status.ok() && folder.Has("batches") && !folder.Has("text"))

@@ -10,8 +10,9 @@
 #include "cli/batch/steering.h"
 #include "cli/fleet/jobs/jobs_view.h"
 #include "cli/pipeline/driver/landings.h"
-#include "cli/pipeline/driver/newer_keys.h"
+#include "cli/pipeline/file/keys.h"
 #include "lib/client/await.h"
+#include "lib/client/batch_terms.h"
 #include "lib/client/connection.h"
 #include "lib/core/size_text.h"
 #include "lib/os/process.h"
@@ -300,7 +301,7 @@ absl::StatusOr<std::unique_ptr<client::BatchWriter>> StageBatch::Open(client::Cl
     row_.mutable_spec()->set_limit_of(context_.limits[row_.settings()]);
   }
   absl::Status status = cluster.Require(kRevisionRepeats, "pipelines");
-  if (status.ok()) status = RequireNewerKeys(cluster, row_.spec());
+  if (status.ok()) status = client::RequireTerms(cluster, row_.spec(), KeyPhrase);
   row_.set_cluster(cluster.connection().self().cluster);
   if (status.ok()) status = Log(row_, true);
   if (!status.ok()) return status;

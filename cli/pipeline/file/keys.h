@@ -74,6 +74,10 @@ inline constexpr char kPipeNotice[] =
 
 // The OptionName of a pipeline: returns the key for a word of the command line of `submit`.
 std::string KeyName(const std::string& option);
+// Returns "the key 'pin'" for "--pin". It suits a message that names no line of the file.
+inline std::string KeyPhrase(const std::string& option) {
+  return "the key '" + KeyName(option) + "'";
+}
 
 }  // namespace fanmill::pipeline
 
