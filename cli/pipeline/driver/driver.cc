@@ -173,7 +173,7 @@ void Driver::Decide(NodeId id) {
   }
   if (task.ready == Duration{0}) task.ready = DriverTime();
   if (adopted && !adopted.mapped()->has_landed) return Resume(id, decision.key, *adopted.mapped());
-  if (failed_.contains(task.id) && failed_[task.id]->ticket == TicketOf(id, decision.key))
+  if (failed_.contains(task.id) && failed_[task.id]->ticket == TicketOf(project_, id, decision.key))
     return Conclude(id, failed_[task.id]);
   // Send has to know whether a task has written the old products.
   const std::string unread =
@@ -244,7 +244,7 @@ void Driver::Halt(pb::Halted why) {
 void Driver::Send(const Backlog::Entry& entry) {
   const NodeId id = entry.task;
   const auto flight = std::make_shared<Flight>();
-  Fill(id, *flight);
+  FillFlight(project_, id, *flight);
   absl::Status status = site_.Refusal(flight->task->settings);
   if (status.ok()) status = project_.software.Check(graph_.SettingsOf(id));
   if (status.ok()) status = ClearProductsInPlace(book_, *flight);
@@ -252,27 +252,28 @@ void Driver::Send(const Backlog::Entry& entry) {
     const Outcome outcome = OutcomeOf({Outcome::Kind::kOk}, status, false);
     return outcome.stops_run() ? OnError(status) : graph_.Fail(id, outcome.cause);
   }
-  backlog_.OnSent(*flight);
-  estimates_.OnSent();
-  has_sent_ = true;
-  graph_.MarkSent(id);
+  NoteSent(*flight);
   flight->has_log = !flight->log.empty();
-  flight->ticket = TicketOf(id, entry.key);
+  flight->ticket = TicketOf(project_, id, entry.key);
   flight->ready = graph_.task(id).ready;
   flight->rank = entry.rank;
-  flight->sent = FilesOf(id, Input::Use::kSend, false);
-  batches_.Add(flight, EditablesOf(id), [&] { return FilesOf(id, Input::Use::kSend, true); });
+  flight->sent = OwnFilesOf(project_, id);
+  batches_.Add(flight, EditablesOf(id), [&] { return CommonFilesOf(project_, id); });
 }
 
 // An outdated flight has to end first too, because its task may write to the folder.
 void Driver::Resume(NodeId id, const Digest& key, Flight& adopted) {
-  Fill(id, adopted);
-  backlog_.OnSent(adopted);
+  FillFlight(project_, id, adopted);
+  NoteSent(adopted);
+  adopted.fate = adopted.ticket == TicketOf(project_, id, key) ? Flight::Fate::kWanted
+                                                               : Flight::Fate::kUnwanted;
+}
+
+void Driver::NoteSent(const Flight& flight) {
+  backlog_.OnSent(flight);
   estimates_.OnSent();
   has_sent_ = true;
-  graph_.MarkSent(id);
-  adopted.fate =
-      adopted.ticket == TicketOf(id, key) ? Flight::Fate::kWanted : Flight::Fate::kUnwanted;
+  graph_.MarkSent(flight.node);
 }
 
 // A local task uses its software in place.
@@ -284,37 +285,6 @@ SentEditables Driver::EditablesOf(NodeId id) {
         "stage ", project_.pipeline.stages[graph_.dag()[id].stage].name, ": ", editables.notice);
   }
   return editables;
-}
-
-void Driver::Fill(NodeId id, Flight& flight) {
-  flight.node = id;
-  flight.task = &graph_.task(id);
-  flight.watched = FilesOf(id, Input::Use::kWatch, false);
-  flight.log = graph_.LogOf(id);
-  flight.makes_temporary = graph_.SettingsOf(id).is_temporary;
-  flight.reads_temporary = project_.temporaries.DepthOf(id) > 0;
-}
-
-// Sent files are common if all tasks of the batch have them.
-FileSets Driver::FilesOf(NodeId id, Input::Use use, bool wants_common) {
-  FileSets sets;
-  const size_t tasks = std::max(graph_.TasksWith(graph_.task(id).settings), 2U);
-  for (const NodeId parent : graph_.dag()[id].parents) {
-    const Vertex& node = graph_.dag()[parent];
-    if (node.type != Vertex::Type::kFiles || graph_.inputs()[parent].use != use) continue;
-    const bool is_common = use == Input::Use::kSend && node.children.size() >= tasks;
-    if (is_common == wants_common) sets.push_back(project_.reuse.FilesOf(parent));
-  }
-  return sets;
-}
-
-// The ticket also covers the times of watched files, which may change while no driver lives.
-Digest Driver::TicketOf(NodeId id, const Digest& key) {
-  uint64_t sum = project_.reuse.RunsAnyway(id) ? context_.run : 0;
-  for (const auto& files : FilesOf(id, Input::Use::kWatch, false)) {
-    for (const FileAt& file : *files) sum += file.version.stamp.modified_ns;
-  }
-  return Digest::Of({key.view(), graph_.SettingsOf(id).digest.view(), absl::StrCat(sum)});
 }
 
 void Driver::OnOutcome(const StageBatch* batch, const std::shared_ptr<Flight>& flight) {

@@ -62,10 +62,8 @@ class Driver {
   void Halt(pb::Halted why);
   void Send(const Backlog::Entry& entry);
   void Resume(NodeId id, const Digest& key, Flight& adopted);
-  void Fill(NodeId id, Flight& flight);
+  void NoteSent(const Flight& flight);
   SentEditables EditablesOf(NodeId id);
-  FileSets FilesOf(NodeId id, Input::Use use, bool wants_common);
-  Digest TicketOf(NodeId id, const Digest& key);
   void OnOutcome(const StageBatch* batch, const std::shared_ptr<Flight>& flight);
   void Conclude(NodeId id, const std::shared_ptr<Flight>& flight);
   void Succeed(const Flight& flight);

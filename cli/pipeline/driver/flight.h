@@ -17,6 +17,8 @@
 
 namespace fanmill::pipeline {
 
+class Project;
+
 using FileSets = std::vector<std::shared_ptr<const FileSet>>;
 
 struct Flight {
@@ -56,6 +58,15 @@ struct Flight {
 };
 
 using Flights = std::vector<std::shared_ptr<Flight>>;
+
+// These describe a task whose inputs Reuse::Decide has read. FillFlight sets the fields that an
+// adopted flight needs too.
+void FillFlight(Project& project, NodeId id, Flight& flight);
+// A sent file is common if all tasks of the batch have it.
+FileSets OwnFilesOf(Project& project, NodeId id);
+FileSets CommonFilesOf(Project& project, NodeId id);
+// Returns a digest that a flight must have to count as the task with this key.
+Digest TicketOf(Project& project, NodeId id, const Digest& key);
 
 // Returns the time since 1970. It does not jump while the process runs.
 inline Duration DriverTime() {
