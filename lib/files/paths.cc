@@ -237,4 +237,9 @@ bool ReturnPatterns::Selects(const PathPattern& pattern, std::string_view path,
   return true;
 }
 
+bool PatternCovers(std::string_view pattern, std::string_view path) {
+  const absl::StatusOr<PathPattern> parsed = PathPattern::Parse(pattern);
+  return parsed.ok() && parsed->Matches(path) != PathPattern::Match::kNo;
+}
+
 }  // namespace fanmill

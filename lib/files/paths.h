@@ -87,6 +87,9 @@ class PathPattern {
   bool matches_dots_;
 };
 
+// Returns true if the pattern is valid, and matches the clean path or a folder above it.
+bool PatternCovers(std::string_view pattern, std::string_view path);
+
 // The paths that one task returns. R184
 struct ReturnPatterns {
   // Returns true if the pattern matches the path, and nothing is excluded behind its literal start.

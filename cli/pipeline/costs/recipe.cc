@@ -79,11 +79,9 @@ bool IsProgramOf(const Stage& stage, const std::string& path) {
 
 std::set<std::string> LiteralInputsOf(const Definition& pipeline, const Stage& stage) {
   std::set<std::string> patterns;
-  for (const Words* words : {&stage.ties.sent, &stage.ties.watched}) {
-    for (std::string word : *words) {
-      if (InBraces(word).empty() && CleanPattern(pipeline.folder, true, word).ok())
-        patterns.insert(word);
-    }
+  for (std::string word : stage.ties.Inputs()) {
+    if (InBraces(word).empty() && CleanPattern(pipeline.folder, true, word).ok())
+      patterns.insert(word);
   }
   return patterns;
 }

@@ -41,11 +41,9 @@ absl::StatusOr<std::string> ProductBook::AdmitFailed(NodeId task, const std::str
     return absl::InvalidArgumentError(absl::StrCat("it cannot return ", PathText(path)));
   if (name != path && suffixed_.empty())
     suffixed_ = absl::StrCat(PathText(name), " of task ", PathText(id));
-  const bool is_product = std::ranges::any_of(
-      ReturnsOf(project_.pipeline, graph.task(task)), [&](const std::string& pattern) {
-        const absl::StatusOr<PathPattern> parsed = PathPattern::Parse(pattern);
-        return parsed.ok() && parsed->Matches(name) != PathPattern::Match::kNo;
-      });
+  const bool is_product =
+      std::ranges::any_of(ReturnsOf(project_.pipeline, graph.task(task)),
+                          [&](const std::string& pattern) { return PatternCovers(pattern, name); });
   const absl::Status announced =
       Announce(task, name, is_product ? rows::File::ARRIVING : rows::File::LOG);
   if (!announced.ok()) return announced;
@@ -57,7 +55,7 @@ void ProductBook::NoteWritten(NodeId task, const FileSet& files, Record::Kind ki
   const std::lock_guard lock(mutex_);
   const bool is_in_place = !project_.graph.SettingsOf(task).has_scratch();
   for (const FileAt& written : files) {
-    const std::string link = LinkTargetAt(PathIn(folder_, written.path));
+    const std::string link = LinkTargetAt(PathIn(folder(), written.path));
     const bool is_own_link = !link.empty() && (is_in_place || link == written.link);
     const auto note = [&](const std::string& path) {
       Record::File& file = project_.record.files()[path];

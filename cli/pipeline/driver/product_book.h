@@ -18,7 +18,7 @@ class ProductBook {
   // The arguments outlive it. The mutex guards the project.
   ProductBook(Project& project, std::recursive_mutex& mutex) : project_(project), mutex_(mutex) {}
 
-  const std::string& folder() const { return folder_; }
+  const std::string& folder() const { return files().path(); }
   const ProjectFolder& files() const { return project_.record.folder(); }
   std::unique_lock<std::recursive_mutex> Lock() { return std::unique_lock(mutex_); }
 
@@ -53,7 +53,6 @@ class ProductBook {
  private:
   Project& project_;
   std::recursive_mutex& mutex_;
-  const std::string folder_ = project_.pipeline.folder;
   std::unordered_map<std::string, std::string> failed_;  // the id of the task, by the path
   std::string suffixed_;                                 // the first such path
   Words set_aside_;

@@ -65,6 +65,13 @@ struct Task {
 
 // The keys that connect tasks.
 struct Ties {
+  // Returns the sent patterns, and then the watched ones.
+  Words Inputs() const {
+    Words all = sent;
+    all.insert(all.end(), watched.begin(), watched.end());
+    return all;
+  }
+
   Words sent;
   Words watched;
   Words returned;

@@ -4,10 +4,10 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "cli/pipeline/file/script.h"
+#include "lib/core/secrets.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -38,8 +38,7 @@ absl::Status Parameters::Declare(const Key& key) {
   const auto wrong = [&](const std::string& why) {
     return pipeline_.Fault(key.line, absl::StrCat("the parameter ", PathText(name), " ", why));
   };
-  if (name.empty() || absl::ascii_isdigit(name[0]) ||
-      name.find_first_not_of(kNameCharacters) != name.npos)
+  if (!IsNameOfVariable(name))
     return wrong("has an invalid name (expected letters, digits and _, with no digit first)");
   if (IsReserved(name))
     return wrong("would hide a variable of the shell or of Fanmill; rename it, as in MY_" + name);
@@ -123,7 +122,7 @@ absl::Status Parameters::FillWord(Key& key, std::string& word) {
       continue;
     }
     ++at;
-    if (entry == nullptr && (!has_brace || name.empty() || absl::ascii_isdigit(name[0]))) continue;
+    if (entry == nullptr && (!has_brace || !IsNameOfVariable(name))) continue;
     const std::string why = absl::StrCat(
         key.name, ": ",
         entry == nullptr ? Unknown(name)

@@ -73,8 +73,7 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(Definition& pipeline, uint32_t ind
   if (!stage.table_copy.empty()) options.file = stage.table_copy;
   options.skip_blank = !options.file.empty();
   // The source looks for the names of values in these paths.
-  Words& inputs = options.files.sent = stage.ties.sent;
-  inputs.insert(inputs.end(), stage.ties.watched.begin(), stage.ties.watched.end());
+  const Words& inputs = options.files.sent = stage.ties.Inputs();
   options.files.returned = stage.ties.returned;
   options.files.returned_failed = failed;
   options.files.returned_failed.push_back(stage.ties.log);

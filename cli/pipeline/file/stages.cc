@@ -68,8 +68,7 @@ bool MayReturn(const Stage& stage, const std::string& path) {
     std::string glob;
     for (const Piece& piece : ParseWord(word, {{}, false, "", true, NamesIn(word)}))
       glob += std::holds_alternative<Placeholder>(piece) ? "*" : std::get<std::string>(piece);
-    const absl::StatusOr<PathPattern> pattern = PathPattern::Parse(glob);
-    return pattern.ok() && pattern->Matches(path) != PathPattern::Match::kNo;
+    return PatternCovers(glob, path);
   });
 }
 

@@ -21,10 +21,8 @@ FileTree::FileTree(const Definition& pipeline, const Record& record)
       software_.insert(path);
   }
   for (const Stage& stage : pipeline.stages) {
-    for (const Words* words : {&stage.ties.sent, &stage.ties.watched}) {
-      for (const std::string& word : *words)
-        named_[CleanPath(WithoutEscapes(word)).value_or("")].insert(returns_.size());
-    }
+    for (const std::string& word : stage.ties.Inputs())
+      named_[CleanPath(WithoutEscapes(word)).value_or("")].insert(returns_.size());
     std::vector<StageGlob>& globs = returns_.emplace_back();
     for (const std::string& word : stage.ties.returned) {
       const std::string glob = absl::StrJoin(globs.emplace_back(stage, word).parts(), "/");

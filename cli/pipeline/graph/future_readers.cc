@@ -11,8 +11,7 @@ namespace {
 constexpr int kComparisonsMax = 64;
 
 bool MayMatch(const std::string& pattern, const std::string& path) {
-  const absl::StatusOr<PathPattern> parsed = PathPattern::Parse(pattern);
-  return pattern == "./" || (parsed.ok() && parsed->Matches(path) != PathPattern::Match::kNo);
+  return pattern == "./" || PatternCovers(pattern, path);
 }
 
 }  // namespace
@@ -34,13 +33,11 @@ void FutureReaders::AddNewNodes() {
     }
     if (node.type != Vertex::Type::kValues) continue;
     const Stage& stage = graph_.pipeline().stages[node.stage];
-    for (const Words* words : {&stage.ties.sent, &stage.ties.watched}) {
-      for (const std::string& word : *words) {
-        if (InBraces(word).empty()) continue;  // It has a node of its own.
-        Words parts = StageGlob(stage, word).parts();
-        parts.erase(std::ranges::find(parts, "**"), parts.end());
-        Add(added_, parts.empty() ? "./" : absl::StrJoin(parts, "/"));
-      }
+    for (const std::string& word : stage.ties.Inputs()) {
+      if (InBraces(word).empty()) continue;  // It has a node of its own.
+      Words parts = StageGlob(stage, word).parts();
+      parts.erase(std::ranges::find(parts, "**"), parts.end());
+      Add(added_, parts.empty() ? "./" : absl::StrJoin(parts, "/"));
     }
   }
 }

@@ -251,16 +251,14 @@ std::set<uint32_t> Inputs::GuessParents(uint32_t index, bool needs_placeholder) 
   for (const std::string& name : stage.ties.after) {
     if (!needs_placeholder) parents.insert(*pipeline_.FindStage(name));
   }
-  for (const Words* words : {&stage.ties.sent, &stage.ties.watched}) {
-    for (const std::string& word : *words) {
-      if (needs_placeholder && InBraces(word).empty()) continue;
-      const StageGlob read(stage, word);
-      const auto overlaps = [&](const StageGlob& glob) {
-        return MayOverlap(read.parts(), glob.parts());
-      };
-      for (uint32_t above = 0; above < index; ++above) {
-        if (std::ranges::any_of(tree_.ReturnsOf(above), overlaps)) parents.insert(above);
-      }
+  for (const std::string& word : stage.ties.Inputs()) {
+    if (needs_placeholder && InBraces(word).empty()) continue;
+    const StageGlob read(stage, word);
+    const auto overlaps = [&](const StageGlob& glob) {
+      return MayOverlap(read.parts(), glob.parts());
+    };
+    for (uint32_t above = 0; above < index; ++above) {
+      if (std::ranges::any_of(tree_.ReturnsOf(above), overlaps)) parents.insert(above);
     }
   }
   return parents;

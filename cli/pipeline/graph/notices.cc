@@ -14,8 +14,7 @@ constexpr size_t kLeftOutShownMax = 10;
 
 void AddAboutValues(const Definition& pipeline, Words& notices) {
   for (const Stage& stage : pipeline.stages) {
-    Words words = stage.ties.sent;
-    words.insert(words.end(), stage.ties.watched.begin(), stage.ties.watched.end());
+    const Words words = stage.ties.Inputs();
     const auto has_value = [](const std::string& word) { return !InBraces(word).empty(); };
     const auto has_each = [&](const std::string& word) {
       return has_value(word) || MayOverlap(PartsOfPath(word), PartsOfPath(stage.each));

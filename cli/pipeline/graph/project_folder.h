@@ -27,6 +27,7 @@ class ProjectFolder {
   explicit ProjectFolder(std::string path) : path_(std::move(path)) {}
   void SetRemotes(const pb::Remotes& remotes);
 
+  const std::string& path() const { return path_; }
   bool has_remote() const { return index_ != nullptr; }
   bool IsRemote(std::string_view path) const {
     return has_remote() && RemoteFolderOf(index_->store().remotes(), path) != nullptr;

@@ -92,7 +92,7 @@ absl::Status Record::Read() {
 }
 
 void Record::SetStages(const Definition& pipeline) {
-  project_folder_.SetRemotes(pipeline.remotes);
+  folder_.SetRemotes(pipeline.remotes);
   ForeseeObjects(true);
   std::vector<int16_t> present(std::exchange(stages_, {}).size(), kOfRemovedStage);
   const auto recorded = std::exchange(indexes_, {});
@@ -109,7 +109,7 @@ void Record::SetStages(const Definition& pipeline) {
       file.kind = rows::File::ARRIVING;  // It has no success.
     if (IsTemporary(file)) temporary_folders_.emplace(FolderOf(path));
     if (file.stage == kOfRemovedStage && file.version.stamp.mode != 0 &&
-        !project_folder_.HasVersion(path, file.version))
+        !folder_.HasVersion(path, file.version))
       file.stage = kSource;  // The user has replaced it.
   }
   recorded_tasks_.resize(stages_.size());
@@ -132,7 +132,7 @@ void Record::FindReplacedWithoutStamp() {
       if (StageOfFile(product.name()) != kOfRemovedStage) continue;
       File& file = files_[product.name()];
       if (file.version.stamp.mode == 0)
-        is_original[&file] |= !IsReplaced(PathIn(folder_, product.name()), product, success);
+        is_original[&file] |= !IsReplaced(PathIn(folder_.path(), product.name()), product, success);
     }
   }
   for (const auto& [file, is_kept] : is_original) {
@@ -145,15 +145,15 @@ absl::Status Record::Tidy() {
     if (file.second.is_current ||
         (IsTemporary(file.second) && file.second.kind == rows::File::PRODUCT))
       return false;
-    if (file.second.is_claimed && file.first.ends_with('/') && project_folder_.IsRemote(file.first))
+    if (file.second.is_claimed && file.first.ends_with('/') && folder_.IsRemote(file.first))
       return false;
-    const mode_t mode = project_folder_.OwnStampOf(file.first).mode;
+    const mode_t mode = folder_.OwnStampOf(file.first).mode;
     return mode == 0 ||
            (S_ISDIR(mode) && !file.first.ends_with('/') && file.second.kind == rows::File::PRODUCT);
   };
   const bool has_forgotten = std::erase_if(files_, is_gone) > 0;
   absl::Status flushed = log_.Flush();
-  flushed.Update(project_folder_.fault());
+  flushed.Update(folder_.fault());
   if (!flushed.ok() || (!has_forgotten && (log_.size() == read_bytes_ || read_bytes_ == 0)))
     return flushed;
   uint64_t live = history_.size();
@@ -204,19 +204,18 @@ int Record::StageOfFile(const std::string& path) const {
 bool Record::IsWritten(const std::string& path) const {
   const File* const file = FindFile(path);
   if (file == nullptr) return false;
-  if (!project_folder_.IsRemote(path)) return file->IsWrittenAt(PathIn(folder_, path));
-  return MarkOf(file->version.digest) == file->written &&
-         project_folder_.HasVersion(path, file->version);
+  if (!folder_.IsRemote(path)) return file->IsWrittenAt(PathIn(folder_.path(), path));
+  return MarkOf(file->version.digest) == file->written && folder_.HasVersion(path, file->version);
 }
 
 void Record::ForeseeObjects(bool wants_products) const {
-  if (!project_folder_.has_remote()) return;
+  if (!folder_.has_remote()) return;
   Words patterns;
   for (const auto& [path, file] : files_) {
     if ((file.stage != kSource) == wants_products) patterns.push_back(WithEscapes(path));
   }
-  project_folder_.Foresee(
-      patterns, wants_products ? ObjectIndex::Reach::kFolders : ObjectIndex::Reach::kMatches);
+  folder_.Foresee(patterns,
+                  wants_products ? ObjectIndex::Reach::kFolders : ObjectIndex::Reach::kMatches);
 }
 
 void Record::SaveFile(const std::string& path) { log_.Add(RowOf(path, files_[path])); }

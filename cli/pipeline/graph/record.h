@@ -57,7 +57,7 @@ class Record {
   void SetStages(const Definition& pipeline);
   // The changes reach the disk through it. Without Open, they stay in memory.
   RowLog& log() { return log_; }
-  const ProjectFolder& folder() const { return project_folder_; }
+  const ProjectFolder& folder() const { return folder_; }
   // Forgets deleted files and their tasks, unless they are temporary. Rewrites the file if half of
   // it is dead. Call it last.
   absl::Status Tidy();
@@ -125,8 +125,7 @@ class Record {
   std::string RowOf(const std::string& path, const File& file) const;
   int16_t IndexOf(const std::string& stage);
 
-  std::string folder_;
-  ProjectFolder project_folder_{folder_};
+  ProjectFolder folder_;
   const uint64_t boot_;
   RowLog log_;
   uint64_t read_bytes_ = 0;

@@ -15,10 +15,8 @@ absl::Status RemotePaths::AddStage(uint32_t index) {
   (stage.each.ends_with('/') ? inputs_ : values_).push_back(stage.each);
   for (const std::string& word : stage.ties.returned)
     products_.push_back(WithEscapes(StageGlob(stage, word).folder()) + "/*");
-  for (const Words* words : {&stage.ties.sent, &stage.ties.watched}) {
-    for (const std::string& word : *words) {
-      if (InBraces(word).empty()) inputs_.push_back(word);
-    }
+  for (const std::string& word : stage.ties.Inputs()) {
+    if (InBraces(word).empty()) inputs_.push_back(word);
   }
   Ties ties = stage.ties;
   ties.sent.push_back(stage.each);
