@@ -127,16 +127,11 @@ absl::StatusOr<std::shared_ptr<const Rclone::Session>> Rclone::Connect(const Tra
 }
 
 absl::Status Rclone::ReadVariables(const std::string& path, Session& session) const {
-  const auto split = [](const std::vector<std::string>& entries) {
-    std::map<std::string, std::string> variables;
-    for (const std::string& entry : entries)
-      variables[entry.substr(0, entry.find('='))] = entry.substr(entry.find('=') + 1);
-    return variables;
-  };
   const auto file = path.empty() ? absl::NotFoundError("") : ReadVariablesFile(path);
   if (!file.ok() && !absl::IsNotFound(file.status())) return file.status();
-  auto strong = split(file.value_or(std::vector<std::string>()));
-  auto weak = split(ProcessVariables());
+  VariableValues strong, weak;
+  if (file.ok()) AddValues(*file, strong);
+  AddValues(ProcessVariables(), weak);
   std::erase_if(weak, [](const auto& each) { return each.second.empty(); });
   if (!options_.file_wins) std::swap(strong, weak);
   // The parts of two identities must not mix.

@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/os/stamp.h"
+#include "lib/os/variable_values.h"
 #include "lib/remote/rclone_process.h"
 
 namespace fanmill {
@@ -45,12 +46,12 @@ class Rclone {
     std::string Region(const std::string& otherwise) const;
     std::string WithoutSecrets(std::string text) const;
 
-    std::map<std::string, std::string> variables;
+    VariableValues variables;
     std::shared_ptr<RcloneProcess> process;
     uint64_t number = 0;
   };
 
-  // What the requests so far have shown about a store.
+  // The requests so far have shown these facts about a store.
   struct Contact {
     bool has_answered = false;
     bool has_written = false;

@@ -63,7 +63,7 @@ void SettleEnvironment(const v1::Spec& spec) {
   AddValues(spec.env(), values);
   values["CONDA_PREFIX"] = folder;
   values["PATH"].insert(0, folder + "/bin:");
-  for (const auto& [name, value] : values) call.variables.push_back(absl::StrCat(name, "=", value));
+  call.variables = VariableEntries(values);
   RunProgram(call, kSettlingTimeMax).IgnoreError();
 }
 

@@ -2,24 +2,13 @@
 #ifndef FANMILL_LIB_SOFTWARE_ACTIVATION_FILES_H_
 #define FANMILL_LIB_SOFTWARE_ACTIVATION_FILES_H_
 
-#include <map>
 #include <string>
 #include <vector>
 
+#include "lib/os/variable_values.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill {
-
-using VariableValues = std::map<std::string, std::string>;  // by their names
-
-// Each entry is NAME=VALUE, and replaces an earlier value.
-template <class Entries>
-void AddValues(const Entries& entries, VariableValues& values) {
-  for (const std::string& entry : entries) {
-    const size_t equals = entry.find('=');
-    if (equals != entry.npos) values[entry.substr(0, equals)] = entry.substr(equals + 1);
-  }
-}
 
 // Adds the variables that packages and `conda env config vars` have stored.
 void AddStoredValues(const std::string& folder, VariableValues& values);

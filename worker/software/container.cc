@@ -15,6 +15,7 @@
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
 #include "lib/core/printable.h"
+#include "lib/os/variables_file.h"
 #include "worker/software/embedded.h"
 #include "worker/software/step.h"
 
@@ -26,9 +27,7 @@ constexpr int kNeedsUnpackingCode = 3;
 constexpr size_t kRuntimeLinesShown = 3;
 constexpr size_t kRuntimeBytesShown = 400;  // of each line
 
-std::string OwnRuntime() {
-  return FindVariable(ProcessVariables(), "FANMILL_CONTAINER_COMMAND").value_or("");
-}
+std::string OwnRuntime() { return OwnVariable("FANMILL_CONTAINER_COMMAND"); }
 
 std::vector<std::string> RuntimeWords(std::vector<std::string> words) {
   const std::string own = OwnRuntime();
@@ -131,7 +130,7 @@ absl::Status FitToImage(const pb::Spec& spec, const std::string& image, const st
                         const std::string& homes, const TransferWatch& watch,
                         Activation& activation) {
   const std::string program = ProgramOfImage(spec);
-  const std::string home = FindVariable(ProcessVariables(), "HOME").value_or("");
+  const std::string home = OwnVariable("HOME");
   std::vector<std::string> words = {program, home};
   absl::StatusOr<Variables> findings = TryImage(spec, activation, words, watch);
   const bool lacks_home = findings.ok() && !FindVariable(*findings, "home").has_value();

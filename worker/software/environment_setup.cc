@@ -78,7 +78,7 @@ absl::Status RunActivationScripts(const std::string& tree, const TransferWatch& 
                                   VariableValues& values) {
   ProgramCall call{.argv = ActivationCommand(tree), .variables = {}};
   if (call.argv.empty()) return absl::OkStatus();
-  for (const auto& [name, value] : values) call.variables.push_back(absl::StrCat(name, "=", value));
+  call.variables = VariableEntries(values);
   const absl::StatusOr<ProgramResult> ran = RunStep(call, kSetupTimeMax, watch);
   if (absl::IsCancelled(ran.status()) || absl::IsAborted(ran.status())) return ran.status();
   if (!ran.ok() || ran->code != 0 || ran->output.empty()) {
