@@ -1,0 +1,75 @@
+#!/bin/bash
+# Upgrades running clusters of the last release to the programs of BUILD_DIR. It needs root and sshd, and each skip is a failure.
+# Without OLD_BUILD_DIR, the first call builds that release from the git history, in build-tools/.
+#   upgrade.sh BUILD_DIR [OLD_BUILD_DIR]
+set -euo pipefail
+
+# The last release, as its --version prints it. The text ends with its commit.
+last_release=0.1.0+git20261230.28a88fb
+
+checkout=$(cd "$(dirname "$0")/../.." && pwd)
+# shellcheck source=build-aux/prepare.sh
+. "$checkout/build-aux/prepare.sh"
+[ $# = 1 ] || [ $# = 2 ] || { sed -n '2,4s/^# //p' "$0" >&2 && exit 2; }
+
+fail() {
+  say "upgrade.sh: $*"
+  exit 1
+}
+
+# without_skips COMMAND...: fails unless the command has passed all of its checks.
+without_skips() {
+  local code=0
+  "$@" </dev/null 2>&1 | tee "$copy/output" || code=$?
+  if [ $code = 77 ] || grep -aq '^skipped: ' "$copy/output"; then
+    fail "a check was skipped, which counts as a failure here; supply what it needs"
+  fi
+  return $code
+}
+
+# build_last_release FOLDER: builds it in FOLDER/build, or continues an interrupted build.
+# The folder is a clone, because the version text comes from git.
+build_last_release() {
+  local root=$1 commit
+  if [ ! -d "$root" ]; then
+    commit=$(git -C "$checkout" rev-parse -q --verify "${last_release##*.}^{commit}") ||
+      fail "this copy lacks the commit of $last_release; to get the whole history of a clone: git fetch --unshallow"
+    rm -rf "$root.new"
+    git clone -q --no-checkout "$checkout" "$root.new"
+    git -C "$root.new" checkout -q --detach "$commit"
+    mv "$root.new" "$root"
+  fi
+  # shellcheck disable=SC2119  # it needs no further package
+  prepare_product
+  # shellcheck disable=SC2086  # the words are targets
+  build $programs
+  [ "$("$root/build/bin/fanmill" --version)" = "fanmill $last_release" ] ||
+    fail "the build in $root does not have the version $last_release; correct last_release, or delete that folder"
+}
+
+# copy_build BUILD_DIR NAME
+copy_build() {
+  mkdir -p "$copy/$2"/{bin,python}
+  for program in $programs; do cp "$1/bin/$program" "$copy/$2/bin"; done
+  cp -rL "$1/python/fanmill" "$copy/$2/python"
+}
+
+# The ordinary user may have no access to the clone. The hosts cannot see this folder.
+copy=$(mktemp -d -p /tmp)
+trap 'rm -rf "$copy"' EXIT
+on_hosts=$checkout/tests/software/ssh_hosts.sh
+
+copy_build "$1" new
+if [ $# = 2 ]; then
+  copy_build "$2" old
+else
+  without_skips "$on_hosts" true # An unsuitable machine fails before the long build.
+  release=$checkout/build-tools/release-${last_release##*.}
+  build_last_release "$release"
+  copy_build "$release/build" old
+fi
+cp "$checkout"/tests/release/{upgrade_*.py,harness.py} "$copy"
+chmod -R a+rX "$copy"
+
+without_skips "$on_hosts" /usr/bin/python3 "$copy/upgrade_story.py"
+without_skips env FANMILL_BUILD="$copy/new" FANMILL_OLD_BIN="$copy/old/bin" "$checkout/tests/team/restart_test.py" -k upgrade
