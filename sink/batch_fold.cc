@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "lib/core/check.h"
+#include "lib/core/limits.h"
 #include "lib/core/range_set.h"
 #include "lib/core/task_set.h"
 

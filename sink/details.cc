@@ -1,42 +1,53 @@
-// The details of batches: the reply to a client, and how many of them the sink keeps.
+#include "sink/details.h"
+
 #include <ranges>
 #include <utility>
 
-#include "sink/ledger.h"
-
 namespace fanmill {
 
+void SendSummary(PeerId from, const pb::SummaryRequest& request, const LedgerScene& scene) {
+  pb::Envelope envelope = NewEnvelope(scene.self);
+  pb::BatchSummary& summary = *envelope.mutable_summary_reply()->mutable_summary();
+  if (const Batch* batch = scene.batches.Find(request.batch())) {
+    summary = batch->fold.Summary(scene.now);
+    if (request.wants_ends()) batch->fold.AddEnds(summary);
+  } else {
+    summary.set_batch(request.batch());
+  }
+  scene.outbox.Send(PeerId{Channel::kFacts, from.id}, std::move(envelope));
+}
+
 // R143. The reply needs no row, so a read of the same connection goes on.
-void Ledger::OnDetails(Instant now, PeerId from, const pb::ReadRequest& request, Outbox& outbox) {
-  Count("R143");
+void SendDetails(PeerId from, const pb::ReadRequest& request, const LedgerScene& scene) {
+  scene.Count("R143");
   const uint32_t number = request.details().batch();
-  pb::Envelope envelope = NewEnvelope(member_.identity());
+  pb::Envelope envelope = NewEnvelope(scene.self);
   pb::ReadReply& reply = *envelope.mutable_read_reply();
   reply.set_batch(number);
   reply.set_request(request.request());
-  if (const Batch* batch = batches_.Find(number)) {
+  if (const Batch* batch = scene.batches.Find(number)) {
     const BatchFold& fold = batch->fold;
     pb::BatchDetails details = fold.details().Read(request.details().extent(), fold.ok().count());
-    *details.mutable_summary() = fold.Summary(now);
+    *details.mutable_summary() = fold.Summary(scene.now);
     reply.set_details(details.SerializeAsString());
   } else {
     reply.set_error(NoSuchBatch(number));
     reply.set_error_kind(pb::UNKNOWN_BATCH);
   }
-  outbox.Send(PeerId{Channel::kFacts, from.id}, std::move(envelope));
+  scene.outbox.Send(PeerId{Channel::kFacts, from.id}, std::move(envelope));
 }
 
 // R142. A pass over all ended batches is slow, so it waits for an eighth of the limit.
-void Ledger::LimitDetails(const Batch& ended) {
-  new_details_bytes_ += ended.fold.details().closed_bytes();
-  if (new_details_bytes_ <= options_.details_bytes / 8) return;
-  new_details_bytes_ = 0;
+void DetailsLimit::OnClosed(const Batch& ended) {
+  new_bytes_ += ended.fold.details().closed_bytes();
+  if (new_bytes_ <= bytes_max_ / 8) return;
+  new_bytes_ = 0;
   uint64_t newer_bytes = 0;
   for (const uint32_t number : deletions_.ended() | std::views::reverse) {
     Batch* const batch = batches_.Find(number);
     if (batch == nullptr) continue;
     const uint64_t bytes = batch->fold.details().closed_bytes();
-    if (newer_bytes >= options_.details_bytes && bytes > 0) batch->fold.ShedDetails();
+    if (newer_bytes >= bytes_max_ && bytes > 0) batch->fold.ShedDetails();
     newer_bytes += bytes;
   }
 }

@@ -11,7 +11,7 @@ namespace fanmill {
 // The batch, made when new. Null when there is no place for it.
 Batch* Ledger::BatchFor(uint32_t number, Instant now, Outbox& outbox) {
   if (Batch* known = batches_.Find(number)) return known;
-  const auto is_gone = [this](uint32_t each) { return IsGone(*batches_.Find(each)); };
+  const auto is_gone = [this](uint32_t each) { return begun_.IsGone(*batches_.Find(each)); };
   if (batches_.full()) deletions_.MakePlace(is_gone, SceneNow(now, outbox));
   if (Batch* made = batches_.Make(number)) {
     told_of_no_place_ = false;
@@ -35,37 +35,16 @@ uint32_t Ledger::LastOpened() const {
   return last == all.rend() ? 0 : last->first;
 }
 
-// R69. Before the first state nothing is gone, nor while the ledger is read: its rows count.
-// Nor does a state tell of a batch that began after the controller had made it.
-bool Ledger::IsGone(const Batch& batch) const {
-  const uint32_t number = batch.fold.batch();
-  return phase_ != Phase::kRecovering && member_.answered() > batch.begun_at &&
-         number <= member_.state().batches_through() && !listed_.contains(number);
-}
-
-// R69. One that was not begun may be forming: a controller that restarted hears of it later.
-void Ledger::CloseIfGone(Batch& batch, Instant now, Outbox& outbox) {
-  if (batch.fold.closed() || batch.closing || !batch.begun || !IsGone(batch)) return;
-  Count("R69");
-  notices_.push_back("batch " + std::to_string(batch.fold.batch()) +
-                     " has ended according to the controller, but the ventilator has not closed "
-                     "it; the sink closes it");
-  Close(batch, !batch.fold.IsComplete(), batch.fold.tasks(), now, outbox);
-}
-
-// A reply without a state says that the one before is still true.
-void Ledger::JudgeBegun(Instant now, Outbox& outbox) {
-  for (auto number = begun_.begin(); number != begun_.end();) {
-    Batch* const batch = batches_.Find(*number);
-    if (batch != nullptr) CloseIfGone(*batch, now, outbox);
-    number = batch == nullptr || batch->fold.closed() ? begun_.erase(number) : std::next(number);
-  }
-}
-
+// R69. No batch is gone while the ledger is read, because its rows count.
 void Ledger::CloseGone(Instant now, Outbox& outbox) {
-  listed_.clear();
-  for (const pb::BatchState& known : member_.state().batches()) listed_.insert(known.batch());
-  JudgeBegun(now, outbox);
+  if (phase_ == Phase::kRecovering) return;
+  for (Batch* const batch : begun_.FindGone()) {
+    Count("R69");
+    notices_.push_back("batch " + std::to_string(batch->fold.batch()) +
+                       " has ended according to the controller, but the ventilator has not closed "
+                       "it; the sink closes it");
+    Close(*batch, !batch->fold.IsComplete(), batch->fold.tasks(), now, outbox);
+  }
 }
 
 }  // namespace fanmill

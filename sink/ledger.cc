@@ -18,6 +18,19 @@ MemberOptions MemberOptionsOf(const LedgerOptions& options) {
   return member;
 }
 
+void RefuseOtherStamp(PeerId from, const pb::Envelope& envelope, const LedgerScene& scene) {
+  if (from.channel != Channel::kFacts) return scene.Count("R213");
+  scene.Count("R215");
+  if (!envelope.has_store_request()) {
+    return scene.outbox.Send(from,
+                             LostBatchReply(scene.self, StampedBatch(envelope), envelope.stamp()));
+  }
+  pb::Envelope reply = NewEnvelope(scene.self);
+  reply.mutable_store_reply()->set_request(envelope.store_request().request());
+  reply.mutable_store_reply()->set_has_ended(true);
+  scene.outbox.Send(from, std::move(reply));
+}
+
 }  // namespace
 
 Ledger::Ledger(LedgerOptions options)
@@ -25,8 +38,7 @@ Ledger::Ledger(LedgerOptions options)
       member_(MemberOptionsOf(options_)),
       ack_link_(options_.lease),
       batches_(options_.batches_max),
-      reads_(options_.reads),
-      pace_(options_.checkpoints) {}
+      reads_(options_.reads) {}
 
 void Ledger::Start(Instant now, Outbox& outbox) { member_.Start(now, outbox); }
 
@@ -62,7 +74,7 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
   const bool reads_pieces =
       !envelope.store_request().get().empty() || envelope.store_request().has_source();
   if (!reads_pieces && batches_.IsTaken(StampedBatch(envelope), envelope.stamp())) {
-    return OnOtherStamp(from, envelope, outbox);
+    return RefuseOtherStamp(from, envelope, SceneNow(now, outbox));
   }
   switch (envelope.body_case()) {
     case pb::Envelope::kResults:
@@ -71,17 +83,17 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
     case pb::Envelope::kProbeEcho:
       return OnProbe(now, envelope.probe_echo(), outbox);
     case pb::Envelope::kBatchOpen:
-      if (Admits(envelope, now, outbox))
+      if (epoch_.Admits(envelope, SceneNow(now, outbox)))
         Open(envelope.batch_open().batch(), envelope.stamp(), envelope.batch_open().owner(), now,
              outbox);
       return;
     case pb::Envelope::kFactsRequest:
       return OnFacts(now, from, envelope, outbox);
     case pb::Envelope::kSummaryRequest:
-      return OnSummary(now, from, envelope.summary_request(), outbox);
+      return SendSummary(from, envelope.summary_request(), SceneNow(now, outbox));
     case pb::Envelope::kReadRequest:
       if (envelope.read_request().has_details()) {
-        return OnDetails(now, from, envelope.read_request(), outbox);
+        return SendDetails(from, envelope.read_request(), SceneNow(now, outbox));
       }
       if (envelope.read_request().wants_stored()) {
         return deletions_.ListStored(from, envelope.read_request(), outbox);
@@ -95,31 +107,6 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
     default:
       Count("unexpected");
   }
-}
-
-void Ledger::OnOtherStamp(PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
-  if (from.channel != Channel::kFacts) return Count("R213");
-  Count("R215");
-  if (!envelope.has_store_request()) {
-    return outbox.Send(
-        from, LostBatchReply(member_.identity(), StampedBatch(envelope), envelope.stamp()));
-  }
-  pb::Envelope reply = NewEnvelope(member_.identity());
-  reply.mutable_store_reply()->set_request(envelope.store_request().request());
-  reply.mutable_store_reply()->set_has_ended(true);
-  outbox.Send(from, std::move(reply));
-}
-
-// The cluster's only ventilator would otherwise wait for ever without knowing why. R217
-void Ledger::RefuseIfCurrent(PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
-  if (envelope.cluster() == 0 || envelope.epoch() != member_.state().ventilator_epoch()) return;
-  Count("R217");
-  pb::Envelope reply = NewEnvelope(member_.identity());
-  reply.mutable_refused()->set_protocol(reply.protocol());
-  reply.mutable_refused()->set_reason(
-      "the ledger knows a later start of the ventilator. Correct the clock of the ventilator's "
-      "machine, or restore all three servers from the same copy");
-  outbox.Send(from, std::move(reply));
 }
 
 void Ledger::OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
@@ -139,13 +126,15 @@ void Ledger::OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox
   if (member_.IsOurs(envelope.cluster()) && owners_.OnReply(envelope.heartbeat_reply())) {
     member_.News(now);
   }
-  JudgeBegun(now, outbox);
+  // A reply without a state confirms the last one.
+  CloseGone(now, outbox);
   if (member_.FarewellAnswered()) done_ = true;  // R102
 }
 
 void Ledger::OnState(Instant now, Outbox& outbox) {
   const pb::ClusterState& state = member_.state();
   ack_link_.Follow(state, now, outbox);
+  begun_.OnState();
   CloseGone(now, outbox);
   for (const pb::BatchState& known : state.batches()) {
     Batch* batch = BatchFor(known.batch(), now, outbox);
@@ -169,55 +158,18 @@ void Ledger::OnProbe(Instant now, const pb::ProbeEcho& echo, Outbox& outbox) {
 }
 
 void Ledger::OnFacts(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
-  if (!Admits(envelope, now, outbox)) return RefuseIfCurrent(from, envelope, outbox);
+  const LedgerScene scene = SceneNow(now, outbox);
+  if (!epoch_.Admits(envelope, scene)) return epoch_.RefuseIfCurrent(from, envelope, scene);
   const uint64_t written_before = commit_.written();
   for (const pb::BatchFacts& facts : envelope.facts_request().batches()) {
     WriteFacts(facts, now, outbox);
   }
-  admission_.MakeRoomForTasks(envelope.facts_request(), SceneNow(now, outbox));
-  const bool wrote = commit_.written() > written_before;
-  if (!wrote && ventilator_epoch_row_ <= commit_.durable()) {
-    return AnswerAsker(now, from.id, envelope.facts_request(), outbox);
-  }
-  // Told when it is durable; whoever finds no place here asks again.
-  if (askers_.size() >= options_.askers_max && !askers_.contains(from.id)) {
-    return Count("asker_refused");
-  }
-  askers_[from.id] = Asker{commit_.written(), envelope.facts_request()};
-}
-
-void Ledger::AnswerAskers(Instant now, Outbox& outbox) {
-  for (auto asker = askers_.begin(); asker != askers_.end();) {
-    if (asker->second.sequence > commit_.durable()) {
-      ++asker;
-      continue;
-    }
-    AnswerAsker(now, asker->first, asker->second.request, outbox);
-    asker = askers_.erase(asker);
-  }
-}
-
-void Ledger::AnswerAsker(Instant now, uint64_t connection, const pb::FactsRequest& request,
-                         Outbox& outbox) {
-  pb::Envelope envelope = NewEnvelope(member_.identity());
-  pb::FactsReply& reply = *envelope.mutable_facts_reply();
-  reply = AnswerFacts(request, batches_, options_.facts);
-  reply.set_ledger_sequence(commit_.durable());
-  admission_.Report(reply, SceneNow(now, outbox));
-  outbox.Send(PeerId{Channel::kFacts, connection}, std::move(envelope));
-}
-
-void Ledger::OnSummary(Instant now, PeerId from, const pb::SummaryRequest& request,
-                       Outbox& outbox) {
-  pb::Envelope envelope = NewEnvelope(member_.identity());
-  pb::BatchSummary& summary = *envelope.mutable_summary_reply()->mutable_summary();
-  if (const Batch* batch = batches_.Find(request.batch())) {
-    summary = batch->fold.Summary(now);
-    if (request.wants_ends()) batch->fold.AddEnds(summary);
+  admission_.MakeRoomForTasks(envelope.facts_request(), scene);
+  if (commit_.written() == written_before && epoch_.IsDurable()) {
+    facts_replies_.Send(from.id, envelope.facts_request(), scene);
   } else {
-    summary.set_batch(request.batch());
+    facts_replies_.SendAfter(commit_.written(), from.id, envelope.facts_request(), scene);
   }
-  outbox.Send(PeerId{Channel::kFacts, from.id}, std::move(envelope));
 }
 
 void Ledger::OnRows(Instant now, const JournalRows& rows, Outbox& outbox) {
@@ -226,7 +178,7 @@ void Ledger::OnRows(Instant now, const JournalRows& rows, Outbox& outbox) {
     if (spent.rows.empty()) return;
     Count("R189");
     // Without a checkpoint, a restart would lose the run times of these tasks.
-    SaveWhenDue(now, outbox, std::ranges::max(spent.rows));
+    checkpoints_.SaveWhenDue(SceneNow(now, outbox), std::ranges::max(spent.rows));
     deletions_.DeleteRows(std::move(spent), SceneNow(now, outbox));
   } else if (!store_.OnRows(rows, SceneNow(now, outbox))) {
     if (!BeginsAgainFor(rows, outbox)) reads_.OnRows(rows, SceneNow(now, outbox));
@@ -271,7 +223,7 @@ void Ledger::OnUndeliverable(Instant now, const Undeliverable& undeliverable, Ou
   if (undeliverable.to.channel == Channel::kAcks) ack_link_.OnUndeliverable(now, outbox);
   if (undeliverable.to.channel != Channel::kFacts) return;
   reads_.OnUndeliverable(undeliverable);
-  askers_.erase(undeliverable.to.id);
+  facts_replies_.Forget(undeliverable.to.id);
 }
 
 LedgerScene Ledger::SceneNow(Instant now, Outbox& outbox) {
@@ -301,7 +253,7 @@ Instant Ledger::NextDeadline() const {
 void Ledger::CheckInvariants() const {
   FANMILL_CHECK(commit_.durable() <= commit_.written(), "a durable row must have been written");
   FANMILL_CHECK(reads_.open() <= options_.reads.readers, "too many readers");
-  FANMILL_CHECK(askers_.size() <= options_.askers_max, "too many waiting requests");
+  FANMILL_CHECK(facts_replies_.waiting() <= options_.askers_max, "too many waiting requests");
   sources_.CheckInvariants();
   for (const auto& [number, batch] : batches_.all()) {
     // A checkpoint's pieces add up only together.

@@ -69,25 +69,6 @@ void Ledger::OnPart(Instant now, const Wire& wire, Outbox& outbox) {
   commit_.WriteFrame(part.batch(), wire, now, outbox);
 }
 
-// R76. An epoch is for ever, so it is believed only of whom the controller welcomed.
-bool Ledger::Admits(const pb::Envelope& envelope, Instant now, Outbox& outbox) {
-  const uint64_t ventilator_epoch = envelope.epoch();
-  // The controller may yet refuse this sink, whose results would then be lost.
-  const bool may_be_stranger =
-      member_.identity().cluster == 0 && ventilator_epoch != ventilator_epoch_;
-  if (envelope.cluster() == 0 || ventilator_epoch < ventilator_epoch_ || may_be_stranger) {
-    Count("R76");
-    return false;
-  }
-  if (ventilator_epoch > ventilator_epoch_) {
-    ventilator_epoch_ = ventilator_epoch;
-    pb::LedgerRecord record;
-    record.set_ventilator_epoch(ventilator_epoch);
-    ventilator_epoch_row_ = commit_.WriteRecord(0, std::move(record), now, outbox);
-  }
-  return true;
-}
-
 void Ledger::Open(uint32_t number, uint64_t stamp, const std::string& owner, Instant now,
                   Outbox& outbox) {
   Batch* batch = BatchFor(number, now, outbox);
@@ -160,50 +141,6 @@ void Ledger::Close(Batch& batch, bool cancelled, uint64_t tasks, Instant now, Ou
 
 // ---- Durable ------------------------------------------------------------------------------------
 
-void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outbox) {
-  if (phase_ != Phase::kRecovering) return Count("unexpected");
-  for (const JournalRow& row : page.rows) {
-    commit_.Recovered(row.sequence);
-    if (IsOfStore(row.batch)) {
-      pace_.Passed(row.bytes.bytes.size());
-      continue;
-    }
-    const std::optional<LedgerRow> parsed = ParseRow(row, now);
-    if (parsed.has_value()) {
-      const bool forgotten = parsed->record != nullptr && parsed->record->has_forgotten();
-      forgotten ? LoadForgotten(*parsed, now, outbox) : Apply(*parsed, now);
-      continue;
-    }
-    Count("bad_row");
-    damaged_.insert(row.sequence);
-  }
-  if (!page.last || done_) return;
-  if (!damaged_.empty()) {
-    notices_.push_back("ignoring damaged rows of the ledger (" + std::to_string(damaged_.size()) +
-                       "); their tasks run again if the batch has not ended");
-  }
-  commit_.Recovered(std::max(commit_.durable(), page.written));
-  reads_.Recovered(commit_.durable());
-  phase_ = Phase::kServing;
-  if (commit_.durable() > 0) deletions_.OnRestart(now);
-  if (commit_.durable() > 0 && options_.has_store) store_.Load(1, outbox);
-  for (const uint32_t number : touched_) {
-    if (Batch* batch = batches_.Find(number)) batch->recovered = true;
-  }
-  // R148: only the ventilator knows whether a copy of a task still runs.
-  for (auto& [number, batch] : batches_.all()) {
-    batch.keep_open = true;
-    owners_.AddIfMissing(batch);
-    if (batch.begun) begun_.insert(number);
-  }
-  touched_.clear();
-  deletions_.DeleteDiscarded(SceneNow(now, outbox));
-  if (member_.joined()) OnState(now, outbox);  // what was heard meanwhile
-  if (member_.joined() && LastOpened() > member_.state().batches_through())
-    member_.News(now);  // R17
-  SaveWhenDue(now, outbox);
-}
-
 void Ledger::OnDurable(Instant now, uint64_t through, Outbox& outbox) {
   while (const std::optional<LedgerRow> row = commit_.TakeDurable(through)) Apply(*row, now);
   const LedgerScene scene = SceneNow(now, outbox);
@@ -215,9 +152,9 @@ void Ledger::OnDurable(Instant now, uint64_t through, Outbox& outbox) {
   deletions_.KeepNewest(scene);
   reads_.Advance(scene);  // first, for people wait there
   acks_.Flush(member_.identity(), commit_.durable(), room_.ReportedBytes(), outbox);
-  AnswerAskers(now, outbox);
+  facts_replies_.OnDurable(scene);
   store_.OnDurable(scene);
-  SaveWhenDue(now, outbox);
+  checkpoints_.SaveWhenDue(scene);
 }
 
 void Ledger::CloseComplete(Instant now, Outbox& outbox) {
@@ -231,12 +168,11 @@ void Ledger::CloseIfComplete(Batch& batch, Instant now, Outbox& outbox) {
 }
 
 void Ledger::Apply(const LedgerRow& row, Instant now) {
-  pace_.Passed(row.bytes);
+  checkpoints_.OnRow(row.bytes);
   if (IsOfStore(row.batch)) return;
   if (row.record != nullptr && row.record->has_forgotten()) return;  // was done when it was written
   if (row.record != nullptr && row.record->has_ventilator_epoch()) {
-    ventilator_epoch_ = std::max(ventilator_epoch_, row.record->ventilator_epoch());
-    return;
+    return epoch_.OnStored(row.record->ventilator_epoch());
   }
   if (row.record != nullptr && row.record->has_released()) return ApplyReleased(row);
   Batch* batch = batches_.Make(row.batch);
@@ -244,7 +180,7 @@ void Ledger::Apply(const LedgerRow& row, Instant now) {
   if (batch->forgotten()) return;  // it came before that was decided
   batch->bytes += row.bytes;
   touched_.insert(row.batch);
-  if (!batch->begun && (row.record == nullptr || row.record->has_opened())) Begin(*batch);
+  if (!batch->begun && (row.record == nullptr || row.record->has_opened())) begun_.Add(*batch);
   if (row.record != nullptr) {
     ApplyRecord(*batch, row, now);
   } else if (row.envelope->has_results()) {
@@ -256,12 +192,6 @@ void Ledger::Apply(const LedgerRow& row, Instant now) {
     const TaskBounds tasks = BoundsOf(row);
     batch->end_rows.Add(row.sequence, batch->bytes, tasks.lowest, tasks.highest);
   }
-}
-
-void Ledger::Begin(Batch& batch) {
-  batch.begun = true;
-  batch.begun_at = member_.newest();
-  begun_.insert(batch.fold.batch());
 }
 
 // R105. Of a batch that is known from its rows it says nothing new.
@@ -279,7 +209,7 @@ void Ledger::ApplyReleased(const LedgerRow& row) {
   }
   batch->fold.ApplyReleased(released, row.arrived);
   touched_.insert(released.batch());
-  if (released.opened()) Begin(*batch);
+  if (released.opened()) begun_.Add(*batch);
 }
 
 void Ledger::ApplyPart(Batch& batch, const LedgerRow& row) {
@@ -323,7 +253,7 @@ void Ledger::ApplyRecord(Batch& batch, const LedgerRow& row, Instant now) {
       batch.closing = false;
       if (!batch.fold.closed()) deletions_.OnEnded(row.batch);
       batch.fold.ApplyClosed(record.closed(), now);
-      LimitDetails(batch);
+      details_.OnClosed(batch);
       owners_.AddIfMissing(batch);
       if (ack_link_.connected() && phase_ != Phase::kRecovering) {
         acks_.Closed(batch.fold.Closed());
