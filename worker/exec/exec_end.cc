@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "lib/core/outcome_code.h"
-#include "lib/core/retry_on.h"
 #include "lib/os/clock.h"
 #include "worker/exec/exec_loop.h"
 
@@ -23,60 +22,30 @@ bool IsPlain(const TaskOutcome& outcome) {
 
 }  // namespace
 
-void ExecLoop::OnEnded(uint32_t slot_number, Ending ending) {
+void ExecLoop::OnEnded(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   const Instant ended =
       slot.phase == Phase::kTrailing && slot.rest.is_empty ? slot.rest.since : Now();
   timers_.Set(slot_number, kNever);
   watch_output_.Set(slot_number, kNever);
-  ReleaseHolder(slot);
+  slot.ReleaseHolder();
   tools_.table.slot(slot_number).Set({});
   if (AwaitsReader(slot_number)) return;
-  TaskOutcome outcome = OutcomeOf(slot, ending, ended);
+  TaskOutcome outcome = slot.TakeOutcome(tools_, ended);
   if (slot.phase == Phase::kStopping) return Hold(slot_number, std::move(outcome));
   LearnFrom(slot, outcome);
-  const TaskToRun& task = slot.work.tasks[slot.next];
+  const TaskToRun& task = slot.task();
   if (!tools_.host.empty() && slot.maker->LacksProgram(task, slot_number, outcome)) {  // R114
     outcome.code = WithHostError(outcome.code, ENOENT);
   }
-  // No process of the attempt may use its grant beside the next task. R165
-  const bool is_timed_out = slot.phase == Phase::kTimedOut;
-  // The tasks of a killed srun are outside the job's process group. R244
-  const bool has_left_steps = slot.work.spec->has_job() && slot.rest.note == pb::LEFT_PROCESSES;
-  if (slot.work.grant != nullptr &&
-      (is_timed_out || has_left_steps || !slot.work.grant->items.empty())) {
+  if (slot.AwaitsSweep()) {
     NoteIfLast(outcome);
     return Hold(slot_number, std::move(outcome));
   }
-  if (is_timed_out) stops_.AddAttempt(SweepOfAttempt(slot));
+  if (slot.phase == Phase::kTimedOut) stops_.AddAttempt(slot.TakeSweep());
   slot.rest = {};
   NoteEnd(slot_number, std::move(outcome), ended);
   Advance(slot_number);
-}
-
-TaskOutcome ExecLoop::OutcomeOf(Slot& slot, const Ending& ending, Instant ended) {
-  const TaskToRun& task = slot.work.tasks[slot.next];
-  TaskOutcome outcome = EndedAs(task, pb::OK, ending.code, ended - slot.began);
-  outcome.cpu = slot.usage.cpu;
-  outcome.peak_kib = slot.usage.peak_kib;
-  if (slot.phase == Phase::kStopping || slot.was_stopped) {
-    outcome.status = pb::CANCELLED;
-  } else if (slot.phase == Phase::kTimedOut && !slot.used_too_much) {
-    outcome.status = pb::TIMED_OUT;
-  } else if (ending.signaled) {
-    outcome.status = pb::SIGNALLED;
-  } else {
-    if (!slot.used_too_much && IsOkExit(*slot.work.spec, ending.code)) outcome.code = 0;  // R196
-    outcome.status = outcome.code == 0 ? pb::OK : pb::FAILED;
-  }
-  outcome.note = slot.rest.note;
-  if (outcome.note == pb::LEFT_PROCESSES) outcome.err_tail = "\n";  // That note is no error line.
-  if (slot.capture) {
-    TakeOutput(slot, outcome);
-  } else {
-    outcome.err = slot.rest.text;
-  }
-  return outcome;
 }
 
 void ExecLoop::NoteIfLast(const TaskOutcome& outcome) {
@@ -89,7 +58,7 @@ void ExecLoop::NoteEnd(uint32_t slot_number, TaskOutcome outcome, Instant ended)
   Slot& slot = slots_[slot_number];
   NoteIfLast(outcome);
   if (IsPlain(outcome)) {
-    slot.tally->AddOk(slot.work.tasks[slot.next], outcome, ended);
+    slot.tally->AddOk(slot.task(), outcome, ended);
   } else {
     slot.tally->Add(std::move(outcome), ended);
   }
@@ -110,7 +79,7 @@ void ExecLoop::GiveBackRest(uint32_t slot_number) {
 // The slot must look idle before anybody hears that it is.
 void ExecLoop::TellIdle(uint32_t slot_number) {
   TasksRan told = slots_[slot_number].tally->Take(true);
-  BecomeIdle(slot_number);
+  slots_[slot_number].BecomeIdle();
   tools_.answers.Put(std::move(told));
 }
 
@@ -119,16 +88,6 @@ void ExecLoop::TellEnds() {
   for (Slot& slot : slots_) {
     if (slot.tally.has_value() && !slot.tally->empty()) slot.tally->Tell(false);
   }
-}
-
-void ExecLoop::BecomeIdle(uint32_t slot_number) {
-  Slot& slot = slots_[slot_number];
-  slot.phase = Phase::kIdle;
-  slot.work = {};
-  slot.next = 0;
-  slot.tally.reset();
-  slot.maker.reset();
-  slot.rest = {};
 }
 
 }  // namespace fanmill

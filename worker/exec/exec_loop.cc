@@ -197,7 +197,7 @@ void ExecLoop::Advance(uint32_t slot_number) {
       return;
     }
     slot.tries = 0;
-    NoteEnd(slot_number, NotStartedFor(slot.work.tasks[slot.next], failure), Now());
+    NoteEnd(slot_number, NotStartedFor(slot.task(), failure), Now());
   }
 }
 
@@ -216,7 +216,7 @@ void ExecLoop::TryAgain(uint32_t slot_number) {
 
 ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure) {
   Slot& slot = slots_[slot_number];
-  const TaskToRun& task = slot.work.tasks[slot.next];
+  const TaskToRun& task = slot.task();
   slot.maker->MoveTo(slot.work.workplace.get());
   *failure = slot.maker->Make(task, slot_number);
   if (failure->error != 0) return Start::kFailed;

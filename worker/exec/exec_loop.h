@@ -51,16 +51,15 @@
 #include "lib/core/instant.h"
 #include "lib/os/file.h"
 #include "worker/exec/exec_command.h"
+#include "worker/exec/exec_slot.h"
 #include "worker/exec/grant_holders.h"
 #include "worker/exec/handler.h"
 #include "worker/exec/shared_term.h"
 #include "worker/exec/slot_timers.h"
-#include "worker/exec/tally.h"
 #include "worker/exec/task_stops.h"
 #include "worker/exec/tool_slots.h"
 #include "worker/exec/usage_meter.h"
 #include "worker/exec/usual_times.h"
-#include "worker/process/capture.h"
 #include "worker/process/descendants.h"
 #include "worker/process/spawn.h"
 
@@ -94,53 +93,8 @@ class ExecLoop {
   // Adopted processes are reaped this often while there are any, and otherwise ever more rarely.
   static constexpr Duration kReapAdoptedEvery = Seconds(1);
   static constexpr Duration kReapAdoptedEveryMax = Seconds(10);
-  enum class Phase {
-    kIdle,
-    kWaiting,
-    kRunning,
-    kTrailing,
-    kTimedOut,
-    kStopping,
-    kUnread,
-    kStopped,
-    kSweeping
-  };
-  // kTrailing: what the first process left running in its group.
-  struct Rest {
-    Ending first{};    // how the first process ended,
-    Instant since;     // and when
-    std::string text;  // for a person, if it had to be killed
-    pb::Note note = pb::NO_NOTE;
-    std::optional<Phase> before_unread = std::nullopt;
-    bool is_empty = false;  // Nothing is left, and the slot waits only for a signal. R66
-  };
-  struct Slot {
-    Phase phase = Phase::kIdle;
-    RunTasks work;
-    size_t next = 0;  // the task in hand
-    std::shared_ptr<CommandMaker> maker;
-    std::unique_ptr<Capture> capture;  // made when first used; none where output is inherited
-    bool watched = false;              // its output is read when there is some
-    bool wrote_much = false;           // the task before did
-    bool was_stopped = false;          // by StopAttempt, or by a SIGTERM to the whole worker
-    bool used_too_much = false;        // It was killed because of its memory.
-    Child child;
-    std::unique_ptr<GrantHolder> holder;  // while the task runs, if it has memory or items
-    Rest rest;
-    AttemptUsage usage;  // of the attempt, once its first process has ended
-    HeldProcesses kin;   // what stemmed from the child when it was told to stop
-    Instant began;
-    Duration killed_after{0};    // kTimedOut, kStopping: the grace ends so long after `began`
-    int tries = 0;               // how often this task could not be started just now
-    std::optional<Tally> tally;  // of what ended and was not told yet; while it has work
-    TasksRan answer{};           // kStopped, kSweeping: sent when no process is left
-
-    // Returns true if the task in hand has started and has not ended.
-    bool Runs() const {
-      return child.pid > 0 || phase == Phase::kTrailing || phase == Phase::kUnread ||
-             phase == Phase::kTimedOut || phase == Phase::kStopping;
-    }
-  };
+  using Slot = ExecSlot;
+  using Phase = ExecSlot::Phase;
 
   void TakeOrders();
   void OnOrder(Order& order);
@@ -169,22 +123,16 @@ class ExecLoop {
   bool AwaitsReader(uint32_t slot_number);
   void EndUnread(uint32_t slot_number);
   void OnProcess(uint32_t slot_number);
-  void OnEnded(uint32_t slot_number, Ending ending);
+  void OnEnded(uint32_t slot_number);
   void LookAtRest(uint32_t slot_number);
   void LookAtStoppedRest(uint32_t slot_number);
   void KillRestForMemory(uint32_t slot_number);
-  static void ReleaseHolder(Slot& slot);
-  static void KillRest(const Slot& slot);
   bool AwaitsStop(Slot& slot, Instant now);
-  static SharedTerm::Attempt AttemptIn(const Slot& slot);
-  TaskOutcome OutcomeOf(Slot& slot, const Ending& ending, Instant ended);
-  void TakeOutput(Slot& slot, TaskOutcome& outcome);
   void NoteIfLast(const TaskOutcome& outcome);
   void NoteEnd(uint32_t slot_number, TaskOutcome outcome, Instant ended);
   void GiveBackRest(uint32_t slot_number);
   void TellEnds();
   void TellIdle(uint32_t slot_number);
-  void BecomeIdle(uint32_t slot_number);
 
   void OnStop(const StopTasks& stop);
   void OnStopAttempt(const StopAttempt& stop);
@@ -193,7 +141,6 @@ class ExecLoop {
   void StopChild(uint32_t slot_number, bool now);
   void Hold(uint32_t slot_number, TaskOutcome outcome);
   bool NothingRuns(uint32_t batch) const;
-  static Sweep SweepOfAttempt(Slot& slot);
   void GoOnWithStops();
   void ReportLeftovers(std::vector<Leftover> leftovers) const;
   void TellStopped(const TaskStops::SweptBatch& swept);

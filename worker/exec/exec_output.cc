@@ -1,16 +1,11 @@
 // How what tasks write is taken in.
 #include <sys/epoll.h>
 
-#include <algorithm>
-#include <cerrno>
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "lib/command/live_output.h"
 #include "lib/core/limits.h"
-#include "lib/core/outcome_code.h"
-#include "lib/details/error_line.h"
 #include "lib/os/clock.h"
 #include "worker/exec/exec_loop.h"
 
@@ -20,22 +15,7 @@ namespace {
 // Most tasks end sooner, and then their pipes hold what they wrote. A pipe that is watched wakes
 // this thread once more at its end, which costs as much as all else that it does for a short task.
 constexpr Duration kWatchAfter = Millis(10);
-// Whose task wrote more than this gets no such respite for the next one, which would stand still
-// meanwhile: a pipe holds 64 KiB, and 8 where its user has many.
-constexpr uint64_t kMuchBytes = 4 << 10;
 constexpr Duration kReaderPatience = Seconds(5);  // The reader may have been killed.
-
-// Returns why a part of the output is lost, or "" if none is.
-std::string LossText(const HandlerTools& tools, const Capture::Output& output) {
-  const std::string& why =
-      output.out.trouble().empty() ? output.err.trouble() : output.out.trouble();
-  if (why.empty()) return "";
-  const bool is_run = tools.host.empty();
-  return absl::StrCat(is_run ? "fanmill" : tools.host, ": cannot store the task's output in ",
-                      tools.spill_dir, ": ", why,
-                      "; free some space there, or choose another directory with ",
-                      is_run ? "--state" : "--spill-dir", "\n");
-}
 
 // Returns true if the stream has further bytes.
 bool CopyLive(const CapturedStream& stream, uint64_t offset, std::string& bytes) {
@@ -128,7 +108,7 @@ OutputPeeked ExecLoop::Peek(const PeekOutput& peek) const {  // R157
     if (tasks->output() == nullptr) return PeekedState(request, pb::OutputReply::NO_LIVE_OUTPUT);
     return PeekedBytes(request, *task, *tasks->output(), {});  // R206
   }
-  const TaskToRun& task = slot.work.tasks[slot.next];
+  const TaskToRun& task = slot.task();
   if (slot.work.batch != request.batch() || task.task != request.task()) {
     return PeekedState(request, pb::OutputReply::NOT_RUNNING);
   }
@@ -164,36 +144,7 @@ bool ExecLoop::AwaitsReader(uint32_t slot_number) {
 void ExecLoop::EndUnread(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   slot.phase = slot.rest.before_unread.value_or(Phase::kRunning);
-  OnEnded(slot_number, slot.rest.first);
-}
-
-void ExecLoop::TakeOutput(Slot& slot, TaskOutcome& outcome) {
-  slot.capture->Finish();
-  Capture::Output output = slot.capture->Take();
-  slot.wrote_much = output.out.size() > kMuchBytes || output.err.size() > kMuchBytes;
-  if (outcome.status == pb::CANCELLED) return;  // its output interests nobody
-  const std::string loss = LossText(tools_, output);
-  if (!loss.empty() && (outcome.status == pb::OK || outcome.status == pb::FAILED)) {  // R147
-    outcome.status = pb::FAILED;
-    outcome.code = WithHostError(outcome.code == 0 ? kOutputLostCode : outcome.code,
-                                 tools_.host.empty() ? 0 : ENOSPC);
-    output.err.KeepEnd(kErrorTailBytes);  // the note needs room, and the disk has none
-  }
-  const auto tail = [&err = output.err] {
-    const uint64_t size = std::min<uint64_t>(err.size(), kErrorTailBytes);
-    return err.Read(err.size() - size, size).value_or("");
-  };
-  if (outcome.note == pb::LEFT_PROCESSES) outcome.err_tail += tail() + loss;
-  if (outcome.note == pb::OVER_MEMORY || (outcome.note == pb::LEFT_PROCESSES && loss.empty())) {
-    output.err.AddLastLine(loss + slot.rest.text, tools_.output_bytes_max, tools_.spill_dir);
-  } else {
-    output.err.AddNote(slot.rest.text + loss, tools_.output_bytes_max);
-  }
-  if (outcome.status != pb::OK && output.err.spilled() && outcome.err_tail.empty()) {  // R141
-    outcome.err_tail = tail();
-  }
-  outcome.out_spill = tools_.spills.Keep(std::move(output.out), outcome.out);
-  outcome.err_spill = tools_.spills.Keep(std::move(output.err), outcome.err);
+  OnEnded(slot_number);
 }
 
 }  // namespace fanmill

@@ -27,18 +27,13 @@ std::string NoteOf(const std::vector<Leftover>& killed) {
       "the worker, ends\n");
 }
 
-// Slurm kills the background processes of a job when its script ends, however long its grace is.
-Duration WaitForRest(const pb::Spec& spec) {
-  return spec.has_job() ? std::min(GraceOf(spec), Seconds(1)) : GraceOf(spec);
-}
-
 }  // namespace
 
 void ExecLoop::OnProcess(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   if (slot.child.pid < 0) return;  // an event older than the child's end
   const bool runs = slot.phase == Phase::kRunning;
-  const bool spares_rest = runs ? slot.work.spec->grace_us() > 0 : slot.work.spec->has_job();
+  const bool spares_rest = slot.SparesRest();
   const std::optional<Ending> ending = Reap(slot.child, spares_rest);
   if (!ending.has_value()) return;
   slot.usage = usage_.End(slot_number, ending->usage);
@@ -50,12 +45,12 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
     slot.rest.text = MemoryNote(*slot.work.grant);
     slot.rest.note = pb::OVER_MEMORY;
   }
-  ReleaseHolder(slot);
+  slot.ReleaseHolder();
   if (trails) {  // The id of a group names no other process while the group has members.
     slot.holder = holders_.Add(slot_number, {.pid = ending->group, .group = ending->group},
                                slot.work.grant, GrantHolder::kCommand);
   }
-  if (!trails && !(runs && AwaitsStop(slot, now))) return OnEnded(slot_number, slot.rest.first);
+  if (!trails && !(runs && AwaitsStop(slot, now))) return OnEnded(slot_number);
   if (!runs) return LookAtStoppedRest(slot_number);
   slot.phase = Phase::kTrailing;
   slot.rest.is_empty = !trails;
@@ -64,19 +59,14 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
   LookAtRest(slot_number);
 }
 
-void ExecLoop::ReleaseHolder(Slot& slot) {
-  if (slot.holder != nullptr) slot.usage.RaiseTo({Duration{0}, slot.holder->peak_kib()});
-  slot.holder.reset();
-}
-
 void ExecLoop::KillRestForMemory(uint32_t slot_number) {  // R166
   Slot& slot = slots_[slot_number];
-  KillRest(slot);
+  slot.KillRest();
   slot.rest.text = MemoryNote(*slot.work.grant);
   slot.rest.note = pb::OVER_MEMORY;
   slot.rest.first.signaled = true;
   slot.rest.first.code = SIGKILL;
-  OnEnded(slot_number, slot.rest.first);
+  OnEnded(slot_number);
 }
 
 void ExecLoop::LookAtRest(uint32_t slot_number) {
@@ -85,7 +75,7 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
   const bool can_write = tools_.lines == nullptr || tools_.lines->HasRoom();
   const Duration trailed = now - slot.rest.since;
   if (!can_write) slot.rest.since = now;  // and is not late
-  const Instant end = After(slot.rest.since, WaitForRest(*slot.work.spec));
+  const Instant end = After(slot.rest.since, slot.PatienceForRest());
   const pid_t group = slot.rest.first.group;
   const Duration wait =
       can_write ? std::clamp(trailed, kLookAgainMin, kLookAgainMax) : kLookAgainMax;
@@ -93,14 +83,14 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
     return timers_.Set(slot_number, std::min(After(now, wait), end));
   }
   if (AwaitsStop(slot, now)) {
-    return timers_.Set(slot_number, shared_term_.NextLook(AttemptIn(slot), now));
+    return timers_.Set(slot_number, shared_term_.NextLook(slot.Attempt(), now));
   }
   if (GraceOf(*slot.work.spec) > Duration{0} && IsLeftOf(group)) {
     slot.rest.text = NoteOf(FindLeftovers(group));
     slot.rest.note = pb::LEFT_PROCESSES;
-    KillRest(slot);
+    slot.KillRest();
   }
-  OnEnded(slot_number, slot.rest.first);
+  OnEnded(slot_number);
 }
 
 void ExecLoop::LookAtStoppedRest(uint32_t slot_number) {
@@ -111,14 +101,14 @@ void ExecLoop::LookAtStoppedRest(uint32_t slot_number) {
     const Duration wait = std::clamp(now - slot.rest.since, kLookAgainMin, kLookAgainMax);
     return timers_.Set(slot_number, std::min(After(now, wait), end));
   }
-  KillRest(slot);
-  OnEnded(slot_number, slot.rest.first);
+  slot.KillRest();
+  OnEnded(slot_number);
 }
 
 // Notes whether the task that has ended received a signal together with its worker. Returns true
 // if it is too early to know.
 bool ExecLoop::AwaitsStop(Slot& slot, Instant now) {  // R66
-  const EndsWithWorker verdict = shared_term_.Judge(AttemptIn(slot), closed_, now);
+  const EndsWithWorker verdict = shared_term_.Judge(slot.Attempt(), closed_, now);
   slot.was_stopped = verdict == EndsWithWorker::kYes;
   if (verdict == EndsWithWorker::kTooOften) {
     slot.rest.first.signaled = true;
@@ -126,15 +116,6 @@ bool ExecLoop::AwaitsStop(Slot& slot, Instant now) {  // R66
     slot.rest.text = shared_term_.FailureText();
   }
   return verdict == EndsWithWorker::kNotKnownYet;
-}
-
-SharedTerm::Attempt ExecLoop::AttemptIn(const Slot& slot) {
-  const TaskToRun& task = slot.work.tasks[slot.next];
-  return {slot.work.batch, task.task, task.attempt, slot.began, slot.rest.since, slot.rest.first};
-}
-
-void ExecLoop::KillRest(const Slot& slot) {
-  if (IsLeftOf(slot.rest.first.group)) kill(-slot.rest.first.group, SIGKILL);
 }
 
 // Processes that tasks left behind and that died since, adopted by us as their subreaper.

@@ -39,7 +39,7 @@ void ExecLoop::OnClear(const ClearSlot& clear) {  // R154, R155
   }
   if (!slot.Runs()) return;
   slot.tally->GiveBackAfter(slot.next, slot.work, slot.began);
-  if (clear.stop.Contains(slot.work.tasks[slot.next].index)) StopSlot(clear.slot, false);
+  if (clear.stop.Contains(slot.task().index)) StopSlot(clear.slot, false);
 }
 
 void ExecLoop::StopSlot(uint32_t slot_number, bool now) {
@@ -51,7 +51,7 @@ void ExecLoop::StopSlot(uint32_t slot_number, bool now) {
       break;
     case Phase::kWaiting:
       timers_.Set(slot_number, kNever);
-      Hold(slot_number, NeverBegun(slot.work.tasks[slot.next]));
+      Hold(slot_number, NeverBegun(slot.task()));
       break;
     case Phase::kRunning:
       slot.phase = Phase::kStopping;
@@ -59,8 +59,8 @@ void ExecLoop::StopSlot(uint32_t slot_number, bool now) {
       break;
     case Phase::kTrailing:  // its last words may be cut off, so it is as one that runs
       slot.phase = Phase::kStopping;
-      KillRest(slot);
-      OnEnded(slot_number, slot.rest.first);
+      slot.KillRest();
+      OnEnded(slot_number);
       break;
     case Phase::kUnread:
       slot.rest.before_unread = Phase::kStopping;
@@ -78,7 +78,7 @@ void ExecLoop::OnStopAttempt(const StopAttempt& stop) {  // R149
   tool_slots_.StopOne(stop);
   Slot& slot = slots_[stop.slot];
   if (slot.phase != Phase::kRunning) return;
-  const TaskToRun& task = slot.work.tasks[slot.next];
+  const TaskToRun& task = slot.task();
   if (task.chunk != stop.chunk || task.index != stop.index) return;
   spdlog::warn("event=copy_stopped batch={} task={} reason=\"the task was started again\"",
                slot.work.batch, task.number);
@@ -135,15 +135,8 @@ void ExecLoop::Hold(uint32_t slot_number, TaskOutcome outcome) {
     sweep->Add(std::exchange(slot.kin, {}));
   } else {  // R154
     slot.phase = Phase::kSweeping;
-    stops_.AddAttempt(SweepOfAttempt(slot), slot_number);
+    stops_.AddAttempt(slot.TakeSweep(), slot_number);
   }
-}
-
-// The attempt's group has had its signals. The sweep ends the processes that left the group.
-Sweep ExecLoop::SweepOfAttempt(Slot& slot) {
-  Sweep sweep(AttemptMark(slot.work.batch, slot.work.tasks[slot.next]));
-  sweep.Add(std::exchange(slot.kin, {}));
-  return sweep;
 }
 
 // For all batches, every child must have ended first: killing all descendants takes in the
@@ -173,7 +166,7 @@ void ExecLoop::GoOnWithStops() {
 void ExecLoop::ReportLeftovers(std::vector<Leftover> leftovers) const {
   for (const Slot& slot : slots_) {
     if (slot.phase != Phase::kStopped) continue;
-    const uint64_t stopped = slot.work.tasks[slot.next].number;
+    const uint64_t stopped = slot.task().number;
     std::erase_if(leftovers, [stopped](const Leftover& each) {
       return each.task == 0 || each.task == stopped;
     });
@@ -195,7 +188,7 @@ void ExecLoop::TellStopped(const TaskStops::SweptBatch& swept) {
 
 void ExecLoop::SendHeldAnswer(uint32_t slot_number) {
   TasksRan answer = std::exchange(slots_[slot_number].answer, {});
-  BecomeIdle(slot_number);
+  slots_[slot_number].BecomeIdle();
   tools_.answers.Put(std::move(answer));
 }
 

@@ -1,0 +1,135 @@
+#include "worker/exec/exec_slot.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/core/outcome_code.h"
+#include "lib/core/retry_on.h"
+#include "lib/details/error_line.h"
+
+namespace fanmill {
+namespace {
+
+// After a task with more output, the loop reads that of the next one from its start. That task
+// would otherwise stand still: a pipe holds 64 KiB, and 8 if its user has many.
+constexpr uint64_t kMuchBytes = 4 << 10;
+
+// Returns why a part of the output is lost, or "" if none is.
+std::string LossText(const HandlerTools& tools, const Capture::Output& output) {
+  const std::string& why =
+      output.out.trouble().empty() ? output.err.trouble() : output.out.trouble();
+  if (why.empty()) return "";
+  const bool is_run = tools.host.empty();
+  return absl::StrCat(is_run ? "fanmill" : tools.host, ": cannot store the task's output in ",
+                      tools.spill_dir, ": ", why,
+                      "; free some space there, or choose another directory with ",
+                      is_run ? "--state" : "--spill-dir", "\n");
+}
+
+void TakeOutput(const HandlerTools& tools, ExecSlot& slot, TaskOutcome& outcome) {
+  slot.capture->Finish();
+  Capture::Output output = slot.capture->Take();
+  slot.wrote_much = output.out.size() > kMuchBytes || output.err.size() > kMuchBytes;
+  if (outcome.status == pb::CANCELLED) return;  // its output interests nobody
+  const std::string loss = LossText(tools, output);
+  if (!loss.empty() && (outcome.status == pb::OK || outcome.status == pb::FAILED)) {  // R147
+    outcome.status = pb::FAILED;
+    outcome.code = WithHostError(outcome.code == 0 ? kOutputLostCode : outcome.code,
+                                 tools.host.empty() ? 0 : ENOSPC);
+    output.err.KeepEnd(kErrorTailBytes);  // the note needs room, and the disk has none
+  }
+  const auto tail = [&err = output.err] {
+    const uint64_t size = std::min<uint64_t>(err.size(), kErrorTailBytes);
+    return err.Read(err.size() - size, size).value_or("");
+  };
+  if (outcome.note == pb::LEFT_PROCESSES) outcome.err_tail += tail() + loss;
+  if (outcome.note == pb::OVER_MEMORY || (outcome.note == pb::LEFT_PROCESSES && loss.empty())) {
+    output.err.AddLastLine(loss + slot.rest.text, tools.output_bytes_max, tools.spill_dir);
+  } else {
+    output.err.AddNote(slot.rest.text + loss, tools.output_bytes_max);
+  }
+  if (outcome.status != pb::OK && output.err.spilled() && outcome.err_tail.empty()) {  // R141
+    outcome.err_tail = tail();
+  }
+  outcome.out_spill = tools.spills.Keep(std::move(output.out), outcome.out);
+  outcome.err_spill = tools.spills.Keep(std::move(output.err), outcome.err);
+}
+
+}  // namespace
+
+SharedTerm::Attempt ExecSlot::Attempt() const {
+  return {work.batch, task().task, task().attempt, began, rest.since, rest.first};
+}
+
+// The steps of a stopped job may still be saving their state.
+bool ExecSlot::SparesRest() const {
+  return phase == Phase::kRunning ? work.spec->grace_us() > 0 : work.spec->has_job();
+}
+
+// Slurm kills the background processes of a job when its script ends, however long its grace is.
+Duration ExecSlot::PatienceForRest() const {
+  const Duration grace = GraceOf(*work.spec);
+  return work.spec->has_job() ? std::min(grace, Seconds(1)) : grace;
+}
+
+// No process of the attempt may use its grant beside the next task. The tasks of a killed srun are
+// outside the job's process group.
+bool ExecSlot::AwaitsSweep() const {
+  if (work.grant == nullptr) return false;
+  const bool has_left_steps = work.spec->has_job() && rest.note == pb::LEFT_PROCESSES;
+  return phase == Phase::kTimedOut || has_left_steps || !work.grant->items.empty();
+}
+
+void ExecSlot::KillRest() const {
+  if (IsLeftOf(rest.first.group)) kill(-rest.first.group, SIGKILL);
+}
+
+void ExecSlot::ReleaseHolder() {
+  if (holder != nullptr) usage.RaiseTo({Duration{0}, holder->peak_kib()});
+  holder.reset();
+}
+
+Sweep ExecSlot::TakeSweep() {
+  Sweep sweep(AttemptMark(work.batch, task()));
+  sweep.Add(std::exchange(kin, {}));
+  return sweep;
+}
+
+TaskOutcome ExecSlot::TakeOutcome(const HandlerTools& tools, Instant ended) {
+  const Ending& ending = rest.first;
+  TaskOutcome outcome = EndedAs(task(), pb::OK, ending.code, ended - began);
+  outcome.cpu = usage.cpu;
+  outcome.peak_kib = usage.peak_kib;
+  if (phase == Phase::kStopping || was_stopped) {
+    outcome.status = pb::CANCELLED;
+  } else if (phase == Phase::kTimedOut && !used_too_much) {
+    outcome.status = pb::TIMED_OUT;
+  } else if (ending.signaled) {
+    outcome.status = pb::SIGNALLED;
+  } else {
+    if (!used_too_much && IsOkExit(*work.spec, ending.code)) outcome.code = 0;  // R196
+    outcome.status = outcome.code == 0 ? pb::OK : pb::FAILED;
+  }
+  outcome.note = rest.note;
+  if (outcome.note == pb::LEFT_PROCESSES) outcome.err_tail = "\n";  // That note is no error line.
+  if (capture) {
+    TakeOutput(tools, *this, outcome);
+  } else {
+    outcome.err = rest.text;
+  }
+  return outcome;
+}
+
+void ExecSlot::BecomeIdle() {
+  phase = Phase::kIdle;
+  work = {};
+  next = 0;
+  tally.reset();
+  maker.reset();
+  rest = {};
+}
+
+}  // namespace fanmill
