@@ -11,7 +11,8 @@ add_library(worker_core STATIC batch_table.cc cpu_pool.cc held_chunks.cc lane.cc
   slot_schedule.cc tally.cc task_flow.cc)
 target_link_libraries(worker_core PUBLIC fanmill_core PRIVATE fanmill_details)
 
-add_executable(fanmill-worker main.cc death_report.cc find_controller.cc handler_flags.cc offer_flags.cc)
+add_executable(fanmill-worker main.cc death_report.cc find_controller.cc handler_flags.cc offer_flags.cc
+  worker_flags.cc)
 target_link_libraries(fanmill-worker PRIVATE worker_core worker_files fanmill_daemon fanmill_version)
 fanmill_man_pages(fanmill-worker)
 fanmill_cold(fanmill-worker)
