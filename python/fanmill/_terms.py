@@ -110,7 +110,8 @@ def add_terms(spec: pb.Spec, *, retries: int = 0, no_rerun: bool = False,
 
 def need_texts(need: Texts | Mapping[str, float] | None) -> list[str]:
     if isinstance(need, Mapping):
-        return [f"{name}={count!s}" for name, count in need.items()]
+        return [re.sub(r"(=[0-9]+)\.0$", r"\1", f"{name}={count!s}")  # 1.0 is a whole item.
+                for name, count in need.items()]
     return _texts("need", need)
 
 

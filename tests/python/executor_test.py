@@ -324,6 +324,8 @@ class Options(rig.Test):
                 self.assertEqual(list(pool.map(grant, "ab")), [("0.5", 1)] * 2)
                 self.assertEqual(pool._max_workers, 2)
                 self.assertRaisesRegex(ValueError, "such as 1/4", pool.options, gpus=1.5)
+                whole = pool.options(gpus=1.0).submit(os.getenv, "FANMILL_SHARE_GPU")
+                self.assertIsNone(whole.result())
 
     def test_runs_an_edited_module_from_its_reload_on(self):
         self.script("def score(): return 1", "edited.py")

@@ -46,7 +46,7 @@ class Checks(unittest.TestCase):
 
     def test_a_share_is_a_ratio_or_a_decimal(self):  # R240
         cases = [(each, n) for n in range(2, 65) for each in (1 / n, fractions.Fraction(1, n))]
-        for count, shares in *cases, (0.3, 3), (0.34, 2), (".25", 4), (1, 0):
+        for count, shares in *cases, (0.3, 3), (0.34, 2), (".25", 4), (1, 0), (1.0, 0):
             item = batch_spec(SHELL, "bytes", need={"gpu": count}).needs.items[0]
             self.assertEqual((item.count, item.shares), (1, shares), count)
         for count in 1.5, 0.6, "2/3", "1/0", "1/1", "1/65", 1 / 65, float("nan"), 0.0, -0.25:

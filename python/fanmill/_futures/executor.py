@@ -285,7 +285,7 @@ class _Places(int):
 def _batch_options(options: dict[str, Any]) -> dict[str, Any]:
     options = dict(options)
     if gpus := options.pop("gpus"):
-        options["need"] = [*need_texts(options.get("need")), f"gpu={gpus!s}"]
+        options["need"] = [*need_texts(options.get("need")), *need_texts({"gpu": gpus})]
     return options
 
 
