@@ -1,6 +1,7 @@
 // FailureKinds: the status and the code with which each failed task of a batch has ended. It
 // outlasts the results. Once the tasks form kRangesMax ranges, it ignores further ones. R244
-#pragma once
+#ifndef FANMILL_SINK_FAILURE_KINDS_H_
+#define FANMILL_SINK_FAILURE_KINDS_H_
 
 #include <cstdint>
 #include <map>
@@ -48,3 +49,5 @@ class FailureKinds {
 };
 
 }  // namespace fanmill
+
+#endif  // FANMILL_SINK_FAILURE_KINDS_H_

@@ -94,8 +94,7 @@ const Lane* OutputReads::LaneToAsk(const Lane* holder, const pb::OutputRequest& 
   const Batch* const batch = mill_.Find(request.batch());
   const auto last = last_lanes_.find(task);
   if (batch == nullptr || !batch->life.cancelled() || last == last_lanes_.end()) return nullptr;
-  const auto lane = lanes_.all().find(last->second);
-  return lane == lanes_.all().end() ? nullptr : &lane->second;
+  return lanes_.ByToken(last->second);
 }
 
 void OutputReads::Reply(PeerId client, uint64_t request, pb::OutputReply reply,

@@ -1,6 +1,7 @@
 // History: the ended batches of each owner, and the sums of their work for each day. It outlives
 // the reports. R233, R235
-#pragma once
+#ifndef FANMILL_CONTROLLER_BATCH_HISTORY_H_
+#define FANMILL_CONTROLLER_BATCH_HISTORY_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -54,3 +55,5 @@ class History {
 };
 
 }  // namespace fanmill::control
+
+#endif  // FANMILL_CONTROLLER_BATCH_HISTORY_H_

@@ -1,6 +1,7 @@
 // The records of jobs, which are the batches of sbatch. PastJobs keeps those of ended jobs much
 // longer than their reports. A record gets a row in the book when its report goes. R244
-#pragma once
+#ifndef FANMILL_CONTROLLER_BATCH_JOB_RECORDS_H_
+#define FANMILL_CONTROLLER_BATCH_JOB_RECORDS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -48,3 +49,5 @@ class PastJobs {
 };
 
 }  // namespace fanmill::control
+
+#endif  // FANMILL_CONTROLLER_BATCH_JOB_RECORDS_H_

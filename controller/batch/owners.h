@@ -1,5 +1,6 @@
 // The owners of batches: which requests they allow, and how the sink learns them. R230, R232
-#pragma once
+#ifndef FANMILL_CONTROLLER_BATCH_OWNERS_H_
+#define FANMILL_CONTROLLER_BATCH_OWNERS_H_
 
 #include <cstdint>
 #include <optional>
@@ -20,3 +21,5 @@ std::string SenderText(const Wire& wire);
 void NameOwners(const ControllerState& state, const pb::Ranges& batches, pb::HeartbeatReply& reply);
 
 }  // namespace fanmill::control
+
+#endif  // FANMILL_CONTROLLER_BATCH_OWNERS_H_

@@ -1,5 +1,6 @@
 // Lists the live and the ended jobs for squeue, sacct and their siblings. R245
-#pragma once
+#ifndef FANMILL_CONTROLLER_STATUS_JOB_LIST_H_
+#define FANMILL_CONTROLLER_STATUS_JOB_LIST_H_
 
 #include "controller/controller_state.h"
 
@@ -9,3 +10,5 @@ namespace fanmill::control {
 pb::CommandReply ListJobs(const ControllerState& state, Instant now, const pb::Command& command);
 
 }  // namespace fanmill::control
+
+#endif  // FANMILL_CONTROLLER_STATUS_JOB_LIST_H_

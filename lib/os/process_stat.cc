@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 #include <csignal>
+#include <fstream>
 #include <string>
 #include <string_view>
 
@@ -69,5 +70,14 @@ ProcessStat StatOf(pid_t pid) {
 }
 
 ProcessStat StatIn(int folder) { return ReadStat(folder, "stat"); }
+
+std::optional<bool> IsInSignalSet(pid_t pid, std::string_view set, int number) {
+  std::ifstream status("/proc/" + std::to_string(pid) + "/status");
+  uint64_t bits = 0;
+  for (std::string word; status >> word;) {
+    if (word == set && status >> std::hex >> bits) return (bits >> (number - 1) & 1) != 0;
+  }
+  return std::nullopt;
+}
 
 }  // namespace fanmill

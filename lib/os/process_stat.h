@@ -5,6 +5,8 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <optional>
+#include <string_view>
 
 namespace fanmill {
 
@@ -26,6 +28,10 @@ ProcessStat StatOf(pid_t pid);
 
 // Reads the state through an open /proc/PID, which never refers to a later process with that pid.
 ProcessStat StatIn(int folder);
+
+// Returns whether a set of /proc/PID/status, such as "SigIgn:", has the signal, or nullopt if that
+// is unknown.
+std::optional<bool> IsInSignalSet(pid_t pid, std::string_view set, int number);
 
 }  // namespace fanmill
 

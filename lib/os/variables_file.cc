@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/byte_order_mark.h"
 #include "lib/core/secrets.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
@@ -157,7 +158,7 @@ absl::StatusOr<std::vector<std::string>> ParseVariables(std::string_view text,
   std::vector<std::string> entries;
   for (int number = 1; !text.empty(); ++number) {
     // Files that were joined have a byte order mark each.
-    if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+    if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
     const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
     if (const absl::Status added = AddVariableOfLine(line, entries); !added.ok()) {
       return absl::InvalidArgumentError(absl::StrCat(path, ":", number, ": ", added.message()));

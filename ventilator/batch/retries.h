@@ -56,8 +56,8 @@ class Troubles {
   // Sets the memory of the largest suiting worker. Returns true if MemoryOf may have changed.
   bool SetLargestWorker(uint64_t bytes) { return std::exchange(largest_bytes_, bytes) != bytes; }
   uint64_t MemoryOf(uint64_t task) const;
-  std::vector<uint64_t> Raised()
-      const;  // Returns the tasks that may want more than the first size.
+  // Returns the tasks that may want more than the first size.
+  std::vector<uint64_t> Raised() const;
   uint64_t memory_bytes() const { return memory_bytes_; }  // of a first attempt
   uint64_t memory_retries() const { return memory_retries_; }
 

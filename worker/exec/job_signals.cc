@@ -4,31 +4,17 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdint>
-#include <fstream>
-#include <optional>
-#include <string>
-#include <string_view>
 
 #include "lib/core/check.h"
 #include "lib/os/clock.h"
 #include "lib/os/kin.h"
+#include "lib/os/process_stat.h"
 
 namespace fanmill {
 namespace {
 
 constexpr size_t kGroupsKnownMax = 4096;
 constexpr Duration kExpectSignalFor = Seconds(5);
-
-// Returns whether this set of /proc/PID/status has the signal, or nullopt if that is unknown.
-std::optional<bool> IsInSignalSet(pid_t pid, std::string_view set, int number) {
-  std::ifstream status("/proc/" + std::to_string(pid) + "/status");
-  uint64_t bits = 0;
-  for (std::string word; status >> word;) {
-    if (word == set && status >> std::hex >> bits) return (bits >> (number - 1) & 1) != 0;
-  }
-  return std::nullopt;
-}
 
 bool MayEndBySignal(pid_t pid, int number) {
   const auto handles = [pid](int each) { return IsInSignalSet(pid, "SigCgt:", each) == true; };

@@ -4,23 +4,18 @@
 
 #include <charconv>
 #include <csignal>
-#include <fstream>
 #include <string_view>
 #include <utility>
 
 #include "lib/os/kin.h"
+#include "lib/os/process_stat.h"
 #include "worker/process/podman.h"
 
 namespace fanmill {
 namespace {
 
 // A thread that has taken its SIGKILL shows nothing until it exits, but its process still does.
-bool WasKilled(pid_t pid) {
-  std::ifstream status("/proc/" + std::to_string(pid) + "/status");
-  for (std::string word; status >> word && word != "ShdPnd:";) continue;
-  uint64_t pending = 0;
-  return !(status >> std::hex >> pending) || (pending >> (SIGKILL - 1) & 1) != 0;
-}
+bool WasKilled(pid_t pid) { return IsInSignalSet(pid, "ShdPnd:", SIGKILL).value_or(true); }
 
 uint64_t TaskOf(pid_t pid) {
   constexpr std::string_view kName("\0FANMILL_TASK_ID=", 17);
