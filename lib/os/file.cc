@@ -42,6 +42,18 @@ int64_t ModifiedNs(const struct stat& status) {
   return seconds * kSecondNs + status.st_mtim.tv_nsec;
 }
 
+std::optional<std::string> ReadToEnd(int fd, size_t bytes_max) {
+  std::string all;
+  char part[64 << 10];
+  while (all.size() <= bytes_max) {
+    const ssize_t got = read(fd, part, sizeof part);
+    if (got == 0) break;
+    if (got < 0) return std::nullopt;
+    all.append(part, static_cast<size_t>(got));
+  }
+  return all;
+}
+
 std::string TemporaryDirectory() {
   const char* const folders[] = {"/var/tmp", std::getenv("TMPDIR"), "/tmp", std::getenv("HOME")};
   for (const char* folder : folders) {

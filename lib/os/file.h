@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -49,6 +50,9 @@ bool WriteAll(int fd, std::string_view bytes);
 bool WriteAllAt(int fd, std::string_view bytes, uint64_t offset);
 // Fills `bytes`. False with errno set, to 0 when the file ends before.
 bool ReadAllAt(int fd, std::string& bytes, uint64_t offset);
+// Reads until the end, or until it has more than `bytes_max`. A failure returns nullopt and sets
+// errno. A handled signal is a failure too, so that Ctrl-C ends a wait for stdin.
+std::optional<std::string> ReadToEnd(int fd, size_t bytes_max);
 
 // Replaces `path` as one step: whoever reads sees the old text or the new one, also after a crash
 // of this process; with `synced`, of the machine too, and by then the new one.

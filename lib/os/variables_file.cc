@@ -138,13 +138,9 @@ absl::StatusOr<std::string> ReadVariablesText(const std::string& path) {
     return absl::InvalidArgumentError(absl::StrCat(
         path, " is not a regular file; save the variables in one, because they are read again"));
   }
-  std::string text(kVariablesFileBytesMax + 1, '\0');
-  for (size_t size = 0; size < text.size();) {
-    const ssize_t got = read(file.get(), text.data() + size, text.size() - size);
-    if (got == 0) return text.substr(0, size);
-    if (got < 0 && errno != EINTR) return unreadable(errno);
-    if (got > 0) size += static_cast<size_t>(got);
-  }
+  const std::optional<std::string> text = ReadToEnd(file.get(), kVariablesFileBytesMax);
+  if (!text.has_value()) return unreadable(errno);
+  if (text->size() <= kVariablesFileBytesMax) return *text;
   return absl::InvalidArgumentError(absl::StrCat(path, " is larger than ",
                                                  kVariablesFileBytesMax >> 10,
                                                  " KiB; keep only the variables of the store"));
