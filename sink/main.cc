@@ -72,7 +72,7 @@ int Main(int argc, char** argv) {
              "--disk, results that no client has read stay")
           ->Check(Bytes(kDiskMin, kDiskMax))
           ->ValueName("SIZE")
-          ->Default("the whole disk of --state");
+          ->Default("the whole disk of --state, up to 1 TiB");
   app.AddOption(
          "--keep", keep_batches,
          "keep results of the newest N ended batches; fanmill prune deletes those of a single "
