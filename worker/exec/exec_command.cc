@@ -258,6 +258,11 @@ SpawnFailure CommandMaker::FindProgram(const std::string& name) {
       Resolve(is_contained ? software_->words[0] : name, search_path_, command_.cwd);
   if (resolved.failure.error != 0) {
     if (resolved.failure.error == ENOENT) resolved.failure.text += HowToFind(name);
+    if (resolved.failure.error == ENOTDIR && spec_->has_job()) {
+      resolved.failure.text = "this host lacks the job's folder " + command_.cwd +
+                              ", or access to it; create it, or choose another with sbatch -D";
+      return std::move(resolved.failure);
+    }
     if (resolved.failure.error != ENOTDIR || !is_remote_) return std::move(resolved.failure);
     // The client recognises the first words (PodLacksDirectory).
     resolved.failure.text = FindVariable(environment_, "FANMILL_WORKER_IMAGE").has_value()
