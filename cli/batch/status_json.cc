@@ -10,7 +10,6 @@
 #include "cli/dashboard/batch_notes.h"
 #include "cli/dashboard/queues.h"
 #include "cli/slurm/base/job_id.h"
-#include "lib/client/batch_end.h"
 #include "lib/core/names.h"
 #include "lib/core/needs.h"
 #include "lib/report/timing_report.h"
@@ -76,17 +75,17 @@ void AddOutlook(const pb::BatchProgress& batch, const Outlook& outlook, Json& js
 
 Json OfBatch(const client::BatchStatus& status, const Outlooks& outlooks) {
   const pb::BatchProgress& batch = status.progress;
-  const uint64_t withdrawn = client::WithdrawnOf(batch);
+  const client::ShownCounts shown = client::ShownCountsOf(batch);
   const uint64_t submitted = batch.submitted_unix_us();
   Json json = {{"batch", batch.batch()},
                {"name", batch.name()},
                {"phase", PhaseName(status.phase)},
                {"ended", status.ended()},
                {"handler", batch.handler()},
-               {"tasks", batch.tasks() - withdrawn},
+               {"tasks", shown.tasks},
                {"sealed", batch.sealed()},
                {"ok", batch.ok()},
-               {"failed", batch.failed() - withdrawn},
+               {"failed", shown.failed},
                {"lost", batch.lost()},
                {"cancelled", batch.cancelled_tasks()},
                {"out", batch.outstanding()},
@@ -103,7 +102,7 @@ Json OfBatch(const client::BatchStatus& status, const Outlooks& outlooks) {
                {"halted", batch.halted().why()}};
   AddOutlook(batch, outlooks.Of(batch.batch()), json);
   AddSharing(status, json);
-  if (withdrawn > 0) json["withdrawn"] = withdrawn;
+  if (shown.withdrawn > 0) json["withdrawn"] = shown.withdrawn;
   if (status.is_cancelled() && !batch.cancelled_by().empty()) {
     json["cancelled_by"] = batch.cancelled_by();
   }

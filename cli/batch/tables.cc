@@ -69,9 +69,9 @@ std::vector<BatchColumn> ColumnsOf(const std::vector<client::BatchStatus>& batch
     };
     add(absl::StrCat(batch.batch()));
     add(std::string(PhaseName(status.phase)));
-    add_if_kept(batch.tasks() - client::WithdrawnOf(batch), batch.sealed() ? "" : "+");
+    add_if_kept(client::ShownCountsOf(batch).tasks, batch.sealed() ? "" : "+");
     add_if_kept(batch.ok());
-    add_if_kept(batch.failed() - client::WithdrawnOf(batch));
+    add_if_kept(client::ShownCountsOf(batch).failed);
     add_if_kept(batch.outstanding());
     add_if_kept(AgeText(client::AgeOf(batch)));
     add_if_kept(Printable(batch.handler(), kCellBytesMax));

@@ -37,7 +37,7 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) 
   outcome.end = client::EndOf(status);
   outcome.deleted = batch.results_dropped();
   outcome.progress = batch;
-  if (batch.failed() <= batch.withdrawn()) return outcome;
+  if (client::ShownCountsOf(batch).failed == 0) return outcome;
   WorkerHosts hosts;
   hosts.Use(cluster, batch.batch());
   TaskWords words = HostWords(hosts);

@@ -12,6 +12,7 @@
 #include "cli/dashboard/batch_notes.h"
 #include "cli/dashboard/queues.h"
 #include "cli/dashboard/shares.h"
+#include "lib/client/status.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::dashboard {
@@ -30,7 +31,7 @@ std::string GroupText(uint64_t group) { return absl::StrFormat("%016x", group); 
 double Rounded(double number) { return std::round(number * 1000) / 1000; }
 
 Json BatchJson(const View& view, const WatchedBatch& batch) {
-  const uint64_t withdrawn = std::min(batch.failed(), batch.progress.withdrawn());  // R234
+  const client::ShownCounts shown = client::ShownCountsOf(batch.progress, batch.failed());
   Json json = {{"batch", batch.progress.batch()},
                {"name", Name(batch.name())},
                {"owner", Name(batch.progress.owner())},
@@ -38,9 +39,9 @@ Json BatchJson(const View& view, const WatchedBatch& batch) {
                {"paused", batch.progress.paused() && !batch.ended()},
                {"ended", batch.ended()},
                {"sealed", batch.progress.sealed()},
-               {"tasks", batch.progress.tasks() - withdrawn},
+               {"tasks", shown.tasks},
                {"ok", batch.ok()},
-               {"failed", batch.failed() - withdrawn},
+               {"failed", shown.failed},
                {"waiting", Sentence(batch.progress.waiting())},
                {"options", Sentence(SharingOptionsText(batch.progress))},
                {"cancel_reason", Sentence(batch.progress.cancel_reason())},

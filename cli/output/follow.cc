@@ -396,7 +396,7 @@ void SaySetAside(const pb::BatchProgress& batch) {
 
 int Conclude(uint32_t batch, const Followed& followed) {
   client::BatchEnd end = followed.end;
-  end.failed -= std::min(end.failed, followed.progress.withdrawn());  // R234
+  end.failed = client::ShownCountsOf(followed.progress, end.failed).failed;
   const Problem problem = client::ExplainEnd(batch, end, followed.missing, followed.progress);
   if (problem.cause == "lost") {
     std::string retry;

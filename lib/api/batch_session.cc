@@ -143,10 +143,10 @@ api::BatchProgress BatchSession::Progress() {
                 absl::StrCat("batch ", id_, " has ended (", std::string(PhaseName(phase)),
                              "), and the controller no longer has its counts"));
   }
-  const uint64_t withdrawn = WithdrawnOf(batch);
-  return {batch.tasks() - withdrawn, batch.ok(),      batch.failed() - withdrawn,
-          batch.cancelled_tasks(),   IsEnd(phase),    batch.waiting(),
-          batch.cancel_reason(),     batch.blocked(), batch.memory_retries()};
+  const ShownCounts shown = ShownCountsOf(batch);
+  return {shown.tasks,           batch.ok(),      shown.failed,          batch.cancelled_tasks(),
+          IsEnd(phase),          batch.waiting(), batch.cancel_reason(), batch.blocked(),
+          batch.memory_retries()};
 }
 
 api::BatchReport BatchSession::Report() {

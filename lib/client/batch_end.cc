@@ -9,10 +9,6 @@
 
 namespace fanmill::client {
 
-uint64_t WithdrawnOf(const pb::BatchProgress& progress) {
-  return std::min(progress.withdrawn(), progress.failed());
-}
-
 std::string ByOtherText(const std::string& sender, const pb::BatchProgress& progress) {
   if (sender.empty() || sender == progress.owner()) return "";
   return " by " + Printable(sender, kNameBytesMax);

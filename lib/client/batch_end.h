@@ -9,9 +9,6 @@
 
 namespace fanmill::client {
 
-// Returns the failed tasks that are no failures, because the submitter has withdrawn them. R234
-uint64_t WithdrawnOf(const pb::BatchProgress& progress);
-
 // Returns " by NAME", or an empty text if the sender is unknown or the batch's own owner. R232
 std::string ByOtherText(const std::string& sender, const pb::BatchProgress& progress);
 
