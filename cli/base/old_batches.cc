@@ -48,19 +48,16 @@ absl::StatusOr<OldBatches> OldBatches::Read(client::Cluster& cluster,
 RangeSet OldBatches::WithResults(client::Cluster& cluster) const {
   if (undeleted_.empty()) return {};
   client::Connection& connection = cluster.connection();
-  pb::Envelope envelope;
-  pb::ReadRequest& read = *envelope.mutable_read_request();
+  pb::ReadRequest read;
   read.set_batch(UINT32_MAX);  // An older sink replies that it lacks this batch.
   read.set_wants_stored(true);
-  read.set_request(connection.NextRequest());
   const Duration patience = connection.options().patience;
   connection.SetPatience(kStoredBatchesPatience);
-  const absl::StatusOr<pb::Envelope> reply =
-      connection.Ask(Channel::kFacts, envelope, &pb::Envelope::read_reply, read.request());
+  const absl::StatusOr<pb::ReadReply> reply = connection.Read(read);
   connection.SetPatience(patience);
   if (!reply.ok()) Say("the sink does not reply, so old batches without results may be included");
-  if (!reply.ok() || !reply->read_reply().has_stored()) return undeleted_;
-  return Intersect(undeleted_, UnpackBatches(reply->read_reply().stored()));
+  if (!reply.ok() || !reply->has_stored()) return undeleted_;
+  return Intersect(undeleted_, UnpackBatches(reply->stored()));
 }
 
 absl::StatusOr<RangeSet> OldBatches::ReadJobs(client::Cluster& cluster,

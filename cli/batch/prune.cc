@@ -1,6 +1,4 @@
 // fanmill prune: drops the results of batches that have ended.
-#include "cli/batch/prune.h"
-
 #include <unistd.h>
 
 #include <algorithm>
@@ -16,6 +14,7 @@
 #include "cli/base/old_batches.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/connection.h"
+#include "lib/client/result_reader.h"
 #include "lib/core/count_text.h"
 #include "lib/core/size_text.h"
 #include "lib/daemon/flags.h"
@@ -43,7 +42,7 @@ absl::StatusOr<bool> NameUnread(client::Cluster& cluster,
   for (const client::BatchStatus& batch : batches) {
     if (!IsPrunable(batch) || IsOwnBatch(cluster, batch.progress)) continue;
     const uint32_t number = batch.progress.batch();
-    const absl::StatusOr<pb::ReadReply> reply = AskAboutResults(cluster, number);
+    const absl::StatusOr<pb::ReadReply> reply = client::AskAboutResults(cluster, number);
     if (!reply.ok()) return reply.status();
     // An older sink reports no batch as read. R109
     if (reply->error().empty() && !reply->is_read())
@@ -147,18 +146,6 @@ int Prune(const ClusterOptions& options, const PruneOptions& wanted) {
 }
 
 }  // namespace
-
-absl::StatusOr<pb::ReadReply> AskAboutResults(client::Cluster& cluster, uint32_t batch) {
-  pb::Envelope envelope;
-  pb::ReadRequest& read = *envelope.mutable_read_request();
-  read.set_batch(batch);
-  read.set_only_ends(true);
-  read.set_request(cluster.connection().NextRequest());
-  const absl::StatusOr<pb::Envelope> reply = cluster.connection().Ask(
-      Channel::kFacts, envelope, &pb::Envelope::read_reply, read.request());
-  if (!reply.ok()) return reply.status();
-  return reply->read_reply();
-}
 
 void AddPrune(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<PruneOptions>();

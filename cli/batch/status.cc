@@ -19,7 +19,6 @@
 #include "cli/batch/batch_settings.h"
 #include "cli/batch/outlook.h"
 #include "cli/batch/overview.h"
-#include "cli/batch/prune.h"
 #include "cli/batch/status_json.h"
 #include "cli/batch/tables.h"
 #include "cli/dashboard/shares.h"
@@ -30,6 +29,7 @@
 #include "cli/slurm/base/job_id.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
+#include "lib/client/result_reader.h"
 #include "lib/client/value_reader.h"
 #include "lib/command/values.h"
 #include "lib/flags/checks.h"
@@ -177,7 +177,7 @@ class BatchInquiry {
   // Adds the sender of a prune. The controller may not know of the prune of an old batch. R232
   void ReadDeletion(pb::BatchProgress& batch) {
     if (!batch.results_dropped() && !batch.only_phase()) return;
-    const absl::StatusOr<pb::ReadReply> reply = AskAboutResults(cluster_, batch.batch());
+    const absl::StatusOr<pb::ReadReply> reply = client::AskAboutResults(cluster_, batch.batch());
     if (absl::IsUnavailable(reply.status())) outlooks_.silent.insert(pb::SINK);
     if (!reply.ok() || reply->error_kind() != pb::DELETED) return;
     batch.set_results_dropped(true);

@@ -10,7 +10,6 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/batch/live_printer.h"
-#include "cli/batch/prune.h"
 #include "cli/output/failures.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
@@ -18,6 +17,7 @@
 #include "lib/client/batch_end.h"
 #include "lib/client/batch_follower.h"
 #include "lib/client/outage.h"
+#include "lib/client/result_reader.h"
 #include "lib/core/handlers.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -173,7 +173,8 @@ class TaskLog {
 
 int PrintTaskLog(client::Cluster& cluster, const ChosenTasks& task, bool follow) {
   if (task.status.progress.results_dropped()) {
-    const pb::ReadReply reply = AskAboutResults(cluster, task.batch()).value_or(pb::ReadReply());
+    const pb::ReadReply reply =
+        client::AskAboutResults(cluster, task.batch()).value_or(pb::ReadReply());
     const std::string by = client::ByOtherText(reply.pruned_by(), task.status.progress);
     return Complain(absl::DataLossError(absl::StrCat(
         "the results of batch ", task.batch(),

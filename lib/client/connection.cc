@@ -375,6 +375,17 @@ absl::StatusOr<v1::CommandReply> Connection::Command(v1::Command command) {
   return CommandFor(options_.patience, std::move(command));
 }
 
+absl::StatusOr<v1::ReadReply> Connection::Read(v1::ReadRequest read) {
+  const uint64_t request = NextRequest();
+  read.set_request(request);
+  v1::Envelope envelope;
+  *envelope.mutable_read_request() = std::move(read);
+  absl::StatusOr<v1::Envelope> answer =
+      Ask(Channel::kFacts, envelope, &v1::Envelope::read_reply, request);
+  if (!answer.ok()) return answer.status();
+  return std::move(*answer->mutable_read_reply());
+}
+
 absl::StatusOr<v1::CommandReply> Connection::CommandFor(Duration patience, v1::Command command) {
   const uint64_t request = NextRequest();
   command.set_request(request);

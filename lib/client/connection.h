@@ -49,6 +49,8 @@ class Connection {
   // else kFailedPrecondition.
   absl::StatusOr<v1::CommandReply> Command(v1::Command::Verb verb, uint32_t batch);
   absl::StatusOr<v1::CommandReply> Command(v1::Command command);  // `request` is filled in
+  // Sends one read to the sink, and fills in `request`. The reply may have an error text.
+  absl::StatusOr<v1::ReadReply> Read(v1::ReadRequest read);
 
   // Fills the header and sends, without waiting for an answer; on a new socket when the
   // conversation has been silent for too long.

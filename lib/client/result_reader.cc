@@ -137,31 +137,34 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
 
 absl::StatusOr<TaskEnds> ReadEnds(Cluster& cluster, uint32_t batch, const RangeSet* only) {
   TaskEnds ends;
-  v1::Envelope envelope;
-  v1::ReadRequest& read = *envelope.mutable_read_request();
+  v1::ReadRequest read;
   read.set_batch(batch);
   read.set_only_ends(true);
   if (only != nullptr) *read.mutable_tasks() = only->Pack();
   while (read.cursor() < kTasksPerBatchMax) {
-    read.set_request(cluster.connection().NextRequest());
-    const absl::StatusOr<v1::Envelope> answer = cluster.connection().Ask(
-        Channel::kFacts, envelope, &v1::Envelope::read_reply, read.request());
-    if (!answer.ok()) return answer.status();
-    const v1::ReadReply& reply = answer->read_reply();
-    if (!reply.error().empty()) return absl::NotFoundError(reply.error());
-    const v1::KnownFacts& page = reply.ends();
+    const absl::StatusOr<v1::ReadReply> reply = cluster.connection().Read(read);
+    if (!reply.ok()) return reply.status();
+    if (!reply->error().empty()) return absl::NotFoundError(reply->error());
+    const v1::KnownFacts& page = reply->ends();
     if (page.answered_through() <= read.cursor()) {
       return absl::FailedPreconditionError(
           "the sink is too old to report the ends of tasks; update it");
     }
     AddRanges(page.ok(), ends.ok);
     AddRanges(page.failed(), ends.failed);
-    ends.is_read = reply.is_read();
+    ends.is_read = reply->is_read();
     // All pages are final only if the batch was closed before the first one.
     if (read.cursor() == 0 && page.has_closed()) ends.end = ToBatchEnd(page.closed());
     read.set_cursor(page.answered_through());
   }
   return ends;
+}
+
+absl::StatusOr<pb::ReadReply> AskAboutResults(Cluster& cluster, uint32_t batch) {
+  pb::ReadRequest read;
+  read.set_batch(batch);
+  read.set_only_ends(true);
+  return cluster.connection().Read(read);
 }
 
 }  // namespace fanmill::client

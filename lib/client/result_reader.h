@@ -147,6 +147,8 @@ struct TaskEnds {
 // Reads the ends of all tasks, or of `only` these. It does not count as reading the results.
 // REQUIRES: the cluster has kRevisionSteering. R161
 absl::StatusOr<TaskEnds> ReadEnds(Cluster& cluster, uint32_t batch, const RangeSet* only = nullptr);
+// Reads no result. The reply has `is_read`, or else the `error` and perhaps `pruned_by`. R109
+absl::StatusOr<pb::ReadReply> AskAboutResults(Cluster& cluster, uint32_t batch);
 
 }  // namespace fanmill::client
 
