@@ -117,7 +117,7 @@ class ListedBatches {
     if (absl::Status read = Read(); !read.ok()) return read;
     const uint64_t last = std::min(range.last, batches_.empty() ? 0 : batches_.rbegin()->first);
     const size_t before = found.size();
-    const bool is_confined = choice.changes && HasTicket(cluster_);
+    const bool is_confined = choice.changes && cluster_.connection().HasTicket();
     uint64_t of_others = 0;
     uint64_t of_unknown = 0;
     for (uint64_t number = range.first; number <= last; ++number) {
@@ -293,13 +293,8 @@ absl::StatusOr<NamedBatch> FindBatch(client::Cluster& cluster, const std::string
   return NamedBatch{*batch, std::move(name->numbers)};
 }
 
-bool HasTicket(client::Cluster& cluster) {
-  const KeyPair* key = cluster.connection().key();
-  return key != nullptr && key->ticket.has_value();
-}
-
 bool IsOwnBatch(client::Cluster& cluster, const pb::BatchProgress& batch) {
-  if (batch.owner().empty()) return !batch.only_phase() && !HasTicket(cluster);
+  if (batch.owner().empty()) return !batch.only_phase() && !cluster.connection().HasTicket();
   return batch.owner() == client::OwnName(cluster);
 }
 
@@ -328,7 +323,8 @@ absl::StatusOr<std::vector<NamedBatch>> FindBatches(
       found.push_back({.batch = *batch, .numbers = {}, .is_lost = true});
       continue;
     }
-    if (choice.changes && name->first != 0 && !HasTicket(cluster)) {  // A ticket gets a refusal.
+    // A ticket gets a refusal instead.
+    if (choice.changes && name->first != 0 && !cluster.connection().HasTicket()) {
       if (absl::Status asked = NoticeOtherOwner(cluster, *batch); !asked.ok()) return asked;
     }
     found.push_back({*batch, std::move(name->numbers)});

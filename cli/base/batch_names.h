@@ -59,7 +59,6 @@ struct NamedBatch {
 // Asks the cluster only for a stamp and for `last`, which is the newest batch of this user.
 absl::StatusOr<NamedBatch> FindBatch(client::Cluster& cluster, const std::string& word);
 
-bool HasTicket(client::Cluster& cluster);
 // A batch of an older client has no owner, and counts as the caller's with the cluster's key. A
 // very old batch without a known owner does not.
 bool IsOwnBatch(client::Cluster& cluster, const pb::BatchProgress& batch);

@@ -82,6 +82,12 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(const ClusterOptions& o
   return client::Cluster::Connect(client);
 }
 
+bool Confirm(const char* question) {
+  std::fprintf(stderr, "fanmill: %s [y/N] ", question);
+  const int letter = std::getchar();
+  return letter == 'y' || letter == 'Y';
+}
+
 void Say(const std::string& line) {
   AboveProgress above;
   above.BeginLine();

@@ -99,6 +99,8 @@ int ShutDown(ClusterOptions options, bool now, const std::string& timeout,
              const std::function<void()>& repair = nullptr);
 
 void Say(const std::string& line);  // "fanmill: LINE" to stderr
+// Prints the question, and returns true if the user types y. REQUIRES: stdin is a terminal.
+bool Confirm(const char* question);
 // A temporary cluster ends with this command, so no other command can use it or its batch.
 // REQUIRES for the first: no other thread runs.
 void UseTemporaryCluster();

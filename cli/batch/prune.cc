@@ -2,7 +2,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <map>
 #include <optional>
 #include <string>
@@ -37,7 +36,7 @@ bool IsPrunable(const client::BatchStatus& batch) {
 // Names the other owners that would lose unread results. Returns false if there is none.
 absl::StatusOr<bool> NameUnread(client::Cluster& cluster,
                                 const std::vector<client::BatchStatus>& batches) {
-  if (HasTicket(cluster)) return false;  // The sink refuses it.
+  if (cluster.connection().HasTicket()) return false;  // The sink refuses it.
   std::map<std::string, RangeSet> by_owner;
   for (const client::BatchStatus& batch : batches) {
     if (!IsPrunable(batch) || IsOwnBatch(cluster, batch.progress)) continue;
@@ -58,9 +57,7 @@ absl::StatusOr<bool> NameUnread(client::Cluster& cluster,
 // Returns true at once unless a user is at the terminal.
 bool ConfirmDeletion() {
   if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) return true;
-  std::fputs("fanmill: delete them? [y/N] ", stderr);
-  const int letter = std::getchar();
-  return letter == 'y' || letter == 'Y';
+  return Confirm("delete them?");
 }
 
 // Returns the ended batches except the newest `keep`, or none if the user objects.
@@ -74,8 +71,8 @@ absl::StatusOr<std::vector<NamedBatch>> Older(client::Cluster& cluster, uint64_t
   for (RangeSet rest = old->WithResults(cluster); !rest.empty();) {
     ended.push_back(old->StatusOf(static_cast<uint32_t>(rest.TakeRun(1).first)));
   }
-  const bool only_own =
-      wanted.owner.empty() ? HasTicket(cluster) : wanted.owner == client::OwnName(cluster);
+  const bool only_own = wanted.owner.empty() ? cluster.connection().HasTicket()
+                                             : wanted.owner == client::OwnName(cluster);
   const auto ownerless = std::ranges::count_if(ended, [](const client::BatchStatus& batch) {
     return batch.progress.only_phase() && batch.progress.owner().empty();
   });

@@ -3,17 +3,16 @@
 
 #include <unistd.h>
 
-#include <cstdio>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/base/receipts.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/connection.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
@@ -69,7 +68,7 @@ bool ConfirmShutdown(const ClusterOptions& options) {
   if (tcgetpgrp(STDIN_FILENO) != getpid() || isatty(STDERR_FILENO) == 0) return true;
   const auto cluster = Connect(options);
   if (!cluster.ok()) return true;  // The shutdown reports the error, and refuses a ticket.
-  if (HasTicket(**cluster)) return true;
+  if ((*cluster)->connection().HasTicket()) return true;
   (*cluster)->SetPatience(kEndPatience);
   const std::string caller = client::OwnName(**cluster);
   size_t count = 0;
@@ -82,9 +81,7 @@ bool ConfirmShutdown(const ClusterOptions& options) {
   if (count == 0) return true;
   if (count > kUnfinishedShown)
     Say(absl::StrCat("further such batches: ", count - kUnfinishedShown));
-  std::fputs("fanmill: stop the cluster? [y/N] ", stderr);
-  const int letter = std::getchar();
-  if (letter == 'y' || letter == 'Y') return true;
+  if (Confirm("stop the cluster?")) return true;
   Say("the cluster keeps running");
   return false;
 }

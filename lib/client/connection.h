@@ -69,6 +69,7 @@ class Connection {
   std::shared_ptr<ClientSockets> sockets() const { return sockets_; }  // It may be null.
   const Identity& self() const { return self_; }
   const KeyPair* key() const { return key_.get(); }  // null: none
+  bool HasTicket() const;
   // Examines the port of a silent controller, which may take two seconds.
   enum class Port { kAbsent, kStalled, kRefusesKey, kAdmits };
   Port ExaminePort() const;
@@ -97,7 +98,6 @@ class Connection {
   absl::StatusOr<Dealer*> DealerFor(Channel channel);
   absl::Status MindSilence(Channel channel);
   absl::Status LookUp(std::vector<Channel> channels, Duration patience);
-  bool HasTicket() const;
   absl::Status GiveUp(Channel channel, Duration waited);
   std::string Silent(Channel channel, Duration waited) const;
 

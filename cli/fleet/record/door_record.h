@@ -22,7 +22,9 @@ inline uint16_t DoorPort(const std::string& text) {
   return ParseDoor(text).value_or(Address()).port;
 }
 
-std::string RecordedDoor(const std::string& state);  // empty: the cluster has none
+// Returns "" if the cluster has no door. Unlike DoorIn, it also returns a damaged text, so that
+// hosts and jobs never get the cluster's key in place of a ticket.
+std::string RecordedDoor(const std::string& state);
 // An empty text removes the door, and revokes the fleet's tickets.
 absl::Status RecordDoor(const ClusterRecord& record, const std::string& door);
 
