@@ -70,9 +70,13 @@ absl::Status WriteStderr(const std::string& bytes) {
   return written ? absl::OkStatus() : OutputError(errno);
 }
 
+absl::Status WriteAndFlushStdout(const std::string& bytes) {
+  const absl::Status written = WriteStdout(bytes);
+  return written.ok() ? FlushStdout() : written;
+}
+
 int PrintOut(const std::string& text) {
-  absl::Status printed = WriteStdout(text);
-  if (printed.ok()) printed = FlushStdout();
+  const absl::Status printed = WriteAndFlushStdout(text);
   return printed.ok() ? kExitOk : Complain(printed);
 }
 

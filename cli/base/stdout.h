@@ -18,6 +18,7 @@ absl::Status NobodyReads();
 absl::Status WriteStdout(const std::string& bytes);
 // `synced`: what was written before survives a crash of the machine, where stdout is a file.
 absl::Status FlushStdout(bool synced = false);
+absl::Status WriteAndFlushStdout(const std::string& bytes);
 // Bytes given to WriteStdout since the process began. If it has failed, the last ones may be lost.
 uint64_t StdoutBytes();
 // The same of what a task wrote to its stderr; nothing of it waits.

@@ -1,7 +1,5 @@
 #include "cli/batch/exec_variables.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -16,6 +14,7 @@
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/core/secrets.h"
+#include "lib/os/subprocess.h"
 #include "lib/os/variables_file.h"
 #include "lib/remote/rclone.h"
 
@@ -44,8 +43,7 @@ void AddCallerSecrets(pb::Spec& spec) {
 void AddCallerVariables(bool has_remote, pb::Spec& spec) {
   AddCallerSecrets(spec);
   const auto typed = std::exchange(*spec.mutable_env(), {});
-  std::vector<std::string> all;
-  for (char** entry = environ; *entry != nullptr; ++entry) all.emplace_back(*entry);
+  const std::vector<std::string> all = ProcessVariables();
   for (const std::string& entry : all) {
     if (SetsSecret(entry, spec)) continue;
     if (IsRemoteSecret(entry) && (has_remote || IsInRemoteEnv(entry))) continue;

@@ -128,12 +128,11 @@ class Execution {
 
   // The caller may use the number at once, so the controller has to know it first.
   absl::Status PrintNumber(bool is_stamped) {
-    absl::Status printed = OutlastOutage(
+    absl::Status known = OutlastOutage(
         *cluster_, [this] { return client::AwaitKnown(*cluster_, batch_); }, true);
-    if (!printed.ok()) return printed;
+    if (!known.ok()) return known;
     PrintObstacle(*cluster_, batch_, spec_);
-    printed = WriteStdout(NameOfNewBatch(*cluster_, batch_, is_stamped) + "\n");
-    return printed.ok() ? FlushStdout() : printed;
+    return WriteAndFlushStdout(NameOfNewBatch(*cluster_, batch_, is_stamped) + "\n");
   }
 
   // Prints the output, and returns the exit code when the batch has ended. No second copy of the

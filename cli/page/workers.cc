@@ -101,9 +101,7 @@ Section FileSection(const BatchView& batch) {  // R182
     if (worker.has_account) workers.push_back(&worker);
   }
   std::ranges::stable_sort(workers, std::greater(), [](const WorkerView* worker) {
-    const pb::FileBytes& bytes = worker->timing.file_bytes;
-    return bytes.fetched() + bytes.from_peers() + bytes.returned() + bytes.from_remote() +
-           bytes.to_remote();
+    return MovedBytes(worker->timing.file_bytes);
   });
   workers.resize(std::min(workers.size(), kFileRowsShown));
   const auto size = [](uint64_t bytes) { return Escape(SizeText(bytes), 32); };

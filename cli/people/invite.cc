@@ -67,8 +67,7 @@ absl::Status PrintTicket(const std::string& folder, KeyPair key, Ticket ticket) 
   struct stat output = {};
   if (fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode)) fchmod(STDOUT_FILENO, 0600);
   std::signal(SIGPIPE, SIG_IGN);
-  status = WriteStdout(TicketText(key));
-  return status.ok() ? FlushStdout() : status;
+  return WriteAndFlushStdout(TicketText(key));
 }
 
 int InviteOne(const ClusterOptions& given, const InviteOptions& options) {

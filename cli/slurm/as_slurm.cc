@@ -19,6 +19,7 @@
 #include "lib/core/printable.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
+#include "lib/os/subprocess.h"
 #include "lib/os/variables_file.h"
 
 namespace fanmill::slurm {
@@ -52,11 +53,8 @@ bool AreStreamsMerged() {
 }
 
 // Returns only if the program cannot start.
-absl::Status Execute(Words words) {
-  std::vector<char*> argv;
-  for (std::string& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  execvp(words[0].c_str(), argv.data());
+absl::Status Execute(const Words& words) {
+  execvp(words[0].c_str(), Pointers(words).data());
   return absl::NotFoundError(absl::StrCat("cannot run '", words[0], "': ", ErrorText(errno)));
 }
 
@@ -85,7 +83,7 @@ int RunCommand(const CommandRow& command, Words words, const cli::ClusterOptions
   const std::string srun_of_job = OwnVariable("FANMILL_SLURM_SRUN");
   if (&command == FindCommand("srun") && !srun_of_job.empty()) {
     words.insert(words.begin(), srun_of_job);
-    return cli::Complain(Execute(std::move(words)));
+    return cli::Complain(Execute(words));
   }
   const FileDescriptor errors(dup(STDERR_FILENO));
   if (hides_notices) dup2(FileDescriptor(open("/dev/null", O_WRONLY)).get(), STDERR_FILENO);

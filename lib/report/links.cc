@@ -62,9 +62,7 @@ std::vector<LinkWait> WaitsOfWorkers(const TimingReport& report) {
     if (us == 0 || std::max(us, slots_us) < worker.run_us) continue;
     const bool is_remote = bytes.remote_us() > bytes.link_us();
     waits.push_back({is_remote ? LinkWait::Kind::kRemote : LinkWait::Kind::kSink, worker.name,
-                     std::min(us, report.elapsed_us),
-                     bytes.fetched() + bytes.from_peers() + bytes.returned() + bytes.from_remote() +
-                         bytes.to_remote()});
+                     std::min(us, report.elapsed_us), MovedBytes(bytes)});
   }
   return waits;
 }

@@ -168,6 +168,11 @@ struct TimingReport {
 TimingReport MakeTimingReport(const pb::BatchReport& report);
 
 void AddFileBytes(const pb::FileBytes& bytes, pb::FileBytes& sum);
+// Returns the bytes that have crossed a link.
+inline uint64_t MovedBytes(const pb::FileBytes& bytes) {
+  return bytes.fetched() + bytes.from_peers() + bytes.returned() + bytes.from_remote() +
+         bytes.to_remote();
+}
 inline bool HasRemote(const pb::FileBytes& bytes) {
   return bytes.from_remote() + bytes.to_remote() > 0;
 }

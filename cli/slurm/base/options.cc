@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/core/printable.h"
+#include "lib/os/subprocess.h"
 
 namespace fanmill::slurm {
 namespace {
@@ -96,11 +97,9 @@ std::string HelpOf(const CommandRow& command) {
 
 absl::StatusOr<Options> Options::Parse(const CommandRow& command, Words words) {
   const GetoptTable table(command);
-  std::string program = command.name;
-  std::vector<char*> argv = {program.data()};
-  for (std::string& word : words) argv.push_back(word.data());
-  const int argc = static_cast<int>(argv.size());
-  argv.push_back(nullptr);
+  words.insert(words.begin(), command.name);
+  std::vector<char*> argv = Pointers(words);
+  const int argc = static_cast<int>(words.size());
 
   Options options;
   optind = 0;  // This resets the parser.

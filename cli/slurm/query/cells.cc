@@ -105,8 +105,7 @@ std::string SpanText(Duration span, bool is_short) {
 }
 
 absl::Status PrintAnswer(const std::string& text) {
-  absl::Status printed = cli::WriteStdout(text);
-  if (printed.ok()) printed = cli::FlushStdout();
+  const absl::Status printed = cli::WriteAndFlushStdout(text);
   return printed == cli::NobodyReads() ? absl::OkStatus() : printed;
 }
 

@@ -78,7 +78,6 @@ absl::Status ReadRuns(client::Cluster& cluster, const RangeSet& tasks, Job& job)
 
 // Returns an error if neither the record nor the results show whether the last element succeeded.
 absl::Status CheckEndsAreKnown(client::Cluster& cluster, const Job& job) {
-  constexpr uint64_t kOkRangesMax = 16384;  // R244
   RangeSet ok;
   for (const pb::TaskEnds& ends : job.record.ends()) {
     if (ends.status() == pb::OK) RangeSet::Unpack(ends.tasks(), kTasksPerBatchMax, &ok);

@@ -147,9 +147,8 @@ absl::StatusOr<uint32_t> SendJob(client::Cluster& cluster, const Request& job,
 
 absl::Status PrintJobId(const Options& options, uint32_t id) {
   if (options.Has("quiet")) return absl::OkStatus();
-  const absl::Status written = cli::WriteStdout(
+  return cli::WriteAndFlushStdout(
       absl::StrCat(options.Has("parsable") ? "" : "Submitted batch job ", id, "\n"));
-  return written.ok() ? cli::FlushStdout() : written;
 }
 
 int ExitCodeOf(const Element& element) {

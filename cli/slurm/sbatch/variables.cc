@@ -184,9 +184,7 @@ Variables AddVariables(Request& job) {
 }
 
 bool IsPlainVariable(const std::string& entry) {
-  return !absl::ascii_isdigit(entry[0]) &&
-         std::ranges::all_of(NameAndValue(entry).first,
-                             [](char next) { return next == '_' || absl::ascii_isalnum(next); });
+  return IsNameOfVariable(NameAndValue(entry).first);
 }
 
 }  // namespace fanmill::slurm
