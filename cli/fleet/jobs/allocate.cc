@@ -14,7 +14,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
@@ -22,6 +21,7 @@
 #include "cli/fleet/jobs/fleet_jobs.h"
 #include "cli/fleet/jobs/job_options.h"
 #include "cli/fleet/jobs/job_plan.h"
+#include "cli/fleet/jobs/new_lines.h"
 #include "cli/fleet/jobs/scheduler.h"
 #include "cli/fleet/jobs/shape_record.h"
 #include "cli/fleet/launch/child_process.h"
@@ -228,13 +228,8 @@ class Allocator {
   // The file serves `fanmill status`, and the log gets each new line of the summary.
   void Write(fleet::JobReport report) {
     report.summary.insert(report.summary.end(), notices_.begin(), notices_.end());
-    const std::set<std::string> before = std::exchange(logged_, {});
-    for (const std::string& line : report.summary) {
-      std::string words = line;
-      std::erase_if(words, absl::ascii_isdigit);  // counts and times change all the time
-      if (!before.contains(words)) spdlog::info("event=jobs text={}", Quote(line));
-      logged_.insert(words);
-    }
+    for (const std::string& line : new_lines_.Take(report.summary))
+      spdlog::info("event=jobs text={}", Quote(line));
     const std::string text = report.Text();
     if (text == reported_) return;
     if (ReplaceFile(plan_.FileIn(state_, fleet::kReportEnding), text, false).ok()) reported_ = text;
@@ -248,7 +243,7 @@ class Allocator {
   fleet::Allocation allocation_;
   std::set<std::string> notices_;  // since the last list
   std::string explain_;            // of the last list
-  std::set<std::string> logged_;
+  fleet::NewLines new_lines_;
   std::string reported_;
 };
 

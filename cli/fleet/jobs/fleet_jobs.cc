@@ -29,7 +29,7 @@ namespace {
 
 fleet::Scheduler SchedulerOf(const fleet::JobPlan& plan) {
   fleet::Scheduler scheduler(plan, [] { return SignalSeen() != 0; });
-  scheduler.SayWaitsWith([](const std::string& message) { Say(message); });
+  scheduler.SayWaitsWith(Say);
   return scheduler;
 }
 

@@ -73,13 +73,13 @@ void Growth::OnAccepted(uint64_t jobs) {
   refusal_ = {.jobs_max = accepted, .accepted = accepted};
 }
 
-void Growth::OnRefused(Instant now, uint64_t jobs, Problem problem, bool has_workers) {
-  uint32_t pauses = has_workers ? 0 : refusal_.pauses;
+void Growth::OnRefused(Instant now, uint64_t jobs, Problem problem, bool is_limit) {
+  uint32_t pauses = is_limit ? 0 : refusal_.pauses;
   if (refusal_.freed > 0 && pauses > 0) --pauses;  // The last pause was cut short.
   refusal_ = {std::max<uint64_t>(jobs / 2, 1), pauses, now, std::move(problem)};
   if (jobs > 1) return;
   refusal_.pause_end += std::min(kMinute * (1 << std::min(pauses, 6u)), kRefusalPauseMax);
-  if (!has_workers) ++refusal_.pauses;
+  if (!is_limit) ++refusal_.pauses;
 }
 
 void Growth::OnPlaceFreed() {

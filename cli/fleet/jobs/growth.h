@@ -35,7 +35,8 @@ class Growth {
   // `has_workers`: jobs of the shape that have passed are still running.
   void OnFailed(Instant now, Failure failure, bool has_workers);
   void OnAccepted(uint64_t jobs);
-  void OnRefused(Instant now, uint64_t jobs, Problem problem, bool has_workers);
+  // `is_limit`: other jobs of the shape run or wait, so the site probably limits their number.
+  void OnRefused(Instant now, uint64_t jobs, Problem problem, bool is_limit);
   // A job of any shape has left the queue.
   void OnPlaceFreed();
 

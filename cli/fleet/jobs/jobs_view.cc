@@ -2,7 +2,6 @@
 
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
@@ -16,12 +15,6 @@ namespace fanmill::cli {
 namespace {
 
 constexpr Duration kJobNoticeEvery = Seconds(1);
-
-// Counts and times change all the time.
-std::string WithoutDigits(std::string text) {
-  std::erase_if(text, absl::ascii_isdigit);
-  return text;
-}
 
 }  // namespace
 
@@ -74,11 +67,8 @@ void JobNotices::Update() {
   if (!lacks_workers_ && report.problems.empty()) report.is_awaited = false;
   SayFailures(report);
   if (!report.is_awaited) return;
-  const std::set<std::string> before = std::exchange(lines_, {});
-  for (const std::string& line : report.summary) {
-    if (!before.contains(WithoutDigits(line))) Say(report.kind.Title() + ": " + line);
-    lines_.insert(WithoutDigits(line));
-  }
+  for (const std::string& line : new_lines_.Take(report.summary))
+    Say(report.kind.Title() + ": " + line);
 }
 
 void JobNotices::OnWait(pb::WaitKind kind) {
@@ -93,7 +83,7 @@ void JobNotices::SayFailures(const fleet::JobReport& report) {
     if (job.state != "failed") continue;
     failed.insert(job.id);
     if (!failed_.has_value() || failed_->contains(job.id)) continue;
-    const std::string words = WithoutDigits(absl::StrReplaceAll(job.reason, {{job.id, ""}}));
+    const std::string words = fleet::WithoutDigits(absl::StrReplaceAll(job.reason, {{job.id, ""}}));
     if (!reasons_.insert(words).second || absl::StrContains(summary, job.reason)) continue;
     Say(report.kind.Title() + ": " + job.Line());
   }

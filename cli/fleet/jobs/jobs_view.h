@@ -9,6 +9,7 @@
 
 #include "cli/fleet/jobs/job_plan.h"
 #include "cli/fleet/jobs/job_report.h"
+#include "cli/fleet/jobs/new_lines.h"
 #include "lib/client/status.h"
 #include "lib/core/instant.h"
 
@@ -44,7 +45,7 @@ class JobNotices {
   std::string controller_;
   std::optional<Instant> due_;
   bool lacks_workers_ = false;
-  std::set<std::string> lines_;                  // of the last summary, without their digits
+  fleet::NewLines new_lines_;
   std::optional<std::set<std::string>> failed_;  // the jobs of the last report
   std::set<std::string> reasons_;                // that are printed, without their digits
 };
