@@ -91,6 +91,12 @@ absl::Status ReturnedFiles::Connect(client::Cluster& cluster, uint32_t batch, bo
   return store_->Connect();
 }
 
+bool ReturnedFiles::WantsMore() const {
+  size_t objects = 0;
+  for (const auto& [task, ahead] : publications_) objects += std::max(1, ahead.list.files_size());
+  return remotes_.has_value() && objects < kRequestsAtOnceMax;
+}
+
 absl::Status ReturnedFiles::Foresee(client::Cluster& cluster, uint32_t batch, uint64_t number,
                                     const client::Result& result) {
   if (!remotes_ || publications_.contains(result.task)) return absl::OkStatus();
@@ -107,7 +113,6 @@ absl::Status ReturnedFiles::Foresee(client::Cluster& cluster, uint32_t batch, ui
   }
   Publication& publication = publications_[result.task];
   publication.list = *std::move(list);
-  objects_ahead_ += std::max(1, publication.list.files_size());
   publication.work.emplace([this, &publication, number](const TransferWatch& watch) {
     return publisher_->Publish(publication.list, number, watch);
   });
@@ -156,7 +161,6 @@ absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint6
 absl::StatusOr<pb::FileList> ReturnedFiles::TakeList(uint64_t task, const pb::Content& list,
                                                      absl::Status& published) {
   if (const auto ahead = publications_.extract(task)) {
-    objects_ahead_ -= std::max(1, ahead.mapped().list.files_size());
     published = ahead.mapped().work->Await(store_->watch());
     return ahead.mapped().list;
   }

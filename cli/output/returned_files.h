@@ -33,7 +33,7 @@ class ReturnedFiles {
   absl::Status WriteTo(const std::string& return_to, pb::Spec& spec);
 
   // Returns true if Foresee should get a further result.
-  bool WantsMore() const { return remotes_.has_value() && objects_ahead_ < kRequestsAtOnceMax; }
+  bool WantsMore() const;
   // Starts to publish the objects of a result that Take will get.
   absl::Status Foresee(client::Cluster& cluster, uint32_t batch, uint64_t number,
                        const client::Result& result);
@@ -83,7 +83,6 @@ class ReturnedFiles {
   std::optional<pb::Remotes> remotes_;
   std::optional<Publisher> publisher_;
   std::map<uint64_t, Publication> publications_;  // by the task
-  size_t objects_ahead_ = 0;
 };
 
 // Returns the folder for the returned files of a new batch, or "" if it returns none.
