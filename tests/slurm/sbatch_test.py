@@ -138,6 +138,20 @@ class Sbatch(JobTest):
                           "--time=1h", "--port=0", code=None)
         self.assertIn("the real one", done.stderr)
 
+    def test_a_notice_names_a_limit_that_exceeds_the_jobs_of_the_fleet(self):
+        del self.env["FANMILL_CONTROLLER"], self.env["FANMILL_KEY"]
+        self.write("scheduler", "#!/bin/sh\n")
+        self.addCleanup(self.fanmill, "down", "--now", code=None)
+        self.fanmill("up", "--scheduler=./scheduler", "--time=1h", "--port=0",
+                     "--address", self.head)
+        self.assertNotIn("too long", self.slurm("sbatch", "--test-only", "-t59", "--wrap=:").stderr)
+        self.assertRegex(self.slurm("sbatch", "-t60", "--mem=1G", "--wrap=:").stderr,
+                         "^.*too long; use at most -t 59,.*\n$")
+
+    def test_a_missing_folder_names_the_option_of_sbatch(self):
+        self.sbatch("-W", "-Dmissing", "--wrap=true", code=1)
+        self.assertIn("sbatch -D", self.fanmill("results", "last", code=1).stderr)
+
     def test_bad_input_submits_nothing(self):
         self.write("job", "#!/bin/sh\n")
         for option in ("--begin=now", "--cpus=2", "--mem=1.5G", "--mem=1GiB", "--mem=G", "--mem=1B",

@@ -13,6 +13,8 @@
 #include "cli/batch/exec_variables.h"
 #include "cli/batch/file_sender.h"
 #include "cli/batch/send_batch.h"
+#include "cli/fleet/jobs/demand.h"
+#include "cli/fleet/jobs/jobs_view.h"
 #include "cli/fleet/outlast_outage.h"
 #include "cli/slurm/query/jobs.h"
 #include "cli/slurm/sbatch/dependencies.h"
@@ -145,6 +147,19 @@ absl::StatusOr<uint32_t> SendJob(client::Cluster& cluster, const Request& job,
   return sent;
 }
 
+// The controller would name only the resources that the present workers lack.
+std::string WhyTooLongForFleet(const Call& call, const Request& job) {
+  const Duration limit = Seconds(int64_t{60} * job.spec.job().limit_minutes());
+  if (limit == Duration{0}) return "";
+  const std::optional<fleet::JobPlan> plan = cli::JobPlanOf(call.cluster.controller);
+  if (!plan.has_value() || plan->job_time == Duration{0}) return "";
+  const Duration usable = plan->job_time - fleet::kJobOverhead;
+  if (limit <= usable) return "";
+  return absl::StrCat(
+      "no worker is requested for this job, because its time limit is too long; use at most -t ",
+      usable / Seconds(60), ", or run ", plan->kind.Up(), " again with a longer --time");
+}
+
 absl::Status PrintJobId(const Options& options, uint32_t id) {
   if (options.Has("quiet")) return absl::OkStatus();
   return cli::WriteAndFlushStdout(
@@ -185,6 +200,8 @@ absl::StatusOr<int> Sbatch(const Call& call) {
   const absl::StatusOr<Parcel> files = Prepare(cluster, call, *job);
   if (!files.ok()) return files.status();
   for (const std::string& notice : job->notices) cli::Say(notice);
+  const std::string too_long = WhyTooLongForFleet(call, *job);
+  if (!too_long.empty()) cli::Say(too_long);
   if (job->options.Has("test-only")) {
     std::fprintf(stderr, "sbatch: the job is valid, and needs %s; nothing was submitted\n",
                  AmountsText(NeedsOf(job->spec).amounts).c_str());
@@ -193,7 +210,8 @@ absl::StatusOr<int> Sbatch(const Call& call) {
 
   const absl::StatusOr<uint32_t> batch = SendJob(cluster, *job, *files);
   if (!batch.ok()) return batch.status();
-  if (client::AwaitKnown(cluster, *batch).ok()) cli::PrintObstacle(cluster, *batch, job->spec);
+  if (client::AwaitKnown(cluster, *batch).ok() && too_long.empty())
+    cli::PrintObstacle(cluster, *batch, job->spec);
   const absl::Status printed = PrintJobId(job->options, IdsIn(cluster).IdOf(*batch));
   if (!printed.ok()) return printed;
   return job->options.Has("wait") ? AwaitJob(cluster, *batch) : 0;
