@@ -42,12 +42,15 @@ void CheckVersions(const Examined& examined, Findings& findings) {
         {"versions_differ",
          absl::StrCat(name, " has version ", version, ", and the controller has ", usual), fix});
   };
-  compare("this command", examined.version,
-          "install the same version here, or restart the cluster with fanmill down and fanmill up");
+  compare(
+      "this command", examined.version,
+      "install the same version here, or upgrade the cluster with fanmill restart on its machine");
   for (const Part& part : examined.parts) {
     if (part.member.gone()) continue;
     compare(part.name, part.member.version(),
-            absl::StrCat("install the same version on ", part.host, ", and restart that process"));
+            absl::StrCat("run fanmill restart, which lets running tasks finish first; without "
+                         "fanmill up, install the same version on ",
+                         part.host, ", and restart that process"));
   }
   findings.Pass("versions", "all processes have " + usual);
 }
