@@ -12,6 +12,7 @@
 #include "cli/base/remote.h"
 #include "cli/base/software.h"
 #include "cli/batch/file_sender.h"
+#include "lib/os/file.h"
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
@@ -23,15 +24,10 @@ constexpr char kRunScript[] = R"(exec "$FANMILL_FILES/$0" "$@")";
 constexpr char kNoPlaceholder[] = "\n\n{}\n\n";
 
 absl::StatusOr<std::string> ReadWholeStdin() {
-  std::string all;
-  std::string part(kPieceBytesMax, '\0');
-  while (all.size() <= kBlockBytesMax) {
-    const ssize_t got = read(STDIN_FILENO, part.data(), part.size());
-    if (got == 0) return all;
-    if (got < 0)
-      return absl::InvalidArgumentError("--stdin: cannot read stdin: " + ErrorText(errno));
-    all.append(part, 0, static_cast<size_t>(got));
-  }
+  std::optional<std::string> all = ReadToEnd(STDIN_FILENO, kBlockBytesMax);
+  if (!all.has_value())
+    return absl::InvalidArgumentError("--stdin: cannot read stdin: " + ErrorText(errno));
+  if (all->size() <= kBlockBytesMax) return *std::move(all);
   return absl::InvalidArgumentError("--stdin takes at most 1 GiB; send a larger file with --send");
 }
 

@@ -58,17 +58,15 @@ absl::StatusOr<Script> ReadScript(const Options& typed) {
   Script script{operands.empty() ? "sbatch" : path.substr(path.rfind('/') + 1), ""};
   std::error_code error;
   if (!operands.empty()) script.path = std::filesystem::absolute(path, error);
-  std::string part(64 << 10, '\0');
   const FileDescriptor file(operands.empty() ? dup(STDIN_FILENO)
                                              : open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  while (script.text.size() <= kScriptBytesMax) {
-    const ssize_t got = file.get() < 0 ? -1 : read(file.get(), part.data(), part.size());
-    if (got == 0) break;
-    if (got < 0)
-      return absl::InvalidArgumentError(
-          absl::StrCat("cannot read the script ", path, ": ", ErrorText(errno)));
-    script.text.append(part, 0, got);
+  std::optional<std::string> text =
+      file.get() < 0 ? std::nullopt : ReadToEnd(file.get(), kScriptBytesMax);
+  if (!text.has_value()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("cannot read the script ", path, ": ", ErrorText(errno)));
   }
+  script.text = *std::move(text);
   return script;
 }
 
