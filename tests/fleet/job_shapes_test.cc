@@ -82,6 +82,7 @@ TEST_F(JobShapes, AGpuBatchGetsItsPartOfTheWorkersFromACpuBatch) {
 TEST_F(JobShapes, TasksWithAShareFillEachGpuEvenAfterASmallFirstJob) {
   pb::BatchProgress& batch = AddShaped(1, kOneGpu);
   batch.mutable_needs()->mutable_items(0)->set_shares(4);
+  batch.set_sealed(true);
   EXPECT_EQ(Look().tasks, 1u);
   StartJobs();
   status_.mutable_members()->rbegin()->set_revision(kRevisionShares);
@@ -95,6 +96,21 @@ TEST_F(JobShapes, TasksWithAShareFillEachGpuEvenAfterASmallFirstJob) {
   }
   EXPECT_EQ(JobsFor({.gpus = 1, .shares = 4}), 3);
   EXPECT_THAT(Summary(), HasSubstr("for tasks with 1/4 gpu: 1 worker"));
+}
+
+TEST_F(JobShapes, TheFirstTaskOfAnOpenBatchGetsAJobWithRoomForAllShares) {
+  AddShaped(1, kOneGpu).mutable_needs()->mutable_items(0)->set_shares(4);
+  EXPECT_EQ(Look().tasks, 4u);
+}
+
+TEST_F(JobShapes, AJobForASharedGpuHasRoomForBlockedTasksUpToMaxRunning) {
+  pb::BatchProgress& batch = AddShaped(1, kOneGpu);
+  batch.mutable_needs()->mutable_items(0)->set_shares(4);
+  batch.set_sealed(true);
+  batch.set_tasks(9);
+  batch.set_blocked(8);
+  batch.set_max_running(3);
+  EXPECT_EQ(Look().tasks, 3u);
 }
 
 TEST_F(JobShapes, AShapeWhoseJobWaitsHoldsOnlyOneWorker) {

@@ -307,9 +307,10 @@ void Allocation::ChooseSubmission(Instant now, const std::vector<JobShape>& orde
   step.submit = submitting_jobs_ =
       static_cast<uint32_t>(std::min(counts.share - counts.jobs(), options_.workers_max - taken));
   step.shape = submitting_;
-  // A job pays for a whole GPU, so it gets room for all waiting tasks that can share it.
-  step.tasks = std::max((neediest->demand->tasks + step.submit - 1) / step.submit,
-                        std::min<uint64_t>(neediest->demand->startable, step.shape.shares));
+  // A job pays for a whole GPU, so it gets room for all tasks that may come to share it.
+  const Demand& demand = *neediest->demand;
+  step.tasks = std::max((demand.tasks + step.submit - 1) / step.submit,
+                        std::min<uint64_t>(demand.startable + demand.later, step.shape.shares));
   step.avoid = neediest->judge.bad_nodes().ToAvoid(now);
 }
 

@@ -35,6 +35,14 @@ uint64_t StartableOf(const pb::BatchProgress& batch, bool has_counts) {
   return batch.max_running() == 0 ? tasks : std::min<uint64_t>(tasks, batch.max_running());
 }
 
+// Returns the tasks that may join the `startable` ones, such as the rest of a pipeline's stage.
+// An open batch counts as enough for any shared GPU.
+uint64_t LaterOf(const pb::BatchProgress& batch, uint64_t startable) {
+  const uint64_t tasks = batch.sealed() ? batch.blocked() : kSharesMax;
+  if (batch.max_running() == 0) return tasks;
+  return std::min(tasks, Surplus(batch.max_running(), startable + batch.outstanding()));
+}
+
 double MinutesPerTask(const pb::BatchProgress& batch, const Pace& pace) {
   // The first minute of a batch shows whether its tasks are short.
   const Duration unknown = client::AgeOf(batch) < kMinute ? Duration{0} : kMinute;
@@ -100,6 +108,7 @@ class DemandSum {
     Demand& demand = demands_[shape];
     // The places of the shape may have too little time left for this batch.
     demand.tasks = std::max(demand.tasks, load.PlacesWanted());
+    demand.later += LaterOf(batch, load.startable);
     const auto lacking = static_cast<uint32_t>(Surplus(barrier, supply.workers));
     demand.workers_min = std::max(demand.workers_min, lacking);
     demand.is_awaited = demand.is_awaited || !can_run || supply.workers == 0 || lacking > 0;

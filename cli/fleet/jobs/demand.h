@@ -41,6 +41,7 @@ struct Demand {
 
   uint64_t tasks = 0;               // so many more should run at once
   uint64_t startable = 0;           // so many more could
+  uint64_t later = 0;               // so many further ones may become startable
   uint32_t workers_min = 0;         // a batch starts only with so many more workers
   bool is_awaited = false;          // a batch has too few workers to go on
   std::vector<Needs> running = {};  // the needs of the batches whose tasks some worker can get
