@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-"""The arguments and the global random generators of the processes of an Executor."""
+"""The arguments, the version and the global random generators of the processes of an Executor."""
 import random
 import sys
 import unittest.mock
 import warnings
 
 import executor_rig
+import fanmill
 import harness
 import rig
 from executor_rig import call, needs, values
@@ -135,6 +136,13 @@ class Seeds(executor_rig.PrivateTest):
         self.assertEqual(self.in_new_processes(net.seeded), [net.seeded(0)] * 3)
         self.assertEqual(self.warned(), [])
         self.assert_repeats_loudly(net.draw)
+
+
+class Upgraded(executor_rig.PrivateTest):
+    def test_a_program_whose_package_was_replaced_is_asked_to_restart(self):
+        with unittest.mock.patch("fanmill._futures.launch.__version__", "0.1.0"):
+            with self.assertRaisesRegex(fanmill.TaskFailed, "had loaded 0.1.0; restart"):
+                call(self.executor(1), abs, -1)
 
 
 if __name__ == "__main__":

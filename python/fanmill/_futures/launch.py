@@ -15,6 +15,7 @@ from typing import Any, Iterable, Iterator, Union
 
 import cloudpickle
 
+from .. import __version__
 from .._cures import python_cure
 from .._function import HOME
 from .._secrets import secret_names
@@ -108,8 +109,8 @@ class Launch:
         authkey = bytes(multiprocessing.current_process().authkey) if self.shares_folder else b""
         first = observer.for_initializer(self._found.code, self._settings)
         with open(f"{folder}/{SETUP_FILE}", "wb") as file:
-            pickle.dump(tuple(Setup(snapshot, first, bool(self._sent), authkey, self._calls_max)),
-                        file)
+            pickle.dump(tuple(Setup(snapshot, first, bool(self._sent), authkey, self._calls_max,
+                                    __version__)), file)
         self._own = {part.name: part.path for part in snapshot or () if type(part) is Blob}
         self._own[SETUP_FILE] = f"{folder}/{SETUP_FILE}"
         return observer

@@ -12,6 +12,7 @@ import time
 import types
 from typing import Any, Callable
 
+from ... import __version__
 from ..._errors import Failed
 from ..._tool import Parts, answer_tasks, take_pipes
 from ..messages import (ANSWER_LINE, EARLY_VARIABLE, INLINE_BYTES_MAX, RAISED_CODE, SETUP_FILE,
@@ -237,7 +238,11 @@ class _Runner:
 def main(folder: str, is_private: bool) -> None:
     pipes = take_pipes()
     local_files.is_tool = True
-    runner = _Runner(folder, is_private, Setup(*pickle.loads(blobs.read(folder, SETUP_FILE))))
+    setup = Setup(*pickle.loads(blobs.read(folder, SETUP_FILE)))
+    if setup.version != __version__:
+        sys.exit(f"Fanmill {__version__} was installed after the program had loaded "
+                 f"{setup.version}; restart the program or the notebook's kernel")
+    runner = _Runner(folder, is_private, setup)
     if os.environ.pop(EARLY_VARIABLE, None):
         runner.initialize()  # otherwise it runs with the first pack, where it may take any time
     try:
