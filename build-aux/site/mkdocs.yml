@@ -33,6 +33,7 @@ nav:
       - docs/CHOOSING.md
       - docs/TASKS.md
       - docs/COMPARISON.md
+      - CHANGELOG.md
   - Guides:
       - docs/RECIPES.md
       - Run tasks:
@@ -75,6 +76,7 @@ nav:
           - docs/reference/values.md
           - docs/reference/guarantees.md
           - docs/reference/limits.md
+          - docs/reference/versions.md
           - docs/FROM-PARALLEL.md
           - docs/PERFORMANCE.md
       - Runs:

@@ -19,6 +19,8 @@ const QUERIES = {
   'pipeline three stages': 'docs/PIPELINES.html',
   'why did my task fail?': 'docs/OPERATING.html',
   'free the disk': 'docs/STORAGE.html',
+  'resume a run': 'docs/CONTINUE.html',
+  'lane_blocked': 'docs/reference/doctor.html',
   '--fresh': 'docs/CLUSTER.html',
   '--after-any': 'docs/reference/order.html',
   '--sink-state': 'docs/reference/commands.html',

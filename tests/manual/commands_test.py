@@ -232,8 +232,9 @@ class Checker(unittest.TestCase):
             "```sh\necho $x took 0.25 s; seq 3\n```\n```text\n1 took 1.5 s\n...\n3\n```\n"), [])
 
     def test_saves_a_named_program(self):
-        self.assertEqual(faults_of("```python\n# a.py\nprint('$x')\nexit(3)\n```\n"
-                                   "```sh\npython3 a.py  # exits with 3\n```\n```text\n$x\n```"), [])
+        self.assertEqual(faults_of(
+            "```python\n# a.py\nprint('$x')\nexit(3)\n```\n"
+            "```sh\npython3 a.py  # exits with 3\n```\n```text\n$x\n```"), [])
 
     def test_finds_a_false_page(self):
         for text in ("```sh\nfalse\ntrue\n```", "```sh\nfalse | cat\n```", "```sh\nexit\n```",

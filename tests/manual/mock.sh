@@ -1,5 +1,6 @@
 #!/bin/bash
 # Stands in for ssh, micromamba, podman or a command of Slurm, by the name of its link. Every host is this machine.
+# A host whose name starts with "off" is unreachable.
 # A host cannot see the folder $MOCK_HIDES of the home. podman runs the command without a container.
 # Slurm has no arrays and one node: the first job runs, and all others wait.
 # `micromamba create -y -q -p FOLDER ... PROGRAM` makes an environment of this machine's program.
