@@ -24,6 +24,10 @@ add_custom_command(OUTPUT libfanmill.a DEPENDS fanmill_api ${parts} VERBATIM
   COMMAND ${CMAKE_OBJCOPY} --strip-unneeded --wildcard -K _Z* fanmill.o
   COMMAND ${CMAKE_AR} rcs libfanmill.a fanmill.o)
 add_custom_target(fanmill_archive ALL DEPENDS libfanmill.a)
+if(FANMILL_BUILD_TESTS)
+  add_dependencies(part-deploy fanmill_archive)
+  add_dependencies(part-manual fanmill_archive)
+endif()
 
 # Both kinds of files find the installation from their own place, so it can be moved.
 set(config ${CMAKE_INSTALL_LIBDIR}/cmake/Fanmill)
