@@ -38,8 +38,12 @@ constexpr Duration kListenEvery = Millis(20);
 constexpr Duration kRestartPause = Millis(200);
 constexpr Duration kRepeatedRestartPause = Seconds(1);
 
-absl::Status ClusterIsDown() {
-  return absl::FailedPreconditionError("the cluster was shut down; start it with fanmill up");
+// With a ticket or a foreign address, `fanmill up` would start a different cluster.
+absl::Status ClusterIsDown(const rows::Order& order) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("the cluster was shut down; ", order.controller().empty()
+                                                      ? "start it with fanmill up"
+                                                      : "its administrator has to start it again"));
 }
 
 bool IsDown(const std::string& state, const rows::Order& order) {
@@ -82,7 +86,7 @@ absl::Status WatchCluster(client::Cluster& cluster, Site& site, const rows::Orde
       return absl::UnavailableError("the cluster was replaced");
     if (absl::Status exists = CheckFolder(order); !exists.ok()) return exists;
   }
-  return ClusterIsDown();
+  return ClusterIsDown(order);
 }
 
 class DriverProcess {
@@ -114,7 +118,7 @@ class DriverProcess {
       const Words words = fleet::DriverWords(state_, folder_.path());
       execv(words[0].c_str(), Pointers(words).data());
     }
-    if (!why.ok() && why != ClusterIsDown() && cluster_.ok() && folder_.Has("batches"))
+    if (!why.ok() && why != ClusterIsDown(order_) && cluster_.ok() && folder_.Has("batches"))
       CloseBatches();
     if (Publish(why.ok() ? summary_.state() : rows::Summary::STOPPED, reason) && why.ok()) {
       for (const char* name : {"batches", "text"}) folder_.Remove(name);
@@ -213,12 +217,12 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Reach(const std::string& state,
   options.insecure_network = order.insecure_network();
   options.patience = patience;
   options.interrupted = [state, order] { return IsDown(state, order); };
-  if (IsDown(state, order)) return ClusterIsDown();
+  if (IsDown(state, order)) return ClusterIsDown(order);
   auto cluster = client::Cluster::Connect(options);
   if (!cluster.ok()) return cluster;
   absl::Status status = (*cluster)->Listen();
   if (status.ok()) status = (*cluster)->Require(kRevisionRepeats, "pipelines");
-  if (absl::IsCancelled(status) || (*cluster)->ShutdownHeard()) return ClusterIsDown();
+  if (absl::IsCancelled(status) || (*cluster)->ShutdownHeard()) return ClusterIsDown(order);
   if (!status.ok()) return status;
   return cluster;
 }

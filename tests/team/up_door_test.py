@@ -87,6 +87,15 @@ class UpTest(FleetTest):
         self.addCleanup(self.fanmill, "down")
         self.up(says="also joined")
 
+    def test_a_colleagues_stopped_pipeline_does_not_advise_up(self):
+        self.up("--workers", "0")
+        (self.work / "pipeline.toml").write_text('[[stage]]\nname = "only"\nrun = "true"\n')
+        client = self.start("pipeline", "submit", "--wait", "--key", self.invite("bob"),
+                            "--state", self.work / "colleague")
+        self.until(lambda: "/only" in self.fanmill("list", "--json"))
+        self.fanmill("down")
+        self.assertIn("its administrator has to start it", client.communicate(timeout=PATIENCE)[1])
+
     def test_down_asks_only_a_typing_user_about_other_owners(self):
         self.up("--workers", "0")
         self.fanmill("submit", "--key", self.invite("colleague"), "echo", ":::", "a")
