@@ -145,6 +145,17 @@ class DriverTest(driver_rig.Pipeline, rig.ClusterTest):
         self.assertEqual((self.work / "x").read_text(), "new\n")
         self.pipeline("submit", "--wait", "--force", "a")
 
+    def test_wait_cancels_the_batches_that_a_local_run_could_not_reach(self):
+        self.begin()
+        self.kill_driver()
+        self.kill("controller")
+        self.release()
+        self.assertIn("may still be running", self.pipeline("run").stderr)
+        self.start_server("controller")
+        self.fanmill("list")
+        self.pipeline("wait")
+        self.await_quiet()
+
     def test_stages_take_turns_if_descriptors_are_scarce(self):
         self.write(*[self.stage(f"s{i}", f"s{i - 20}/{{}}" if i >= 20 else "{}")
                      for i in range(60)])
