@@ -25,6 +25,14 @@ case $habits in *tree*)
   mkdir -p "$out.d/empty"; cd "$out.d"; echo "$line" >key; chmod 600 key; ln -sf key link; esac
 echo "$line"
 """
+# This variant notes its start and its GPU, and prints what it has got. `Job.got` has those words.
+PROBING_PROGRAM = PROGRAM.replace('echo half', """\
+echo "$key ${CUDA_VISIBLE_DEVICES:-}" >>"$STORY/starts"
+cpus=$(env -u OMP_NUM_THREADS nproc) due=$(cat "$STORY/cpus")
+case $habits in *pin*) [ "$due" -lt "${FANMILL_CPUS:-1}" ] || due=${FANMILL_CPUS:-1}; esac
+got="surplus-cpus=$((cpus - due)) share=${FANMILL_SHARE_GPU:-}"
+got="$got ${FANMILL_SECRETS:-}=$(printf %s "${TOKEN:-}" | md5sum)"
+echo half""").replace('line="$key $number', 'line="$key $number $got')
 # The only program of the environment, and its data.
 TOOL = """#!/bin/sh
 md5sum <"$CONDA_PREFIX/share/rows"
@@ -66,6 +74,7 @@ class Job:
     names: list  # of each task's files in in/ and out/
     block_rows: int  # 0: each task has a file of its own
     habits: list
+    got: tuple = ()
 
     def place(self, task):
         """Returns the file with the task's input, and the task's rows in it."""
@@ -85,7 +94,7 @@ class Job:
         sums = [f"{md5(data)}  -" for data in (own, common, folder["job.sh"].data)]
         if "software" in self.habits:
             sums.append(f"{md5(folder[TOOL_DATA].data)}  -")
-        line = " ".join([self.keys[task], str(task + 1), *sums])
+        line = " ".join([self.keys[task], str(task + 1), *self.got, *sums])
         head = f"{line}\n".encode()
         bulk = noise()[(task + 1) * 1000:] if "bulk" in self.habits else b""
         files = {out: Entry(head + own + bulk)}

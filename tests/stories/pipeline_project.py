@@ -140,7 +140,11 @@ class Project:
 
     def copy_plainly_to(self, folder):
         self.copy_to(folder)
-        (folder / self.file).write_text(self.text(NEUTRAL_KEYS))
+        (folder / self.file).write_text(self.text(self.plain_entries()))
+
+    def plain_entries(self):
+        return [{key: entry[key] for key in entry if key not in NEUTRAL_KEYS}
+                for entry in self.entries]
 
     def entry_of(self, task):
         return next((entry for entry in self.entries if fits(task, task_of(entry))), {})
@@ -237,11 +241,12 @@ class Project:
         for entry in self.entries:
             if not entry.get("scratch", True):
                 entry.pop("return-failed", None)
-        self.write(self.file, self.text())
+        self.write(self.file, self.user_text())
 
-    def text(self, without=()):
-        entries = [{key: entry[key] for key in entry if key not in without}
-                   for entry in self.entries]
+    def user_text(self):
+        return self.text(self.entries)
+
+    def text(self, entries):
         if self.file.endswith("jsonl"):
             return "".join(json.dumps(entry) + "\n" for entry in entries)
         tables = [("[params]", self.params), ("[defaults]", self.defaults),

@@ -11,9 +11,15 @@ import tempfile
 import time
 
 import story
+import team_story
 
 HERE = pathlib.Path(__file__).resolve().parent
 SKIPPED = 77
+FIRST_TEAM_SEED = 1_000_000_000
+
+
+def draw(seed):
+    return story.draw(seed) if seed < FIRST_TEAM_SEED else team_story.draw(seed)
 
 
 def play(script, programs):
@@ -26,7 +32,7 @@ def play(script, programs):
 
 
 def passes(seed, options):
-    drawn = story.draw(seed)
+    drawn = draw(seed)
     script = drawn.write()
     start = time.monotonic()
     done = play(script, options.programs.resolve())
@@ -41,7 +47,7 @@ def passes(seed, options):
 
 def has_namespaces():
     as_root = ["--map-root-user"] if os.geteuid() else []
-    return subprocess.run(["unshare", *as_root, "--mount-proc", "--uts", "--pid", "--fork",
+    return subprocess.run(["unshare", *as_root, "--mount-proc", "--uts", "--net", "--pid", "--fork",
                            "mount", "-t", "tmpfs", "none", "/tmp"]).returncode == 0
 
 
@@ -57,10 +63,10 @@ def main():
     parser.add_argument("--script", action="store_true", help="only print the seed's script")
     options = parser.parse_args()
     if options.script:
-        print(story.draw(options.seed).write(), end="")
+        print(draw(options.seed).write(), end="")
         return 0
     if not has_namespaces():
-        print("skipped: the stories need namespaces for mounts and processes")
+        print("skipped: the stories need namespaces for mounts, processes and the network")
         return SKIPPED
     seeds = itertools.count(options.seed)
     end = time.monotonic() + 60 * options.minutes

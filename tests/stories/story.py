@@ -13,6 +13,8 @@ class Story:
     """The user runs one command two or three times. Something happens in each of these rounds."""
     can_be_far = [False]
     sources = ["values", "array", "pipe-part"] * 2 + ["pipe", "pipe -a"]
+    program = model.PROGRAM
+    admin = "fanmill"  # the command of the cluster's administrator
 
     def __init__(self, dice):
         self.dice = dice
@@ -92,14 +94,14 @@ class Story:
             self.do("", f"# Round {number + 1}: {event}")
             if number > 0 and self.dice.random() < 0.8:
                 self.edit()
-            getattr(self, event)()
+            self.play(event)
         self.end()
         stage = pathlib.Path(__file__).with_name("stage.sh").read_text()
         return "\n".join([stage, "# " + "; ".join(self.traits), *self.user.lines, ""])
 
     def make_files(self):
         self.user.make_folders("in", "out", "ref")
-        self.user.make_program("job.sh", model.PROGRAM)
+        self.user.make_program("job.sh", self.program)
         rows = {"notes": 3, "ref/a": 3, "ref/b": self.dice.choice([500, LARGE_ROWS])}
         if self.has_software:
             self.user.make_folders("env", "env/bin", "env/conda-meta", "env/share")
@@ -116,6 +118,9 @@ class Story:
 
     def begin(self):
         pass
+
+    def play(self, event):
+        getattr(self, event)()
 
     def end(self):
         pass
@@ -250,12 +255,12 @@ class OnCluster(Story):
             self.do('mount -t tmpfs -o size=48m,mode=700 none "$FANMILL_STATE/sink"')
         self.up()
 
-    def up(self):
-        self.do("fanmill up --listen 127.0.0.1:0 --durability os --slots 4 --offer gpu=0,1"
-                + ' --ssh "$STORY/login" far' * self.is_far)
+    def up(self, options=""):
+        self.do(f"{self.admin} up --listen 127.0.0.1:0 --durability os --slots 4 --offer gpu=0,1"
+                + options + ' --ssh "$STORY/login" far' * self.is_far)
 
     def end(self):
-        self.do("fanmill down")
+        self.do(f"{self.admin} down")
 
     def events(self):
         return super().events() + ["crash"]
@@ -338,7 +343,8 @@ class Submit(OnCluster):
 
     def restart(self):
         self.hold(self.submit())
-        self.do(self.draw("stop", ["fanmill down --now; release", "release; fanmill down"]))
+        down = f"{self.admin} down"
+        self.do(self.draw("stop", [f"{down} --now; release", f"release; {down}"]))
         sent = self.edit_behind()
         self.up()
         self.fetch()
