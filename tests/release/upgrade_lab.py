@@ -112,10 +112,19 @@ def install(version):
 
 
 def workers():
-    """Returns the ready workers that do not drain, by their pids."""
     members = json.loads(run("fanmill status --json"))["members"]
-    return {each["pid"]: each["name"] for each in members
-            if each["role"] == "worker" and each["state"] == "ready" and not each["draining"]}
+    return [each for each in members if each["role"] == "worker"]
+
+
+def ready_hosts():
+    return sorted(each["host"] for each in workers()
+                  if each["state"] == "ready" and not each["draining"])
+
+
+def retired_hosts():
+    """Returns the hosts with a worker that drains, or has left after a drain."""
+    return sorted({each["host"] for each in workers()
+                   if each["draining"] or each["end"] == "drained"})
 
 
 def running_programs():

@@ -115,19 +115,19 @@ class Upgrade(unittest.TestCase):
         self.rest_of_backup = {work: self.unfinished(work) for work in CLUSTER_WORKS}
 
     def upgrade(self):
-        old_workers, old_driver, starts = lab.workers(), driver_of("adopted"), self.gates.starts()
+        old_driver, starts = driver_of("adopted"), self.gates.starts()
         lab.install(NEW)
         run("fanmill backup backup")
         run("fanmill restart")
 
         os.kill(old_driver, signal.SIGKILL)
         self.until(lambda: driver_of("adopted") not in (None, 0, old_driver))
-        self.until(lambda: old_workers.keys() - lab.workers().keys())
+        self.until(lab.retired_hosts)
         # The ventilator learns of that drain before it starts a later batch.
         run("fanmill exec --cwd / true")
         self.assertEqual(self.gates.starts(), starts)
         self.gates.open("first")
-        self.until(lambda: old_workers.keys().isdisjoint(lab.workers()))
+        self.until(lambda: lab.retired_hosts() == HOSTS)
         # No old worker takes a task from now on, so new workers run a part of each work.
         for work in CLUSTER_WORKS:
             self.assertLess(len(self.gates.starts()[work]), len(VALUES))
@@ -210,7 +210,7 @@ class Upgrade(unittest.TestCase):
         run("fanmill verify")
 
     def assert_parts_have(self, build):
-        self.until(lambda: sorted(lab.workers().values()) == HOSTS)
+        self.until(lambda: lab.ready_hosts() == HOSTS)
         checks = json.loads(run("fanmill doctor --json", build, code=None))["checks"]
         self.assertEqual([each["text"] for each in checks if each["check"] == "versions"],
                          [f"all processes have {version_of(build)}"])
