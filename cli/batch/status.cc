@@ -33,6 +33,7 @@
 #include "lib/client/value_reader.h"
 #include "lib/command/values.h"
 #include "lib/flags/checks.h"
+#include "lib/report/shown_counts.h"
 
 namespace fanmill::cli {
 namespace {
@@ -65,8 +66,7 @@ uint64_t IdOfCluster(client::Cluster& cluster) { return cluster.connection().sel
 
 bool HasFailures(const client::BatchStatus& status) {
   const pb::BatchProgress& batch = status.progress;
-  return batch.only_phase() ? status.phase == pb::BATCH_FAILED
-                            : client::ShownCountsOf(batch).failed > 0;
+  return batch.only_phase() ? status.phase == pb::BATCH_FAILED : ShownCountsOf(batch).failed > 0;
 }
 
 absl::StatusOr<Batches> Filtered(client::Cluster& cluster, const pb::CommandReply& status,
@@ -206,7 +206,7 @@ class BatchInquiry {
   // The causes list each task by its number minus 1, or no tasks if the numbers cannot be read.
   std::optional<std::vector<FailureCause>> ReadNumberedCauses() {
     if (batch_.only_phase()) return std::nullopt;
-    if (client::ShownCountsOf(batch_).failed == 0 && batch_.retried() == 0)
+    if (ShownCountsOf(batch_).failed == 0 && batch_.retried() == 0)
       return std::vector<FailureCause>();
     if (outlooks_.silent.contains(pb::SINK)) return std::nullopt;
     std::optional<std::vector<FailureCause>> causes = ReadCauses(cluster_, batch_.batch());

@@ -12,6 +12,7 @@
 #include "cli/slurm/base/job_id.h"
 #include "lib/core/names.h"
 #include "lib/core/needs.h"
+#include "lib/report/shown_counts.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill::cli {
@@ -75,7 +76,7 @@ void AddOutlook(const pb::BatchProgress& batch, const Outlook& outlook, Json& js
 
 Json OfBatch(const client::BatchStatus& status, const Outlooks& outlooks) {
   const pb::BatchProgress& batch = status.progress;
-  const client::ShownCounts shown = client::ShownCountsOf(batch);
+  const ShownCounts shown = ShownCountsOf(batch);
   const uint64_t submitted = batch.submitted_unix_us();
   Json json = {{"batch", batch.batch()},
                {"name", batch.name()},

@@ -17,6 +17,7 @@
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
+#include "lib/report/shown_counts.h"
 
 namespace fanmill::cli {
 namespace {
@@ -69,9 +70,9 @@ std::vector<BatchColumn> ColumnsOf(const std::vector<client::BatchStatus>& batch
     };
     add(absl::StrCat(batch.batch()));
     add(std::string(PhaseName(status.phase)));
-    add_if_kept(client::ShownCountsOf(batch).tasks, batch.sealed() ? "" : "+");
+    add_if_kept(ShownCountsOf(batch).tasks, batch.sealed() ? "" : "+");
     add_if_kept(batch.ok());
-    add_if_kept(client::ShownCountsOf(batch).failed);
+    add_if_kept(ShownCountsOf(batch).failed);
     add_if_kept(batch.outstanding());
     add_if_kept(AgeText(client::AgeOf(batch)));
     add_if_kept(Printable(batch.handler(), kCellBytesMax));

@@ -17,6 +17,7 @@
 #include "lib/client/status.h"
 #include "lib/core/count_text.h"
 #include "lib/os/clock.h"
+#include "lib/report/shown_counts.h"
 
 namespace fanmill::cli {
 namespace {
@@ -37,7 +38,7 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) 
   outcome.end = client::EndOf(status);
   outcome.deleted = batch.results_dropped();
   outcome.progress = batch;
-  if (client::ShownCountsOf(batch).failed == 0) return outcome;
+  if (ShownCountsOf(batch).failed == 0) return outcome;
   WorkerHosts hosts;
   hosts.Use(cluster, batch.batch());
   TaskWords words = HostWords(hosts);

@@ -12,9 +12,9 @@
 #include "absl/strings/str_replace.h"
 #include "cli/dashboard/queues.h"
 #include "cli/dashboard/shares.h"
-#include "lib/client/status.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/report/shown_counts.h"
 
 namespace fanmill::dashboard {
 namespace {
@@ -60,13 +60,13 @@ void AddCounts(const View& view, std::string& text) {
   }
   Metric size(text, "fanmill_batch_tasks", "gauge", "Tasks that were submitted to a batch.");
   for (const pb::BatchProgress& batch : view.status.batches()) {
-    size.Add({{"batch", std::to_string(batch.batch())}}, client::ShownCountsOf(batch).tasks);
+    size.Add({{"batch", std::to_string(batch.batch())}}, ShownCountsOf(batch).tasks);
   }
   Metric ended(text, "fanmill_tasks_total", "counter", "Tasks that have ended.");
   for (const pb::BatchProgress& batch : view.status.batches()) {
     const std::string id = std::to_string(batch.batch());
     ended.Add({{"batch", id}, {"status", "ok"}}, batch.ok());
-    ended.Add({{"batch", id}, {"status", "failed"}}, client::ShownCountsOf(batch).failed);
+    ended.Add({{"batch", id}, {"status", "failed"}}, ShownCountsOf(batch).failed);
     ended.Add({{"batch", id}, {"status", "cancelled"}}, batch.cancelled_tasks());
   }
 }

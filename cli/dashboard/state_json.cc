@@ -12,8 +12,8 @@
 #include "cli/dashboard/batch_notes.h"
 #include "cli/dashboard/queues.h"
 #include "cli/dashboard/shares.h"
-#include "lib/client/status.h"
 #include "lib/core/printable.h"
+#include "lib/report/shown_counts.h"
 
 namespace fanmill::dashboard {
 namespace {
@@ -31,7 +31,7 @@ std::string GroupText(uint64_t group) { return absl::StrFormat("%016x", group); 
 double Rounded(double number) { return std::round(number * 1000) / 1000; }
 
 Json BatchJson(const View& view, const WatchedBatch& batch) {
-  const client::ShownCounts shown = client::ShownCountsOf(batch.progress, batch.failed());
+  const ShownCounts shown = ShownCountsOf(batch.progress, batch.failed());
   Json json = {{"batch", batch.progress.batch()},
                {"name", Name(batch.name())},
                {"owner", Name(batch.progress.owner())},

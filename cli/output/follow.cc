@@ -27,6 +27,7 @@
 #include "lib/core/range_algebra.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/report/shown_counts.h"
 
 namespace fanmill::cli {
 namespace {
@@ -396,7 +397,7 @@ void SaySetAside(const pb::BatchProgress& batch) {
 
 int Conclude(uint32_t batch, const Followed& followed) {
   client::BatchEnd end = followed.end;
-  end.failed = client::ShownCountsOf(followed.progress, end.failed).failed;
+  end.failed = ShownCountsOf(followed.progress, end.failed).failed;
   const Problem problem = client::ExplainEnd(batch, end, followed.missing, followed.progress);
   if (problem.cause == "lost") {
     std::string retry;

@@ -13,6 +13,7 @@
 #include "lib/command/values.h"
 #include "lib/core/names.h"
 #include "lib/os/clock.h"
+#include "lib/report/shown_counts.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill::client {

@@ -3,7 +3,6 @@
 #ifndef FANMILL_LIB_CLIENT_STATUS_H_
 #define FANMILL_LIB_CLIENT_STATUS_H_
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -38,21 +37,6 @@ inline std::string FirstWaiting(const pb::CommandReply& reply) {
 inline bool IsHeld(const pb::BatchProgress& batch) { return batch.hold() && !batch.started(); }
 inline uint64_t EndedOf(const pb::BatchProgress& batch) {
   return batch.ok() + batch.failed() + batch.cancelled_tasks();
-}
-// The servers count a task that its submitter has withdrawn as failed. Users see it neither as a
-// task nor as a failure. R234
-struct ShownCounts {
-  uint64_t tasks;
-  uint64_t failed;
-  uint64_t withdrawn;
-};
-// `failed` may come from a later reply than the batch.
-inline ShownCounts ShownCountsOf(const pb::BatchProgress& batch, uint64_t failed) {
-  const uint64_t withdrawn = std::min(batch.withdrawn(), failed);
-  return {batch.tasks() - withdrawn, failed - withdrawn, withdrawn};
-}
-inline ShownCounts ShownCountsOf(const pb::BatchProgress& batch) {
-  return ShownCountsOf(batch, batch.failed());
 }
 inline Duration AgeOf(const pb::BatchProgress& batch) {
   return Micros(static_cast<int64_t>(batch.age_us()));
