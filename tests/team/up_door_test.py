@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """`fanmill up` with a door and with tickets, on a copy, and after a move."""
+import fcntl
 import os
 import shutil
 import signal
@@ -57,6 +58,23 @@ class UpTest(FleetTest):
         self.fanmill("revoke", name)
         self.up(says="n1: ready")
         self.assertNotIn(name, key.read_text())
+
+    def test_a_supervisor_without_hosts_notices_the_key_of_a_slow_restart(self):  # R239
+        self.up("--door", self.door)
+        old, supervisor = self.tickets(), self.pids()["supervisor"]
+        with open(self.state / "people.lock") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            restart = self.start("restart", "--new-worker-key")
+            self.until(lambda: not runs(supervisor))
+            # The new supervisor starts a driver here only after it has looked at the workers.
+            run = self.state / "pipelines/empty"
+            for folder in run.parent, run:
+                folder.mkdir(0o700)
+            for name in "lock", "batches":
+                (run / name).touch()
+            self.until((run / "log").exists)
+        self.assertEqual(restart.wait(PATIENCE), 0)
+        self.until(lambda: old and not old & self.tickets())
 
     def test_a_copy_starts_only_after_the_original_has_died(self):
         self.up("--door", self.door, "n1")

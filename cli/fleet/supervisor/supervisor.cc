@@ -91,6 +91,9 @@ bool Supervisor::Look() {
   if (is_due) {
     if (!IsOnRecord()) return false;
     ReadRecord();
+    // `fanmill restart` starts this process first, and records the work for it later.
+    is_replacing_ = is_replacing_ || fleet::RecordedOutdated(state_) != replacement_.outdated ||
+                    fleet::FleetTicket(state_) != replacement_.ticket;
   }
   return Repair(is_due && (!hosts_.empty() || is_replacing_));
 }
