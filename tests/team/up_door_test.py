@@ -8,7 +8,7 @@ import socket
 import subprocess
 
 import harness
-from fleet_rig import BIN, PATIENCE, FleetTest, free_port, runs
+from fleet_rig import BIN, PATIENCE, ROOT, FleetTest, free_port, runs
 
 
 class UpTest(FleetTest):
@@ -60,7 +60,8 @@ class UpTest(FleetTest):
         self.assertNotIn(name, key.read_text())
 
     def test_a_supervisor_without_hosts_notices_the_key_of_a_slow_restart(self):  # R239
-        self.up("--door", self.door)
+        self.up("--door", self.door, "--scheduler", ROOT / "tests/deploy/scheduler-mock.sh",
+                "--time", "1h", "--", self.work)
         old, supervisor = self.tickets(), self.pids()["supervisor"]
         with open(self.state / "people.lock") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
