@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 """`fanmill up` with a door and with tickets, on a copy, and after a move."""
-import fcntl
 import os
 import shutil
 import signal
@@ -8,7 +7,7 @@ import socket
 import subprocess
 
 import harness
-from fleet_rig import BIN, PATIENCE, ROOT, FleetTest, free_port, runs
+from fleet_rig import BIN, PATIENCE, FleetTest, free_port, runs
 
 
 class UpTest(FleetTest):
@@ -59,23 +58,28 @@ class UpTest(FleetTest):
         self.up(says="n1: ready")
         self.assertNotIn(name, key.read_text())
 
-    def test_a_supervisor_without_hosts_notices_the_key_of_a_slow_restart(self):  # R239
-        self.up("--door", self.door, "--scheduler", ROOT / "tests/deploy/scheduler-mock.sh",
-                "--time", "1h", "--", self.work)
-        old, supervisor = self.tickets(), self.pids()["supervisor"]
-        with open(self.state / "people.lock") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            restart = self.start("restart", "--new-worker-key")
-            self.until(lambda: not runs(supervisor))
-            # The new supervisor starts a driver here only after it has looked at the workers.
-            run = self.state / "pipelines/empty"
-            for folder in run.parent, run:
-                folder.mkdir(0o700)
-            for name in "lock", "batches":
-                (run / name).touch()
-            self.until((run / "log").exists)
-        self.assertEqual(restart.wait(PATIENCE), 0)
-        self.until(lambda: old and not old & self.tickets())
+    def test_a_supervisor_without_hosts_notices_a_later_ticket(self):  # R239
+        """It writes the files of a slow `restart`, because a dead server can hide the fault."""
+        self.up("--door", self.door, "--workers", "0")
+        self.fanmill("restart", "--new-worker-key")
+        names, ticket = self.tickets(), shutil.copy(self.state / "fleet.ticket", self.work)
+        self.fanmill("restart", "--new-worker-key")
+        self.until(lambda: not names & self.tickets())
+        self.fanmill("down")
+        self.up()
+        # The supervisor starts a driver here only after its first look at the workers.
+        run = self.state / "pipelines/empty"
+        for folder in run.parent, run:
+            folder.mkdir(0o700)
+        for name in "lock", "batches":
+            (run / name).touch()
+        self.until((run / "log").exists)
+        people = self.work / "people"
+        people.touch(0o600)
+        people.write_text((self.state / "people").read_text().replace(" revoked ", " valid "))
+        os.rename(ticket, self.state / "fleet.ticket")
+        people.rename(self.state / "people")
+        self.until(lambda: self.tickets() == names)
 
     def test_a_copy_starts_only_after_the_original_has_died(self):
         self.up("--door", self.door, "n1")
