@@ -4,8 +4,9 @@ It prints each skip as a line "skipped: REASON", which ./test and .ci/run collec
 """
 import contextlib
 import sys
+import time
 import unittest
-from typing import Any, NoReturn
+from typing import Any, Callable, NoReturn
 
 
 def report_skip(reason: str) -> None:
@@ -17,6 +18,18 @@ def skip_all(reason: str) -> NoReturn:
     """Ends the program with the exit code of a skipped test."""
     report_skip(reason)
     sys.exit(77)
+
+
+def run_steps(*steps: Callable[[], None], on_failure: Callable[[], None]) -> None:
+    """Runs the steps of a long test, and prints the time of each."""
+    for step in steps:
+        began = time.monotonic()
+        try:
+            step()
+        except BaseException:
+            on_failure()
+            raise
+        print(f"{step.__name__} took {time.monotonic() - began:.1f} s", flush=True)
 
 
 def _enter(manager: Any, add_cleanup: Any) -> Any:

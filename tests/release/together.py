@@ -121,15 +121,8 @@ class Together(unittest.TestCase):
             fcntl.flock(gate, fcntl.LOCK_EX)
 
     def test_the_products_equal_those_of_a_serial_script(self):
-        for step in (self.open_door, self.write_project, self.grow, self.restart, self.finish,
-                     self.edit, self.close):
-            began = time.monotonic()
-            try:
-                step()
-            except BaseException:
-                self.print_logs()
-                raise
-            print(f"{step.__name__} took {time.monotonic() - began:.1f} s", flush=True)
+        harness.run_steps(self.open_door, self.write_project, self.grow, self.restart, self.finish,
+                          self.edit, self.close, on_failure=self.print_logs)
 
     def open_door(self):
         self.ada.run("umask 077; tr ' ' '\\n' >/run/shared/store.env", STORE_KEYS)

@@ -7,7 +7,6 @@ import json
 import os
 import pathlib
 import signal
-import time
 import unittest
 
 import harness
@@ -69,18 +68,10 @@ class Upgrade(unittest.TestCase):
             (HOME / work / "pipeline.toml").write_text(PIPELINE.replace("WORK", work))
 
     def test_all_work_survives_the_upgrade_and_the_way_back(self):
-        for step in (self.start_old_cluster, self.interrupt_a_run, self.start_works, self.upgrade,
-                     self.finish_works, self.read_old_results, self.continue_the_run,
-                     self.repeat_pipelines, self.use_old_python, self.use_old_command,
-                     self.go_back):
-            began = time.monotonic()
-            try:
-                step()
-            except BaseException:
-                print("started:", dict(self.gates.starts()), *self.clients.values(), sep="\n")
-                lab.print_logs()
-                raise
-            print(f"{step.__name__} took {time.monotonic() - began:.1f} s", flush=True)
+        harness.run_steps(self.start_old_cluster, self.interrupt_a_run, self.start_works,
+                          self.upgrade, self.finish_works, self.read_old_results,
+                          self.continue_the_run, self.repeat_pipelines, self.use_old_python,
+                          self.use_old_command, self.go_back, on_failure=self.print_logs)
 
     def start_old_cluster(self):
         lab.install(OLD)
@@ -242,6 +233,10 @@ class Upgrade(unittest.TestCase):
 
     def until(self, condition):
         lab.until(condition, self.clients.values())
+
+    def print_logs(self):
+        print("started:", dict(self.gates.starts()), *self.clients.values(), sep="\n")
+        lab.print_logs()
 
 
 if __name__ == "__main__":

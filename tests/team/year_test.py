@@ -119,15 +119,8 @@ class Year(unittest.TestCase):
         self.works = {}
 
     def test_no_task_runs_twice_and_the_backup_is_whole(self):  # R226 to R228, R238, R239
-        for step in (self.begin, self.join, self.revoke, self.backup, self.restart, self.move,
-                     self.end, self.restore):
-            began = time.monotonic()
-            try:
-                step()
-            except BaseException:
-                self.print_logs()
-                raise
-            print(f"{step.__name__} took {time.monotonic() - began:.1f} s", flush=True)
+        harness.run_steps(self.begin, self.join, self.revoke, self.backup, self.restart, self.move,
+                          self.end, self.restore, on_failure=self.print_logs)
 
     def begin(self):
         self.give_name_to("first")
