@@ -100,7 +100,7 @@ void Ledger::LoadForgotten(const LedgerRow& row, Instant now, Outbox& outbox) {
   outbox.Send(PeerId{Channel::kJournal}, JournalForget{end.batch()});
 }
 
-// R111. Of a batch that has ended nobody has the tasks any more: who reads it is told what is lost.
+// R111. The tasks of an ended batch cannot run again, so its readers get a report of the loss.
 bool Ledger::BeginsAgainFor(const JournalRows& rows, Outbox& outbox) {
   if (done_ || phase_ == Phase::kLeaving) return false;
   for (const JournalRow& row : rows.rows) {

@@ -33,7 +33,7 @@ void TakeOutput(const HandlerTools& tools, ExecSlot& slot, TaskOutcome& outcome)
   slot.capture->Finish();
   Capture::Output output = slot.capture->Take();
   slot.wrote_much = output.out.size() > kMuchBytes || output.err.size() > kMuchBytes;
-  if (outcome.status == pb::CANCELLED) return;  // its output interests nobody
+  if (outcome.status == pb::CANCELLED) return;  // No client reads its output.
   const std::string loss = LossText(tools, output);
   if (!loss.empty() && (outcome.status == pb::OK || outcome.status == pb::FAILED)) {  // R147
     outcome.status = pb::FAILED;
