@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Runs the benchmarks, and prints the tables of docs/PERFORMANCE.md. A whole run takes about 35
-minutes on two cores, and needs an idle machine.
+"""Runs the benchmarks, and prints the tables of docs/PERFORMANCE.md. A whole run takes about an
+hour on two cores, and needs an idle machine.
 
 The results file keeps the whole output of each benchmark. --only measures some tables again and
 keeps the others. If a benchmark fails, its table shows that, the others still run, and the exit

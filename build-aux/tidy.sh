@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs clang-tidy on one file, unless it has passed before with the same sources and settings. Like ccache, it keeps
-# that knowledge in the user's cache: all new files together take clang-tidy a quarter of an hour.
+# that knowledge in the user's cache: all new files together take clang-tidy about 50 processor minutes.
 #   build-aux/tidy.sh [OPTION...] FILE      from the root of the checkout
 set -eu
 . build-aux/prepare.sh

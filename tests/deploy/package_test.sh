@@ -37,7 +37,8 @@ rm "$root/fanmill.deb"
 check "its version is that of the program" test \
   "fanmill $(dpkg-deb -f "$deb" Version)" = "$(as_user fanmill --version)"
 check "the Guide's batch and the README's pipeline run" as_user /first_jobs.sh /usr/share/doc/fanmill
-# shellcheck disable=SC2016  # likewise
+check "the user's work folder is empty afterwards" rmdir "$root"/var/tmp/fanmill-*{/work,}
+# shellcheck disable=SC2016  # the inner shell expands it
 check "a cluster runs" as_user sh -ec 'HOME=$(mktemp -d); fanmill up; fanmill submit --wait echo ::: 1; fanmill down
   rm -r "$HOME"'
 # shellcheck disable=SC2016  # likewise
