@@ -63,13 +63,14 @@ int ConcludeWait(uint32_t batch, Following& follow, Instant began) {
   return Detached(batch, followed->reader_gone ? SIGPIPE : SignalSeen());
 }
 
-// Prints a line and returns true if the ventilator takes no more tasks because of a cancel.
-bool PrintIfCancelled(client::Cluster& cluster, uint32_t batch, const absl::Status& why) {
-  if (!absl::IsFailedPrecondition(why)) return false;
-  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
-  if (!status.ok() || !status->is_cancelled()) return false;
+// Prints the cause and returns the exit code if the batch is cancelled or lost. The user must not
+// cancel a lost batch, because another one may get its number. R215
+std::optional<int> ExplainRefusal(client::Cluster& cluster, uint32_t batch) {
+  const absl::StatusOr<client::BatchStatus> status = client::StatusOfNew(cluster, batch);
+  if (cluster.connection().known().IsLost(batch)) return Complain(client::BatchIsLost(batch));
+  if (!status.ok() || !status->is_cancelled()) return std::nullopt;
   Say(absl::StrCat("batch ", batch, " ", client::CancelText(status->progress, kWhileSending)));
-  return true;
+  return kExitCancelled;
 }
 
 // A batch of which not all tasks could be sent must not look whole: it is cancelled. `sender` has
@@ -78,7 +79,9 @@ int Abandon(const ClusterOptions& options, client::Cluster& sender, uint32_t bat
             const absl::Status& why) {
   absl::StatusOr<std::unique_ptr<client::Cluster>> cluster = Connect(options, OnSignal::kGoOn);
   if (cluster.ok() && sender.ShutdownHeard()) (*cluster)->SetPatience(client::kLeavingPatience);
-  if (cluster.ok() && PrintIfCancelled(**cluster, batch, why)) return kExitCancelled;
+  if (cluster.ok() && absl::IsFailedPrecondition(why)) {
+    if (const std::optional<int> code = ExplainRefusal(**cluster, batch)) return *code;
+  }
   const int code = Complain(why);
   if (cluster.ok() && client::CancelNew(**cluster, batch).ok()) {
     Say(absl::StrCat("batch ", batch, " was cancelled because not all of its tasks were sent"));

@@ -63,6 +63,12 @@ class Rig(unittest.IsolatedAsyncioTestCase):
     async def exists(self, name):
         await until((self.folder / name).exists)
 
+    async def sealed(self):
+        """Waits for the seal of batch 1. Its submitter then keeps no task to send again."""
+        async with asyncio.timeout(PATIENCE_S):
+            while not json.loads(await self.fanmill("status", "1", "--json"))["sealed"]:
+                await asyncio.sleep(0.02)
+
 
 class Workers(Rig):
     async def check_new_batch(self):
@@ -148,6 +154,15 @@ class Clients(Rig):
                          ["new-1", "new-2"])
         self.assertEqual((old.returncode, new.returncode), (5, 0))
 
+    async def test_a_submitter_gives_no_advice_to_cancel_a_lost_batch(self):
+        command = await self.start(f"{BIN}/fanmill", "submit", "touch")
+        command.stdin.write(b"a\n")
+        await self.exists("a")
+        await restart(self.cluster, copy=self.copy)
+        said = await self.rest_of(command, b"b\n")
+        self.assertEqual((command.returncode, LOST in said, "fanmill cancel" in said),
+                         (5, True, False), said)
+
     async def test_a_submitter_does_not_wait_for_tasks_that_the_copy_lacks(self):
         command = await self.start(f"{BIN}/fanmill", "submit", "--wait", "--shell",
                                    "touch {}; [ {} = a ] || sleep 1000")
@@ -157,6 +172,7 @@ class Clients(Rig):
         command.stdin.write(b"b\n")
         command.stdin.close()
         await self.exists("b")
+        await self.sealed()
         await restart(self.cluster, ["ventilator"], copy)
         self.assertIn("has lost", await self.rest_of(command, None))
         self.assertEqual(command.returncode, 5)
@@ -230,8 +246,7 @@ class Seals(Rig):
         submitter.stdin.close()
         name = re.search(r"(?m)^1\S*$", await self.rest_of(submitter, None))[0]
         await self.fanmill("pause", "1")  # A waiting command then prints a line.
-        while not json.loads(await self.fanmill("status", "1", "--json"))["sealed"]:
-            await asyncio.sleep(0.02)
+        await self.sealed()
         return name
 
     async def follow(self, verb, reason=b"paused"):
