@@ -52,6 +52,11 @@ class KeysTest(PipelineTest):
                        ":2: no stage names the parameter 'IDLE'", "instead of '#!/bin/sh -e'"):
             self.assertEqual(self.stderr.count(notice), 1, self.stderr)
 
+    def test_a_parameter_in_bare_braces_gets_a_notice(self) -> None:
+        self.begin("[params]\nN = 3\n" + stage("a", ": ${N}") + stage("b", ": {N} {N}"))
+        self.assert_runs(2)
+        self.assertEqual(self.stderr.count("{N} does not give the parameter"), 1, self.stderr)
+
     def test_the_advice_for_a_table_is_toml(self) -> None:
         self.begin(stage("a", ": {id}", arg_file="t"), "echo id,x >t")
         self.pipeline("plan", code=2)

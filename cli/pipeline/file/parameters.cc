@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "cli/pipeline/file/script.h"
+#include "lib/command/placeholders.h"
 #include "lib/core/secrets.h"
 
 namespace fanmill::pipeline {
@@ -77,6 +78,7 @@ const std::string* Parameters::Use(const std::string& name) {
 }
 
 absl::Status Parameters::Fill(Key& key) {
+  NoteBareBraces(key);
   if (key.name == "run") return absl::OkStatus();
   const bool is_optional = !key.IsAmong({"name", "return", "each", "values", "arg-file", "array"});
   size_t bytes = 0;
@@ -101,6 +103,20 @@ absl::Status Parameters::Fill(Key& key) {
     key.words.push_back(std::move(word));
   }
   return absl::OkStatus();
+}
+
+// Users of Snakemake write {NAME}. That may also be a column, or text for another program.
+void Parameters::NoteBareBraces(const Key& key) const {
+  std::set<std::string> names;
+  for (const std::string& word : key.words) {
+    for (const std::string_view inside : InBraces(word)) names.emplace(inside);
+  }
+  for (const std::string& name : names) {
+    if (!all_.contains(name)) continue;
+    pipeline_.Note(key.line, absl::StrCat(key.name, ": {", name,
+                                          "} does not give the parameter; for its value, write ${",
+                                          name, "}"));
+  }
 }
 
 absl::Status Parameters::FillWord(Key& key, std::string& word) {

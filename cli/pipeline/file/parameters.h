@@ -36,6 +36,7 @@ class Parameters {
     bool is_used = false;
   };
 
+  void NoteBareBraces(const Key& key) const;
   absl::Status FillWord(Key& key, std::string& word);
   std::string Unknown(const std::string& name) const;
 
