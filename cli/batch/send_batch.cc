@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_names.h"
+#include "cli/base/file_options.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_progress.h"
 #include "cli/batch/own_link.h"

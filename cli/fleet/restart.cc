@@ -12,6 +12,7 @@
 #include "cli/fleet/fleet_view.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/launch/part_environment.h"
 #include "cli/fleet/launch/ports.h"
 #include "cli/fleet/record/door_record.h"
 #include "cli/fleet/supervisor/replacement.h"
@@ -41,6 +42,7 @@ class ClusterRestart {
       : record_(record), new_worker_key_(new_worker_key), patience_(patience) {}
 
   absl::Status Run() {
+    environments_.Learn(record_.processes());
     absl::Status status = CheckCluster();
     if (status.ok()) status = CheckPrograms();
     if (status.ok()) status = ConnectToController();
@@ -86,13 +88,18 @@ class ClusterRestart {
 
   // A broken installation must stop no server.
   absl::Status CheckPrograms() const {
+    const auto environment = environments_.ForSuccessorOf("controller");
     for (const std::string role : {"controller", "ventilator", "sink", "worker", "relay"}) {
       if (role == "relay" && plan_.door.empty()) continue;
       const std::string program = absl::StrCat(plan_.programs, "/fanmill-", role);
-      const auto ran = RunProgram({.argv = {program, "--version"}}, patience_);
+      ProgramCall call = {.argv = {program, "--version"}};
+      if (environment.has_value()) call.variables = environment->variables;
+      const auto ran = RunProgram(call, patience_);
       if (ran.ok() && ran->code == 0 && !ran->output.empty()) continue;
       return absl::UnavailableError(absl::StrCat(
-          program, " --version fails, so nothing was restarted; install Fanmill again"));
+          program,
+          " --version fails, so nothing was restarted; install Fanmill again. If it needs other "
+          "variables than the running cluster has, use fanmill down and fanmill up"));
     }
     return absl::OkStatus();
   }
@@ -108,10 +115,11 @@ class ClusterRestart {
         StateWords(record_.state()));
   }
 
-  absl::Status HandOverSupervisor() const {
+  absl::Status HandOverSupervisor() {
     const std::optional<fleet::RecordedProcess> old = fleet::RecordedSupervisor(record_.state());
-    fleet::AdoptGpusOfWorker(record_);
-    absl::Status started = fleet::StartSupervisor(record_);
+    if (old.has_value()) environments_.Learn({*old});
+    absl::Status started =
+        fleet::StartSupervisor(record_, environments_.ForSuccessorOf("supervisor"));
     if (started.ok() && old.has_value()) fleet::StopPart({*old}, old->name);
     return started;
   }
@@ -158,8 +166,9 @@ class ClusterRestart {
       started = process;
       return record_.Add(process);
     };
-    const absl::Status status =
-        fleet::StartFree({fleet::PartNamed(plan_, name).value_or(fleet::Part())}, hooks);
+    fleet::Part part = fleet::PartNamed(plan_, name).value_or(fleet::Part());
+    part.environment = environments_.ForSuccessorOf(name);
+    const absl::Status status = fleet::StartFree({part}, hooks);
     return status.ok() ? AwaitReply(started) : status;
   }
 
@@ -215,6 +224,7 @@ class ClusterRestart {
   const fleet::Request request_ = RememberedRequest(record_.state());
   const fleet::Plan plan_ = RecordedPlan(record_, request_.settings);
   const bool is_supervised_ = request_.settings.restarts.value_or(true);
+  fleet::PartEnvironments environments_;
   std::unique_ptr<client::Cluster> cluster_;
   size_t outdated_ = 0;
   size_t foreign_ = 0;  // workers of another version that the supervisor cannot start

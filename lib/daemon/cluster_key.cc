@@ -18,10 +18,6 @@
 namespace fanmill {
 namespace {
 
-// Names the descriptor of a pipe that holds both halves of the key. The key itself must not stand
-// in the environment, where other processes of the user could read it.
-constexpr char kKeptKey[] = "FANMILL_KEPT_KEY";
-
 // Returns the key that KeepKey has kept. Empty if there is none.
 std::optional<KeyPair> TakeKeptKey() {
   const char* const named = std::getenv(kKeptKey);

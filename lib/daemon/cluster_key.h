@@ -9,6 +9,10 @@
 
 namespace fanmill {
 
+// Names the descriptor of a pipe that holds both halves of the key. The key itself must not stand
+// in the environment, where other processes of the user could read it.
+inline constexpr char kKeptKey[] = "FANMILL_KEPT_KEY";
+
 // Reads the file that `flags` name, if they name one, into flags.key. A process that begins again
 // by itself gets the key that it had.
 absl::Status ReadKey(CommonFlags& flags);

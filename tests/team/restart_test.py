@@ -5,9 +5,10 @@ import pathlib
 import re
 import shutil
 import signal
+import subprocess
 
 import harness
-from fleet_rig import BIN, ROOT, FleetTest, runs
+from fleet_rig import BIN, PATIENCE, ROOT, FleetTest, runs
 
 
 class RestartTest(FleetTest):
@@ -45,6 +46,29 @@ class RestartTest(FleetTest):
         os.kill(self.pids()["supervisor"], signal.SIGKILL)
         self.release()
         self.until(lambda: self.are_replaced(workers))
+
+    def in_shell(self, name, *words):
+        """Runs a command in the folder `name`, with variables that have this value."""
+        (self.work / name).mkdir(parents=True)
+        state = os.path.relpath(self.state, self.work / name)
+        variables = {**self.environment(), "FLAVOUR": name, "SSH_AUTH_SOCK": name}
+        subprocess.run([self.bin / "fanmill", *words, "--state", state], env=variables,
+                       cwd=self.work / name, check=True, timeout=PATIENCE)
+
+    def test_an_upgrade_keeps_the_environment_of_each_part(self):
+        self.bin = self.old_programs()
+        self.in_shell("first", "up", "--port", "0", "--slots", "1")
+        self.in_shell("second", "up")
+        workers = self.workers()
+        self.bin = BIN
+        self.in_shell("a/third", "restart")
+        self.until(lambda: self.are_replaced(workers))
+        self.assertEqual(self.fanmill("submit", "--wait", "printenv", ":::", "FLAVOUR"), "first\n")
+        for name, pid in self.pids().items():
+            shell = "second" if name == "supervisor" else "first"
+            variables = pathlib.Path(f"/proc/{pid}/environ").read_text().split("\0")
+            self.assertLess({f"FLAVOUR={shell}", "SSH_AUTH_SOCK=a/third"}, set(variables), name)
+            self.assertTrue((self.work / shell).samefile(f"/proc/{pid}/cwd"), name)
 
     def test_a_host_moves_behind_a_later_door(self):
         self.up("n1")

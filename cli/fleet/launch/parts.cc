@@ -25,7 +25,7 @@ constexpr uint32_t kLanesOffset = 100;
 constexpr char kLostAfter[] = "1h";
 constexpr char kTemporaryLostAfter[] = "30s";
 
-// A setup may change the directory.
+// A part may run in another directory, after a setup or a restart.
 std::string FullPath(const std::string& path) {
   std::error_code error;
   const std::filesystem::path full = std::filesystem::absolute(path, error);
@@ -137,7 +137,10 @@ Part AllocateOf(const Plan& plan, const std::string& controller) {
   return part;
 }
 
-std::optional<Part> PartNamed(const Plan& plan, const std::string& name) {
+std::optional<Part> PartNamed(Plan plan, const std::string& name) {
+  for (std::string* path : {&plan.state, &plan.journals, &plan.key_file}) {
+    if (!path->empty()) *path = FullPath(*path);
+  }
   if (name == "controller") return ControllerOf(plan, absl::StrCat(plan.state, "/", kAddressFile));
   if (name == kDoorPart && !plan.door.empty()) return DoorOf(plan);
   if (name == kAllocate) return AllocateOf(plan, plan.listen);

@@ -9,6 +9,7 @@
 
 #include "cli/fleet/hosts/host.h"
 #include "cli/fleet/jobs/scheduler_kind.h"
+#include "cli/fleet/launch/part_environment.h"
 #include "cli/fleet/record/worker_settings.h"
 
 namespace fanmill::fleet {
@@ -40,6 +41,7 @@ struct Plan {
 struct Part {
   std::string name;
   std::vector<std::string> argv;
+  std::optional<PartEnvironment> environment = std::nullopt;  // nullopt: that of this process
 };
 
 // Writes its address to `address_file` once it listens.
@@ -61,7 +63,7 @@ Part AllocateOf(const Plan& plan, const std::string& controller);
 
 // Returns the part on this machine that has this name, if there is one. The controller is at
 // `plan.listen`.
-std::optional<Part> PartNamed(const Plan& plan, const std::string& name);
+std::optional<Part> PartNamed(Plan plan, const std::string& name);
 
 // Restarts the other parts.
 Part SupervisorOf(const std::string& state);

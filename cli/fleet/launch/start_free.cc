@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdint>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -27,7 +28,16 @@ constexpr char kLowPriority[] = "10";  // of the session that many share, from -
 struct Prepared {
   std::vector<char*> argv;
   std::string log;
+  std::vector<char*> variables = {};  // empty: the part keeps the environment of this process
+  std::string directory = {};
 };
+
+// If the directory is gone, the part starts in the current one.
+void EnterEnvironment(const Prepared& part) {
+  if (part.variables.empty()) return;
+  environ = const_cast<char**>(part.variables.data());
+  std::ignore = chdir(part.directory.c_str());
+}
 
 struct Report {
   uint32_t part;
@@ -51,12 +61,13 @@ void StartAll(const std::vector<Prepared>& parts, int reports) {
     if (priority >= 0 && write(priority, kLowPriority, sizeof kLowPriority - 1) > 0)
       close(priority);
   }
-  const std::function<void()> begin = [own_sessions] {
-    if (own_sessions) setsid();
-  };
   for (uint32_t number = 0; number < parts.size() && !SignalWaits(SIGTERM); ++number) {
     const Prepared& part = parts[number];
-    const Report report{number, StartProgram(part.argv.data(), part.log.c_str(), begin)};
+    const auto begin = [own_sessions, &part] {
+      if (own_sessions) setsid();
+      EnterEnvironment(part);
+    };
+    const Report report{number, StartProgram(part.argv.data(), part.log.c_str(), std::cref(begin))};
     char receipt = 0;
     const bool is_told = write(reports, &report, sizeof report) == sizeof report &&
                          TEMP_FAILURE_RETRY(read(reports, &receipt, 1)) == 1;
@@ -69,7 +80,12 @@ void StartAll(const std::vector<Prepared>& parts, int reports) {
 std::vector<Prepared> Prepare(const std::vector<Part>& parts, const StartHooks& hooks) {
   std::vector<Prepared> prepared;
   prepared.reserve(parts.size());
-  for (const Part& part : parts) prepared.push_back({Pointers(part.argv), hooks.log(part.name)});
+  for (const Part& part : parts) {
+    prepared.push_back({Pointers(part.argv), hooks.log(part.name)});
+    if (!part.environment.has_value()) continue;
+    prepared.back().variables = Pointers(part.environment->variables);
+    prepared.back().directory = part.environment->directory;
+  }
   return prepared;
 }
 

@@ -150,6 +150,7 @@ void Supervisor::ReadRecord() {
       parts_.push_back(std::move(process));
     }
   }
+  environments_.Learn(parts_);
 }
 
 bool Supervisor::IsOnRecord() const {
@@ -229,7 +230,9 @@ void Supervisor::RestartParts(const std::vector<std::string>& names,
     const bool is_needed = std::ranges::count(running, name, &fleet::RecordedProcess::name) == 0 &&
                            std::ranges::count(settings.drained, name) == 0;
     std::optional<fleet::Part> part = fleet::PartNamed(plan, name);
-    if (is_needed && part.has_value()) parts.push_back(*std::move(part));
+    if (!is_needed || !part.has_value()) continue;
+    part->environment = environments_.ForSuccessorOf(name);
+    parts.push_back(*std::move(part));
   }
   if (parts.empty() || plan.listen.empty()) return;
   std::vector<fleet::Restart> restarts;

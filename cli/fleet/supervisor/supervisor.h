@@ -17,6 +17,7 @@
 
 #include "cli/fleet/hosts/remote.h"
 #include "cli/fleet/launch/child_process.h"
+#include "cli/fleet/launch/part_environment.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/supervisor/drivers.h"
 #include "cli/fleet/supervisor/replacement.h"
@@ -62,6 +63,7 @@ class Supervisor {
   fleet::ClusterRecord* open_record_ = nullptr;  // that of `fanmill down`
   bool is_shutting_down_ = false;
   std::vector<fleet::RecordedProcess> parts_;  // the controller first; pid 0: never started
+  fleet::PartEnvironments environments_;
   std::vector<fleet::Host> hosts_;
   Instant read_due_;
   Instant hurry_until_;                // workers start again only after the controller is back

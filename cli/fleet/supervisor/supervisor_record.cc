@@ -36,14 +36,17 @@ std::optional<RecordedProcess> RecordedSupervisor(const std::string& state) {
   return RecordedProcess::Parse(FirstRecordLine(state + kSupervisorFile));
 }
 
-absl::Status StartSupervisor(const ClusterRecord& record) {
+absl::Status StartSupervisor(const ClusterRecord& record,
+                             std::optional<PartEnvironment> environment) {
   StartHooks hooks;
   hooks.log = [&record](const std::string& name) { return record.LogOf(name); };
   hooks.interrupted = [] { return false; };
   hooks.on_started = [&record](const RecordedProcess& process) {
     return ReplaceFile(record.state() + kSupervisorFile, process.Line() + "\n", false);
   };
-  return StartFree({SupervisorOf(record.state())}, hooks);
+  Part supervisor = SupervisorOf(record.state());
+  supervisor.environment = std::move(environment);
+  return StartFree({supervisor}, hooks);
 }
 
 // The first worker offers the GPUs in its environment, so its successor needs the same variables.

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "cli/fleet/launch/part_environment.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/record/recorded_process.h"
 
@@ -30,7 +31,8 @@ struct Restart {
 // Returns the supervisor on record, also if it has ended.
 std::optional<RecordedProcess> RecordedSupervisor(const std::string& state);
 // Starts a supervisor, which replaces the one on record.
-absl::Status StartSupervisor(const ClusterRecord& record);
+absl::Status StartSupervisor(const ClusterRecord& record,
+                             std::optional<PartEnvironment> environment = std::nullopt);
 // Gives this process the GPU variables of the first worker, for the next supervisor.
 void AdoptGpusOfWorker(const ClusterRecord& record);
 // Returns when the supervisor has ended.
