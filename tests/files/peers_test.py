@@ -342,7 +342,8 @@ class PortTest(PeersTest):
         for role in rig.operate.SERVERS:
             self.kill(role)
         os.remove(self.env.pop("FANMILL_KEY"))
-        shutil.rmtree(self.folder / "state")
+        with contextlib.suppress(FileNotFoundError):  # The servers may not have created it yet.
+            shutil.rmtree(self.folder / "state")
         for role in rig.operate.SERVERS:
             self.start_server(role)
         self.start_peers("a", "b")

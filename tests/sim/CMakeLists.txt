@@ -13,6 +13,11 @@ add_test(NAME sim_version COMMAND fanmill-sim --version)
 set_tests_properties(sim_version PROPERTIES PASS_REGULAR_EXPRESSION
                      "^fanmill-sim ${PROJECT_VERSION}\n$")
 
+# A simulated cluster has one thread, so ThreadSanitizer can find nothing in it.
+if(FANMILL_SANITIZE STREQUAL "thread")
+  return()
+endif()
+
 add_executable(sim_test live_output_test.cc sharing_test.cc sim_test.cc small_sink_test.cc
                spread_test.cc)
 target_link_libraries(sim_test PRIVATE fanmill_simulator GTest::gtest_main)
