@@ -22,6 +22,7 @@ constexpr Duration kUploadAsksWithin = Seconds(1);
 constexpr Duration kOutputAsksWithin = Seconds(2);
 // A worker that sends no part for so long may be dead.
 constexpr Duration kPartsRepeatWithin = Seconds(10);
+constexpr Duration kTurnPatienceMax = Seconds(86'400);
 
 // Turns the task's result into a failure without large outputs, as a worker does in R147.
 void FailOutput(pb::ResultChunk& chunk, uint64_t task, const std::string& why) {
@@ -118,17 +119,36 @@ bool Admission::GoesBefore(const Batch& batch, const Batch* other) const {
   return other != nullptr && room_.share().Excludes(*other) && !room_.share().Excludes(batch);
 }
 
+// Returns null if the task of the last turn has ended.
+const Batch* Admission::BatchOfOpenTurn(const Scene& scene) const {
+  const Batch* const batch = scene.batches.Find(turn_.batch);
+  const bool is_open =
+      batch != nullptr && !batch->fold.closed() && !batch->fold.IsTerminal(turn_.task);
+  return is_open ? batch : nullptr;
+}
+
+// A worker sends its other outputs before it repeats one, so on a slow link it looks dead. The
+// patience therefore doubles with each turn that has lapsed, until an output is complete.
+void Admission::GiveTurn(OutputTurn next, const Scene& scene) {
+  next.patience = kPartsRepeatWithin;
+  if (BatchOfOpenTurn(scene) != nullptr) {
+    const bool has_lapsed = scene.now >= turn_.until;
+    next.patience = std::min(turn_.patience * (has_lapsed ? 2 : 1), kTurnPatienceMax);
+  }
+  next.until = scene.now + next.patience;
+  turn_ = next;
+}
+
 bool Admission::AdmitPart(const Wire& wire, Batch& batch, const Scene& scene) {  // R188
   const pb::OutputPart& part = wire.envelope->output();
   abandoned_at_.reset();
-  const Batch* const first = scene.now < turn_.until ? scene.batches.Find(turn_.batch) : nullptr;
-  if (first != nullptr && !first->fold.closed() && !first->fold.IsTerminal(turn_.task) &&
-      !GoesBefore(batch, first)) {
+  const Batch* const first = scene.now < turn_.until ? BatchOfOpenTurn(scene) : nullptr;
+  if (first != nullptr && !GoesBefore(batch, first)) {
     if (!turn_.Has(part)) {
       batch.upload_waits_until = scene.now + kOutputAsksWithin;
       return false;
     }
-    turn_.until = scene.now + kPartsRepeatWithin;
+    turn_.until = scene.now + turn_.patience;
   }
   if (HasRoomFor(batch, Commit::BytesOf(wire), scene)) {
     const uint64_t wanted = room_.WantedForPart(Commit::BytesOf(wire));
@@ -138,8 +158,8 @@ bool Admission::AdmitPart(const Wire& wire, Batch& batch, const Scene& scene) { 
   }
   const bool may_pass =
       room_.LacksMemoryAlone() || deletions_.is_sweeping() || batch.IsBeingUsed(scene.now);
-  const OutputTurn turn{part.batch(), part.chunk(), part.task(), scene.now + kPartsRepeatWithin};
-  if (!may_pass && DiscardAllBut(turn, scene)) turn_ = turn;
+  const OutputTurn turn{part.batch(), part.chunk(), part.task()};
+  if (!may_pass && DiscardAllBut(turn, scene)) GiveTurn(turn, scene);
   return false;
 }
 

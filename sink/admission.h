@@ -40,6 +40,7 @@ class Admission {
     uint32_t batch = 0;
     uint64_t chunk = 0;
     uint64_t task = 0;
+    Duration patience{};  // for its next new part
     Instant until{};
     bool Has(const pb::OutputPart& part) const {
       return part.chunk() == chunk && part.task() == task;
@@ -49,6 +50,8 @@ class Admission {
   bool HasRoomFor(Batch& batch, uint64_t bytes, const Scene& scene);
   bool SparesShare(Batch& batch, uint64_t bytes, const Scene& scene);
   bool GoesBefore(const Batch& batch, const Batch* other) const;
+  const Batch* BatchOfOpenTurn(const Scene& scene) const;
+  void GiveTurn(OutputTurn next, const Scene& scene);
   bool Discard(Batch& batch, pb::OutputPart output, const Scene& scene);
   bool DiscardAllBut(const OutputTurn& spared, const Scene& scene);
   void DiscardAbandoned(const Scene& scene);

@@ -31,7 +31,7 @@ void FailForLostOutput(uint64_t task, pb::ResultChunk& results) {
 
 void OutputTransfer::Queue(uint64_t chunk, const ResultPacket& packet) {
   FANMILL_CHECK(!packet.large.empty());
-  queue_.push_back({chunk, packet, {}, std::nullopt});
+  queue_.push_back({chunk, packet, {}});
 }
 
 bool OutputTransfer::Has(uint64_t chunk) const {
@@ -40,13 +40,18 @@ bool OutputTransfer::Has(uint64_t chunk) const {
 }
 
 void OutputTransfer::Forget(uint64_t chunk) {
+  if (last_.chunk == chunk) last_ = {};
   if (queue_.empty()) return;
   if (queue_.front().chunk == chunk) asked_ = false;
   std::erase_if(queue_, [chunk](const Item& item) { return item.chunk == chunk; });
 }
 
 void OutputTransfer::Ask(Instant now, Outbox& outbox) {
-  if (queue_.empty() || asked_ || now < not_before_) return;
+  if (now < not_before_) return;
+  for (; last_.refused > 0; --last_.refused) {
+    outbox.Send(kBulkResults, last_.messages[last_.messages.size() - last_.refused]);
+  }
+  if (queue_.empty() || asked_) return;
   const Item& item = queue_.front();
   const LargePart& output = item.packet.large[item.next.output];
   const uint64_t left = output.size - item.next.offset;
@@ -63,13 +68,13 @@ std::optional<uint64_t> OutputTransfer::OnRead(const Identity& identity, const O
   const LargePart& output = item.packet.large[item.next.output];
   if (read.handle != output.handle || read.offset != item.next.offset) return std::nullopt;
   asked_ = false;
+  last_ = {item.chunk};
   if (!read.bytes.empty()) SendPart(identity, read, outbox);
   item.next.offset += read.bytes.size();
   item.next.part += read.bytes.empty() ? 0 : 1;
   if (read.bytes.empty() || item.next.offset >= output.size) EndOutput(item);
   if (item.next.output < item.packet.large.size()) return std::nullopt;
-  outbox.Send(kBulkResults, Wire{item.packet.envelope, {}});
-  if (!read.bytes.empty()) --parts_sent_;  // GoBack would miss a refusal of this last part.
+  Send({item.packet.envelope, {}}, outbox);
   const uint64_t chunk = item.chunk;
   queue_.pop_front();
   return chunk;
@@ -92,7 +97,7 @@ void OutputTransfer::EndOutput(Item& item) {
 }
 
 void OutputTransfer::SendPart(const Identity& identity, const OutputRead& read, Outbox& outbox) {
-  Item& item = queue_.front();
+  const Item& item = queue_.front();
   const LargePart& output = item.packet.large[item.next.output];
   const pb::ResultChunk& results = item.packet.envelope->results();
   pb::Envelope envelope = NewEnvelope(identity);
@@ -105,23 +110,25 @@ void OutputTransfer::SendPart(const Identity& identity, const OutputRead& read, 
   part.set_stream(output.stream);
   part.set_part(item.next.part);
   part.set_bytes(read.bytes);
-  outbox.Send(kBulkResults, std::move(envelope));
-  item.last = item.next;
+  Send({std::make_shared<pb::Envelope>(std::move(envelope)), {}}, outbox);
   ++parts_sent_;
 }
 
+void OutputTransfer::Send(Wire wire, Outbox& outbox) {
+  last_.messages.push_back(wire);
+  outbox.Send(kBulkResults, std::move(wire));
+}
+
 void OutputTransfer::GoBack(Instant now) {
-  if (queue_.empty() || !queue_.front().last.has_value()) return;
-  Item& item = queue_.front();
-  item.next = *item.last;
-  item.last.reset();
-  --parts_sent_;
+  if (last_.refused == last_.messages.size()) return;
+  ++last_.refused;
   asked_ = false;
   not_before_ = now + retry_after_;
 }
 
 Instant OutputTransfer::NextDeadline() const {
-  return queue_.empty() || asked_ ? kNever : not_before_;
+  const bool has_work = last_.refused > 0 || (!queue_.empty() && !asked_);
+  return has_work ? not_before_ : kNever;
 }
 
 }  // namespace fanmill::worker

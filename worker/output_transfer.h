@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <vector>
 
 #include "lib/core/instant.h"
 #include "lib/core/local.h"
@@ -25,16 +26,17 @@ class OutputTransfer {
   bool Has(uint64_t chunk) const;
   void Forget(uint64_t chunk);
 
-  // Asks for the part that is due, unless one was asked for already.
+  // Repeats what the socket has refused, and asks for the next part unless it has already asked.
   void Ask(Instant now, Outbox& outbox);
   // Sends the part, and the result behind the last one: an output that could not be read to its
   // end is cut there, or the result would never count (R64). Returns the chunk whose packet is
   // through.
   std::optional<uint64_t> OnRead(const Identity& identity, const OutputRead& read, Outbox& outbox);
-  // The socket had no room: the last part goes again, a little later.
+  // The socket had no room: the refused message goes again, a little later.
   void GoBack(Instant now);
 
-  uint64_t parts_sent() const { return parts_sent_; }  // those that the socket took
+  // This number stays the same while the socket refuses a message.
+  uint64_t parts_sent() const { return parts_sent_; }
   Instant NextDeadline() const;
 
  private:
@@ -47,13 +49,21 @@ class OutputTransfer {
     uint64_t chunk;
     ResultPacket packet;
     Place next;
-    std::optional<Place> last;  // what was sent last
   };
+  // The messages of the last read: a part, a result or both. A full socket gets room for a fixed
+  // number of messages at once, so each repetition of a whole output could lose the same one.
+  struct LastSent {
+    uint64_t chunk = 0;
+    std::vector<Wire> messages = {};
+    size_t refused = 0;  // from the end
+  };
+  void Send(Wire wire, Outbox& outbox);
   void SendPart(const Identity& identity, const OutputRead& read, Outbox& outbox);
   static void EndOutput(Item& item);
 
   const Duration retry_after_;
   std::deque<Item> queue_;  // bounded by the chunks held
+  LastSent last_;
   uint64_t parts_sent_ = 0;
   bool asked_ = false;
   Instant not_before_{};

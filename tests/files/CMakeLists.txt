@@ -6,3 +6,6 @@ foreach(test IN LISTS tests)
   set_tests_properties(files_${name} PROPERTIES TIMEOUT 600 LABELS cluster SKIP_RETURN_CODE 77
                        ENVIRONMENT FANMILL_BUILD=${PROJECT_BINARY_DIR})
 endforeach()
+if(FANMILL_SANITIZE)
+  set_tests_properties(files_space_test PROPERTIES TIMEOUT 1800)
+endif()

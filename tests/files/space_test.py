@@ -157,7 +157,7 @@ class SmallSinkTest(rig.FilesTest):
     def fill_behind_the_first_task(self, last=":"):
         self.start_host("node2", slots=4, sees_work=True)
         expected = self.hold_back(7, 1_500_000, last)
-        self.until(lambda: len(self.fanmill("ps", "--json").stdout.splitlines()) == 7)
+        self.until(lambda: len(self.fanmill("ps", "--json", code=None).stdout.splitlines()) == 7)
         self.release(range(2, 8), "no space left")
         return expected
 

@@ -283,6 +283,9 @@ bool Network::Send(HostId host, PeerId to, const Message& message, bool* unreach
 
 bool Network::SendConnected(Socket& socket, const Frame& frame) {
   if (socket.link != 0) {
+    const bool has_limit = faults_.bulk_backlog > Duration{0} && IsBulk(socket.wanted);
+    if (has_limit && links_.at(socket.link).last_out > scheduler_.now() + faults_.bulk_backlog)
+      return false;
     Carry(socket.link, false, frame);
     return true;
   }

@@ -149,6 +149,23 @@ TEST_P(SmallSink, PassesAllKindsOfOutputsBesideTheShareOfAnotherOwner) {  // R23
   EXPECT_GT(RunSeeds(4).Of("node.R231"), 0u);
 }
 
+using SlowSmallSink = SmallSink;
+
+TEST_F(SlowSmallSink, CompletesOutputsThatTakeLongerThanATurn) {  // R188
+  plan_.workers.resize(2);
+  for (WorkerPlan& worker : plan_.workers) worker.slots = 3;
+  plan_.sink_disk = 3 << 20;
+  AddBatch(6, 2 << 20).min_workers = 2;
+  Scenario run{plan_, {}, 1};
+  run.faults.until = Instant{} + Seconds(1500);
+  run.faults.results_kib_per_s = 256;
+  run.faults.bulk_backlog = Seconds(4);
+  const Outcome outcome = Simulate(run);
+  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  EXPECT_GT(outcome.coverage.Of("node.R188"), 0u);
+  EXPECT_LT(outcome.ended, run.faults.until);
+}
+
 INSTANTIATE_TEST_SUITE_P(NoFault, SmallSink, testing::Values(Harm::kNone));
 INSTANTIATE_TEST_SUITE_P(SinkCrashes, SmallSink, testing::Values(Harm::kSinkCrashes));
 INSTANTIATE_TEST_SUITE_P(AllFaults, SmallSink, testing::Values(Harm::kAll));

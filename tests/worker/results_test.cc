@@ -222,7 +222,22 @@ TEST_F(SessionResults, SendsAPartAgainThatFoundNoRoom) {
   HearRead(0, kPart);
   EXPECT_EQ(stage_.Hear(Channel::kNet, Undeliverable{kBulkResults, false}), Lines{});
   EXPECT_EQ(HearRead(kPart, kPart), Lines{}) << "the answer to what was asked before";
-  EXPECT_EQ(stage_.Wait(Millis(20)), Lines{"ReadOutput offset=0"});
+  EXPECT_EQ(stage_.Wait(Millis(20)),
+            (Lines{"OutputPart chunk=7:1 task=1 stream=1 part=0", "ReadOutput offset=262144"}));
+}
+
+TEST_F(SessionResults, SendsTheEndOfAnOutputAgainThatFoundNoRoom) {  // R64
+  HearLarge(1, 1, kPart);
+  stage_.Wait(SessionOptions().flush_every);
+  const Lines part_and_result = HearRead(0, kPart);
+  ASSERT_EQ(part_and_result.size(), 2u);
+  const auto refuse = [&] { stage_.Hear(Channel::kNet, Undeliverable{kBulkResults, false}); };
+  refuse();
+  refuse();
+  EXPECT_EQ(stage_.Wait(Millis(20)), part_and_result);
+  refuse();
+  EXPECT_EQ(stage_.Wait(Millis(20)), Lines{part_and_result.back()});
+  EXPECT_EQ(stage_.Wait(Millis(20)), Lines{});
 }
 
 TEST_F(SessionResults, TellsAChunkAsFinishedOnceItsLargeOutputsAreOut) {  // R30, R42
