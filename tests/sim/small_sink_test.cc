@@ -152,10 +152,9 @@ TEST_P(SmallSink, PassesAllKindsOfOutputsBesideTheShareOfAnotherOwner) {  // R23
 using SlowSmallSink = SmallSink;
 
 TEST_F(SlowSmallSink, CompletesOutputsThatTakeLongerThanATurn) {  // R188
-  plan_.workers.resize(2);
   for (WorkerPlan& worker : plan_.workers) worker.slots = 3;
   plan_.sink_disk = 3 << 20;
-  AddBatch(6, 2 << 20).min_workers = 2;
+  AddBatch(9, 2 << 20).min_workers = 3;
   Scenario run{plan_, {}, 1};
   run.faults.until = Instant{} + Seconds(1500);
   run.faults.results_kib_per_s = 256;
