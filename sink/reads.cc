@@ -13,6 +13,10 @@ namespace {
 // What a task without a row of its own counts for, so that no reader waits for ever more of them.
 constexpr uint64_t kContinuedBytes = 4;
 
+// A slow link may need so long for a large answer.
+constexpr Duration kAnswerArrivesWithin = Seconds(2);
+constexpr uint64_t kLargeAnswerBytesMin = 64 << 10;
+
 pb::TerminalRow* LastOf(pb::ReadReply& reply) {
   return reply.rows_size() == 0 ? nullptr : reply.mutable_rows(reply.rows_size() - 1);
 }
@@ -54,8 +58,18 @@ bool Reads::Reader::Asks(const pb::ReadRequest& request) const {
          request.cursor() == cursor;
 }
 
+// Each copy of an answer would delay the next one, whose request is then repeated more often.
+bool Reads::IsAnswerUnderWay(PeerId from, const pb::ReadRequest& request, Instant now) const {
+  const auto found = places_.find(from.id);
+  if (found == places_.end() || request.only_ends()) return false;
+  const Place& place = found->second;
+  return now < place.under_way_until && place.batch == request.batch() &&
+         place.request == request.request() && request.cursor() < place.next;
+}
+
 void Reads::Ask(PeerId from, const Wire& wire, const Scene& scene) {
   const pb::ReadRequest& request = wire.envelope->read_request();
+  if (IsAnswerUnderWay(from, request, scene.now)) return scene.Count("R79");
   const Sender sender = Sender::Of(wire);
   if (!request.only_ends()) Remember(from, sender, request, scene.now);
   if (const auto found = readers_.find(from.id);
@@ -412,6 +426,8 @@ void Reads::Answer(Reader& reader, const Scene& scene) {
     places_.erase(reader.connection);
   } else if (const auto place = places_.find(reader.connection); place != places_.end()) {
     place->second.next = reader.reply.next();
+    if (reader.bytes >= kLargeAnswerBytesMin)
+      place->second.under_way_until = scene.now + kAnswerArrivesWithin;
   }
   Send(reader, scene);
 }

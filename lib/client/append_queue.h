@@ -37,6 +37,7 @@ class AppendQueue {
   // The next message that may be sent now, as an envelope without a header; null when all closed
   // ones were sent, or there is no room. It counts as sent.  R82
   v1::Envelope* TakeNext();
+  uint64_t bytes_under_way() const { return sent_bytes_; }
   // Takes over the durable count and the room. Room after none: what came while there was none was
   // not taken, so it is sent again.  R81, R82
   void Apply(const v1::Appended& appended);

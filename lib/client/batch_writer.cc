@@ -1,5 +1,6 @@
 #include "lib/client/batch_writer.h"
 
+#include <algorithm>
 #include <chrono>
 #include <deque>
 #include <utility>
@@ -23,6 +24,7 @@ namespace {
 
 constexpr Duration kFlushAfter = Millis(20);  // a slow producer's tasks do not wait for company
 constexpr Duration kResendAfter = Millis(500);
+constexpr Duration kResendMuchAfter = Millis(1500);  // A slow link needs that for a full message.
 constexpr Duration kPumpEvery = Millis(100);
 // Longer than the ventilator is silent to a submitter who adds nothing: then it may be a new one,
 // which does not know yet that there is one.  R112
@@ -109,7 +111,10 @@ struct BatchWriter::State {
       if (!std::exchange(silent, true)) on_outage(true);
     }
     if (queue.all_durable()) return SendSeal();
-    queue.Rewind();
+    const bool may_be_slow =
+        queue.bytes_under_way() > kAppendBytesAim / 4 &&
+        unheard * kResendAfter < std::min(kResendMuchAfter, connection.options().patience / 2);
+    if (!may_be_slow) queue.Rewind();
     return absl::OkStatus();
   }
 

@@ -5,11 +5,15 @@
 
 #include "lib/client/connection.h"
 #include "lib/core/limits.h"
+#include "lib/os/clock.h"
 
 namespace fanmill::client {
 namespace {
 
 constexpr uint64_t kPageBytes = 1 << 20;
+// A page has to arrive before the connection takes its socket for dead.
+constexpr uint64_t kSlowPageBytes = 256 << 10;
+constexpr Duration kFastPageWithin = Millis(100);
 
 Result ToResult(v1::TerminalRow& row) {
   Result result;
@@ -97,11 +101,12 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   v1::Envelope envelope;
   v1::ReadRequest& read = *envelope.mutable_read_request();
   // Not another one after a silence: a slow sink would begin again each time. R79
-  if (asked_ == 0) asked_ = connection.NextRequest();
+  const bool is_repeated = asked_ != 0;
+  if (!is_repeated) asked_ = connection.NextRequest();
   read.set_batch(batch_);
   read.set_cursor(next_cursor_);
   read.set_epoch(sink_epoch_);
-  read.set_max_bytes(kPageBytes);
+  read.set_max_bytes(is_link_fast_ ? kPageBytes : kSlowPageBytes);
   read.set_wait_us(static_cast<uint64_t>(timeout.count()));
   read.set_request(asked_);
   const bool is_used = used_ != 0 && !only_failed_ && !tasks_.has_value();
@@ -111,8 +116,11 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   read.set_awaits_below(awaits_below_);
   read.set_failed(only_failed_);
   if (tasks_.has_value()) *read.mutable_tasks() = *tasks_;
+  const Instant begun = Now();
   absl::StatusOr<v1::Envelope> answer =
       connection.Ask(Channel::kFacts, envelope, &v1::Envelope::read_reply, asked_);
+  is_link_fast_ =
+      !is_repeated && answer.ok() && answer->read_reply().more() && Now() - begun < kFastPageWithin;
   if (!answer.ok()) return answer.status();
   asked_ = 0;
   v1::ReadReply& reply = *answer->mutable_read_reply();

@@ -131,10 +131,15 @@ class Writer:
             if not self._is_sealing or quiet > REPEAT_S:
                 self._is_sealing = True
                 self._send(pb.Envelope(seal=pb.Seal(batch=self.batch, tasks=self.durable)))
-        elif quiet > (REPEAT_S if self._unsaved or not self._room else _IDLE_S):
+        elif quiet > self._quiet_max():
             self._must_resend = True  # from the durable count, which an empty append requests
             self._send(self._append(self.durable, []))
         return self._send_next() if self._next else self._add()
+
+    def _quiet_max(self) -> float:
+        if self._room and self._unsaved_bytes > APPEND_BYTES_AIM // 4:
+            return 3 * REPEAT_S  # A slow link needs that for a full append.
+        return REPEAT_S if self._unsaved or not self._room else _IDLE_S
 
     def _on_appended(self, reply: pb.Appended) -> None:
         if reply.error:

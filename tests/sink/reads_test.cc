@@ -309,6 +309,20 @@ TEST(Reads, AskedAnewOnTheSameConnectionReplaceTheOldQuestion) {  // R79
   EXPECT_EQ(replies[0].request(), 2u);
 }
 
+TEST(Reads, RepeatNoLargeAnswerThatMayBeOnItsWay) {  // R79
+  Rig rig;
+  rig.Join();
+  rig.Say(Channel::kResults, Part(4, 0, std::string(100 << 10, 'x')));
+  rig.Say(Channel::kResults, WithLarge(4, 1));
+  rig.Sync();
+  const uint64_t next = ReadNow(rig, 0).next();
+  rig.Say(Channel::kFacts, Read(0), 20);
+  EXPECT_THAT(rig.Replies(), IsEmpty());
+  rig.Tick(Seconds(2));
+  EXPECT_EQ(ReadNow(rig, 0).next(), next);
+  EXPECT_THAT(Jot(ReadNow(rig, next)), IsEmpty());
+}
+
 TEST(Reads, GoOnWhenTheirQuestionIsSaidAgain) {  // R79
   LedgerOptions options;
   options.reads.page_bytes = 1;  // a row a page

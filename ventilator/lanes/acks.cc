@@ -31,11 +31,13 @@ class TaskEnder {
     } else {
       for (uint64_t index = 0; index < chunk.tasks.size(); ++index) EndIndex(lane, chunk, index);
     }
+    lane.last_ack = {now_, chunk.sent};
     lanes_.Remove(lane, at);
   }
 
   void EndPart(Lane& lane, Chunks::iterator at, const pb::TaskSet& tasks) {
     Chunk& chunk = at->second;
+    const uint64_t live = chunk.live();
     uint64_t index = 0;  // results come mostly in the chunk's order
     ForEachTask(tasks, [&](uint64_t, uint64_t task) {
       for (uint64_t looked = 0; looked < chunk.tasks.size(); ++looked, ++index) {
@@ -44,6 +46,7 @@ class TaskEnder {
       }
       mill_.Count("stray_ack");
     });
+    if (chunk.live() < live) lane.last_ack = {now_, chunk.sent};
     lanes_.RemoveIfEmpty(lane, at);
     lanes_.MarkHungry(lane);
   }

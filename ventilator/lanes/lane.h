@@ -99,6 +99,11 @@ struct Lane {
   uint64_t undurable_bytes = 0;
   uint64_t cpus = 0;  // of the unfinished tasks
   uint64_t finished_chunks = 0;
+  struct LastAck {  // It has ended a task of the lane. R31
+    Instant at{};
+    Instant chunk_sent{};
+  };
+  LastAck last_ack;
   std::vector<Team> teams;
   std::vector<Reservation> reservations;  // the oldest first
   uint64_t trial = 0;      // the last chunk that has borrowed their room on trial. R198

@@ -17,11 +17,14 @@ bool AwaitsSinkRoom(const Mill& mill, const Chunk& chunk) {
 
 // A report names the outstanding chunk. A chunk that is `finished` is so since finished_at, or
 // since it was last told RESEND.
-Row JudgeHeld(Instant now, const Mill& mill, const Chunk& here) {
+Row JudgeHeld(Instant now, const Mill& mill, const Lane& lane, const Chunk& here) {
   if (!here.finished || mill.SinkIsSilent(now)) return Row::kKeep;  // no ack can be late
+  // On a slow link, its results may wait behind those that still arrive.
+  const Instant moved = lane.last_ack.chunk_sent < here.finished_at ? lane.last_ack.at : Instant{};
+  const auto waited = [&](Instant since) { return now - std::max(since, moved); };
   const bool may_be_stuck = here.resent && !here.late && !AwaitsSinkRoom(mill, here);
-  if (may_be_stuck && now >= After(here.resent_at, mill.options.lease)) return Row::kStuck;
-  return now > After(here.finished_at, mill.options.resend_after) ? Row::kResend : Row::kKeep;
+  if (may_be_stuck && waited(here.resent_at) >= mill.options.lease) return Row::kStuck;
+  return waited(here.finished_at) > mill.options.resend_after ? Row::kResend : Row::kKeep;
 }
 
 // A report does not name the outstanding chunk.
@@ -222,7 +225,7 @@ Row Reports::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held) {
   TakeReturned(now, lane, chunk, held);
   lanes_.RemoveIfEmpty(lane, found);
   if (!lane.chunks.contains(held.chunk())) return Row::kDropUnknown;
-  const Row row = JudgeHeld(now, mill_, chunk);
+  const Row row = JudgeHeld(now, mill_, lane, chunk);
   if (row == Row::kResend) {
     if (!chunk.resent || AwaitsSinkRoom(mill_, chunk)) chunk.resent_at = now;
     chunk.resent = true;

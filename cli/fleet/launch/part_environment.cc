@@ -47,7 +47,7 @@ std::optional<PartEnvironment> PartEnvironments::ForSuccessorOf(const std::strin
   if (known == by_name_.end()) return std::nullopt;
   PartEnvironment environment = known->second.environment;
   for (const std::string& entry : ProcessVariables()) {
-    if (!entry.starts_with("SSH") && !entry.starts_with("KRB5")) continue;
+    if (!entry.starts_with("SSH_") && !entry.starts_with("KRB5")) continue;
     RemoveVariable(entry.substr(0, entry.find('=')), environment.variables);
     environment.variables.push_back(entry);
   }
