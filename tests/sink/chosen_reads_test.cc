@@ -81,7 +81,9 @@ void EndWithLargeOutputs(Rig& rig, uint64_t tasks) {
 int JournalReadsFor(Rig& rig, uint64_t task) {
   rig.HoldReads();
   rig.Sent();
-  rig.Say(Channel::kFacts, Choosing({task}), 20);
+  pb::Envelope request = Choosing({task});
+  request.mutable_read_request()->set_request(task + 1);  // It repeats no earlier one. R79
+  rig.Say(Channel::kFacts, request, 20);
   int reads = 0;
   for (; rig.held_reads() > 0; ++reads) rig.AnswerHeldRead();
   const std::vector<pb::ReadReply> replies = rig.Replies();
