@@ -122,7 +122,7 @@ for command in up down 'add n1'; do
   check "$command on a machine of the same name changes nothing" code_of 5 fanmill $command
 done
 check "and names the machine" says "is running on another machine, $(hostname), at $own"
-cp pids "$state/pids"
+cp pids whole && mv whole "$state/pids" # The supervisor must not read half a file.
 first=$(keeper)
 check "the cluster shuts down" code_of 0 fanmill shutdown
 check "the controller leaves its mark" test -e "$state/controller/shut_down"
