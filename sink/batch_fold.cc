@@ -157,7 +157,8 @@ void BatchFold::AddFailed(uint64_t sequence, const pb::ResultChunk& chunk, uint6
 // An ack says that all its tasks are ok but for these.
 void BatchFold::TellFailed(const pb::ResultChunk& chunk, uint64_t index, uint64_t task,
                            Applied& applied) {
-  if (ok_.Test(task)) return;
+  // Without this news, the ventilator would stop a running copy for one that never began. R149
+  if (ok_.Test(task) && StatusAt(chunk, index) != pb::NOT_STARTED) return;
   pb::AttemptFailure failure;
   failure.set_batch(batch_);
   failure.set_stamp(stamp_);

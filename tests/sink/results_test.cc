@@ -130,6 +130,23 @@ TEST(Ledger, SaysNothingOfAFailureOnceTheTaskIsOk) {  // R62
                                       " whole: 1 sequence: 2 room_bytes: " + kRoom + " }"));
 }
 
+TEST(Ledger, TellsThatALateCopyHasNotStarted) {  // R149
+  for (const pb::Status status : {pb::NOT_STARTED, pb::FAILED}) {
+    Rig rig;
+    rig.Join();
+    rig.Say(Channel::kResults, Oks(4, 1));
+    rig.Sync();
+    rig.Sent();
+    pb::Envelope late = Failed(4, 2, ChunkId(1, 2));
+    late.mutable_results()->set_status(0, status);
+    rig.Say(Channel::kResults, late);
+    rig.Sync();
+    const auto tells_failure = testing::Matches(ElementsAre(testing::HasSubstr("failed {")));
+    EXPECT_EQ(tells_failure(rig.Sent()), status == pb::NOT_STARTED) << status;
+    EXPECT_EQ(rig.Summary().ok(), 1u);
+  }
+}
+
 TEST(Ledger, AcksAnOkOfAFailedTaskAsFailed) {  // R61 R62
   Rig rig;
   rig.Join();
