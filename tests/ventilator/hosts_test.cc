@@ -150,6 +150,24 @@ TEST_F(Record, TestsNoHostWithATaskThatAnotherCouldNotStart) {  // R116
   EXPECT_TRUE(record.MayRetry(now, "h2", none));
 }
 
+TEST_F(Record, ReturnsATaskToAHostThatHasRecoveredIfAllOthersAreSetAside) {  // R114
+  for (const char* bad : {"h2", "h3"}) {
+    TriedHosts other;
+    record.OnNotStarted(now, bad, "", other);
+  }
+  TriedHosts tried;
+  for (int refusal = 0; refusal < 2; ++refusal) {
+    EXPECT_TRUE(record.OnNotStarted(now, "h1", "", tried));
+    record.OnEnded(now, "h1", 1, 0);
+    now += HostRecord::kOtherHostWait - Seconds(1);
+    EXPECT_FALSE(record.MayRetry(now, "h1", tried));
+    now += Seconds(1);
+    EXPECT_TRUE(record.MayRetry(now, "h1", tried));
+  }
+  record.OnEnded(now, "h2", 1, 0);
+  EXPECT_FALSE(record.MayRetry(now, "h1", tried));
+}
+
 TEST_F(Record, DescribesAFewOfManyHosts) {  // R116
   for (int i = 10; i < 30; ++i) {
     const std::string host = "h" + std::to_string(i);

@@ -88,6 +88,7 @@ void HostRecord::OnFailure(const std::string& host, const pb::AttemptFailure& fa
 bool HostRecord::OnNotStarted(Instant now, const std::string& host, const std::string& why,
                               TriedHosts& tried) {
   if (!Has(tried.could_not_start, host)) tried.could_not_start.push_back(host);
+  tried.waits_since = now;
   const bool may_have_other = HasUntried(tried) || now < ready_.settled();
   if (tried.could_not_start.size() >= kStartsRefusedMax || !may_have_other) {
     // The task is at fault, or the whole batch.
@@ -169,17 +170,21 @@ size_t HostRecord::CountSetAside() const {
 }
 
 bool HostRecord::MayRetry(Instant now, const std::string& host, TriedHosts& tried) {
+  const auto has_waited = [&] {
+    if (tried.waits_since == kNever) tried.waits_since = now;
+    return !IsAhead(now, tried.waits_since + kOtherHostWait);
+  };
   if (Has(tried.could_not_start, host)) {  // R114
-    return !HasUntried(tried) && !IsAhead(now, ready_.settled());
+    if (!HasUntried(tried)) return !IsAhead(now, ready_.settled());
+    // Hosts that are set aside would take only one such task a minute.
+    return IsInUse(now, host) && !HasUntriedInUse(now, tried) && has_waited();
   }
   if (tried.memory_bytes != 0) return true;
   // Tests must not use up the hosts that may try to start a task.
   const bool is_retested = !tried.could_not_start.empty() && !IsInUse(now, host);
   if (!is_retested && tried.failed != host) return true;
   if (!HasUntriedInUse(now, tried)) return true;
-  if (is_retested) return false;
-  if (tried.waits_since == kNever) tried.waits_since = now;  // R115
-  return !IsAhead(now, tried.waits_since + kOtherHostWait);
+  return !is_retested && has_waited();  // R115
 }
 
 bool HostRecord::IsAhead(Instant now, Instant at) {

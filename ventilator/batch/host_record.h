@@ -23,7 +23,7 @@ namespace fanmill::ventilator {
 struct TriedHosts {
   std::vector<std::string> could_not_start;
   std::optional<std::string> failed;  // the host of its last attempt, if that ran and failed
-  Instant waits_since = kNever;       // when that host had room for it and did not get it
+  Instant waits_since = kNever;       // when a host refused it, or `failed` had room for it
   uint64_t memory_bytes = 0;  // if it was raised; smaller hosts are then no alternative. R167
   // The number of its failures, by worker and label.
   std::map<uint64_t, std::map<std::string, uint32_t>> items = {};
