@@ -124,6 +124,7 @@ void Checker::OnStartDurable(uint32_t batch) { started_.insert(batch); }
 void Checker::OnBookLost() {
   for (auto& [plan_index, seen] : seen_) {
     if (seen.starts.empty() || seen.cancel_asked) seen.started = false;
+    seen.is_end_lost = IsEnd(seen.phase);
   }
 }
 
@@ -132,6 +133,8 @@ void Checker::OnBatchIs(uint32_t batch, uint32_t plan_index) {
   if (seen.batch.has_value() && *seen.batch != batch) {
     Fail(Text(plan_index, "one token got two batches"));
   }
+  if (const auto earlier = plan_.batches[plan_index].after_each; earlier && !seen.batch)
+    seen.follows_dropped = dropped_.contains(seen_[*earlier].batch.value_or(0));
   seen.batch = batch;
   if (plan_.batches[plan_index].MayHalt()) OnCancelAsked(plan_index);
   const auto [entry, fresh] = plan_of_.emplace(batch, plan_index);
@@ -161,6 +164,8 @@ void Checker::OnState(uint32_t plan_index, const v1::BatchState& state) {
   Seen& seen = seen_[plan_index];
   // An older book has an earlier phase.
   if (!plan_.rollbacks.empty() && plan_.batches[plan_index].may_be_lost) return;
+  // R97 keeps an end in the book. Without that, the batch has to reach the same end again.
+  if (seen.is_end_lost && !IsEnd(state.phase())) return coverage_.Count("seen.end_lost");
   const bool is_rewritten = plan_.loses_book && state.phase() == v1::READY;  // R91
   if (seen.started && !state.started() && !state.ended() && !is_rewritten)
     Fail(Text(plan_index, "a started batch is not any more"));

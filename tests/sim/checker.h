@@ -42,6 +42,7 @@ class Checker {
   // ---- what the controller writes -------------------------------------------------------------
   void OnStartDurable(uint32_t batch);
   void OnBookLost();
+  void OnManifestRead(uint32_t batch);  // by the ventilator
 
   // ---- what the sink does ---------------------------------------------------------------------
   void OnSinkCloses(uint32_t batch, const v1::BatchClosed& closed);
@@ -100,10 +101,12 @@ class Checker {
     RangeSet withdrawals_asked;
     bool started = false;
     v1::BatchPhase phase = v1::FORMING;
-    std::map<uint64_t, uint32_t> starts;                 // task -> times
-    std::set<uint64_t> not_started;                      // tasks that a machine could not start
-    std::set<uint64_t> ran;                              // tasks that really started
-    std::set<uint64_t> output_lost;                      // tasks that met a full disk
+    bool is_end_lost = false;             // with the book
+    bool follows_dropped = false;         // Its batch of --after-each was dropped before it opened.
+    std::map<uint64_t, uint32_t> starts;  // task -> times
+    std::set<uint64_t> not_started;       // tasks that a machine could not start
+    std::set<uint64_t> ran;               // tasks that really started
+    std::set<uint64_t> output_lost;       // tasks that met a full disk
     std::map<uint64_t, std::set<uint32_t>> host_errors;  // task -> machines. R114, R147
     std::map<uint64_t, uint32_t> memory_kills;           // task -> times
     RangeSet succeeded;                                  // tasks, on any worker
@@ -148,6 +151,7 @@ class Checker {
   std::map<uint32_t, uint32_t> plan_of_;  // batch -> plan
   std::set<uint32_t> started_;
   std::set<uint32_t> dropped_;
+  std::set<uint32_t> sought_after_drop_;                  // in the manifest
   std::set<uint32_t> read_;                               // to the end, by any client
   std::set<std::pair<uint64_t, uint32_t>> receipts_;      // incarnation, batch (0: all)
   std::map<std::pair<uint64_t, uint32_t>, int> running_;  // incarnation, batch -> tasks

@@ -28,6 +28,10 @@ void Checker::OnTaskSucceeds(uint32_t plan_index, uint64_t task) {
   seen_[plan_index].succeeded.Add(task);
 }
 
+void Checker::OnManifestRead(uint32_t batch) {
+  if (dropped_.contains(batch)) sought_after_drop_.insert(batch);
+}
+
 void Checker::OnSinkCloses(uint32_t batch, const v1::BatchClosed& closed) {
   const auto plan = plan_of_.find(batch);
   if (plan == plan_of_.end()) return;
@@ -138,6 +142,8 @@ void Checker::CheckAfterEach(const BatchPlan& plan, const Seen& seen) {
     coverage_.Count("seen.cancelled_after_each");
     if (end_before(task) != v1::OK) continue;
     if (dropped_.contains(*earlier.batch) && !IsSuccess(earlier.closed_at_sink)) continue;
+    // R170: The ventilator has forgotten that batch, and its numbers are deleted.
+    if (seen.follows_dropped && sought_after_drop_.contains(*earlier.batch)) continue;
     Fail(TaskText(plan.index, task) + " was cancelled, although its task of --after-each is OK");
   }
 }

@@ -412,6 +412,7 @@ void Process::RouteJournal(const Message& message) {
 }
 
 void Process::Answer(const JournalRead& read) {
+  if (setup_.role == pb::VENTILATOR) world_.checker.OnManifestRead(read.batch);
   Local(Micros(100), PeerId{Channel::kJournal}, disk_.Read(read));
 }
 

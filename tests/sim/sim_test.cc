@@ -442,6 +442,28 @@ TEST(Seeds, AFullDiskCountsAmongTheHostsThatFailATask) {
   EXPECT_GT(outcome.coverage.Of("seen.final_not_started"), 0u);
 }
 
+TEST(Seeds, TasksReturnToTheOnlyGoodHostAfterItsDiskWasFull) {  // R114
+  const Outcome outcome = Simulate(Scenario::FromSeed(163029426));
+  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  EXPECT_GT(outcome.coverage.Of("fault.output_lost"), 0u);
+}
+
+TEST(Seeds, ALateCopyThatCannotStartStopsNoOther) {  // R149
+  EXPECT_EQ(Simulate(Scenario::FromSeed(3759447921)).failures, std::vector<std::string>());
+}
+
+TEST(Seeds, ABatchReachesItsEndAgainAfterTheBookIsLost) {  // R97
+  const Outcome outcome = Simulate(Scenario::FromSeed(1163028769));
+  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  EXPECT_GT(outcome.coverage.Of("seen.end_lost"), 0u);
+}
+
+TEST(Seeds, TheFollowersOfAPrunedAndForgottenBatchAreCancelled) {  // R170
+  const Outcome outcome = Simulate(Scenario::FromSeed(1163030161));
+  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  EXPECT_GT(outcome.coverage.Of("seen.cancelled_after_each"), 0u);
+}
+
 TEST(Seeds, ABatchEndsWhoseEndOnlyTheVentilatorKnows) {  // R96
   EXPECT_EQ(Simulate(Scenario::FromSeed(2000000456)).failures, std::vector<std::string>());
 }
