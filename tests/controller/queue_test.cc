@@ -53,6 +53,20 @@ TEST_F(QueueTest, StartsTheNextBatchOfALineWhenAnEarlierOneHasNoTaskWaiting) {  
   EXPECT_EQ(Phase(4), pb::FORMING);
 }
 
+TEST_F(QueueTest, ShowsNoBatchAsEndedThatTheVentilatorHasYetToList) {  // R17, R69, R172
+  RangeSet omitted;
+  omitted.Add(1);
+  pb::Envelope beat = Beat(pb::VENTILATOR, 1);
+  *beat.mutable_heartbeat()->mutable_quiet() = omitted.Pack();
+  *beat.mutable_heartbeat()->add_batches() = Add(2);
+  Give(1, beat);
+  EXPECT_EQ(State().batches_through(), 0u);
+  EXPECT_EQ(State().ledger_through(), 2u);
+  Add(1);
+  VentilatorBeats();
+  EXPECT_EQ(State().batches_through(), 2u);
+}
+
 TEST_F(QueueTest, StartsTheBatchesOfAGroupUpToTheLimitOfTheOwner) {  // R208
   for (uint32_t batch = 1; batch <= 5; ++batch) Add(batch).set_group(7);
   VentilatorBeats();
