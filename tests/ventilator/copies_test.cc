@@ -1,4 +1,6 @@
 // Tasks that may run in two places, patience with silent workers, and tasks that may not run again.
+#include <cerrno>
+
 #include "tests/ventilator/rig.h"
 
 namespace fanmill {
@@ -281,6 +283,38 @@ TEST(NoRerun, LosesNoTaskThatWasReturnedInAShutdown) {  // R151
   rig.Facts(known);
   rig.Ready(2, 1);
   EXPECT_EQ(Rig::Tasks(rig.Chunks()), std::vector<uint64_t>{0});
+}
+
+TEST(NoRerun, StartsNoTaskThatAnEarlierVentilatorMayHavePassedOn) {  // R151
+  for (const bool is_returned : {true, false}) {
+    Rig before;
+    before.Tell();
+    before.Ready(1, 1);
+    const uint32_t batch = BatchWithoutRerun(before, 100);
+    const pb::TaskChunk chunk = before.Chunks().at(0);
+    pb::HeldChunk held = Unfinished(chunk);
+    held.set_finished(true);
+    pb::KnownFacts known;
+    known.set_batch(batch);
+    known.set_answered_through(100);
+    if (is_returned) {
+      held.mutable_returned()->add_step(0);
+      held.mutable_returned()->add_step(1);
+    } else {
+      *known.add_attempts() = Rig::Failure(chunk, 0, 0, pb::NOT_STARTED);
+      known.mutable_attempts(0)->set_host_error(ENOENT);
+    }
+    DispatcherOptions options = RigOptions();
+    options.epoch = kEpoch + 1;
+    Rig rig(options, before.journal);
+    rig.hosts = {{1, "h1"}, {2, "h2"}};
+    rig.Tell();
+    rig.Facts(known);
+    rig.Hello(1, 1, {held});
+    rig.Facts(known);
+    rig.Ready(2, 1);
+    EXPECT_EQ(Rig::Tasks(rig.Chunks()), std::vector<uint64_t>{1}) << is_returned;
+  }
 }
 
 TEST(NoRerun, IsConfirmedToTheSubmitter) {  // R151

@@ -39,11 +39,22 @@ void NoteBusy(Lane& lane, uint32_t batch) {
   if (at == lane.busy_with.end() || *at != batch) lane.busy_with.insert(at, batch);
 }
 
-void AdoptTasks(Batch& batch, Chunk& chunk, bool known) {
+// Returns the indexes that the worker has returned or could not start. An earlier ventilator may
+// have handed out their tasks again. R151
+RangeSet PassedOn(const Batch& batch, const Chunk& chunk, const pb::HeldChunk& held) {
+  RangeSet indexes;
+  RangeSet::Unpack(held.returned(), chunk.tasks.size(), &indexes);
+  for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
+    if (chunk.attempt(index) < batch.troubles.NextAttempt(chunk.tasks[index])) indexes.Add(index);
+  }
+  return indexes;
+}
+
+void AdoptTasks(Batch& batch, Chunk& chunk, bool known, const RangeSet& barred) {
   for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
     if (known && !chunk.gone.Contains(index)) {
       if (batch.states.IsTerminal(chunk.tasks[index])) chunk.gone.Add(index);
-    } else if (batch.waiting.Adopt(chunk.tasks[index])) {
+    } else if (!barred.Contains(index) && batch.waiting.Adopt(chunk.tasks[index])) {
       chunk.gone.Remove(index);
     } else {
       chunk.gone.Add(index);
@@ -86,7 +97,8 @@ Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks
     chunk.bytes = kResultBytesReckoned * chunk.tasks.size();
   }
   if (lanes_.AllTerminal(chunk)) return Row::kDropDone;
-  AdoptTasks(*batch, chunk, known);
+  const bool needs_care = batch->spec.no_rerun() && !mill_.IsOwnChunk(chunk.id);
+  AdoptTasks(*batch, chunk, known, needs_care ? PassedOn(*batch, chunk, held) : RangeSet());
   chunk.finished = chunk.resent = held.finished();
   chunk.sent = chunk.finished_at = chunk.resent_at = now;
   chunk.unfinished = chunk.finished ? 0 : chunk.live();
