@@ -114,8 +114,8 @@ bool BatchTable::Kill(Instant now, uint32_t batch, uint64_t generation) {
     words_.erase(batch);
     record.stopping = record.ran;
   }
-  if (!record.owed.has_value() && !record.stopping) context_.member.News(now);  // a new receipt
-  record.owed = std::max(record.owed.value_or(0), generation);
+  if (record.owed != generation && !record.stopping) context_.member.News(now);  // a new receipt
+  record.owed = generation;  // A controller with an older book may give a lower one.
   return was_alive;
 }
 

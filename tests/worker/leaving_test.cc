@@ -119,6 +119,18 @@ TEST_F(SessionLeaving, GivesAReceiptAtOnceForABatchThatNeverRanHere) {  // R92
   EXPECT_EQ(Heartbeat().receipts_size(), 1);
 }
 
+TEST_F(SessionLeaving, NamesTheLowerGenerationOfAControllerWithAnOlderBook) {  // R92
+  pb::BatchState& other = *stage_.state().add_batches();
+  other.set_batch(2);
+  for (const uint64_t generation : {6u, 3u}) {
+    other.set_generation(generation);
+    stage_.HearState();
+    const pb::Heartbeat heartbeat = Heartbeat();
+    ASSERT_EQ(heartbeat.receipts_size(), 1);
+    EXPECT_EQ(heartbeat.receipts(0).generation(), generation);
+  }
+}
+
 TEST_F(SessionLeaving, StopsItsTasksAndFailsWhenItsTicketIsRevoked) {  // R227
   pb::Envelope envelope = stage_.From(pb::CONTROLLER, 0);
   envelope.mutable_refused()->set_is_revoked(true);
