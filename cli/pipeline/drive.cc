@@ -108,8 +108,7 @@ class DriverProcess {
     const std::string last_reason = summary_.why_stopped();
     Publish(rows::Summary::RUNNING, "");
     const absl::Status why = DriveOnce();
-    // The secrets go first, because no driver runs after the end is published.
-    if (why.ok() || folder_.Has("cancel")) folder_.Remove("secrets");
+    if (folder_.Has("cancel")) folder_.Remove("secrets");
     const std::string reason(why.message());
     if (absl::IsUnavailable(why) && !folder_.Has("cancel") && folder_.Has("batches")) {
       if (reason != last_reason) cli::Say(reason + " (the pipeline waits)");
@@ -121,7 +120,8 @@ class DriverProcess {
     if (!why.ok() && why != ClusterIsDown(order_) && cluster_.ok() && folder_.Has("batches"))
       CloseBatches();
     if (Publish(why.ok() ? summary_.state() : rows::Summary::STOPPED, reason) && why.ok()) {
-      for (const char* name : {"batches", "text"}) folder_.Remove(name);
+      // After an earlier kill, the next driver needs these files.
+      for (const char* name : {"secrets", "batches", "text"}) folder_.Remove(name);
     }
     _exit(why.ok() ? cli::kExitOk : cli::kExitUnable);
   }

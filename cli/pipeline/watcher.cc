@@ -83,7 +83,10 @@ absl::StatusOr<rows::Summary> Watcher::Await(bool resumes, Duration timeout) {
     // A local run has replaced a submitted one, and could not cancel its batches. A driver does it.
     if (summary->is_local() && HasEnded(*summary) && folder.Has("batches"))
       fleet::StartDriver(request_.state, folder.path(), lock.get()).IgnoreError();
-    if (HasEnded(*summary)) return summary;
+    if (HasEnded(*summary)) {
+      folder.Remove("secrets");  // The driver may have been killed just before it did this.
+      return summary;
+    }
     const bool has_died = summary->state() == rows::Summary::RUNNING;
     deaths = Now() - started > kLongLife ? 1 : deaths + 1;
     if (!(has_died || (resumes && started == began)) || summary->is_local() ||

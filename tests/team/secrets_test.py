@@ -166,6 +166,18 @@ class Secrets(TeamTest):
         self.fanmill("pipeline", "cancel")
         self.assertEqual((len(before), self.holders()), (1, []))
 
+    def test_a_driver_keeps_its_file_until_it_has_stored_the_end(self):
+        self.submit_pipeline_and_kill_its_driver()
+        secrets, link = self.holders()[0], self.folder / "link"
+        os.link(secrets, link)  # Its ctime shows the moment of the deletion.
+        (self.folder / "go").touch()
+        self.fanmill("pipeline", "wait")
+        self.assertGreaterEqual(link.stat().st_ctime_ns,
+                                secrets.with_name("summary").stat().st_mtime_ns)
+        link.rename(secrets)  # A kill just before the deletion leaves the file.
+        self.fanmill("pipeline", "wait")
+        self.assertFalse(secrets.exists())
+
     def test_only_the_owner_and_the_key_of_the_cluster_retry_or_steer(self):  # R236
         self.join("ann")
         self.join("ben")
