@@ -174,13 +174,13 @@ Instant Facts::NextDeadline() const {
 std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& reply,
                                             Outbox& outbox) {
   heard_ = mill_.sink_heard = now;
-  if (mill_.sink_room == 0 && reply.room_bytes() > 0) mill_.feed_all = true;
-  mill_.sink_room = reply.room_bytes();
+  mill_.SetSinkRoom(now, reply.room_bytes());
   mill_.sink_full = reply.full();
   mill_.yielding.Clear();
   for (const uint32_t id : reply.yielding()) mill_.yielding.Add(id);
   for (const auto& [id, batch] : mill_.active) {
     const bool lacks = std::ranges::count(reply.lack_room(), id) > 0;
+    if (batch->lacks_sink_room && !lacks) batch->sink_room_since = now;
     if (std::exchange(batch->lacks_sink_room, lacks) != lacks) mill_.feed_all = true;
   }
   std::vector<pb::BatchClosed> closed;

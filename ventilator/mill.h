@@ -48,6 +48,7 @@ struct Mill {
   uint64_t sink_room = 0;  // R65; 0 until it said so
   std::string sink_full;   // why it has no space at all, or none for the files of some batch
   RangeSet yielding;       // batches that leave the rest of its space to other owners. R231
+  Instant sink_room_since{};
   Instant sink_heard{};
   uint64_t journal_room = UINT64_MAX;      // bytes by which the manifest may grow
   uint64_t last_read_token = 0;            // of a JournalRead
@@ -87,6 +88,13 @@ struct Mill {
   void Count(const char* what, uint64_t times = 1) { counters[what] += times; }
   pb::Envelope NewEnvelope() const { return fanmill::NewEnvelope(member.identity()); }
   bool IsOwnChunk(uint64_t chunk) const { return ChunkEpoch(chunk) == StartsOf(options.epoch); }
+  void SetSinkRoom(Instant now, uint64_t bytes) {  // R65
+    if (sink_room == 0 && bytes > 0) {
+      sink_room_since = now;
+      feed_all = true;
+    }
+    sink_room = bytes;
+  }
   bool IsSinkFull() const { return sink_room == 0 && !sink_full.empty(); }
   bool IsShuttingDown() const { return member.state().wish() != pb::RUN; }
   // The whole cluster drains or dies, or this worker does: nothing more is handed out.

@@ -161,6 +161,7 @@ struct Batch {
   // show that the batch is cancelled.
   uint64_t awaited_heartbeat = 0;
   bool lacks_sink_room = false;  // Its uploads wait for space. R188
+  Instant sink_room_since{};
   // These tasks are cancelled before their start. The sink learns of none until its row is durable,
   // and it moves from the first set to the second. R204
   RangeSet withdrawing, withdrawn;

@@ -9,10 +9,12 @@ namespace {
 constexpr Duration kDoubtAfter = Millis(300);  // R34 for a chunk that the net may not have taken
 constexpr uint64_t kRunUsMax = uint64_t{1} << 48;  // A longer run time is not believed.
 
-// Returns true if the sink may refuse the chunk's results, which then are not stuck. R65, R188
-bool AwaitsSinkRoom(const Mill& mill, const Chunk& chunk) {
+// Returns the last time at which the sink may have refused the chunk's results. R65, R188
+Instant LastLackOfRoom(Instant now, const Mill& mill, const Chunk& chunk) {
+  const Instant for_all = mill.sink_room == 0 ? now : mill.sink_room_since;
   const Batch* const batch = mill.Find(chunk.batch);
-  return mill.sink_room == 0 || (batch != nullptr && batch->lacks_sink_room);
+  if (batch == nullptr) return for_all;
+  return batch->lacks_sink_room ? now : std::max(for_all, batch->sink_room_since);
 }
 
 // A report names the outstanding chunk. A chunk that is `finished` is so since finished_at, or
@@ -22,8 +24,8 @@ Row JudgeHeld(Instant now, const Mill& mill, const Lane& lane, const Chunk& here
   // On a slow link, its results may wait behind those that still arrive.
   const Instant moved = lane.last_ack.chunk_sent < here.finished_at ? lane.last_ack.at : Instant{};
   const auto waited = [&](Instant since) { return now - std::max(since, moved); };
-  const bool may_be_stuck = here.resent && !here.late && !AwaitsSinkRoom(mill, here);
-  if (may_be_stuck && waited(here.resent_at) >= mill.options.lease) return Row::kStuck;
+  const Instant overdue_since = std::max(here.resent_at, LastLackOfRoom(now, mill, here));
+  if (here.resent && !here.late && waited(overdue_since) >= mill.options.lease) return Row::kStuck;
   return waited(here.finished_at) > mill.options.resend_after ? Row::kResend : Row::kKeep;
 }
 
@@ -239,7 +241,7 @@ Row Reports::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held) {
   if (!lane.chunks.contains(held.chunk())) return Row::kDropUnknown;
   const Row row = JudgeHeld(now, mill_, lane, chunk);
   if (row == Row::kResend) {
-    if (!chunk.resent || AwaitsSinkRoom(mill_, chunk)) chunk.resent_at = now;
+    if (!chunk.resent) chunk.resent_at = now;
     chunk.resent = true;
     chunk.finished_at = now;
   } else if (row == Row::kStuck) {
