@@ -170,7 +170,7 @@ bool Controller::RunCommand(Instant now, PeerId from, const Wire& wire, pb::Comm
 // them, and is given a lease for it.
 bool Controller::MayComeYet(uint32_t batch) const {
   const control::Member* ventilator = state_.members.ventilator();
-  const bool may_exist = !state_.listed || state_.unknown.Contains(batch);
+  const bool may_exist = !state_.view.knows_all_batches() || state_.unknown.Contains(batch);
   return batch != 0 && may_exist && ventilator != nullptr && ventilator->live() &&
          state_.Find(batch) == nullptr && !state_.reports.HasEnded(batch);
 }

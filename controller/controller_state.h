@@ -95,7 +95,6 @@ struct ControllerState {
   RangeSet unknown;  // The ventilator has these batches, and has yet to list them. R172
   RangeSet dropped;  // batches whose results the sink has deleted
   bool recovered = false;
-  bool listed = false;  // a ventilator has told of all its batches since this start
   std::map<std::string, uint64_t> counters;
   std::vector<std::string> notices;
 

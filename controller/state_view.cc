@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/core/range_algebra.h"
+
 namespace fanmill::control {
 namespace {
 
@@ -88,6 +90,12 @@ void StateView::Build(const Membership& members, const Wishes& wishes,
   }
   built_.set_batches_through(batches_through_);
   built_.set_ledger_through(ledger_through_);
+  if (knows_all_batches_) return;
+  RangeSet may_run;  // R69
+  may_run.Add(1, uint64_t{batches_through_} + 1);
+  may_run = Subtract(may_run, reports.ends().all());
+  for (const auto& [id, batch] : batches) may_run.Remove(id);
+  if (!may_run.empty()) *built_.mutable_may_run() = may_run.Pack();
 }
 
 }  // namespace fanmill::control

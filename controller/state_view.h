@@ -42,6 +42,12 @@ class StateView {
     Changed();
     return true;
   }
+  // Returns true if a ventilator has listed all its batches since this start.
+  bool knows_all_batches() const { return knows_all_batches_; }
+  void SetKnowsAllBatches() {
+    if (!knows_all_batches_ && built_.has_may_run()) Changed();
+    knows_all_batches_ = true;
+  }
 
   // Good until the next call. Built once per version; only the ages are filled in anew.
   const pb::ClusterState& State(Instant now, const Membership& members, const Wishes& wishes,
@@ -66,6 +72,7 @@ class StateView {
   uint64_t version_;
   uint32_t batches_through_ = 0;
   uint32_t ledger_through_ = 0;
+  bool knows_all_batches_ = false;
   std::vector<uint32_t> missed_cancels_;
   pb::ClusterState built_;  // of version built_.version()
   std::vector<Ages> ages_;  // by index of built_.batches

@@ -9,15 +9,15 @@ void BegunBatches::Add(Batch& batch) {
 }
 
 void BegunBatches::OnState() {
-  listed_.clear();
-  for (const pb::BatchState& known : member_.state().batches()) listed_.insert(known.batch());
+  RangeSet::Unpack(member_.state().may_run(), uint64_t{1} << 32, &may_run_);
+  for (const pb::BatchState& known : member_.state().batches()) may_run_.Add(known.batch());
 }
 
 // A state proves nothing about a batch that began after the controller had made it.
 bool BegunBatches::IsGone(const Batch& batch) const {
   const uint32_t number = batch.fold.batch();
   return member_.answered() > batch.begun_at && number <= member_.state().batches_through() &&
-         !listed_.contains(number);
+         !may_run_.Contains(number);
 }
 
 std::vector<Batch*> BegunBatches::FindGone() {

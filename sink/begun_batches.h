@@ -8,6 +8,7 @@
 
 #include "absl/container/btree_set.h"
 #include "lib/core/member.h"
+#include "lib/core/range_set.h"
 #include "sink/batches.h"
 
 namespace fanmill {
@@ -27,8 +28,8 @@ class BegunBatches {
  private:
   const Member& member_;
   Batches& batches_;
-  absl::btree_set<uint32_t> listed_;  // in the controller's state
-  absl::btree_set<uint32_t> begun_;   // until they are closed
+  RangeSet may_run_;                 // according to the controller's state
+  absl::btree_set<uint32_t> begun_;  // until they are closed
 };
 
 }  // namespace fanmill

@@ -74,13 +74,7 @@ void BatchUpdates::OnProgress(Instant now, const pb::Heartbeat& heartbeat, Outbo
   const RangeSet listed = TakeListed(now, heartbeat, outbox);
   for (const auto& [begin, end] : listed.ranges()) told_.Add(begin, end);
   state_.unknown = Subtract(quiet, told_);
-  state_.listed = state_.listed || state_.unknown.empty();
-  if (!told_.empty()) {
-    const auto highest = static_cast<uint32_t>(told_.ranges().rbegin()->second - 1);
-    // After the loss of the book, the sink must not take an unknown batch for an ended one. R69
-    if (state_.unknown.empty()) state_.view.HearOf(highest);
-    state_.view.HearOfLedger(highest);
-  }
+  if (state_.unknown.empty()) state_.view.SetKnowsAllBatches();
   const RangeSet lost = Subtract(Subtract(state_.queue.numbers(), told_), quiet);
   for (const auto& [begin, end] : lost.ranges()) {
     for (uint64_t id = begin; id < end; ++id) {
@@ -114,6 +108,7 @@ Batch* BatchUpdates::BatchFor(const pb::BatchProgress& progress) {
   Batch& batch = state_.batches[id];
   batch.id = id;
   state_.view.Changed();
+  state_.view.HearOf(id);
   return &batch;
 }
 

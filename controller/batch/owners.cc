@@ -42,7 +42,7 @@ std::string SenderText(const Wire& wire) {
 void NameOwners(const ControllerState& state, const pb::Ranges& batches,
                 pb::HeartbeatReply& reply) {
   constexpr int kNamedMax = 1000;
-  if (!state.listed) return;  // The sink would take a missing name as final.
+  if (!state.view.knows_all_batches()) return;  // The sink would take a missing name as final.
   RangeSet rest;
   RangeSet::Unpack(batches, UINT32_MAX, &rest);
   std::map<std::string, RangeSet> by_owner;

@@ -40,7 +40,10 @@ void WorkerReceipts::OnReceipts(Instant now, Member& worker, const pb::Heartbeat
 // R92, R101
 void WorkerReceipts::OnReceipt(Instant now, Member& worker, const pb::Receipt& receipt,
                                bool leaving, Outbox& outbox) {
-  if (receipt.generation() > state_.wishes.last_generation()) return state_.Count("stray_receipt");
+  // A worker may leave for a wish that a restored book lacks.
+  if (!leaving && receipt.generation() > state_.wishes.last_generation()) {
+    return state_.Count("stray_receipt");
+  }
   if (receipt.batch() != 0) {
     if (state_.IsOfOtherBatch(receipt)) return state_.Count("stray_receipt");
     const auto found = state_.batches.find(receipt.batch());

@@ -160,9 +160,9 @@ Instant Shutdowns::NextDeadline() const {
 
 bool Shutdowns::DrainWorkers(Instant now, PeerId from, const Wire& wire, pb::CommandReply& reply,
                              Outbox& outbox) {
-  std::map<uint32_t, pb::Wish> wanted;
+  std::map<uint32_t, pb::WorkerWish> wanted;
   for (const pb::WorkerWish& wish : wire.envelope->command().workers()) {
-    wanted[wish.number()] = wish.wish();
+    wanted[wish.number()] = wish;
   }
   bool is_written = true;
   bool have_left = true;
@@ -171,12 +171,14 @@ bool Shutdowns::DrainWorkers(Instant now, PeerId from, const Wire& wire, pb::Com
   for (const auto& [incarnation, worker] : state_.members.workers()) {
     const auto named = wanted.find(worker.hello.number());
     if (named == wanted.end()) continue;
+    if (named->second.incarnation() != 0 && named->second.incarnation() != incarnation) continue;
+    const pb::Wish wish = named->second.wish();
     if (!worker.left) {
-      if (named->second > state_.worker_wishes.Asked(incarnation)) {
-        WriteWorkerWish(worker, named->second, outbox);
-        if (drained++ == 0) first_drained = MemberName(worker) + HowSoon(named->second);
+      if (wish > state_.worker_wishes.Asked(incarnation)) {
+        WriteWorkerWish(worker, wish, outbox);
+        if (drained++ == 0) first_drained = MemberName(worker) + HowSoon(wish);
       }
-      is_written = is_written && named->second <= state_.worker_wishes.Of(incarnation);
+      is_written = is_written && wish <= state_.worker_wishes.Of(incarnation);
     }
     have_left = have_left && !worker.live();
     *reply.add_members() = ToMember(worker, now);

@@ -242,7 +242,7 @@ pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& 
     return reply;
   }
   reply.set_done(true);
-  reply.set_knows_all_batches(state.listed);
+  reply.set_knows_all_batches(state.view.knows_all_batches());
   reply.set_durability(std::min(state.options.durability, state.members.durability()));
   const uint32_t from = batch == 0 ? command.batches_from() : 0;
   if (from == 0) {
@@ -313,7 +313,7 @@ void SayNotLive(const ControllerState& state, uint32_t batch, pb::CommandReply& 
   } else if (state.reports.HasEnded(batch)) {
     reply.set_error(
         absl::StrCat("batch ", batch, " ended long ago, and its status is no longer kept"));
-  } else if (!state.listed) {
+  } else if (!state.view.knows_all_batches()) {
     reply.set_error(
         absl::StrCat("the controller does not know batch ", batch,
                      ", but no ventilator has reported its batches yet; try again when one runs"));

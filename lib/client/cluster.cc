@@ -114,6 +114,7 @@ absl::StatusOr<v1::CommandReply> Cluster::Drain(const Members& workers, bool now
   for (const v1::Member& worker : workers) {
     v1::WorkerWish& wish = *command.add_workers();
     wish.set_number(worker.number());
+    wish.set_incarnation(worker.incarnation());
     wish.set_wish(now ? v1::KILL : v1::DRAIN);
   }
   return connection_->Command(std::move(command));

@@ -112,6 +112,7 @@ const char* WhyInvalid(const v1::WorkerWish& wish) {
 const char* WhyInvalid(const v1::ClusterState& state) {
   if (!v1::Wish_IsValid(state.wish())) return "unknown wish";
   if (state.leave_stage() > 3) return "unknown leave stage";
+  if (!RangeSet::IsValid(state.may_run(), kNumberLimit)) return "invalid batch ranges";
   if (const char* why = WhyInvalid(state.ventilator())) return why;
   if (const char* why = WhyInvalid(state.sink())) return why;
   if (const char* why = WhyAnyInvalid(state.batches())) return why;

@@ -95,6 +95,15 @@ TEST_F(DrainTest, FollowsTheWorkerAndNotItsNumber) {  // R15, R131
   EXPECT_EQ(Wishes(), Lines{"3 DRAIN"});
 }
 
+TEST_F(DrainTest, SparesAnotherWorkerThatHasTheNumber) {  // R15, R131
+  Assemble(2);
+  pb::Envelope command = Drain({1, 2});
+  command.mutable_command()->mutable_workers(0)->set_incarnation(101);
+  command.mutable_command()->mutable_workers(1)->set_incarnation(999);
+  Give(9, command);
+  EXPECT_EQ(Wishes(), Lines{"1 DRAIN"});
+}
+
 TEST_F(DrainTest, FindsItsWorkerAfterARestartIfAnotherHadTheNumber) {  // R15, R131
   Assemble(2);
   FallSilent({102});

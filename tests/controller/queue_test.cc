@@ -39,6 +39,11 @@ class QueueTest : public ControllerTest {
     RangeSet::Unpack(heard_.missing(), UINT64_MAX, &batches);
     return batches;
   }
+
+  bool MayRun(uint32_t batch) {
+    RangeSet batches;
+    return RangeSet::Unpack(State().may_run(), UINT32_MAX, &batches) && batches.Contains(batch);
+  }
 };
 
 TEST_F(QueueTest, StartsTheNextBatchOfALineWhenAnEarlierOneHasNoTaskWaiting) {  // R173
@@ -54,17 +59,26 @@ TEST_F(QueueTest, StartsTheNextBatchOfALineWhenAnEarlierOneHasNoTaskWaiting) {  
 }
 
 TEST_F(QueueTest, ShowsNoBatchAsEndedThatTheVentilatorHasYetToList) {  // R17, R69, R172
+  Boot();
   RangeSet omitted;
   omitted.Add(1);
   pb::Envelope beat = Beat(pb::VENTILATOR, 1);
   *beat.mutable_heartbeat()->mutable_quiet() = omitted.Pack();
   *beat.mutable_heartbeat()->add_batches() = Add(2);
   Give(1, beat);
-  EXPECT_EQ(State().batches_through(), 0u);
-  EXPECT_EQ(State().ledger_through(), 2u);
+  EXPECT_TRUE(MayRun(1));
   Add(1);
   VentilatorBeats();
-  EXPECT_EQ(State().batches_through(), 2u);
+  EXPECT_FALSE(State().has_may_run());
+}
+
+TEST_F(QueueTest, ShowsNoBatchAsEndedThatTheBookLacksAfterARestart) {  // R69
+  Add(2);
+  VentilatorBeats();
+  ASSERT_EQ(Phase(2), pb::RUNNING);
+  Boot();
+  ASSERT_EQ(State().batches_through(), 2u);
+  EXPECT_TRUE(MayRun(1));
 }
 
 TEST_F(QueueTest, StartsTheBatchesOfAGroupUpToTheLimitOfTheOwner) {  // R208

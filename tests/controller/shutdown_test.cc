@@ -235,6 +235,13 @@ TEST_F(ShutdownTest, AReceiptOfAWishThatNeverWasIsStray) {  // R101
   EXPECT_FALSE(Ask(pb::Command::SHUTDOWN).members(2).confirmed());
 }
 
+TEST_F(ShutdownTest, CountsTheReceiptOfAWorkerThatLeavesForALostWish) {  // R101
+  Assemble(1);
+  Ask(pb::Command::SHUTDOWN);
+  Give(101, Leaving(Receipt(101, 0, 5)));
+  EXPECT_TRUE(Ask(pb::Command::SHUTDOWN).members(2).confirmed());
+}
+
 TEST_F(ShutdownTest, OnlyThoseWhoWereThereAreAskedToConfirm) {
   Assemble(1);
   Give(101, Leaving(Beat(pb::WORKER, 101)));  // long ago, without a receipt

@@ -259,6 +259,25 @@ TEST(Room, IsNotMadeOfWhatTheControllerHasNotHeardOfNorOfWhatWasNotBegun) {  // 
   EXPECT_FALSE(rig.Summary(9).closed());
 }
 
+TEST(Room, IsNotMadeOfABatchThatMayStillRun) {  // R69
+  Rig rig;
+  rig.Join();
+  SayOks(rig, 7, 2);
+  rig.Sync();
+  rig.Heartbeat();
+  RangeSet batches;
+  batches.Add(7);
+  *rig.state().mutable_may_run() = batches.Pack();
+  rig.state().set_batches_through(8);
+  rig.SayState();
+  rig.Sync();
+  EXPECT_FALSE(rig.Summary(7).closed());
+  rig.state().clear_may_run();
+  rig.SayState();
+  rig.Sync();
+  EXPECT_TRUE(rig.Summary(7).cancelled());
+}
+
 TEST(Room, ComesBackTooAfterARestartAndForResultsThatComeAfterTheEnd) {  // R69
   Rig rig;
   rig.Join();
