@@ -18,8 +18,8 @@ if(FANMILL_SANITIZE STREQUAL "thread")
   return()
 endif()
 
-add_executable(sim_test live_output_test.cc sharing_test.cc sim_test.cc small_sink_test.cc
-               spread_test.cc)
+add_executable(sim_test live_output_test.cc seeds_test.cc sharing_test.cc sim_test.cc
+               small_sink_test.cc spread_test.cc)
 target_link_libraries(sim_test PRIVATE fanmill_simulator GTest::gtest_main)
 # As one test, these would keep one processor busy long after all others under a sanitizer.
 add_pure_test(sim_test sim_test --gtest_filter=-*SmallSink.*)

@@ -122,6 +122,7 @@ void Checker::OnStartDurable(uint32_t batch) { started_.insert(batch); }
 // R91: Until a task runs, the book may be the only record of a start. The new controller does not
 // start a batch that it cancels.
 void Checker::OnBookLost() {
+  lost_reports_ = reports_;
   for (auto& [plan_index, seen] : seen_) {
     if (seen.starts.empty() || seen.cancel_asked) seen.started = false;
     seen.is_end_lost = IsEnd(seen.phase);
@@ -412,7 +413,8 @@ void Checker::CheckEnd() {
       continue;
     }
     if (!seen->second.report.has_value() && !plan_.midway()) {
-      Fail(Text(plan.index, "has no report"));
+      if (!IsReportLost(seen->second.batch.value_or(0))) Fail(Text(plan.index, "has no report"));
+      coverage_.Count("seen.report_lost");
     }
     CheckTotals(plan.index, seen->second);
     CheckAfter(plan, seen->second);

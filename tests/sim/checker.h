@@ -41,6 +41,9 @@ class Checker {
 
   // ---- what the controller writes -------------------------------------------------------------
   void OnStartDurable(uint32_t batch);
+  void OnReportDurable(uint32_t batch) { reports_.insert(batch); }
+  // Returns true if the final report was in a book that is lost. No other role stores it. R97
+  bool IsReportLost(uint32_t batch) const { return lost_reports_.contains(batch); }
   void OnBookLost();
   void OnManifestRead(uint32_t batch);  // by the ventilator
 
@@ -150,6 +153,8 @@ class Checker {
   std::map<uint32_t, Seen> seen_;
   std::map<uint32_t, uint32_t> plan_of_;  // batch -> plan
   std::set<uint32_t> started_;
+  std::set<uint32_t> reports_;
+  std::set<uint32_t> lost_reports_;
   std::set<uint32_t> dropped_;
   std::set<uint32_t> sought_after_drop_;                  // in the manifest
   std::set<uint32_t> read_;                               // to the end, by any client

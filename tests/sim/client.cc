@@ -313,13 +313,14 @@ void Client::OnCommandReply(Instant now, const pb::CommandReply& reply, Outbox& 
 
 // A ventilator may lose its manifest before its controller has heard of the batch.
 void Client::OnKnown(Instant now, bool known) {
-  if (known || !plan_.may_be_lost || batch_ == 0) {
+  const bool lacks_only_report = read_again_ && checker_.IsReportLost(batch_);
+  if (known || (!plan_.may_be_lost && !lacks_only_report) || batch_ == 0) {
     nobodys_since_ = kNever;
     return;
   }
   nobodys_since_ = std::min(nobodys_since_, now);
   if (!disowned_ && now - nobodys_since_ < kLostWait) return;
-  checker_.OnLost(plan_.index);
+  if (plan_.may_be_lost) checker_.OnLost(plan_.index);
   reported_ = true;
 }
 

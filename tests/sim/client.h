@@ -155,6 +155,7 @@ class Drainer final : public Node {
   const std::string controller_;
   const Identity self_;
   uint32_t number_ = 0;  // 0: not known yet
+  uint64_t incarnation_ = 0;
   Instant next_{};
   bool done_ = false;
   std::map<std::string, uint64_t> counters_;

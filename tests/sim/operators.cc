@@ -46,6 +46,7 @@ void Drainer::Tick(Instant now, Outbox& outbox) {
   command.set_request(number_);
   if (number_ != 0) {
     command.add_workers()->set_number(number_);
+    command.mutable_workers(0)->set_incarnation(incarnation_);
     command.mutable_workers(0)->set_wish(kill_ ? pb::KILL : pb::DRAIN);
   }
   outbox.Send(PeerId{Channel::kControl}, std::move(envelope));
@@ -61,7 +62,9 @@ void Drainer::Handle(Instant now, PeerId, const Message& message, Outbox& outbox
     return;
   }
   for (const pb::Member& member : reply.members()) {
-    if (member.name() == worker_ && !member.gone()) number_ = member.number();
+    if (member.name() != worker_ || member.gone()) continue;
+    number_ = member.number();
+    incarnation_ = member.incarnation();
   }
   done_ = number_ == 0;  // it has left already
   next_ = now;

@@ -473,9 +473,8 @@ void Process::WatchBook(uint64_t before, uint64_t through) {
     const std::string_view bytes = row->bytes.bytes;
     pb::BookRecord record;
     const bool parsed = record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
-    if (parsed && record.has_batch() && record.batch().started()) {
-      world_.checker.OnStartDurable(record.batch().batch());
-    }
+    if (parsed && record.batch().started()) world_.checker.OnStartDurable(record.batch().batch());
+    if (parsed && record.report().final()) world_.checker.OnReportDurable(record.report().batch());
   }
 }
 

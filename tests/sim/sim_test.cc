@@ -434,48 +434,6 @@ TEST_F(Checks, FailAResultThatIsAnotherLater) {
   EXPECT_EQ(Failure(), "plan 0: result 0 is another when read again");
 }
 
-// In this run, a full disk is one of the three hosts that cannot run a task. R114, R147
-TEST(Seeds, AFullDiskCountsAmongTheHostsThatFailATask) {
-  const Outcome outcome = Simulate(Scenario::FromSeed(1000001296));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
-  EXPECT_GT(outcome.coverage.Of("fault.output_lost"), 0u);
-  EXPECT_GT(outcome.coverage.Of("seen.final_not_started"), 0u);
-}
-
-TEST(Seeds, TasksReturnToTheOnlyGoodHostAfterItsDiskWasFull) {  // R114
-  const Outcome outcome = Simulate(Scenario::FromSeed(163029426));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
-  EXPECT_GT(outcome.coverage.Of("fault.output_lost"), 0u);
-}
-
-TEST(Seeds, ALateCopyThatCannotStartStopsNoOther) {  // R149
-  EXPECT_EQ(Simulate(Scenario::FromSeed(3759447921)).failures, std::vector<std::string>());
-}
-
-TEST(Seeds, ABatchReachesItsEndAgainAfterTheBookIsLost) {  // R97
-  const Outcome outcome = Simulate(Scenario::FromSeed(1163028769));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
-  EXPECT_GT(outcome.coverage.Of("seen.end_lost"), 0u);
-}
-
-TEST(Seeds, TheFollowersOfAPrunedAndForgottenBatchAreCancelled) {  // R170
-  const Outcome outcome = Simulate(Scenario::FromSeed(1163030161));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
-  EXPECT_GT(outcome.coverage.Of("seen.cancelled_after_each"), 0u);
-}
-
-TEST(Seeds, ABatchEndsWhoseEndOnlyTheVentilatorKnows) {  // R96
-  EXPECT_EQ(Simulate(Scenario::FromSeed(2000000456)).failures, std::vector<std::string>());
-}
-
-TEST(Seeds, AWorkerDropsTheResultsOfABatchThatIsHeldAgain) {  // R37
-  EXPECT_EQ(Simulate(Scenario::FromSeed(2000000957)).failures, std::vector<std::string>());
-}
-
-TEST(Seeds, AnAckOfALostLedgerOvertakesNoAnswer) {  // R110
-  EXPECT_EQ(Simulate(Scenario::FromSeed(2000001361)).failures, std::vector<std::string>());
-}
-
 TEST_F(Checks, FailASecondRunWithoutAFault) {
   checker_.OnTaskStarts(9, 1, 0, 1);
   checker_.OnTaskStarts(8, 1, 0, 1);
