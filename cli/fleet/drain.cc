@@ -61,6 +61,19 @@ Members AllWorkersCalled(const Members& members, const std::vector<std::string>&
   return all;
 }
 
+// Returns the called workers that the controller no longer lists, for example after a restore.
+Members LostWorkers(const Members& called, const Members& listed) {
+  constexpr int kGoneListedMax = 1024;  // Above this, it also forgets workers that have just left.
+  Members lost;
+  if (called.size() > kGoneListedMax) return lost;
+  for (pb::Member worker : called) {
+    if (std::ranges::count(listed, worker.incarnation(), &pb::Member::incarnation) > 0) continue;
+    worker.clear_silent_us();
+    *lost.Add() = std::move(worker);
+  }
+  return lost;
+}
+
 void ShowStranded(const pb::CommandReply& reply) {
   if (reply.batches().empty()) return;
   const pb::BatchProgress& first = reply.batches(0);
@@ -182,7 +195,12 @@ int Drain(const ClusterOptions& options, const std::vector<std::string>& names, 
     }
     const Members& workers = reply->members();
     receipts.Show(workers, "");
-    if (reply->done()) return receipts.ShowMissing(workers, "it", "; if it returns, it leaves");
+    if (reply->done()) {
+      const int code = receipts.ShowMissing(workers, "it", "; if it returns, it leaves");
+      return std::max(code, receipts.ShowMissing(LostWorkers(called, workers), "it",
+                                                 "; the controller no longer knows it, so drain it "
+                                                 "again if fanmill status shows it"));
+    }
     WaitFor(pause.Next());
   }
   if (!is_first) Say("the workers still leave, without this command");

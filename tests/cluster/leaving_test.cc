@@ -118,6 +118,40 @@ TEST(Drain, NowStopsRunningTasksAndTheyRunAgainElsewhere) {
   ExpectEachOnce(cluster, batch, 3);
 }
 
+TEST(Drain, ReportsItsWorkerAsUnconfirmedAndSparesAnotherAfterARestore) {
+  LocalCluster cluster({.workers = 0, .slots = 1});
+  const std::string state = cluster.folder() + "/state";
+  cluster.StartController();
+  LocalCluster::KillHard(cluster.controller());
+  std::filesystem::copy(state, state + ".old", std::filesystem::copy_options::recursive);
+  cluster.StartAll();
+  cluster.StartWorker();
+  const std::string begun = cluster.folder() + "/begun";
+  Submit(cluster, {"--array", "1-1", "--shell", "--", "echo {} > " + begun + "; sleep 1000"});
+  ASSERT_TRUE(WaitUntil([&] { return LinesOf(begun) == 1; }));
+  RunningCommand drain = cluster.StartFanmill({"drain", "1"});
+  ASSERT_TRUE(WaitUntil(
+      [&] { return cluster.Fanmill({"status"}).out.find("draining") != std::string::npos; }));
+
+  drain.process().Signal(SIGSTOP);
+  for (auto* part :
+       {&cluster.controller(), &cluster.ventilator(), &cluster.sink(), &cluster.worker(0)}) {
+    LocalCluster::KillHard(*part);
+  }
+  std::filesystem::remove_all(state);
+  std::filesystem::rename(state + ".old", state);
+  ASSERT_TRUE(WaitUntil([&] { return cluster.Processes().size() <= 1; }));
+  cluster.StartAll();
+  cluster.StartWorker();
+  ASSERT_TRUE(cluster.AwaitReadyWorkers(1));
+  drain.process().Signal(SIGCONT);
+
+  const Finished drained = drain.Wait();
+  EXPECT_EQ(drained.exit_code, 6) << drained.err;
+  EXPECT_THAT(drained.err, HasSubstr("worker 1 (worker-1) did NOT confirm"));
+  EXPECT_THAT(cluster.Fanmill({"status"}).out, ContainsRegex("worker +1 +ready"));
+}
+
 TEST(Drain, StrikesTheHostOffTheRecordOfItsOwnClusterAlone) {
   LocalCluster cluster({.workers = 2});
   cluster.StartAll();
