@@ -297,6 +297,7 @@ void Process::Arrive(PeerId from, const Message& message) {
   if (const auto* wire = std::get_if<Wire>(&message)) {
     ++world_.bodies[wire->envelope->body_case()];
     if (wire->envelope->has_lease_reply()) world_.checker.OnLeaseReply(epoch_);
+    if (wire->envelope->has_steer()) world_.checker.OnSteer(wire->envelope->steer());
     if (wire->envelope->has_lease_report()) world_.copies.OnReport(wire->envelope->epoch());
   }
   if (groups_ != nullptr) groups_->OnReceives(message);

@@ -67,5 +67,11 @@ TEST(Seeds, NoTaskRunsAgainBecauseTheSinkOftenLacksRoomForAMoment) {  // R32
   EXPECT_GT(outcome.coverage.Of("node.R231"), 0u);
 }
 
+TEST(Seeds, AWorkerThatIsCutOffBeforeAPauseArrivesMayStartTasks) {  // R51, R155
+  const Outcome outcome = Simulate(Scenario::FromSeed(690218823));
+  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  EXPECT_GT(outcome.coverage.Of("seen.start_while_cut_off"), 0u);
+}
+
 }  // namespace
 }  // namespace fanmill::sim

@@ -109,10 +109,19 @@ bool Checker::WasCancelAsked(uint32_t batch, uint64_t task) {
 void Checker::OnSteerAsked(uint32_t plan_index, const SteerStep& step) {
   Seen& seen = seen_[plan_index];
   if (!seen.paused) seen.informed.clear();
+  seen.is_step_under_way = true;
   if (step.action == pb::SteerBatch::RESUME) seen.paused = false;
   for (const auto& [begin, end] : step.tasks.ranges()) seen.cancels_asked.Add(begin, end);
   if (step.action != pb::SteerBatch::WITHDRAW_TASKS) return;
   for (const auto& [begin, end] : step.tasks.ranges()) seen.withdrawals_asked.Add(begin, end);
+}
+
+// A LeaseReply cannot name a change before the ventilator has the request. R154, R155
+void Checker::OnSteer(const v1::SteerBatch& steer) {
+  const auto plan = plan_of_.find(steer.batch());
+  if (plan == plan_of_.end()) return;
+  Seen& seen = seen_[plan->second];
+  if (std::exchange(seen.is_step_under_way, false) && !seen.paused) seen.informed.clear();
 }
 
 void Checker::OnSteered(uint32_t plan_index, const SteerStep& step) {
