@@ -73,5 +73,9 @@ TEST(Seeds, AWorkerThatIsCutOffBeforeAPauseArrivesMayStartTasks) {  // R51, R155
   EXPECT_GT(outcome.coverage.Of("seen.start_while_cut_off"), 0u);
 }
 
+TEST(Seeds, ABatchWaitsForACopyThatOnlyAHelloHasNamed) {  // R148
+  EXPECT_EQ(Simulate(Scenario::FromSeed(3403534557)).failures, std::vector<std::string>());
+}
+
 }  // namespace
 }  // namespace fanmill::sim

@@ -74,6 +74,7 @@ const char* RuleOf(Row row) {
 }
 
 Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks& before) {
+  if (!held.finished()) NoteBusy(lane, held.batch());  // R148
   Batch* batch = mill_.BatchOf(held);
   // In an older state, the batch may wait for its start again. The sink then takes no result.
   if (batch == nullptr || !batch->life.IsRunning() || lanes_.HolderOf(held.chunk()) != nullptr) {
