@@ -54,7 +54,7 @@ void Checker::OnNotStarted(uint32_t machine, uint32_t plan_index, uint64_t task)
   seen.not_started.insert(task);
   seen.host_errors[task].insert(machine);
   coverage_.Count("seen.not_started");
-  if (!seen.works.empty()) seen.had_other.insert(task);
+  seen.others[task] = seen.works;
 }
 
 void Checker::OnOutputLost(uint32_t plan_index, uint64_t task) {
@@ -463,10 +463,11 @@ void Checker::CheckFaultFree(uint64_t redeliveries) {
       Fail(Text(plan_index, "its results were dropped while a client read them"));
     }
     if (seen.cancel_asked || plan_.midway()) continue;
-    for (const uint64_t task : seen.had_other) {  // R114
+    for (const auto& [task, others] : seen.others) {  // R114
       const auto row = seen.terminal.find(task);
       if (row == seen.terminal.end() || row->second.status() != v1::NOT_STARTED) continue;
-      if (seen.host_errors.at(task).size() >= 3) continue;
+      const std::set<uint32_t>& tried = seen.host_errors.at(task);
+      if (tried.size() >= 3 || std::ranges::includes(tried, others)) continue;
       Fail(Text(plan_index, "task " + std::to_string(task) +
                                 " was given up although another machine could start it"));
     }

@@ -116,8 +116,8 @@ class Checker {
     std::map<uint64_t, uint32_t> memory_kills;           // task -> times
     RangeSet succeeded;                                  // tasks, on any worker
     std::optional<v1::BatchClosed> closed_at_sink;
-    std::set<uint32_t> works;      // machines that started a task of it
-    std::set<uint64_t> had_other;  // tasks that one of these might have started instead
+    std::set<uint32_t> works;                       // machines that started a task of it
+    std::map<uint64_t, std::set<uint32_t>> others;  // task -> `works` when it could not start
     std::map<uint64_t, v1::TerminalRow> terminal;
     std::vector<uint64_t> order;         // of their tasks
     size_t read_again = 0;               // The second reader has passed so many of them.

@@ -77,5 +77,12 @@ TEST(Seeds, ABatchWaitsForACopyThatOnlyAHelloHasNamed) {  // R148
   EXPECT_EQ(Simulate(Scenario::FromSeed(3403534557)).failures, std::vector<std::string>());
 }
 
+TEST(Seeds, ATaskFailsIfOneHostLacksItsProgramAndTheOtherHasAFullDisk) {  // R114, R147
+  const Outcome outcome = Simulate(Scenario::FromSeed(1689697904));
+  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  EXPECT_GT(outcome.coverage.Of("fault.output_lost"), 0u);
+  EXPECT_GT(outcome.coverage.Of("seen.final_not_started"), 0u);
+}
+
 }  // namespace
 }  // namespace fanmill::sim
