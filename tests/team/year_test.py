@@ -11,6 +11,7 @@ import json
 import os
 import pathlib
 import pwd
+import re
 import signal
 import socket
 import subprocess
@@ -124,7 +125,7 @@ class Year(unittest.TestCase):
 
     def begin(self):
         self.give_name_to("first")
-        self.ada.run("fanmill up --door mill.test:7000 node1:10 node2:10")
+        self.ada.run("fanmill up --door mill.test:7000 node1:12 node2:12")
         for login in self.ben, self.dan:
             login.run("fanmill join -", self.ada.run(f"fanmill invite {login.user}"))
         self.ben.run("echo seed >seed; cat >pipeline.toml", pipeline())
@@ -181,7 +182,12 @@ class Year(unittest.TestCase):
         self.release("move")
         (old.home / ".local").rename(self.ada.home / ".local")
         self.give_name_to("second")
-        self.ada.run(f"rm {STATE}/machine; fanmill up")
+        # In a build without a commit, the restart replaces the workers. One may still drain.
+        said = self.ada.run(f"rm {STATE}/machine; fanmill up 2>&1 || echo exit $?")
+        for host in "node1", "node2":
+            self.assertRegex(said, f"{host}: (ready|its worker drains)")
+        self.assertEqual(re.findall(r"(?m)^exit (\d+)", said),
+                         ["6"] if "its worker drains" in said else [], said)
         self.await_tasks("end")
 
     def end(self):
