@@ -124,7 +124,9 @@ void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& fac
   facts.set_sealed(batch.life.sealed() && (batch.life.started() || batch.life.cancelled()));
   if (facts.sealed() || batch.life.cancelled()) facts.set_tasks(batch.accepted());  // R77
   facts.set_cancelled(batch.life.cancelled());
-  facts.set_keep_open(batch.copies.OnRequest(sequence_ + 1));  // R148
+  // A halt on success turns a failed batch into a success, so the controller needs it first. R156
+  const bool awaits_halt = batch.spec.halt().on_ok() && !batch.halt.is_settled;
+  facts.set_keep_open(batch.copies.OnRequest(sequence_ + 1) || awaits_halt);  // R148
   RangeSet ask;
   if (const auto page = asking_from_.find(batch.id); page != asking_from_.end()) {  // R75
     if (page->second < batch.accepted()) ask.Add(page->second, batch.accepted());

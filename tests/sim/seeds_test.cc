@@ -84,5 +84,11 @@ TEST(Seeds, ATaskFailsIfOneHostLacksItsProgramAndTheOtherHasAFullDisk) {  // R11
   EXPECT_GT(outcome.coverage.Of("seen.final_not_started"), 0u);
 }
 
+TEST(Seeds, TheFollowersOfABatchStartIfItsLastSuccessHaltsIt) {  // R156, R169
+  const Outcome outcome = Simulate(Scenario::FromSeed(4136190867));
+  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  EXPECT_GT(outcome.coverage.Of("seen.start_after"), 0u);
+}
+
 }  // namespace
 }  // namespace fanmill::sim

@@ -83,6 +83,22 @@ TEST_F(HaltBatch, HandsOutNothingAfterTheSuccessThatItWaitsFor) {  // R156
   EXPECT_TRUE(Progress(batch).halted().on_ok());
 }
 
+TEST_F(HaltBatch, StaysOpenUntilTheControllerKnowsOfAHaltByTheLastSuccess) {  // R156, R169
+  pb::Spec spec = AtFirstFailure(true);
+  spec.mutable_halt()->set_on_ok(true);
+  const uint32_t batch = Submit(spec, 1);
+  const auto keeps_open = [&] {
+    Sent(pb::Envelope::kFactsRequest);
+    Pass(Millis(600));
+    return FactsOf(batch).keep_open();
+  };
+  EXPECT_TRUE(keeps_open());
+  AckWhole({Chunks().at(0).chunk()});
+  EXPECT_TRUE(keeps_open());
+  Tell();
+  EXPECT_FALSE(keeps_open());
+}
+
 TEST_F(HaltBatch, GoesOnWhileAFailedTaskHasAnAttemptLeft) {  // R156
   pb::Spec spec = AtFirstFailure(false);
   spec.set_retries(1);

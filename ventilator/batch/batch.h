@@ -61,6 +61,8 @@ struct HaltState {
   std::optional<pb::Halted> reason;
   bool is_durable = false;
   bool wants_cancel = false;
+  uint64_t first_heartbeat = 0;  // that can name the halt; 0: the batch has not halted
+  bool is_settled = false;       // All tasks have ended, and the controller knows of any halt.
 };
 
 struct Batch {

@@ -14,6 +14,16 @@ namespace {
 
 constexpr Duration kHaltAwaitsSeal = Seconds(1);
 
+void SettleHalt(Mill& mill, Batch& batch, Instant now) {  // R156
+  HaltState& halt = batch.halt;
+  if (batch.life.halted() && halt.first_heartbeat == 0) {
+    halt.first_heartbeat = mill.member.newest() + 1;
+    mill.member.News(now);
+  }
+  const bool is_settled = batch.HasAllEnds() && mill.member.answered() >= halt.first_heartbeat;
+  if (std::exchange(halt.is_settled, is_settled) != is_settled) mill.facts_news = true;
+}
+
 // A retry can complete a halted batch only if that batch has all its input. A stream may never end,
 // so it gets only a moment.
 bool AwaitsSeal(const Mill& mill, const Batch& batch, Instant now) {
@@ -287,6 +297,7 @@ void Steering::CheckHalts(Instant now, Outbox& outbox) {
     if (!batch->spec.has_halt() || !batch->life.live()) continue;
     mill_.has_halts = true;
     HaltIfDue(now, *batch, outbox);
+    if (batch->spec.halt().on_ok()) SettleHalt(mill_, *batch, now);
     if (!batch->halt.is_durable || batch->halt.wants_cancel || batch->HasAllEnds()) continue;
     if (AwaitsSeal(mill_, *batch, now)) continue;
     const bool is_busy =
