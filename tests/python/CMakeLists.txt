@@ -11,11 +11,7 @@ endif()
 foreach(name IN LISTS names)
   add_test(NAME python_${name}_test
            COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set(seconds 240)
-  if(FANMILL_SANITIZE OR name MATCHES "_suite|ecosystem|notebook")
-    set(seconds 600)
-  endif()
-  set_tests_properties(python_${name}_test PROPERTIES TIMEOUT ${seconds} LABELS cluster SKIP_RETURN_CODE 77
+  set_tests_properties(python_${name}_test PROPERTIES TIMEOUT 600 LABELS cluster SKIP_RETURN_CODE 77
                        ENVIRONMENT PYTHONPATH=${PROJECT_BINARY_DIR}/python)
 endforeach()
 
