@@ -188,6 +188,18 @@ TEST(ControlDecoding, NeedsEnumsThatWeKnow) {
   }));
 }
 
+TEST(ControlDecoding, NeedsValidRangesOfBatchesThatMayRun) {  // R69
+  const auto with_steps = [](const std::vector<uint64_t>& steps) {
+    return Takes(v1::Envelope::kWelcome, [&](v1::Envelope& e) {
+      v1::Ranges& batches = *e.mutable_welcome()->mutable_state()->mutable_may_run();
+      batches.mutable_step()->Assign(steps.begin(), steps.end());
+    });
+  };
+  EXPECT_TRUE(with_steps({1, UINT32_MAX}));
+  EXPECT_FALSE(with_steps({2, UINT32_MAX}));
+  EXPECT_FALSE(with_steps({1}));
+}
+
 TEST(ControlDecoding, NeedsCommandsForWorkersThatHaveANumber) {  // R131
   const auto with_workers = [](int count, uint32_t number, v1::Wish wish) {
     return Takes(v1::Envelope::kCommand, [=](auto& e) {

@@ -1,6 +1,5 @@
-// Scenarios on the simulator: what a cluster promises, one promise per test, and the bugs that
-// seeds have found, each by its name. The simulator's own cruelty and its checkers are tested too:
-// a checker that cannot fail proves nothing.
+// Scenarios on the simulator: what a cluster promises, one promise per test.
+// Further tests show that the simulator injects its faults, and that its checkers can fail.
 #include <gtest/gtest.h>
 
 #include <algorithm>
