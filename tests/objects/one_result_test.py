@@ -63,6 +63,7 @@ class AttemptTest(rig.ClusterTest):
         self.assertEqual(self.store.seen("copy out/[df]"), [])
         for name in old:
             self.store.delete(f"out/{name}")
+        self.until(lambda: not self.store.lists_folder("out/d"))
         self.publish(1)
         self.assertEqual(self.take_products(), {"d": "", "f/x": ""})
 

@@ -240,6 +240,14 @@ class Store(contextlib.ExitStack):
         return sorted(key.removeprefix(self.prefix) for key in self.bucket.keys(self.prefix + start)
                       if not key.endswith("/"))
 
+    def lists_folder(self, folder: str) -> bool:
+        """SeaweedFS lists an emptied folder until its next cleanup."""
+        if not SERVER:
+            return bool(self.keys(folder + "/"))
+        path = self.prefix + folder
+        page = self.bucket.send("GET", prefix=os.path.dirname(path) + "/", delimiter="/")
+        return f"<Prefix>{path}/</Prefix>".encode() in page
+
     def staged(self) -> list[str]:
         return [key for key in self.keys() if re.search(r"/\.fanmill/\d", key)]
 
