@@ -24,6 +24,7 @@ void CopyEndpoints(const pb::Endpoints& from, pb::Endpoints& to) {
   to.set_intake(from.intake());
   to.set_results(from.results());
   to.set_facts(from.facts());
+  to.set_has_flows(from.has_flows());
 }
 
 void CopyOffer(const pb::Offer& from, pb::Offer& to) {

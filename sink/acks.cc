@@ -57,6 +57,12 @@ void Acks::Chunk(const pb::ResultChunk& chunk, std::vector<pb::AttemptFailure> f
   if (bytes_ > kAckBytes) Cut();
 }
 
+void Acks::Credit(uint64_t worker, const pb::Credit& credit, uint64_t unsynced_rows) {
+  (*ack_.add_credits() = credit).set_worker(worker);
+  ack_.set_unsynced_rows(unsynced_rows);
+  owed_ = true;
+}
+
 void Acks::Cut() {
   PackDeltas(whole_, ack_.mutable_whole());
   whole_.clear();

@@ -17,6 +17,8 @@ class Acks {
   void Chunk(const pb::ResultChunk& chunk, std::vector<pb::AttemptFailure> failed);
   void Probe(const pb::ProbeEcho& echo) { *ack_.add_probes() = echo, owed_ = true; }
   void Closed(const pb::BatchClosed& closed) { *ack_.add_closed() = closed, owed_ = true; }
+  // `unsynced_rows` wait for the disk. R250
+  void Credit(uint64_t worker, const pb::Credit& credit, uint64_t unsynced_rows);
   // Adds the batch to an ack that is owed anyway. R231
   void Yielding(uint32_t batch) {
     if (owed_) ack_.add_yielding(batch);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/core/check.h"
+#include "lib/core/failed_results.h"
 
 namespace fanmill {
 namespace {
@@ -43,6 +44,7 @@ Ledger::Ledger(LedgerOptions options)
 void Ledger::Start(Instant now, Outbox& outbox) { member_.Start(now, outbox); }
 
 void Ledger::Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) {
+  const size_t first = outbox.sent().size();
   std::visit(
       Overloaded{
           [&](const Wire& wire) { OnWire(now, from, wire, outbox); },
@@ -63,6 +65,7 @@ void Ledger::Handle(Instant now, PeerId from, const Message& message, Outbox& ou
           [&](const auto&) { Count("unexpected"); },
       },
       message);
+  conversations_.Divert(now, first, outbox);
 }
 
 void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
@@ -70,6 +73,39 @@ void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) 
   if (from.channel == Channel::kControl) return OnControl(now, envelope, outbox);
   if (phase_ == Phase::kRecovering) return Count("too_early");
   if (!member_.IsOurs(envelope.cluster())) return Count("R3");
+  if (from.channel == Channel::kResults) {
+    return envelope.has_slice() ? OnResultSlice(now, from, wire, outbox)
+                                : OnWhole(now, from, wire, outbox);
+  }
+  const std::optional<Message> request = conversations_.Receive(now, from, wire, outbox);
+  if (!request.has_value()) return;
+  const auto* const whole = std::get_if<Wire>(&*request);
+  whole != nullptr ? OnWhole(now, from, *whole, outbox) : Count("bad_frame");
+}
+
+void Ledger::OnResultSlice(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {  // R250
+  const bool awaits_disk = commit_.held_bytes() > options_.memory_bytes / 2;
+  const Inflows::Arrival arrival = result_flows_.OnSlice(now, from, wire, awaits_disk);
+  if (arrival.joined.has_value()) {
+    const Message message = DecodeJoined(from.channel, wire, *arrival.joined);
+    if (const auto* const bad = std::get_if<BadFrame>(&message)) {
+      Count("bad_frame");
+      const std::optional<Wire> failed = FailedResultsOf(*arrival.joined, bad->reason);  // R117
+      if (failed.has_value()) OnWire(now, from, *failed, outbox);
+    } else {
+      OnWire(now, from, std::get<Wire>(message), outbox);
+    }
+  }
+  if (!ack_link_.connected()) return;
+  for (const Inflows::Answer& answer : arrival.answers) {
+    if (answer.credit.wait()) Count("R248");
+    acks_.Credit(answer.sender, answer.credit, commit_.written() - commit_.durable());
+  }
+  acks_.Flush(member_.identity(), commit_.durable(), room_.ReportedBytes(), outbox);
+}
+
+void Ledger::OnWhole(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
+  const pb::Envelope& envelope = *wire.envelope;
   // Pieces have the names of their bytes, so any batch may read them.
   const bool reads_pieces =
       !envelope.store_request().get().empty() || envelope.store_request().has_source();
@@ -222,6 +258,7 @@ void Ledger::OnUndeliverable(Instant now, const Undeliverable& undeliverable, Ou
   Count("undeliverable");
   if (undeliverable.to.channel == Channel::kAcks) ack_link_.OnUndeliverable(now, outbox);
   if (undeliverable.to.channel != Channel::kFacts) return;
+  if (undeliverable.unreachable) conversations_.ForgetPeer(undeliverable.to);
   reads_.OnUndeliverable(undeliverable);
   facts_replies_.Forget(undeliverable.to.id);
 }
@@ -242,12 +279,17 @@ void Ledger::Tick(Instant now, Outbox& outbox) {
   });
   if (now >= leave_by_) done_ = true;
   if (phase_ == Phase::kRecovering) return;
+  const size_t first = outbox.sent().size();
   deletions_.KeepNewest(SceneNow(now, outbox));
   reads_.Advance(SceneNow(now, outbox));
+  conversations_.Divert(now, first, outbox);
+  conversations_.Tick(now, outbox);
+  result_flows_.Tick(now);
 }
 
 Instant Ledger::NextDeadline() const {
-  return std::min({member_.NextDeadline(), reads_.NextDeadline(), leave_by_});
+  return std::min(
+      {member_.NextDeadline(), reads_.NextDeadline(), conversations_.NextDeadline(), leave_by_});
 }
 
 void Ledger::CheckInvariants() const {

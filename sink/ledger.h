@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "absl/container/btree_set.h"
+#include "lib/core/flow/conversations.h"
 #include "lib/core/member.h"
 #include "lib/core/node.h"
 #include "sink/ack_link.h"
@@ -58,6 +59,8 @@ class Ledger final : public Node {
   void CheckInvariants() const override;
   const std::map<std::string, uint64_t>& Counters() const override { return counters_; }
   std::vector<std::string> TakeNotices() override { return std::exchange(notices_, {}); }
+  // Returns the bytes of unfinished results, and of rows that wait for the disk.
+  uint64_t held_bytes() const { return result_flows_.bytes() + commit_.held_bytes(); }
 
  private:
   enum class Phase { kRecovering, kServing, kLeaving };
@@ -67,6 +70,8 @@ class Ledger final : public Node {
 
   // ledger.cc: who speaks, and what that is about
   void OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
+  void OnWhole(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
+  void OnResultSlice(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox);
   void OnState(Instant now, Outbox& outbox);
   void OnFacts(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox);
@@ -118,6 +123,8 @@ class Ledger final : public Node {
   VentilatorEpoch epoch_{member_, commit_};
   EarlyResults early_;
   Acks acks_;
+  Inflows result_flows_{options_.inflows};
+  Conversations conversations_{member_.identity(), options_.seed};
   Reads reads_;
   Store store_{batches_, commit_};
   Sources sources_{options_.endpoints.facts()};

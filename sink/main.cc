@@ -47,6 +47,7 @@ absl::StatusOr<int> Serve(const DaemonFlags& flags, uint64_t disk_bytes, uint64_
   options.keep_batches = keep_batches;
   options.endpoints.set_results(*results);
   options.endpoints.set_facts(*facts);
+  options.endpoints.set_has_flows(true);
   Ledger ledger(options);
   return (*daemon)->Run(ledger);
 }

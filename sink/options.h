@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "lib/core/flow/inflows.h"
 #include "sink/checkpoint_pace.h"
 #include "sink/facts.h"
 #include "sink/reads.h"
@@ -36,6 +37,7 @@ struct LedgerOptions : RoomOptions {
   Duration hello_every = Millis(500);
   Duration lease = Seconds(5);
   Duration leave_wait = Seconds(1);
+  InflowLimits inflows;  // for results
   FactsLimits facts;
   ReadLimits reads;
   CheckpointLimits checkpoints;

@@ -9,7 +9,7 @@ add_library(ventilator_core STATIC
             intake/owners.cc intake/room.cc intake/secrets.cc
             intake/stored_values.cc intake/value_reads.cc
             lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/opening.cc
-            lanes/reports.cc lanes/shares.cc lanes/teams.cc
+            lanes/links.cc lanes/loss_log.cc lanes/reports.cc lanes/shares.cc lanes/teams.cc
             order/copy_check.cc order/earlier_batches.cc order/followers.cc
             schedule/bids.cc schedule/chunk_maker.cc schedule/feeder.cc schedule/idle_causes.cc
             schedule/loans.cc schedule/overdue.cc schedule/recalls.cc schedule/tool_turns.cc

@@ -8,6 +8,7 @@
 #include "ventilator/activity.h"
 #include "ventilator/intake/owners.h"
 #include "ventilator/lanes/acks.h"
+#include "ventilator/lanes/links.h"
 #include "ventilator/schedule/groups.h"
 
 namespace fanmill {
@@ -18,8 +19,9 @@ void Dispatcher::Start(Instant now, Outbox& outbox) { mill_.member.Start(now, ou
 
 void Dispatcher::Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) {
   NotePause(now);
+  const size_t first = outbox.sent().size();
   Take(now, from, message, outbox);
-  Settle(now, outbox);
+  Settle(now, first, outbox);
 }
 
 void Dispatcher::Take(Instant now, PeerId from, const Message& message, Outbox& outbox) {
@@ -54,6 +56,7 @@ void Dispatcher::Take(Instant now, PeerId from, const Message& message, Outbox& 
   } else if (const auto* lost = std::get_if<Undeliverable>(&message)) {
     leases_.OnUndeliverable(now, *lost);
     intake_.OnUndeliverable(*lost);
+    if (lost->unreachable) conversations_.ForgetPeer(lost->to);
   } else {
     mill_.Count("unexpected");
   }
@@ -65,6 +68,17 @@ void Dispatcher::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outb
   if (from.channel == Channel::kControl) return OnControl(now, envelope, outbox);
   if (!intake_.recovered()) return;
   if (!mill_.member.IsOurs(envelope.cluster())) return mill_.Count("R3");
+  if (from.channel == Channel::kLease &&
+      ventilator::TakeLaneCredit(now, lanes_, from, envelope, outbox))
+    return;
+  const std::optional<Message> message = conversations_.Receive(now, from, wire, outbox);
+  if (!message.has_value()) return;
+  const auto* const whole = std::get_if<Wire>(&*message);
+  whole != nullptr ? OnWhole(now, from, *whole, outbox) : mill_.Count("bad_frame");
+}
+
+void Dispatcher::OnWhole(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
+  const pb::Envelope& envelope = *wire.envelope;
   const bool of_sink = from.channel == Channel::kAcks || from.channel == Channel::kFacts;
   if (of_sink && facts_.IsOld(envelope.epoch())) return mill_.Count("old_sink");  // R110
   if (const uint32_t batch = StampedBatch(envelope);
@@ -306,7 +320,9 @@ void Dispatcher::OnAck(Instant now, const pb::Ack& ack, Outbox& outbox) {
     if (auto* const batch = mill_.Find(id)) batch->lacks_sink_room = true;
   }
   facts_.Acked(ack.sequence());
+  mill_.sink_durable = ack.sequence();
   ventilator::ApplyAck(now, mill_, lanes_, ack);
+  ventilator::ForwardCredits(now, mill_, lanes_, ack, outbox);
   stored_.DeleteSpent(mill_.options.spent_bytes, outbox);
   for (const pb::ProbeEcho& echo : ack.probes()) {
     if (!echo.timed()) opening_.OnEcho(now, echo, outbox);
@@ -360,7 +376,7 @@ void Dispatcher::OnStopAsked() {
 }
 
 // What every step ends with.
-void Dispatcher::Settle(Instant now, Outbox& outbox) {
+void Dispatcher::Settle(Instant now, size_t first, Outbox& outbox) {
   if (intake_.recovered()) {
     earlier_.Settle(outbox);
     if (facts_.AllAnswered()) followers_.Settle(now, workers_may_return_, outbox);
@@ -379,11 +395,13 @@ void Dispatcher::Settle(Instant now, Outbox& outbox) {
   }
   intake_.WriteBlames(outbox);
   facts_.NoteNews(now);
+  conversations_.Divert(now, first, outbox);
   due_ = std::max(now, NextDeadline());  // what is overdue already is so for a pause noted
 }
 
 void Dispatcher::Tick(Instant now, Outbox& outbox) {
   NotePause(now);
+  const size_t first = outbox.sent().size();
   if (intake_.recovered()) {
     mill_.member.Tick(now, outbox, [&](pb::Heartbeat& heartbeat) {
       heartbeats_.Fill(now, heartbeat);
@@ -394,11 +412,12 @@ void Dispatcher::Tick(Instant now, Outbox& outbox) {
     intake_.Tick(now, outbox);
     stored_.Tick(now, outbox);
     visitors_.Tick(now, outbox);
+    conversations_.Tick(now, outbox);
     WakeResting(now);
     mill_.EndWaitsForLargerJobs(now);
     if (now >= leave_at_) done_ = true;
   }
-  Settle(now, outbox);
+  Settle(now, first, outbox);
 }
 
 void Dispatcher::WakeResting(Instant now) {  // R56
@@ -439,7 +458,8 @@ Instant Dispatcher::NextDeadline() const {
   if (!intake_.recovered() || done_) return kNever;
   return std::min({mill_.member.NextDeadline(), facts_.NextDeadline(), lanes_.NextDeadline(),
                    intake_.NextDeadline(), mill_.lacks_bytes ? kNever : feeder_.NextDeadline(),
-                   visitors_.NextDeadline(), mill_.larger_job_due, rest_until_, leave_at_});
+                   visitors_.NextDeadline(), conversations_.NextDeadline(), mill_.larger_job_due,
+                   rest_until_, leave_at_});
 }
 
 void Dispatcher::CheckInvariants() const {

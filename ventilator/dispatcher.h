@@ -27,6 +27,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/core/flow/conversations.h"
 #include "lib/core/node.h"
 #include "ventilator/facts.h"
 #include "ventilator/heartbeats.h"
@@ -67,6 +68,7 @@ class Dispatcher final : public Node {
   void Take(Instant now, PeerId from, const Message& message, Outbox& outbox);
   void OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox);
+  void OnWhole(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnLease(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox);
   void OnIntake(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnAck(Instant now, const pb::Ack& ack, Outbox& outbox);
@@ -84,7 +86,8 @@ class Dispatcher final : public Node {
   void OnRefused(const std::string& server, const std::string& reason);
   void ForgetSettled(Outbox& outbox);
   void ForgetOldest(Outbox& outbox);
-  void Settle(Instant now, Outbox& outbox);
+  // The messages of this step begin at `first`.
+  void Settle(Instant now, size_t first, Outbox& outbox);
   void NotePause(Instant now);
   void WakeResting(Instant now);
 
@@ -108,6 +111,7 @@ class Dispatcher final : public Node {
   ventilator::Heartbeats heartbeats_{mill_, lanes_, facts_};
   ventilator::Visitors visitors_{mill_};
   ventilator::RoundTrips round_trips_{mill_, lanes_, leases_};
+  Conversations conversations_{mill_.member.identity(), ~mill_.options.seed};
 
   bool is_refused_ = false;
   bool done_ = false;

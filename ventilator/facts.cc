@@ -27,7 +27,8 @@ void Facts::OnState(Instant now, Outbox& outbox) {
   const bool same = state.sink().facts() == sink_.facts() &&
                     state.sink().results() == sink_.results() && state.sink_epoch() == sink_epoch_;
   if (state.sink().facts().empty() || same) return;
-  if (sink_epoch_ != state.sink_epoch()) acked_ = 0;  // An earlier sink may have had more rows.
+  // An earlier sink may have had more rows.
+  if (sink_epoch_ != state.sink_epoch()) acked_ = mill_.sink_written = 0;
   if (sink_epoch_ != 0 && sink_epoch_ != state.sink_epoch()) {  // R110
     was_answered_ = AllAnswered();
     AskAll();
@@ -178,6 +179,7 @@ std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& r
   heard_ = mill_.sink_heard = now;
   mill_.SetSinkRoom(now, reply.room_bytes());
   mill_.sink_full = reply.full();
+  mill_.sink_durable = reply.ledger_sequence();
   mill_.yielding.Clear();
   for (const uint32_t id : reply.yielding()) mill_.yielding.Add(id);
   for (const auto& [id, batch] : mill_.active) {

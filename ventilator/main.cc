@@ -52,6 +52,7 @@ absl::StatusOr<int> Serve(const DaemonFlags& flags, const std::string& lane_port
   options.endpoints.set_acks(*acks);
   options.endpoints.set_lease(*lease);
   options.endpoints.set_intake(*intake);
+  options.endpoints.set_has_flows(true);
   options.lanes_max = (*daemon)->loop().lanes().capacity();
   Dispatcher dispatcher(options);
   return (*daemon)->Run(dispatcher);

@@ -50,6 +50,8 @@ struct Mill {
   RangeSet yielding;       // batches that leave the rest of its space to other owners. R231
   Instant sink_room_since{};
   Instant sink_heard{};
+  uint64_t sink_written = 0;  // The last credit has come behind this row of the ledger. R31
+  uint64_t sink_durable = 0;
   uint64_t journal_room = UINT64_MAX;      // bytes by which the manifest may grow
   uint64_t last_read_token = 0;            // of a JournalRead
   bool feed_all = false;                   // something became available that any lane may take

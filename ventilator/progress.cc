@@ -6,6 +6,8 @@
 
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
+#include "lib/core/size_text.h"
+#include "ventilator/lanes/links.h"
 #include "ventilator/schedule/bids.h"
 #include "ventilator/schedule/turn_text.h"
 
@@ -34,9 +36,12 @@ bool IsHungry(const Batch& batch) {
          batch.waiting.back_off().empty();
 }
 
-std::string WorkerText(const Lane& lane) {
-  const std::string host = lane.host == lane.name ? "" : " on " + Printable(lane.host, 64);
-  return "worker " + Printable(lane.name, 64) + host;
+Reason WhyLink(const pb::FullLink& link) {  // R252
+  const std::string where =
+      link.workers() == 1 ? link.hosts(0) : CountText(link.workers(), "worker");
+  return {pb::WAIT_LINK,
+          "finished results wait for the link to the sink: " + SizeText(link.bytes()) + " on " +
+              where + ", moving at " + BitRateText(link.bytes_per_s())};
 }
 
 // Returns a reason if all outstanding tasks are on silent workers. R150
@@ -244,8 +249,13 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   const bool disk_catches_up =
       mill.sink_heard != Instant{} && mill.sink_room == 0 && mill.sink_full.empty();
   const bool more_may_come = IsHungry(batch) && !batch.life.deserted();
-  const Reason why = WaitingFor(now, mill, lanes, room, batch);
-  const bool is_queued = why.kind == pb::WAIT_TURN || why.kind == pb::WAIT_EARLIER_BATCH;
+  Reason why = WaitingFor(now, mill, lanes, room, batch);
+  if (const std::optional<pb::FullLink> link = FullLinkOf(now, mill, lanes, batch.id)) {
+    *progress.mutable_full_link() = *link;
+    if (why.kind == pb::WAIT_NONE) why = WhyLink(*link);
+  }
+  const bool is_queued =
+      why.kind == pb::WAIT_TURN || why.kind == pb::WAIT_EARLIER_BATCH || why.kind == pb::WAIT_LINK;
   progress.set_passing(batch.life.IsStopped()
                            ? batch.life.halted()
                            : batch.IsBackingOff() || disk_catches_up || more_may_come || is_queued);

@@ -136,7 +136,7 @@ std::vector<uint64_t> HeldChunks::OfBatch(uint32_t batch) const {
   return ids;
 }
 
-uint64_t HeldChunks::Describe(bool with_tasks, const OutputTransfer& transfer,
+uint64_t HeldChunks::Describe(bool with_tasks, absl::FunctionRef<void(pb::HeldChunk&)> add_sending,
                               google::protobuf::RepeatedPtrField<pb::HeldChunk>* held) const {
   size_t bytes = kReportRestBytesMax;
   uint64_t last = 0;
@@ -145,7 +145,8 @@ uint64_t HeldChunks::Describe(bool with_tasks, const OutputTransfer& transfer,
     pb::HeldChunk told;
     told.set_chunk(id);
     told.set_batch(chunk.batch());
-    told.set_finished(chunk.finished() && !transfer.Has(id) && chunk.uploading.empty());
+    told.set_finished(chunk.finished() && chunk.uploading.empty());
+    if (told.finished()) add_sending(told);
     if (!told.finished() && chunk.unfinished.size() < chunk.source->tasks.size()) {
       *told.mutable_unfinished() = chunk.unfinished.Pack();
     }

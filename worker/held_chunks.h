@@ -14,10 +14,10 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "lib/core/chunk_tasks.h"
 #include "lib/core/local.h"
 #include "lib/core/range_set.h"
-#include "worker/output_transfer.h"
 #include "worker/result_packer.h"
 
 namespace fanmill::worker {
@@ -100,9 +100,9 @@ class HeldChunks {
   std::vector<uint64_t> OfBatch(uint32_t batch) const;
 
   // For reports and hellos, from the lowest id on, as many as fit into a frame. Returns the last
-  // that did, or 0 when all did. A chunk whose large outputs are still on their way out is not told
-  // as finished: nobody waits for it yet. The same holds for returned files.
-  uint64_t Describe(bool with_tasks, const OutputTransfer& transfer,
+  // that did, or 0 when all did. A chunk is not finished while its returned files are on their way.
+  // `add_sending` gets each finished one, and may amend it.
+  uint64_t Describe(bool with_tasks, absl::FunctionRef<void(pb::HeldChunk&)> add_sending,
                     google::protobuf::RepeatedPtrField<pb::HeldChunk>* held) const;
 
   void CheckInvariants() const;

@@ -220,7 +220,7 @@ void Lane::OnVerdicts(Instant now, const Verdicts& verdicts, Outbox& outbox) {
       context_.Count("R40");
       tasks_.Drop(now, *chunk, outbox);
     } else if (verdict.kind() == pb::RESEND) {
-      results_.Resend(now, *chunk, &socket_is_new, outbox);
+      results_.Resend(now, *chunk, verdict.ended(), &socket_is_new, outbox);
     }
   }
 }
@@ -300,7 +300,7 @@ void Lane::SayHello(Instant now, Outbox& outbox) {  // R20
   hello.set_host(context_.options.host);
   hello.set_slots(context_.options.slots);
   for (const std::string& handler : context_.options.handlers) hello.add_handlers(handler);
-  const uint64_t named_through = held_.Describe(true, results_.transfer(), hello.mutable_held());
+  const uint64_t named_through = results_.DescribeChunks(true, hello.mutable_held());
   if (named_through != 0) context_.Count("held_cut");
   hello.set_revision(kRevision);  // R153
   hello.set_spool_bytes(context_.options.spool_bytes);
@@ -320,7 +320,7 @@ void Lane::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe
   pb::LeaseReport& report = *envelope.mutable_lease_report();
   report.set_sequence(sequence);
   report.set_probe(probe);
-  report.set_named_through(held_.Describe(false, results_.transfer(), report.mutable_held()));
+  report.set_named_through(results_.DescribeChunks(false, report.mutable_held()));
   if (report.named_through() != 0) context_.Count("held_cut");
   for (uint32_t slot = 0; slot < tasks_.schedule().slots(); ++slot) {
     const Bite* bite = tasks_.schedule().InSlot(slot);
@@ -340,6 +340,7 @@ void Lane::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe
   report.set_lane_through(through_);
   report.set_draining(leaving_.wish() != pb::RUN);
   report.set_spool_room_bytes(results_.SpoolRoom());
+  results_.DescribeFlow(now, report);
   report.set_paused(paused_);
   if (paused_) report.set_pause(pauses_);
   told_full_ = results_.SpoolRoom() == 0;

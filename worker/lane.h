@@ -9,6 +9,7 @@
 #ifndef FANMILL_WORKER_LANE_H_
 #define FANMILL_WORKER_LANE_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -30,6 +31,8 @@ class Lane {
   void Know(Instant now, uint64_t epoch, const std::string& endpoint, Outbox& outbox);
   void OnLane(Instant now, std::shared_ptr<const pb::Envelope> envelope, Outbox& outbox);
   void OnLease(Instant now, const pb::Envelope& envelope, Outbox& outbox);
+  // A slice or a credit has arrived, so the ventilator is alive.
+  void OnFlow(Instant now) { silent_since_ = std::max(silent_since_, now); }
   // Echoes the newest probe, unless its echo is known to have arrived.
   void Echo(Outbox& outbox) const;
   void ReportSoon() { report_due_ = true; }
@@ -42,6 +45,7 @@ class Lane {
 
   bool granted() const { return granted_; }
   uint64_t epoch() const { return epoch_; }  // the highest of any ventilator
+  Duration lease() const { return lease_; }
   bool paused() const { return paused_; }
   // Returns true after a pause, until the ventilator has answered and the old copies have ended.
   bool MayRunOldCopies() const;

@@ -5,7 +5,6 @@
 #include <memory>
 #include <utility>
 
-#include "lib/core/bulk_results.h"
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
 #include "lib/core/outcome_code.h"
@@ -31,7 +30,7 @@ void FailForLostOutput(uint64_t task, pb::ResultChunk& results) {
 
 void OutputTransfer::Queue(uint64_t chunk, const ResultPacket& packet) {
   FANMILL_CHECK(!packet.large.empty());
-  queue_.push_back({chunk, packet, {}});
+  queue_.push_back({chunk, packet.envelope->results().batch(), packet, {}});
 }
 
 bool OutputTransfer::Has(uint64_t chunk) const {
@@ -40,44 +39,52 @@ bool OutputTransfer::Has(uint64_t chunk) const {
 }
 
 void OutputTransfer::Forget(uint64_t chunk) {
-  if (last_.chunk == chunk) last_ = {};
-  if (queue_.empty()) return;
-  if (queue_.front().chunk == chunk) asked_ = false;
+  if (asked_ != nullptr && asked_->chunk == chunk) asked_ = nullptr;
   std::erase_if(queue_, [chunk](const Item& item) { return item.chunk == chunk; });
 }
 
-void OutputTransfer::Ask(Instant now, Outbox& outbox) {
-  if (now < not_before_) return;
-  for (; last_.refused > 0; --last_.refused) {
-    outbox.Send(kBulkResults, last_.messages[last_.messages.size() - last_.refused]);
+OutputTransfer::Unread OutputTransfer::UnreadOf(uint32_t batch) const {
+  Unread unread;
+  for (const Item& item : queue_) {
+    if (item.batch != batch) continue;
+    ++unread.results;
+    for (size_t i = item.next.output; i < item.packet.large.size(); ++i)
+      unread.bytes += item.packet.large[i].size;
+    unread.bytes -= item.next.offset;
   }
-  if (queue_.empty() || asked_) return;
-  const Item& item = queue_.front();
+  return unread;
+}
+
+void OutputTransfer::Ask(absl::FunctionRef<bool(uint32_t batch)> is_wanted, Outbox& outbox) {
+  if (asked_ != nullptr) return;
+  const auto wanted = std::ranges::find_if(queue_, is_wanted, &Item::batch);
+  if (wanted == queue_.end()) return;
+  Item& item = *wanted;
   const LargePart& output = item.packet.large[item.next.output];
   const uint64_t left = output.size - item.next.offset;
   outbox.Send(PeerId{Channel::kExecutor},
               ReadOutput{output.handle, item.next.offset,
                          static_cast<uint32_t>(std::min<uint64_t>(left, kPartBytes))});
-  asked_ = true;
+  asked_ = &item;
 }
 
-std::optional<uint64_t> OutputTransfer::OnRead(const Identity& identity, const OutputRead& read,
-                                               Outbox& outbox) {
-  if (!asked_) return std::nullopt;
-  Item& item = queue_.front();
+std::optional<OutputTransfer::Part> OutputTransfer::OnRead(const Identity& identity,
+                                                           const OutputRead& read) {
+  if (asked_ == nullptr) return std::nullopt;
+  Item& item = *asked_;
   const LargePart& output = item.packet.large[item.next.output];
   if (read.handle != output.handle || read.offset != item.next.offset) return std::nullopt;
-  asked_ = false;
-  last_ = {item.chunk};
-  if (!read.bytes.empty()) SendPart(identity, read, outbox);
+  asked_ = nullptr;
+  Part part{item.chunk, item.batch};
+  if (!read.bytes.empty()) part.messages.push_back(PartOf(identity, item, read));
   item.next.offset += read.bytes.size();
   item.next.part += read.bytes.empty() ? 0 : 1;
   if (read.bytes.empty() || item.next.offset >= output.size) EndOutput(item);
-  if (item.next.output < item.packet.large.size()) return std::nullopt;
-  Send({item.packet.envelope, {}}, outbox);
-  const uint64_t chunk = item.chunk;
-  queue_.pop_front();
-  return chunk;
+  if (item.next.output < item.packet.large.size()) return part;
+  part.messages.push_back({item.packet.envelope, {}});
+  part.is_last = true;
+  queue_.erase(std::ranges::find(queue_, &item, [](const Item& each) { return &each; }));
+  return part;
 }
 
 // What is said of the output is what was read of it.
@@ -96,8 +103,7 @@ void OutputTransfer::EndOutput(Item& item) {
   item.packet.large[end.output].size = end.offset;
 }
 
-void OutputTransfer::SendPart(const Identity& identity, const OutputRead& read, Outbox& outbox) {
-  const Item& item = queue_.front();
+Wire OutputTransfer::PartOf(const Identity& identity, const Item& item, const OutputRead& read) {
   const LargePart& output = item.packet.large[item.next.output];
   const pb::ResultChunk& results = item.packet.envelope->results();
   pb::Envelope envelope = NewEnvelope(identity);
@@ -110,25 +116,7 @@ void OutputTransfer::SendPart(const Identity& identity, const OutputRead& read, 
   part.set_stream(output.stream);
   part.set_part(item.next.part);
   part.set_bytes(read.bytes);
-  Send({std::make_shared<pb::Envelope>(std::move(envelope)), {}}, outbox);
-  ++parts_sent_;
-}
-
-void OutputTransfer::Send(Wire wire, Outbox& outbox) {
-  last_.messages.push_back(wire);
-  outbox.Send(kBulkResults, std::move(wire));
-}
-
-void OutputTransfer::GoBack(Instant now) {
-  if (last_.refused == last_.messages.size()) return;
-  ++last_.refused;
-  asked_ = false;
-  not_before_ = now + retry_after_;
-}
-
-Instant OutputTransfer::NextDeadline() const {
-  const bool has_work = last_.refused > 0 || (!queue_.empty() && !asked_);
-  return has_work ? not_before_ : kNever;
+  return {std::make_shared<pb::Envelope>(std::move(envelope)), {}};
 }
 
 }  // namespace fanmill::worker

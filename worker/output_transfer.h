@@ -1,14 +1,14 @@
-// Large outputs on their way: each is read part by part from the executor's spill and sent, then
-// its result. One part is under way at a time, whatever the size of the outputs and however many.
+// OutputTransfer: reads large outputs part by part from the executor's spill, and turns them into
+// messages. It reads one part at a time, whatever the size and the number of the outputs.
 #ifndef FANMILL_WORKER_OUTPUT_TRANSFER_H_
 #define FANMILL_WORKER_OUTPUT_TRANSFER_H_
 
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <optional>
 #include <vector>
 
-#include "lib/core/instant.h"
+#include "absl/functional/function_ref.h"
 #include "lib/core/local.h"
 #include "lib/core/message.h"
 #include "lib/core/wire.h"
@@ -18,26 +18,32 @@ namespace fanmill::worker {
 
 class OutputTransfer {
  public:
-  explicit OutputTransfer(Duration retry_after) : retry_after_(retry_after) {}
+  // The messages of one read: a part, the result behind the last part, or both.
+  struct Part {
+    uint64_t chunk;
+    uint32_t batch;
+    std::vector<Wire> messages = {};
+    bool is_last = false;
+  };
+  struct Unread {
+    uint64_t results = 0;
+    uint64_t bytes = 0;
+  };
 
   // REQUIRES: the packet has large outputs; their handles stay good until it is through or
   // forgotten.
   void Queue(uint64_t chunk, const ResultPacket& packet);
   bool Has(uint64_t chunk) const;
   void Forget(uint64_t chunk);
+  Unread UnreadOf(uint32_t batch) const;
 
-  // Repeats what the socket has refused, and asks for the next part unless it has already asked.
-  void Ask(Instant now, Outbox& outbox);
-  // Sends the part, and the result behind the last one: an output that could not be read to its
-  // end is cut there, or the result would never count (R64). Returns the chunk whose packet is
-  // through.
-  std::optional<uint64_t> OnRead(const Identity& identity, const OutputRead& read, Outbox& outbox);
-  // The socket had no room: the refused message goes again, a little later.
-  void GoBack(Instant now);
-
-  // This number stays the same while the socket refuses a message.
-  uint64_t parts_sent() const { return parts_sent_; }
-  Instant NextDeadline() const;
+  // Asks for the next part of the oldest output whose batch is wanted, unless it has already asked.
+  void Ask(absl::FunctionRef<bool(uint32_t batch)> is_wanted, Outbox& outbox);
+  // Ignores the answer to the last question.
+  void WithdrawQuestion() { asked_ = nullptr; }
+  // Returns nullopt for a read that is no longer wanted. An output that could not be read to its
+  // end is cut there, or the result would never count (R64).
+  std::optional<Part> OnRead(const Identity& identity, const OutputRead& read);
 
  private:
   struct Place {
@@ -47,26 +53,15 @@ class OutputTransfer {
   };
   struct Item {
     uint64_t chunk;
+    uint32_t batch;
     ResultPacket packet;
     Place next;
   };
-  // The messages of the last read: a part, a result or both. A full socket gets room for a fixed
-  // number of messages at once, so each repetition of a whole output could lose the same one.
-  struct LastSent {
-    uint64_t chunk = 0;
-    std::vector<Wire> messages = {};
-    size_t refused = 0;  // from the end
-  };
-  void Send(Wire wire, Outbox& outbox);
-  void SendPart(const Identity& identity, const OutputRead& read, Outbox& outbox);
+  static Wire PartOf(const Identity& identity, const Item& item, const OutputRead& read);
   static void EndOutput(Item& item);
 
-  const Duration retry_after_;
-  std::deque<Item> queue_;  // bounded by the chunks held
-  LastSent last_;
-  uint64_t parts_sent_ = 0;
-  bool asked_ = false;
-  Instant not_before_{};
+  std::list<Item> queue_;  // bounded by the chunks held
+  Item* asked_ = nullptr;
 };
 
 }  // namespace fanmill::worker

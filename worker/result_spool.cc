@@ -3,32 +3,43 @@
 #include <algorithm>
 #include <utility>
 
-#include "lib/core/bulk_results.h"
 #include "lib/core/check.h"
+#include "lib/core/task_set.h"
 
 namespace fanmill::worker {
 namespace {
 
-// A full socket gets room again after 16 MiB have left, which takes 33 s at 4 Mbit/s.
-constexpr int kBulkPatienceLeases = 12;
-constexpr int kBulkDoublingsMax = 5;
+// So many batches may each fill the spool while they wait for the link.
+constexpr uint64_t kOverflowingBatchesMax = 3;
 
 bool HasLargeOutputs(const HeldChunk& chunk) {
   return std::ranges::any_of(chunk.packets,
                              [](const ResultPacket& packet) { return !packet.large.empty(); });
 }
 
+bool HasOnly(const ResultPacket& packet, const RangeSet& tasks) {
+  return !tasks.empty() &&
+         std::ranges::all_of(Unpack(packet.envelope->results().tasks()),
+                             [&tasks](uint64_t task) { return tasks.Contains(task); });
+}
+
 }  // namespace
 
-bool ResultSpool::KnowSink(Outbox& outbox) {
+bool ResultSpool::KnowSink(Instant now, Outbox& outbox) {
   const pb::ClusterState& state = context_.member.state();
   if (state.sink().results().empty()) return false;
+  // The credits pass through the ventilator. R31 repeats the results that a deleted flow has held.
+  if (!state.sink().has_flows() || (state.has_ventilator() && !state.ventilator().has_flows())) {
+    flow_.reset();
+  } else if (flow_ == nullptr) {
+    flow_ = std::make_unique<ResultFlow>(context_, transfer_, flow_ids_.Next());
+  }
   if (state.sink().results() == sink_endpoint_ && state.sink_epoch() == sink_epoch_) return false;
   sink_endpoint_ = state.sink().results();
   sink_epoch_ = state.sink_epoch();
   outbox.Send(PeerId{Channel::kNet}, Connect{Channel::kResults, sink_endpoint_});
-  bulk_replacements_ = 0;
-  if (uses_bulk_) ConnectBulk(outbox);
+  bulk_.SetSink(sink_endpoint_, outbox);
+  if (flow_ != nullptr) flow_->outflow().Restart(now);
   return true;
 }
 
@@ -39,7 +50,7 @@ void ResultSpool::Reconnect(Outbox& outbox) {
 
 void ResultSpool::Send(Instant now, HeldChunk& chunk, Outbox& outbox) {
   if (chunk.finished()) {
-    Flush(chunk, outbox);
+    Flush(now, chunk, outbox);
     EraseIfOver(chunk, outbox);
   } else if (!chunk.pending.empty() && !chunk.flush_waits) {
     chunk.flush_waits = true;
@@ -47,7 +58,7 @@ void ResultSpool::Send(Instant now, HeldChunk& chunk, Outbox& outbox) {
   }
 }
 
-void ResultSpool::Flush(HeldChunk& chunk, Outbox& outbox) {  // R67
+void ResultSpool::Flush(Instant now, HeldChunk& chunk, Outbox& outbox) {  // R67
   if (chunk.pending.empty()) return;
   const ResultSender sender{context_.member.identity(),
                             context_.member.number(),
@@ -61,15 +72,9 @@ void ResultSpool::Flush(HeldChunk& chunk, Outbox& outbox) {  // R67
                   std::exchange(chunk.pending, {}), !chunk.packed);
   chunk.packed = true;
   for (ResultPacket& packet : packets) {
-    const bool large = !packet.large.empty();
-    if (large) {
-      if (!std::exchange(uses_bulk_, true)) ConnectBulk(outbox);
-      transfer_.Queue(chunk.id(), packet);
-    } else {
-      outbox.Send(PeerId{Channel::kResults}, Wire{packet.envelope, {}});
-    }
+    SendPacket(now, chunk, packet, outbox);
     // What is not wanted any more is sent and not kept, but for outputs that are yet to be read.
-    if (large || !chunk.forsaken) held_.Keep(chunk, std::move(packet));
+    if (!packet.large.empty() || !chunk.forsaken) held_.Keep(chunk, std::move(packet));
   }
 }
 
@@ -79,54 +84,64 @@ void ResultSpool::FlushDueChunks(Instant now, Outbox& outbox) {
     flush_due_.pop_front();
     if (chunk == nullptr) continue;
     chunk->flush_waits = false;
-    Flush(*chunk, outbox);
+    Flush(now, *chunk, outbox);
     EraseIfOver(*chunk, outbox);
   }
 }
 
-void ResultSpool::Resend(Instant now, HeldChunk& chunk, bool* socket_is_new,
+void ResultSpool::Resend(Instant now, HeldChunk& chunk, const pb::Ranges& ended_tasks,
+                         bool* socket_is_new,
                          Outbox& outbox) {  // R42
+  const bool is_sending = IsSending(chunk.id());
+  if (flow_ != nullptr && is_sending) return;
   context_.Count("R42");
   ++chunk.resends;
-  if (HasLargeOutputs(chunk)) DoubtBulk(now, outbox);
-  const bool under_way = transfer_.Has(chunk.id());
+  if (flow_ == nullptr && HasLargeOutputs(chunk)) bulk_.Doubt(now, outbox);
+  const bool doubts_socket = flow_ == nullptr && chunk.resends > 1 && has_sink();
+  RangeSet ended;
+  RangeSet::Unpack(ended_tasks, kTasksPerBatchMax, &ended);
   for (const ResultPacket& packet : chunk.packets) {
-    if (packet.large.empty()) {
-      if (chunk.resends > 1 && has_sink() && !std::exchange(*socket_is_new, true))
-        Reconnect(outbox);
-      outbox.Send(PeerId{Channel::kResults}, Wire{packet.envelope, {}});
-    } else if (!under_way) {
-      transfer_.Queue(chunk.id(), packet);
-    }
+    if (HasOnly(packet, ended) || (is_sending && !packet.large.empty())) continue;
+    if (doubts_socket && packet.large.empty() && !std::exchange(*socket_is_new, true))
+      Reconnect(outbox);
+    SendPacket(now, chunk, packet, outbox);
   }
+}
+
+void ResultSpool::SendPacket(Instant now, const HeldChunk& chunk, const ResultPacket& packet,
+                             Outbox& outbox) {
+  if (!packet.large.empty()) transfer_.Queue(chunk.id(), packet);
+  if (flow_ != nullptr) return flow_->Add(now, packet, chunk.resends > 0, outbox);
+  if (!packet.large.empty()) return bulk_.Open(outbox);
+  outbox.Send(PeerId{Channel::kResults}, Wire{packet.envelope, {}});
+}
+
+bool ResultSpool::Settle(Instant now, Duration lease, Outbox& outbox) {
+  if (flow_ == nullptr) {
+    if (bulk_.Flush(now, outbox)) transfer_.Ask([](uint32_t) { return true; }, outbox);
+    return false;
+  }
+  if (flow_->TakeStall(now, lease)) Reconnect(outbox);
+  const bool has_news = flow_->Settle(now, IsFull(), outbox);
+  transfer_.Ask([this](uint32_t batch) { return flow_->WantsPart(batch); }, outbox);
+  return has_news;
+}
+
+bool ResultSpool::OnCredit(Instant now, const pb::Credit& credit) {
+  return flow_ != nullptr && flow_->outflow().OnCredit(now, credit);
+}
+
+void ResultSpool::ForgiveStall(Instant now) {
+  if (flow_ != nullptr) flow_->outflow().ForgiveStall(now);
 }
 
 void ResultSpool::OnBulkFull(Instant now, Outbox& outbox) {
-  transfer_.GoBack(now);
-  if (std::exchange(parts_at_full_, transfer_.parts_sent()) < transfer_.parts_sent()) {
-    bulk_dead_at_ = kNever;
-  }
-  DoubtBulk(now, outbox);
-}
-
-// A dead socket looks like a slow one, and a new socket loses the parts that wait in the old one.
-// The patience therefore doubles, until it suffices for a slow link. R42
-void ResultSpool::DoubtBulk(Instant now, Outbox& outbox) {
-  const int leases = kBulkPatienceLeases << std::min(bulk_replacements_, kBulkDoublingsMax);
-  if (bulk_dead_at_ == kNever) bulk_dead_at_ = now + context_.options.lease * leases;
-  if (now < bulk_dead_at_) return;
-  context_.Count("bulk_socket_replaced");
-  ++bulk_replacements_;
-  ConnectBulk(outbox);
-}
-
-void ResultSpool::ConnectBulk(Outbox& outbox) {
-  bulk_dead_at_ = kNever;
-  if (has_sink()) outbox.Send(PeerId{Channel::kNet}, ConnectBulkResults(sink_endpoint_));
+  if (bulk_.OnFull(now, outbox)) transfer_.WithdrawQuestion();
 }
 
 void ResultSpool::Discard(HeldChunk& chunk, Outbox& outbox) {
-  if (HasLargeOutputs(chunk)) bulk_dead_at_ = kNever;
+  if (HasLargeOutputs(chunk)) bulk_.Forget(chunk.id());
+  if (flow_ != nullptr) flow_->outflow().Withdraw(chunk.id());
   DropResults(chunk, outbox);
   EraseIfOver(chunk, outbox);
 }
@@ -146,27 +161,54 @@ void ResultSpool::EraseIfOver(HeldChunk& chunk, Outbox& outbox) {
   held_.Erase(chunk.id());
 }
 
-void ResultSpool::OnOutputRead(const OutputRead& read, Outbox& outbox) {
+void ResultSpool::OnOutputRead(Instant now, const OutputRead& read, Outbox& outbox) {
   if (read.bytes.empty()) context_.Count("output_short");
-  const std::optional<uint64_t> through =
-      transfer_.OnRead(context_.member.identity(), read, outbox);
-  if (!through.has_value()) return;
+  const std::optional<OutputTransfer::Part> part =
+      transfer_.OnRead(context_.member.identity(), read);
+  if (!part.has_value()) return;
+  flow_ != nullptr ? flow_->AddPart(now, *part) : bulk_.Send(part->chunk, part->messages, outbox);
+  if (!part->is_last) return;
   context_.Count("large_output");
-  EraseIfOver(*held_.Find(*through), outbox);
+  EraseIfOver(*held_.Find(part->chunk), outbox);
+}
+
+bool ResultSpool::IsSending(uint64_t chunk) const {
+  return transfer_.Has(chunk) || (flow_ != nullptr && flow_->outflow().Has(chunk));
+}
+
+uint64_t ResultSpool::DescribeChunks(
+    bool with_tasks, google::protobuf::RepeatedPtrField<pb::HeldChunk>* held) const {
+  const auto add_sending = [this](pb::HeldChunk& chunk) {
+    if (!IsSending(chunk.chunk())) return;
+    flow_ != nullptr ? chunk.set_is_sending(true) : chunk.set_finished(false);  // R30
+  };
+  return held_.Describe(with_tasks, add_sending, held);
+}
+
+void ResultSpool::DescribeFlow(Instant now, pb::LeaseReport& report) const {
+  if (flow_ != nullptr) flow_->Describe(now, *report.mutable_flow());
+}
+
+RangeSet ResultSpool::Overflowing() const {
+  const bool may_overflow = flow_ != nullptr && flow_->held_back().size() <= kOverflowingBatchesMax;
+  return IsFull() && may_overflow ? flow_->held_back() : RangeSet();
 }
 
 uint64_t ResultSpool::SpoolRoom() const {
   uint64_t used = held_.spool_bytes();
-  if (used >= context_.options.spool_bytes && !yielding_.empty()) {
+  if (const RangeSet overflowing = Overflowing();
+      IsFull() && !(yielding_.empty() && overflowing.empty())) {
     for (const auto& [id, chunk] : held_.chunks()) {
-      if (yielding_.Contains(chunk.batch())) used -= chunk.spool_bytes;
+      if (yielding_.Contains(chunk.batch()) || overflowing.Contains(chunk.batch()))
+        used -= chunk.spool_bytes;
     }
   }
   return context_.options.spool_bytes - std::min(context_.options.spool_bytes, used);
 }
 
 Instant ResultSpool::NextDeadline() const {
-  return std::min(transfer_.NextDeadline(), flush_due_.empty() ? kNever : flush_due_.front().due);
+  return std::min(flow_ != nullptr ? flow_->outflow().NextDeadline() : bulk_.NextDeadline(),
+                  flush_due_.empty() ? kNever : flush_due_.front().due);
 }
 
 }  // namespace fanmill::worker

@@ -5,10 +5,14 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <string>
 
+#include "lib/core/random.h"
+#include "worker/bulk_socket.h"
 #include "worker/held_chunks.h"
 #include "worker/output_transfer.h"
+#include "worker/result_flow.h"
 #include "worker/session_context.h"
 #include "worker/slot_account.h"
 
@@ -20,26 +24,39 @@ class ResultSpool {
       : context_(context), held_(held), accounts_(accounts) {}
 
   // Connects to the sink of the cluster's state. Returns false if that sink is not new.
-  bool KnowSink(Outbox& outbox);
+  bool KnowSink(Instant now, Outbox& outbox);
   bool has_sink() const { return !sink_endpoint_.empty(); }
-  // Replaces the socket for small results. REQUIRES: has_sink
+  // Replaces the results socket. REQUIRES: has_sink
   void Reconnect(Outbox& outbox);
 
   // Sends the pending results of a finished chunk at once, and those of other chunks soon.
   void Send(Instant now, HeldChunk& chunk, Outbox& outbox);
   void FlushDueChunks(Instant now, Outbox& outbox);
-  void Resend(Instant now, HeldChunk& chunk, bool* socket_is_new, Outbox& outbox);
+  void Resend(Instant now, HeldChunk& chunk, const pb::Ranges& ended, bool* socket_is_new,
+              Outbox& outbox);
   // Deletes the results of a forsaken chunk, and the chunk itself unless a slot has tasks of it.
   void Discard(HeldChunk& chunk, Outbox& outbox);
-  void OnOutputRead(const OutputRead& read, Outbox& outbox);
+  void OnOutputRead(Instant now, const OutputRead& read, Outbox& outbox);
+  // Returns false if the credit belongs to another flow.
+  bool OnCredit(Instant now, const pb::Credit& credit);
+  // No credit could arrive until now.
+  void ForgiveStall(Instant now);
   // The socket for large outputs has refused a message.
   void OnBulkFull(Instant now, Outbox& outbox);
 
+  // Sends what may go now. Returns true if the ventilator needs a report at once.
+  bool Settle(Instant now, Duration lease, Outbox& outbox);
+
+  // As HeldChunks::Describe.
+  uint64_t DescribeChunks(bool with_tasks,
+                          google::protobuf::RepeatedPtrField<pb::HeldChunk>* held) const;
+  void DescribeFlow(Instant now, pb::LeaseReport& report) const;
   uint64_t SpoolRoom() const;
+  // Returns the batches that have filled the spool while they wait for the link. R251
+  RangeSet Overflowing() const;
   // The results of these batches take no room, so that other owners' tasks can run. R231
   RangeSet& yielding() { return yielding_; }
   Instant NextDeadline() const;
-  OutputTransfer& transfer() { return transfer_; }
   void set_unix_offset(Duration offset) { unix_offset_ = offset; }
 
  private:
@@ -48,20 +65,20 @@ class ResultSpool {
     uint64_t chunk;
   };
 
-  void Flush(HeldChunk& chunk, Outbox& outbox);
-  void ConnectBulk(Outbox& outbox);
-  void DoubtBulk(Instant now, Outbox& outbox);
+  void Flush(Instant now, HeldChunk& chunk, Outbox& outbox);
+  void SendPacket(Instant now, const HeldChunk& chunk, const ResultPacket& packet, Outbox& outbox);
+  bool IsSending(uint64_t chunk) const;
+  bool IsFull() const { return held_.spool_bytes() >= context_.options.spool_bytes; }
   void DropResults(HeldChunk& chunk, Outbox& outbox);
   void EraseIfOver(HeldChunk& chunk, Outbox& outbox);
 
   const SessionContext context_;
   HeldChunks& held_;
   const SlotAccounts& accounts_;
-  OutputTransfer transfer_{context_.options.retry_after};
-  bool uses_bulk_ = false;          // true from the first large output on
-  uint64_t parts_at_full_ = 0;      // transfer_.parts_sent() at the last OnBulkFull
-  Instant bulk_dead_at_ = kNever;   // unless the socket shows progress before
-  int bulk_replacements_ = 0;       // with this sink
+  OutputTransfer transfer_;
+  Random flow_ids_{context_.options.incarnation};
+  std::unique_ptr<ResultFlow> flow_;  // null: the servers send no credits
+  BulkSocket bulk_{context_};
   std::deque<FlushDue> flush_due_;  // in the order of their time
   Duration unix_offset_{0};         // as the executor last reported it
   uint64_t sink_epoch_ = 0;

@@ -51,8 +51,12 @@ void Session::Handle(Instant now, PeerId from, const Message& message, Outbox& o
                  },
                  [&](const Uploaded& uploaded) { tasks_.OnUploaded(now, uploaded, outbox); },
                  [&](const TasksStopped& stopped) { OnStopped(now, stopped); },
-                 [&](const OutputRead& read) { results_.OnOutputRead(read, outbox); },
-                 [&](const OutputPeeked& peeked) { live_output_.OnPeeked(peeked, outbox); },
+                 [&](const OutputRead& read) { results_.OnOutputRead(now, read, outbox); },
+                 [&](const OutputPeeked& peeked) {
+                   const size_t first = outbox.sent().size();
+                   live_output_.OnPeeked(peeked, outbox);
+                   conversations_.Divert(now, first, outbox);
+                 },
                  [&](const Undeliverable& lost) { OnUndeliverable(now, lost, outbox); },
                  [&](const BadFrame&) { Count("bad_frame"); },  // R1
                  [&](const auto&) { Count("stray"); },
@@ -66,6 +70,7 @@ void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox)
   if (envelope.refused().is_revoked()) return OnRevoked(now, envelope.refused(), outbox);
   if (!envelope.has_welcome() && !member_.IsOurs(envelope.cluster())) return Count("R3");
   departure_.OnMessage(now);
+  if (envelope.has_slice() || envelope.has_credit()) return OnFlow(now, from, wire, outbox);
   CheckStamp(now, StampedBatch(envelope), envelope.stamp(), outbox);
   switch (from.channel) {
     case Channel::kControl:
@@ -75,12 +80,24 @@ void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox)
     case Channel::kLane:
       return lane_.OnLane(now, wire.envelope, outbox);
     case Channel::kLease:
-      if (envelope.has_peek() && begins_again_) return;  // It may mean another batch.
-      if (envelope.has_peek()) return live_output_.OnPeek(envelope.peek(), outbox);
-      return lane_.OnLease(now, envelope, outbox);
+      if (!envelope.has_peek()) return lane_.OnLease(now, envelope, outbox);
+      if (begins_again_) return;  // It may mean another batch.
+      if (!conversations_.Receive(now, from, wire, outbox).has_value()) return;  // R249
+      return live_output_.OnPeek(envelope.peek(), outbox);
     default:
       return Count("stray");
   }
+}
+
+void Session::OnFlow(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {  // R250
+  const pb::Envelope& envelope = *wire.envelope;
+  // Marks on the lane go on even if the lease socket is dead.
+  if (from.channel == Channel::kLease || envelope.slice().number() != 0) lane_.OnFlow(now);
+  if (envelope.has_credit() && results_.OnCredit(now, envelope.credit())) return;
+  const std::optional<Message> joined = conversations_.Receive(now, from, wire, outbox);
+  if (!joined.has_value()) return;
+  const auto* const whole = std::get_if<Wire>(&*joined);
+  whole != nullptr ? OnWire(now, from, *whole, outbox) : Count("bad_frame");
 }
 
 void Session::OnRevoked(Instant now, const pb::Refused& refused, Outbox& outbox) {  // R227
@@ -104,13 +121,16 @@ void Session::NoticePause(Instant now) {  // R55
   member_.Excuse(pause);
   departure_.ExtendDeadlines(pause);
   lane_.Pause(now, pause);
+  results_.ForgiveStall(now);
 }
 
 // What follows from whatever has just happened.
 void Session::Settle(Instant now, Outbox& outbox) {
+  if (tasks_.GiveBackBatches(now, results_.Overflowing())) lane_.ReportSoon();
   tasks_.Feed(now, lane_.granted() && !lane_.paused() && leaving_.wish() == pb::RUN, outbox);
   if (tasks_.TakeBackIfDue(now, outbox)) lane_.ReportSoon();
-  results_.transfer().Ask(now, outbox);
+  if (!lane_.granted()) results_.ForgiveStall(now);
+  if (results_.Settle(now, lane_.lease(), outbox)) lane_.ReportSoon();
   departure_.SetBusy(now, !held_.chunks().empty());
   MaybeLeave(now, outbox);
   lane_.ReportIfDue(now, outbox);
@@ -124,6 +144,7 @@ void Session::Tick(Instant now, Outbox& outbox) {
   lane_.Tick(now, outbox);
   batches_.AskSpecs(now, lane_.granted(), outbox);
   results_.FlushDueChunks(now, outbox);
+  conversations_.Tick(now, outbox);
   Settle(now, outbox);
   batches_.SayFinished(now, lane_.granted(), tasks_.schedule().idle(), outbox);
   member_.Tick(now, outbox, [&](pb::Heartbeat& heartbeat) { Fill(now, heartbeat); });
@@ -138,7 +159,8 @@ Instant Session::NextDeadline() const {
   // Where nothing is due for longer than a lease, a pause that long would not be noticed.
   return std::min({member_.NextDeadline(), lane_.NextDeadline(), results_.NextDeadline(),
                    leaving_.NextDeadline(), departure_.NextDeadline(), batches_.NextDeadline(),
-                   tasks_.NextDeadline(), ticked_ + options_.lease / 2});
+                   tasks_.NextDeadline(), conversations_.NextDeadline(),
+                   ticked_ + options_.lease / 2});
 }
 
 Instant Session::HoldsTasksUntil() const {
@@ -190,7 +212,7 @@ void Session::OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbo
 
 void Session::OnState(Instant now, Outbox& outbox) {
   const pb::ClusterState& state = member_.state();
-  if (results_.KnowSink(outbox)) lane_.Echo(outbox);  // R23: the next probe may take long to come.
+  if (results_.KnowSink(now, outbox)) lane_.Echo(outbox);  // R23: the next probe may come late.
   lane_.Know(now, state.ventilator_epoch(), state.ventilator().lease(), outbox);
   for (const pb::BatchState& batch : state.batches()) OnBatchState(now, batch, outbox);
   tasks_.ForgetBatches();

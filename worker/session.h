@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/core/flow/conversations.h"
 #include "lib/core/node.h"
 #include "worker/batch_table.h"
 #include "worker/departure.h"
@@ -60,6 +61,7 @@ class Session final : public Node {
 
  private:
   void OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
+  void OnFlow(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnRevoked(Instant now, const pb::Refused& refused, Outbox& outbox);
   void OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox);
   void NoticePause(Instant now);
@@ -95,6 +97,7 @@ class Session final : public Node {
   worker::TaskFlow tasks_{context_, held_, accounts_, batches_, results_};
   worker::Lane lane_{context_, leaving_, held_, accounts_, batches_, results_, tasks_};
   worker::LiveOutput live_output_{context_, held_, batches_, tasks_.schedule()};
+  Conversations conversations_{member_.identity(), ~options_.incarnation};
   std::map<uint32_t, std::string> stalls_;
   Instant contradicted_since_ = kNever;  // by the controller's state
   bool is_revoked_ = false;

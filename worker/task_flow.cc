@@ -300,10 +300,14 @@ void TaskFlow::GiveBackAll(Instant now) {
 
 bool TaskFlow::Yield(Instant now, const pb::Ranges& batches) {
   RangeSet& yielding = results_.yielding();
-  if (!RangeSet::Unpack(batches, UINT32_MAX, &yielding) || yielding.empty()) return false;
+  return RangeSet::Unpack(batches, UINT32_MAX, &yielding) && GiveBackBatches(now, yielding);
+}
+
+bool TaskFlow::GiveBackBatches(Instant now, const RangeSet& batches) {
+  if (batches.empty()) return false;
   bool gave_back = false;
   for (auto& [id, chunk] : held_.chunks()) {
-    if (!yielding.Contains(chunk.batch()) || chunk.GiveBack(chunk.waiting()) == 0) continue;
+    if (!batches.Contains(chunk.batch()) || chunk.GiveBack(chunk.waiting()) == 0) continue;
     Changed(now, chunk);
     gave_back = true;
   }

@@ -43,6 +43,7 @@ class TaskFlow {
   void GiveBackAll(Instant now);
   // Returns true if it has given back waiting tasks of these batches. R231
   bool Yield(Instant now, const pb::Ranges& batches);
+  bool GiveBackBatches(Instant now, const RangeSet& batches);  // likewise
   bool Runs(const pb::RunningTask& task) const;
   void StopCopy(const pb::RunningTask& task, Outbox& outbox);
   // Returns true if waiting tasks were given back. Tasks in slots come back later, with OnRan.

@@ -95,6 +95,15 @@ void DescribeTasks(const pb::Envelope& e, Line& line) {
       line.Chunk(e.output().chunk()).Number("task", e.output().task());
       line.Number("stream", e.output().stream()).Number("part", e.output().part());
       break;
+    case pb::Envelope::kSlice:
+      line.Number("sequence", e.slice().sequence()).Number("number", e.slice().number());
+      line.Number("offset", e.slice().offset()).Number("bytes", e.slice().bytes().size());
+      line.Number("size", e.slice().size());
+      break;
+    case pb::Envelope::kCredit:
+      line.Number("sequence", e.credit().sequence()).Number("received", e.credit().received());
+      line.Flag("wait", e.credit().wait());
+      break;
     case pb::Envelope::kProbeEcho:
       line.Number("nonce", e.probe_echo().nonce());
       break;

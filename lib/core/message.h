@@ -3,6 +3,7 @@
 #define FANMILL_LIB_CORE_MESSAGE_H_
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <utility>
 #include <variant>
@@ -35,6 +36,7 @@ using Message =
 struct Outgoing {
   PeerId to;
   Message message;
+  bool is_of_flow = false;  // A flow has sent it, so no flow takes it again.
 };
 
 // The only effect a node has: a list of messages to send, in order.
@@ -44,9 +46,18 @@ class Outbox {
   void Send(PeerId to, pb::Envelope envelope) {
     Send(to, Wire{std::make_shared<const pb::Envelope>(std::move(envelope)), {}});
   }
+  void Send(Outgoing outgoing) { sent_.push_back(std::move(outgoing)); }
 
   const std::vector<Outgoing>& sent() const { return sent_; }
   std::vector<Outgoing> Take() { return std::exchange(sent_, {}); }
+  // Removes the messages from this index on, and returns them.
+  std::vector<Outgoing> TakeFrom(size_t first) {
+    const auto begin = sent_.begin() + static_cast<ptrdiff_t>(first);
+    std::vector<Outgoing> taken(std::make_move_iterator(begin),
+                                std::make_move_iterator(sent_.end()));
+    sent_.erase(begin, sent_.end());
+    return taken;
+  }
   // As every loop sends them: the journal's last. The others need not wait until its thread is
   // awake, and the disk takes longer anyway.
   std::vector<Outgoing> TakeJournalLast() {

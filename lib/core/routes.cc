@@ -77,6 +77,8 @@ constexpr Route kRoutes[] = {
     {v1::Envelope::kStoreRequest, "StoreRequest", Channel::kFacts,
      From(v1::CLIENT) | From(v1::WORKER), kPersons | kWorkers},
     {v1::Envelope::kStoreReply, "StoreReply", Channel::kFacts, From(v1::SINK) | From(v1::WORKER)},
+    {v1::Envelope::kSlice, "Slice", Channel::kNet, kMembers, kPersons | kWorkers},
+    {v1::Envelope::kCredit, "Credit", Channel::kNet, kMembers, kPersons | kWorkers},
 };
 
 constexpr v1::Command::Verb kVerbsOfPersons[] = {v1::Command::STATUS, v1::Command::START,
@@ -92,6 +94,25 @@ constexpr auto kRouteByBody = [] {
 
 const Route& RouteOf(size_t body) { return kRouteByBody[body < kRouteByBody.size() ? body : 0]; }
 
+// Returns true if the sender has a flow on the channel, or answers one there. R246
+bool BelongsToFlow(Channel channel, const v1::Envelope& envelope) {
+  const v1::Role role = envelope.role();
+  switch (channel) {
+    case Channel::kLane:
+      return envelope.has_slice() && role == v1::VENTILATOR;
+    case Channel::kResults:
+      return envelope.has_slice() && role == v1::WORKER;
+    case Channel::kLease:
+      return role == v1::VENTILATOR || role == v1::WORKER;
+    case Channel::kIntake:
+      return role == v1::VENTILATOR || role == v1::CLIENT;
+    case Channel::kFacts:
+      return role == v1::SINK || role == v1::CLIENT || role == v1::WORKER;
+    default:
+      return false;
+  }
+}
+
 }  // namespace
 
 std::string_view BodyName(v1::Envelope::BodyCase body) { return RouteOf(body).name; }
@@ -103,6 +124,8 @@ const char* WhyAstray(Channel channel, const v1::Envelope& envelope) {
   const bool is_of_server =
       envelope.role() != v1::ROLE_UNKNOWN && envelope.role() == RefuserOn(channel);
   if (envelope.has_refused() && is_of_server) return nullptr;  // R215, R217
+  const bool is_of_flow = envelope.has_slice() || envelope.has_credit();
+  if (is_of_flow && BelongsToFlow(channel, envelope)) return nullptr;
   if (route.channel != channel) return "wrong channel for this message type";
   if (envelope.role() == v1::VENTILATOR && envelope.probe_echo().timed()) return nullptr;  // R138
   if ((route.senders & From(envelope.role())) == 0) return "wrong sender for this message type";

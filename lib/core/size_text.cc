@@ -20,6 +20,13 @@ std::string SizeText(uint64_t bytes) {
   return whole + (tenths == 0 ? "" : "." + std::to_string(tenths)) + " GiB";
 }
 
+std::string BitRateText(uint64_t bytes_per_s) {
+  const uint64_t kbits = bytes_per_s / 125;
+  if (kbits < 1000) return std::to_string(kbits) + " kbit/s";
+  const std::string tenths = kbits < 100'000 ? "." + std::to_string(kbits / 100 % 10) : "";
+  return std::to_string(kbits / 1000) + tenths + " Mbit/s";
+}
+
 std::optional<uint64_t> ParseSize(std::string_view text) {
   const size_t digits = std::min(text.find_first_not_of("0123456789."), text.size());
   const std::string unit = absl::AsciiStrToUpper(std::string(text.substr(digits)));

@@ -11,6 +11,8 @@ namespace fanmill {
 
 // Rounded down: "17 bytes", "512 KiB", "1.5 GiB"; tenths from GiB on.
 std::string SizeText(uint64_t bytes);
+// Returns the rate as links are sold: "640 kbit/s", "9.4 Mbit/s".
+std::string BitRateText(uint64_t bytes_per_s);
 // Parses a size with a unit, in steps of 1024: "512M", "1.5G", "8GB", "2TiB". Returns nullopt for
 // a bare number, for less than 1 KiB, and above kMemoryBytesMax.
 std::optional<uint64_t> ParseSize(std::string_view text);

@@ -12,8 +12,6 @@
 namespace fanmill {
 namespace {
 
-// ---- Words that many bodies share --------------------------------------------------------------
-
 constexpr const char* kNoBatch = "missing batch id";
 constexpr const char* kTooMuch = "batch details too large";
 constexpr uint64_t kNumberLimit = uint64_t{1} << 32;  // of batches
@@ -469,6 +467,8 @@ const char* WhyBodyInvalid(const v1::Envelope& e) {
       return WhyInvalid(e.store_request());
     case v1::Envelope::kStoreReply:
       return WhyInvalid(e.store_reply());
+    case v1::Envelope::kSlice:  // Its limits depend on the channel.
+    case v1::Envelope::kCredit:
     case v1::Envelope::kEstimated:
     case v1::Envelope::kPeek:
     case v1::Envelope::kOutputRequest:
@@ -493,7 +493,7 @@ const char* WhyInvalid(Channel channel, const v1::Envelope& envelope) {
   if (const char* why = WhyAstray(channel, envelope)) return why;
   const bool is_worker = envelope.role() == v1::WORKER || envelope.role() == v1::GUARDIAN;
   if (is_worker && envelope.epoch() == 0) return "missing worker incarnation";
-  return WhyBodyInvalid(envelope);
+  return envelope.has_slice() ? WhyInvalid(channel, envelope.slice()) : WhyBodyInvalid(envelope);
 }
 
 }  // namespace fanmill

@@ -17,6 +17,7 @@ const char* WhyInvalid(Channel channel, const v1::Envelope& envelope);
 const char* WhyInvalid(const v1::TaskChunk& chunk);
 const char* WhyInvalid(const v1::ResultChunk& chunk);
 const char* WhyInvalid(const v1::OutputPart& part);
+const char* WhyInvalid(Channel channel, const v1::Slice& slice);
 const char* WhyInvalid(const v1::Ack& ack);
 const char* WhyInvalid(const v1::AppendTasks& append);
 const char* WhyInvalid(const v1::HeldChunk& held);

@@ -6,6 +6,7 @@
 #include "lib/core/range_set.h"
 #include "lib/core/task_set.h"
 #include "lib/core/validate.h"
+#include "lib/core/wire.h"
 
 namespace fanmill {
 namespace {
@@ -198,6 +199,13 @@ const char* WhyInvalid(const v1::AttemptFailure& failure) {
   if (failure.cause().size() > kNameBytesMax) return "failure: cause too long";
   if (failure.items().size() > kItemsTextBytesMax) return "failure: too many items";
   return nullptr;
+}
+
+const char* WhyInvalid(Channel channel, const v1::Slice& slice) {
+  if (slice.sequence() == 0) return "missing id";
+  if (slice.size() > FrameBytesMax(channel)) return "sliced message too large";
+  return slice.offset() + slice.bytes().size() > slice.size() ? "slice exceeds its message"
+                                                              : nullptr;
 }
 
 const char* WhyInvalid(const v1::Ack& ack) {

@@ -112,6 +112,10 @@ Frame Encode(const Message& message) {
   return Frame{bytes, {bytes.get(), size}};
 }
 
+size_t EncodedBytes(const Wire& wire) {
+  return wire.frame.owner != nullptr ? wire.frame.bytes.size() : wire.envelope->ByteSizeLong();
+}
+
 // R1
 Message Decode(Channel channel, Frame frame) {
   if (frame.bytes.size() > FrameBytesMax(channel)) {

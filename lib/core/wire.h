@@ -26,6 +26,7 @@ size_t FrameBytesMax(Channel channel);
 
 // A Wire message or a Signal, as bytes. Aborts on local messages: they have no bytes.
 Frame Encode(const Message& message);
+size_t EncodedBytes(const Wire& wire);
 
 // The bytes as a Wire (or on kSignal a Signal), or a BadFrame that says why not. The message shares
 // the frame. Unknown fields are discarded.

@@ -228,6 +228,8 @@ zmq::socket_t Sockets::NewSocket(Channel channel, bool bound, uint64_t lane) {
   SetOptions(socket, channel, bound, options_.relays ? kRelayedResultsMax : kQueuedResultsMax);
   // At each new connection, an XSUB sends all subscriptions at once and drops those without room.
   if (forwards && !bound) socket.set(zmq::sockopt::sndhwm, 0);
+  const bool carries_flow = channel == Channel::kResults && !bound && !options_.relays && lane == 0;
+  if (carries_flow) socket.set(zmq::sockopt::sndhwm, kQueueMessagesMax);  // R247
   const bool facts = channel == Channel::kFacts;
   if (options_.relays && facts && !bound)
     socket.set(zmq::sockopt::sndhwm, kRelayedFactsRequestsMax);

@@ -54,6 +54,7 @@ Process::Setup VentilatorAt(HostId host, const std::string& name, uint64_t direc
     options.endpoints.set_acks(Process::Endpoint(host, Channel::kAcks));
     options.endpoints.set_lease(Process::Endpoint(host, Channel::kLease));
     options.endpoints.set_intake(Process::Endpoint(host, Channel::kIntake));
+    options.endpoints.set_has_flows(true);
     return std::make_unique<Dispatcher>(std::move(options));
   };
   return setup;
@@ -80,6 +81,7 @@ Process::Setup SinkAt(HostId host, const std::string& name, uint64_t directory, 
     options.checkpoints = CheckpointsEvery(checkpoint_rows);
     options.endpoints.set_results(Process::Endpoint(host, Channel::kResults));
     options.endpoints.set_facts(Process::Endpoint(host, Channel::kFacts));
+    options.endpoints.set_has_flows(true);
     return std::make_unique<Ledger>(std::move(options));
   };
   return setup;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/core/check.h"
+#include "lib/core/printable.h"
 #include "lib/core/range_algebra.h"
 
 namespace fanmill::ventilator {
@@ -20,6 +21,28 @@ RangeSet Chunk::IndexesOf(const RangeSet& wanted) const {
     if (wanted.Contains(tasks[index])) indexes.Add(index);
   }
   return indexes;
+}
+
+std::string WorkerText(const Lane& lane) {
+  const std::string host = lane.host == lane.name ? "" : " on " + Printable(lane.host, 64);
+  return "worker " + Printable(lane.name, 64) + host;
+}
+
+const pb::Backlog* Lane::BacklogOf(uint32_t batch) const {
+  const auto found = std::ranges::find(results.backlogs(), batch, &pb::Backlog::batch);
+  return found == results.backlogs().end() ? nullptr : &*found;
+}
+
+uint64_t Lane::TasksAllowed(uint32_t batch) const {
+  const pb::Backlog* const backlog = BacklogOf(batch);
+  if (backlog == nullptr || !backlog->has_tasks_max()) return UINT64_MAX;
+  return backlog->tasks_max() - std::min(backlog->tasks_max(), windows.Unfinished(batch));
+}
+
+// On a full link, one connection may stand still while another one moves. R50
+Instant Lane::LeaseEnd(Duration lease) const {
+  const Instant silent_since = std::clamp(moved, asked, After(asked, 2 * kStallLeases * lease));
+  return std::max(After(silent_since, lease + grace), After(asked, patience));
 }
 
 bool Lane::Runs(uint64_t chunk, uint64_t index) const {
@@ -105,6 +128,7 @@ Chunks::iterator Lane::Remove(Chunks::iterator chunk) {
   --windows.Find(chunk->second.batch)->chunks;
   finished_chunks -= chunk->second.finished ? 1 : 0;
   undurable_bytes -= chunk->second.bytes;
+  if (flow != nullptr) flow->Withdraw(chunk->first);
   return chunks.erase(chunk);
 }
 

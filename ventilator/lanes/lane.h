@@ -6,12 +6,15 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
+#include "lib/core/flow/outflow.h"
 #include "lib/core/instant.h"
 #include "lib/core/peer.h"
 #include "lib/core/range_set.h"
@@ -43,6 +46,9 @@ struct Chunk {
   Instant sent{};
   Instant finished_at{};  // or when RESEND was told last
   Instant resent_at{};    // when RESEND was told first
+  // If its results have reached the sink, they lie in the ledger up to this row. R31
+  std::optional<uint64_t> last_row;
+  Instant resend_due = kNever;
 
   uint64_t live() const { return tasks.size() - gone.size(); }  // tasks that it holds
   uint32_t attempt(uint64_t index) const { return attempts.empty() ? 1 : attempts[index]; }
@@ -94,12 +100,19 @@ struct Lane {
   Instant probe_due = kNever;
   Duration probe_wait{0};  // from the next one to that after it
 
+  std::unique_ptr<Outflow> flow;  // of its chunks; null: the worker sends no credits. R250
+  bool has_result_flow = false;
+  pb::ResultFlow results;   // as last reported
+  Instant moved{};          // A slice or a credit of the worker has arrived, here or at the sink.
+  Instant stall_excused{};  // The sink was silent then. R32
+  Duration ping_gap{0};     // It keeps the reports to a small part of a full link.
+
   Chunks chunks;
   uint64_t unfinished = 0;  // sums over the chunks, kept by Add, SetUnfinished and Remove
   uint64_t undurable_bytes = 0;
   uint64_t cpus = 0;  // of the unfinished tasks
   uint64_t finished_chunks = 0;
-  struct LastAck {  // It has ended a task of the lane. R31
+  struct LastAck {  // It has ended a task of the lane. Only results without a flow need it.
     Instant at{};
     Instant chunk_sent{};
   };
@@ -145,6 +158,11 @@ struct Lane {
   BatchWindows windows;  // It is large, so it stands last.
 
   bool IsFed() const { return ready && !draining && !spool_full && unreachable == kNever; }
+  // Returns null unless results of the batch wait in the worker's spool.
+  const pb::Backlog* BacklogOf(uint32_t batch) const;
+  // Returns how many further tasks of the batch the link to the sink allows. R251
+  uint64_t TasksAllowed(uint32_t batch) const;
+  bool HasUnsent() const { return flow != nullptr && flow->HasUnsent(); }
   bool IsIdle() const { return cpus < slots; }
   bool Runs(uint64_t chunk, uint64_t index) const;
   // Returns the chunks and indexes of the tasks that count as running if the worker falls silent.
@@ -165,7 +183,7 @@ struct Lane {
   // Every chunk up to it is durable or gone: the worker may forget all of them. R41
   uint64_t DurableThrough() const;
   // Only a question makes silence count, so who has no work may be asked as rarely as one likes.
-  Instant LeaseEnd(Duration lease) const { return After(asked, std::max(lease + grace, patience)); }
+  Instant LeaseEnd(Duration lease) const;
 
   Chunk& Add(Chunk chunk);  // REQUIRES: the chunk's batch has a window.
   void SetUnfinished(Chunk& chunk, uint64_t unfinished);
@@ -173,6 +191,8 @@ struct Lane {
   Chunks::iterator Remove(Chunks::iterator chunk);
   void CheckInvariants() const;
 };
+
+std::string WorkerText(const Lane& lane);
 
 }  // namespace fanmill::ventilator
 

@@ -138,7 +138,17 @@ void Lanes::Send(Instant now, Lane& lane, Chunk chunk, pb::Envelope envelope, Ou
                                             !chunk.IndexesOf(copies.suspects()).empty());
   AddChunk(lane, std::move(chunk));
   Changed(now, lane);
-  outbox.Send(PeerId{Channel::kLane, lane.token}, std::move(envelope));
+  Wire wire{std::make_shared<const pb::Envelope>(std::move(envelope)), {}};
+  if (lane.flow == nullptr) return outbox.Send(PeerId{Channel::kLane, lane.token}, std::move(wire));
+  lane.flow->Add(now, std::move(wire), {.tag = lane.sent_through});
+  lane.flow->Send(now, mill_.member.identity(), outbox);
+}
+
+void Lanes::SendMore(Instant now, Lane& lane, Outbox& outbox) {
+  if (lane.flow == nullptr) return;
+  const bool had_unsent = lane.HasUnsent();
+  lane.flow->Send(now, mill_.member.identity(), outbox);
+  if (had_unsent && !lane.HasUnsent()) MarkHungry(lane);
 }
 
 Chunk& Lanes::AddChunk(Lane& lane, Chunk chunk) {
@@ -211,9 +221,10 @@ bool Lanes::AllTerminal(const Chunk& chunk) {
   return true;
 }
 
-void Lanes::LoseAll(Instant now, Lane& lane, Chunk& chunk, Loss loss) {
+void Lanes::LoseAll(Instant now, Lane& lane, Chunk& chunk, const char* why) {
+  losses_.Add(now, lane, chunk.batch, chunk.live(), why);
   for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
-    LoseIndex(now, lane, chunk, index, loss);
+    LoseIndex(now, lane, chunk, index, Loss::kLost);
   }
 }
 
@@ -283,7 +294,7 @@ Duration Lanes::PingBusy() const {
 
 void Lanes::Changed(Instant now, Lane& lane) {
   lane.changed = now;
-  lane.ping_due = std::min(lane.ping_due, now + PingBusy());
+  lane.ping_due = std::min(lane.ping_due, now + std::max(PingBusy(), lane.ping_gap));
   Wake(lane, lane.ping_due);
 }
 

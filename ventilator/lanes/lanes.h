@@ -16,6 +16,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "ventilator/lanes/lane.h"
+#include "ventilator/lanes/loss_log.h"
 #include "ventilator/lanes/shares.h"
 #include "ventilator/mill.h"
 
@@ -57,6 +58,7 @@ class Lanes {
 
   // ---- chunks ---------------------------------------------------------------------------------
   void Send(Instant now, Lane& lane, Chunk chunk, pb::Envelope envelope, Outbox& outbox);
+  void SendMore(Instant now, Lane& lane, Outbox& outbox);  // of its flow
   Chunk& AddChunk(Lane& lane, Chunk chunk);
   Chunks TakeChunks(Lane& lane);
   Chunks::iterator Remove(Lane& lane, Chunks::iterator chunk);
@@ -64,7 +66,9 @@ class Lanes {
   // Call this when the batch is cancelled or closed: none of its chunks is outstanding any more.
   void Forget(uint32_t batch);
   bool AllTerminal(const Chunk& chunk);
-  void LoseAll(Instant now, Lane& lane, Chunk& chunk, Loss loss);
+  // A living worker loses the chunk. `why` is as in LossLog.
+  void LoseAll(Instant now, Lane& lane, Chunk& chunk, const char* why);
+  LossLog& losses() { return losses_; }
   void LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Loss loss);
   void MarkHungry(const Lane& lane) { hungry_.push_back(lane.token); }
   // Lanes in which room may have appeared since the last call.
@@ -94,6 +98,7 @@ class Lanes {
   std::map<uint64_t, Lane> lanes_;  // by token; they stay where they are
   Index by_token_, by_incarnation_, lane_of_chunk_, lane_of_peer_;
   Shares shares_;
+  LossLog losses_{mill_};
   std::vector<uint64_t> hungry_;
   uint64_t wishes_version_ = 0;  // of the state that NoteWishes saw last
   bool had_wishes_ = false;

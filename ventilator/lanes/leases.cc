@@ -99,7 +99,7 @@ void Leases::Ping(Instant now, Lane& lane, Outbox& outbox) {
   pb::Envelope envelope = Reply(lane);
   envelope.mutable_lease_reply()->set_ask(true);
   envelope.mutable_lease_reply()->set_sequence(++lane.asks);
-  const Duration every = PingEvery(now, lane);
+  const Duration every = std::max(PingEvery(now, lane), lane.ping_gap);
   envelope.mutable_lease_reply()->set_next_us(static_cast<uint64_t>(every.count()));
   outbox.Send(lane.lease, std::move(envelope));
   lane.asked = std::min(lane.asked, now);
@@ -175,9 +175,11 @@ void Leases::OnDeath(Instant now, uint64_t incarnation, const pb::DeathReport& r
 void Leases::Tick(Instant now, Outbox& outbox) {
   const std::vector<uint64_t> due = lanes_.TakeDue(now);
   LeaseTick(now, due, outbox);
+  lanes_.losses().Tick(now);
   for (const uint64_t token : due) {
     Lane* lane = lanes_.ByToken(token);
     if (lane == nullptr) continue;  // its lease has ended
+    lanes_.SendMore(now, *lane, outbox);
     if (now >= lane->ping_due) Ping(now, *lane, outbox);
     if (!lane->endpoint.empty() && now >= lane->probe_due) Probe(now, *lane, outbox);
     lanes_.Wake(*lane, lanes_.DeadlineOf(*lane));
@@ -292,11 +294,15 @@ void Leases::Strip(Instant now, Lane& lane) {
   const auto running = lane.PresumedRunning();
   for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
     Chunk& chunk = it->second;
-    const bool may_rerun = !mill_.Find(chunk.batch)->spec.no_rerun();  // R151
+    const bool is_delivering = chunk.finished && lane.has_result_flow;
+    const bool may_rerun = !mill_.Find(chunk.batch)->spec.no_rerun() && !is_delivering;  // R151
+    const uint64_t held = chunk.live();
     for (uint64_t index = 0; may_rerun && index < chunk.tasks.size(); ++index) {
       if (!running.contains({chunk.id, index}))
         lanes_.LoseIndex(now, lane, chunk, index, Loss::kLost);
     }
+    lanes_.losses().Add(now, lane, chunk.batch, held - chunk.live(),
+                        "its connection to the ventilator has ended");
     it = lanes_.RemoveIfEmpty(lane, it);
   }
 }
@@ -305,6 +311,8 @@ void Leases::Excuse(Duration pause) {  // R55
   for (auto& [token, lane] : lanes_.all()) {
     lane.opened += pause;
     lane.heard += pause;
+    lane.moved += pause;
+    if (lane.flow != nullptr) lane.flow->ForgiveStall(After(lane.flow->stalled_since(), pause));
     lane.changed += pause;
     lane.unreachable = After(lane.unreachable, pause);
     lane.asked = After(lane.asked, pause);
@@ -312,6 +320,7 @@ void Leases::Excuse(Duration pause) {  // R55
       chunk.sent += pause;
       chunk.finished_at += pause;
       chunk.resent_at += pause;
+      chunk.resend_due = After(chunk.resend_due, pause);
     }
   }
 }

@@ -35,7 +35,8 @@ void Opening::OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::
                      : row == Row::kResume ? pb::RESEND
                                            : pb::ADOPT);
   }
-  for (auto& [id, chunk] : before) lanes_.LoseAll(now, *lane, chunk, Loss::kLost);  // not named
+  for (auto& [id, chunk] : before)
+    lanes_.LoseAll(now, *lane, chunk, "it has reconnected without them");
   if (!lane->chunks.empty()) lanes_.MarkHungry(*lane);  // The shares must count them.
   if (missing_.has_value()) missing_->erase(incarnation);
   if (!lane->endpoint.empty()) Grant(*lane, outbox);
@@ -78,6 +79,10 @@ void Opening::Introduce(Instant now, PeerId from, const pb::LeaseHello& hello, L
   const Duration left = Micros(static_cast<int64_t>(hello.time_left_us()));
   lane.ends = left == Duration{0} ? kNever : now + left;  // R168
   lane.spool_bytes = hello.spool_bytes();
+  if (lane.flow == nullptr && hello.revision() >= kRevisionFlows &&
+      mill_.options.endpoints.has_flows()) {
+    lane.flow = std::make_unique<Outflow>(PeerId{Channel::kLane, lane.token}, lane.nonce);
+  }
   lanes_.Heard(now, from, lane);
   lanes_.Changed(now, lane);
   lanes_.ProbeFrom(now, lane);
@@ -100,7 +105,8 @@ void Opening::OnFailed(Instant now, const LaneFailed& failed) {
       ". The worker retries; to make room, free a port in the range of --lane-ports, or stop a "
       "worker");
   Chunks before = lanes_.TakeChunks(*lane);
-  for (auto& [id, chunk] : before) lanes_.LoseAll(now, *lane, chunk, Loss::kLost);
+  for (auto& [id, chunk] : before)
+    lanes_.LoseAll(now, *lane, chunk, "its new lane could not be opened");
   lanes_.SetReady(now, *lane, false);
   lanes_.Erase(now, *lane);
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace fanmill::ventilator {
 namespace {
@@ -17,9 +18,9 @@ Instant LastLackOfRoom(Instant now, const Mill& mill, const Chunk& chunk) {
   return batch->lacks_sink_room ? now : std::max(for_all, batch->sink_room_since);
 }
 
-// A report names the outstanding chunk. A chunk that is `finished` is so since finished_at, or
-// since it was last told RESEND.
-Row JudgeHeld(Instant now, const Mill& mill, const Lane& lane, const Chunk& here) {
+// A report names an outstanding chunk whose results travel without a flow, so only the time can
+// show a loss. The chunk is `finished` since finished_at, or since its last RESEND. R253
+Row JudgeByTime(Instant now, const Mill& mill, const Lane& lane, const Chunk& here) {
   if (!here.finished || mill.SinkIsSilent(now)) return Row::kKeep;  // no ack can be late
   // On a slow link, its results may wait behind those that still arrive.
   const Instant moved = lane.last_ack.chunk_sent < here.finished_at ? lane.last_ack.at : Instant{};
@@ -29,11 +30,62 @@ Row JudgeHeld(Instant now, const Mill& mill, const Lane& lane, const Chunk& here
   return waited(here.finished_at) > mill.options.resend_after ? Row::kResend : Row::kKeep;
 }
 
+// A report names an outstanding chunk whose results travel in a flow. R30 to R32
+Row JudgeInFlow(Instant now, const Mill& mill, const Lane& lane, const pb::HeldChunk& held,
+                Chunk& here) {
+  if (!held.finished() || held.is_sending() || mill.SinkIsSilent(now)) {
+    here.last_row.reset();
+    here.resend_due = kNever;
+    const Duration patience = 2 * kStallLeases * mill.options.lease;
+    const bool is_dead = std::cmp_greater_equal(lane.results.stalled_us(), patience.count()) &&
+                         now >= lane.stall_excused + patience;
+    return is_dead && held.is_sending() && !here.late ? Row::kStuck : Row::kKeep;
+  }
+  here.last_row = std::min(here.last_row.value_or(UINT64_MAX), mill.sink_written);
+  if (mill.sink_durable < here.last_row) return Row::kKeep;
+  here.resend_due = std::min(here.resend_due, now + mill.options.resend_after);
+  if (now < here.resend_due) return Row::kKeep;
+  here.last_row.reset();
+  here.resend_due = kNever;
+  return Row::kResend;
+}
+
 // A report does not name the outstanding chunk.
-Row JudgeMissing(Instant now, const Mill& mill, const Chunk& here, uint64_t lane_through) {
+Row JudgeMissing(Instant now, const Mill& mill, const Lane& lane, const Chunk& here,
+                 uint64_t lane_through) {
   if (here.id <= lane_through) return Row::kLost;
-  const Duration patience = here.doubted ? kDoubtAfter : mill.options.lease;
-  return now > After(here.sent, patience) ? Row::kLostWithConnection : Row::kKeep;
+  Instant lost_at = After(here.sent, here.doubted ? kDoubtAfter : mill.options.lease);
+  if (lane.flow != nullptr && !here.doubted) {
+    lost_at = lane.flow->Has(here.id)
+                  ? After(lane.flow->stalled_since(), kStallLeases * mill.options.lease)
+                  : here.sent + kDoubtAfter;
+  }
+  return now > lost_at ? Row::kLostWithConnection : Row::kKeep;
+}
+
+void TakeResultFlow(Instant now, const Mill& mill, const pb::LeaseReport& report, Lane& lane) {
+  // An exchange costs about 400 bytes beside the report, and may use a fortieth of the link.
+  constexpr uint64_t kExchangeBytes = 400;
+  constexpr uint64_t kLinkParts = 40;
+  if (!lane.results.backlogs().empty()) lane.unsold_until = {};  // A limit may have ended. R251
+  lane.has_result_flow = report.has_flow();
+  lane.results = report.flow();
+  if (mill.SinkIsSilent(now)) lane.stall_excused = now;
+  uint64_t rate = lane.results.bytes_per_s();
+  if (rate == 0 && lane.HasUnsent()) rate = lane.flow->window().BytesIn(Seconds(1));
+  const uint64_t gap_ms =
+      rate == 0 ? 0 : (kExchangeBytes + report.ByteSizeLong()) * kLinkParts * 1000 / rate;
+  lane.ping_gap = std::min(Millis(static_cast<int64_t>(gap_ms)), mill.options.ping_quiet);
+}
+
+pb::Ranges EndedTasks(const Batch& batch, const Chunk& chunk) {
+  RangeSet ended;
+  for (const auto& [begin, end] : chunk.gone.ranges()) {
+    for (uint64_t index = begin; index < end; ++index) {
+      if (batch.states.IsTerminal(chunk.tasks[index])) ended.Add(chunk.tasks[index]);
+    }
+  }
+  return ended.Pack();
 }
 
 void NoteBusy(Lane& lane, uint32_t batch) {
@@ -126,6 +178,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   lanes_.CountHost(now, *lane);
   lanes_.CheckEnd(now, *lane);
   lane->spool_full = report.spool_room_bytes() == 0;
+  TakeResultFlow(now, mill_, report, *lane);
   const uint64_t unfinished = lane->unfinished;
   pb::Envelope envelope = leases_.BeginReply(*lane);
   pb::LeaseReply& reply = *envelope.mutable_lease_reply();
@@ -144,6 +197,9 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
     pb::Verdict& verdict = *reply.add_verdicts();
     verdict.set_chunk(held.chunk());
     verdict.set_kind(row == Row::kResend ? pb::RESEND : pb::DROP);
+    if (row != Row::kResend || !lane->has_result_flow) continue;
+    const Chunk& chunk = lane->chunks.at(held.chunk());
+    *verdict.mutable_ended() = EndedTasks(*mill_.Find(chunk.batch), chunk);
   }
   if (kept > 0) mill_.Count(RuleOf(Row::kKeep), kept);
   JudgeUnreported(now, *lane, report);
@@ -223,6 +279,7 @@ Row Reports::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held) {
   const auto found = lane.chunks.find(held.chunk());
   if (found == lane.chunks.end()) return Row::kDropUnknown;
   Chunk& chunk = found->second;
+  if (lane.flow != nullptr) lane.flow->Withdraw(chunk.id);  // It has arrived, and needs no mark.
   RangeSet unfinished;
   if (held.finished()) {
     lane.Finish(chunk, now);
@@ -240,7 +297,8 @@ Row Reports::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held) {
   TakeReturned(now, lane, chunk, held);
   lanes_.RemoveIfEmpty(lane, found);
   if (!lane.chunks.contains(held.chunk())) return Row::kDropUnknown;
-  const Row row = JudgeHeld(now, mill_, lane, chunk);
+  const Row row = lane.has_result_flow ? JudgeInFlow(now, mill_, lane, held, chunk)
+                                       : JudgeByTime(now, mill_, lane, chunk);
   if (row == Row::kResend) {
     if (!chunk.resent) chunk.resent_at = now;
     chunk.resent = true;
@@ -279,7 +337,8 @@ void Reports::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& re
   for (auto it = lane.chunks.begin(); it != lane.chunks.end() && it->first <= named_through;) {
     Chunk& chunk = it->second;
     const bool is_held = std::ranges::binary_search(held, chunk.id);
-    const Row row = is_held ? Row::kKeep : JudgeMissing(now, mill_, chunk, report.lane_through());
+    const Row row =
+        is_held ? Row::kKeep : JudgeMissing(now, mill_, lane, chunk, report.lane_through());
     if (row == Row::kKeep) {
       ++it;
       continue;
@@ -291,7 +350,7 @@ void Reports::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& re
       batch.awaited_heartbeat = mill_.member.newest() + 1;
       mill_.member.News(now);
     }
-    lanes_.LoseAll(now, lane, chunk, Loss::kLost);
+    lanes_.LoseAll(now, lane, chunk, "they have not arrived over its lane");
     it = lanes_.Remove(lane, it);
   }
 }
@@ -301,7 +360,7 @@ void Reports::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& re
 void Reports::StopFeeding(Instant now, Lane& lane, Chunk& chunk) {
   lanes_.Doubt(now, lane);
   chunk.late = true;
-  lanes_.LoseAll(now, lane, chunk, Loss::kLost);
+  lanes_.LoseAll(now, lane, chunk, "its results do not reach the sink");
 }
 
 void Reports::OnFinished(Instant now, PeerId from, uint64_t incarnation,

@@ -36,7 +36,7 @@ std::string_view WhyUnsuited(const Lane& lane, const Batch& batch, Suitability::
 bool Admits(Instant now, const Lane& lane, Batch& batch, std::string_view* unfit) {
   const Suitability suits = Suits(lane.offer, batch.needs);
   if (!suits && unfit != nullptr) *unfit = WhyUnsuited(lane, batch, suits.lack);
-  return suits && batch.hosts.Share(now, lane.host) != 0;  // R116
+  return suits && TasksAllowed(now, lane, batch) != 0;
 }
 
 }  // namespace

@@ -35,7 +35,10 @@ class ChunkFiller {
         batch_(batch),
         lane_(lane),
         slots_of_all_(slots_of_all),
-        tasks_max_(batch.hosts.Share(now, lane.host)),
+        tasks_max_(TasksAllowed(now, lane, batch)),
+        bytes_max_(std::min<uint64_t>(kChunkPayloadBytesMax, lane.flow != nullptr
+                                                                 ? lane.flow->window().bytes()
+                                                                 : UINT64_MAX)),
         unfinished_(lane.windows.Unfinished(batch.id)),
         // R151: a task that may not run again is lost with its worker, so it waits behind none.
         taken_places_(sharing.set_aside + (batch.spec.no_rerun()
@@ -73,7 +76,7 @@ class ChunkFiller {
     return chunk_.tasks.size() < std::min(tasks_max_, TasksOfOneTurn()) &&
            work_ns_ + cost <= work_max && cost != 0 &&
            batch_.blocks.SameKind(chunk_.tasks[0], task) &&
-           payload_bytes_ + batch_.blocks.PayloadSize(task) <= kChunkPayloadBytesMax;
+           payload_bytes_ + batch_.blocks.PayloadSize(task) <= bytes_max_;
   }
 
   void Take(uint64_t task) {
@@ -161,7 +164,7 @@ class ChunkFiller {
     uint64_t task = first + 1;
     for (; task < end; ++task) {
       bytes += blocks.PayloadSize(task);
-      if (bytes > kChunkPayloadBytesMax) break;
+      if (bytes > bytes_max_) break;
     }
     return task - first;
   }
@@ -171,7 +174,8 @@ class ChunkFiller {
   Batch& batch_;
   const Lane& lane_;
   const uint64_t slots_of_all_;
-  const uint64_t tasks_max_;  // R116
+  const uint64_t tasks_max_;
+  const uint64_t bytes_max_;  // unless the first task has more
   const uint64_t unfinished_;
   const double taken_places_;
   double tasks_per_place_ = 1;
@@ -192,6 +196,10 @@ uint64_t CostUsMax(Instant now, const Lane& lane, const Batch& batch) {
 bool SpoolHasRoom(const Lane& lane) {
   const uint64_t spool = lane.spool_bytes == 0 ? kSpoolBytesAssumed : lane.spool_bytes;
   return lane.chunks.empty() || lane.undurable_bytes < spool;
+}
+
+uint64_t TasksAllowed(Instant now, const Lane& lane, const Batch& batch) {
+  return std::min(batch.hosts.Share(now, lane.host), lane.TasksAllowed(batch.id));
 }
 
 // Many slots ask for much: with more ahead they ask more rarely.

@@ -77,6 +77,8 @@ inline bool HasTime(Instant now, const Lane& lane, const Batch& batch, uint64_t 
          Micros(static_cast<int64_t>(batch.costs.TimeWantedNs(task) / 1000)) <= lane.ends - now;
 }
 bool SpoolHasRoom(const Lane& lane);  // R24, R41
+// Returns how many further tasks of the batch the lane's host and link allow. R116, R251
+uint64_t TasksAllowed(Instant now, const Lane& lane, const Batch& batch);
 
 // Returns the task that the lane would get next. With `free_memory`, it passes over tasks that run
 // alone and retries that need more. If it finds none, `unfit` may get the resource that is lacking.

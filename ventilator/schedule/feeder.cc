@@ -222,6 +222,7 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
     mill_.Count(Suits(lane.offer, batch.needs) ? "R116" : "R94");
     return false;
   }
+  if (lane.TasksAllowed(batch.id) == 0) return false;
   const uint64_t slots = lanes_.ready_slots();
   pb::TaskChunk tasks;
   MadeChunk made = MakeChunk(now, batch, lane, slots, SharingOf(lane, first, false, slots), tasks);
@@ -430,7 +431,7 @@ bool Feeder::Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid
     lanes_.shares().Release(lane, shares);
     const uint64_t left = StartableNow(shares) - std::min(StartableNow(shares), shares.awaited);
     const uint64_t tasks = std::min({has_rivals_ ? uint64_t{1} : room.PlacesFor(now, bid), left,
-                                     batch.hosts.Share(now, lane.host)});
+                                     TasksAllowed(now, lane, batch)});
     if (tasks > 0) Reserve(now, lane, bid, tasks);
     return tasks > 0;
   }

@@ -11,7 +11,7 @@ namespace {
 constexpr uint64_t kRecallWorthNs = 1'000'000;
 
 bool MayRun(Instant now, const Lane& lane, const Batch& batch) {
-  return Suits(lane.offer, batch.needs) && batch.hosts.Share(now, lane.host) > 0;
+  return Suits(lane.offer, batch.needs) && TasksAllowed(now, lane, batch) > 0;
 }
 
 // The last task that the chunk still holds: a recall returns it first.
@@ -25,6 +25,7 @@ uint64_t LastTask(const Chunk& chunk) {
 
 bool TakesMore(const Mill& mill, const Lane& lane) {
   if (!lane.IsFed() || mill.sink_room == 0 || mill.IsLeaving(lane.number)) return false;
+  if (lane.HasUnsent()) return false;  // R251
   if (lane.chunks.size() != 1) return true;
   const Chunk& only = lane.chunks.begin()->second;
   const Batch* batch = mill.Find(only.batch);
@@ -56,7 +57,7 @@ void Recalls::RecallForIdle(Instant now, Outbox& outbox) {
   uint64_t most = 0;
   for (const auto& [token, lane] : lanes_.all()) {
     const uint64_t unstarted = lane.cpus > lane.slots ? lane.cpus - lane.slots : 0;
-    if (lane.ready && unstarted > most) {
+    if (lane.ready && !lane.HasUnsent() && unstarted > most) {
       busiest = &lane;
       most = unstarted;
     }

@@ -1,0 +1,122 @@
+#include "worker/result_flow.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace fanmill::worker {
+namespace {
+
+constexpr Duration kBacklogAim = Seconds(1);
+constexpr Duration kRateMeasuredFor = Seconds(2);
+
+// The small results of a batch do not wait behind its large outputs.
+uint64_t SmallTrack(uint32_t batch) { return uint64_t{batch} * 2; }
+uint64_t LargeTrack(uint32_t batch) { return SmallTrack(batch) + 1; }
+
+}  // namespace
+
+void ResultFlow::Add(Instant now, const ResultPacket& packet, bool is_repeated, Outbox& outbox) {
+  const pb::ResultChunk& results = packet.envelope->results();
+  if (packet.large.empty()) {
+    flow_.Add(now, {packet.envelope, {}},
+              {results.chunk(), SmallTrack(results.batch()), is_repeated});
+    flow_.Send(now, context_.member.identity(), outbox);
+    if (!flow_.HasUnsent()) return;
+  }
+  Backlog& backlog = backlogs_[results.batch()];
+  backlog.tasks += results.tasks().count();
+  backlog.bytes += packet.SpoolBytes();
+  backlog.run = Micros(static_cast<int64_t>(results.run_us(0)));
+}
+
+bool ResultFlow::WantsPart(uint32_t batch) const {
+  return flow_.UnsentBytes(LargeTrack(batch)) < kPartBytes / 4;
+}
+
+// The result is sliced, so that its credit comes at once.
+void ResultFlow::AddPart(Instant now, OutputTransfer::Part part) {
+  for (Wire& message : part.messages) {
+    const bool is_result = message.envelope->has_results();
+    flow_.Add(now, std::move(message), {part.chunk, LargeTrack(part.batch), is_result});
+  }
+}
+
+bool ResultFlow::Settle(Instant now, bool is_spool_full, Outbox& outbox) {
+  flow_.Send(now, context_.member.identity(), outbox);
+  bool has_news = false;
+  for (auto at = backlogs_.begin(); at != backlogs_.end();) {
+    auto& [batch, backlog] = *at;
+    const bool is_held = IsTooLong(batch, backlog, is_spool_full);
+    if (is_held != held_back_.Contains(batch)) {
+      context_.Count("R251");
+      has_news = backlog.is_limited = true;
+      if (is_held) held_back_.Add(batch);
+      if (!is_held) held_back_.Remove(batch);
+    }
+    const bool is_over = WaitingBytes(batch) == 0;
+    has_news = has_news || (is_over && backlog.is_limited);
+    at = is_over ? backlogs_.erase(at) : std::next(at);
+  }
+  MeasureRate(now);
+  return has_news;
+}
+
+uint64_t ResultFlow::WaitingBytes(uint32_t batch) const {
+  return flow_.UnsentBytes(SmallTrack(batch)) + flow_.UnsentBytes(LargeTrack(batch)) +
+         outputs_.UnreadOf(batch).bytes;
+}
+
+// These bytes keep the link busy until a task that starts now has ended.
+uint64_t ResultFlow::AllowedBytes(const Backlog& backlog) const {
+  return flow_.window().BytesIn(kBacklogAim + backlog.run);
+}
+
+bool ResultFlow::IsTooLong(uint32_t batch, const Backlog& backlog, bool is_spool_full) const {
+  const uint64_t margin = held_back_.Contains(batch) ? flow_.window().bytes() / 2 : 0;
+  if (is_spool_full) return WaitingBytes(batch) + margin > flow_.window().bytes();
+  const uint64_t allowed = AllowedBytes(backlog) - margin;
+  if (flow_.UnsentBytes(SmallTrack(batch)) > allowed) return true;
+  // A single large output does not stop the other tasks of its batch.
+  return outputs_.UnreadOf(batch).results > 1 && WaitingBytes(batch) > allowed;
+}
+
+void ResultFlow::MeasureRate(Instant now) {
+  if (backlogs_.empty() || flow_.is_told_to_wait()) {
+    measured_since_ = kNever;
+    bytes_per_s_ = 0;
+    return;
+  }
+  if (measured_since_ != kNever) {
+    const uint64_t bytes = flow_.confirmed_bytes() - confirmed_before_;
+    if (now < measured_since_ + kRateMeasuredFor || bytes == 0) return;
+    const uint64_t newest =
+        bytes * 1000 / static_cast<uint64_t>((now - measured_since_) / Millis(1));
+    bytes_per_s_ = bytes_per_s_ == 0 ? newest : (bytes_per_s_ + newest) / 2;
+  }
+  measured_since_ = now;
+  confirmed_before_ = flow_.confirmed_bytes();
+}
+
+bool ResultFlow::TakeStall(Instant now, Duration lease) {
+  if (now < After(std::max(flow_.stalled_since(), replaced_at_), kStallLeases * lease))
+    return false;
+  replaced_at_ = now;
+  return true;
+}
+
+void ResultFlow::Describe(Instant now, pb::ResultFlow& report) const {
+  report.set_bytes_per_s(bytes_per_s_);
+  report.set_stalled_us(
+      static_cast<uint64_t>((now - std::min(now, flow_.stalled_since())).count()));
+  for (const auto& [batch, backlog] : backlogs_) {
+    pb::Backlog& entry = *report.add_backlogs();
+    entry.set_batch(batch);
+    entry.set_bytes(WaitingBytes(batch));
+    if (!backlog.is_limited) continue;
+    const uint64_t fitting = AllowedBytes(backlog) / (backlog.bytes / backlog.tasks + 1);
+    entry.set_tasks_max(
+        held_back_.Contains(batch) ? 0 : std::max<uint64_t>(fitting, context_.options.slots));
+  }
+}
+
+}  // namespace fanmill::worker
