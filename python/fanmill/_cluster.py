@@ -304,7 +304,8 @@ class _Submission:
     batch: int = 0
     pid: int = 0  # the process that has to cancel the batch
 
-    def open(self, connection: Connection, patience: float) -> pb.BatchOpened:  # R80
+    def open(self, connection: Connection, patience: float,
+             awaits_link: bool = True) -> pb.BatchOpened:  # R80
         request = self.request
         with connection.link("ventilator") as link:
             if not request.token_low:
@@ -315,7 +316,7 @@ class _Submission:
                 self.pid = os.getpid()
             opened = link.ask(pb.Envelope(open_batch=request),
                               lambda reply: reply.batch_opened.token_low == request.token_low,
-                              patience).batch_opened
+                              patience, awaits_link).batch_opened
         if not opened.batch:
             self.pid = 0
             raise Error(printable(opened.error))
@@ -347,7 +348,7 @@ class _Submission:
             if connection.is_ending():  # most likely the controller is gone
                 connection.command(pb.Command.ENDPOINTS, patience=REPEAT_S)
             if not self.batch:  # Ctrl-C came before the reply
-                self.open(connection, _REOPEN_S)
+                self.open(connection, _REOPEN_S, awaits_link=False)
             cancel(connection, self.batch, self.request.spec.grace_us / 1e6 + connection.patience)
         except Error as error:
             if self.batch:

@@ -66,13 +66,13 @@ class Inputs:
         return self._decode(block.value(task, Store(self._connection, self._watch)))
 
     def _fetch(self) -> bool:
-        """Returns False if the ventilator is silent, or has not stored more yet (R113)."""
+        """Returns False if the ventilator has not replied, or has not stored more yet (R113)."""
         request = self._request
         with self._connection.link("ventilator") as link:
             try:
                 reply = link.ask(pb.Envelope(values_request=request),
                                  lambda reply: reply.values_reply.request == request.request,
-                                 REPEAT_S).values_reply
+                                 REPEAT_S, awaits_link=False).values_reply
             except Unavailable:
                 return False
         if reply.error:

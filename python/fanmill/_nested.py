@@ -136,6 +136,7 @@ class _Slots:
     def _holders(self, number: int) -> set[str]:
         """Returns the tasks on the suiting workers (R164) if the batch only waits for room."""
         batch = self.batches.get(number, pb.BatchProgress())
+        # WAIT_LINK is no lack of room: the results arrive without a free slot (R252).
         if batch.wait_kind not in (pb.WAIT_NONE, pb.WAIT_TURN) or not (
                 batch.startable or batch.outstanding):
             return set()

@@ -34,6 +34,8 @@ def read_pages(connection: Connection, watch: Watch, store: Store,
             if page:
                 if page.rows or not page.lacks_room:
                     watch.on_progress()  # the caller stops waiting here
+                if writer:
+                    writer.link.flush()
                 yield page
                 if os.getpid() != pid:
                     raise Error("a forked process cannot continue an iterator of its parent")
@@ -94,16 +96,17 @@ class Cursor:
             page = message.read_reply
             if page.request != request.request:
                 continue
-            request.request = next(self._requests)
+            request.request, self._is_sent = next(self._requests), False
             if not page.error and not page.HasField("closed"):
                 request.used = max(request.cursor, 1) if self.is_used else 0
                 request.cursor, request.epoch = page.next, message.epoch
                 self._send()
             return page
-        if time.monotonic() > self._repeat_at:
+        if time.monotonic() > self._repeat_at and (not self._is_sent or self.link.may_repeat()):
             self._send()
         return None
 
     def _send(self) -> None:
         self.link.send(self._message)
+        self._is_sent = True
         self._repeat_at = time.monotonic() + REPEAT_S

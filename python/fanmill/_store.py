@@ -324,9 +324,14 @@ class Store:
                     self._watch.on_progress()
                     yield reply, views
                     heard = time.monotonic()
-                elif time.monotonic() > heard + pause:  # a slow network needs ever longer pauses
-                    for number in asked.keys() - replies.keys():
-                        link.send(pb.Envelope(stamp=stamp), asked[number][0].as_field())
+                elif time.monotonic() > heard + pause and link.may_repeat():
+                    for number in sorted(asked.keys() - replies.keys()):
+                        request = asked[number][0]
+                        if request.pieces and link.has_flows:  # the next hold shows what is lost
+                            request = Request(pb.StoreRequest(batch=self._watch.batch,
+                                                              request=number))
+                        link.send(pb.Envelope(stamp=stamp), request.as_field())
+                    # Without flows, a slow network needs ever longer pauses.
                     heard, pause = time.monotonic(), pause * 1.5
                 else:
                     await_message(link)

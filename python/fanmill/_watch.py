@@ -52,6 +52,8 @@ class Watch:
 
     def check(self) -> None:
         now = time.monotonic()
+        if now >= self._look_at:
+            self._look_at = max(self._look_at, self._connection.moved_at + _STILL_S)
         if now < min(self._look_at, self._deadline):
             return
         level, reason = self.look()

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import collections
 import itertools
+import math
 import time
 from typing import Any, Callable, Iterable, Iterator, Sized
 
@@ -110,12 +111,14 @@ class Writer:
         self._source = source
         self._ahead = ahead
         self._room = opened.room_bytes
-        self._unsaved: collections.deque[pb.Envelope] = collections.deque()
+        # Each append has its number on the link.
+        self._unsaved: collections.deque[tuple[pb.Envelope, int]] = collections.deque()
         self._unsaved_bytes = 0
         # The next append waits here while the sink lacks space, because reading results frees some.
         self._next: tuple[pb.Envelope, Parcel | None] | None = None
         self._ask_for_room_at = 0.0
         self._must_resend = False
+        self._may_have_gap = False
         self._is_sealing = False
         self._contact = time.monotonic()
 
@@ -124,20 +127,23 @@ class Writer:
         for message in self.link.receive():
             if message.appended.batch == self.batch:
                 self._on_appended(message.appended)
-        if self.is_sealed or self.refusal:
+        # The iterable may block, so it waits until the last append has left.
+        if self.is_sealed or self.refusal or self.link.has_unsent():
             return False
         quiet = time.monotonic() - self._contact
         if self._source.is_over and not self._unsaved and not self._next:
             if not self._is_sealing or quiet > REPEAT_S:
                 self._is_sealing = True
                 self._send(pb.Envelope(seal=pb.Seal(batch=self.batch, tasks=self.durable)))
-        elif quiet > self._quiet_max():
-            self._must_resend = True  # from the durable count, which an empty append requests
+        elif quiet > self._quiet_max() and (
+                not self._unsaved or self.link.has_passed(self._unsaved[0][1])):
+            # An empty append requests the durable count.
+            self._must_resend = bool(self._unsaved) or not self.link.has_flows
             self._send(self._append(self.durable, []))
         return self._send_next() if self._next else self._add()
 
     def _quiet_max(self) -> float:
-        if self._room and self._unsaved_bytes > APPEND_BYTES_AIM // 4:
+        if self._room and self._unsaved_bytes > APPEND_BYTES_AIM // 4 and not self.link.has_flows:
             return 3 * REPEAT_S  # A slow link needs that for a full append.
         return REPEAT_S if self._unsaved or not self._room else _IDLE_S
 
@@ -149,20 +155,26 @@ class Writer:
             raise Error(f"the ventilator has lost saved tasks of batch {self.batch}: it had "
                         f"{self.durable} and now has {reply.tasks}. Unless its state was "
                         "restored, check its disk")
-        if reply.tasks > self.durable:
+        if has_grown := reply.tasks > self.durable:
             self._contact = time.monotonic()
         self.durable, self._room, self.is_sealed = reply.tasks, reply.room_bytes, reply.sealed
-        while self._unsaved and self._unsaved[0].append.first < self.durable:
-            self._unsaved_bytes -= self._unsaved.popleft().append.ByteSize()
-        if self._room and self._must_resend:
-            for message in self._unsaved:
-                self._send(message)
-        self._must_resend = not self._room  # R82: a full ventilator drops appends
+        while self._unsaved and self._unsaved[0][0].append.first < self.durable:
+            self._unsaved_bytes -= self._unsaved.popleft()[0].append.ByteSize()
+        # R81: Behind an append that has passed, only its loss leaves the count as it was.
+        if self._room and self._must_resend and not (has_grown and self.link.has_flows):
+            self._unsaved = collections.deque((each, self._send(each)) for each, _ in self._unsaved)
+            self._may_have_gap = False
+        # R82: A full ventilator drops appends. With flows, the writer asks before it repeats them.
+        self._must_resend = not self._room and not self.link.has_flows
+        self._may_have_gap = bool(self._unsaved) and self.link.has_flows and (
+            self._may_have_gap or not self._room)
+        if self._may_have_gap and self._room:
+            self._contact = -math.inf
 
     def _add(self) -> bool:
         first = self._source.taken
         under_way = first - self.consumed
-        if (self._source.is_over or under_way >= self._ahead
+        if (self._source.is_over or under_way >= self._ahead or self._may_have_gap
                 or len(self._unsaved) >= _UNSAVED_APPENDS_MAX
                 or self._unsaved_bytes >= min(self._room, _UNSAVED_BYTES_MAX)):
             return False
@@ -188,9 +200,8 @@ class Writer:
         self._next = None
         if not self._unsaved:
             self._contact = time.monotonic()
-        self._unsaved.append(message)
+        self._unsaved.append((message, self.link.send(message)))
         self._unsaved_bytes += message.append.ByteSize()
-        self.link.send(message)
         return True
 
     def _pack_last(self, values: list[bytes]) -> tuple[Parcel | None, bytes]:
@@ -209,6 +220,7 @@ class Writer:
             batch=self.batch, first=first, count=len(values), payload_size=list(map(len, values)),
             payloads=b"".join(values)))
 
-    def _send(self, message: pb.Envelope) -> None:
-        self.link.send(message)
+    def _send(self, message: pb.Envelope) -> int:
+        number = self.link.send(message)
         self._contact = time.monotonic()
+        return number

@@ -6,7 +6,7 @@ if(NOT FANMILL_SANITIZE)
   list(APPEND names executor_detach executor_edits executor_futures executor_hosts executor_imports
        executor_assigned executor_modules executor_process
        executor_races executor_settings executor_space executor_state executor_steer
-       dialer ticket transfer)
+       dialer flow slow_link ticket transfer)
 endif()
 foreach(name IN LISTS names)
   add_test(NAME python_${name}_test

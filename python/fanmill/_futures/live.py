@@ -41,6 +41,7 @@ class LiveOutput:
         self._old: dict[int, Calls] = {}  # the tasks of the last round
         self._round: list[int] = []
         self._asked: tuple[int, int] | None = None  # the request and its task
+        self._message = pb.Envelope()  # of that request
         self._begun = self._due = 0.0
 
     def links(self) -> list[Link]:
@@ -54,6 +55,10 @@ class LiveOutput:
                 self._on_reply(self._asked[1], message)
         now = time.monotonic()
         if now < self._due:
+            return
+        if self._asked and self._link.has_flows:  # a new number would fetch the same bytes again
+            if self._link.may_repeat():
+                self._ask(self._message, *self._asked)
             return
         if not self._begun:
             running = self._backlog.started()
@@ -106,6 +111,7 @@ class LiveOutput:
 
     def _ask(self, message: pb.Envelope, number: int, task: int) -> None:
         self._link.send(message)
+        self._message = message
         self._asked, self._due = (number, task), time.monotonic() + REPEAT_S
 
     def _on_reply(self, task: int, message: pb.Envelope) -> None:

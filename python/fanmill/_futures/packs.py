@@ -6,6 +6,7 @@ import time
 from typing import Any, Iterator
 
 from .._codec import VALUE_BYTES_MAX
+from .._connection import Link
 from .._errors import Error, printable
 from .._function import HOME
 from .._store import ASK_FOR_ROOM_S, Item, NoRoom, Store
@@ -68,8 +69,8 @@ class Packs:
         self.costs_us: list[int] = []
         self._backlog = backlog
 
-    def begin(self, store: Store) -> None:
-        """Takes the store of the batch, before the first pack."""
+    def begin(self, store: Store, link: Link) -> None:
+        """Takes the store of the batch and the link of its writer, before the first pack."""
 
     def on_result(self, task: int) -> None:
         """Frees what only this task has needed."""
@@ -114,14 +115,16 @@ class SharedPacks(Packs):
         self._weights: dict[int, int] = {}  # by task
         self._weight = 0
 
-    def begin(self, store: Store) -> None:
+    def begin(self, store: Store, link: Link) -> None:
         self._store = store
+        self._link = link
         self._uploads = Uploads(store, self._is_current)
 
     def take(self, most: int, under_way: int) -> list[bytes]:
         """Only the last task of an append can have files. Only packs that go ahead share one."""
         values: list[bytes] = []
-        size = 0
+        # Calls that wait here for a slow link can still form larger packs, without a recall.
+        size, aim = 0, min(APPEND_BYTES_AIM, self._link.window_bytes())
         self.costs_us.clear()
         self._uploads.flush()
         while (calls := self._unsent or self._next()) and (value := self._send(calls)):
@@ -129,8 +132,7 @@ class SharedPacks(Packs):
             # A repeated pack overtakes those that wait ahead.
             self.costs_us.append(int(calls.is_claimed and self._backlog.has_ahead()))
             size += len(value)
-            if (self.last or calls.is_claimed or size > APPEND_BYTES_AIM
-                    or len(values) >= _APPEND_TASKS_MAX):
+            if self.last or calls.is_claimed or size > aim or len(values) >= _APPEND_TASKS_MAX:
                 break
         if not any(self.costs_us):
             self.costs_us.clear()

@@ -33,6 +33,7 @@ from .schedule import Calls
 from .steering import Steering
 
 _COUNT_PLACES_S = 1.0
+_COUNT_DELAY_S = 4.0  # the flows stand still during a count
 _NUDGE_S = 0.05
 _TOOLS_EXIT_S = 12.0  # R207
 
@@ -126,7 +127,7 @@ class Pump(threading.Thread):
             if not home.is_private:
                 folder = home.folder.path if self.first is self else ""
                 cleanup.callback(guard.start(connection, writer.batch, folder))
-            source.begin(writer.store)
+            source.begin(writer.store, writer.link)
             writer.store.owns_results = True
             self._live = LiveOutput(cleanup.enter_context(connection.link("ventilator")),
                                     writer.batch, connection.requests, self.backlog, self._on_stall)
@@ -167,6 +168,8 @@ class Pump(threading.Thread):
         nudge_at = 0.0
         while not self._kill_error:
             if page := cursor.next_page(watch):
+                if writer.link.has_unsent() and any(row.attachment for row in page.rows):
+                    writer.link.flush()  # the download of a large value blocks this thread
                 for result in decoder.results(page):
                     source.on_result(result.task)
                     self._on_result(result)
@@ -197,7 +200,8 @@ class Pump(threading.Thread):
                 for reader in backlog.open_readers():
                     reader.send_if_blocked()
                     del reader
-            if now > count_at:
+            if now > count_at and (now > count_at + _COUNT_DELAY_S
+                                   or not (cursor.link.is_busy() or writer.link.is_busy())):
                 self._count_places(connection)
                 count_at = time.monotonic() + _COUNT_PLACES_S
             elif await_message(cursor.link, writer.link, *self._live.links(),

@@ -1,0 +1,127 @@
+#!/usr/bin/python3
+"""A client behind a slow link and the door sends and receives each byte once (R246 to R249)."""
+import contextlib
+import os
+import socket
+import subprocess
+import threading
+import time
+
+import fanmill
+import harness
+import rig
+
+UP, DOWN = 0, 1
+BYTES_PER_S = 4e6
+STALL_S = 2.6  # longer than each timer that repeats a request or checks a socket
+INLINE, STORED = 900_000, 1_200_000
+
+
+class SlowLink:
+    """A proxy that counts bytes. All its connections share one rate in each direction."""
+
+    def __init__(self, target):
+        self.bytes = [0, 0]
+        self.events = [[], []]  # each has a count of bytes and an action, which blocks the link
+        self._target = target
+        self._locks = threading.Lock(), threading.Lock()
+        self._sockets = []
+        self._listener = socket.create_server(("127.0.0.1", 0))
+        self.port = self._listener.getsockname()[1]
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def cut(self):
+        self._end(*self._sockets)
+
+    def close(self):
+        self._end(self._listener, *self._sockets)
+        for each in self._listener, *self._sockets:
+            each.close()
+
+    def _accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                pair = self._listener.accept()[0], socket.create_connection(self._target)
+                self._sockets += pair
+                for way in UP, DOWN:
+                    pair[way].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                    threading.Thread(target=self._copy, args=(way, pair), daemon=True).start()
+
+    def _copy(self, way, pair):
+        with contextlib.suppress(OSError):
+            while data := pair[way].recv(16 << 10):
+                with self._locks[way]:
+                    time.sleep(len(data) / BYTES_PER_S)
+                    self.bytes[way] += len(data)
+                    if self.events[way] and self.bytes[way] > self.events[way][0][0]:
+                        self.events[way].pop(0)[1]()
+                pair[1 - way].sendall(data)
+        self._end(*pair)
+
+    def _end(self, *sockets):
+        for each in sockets:
+            with contextlib.suppress(OSError):
+                each.shutdown(socket.SHUT_RDWR)
+
+
+def stall():
+    time.sleep(STALL_S)
+
+
+class FarClient(rig.Test):
+    def setUp(self):
+        super().setUp()
+        parts = self.parts = self.enterContext(rig.Parts(self.folder))
+        with parts.connect() as admin:
+            admin._connection.revision()  # This waits for all servers.
+        parts.running["door"] = subprocess.Popen(
+            ["fanmill-relay", "--door", "0", "--state", parts.state, "--log-level", "error",
+             "--address-file", self.folder / "door"])
+        port = int(rig.text_of(self.folder / "door").rpartition(":")[2])
+        self.link = self.enterContext(contextlib.closing(SlowLink(("127.0.0.1", port))))
+        (parts.state / "door").write_text(f"127.0.0.1:{self.link.port}\n")
+        (ticket := self.folder / "ticket").touch(0o600)
+        ticket.write_text(rig.run("fanmill", "invite", "bob").stdout)
+        self.cluster = self.enterContext(fanmill.connect(key=ticket, patience=rig.LONG_S))
+
+    def echo(self, size, on_upload, on_download):
+        """Runs the actions in mid-transfer. Returns the copies in the busier direction."""
+        data = os.urandom(size)
+        with fanmill.Executor(1, cluster=self.cluster) as pool:
+            pool.submit(int).result(rig.LONG_S)
+            self.link.bytes = [0, 0]
+            self.link.events = [[(size // 2, on_upload)], [(size // 2, on_download)]]
+            self.assertTrue(pool.submit(bytes, data).result(rig.LONG_S) == data)
+            self.assertEqual(self.link.events, [[], []])
+            return max(self.link.bytes) / size
+
+    def restart(self, role):
+        self.parts.kill(role)
+        self.parts.start(role)
+
+    def test_a_stall_repeats_no_append_and_no_result(self):
+        self.assertLess(self.echo(INLINE, stall, stall), 1.15)
+
+    def test_a_stall_repeats_no_piece(self):
+        self.assertLess(self.echo(STORED, stall, stall), 1.15)
+
+    def test_a_stall_repeats_no_spec(self):
+        self.link.events[UP].append((50_000, stall))
+        self.cluster.submit(fanmill.Command("true"), [], env={"LARGE": "x" * 100_000})
+        self.assertLess(self.link.bytes[UP], 150_000)
+
+    def test_pieces_survive_a_cut(self):
+        self.echo(STORED, self.link.cut, self.link.cut)
+
+    def test_an_append_and_a_result_survive_kill_9(self):
+        self.echo(INLINE, lambda: self.restart("ventilator"), lambda: self.restart("sink"))
+
+    def test_an_append_leaves_before_the_iterable_blocks(self):
+        def items():
+            yield bytes(INLINE)
+            rig.until(lambda: self.link.bytes[UP] > INLINE)
+        self.cluster.submit("echo", items())
+
+
+if __name__ == "__main__":
+    harness.main()
