@@ -103,6 +103,12 @@ Json OfBatch(const client::BatchStatus& status, const Outlooks& outlooks) {
                {"halted", batch.halted().why()}};
   AddOutlook(batch, outlooks.Of(batch.batch()), json);
   AddSharing(status, json);
+  if (const pb::FullLink& link = batch.full_link(); batch.has_full_link() && !status.ended()) {
+    json["full_link"] = {{"bytes", link.bytes()},
+                         {"bytes_per_s", link.bytes_per_s()},
+                         {"workers", link.workers()},
+                         {"hosts", link.hosts()}};
+  }
   if (shown.withdrawn > 0) json["withdrawn"] = shown.withdrawn;
   if (status.is_cancelled() && !batch.cancelled_by().empty()) {
     json["cancelled_by"] = batch.cancelled_by();

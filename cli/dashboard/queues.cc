@@ -50,6 +50,8 @@ const char* WaitWords(v1::WaitKind kind) {
     case v1::WAIT_NO_WORKER:
     case v1::WAIT_FEW_WORKERS:
       return "waiting for workers";
+    case v1::WAIT_LINK:
+      return "waiting for a full link";
     case v1::WAIT_REMOTE:
       return "waiting for an object store";
     default:

@@ -11,6 +11,8 @@
 #include "cli/fleet/jobs/demand.h"
 #include "cli/fleet/jobs/job.h"
 #include "lib/core/count_text.h"
+#include "lib/core/limits.h"
+#include "lib/core/printable.h"
 #include "lib/core/size_text.h"
 
 namespace fanmill::cli {
@@ -52,6 +54,20 @@ uint64_t WorkersNeeded(const BatchStatus& status) {
 
 std::string WhyBatchWaits(const pb::BatchProgress& batch) {
   return absl::StrCat("batch ", batch.batch(), ": ", batch.waiting());
+}
+
+std::string FullLinkText(const pb::BatchProgress& batch) {  // R252
+  const pb::FullLink& link = batch.full_link();
+  const std::string hosts = Printable(absl::StrJoin(link.hosts(), ", "), kNameBytesMax);
+  const std::string senders =
+      std::cmp_greater(link.workers(), link.hosts_size())
+          ? absl::StrCat(CountText(link.workers(), "worker"), " (such as on ", hosts, ")")
+          : hosts;
+  return absl::StrCat("the link from ", senders, " to the sink is full: it carries ",
+                      BitRateText(link.bytes_per_s()), ", and ", SizeText(link.bytes()),
+                      " of results of batch ", batch.batch(),
+                      " wait for it. To end sooner, compress the outputs, or run the servers "
+                      "closer to the workers");
 }
 
 std::string HowToAddWorkers(const FleetFacts& facts) {
@@ -203,6 +219,7 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const Batc
             {"submitter_gone", name + " waits for more tasks, and its submitter cannot be reached",
              absl::StrCat("if the submitter has exited: fanmill cancel ", batch.batch())}};
   }
+  if (kind == pb::WAIT_LINK) return {BatchVerdict::kWaits, {"", FullLinkText(batch), ""}};
   if (!batch.waiting().empty()) return {BatchVerdict::kWaits, {"", WhyBatchWaits(batch), ""}};
   if (batch.set_aside().empty()) return {};
   return {BatchVerdict::kWaits,

@@ -150,6 +150,9 @@ std::vector<const Part*> CheckNames(const std::vector<Part>& parts, Findings& fi
 void CheckWorkers(const Examined& examined, Findings& findings) {
   const doctor::Evidence& evidence = examined.evidence;
   const std::vector<const Part*> workers = CheckNames(examined.parts, findings);
+  const bool has_full_link =
+      std::ranges::any_of(evidence.status.batches(), &pb::BatchProgress::has_full_link);
+  uint64_t late = 0;
   uint64_t passed = 0;
   uint64_t slowest_us = 0;
   for (const Part* worker : workers) {
@@ -161,8 +164,21 @@ void CheckWorkers(const Examined& examined, Findings& findings) {
       findings.Add("workers", SilenceOf(*worker));
     } else if (evidence.probes.contains(worker->member.incarnation()) &&
                evidence.ProbeOf(0).sink_us() != 0) {
-      if (auto problem = BrokenLeg(evidence, *worker)) findings.Add("workers", *std::move(problem));
+      std::optional<Problem> problem = BrokenLeg(evidence, *worker);
+      if (!problem.has_value()) continue;
+      // A late probe proves nothing on a full link. A dead path soon ends the readiness (R32).
+      if (has_full_link && worker->member.ready()) {
+        ++late;
+      } else {
+        findings.Add("workers", *std::move(problem));
+      }
     }
+  }
+  if (late > 0) {
+    findings.Remark(
+        "workers",
+        "the probes of " + CountText(late, "worker") +
+            " are late, probably because a link is full; to wait for them, raise --timeout");
   }
   if (workers.empty()) return findings.Pass("workers", "none has joined; batches wait for one");
   if (passed == 0) return findings.Skip("workers", "needs the ring");

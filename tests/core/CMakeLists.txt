@@ -10,7 +10,7 @@ add_library(schema STATIC schema.cc ${compiled_schema})
 target_compile_definitions(schema PRIVATE FANMILL_COMPILED_SCHEMA="${compiled_schema}")
 target_link_libraries(schema PUBLIC fanmill_core protobuf::libprotobuf)
 
-add_executable(core_test failed_results_test.cc needs_test.cc numbers_test.cc retry_on_test.cc sample_messages.cc sets_test.cc
+add_executable(core_test failed_results_test.cc flow_test.cc needs_test.cc numbers_test.cc retry_on_test.cc sample_messages.cc sets_test.cc
                steering_test.cc text_test.cc validate_chunks_test.cc validate_store_test.cc validate_test.cc wire_test.cc)
 target_link_libraries(core_test PRIVATE fanmill_core schema GTest::gtest_main)
 add_test(NAME core_test COMMAND core_test)

@@ -197,6 +197,11 @@ void AddFacts(Samples& samples) {
   v1::Piece& piece = *samples.Add(Channel::kFacts, v1::SINK).mutable_store_reply()->add_pieces();
   piece.set_name(std::string(32, 'n'));
   piece.set_bytes("bytes");
+  v1::Slice& slice = *samples.Add(Channel::kFacts, v1::SINK).mutable_slice();
+  slice.set_sequence(1);
+  slice.set_size(10);
+  slice.set_bytes("bytes");
+  samples.Add(Channel::kFacts, v1::SINK).mutable_credit()->set_sequence(1);
 }
 
 }  // namespace

@@ -96,6 +96,19 @@ TEST_F(DoctorFleet, GoesByTheKindOfAReasonAndNotByItsWords) {
   EXPECT_THAT(Causes(), ElementsAre("submitter_gone"));
 }
 
+TEST_F(DoctorFleet, NamesAFullLinkWithoutCallingItAProblem) {  // R252
+  batch().set_wait_kind(pb::WAIT_LINK);
+  pb::FullLink& link = *batch().mutable_full_link();
+  link.set_bytes(30 << 20);
+  link.set_bytes_per_s(80'000);
+  link.set_workers(1);
+  link.add_hosts("node1");
+  EXPECT_THAT(Causes(), IsEmpty());
+  EXPECT_THAT(
+      Judge().ToJson().dump(),
+      HasSubstr("the link from node1 to the sink is full: it carries 640 kbit/s, and 30 MiB"));
+}
+
 TEST_F(DoctorFleet, ReportsANeedThatNoWorkerOffersAlsoInAQueue) {  // R164
   AddReadyWorker();
   for (const pb::WaitKind kind : {pb::WAIT_TURN, pb::WAIT_EARLIER_BATCH}) {
