@@ -128,6 +128,9 @@ void Loop::ReceiveFrom(Line& line) {
     std::optional<Received> received = line.Receive();
     if (!received.has_value()) return;
     heard_control_ = heard_control_ || line.channel() == Channel::kControl;
+    if (line.channel() == Channel::kControl || line.channel() == Channel::kLease) {
+      quick_repeats_.Renew(Now(), SourceDescriptor(*received));
+    }
     // A connection outlives the revocation of its ticket, so each message is checked. R227
     const bool admits_tickets = line.bound() && sockets_.tickets() != nullptr;
     const std::string_view user = admits_tickets ? SourceUser(*received) : kClusterUser;

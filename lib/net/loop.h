@@ -19,6 +19,7 @@
 #include "lib/core/node.h"
 #include "lib/net/lanes.h"
 #include "lib/net/line.h"
+#include "lib/net/quick_repeats.h"
 #include "lib/net/sockets.h"
 #include "lib/net/trace.h"
 #include "lib/os/local_peer.h"
@@ -94,6 +95,7 @@ class Loop {
   std::vector<size_t> polled_peers_;
   bool lines_changed_ = true;
   Instant touch_at_;
+  QuickRepeats quick_repeats_;
   std::map<std::pair<Channel, std::string>, uint64_t> bad_frames_;  // by channel and reason
   bool heard_control_ = false;                                      // since it was connected
   uint32_t silences_ = 0;  // in a row: how often it was connected anew, unheard

@@ -102,7 +102,8 @@ struct Lane {
 
   std::unique_ptr<Outflow> flow;  // of its chunks; null: the worker sends no credits. R250
   bool has_result_flow = false;
-  pb::ResultFlow results;   // as last reported
+  bool is_cut_from_sink = false;  // R32
+  pb::ResultFlow results;         // as last reported
   Instant moved{};          // A slice or a credit of the worker has arrived, here or at the sink.
   Instant stall_excused{};  // The sink was silent then. R32
   Duration ping_gap{0};     // It keeps the reports to a small part of a full link.

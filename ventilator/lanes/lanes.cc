@@ -5,6 +5,16 @@
 #include "lib/core/check.h"
 
 namespace fanmill::ventilator {
+namespace {
+
+// The ventilator does not see the transfers of files.
+bool MovesPayload(const Lane& lane) {
+  const auto has_files = [](const auto& window) { return window.shares->batch->spec.has_files(); };
+  return !lane.results.backlogs().empty() || lane.HasUnsent() ||
+         (lane.has_result_flow && std::ranges::any_of(lane.windows.all(), has_files));
+}
+
+}  // namespace
 
 Lane& Lanes::Add(uint64_t token, uint64_t incarnation) {
   Lane& lane = lanes_[token];
@@ -21,6 +31,8 @@ void Lanes::Heard(Instant now, PeerId from, Lane& lane) {
     lane.lease = from;
     lane_of_peer_[from.id] = &lane;
   }
+  if (now > After(lane.asked, Congestion::kUsualDelay) && MovesPayload(lane))
+    congestion_.OnAnswer(now, now - lane.asked);
   lane.heard = now;
   lane.grace = lane.patience = Duration{0};
   lane.asked = kNever;

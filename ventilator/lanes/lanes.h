@@ -15,6 +15,7 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
+#include "ventilator/lanes/congestion.h"
 #include "ventilator/lanes/lane.h"
 #include "ventilator/lanes/loss_log.h"
 #include "ventilator/lanes/shares.h"
@@ -75,6 +76,7 @@ class Lanes {
   std::vector<uint64_t> TakeHungry() { return std::exchange(hungry_, {}); }
 
   // ---- time -----------------------------------------------------------------------------------
+  Congestion& congestion() { return congestion_; }
   Duration PingBusy() const;
   void Changed(Instant now, Lane& lane);  // something was sent to it, ended there, or is news
   Instant DeadlineOf(const Lane& lane) const;
@@ -98,6 +100,7 @@ class Lanes {
   std::map<uint64_t, Lane> lanes_;  // by token; they stay where they are
   Index by_token_, by_incarnation_, lane_of_chunk_, lane_of_peer_;
   Shares shares_;
+  Congestion congestion_;
   LossLog losses_{mill_};
   std::vector<uint64_t> hungry_;
   uint64_t wishes_version_ = 0;  // of the state that NoteWishes saw last

@@ -140,6 +140,8 @@ void Leases::OnUndeliverable(Instant now, const Undeliverable& failed) {
     Lane* lane = lanes_.ByToken(failed.to.id);
     if (lane == nullptr || !lane->ready) return;  // its probe: repeated anyway
     mill_.Count("lane_full");
+    // Congestion also ends connections. The flow repeats its slices on the next one. R254
+    if (lane->flow != nullptr && lanes_.congestion().Patience(now) > Duration{0}) return;
     for (auto& [id, chunk] : lane->chunks) chunk.doubted = true;
     return lanes_.Doubt(now, *lane);
   }
@@ -190,6 +192,13 @@ void Leases::LeaseTick(Instant now, const std::vector<uint64_t>& due, Outbox& ou
   std::vector<uint64_t> silent;
   for (const uint64_t token : due) {
     Lane& lane = *lanes_.ByToken(token);
+    if (const Duration patience = lanes_.congestion().Patience(now);
+        patience > Duration{0}) {  // R254
+      // The grace grows in steps, so that it ends soon after the congestion.
+      if (lane.asked != kNever)
+        lane.grace = std::max(lane.grace, std::min(patience, now - lane.asked));
+      if (lane.unreachable != kNever) lane.unreachable = now;
+    }
     if (now >= lane.LeaseEnd(mill_.options.lease)) silent.push_back(token);
     if (!lane.stripped && now >= After(lane.unreachable, mill_.options.unreachable_after)) {
       Strip(now, lane);

@@ -36,10 +36,7 @@ Row JudgeInFlow(Instant now, const Mill& mill, const Lane& lane, const pb::HeldC
   if (!held.finished() || held.is_sending() || mill.SinkIsSilent(now)) {
     here.last_row.reset();
     here.resend_due = kNever;
-    const Duration patience = 2 * kStallLeases * mill.options.lease;
-    const bool is_dead = std::cmp_greater_equal(lane.results.stalled_us(), patience.count()) &&
-                         now >= lane.stall_excused + patience;
-    return is_dead && held.is_sending() && !here.late ? Row::kStuck : Row::kKeep;
+    return lane.is_cut_from_sink && held.is_sending() && !here.late ? Row::kStuck : Row::kKeep;
   }
   here.last_row = std::min(here.last_row.value_or(UINT64_MAX), mill.sink_written);
   if (mill.sink_durable < here.last_row) return Row::kKeep;
@@ -51,19 +48,21 @@ Row JudgeInFlow(Instant now, const Mill& mill, const Lane& lane, const pb::HeldC
 }
 
 // A report does not name the outstanding chunk.
-Row JudgeMissing(Instant now, const Mill& mill, const Lane& lane, const Chunk& here,
-                 uint64_t lane_through) {
+Row JudgeMissing(Instant now, const Mill& mill, const Lane& lane, const Congestion& congestion,
+                 const Chunk& here, uint64_t lane_through) {
   if (here.id <= lane_through) return Row::kLost;
-  Instant lost_at = After(here.sent, here.doubted ? kDoubtAfter : mill.options.lease);
-  if (lane.flow != nullptr && !here.doubted) {
-    lost_at = lane.flow->Has(here.id)
-                  ? After(lane.flow->stalled_since(), kStallLeases * mill.options.lease)
-                  : here.sent + kDoubtAfter;
+  bool is_lost = now > here.sent + kDoubtAfter;
+  if (!here.doubted && lane.flow == nullptr) {  // R253
+    is_lost = now > After(here.sent, mill.options.lease);
+  } else if (!here.doubted && lane.flow->Has(here.id)) {
+    is_lost = congestion.HasStalledFor(now, lane.flow->stalled_since(),
+                                       kStallLeases * mill.options.lease);
   }
-  return now > lost_at ? Row::kLostWithConnection : Row::kKeep;
+  return is_lost ? Row::kLostWithConnection : Row::kKeep;
 }
 
-void TakeResultFlow(Instant now, const Mill& mill, const pb::LeaseReport& report, Lane& lane) {
+void TakeResultFlow(Instant now, const Mill& mill, const pb::LeaseReport& report, Lane& lane,
+                    Congestion& congestion) {
   // An exchange costs about 400 bytes beside the report, and may use a fortieth of the link.
   constexpr uint64_t kExchangeBytes = 400;
   constexpr uint64_t kLinkParts = 40;
@@ -71,6 +70,12 @@ void TakeResultFlow(Instant now, const Mill& mill, const pb::LeaseReport& report
   lane.has_result_flow = report.has_flow();
   lane.results = report.flow();
   if (mill.SinkIsSilent(now)) lane.stall_excused = now;
+  const Duration stalled =
+      Micros(static_cast<int64_t>(std::min(lane.results.stalled_us(), kRunUsMax)));
+  if (lane.results.bytes_per_s() > 0 && stalled < Congestion::kUsualDelay)
+    congestion.OnFullLink(now);
+  lane.is_cut_from_sink = congestion.HasStalledFor(now, std::max(now - stalled, lane.stall_excused),
+                                                   2 * kStallLeases * mill.options.lease);
   uint64_t rate = lane.results.bytes_per_s();
   if (rate == 0 && lane.HasUnsent()) rate = lane.flow->window().BytesIn(Seconds(1));
   const uint64_t gap_ms =
@@ -178,7 +183,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   lanes_.CountHost(now, *lane);
   lanes_.CheckEnd(now, *lane);
   lane->spool_full = report.spool_room_bytes() == 0;
-  TakeResultFlow(now, mill_, report, *lane);
+  TakeResultFlow(now, mill_, report, *lane, lanes_.congestion());
   const uint64_t unfinished = lane->unfinished;
   pb::Envelope envelope = leases_.BeginReply(*lane);
   pb::LeaseReply& reply = *envelope.mutable_lease_reply();
@@ -338,7 +343,8 @@ void Reports::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& re
     Chunk& chunk = it->second;
     const bool is_held = std::ranges::binary_search(held, chunk.id);
     const Row row =
-        is_held ? Row::kKeep : JudgeMissing(now, mill_, lane, chunk, report.lane_through());
+        is_held ? Row::kKeep
+                : JudgeMissing(now, mill_, lane, lanes_.congestion(), chunk, report.lane_through());
     if (row == Row::kKeep) {
       ++it;
       continue;
