@@ -244,6 +244,13 @@ void Membership::SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWork
   ready_.KeepOnly(taking);
 }
 
+void Membership::ExcuseReady(Instant now) {
+  constexpr Duration kExcusedFor = Seconds(1);
+  for (auto& [incarnation, worker] : workers_) {
+    if (worker.ready) worker.due = std::max(worker.due, now + kExcusedFor - limits_.lease);
+  }
+}
+
 Membership::Swept Membership::Sweep(Instant now) {
   Swept swept;
   if (now < next_sweep_) return swept;

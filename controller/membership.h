@@ -106,6 +106,8 @@ class Membership {
 
   // The ventilator's complete list of ready workers. R23
   void SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWorker>& all);
+  // Keeps the ready workers live until the next heartbeat of the ventilator. R254
+  void ExcuseReady(Instant now);
   // It lacks those that drain or have left. R90
   const ReadyWorkers& ready() const { return ready_; }
 

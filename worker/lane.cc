@@ -275,6 +275,8 @@ void Lane::Tick(Instant now, Outbox& outbox) {
     Lose(now);
   }
   if (paused_ && now >= paused_until_) Lose(now);
+  // After a new connection, the ventilator cannot ask before the worker has sent something. R254
+  if (granted_ && now > reported_ + 2 * lease_ && now + lease_ < silent_since_) ReportSoon();
   if ((granted_ && !paused_) || now < word_due_) return;
   word_due_ = now + hello_wait_;
   if (granted_) return ReportSoon();
@@ -343,6 +345,7 @@ void Lane::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe
   results_.DescribeFlow(now, report);
   report.set_paused(paused_);
   if (paused_) report.set_pause(pauses_);
+  reported_ = now;
   told_full_ = results_.SpoolRoom() == 0;
   outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
 }

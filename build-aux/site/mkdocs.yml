@@ -113,6 +113,7 @@ nav:
           - docs/reference/kubernetes.md
           - docs/reference/remote-env.md
           - docs/reference/network.md
+          - docs/reference/links.md
           - docs/reference/relay.md
           - docs/reference/doctor.md
           - docs/reference/tickets.md
@@ -148,6 +149,7 @@ nav:
           - docs/design/software.md
           - docs/design/tools.md
           - docs/design/network.md
+          - docs/design/links.md
           - docs/design/run.md
           - docs/design/pipelines.md
           - docs/design/fleets.md

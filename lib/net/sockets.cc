@@ -54,8 +54,9 @@ void SetOptions(zmq::socket_t& socket, Channel channel, bool bound,
   socket.set(option::tcp_keepalive, 1);
   socket.set(option::tcp_keepalive_idle, kKeepAliveIdleSeconds);
   socket.set(option::tcp_keepalive_intvl, kKeepAliveEverySeconds);
-  // Who connects and says nothing holds a descriptor no longer than this.
-  socket.set(option::handshake_ivl, 3'000);
+  // A silent stranger holds a descriptor for this long. A full link drops packets of a handshake
+  // too.
+  socket.set(option::handshake_ivl, kUnacknowledgedMsMax);
   socket.set(option::connect_timeout, 3'000);
   // Quickly back after a restart, without a storm against what stays away.
   socket.set(option::reconnect_ivl, 100);

@@ -40,7 +40,7 @@ inline constexpr int kRelayedResultsMax = 8;
 // closes the link after about 11 s (tcp(7): TCP_USER_TIMEOUT overrides the count of probes).
 inline constexpr int kUnacknowledgedMsMax = 10'000;
 inline constexpr int kKeepAliveIdleSeconds = 5;
-inline constexpr int kKeepAliveEverySeconds = 2;
+inline constexpr int kKeepAliveEverySeconds = 1;
 // After this long a peer that went away has ended its attempts to come back to an address.
 inline constexpr int kReconnectMsMax = 10'000;
 

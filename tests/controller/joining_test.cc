@@ -250,6 +250,24 @@ TEST_F(JoiningTest, TheSilenceOfAMemberCountsFromWhenItWasDue) {  // R16
   EXPECT_TRUE(Ask(pb::Command::STATUS).members(2).gone());
 }
 
+TEST_F(JoiningTest, AReadyWorkerIsNotGoneWhileALinkIsFull) {  // R254
+  Assemble(1);
+  pb::Envelope beat = Beat(pb::VENTILATOR, 1);
+  beat.mutable_heartbeat()->add_ready()->set_incarnation(101);
+  pb::BatchProgress& batch = *beat.mutable_heartbeat()->add_batches();
+  batch.set_batch(1);
+  batch.mutable_full_link();
+  for (int i = 0; i < 40; ++i) {
+    Give(1, beat);
+    Wait(Millis(500));
+  }
+  EXPECT_FALSE(Ask(pb::Command::STATUS).members(2).gone());
+  beat.mutable_heartbeat()->clear_ready();
+  Give(1, beat);
+  Wait(Millis(500));
+  EXPECT_TRUE(Ask(pb::Command::STATUS).members(2).gone());
+}
+
 TEST_F(JoiningTest, GoneMembersAreForgottenAfterAWhile) {
   Give(5, WorkerHello(105));
   Wait(Seconds(5));

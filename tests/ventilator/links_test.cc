@@ -110,6 +110,20 @@ TEST(Links, CountCreditsAsSignsOfLifeForALimitedTime) {  // R50
   EXPECT_EQ(rig.Counted("R50"), 1u);
 }
 
+TEST(Links, WaitLongerForASilentWorkerOnlyAfterALateAnswer) {  // R254
+  for (const bool is_late : {false, true}) {
+    Delivering rig;
+    rig.Backlog().set_bytes(1 << 20);
+    rig.Reports(2);
+    if (is_late) rig.Pass(Seconds(2));
+    rig.Reports();
+    rig.Pass(Seconds(7));
+    EXPECT_EQ(rig.Counted("R50"), is_late ? 0u : 1u);
+    rig.Pass(Seconds(30));
+    EXPECT_EQ(rig.Counted("R50"), 1u);
+  }
+}
+
 TEST(Links, HoldBackOnlyTheBatchWithTheBacklog) {  // R251
   Delivering rig(100);
   rig.Backlog().set_tasks_max(0);

@@ -28,16 +28,16 @@ TEST(HeldChunks, SayThroughWhichChunkAReportHadRoom) {  // R33
   constexpr uint64_t kChunks = 300;
   HeldChunks held;
   for (uint64_t id = 1; id <= kChunks; ++id) held.Add(ScatteredChunk(id), 5);
-  const OutputTransfer transfer(Millis(20));
+  const auto leave_as_is = [](pb::HeldChunk&) {};
   pb::LeaseHello told;
-  const uint64_t last = held.Describe(true, transfer, told.mutable_held());
+  const uint64_t last = held.Describe(true, leave_as_is, told.mutable_held());
   EXPECT_LE(told.ByteSizeLong(), kLeaseFrameBytesMax);
   ASSERT_GT(told.held_size(), 10);
   ASSERT_LT(told.held_size(), static_cast<int>(kChunks));
   EXPECT_EQ(last, static_cast<uint64_t>(told.held_size())) << "the lowest come first";
   EXPECT_EQ(told.held().rbegin()->chunk(), last);
   pb::LeaseReport report;
-  EXPECT_EQ(held.Describe(false, transfer, report.mutable_held()), 0u) << "without tasks all fit";
+  EXPECT_EQ(held.Describe(false, leave_as_is, report.mutable_held()), 0u) << "without tasks all fit";
   EXPECT_EQ(report.held_size(), static_cast<int>(kChunks));
 }
 

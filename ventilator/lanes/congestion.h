@@ -27,9 +27,10 @@ class Congestion {
     full_at_ = now;
   }
 
+  bool IsRecent(Instant now) const { return full_at_ != Instant{} && now <= full_at_ + kRecovery; }
   // Returns how much longer than usual a living worker may be silent.
   Duration Patience(Instant now) const {
-    const bool has_ended = now > full_at_ + kRecovery || now > late_at_ + kPatienceMax;
+    const bool has_ended = !IsRecent(now) || now > late_at_ + kPatienceMax;
     return has_ended ? Duration{0} : patience_;
   }
   // Returns true if a stall has lasted for `span` while no link was full, or far longer in any

@@ -152,7 +152,9 @@ void Lanes::Send(Instant now, Lane& lane, Chunk chunk, pb::Envelope envelope, Ou
   Changed(now, lane);
   Wire wire{std::make_shared<const pb::Envelope>(std::move(envelope)), {}};
   if (lane.flow == nullptr) return outbox.Send(PeerId{Channel::kLane, lane.token}, std::move(wire));
-  lane.flow->Add(now, std::move(wire), {.tag = lane.sent_through});
+  // A flow repeats only slices, and congestion may end the connection. R254
+  const bool is_sliced = congestion_.IsRecent(now);
+  lane.flow->Add(now, std::move(wire), {.tag = lane.sent_through, .is_sliced = is_sliced});
   lane.flow->Send(now, mill_.member.identity(), outbox);
 }
 

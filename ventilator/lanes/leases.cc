@@ -100,7 +100,9 @@ void Leases::Ping(Instant now, Lane& lane, Outbox& outbox) {
   envelope.mutable_lease_reply()->set_ask(true);
   envelope.mutable_lease_reply()->set_sequence(++lane.asks);
   const Duration every = std::max(PingEvery(now, lane), lane.ping_gap);
-  envelope.mutable_lease_reply()->set_next_us(static_cast<uint64_t>(every.count()));
+  const Duration delay =
+      lane.flow != nullptr ? lanes_.congestion().Patience(now) : Duration{0};  // R254
+  envelope.mutable_lease_reply()->set_next_us(static_cast<uint64_t>((every + delay).count()));
   outbox.Send(lane.lease, std::move(envelope));
   lane.asked = std::min(lane.asked, now);
   const bool in_no_hurry = every >= mill_.options.ping_quiet;
@@ -141,7 +143,7 @@ void Leases::OnUndeliverable(Instant now, const Undeliverable& failed) {
     if (lane == nullptr || !lane->ready) return;  // its probe: repeated anyway
     mill_.Count("lane_full");
     // Congestion also ends connections. The flow repeats its slices on the next one. R254
-    if (lane->flow != nullptr && lanes_.congestion().Patience(now) > Duration{0}) return;
+    if (lane->flow != nullptr && lanes_.congestion().IsRecent(now)) return;
     for (auto& [id, chunk] : lane->chunks) chunk.doubted = true;
     return lanes_.Doubt(now, *lane);
   }

@@ -356,7 +356,7 @@ void Reports::JudgeUnreported(Instant now, Lane& lane, const pb::LeaseReport& re
       batch.awaited_heartbeat = mill_.member.newest() + 1;
       mill_.member.News(now);
     }
-    lanes_.LoseAll(now, lane, chunk, "they have not arrived over its lane");
+    lanes_.LoseAll(now, lane, chunk, "a chunk has not arrived over its lane");
     it = lanes_.Remove(lane, it);
   }
 }

@@ -54,7 +54,10 @@ Outflow::Tracks::iterator Outflow::NextTurn() {
   auto turn = turns_.upper_bound(last_turn_);
   for (size_t left = turns_.size(); left > 0; --left, ++turn) {
     if (turn == turns_.end()) turn = turns_.begin();
-    if (!is_told_to_wait() || turn->second.unsent.front()->size <= kSliceBytesMin) return turn;
+    const Item& next = *turn->second.unsent.front();
+    // A turn ends with its message. The start of the next one would stay in the receiver's memory.
+    const bool ends_turn = has_turn_ && next.offset == 0 && numbered_ > newest_.received();
+    if (next.size <= kSliceBytesMin || (!is_told_to_wait() && !ends_turn)) return turn;
   }
   return turns_.end();
 }
@@ -120,6 +123,7 @@ bool Outflow::OnCredit(Instant now, const pb::Credit& credit) {
   newest_ = credit;
   active_at_ = now;
   bool has_moved = credit.wait() || is_told_to_wait();
+  if (is_told_to_wait()) has_turn_ = true;
   waits_since_ = credit.wait() ? std::min(waits_since_, now) : kNever;
   while (!flights_.empty() && flights_.front().sequence <= credit.sequence()) {
     const Flight& flight = flights_.front();
@@ -140,8 +144,9 @@ bool Outflow::OnCredit(Instant now, const pb::Credit& credit) {
 void Outflow::Confirm(const Flight& flight) {
   flying_bytes_ -= flight.bytes;
   confirmed_bytes_ += flight.bytes;
-  if (flight.bytes > 0 && flight.offset + flight.bytes == flight.item->size)
-    open_.erase(flight.item->place);
+  if (flight.bytes == 0 || flight.offset + flight.bytes != flight.item->size) return;
+  open_.erase(flight.item->place);
+  if (flight.item->size > kSliceBytesMin) has_turn_ = false;
 }
 
 // Puts the unconfirmed slices back into their tracks.

@@ -115,6 +115,7 @@ class Outflow {
   Instant active_at_{};  // the last credit, or the start
   Instant stalled_since_ = kNever;
   Instant waits_since_ = kNever;
+  bool has_turn_ = false;  // It has waited, and has completed no large message since. R248
 };
 
 }  // namespace fanmill
