@@ -75,6 +75,9 @@ class Link:
     """
 
     socket: Any
+    has_flows: bool
+    _server: Server
+    _inflow: Inflow
 
     def __init__(self, connection: Connection, peer: str) -> None:
         self._connection = connection

@@ -103,8 +103,11 @@ class Outflow:
         self._flights: collections.deque[_Flight] = collections.deque()
         self._passed = 0  # so many messages have arrived, or never will
         self._frames = self._bytes = 0  # these leave out small messages
+        self._asked_frames = self._asked_bytes = 0  # up to the last slice or mark
+        self._passed_frames = self._passed_bytes = 0  # up to the last credit
+        self._id = self._sequence = self._number = 0  # the flow gets its id with its first use
+        self._credit = pb.Credit()
         self._passed_at = self._asked_at = self._answered_at = self._active_at = -math.inf
-        self._restart()
 
     def add(self, now: float, frame: bytes) -> None:
         self.added += 1

@@ -1,15 +1,12 @@
 """Puts bytes into the sink's store, and gets them back (R176, R178 to R180).
 
-It sends plain pieces, and needs zstd only for the pieces that other parts have compressed.
+It compresses only Python source files, because each host of an Executor fetches this package.
 """
 from __future__ import annotations
 
 import collections
 import contextlib
-import ctypes
 import dataclasses
-import functools
-import importlib
 import io
 import itertools
 import mmap
@@ -26,6 +23,7 @@ from ._pieces import (NAME_BYTES, PIECE_BYTES, OwnFile, Source, matches_name, na
 from ._store_wire import Request
 from ._watch import Watch, log
 from ._window import REQUESTS_MAX, Window
+from ._zstd import compress, decompressor
 
 _INLINE_BYTES_MAX = 256
 _HOLD_PIECES_MAX = 4096
@@ -126,13 +124,15 @@ class Parcel:
         unsent.bytes = sum(self.pieces[name][2] for name in split_names(names))
         message = pb.StoreRequest(unsent=unsent)
         message.unsent.is_exact = True
-        pieces: list[tuple[bytes, bytes]] = []
+        pieces: list[tuple[bytes, bytes, bool]] = []
         size = 0
         for name, piece in self._read(names):
             if pieces and size + len(piece) > PIECE_BYTES:
                 yield Request(message, pieces)
                 message, pieces, size = pb.StoreRequest(unsent=unsent), [], 0
-            pieces.append((name, piece))
+            source = self.pieces[name][0]
+            frame = compress(piece) if isinstance(source, str) and source.endswith(".py") else None
+            pieces.append((name, frame or piece, bool(frame)))
             size += len(piece) + _PIECE_HEAD_BYTES
             unsent.bytes -= len(piece)
         yield Request(message, pieces)
@@ -272,7 +272,7 @@ class Store:
             for at, name in enumerate(split_names(asked.popleft())):
                 piece: bytes | memoryview = views[at] if at < len(views) else b""
                 if piece and reply.pieces[at].is_compressed:
-                    piece = _decompressor()(bytes(piece), PIECE_BYTES)
+                    piece = decompressor()(bytes(piece), PIECE_BYTES)
                 if not matches_name(piece, name):
                     raise Lost(f"the sink has lost data of batch {self._watch.batch}: it was "
                                "deleted, perhaps to make room after an earlier reader had received "
@@ -305,7 +305,9 @@ class Store:
         with self._connection.link("sink") as link:
             heard = time.monotonic()
             while True:
-                for request in itertools.islice(waiting, max(0, window.size - len(asked))):
+                # A flow keeps the queue short, so a second request can fill the round trip.
+                most = max(window.size, 1 + link.has_flows)
+                for request in itertools.islice(waiting, max(0, most - len(asked))):
                     request.message.batch = self._watch.batch
                     request.message.request = number = next(self._connection.requests)
                     asked[number] = request, time.monotonic()
@@ -354,32 +356,3 @@ def _new_buffer(size: int) -> memoryview:
     with contextlib.suppress(AttributeError, OSError):
         memory.madvise(mmap.MADV_HUGEPAGE)
     return memoryview(memory)[:size]
-
-
-@functools.cache
-def _decompressor() -> Callable[[bytes, int], bytes]:
-    """The function takes a frame and its largest size. It returns b"" for a damaged frame."""
-    of_wheel = os.path.join(os.path.dirname(__file__), "libzstd.so")
-    try:
-        library = ctypes.CDLL(of_wheel if os.path.exists(of_wheel) else "libzstd.so.1")
-        decompress = library.ZSTD_decompress
-    except OSError:
-        for name in "compression.zstd", "zstandard":
-            with contextlib.suppress(ImportError):
-                return functools.partial(_decompress_with, importlib.import_module(name))
-        raise Error("results above 1 MiB need zstd: install libzstd.so.1 (on Debian: libzstd1), or "
-                    "run: pip install zstandard") from None
-    decompress.argtypes = [ctypes.c_char_p, ctypes.c_size_t] * 2
-    decompress.restype = ctypes.c_ssize_t  # an error is negative
-
-    def run(frame: bytes, most: int) -> bytes:
-        plain = ctypes.create_string_buffer(most)
-        return ctypes.string_at(plain, max(0, decompress(plain, most, frame, len(frame))))
-    return run
-
-
-def _decompress_with(zstd: Any, frame: bytes, most: int) -> bytes:
-    try:
-        return bytes(zstd.ZstdDecompressor().decompress(frame, most))
-    except zstd.ZstdError:
-        return b""

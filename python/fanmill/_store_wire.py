@@ -19,14 +19,14 @@ _COPIED_BYTES_MAX = 16 << 10  # protobuf parses a short message faster
 
 class Request(NamedTuple):
     message: pb.StoreRequest
-    pieces: Sequence[tuple[bytes, bytes]] = ()  # the name and the bytes of each piece of a put
+    pieces: Sequence[tuple[bytes, bytes, bool]] = ()  # of a put: name, bytes and is_compressed
 
     def as_field(self) -> list[bytes]:
         """Returns the parts of Envelope.store_request."""
         parts = [self.message.SerializeToString()]
-        for name, piece in self.pieces:
+        for name, piece, is_compressed in self.pieces:
             parts += _field(pb.StoreRequest.PUT_FIELD_NUMBER,
-                            _field(pb.Piece.NAME_FIELD_NUMBER, [name])
+                            [pb.Piece(name=name, is_compressed=is_compressed).SerializeToString()]
                             + _field(pb.Piece.BYTES_FIELD_NUMBER, [piece]))
         return _field(pb.Envelope.STORE_REQUEST_FIELD_NUMBER, parts)
 

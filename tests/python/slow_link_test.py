@@ -120,7 +120,7 @@ class FarClient(rig.Test):
         def items():
             yield bytes(INLINE)
             rig.until(lambda: self.link.bytes[UP] > INLINE)
-        self.cluster.submit("echo", items())
+        self.cluster.submit("noop", items())
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ import numpy
 import harness
 import rig
 from executor_rig import call, values
-from fanmill import _pieces, _store_wire, _window
+from fanmill import _pieces, _store_wire, _window, _zstd
 from fanmill import fanmill_pb2 as pb
 from fanmill._futures.values import buffers
 from fanmill._pieces import PIECE_BYTES
@@ -72,6 +72,15 @@ class Pieces(rig.Test):
         self.assertEqual([each.unsent.is_exact for each in requests], [True] + [False] * 42)
         self.assertEqual([each.unsent.bytes for each in requests[:2]],
                          [parcel.size, parcel.size - PIECE_BYTES])
+
+    def test_compresses_only_python_source_that_gets_shorter(self):
+        text = b"pass\n" * 200
+        for name, data in ("a.txt", text), ("a.py", NOISE[:1000]), ("b.py", text):
+            (self.folder / name).write_bytes(data)
+            (parcel := Parcel()).add(self.folder / name)
+            piece, = puts_of(parcel)[0].put
+            self.assertEqual(piece.is_compressed, name == "b.py")
+        self.assertEqual(_zstd.decompressor()(piece.bytes, PIECE_BYTES), text)
 
     def test_refuses_a_file_of_the_user_that_has_changed_and_an_own_one_that_is_cut(self):
         path = self.folder / "noise"
