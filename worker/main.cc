@@ -14,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "lib/core/flow/conversations.h"
 #include "lib/core/size_text.h"
 #include "lib/core/wrapped_node.h"
 #include "lib/daemon/cluster_key.h"
@@ -139,7 +140,8 @@ class SessionWithFiles final : public WrappedNode {
     }
     if (from.channel != Channel::kControl) return;
     const pb::ClusterState& state = session_.member().state();
-    link_.LeadTo(session_.member().identity(), state.sink().facts(), state.sink_epoch());
+    link_.LeadTo(session_.member().identity(), state.sink().facts(), state.sink_epoch(),
+                 HasFlows(state, Channel::kFacts));
     peers_.OnControl(now, session_.member().identity(),
                      wire != nullptr && !wire->envelope->heartbeat_reply().peers().empty());
     stage_.KeepOnly([this](uint32_t batch) { return session_.HasSpec(batch); });

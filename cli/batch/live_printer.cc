@@ -12,6 +12,24 @@
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
+namespace {
+
+constexpr Duration kSlowPeekMax = Seconds(60);
+
+// The ventilator reports a silent worker. While it answers only marks, the output is therefore
+// still on the worker's link.
+absl::StatusOr<pb::Envelope> AwaitOutput(client::Connection& connection, pb::Envelope& request) {
+  for (const Instant deadline = Now() + kSlowPeekMax;;) {
+    const Instant asked = Now();
+    absl::StatusOr<pb::Envelope> reply = connection.Ask(
+        Channel::kIntake, request, &pb::Envelope::output_reply, request.output_request().request());
+    const Transit transit = connection.TransitOf(Channel::kIntake);
+    const bool lives = transit.is_in_use && transit.settled > asked;
+    if (!absl::IsUnavailable(reply.status()) || !lives || Now() >= deadline) return reply;
+  }
+}
+
+}  // namespace
 
 LivePrinter::LivePrinter(client::Cluster& cluster, uint32_t batch, uint64_t position,
                          std::string name, bool is_tool)
@@ -65,7 +83,7 @@ void LivePrinter::PrintUntilStopped(Duration grace) {
 absl::StatusOr<pb::OutputReply> LivePrinter::AskWorker() {
   pb::Envelope envelope;
   pb::OutputRequest& request = *envelope.mutable_output_request();
-  // After a silence, the late reply to the same request is as good as a new one.
+  // After a silence or BUSY, the late reply to the same request is as good as a new one.
   if (asked_ == 0) asked_ = cluster_.connection().NextRequest();
   request.set_request(asked_);
   request.set_batch(batch_);
@@ -73,10 +91,9 @@ absl::StatusOr<pb::OutputReply> LivePrinter::AskWorker() {
   request.set_chunk(chunk_);
   request.set_stdout_offset(skips_ ? kOutputStreamBytesMax : out_.size());
   request.set_stderr_offset(skips_ ? kOutputStreamBytesMax : err_.size());
-  absl::StatusOr<pb::Envelope> reply =
-      cluster_.connection().Ask(Channel::kIntake, envelope, &pb::Envelope::output_reply, asked_);
+  absl::StatusOr<pb::Envelope> reply = AwaitOutput(cluster_.connection(), envelope);
   if (!reply.ok()) return reply.status();
-  asked_ = 0;
+  if (reply->output_reply().state() != pb::OutputReply::BUSY) asked_ = 0;
   return std::move(*reply->mutable_output_reply());
 }
 

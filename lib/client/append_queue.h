@@ -38,6 +38,13 @@ class AppendQueue {
   // ones were sent, or there is no room. It counts as sent.  R82
   v1::Envelope* TakeNext();
   uint64_t bytes_under_way() const { return sent_bytes_; }
+  size_t messages_under_way() const { return sent_; }
+  // Returns the number of tasks that are durable or were sent.
+  uint64_t sent_tasks() const { return sent_ == 0 ? durable_ : pending_[sent_ - 1].end; }
+  // Returns the bytes that Rewind would send.
+  uint64_t RewoundBytes() const {
+    return sent_ > 0 || pending_.empty() ? sent_bytes_ : pending_.front().bytes;
+  }
   // Takes over the durable count and the room. Room after none: what came while there was none was
   // not taken, so it is sent again.  R81, R82
   void Apply(const v1::Appended& appended);

@@ -12,6 +12,7 @@
 #include "lib/client/connection.h"
 #include "lib/client/own_secrets.h"
 #include "lib/core/duration_text.h"
+#include "lib/core/flow/outflow.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/net/keys.h"
@@ -24,7 +25,7 @@ namespace {
 
 constexpr Duration kFlushAfter = Millis(20);  // a slow producer's tasks do not wait for company
 constexpr Duration kResendAfter = Millis(500);
-constexpr Duration kResendMuchAfter = Millis(1500);  // A slow link needs that for a full message.
+constexpr Duration kResendMuchAfter = Millis(1500);  // for a full message without a flow
 constexpr Duration kPumpEvery = Millis(100);
 // Longer than the ventilator is silent to a submitter who adds nothing: then it may be a new one,
 // which does not know yet that there is one.  R112
@@ -47,9 +48,11 @@ struct BatchWriter::State {
   Instant filling_since{};
   bool sealing = false;
   bool sealed = false;
-  Instant said = Now();  // when something was last answered, or said again
-  int unheard = 0;       // how often it was said again without any answer
-  bool silent = false;   // for the whole patience, and OnOutage was told
+  Instant said = Now();       // when something was last answered, or said again
+  int unheard = 0;            // how often it was said again without any answer
+  bool silent = false;        // for the whole patience, and OnOutage was told
+  bool has_asked = false;     // An empty append has followed all that was sent.
+  bool suspects_gap = false;  // The last reply has left the sent tasks unconfirmed.
   std::optional<Instant> full_since;
   bool told_full = false;     // OnFull, of the batch's own tasks: once is enough
   bool told_no_room = false;  // ... of a disk that is full now
@@ -76,8 +79,20 @@ struct BatchWriter::State {
     return absl::IsUnavailable(sent) ? absl::OkStatus() : sent;
   }
 
+  Transit transit() const { return connection.TransitOf(Channel::kIntake); }
+
+  // Tasks wait in the queue while the link is full, or the ventilator might drop them. R81
+  bool MustWait() const {
+    const Transit link = transit();
+    if (!link.has_flows || !queue.is_under_way()) return link.has_unsent;
+    return link.has_unsent || suspects_gap || queue.messages_under_way() >= kFlowFramesMax;
+  }
+
   absl::Status SendWhatMay() {
-    while (v1::Envelope* next = queue.TakeNext()) {
+    while (queue.unsent() > 0 && !MustWait()) {
+      v1::Envelope* const next = queue.TakeNext();
+      if (next == nullptr) break;
+      has_asked = suspects_gap = false;
       if (absl::Status sent = Send(*next); !sent.ok()) return sent;
     }
     return absl::OkStatus();
@@ -95,27 +110,41 @@ struct BatchWriter::State {
     said = Now();
     v1::Envelope envelope;
     envelope.mutable_append()->set_batch(batch);
-    envelope.mutable_append()->set_first(queue.durable());
+    envelope.mutable_append()->set_first(queue.sent_tasks());
     return Send(envelope);
   }
 
   // Nothing was heard for a while: says it again, and at last gives up, or goes on waiting.
   absl::Status OnSilence() {
     if (Now() - said < kResendAfter) return absl::OkStatus();
+    const Transit link = transit();
+    if (link.moved > said) {
+      OnHeard();
+      return absl::OkStatus();
+    }
     said = Now();
     ++unheard;
     if (connection.ShutdownHeard()) {
       if (unheard * kResendAfter > kLeavingPatience) return WasShutDown();
-    } else if (unheard * kResendAfter > connection.options().patience) {
+    } else if (unheard * kResendAfter > connection.options().patience && !link.is_under_way) {
       if (!on_outage) return IsSilent();
       if (!std::exchange(silent, true)) on_outage(true);
     }
     if (queue.all_durable()) return SendSeal();
+    if (link.has_flows && queue.RewoundBytes() > kSliceBytesMin) return AskForLoss();
     const bool may_be_slow =
         queue.bytes_under_way() > kAppendBytesAim / 4 &&
         unheard * kResendAfter < std::min(kResendMuchAfter, connection.options().patience / 2);
     if (!may_be_slow) queue.Rewind();
     return absl::OkStatus();
+  }
+
+  // The ventilator replies to the empty append at once unless it is writing all sent tasks. R81
+  absl::Status AskForLoss() {
+    absl::Status marked = connection.SendMark(Channel::kIntake);
+    if (!marked.ok() || transit().has_unconfirmed) return marked;
+    has_asked = true;
+    return Speak();
   }
 
   absl::Status WasShutDown() const {
@@ -148,7 +177,10 @@ struct BatchWriter::State {
           "the ventilator has lost saved tasks of batch ", batch, ": it had ", queue.durable(),
           " and now has ", appended.tasks(), ". Unless its state was restored, check its disk"));
     }
+    suspects_gap = appended.tasks() == queue.durable();
     queue.Apply(appended);
+    const bool is_lost = std::exchange(has_asked, false) && suspects_gap && queue.is_under_way();
+    if (is_lost && appended.room_bytes() > 0) queue.Rewind();
     sealed = sealed || appended.sealed();
     MindRoom(appended);
     return absl::OkStatus();
@@ -189,10 +221,16 @@ struct BatchWriter::State {
 
   absl::Status SendAll() {
     if (absl::Status pumped = Pump(Duration{0}); !pumped.ok()) return pumped;
-    while (queue.unsent() > 0) {
+    while (queue.unsent() > 0 || IsSending()) {
       if (absl::Status pumped = Pump(kPumpEvery); !pumped.ok()) return pumped;
     }
     return absl::OkStatus();
+  }
+
+  // Returns true if bytes would lie in the flow of a working connection until the next call.
+  bool IsSending() const {
+    const Transit link = transit();
+    return link.has_unsent && link.is_under_way;
   }
 };
 
@@ -318,7 +356,10 @@ absl::Status BatchWriter::Flush() {
 
 absl::Status BatchWriter::Poll() {
   state_->queue.Close();
-  return state_->Pump(Duration{0});
+  absl::Status pumped = state_->Pump(Duration{0});
+  while (pumped.ok() && state_->unheard == 0 && state_->IsSending())
+    pumped = state_->Pump(kPumpEvery);
+  return pumped;
 }
 
 absl::Status BatchWriter::AwaitDurable() {

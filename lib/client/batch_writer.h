@@ -75,7 +75,8 @@ class BatchWriter {
   bool IsUnderWay();
   // Sends what waits to be sent, without waiting for its answer. For producers that pause.
   absl::Status Flush();
-  // Like Flush, but sends only as much as the ventilator has room for, so it does not block.
+  // Like Flush, but sends only as much as the ventilator has room for. It blocks only while bytes
+  // move.
   absl::Status Poll();
   // Returns once everything added is durable.
   absl::Status AwaitDurable();

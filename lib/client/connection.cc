@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/duration_text.h"
+#include "lib/core/flow/conversations.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/net/address.h"
@@ -36,6 +37,13 @@ v1::Command CommandOf(v1::Command::Verb verb, uint32_t batch) {
   command.set_verb(verb);
   command.set_batch(batch);
   return command;
+}
+
+// A small request is only a question. The server ignores it while its reply is on the way. R249
+bool MayRepeat(const v1::Envelope& request, Instant sent, const Transit& transit) {
+  if (!transit.has_flows) return true;
+  if (request.ByteSizeLong() <= kSliceBytesMin) return !transit.has_unsent && !transit.is_under_way;
+  return transit.settled > sent;
 }
 
 const char* WhoAnswers(Channel channel) {
@@ -115,14 +123,30 @@ absl::StatusOr<Dealer*> Connection::DealerFor(Channel channel) {
                                  : sockets_->ConnectDealer(channel, conversation.endpoint);
   if (!dealer.ok()) return dealer.status();
   conversation.dealer = *std::move(dealer);
+  if (conversation.has_flows) conversation.dealer->UseFlows();
   return conversation.dealer.get();
+}
+
+absl::StatusOr<Dealer*> Connection::DealerToAsk(Channel channel) {
+  if (absl::Status minded = MindSilence(channel); !minded.ok()) return minded;
+  absl::StatusOr<Dealer*> dealer = DealerFor(channel);
+  std::optional<Instant>& since = conversations_.at(channel).unanswered_since;
+  if (dealer.ok() && !since.has_value()) since = Now();
+  return dealer;
+}
+
+Transit Connection::TransitOf(Channel channel) const {
+  const auto found = conversations_.find(channel);
+  const bool has_dealer = found != conversations_.end() && found->second.dealer != nullptr;
+  return has_dealer ? found->second.dealer->transit() : Transit();
 }
 
 // libzmq may have given up on that socket for ever, or who listens may have moved.
 absl::Status Connection::MindSilence(Channel channel) {
   Conversation& conversation = conversations_[channel];
   if (!conversation.unanswered_since.has_value() ||
-      Now() - *conversation.unanswered_since <= kNewSocketAfter) {
+      Now() - std::max(*conversation.unanswered_since, TransitOf(channel).moved) <=
+          kNewSocketAfter) {
     return absl::OkStatus();
   }
   conversation.unanswered_since.reset();
@@ -136,7 +160,7 @@ absl::Status Connection::MindSilence(Channel channel) {
                        ". Restart it with its previous --state"));
     }
   }
-  conversation.dealer.reset();
+  if (!TransitOf(channel).is_in_use) conversation.dealer.reset();
   return absl::OkStatus();
 }
 
@@ -152,8 +176,12 @@ absl::Status Connection::LookUp(std::vector<Channel> channels, Duration patience
       std::erase_if(channels, [&](Channel channel) {
         const std::string& endpoint =
             channel == Channel::kIntake ? state.ventilator().intake() : state.sink().facts();
-        if (!endpoint.empty()) conversations_[channel].endpoint = endpoint;
-        return !endpoint.empty();
+        if (endpoint.empty()) return false;
+        Conversation& conversation = conversations_[channel];
+        const bool has_flows = HasFlows(state, channel);
+        if (conversation.endpoint != endpoint || conversation.has_flows != has_flows)
+          conversation = {endpoint, has_flows, nullptr, std::nullopt};
+        return true;
       });
       if (channels.empty()) return absl::OkStatus();
     } else if (reply.status().code() != absl::StatusCode::kFailedPrecondition) {
@@ -274,8 +302,7 @@ std::string Connection::Silent(Channel channel, Duration waited) const {
 
 absl::Status Connection::Send(Channel channel, v1::Envelope& request) {
   if (!known().OnRequest(request)) return BatchIsLost(StampedBatch(request));
-  if (absl::Status minded = MindSilence(channel); !minded.ok()) return minded;
-  absl::StatusOr<Dealer*> dealer = DealerFor(channel);
+  absl::StatusOr<Dealer*> dealer = DealerToAsk(channel);
   if (!dealer.ok()) return dealer.status();
   request.set_protocol(kProtocolVersion);
   request.set_role(self_.role);
@@ -283,14 +310,18 @@ absl::Status Connection::Send(Channel channel, v1::Envelope& request) {
   if (options_.inside == nullptr) request.set_sender(UserOf(key_.get()));
   // The controller tells the cluster's id; whoever else answers must be of the same one.  R3
   request.set_cluster(channel == Channel::kControl ? 0 : self_.cluster);
-  Conversation& conversation = conversations_.at(channel);
-  if (!conversation.unanswered_since.has_value()) conversation.unanswered_since = Now();
   if ((*dealer)->Send(request)) return absl::OkStatus();
   // The other side has ended the connection, such as one without the right key.
-  const Duration waited = Now() - *conversation.unanswered_since;
+  const Duration waited = Now() - conversations_.at(channel).unanswered_since.value_or(Now());
   const absl::Status ticket = HasTicket() ? TryTicket(*key_, options_.patience) : absl::OkStatus();
   if (absl::IsUnauthenticated(ticket)) return revoked_ = ticket;  // R227
   return GiveUp(channel, waited - waited % Millis(10));
+}
+
+absl::Status Connection::SendMark(Channel channel) {
+  const absl::StatusOr<Dealer*> dealer = DealerToAsk(channel);
+  if (dealer.ok()) (*dealer)->SendMark();
+  return dealer.status();
 }
 
 absl::StatusOr<std::optional<v1::Envelope>> Connection::Receive(Channel channel, Duration timeout) {
@@ -320,13 +351,25 @@ absl::StatusOr<v1::Envelope> Connection::Ask(Channel channel, v1::Envelope& requ
 absl::StatusOr<v1::Envelope> Connection::AskFor(Duration patience, Channel channel,
                                                 v1::Envelope& request, const Accept& accept) {
   const Instant begun = Now();
-  const auto deadline = [&] {
-    return begun + (ShutdownHeard() ? std::min(patience, kLeavingPatience) : patience);
+  const auto limit = [&] {
+    return ShutdownHeard() ? std::min(patience, kLeavingPatience) : patience;
   };
-  while (Now() < deadline()) {
-    if (absl::Status sent = Send(channel, request); !sent.ok()) return sent;
+  const auto waits = [&] {
+    if (Now() < begun + limit()) return true;
+    const Transit transit = TransitOf(channel);
+    return transit.is_under_way || Now() < transit.moved + limit();
+  };
+  for (Instant sent = kNever; waits();) {
+    const bool is_first = sent == kNever;
+    const bool is_quiet = !is_first && Now() >= TransitOf(channel).moved + 2 * kRepeatEvery;
+    if (absl::Status marked = is_quiet ? SendMark(channel) : absl::OkStatus(); !marked.ok())
+      return marked;
+    if (is_first || (is_quiet && MayRepeat(request, sent, TransitOf(channel)))) {
+      if (absl::Status taken = Send(channel, request); !taken.ok()) return taken;
+      sent = Now();
+    }
     const Instant repeat = Now() + kRepeatEvery;
-    while (Now() < std::min(repeat, deadline())) {
+    while (Now() < repeat && waits()) {
       absl::StatusOr<std::optional<v1::Envelope>> answer = Receive(channel, repeat - Now());
       if (!answer.ok()) return answer.status();
       if (!answer->has_value()) continue;
@@ -338,7 +381,7 @@ absl::StatusOr<v1::Envelope> Connection::AskFor(Duration patience, Channel chann
       if (accept(**answer)) return **std::move(answer);
     }
   }
-  return GiveUp(channel, deadline() - begun);
+  return GiveUp(channel, limit());
 }
 
 absl::Status Connection::Listen() {

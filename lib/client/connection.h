@@ -37,6 +37,8 @@ class Connection {
 
   // Repeats `request` on the channel until `accept` returns true for an answer, or the patience is
   // over (kUnavailable, naming who did not answer). Answers not accepted are dropped.
+  // The patience does not run while a flow moves, and a flow's request goes again only after a
+  // loss.
   using Accept = std::function<bool(const v1::Envelope&)>;
   absl::StatusOr<v1::Envelope> Ask(Channel channel, v1::Envelope& request, const Accept& accept);
   // Accepts the reply of this kind that has the request's `id`, which is never 0.
@@ -56,6 +58,10 @@ class Connection {
   // conversation has been silent for too long.
   absl::Status Send(Channel channel, v1::Envelope& request);
   absl::StatusOr<std::optional<v1::Envelope>> Receive(Channel channel, Duration timeout);
+  // Does what Send does about a silence, but sends only a mark. See Dealer::SendMark.
+  absl::Status SendMark(Channel channel);
+  Transit TransitOf(Channel channel) const;
+  bool SinkHasFlows() { return conversations_[Channel::kFacts].has_flows; }  // after FindSink
   // Several writers may share the connection. Until CloseInbox, Receive copies each Appended of the
   // batch to the inbox, so that no reply is lost while the caller waits for another one.
   std::deque<v1::Appended>& OpenInbox(uint32_t batch) { return inboxes_[batch]; }
@@ -86,6 +92,7 @@ class Connection {
  private:
   struct Conversation {
     std::string endpoint;  // empty: not looked up yet
+    bool has_flows = false;
     std::unique_ptr<Dealer> dealer;
     std::optional<Instant> unanswered_since;
   };
@@ -96,6 +103,7 @@ class Connection {
   absl::StatusOr<v1::CommandReply> CommandFor(Duration patience, v1::Command command);
   absl::Status OpenSockets();
   absl::StatusOr<Dealer*> DealerFor(Channel channel);
+  absl::StatusOr<Dealer*> DealerToAsk(Channel channel);
   absl::Status MindSilence(Channel channel);
   absl::Status LookUp(std::vector<Channel> channels, Duration patience);
   absl::Status GiveUp(Channel channel, Duration waited);

@@ -11,7 +11,8 @@ namespace fanmill::client {
 namespace {
 
 constexpr uint64_t kPageBytes = 1 << 20;
-// A page has to arrive before the connection takes its socket for dead.
+// Results appear only with their whole page. Without a flow, a page also has to arrive before the
+// connection takes its socket for dead.
 constexpr uint64_t kSlowPageBytes = 256 << 10;
 constexpr Duration kFastPageWithin = Millis(100);
 

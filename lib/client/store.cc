@@ -31,7 +31,8 @@ Store::Store(Cluster& cluster, uint32_t batch, TransferWatch on_news,
 absl::Status Store::Connect(bool again) {
   const absl::StatusOr<std::string> endpoint = cluster_.connection().FindSink(again);
   link_.LearnStamp(batch_, cluster_.connection().known().StampOf(batch_));
-  if (endpoint.ok()) link_.LeadTo(cluster_.connection().self(), *endpoint, 0);
+  if (endpoint.ok())
+    link_.LeadTo(cluster_.connection().self(), *endpoint, 0, cluster_.connection().SinkHasFlows());
   return endpoint.status();
 }
 
@@ -123,6 +124,7 @@ absl::Status Store::OnNews(const TransferNews& news) {
     return absl::UnavailableError(
         absl::StrCat("the cluster was shut down during a transfer of the files of batch ", batch_));
   }
+  if (link_.IsUnderWay()) return absl::OkStatus();
   const Duration patience = connection.options().patience;
   if (news.silence > patience && !on_outage_) {
     return absl::UnavailableError(absl::StrCat(

@@ -1,18 +1,24 @@
 #include "lib/net/client_sockets.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 #include <zmq.hpp>
 
 #include "lib/core/wire.h"
+#include "lib/net/flow_line.h"
 #include "lib/net/line.h"
 #include "lib/net/pace.h"
 #include "lib/net/sockets.h"
+#include "lib/net/tcp.h"
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
+#include "lib/os/process.h"
 
 namespace fanmill {
 namespace {
+
+constexpr Duration kDealerStallMax = kStallLeases * Seconds(5);
 
 absl::StatusOr<std::unique_ptr<Sockets>> OpenClientContext(const KeyPair* key,
                                                            bool insecure_network) {
@@ -34,11 +40,6 @@ absl::StatusOr<Line> ConnectLine(Sockets& sockets, Channel channel, const std::s
   return Line(channel, false, *std::move(socket));
 }
 
-bool SendEnvelope(Line& line, const v1::Envelope& envelope, uint64_t to = 0) {
-  const Wire borrowed{{std::shared_ptr<void>(), &envelope}, {}};
-  return line.Send(to, Encode(borrowed)) == Sent::kTaken;
-}
-
 // Decode has just made the envelope, so no other code sees that it is moved.
 v1::Envelope TakeEnvelope(const Wire& wire) {
   return std::move(const_cast<v1::Envelope&>(*wire.envelope));
@@ -48,30 +49,93 @@ class ConnectedDealer final : public Dealer {
  public:
   explicit ConnectedDealer(Line line) : line_(std::move(line)) {}
 
-  bool Send(const v1::Envelope& envelope) override { return SendEnvelope(line_, envelope); }
+  bool Send(const v1::Envelope& envelope) override {
+    v1::Envelope request = envelope;
+    request.set_takes_slices(has_flows_);
+    const bool was_idle = !HasUnconfirmed();
+    const bool is_taken = line_.Send(0, std::move(request));
+    if (was_idle && HasUnconfirmed()) used_until_ = Now() + kDealerStallMax;
+    return is_taken;
+  }
 
   std::optional<v1::Envelope> Receive(Duration timeout) override {
     const Instant deadline = After(Now(), timeout);
+    const bool had_unsent = HasUnsent();
     do {
       while (std::optional<Received> received = line_.Receive()) {
-        const Message message = Decode(line_.channel(), std::move(received->frame));
-        if (const auto* wire = std::get_if<Wire>(&message)) return TakeEnvelope(*wire);
-        if (const auto* bad = std::get_if<BadFrame>(&message)) last_bad_frame_ = bad->reason;
+        const std::optional<Message> message = OnFrame(*received);
+        if (!message.has_value()) continue;
+        if (const auto* wire = std::get_if<Wire>(&*message)) return TakeEnvelope(*wire);
+        if (const auto* bad = std::get_if<BadFrame>(&*message)) last_bad_frame_ = bad->reason;
       }
-    } while (Wait(deadline - Now()));
+    } while ((!had_unsent || HasUnsent()) && Wait(std::min(deadline, NextDeadline()) - Now()));
     return std::nullopt;
   }
 
   std::string LastBadFrame() const override { return last_bad_frame_; }
   int event_fd() const override { return news_[0].fd; }
+  Instant NextDeadline() const override { return line_.flows().NextDeadline(); }
+  void UseFlows() override { has_flows_ = true; }
+
+  // These marks form a flow of their own. Their sequence is the time at which they leave.
+  void SendMark() override {
+    if (!has_flows_ || HasUnconfirmed() || line_.self().role == v1::ROLE_UNKNOWN) return;
+    v1::Envelope mark = NewEnvelope(line_.self());
+    mark.mutable_slice()->set_flow(marks_);
+    last_mark_ = static_cast<uint64_t>((Now() - opened_).count());
+    mark.mutable_slice()->set_sequence(last_mark_);
+    line_.Send(0, std::move(mark));
+  }
+
+  // A DEALER does not report the end of its connection, but libzmq closes the descriptor.
+  Transit transit() const override {
+    if (!has_flows_) return {};
+    const bool is_in_use = Now() < used_until_ && inode_ != 0 && SocketInode(descriptor_) == inode_;
+    return {.has_flows = true,
+            .has_unsent = HasUnsent(),
+            .has_unconfirmed = HasUnconfirmed(),
+            .is_in_use = is_in_use,
+            .is_under_way = is_in_use && (is_receiving_ || HasUnconfirmed()),
+            .moved = line_.flows().moved(),
+            .settled = settled_};
+  }
 
  private:
+  std::optional<Message> OnFrame(const Received& received) {
+    Message frame = Decode(line_.channel(), received.frame);
+    const auto* const wire = std::get_if<Wire>(&frame);
+    if (wire == nullptr || !has_flows_) return frame;
+    descriptor_ = SourceDescriptor(received);
+    inode_ = SocketInode(descriptor_);
+    const v1::Envelope& envelope = *wire->envelope;
+    if (envelope.has_slice() || envelope.has_credit()) used_until_ = Now() + kDealerStallMax;
+    if (envelope.credit().flow() == marks_) {
+      const uint64_t mark = std::min(envelope.credit().sequence(), last_mark_);
+      settled_ = opened_ + Micros(static_cast<int64_t>(mark));
+      if (settled_ > line_.flows().moved()) is_receiving_ = false;  // The rest is lost.
+    }
+    if (const v1::Slice& slice = envelope.slice(); slice.number() != 0)
+      is_receiving_ = slice.offset() + slice.bytes().size() < slice.size();
+    return line_.Join(received.from, std::move(frame));
+  }
+
+  bool HasUnsent() const { return line_.HasUnsent(0); }
+  bool HasUnconfirmed() const { return line_.HasUnconfirmed(0); }
   // For news on a line that had no message left. False after the time is over or a signal came.
   bool Wait(Duration timeout) { return timeout > Duration{0} && AwaitEvents(news_, timeout); }
 
-  Line line_;
+  FlowLine line_;
   std::vector<pollfd> news_{{line_.event_fd(), POLLIN, 0}};
   std::string last_bad_frame_;
+  bool has_flows_ = false;
+  bool is_receiving_ = false;          // A message has arrived in part.
+  const uint64_t marks_ = RandomId();  // the id of their flow
+  uint64_t last_mark_ = 0;
+  const Instant opened_ = Now();
+  Instant settled_ = opened_;
+  Instant used_until_{};
+  int descriptor_ = -1;  // of the connection on which the last message arrived
+  ino_t inode_ = 0;      // of that descriptor while the connection lasts
 };
 
 class BoundRouter final : public Router {
@@ -81,21 +145,24 @@ class BoundRouter final : public Router {
   std::optional<std::pair<uint64_t, v1::Envelope>> Receive() override {
     while (std::optional<Received> received = line_.Receive()) {
       if (!received->bad.empty()) continue;
+      const std::optional<Message> message =
+          line_.Join(received->from, Decode(line_.channel(), received->frame));
+      if (!message.has_value() || !std::holds_alternative<Wire>(*message)) continue;
       AdjustPace(SourceDescriptor(*received), port_);
-      const Message message = Decode(line_.channel(), std::move(received->frame));
-      if (const auto* wire = std::get_if<Wire>(&message))
-        return std::pair(received->from.id, TakeEnvelope(*wire));
+      return std::pair(received->from.id, TakeEnvelope(std::get<Wire>(*message)));
     }
     return std::nullopt;
   }
 
-  bool Send(uint64_t connection, const v1::Envelope& envelope) override {
-    return SendEnvelope(line_, envelope, connection);
+  bool Send(uint64_t connection, v1::Envelope envelope) override {
+    return line_.Send(connection, std::move(envelope));
   }
+  bool HasUnsent(uint64_t connection) const override { return line_.HasUnsent(connection); }
   int event_fd() const override { return line_.event_fd(); }
+  Instant NextDeadline() const override { return line_.flows().NextDeadline(); }
 
  private:
-  Line line_;
+  FlowLine line_;
   const uint16_t port_;
 };
 
@@ -157,7 +224,7 @@ absl::Status SendOnce(Channel channel, const std::string& endpoint, const KeyPai
   if (!sockets.ok()) return sockets.status();
   absl::StatusOr<Line> line = ConnectLine(**sockets, channel, endpoint, {}, patience);
   if (!line.ok()) return line.status();
-  if (SendEnvelope(*line, envelope)) return absl::OkStatus();
+  if (FlowLine(*std::move(line)).Send(0, envelope)) return absl::OkStatus();
   return absl::UnavailableError("could not send a message to " + endpoint);
 }
 

@@ -15,6 +15,7 @@
 #include "lib/core/peer.h"
 #include "lib/core/signal.h"
 #include "lib/net/free_ports.h"
+#include "lib/net/transit.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill {
@@ -29,12 +30,21 @@ class Dealer {
   // False when the queue is full: nobody has been reading for a long time.
   virtual bool Send(const v1::Envelope& envelope) = 0;
   // The next message within `timeout`, else nothing. A signal of the process interrupts the wait.
+  // So does a flow that has sent its last bytes, or needs a mark.
   virtual std::optional<v1::Envelope> Receive(Duration timeout) = 0;
   // What the last refused frame was, for a person; empty: none was.
   virtual std::string LastBadFrame() const = 0;
   // Becomes readable when Receive may have a message again, after it has returned none. It is -1
   // inside a hub.
   virtual int event_fd() const { return -1; }
+  // Returns when Receive needs a call even without an event.
+  virtual Instant NextDeadline() const { return kNever; }
+
+  // Lets large messages travel in flows. Call it before the first Send. A hub ignores it. R249
+  virtual void UseFlows() {}
+  // Sends a mark whose credit advances Transit::settled, unless the flow has unconfirmed messages.
+  virtual void SendMark() {}
+  virtual Transit transit() const { return {}; }
 };
 
 // Receives the cluster's signals and skips invalid frames. A signal waits until Receive is called,
@@ -53,9 +63,13 @@ class Router {
   // Returns the connection and its request, or nullopt if none waits.
   virtual std::optional<std::pair<uint64_t, v1::Envelope>> Receive() = 0;
   // Returns false if the connection is closed, or its queue is full.
-  virtual bool Send(uint64_t connection, const v1::Envelope& envelope) = 0;
+  virtual bool Send(uint64_t connection, v1::Envelope envelope) = 0;
+  // Returns true if a reply waits for the connection's credits. R249
+  virtual bool HasUnsent(uint64_t connection) const = 0;
   // Becomes readable when Receive may have a message again, after it has returned none.
   virtual int event_fd() const = 0;
+  // Returns when Receive needs a call even without an event.
+  virtual Instant NextDeadline() const = 0;
 };
 
 // Creates the sockets of one client, which share the threads of one context. It outlives them.

@@ -28,9 +28,10 @@ constexpr int kZapEnforceDomain = 93;
 constexpr int64_t kFrameSlackBytes = 64 << 10;
 // Results that are too large fail their tasks, so they must arrive. R117
 constexpr int64_t kResultsReceivedBytesMax = 64 << 20;
-// A transfer has up to 8 requests in flight, and may repeat them. libzmq frees the room of sent
-// messages only after half of the queue, and the relay drops a request without room.
-constexpr int kRelayedFactsRequestsMax = 32;
+// A connection sends the frames of its own flow, and the credits for the opposite one. libzmq frees
+// the room of sent messages only after half of the queue, and the relay drops a request without
+// room.
+constexpr int kQueuedFactsRequestsMax = 2 * kQueuedResultsMax;
 // Values of ZMQ_AFFINITY, which has a bit for each I/O thread. libzmq encrypts in these threads.
 constexpr uint64_t kFirstIoThread = 1;
 constexpr uint64_t kSecondIoThread = 2;
@@ -232,8 +233,7 @@ zmq::socket_t Sockets::NewSocket(Channel channel, bool bound, uint64_t lane) {
   const bool carries_flow = channel == Channel::kResults && !bound && !options_.relays && lane == 0;
   if (carries_flow) socket.set(zmq::sockopt::sndhwm, kQueueMessagesMax);  // R247
   const bool facts = channel == Channel::kFacts;
-  if (options_.relays && facts && !bound)
-    socket.set(zmq::sockopt::sndhwm, kRelayedFactsRequestsMax);
+  if (facts) socket.set(zmq::sockopt::sndhwm, bound ? kQueuedResultsMax : kQueuedFactsRequestsMax);
   if (options_.serves_facts) {
     socket.set(zmq::sockopt::affinity, facts ? kSecondIoThread : kFirstIoThread);
   }

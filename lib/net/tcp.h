@@ -28,6 +28,8 @@ FileDescriptor ConnectAbstract(const std::string& name);
 FileDescriptor ListenAbstract(const std::string& name);
 // Returns the process at the other end of a Unix socket. All fields are -1 if there is none.
 ucred PeerOfSocket(int fd);
+// Returns 0 if the descriptor is not an open socket.
+ino_t SocketInode(int fd);
 
 }  // namespace fanmill
 

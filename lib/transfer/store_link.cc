@@ -16,6 +16,7 @@ namespace {
 constexpr uint64_t kSmallRequestBytesMax = 32 << 10;  // The window does not count these.
 constexpr size_t kWaitingNoticesMax = 256;
 constexpr Duration kWatchEvery = Millis(50);
+constexpr Duration kStoreMarkEvery = Millis(500);
 constexpr Duration kLinkIdleWait = Seconds(3600);
 
 }  // namespace
@@ -67,12 +68,16 @@ StoreLink::~StoreLink() {
   thread_.join();
 }
 
-void StoreLink::LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch) {
+void StoreLink::LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch,
+                       bool has_flows) {
   const Lock lock(mutex_);
   self_ = self;
-  if (endpoint.empty() || (endpoint == endpoint_ && sink_epoch == sink_epoch_)) return;
+  if (endpoint.empty() ||
+      (endpoint == endpoint_ && sink_epoch == sink_epoch_ && has_flows == has_flows_))
+    return;
   endpoint_ = endpoint;
   sink_epoch_ = sink_epoch;
+  has_flows_ = has_flows;
   needs_socket_ = true;
   window_ = {};
   if (thread_.joinable()) wake_->Wake();
@@ -86,6 +91,11 @@ void StoreLink::LearnStamp(uint32_t batch, uint64_t stamp) {
 void StoreLink::Notify(uint32_t batch, pb::StoreRequest request) {
   const Lock lock(mutex_);
   if (waiting_.size() < kWaitingNoticesMax) Enqueue(this, batch, std::move(request), 0);
+}
+
+bool StoreLink::IsUnderWay() {
+  const Lock lock(mutex_);
+  return transit_.is_under_way;
 }
 
 // REQUIRES: the caller holds the lock.
@@ -120,25 +130,29 @@ void StoreLink::Serve() {
   std::unique_ptr<Dealer> dealer;
   for (Lock lock(mutex_); !is_over_;) {
     wake_->Take();
-    RepeatLate();
+    dealer != nullptr&& has_flows_ ? RepeatLost(*dealer) : RepeatLate();
     if (needs_socket_ && !endpoint_.empty()) {
       if (!sockets.ok()) sockets = ClientSockets::Open(key_ ? &*key_ : nullptr, insecure_network_);
       trouble_ = sockets.ok() ? Connect(**sockets, dealer) : sockets.status();
       replied_.notify_all();
     }
     const std::shared_ptr<Request> next = dealer == nullptr ? nullptr : TakeNext();
-    const Duration patience =
-        in_flight_.empty() ? kLinkIdleWait : in_flight_.front()->sent + window_.patience() - Now();
+    Instant due = Now() + kLinkIdleWait;
+    if (!in_flight_.empty())
+      due = has_flows_ ? Now() + kStoreMarkEvery : in_flight_.front()->sent + window_.patience();
     lock.unlock();
     if (next != nullptr) dealer->Send(next->envelope);  // A refused one is like a lost one.
     std::optional<pb::Envelope> reply = dealer ? dealer->Receive(Duration{0}) : std::nullopt;
-    if (next == nullptr && !reply.has_value()) {
-      std::vector<pollfd> events{{wake_->event_fd(), POLLIN, 0},
-                                 {dealer ? dealer->event_fd() : -1, POLLIN, 0}};
-      AwaitEvents(events, patience);
-    }
     lock.lock();
+    transit_ = dealer ? dealer->transit() : Transit();
+    heard_ = std::max(heard_, transit_.moved);
     if (reply.has_value()) OnReply(std::move(*reply->mutable_store_reply()));
+    if (next != nullptr || reply.has_value()) continue;
+    lock.unlock();
+    std::vector<pollfd> events{{wake_->event_fd(), POLLIN, 0},
+                               {dealer ? dealer->event_fd() : -1, POLLIN, 0}};
+    AwaitEvents(events, std::min(due, dealer ? dealer->NextDeadline() : kNever) - Now());
+    lock.lock();
   }
 }
 
@@ -150,9 +164,11 @@ absl::Status StoreLink::Connect(ClientSockets& sockets, std::unique_ptr<Dealer>&
   dealer = nullptr;
   if (!connected.ok()) return connected.status();
   dealer = *std::move(connected);
+  if (has_flows_) dealer->UseFlows();
   return absl::OkStatus();
 }
 
+// Without flows, only time can show a loss.
 void StoreLink::RepeatLate() {
   if (in_flight_.empty() || Now() < in_flight_.front()->sent + window_.patience()) return;
   if (heard_ > in_flight_.front()->sent) {
@@ -160,6 +176,25 @@ void StoreLink::RepeatLate() {
   }
   window_.OnSilence();
   needs_socket_ = true;
+}
+
+// A request is lost if a later request or mark has its answer. Its reply may also wait for the
+// sink's disk, so it gets the patience first.
+void StoreLink::RepeatLost(Dealer& dealer) {
+  const Instant now = Now();
+  const Instant passed = transit_.settled > heard_ ? transit_.settled : answered_;
+  const Instant lost_before = std::min(passed, now - window_.patience());
+  const auto kept = std::ranges::lower_bound(in_flight_, lost_before, {}, &Request::sent);
+  waiting_.splice(waiting_.begin(), in_flight_, in_flight_.begin(), kept);
+  if (in_flight_.empty()) return;
+  const Instant silent_since = std::max(heard_, in_flight_.front()->sent);
+  if (now >= silent_since + window_.patience() && !transit_.is_in_use) {
+    window_.OnSilence();
+    needs_socket_ = true;
+  } else if (now >= std::max(silent_since, marked_) + kStoreMarkEvery) {
+    marked_ = now;
+    dealer.SendMark();
+  }
 }
 
 // The exchange with the fewest requests in flight goes first.
@@ -187,6 +222,7 @@ void StoreLink::OnReply(pb::StoreReply reply) {
     return request->envelope.store_request().request();
   });
   if (asked == in_flight_.end()) return;
+  answered_ = std::max(answered_, (*asked)->sent);
   window_.OnReply(heard_ - (*asked)->sent, (*asked)->is_large);
   (*asked)->reply = std::move(reply);
   in_flight_.erase(asked);

@@ -1,5 +1,5 @@
 // StoreLink: one connection to the store, which any number of threads share. Its own thread sends
-// their requests in turns, keeps the window, and repeats each request until it has a reply. It has
+// their requests in turns, keeps the window, and repeats each request that was lost. It has
 // a ZeroMQ context of its own, so its encryption delays no other message.
 #ifndef FANMILL_LIB_TRANSFER_STORE_LINK_H_
 #define FANMILL_LIB_TRANSFER_STORE_LINK_H_
@@ -59,11 +59,13 @@ class StoreLink {
   ~StoreLink();
 
   // Sets the sender of the requests and the sink's endpoint for facts. Requests wait for it.
-  void LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch);
+  void LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch,
+              bool has_flows);
   // Later requests for the batch carry this stamp. R213
   void LearnStamp(uint32_t batch, uint64_t stamp);
   // Sends a small request whose reply does not matter. It drops the request if many are waiting.
   void Notify(uint32_t batch, pb::StoreRequest request);
+  bool IsUnderWay();  // as in Transit
 
  private:
   struct Request {
@@ -80,6 +82,7 @@ class StoreLink {
   void Serve();
   absl::Status Connect(ClientSockets& sockets, std::unique_ptr<Dealer>& dealer);
   void RepeatLate();
+  void RepeatLost(Dealer& dealer);
   std::shared_ptr<Request> TakeNext();
   void OnReply(pb::StoreReply reply);
 
@@ -94,6 +97,7 @@ class StoreLink {
   BatchStamps stamps_;
   std::string endpoint_;
   uint64_t sink_epoch_ = 0;
+  bool has_flows_ = false;
   bool needs_socket_ = true;
   bool is_over_ = false;
   absl::Status trouble_;
@@ -101,7 +105,10 @@ class StoreLink {
   std::list<std::shared_ptr<Request>> waiting_;
   std::list<std::shared_ptr<Request>> in_flight_;  // the oldest first
   uint64_t last_request_ = 0;
-  Instant heard_{};
+  Instant heard_{};     // a reply, or the progress of a flow
+  Instant answered_{};  // when the newest request with a reply was sent
+  Instant marked_{};
+  Transit transit_;
 };
 
 }  // namespace fanmill

@@ -1,8 +1,8 @@
 #include "relay/devices/queue.h"
 
-#include <sys/stat.h>
-
 #include <utility>
+
+#include "lib/net/tcp.h"
 
 namespace fanmill::relay {
 namespace {
@@ -10,12 +10,6 @@ namespace {
 // A ROUTER does not report which peer has room again.
 constexpr Duration kRetryReplyAfter = Millis(10);
 constexpr int kSweepsGoneMax = 3;
-
-// Returns 0 if the descriptor is not an open socket.
-ino_t SocketInode(int descriptor) {
-  struct stat status = {};
-  return fstat(descriptor, &status) == 0 && S_ISSOCK(status.st_mode) ? status.st_ino : 0;
-}
 
 }  // namespace
 

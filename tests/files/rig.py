@@ -10,6 +10,7 @@ import re
 import socket
 import subprocess
 import threading
+import time
 
 _SPEC = importlib.util.spec_from_file_location(
     "operate_rig", pathlib.Path(__file__).parents[1] / "operate" / "rig.py")
@@ -42,14 +43,15 @@ class Gate:
     """A TCP proxy that counts the bytes of each way, and can hold a transfer in its middle."""
     SMALL = 64 << 10  # A connection that has moved no more than this is never held.
 
-    def __init__(self, host, target):
+    def __init__(self, host, target, ports=SINK_PORTS):
+        self.rate = None  # bytes a second, for each way of each connection
         self.moved = [0, 0]
         self.limits = [None, None]
         self.holds = False
         self.cuts = 0
         self.changed = threading.Condition()
-        self.servers = [socket.create_server((host, port)) for port in SINK_PORTS]
-        for server, port in zip(self.servers, SINK_PORTS):
+        self.servers = [socket.create_server((host, port)) for port in ports]
+        for server, port in zip(self.servers, ports):
             threading.Thread(target=self._serve, args=(server, (target, port)), daemon=True).start()
 
     def shut(self, way, after=MIB):
@@ -92,7 +94,9 @@ class Gate:
     def _pump(self, source, target, way):
         total = 0
         with contextlib.suppress(OSError):
-            while data := source.recv(self.SMALL):
+            while data := source.recv(4096 if self.rate else self.SMALL):
+                if rate := self.rate:
+                    time.sleep(len(data) / rate)
                 total += len(data)
                 with self.changed:
                     cuts = self.cuts

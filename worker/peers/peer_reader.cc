@@ -27,6 +27,7 @@ PeerReader::PeerReader(std::unique_ptr<Dealer> dealer, pb::SourceReply peer, con
       speed_(speed),
       next_(first),
       heard_(Now()) {
+  dealer_->UseFlows();  // The requests are small, so an older peer needs no exception.
   Send(kGreeting, {});
 }
 
@@ -70,8 +71,15 @@ void PeerReader::Send(uint64_t number, pb::CachedPiece wanted) {
 
 // The kernel accepts connections for a peer that is only busy, so such a peer gets more time.
 bool PeerReader::IsGone() {
-  if (Now() < std::max(heard_, knocked_) + patience_) return false;
-  if (Now() >= heard_ + kBusyPeerSilenceMax) return true;
+  const Transit transit = dealer_->transit();
+  const Instant moved = std::max(heard_, transit.moved);
+  // With slices, the patience need not cover a whole piece.
+  const bool has_slices = transit.moved != Instant{};
+  if (Now() < std::max(moved, knocked_) + (has_slices ? kPeerSilenceMin : patience_)) return false;
+  // A full link stands still at times, and delays a knock too.
+  const bool is_link_slow = std::max(patience_, 3 * (moved - heard_)) > kPeerSilenceMin;
+  if (transit.is_in_use && (is_link_slow || last_piece_ == Instant{})) return false;
+  if (Now() >= moved + kBusyPeerSilenceMax) return true;
   knocked_ = Now();
   const absl::StatusOr<Address> address = ParseEndpoint(peer_.endpoint());
   return !address.ok() || !ConnectPlain(*address, kPeerKnockPatience).ok();

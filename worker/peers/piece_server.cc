@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
 #include <system_error>
 #include <vector>
 
@@ -85,7 +86,8 @@ void PieceServer::Serve() {
     // A reply may take the socket's news, so the wait follows a Receive without a message.
     auto received = (*router)->Receive();
     if (!received.has_value()) {
-      AwaitEvents(events, held.empty() ? kServerIdleWait : kPendingEvery / 2);
+      const Instant due = Now() + (held.empty() ? kServerIdleWait : kPendingEvery / 2);
+      AwaitEvents(events, std::min(due, (*router)->NextDeadline()) - Now());
     } else if (received->second.has_store_request() && held.size() < kHeldRequestsMax) {
       held.push_back({received->first, std::move(received->second), Now(), Now() + kPendingEvery});
     }
@@ -100,7 +102,7 @@ bool PieceServer::Answer(Router& router, Request& request) {
   const auto offer = offers_.find({wanted.file().size(), wanted.file().name()});
   const bool waits = offer != offers_.end() && wanted.piece() >= offer->second.pieces;
   const Instant now = Now();
-  if (waits && now < request.pending_at) return false;
+  if (waits && (now < request.pending_at || router.HasUnsent(request.connection))) return false;
   const std::string path = offer == offers_.end() || waits ? "" : offer->second.path;
   pb::Envelope envelope = NewEnvelope(self_);
   lock.unlock();
@@ -112,7 +114,7 @@ bool PieceServer::Answer(Router& router, Request& request) {
   if (auto bytes = path.empty() ? std::nullopt : ReadCached(path, wanted))
     *reply.add_pieces() = PackPiece(std::string(kPieceNameBytes, '\0'), *std::move(bytes));
   request.pending_at = now + kPendingEvery;
-  return !router.Send(request.connection, envelope) || !waits;
+  return !router.Send(request.connection, std::move(envelope)) || !waits;
 }
 
 }  // namespace fanmill
