@@ -160,24 +160,25 @@ void CheckWorkers(const Examined& examined, Findings& findings) {
     if (!examined.worker.empty()) ShowRoundTrips(*worker, probe, findings);
     passed += probe.ring_us() != 0 ? 1 : 0;
     slowest_us = std::max(slowest_us, probe.ring_us());
+    std::optional<Problem> problem;
     if (worker->IsSilent()) {
-      findings.Add("workers", SilenceOf(*worker));
+      problem = SilenceOf(*worker);
     } else if (evidence.probes.contains(worker->member.incarnation()) &&
                evidence.ProbeOf(0).sink_us() != 0) {
-      std::optional<Problem> problem = BrokenLeg(evidence, *worker);
-      if (!problem.has_value()) continue;
-      // A late probe proves nothing on a full link. A dead path soon ends the readiness (R32).
-      if (has_full_link && worker->member.ready()) {
-        ++late;
-      } else {
-        findings.Add("workers", *std::move(problem));
-      }
+      problem = BrokenLeg(evidence, *worker);
+    }
+    if (!problem.has_value()) continue;
+    // A late answer proves nothing on a full link. A dead path ends the readiness (R32, R50).
+    if (has_full_link && worker->member.ready()) {
+      ++late;
+    } else {
+      findings.Add("workers", *std::move(problem));
     }
   }
   if (late > 0) {
     findings.Remark(
         "workers",
-        "the probes of " + CountText(late, "worker") +
+        "the answers of " + CountText(late, "worker") +
             " are late, probably because a link is full; to wait for them, raise --timeout");
   }
   if (workers.empty()) return findings.Pass("workers", "none has joined; batches wait for one");

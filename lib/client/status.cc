@@ -92,8 +92,9 @@ bool WaitingReasons::IsNew(std::string reason) {
 }
 
 bool WaitingReasons::IsNew(const pb::BatchProgress& batch) {
-  if (batch.wait_kind() == pb::WAIT_TURN) return !std::exchange(has_awaited_turn_, true);
-  if (batch.wait_kind() == pb::WAIT_EARLIER_BATCH) return !std::exchange(has_awaited_batch_, true);
+  const pb::WaitKind kind = batch.wait_kind();
+  if (kind == pb::WAIT_TURN || kind == pb::WAIT_EARLIER_BATCH || kind == pb::WAIT_LINK)
+    return awaited_.insert(kind).second;
   return IsNew(batch.waiting());
 }
 

@@ -4,6 +4,7 @@
 #define FANMILL_LIB_CLIENT_STATUS_H_
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -65,13 +66,12 @@ class WaitingReasons {
  public:
   // Returns true if the reason differs from the previous one in more than its counts and times.
   bool IsNew(std::string reason);
-  // A wait for a turn or for an earlier batch is new only once, however its words change.
+  // A wait for a turn, an earlier batch or a link is new only once, however its words change.
   bool IsNew(const pb::BatchProgress& batch);
 
  private:
   std::string previous_;
-  bool has_awaited_turn_ = false;
-  bool has_awaited_batch_ = false;
+  std::set<pb::WaitKind> awaited_;
 };
 
 }  // namespace fanmill::client
