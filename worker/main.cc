@@ -126,7 +126,7 @@ class GuardedSession final : public WrappedNode {
 };
 
 // Passes the sink's address and the ended batches from the session to the file transfers, and their
-// stalls back to the session.
+// stalls and uploads back to the session.
 class SessionWithFiles final : public WrappedNode {
  public:
   SessionWithFiles(Node& node, Session& session, StoreLink& link, Peers& peers, FileStage& stage)
@@ -148,11 +148,33 @@ class SessionWithFiles final : public WrappedNode {
     session_.SetStalls(now, stage_.Stalls(now));
   }
 
+  void Tick(Instant now, Outbox& outbox) override {
+    session_.SetUploads(stage_.Uploads(now));
+    WrappedNode::Tick(now, outbox);
+  }
+
  private:
   Session& session_;
   StoreLink& link_;
   Peers& peers_;
   FileStage& stage_;
+};
+
+// Joins slices first, because the nodes inside it read the specs and the chunks too.
+class WholeMessages final : public WrappedNode {
+ public:
+  WholeMessages(Node& node, Session& session) : WrappedNode(node), session_(session) {}
+
+  void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override {
+    const auto* const wire = std::get_if<Wire>(&message);
+    if (wire == nullptr || !wire->envelope->has_slice())
+      return WrappedNode::Handle(now, from, message, outbox);
+    if (const auto whole = session_.Join(now, from, *wire, outbox))
+      WrappedNode::Handle(now, from, *whole, outbox);
+  }
+
+ private:
+  Session& session_;
 };
 
 // The working child.
@@ -200,7 +222,7 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
                                   std::bind_front(&Session::SetCpus, &session), log, "--slots"});
   HealthReporter reporter(with_cpus, host);
   OwnController own(reporter, [&options] { return CheckControllersOwner(options.controller); });
-  Node& node = flags.common.is_guess ? static_cast<Node&>(own) : reporter;
+  WholeMessages node(flags.common.is_guess ? static_cast<Node&>(own) : reporter, session);
   spdlog::info(
       "event=started version={} name={} slots={} handlers={} controller={} memory={} items={} "
       "serves={}",

@@ -8,6 +8,7 @@ namespace {
 
 constexpr Duration kBacklogAim = Seconds(1);
 constexpr Duration kRateMeasuredFor = Seconds(2);
+constexpr Duration kRateKeptFor = Seconds(60);  // An upload shows progress only in whole pieces.
 
 // The small results of a batch do not wait behind its large outputs.
 uint64_t SmallTrack(uint32_t batch) { return uint64_t{batch} * 2; }
@@ -41,9 +42,21 @@ void ResultFlow::AddPart(Instant now, OutputTransfer::Part part) {
   }
 }
 
+void ResultFlow::SetUploads(SlowUploads uploads) {
+  std::map<uint32_t, uint64_t> room;
+  for (const auto& [batch, waiting] : uploads.batches) {
+    const bool was_limited = upload_room_.contains(batch);
+    if (waiting.room == 0 && !was_limited) blocked_.Add(batch);
+    if (waiting.room == 0 || was_limited) room[batch] = waiting.room;
+  }
+  has_upload_news_ = has_upload_news_ || room != upload_room_;
+  upload_room_ = std::move(room);
+  uploads_ = std::move(uploads);
+}
+
 bool ResultFlow::Settle(Instant now, bool is_spool_full, Outbox& outbox) {
   flow_.Send(now, context_.member.identity(), outbox);
-  bool has_news = false;
+  bool has_news = std::exchange(has_upload_news_, false);
   for (auto at = backlogs_.begin(); at != backlogs_.end();) {
     auto& [batch, backlog] = *at;
     const bool is_held = IsTooLong(batch, backlog, is_spool_full);
@@ -81,20 +94,22 @@ bool ResultFlow::IsTooLong(uint32_t batch, const Backlog& backlog, bool is_spool
 }
 
 void ResultFlow::MeasureRate(Instant now) {
-  if (backlogs_.empty() || flow_.is_told_to_wait()) {
+  const uint64_t confirmed = flow_.confirmed_bytes() + uploads_.moved_bytes;
+  const bool is_idle = backlogs_.empty() && uploads_.batches.empty();
+  if (is_idle || flow_.is_told_to_wait() || now > After(measured_since_, kRateKeptFor)) {
     measured_since_ = kNever;
     bytes_per_s_ = 0;
     return;
   }
   if (measured_since_ != kNever) {
-    const uint64_t bytes = flow_.confirmed_bytes() - confirmed_before_;
+    const uint64_t bytes = confirmed - confirmed_before_;
     if (now < measured_since_ + kRateMeasuredFor || bytes == 0) return;
     const uint64_t newest =
         bytes * 1000 / static_cast<uint64_t>((now - measured_since_) / Millis(1));
     bytes_per_s_ = bytes_per_s_ == 0 ? newest : (bytes_per_s_ + newest) / 2;
   }
   measured_since_ = now;
-  confirmed_before_ = flow_.confirmed_bytes();
+  confirmed_before_ = confirmed;
 }
 
 bool ResultFlow::TakeStall(Instant now, Duration lease) {
@@ -108,15 +123,22 @@ void ResultFlow::Describe(Instant now, pb::ResultFlow& report) const {
   report.set_bytes_per_s(bytes_per_s_);
   report.set_stalled_us(
       static_cast<uint64_t>((now - std::min(now, flow_.stalled_since())).count()));
+  std::map<uint32_t, pb::Backlog> entries;
   for (const auto& [batch, backlog] : backlogs_) {
-    pb::Backlog& entry = *report.add_backlogs();
-    entry.set_batch(batch);
+    pb::Backlog& entry = entries[batch];
     entry.set_bytes(WaitingBytes(batch));
     if (!backlog.is_limited) continue;
     const uint64_t fitting = AllowedBytes(backlog) / (backlog.bytes / backlog.tasks + 1);
     entry.set_tasks_max(
         held_back_.Contains(batch) ? 0 : std::max<uint64_t>(fitting, context_.options.slots));
   }
+  for (const auto& [batch, waiting] : uploads_.batches)
+    entries[batch].set_bytes(entries[batch].bytes() + waiting.bytes);
+  for (const auto& [batch, room] : upload_room_) {
+    pb::Backlog& entry = entries[batch];
+    entry.set_tasks_max(entry.has_tasks_max() ? std::min(entry.tasks_max(), room) : room);
+  }
+  for (const auto& [batch, entry] : entries) (*report.add_backlogs() = entry).set_batch(batch);
 }
 
 }  // namespace fanmill::worker

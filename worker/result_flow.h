@@ -5,10 +5,11 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
+#include <utility>
 
 #include "lib/core/flow/outflow.h"
 #include "lib/core/range_set.h"
+#include "lib/files/slow_uploads.h"
 #include "worker/output_transfer.h"
 #include "worker/session_context.h"
 
@@ -23,6 +24,10 @@ class ResultFlow {
   void Add(Instant now, const ResultPacket& packet, bool is_repeated, Outbox& outbox);
   bool WantsPart(uint32_t batch) const;
   void AddPart(Instant now, OutputTransfer::Part part);
+  // Files have their own connection, but they share the link.
+  void SetUploads(SlowUploads uploads);
+  // Returns the batches whose tasks have begun to wait for uploads in their slots, each once.
+  RangeSet TakeBlocked() { return std::exchange(blocked_, {}); }
   // Sends as much as the window allows. Returns true if the ventilator needs a report at once.
   bool Settle(Instant now, bool is_spool_full, Outbox& outbox);
   // Returns true if it is time to replace the socket.
@@ -53,6 +58,10 @@ class ResultFlow {
   Outflow flow_;
   std::map<uint32_t, Backlog> backlogs_;
   RangeSet held_back_;
+  SlowUploads uploads_;
+  std::map<uint32_t, uint64_t> upload_room_;  // of the batches that have used it up before
+  RangeSet blocked_;
+  bool has_upload_news_ = false;
   Instant replaced_at_{};
   Instant measured_since_ = kNever;
   uint64_t confirmed_before_ = 0;

@@ -7,6 +7,7 @@
 #include <deque>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "lib/core/random.h"
 #include "worker/bulk_socket.h"
@@ -52,6 +53,11 @@ class ResultSpool {
                           google::protobuf::RepeatedPtrField<pb::HeldChunk>* held) const;
   void DescribeFlow(Instant now, pb::LeaseReport& report) const;
   uint64_t SpoolRoom() const;
+  // These two are as in ResultFlow.
+  void SetUploads(SlowUploads uploads) {
+    if (flow_ != nullptr) flow_->SetUploads(std::move(uploads));
+  }
+  RangeSet TakeBlocked() { return flow_ != nullptr ? flow_->TakeBlocked() : RangeSet(); }
   // Returns the batches that have filled the spool while they wait for the link. R251
   RangeSet Overflowing() const;
   // The results of these batches take no room, so that other owners' tasks can run. R231

@@ -70,7 +70,12 @@ void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox)
   if (envelope.refused().is_revoked()) return OnRevoked(now, envelope.refused(), outbox);
   if (!envelope.has_welcome() && !member_.IsOurs(envelope.cluster())) return Count("R3");
   departure_.OnMessage(now);
-  if (envelope.has_slice() || envelope.has_credit()) return OnFlow(now, from, wire, outbox);
+  if (envelope.has_slice() || envelope.has_credit()) {  // R250
+    const std::optional<Message> joined = Join(now, from, wire, outbox);
+    if (!joined.has_value()) return;
+    const auto* const whole = std::get_if<Wire>(&*joined);
+    return whole != nullptr ? OnWire(now, from, *whole, outbox) : Count("bad_frame");
+  }
   CheckStamp(now, StampedBatch(envelope), envelope.stamp(), outbox);
   switch (from.channel) {
     case Channel::kControl:
@@ -89,15 +94,13 @@ void Session::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox)
   }
 }
 
-void Session::OnFlow(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {  // R250
+std::optional<Message> Session::Join(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
   const pb::Envelope& envelope = *wire.envelope;
+  if (!member_.IsOurs(envelope.cluster())) return std::nullopt;
   // Marks on the lane go on even if the lease socket is dead.
   if (from.channel == Channel::kLease || envelope.slice().number() != 0) lane_.OnFlow(now);
-  if (envelope.has_credit() && results_.OnCredit(now, envelope.credit())) return;
-  const std::optional<Message> joined = conversations_.Receive(now, from, wire, outbox);
-  if (!joined.has_value()) return;
-  const auto* const whole = std::get_if<Wire>(&*joined);
-  whole != nullptr ? OnWire(now, from, *whole, outbox) : Count("bad_frame");
+  if (envelope.has_credit() && results_.OnCredit(now, envelope.credit())) return std::nullopt;
+  return conversations_.Receive(now, from, wire, outbox);
 }
 
 void Session::OnRevoked(Instant now, const pb::Refused& refused, Outbox& outbox) {  // R227
@@ -126,6 +129,7 @@ void Session::NoticePause(Instant now) {  // R55
 
 // What follows from whatever has just happened.
 void Session::Settle(Instant now, Outbox& outbox) {
+  tasks_.FreeSlots(now, results_.TakeBlocked(), outbox);
   if (tasks_.GiveBackBatches(now, results_.Overflowing())) lane_.ReportSoon();
   tasks_.Feed(now, lane_.granted() && !lane_.paused() && leaving_.wish() == pb::RUN, outbox);
   if (tasks_.TakeBackIfDue(now, outbox)) lane_.ReportSoon();

@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -44,8 +45,11 @@ class Session final : public Node {
   bool is_cut_off() const { return departure_.is_lost(); }  // for the whole controller timeout
   std::vector<std::string> TakeNotices() override { return std::exchange(notices_, {}); }
 
+  // Takes a slice or a credit. Returns the message that it completes, which belongs into Handle.
+  std::optional<Message> Join(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   // Sets the batches that wait for an object store, with the reasons. R224
   void SetStalls(Instant now, std::map<uint32_t, std::string> stalls);
+  void SetUploads(SlowUploads uploads) { results_.SetUploads(std::move(uploads)); }
   // Sets the CPUs for later pinned tasks. Without any, those tasks are not pinned. R243
   void SetCpus(std::vector<LogicalCpu> cpus) { tasks_.SetCpus(std::move(cpus)); }
 
@@ -61,7 +65,6 @@ class Session final : public Node {
 
  private:
   void OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
-  void OnFlow(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnRevoked(Instant now, const pb::Refused& refused, Outbox& outbox);
   void OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox);
   void NoticePause(Instant now);

@@ -314,6 +314,16 @@ bool TaskFlow::GiveBackBatches(Instant now, const RangeSet& batches) {
   return gave_back;
 }
 
+void TaskFlow::FreeSlots(Instant now, const RangeSet& batches, Outbox& outbox) {  // R251
+  if (batches.empty()) return;
+  GiveBackBatches(now, batches);
+  for (uint32_t slot = 0; slot < schedule_.slots(); ++slot) {
+    const Bite* const bite = schedule_.InSlot(slot);
+    if (bite != nullptr && batches.Contains(bite->batch))
+      outbox.Send(PeerId{Channel::kExecutor}, ClearSlot{slot});
+  }
+}
+
 bool TaskFlow::Runs(const pb::RunningTask& task) const {
   const uint32_t slot = task.slot() - 1;
   const Bite* bite = slot < schedule_.slots() ? schedule_.InSlot(slot) : nullptr;

@@ -44,6 +44,8 @@ class TaskFlow {
   // Returns true if it has given back waiting tasks of these batches. R231
   bool Yield(Instant now, const pb::Ranges& batches);
   bool GiveBackBatches(Instant now, const RangeSet& batches);  // likewise
+  // Gives back all tasks of these batches that have not begun, also those in slots.
+  void FreeSlots(Instant now, const RangeSet& batches, Outbox& outbox);
   bool Runs(const pb::RunningTask& task) const;
   void StopCopy(const pb::RunningTask& task, Outbox& outbox);
   // Returns true if waiting tasks were given back. Tasks in slots come back later, with OnRan.

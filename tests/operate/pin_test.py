@@ -62,6 +62,12 @@ class LocalPinTest(rig.ClusterTest):
         self.fanmill("pipeline", "run")
         self.assertEqual((self.folder / "a").read_text(), "1\n")
 
+    def test_a_spec_that_arrives_in_slices_is_pinned_too(self):  # R243 R249
+        self.addCleanup(self.fanmill, "down", "--now")
+        self.fanmill("up", "--port", 0, "--durability", "os")
+        done = self.fanmill("exec", "--pin", "sh", "-c", SHOW, "x" * 50_000)
+        self.assertIn(done.stdout.strip(), APART)
+
     def test_the_workers_of_up_keep_different_cpus_after_a_death(self):  # R243
         def cpu_of(worker):
             return self.fanmill("submit", "--wait", "--on", worker, *together(1)).stdout.strip()

@@ -149,7 +149,8 @@ TEST(Links, ShowTheBytesAndTheRateWhileResultsMove) {  // R252
             "finished results wait for the link to the sink: 30 MiB on far, moving at 9.6 Mbit/s");
   EXPECT_EQ(progress.wait_kind(), pb::WAIT_LINK);
   EXPECT_TRUE(progress.passing());
-  rig.Reports(6);
+  rig.flow.set_stalled_us(Seconds(6).count());
+  rig.Reports();
   EXPECT_FALSE(rig.Progress(rig.batch).has_full_link());
 }
 

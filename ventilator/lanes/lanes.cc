@@ -7,7 +7,7 @@
 namespace fanmill::ventilator {
 namespace {
 
-// The ventilator does not see the transfers of files.
+// The ventilator does not see the downloads of files.
 bool MovesPayload(const Lane& lane) {
   const auto has_files = [](const auto& window) { return window.shares->batch->spec.has_files(); };
   return !lane.results.backlogs().empty() || lane.HasUnsent() ||

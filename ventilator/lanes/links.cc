@@ -44,7 +44,10 @@ std::optional<pb::FullLink> FullLinkOf(Instant now, const Mill& mill, const Lane
     const Lane& lane = *lanes.ByToken(token);
     const pb::Backlog* const backlog = lane.BacklogOf(batch);
     const uint64_t rate = lane.results.bytes_per_s();
-    if (backlog == nullptr || now > lane.moved + mill.options.lease) continue;
+    const bool is_stalled =
+        std::cmp_greater(lane.results.stalled_us(), mill.options.lease.count()) ||
+        now > After(lane.asked, mill.options.lease);
+    if (backlog == nullptr || is_stalled) continue;
     link.set_bytes(link.bytes() + backlog->bytes());
     link.set_bytes_per_s(link.bytes_per_s() + rate);
     waits.emplace_back(rate == 0 ? 0 : backlog->bytes() / rate, &lane);

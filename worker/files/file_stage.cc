@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
 #include "lib/core/handlers.h"
+#include "lib/files/content.h"
 #include "lib/os/clock.h"
 #include "worker/exec/handler.h"
 
@@ -197,12 +198,16 @@ void FileStage::StartUpload(uint32_t batch, std::shared_ptr<Returned> returned,
     if (!attachment.ok()) uploaded.error = absl::StrCat("fanmill: ", attachment.status().message());
     return [uploaded](std::vector<Message>& messages) { messages.emplace_back(uploaded); };
   };
+  const bool is_for_sink = !batches_.at(batch).spec->files().has_remote();
+  const uint64_t size =
+      BytesOf(returned->list) + (returned->value.has_value() ? returned->value->size() : 0);
   const auto upload = [this, report, returned = std::move(returned)](const Errand& errand) mutable {
     const absl::StatusOr<std::string> attachment = tools_.supply.Return(errand, *returned);
     returned->Clear();
     return report(attachment, errand.bytes);
   };
-  if (!StartTransfer(outcome.upload, {batch, false}, upload)) Post(report(NoThreadForFiles(), {}));
+  if (!StartTransfer(outcome.upload, {batch, false, is_for_sink ? size : 0, Now()}, upload))
+    Post(report(NoThreadForFiles(), {}));
 }
 
 // A task that waits for its files comes first, so nothing is fetched ahead beside it.
@@ -230,6 +235,8 @@ bool FileStage::StartTransfer(uint64_t handle, Transfer transfer,
     Instant refused = kNever;
     const TransferWatch watch = [&](const TransferNews& news) {
       if (!news.outage.empty()) files->outage.Note(Now(), news.outage);
+      *transfer.sent += news.moved + news.skipped;
+      if (transfer.bytes > 0) uploaded_bytes_ += news.moved;
       if (!news.no_room.empty()) {
         refused = std::min(refused, Now());
         if (Now() - refused >= kUploadStall) files->stalled_until = Now() + kUploadStall;
@@ -279,6 +286,29 @@ std::map<uint32_t, std::string> FileStage::Stalls(Instant now) const {
       stalls[number] = std::move(why);
   }
   return stalls;
+}
+
+// Uploads that share a link end together, so a batch stays listed until its next ones are old
+// enough.
+SlowUploads FileStage::Uploads(Instant now) {
+  SlowUploads slow{{}, uploaded_bytes_};
+  for (const auto& [handle, transfer] : transfers_) {  // The oldest comes first.
+    const uint64_t left = transfer.bytes - std::min(transfer.bytes, transfer.sent->load());
+    if (left > 0 && now >= transfer.began + kUploadStall)
+      slow_until_[transfer.batch] = now + 2 * kUploadStall;
+    if (slow_until_.contains(transfer.batch)) slow.batches[transfer.batch].bytes += left;
+  }
+  for (const auto& [number, until] : std::map(slow_until_)) {
+    const auto batch = batches_.find(number);
+    if (now > until || batch == batches_.end() || now < batch->second.files->stalled_until.load()) {
+      slow_until_.erase(number);
+      slow.batches.erase(number);
+    } else {
+      const uint32_t waiting = std::min(tools_.uploads_max, batch->second.files->uploads.load());
+      slow.batches[number].room = tools_.uploads_max - waiting;
+    }
+  }
+  return slow;
 }
 
 FileStage::Batch& FileStage::BatchOf(uint32_t number, const std::shared_ptr<const pb::Spec>& spec) {

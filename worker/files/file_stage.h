@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "lib/files/slow_uploads.h"
 #include "lib/os/local_peer.h"
 #include "worker/exec/executor.h"
 #include "worker/files/jobs.h"
@@ -37,6 +38,7 @@ class FileStage final : public LocalPeer {
   void KeepOnly(absl::FunctionRef<bool(uint32_t batch)> is_live);
   // Returns the batches that wait for an object store, with the reasons. R224
   std::map<uint32_t, std::string> Stalls(Instant now) const;
+  SlowUploads Uploads(Instant now);
 
  private:
   struct Batch {
@@ -57,6 +59,9 @@ class FileStage final : public LocalPeer {
   struct Transfer {  // an upload, or a fetch ahead
     uint32_t batch;
     bool is_ahead;
+    uint64_t bytes = 0;  // for the sink
+    Instant began{};
+    std::shared_ptr<std::atomic<uint64_t>> sent = std::make_shared<std::atomic<uint64_t>>(0);
     std::shared_ptr<std::atomic<bool>> is_stopped = std::make_shared<std::atomic<bool>>(false);
   };
   using Step = std::function<void(std::vector<Message>&)>;
@@ -87,6 +92,8 @@ class FileStage final : public LocalPeer {
   std::map<uint64_t, Transfer> transfers_;    // by handle
   std::vector<TasksStopped> stopped_;         // of the executor; they wait for the batch's slots
   uint64_t last_handle_ = uint64_t{1} << 63;  // The handles of outputs count from 1.
+  std::atomic<uint64_t> uploaded_bytes_{0};
+  std::map<uint32_t, Instant> slow_until_;  // by batch
   bool has_seen_files_ = false;
   std::mutex mutex_;  // guards the steps
   std::vector<Step> steps_;
