@@ -10,7 +10,9 @@ namespace {
 // The ventilator does not see the downloads of files.
 bool MovesPayload(const Lane& lane) {
   const auto has_files = [](const auto& window) { return window.shares->batch->spec.has_files(); };
-  return !lane.results.backlogs().empty() || lane.HasUnsent() ||
+  // The late answer may be the first one that lists a backlog.
+  return lane.moved + Congestion::kUsualDelay > lane.asked || !lane.results.backlogs().empty() ||
+         lane.HasUnsent() ||
          (lane.has_result_flow && std::ranges::any_of(lane.windows.all(), has_files));
 }
 
