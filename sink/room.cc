@@ -92,7 +92,9 @@ void SinkRoom::OnReport(const JournalRoom& room) {
   }
   // The results of `fanmill run` may exceed its space, and so may those from before a lower limit.
   const uint64_t stored = held_.bytes() + (options_.full_text.empty() ? result_bytes_ : 0);
-  space_max_ = std::max(space_max_, less_pieces(reported + stored));
+  // Rows that were written together may overdraw a full disk. They do not show more space.
+  if (reported > 0 || space_max_ == 0)
+    space_max_ = std::max(space_max_, less_pieces(reported + stored));
   if (HasLimit()) space_max_ = std::min(space_max_, options_.disk_bytes);
   CountShare();
   WarnIfNearlyFull(used);
@@ -193,7 +195,8 @@ bool SinkRoom::TakesRow(uint64_t bytes) {  // R65
 
 // Finished work waits for the space that other files have taken from the sink.
 uint64_t SinkRoom::ReturnedBytesMax() const {
-  const uint64_t space = SpaceBytes() < space_max_ - space_max_ / 8 ? space_max_ : SpaceBytes();
+  const uint64_t now = journal_room_ == 0 ? std::min(SpaceBytes(), space_max_) : SpaceBytes();
+  const uint64_t space = now < space_max_ - space_max_ / 8 ? space_max_ : now;
   const uint64_t kept = FloorBytes(true) + ReserveBytes();
   return space < kUsualSpaceBytesMin ? UINT64_MAX : space - std::min(space, kept);
 }
