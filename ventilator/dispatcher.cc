@@ -71,6 +71,8 @@ void Dispatcher::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outb
   if (from.channel == Channel::kLease &&
       ventilator::TakeLaneCredit(now, lanes_, from, envelope, outbox))
     return;
+  if (from.channel == Channel::kLease && envelope.has_slice())
+    output_reads_.OnSlice(now, envelope.epoch());
   const std::optional<Message> message = conversations_.Receive(now, from, wire, outbox);
   if (!message.has_value()) return;
   const auto* const whole = std::get_if<Wire>(&*message);

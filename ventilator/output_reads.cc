@@ -53,9 +53,10 @@ void OutputReads::OnRequest(Instant now, PeerId from, const pb::OutputRequest& r
                                                : pb::OutputReply::NOT_RUNNING);
   }
   // Without a reply, the client would take a silent worker for a silent ventilator.
-  const bool is_silent = lane->unreachable != kNever || now >= After(lane->asked, kPeekPatience);
-  if (is_silent) return reply_with(pb::OutputReply::BUSY);
   auto place = std::ranges::find(reads_, from, [](const auto& read) { return read.second.client; });
+  const bool moves = place != reads_.end() && now < place->second.moves_until;
+  if (lane->unreachable != kNever || (!moves && now >= After(lane->asked, kPeekPatience)))
+    return reply_with(pb::OutputReply::BUSY);
   if (place == reads_.end() && reads_.size() == kOutputReadsMax) {
     place = reads_.begin();
     if (now < place->second.asked + kPeekPatience) return reply_with(pb::OutputReply::BUSY);
@@ -73,6 +74,12 @@ void OutputReads::OnRequest(Instant now, PeerId from, const pb::OutputRequest& r
   envelope.mutable_peek()->set_request(number);
   envelope.set_takes_slices(lane->flow != nullptr);  // R249
   outbox.Send(lane->lease, std::move(envelope));
+}
+
+void OutputReads::OnSlice(Instant now, uint64_t incarnation) {
+  for (auto& [number, read] : reads_) {
+    if (read.worker == incarnation) read.moves_until = now + mill_.options.lease;
+  }
 }
 
 void OutputReads::OnPeeked(uint64_t incarnation, const pb::OutputReply& peeked, Outbox& outbox) {

@@ -21,6 +21,8 @@ class OutputReads {
   OutputReads(Mill& mill, const Lanes& lanes) : mill_(mill), lanes_(lanes) {}
 
   void OnRequest(Instant now, PeerId from, const pb::OutputRequest& request, Outbox& outbox);
+  // A slice has arrived on the lease channel of this worker. Its reports wait behind it.
+  void OnSlice(Instant now, uint64_t incarnation);
   void OnPeeked(uint64_t incarnation, const pb::OutputReply& peeked, Outbox& outbox);
 
  private:
@@ -29,6 +31,7 @@ class OutputReads {
     uint64_t request;  // the client's number for it
     uint64_t worker;   // its incarnation
     Instant asked;
+    Instant moves_until{};  // A part of its worker's output has arrived lately.
   };
 
   const Lane* LaneToAsk(const Lane* holder, const pb::OutputRequest& request);

@@ -160,7 +160,8 @@ class Link:
                 for reply in filter(is_reply, self.receive()):
                     return reply
             if not awaits_link or self._moved_at < begun:
-                rounds += 1
+                may_be_stalled = self.is_busy() and begun < self._moved_at + _STALL_S
+                rounds += not (awaits_link and may_be_stalled)
             elif sends == 1 or self.is_busy():  # quick repeats must not keep the wait alive
                 rounds = 0
         access, endpoint = self._connection.access, self._server.endpoint

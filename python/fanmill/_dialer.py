@@ -29,7 +29,7 @@ _BUFFER_BYTES = 1 << 20
 _TCP_USER_TIMEOUT = 18  # A Python that was built with old headers lacks this name.
 # The timeouts are those of lib/net/sockets.h.
 _TCP_OPTIONS = {socket.TCP_NODELAY: 1, _TCP_USER_TIMEOUT: 10_000, socket.TCP_KEEPIDLE: 5,
-                socket.TCP_KEEPINTVL: 2}
+                socket.TCP_KEEPINTVL: 1}
 
 _dialers: weakref.WeakValueDictionary[tuple[str, bytes], Dialer] = weakref.WeakValueDictionary()
 _open_sockets: set[socket.socket] = set()

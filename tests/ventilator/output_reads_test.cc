@@ -63,6 +63,16 @@ TEST_F(LiveOutput, RepliesItselfIfNoWorkerCan) {  // R157
   EXPECT_TRUE(Sent(pb::Envelope::kPeek).empty());
 }
 
+TEST_F(LiveOutput, IsNotBusyWhileSlicesOfTheReplyArrive) {  // R157
+  Ready(1, 1);
+  Submit(ExecSpec(), 1);
+  Ask(0);
+  Pass(Seconds(2));
+  FromWorker(1, [](pb::Envelope& e) { e.mutable_slice()->set_sequence(1); });
+  Ask(0);
+  EXPECT_TRUE(Sent(pb::Envelope::kOutputReply).empty());
+}
+
 TEST_F(LiveOutput, ServesALimitedNumberOfClients) {  // R157
   Ready(1, 1);
   Submit(ExecSpec(), 1);

@@ -143,7 +143,9 @@ void Leases::OnUndeliverable(Instant now, const Undeliverable& failed) {
     if (lane == nullptr || !lane->ready) return;  // its probe: repeated anyway
     mill_.Count("lane_full");
     // Congestion also ends connections. The flow repeats its slices on the next one. R254
-    if (lane->flow != nullptr && lanes_.congestion().IsRecent(now)) return;
+    if (lane->flow != nullptr && lanes_.congestion().IsRecent(now) &&
+        now < After(lane->flow->stalled_since(), 2 * kStallLeases * mill_.options.lease))
+      return;
     for (auto& [id, chunk] : lane->chunks) chunk.doubted = true;
     return lanes_.Doubt(now, *lane);
   }
