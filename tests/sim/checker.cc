@@ -192,8 +192,10 @@ void Checker::OnRow(uint32_t plan_index, const v1::TerminalRow& row) {
     seen.large[row.task()] += row.bytes().size();
     return;
   }
-  const bool again = !seen.terminal.emplace(row.task(), row).second;
-  if (again && !plan_.batches[plan_index].may_be_lost) {
+  const auto [kept, is_new] = seen.terminal.emplace(row.task(), row);
+  // Only a second reading needs the value, and large values would fill the memory.
+  if (plan_.batches[plan_index].is_frugal) std::string().swap(*kept->second.mutable_value());
+  if (!is_new && !plan_.batches[plan_index].may_be_lost) {
     Fail(Text(plan_index, "task " + std::to_string(row.task()) + " has two terminal results"));
   }
   seen.order.push_back(row.task());
@@ -299,7 +301,7 @@ void Checker::CheckOkRow(uint32_t plan_index, const Seen& seen, const v1::Termin
   if (fate == Fate::kPoison) Fail(Text(plan_index, task + " is poison, yet its result is OK"));
   if (plan.plain) return;
   if (plan.IsGreedy(row.task())) coverage_.Count("seen.ok_with_more_memory");
-  if (row.value() != plan.Payload(row.task())) {
+  if (row.value() != plan.Value(row.task())) {
     Fail(Text(plan_index, task + " has the value of another: " + row.value()));
   }
   const auto large = seen.large.find(row.task());
@@ -351,6 +353,7 @@ void Checker::OnClosed(uint32_t plan_index, const v1::BatchClosed& closed) {
     return;
   }
   seen.closed = closed;
+  if (seen.batch.has_value()) OnReadToEnd(*seen.batch);  // The reply may have come in slices.
   coverage_.Count(closed.cancelled() ? "seen.cancelled" : "seen.done");
 }
 

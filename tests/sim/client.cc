@@ -16,6 +16,9 @@ constexpr Duration kLostWait = Seconds(10);    // then its results will not come
 constexpr Duration kStuckAfter = Seconds(40);  // then it saves the results that it holds back
 constexpr uint64_t kTasksPerAppend = 100;
 constexpr uint64_t kPlainTasksPerAppend = 2000;
+constexpr Duration kFrugalAskEvery = Seconds(1);
+constexpr Duration kFrugalSilence = Seconds(15);
+constexpr uint64_t kFrugalMessageBytes = 2 << 20;
 
 }  // namespace
 
@@ -24,7 +27,8 @@ Client::Client(const ClientOptions& options)
       checker_(options.checker),
       controller_(options.controller),
       self_{pb::CLIENT, options.epoch, 0},
-      random_(options.seed) {}
+      random_(options.seed),
+      conversations_(self_, options.seed) {}
 
 void Client::Start(Instant now, Outbox& outbox) {
   began_ = now;
@@ -34,6 +38,18 @@ void Client::Start(Instant now, Outbox& outbox) {
 
 void Client::Tick(Instant now, Outbox& outbox) {
   if (now >= next_) Ask(now, outbox);
+  Divert(now, outbox);
+  conversations_.Tick(now, outbox);
+}
+
+void Client::Send(Channel channel, pb::Envelope request, Outbox& outbox) const {
+  request.set_takes_slices(with_flows_.contains(channel));
+  outbox.Send(PeerId{channel}, std::move(request));
+}
+
+void Client::Divert(Instant now, Outbox& outbox) {  // R249
+  for (const Channel channel : with_flows_) conversations_.AddPeer(now, PeerId{channel});
+  conversations_.Divert(now, 0, outbox);
 }
 
 void Client::Command(pb::Command::Verb verb, Outbox& outbox) {
@@ -45,7 +61,7 @@ void Client::Command(pb::Command::Verb verb, Outbox& outbox) {
 }
 
 void Client::Ask(Instant now, Outbox& outbox) {
-  next_ = now + kAskEvery;
+  next_ = now + (plan_.is_frugal ? kFrugalAskEvery : kAskEvery);
   if (reads_details_) return ReadDetails(now, outbox);
   if (reads_values_) return ReadValues(now, outbox);
   if (pruning_) return Prune(now, outbox);
@@ -63,13 +79,16 @@ void Client::Ask(Instant now, Outbox& outbox) {
 
 void Client::Reconnect(Instant now, Channel channel, const std::string& endpoint, Outbox& outbox) {
   heard_[channel] = now;
+  if (channel == Channel::kIntake && std::exchange(awaits_intake_, false))
+    conversations_.ForgetPeer(PeerId{channel});
   outbox.Send(PeerId{Channel::kNet}, Connect{channel, endpoint});
 }
 
 // Each conversation may die alone.
 void Client::MindSilence(Instant now, Channel channel, const std::string& endpoint,
                          Outbox& outbox) {
-  if (now - heard_[channel] > kSilence) Reconnect(now, channel, endpoint, outbox);
+  if (now - heard_[channel] > (plan_.is_frugal ? kFrugalSilence : kSilence))
+    Reconnect(now, channel, endpoint, outbox);
 }
 
 void Client::AskController(Instant now, Outbox& outbox) {
@@ -91,7 +110,7 @@ void Client::AskIntake(Outbox& outbox) {
   const bool again = plan_.clumsy && random_.Uniform(10) == 0;
   if (batch_ != 0 && !again) return;
   const std::optional<pb::Order> order = KnownOrder();
-  if (!order.has_value()) return;
+  if (!order.has_value() || std::exchange(awaits_intake_, plan_.is_frugal)) return;
   pb::Envelope envelope = NewRequest();
   pb::OpenBatch& open = *envelope.mutable_open_batch();
   open.set_token_high(plan_.seed);
@@ -99,6 +118,7 @@ void Client::AskIntake(Outbox& outbox) {
   pb::Spec& spec = *open.mutable_spec();
   spec.set_handler(plan_.handler());
   if (!plan_.plain) spec.add_argv("work");
+  if (plan_.spec_bytes > 0) spec.add_argv(std::string(plan_.spec_bytes, BatchPlan::kFiller));
   spec.set_name(plan_.name());
   if (plan_.has_files) spec.mutable_files()->set_scratch(true);
   if (plan_.has_files && plan_.retries > 0) spec.mutable_software()->set_image("lab");  // R209
@@ -130,7 +150,7 @@ void Client::AskIntake(Outbox& outbox) {
     spec.mutable_partners()->add_step(1 + plan_.partner_offset);
     spec.mutable_partners()->add_step(plan_.NumberOf(plan_.tasks));
   }
-  outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
+  Send(Channel::kIntake, std::move(envelope), outbox);
 }
 
 // Returns nothing until each earlier batch has its number.
@@ -156,15 +176,16 @@ void Client::Append(Outbox& outbox) {
   pb::Envelope envelope = NewRequest();
   envelope.mutable_seal()->set_batch(batch_);
   envelope.mutable_seal()->set_tasks(appended_);
-  outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
+  Send(Channel::kIntake, std::move(envelope), outbox);
 }
 
 void Client::AppendAt(uint64_t first, Outbox& outbox) {
-  if (first >= plan_.tasks) return;
+  if (first >= plan_.tasks || std::exchange(awaits_intake_, plan_.is_frugal)) return;
   pb::Envelope envelope = NewRequest();
   pb::AppendTasks& append = *envelope.mutable_append();
   const uint64_t count =
-      std::min(plan_.plain ? kPlainTasksPerAppend : kTasksPerAppend, plan_.tasks - first);
+      std::min({plan_.plain ? kPlainTasksPerAppend : kTasksPerAppend, plan_.tasks - first,
+                kFrugalMessageBytes / (plan_.argument_bytes + 1)});
   append.set_batch(batch_);
   append.set_first(first);
   append.set_count(count);
@@ -183,7 +204,7 @@ void Client::AppendAt(uint64_t first, Outbox& outbox) {
       append.add_cost_us(plan_.rank_base + static_cast<uint64_t>(plan_.Run(task).count()));
     }
   }
-  outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
+  Send(Channel::kIntake, std::move(envelope), outbox);
 }
 
 // The estimates are wild, and may name tasks that have ended or do not exist. R221
@@ -198,7 +219,7 @@ void Client::Estimate(Outbox& outbox) {
     estimates.add_rank_us(plan_.rank_base + random_.Uniform(400'000));
     estimates.add_cost_us(random_.Uniform(uint64_t{1} << random_.Uniform(64)));
   }
-  outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
+  Send(Channel::kIntake, std::move(envelope), outbox);
 }
 
 void Client::Read(Outbox& outbox) {
@@ -208,10 +229,10 @@ void Client::Read(Outbox& outbox) {
   read.set_cursor(cursor_);
   if (plan_.reports_used && !closed_) read.set_used(std::max<uint64_t>(used_, 1));
   if (received_.size() > Turn()) read.set_awaits_below(Turn() + 1);
-  read.set_max_bytes(100'000);
-  read.set_wait_us(100'000);
+  read.set_max_bytes(plan_.is_frugal ? kFrugalMessageBytes : 100'000);
+  read.set_wait_us(plan_.is_frugal ? 900'000 : 100'000);
   read.set_request(request_);  // the same, as long as it was not answered. R79
-  outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
+  Send(Channel::kFacts, std::move(envelope), outbox);
 }
 
 void Client::ReadDetails(Instant now, Outbox& outbox) {
@@ -219,7 +240,7 @@ void Client::ReadDetails(Instant now, Outbox& outbox) {
   pb::Envelope envelope = NewRequest();
   envelope.mutable_read_request()->mutable_details()->set_batch(batch_);
   envelope.mutable_read_request()->mutable_details()->set_extent(pb::DetailsRequest::ALL);
-  outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
+  Send(Channel::kFacts, std::move(envelope), outbox);
 }
 
 void Client::OnDetails(const pb::ReadReply& reply) {
@@ -235,7 +256,7 @@ void Client::ReadValues(Instant now, Outbox& outbox) {
   envelope.mutable_values_request()->set_batch(batch_);
   envelope.mutable_values_request()->set_cursor(values_cursor_);
   envelope.mutable_values_request()->set_request(values_cursor_);
-  outbox.Send(PeerId{Channel::kIntake}, std::move(envelope));
+  Send(Channel::kIntake, std::move(envelope), outbox);
 }
 
 void Client::OnValues(const pb::ValuesReply& reply) {
@@ -249,14 +270,19 @@ void Client::Prune(Instant now, Outbox& outbox) {
   MindSilence(now, Channel::kFacts, facts_, outbox);
   pb::Envelope envelope = NewRequest();
   envelope.mutable_prune_request()->set_batch(batch_);
-  outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
+  Send(Channel::kFacts, std::move(envelope), outbox);
 }
 
 void Client::Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) {
   const auto* wire = std::get_if<Wire>(&message);
   if (wire == nullptr) return;
-  const pb::Envelope& envelope = *wire->envelope;
   heard_[from.channel] = now;
+  const std::optional<Message> reply = conversations_.Receive(now, from, *wire, outbox);
+  if (reply.has_value()) OnReply(now, *std::get<Wire>(*reply).envelope, outbox);
+  Divert(now, outbox);
+}
+
+void Client::OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
   switch (envelope.body_case()) {
     case pb::Envelope::kCommandReply:
       return OnCommandReply(now, envelope.command_reply(), outbox);
@@ -288,6 +314,9 @@ void Client::OnCommandReply(Instant now, const pb::CommandReply& reply, Outbox& 
       !reply.state().sink().facts().empty()) {
     intake_ = reply.state().ventilator().intake();
     facts_ = reply.state().sink().facts();
+    for (const Channel channel : {Channel::kIntake, Channel::kFacts}) {
+      if (HasFlows(reply.state(), channel)) with_flows_.insert(channel);
+    }
     Reconnect(now, Channel::kIntake, intake_, outbox);
     Reconnect(now, Channel::kFacts, facts_, outbox);
     return AskIntake(outbox);
@@ -340,7 +369,7 @@ void Client::OnReport(Instant now, const pb::BatchReport& report) {
   if (!report.has_summary() || !over) return;
   checker_.OnReport(plan_.index, report);
   reported_ = true;
-  reads_details_ = reads_values_ = !plan_.may_be_lost;
+  reads_details_ = reads_values_ = !plan_.may_be_lost && !plan_.is_frugal;
   pruning_ = random_.Uniform(4) == 0;
 }
 
@@ -350,6 +379,7 @@ void Client::OnBatchOpened(const pb::BatchOpened& opened, Outbox& outbox) {
     return;
   }
   if (plan_.may_be_lost && batch_ != 0) return;
+  if (batch_ == 0) awaits_intake_ = false;
   batch_ = opened.batch();
   ++counters_["client_opened"];
   checker_.OnBatchIs(batch_, plan_.index);
@@ -369,15 +399,18 @@ void Client::OnAppended(const pb::Appended& appended, Outbox& outbox) {
   }
   checker_.OnAppendAcked(plan_.index, appended.tasks());
   const bool went_on = std::exchange(appended_, appended.tasks()) != appended.tasks();
+  if (went_on) awaits_intake_ = false;
   sealed_ = sealed_ || appended.sealed();
   if (went_on && !sealed_ && appended.room_bytes() > 0) Append(outbox);
 }
 
 void Client::OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox) {
   if (reply.request() != request_ || reply.batch() != batch_ || read_again_) return;
-  ++request_;
+  const bool has_more = reply.rows_size() > 0 || (plan_.is_frugal && reply.more());
+  // A repetition may cross an empty reply, and then bring the rows.
+  if (!plan_.is_frugal || has_more) ++request_;
   if (reply.error().find("deleted (disk space") != std::string::npos) {  // R68
-    const bool reads = request_ > 1 && (!closed_ || cursor_ > 0);
+    const bool reads = request_ > 2 && (!closed_ || cursor_ > 0);
     checker_.OnForgotten(plan_.index, reads);
     closed_ = sealed_ = read_again_ = true;
     closed_at_ = now;
@@ -392,7 +425,7 @@ void Client::OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox) {
   }
   if (!plan_.reports_used || closed_ || reply.has_closed()) UsePages(unused_.size());
   if (!reply.has_closed()) {
-    if (reply.rows_size() > 0) Read(outbox);
+    if (has_more) Read(outbox);
     return;
   }
   checker_.OnClosed(plan_.index, reply.closed());
@@ -404,7 +437,8 @@ void Client::OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox) {
   closed_ = sealed_ = true;
   closed_at_ = now;
   cursor_ = 0;
-  Read(outbox);
+  read_again_ = plan_.is_frugal;
+  read_again_ ? Command(pb::Command::REPORT, outbox) : Read(outbox);
 }
 
 // A killed reader loses the pages that it has not passed on, so the sink must still have them. R189

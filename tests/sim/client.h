@@ -11,8 +11,10 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
+#include "lib/core/flow/conversations.h"
 #include "lib/core/node.h"
 #include "lib/core/random.h"
 #include "lib/core/wire.h"
@@ -36,7 +38,7 @@ class Client final : public Node {
   void Start(Instant now, Outbox& outbox) override;
   void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override;
   void Tick(Instant now, Outbox& outbox) override;
-  Instant NextDeadline() const override { return next_; }
+  Instant NextDeadline() const override { return std::min(next_, conversations_.NextDeadline()); }
   bool Done() const override { return reported_ && !reads_details_ && !reads_values_ && !pruning_; }
   void CheckInvariants() const override {}
   const std::map<std::string, uint64_t>& Counters() const override { return counters_; }
@@ -48,6 +50,9 @@ class Client final : public Node {
     request.set_sender(plan_.sender);
     return request;
   }
+  void Send(Channel channel, pb::Envelope request, Outbox& outbox) const;
+  void Divert(Instant now, Outbox& outbox);
+  void OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox);
   void Ask(Instant now, Outbox& outbox);
   void Reconnect(Instant now, Channel channel, const std::string& endpoint, Outbox& outbox);
   void MindSilence(Instant now, Channel channel, const std::string& endpoint, Outbox& outbox);
@@ -80,6 +85,9 @@ class Client final : public Node {
   const std::string controller_;
   Identity self_;
   Random random_;
+  Conversations conversations_;
+  std::set<Channel> with_flows_;
+  bool awaits_intake_ = false;  // A frugal client has sent its spec or tasks.
   Instant began_{};
   Instant next_{};
   Instant closed_at_{};
@@ -102,7 +110,7 @@ class Client final : public Node {
   bool reads_details_ = false;  // R143
   uint64_t values_cursor_ = 0;
   uint64_t cursor_ = 0;
-  uint64_t request_ = 0;
+  uint64_t request_ = 1;
   RangeSet received_;  // tasks, if it keeps their order
   Instant received_at_{};
   std::deque<pb::ReadReply> unused_;  // The checker has not seen these pages yet.

@@ -9,6 +9,7 @@
 #include "tests/sim/checker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/doctor.h"
+#include "tests/sim/link_plan.h"
 #include "tests/sim/meddler.h"
 #include "tests/sim/network.h"
 #include "tests/sim/process.h"
@@ -25,6 +26,7 @@ constexpr Duration kCrashedAreBack = Seconds(5);  // after the last fault
 constexpr Duration kJoined = Seconds(3);
 constexpr Duration kDoctorComes = Seconds(3);
 constexpr uint64_t kStepsMax = 300'000;
+constexpr uint64_t kStepsPerLinkedWorker = 300'000;
 
 class Cluster {
  public:
@@ -35,14 +37,18 @@ class Cluster {
         copies_(scheduler_, checker_, coverage_),
         grants_(scheduler_, run_.plan, checker_, coverage_),
         files_(checker_, coverage_),
+        links_(scheduler_, run_.plan, run_.faults, checker_, coverage_),
         network_(scheduler_, random_, run_.faults, coverage_,
                  [this](HostId host, PeerId from, Message message) {
                    AddTicket(message);
                    const auto found = by_host_.find(host);
                    if (found != by_host_.end()) found->second->Arrive(from, message);
                  }),
-        world_{scheduler_, random_, run_.faults, run_.plan, coverage_, checker_,
-               copies_,    grants_, files_,      network_,  bodies_,   transcript} {
+        world_{scheduler_, random_, run_.faults, run_.plan, coverage_, checker_,  copies_,
+               grants_,    files_,  links_,      network_,  bodies_,   transcript} {
+    for (const LinkPlan& link : run_.plan.links) network_.AddLink(link);
+    for (const Incident& incident : run_.faults.incidents)
+      scheduler_.In(incident.at, [this, &incident] { Inflict(incident); });
     roles_ = {Add(ControllerSetup(run_.plan, run_.faults)),
               Add(VentilatorSetup(run_.plan, run_.faults)), Add(SinkSetup(run_.plan, run_.faults))};
     for (Process* role : roles_) StartAfter(DrawDelay(2'000'000), role);
@@ -50,6 +56,7 @@ class Cluster {
     for (uint32_t i = 0; i < run_.plan.workers.size(); ++i) AddWorker(i);
     for (const BatchPlan& plan : run_.plan.batches) {
       clients_.push_back(Add(ClientSetup(plan, checker_)));
+      if (plan.link.has_value()) network_.PutBehind(clients_.back()->setup().host, *plan.link);
       StartAfter(plan.opens, clients_.back());
       if (!plan.steps.empty()) StartAfter(plan.opens, Add(SteererSetup(plan, checker_)));
       if (plan.has_files) StartAfter(plan.opens, Add(FileClientSetup(plan, checker_, files_)));
@@ -73,7 +80,7 @@ class Cluster {
                [] { return false; });
       End();
     } else {
-      RunUntil(healed + kHealBound, [this] { return AllLeft(clients_); });
+      RunUntil(healed + kHealBound + links_.allowed(), [this] { return AllLeft(clients_); });
       if (run_.plan.ending != Ending::kNone) {
         RunUntil(healed + kCrashedAreBack, [] { return false; });
         End();
@@ -104,6 +111,7 @@ class Cluster {
     const WorkerPlan& plan = run_.plan.workers[index];
     Process* worker = Add(WorkerSetup(run_.plan, index, run_.faults));
     workers_.push_back(worker);
+    if (plan.link.has_value()) network_.PutBehind(worker->setup().host, *plan.link);
     StartAfter(plan.arrives, worker);
     if (run_.faults.cuts) CutOffLater(*worker);
     if (!run_.faults.leavers) return;
@@ -114,6 +122,20 @@ class Cluster {
     scheduler_.At(when, [this, index] { AskToLeave(index, 1); });
     if (!plan.impatient) return;
     scheduler_.At(when + DrawDelay(500'000), [this, index] { AskToLeave(index, 2); });
+  }
+
+  void Inflict(const Incident& incident) {
+    const Instant until = scheduler_.now() + incident.lasts;
+    switch (incident.kind) {
+      case Incident::kCrash:
+        return by_host_.at(incident.host)->Crash("as planned");
+      case Incident::kCut:
+        coverage_.Count("fault.cut_off");
+        return network_.CutOff(incident.host, until);
+      case Incident::kCutResults:
+        coverage_.Count("fault.results_cut");
+        return network_.CutResults(incident.host, until);
+    }
   }
 
   void CutOffLater(const Process& worker) {
@@ -168,8 +190,10 @@ class Cluster {
 
   template <class Condition>
   void RunUntil(Instant bound, const Condition& condition) {
+    const uint64_t steps_max =
+        kStepsMax + (run_.plan.links.empty() ? 0 : kStepsPerLinkedWorker * workers_.size());
     while (!condition() && checker_.failures().empty() && scheduler_.Step(bound)) {
-      if (scheduler_.steps() > kStepsMax) checker_.Fail("it goes on and on: a message storm");
+      if (scheduler_.steps() > steps_max) checker_.Fail("it goes on and on: a message storm");
     }
   }
 
@@ -214,12 +238,14 @@ class Cluster {
     for (const Process* impostor : impostors_) {
       if (impostor->left()) coverage_.Count("seen.impostor_refused");
     }
+    Traffic traffic = links_.CheckEnd(network_.CarriedBytes());
     if (!run_.faults.any()) checker_.CheckFaultFree(counters["redelivered"]);
     if (run_.has_doctor && !run_.faults.any() && !run_.plan.midway() &&
         (counters["doctor_complete"] == 0 || counters["doctor_deaf"] != 0)) {
       checker_.Fail("without a fault, the doctor misses a reply or a signal");  // R136 R137 R138
     }
-    return Outcome{checker_.failures(), coverage_, scheduler_.steps(), scheduler_.now()};
+    return Outcome{checker_.failures(), coverage_, scheduler_.steps(), scheduler_.now(),
+                   std::move(traffic)};
   }
 
   const Scenario run_;
@@ -230,6 +256,7 @@ class Cluster {
   CopyChecker copies_;
   GrantChecker grants_;
   FileChecker files_;
+  LinkChecker links_;
   Network network_;
   std::array<uint64_t, 128> bodies_{};
   World world_;
@@ -242,9 +269,18 @@ class Cluster {
   std::vector<Process*> impostors_;
 };
 
+// Four of eleven seeds have an older server. R253
+void ChooseFlows(uint64_t seed, ClusterPlan& plan) {
+  const uint64_t kind = seed % 11;
+  if (kind == 0 || kind == 1) plan.ventilator_flows = Flows::kAbsent;
+  if (kind == 0 || kind == 2) plan.sink_flows = Flows::kAbsent;
+  if (kind == 3) plan.ventilator_flows = plan.sink_flows = Flows::kEverySecondStart;
+}
+
 }  // namespace
 
 Scenario Scenario::FromSeed(uint64_t seed) {
+  if (seed >= kFirstLinkSeed) return DrawLinks(seed);
   Random random(seed);
   Scenario run;
   run.seed = seed;
@@ -257,6 +293,7 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   } else if (seed >= kFirstGroupSeed) {
     DrawGroups(run.plan, random);
   }
+  ChooseFlows(seed, run.plan);
   run.faults = seed % 4 == 0 ? Faults::None() : Faults::Draw(random);
   if (seed >= kFirstRollbackSeed && seed < kFirstTeamSeed)
     DrawRollbacks(run.plan, run.faults, random);

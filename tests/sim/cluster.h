@@ -10,6 +10,7 @@
 
 #include "tests/sim/coverage.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/link_checker.h"
 #include "tests/sim/plan.h"
 
 namespace fanmill::sim {
@@ -19,6 +20,7 @@ struct Outcome {
   Coverage coverage;
   uint64_t steps = 0;
   Instant ended{};
+  Traffic traffic;  // of a plan with links
 };
 
 struct Scenario {

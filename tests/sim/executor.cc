@@ -207,13 +207,13 @@ TaskOutcome Executor::OutcomeOf(const BatchPlan& plan, const TaskToRun& task, co
     return outcome;
   }
   checker_.OnTaskSucceeds(plan.index, task.task);
-  outcome.value = plan.Payload(task.task);
+  outcome.value = plan.Value(task.task);
   Print(plan.OutputBytes(task.task), outcome);
   return outcome;
 }
 
 void Executor::Print(uint64_t bytes, TaskOutcome& outcome) {
-  if (bytes <= kInlineOutputBytesMax) return outcome.out.resize(bytes, 'x');
+  if (bytes <= kInlineOutputBytesMax) return outcome.out.resize(bytes, BatchPlan::kFiller);
   outcome.out_spill = SpilledOutput{next_handle_, bytes, 0};
   spills_[next_handle_++] = bytes;
 }
@@ -375,7 +375,7 @@ void Executor::Read(const ReadOutput& read) {
   }
   const uint64_t left = read.offset < spill->second ? spill->second - read.offset : 0;
   OutputRead answer{read.handle, read.offset,
-                    std::string(std::min<uint64_t>(left, read.size), 'x')};
+                    std::string(std::min<uint64_t>(left, read.size), BatchPlan::kFiller)};
   scheduler_.In(Micros(100), [this, alive = alive_, answer = std::move(answer)] {
     if (*alive) seams_.reply(answer);
   });

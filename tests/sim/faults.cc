@@ -1,5 +1,7 @@
 #include "tests/sim/faults.h"
 
+#include <algorithm>
+
 namespace fanmill::sim {
 namespace {
 
@@ -8,6 +10,11 @@ uint32_t Sometimes(Random& random, uint32_t most) {
 }
 
 }  // namespace
+
+void Faults::Add(const Incident& incident) {
+  incidents.push_back(incident);
+  until = std::max(until, Instant{} + incident.at + incident.lasts);
+}
 
 Faults Faults::Draw(Random& random) {
   Faults faults;

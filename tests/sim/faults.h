@@ -3,11 +3,24 @@
 #define FANMILL_TESTS_SIM_FAULTS_H_
 
 #include <cstdint>
+#include <vector>
 
 #include "lib/core/instant.h"
 #include "lib/core/random.h"
 
 namespace fanmill::sim {
+
+using HostId = uint32_t;  // one simulated process, over all its restarts
+
+// A fault at a fixed time.
+struct Incident {
+  enum Kind : uint8_t { kCrash, kCut, kCutResults };
+
+  Kind kind = kCrash;
+  HostId host = 0;
+  Duration at{};
+  Duration lasts{};  // of a cut
+};
 
 // Chances are in millionths, per message, per write or per step as named.
 struct Faults {
@@ -35,7 +48,9 @@ struct Faults {
   bool cuts = false;             // a worker is cut off for up to 15 s, and works on
   bool reuse_ports = false;      // lane ports do not rest: ghosts meet new lanes
   bool slow_disk = false;        // some writes take up to 3 s
+  std::vector<Incident> incidents = {};
 
+  void Add(const Incident& incident);
   bool any() const { return until > Instant{}; }
   static Faults None() { return {}; }
   static Faults Draw(Random& random);

@@ -4,12 +4,14 @@
 #include <chrono>
 #include <cstdio>
 #include <fstream>
+#include <iostream>
 #include <mutex>
 #include <thread>
 
 #include "lib/flags/help.h"
 #include "lib/flags/parse.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/link_plan.h"
 
 namespace fanmill::sim {
 namespace {
@@ -22,16 +24,70 @@ struct Wanted {
   std::string required;  // a file of names, one a line
 };
 
+double InSeconds(Duration time) { return std::chrono::duration<double>(time).count(); }
+double InMegabytes(uint64_t bytes) { return static_cast<double>(bytes) / 1e6; }
+
+// Returns the exit code.
+int PrintOutcome(const Outcome& outcome) {
+  const Traffic& traffic = outcome.traffic;
+  for (const auto& [plan, took] : traffic.took)
+    std::printf("plan %u was read after %.1f s\n", plan, InSeconds(took));
+  if (traffic.carried_bytes > 0) {
+    std::printf(
+        "floor %.1f s, payload %.1f MB, on the links %.1f MB, in the sink's memory %.1f MB\n",
+        InSeconds(traffic.floor), InMegabytes(traffic.payload_bytes),
+        InMegabytes(traffic.carried_bytes), InMegabytes(traffic.sink_bytes_max));
+  }
+  for (const std::string& failure : outcome.failures) std::printf("FAILED: %s\n", failure.c_str());
+  return outcome.failures.empty() ? 0 : 1;
+}
+
+int RunBursts(uint32_t workers) {
+  int code = 0;
+  for (const bool has_values : {false, true}) {
+    std::printf("%u %s of 1 MB:\n", workers, has_values ? "values" : "outputs");
+    const Outcome outcome = SimulateBurst(workers, has_values);
+    std::printf("the sink had all results after %.1f s\n",
+                InSeconds(outcome.traffic.closed.time_since_epoch() - kLoadOpens));
+    code |= PrintOutcome(outcome);
+    std::fflush(stdout);
+  }
+  return code;
+}
+
+void PrintLinks(const ClusterPlan& plan) {
+  for (size_t index = 0; index < plan.links.size(); ++index) {
+    const LinkPlan& link = plan.links[index];
+    std::cout << (link.is_tunnel ? "tunnel:" : "link:");
+    for (const LinkPlan::Rate& rate : link.rates) std::cout << ' ' << rate.up << '/' << rate.down;
+    std::cout << " kbit/s up/down, delay " << link.delay / Millis(1) << " ms, queue "
+              << link.queue / Millis(1) << " ms, for";
+    for (uint32_t i = 0; i < plan.workers.size(); ++i) {
+      if (plan.workers[i].link == index) std::cout << ' ' << WorkerNameOf(i);
+    }
+    for (const BatchPlan& batch : plan.batches) {
+      if (batch.link == index) std::cout << " client-" << batch.index;
+    }
+    std::cout << '\n';
+  }
+  for (const BatchPlan& batch : plan.batches) {
+    std::cout << "plan " << batch.index << ": " << batch.tasks << " tasks of up to "
+              << batch.run_max / Millis(1) << " ms; bytes: argument " << batch.argument_bytes
+              << ", value " << batch.value_bytes << ", output " << batch.output_bytes << ", spec "
+              << batch.spec_bytes << '\n';
+  }
+}
+
 int Replay(uint64_t seed, bool quiet) {
   std::vector<std::string> transcript;
-  const Outcome outcome = Simulate(Scenario::FromSeed(seed), quiet ? nullptr : &transcript);
+  const Scenario run = Scenario::FromSeed(seed);
+  if (!run.plan.links.empty()) PrintLinks(run.plan);
+  const Outcome outcome = Simulate(run, quiet ? nullptr : &transcript);
   for (const std::string& line : transcript) std::printf("%s\n", line.c_str());
   std::printf("seed %llu: %llu steps, %.3f simulated seconds, %zu failures\n",
               static_cast<unsigned long long>(seed), static_cast<unsigned long long>(outcome.steps),
-              static_cast<double>(outcome.ended.time_since_epoch().count()) / 1e6,
-              outcome.failures.size());
-  for (const std::string& failure : outcome.failures) std::printf("FAILED: %s\n", failure.c_str());
-  return outcome.failures.empty() ? 0 : 1;
+              InSeconds(outcome.ended.time_since_epoch()), outcome.failures.size());
+  return PrintOutcome(outcome);
 }
 
 struct Tally {
@@ -119,8 +175,12 @@ int Main(int argc, char** argv) {
   app.AddFlag("--coverage", wanted.coverage, "with --seeds: how often each fault and rule was met");
   app.AddOption("--require", wanted.required,
                 "with --seeds: fail when a name in this file, one a line, was never met");
+  uint32_t burst = 0;
+  app.AddOption("--burst", burst, "let this many workers end together, each with 1 MB for the sink")
+      ->Range(1, 4096);
   one->Excludes(many);
   if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
+  if (burst > 0) return RunBursts(burst);
   if (one->is_given) return Replay(seed, quiet);
   if (many->is_given) return RunMany(wanted);
   std::printf("%s", HelpOf(app).c_str());

@@ -17,6 +17,8 @@ bool IsRouter(Channel channel) {
 }
 
 constexpr size_t kQueuedWhileDownMax = 1000;  // libzmq's default high-water mark
+constexpr uint64_t kFrameHeaderBytes = 42;    // ZMTP with CURVE
+constexpr int kHandshakeRoundTrips = 4;
 
 }  // namespace
 
@@ -39,6 +41,32 @@ Duration Network::Delay() {
     return Micros(static_cast<int64_t>(random_.Uniform(300'000)));
   }
   return Micros(20 + static_cast<int64_t>(random_.Uniform(200)));
+}
+
+void Network::AddLink(const LinkPlan& plan) { ChangeRate(ways_.emplace_back(scheduler_, plan), 0); }
+
+void Network::ChangeRate(Way& way, size_t turn) {
+  const LinkPlan::Rate rate = way.plan.rates[turn % way.plan.rates.size()];
+  way.up.SetRate(rate.up);
+  way.down.SetRate(rate.down);
+  scheduler_.In(way.plan.changes_every, [this, &way, turn] { ChangeRate(way, turn + 1); });
+}
+
+uint64_t Network::CarriedBytes() const {
+  uint64_t bytes = 0;
+  for (const Way& way : ways_) bytes += way.up.carried_bytes() + way.down.carried_bytes();
+  return bytes;
+}
+
+Network::Way* Network::WayOf(HostId host) const {
+  const auto found = ways_of_.find(host % kGuardianHosts);
+  return found == ways_of_.end() ? nullptr : found->second;
+}
+
+Duration Network::Handshake(HostId host) const {
+  const Way* const way = WayOf(host);
+  if (way == nullptr) return Duration{0};
+  return kHandshakeRoundTrips * (way->up.Latency() + way->down.Latency());
 }
 
 std::string Network::FreeLaneEndpoint(HostId host) {
@@ -74,7 +102,7 @@ void Network::Connect(HostId host, const fanmill::Connect& connect) {
   const uint64_t socket = next_socket_++;
   sockets_.emplace(socket, Socket{host, connect});
   connected_[{host, peer}] = socket;
-  scheduler_.In(Delay(), [this, socket] { TryConnect(socket); });
+  scheduler_.In(Delay() + Handshake(host), [this, socket] { TryConnect(socket); });
 }
 
 void Network::Disconnect(HostId host, Channel channel) { Disconnect(host, PeerId{channel}); }
@@ -125,7 +153,9 @@ void Network::TryConnect(uint64_t number) {
 void Network::Establish(uint64_t number, const BoundKey& key, Bound& bound) {
   Socket& socket = sockets_.at(number);
   const uint64_t id = next_link_++;
-  links_.emplace(id, Link{number, key, bound.serial, scheduler_.now(), scheduler_.now()});
+  Link& link = links_[id] = Link{number, key, bound.serial, scheduler_.now(), scheduler_.now()};
+  link.way = WayOf(socket.host);
+  link.stream = link.way != nullptr && link.way->plan.is_tunnel ? socket.host % kGuardianHosts : id;
   socket.link = id;
   bound.peers.push_back(id);
   if (bound.peers.size() > 1 && socket.wanted.channel == Channel::kLane) {
@@ -144,13 +174,17 @@ void Network::Cut(Link& link) {
     const int64_t flight = std::max<int64_t>((last - now).count(), 0);
     return now + Micros(static_cast<int64_t>(random_.Uniform(static_cast<uint64_t>(flight) + 1)));
   };
-  link.cut_out = std::min(link.cut_out, cut(link.last_out));
-  link.cut_back = std::min(link.cut_back, cut(link.last_back));
+  link.cut_out = std::min(link.cut_out, cut(std::max(link.last_out, link.crossed_out)));
+  link.cut_back = std::min(link.cut_back, cut(std::max(link.last_back, link.crossed_back)));
 }
 
 void Network::Sever(uint64_t id, bool forever) {
   Link& link = links_.at(id);
   Cut(link);
+  if (link.way != nullptr &&
+      link.way->up.Drop(link.stream, id) + link.way->down.Drop(link.stream, id) > 0) {
+    coverage_.Count("link.unsent_lost");
+  }
   if (Chance(faults_.unnoticed_per_sever)) {
     coverage_.Count("fault.severed_unnoticed");
     const auto late = Millis(static_cast<int64_t>(random_.Uniform(2'000)));
@@ -164,7 +198,8 @@ void Network::Sever(uint64_t id, bool forever) {
   found->second.dead = forever;
   if (forever) return;
   const Duration back = Millis(100 + static_cast<int64_t>(random_.Uniform(400)));
-  scheduler_.In(back, [this, socket = link.socket] { TryConnect(socket); });
+  scheduler_.In(back + Handshake(found->second.host),
+                [this, socket = link.socket] { TryConnect(socket); });
 }
 
 // The bound side learns that the peer is gone.
@@ -189,13 +224,32 @@ void Network::Carry(uint64_t id, bool back, Frame frame) {
   if (const auto socket = sockets_.find(link.socket); socket != sockets_.end()) {
     const auto cut = cut_off_.find(socket->second.host);
     if (cut != cut_off_.end()) last = std::max(last, cut->second);
+    if (std::get<1>(link.bound) == Channel::kResults)
+      last = std::max(last, results_cut_[socket->second.host]);
   }
   last = std::max(last, scheduler_.now() + Delay()) + TimeOnLink(link, back, frame);
-  scheduler_.At(last, [this, id, back, frame = std::move(frame)] { Arrive(id, back, frame); });
+  scheduler_.At(last, [this, id, back, frame = std::move(frame)] { Cross(id, back, frame); });
   if (!Chance(faults_.sever_per_message)) return;
   const bool forever = Chance(faults_.forever_per_sever);
   coverage_.Count(forever ? "fault.severed_forever" : "fault.severed");
   Sever(id, forever);
+}
+
+void Network::Cross(uint64_t id, bool back, const Frame& frame) {
+  Link& link = links_.at(id);
+  if (link.way == nullptr) return Arrive(id, back, frame);
+  if (link.cut_out != kNever) return;
+  Bottleneck& forward = back ? link.way->down : link.way->up;
+  const uint64_t bytes = frame.bytes.size() + kFrameHeaderBytes;
+  forward.Add(link.stream, id, bytes, [this, &link, &forward, id, back, frame] {
+    Instant& crossed = back ? link.crossed_back : link.crossed_out;
+    crossed = std::max(crossed, scheduler_.now() + forward.Latency());
+    scheduler_.At(crossed, [this, id, back, frame] { Arrive(id, back, frame); });
+    // TCP acknowledges every second segment.
+    const uint64_t acks = frame.bytes.size() / (2 * kSegmentBytes);
+    Bottleneck& reverse = back ? link.way->up : link.way->down;
+    if (acks > 0) reverse.Add(~link.stream, id, (acks - 1) * kSegmentHeaderBytes, [] {});
+  });
 }
 
 void Network::Arrive(uint64_t id, bool back, const Frame& frame) {

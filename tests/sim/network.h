@@ -2,7 +2,7 @@
 // accepted and then lost with all behind it, or arrive after its sender's death; a connection may
 // come back late, or never; a bound PUSH without a peer refuses; two peers on one lane share it; a
 // late subscriber misses signals; a stranger sends garbage. Every message passes through Encode
-// and Decode.
+// and Decode. A host may lie behind a link with a rate, which it shares with others.
 #ifndef FANMILL_TESTS_SIM_NETWORK_H_
 #define FANMILL_TESTS_SIM_NETWORK_H_
 
@@ -16,13 +16,15 @@
 
 #include "lib/core/message.h"
 #include "lib/core/random.h"
+#include "tests/sim/bottleneck.h"
 #include "tests/sim/coverage.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/plan.h"
 #include "tests/sim/scheduler.h"
 
 namespace fanmill::sim {
 
-using HostId = uint32_t;  // one simulated process, over all its restarts
+inline constexpr HostId kGuardianHosts = 1'000'000;  // A guardian has this plus its worker's host.
 
 class Network {
  public:
@@ -48,8 +50,26 @@ class Network {
 
   // Holds back all messages of the host's own connections until then, as TCP does during a cut.
   void CutOff(HostId host, Instant until) { cut_off_[host] = until; }
+  // Does the same only to its connections for results, including later ones.
+  void CutResults(HostId host, Instant until) { results_cut_[host] = until; }
+
+  void AddLink(const LinkPlan& plan);  // which outlives the network
+  // `link` counts the calls of AddLink. REQUIRES: the host binds no socket.
+  void PutBehind(HostId host, size_t link) { ways_of_[host] = &ways_.at(link); }
+  uint64_t CarriedBytes() const;
 
  private:
+  // Both directions of a LinkPlan.
+  struct Way {
+    Way(Scheduler& scheduler, const LinkPlan& link)
+        : plan(link),
+          up(scheduler, link.delay, link.queue),
+          down(scheduler, link.delay, link.queue) {}
+
+    const LinkPlan& plan;
+    Bottleneck up;
+    Bottleneck down;
+  };
   using BoundKey = std::tuple<HostId, Channel, uint64_t>;  // host, channel, lane
   struct Bound {
     std::string endpoint;
@@ -75,8 +95,15 @@ class Network {
     Instant last_back;
     Instant cut_out = kNever;  // what would arrive later is lost
     Instant cut_back = kNever;
+    Way* way = nullptr;  // With it, `last_out` and `last_back` are arrivals at the bottleneck.
+    uint64_t stream = 0;
+    Instant crossed_out{};  // the last arrival behind the bottleneck
+    Instant crossed_back{};
   };
 
+  void ChangeRate(Way& way, size_t turn);
+  Way* WayOf(HostId host) const;
+  Duration Handshake(HostId host) const;
   void TryConnect(uint64_t socket);
   void Establish(uint64_t socket, const BoundKey& key, Bound& bound);
   void Sever(uint64_t link, bool forever);
@@ -85,6 +112,7 @@ class Network {
   void Disconnect(HostId host, PeerId peer);
   void CloseSocket(uint64_t socket);
   void Carry(uint64_t link, bool back, Frame frame);
+  void Cross(uint64_t link, bool back, const Frame& frame);
   void Arrive(uint64_t link, bool back, const Frame& frame);
   bool SendConnected(Socket& socket, const Frame& frame);
   bool SendBound(const BoundKey& key, Bound& bound, PeerId to, const Frame& frame,
@@ -111,6 +139,9 @@ class Network {
   std::map<std::pair<HostId, PeerId>, uint64_t> connected_;  // -> socket
   std::map<uint64_t, Link> links_;
   std::map<HostId, Instant> cut_off_;  // until when
+  std::map<HostId, Instant> results_cut_;
+  std::deque<Way> ways_;
+  std::map<HostId, Way*> ways_of_;
 };
 
 }  // namespace fanmill::sim

@@ -94,12 +94,26 @@ void DrawTimeLimits(uint64_t seed, std::vector<WorkerPlan>& workers) {
   }
 }
 
+std::string FilledText(const BatchPlan& plan, uint64_t task, uint64_t bytes) {
+  if (plan.range) return std::to_string(100 + 3 * static_cast<int64_t>(task));
+  std::string text = "p" + std::to_string(plan.index) + "-" + std::to_string(task);
+  if (bytes > text.size()) text.resize(bytes, BatchPlan::kFiller);
+  return text;
+}
+
 }  // namespace
 
-std::string BatchPlan::Payload(uint64_t task) const {
-  if (range) return std::to_string(100 + 3 * static_cast<int64_t>(task));
-  return "p" + std::to_string(index) + "-" + std::to_string(task);
+LinkPlan::Rate LinkPlan::MeanRate() const {
+  Rate sum;
+  for (const Rate& rate : rates) sum = {sum.up + rate.up, sum.down + rate.down};
+  return {sum.up / rates.size(), sum.down / rates.size()};
 }
+
+std::string BatchPlan::Payload(uint64_t task) const {
+  return FilledText(*this, task, argument_bytes);
+}
+
+std::string BatchPlan::Value(uint64_t task) const { return FilledText(*this, task, value_bytes); }
 
 std::string BatchPlan::Attachment(uint64_t task) const {
   if (!has_files || range) return "";
@@ -125,6 +139,7 @@ Fate BatchPlan::FateOf(uint64_t task) const {
 
 uint64_t BatchPlan::OutputBytes(uint64_t task) const {
   if (huge.Contains(task)) return kHugeBytes;
+  if (has_even_outputs) return output_bytes;
   if (output_bytes > 0) return output_bytes - TaskHash(seed, task, 4) % (output_bytes / 2);
   if (TaskHash(seed, task, 3) % 100 >= large_percent) return 0;
   return kOutputPartBytesMax + TaskHash(seed, task, 4) % kOutputPartBytesMax;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/core/flow/inflows.h"
 #include "lib/core/instant.h"
 #include "lib/core/random.h"
 #include "lib/core/range_set.h"
@@ -30,6 +31,25 @@ struct SteerStep {
   RangeSet tasks = {};
 };
 
+// The servers are on one side of each link.
+struct LinkPlan {
+  struct Rate {       // in kbit/s
+    uint64_t up = 0;  // towards the servers
+    uint64_t down = 0;
+  };
+
+  std::vector<Rate> rates;  // They take turns.
+  Duration changes_every = Seconds(10);
+  Duration delay = Millis(1);    // in each direction
+  Duration queue = Millis(100);  // A full direction adds this to its delay.
+  bool is_tunnel = false;        // All connections of a host share one stream, as with ssh.
+
+  Rate MeanRate() const;
+};
+
+// A server without flows behaves as release 0.2.0 does. R253
+enum class Flows : uint8_t { kAlways, kAbsent, kEverySecondStart };
+
 struct BatchPlan {
   uint32_t index = 0;
   uint64_t seed = 0;
@@ -50,6 +70,13 @@ struct BatchPlan {
   uint64_t output_bytes =
       0;          // Each attempt prints from half of this up to this, also a failed one.
   RangeSet huge;  // These tasks print kHugeBytes.
+  bool has_even_outputs = false;  // Each attempt prints exactly `output_bytes`.
+  // Fillers bring each payload, each value and the spec to these sizes.
+  uint64_t argument_bytes = 0;
+  uint64_t value_bytes = 0;
+  uint64_t spec_bytes = 0;
+  std::optional<size_t> link;  // of its client
+  bool is_frugal = false;  // Its client reads only once, and repeats payload only on a new socket.
   bool reports_used = false;  // Its reader does, and is often killed. R189
   bool keeps_order = false;   // That reader passes the results on in the order of the tasks.
   uint32_t retries = 0;
@@ -91,10 +118,12 @@ struct BatchPlan {
   std::string name() const { return "plan-" + std::to_string(index); }
   const char* handler() const { return plain ? "noop" : is_tool ? "model" : "exec"; }
   std::string Payload(uint64_t task) const;
+  std::string Value(uint64_t task) const;
   std::string Attachment(uint64_t task) const;  // empty: it has none
   Duration Run(uint64_t task) const;
   Fate FateOf(uint64_t task) const;
   static constexpr char kLastWords[] = " ends";  // A live attempt prints this after its payload.
+  static constexpr char kFiller = 'x';
   static constexpr int kFailsCode = 3;
   static constexpr int kFlakyCode = 4;
   static constexpr uint64_t kHugeBytes = 20 << 20;
@@ -123,6 +152,7 @@ struct WorkerPlan {
   bool is_job = false;      // The ventilator learns when the lifetime of `limits` ends.
   bool has_job_id = false;  // It sets LeaseHello.is_job. R218
   Resources resources;
+  std::optional<size_t> link;
 
   Duration TimeLeft() const {
     return is_job && limits.has_value() ? limits->lifetime : Duration::max();
@@ -142,6 +172,10 @@ struct ClusterPlan {
   std::vector<WorkerPlan> workers;
   std::vector<BatchPlan> batches;
   std::vector<Rollback> rollbacks;  // With these, `forgetful` journals do survive other crashes.
+  std::vector<LinkPlan> links;
+  Flows ventilator_flows = Flows::kAlways;
+  Flows sink_flows = Flows::kAlways;
+  InflowLimits inflows;  // of the sink
   Ending ending = Ending::kNone;
   Duration ends{0};               // when, of a midway ending
   uint64_t sink_memory = 0;       // 0: as shipped

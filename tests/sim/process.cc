@@ -6,13 +6,13 @@
 #include "lib/core/check.h"
 #include "lib/core/describe.h"
 #include "lib/core/wire.h"
-#include "proto/records.pb.h"
+#include "sink/ledger.h"
 #include "tests/sim/doctor.h"
 
 namespace fanmill::sim {
 namespace {
 
-constexpr HostId kGuardianHosts = 1'000'000;  // guardians speak from hosts of their own
+constexpr size_t kCheckedWorkersMax = 32;
 constexpr int kStuckTicksMax = 1000;
 constexpr uint64_t kRowsPerPage = 64;
 constexpr Duration kFullDiskLasts = Seconds(2);
@@ -128,6 +128,7 @@ void Process::Start() {
   if (noting()) Note("starts epoch=" + std::to_string(epoch_));
   if (groups_ != nullptr) groups_->OnStart(disk_.durable());
   node_ = setup_.make(epoch_, world_.random.Next(), LocalNow());
+  ledger_ = dynamic_cast<const Ledger*>(node_.get());
   if (setup_.role != pb::CLIENT) node_ = WithHealth(std::move(node_));
   if (worker) {
     const PeerId executor{Channel::kExecutor};
@@ -307,10 +308,15 @@ void Process::Arrive(PeerId from, const Message& message) {
 void Process::Step(const std::function<void(Instant, Outbox&)>& act) {
   Outbox outbox;
   act(LocalNow(), outbox);
-  node_->CheckInvariants();
+  // A server's check visits every worker, which is too slow for each step of a large fleet.
+  const size_t workers = world_.plan.workers.size();
+  if (workers <= kCheckedWorkersMax || world_.scheduler.steps() % workers == 0)
+    node_->CheckInvariants();
+  if (ledger_ != nullptr) world_.links.OnSinkHolds(ledger_->held_bytes());
   Flush(outbox);
   if (node_ == nullptr) return;
   for (const std::string& notice : node_->TakeNotices()) {
+    world_.links.OnNotice(notice);
     if (noting()) Note("notice: " + notice);
   }
   if (node_->Done()) return Leave();
@@ -324,6 +330,7 @@ void Process::Flush(Outbox& outbox) {
     if (MayCrash(world_.faults.crash_per_send)) return Crash("between two messages");
     WatchReceipts(outgoing);
     WatchReads(outgoing);
+    world_.links.OnSends(setup_.host, outgoing);
     world_.files.OnWorkerSends(epoch_, outgoing.message);
     if (groups_ != nullptr) groups_->OnSends(outgoing.message);
     Route(outgoing);
@@ -446,54 +453,6 @@ void Process::GrowDisk() {
   disk_grows_ = false;
   setup_.disk_bytes *= 2;
   if (node_ != nullptr) TellRoom(Micros(1));
-}
-
-void Process::WatchFrontier(const JournalWrite& write) {
-  pb::ManifestRecord record;
-  if (setup_.role != pb::VENTILATOR || !record.ParseFromString(write.record)) return;
-  RangeSet added;
-  RangeSet::Unpack(record.frontier().added(), kTasksPerBatchMax, &added);
-  if (!added.empty()) world_.copies.OnReleased(write.batch, added);
-}
-
-void Process::WatchClose(const JournalWrite& write) {
-  if (setup_.role != pb::SINK || write.batch >= kPieceRows) return;
-  pb::LedgerRecord record;
-  if (!record.ParseFromString(write.record)) return;
-  world_.files.OnSinkWrites(write.batch, record);
-  if (world_.plan.forgetful) return;
-  if (!record.has_closed()) return;
-  world_.copies.OnClosed(write.batch, record.closed().cancelled());
-  world_.checker.OnSinkCloses(write.batch, record.closed());
-}
-
-void Process::WatchBook(uint64_t before, uint64_t through) {
-  for (uint64_t sequence = before + 1; sequence <= through; ++sequence) {
-    const JournalRow* row = disk_.Find(sequence);
-    if (row == nullptr) continue;
-    const std::string_view bytes = row->bytes.bytes;
-    pb::BookRecord record;
-    const bool parsed = record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
-    if (parsed && record.batch().started()) world_.checker.OnStartDurable(record.batch().batch());
-    if (parsed && record.report().final()) world_.checker.OnReportDurable(record.report().batch());
-  }
-}
-
-// A receipt binds from the moment it was said.
-void Process::WatchReceipts(const Outgoing& outgoing) {
-  const auto* wire = std::get_if<Wire>(&outgoing.message);
-  if (wire == nullptr || setup_.role != pb::WORKER || !wire->envelope->has_heartbeat()) return;
-  for (const pb::Receipt& receipt : wire->envelope->heartbeat().receipts()) {
-    world_.checker.OnReceipt(epoch_, receipt.batch());
-  }
-}
-
-void Process::WatchReads(const Outgoing& outgoing) {
-  const auto* wire = std::get_if<Wire>(&outgoing.message);
-  if (wire == nullptr || !wire->envelope->has_read_reply()) return;
-  const pb::ReadReply& reply = wire->envelope->read_reply();
-  if (reply.has_closed() && reply.request() != kStrangersRequest)
-    world_.checker.OnReadToEnd(reply.batch());
 }
 
 }  // namespace fanmill::sim

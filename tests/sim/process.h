@@ -22,8 +22,13 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/grant_checker.h"
 #include "tests/sim/group_checker.h"
+#include "tests/sim/link_checker.h"
 #include "tests/sim/network.h"
 #include "tests/sim/scheduler.h"
+
+namespace fanmill {
+class Ledger;
+}  // namespace fanmill
 
 namespace fanmill::sim {
 
@@ -38,6 +43,7 @@ struct World {
   CopyChecker& copies;
   GrantChecker& grants;
   FileChecker& files;
+  LinkChecker& links;
   Network& network;
   std::array<uint64_t, 128>& bodies;     // messages that arrived, by the envelope's body
   std::vector<std::string>* transcript;  // null: none wanted
@@ -125,6 +131,7 @@ class Process {
   bool disk_grows_ = false;
   std::vector<JournalRead> reads_;  // until then
   std::unique_ptr<Node> node_;
+  const Ledger* ledger_ = nullptr;  // inside node_, if this is a sink
   std::unique_ptr<Executor> executor_;
   uint64_t life_ = 0;  // events of an earlier life are void
   uint64_t epoch_ = 0;

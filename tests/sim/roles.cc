@@ -21,6 +21,10 @@ constexpr uint64_t kCheckpointPieceBytes = 128;
 
 std::string ControllerEndpoint() { return Process::Endpoint(kControllerHost, Channel::kControl); }
 
+bool HasFlowsAt(uint64_t epoch, Flows flows) {
+  return flows == Flows::kEverySecondStart ? StartsOf(epoch) % 2 == 0 : flows == Flows::kAlways;
+}
+
 // What all roles but the controller have in common.
 template <class Options>
 Options OptionsOf(const std::string& name, uint64_t seed) {
@@ -35,26 +39,26 @@ Options OptionsOf(const std::string& name, uint64_t seed) {
 }
 
 Process::Setup VentilatorAt(HostId host, const std::string& name, uint64_t directory,
-                            uint64_t intake_bytes, uint64_t heartbeat_bytes) {
+                            const ClusterPlan& plan) {
   Process::Setup setup{host, name, pb::VENTILATOR};
   setup.binds = {Channel::kAcks, Channel::kLease, Channel::kIntake};
   setup.make = [=](uint64_t epoch, uint64_t seed, Instant) {
     auto options = OptionsOf<DispatcherOptions>(name, seed);
     options.epoch = epoch;
     options.directory = directory;
-    options.lanes_max = kLanesMax;
+    options.lanes_max = std::max(kLanesMax, 2 * static_cast<uint32_t>(plan.workers.size()));
     if (seed % 2 == 0) options.checkpoint_bytes = 1;
     if (seed % 5 != 0) options.spent_bytes = 1;
     if (seed % 3 != 0) options.patience_parts = 1;  // no task runs for long enough otherwise. R150
-    if (heartbeat_bytes > 0) options.heartbeat_bytes_max = heartbeat_bytes;
-    if (intake_bytes > 0) {
-      options.intake_bytes_max = intake_bytes;
-      options.intake_batch_bytes_min = intake_bytes / 2;
+    if (plan.heartbeat_bytes > 0) options.heartbeat_bytes_max = plan.heartbeat_bytes;
+    if (plan.intake_bytes > 0) {
+      options.intake_bytes_max = plan.intake_bytes;
+      options.intake_batch_bytes_min = plan.intake_bytes / 2;
     }
     options.endpoints.set_acks(Process::Endpoint(host, Channel::kAcks));
     options.endpoints.set_lease(Process::Endpoint(host, Channel::kLease));
     options.endpoints.set_intake(Process::Endpoint(host, Channel::kIntake));
-    options.endpoints.set_has_flows(true);
+    options.endpoints.set_has_flows(HasFlowsAt(epoch, plan.ventilator_flows));
     return std::make_unique<Dispatcher>(std::move(options));
   };
   return setup;
@@ -68,20 +72,21 @@ CheckpointLimits CheckpointsEvery(uint64_t rows) {
   return limits;
 }
 
-Process::Setup SinkAt(HostId host, const std::string& name, uint64_t directory, uint64_t memory,
-                      uint64_t disk_bytes, uint64_t checkpoint_rows) {
+Process::Setup SinkAt(HostId host, const std::string& name, uint64_t directory,
+                      const ClusterPlan& plan) {
   Process::Setup setup{host, name, pb::SINK};
   setup.binds = {Channel::kResults, Channel::kFacts};
   setup.make = [=](uint64_t epoch, uint64_t seed, Instant) {
     auto options = OptionsOf<LedgerOptions>(name, seed);
     options.epoch = epoch;
     options.directory = directory;
-    if (memory > 0) options.memory_bytes = memory;
-    options.disk_bytes = disk_bytes;
-    options.checkpoints = CheckpointsEvery(checkpoint_rows);
+    if (plan.sink_memory > 0) options.memory_bytes = plan.sink_memory;
+    options.disk_bytes = plan.sink_has_limit ? plan.sink_disk : 0;
+    options.inflows = plan.inflows;
+    options.checkpoints = CheckpointsEvery(plan.checkpoint_rows);
     options.endpoints.set_results(Process::Endpoint(host, Channel::kResults));
     options.endpoints.set_facts(Process::Endpoint(host, Channel::kFacts));
-    options.endpoints.set_has_flows(true);
+    options.endpoints.set_has_flows(HasFlowsAt(epoch, plan.sink_flows));
     return std::make_unique<Ledger>(std::move(options));
   };
   return setup;
@@ -114,15 +119,13 @@ Process::Setup ControllerSetup(const ClusterPlan& plan, const Faults& faults) {
 
 Process::Setup VentilatorSetup(const ClusterPlan& plan, const Faults& faults) {
   Process::Setup setup =
-      VentilatorAt(kVentilatorHost, "ventilator", kRealDirectories + kVentilatorHost,
-                   plan.intake_bytes, plan.heartbeat_bytes);
+      VentilatorAt(kVentilatorHost, "ventilator", kRealDirectories + kVentilatorHost, plan);
   setup.may_crash = faults.crash_ventilator;
   return setup;
 }
 
 Process::Setup SinkSetup(const ClusterPlan& plan, const Faults& faults) {
-  Process::Setup setup = SinkAt(kSinkHost, "sink", kRealDirectories + kSinkHost, plan.sink_memory,
-                                plan.sink_has_limit ? plan.sink_disk : 0, plan.checkpoint_rows);
+  Process::Setup setup = SinkAt(kSinkHost, "sink", kRealDirectories + kSinkHost, plan);
   setup.may_crash = faults.crash_sink;
   setup.disk_bytes = plan.sink_disk;
   return setup;
@@ -225,12 +228,11 @@ Process::Setup DrainerSetup(uint32_t worker, int times) {
 
 Process::Setup ImpostorVentilatorSetup() {
   return VentilatorAt(kImpostorVentilatorHost, "impostor-ventilator",
-                      kImpostorDirectories + kImpostorVentilatorHost, 0, 0);
+                      kImpostorDirectories + kImpostorVentilatorHost, {});
 }
 
 Process::Setup ImpostorSinkSetup() {
-  return SinkAt(kImpostorSinkHost, "impostor-sink", kImpostorDirectories + kImpostorSinkHost, 0, 0,
-                1);
+  return SinkAt(kImpostorSinkHost, "impostor-sink", kImpostorDirectories + kImpostorSinkHost, {});
 }
 
 }  // namespace fanmill::sim

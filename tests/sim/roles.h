@@ -11,7 +11,6 @@ inline constexpr HostId kVentilatorHost = 1;
 inline constexpr HostId kSinkHost = 2;
 inline constexpr HostId kImpostorVentilatorHost = 3;
 inline constexpr HostId kImpostorSinkHost = 4;
-inline constexpr HostId kFirstWorkerHost = 10;
 inline constexpr HostId kFirstClientHost = 1000;
 inline constexpr HostId kFirstSteererHost = 1500;
 inline constexpr HostId kFirstFileClientHost = 1750;
@@ -21,6 +20,7 @@ inline constexpr HostId kListerHost = 2002;
 inline constexpr HostId kProberHost = 2003;
 inline constexpr HostId kMeddlerHost = 2004;
 inline constexpr HostId kFirstDrainerHost = 3000;  // two for each worker
+inline constexpr HostId kFirstWorkerHost = 10'000;
 
 Process::Setup ControllerSetup(const ClusterPlan& plan, const Faults& faults);
 Process::Setup VentilatorSetup(const ClusterPlan& plan, const Faults& faults);

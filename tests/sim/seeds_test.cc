@@ -9,84 +9,87 @@
 namespace fanmill::sim {
 namespace {
 
+// The seeds reach their states with servers that have no flows. Returns the outcome of that run.
+Outcome PassesSeed(uint64_t seed) {
+  Scenario run = Scenario::FromSeed(seed);
+  Outcome outcome;
+  for (const Flows flows : {Flows::kAlways, Flows::kAbsent}) {
+    run.plan.ventilator_flows = run.plan.sink_flows = flows;
+    outcome = Simulate(run);
+    EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  }
+  return outcome;
+}
+
 // In this run, a full disk is one of the three hosts that cannot run a task. R114, R147
 TEST(Seeds, AFullDiskCountsAmongTheHostsThatFailATask) {
-  const Outcome outcome = Simulate(Scenario::FromSeed(1000001296));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  const Outcome outcome = PassesSeed(1000001296);
   EXPECT_GT(outcome.coverage.Of("fault.output_lost"), 0u);
   EXPECT_GT(outcome.coverage.Of("seen.final_not_started"), 0u);
 }
 
 TEST(Seeds, TasksReturnToTheOnlyGoodHostAfterItsDiskWasFull) {  // R114
-  const Outcome outcome = Simulate(Scenario::FromSeed(163029426));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  const Outcome outcome = PassesSeed(163029426);
   EXPECT_GT(outcome.coverage.Of("fault.output_lost"), 0u);
 }
 
 TEST(Seeds, ALateCopyThatCannotStartStopsNoOther) {  // R149
-  EXPECT_EQ(Simulate(Scenario::FromSeed(3759447921)).failures, std::vector<std::string>());
+  PassesSeed(3759447921);
 }
 
 TEST(Seeds, ABatchReachesItsEndAgainAfterTheBookIsLost) {  // R97
-  const Outcome outcome = Simulate(Scenario::FromSeed(1163028769));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  const Outcome outcome = PassesSeed(1163028769);
   EXPECT_GT(outcome.coverage.Of("seen.end_lost"), 0u);
 }
 
 TEST(Seeds, TheFollowersOfAPrunedAndForgottenBatchAreCancelled) {  // R170
-  const Outcome outcome = Simulate(Scenario::FromSeed(1163030161));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  const Outcome outcome = PassesSeed(1163030161);
   EXPECT_GT(outcome.coverage.Of("seen.cancelled_after_each"), 0u);
 }
 
 TEST(Seeds, ABatchEndsWhoseEndOnlyTheVentilatorKnows) {  // R96
-  EXPECT_EQ(Simulate(Scenario::FromSeed(2000000456)).failures, std::vector<std::string>());
+  PassesSeed(2000000456);
 }
 
 TEST(Seeds, AWorkerDropsTheResultsOfABatchThatIsHeldAgain) {  // R37
-  EXPECT_EQ(Simulate(Scenario::FromSeed(2000000957)).failures, std::vector<std::string>());
+  PassesSeed(2000000957);
 }
 
 TEST(Seeds, AnAckOfALostLedgerOvertakesNoAnswer) {  // R110
-  EXPECT_EQ(Simulate(Scenario::FromSeed(2000001361)).failures, std::vector<std::string>());
+  PassesSeed(2000001361);
 }
 
 TEST(Seeds, ADrainSparesTheWorkerThatGetsTheNumberAfterARestore) {  // R131
-  EXPECT_EQ(Simulate(Scenario::FromSeed(2073257310)).failures, std::vector<std::string>());
+  PassesSeed(2073257310);
 }
 
 TEST(Seeds, TheResultsOfABatchOutliveItsLostReport) {  // R97
-  const Outcome outcome = Simulate(Scenario::FromSeed(391987355));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  const Outcome outcome = PassesSeed(391987355);
   EXPECT_GT(outcome.coverage.Of("seen.report_lost"), 0u);
 }
 
 TEST(Seeds, NoTaskRunsAgainBecauseTheSinkOftenLacksRoomForAMoment) {  // R32
-  const Outcome outcome = Simulate(Scenario::FromSeed(3134560344));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  const Outcome outcome = PassesSeed(3134560344);
   EXPECT_GT(outcome.coverage.Of("node.R231"), 0u);
 }
 
 TEST(Seeds, AWorkerThatIsCutOffBeforeAPauseArrivesMayStartTasks) {  // R51, R155
-  const Outcome outcome = Simulate(Scenario::FromSeed(690218823));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  const Outcome outcome = PassesSeed(690218823);
   EXPECT_GT(outcome.coverage.Of("seen.start_while_cut_off"), 0u);
 }
 
 TEST(Seeds, ABatchWaitsForACopyThatOnlyAHelloHasNamed) {  // R148
-  EXPECT_EQ(Simulate(Scenario::FromSeed(3403534557)).failures, std::vector<std::string>());
+  PassesSeed(3403534557);
 }
 
 TEST(Seeds, ATaskFailsIfOneHostLacksItsProgramAndTheOtherHasAFullDisk) {  // R114, R147
-  const Outcome outcome = Simulate(Scenario::FromSeed(1689697904));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  const Outcome outcome = PassesSeed(1689697904);
   EXPECT_GT(outcome.coverage.Of("fault.output_lost"), 0u);
   EXPECT_GT(outcome.coverage.Of("seen.final_not_started"), 0u);
 }
 
 TEST(Seeds, TheFollowersOfABatchStartIfItsLastSuccessHaltsIt) {  // R156, R169
-  const Outcome outcome = Simulate(Scenario::FromSeed(4136190867));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  const Outcome outcome = PassesSeed(4136190867);
   EXPECT_GT(outcome.coverage.Of("seen.start_after"), 0u);
 }
 

@@ -1,0 +1,57 @@
+// Shows the checkers what a process writes and sends.
+#include "lib/core/limits.h"
+#include "proto/records.pb.h"
+#include "tests/sim/process.h"
+
+namespace fanmill::sim {
+
+void Process::WatchFrontier(const JournalWrite& write) {
+  pb::ManifestRecord record;
+  if (setup_.role != pb::VENTILATOR || !record.ParseFromString(write.record)) return;
+  RangeSet added;
+  RangeSet::Unpack(record.frontier().added(), kTasksPerBatchMax, &added);
+  if (!added.empty()) world_.copies.OnReleased(write.batch, added);
+}
+
+void Process::WatchClose(const JournalWrite& write) {
+  if (setup_.role != pb::SINK || write.batch >= kPieceRows) return;
+  pb::LedgerRecord record;
+  if (!record.ParseFromString(write.record)) return;
+  world_.files.OnSinkWrites(write.batch, record);
+  if (world_.plan.forgetful) return;
+  if (!record.has_closed()) return;
+  world_.links.OnSinkCloses();
+  world_.copies.OnClosed(write.batch, record.closed().cancelled());
+  world_.checker.OnSinkCloses(write.batch, record.closed());
+}
+
+void Process::WatchBook(uint64_t before, uint64_t through) {
+  for (uint64_t sequence = before + 1; sequence <= through; ++sequence) {
+    const JournalRow* row = disk_.Find(sequence);
+    if (row == nullptr) continue;
+    const std::string_view bytes = row->bytes.bytes;
+    pb::BookRecord record;
+    const bool parsed = record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+    if (parsed && record.batch().started()) world_.checker.OnStartDurable(record.batch().batch());
+    if (parsed && record.report().final()) world_.checker.OnReportDurable(record.report().batch());
+  }
+}
+
+// A receipt binds from the moment it was said.
+void Process::WatchReceipts(const Outgoing& outgoing) {
+  const auto* wire = std::get_if<Wire>(&outgoing.message);
+  if (wire == nullptr || setup_.role != pb::WORKER || !wire->envelope->has_heartbeat()) return;
+  for (const pb::Receipt& receipt : wire->envelope->heartbeat().receipts()) {
+    world_.checker.OnReceipt(epoch_, receipt.batch());
+  }
+}
+
+void Process::WatchReads(const Outgoing& outgoing) {
+  const auto* wire = std::get_if<Wire>(&outgoing.message);
+  if (wire == nullptr || !wire->envelope->has_read_reply()) return;
+  const pb::ReadReply& reply = wire->envelope->read_reply();
+  if (reply.has_closed() && reply.request() != kStrangersRequest)
+    world_.checker.OnReadToEnd(reply.batch());
+}
+
+}  // namespace fanmill::sim
