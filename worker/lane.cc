@@ -107,6 +107,7 @@ void Lane::OnLease(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
   if (envelope.role() != pb::VENTILATOR) return context_.Count("stray");
   if (envelope.epoch() < epoch_) return context_.Count("stale_epoch");
   silent_since_ = std::max(silent_since_, now);
+  lease_heard_ = now;
   switch (envelope.body_case()) {
     case pb::Envelope::kLeaseGrant:
       if (!Grant(now, envelope.epoch(), envelope.lease_grant(), outbox)) context_.Count("R21");
@@ -248,6 +249,7 @@ void Lane::Lose(Instant now) {
 void Lane::Pause(Instant now, Duration pause) {
   silent_since_ += pause;
   lane_heard_ += pause;
+  lease_heard_ += pause;
   echo_due_ = After(echo_due_, pause);
   ++pauses_;
   if (granted_) AwaitAnswer(now);
@@ -275,6 +277,12 @@ void Lane::Tick(Instant now, Outbox& outbox) {
     Lose(now);
   }
   if (paused_ && now >= paused_until_) Lose(now);
+  // Congestion excuses a long silence, but the socket may be dead. The lane stays. R254
+  if (granted_ && now >= lease_heard_ + 2 * kStallLeases * lease_) {
+    lease_heard_ = now;
+    ConnectLease(outbox);
+    ReportSoon();
+  }
   // After a new connection, the ventilator cannot ask before the worker has sent something. R254
   if (granted_ && now > reported_ + 2 * lease_ && now + lease_ < silent_since_) ReportSoon();
   if ((granted_ && !paused_) || now < word_due_) return;

@@ -99,6 +99,7 @@ class Lane {
   Instant silent_since_{};  // or will be
   Instant lane_heard_{};
   Instant reported_{};
+  Instant lease_heard_{};
   Instant echo_due_ = kNever;  // since when the echo of a probe is missed; kNever: none is
   Instant word_due_{};         // hello, or paused
   Instant paused_until_{};     // then a new lane is asked for

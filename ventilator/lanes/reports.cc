@@ -62,7 +62,7 @@ Row JudgeMissing(Instant now, const Mill& mill, const Lane& lane, const Congesti
 }
 
 void TakeResultFlow(Instant now, const Mill& mill, const pb::LeaseReport& report, Lane& lane,
-                    Congestion& congestion) {
+                    Lanes& lanes) {
   // An exchange costs about 400 bytes beside the report, and may use a fortieth of the link.
   constexpr uint64_t kExchangeBytes = 400;
   constexpr uint64_t kLinkParts = 40;
@@ -70,12 +70,17 @@ void TakeResultFlow(Instant now, const Mill& mill, const pb::LeaseReport& report
   lane.has_result_flow = report.has_flow();
   lane.results = report.flow();
   if (mill.SinkIsSilent(now)) lane.stall_excused = now;
+  Congestion& congestion = lanes.congestion();
   const Duration stalled =
       Micros(static_cast<int64_t>(std::min(lane.results.stalled_us(), kRunUsMax)));
   if (lane.results.bytes_per_s() > 0 && stalled < Congestion::kUsualDelay)
     congestion.OnFullLink(now);
-  lane.is_cut_from_sink = congestion.HasStalledFor(now, std::max(now - stalled, lane.stall_excused),
-                                                   2 * kStallLeases * mill.options.lease);
+  const Instant since = std::max(now - stalled, lane.stall_excused);
+  const Duration lease = mill.options.lease;
+  lane.is_cut_from_sink = congestion.HasStalledFor(now, since, 2 * kStallLeases * lease);
+  // The credits may be lost with the sink's socket for acks. Probes make the sink replace it. R23
+  if (stalled > kStallLeases * lease && congestion.HasStalledFor(now, since, lease))
+    lanes.Doubt(now, lane);
   uint64_t rate = lane.results.bytes_per_s();
   if (rate == 0 && lane.HasUnsent()) rate = lane.flow->window().BytesIn(Seconds(1));
   const uint64_t gap_ms =
@@ -183,7 +188,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   lanes_.CountHost(now, *lane);
   lanes_.CheckEnd(now, *lane);
   lane->spool_full = report.spool_room_bytes() == 0;
-  TakeResultFlow(now, mill_, report, *lane, lanes_.congestion());
+  TakeResultFlow(now, mill_, report, *lane, lanes_);
   const uint64_t unfinished = lane->unfinished;
   pb::Envelope envelope = leases_.BeginReply(*lane);
   pb::LeaseReply& reply = *envelope.mutable_lease_reply();
