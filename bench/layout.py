@@ -136,6 +136,7 @@ TABLES = {
     "spread": [Command("bench/spread.py", "bench/spread.py --only deaths --runs 1", 200,
                        without("serves a file")),
                Command("build/bin/spread_sim", "build/bin/spread_sim", 30)],
+    "links": [Command("bench/links.py --jobs 2", "bench/links.py --only beside --tcp cubic", 300)],
     "objects": [Command("bench/objects.py --only hosts submitter traffic",
                         "bench/objects.py --only traffic --scale 0.01", 420),
                 Command("bench/objects.py --only many large",

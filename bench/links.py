@@ -180,7 +180,7 @@ def main() -> None:
         harness.report_skip(f"the kernel lacks {tcp}; try: modprobe tcp_{tcp}")
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
         runs = {(name, tcp): pool.submit(measure_apart, name, tcp, args.bin.resolve())
-                for name in args.only for tcp in args.tcp if tcp in known}
+                for tcp in args.tcp if tcp in known for name in args.only}
         wrong = [f"{name} with {tcp}" for (name, tcp), figures in runs.items()
                  if not show(ROWS[name], tcp, *figures.result())]
     if args.check and wrong:

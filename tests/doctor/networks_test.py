@@ -159,19 +159,18 @@ class Mtu(TwoMachines):
 
     def test_after_a_large_output_has_blocked_the_results(self):
         self.lose_large_packets("in")
-        # This output needs large packets, but no connection of its own (R64).
         self.fanmill("submit", "--", "head", "-c", "10000", ":::", "/dev/zero")
         self.await_members(1, "joining")
         self.assertIn("likely cause is a wrong MTU", self.run_doctor("--timeout", "3s").stdout)
 
-    def test_after_a_larger_output_has_blocked_its_own_connection(self):  # R64
+    def test_a_blocked_output_arrives_after_the_repair(self):  # R247 R250
         self.lose_large_packets("in")
         self.fanmill("submit", "--", "head", "-c", "100000", ":::", "/dev/zero")
         self.until(self.has_blocked_connection)
-        self.assertEqual(self.fanmill("exec", "echo", "small"), "small\n")
         self.assertIn("likely cause is a wrong MTU", self.run_doctor().stdout)
         subprocess.run([*self.machine_of("controller"), "nft", "flush table inet mtu"], check=True)
         self.assertEqual(self.fanmill("results", "1"), "\0" * 100000)
+        self.assertEqual(self.fanmill("exec", "echo", "small"), "small\n")
 
     def has_blocked_connection(self):
         lines = subprocess.check_output([*self.machine_of("worker"), "ss", "-Htn"], text=True)

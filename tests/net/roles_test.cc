@@ -122,12 +122,13 @@ TEST_F(KeyRoles, TheClustersKeySendsEveryValidMessage) {  // R226
 TEST_F(KeyRoles, APersonSendsOnlyTheseMessages) {  // R226 R229
   ConnectWith(TicketFor(KeyRole::kPerson));
   EXPECT_EQ(Deliver("guest"),
-            (Deliveries{"CLIENT Hello", "CLIENT STATUS", "CLIENT START", "CLIENT CANCEL",
-                        "CLIENT REPORT", "CLIENT ENDPOINTS", "CLIENT ProbeRequest",
-                        "CLIENT OpenBatch", "CLIENT AppendTasks", "CLIENT Seal",
-                        "CLIENT ValuesRequest", "CLIENT ActivityRequest", "CLIENT SteerBatch",
-                        "CLIENT Estimates", "CLIENT OutputRequest", "CLIENT ReadRequest",
-                        "CLIENT PruneRequest", "CLIENT StoreRequest"}));
+            (Deliveries{"CLIENT Hello",        "CLIENT STATUS",        "CLIENT START",
+                        "CLIENT CANCEL",       "CLIENT REPORT",        "CLIENT ENDPOINTS",
+                        "CLIENT ProbeRequest", "CLIENT OpenBatch",     "CLIENT AppendTasks",
+                        "CLIENT Seal",         "CLIENT ValuesRequest", "CLIENT ActivityRequest",
+                        "CLIENT SteerBatch",   "CLIENT Estimates",     "CLIENT OutputRequest",
+                        "CLIENT ReadRequest",  "CLIENT PruneRequest",  "CLIENT StoreRequest",
+                        "CLIENT Slice",        "CLIENT Credit"}));
 }
 
 TEST_F(KeyRoles, AWorkerSendsOnlyTheseMessages) {  // R226
@@ -136,8 +137,8 @@ TEST_F(KeyRoles, AWorkerSendsOnlyTheseMessages) {  // R226
       Deliver("guest"),
       (Deliveries{"WORKER Hello", "WORKER Heartbeat", "WORKER ResultChunk", "WORKER OutputPart",
                   "WORKER ProbeEcho", "WORKER LeaseHello", "WORKER LeaseReport", "WORKER Finished",
-                  "WORKER SpecRequest", "WORKER OutputReply", "WORKER StoreRequest",
-                  "GUARDIAN Heartbeat", "GUARDIAN DeathReport"}));
+                  "WORKER SpecRequest", "WORKER OutputReply", "WORKER StoreRequest", "WORKER Slice",
+                  "WORKER Credit", "GUARDIAN Heartbeat", "GUARDIAN DeathReport"}));
 }
 
 // A new message fails here until it is either in the table of tickets or in this list.

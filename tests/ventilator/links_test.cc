@@ -124,6 +124,18 @@ TEST(Links, WaitLongerForASilentWorkerOnlyAfterALateAnswer) {  // R254
   }
 }
 
+TEST(Links, DoubtNoOlderChunkIfTheLaneRefusesAMark) {  // R34 R218
+  Rig rig(OptionsWithFlows());
+  rig.Tell();
+  const uint64_t lane = rig.Ready(1, 1);
+  rig.Batch(1);
+  rig.Pass(Seconds(2));
+  ASSERT_FALSE(rig.Sent(pb::Envelope::kSlice).empty());
+  rig.Handle(PeerId{Channel::kNet}, Undeliverable{{Channel::kLane, lane}, false});
+  rig.Report(1, [](pb::LeaseReport&) {});
+  EXPECT_EQ(rig.Counted("R34"), 0u);
+}
+
 TEST(Links, HoldBackOnlyTheBatchWithTheBacklog) {  // R251
   Delivering rig(100);
   rig.Backlog().set_tasks_max(0);

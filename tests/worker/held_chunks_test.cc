@@ -37,7 +37,8 @@ TEST(HeldChunks, SayThroughWhichChunkAReportHadRoom) {  // R33
   EXPECT_EQ(last, static_cast<uint64_t>(told.held_size())) << "the lowest come first";
   EXPECT_EQ(told.held().rbegin()->chunk(), last);
   pb::LeaseReport report;
-  EXPECT_EQ(held.Describe(false, leave_as_is, report.mutable_held()), 0u) << "without tasks all fit";
+  EXPECT_EQ(held.Describe(false, leave_as_is, report.mutable_held()), 0u)
+      << "without tasks all fit";
   EXPECT_EQ(report.held_size(), static_cast<int>(kChunks));
 }
 

@@ -146,7 +146,11 @@ void Leases::OnUndeliverable(Instant now, const Undeliverable& failed) {
     if (lane->flow != nullptr && lanes_.congestion().IsRecent(now) &&
         now < After(lane->flow->stalled_since(), 2 * kStallLeases * mill_.options.lease))
       return;
-    for (auto& [id, chunk] : lane->chunks) chunk.doubted = true;
+    // A flow also sends marks, and their refusal says nothing about an older chunk. R218
+    for (auto& [id, chunk] : lane->chunks) {
+      if (lane->flow == nullptr || now < chunk.sent + mill_.options.unreachable_after)
+        chunk.doubted = true;
+    }
     return lanes_.Doubt(now, *lane);
   }
   Lane* lane = lanes_.ByPeer(failed.to);
