@@ -59,17 +59,22 @@ bool Reads::Reader::Asks(const pb::ReadRequest& request) const {
 }
 
 // Each copy of an answer would delay the next one, whose request is then repeated more often.
-bool Reads::IsAnswerUnderWay(PeerId from, const pb::ReadRequest& request, Instant now) const {
+bool Reads::IsAnswerUnderWay(PeerId from, const pb::Envelope& envelope, Instant now) const {
+  const pb::ReadRequest& request = envelope.read_request();
   const auto found = places_.find(from.id);
   if (found == places_.end() || request.only_ends()) return false;
   const Place& place = found->second;
+  // A reader with flows never uses a number again. Its repetition may have crossed a small answer,
+  // and would then get a large one that it ignores. R249
+  const bool is_repeated =
+      envelope.takes_slices() || (place.is_answer_large && request.cursor() < place.next);
   return now < place.under_way_until && place.batch == request.batch() &&
-         place.request == request.request() && request.cursor() < place.next;
+         place.request == request.request() && is_repeated;
 }
 
 void Reads::Ask(PeerId from, const Wire& wire, const Scene& scene) {
   const pb::ReadRequest& request = wire.envelope->read_request();
-  if (IsAnswerUnderWay(from, request, scene.now)) return scene.Count("R79");
+  if (IsAnswerUnderWay(from, *wire.envelope, scene.now)) return scene.Count("R79");
   const Sender sender = Sender::Of(wire);
   if (!request.only_ends()) Remember(from, sender, request, scene.now);
   if (const auto found = readers_.find(from.id);
@@ -426,8 +431,8 @@ void Reads::Answer(Reader& reader, const Scene& scene) {
     places_.erase(reader.connection);
   } else if (const auto place = places_.find(reader.connection); place != places_.end()) {
     place->second.next = reader.reply.next();
-    if (reader.bytes >= kLargeAnswerBytesMin)
-      place->second.under_way_until = scene.now + kAnswerArrivesWithin;
+    place->second.is_answer_large = reader.bytes >= kLargeAnswerBytesMin;
+    place->second.under_way_until = scene.now + kAnswerArrivesWithin;
   }
   Send(reader, scene);
 }

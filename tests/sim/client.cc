@@ -407,8 +407,7 @@ void Client::OnAppended(const pb::Appended& appended, Outbox& outbox) {
 void Client::OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox) {
   if (reply.request() != request_ || reply.batch() != batch_ || read_again_) return;
   const bool has_more = reply.rows_size() > 0 || (plan_.is_frugal && reply.more());
-  // A repetition may cross an empty reply, and then bring the rows.
-  if (!plan_.is_frugal || has_more) ++request_;
+  ++request_;
   if (reply.error().find("deleted (disk space") != std::string::npos) {  // R68
     const bool reads = request_ > 2 && (!closed_ || cursor_ > 0);
     checker_.OnForgotten(plan_.index, reads);
