@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 #include <string_view>
+#include <utility>
 
 #include "lib/core/flow/credit_window.h"
 #include "lib/core/wire.h"
@@ -148,8 +149,27 @@ void LinkChecker::OnSends(HostId host, const Outgoing& outgoing) {
     sent_bytes_[channel] += CountFillers(Encode(outgoing.message).bytes);
   if (envelope.command().verb() == pb::Command::CANCEL) cancelled_ = std::min(cancelled_, now);
   const uint32_t index = host - kFirstClientHost;
+  if (envelope.has_read_request() && index < plan_.batches.size())
+    argument_bytes_[envelope.read_request().batch()] = plan_.batches[index].argument_bytes;
+  if (envelope.has_lease_report()) AllowReturned(envelope.lease_report());
   if (envelope.command().verb() == pb::Command::REPORT && index < plan_.batches.size())
     traffic_.took.emplace(index, now.time_since_epoch() - plan_.batches[index].opens);
+}
+
+// R251: A batch that has filled the spool gives its waiting tasks back, so that other batches can
+// run. Their arguments travel again.
+void LinkChecker::AllowReturned(const pb::LeaseReport& report) {
+  if (plan_.spool_bytes == 0) return;
+  for (const pb::HeldChunk& held : report.held()) {
+    const auto is_held_back = [&held](const pb::Backlog& backlog) {
+      return backlog.batch() == held.batch() && backlog.has_tasks_max();
+    };
+    RangeSet returned;
+    RangeSet::Unpack(held.returned(), UINT32_MAX, &returned);
+    if (returned.empty() || std::ranges::none_of(report.flow().backlogs(), is_held_back)) continue;
+    const uint64_t before = std::exchange(returned_tasks_[held.chunk()], returned.size());
+    needed_bytes_[Channel::kLane] += (returned.size() - before) * argument_bytes_[held.batch()];
+  }
 }
 
 void LinkChecker::OnNotice(const std::string& notice) {

@@ -51,6 +51,7 @@ class LinkChecker {
   void AddTransfer(uint64_t bytes, uint64_t kbit_per_s);
   Duration SlowestTail() const;
   void CountPlan();
+  void AllowReturned(const pb::LeaseReport& report);
 
   const Scheduler& scheduler_;
   const ClusterPlan& plan_;
@@ -61,6 +62,8 @@ class LinkChecker {
   Duration allowed_{};
   std::map<Channel, uint64_t> needed_bytes_;
   std::map<Channel, uint64_t> sent_bytes_;
+  std::map<uint64_t, uint64_t> returned_tasks_;  // by chunk
+  std::map<uint32_t, uint64_t> argument_bytes_;  // by batch
   Instant cancelled_ = kNever;
 };
 
