@@ -23,6 +23,7 @@ import rows
 HEADER = ["work", "Mbit/s", "TCP", "s", "time / floor", "bytes / payload", "second starts"]
 WITH_HEADERS = 1500 / 1448
 STEP_SECONDS_MAX = 600
+PACKAGE_BYTES = 300_000  # Each worker of an Executor fetches the compressed package once.
 BEHIND_LINK = ["ip", "netns", "exec", "far"]
 CALLS = """import fanmill, os, sys
 tasks, sent, returned = map(int, sys.argv[1:])
@@ -60,7 +61,7 @@ ROWS = {
     "client": Row("a client sends 10 arguments of 700 kB", 2, 1, 4, 10, 1, sent=700_000,
                   far_client=True),
     # Heartbeats and reports take a larger part of so thin a link.
-    "thin": Row("16 workers, 32 outputs of 250 kB", 1.6, 16, 1, 32, 250_000, bytes_max=1.6),
+    "thin": Row("16 workers, 32 outputs of 250 kB", 1.6, 16, 1, 32, 250_000, bytes_max=1.4),
     "beside": Row("one task beside a batch that fills the link", 10, 2, 2, 1, 1, flood=50_000),
     "cancelled": Row("an output of 1 MB after `cancel` of such a batch", 10, 4, 2, 1, 1_000_000,
                      flood=3_000_000, cancels_flood=True),
@@ -153,8 +154,10 @@ def show(row: Row, tcp: str, seconds: float, crossed: float, starts: float) -> b
     floor = payload * WITH_HEADERS * 8 / (row.mbit * 1e6)
     ratios: list[str | float] = ["", ""] if row.flood else [seconds / floor, crossed / payload]
     rows.show(HEADER, row.title, f"{row.mbit:g}", tcp, seconds, *ratios, f"{starts - row.tasks:g}")
+    packages = row.workers * PACKAGE_BYTES if row.sent and not row.far_client else 0
     # Beside a flood of 300 MB, the task must get its turn long before the flood has passed.
-    return starts == row.tasks and crossed <= (15e6 if row.flood else row.bytes_max * payload)
+    most = 15e6 if row.flood else row.bytes_max * payload + packages
+    return starts == row.tasks and crossed <= most
 
 
 def main() -> None:
