@@ -25,6 +25,7 @@ WITH_HEADERS = 1500 / 1448
 STEP_SECONDS_MAX = 600
 PACKAGE_BYTES = 300_000  # Each worker of an Executor fetches the compressed package once.
 BEHIND_LINK = ["ip", "netns", "exec", "far"]
+PLACES: dict[str, list[str]] = {"near": [], "far": BEHIND_LINK}  # by the end of the link
 CALLS = """import fanmill, os, sys
 tasks, sent, returned = map(int, sys.argv[1:])
 starts = os.path.abspath("starts")
@@ -80,16 +81,16 @@ def make_link(row: Row, tcp: str) -> None:
     run("ip", "netns", "add", "far")
     run("slow_link", *([10 * row.mbit, row.mbit, 30] if row.far_client else [row.mbit] * 2 + [2]))
     run("ip", "link", "set", "dev", "far", "netns", "far")
-    for place, device, address in ([], "near", "10.9.0.1/24"), (BEHIND_LINK, "far", "10.9.0.2/24"):
+    for number, (device, place) in enumerate(PLACES.items(), 1):
         run(*place, "ip", "link", "set", "lo", "up")
-        run(*place, "ip", "address", "add", address, "dev", device)
+        run(*place, "ip", "address", "add", f"10.9.0.{number}/24", "dev", device)
         run(*place, "ip", "link", "set", "dev", device, "txqueuelen", 20000, "up")
         run(*place, "ip", "route", "replace", "10.9.0.0/24", "dev", device, "congctl", tcp)
 
 
 def crossed_bytes() -> int:
     devices = [json.loads(run(*place, "ip", "-s", "-j", "link", "show", device))[0]
-               for place, device in (([], "near"), (BEHIND_LINK, "far"))]
+               for device, place in PLACES.items()]
     return sum(device["stats64"]["rx"]["bytes"] for device in devices)
 
 
