@@ -197,7 +197,7 @@ void StoreLink::RepeatLost(Dealer& dealer) {
   }
 }
 
-// The exchange with the fewest requests in flight goes first.
+// The exchange with the fewest requests in flight goes first. Otherwise the batches take turns.
 std::shared_ptr<StoreLink::Request> StoreLink::TakeNext() {
   waiting_.remove_if([](const auto& request) { return request->owner == nullptr; });
   if (in_flight_.size() >= kStoreRequestsMax) return nullptr;
@@ -213,6 +213,12 @@ std::shared_ptr<StoreLink::Request> StoreLink::TakeNext() {
   if (self_.role == pb::CLIENT) request.envelope.set_sender(UserOf(key_ ? &*key_ : nullptr));
   request.sent = Now();
   in_flight_.splice(in_flight_.end(), waiting_, next);
+  if (request.is_large) {
+    const uint32_t batch = request.envelope.store_request().batch();
+    std::ranges::stable_partition(waiting_, [batch](const auto& each) {
+      return each->envelope.store_request().batch() != batch;
+    });
+  }
   return in_flight_.back();
 }
 
