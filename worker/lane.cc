@@ -278,7 +278,7 @@ void Lane::Tick(Instant now, Outbox& outbox) {
   }
   if (paused_ && now >= paused_until_) Lose(now);
   // Congestion excuses a long silence, but the socket may be dead. The lane stays. R254
-  if (granted_ && now >= lease_heard_ + 2 * kStallLeases * lease_) {
+  if (granted_ && now >= lease_heard_ + kDeadPathLeases * lease_) {
     lease_heard_ = now;
     ConnectLease(outbox);
     ReportSoon();

@@ -59,14 +59,15 @@ bool ResultFlow::Settle(Instant now, bool is_spool_full, Outbox& outbox) {
   bool has_news = std::exchange(has_upload_news_, false);
   for (auto at = backlogs_.begin(); at != backlogs_.end();) {
     auto& [batch, backlog] = *at;
-    const bool is_held = IsTooLong(batch, backlog, is_spool_full);
+    const uint64_t waiting = WaitingBytes(batch);
+    const bool is_held = IsTooLong(batch, backlog, waiting, is_spool_full);
     if (is_held != held_back_.Contains(batch)) {
       context_.Count("R251");
       has_news = backlog.is_limited = true;
       if (is_held) held_back_.Add(batch);
       if (!is_held) held_back_.Remove(batch);
     }
-    const bool is_over = WaitingBytes(batch) == 0;
+    const bool is_over = waiting == 0;
     has_news = has_news || (is_over && backlog.is_limited);
     at = is_over ? backlogs_.erase(at) : std::next(at);
   }
@@ -84,13 +85,14 @@ uint64_t ResultFlow::AllowedBytes(const Backlog& backlog) const {
   return flow_.window().BytesIn(kBacklogAim + backlog.run);
 }
 
-bool ResultFlow::IsTooLong(uint32_t batch, const Backlog& backlog, bool is_spool_full) const {
+bool ResultFlow::IsTooLong(uint32_t batch, const Backlog& backlog, uint64_t waiting_bytes,
+                           bool is_spool_full) const {
   const uint64_t margin = held_back_.Contains(batch) ? flow_.window().bytes() / 2 : 0;
-  if (is_spool_full) return WaitingBytes(batch) + margin > flow_.window().bytes();
+  if (is_spool_full) return waiting_bytes + margin > flow_.window().bytes();
   const uint64_t allowed = AllowedBytes(backlog) - margin;
   if (flow_.UnsentBytes(SmallTrack(batch)) > allowed) return true;
   // A single large output does not stop the other tasks of its batch.
-  return outputs_.UnreadOf(batch).results > 1 && WaitingBytes(batch) > allowed;
+  return waiting_bytes > allowed && outputs_.UnreadOf(batch).results > 1;
 }
 
 void ResultFlow::MeasureRate(Instant now) {

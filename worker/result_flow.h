@@ -50,7 +50,8 @@ class ResultFlow {
 
   uint64_t WaitingBytes(uint32_t batch) const;
   uint64_t AllowedBytes(const Backlog& backlog) const;
-  bool IsTooLong(uint32_t batch, const Backlog& backlog, bool is_spool_full) const;
+  bool IsTooLong(uint32_t batch, const Backlog& backlog, uint64_t waiting_bytes,
+                 bool is_spool_full) const;
   void MeasureRate(Instant now);
 
   const SessionContext context_;

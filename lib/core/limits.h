@@ -22,7 +22,7 @@ inline constexpr uint32_t kRevisionEstimates = 8;  // R221
 inline constexpr uint32_t kRevisionRemote = 9;     // R222 and R223
 inline constexpr uint32_t kRevisionTeam = 10;      // R226 to R239
 inline constexpr uint32_t kRevisionShares = 11;    // R240 to R245
-inline constexpr uint32_t kRevisionFlows = 12;     // R246 to R253
+inline constexpr uint32_t kRevisionFlows = 12;     // R246 to R254
 inline constexpr uint32_t kRevision = kRevisionFlows;
 
 // Frames. One frame is one message; larger ones are refused before they are parsed.

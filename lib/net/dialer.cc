@@ -21,7 +21,7 @@ namespace {
 constexpr Duration kResolveEvery = Seconds(3);
 constexpr Duration kCallPatience = Seconds(3);
 constexpr Duration kNextAddressAfter = Seconds(1);
-// libzmq always reaches the dialer, so its own back-off never grows. Its handshake may take 3 s.
+// libzmq always reaches the dialer, so its own back-off never grows. Its handshake may take 10 s.
 constexpr Duration kCallPauseMin = Millis(25);
 constexpr Duration kCallPauseMax = Seconds(1);
 constexpr Duration kLastBytesPatience = Seconds(1);

@@ -130,7 +130,11 @@ void StoreLink::Serve() {
   std::unique_ptr<Dealer> dealer;
   for (Lock lock(mutex_); !is_over_;) {
     wake_->Take();
-    dealer != nullptr&& has_flows_ ? RepeatLost(*dealer) : RepeatLate();
+    if (dealer != nullptr && has_flows_) {
+      RepeatLost(*dealer);
+    } else {
+      RepeatLate();
+    }
     if (needs_socket_ && !endpoint_.empty()) {
       if (!sockets.ok()) sockets = ClientSockets::Open(key_ ? &*key_ : nullptr, insecure_network_);
       trouble_ = sockets.ok() ? Connect(**sockets, dealer) : sockets.status();

@@ -41,7 +41,7 @@ uint64_t Lane::TasksAllowed(uint32_t batch) const {
 
 // On a full link, one connection may stand still while another one moves. R50
 Instant Lane::LeaseEnd(Duration lease) const {
-  const Instant silent_since = std::clamp(moved, asked, After(asked, 2 * kStallLeases * lease));
+  const Instant silent_since = std::clamp(moved, asked, After(asked, kDeadPathLeases * lease));
   return std::max(After(silent_since, lease + grace), After(asked, patience));
 }
 

@@ -144,7 +144,7 @@ void Leases::OnUndeliverable(Instant now, const Undeliverable& failed) {
     mill_.Count("lane_full");
     // Congestion also ends connections. The flow repeats its slices on the next one. R254
     if (lane->flow != nullptr && lanes_.congestion().IsRecent(now) &&
-        now < After(lane->flow->stalled_since(), 2 * kStallLeases * mill_.options.lease))
+        now < After(lane->flow->stalled_since(), kDeadPathLeases * mill_.options.lease))
       return;
     // A flow also sends marks, and their refusal says nothing about an older chunk. R218
     for (auto& [id, chunk] : lane->chunks) {

@@ -77,7 +77,7 @@ void TakeResultFlow(Instant now, const Mill& mill, const pb::LeaseReport& report
     congestion.OnFullLink(now);
   const Instant since = std::max(now - stalled, lane.stall_excused);
   const Duration lease = mill.options.lease;
-  lane.is_cut_from_sink = congestion.HasStalledFor(now, since, 2 * kStallLeases * lease);
+  lane.is_cut_from_sink = congestion.HasStalledFor(now, since, kDeadPathLeases * lease);
   // The credits may be lost with the sink's socket for acks. Probes make the sink replace it. R23
   if (stalled > kStallLeases * lease && congestion.HasStalledFor(now, since, lease))
     lanes.Doubt(now, lane);

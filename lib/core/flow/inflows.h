@@ -64,8 +64,8 @@ class Inflows {
   InflowLimits limits_;
   std::map<Key, Flow> flows_;
   std::list<Key> ages_;  // the longest silence first
-  std::list<Flow*>
-      line_;  // Flows with unfinished messages stand here, in the order of their turns.
+  // Flows with unfinished messages stand here, in the order of their turns.
+  std::list<Flow*> line_;
   uint64_t bytes_ = 0;
 };
 

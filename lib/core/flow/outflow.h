@@ -22,9 +22,11 @@ namespace fanmill {
 // after half of a socket's queue, so that queue needs more than twice as much.
 inline constexpr size_t kFlowFramesMax = 400;
 inline constexpr size_t kFactsFlowFramesMax = 56;
-// A sender replaces its socket after so many leases without progress, and the path counts as dead
-// after twice as many. The kernel ends a dead connection sooner.
+// A sender replaces its socket after so many leases without progress. The kernel ends a dead
+// connection sooner.
 inline constexpr int kStallLeases = 3;
+// The path counts as dead if the new socket stalls too.
+inline constexpr int kDeadPathLeases = 2 * kStallLeases;
 
 class Outflow {
  public:
