@@ -14,7 +14,7 @@ case $(cat /etc/debian_version 2>/dev/null) in
   12.*) test_packages="$test_packages libpython3.11-testsuite" ;;
   13.*) test_packages="$test_packages libpython3.13-testsuite" ;;
 esac
-package_packages="busybox-static dpkg-dev file patchelf python3"
+package_packages="busybox-static dpkg-dev file libdeflate-tools patchelf python3"
 
 # This suffix selects the version of clang. The default of Debian 12 is too old for this code.
 case $(cat /etc/debian_version 2>/dev/null) in 12.*) clang_suffix=-16 ;; *) clang_suffix= ;; esac

@@ -4,7 +4,7 @@
 set -eu
 folder=$1 name=$2 settings=$3 file=$4
 export LC_ALL=C
-unset TAR_OPTIONS GZIP
+unset TAR_OPTIONS
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$work/blobs/sha256"
@@ -31,7 +31,8 @@ cat >"$work/config" <<END
 {"architecture": "$architecture", "os": "linux", "config": $settings, "history": [{"created": "1970-01-01T00:00:01Z", "created_by": "pack.sh"}],
  "rootfs": {"type": "layers", "diff_ids": ["sha256:$(digest layer)"]}}
 END
-gzip -n "$work/layer"
+# This program writes smaller files than gzip, in the same format.
+libdeflate-gzip -10 <"$work/layer" >"$work/layer.gz"
 store layer.gz layer.v1.tar+gzip
 layer_blob=$blob layer_fields=$fields
 store config config.v1+json
