@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <optional>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -48,11 +49,23 @@ bool HolderRuns(int lock) {
   return !error && theirs == std::filesystem::read_symlink("/proc/self/exe", error);
 }
 
+// Returns false and sets errno on failure. Only IsHeld takes a shared lock, and only for a moment.
+bool TakeExclusive(int lock) {
+  constexpr int kTriesMax = 10'000;
+  for (int tries = 1; flock(lock, LOCK_EX | LOCK_NB) != 0; ++tries) {
+    if (errno != EWOULDBLOCK || tries == kTriesMax || flock(lock, LOCK_SH | LOCK_NB) != 0)
+      return false;
+    flock(lock, LOCK_UN);
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return true;
+}
+
 absl::StatusOr<FileDescriptor> Lock(const std::string& path) {
   const std::string name = path + "/lock";
   FileDescriptor lock(open(name.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (lock.get() < 0) return UnusableState(path, errno);
-  if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
+  if (!TakeExclusive(lock.get())) {
     if (errno != EWOULDBLOCK) return UnusableState(path, errno);
     return UnusableState(
         path, Holder(lock.get()) +

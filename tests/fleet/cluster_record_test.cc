@@ -5,13 +5,17 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <csignal>
+#include <thread>
 
+#include "cli/fleet/launch/launch.h"
 #include "cli/fleet/record/record_machine.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
+#include "lib/os/process_stat.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill::fleet {
@@ -43,6 +47,33 @@ TEST(ClusterRecord, KnowsItsProcessesAfterItWasClosed) {
   record.Clear();
   EXPECT_THAT(record.processes(), IsEmpty());
   EXPECT_FALSE(std::filesystem::exists(dir / "s/pids"));
+}
+
+// After kill -9, a thread that syncs the journal outlives the main thread in the same way.
+pid_t StartWithoutMainThread() {
+  const pid_t child = fork();
+  if (child == 0) {
+    std::thread(pause).detach();
+    syscall(SYS_exit, 0);
+  }
+  while (!StatOf(child).IsDead()) std::this_thread::yield();
+  return child;
+}
+
+TEST(ClusterRecord, KeepsAProcessUntilItsLastThreadHasEnded) {
+  const TempDir dir;
+  ClusterRecord record = OpenRecord(dir / "s");
+  const pid_t sink = StartWithoutMainThread();
+  EXPECT_TRUE(record.Add(RecordedProcess::Of(sink, "sink")).ok());
+  EXPECT_THAT(record.Running(), SizeIs(1));
+  LaunchHooks hooks;
+  hooks.interrupted = [] { return false; };
+  EXPECT_THAT(AwaitShutdown(record, hooks, Millis(1)).ToString(),
+              HasSubstr("has not finished exiting"));
+  kill(sink, SIGKILL);
+  EXPECT_EQ(AwaitShutdown(record, hooks, Seconds(600)), absl::OkStatus());
+  EXPECT_THAT(record.Running(), IsEmpty());
+  waitpid(sink, nullptr, 0);
 }
 
 TEST(ClusterRecord, TakesNoStrangerForOneOfItsProcesses) {

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <thread>
 
 #include "lib/core/epoch.h"
 #include "tests/os/temp_dir.h"
@@ -60,6 +61,15 @@ TEST(StateDirectory, BelongsToOneProcessAndSaysWhich) {
                 " is using it; stop that process, or choose another directory with --state DIR");
   first.reset();
   EXPECT_EQ(StateDirectory::Open(dir / "sink")->epoch(), 2u);  // the refused start raised nothing
+}
+
+TEST(StateDirectory, OpensWhileAnotherCallerChecksItsLock) {
+  const TempDir dir;
+  const std::jthread checker([&dir](const std::stop_token& stop) {
+    while (!stop.stop_requested()) StateDirectory::IsHeld(dir / "sink");
+  });
+  for (int start = 0; start < 200; ++start)
+    ASSERT_EQ(StateDirectory::Open(dir / "sink", false).status(), absl::OkStatus());
 }
 
 TEST(StateDirectory, SaysWhenItIsDamagedAndChangesNothing) {

@@ -53,6 +53,20 @@ void StopAndAwait(const std::vector<RecordedProcess>& processes,
   AwaitEnds(processes, kStopPatience);
 }
 
+// A process that is ending no longer serves, but its successor cannot start yet.
+absl::Status AwaitExit(const RecordedProcess& process, const LaunchHooks& hooks, Instant deadline) {
+  while (process.IsEnding()) {
+    if (hooks.interrupted()) return absl::CancelledError("interrupted");
+    if (Now() >= deadline) {
+      return absl::UnavailableError(absl::StrCat(
+          "the old ", process.name, " (process ", process.pid,
+          ") has not finished exiting; check whether its disk responds, and try again"));
+    }
+    WaitFor(kLookEvery);
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 std::function<decltype(StartFree)> TiedStart(std::vector<ChildProcess>& children) {
@@ -91,6 +105,9 @@ void StopPart(std::vector<RecordedProcess> processes, const std::string& name) {
 absl::Status AwaitShutdown(const ClusterRecord& record, const LaunchHooks& hooks,
                            Duration patience) {
   const Instant deadline = After(Now(), patience);
+  for (const RecordedProcess& process : record.processes()) {
+    if (absl::Status ended = AwaitExit(process, hooks, deadline); !ended.ok()) return ended;
+  }
   const std::vector<RecordedProcess> running = record.Running();
   const auto controller = std::ranges::find(running, "controller", &RecordedProcess::name);
   if (controller == running.end() || record.address().empty()) return absl::OkStatus();

@@ -73,7 +73,7 @@ class Launch {
 // Ends the process with this name, by force if it does not obey within a few seconds.
 void StopPart(std::vector<RecordedProcess> processes, const std::string& name);
 
-// If the cluster on record is shutting down, waits until it has ended.
+// If the cluster on record or one of its processes is ending, waits until it has ended.
 absl::Status AwaitShutdown(const ClusterRecord& record, const LaunchHooks& hooks,
                            Duration patience);
 

@@ -17,7 +17,7 @@ namespace {
 // When the process of this pid started; 0: there is none.
 uint64_t StartOf(pid_t pid) {
   const ProcessStat stat = StatOf(pid);
-  return stat.IsDead() ? 0 : stat.began;
+  return stat.HasEnded() ? 0 : stat.began;
 }
 
 }  // namespace
@@ -29,6 +29,8 @@ RecordedProcess RecordedProcess::Of(pid_t pid, std::string name) {
 bool RecordedProcess::Runs() const {
   return start != 0 && !IsBeforeReboot() && StartOf(pid) == start;
 }
+
+bool RecordedProcess::IsEnding() const { return StatOf(pid).is_ending && Runs(); }
 
 bool RecordedProcess::IsBeforeReboot() const { return boot != 0 && boot != BootId(); }
 

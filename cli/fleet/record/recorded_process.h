@@ -21,7 +21,10 @@ struct RecordedProcess {
   // The process of this pid, as it is now.
   static RecordedProcess Of(pid_t pid, std::string name);
 
+  // Returns true until its last thread has ended, because that thread keeps its locks and ports.
   bool Runs() const;
+  // Returns true if it exits or was killed, but still runs. A thread may wait for the disk.
+  bool IsEnding() const;
   bool IsWorker() const { return name.starts_with("worker-"); }
   // Whether the machine was restarted since: then its tasks have ended too.
   bool IsBeforeReboot() const;
