@@ -150,25 +150,32 @@ void LinkChecker::OnSends(HostId host, const Outgoing& outgoing) {
   if (envelope.command().verb() == pb::Command::CANCEL) cancelled_ = std::min(cancelled_, now);
   const uint32_t index = host - kFirstClientHost;
   if (envelope.has_read_request() && index < plan_.batches.size())
-    argument_bytes_[envelope.read_request().batch()] = plan_.batches[index].argument_bytes;
+    moves_[envelope.read_request().batch()].argument_bytes = plan_.batches[index].argument_bytes;
+  if (envelope.has_recall())
+    moves_[envelope.recall().batch()].recalled_tasks += envelope.recall().tasks();
   if (envelope.has_lease_report()) AllowReturned(envelope.lease_report());
   if (envelope.command().verb() == pb::Command::REPORT && index < plan_.batches.size())
     traffic_.took.emplace(index, now.time_since_epoch() - plan_.batches[index].opens);
 }
 
-// R251: A batch that has filled the spool gives its waiting tasks back, so that other batches can
-// run. Their arguments travel again.
+// An unstarted task takes its argument along if it moves to an idle worker (R44), or out of a full
+// spool (R251). No other returned task may be sent again.
 void LinkChecker::AllowReturned(const pb::LeaseReport& report) {
-  if (plan_.spool_bytes == 0) return;
   for (const pb::HeldChunk& held : report.held()) {
     const auto is_held_back = [&held](const pb::Backlog& backlog) {
       return backlog.batch() == held.batch() && backlog.has_tasks_max();
     };
     RangeSet returned;
     RangeSet::Unpack(held.returned(), UINT32_MAX, &returned);
-    if (returned.empty() || std::ranges::none_of(report.flow().backlogs(), is_held_back)) continue;
-    const uint64_t before = std::exchange(returned_tasks_[held.chunk()], returned.size());
-    needed_bytes_[Channel::kLane] += (returned.size() - before) * argument_bytes_[held.batch()];
+    if (returned.empty()) continue;
+    uint64_t tasks =
+        returned.size() - std::exchange(returned_tasks_[held.chunk()], returned.size());
+    Moves& moves = moves_[held.batch()];
+    if (plan_.spool_bytes == 0 || std::ranges::none_of(report.flow().backlogs(), is_held_back)) {
+      tasks = std::min(tasks, moves.recalled_tasks);
+      moves.recalled_tasks -= tasks;
+    }
+    moves.tasks += tasks;
   }
 }
 
@@ -183,6 +190,8 @@ void LinkChecker::OnSinkHolds(uint64_t bytes) {
 Traffic LinkChecker::CheckEnd(uint64_t carried_bytes) {
   traffic_.carried_bytes = carried_bytes;
   if (plan_.links.empty() || faults_.any()) return traffic_;
+  for (const auto& [batch, moves] : moves_)
+    needed_bytes_[Channel::kLane] += moves.tasks * moves.argument_bytes;
   for (const auto& [channel, bytes] : sent_bytes_) {
     if (bytes <= needed_bytes_[channel]) continue;
     checker_.Fail("without a fault, payload was sent twice on the " +

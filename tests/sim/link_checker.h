@@ -46,6 +46,12 @@ class LinkChecker {
   Duration allowed() const { return allowed_; }
 
  private:
+  struct Moves {
+    uint64_t tasks = 0;
+    uint64_t recalled_tasks = 0;  // These may still follow.
+    uint64_t argument_bytes = 0;  // of each task
+  };
+
   void AddWorkerLinks();
   void AddStage(Duration time);
   void AddTransfer(uint64_t bytes, uint64_t kbit_per_s);
@@ -63,7 +69,7 @@ class LinkChecker {
   std::map<Channel, uint64_t> needed_bytes_;
   std::map<Channel, uint64_t> sent_bytes_;
   std::map<uint64_t, uint64_t> returned_tasks_;  // by chunk
-  std::map<uint32_t, uint64_t> argument_bytes_;  // by batch
+  std::map<uint32_t, Moves> moves_;              // by batch
   Instant cancelled_ = kNever;
 };
 
