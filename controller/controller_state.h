@@ -47,6 +47,7 @@ struct ControllerOptions {
   Duration untold = Seconds(2);         // from the end of a shutdown to leaving, if nobody asks
   Duration farewell = Millis(200);      // from telling a person to leaving: the reply must get out
   Duration gone_shown = Seconds(600);
+  Duration account_wait_max = Seconds(120);  // on a full link
 
   size_t workers_max = 4096;
   size_t gone_max = 1024;

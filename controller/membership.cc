@@ -246,8 +246,9 @@ void Membership::SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWork
 
 void Membership::ExcuseReady(Instant now) {
   constexpr Duration kExcusedFor = Seconds(1);
+  excused_until_ = now + kExcusedFor;
   for (auto& [incarnation, worker] : workers_) {
-    if (worker.ready) worker.due = std::max(worker.due, now + kExcusedFor - limits_.lease);
+    if (worker.ready) worker.due = std::max(worker.due, excused_until_ - limits_.lease);
   }
 }
 

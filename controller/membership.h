@@ -108,6 +108,7 @@ class Membership {
   void SetReady(const google::protobuf::RepeatedPtrField<pb::ReadyWorker>& all);
   // Keeps the ready workers live until the next heartbeat of the ventilator. R254
   void ExcuseReady(Instant now);
+  Instant excused_until() const { return excused_until_; }
   // It lacks those that drain or have left. R90
   const ReadyWorkers& ready() const { return ready_; }
 
@@ -146,6 +147,7 @@ class Membership {
   ReadyWorkers ready_;
   std::map<uint64_t, std::map<uint32_t, std::string>> stalls_;  // by worker, then by batch
   uint32_t last_number_ = 0;
+  Instant excused_until_{};
   Instant next_sweep_ = kNever;  // at or before the first moment at which a sweep has work
 };
 

@@ -32,6 +32,7 @@ void Heartbeats::Fill(Instant now, pb::Heartbeat& heartbeat) {
   if (calm_.size() > kUnansweredMax) calm_.erase(calm_.begin());
   if (!omitted.empty()) *heartbeat.mutable_quiet() = omitted.Pack();
   lanes_.FillReady(heartbeat);
+  heartbeat.set_sees_congestion(lanes_.congestion().IsRecent(now));
 }
 
 void Heartbeats::OnControl(Instant now, const pb::Envelope& envelope) {

@@ -237,8 +237,7 @@ void Admission::OnHeartbeat(Instant now, PeerId from, const Wire& wire, Outbox& 
     receipts_.OnReceipts(now, *member, heartbeat, outbox);
   } else if (member->role == pb::VENTILATOR && member->live()) {
     state_.members.SetReady(heartbeat.ready());
-    if (std::ranges::any_of(heartbeat.batches(), &pb::BatchProgress::has_full_link))
-      state_.members.ExcuseReady(now);
+    if (heartbeat.sees_congestion()) state_.members.ExcuseReady(now);
     updates_.OnProgress(now, heartbeat, outbox);
   } else if (member->role == pb::SINK) {
     RangeSet dropped;

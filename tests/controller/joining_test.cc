@@ -254,9 +254,7 @@ TEST_F(JoiningTest, AReadyWorkerIsNotGoneWhileALinkIsFull) {  // R254
   Assemble(1);
   pb::Envelope beat = Beat(pb::VENTILATOR, 1);
   beat.mutable_heartbeat()->add_ready()->set_incarnation(101);
-  pb::BatchProgress& batch = *beat.mutable_heartbeat()->add_batches();
-  batch.set_batch(1);
-  batch.mutable_full_link();
+  beat.mutable_heartbeat()->set_sees_congestion(true);
   for (int i = 0; i < 40; ++i) {
     Give(1, beat);
     Wait(Millis(500));

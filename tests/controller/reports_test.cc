@@ -140,6 +140,20 @@ TEST_F(ReportsTest, ALiveWorkerThatGivesNoAccountIsNotWaitedForForEver) {
   EXPECT_TRUE(Answer().report().final()) << "it is given up";
 }
 
+TEST_F(ReportsTest, AnAccountMayTakeTwoMinutesOnAFullLink) {  // R254
+  RunBatch(1);
+  Summary(Closed(1, 10));
+  pb::Envelope beat = Beat(pb::VENTILATOR, 1);
+  beat.mutable_heartbeat()->add_ready()->set_incarnation(101);
+  beat.mutable_heartbeat()->set_sees_congestion(true);
+  for (int i = 0; i < 240; ++i) {
+    ASSERT_EQ(Counted("R95"), 0u) << i;
+    Give(1, beat);
+    Wait(Millis(500));
+  }
+  EXPECT_EQ(Counted("R95"), 1u);
+}
+
 TEST_F(ReportsTest, AWorkerThatOnlyTheSinkKnowsIsMissingToo) {
   RunBatch(1);
   pb::BatchSummary summary = Closed(1, 10);

@@ -96,6 +96,14 @@ TEST(FullLink, NeedsOnly100KbitForEachWorker) {
   }
 }
 
+TEST(FullLink, KeepsTheSlotOfAFarWorkerBusy) {  // R24
+  Scenario run = Crowd(1, 1, 10'000);
+  run.plan.links[0].delay = Millis(100);
+  BatchPlan& batch = AddLoad(run.plan, 1'000);
+  batch.run_min = batch.run_max = Millis(25);
+  EXPECT_LE(InMs(Passes(run).traffic.took.at(0)), 25'000 * 5 / 4);
+}
+
 TEST(FullLink, RunsATaskBesideABatchWithManyOutputs) {  // R251
   for (const uint64_t spool_bytes : {128u << 20, 256u << 10}) {
     for (const uint64_t output_bytes : {50'000u, 3'000'000u}) {

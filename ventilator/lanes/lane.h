@@ -21,6 +21,7 @@
 #include "lib/core/suits.h"
 #include "ventilator/batch/task_list.h"
 #include "ventilator/lanes/batch_windows.h"
+#include "ventilator/lanes/lane_delay.h"
 #include "ventilator/lanes/teams.h"
 
 namespace fanmill::ventilator {
@@ -149,6 +150,7 @@ struct Lane {
   Duration grace{0};     // one lease more. R52
   Duration patience{0};  // its lease has ended, and it keeps long tasks up to this silence. R150
   uint64_t asks = 0;
+  LaneDelay delay;
   Instant asked = kNever;  // the oldest ask since it was heard last; kNever: none
   Instant ping_due = kNever;
   Instant wake = kNever;         // when Lanes looks at it next, at the latest

@@ -77,6 +77,7 @@ class Lanes {
 
   // ---- time -----------------------------------------------------------------------------------
   Congestion& congestion() { return congestion_; }
+  const Congestion& congestion() const { return congestion_; }
   Duration PingBusy() const;
   void Changed(Instant now, Lane& lane);  // something was sent to it, ended there, or is news
   Instant DeadlineOf(const Lane& lane) const;

@@ -99,6 +99,7 @@ void Leases::Ping(Instant now, Lane& lane, Outbox& outbox) {
   pb::Envelope envelope = Reply(lane);
   envelope.mutable_lease_reply()->set_ask(true);
   envelope.mutable_lease_reply()->set_sequence(++lane.asks);
+  lane.delay.OnAsk(now, lane.asks);
   const Duration every = std::max(PingEvery(now, lane), lane.ping_gap);
   const Duration delay =
       lane.flow != nullptr ? lanes_.congestion().Patience(now) : Duration{0};  // R254

@@ -183,6 +183,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
     return mill_.Count("unknown_lane");
   }
   lanes_.Heard(now, from, *lane);
+  lane->delay.OnReport(now, report.sequence());
   lane->pause = std::max(lane->pause, report.pause());  // R55
   lane->draining = report.draining();
   lanes_.CountHost(now, *lane);

@@ -1,6 +1,7 @@
 #include "ventilator/schedule/chunk_maker.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cmath>
 #include <tuple>
 
@@ -153,7 +154,8 @@ class ChunkFiller {
     // The files of the next task arrive while a task runs, however long that takes. R181
     const uint64_t counted = HasOwnFiles(batch_.spec) ? 0 : cost;
     const uint64_t next = WaitsBehindOne(batch_.Left(), counted, slots_of_all_) ? cost : 0;
-    return std::max(PrefetchNs(batch_.costs.LeftNs(batch_.Left(), cost), slots_of_all_), next);
+    const double left_ns = batch_.costs.LeftNs(batch_.Left(), cost);
+    return std::max(PrefetchNs(left_ns, slots_of_all_, lane_.delay.RoundTrip()), next);
   }
   // How many of `count` tasks from `first` on have payloads of one kind that fit together.
   uint64_t FitBytes(uint64_t first, uint64_t count) const {
@@ -203,12 +205,15 @@ uint64_t TasksAllowed(Instant now, const Lane& lane, const Batch& batch) {
 }
 
 // Many slots ask for much: with more ahead they ask more rarely.
-uint64_t PrefetchNsMost(uint64_t slots_of_all) {
-  return std::clamp(kPrefetchNsForSlot * slots_of_all, kPrefetchNsMax, kPrefetchNsEver);
+uint64_t PrefetchNsMost(uint64_t slots_of_all, Duration round_trip) {
+  // Two chunks fill the window, and each must last for a round trip.
+  const auto far_ns = static_cast<uint64_t>(std::chrono::nanoseconds(2 * round_trip).count());
+  return std::clamp(std::max(kPrefetchNsForSlot * slots_of_all, far_ns), kPrefetchNsMax,
+                    kPrefetchNsEver);
 }
 
-uint64_t PrefetchNs(double left_ns, uint64_t slots_of_all) {
-  const uint64_t most = PrefetchNsMost(slots_of_all);
+uint64_t PrefetchNs(double left_ns, uint64_t slots_of_all, Duration round_trip) {
+  const uint64_t most = PrefetchNsMost(slots_of_all, round_trip);
   const double share = left_ns / static_cast<double>(kSharesPerSlot * slots_of_all);
   if (share >= static_cast<double>(most)) return most;
   return std::max(static_cast<uint64_t>(share), kPrefetchNsMin);
@@ -233,7 +238,7 @@ uint64_t ChunkTasksAim(uint64_t cost_ns, uint64_t chunk_max, uint64_t window) {
 
 Sharing SharingOf(const Lane& lane, const BatchShares& shares, bool has_rivals,
                   uint64_t slots_of_all) {
-  uint64_t prefetch_ns = PrefetchNsMost(slots_of_all);
+  uint64_t prefetch_ns = PrefetchNsMost(slots_of_all, lane.delay.RoundTrip());
   for (const BatchWindows::Window& window : lane.windows.all()) {
     const Batch& other = *window.shares->batch;
     if (window.shares == &shares || !GetsNoneInAdvance(other)) continue;

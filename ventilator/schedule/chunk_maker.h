@@ -27,9 +27,9 @@ inline constexpr uint64_t kTinyChunksPerLane = 4;           // of kTasksPerChunk
 inline constexpr double kRoundingError = 1e-6;              // in places
 
 // Returns the most work that a slot may hold ahead.
-uint64_t PrefetchNsMost(uint64_t slots_of_all);
+uint64_t PrefetchNsMost(uint64_t slots_of_all, Duration round_trip);
 // How much work a slot may hold ahead, when so much is left for so many slots.
-uint64_t PrefetchNs(double left_ns, uint64_t slots_of_all);
+uint64_t PrefetchNs(double left_ns, uint64_t slots_of_all, Duration round_trip = {});
 // Whether each slot holds the next task too while one runs, though that may take long: else it
 // would stand still for the way there and back. Not at the end, where a slot elsewhere may be idle
 // sooner.
