@@ -58,23 +58,37 @@ bool Reads::Reader::Asks(const pb::ReadRequest& request) const {
          request.cursor() == cursor;
 }
 
-// Each copy of an answer would delay the next one, whose request is then repeated more often.
-bool Reads::IsAnswerUnderWay(PeerId from, const pb::Envelope& envelope, Instant now) const {
-  const pb::ReadRequest& request = envelope.read_request();
+// Returns true if the request had its answer. It has probably crossed that answer, and its reader
+// would ignore further rows. Otherwise, an empty answer makes the reader send a new request. R249
+bool Reads::AnswerRepetition(PeerId from, const pb::ReadRequest& request, const Scene& scene) {
   const auto found = places_.find(from.id);
   if (found == places_.end() || request.only_ends()) return false;
   const Place& place = found->second;
-  // A reader with flows never uses a number again. Its repetition may have crossed a small answer,
-  // and would then get a large one that it ignores. R249
-  const bool is_repeated =
-      envelope.takes_slices() || (place.is_answer_large && request.cursor() < place.next);
+  if (!place.is_answered || place.batch != request.batch() || place.request != request.request())
+    return false;
+  Reader reader;
+  reader.connection = from.id;
+  reader.reply.set_batch(request.batch());
+  reader.reply.set_request(request.request());
+  reader.reply.set_next(request.cursor());
+  reader.reply.set_more(true);
+  Send(reader, scene);
+  return true;
+}
+
+// Each copy of an answer would delay the next one, whose request is then repeated more often.
+bool Reads::IsAnswerUnderWay(PeerId from, const pb::ReadRequest& request, Instant now) const {
+  const auto found = places_.find(from.id);
+  if (found == places_.end() || request.only_ends()) return false;
+  const Place& place = found->second;
   return now < place.under_way_until && place.batch == request.batch() &&
-         place.request == request.request() && is_repeated;
+         place.request == request.request() && request.cursor() < place.next;
 }
 
 void Reads::Ask(PeerId from, const Wire& wire, const Scene& scene) {
   const pb::ReadRequest& request = wire.envelope->read_request();
-  if (IsAnswerUnderWay(from, *wire.envelope, scene.now)) return scene.Count("R79");
+  if (wire.envelope->takes_slices() && AnswerRepetition(from, request, scene)) return;
+  if (IsAnswerUnderWay(from, request, scene.now)) return scene.Count("R79");
   const Sender sender = Sender::Of(wire);
   if (!request.only_ends()) Remember(from, sender, request, scene.now);
   if (const auto found = readers_.find(from.id);
@@ -431,8 +445,9 @@ void Reads::Answer(Reader& reader, const Scene& scene) {
     places_.erase(reader.connection);
   } else if (const auto place = places_.find(reader.connection); place != places_.end()) {
     place->second.next = reader.reply.next();
-    place->second.is_answer_large = reader.bytes >= kLargeAnswerBytesMin;
-    place->second.under_way_until = scene.now + kAnswerArrivesWithin;
+    place->second.is_answered = true;
+    if (reader.bytes >= kLargeAnswerBytesMin)
+      place->second.under_way_until = scene.now + kAnswerArrivesWithin;
   }
   Send(reader, scene);
 }

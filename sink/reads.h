@@ -122,12 +122,13 @@ class Reads {
     uint64_t next;
     Instant asked;
     Sender sender;
-    Instant under_way_until{};  // The answer may not have arrived before then.
-    bool is_answer_large = false;
+    Instant under_way_until{};  // A large answer may not have arrived before then.
+    bool is_answered = false;
   };
   enum class Turn { kFetching, kWaiting, kFull };
 
-  bool IsAnswerUnderWay(PeerId from, const pb::Envelope& envelope, Instant now) const;
+  bool AnswerRepetition(PeerId from, const pb::ReadRequest& request, const Scene& scene);
+  bool IsAnswerUnderWay(PeerId from, const pb::ReadRequest& request, Instant now) const;
   void Remember(PeerId from, const Sender& sender, const pb::ReadRequest& request, Instant now);
   void ForgetSilent(const Scene& scene);
   bool Release(PeerId from, const pb::ReadRequest& request, const Scene& scene);

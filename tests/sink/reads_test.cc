@@ -323,6 +323,28 @@ TEST(Reads, RepeatNoLargeAnswerThatMayBeOnItsWay) {  // R79
   EXPECT_THAT(Jot(ReadNow(rig, next)), IsEmpty());
 }
 
+TEST(Reads, SendNoRowsForARequestThatHadItsAnswer) {  // R249
+  Rig rig;
+  rig.Join();
+  pb::Envelope read = Read(0);
+  read.set_takes_slices(true);
+  rig.Say(Channel::kResults, Oks(0, 1));
+  rig.Sync();
+  const auto answer = [&] {
+    rig.Say(Channel::kFacts, read, 20);
+    rig.Sync();
+    return rig.Replies().at(0);
+  };
+  EXPECT_EQ(answer().rows_size(), 1);
+  rig.Tick(Seconds(20));
+  const pb::ReadReply repeated = answer();
+  EXPECT_EQ(repeated.rows_size(), 0);
+  EXPECT_EQ(repeated.next(), 0u);
+  EXPECT_TRUE(repeated.more());
+  read.mutable_read_request()->set_request(2);
+  EXPECT_EQ(answer().rows_size(), 1);
+}
+
 TEST(Reads, GoOnWhenTheirQuestionIsSaidAgain) {  // R79
   LedgerOptions options;
   options.reads.page_bytes = 1;  // a row a page
