@@ -97,11 +97,13 @@ TEST(FullLink, NeedsOnly100KbitForEachWorker) {
 }
 
 TEST(FullLink, KeepsTheSlotOfAFarWorkerBusy) {  // R24
-  Scenario run = Crowd(1, 1, 10'000);
-  run.plan.links[0].delay = Millis(100);
-  BatchPlan& batch = AddLoad(run.plan, 1'000);
-  batch.run_min = batch.run_max = Millis(25);
-  EXPECT_LE(InMs(Passes(run).traffic.took.at(0)), 25'000 * 5 / 4);
+  for (const uint32_t tasks : {1'000u, 50u}) {
+    Scenario run = Crowd(1, 1, 10'000);
+    run.plan.links[0].delay = Millis(100);
+    BatchPlan& batch = AddLoad(run.plan, tasks);
+    batch.run_min = batch.run_max = Seconds(25) / tasks;
+    EXPECT_LE(InMs(Passes(run).traffic.took.at(0)), 25'000 * 5 / 4) << tasks;
+  }
 }
 
 TEST(FullLink, RunsATaskBesideABatchWithManyOutputs) {  // R251

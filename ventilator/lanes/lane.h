@@ -114,7 +114,7 @@ struct Lane {
   uint64_t undurable_bytes = 0;
   uint64_t cpus = 0;  // of the unfinished tasks
   uint64_t finished_chunks = 0;
-  struct LastAck {  // It has ended a task of the lane. Only results without a flow need it.
+  struct LastAck {  // It has ended a task of the lane.
     Instant at{};
     Instant chunk_sent{};
   };

@@ -1,7 +1,6 @@
 #include "ventilator/schedule/chunk_maker.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cmath>
 #include <tuple>
 
@@ -20,6 +19,18 @@ constexpr uint32_t kSlotsForFractions = 4;
 constexpr double kGrowthPerChunk = 1.0 / 16;
 // Tasks in advance delay a task that gets none by at most this part of its run time.
 constexpr uint64_t kDelayParts = 8;
+constexpr int kPromptInRoundTrips = 8;  // from the sending of a chunk to the ack of the next one
+constexpr int kLongInRoundTrips = 20;   // Such a task may leave its slot idle for a round trip.
+
+// Returns the delay that tasks in advance should bridge. It is 0 unless results get their acks
+// promptly, because further results would only wait for the link. R24
+Duration DelayToBridge(Instant now, const Lane& lane) {
+  const Duration round_trip = lane.delay.RoundTrip();
+  const bool is_prompt = now <= lane.last_ack.chunk_sent + kPromptInRoundTrips * round_trip;
+  return is_prompt && lane.results.backlogs().empty() ? round_trip : Duration{0};
+}
+
+uint64_t InNs(Duration time) { return static_cast<uint64_t>(time.count()) * 1000; }
 
 bool HasOwnFiles(const pb::Spec& spec) {
   const pb::Files& files = spec.files();
@@ -151,11 +162,12 @@ class ChunkFiller {
   // How much work each slot may hold ahead.
   uint64_t Prefetch(uint64_t cost) const {
     if (sharing_.prefetch_ns != 0) return sharing_.prefetch_ns;
+    const bool is_far = cost < InNs(kLongInRoundTrips * lane_.delay.RoundTrip());
     // The files of the next task arrive while a task runs, however long that takes. R181
-    const uint64_t counted = HasOwnFiles(batch_.spec) ? 0 : cost;
+    const uint64_t counted = HasOwnFiles(batch_.spec) || is_far ? 0 : cost;
     const uint64_t next = WaitsBehindOne(batch_.Left(), counted, slots_of_all_) ? cost : 0;
     const double left_ns = batch_.costs.LeftNs(batch_.Left(), cost);
-    return std::max(PrefetchNs(left_ns, slots_of_all_, lane_.delay.RoundTrip()), next);
+    return std::max(PrefetchNs(left_ns, slots_of_all_, DelayToBridge(now_, lane_)), next);
   }
   // How many of `count` tasks from `first` on have payloads of one kind that fit together.
   uint64_t FitBytes(uint64_t first, uint64_t count) const {
@@ -207,7 +219,7 @@ uint64_t TasksAllowed(Instant now, const Lane& lane, const Batch& batch) {
 // Many slots ask for much: with more ahead they ask more rarely.
 uint64_t PrefetchNsMost(uint64_t slots_of_all, Duration round_trip) {
   // Two chunks fill the window, and each must last for a round trip.
-  const auto far_ns = static_cast<uint64_t>(std::chrono::nanoseconds(2 * round_trip).count());
+  const uint64_t far_ns = InNs(2 * round_trip);
   return std::clamp(std::max(kPrefetchNsForSlot * slots_of_all, far_ns), kPrefetchNsMax,
                     kPrefetchNsEver);
 }
@@ -236,9 +248,9 @@ uint64_t ChunkTasksAim(uint64_t cost_ns, uint64_t chunk_max, uint64_t window) {
   return std::clamp<uint64_t>(window / 2, 1, std::min<uint64_t>(chunk_max, kTasksPerChunkMax));
 }
 
-Sharing SharingOf(const Lane& lane, const BatchShares& shares, bool has_rivals,
+Sharing SharingOf(Instant now, const Lane& lane, const BatchShares& shares, bool has_rivals,
                   uint64_t slots_of_all) {
-  uint64_t prefetch_ns = PrefetchNsMost(slots_of_all, lane.delay.RoundTrip());
+  uint64_t prefetch_ns = PrefetchNsMost(slots_of_all, DelayToBridge(now, lane));
   for (const BatchWindows::Window& window : lane.windows.all()) {
     const Batch& other = *window.shares->batch;
     if (window.shares == &shares || !GetsNoneInAdvance(other)) continue;

@@ -53,7 +53,7 @@ struct Sharing {
   double places_max = 0;     // of one chunk
   double set_aside = 0;      // These places are kept for tasks that are not on the lane yet.
 };
-Sharing SharingOf(const Lane& lane, const BatchShares& shares, bool has_rivals,
+Sharing SharingOf(Instant now, const Lane& lane, const BatchShares& shares, bool has_rivals,
                   uint64_t slots_of_all);
 
 struct NextTask {

@@ -225,7 +225,8 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
   if (lane.TasksAllowed(batch.id) == 0) return false;
   const uint64_t slots = lanes_.ready_slots();
   pb::TaskChunk tasks;
-  MadeChunk made = MakeChunk(now, batch, lane, slots, SharingOf(lane, first, false, slots), tasks);
+  MadeChunk made =
+      MakeChunk(now, batch, lane, slots, SharingOf(now, lane, first, false, slots), tasks);
   return Send(now, lane, first, std::move(made), tasks, outbox);
 }
 
@@ -443,7 +444,7 @@ bool Feeder::Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid
   } else {
     // Tasks in advance would take the slots that wait for a frontier.
     if (room.set_aside() > 0 && !batch.spec.no_rerun()) return false;
-    Sharing sharing = SharingOf(lane, shares, has_rivals_, lanes_.ready_slots());
+    Sharing sharing = SharingOf(now, lane, shares, has_rivals_, lanes_.ready_slots());
     sharing.set_aside = room.set_aside();
     made = MakeChunk(now, batch, lane, lanes_.ready_slots(), sharing, tasks);
   }
