@@ -225,6 +225,27 @@ TEST(Inflows, GiveTurnsWhileTheyLackMemory) {  // R248
   EXPECT_FALSE(second.out.is_told_to_wait());
 }
 
+TEST(Flow, SpendsATurnOnOneMessageUnlessThatIsWithdrawn) {  // R248
+  FlowPair first;
+  FlowPair second(200);
+  first.bytes_per_s = second.bytes_per_s = 100'000;
+  first.in = second.in = std::make_shared<Inflows>(InflowLimits{.bytes = 30'000, .turns = 1});
+  first.Add(1, 200'000);
+  first.Steps(5);
+  second.Add(2, 400'000, 2);
+  second.Add(3, 400'000, 3);
+  second.Steps(10);
+  first.Finish();
+  second.out.OnCredit(second.now, first.for_others.at(0));
+  const uint64_t waiting = second.out.UnsentBytes(2);
+  second.Steps(15);
+  EXPECT_LT(second.out.UnsentBytes(3), 300'000u);
+  EXPECT_EQ(second.out.UnsentBytes(2), waiting);
+  second.out.Withdraw(3);
+  second.Finish();
+  EXPECT_EQ(second.arrived, ArrivedTasks{2});
+}
+
 TEST(Inflows, PassTheTurnOfASilentFlowOnAndForgetItLater) {  // R248
   FlowPair dead;
   FlowPair alive(200);

@@ -55,16 +55,24 @@ Outflow::Tracks::iterator Outflow::NextTurn() {
   for (size_t left = turns_.size(); left > 0; --left, ++turn) {
     if (turn == turns_.end()) turn = turns_.begin();
     const Item& next = *turn->second.unsent.front();
-    // A turn ends with its message. The start of the next one would stay in the receiver's memory.
-    const bool ends_turn = has_turn_ && next.offset == 0 && numbered_ > newest_.received();
-    if (next.size <= kSliceBytesMin || (!is_told_to_wait() && !ends_turn)) return turn;
+    if (next.size <= kSliceBytesMin || MaySendLarge(next)) return turn;
   }
   return turns_.end();
+}
+
+// The receiver's turn ends with one message. Parts of another would stay in its memory. R248
+bool Outflow::MaySendLarge(const Item& item) const {
+  if (is_told_to_wait()) return false;
+  if (!has_turn_) return true;
+  const bool is_taken = item_of_turn_ != nullptr && item_of_turn_->size > 0;
+  if (is_taken && item_of_turn_->label.track != item.label.track) return false;
+  return item.offset > 0 || numbered_ == newest_.received();
 }
 
 void Outflow::SendFrom(Instant now, const Identity& self, Track& track, Outbox& outbox) {
   const std::shared_ptr<Item> item = track.unsent.front();
   const uint64_t bytes = std::min(item->size - item->offset, window_.SliceBytes());
+  if (has_turn_ && item->size > kSliceBytesMin) item_of_turn_ = item;
   // A whole message would overtake a slice of its track that has to be repeated. Only a lane
   // depends on that order. R33
   const bool follows_slice = to_.channel == Channel::kLane && numbered_ > newest_.received();
@@ -146,7 +154,9 @@ void Outflow::Confirm(const Flight& flight) {
   confirmed_bytes_ += flight.bytes;
   if (flight.bytes == 0 || flight.offset + flight.bytes != flight.item->size) return;
   open_.erase(flight.item->place);
-  if (flight.item->size > kSliceBytesMin) has_turn_ = false;
+  if (flight.item->size <= kSliceBytesMin) return;
+  has_turn_ = false;
+  item_of_turn_ = nullptr;
 }
 
 // Puts the unconfirmed slices back into their tracks.

@@ -92,6 +92,7 @@ class Outflow {
   using Tracks = std::map<uint64_t, Track>;
 
   Tracks::iterator NextTurn();
+  bool MaySendLarge(const Item& item) const;
   void SendFrom(Instant now, const Identity& self, Track& track, Outbox& outbox);
   pb::Envelope NewSlice(Instant now, const Identity& self);
   void Launch(Instant now, uint64_t number, std::shared_ptr<Item> item, uint64_t bytes);
@@ -118,6 +119,7 @@ class Outflow {
   Instant stalled_since_ = kNever;
   Instant waits_since_ = kNever;
   bool has_turn_ = false;  // It has waited, and has completed no large message since. R248
+  std::shared_ptr<Item> item_of_turn_;  // null: no large message has used that turn yet
 };
 
 }  // namespace fanmill
