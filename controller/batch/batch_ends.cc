@@ -199,7 +199,7 @@ void BatchEnds::TryReport(Instant now, Batch& batch, Outbox& outbox) {
   // After a restart it is the sink that knows when the batch ended, and the accounts end then.
   const bool outstanding = !batch.closed || AccountsOutstanding(batch, state_.members);
   // R254: A full link may delay the account of a living worker.
-  const Instant latest = batch.end + state_.options.account_wait_max;
+  const Instant latest = After(batch.end, state_.options.account_wait_max);
   batch.accounts_due =
       std::max(batch.accounts_due, std::min(state_.members.excused_until(), latest));
   if (now < batch.accounts_due && outstanding) return;
