@@ -37,6 +37,18 @@ Duration TransferTime(uint64_t bytes, uint64_t kbit_per_s) {
   return Micros(static_cast<int64_t>(with_headers * 8000 / kbit_per_s));
 }
 
+// A worker stores up neither tasks (R24) nor results (R251) for a later rate of its link. So the
+// fuller direction of each moment sets the pace of both.
+Duration TimeOfBothWays(const LinkPlan& link, uint64_t up_bytes, uint64_t down_bytes) {
+  double speeds = 0;
+  for (const LinkPlan::Rate& rate : link.rates) {
+    const Duration time =
+        std::max({TransferTime(up_bytes, rate.up), TransferTime(down_bytes, rate.down), Micros(1)});
+    speeds += 1 / static_cast<double>(time.count());
+  }
+  return Micros(static_cast<int64_t>(static_cast<double>(link.rates.size()) / speeds));
+}
+
 std::string MillisText(Duration time) { return std::to_string(time / Millis(1)) + " ms"; }
 
 }  // namespace
@@ -90,9 +102,16 @@ void LinkChecker::AddWorkerLinks() {
     sum.down += plan_.links[*worker.link].MeanRate().down;
   }
   if (links.empty()) return;
-  AddTransfer(needed_bytes_[Channel::kResults], sum.up);
-  AddTransfer(needed_bytes_[Channel::kLane] + needed_bytes_[Channel::kLease], sum.down);
-  if (links.size() == 1) return;
+  const uint64_t up = needed_bytes_[Channel::kResults];
+  const uint64_t down = needed_bytes_[Channel::kLane] + needed_bytes_[Channel::kLease];
+  const Duration before = allowed_;
+  AddTransfer(up, sum.up);
+  AddTransfer(down, sum.down);
+  if (links.size() == 1) {
+    allowed_ =
+        std::max(allowed_, before + TimeOfBothWays(plan_.links[*links.begin()], up, down) * 5 / 4);
+    return;
+  }
   coverage_.Count("link.uneven");
   allowed_ += SlowestTail();
 }
