@@ -95,8 +95,8 @@ TEST(Line, SaysThatNobodyIsThere) {
 
 TEST(Line, HasNoRoomWhenItsQueueIsFull) {
   const auto sockets = *Sockets::Open({});
-  // Nobody listens there: a port that was just free.
-  const Address address = sockets->Bind(Channel::kResults, AnyPort())->address;
+  // The port of a closed socket would not do, because libzmq closes its listener later.
+  const Address address = *ParseEndpoint("ipc:///nonexistent/sink");
   Line line(Channel::kResults, false, *sockets->Connect(Channel::kResults, address));
   for (int i = 0; i < kQueueMessagesMax; ++i) {  // R247
     ASSERT_EQ(line.Send(0, Frame::Own("x")), Sent::kTaken) << i;

@@ -14,6 +14,20 @@ namespace {
 // Says on its stdout that its trap is set, as a process can be seen to have started before it.
 const char kIgnoresTerm[] = "trap '' TERM; FANMILL_TEST_READY=1 sleep 1000; sleep 1000";
 
+constexpr Duration kTimeoutFirst = Millis(50);
+constexpr Duration kTimeoutMax = Seconds(10);
+
+// On a busy machine, a timeout may come before the script has set its trap and printed a line.
+// This function then repeats the task with a longer one.
+TaskOutcome TimeOutAfterOutput(Rig& rig, pb::Spec spec) {
+  TaskOutcome outcome;
+  for (Duration limit = kTimeoutFirst; limit < kTimeoutMax && outcome.out.empty(); limit *= 2) {
+    spec.set_timeout_us(static_cast<uint64_t>(limit.count()));
+    outcome = rig.RunOne(spec);
+  }
+  return outcome;
+}
+
 bool IsReady(const Mark& mark, size_t processes) {
   return WaitUntil([&] { return mark.Bearers().size() >= processes; });
 }
@@ -22,12 +36,17 @@ TEST(ExecStop, ATaskThatTakesTooLongIsTerminated) {
   Rig rig;
   const Mark mark;
   pb::Spec spec = Marked(ExecSpec({"sleep", "{}"}), mark);
-  spec.set_timeout_us(50'000);
-  const uint32_t first = rig.Run(0, 1, spec, {{"1000", "0"}});
-  ASSERT_TRUE(rig.AwaitIdle());
-  EXPECT_EQ(rig.ended.at(first).status, pb::TIMED_OUT);
-  EXPECT_EQ(rig.ended.at(first).code, SIGTERM);
-  EXPECT_GE(rig.ended.at(first).run, Micros(50'000));
+  uint32_t first = 0;
+  // On a busy machine, the second task may need a longer limit too.
+  for (Duration limit = kTimeoutFirst; limit < kTimeoutMax; limit *= 2) {
+    spec.set_timeout_us(static_cast<uint64_t>(limit.count()));
+    first = rig.Run(0, 1, spec, {{"1000", "0"}});
+    ASSERT_TRUE(rig.AwaitIdle());
+    EXPECT_EQ(rig.ended.at(first).status, pb::TIMED_OUT);
+    EXPECT_EQ(rig.ended.at(first).code, SIGTERM);
+    EXPECT_GE(rig.ended.at(first).run, limit);
+    if (rig.ended.at(first + 1).run < limit) break;
+  }
   EXPECT_EQ(rig.ended.at(first + 1).status, pb::OK);
   EXPECT_TRUE(mark.Bearers().empty());
 }
@@ -36,9 +55,8 @@ TEST(ExecStop, ATaskThatIgnoresTermIsKilledAfterTheGrace) {
   Rig rig;
   const Mark mark;
   pb::Spec spec = Marked(ScriptSpec("trap '' TERM; echo deaf; sleep 1000; sleep 1000"), mark);
-  spec.set_timeout_us(50'000);
   spec.set_grace_us(50'000);
-  const TaskOutcome outcome = rig.RunOne(spec);
+  const TaskOutcome outcome = TimeOutAfterOutput(rig, spec);
   EXPECT_EQ(outcome.status, pb::TIMED_OUT);
   EXPECT_EQ(outcome.code, SIGKILL);
   EXPECT_EQ(outcome.out, "deaf\n");
