@@ -30,6 +30,7 @@ def task(name, run=":", send=None, returns=None, **keys):
 
 class PipelineTest(unittest.TestCase):
     """The pipeline is in `self.work`. Scripts know the folder above it as $TOP."""
+    patience_s = PATIENCE_S  # for one command
 
     def begin(self, text, script=""):
         """Starts in a new folder."""
@@ -70,7 +71,7 @@ class PipelineTest(unittest.TestCase):
 
     def finish(self, process, code):
         """Returns the stdout, and keeps the stderr."""
-        stdout, self.stderr = process.communicate(timeout=PATIENCE_S)
+        stdout, self.stderr = process.communicate(timeout=self.patience_s)
         self.assertEqual(process.returncode, code, self.stderr)
         return stdout
 

@@ -76,6 +76,7 @@ class RunTest(PipelineTest):
 
     def test_a_stage_may_have_more_tasks_than_its_window(self):
         self.begin(stage("a", ": {}", array="1-10200", scratch=False))
+        self.patience_s = None  # A sanitizer may need minutes, and ctest ends a hang.
         self.assert_runs(10200)
 
     def test_a_forgotten_input_fails_its_task(self):
