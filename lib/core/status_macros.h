@@ -1,6 +1,7 @@
 // Two macros that pass an error on to the caller. They work in functions that return absl::Status
 // or absl::StatusOr.
-#pragma once
+#ifndef FANMILL_LIB_CORE_STATUS_MACROS_H_
+#define FANMILL_LIB_CORE_STATUS_MACROS_H_
 
 #include <utility>
 
@@ -26,3 +27,5 @@
 
 #define FANMILL_NUMBERED(line) FANMILL_RESULT_OF_LINE(line)
 #define FANMILL_RESULT_OF_LINE(line) fanmill_result_##line
+
+#endif  // FANMILL_LIB_CORE_STATUS_MACROS_H_
