@@ -34,6 +34,34 @@ function(add_pure_test name target)
   set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
 endfunction()
 
+# add_python_test(NAME FILE [ARGUMENT...] [TIMEOUT SECONDS]): adds a test that can import tests/support.
+function(add_python_test name file)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" TIMEOUT "")
+  if(NOT arg_TIMEOUT)
+    set(arg_TIMEOUT 600)
+  endif()
+  cmake_path(ABSOLUTE_PATH file)
+  add_test(NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/run --build ${PROJECT_BINARY_DIR} ${file}
+                                ${arg_UNPARSED_ARGUMENTS})
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${arg_TIMEOUT} LABELS cluster SKIP_RETURN_CODE 77)
+endfunction()
+
+# add_python_tests([SANITIZED NAME...] [EXCEPT NAME...] [TIMEOUT SECONDS]): adds each NAME_test.py of the folder as
+# FOLDER_NAME_test. If SANITIZED is given, a build with a sanitizer gets only these.
+function(add_python_tests)
+  cmake_parse_arguments(PARSE_ARGV 0 arg "" TIMEOUT "SANITIZED;EXCEPT")
+  cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME folder)
+  file(GLOB names CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
+  list(TRANSFORM names REPLACE "_test.py$" "")
+  list(REMOVE_ITEM names ${arg_EXCEPT})
+  if(FANMILL_SANITIZE AND arg_SANITIZED)
+    set(names ${arg_SANITIZED})
+  endif()
+  foreach(name IN LISTS names)
+    add_python_test(${folder}_${name}_test ${name}_test.py TIMEOUT ${arg_TIMEOUT})
+  endforeach()
+endfunction()
+
 # Under a sanitizer most real clusters are slower than their own leases. ThreadSanitizer gets some,
 # because only whole processes have all threads.
 if(NOT FANMILL_SANITIZE OR FANMILL_SANITIZE STREQUAL "thread")
@@ -58,7 +86,7 @@ set_property(DIRECTORY PROPERTY FANMILL_HEAT test)
 add_parts(sim command controller core daemon details flags fleet fuzz journal net process report sink
           ventilator worker)
 if(NOT FANMILL_SANITIZE)
-  add_parts(api chaos containers deploy manual schedulers slurm stories team NEEDS ${programs})
+  add_parts(api chaos containers deploy manual schedulers slurm stories team ways NEEDS ${programs})
 endif()
 if(real_clusters)
   add_parts(cluster files operate python NEEDS ${programs})
