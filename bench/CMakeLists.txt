@@ -83,7 +83,7 @@ if(FANMILL_BUILD_TESTS)
   add_test(NAME pipelines_smoke COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/pipelines.py
            --tasks 20 --runs 1 --peers ninja --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   add_test(NAME scale_sim_smoke COMMAND scale_sim --workers 50 --tasks 5000)
-  add_test(NAME tables_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/tables_test.py)
+  add_test(NAME tables_test COMMAND ${PROJECT_SOURCE_DIR}/tests/run ${CMAKE_CURRENT_SOURCE_DIR}/tables_test.py)
   set_tests_properties(ring_bench_smoke compare_smoke pipelines_smoke PROPERTIES
                        RUN_SERIAL TRUE TIMEOUT 120 LABELS cluster)
 endif()

@@ -16,7 +16,6 @@ import sys
 import tempfile
 import time
 
-import harness
 import ring
 import rows
 
@@ -178,10 +177,11 @@ def main() -> None:
         print(json.dumps(measure(ROWS[args.only[0]], args.tcp[0])))
         return
     if os.geteuid() != 0 or not os.path.exists("/dev/net/tun"):
-        harness.skip_all("the link needs root and /dev/net/tun")
+        print("skipped: the link needs root and /dev/net/tun")
+        sys.exit(77)
     known = pathlib.Path("/proc/sys/net/ipv4/tcp_available_congestion_control").read_text().split()
     for tcp in set(args.tcp) - set(known):
-        harness.report_skip(f"the kernel lacks {tcp}; try: modprobe tcp_{tcp}")
+        print(f"skipped: the kernel lacks {tcp}; try: modprobe tcp_{tcp}")
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
         runs = {(name, tcp): pool.submit(measure_apart, name, tcp, args.bin.resolve())
                 for tcp in args.tcp if tcp in known for name in args.only}

@@ -1,15 +1,14 @@
-#!/usr/bin/env python3
 """Checks how tables.py runs a benchmark and formats its output. It measures nothing."""
 import json
 import pathlib
 import unittest
 
-import harness
 import layout
 import ring
 import rows
 import sharing_builds
 import tables
+from support import harness
 
 ROOT = pathlib.Path(ring.ROOT)
 

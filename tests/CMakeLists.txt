@@ -109,5 +109,5 @@ if(FANMILL_SANITIZE)
 endif()
 
 # These tests only read the sources.
-add_test(NAME layering_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/layering_test.py)
-add_test(NAME faults_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/faults_test.py)
+add_python_test(layering_test layering_test.py)
+add_python_test(faults_test faults_test.py)

@@ -1,12 +1,10 @@
-#!/usr/bin/env python3
 """Checks that each fault of docs/FAULTS.md names tests that exist."""
-import pathlib
 import re
 import unittest
 
-import harness
+from support import harness
+from support.harness import ROOT
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
 FAULTS_MIN = 48
 
 

@@ -1,11 +1,10 @@
-#!/usr/bin/env python3
 """Holds the tree to its own rules (CONTRIBUTING.md): who may include whom, what pure code must not
 touch, how long a file may be, and that every rule of PROTOCOL.md is cited by a test."""
 import os
 import re
 import unittest
 
-import harness
+from support import harness
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 ROLES = {"ventilator", "worker", "sink", "controller", "relay"}
@@ -205,7 +204,7 @@ class LayeringTest(unittest.TestCase):
             with self.subTest(path=path):
                 call = "report_skip|Runner" if path.endswith("_suite_test.py") else "main"
                 self.assertTrue(re.search(rf"\bharness\.({call})\(", read(path)),
-                                "the file must end with harness.main(); see tests/harness.py")
+                                "the file must end with harness.main(); see tests/support/")
                 self.assertIsNone(re.search(r"\bunittest\.main\(", read(path)))
 
     def test_every_rule_has_a_test_that_cites_it(self):

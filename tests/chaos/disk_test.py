@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """What becomes of batches when the disk of a daemon fails, is full, is slow, or gives back other
 bits than were written. Faults of calls come from diskfault.c.
 
-  tests/chaos/disk_test.py BIN-DIR [Test.name]
+  tests/run tests/chaos/disk_test.py BIN-DIR [Test.name]
 """
 import asyncio
 import contextlib
@@ -15,9 +14,9 @@ import tempfile
 import time
 import unittest
 
-import harness
 import parts
 import work
+from support import harness
 
 BIN = os.path.abspath(sys.argv.pop(1)) if len(sys.argv) > 1 else ""
 SHIM = BIN + "/libdiskfault.so"

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Servers return with an older state, and a new batch gets the number of a lost one (R213 to R217).
 
-  tests/chaos/rollback_test.py BIN-DIR [Test.name]
+  tests/run tests/chaos/rollback_test.py BIN-DIR [Test.name]
 """
 import asyncio
 import json
@@ -14,9 +13,9 @@ import sys
 import tempfile
 import unittest
 
-import harness
 import parts
 from rollback import PATIENCE_S, SERVERS, Batch, copy_state, restart, until, without_journals
+from support import harness
 
 BIN = os.path.abspath(sys.argv.pop(1)) if len(sys.argv) > 1 else ""
 LOST = "the cluster has lost batch 1, because a server has returned with an older or an empty state"

@@ -1,18 +1,17 @@
-#!/usr/bin/env python3
 """Where `fanmill run` stores its state, and what it reports about that disk. Faults of calls come
 from diskfault.c.
 
-  tests/chaos/state_test.py BIN-DIR [Test.name]
+  tests/run tests/chaos/state_test.py BIN-DIR [Test.name]
 """
 import os
 import shutil
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
-import harness
+from support import harness
+from support.harness import until
 
 BIN = os.path.abspath(sys.argv.pop(1)) if len(sys.argv) > 1 else ""
 SHIM = BIN + "/libdiskfault.so"
@@ -106,9 +105,7 @@ class FileSystems(State):
         script = f"echo $1 >> {self.folder}/starts; until test -e {go}; do sleep 0.05; done"
         run = self.start("run", "--state", self.home, "sh", "-c", script, "sh", ":::", "a",
                          faults=self.faults)
-        while not os.path.exists(self.folder + "/starts"):
-            self.assertIsNone(run.poll())
-            time.sleep(0.02)
+        until(lambda: os.path.exists(self.folder + "/starts") or self.assertIsNone(run.poll()))
         code, _, said = self.fanmill("continue", "--state", self.home, "1", faults=self.faults)
         self.assertEqual(code, 5, said)
         self.assertIn(f"run 1 is still running (process {run.pid})", said)

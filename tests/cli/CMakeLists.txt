@@ -24,12 +24,9 @@ target_link_libraries(watch_test PRIVATE fanmill_run GTest::gmock GTest::gtest_m
 add_test(NAME watch_test COMMAND watch_test)
 
 # --help, and what is made of the same definitions.
-add_test(NAME help_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/help_test.py
-         ${PROJECT_BINARY_DIR})
-add_test(NAME completion_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/completion_test.py
-         $<TARGET_FILE:fanmill>)
-add_test(NAME man_page_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/man_page_test.py
-         ${PROJECT_BINARY_DIR})
+add_python_test(help_test help_test.py ${PROJECT_BINARY_DIR})
+add_python_test(completion_test completion_test.py $<TARGET_FILE:fanmill>)
+add_python_test(man_page_test man_page_test.py ${PROJECT_BINARY_DIR})
 
 # As long as lib/net/libzmq_on_demand.cc has all that is called.
 add_test(NAME starts_without_libzmq COMMAND sh -c "! ldd $<TARGET_FILE:fanmill> | grep libzmq")
@@ -56,9 +53,7 @@ add_dependencies(continue_test fanmill)
 add_cluster_test(continue_test)
 
 # What a person sees of it on a terminal.
-add_test(NAME terminal_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/terminal_test.py
-         ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-set_tests_properties(terminal_test PROPERTIES TIMEOUT 60 LABELS cluster)
+add_python_test(terminal_test terminal_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 
 # The same against real clusters.
 add_executable(commands_test commands_test.cc demo_test.cc usage_test.cc
@@ -69,6 +64,4 @@ add_dependencies(commands_test fanmill fanmill-controller fanmill-ventilator fan
 add_cluster_test(commands_test)
 
 # What is promised to those who come from xargs and GNU parallel.
-add_test(NAME from_parallel_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/from_parallel_test.py
-         ${PROJECT_BINARY_DIR})
-set_tests_properties(from_parallel_test PROPERTIES TIMEOUT 600 LABELS cluster)
+add_python_test(from_parallel_test from_parallel_test.py ${PROJECT_BINARY_DIR})

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What shells make of fanmill --completion: bash is asked as readline asks it, zsh reads the script.
 Usage: completion_test.py FANMILL"""
 import os
@@ -9,7 +8,7 @@ import sys
 import tempfile
 import unittest
 
-import harness
+from support import harness
 
 FANMILL = sys.argv[1]
 

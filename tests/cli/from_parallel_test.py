@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Every row of the tables in docs/FROM-PARALLEL.md is run: what one types today and the Fanmill form
 print what the row says. GNU parallel is asked too where it is installed.
 Usage: from_parallel_test.py BUILD"""
@@ -13,7 +12,7 @@ import sys
 import tempfile
 import unittest
 
-import harness
+from support import harness
 
 BUILD = os.path.abspath(sys.argv[1])
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))

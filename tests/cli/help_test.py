@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """--help of every command and daemon fits 80 columns, cuts no text, and lists only options that the
 command accepts. -h fits one screen. Usage: help_test.py BUILD"""
 import functools
@@ -8,7 +7,7 @@ import subprocess
 import sys
 import unittest
 
-import harness
+from support import harness
 
 BUILD = os.path.abspath(sys.argv[1])
 FOLDER = os.path.dirname(os.path.abspath(__file__))

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The manual pages that were built tell all that --help does, are clean, and are installed with the
 completions. Usage: man_page_test.py BUILD"""
 import os
@@ -9,7 +8,7 @@ import sys
 import tempfile
 import unittest
 
-import harness
+from support import harness
 
 BUILD = sys.argv[1]
 DAEMONS = ["fanmill-controller", "fanmill-ventilator", "fanmill-sink", "fanmill-worker",

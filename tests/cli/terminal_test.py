@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """fanmill run on a terminal: what a person sees in the end, with the line of progress coming and
 going meanwhile.  terminal_test.py FOLDER-OF-EXECUTABLES"""
 import os
@@ -9,7 +8,7 @@ import sys
 import tempfile
 import unittest
 
-import harness
+from support import harness
 
 
 def shown(text):

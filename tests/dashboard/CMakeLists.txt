@@ -9,9 +9,5 @@ if(FANMILL_SANITIZE)
 endif()
 
 if(real_clusters)
-  foreach(name http outage promtool)
-    add_test(NAME dashboard_${name}_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-    set_tests_properties(dashboard_${name}_test PROPERTIES TIMEOUT 300 LABELS cluster SKIP_RETURN_CODE 77
-                         ENVIRONMENT FANMILL_BUILD=${PROJECT_BINARY_DIR})
-  endforeach()
+  add_python_tests()
 endif()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`fanmill dashboard` as an HTTP server: what it serves, and what it refuses."""
 import contextlib
 import pathlib
@@ -8,8 +7,9 @@ import socket
 import subprocess
 import time
 
-import harness
 import rig
+from support import harness
+from support.harness import BUILD, PATIENCE_S
 
 
 class HttpTest(rig.DashboardTest):
@@ -56,7 +56,7 @@ class HttpTest(rig.DashboardTest):
                      for line in table.read_text().splitlines() if line.split()[3] == "0A"]
         self.assertIn(f"0100007F:{self.port:04X}", listeners)
         self.parts["dashboard"].send_signal(signal.SIGTERM)
-        self.assertEqual(self.parts["dashboard"].wait(rig.PATIENCE_S), 128 + signal.SIGTERM)
+        self.assertEqual(self.parts["dashboard"].wait(PATIENCE_S), 128 + signal.SIGTERM)
 
     def test_takes_requests_of_32_kib_with_any_cookies(self):
         self.start_dashboard()
@@ -73,7 +73,7 @@ class HttpTest(rig.DashboardTest):
         self.assertEqual(head[2], b"")
 
     def reply_to(self, headers):
-        with socket.create_connection(("127.0.0.1", self.port), rig.PATIENCE_S) as connection:
+        with socket.create_connection(("127.0.0.1", self.port), PATIENCE_S) as connection:
             connection.sendall(headers.encode() + b"\r\n\r\n")
             return b"".join(iter(lambda: connection.recv(1 << 16), b""))
 
@@ -81,7 +81,7 @@ class HttpTest(rig.DashboardTest):
         self.start_dashboard()
         slow = [self.enterContext(socket.create_connection(("127.0.0.1", self.port)))
                 for _ in range(64)]
-        give_up = time.monotonic() + rig.PATIENCE_S
+        give_up = time.monotonic() + PATIENCE_S
         while slow:
             self.assertLess(time.monotonic(), give_up)
             for connection in slow:
@@ -114,7 +114,7 @@ class HttpTest(rig.DashboardTest):
                       self.fanmill("dashboard", "--port", str(taken), code=5).stderr)
 
     def test_other_commands_do_not_load_the_library(self):
-        libraries = subprocess.check_output(["ldd", rig.BUILD / "bin/fanmill"], text=True)
+        libraries = subprocess.check_output(["ldd", BUILD / "bin/fanmill"], text=True)
         self.assertIn("libc.so", libraries)
         self.assertNotRegex(libraries, "microhttpd|gnutls")
 

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """`fanmill dashboard` outlives every part of its cluster."""
-import harness
 import rig
+from support import harness
 
 
 def missing(state):
@@ -19,7 +18,7 @@ class OutageTest(rig.DashboardTest):
             state = self.until(lambda state: missing(state) == [role])
             self.assertEqual(state["batches"][0]["ok"], 17)
             self.assertIn(f'fanmill_up{{part="{role}"}} 0\n', self.request("/metrics")[1])
-            self.start_role(role)
+            self.start_server(role)
             self.until(lambda state: not missing(state) and
                        any("eta" in batch for batch in state["batches"]))
 

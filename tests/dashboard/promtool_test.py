@@ -1,13 +1,13 @@
-#!/usr/bin/env python3
 """Prometheus accepts /metrics. Exits with 77 (skipped) without promtool."""
 import os
 import shutil
 import subprocess
 
-import harness
 import rig
+from support import harness
+from support.harness import ROOT
 
-PROMTOOL = shutil.which("promtool", path=f"{os.environ['PATH']}:{rig.ROOT}/build-tools/usr/bin")
+PROMTOOL = shutil.which("promtool", path=f"{os.environ['PATH']}:{ROOT}/build-tools/usr/bin")
 
 
 class PromtoolTest(rig.DashboardTest):

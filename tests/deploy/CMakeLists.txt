@@ -38,17 +38,16 @@ set_tests_properties(scheduler_test ended_jobs_test PROPERTIES TIMEOUT 300 LABEL
 # The systemd units: as systemd reads them, and a cluster that runs from them.
 add_test(NAME units_verify COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/units_verify.sh ${PROJECT_BINARY_DIR})
 set_tests_properties(units_verify PROPERTIES SKIP_RETURN_CODE 77)
-add_test(NAME units_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/units_test.py ${PROJECT_BINARY_DIR})
-set_tests_properties(units_test PROPERTIES TIMEOUT 180 LABELS cluster)
+add_python_test(units_test units_test.py ${PROJECT_BINARY_DIR})
 
 # What a program knows of its commit. For the packages there is package_test.sh, which .ci/run starts.
 add_test(NAME version_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/version_test.sh)
 set_tests_properties(version_test PROPERTIES SKIP_RETURN_CODE 77)
 
-add_test(NAME scripts_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.py ${PROJECT_BINARY_DIR})
+add_python_test(scripts_test scripts_test.py ${PROJECT_BINARY_DIR})
 add_executable(skip_samples skip_samples.cc)
 target_link_libraries(skip_samples PRIVATE GTest::gtest_main)
-add_test(NAME skips_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/skips_test.py $<TARGET_FILE:skip_samples>)
+add_python_test(skips_test skips_test.py $<TARGET_FILE:skip_samples>)
 
 # The C++ library and its examples, in the projects of a user.
 if(PROJECT_IS_TOP_LEVEL)

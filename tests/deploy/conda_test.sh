@@ -22,5 +22,5 @@ in_env cmake --install "$work" --prefix "$work/installed" >/dev/null
 "$root/tests/deploy/same_texts.py" "$1" "$work/installed"
 "$work/installed/bin/fanmill" demo
 [ "$("$work/installed/bin/fanmill" run -k echo ::: a b | xargs)" = "a b" ]
-FANMILL_BUILD=$work /usr/bin/python3 "$root/tests/dashboard/http_test.py"
+"$root/tests/run" --build "$work" "$root/tests/dashboard/http_test.py"
 "$root/tests/deploy/hosts_test.sh" "$work"

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The scripts of the quick loop: ./test, .ci/run and their parts. Usage: scripts_test.py BUILD."""
 import json
 import os
@@ -9,9 +8,9 @@ import sys
 import tempfile
 import unittest
 
-import harness
+from support import harness
+from support.harness import ROOT
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(sys.argv.pop(1))
 
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """./test prints each kind of skip, and .ci/run fails on those that its list does not allow.
 
 The real scripts run in a small project. Usage: skips_test.py SKIP_SAMPLES
@@ -12,14 +11,15 @@ import sys
 import tempfile
 import unittest
 
-import harness
+from support import harness
+from support.harness import ROOT
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 SAMPLES = os.path.abspath(sys.argv[1])
 COPIED = ("test", ".ci/run", "CMakePresets.json", "build-aux/prepare.sh", "build-aux/skips.py",
-          "tests/harness.py")
+          "tests/run", "tests/support/__init__.py", "tests/support/harness.py")
 PYTHON = """
-import unittest, harness
+import unittest
+from support import harness
 class Parts(unittest.TestCase):
     @unittest.skip("a decorator's")
     def test_a(self): pass
@@ -34,7 +34,8 @@ harness.main()
 # Each test has a script, and the reasons that ./test has to print.
 TESTS = {
     "passes": ("echo 3 tasks skipped: none", []),
-    "python": ("python3 ../tests/sample.py", ["a decorator's", "a subtest", "a branch", "a class"]),
+    "python": ("../tests/run ../tests/sample.py",
+               ["a decorator's", "a subtest", "a branch", "a class"]),
     "google": (f"'{SAMPLES}'", ["a reason", "no reason given", "1 DISABLED TEST"]),
     "part": (r"seq 99999; printf '\377\1\n'; echo 'skipped: <late>' >&2; seq 999", ["<late>"]),
     "whole": ("echo skipped: no tool; exit 77", ["no tool"]),

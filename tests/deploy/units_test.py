@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A cluster that runs from its systemd units, under a small stand-in for the systemd of a user.
   units_test.py BUILD_DIR"""
 import os
@@ -9,23 +8,15 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 import uuid
 
-import harness
+from support import harness
+from support.harness import until
 
 BUILD = os.path.abspath(sys.argv[1])
 ROLES = ["controller", "ventilator", "sink", "worker"]
 PATIENCE_S = 60
-
-
-def wait_until(condition, what):
-    deadline = time.monotonic() + PATIENCE_S
-    while not condition():
-        if time.monotonic() > deadline:
-            raise AssertionError("waited too long: " + what)
-        time.sleep(0.01)
 
 
 class Unit:
@@ -138,13 +129,13 @@ class UnitsTest(unittest.TestCase):
         self.assertNotEqual(self.units["worker"].start(), 0, "it started without a key")
         for role in ROLES:
             self.assertEqual(self.units[role].start(), 0, role)
-        wait_until(lambda: os.path.exists(self.state + "/address"), "the controller's address")
+        until(lambda: os.path.exists(self.state + "/address"), "the controller's address")
         self.assertEqual(self.fanmill("submit", "--wait", "echo", "{}", ":::", "a"), "a\n")
 
         # The signal that stops a unit must not reach its tasks.
         script = "touch began; until [ -e go ]; do sleep 0.01; done; echo done"
         batch = self.fanmill("submit", "--", "sh", "-c", script, ":::", "1").split()[-1]
-        wait_until(lambda: os.path.exists(self.home + "/began"), "the task")
+        until(lambda: os.path.exists(self.home + "/began"), "the task")
         self.units["worker"].begin_stop()
         with open(self.home + "/go", "w", encoding="utf-8"):
             pass

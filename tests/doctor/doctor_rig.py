@@ -1,14 +1,13 @@
-"""A real cluster for the doctor to examine. Needs tests/relay on PYTHONPATH."""
+"""A real cluster for the doctor to examine."""
 import itertools
 import json
-import pathlib
 import subprocess
 
-from rig import PATIENCE_S, RelayTest
+from support.harness import PATIENCE_S, ROOT
+from support.relay import RelayTest
 
-ROOT = pathlib.Path(__file__).parents[2]
 # For cases in which every reply arrives: the doctor does not wait this long then.
-PATIENT = ("--timeout", f"{PATIENCE_S // 2}s")
+PATIENT = ("--timeout", "45s")
 
 
 class DoctorTest(RelayTest):

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Makes one fault in a real cluster, and expects the doctor to name it and nothing else."""
 import glob
 import json
@@ -14,9 +13,10 @@ import unittest
 
 import zmq
 
-import harness
-from doctor_rig import PATIENT, ROOT, DoctorTest
-from rig import BUILD, PORT, RESULTS, envelope, pb
+from doctor_rig import PATIENT, DoctorTest
+from support import harness
+from support.harness import BUILD, ROOT
+from support.relay import PORT, RESULTS, envelope, pb
 
 
 class Healthy(DoctorTest):

@@ -1,12 +1,11 @@
-#!/usr/bin/python3
 """The doctor on a cluster of `fanmill up`, whose hosts are folders of this machine."""
 import os
 import signal
 import subprocess
 
-import harness
 from doctor_rig import PATIENT, DoctorTest
-from rig import PATIENCE_S
+from support import harness
+from support.harness import PATIENCE_S
 
 SSH = """#!/bin/sh
 HOME=$HOME/$1

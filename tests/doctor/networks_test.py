@@ -1,12 +1,11 @@
-#!/usr/bin/python3
 """Faults between two machines, which the doctor has to name. Exits with 77 (skipped) where network
 namespaces cannot be made."""
 import os
 import subprocess
 
-import harness
 from doctor_rig import PATIENT, DoctorTest
-from rig import PORT
+from support import harness
+from support.relay import PORT
 
 
 class TwoMachines(DoctorTest):

@@ -1,16 +1,15 @@
-#!/usr/bin/env python3
 """Bad paths, files that change, and disks that are full or damaged. R177, R181, R183"""
 import os
 import shutil
 
-import harness
-import rig
-from rig import MIB, UP, noise
+from support import harness
+from support.files import MIB, FilesTest, noise, unshare
+from support.proxy import UP
 
 VERBS = (("submit", "--wait"), ("run",))
 
 
-class BadPathTest(rig.FilesTest):
+class BadPathTest(FilesTest):
     needs_hiding = False
 
     def make_bad_paths(self):
@@ -26,7 +25,7 @@ class BadPathTest(rig.FilesTest):
         bad = {"missing": "'missing': no such file", "/etc/passwd": "--cwd", "../above": "--cwd",
                "loop": "'loop/up'", "device": "'device/null'", "ring": "'ring/me'",
                "pipes": "'pipes/fifo'", "dangling": "a missing file; leave it out with --exclude"}
-        return bad | ({"secret": "'secret': permission denied"} if rig.unshare() else {})
+        return bad | ({"secret": "'secret': permission denied"} if unshare() else {})
 
     def test_a_bad_common_path_is_refused_before_a_batch_exists(self):
         for path, text in self.make_bad_paths().items():
@@ -67,7 +66,7 @@ class BadPathTest(rig.FilesTest):
         self.assertRegex(self.assert_ends("submit", 1), "(?s)second version.*keeps changing")
 
 
-class ReturnTest(rig.FilesTest):
+class ReturnTest(FilesTest):
     needs_hiding = False
 
     def setUp(self):
@@ -135,7 +134,7 @@ class ReturnTest(rig.FilesTest):
         self.assertEqual(self.tree("other"), {"large": data, "small": b""})
 
 
-class DamageTest(rig.FilesTest):
+class DamageTest(FilesTest):
     def read_model(self, *values, code=0):
         """Each task runs its value, and then compares the common file with its true bytes."""
         return self.results("submit", "--wait", "--send", "model", "--shell",

@@ -1,16 +1,15 @@
-#!/usr/bin/env python3
 """Kills, cancels, pauses, drains and shutdowns in the middle of a transfer. R177, R181, R183"""
 import signal
 
-import harness
-import rig
-from rig import DOWN, MIB, UP, noise
+from support import harness
+from support.files import MIB, FilesTest, noise
+from support.proxy import DOWN, UP
 
 SIZE = 4 * MIB
 COPY = "echo | cat - {} > out"  # The store would already have the pieces of an exact copy.
 
 
-class InterruptTest(rig.FilesTest):
+class InterruptTest(FilesTest):
     def setUp(self):
         super().setUp()
         self.start_host("node1")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Hosts pass files to each other. Workers with different caches stand for the hosts.
 R210, R211, R212"""
 import contextlib
@@ -14,9 +13,11 @@ import subprocess
 import sys
 import unittest
 
-import harness
-import rig
-from rig import DOWN, MIB, noise
+from support import harness
+from support.cluster import SERVERS, ClusterTest
+from support.files import MIB, FilesTest, noise, unshare
+from support.harness import PATIENCE_S
+from support.proxy import DOWN
 
 try:
     import zmq
@@ -45,7 +46,7 @@ def send_signal(pids, number):
             os.kill(pid, number)
 
 
-class PeersTest(rig.FilesTest):
+class PeersTest(FilesTest):
     """The submitter has the file `in`."""
 
     def setUp(self):
@@ -60,9 +61,6 @@ class PeersTest(rig.FilesTest):
         """Also kills the worker's child, which would otherwise serve for a moment longer."""
         send_signal(reversed(family(self.parts[name].pid)), signal.SIGKILL)
         self.kill(name)
-
-    def log(self, name):
-        return (self.folder / f"{name}.log").read_text()
 
     def endpoint(self, name):
         return re.search(r"event=started .*serves=(\S+)", self.log(name))[1]
@@ -207,7 +205,7 @@ class SpreadTest(PeersTest):
         self.env["FANMILL_STATE"] = str(self.folder / "state")
         self.start_peers("a")
         self.write("pipeline.toml", b'[[stage]]\nname = "read"\nsend = "in"\nrun = "true"\n')
-        subprocess.run([*rig.unshare(), "--uts", "sh", "-ec",
+        subprocess.run([*unshare(), "--uts", "sh", "-ec",
                         "hostname far-away; fanmill pipeline submit --wait"],
                        env=self.env, cwd=self.work, check=True)
         report = json.loads(self.fanmill("pipeline", "report", "--json").stdout)
@@ -334,17 +332,17 @@ class PortTest(PeersTest):
         for option, value in bad:
             for command in (["fanmill-worker"], ["fanmill", "up", "--dry-run"]):
                 done = subprocess.run([*command, option, value], env=self.env, text=True,
-                                      capture_output=True, timeout=rig.operate.PATIENCE_S)
+                                      capture_output=True, timeout=PATIENCE_S)
                 self.assertEqual(done.returncode, 2, done)
                 self.assertIn(value, done.stderr)
 
     def test_a_worker_without_a_key_has_no_port_and_no_peers(self):
-        for role in rig.operate.SERVERS:
+        for role in SERVERS:
             self.kill(role)
         os.remove(self.env.pop("FANMILL_KEY"))
         with contextlib.suppress(FileNotFoundError):  # The servers may not have created it yet.
             shutil.rmtree(self.folder / "state")
-        for role in rig.operate.SERVERS:
+        for role in SERVERS:
             self.start_server(role)
         self.start_peers("a", "b")
         for name in "ab":
@@ -360,7 +358,7 @@ class PortTest(PeersTest):
                 client.curve_publickey, client.curve_secretkey = pair
             with client.get_monitor_socket(
                     zmq.EVENT_HANDSHAKE_SUCCEEDED | zmq.EVENT_DISCONNECTED) as monitor:
-                monitor.rcvtimeo = 1000 * rig.operate.PATIENCE_S
+                monitor.rcvtimeo = 1000 * PATIENCE_S
                 client.connect(endpoint)
                 event = recv_monitor_message(monitor)["event"]
                 client.disable_monitor()
@@ -398,7 +396,7 @@ if INSIDE in os.environ:
 
         def start_server(self, role, *options):
             self.head = self.env["FANMILL_CONTROLLER"] = "10.96.0.1"
-            rig.operate.ClusterTest.start_server(self, role, *options)
+            ClusterTest.start_server(self, role, *options)
 
         def start(self, name, *argv, **options):
             enter = ["nsenter", f"--net=/run/netns/{name}"] if name in self.HOSTS else []
@@ -425,12 +423,12 @@ if INSIDE in os.environ:
 else:
     class FirewallTest(unittest.TestCase):
         def test_in_a_network_of_its_own(self):
-            words = [*(rig.unshare() or ()), "--net", *shell("""mount -t tmpfs none /run
+            words = [*(unshare() or ()), "--net", *shell("""mount -t tmpfs none /run
                 ip link set lo up; ip link add name bridge0 type bridge; ip link set bridge0 up
                 ip address add 10.96.0.1/24 dev bridge0; exec "$@" """), "sh"]
             probe = "ip netns add probe; ip link add name probe type veth peer eth0 netns probe"
-            if not rig.unshare() or subprocess.run([*words, *shell(probe)],
-                                                   capture_output=True).returncode:
+            if not unshare() or subprocess.run([*words, *shell(probe)],
+                                               capture_output=True).returncode:
                 self.skipTest("needs network namespaces and iproute2")
             done = subprocess.run([*words, sys.executable, __file__, "FirewallTest"], text=True,
                                   env={**os.environ, INSIDE: "1"}, capture_output=True)

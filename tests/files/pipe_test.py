@@ -5,12 +5,12 @@ import pathlib
 import signal
 import subprocess
 import tempfile
-import time
 import unittest
 
-import harness
+from support import harness
+from support.harness import BIN, until
 
-FANMILL = os.path.join(os.environ["FANMILL_BUILD"], "bin", "fanmill")
+FANMILL = str(BIN / "fanmill")
 LINES = b"".join(b"%d\n" % number for number in range(10, 50))  # 20 blocks of -n2
 # Task 3 waits for the file "go". Each task that starts leaves its number in "ran".
 GATED = "echo {#} >> ran; [ {#} != 3 ] || until [ -e go ]; do sleep 0.02; done; cat"
@@ -44,10 +44,7 @@ class Pipe(unittest.TestCase):
             self.addCleanup(run.kill)
             run.stdin.write(stdin)
             run.stdin.close() if is_all else run.stdin.flush()
-            deadline = time.monotonic() + 60
-            while 3 not in self.ran():
-                self.assertLess(time.monotonic(), deadline)
-                time.sleep(0.01)
+            until(lambda: 3 in self.ran())
             run.send_signal(how)
             if how == signal.SIGINT:
                 run.stderr.readline()  # The run has handled the signal.

@@ -1,13 +1,11 @@
-#!/usr/bin/env python3
 """Only --return changes the user's files, and a returned folder equals the task's. R184 to R186"""
 import os
 import re
 import shutil
 import subprocess
 
-import harness
-import rig
-from rig import MIB, noise
+from support import harness
+from support.files import MIB, FilesTest, noise, unshare
 
 TOOL = """#!/bin/sh
 echo ready 1
@@ -31,7 +29,7 @@ while words := sys.stdin.readline().split():
 """
 
 
-class PrivateTest(rig.FilesTest):
+class PrivateTest(FilesTest):
     needs_hiding = False
 
     def ways(self):
@@ -151,7 +149,7 @@ class PrivateTest(rig.FilesTest):
                 self.shell(options, f"mkdir -p d/e; echo {run} > d/e/{{}}; chmod 555 d d/e", 1, 2)
                 self.assertEqual(self.tree("d/e"), dict.fromkeys("12", b"%d\n" % run))
                 self.assertEqual([path.stat().st_mode & 0o777 for path in folders], [0o555] * 2)
-            if os.geteuid() != 0 or rig.unshare():
+            if os.geteuid() != 0 or unshare():
                 self.shell("--return d", ": > d/new", code=5)
             else:
                 harness.report_skip("root ignores the modes of files without a user namespace")

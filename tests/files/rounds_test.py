@@ -7,9 +7,10 @@ import sys
 import tempfile
 import unittest
 
-import harness
+from support import harness
+from support.harness import BIN
 
-FANMILL = os.path.join(os.environ["FANMILL_BUILD"], "bin", "fanmill")
+FANMILL = str(BIN / "fanmill")
 NUMBERED = "[ -e {} ] && echo {} {#} $FANMILL_TASK_ID"
 
 

@@ -1,11 +1,10 @@
-#!/usr/bin/env python3
 """Files reach hosts that lack them, cross once, and come back. R175, R177, R181, R183"""
 import os
 import shlex
 
-import harness
-import rig
-from rig import DOWN, MIB, noise
+from support import harness
+from support.files import MIB, FilesTest, noise
+from support.proxy import DOWN
 
 COUNT = '#!/bin/sh\nwc -c < "$1" > "${1%.*}.out"\n'
 TOOL = """#!/bin/sh
@@ -18,7 +17,7 @@ done
 LIST = "find . -mindepth 1 | LC_ALL=C sort | tr '\\n' ' '"
 
 
-class SendTest(rig.FilesTest):
+class SendTest(FilesTest):
     def test_the_first_failure_prints_options_that_cure_it(self):
         self.start_host("node1")
         self.write("count.sh", COUNT, 0o755)

@@ -1,14 +1,13 @@
-#!/usr/bin/env python3
 """A client behind a slow link and a relay sends and receives each payload once. R249"""
-import harness
-import rig
-from rig import DOWN, UP, noise
+from support import harness
+from support.files import FilesTest, noise
+from support.proxy import DOWN, UP, Gate
 
 SIZE = 240_000  # It fits into one message.
 RATE = 80_000  # That message takes longer than a client waits for a silent socket.
 
 
-class SlowLinkTest(rig.FilesTest):
+class SlowLinkTest(FilesTest):
     needs_hiding = False
 
     def setUp(self):
@@ -17,7 +16,7 @@ class SlowLinkTest(rig.FilesTest):
         relay, front = self.other_address(2), self.other_address(3)
         self.start("relay", "fanmill-relay", "--listen", relay, "--advertise", front)
         self.until(lambda: "event=connected" in (self.folder / "relay.log").read_text())
-        self.link = rig.Gate(front, relay, range(21000, 21007))
+        self.link = Gate(front, relay, range(21000, 21007))
         self.addCleanup(self.link.close)
         self.far = ("--controller", front)
 

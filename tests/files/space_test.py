@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Batches that move more than the sink holds, and files that cannot be delivered. R187 to R189"""
 import hashlib
 import pathlib
@@ -7,9 +6,10 @@ import shlex
 import shutil
 import subprocess
 
-import harness
-import rig
-from rig import MIB, noise
+from support import harness
+from support.cluster import ClusterTest
+from support.files import MIB, FilesTest, noise
+from support.harness import BUILD, ROOT
 
 # The first value of the map comes when the later ones have exceeded the space.
 TOOL = """
@@ -68,17 +68,17 @@ def making(size, before=":"):
             f"{before}; head -c {size} /dev/urandom > {{}}; md5sum {{}}")
 
 
-class SmallSinkTest(rig.FilesTest):
+class SmallSinkTest(FilesTest):
     needs_hiding = False
 
     def setUp(self):
         super().setUp()
-        self.env["PYTHONPATH"] = str(rig.operate.BUILD / "python")
+        self.env["PYTHONPATH"] = str(BUILD / "python")
         self.start_host("node1", slots=3, sees_work=True)
 
     def start_server(self, role, *options):
         limit = ("--disk", "16M") if role == "sink" else ()
-        rig.operate.ClusterTest.start_server(self, role, *limit, *options)
+        ClusterTest.start_server(self, role, *limit, *options)
 
     def assert_files(self, printed, count):
         sums = [f"{hashlib.md5(data).hexdigest()}  {path}" for path, data in self.tree().items()]
@@ -301,7 +301,7 @@ class SmallSinkTest(rig.FilesTest):
         self.assert_ends("next")
 
 
-class RunTest(rig.FilesTest):
+class RunTest(FilesTest):
     def start_server(self, role, *options):
         """Each run has its own servers."""
 
@@ -311,7 +311,7 @@ class RunTest(rig.FilesTest):
         (self.folder / "tmp").mkdir()
         self.env.update(TMPDIR=str(self.folder / "tmp"), MOCK_HOMES=str(self.folder / "homes"),
                         MOCK_CLIENT=self.head)
-        self.mock = rig.operate.ROOT / "tests/deploy/ssh-mock.sh"
+        self.mock = ROOT / "tests/deploy/ssh-mock.sh"
         self.write("../../mock", f'#!/bin/sh\nunset TMPDIR; exec {self.mock} "$@"', 0o755)
         self.hosts = ("run", "--hosts", "n1", "--ssh", self.folder / "mock")
 

@@ -1,11 +1,10 @@
-#!/usr/bin/env python3
 """The temporary files of a submitted pipeline leave the folder, the sink and the host's cache."""
 import contextlib
 import pathlib
 
-import harness
-import rig
-from rig import MIB, UP
+from support import harness
+from support.files import MIB, FilesTest
+from support.proxy import UP
 
 SAMPLES = 40
 PIPELINE = """
@@ -42,7 +41,7 @@ def disk_bytes(folder: pathlib.Path, pattern: str = "**/*") -> int:
     return total
 
 
-class TemporaryTest(rig.FilesTest):
+class TemporaryTest(FilesTest):
     def prepare(self, size: int) -> int:
         """Returns the bytes of all temporary files."""
         (self.folder / "sums").mkdir()

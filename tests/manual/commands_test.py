@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs the commands of the README, the tutorial, the recipes and the guides, in a terminal.
     commands_test.py BUILD [TEST...]
 
@@ -28,7 +27,7 @@ import threading
 import time
 import unittest
 
-import harness
+from support import harness
 
 HERE = pathlib.Path(__file__).resolve().parent
 DOCS = HERE.parents[1] / "docs"

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Checks that the manual has no dead links, and that it lists every page and every command.
 It also checks the files and functions that the tour and the design pages name.
     links_test.py FANMILL"""
@@ -9,10 +8,8 @@ import subprocess
 import sys
 import unittest
 
-import harness
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from layering_test import ROOT, read, tracked  # noqa: E402
+from layering_test import ROOT, read, tracked
+from support import harness
 
 FANMILL = sys.argv[1]
 TOUR = "docs/ARCHITECTURE.md"

@@ -2,10 +2,10 @@
 import http.server
 import socketserver
 
-import harness
 import rig
 import store
 from rig import COPY, VERBS, long, stage
+from support import harness
 
 
 class RefusalTest(rig.ClusterTest):

@@ -1,9 +1,10 @@
 """--remote and --each with each command that makes or reads a batch. R222, R223"""
 import subprocess
 
-import harness
 import rig
 from rig import COPY, VERBS, long
+from support import harness
+from support.files import noise
 
 
 class EachTest(rig.ClusterTest):
@@ -47,7 +48,7 @@ class CommandTest(rig.ClusterTest):
             self.assertEqual(list(self.work.iterdir()), [])
 
     def test_the_bytes_pass_no_server_and_the_report_counts_them(self):
-        text = rig.files.noise(50_000).hex()
+        text = noise(50_000).hex()
         self.store.put("in/a", text)
         self.publish(self.finished_batch(*COPY, ":::", "in/a"))
         self.assertEqual(self.take_products(), {"a": text})

@@ -2,11 +2,11 @@
 import itertools
 import time
 
-import harness
 import rig
 from pipeline_cases import MAP, MERGE
 from rig import NO_PROBE, UPLOAD, long, stage
 from store import HANG_UP
+from support import harness
 
 
 class DriverTest(rig.ClusterTest):

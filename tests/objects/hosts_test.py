@@ -1,8 +1,9 @@
 """Hosts need no rclone, use their own credentials, and store none. R114, R222, R223"""
-import harness
 import rig
 import store
 from rig import COPY, stage
+from support import harness
+from support.files import unshare
 
 NO_KEY = {"AWS_ACCESS_KEY_ID": None, "AWS_SECRET_ACCESS_KEY": None}
 
@@ -37,7 +38,7 @@ class HostTest(rig.ClusterTest):
         self.assertEqual(self.store.seen(rig.UPLOAD), [])
 
     def test_a_host_without_access_leaves_its_tasks_to_another_one(self):
-        if rig.files.unshare() is None:
+        if unshare() is None:
             self.skipTest("needs a mount namespace")
         texts = self.sources(*"abcd")
         self.start_host("good")

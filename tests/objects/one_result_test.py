@@ -2,10 +2,10 @@
 import itertools
 import signal
 
-import harness
 import rig
 from rig import NO_PROBE, UPLOAD, VERBS
 from store import HANG_UP, LOST_REPLY
+from support import harness
 
 WRITE = ("--return=out/{}", "--shell", 'echo {} >> "$HOME/runs"; echo new > out/{}; echo made {}')
 

@@ -4,10 +4,11 @@ import json
 import os
 import signal
 
-import harness
 import rig
 from rig import COPY, UPLOAD, VERBS
 from store import HANG_UP, WEB_PAGE
+from support import harness
+from support.harness import PATIENCE_S
 
 STEPS = ("list in/$", "get in/a", UPLOAD, "copy out/a")
 
@@ -132,7 +133,7 @@ class OutageTest(rig.ClusterTest):
             self.begin(verb)
             self.await_request(listing)
             self.parts[verb[0]].terminate()
-            self.assertIn(self.parts[verb[0]].wait(rig.pipelines.PATIENCE_S), (143, -15))
+            self.assertIn(self.parts[verb[0]].wait(PATIENCE_S), (143, -15))
 
 
 if __name__ == "__main__":

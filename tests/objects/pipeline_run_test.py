@@ -1,9 +1,9 @@
 """Pipelines with remote folders and no cluster. The sanitizers run this file too. R222, R223"""
 import comparison
-import harness
 import rig
 from pipeline_cases import MAP, Cases
 from rig import long, stage
+from support import harness
 
 
 class ComparisonTest(comparison.Comparison, rig.LocalTest):

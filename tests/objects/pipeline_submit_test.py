@@ -1,8 +1,8 @@
 """Submitted pipelines with remote folders. R222, R223"""
 import comparison
-import harness
 import rig
 from pipeline_cases import Cases
+from support import harness
 
 
 class ComparisonTest(comparison.Comparison, rig.ClusterTest):

@@ -19,7 +19,7 @@ isolate "$@"
 mkdir -p /run/{bin,tools,tests}
 cp "$build"/bin/fanmill{,-controller,-ventilator,-sink,-worker,-relay} /run/bin
 cp "$tools/rclone/bin/rclone" "$tools/$1/bin/$program" /run/tools
-cp -rL "$root"/tests/{files,objects,operate,pipeline} /run/tests
+cp -r "$root"/tests/{objects,run,support} /run/tests
 chmod -R a+rX /run
 mount -t tmpfs none /tmp
 install -d -o alice "$W/home" "$W/data"
@@ -42,11 +42,10 @@ cd /run/tests/objects
 within 180 python3 store.py
 
 shift 2
-# shellcheck disable=SC2046  # the names have no blanks
-[ $# -gt 0 ] || set -- $(grep -lx 'import rig' -- *_test.py)
+[ $# -gt 0 ] || set -- *_test.py
 # The tests mostly wait for the pauses of rclone.
 # shellcheck disable=SC2016  # the inner shell expands the variables
 printf '%s\0' "$@" | as_user xargs -0 -n 1 -P $((5 * $(nproc))) bash -c '
-  output=$(timeout 900 python3 $0 2>&1) || { echo "$output"; echo "FAILED: $0"; exit 1; }
+  output=$(timeout 900 ../run $0 2>&1) || { echo "$output"; echo "FAILED: $0"; exit 1; }
   grep "^skipped: " <<<"$output"
   echo "ok: $0 ($SECONDS s)"'

@@ -1,6 +1,5 @@
 """Projects whose folders "in" and "out" lie in an object store, with and without a cluster."""
 import contextlib
-import importlib.util
 import os
 import pathlib
 import shlex
@@ -8,18 +7,9 @@ import signal
 import tempfile
 
 import store
-
-
-def _load(part: str, name: str):
-    spec = importlib.util.spec_from_file_location(
-        f"{part}_{name}", pathlib.Path(__file__).parents[1] / part / f"{name}.py")
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
-
-
-files, pipelines = _load("files", "rig"), _load("pipeline", "rig")
-_Drivers = _load("operate", "driver_rig").Pipeline
+from support import cluster, pipeline
+from support.cluster import SERVERS
+from support.files import FilesTest
 
 VERBS = (("submit", "--wait"), ("run",))
 UPLOAD = r"put out/\.fanmill/\d"
@@ -45,11 +35,11 @@ def long(word: str) -> str:
 def stage(name: str, run: str, *paths, **keys) -> str:
     """Returns a stage whose tasks note their runs."""
     value = ":{/}" if {"each", "values", "arg_file"} & set(keys) else ""
-    return pipelines.stage(name, f'echo {name}{value} >> "$HOME/runs"; {run}', *paths, **keys)
+    return pipeline.stage(name, f'echo {name}{value} >> "$HOME/runs"; {run}', *paths, **keys)
 
 
 def task(name: str, run: str, *paths, **keys) -> str:
-    return pipelines.task(name, f'echo {name} >> "$HOME/runs"; {run}', *paths, **keys)
+    return pipeline.task(name, f'echo {name} >> "$HOME/runs"; {run}', *paths, **keys)
 
 
 def variables_of(pid: int) -> str:
@@ -66,8 +56,9 @@ def signal_family(pid: int, number: int) -> None:
                 signal_family(int(child), number)
 
 
-class LocalTest(files.FilesTest):
+class LocalTest(FilesTest):
     """It has no daemons. The pipelines use `run`."""
+    servers = ()
     needs_hiding = False
     verb = ("run", "-j2")
 
@@ -85,13 +76,7 @@ class LocalTest(files.FilesTest):
             AWS_EC2_METADATA_DISABLED="true", AWS_REGION="us-east-1",
             AWS_ENDPOINT_URL=self.store.endpoint, AWS_ACCESS_KEY_ID=store.KEY_ID,
             AWS_SECRET_ACCESS_KEY=store.SECRET)
-        for name in "ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS":
-            self.env[name] = f"{os.environ.get(name, '')} log_path='{self.folder}/sanitizer'"
-        self.addCleanup(pipelines.PipelineTest.assert_no_reports, self, self.folder)
         self.remote = tuple(f"--remote={name}={self.store.url(name)}" for name in ("in", "out"))
-
-    def start_server(self, role, *options):
-        pass
 
     @contextlib.contextmanager
     def variables(self, **changes):
@@ -153,8 +138,8 @@ class ClusterTest(LocalTest):
     """It has servers, and with `has_host` a worker. The pipelines use `submit`."""
     verb = ("submit", "--wait")
     has_host = True
-    start_server = files.operate.ClusterTest.start_server
-    drivers, kill_driver = _Drivers.drivers, _Drivers.kill_driver
+    servers = SERVERS
+    start_server = cluster.ClusterTest.start_server  # The sink has no gate.
 
     def setUp(self):
         super().setUp()

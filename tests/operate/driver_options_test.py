@@ -2,11 +2,12 @@
 import unittest.mock
 
 import driver_rig
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import BUILD
 
 
-class Case(driver_rig.Pipeline, rig.ClusterTest):
+class Case(driver_rig.Pipeline, ClusterTest):
     def count(self, field):
         return sum(batch[field] for batch in self.objects("list", "--json"))
 
@@ -18,7 +19,7 @@ class Case(driver_rig.Pipeline, rig.ClusterTest):
 
     def submit_until_killed(self, call, path, *words):
         """The driver gets SIGKILL in place of its first such call for the path."""
-        with unittest.mock.patch.dict(self.env, LD_PRELOAD=f"{rig.BUILD}/bin/libdiskfault.so",
+        with unittest.mock.patch.dict(self.env, LD_PRELOAD=f"{BUILD}/bin/libdiskfault.so",
                                       FAULT_DIR=str(self.work / path), FAULT_CALL=call,
                                       FAULT_DO="kill"):
             self.pipeline("submit", *words)

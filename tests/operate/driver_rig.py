@@ -1,10 +1,5 @@
 """A submitted pipeline whose tasks wait for the test. It is a mixin for the rigs of clusters."""
-import contextlib
 import json
-import os
-import pathlib
-import select
-import signal
 
 
 class Pipeline:
@@ -70,18 +65,3 @@ class Pipeline:
     def await_quiet(self):
         self.until(lambda: all(batch["ended"] for batch in self.objects("list", "--json")))
         self.until(lambda: not self.drivers())
-
-    def drivers(self):
-        pids = []
-        for pid in filter(str.isdigit, os.listdir("/proc")):
-            with contextlib.suppress(OSError):
-                line = pathlib.Path(f"/proc/{pid}/cmdline").read_text(errors="ignore")
-                if f"\0drive\0--state\0{self.folder}/" in line:
-                    pids.append(int(pid))
-        return pids
-
-    def kill_driver(self):
-        for pid in self.drivers():
-            with contextlib.suppress(ProcessLookupError), open(os.pidfd_open(pid)) as process:
-                os.kill(pid, signal.SIGKILL)
-                select.select([process], [], [])

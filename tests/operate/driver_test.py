@@ -6,11 +6,12 @@ import time
 
 import driver_rig
 import fleet_rig
-import harness
-import rig
+from support import harness
+from support.cluster import SERVERS, ClusterTest
+from support.harness import PATIENCE_S
 
 
-class DriverTest(driver_rig.Pipeline, rig.ClusterTest):
+class DriverTest(driver_rig.Pipeline, ClusterTest):
     def test_a_second_driver_is_refused(self):
         self.begin()
         for words in (["run"], ["submit"], ["run", "--state", "other"]):
@@ -21,7 +22,7 @@ class DriverTest(driver_rig.Pipeline, rig.ClusterTest):
         self.begin()
         self.kill_driver()
         self.assertEqual(self.status()["state"], "stopped")
-        self.restart(*rig.SERVERS)
+        self.restart(*SERVERS)
         self.finish()
 
     def test_an_edit_without_a_driver_replaces_only_its_task(self):
@@ -67,9 +68,9 @@ class DriverTest(driver_rig.Pipeline, rig.ClusterTest):
 
     def test_a_new_cluster_runs_only_the_unrecorded_tasks(self):
         self.begin()
-        for name in (*rig.SERVERS, "node1"):
+        for name in (*SERVERS, "node1"):
             self.kill(name)
-        for role in rig.SERVERS:
+        for role in SERVERS:
             shutil.rmtree(self.folder / "state" / role)
             self.start_server(role)
         self.start_worker("node2", 2)
@@ -190,7 +191,7 @@ class DriverTest(driver_rig.Pipeline, rig.ClusterTest):
 
     def limited(self, limit, *words, code=0):
         done = subprocess.run(["prlimit", limit, "fanmill", "pipeline", *words], env=self.env,
-                              cwd=self.work, capture_output=True, text=True, timeout=rig.PATIENCE_S)
+                              cwd=self.work, capture_output=True, text=True, timeout=PATIENCE_S)
         self.assertEqual(done.returncode, code, done.stderr)
         return done.stderr
 

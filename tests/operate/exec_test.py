@@ -3,14 +3,15 @@ import os
 import signal
 import subprocess
 
-import harness
-import rig
+from support import harness
+from support.cluster import SERVERS, ClusterTest
+from support.harness import PATIENCE_S
 
 # The command writes its process id, and needs a moment to stop.
 SLOW_TO_STOP = "trap 'sleep 0.3; exit' TERM; echo $$ >pid.new; mv pid.new pid; sleep 600 & wait"
 
 
-class ExecTest(rig.ClusterTest):
+class ExecTest(ClusterTest):
     def exec(self, *words, code=0):
         return self.fanmill("exec", *words, code=code, stdin="not for the task")
 
@@ -81,7 +82,7 @@ class ExecTest(rig.ClusterTest):
                              (signal.SIGHUP, 129)):
             command, task = self.start_slow_command()
             command.send_signal(number)
-            self.assertEqual(command.wait(rig.PATIENCE_S), code)
+            self.assertEqual(command.wait(PATIENCE_S), code)
             self.assertRaises(ProcessLookupError, os.kill, task, 0)
         lines = (self.folder / "exec.log").read_text().splitlines()
         # Only a stop that takes more than a second prints this notice.
@@ -90,16 +91,16 @@ class ExecTest(rig.ClusterTest):
     def test_a_cancel_by_the_link_ends_the_command_after_its_task(self):
         command, task = self.start_slow_command()
         cancel = self.start("cancel", "fanmill-cancel", "1")
-        self.assertEqual(command.wait(rig.PATIENCE_S), 143)
+        self.assertEqual(command.wait(PATIENCE_S), 143)
         self.assertRaises(ProcessLookupError, os.kill, task, 0)
         self.assertIn("was cancelled", (self.folder / "exec.log").read_text())
-        self.assertEqual(cancel.wait(rig.PATIENCE_S), 0)
+        self.assertEqual(cancel.wait(PATIENCE_S), 0)
 
     def test_ps_shows_the_command_and_a_cancel_of_its_task_ends_it(self):
         command, _ = self.start_slow_command()
         self.until(lambda: "trap 'sleep" in self.fanmill("ps", code=None).stdout)
         self.fanmill("cancel", "1.1")
-        self.assertEqual(command.wait(rig.PATIENCE_S), 143)
+        self.assertEqual(command.wait(PATIENCE_S), 143)
 
     def test_a_detached_command_has_its_name_and_its_results(self):
         batch = int(self.exec("--detach", "/bin/echo", "a", "{}").stdout)
@@ -113,14 +114,14 @@ class ExecTest(rig.ClusterTest):
         command = self.start("exec", "fanmill", "exec", "sh", "-c",
                              "touch began; until [ -e go ]; do sleep 0.02; done; exit 9")
         self.until((self.folder / "began").exists)
-        self.restart(*rig.SERVERS)
+        self.restart(*SERVERS)
         (self.folder / "go").touch()
-        self.assertEqual(command.wait(rig.PATIENCE_S), 9, self.logs())
+        self.assertEqual(command.wait(PATIENCE_S), 9, self.logs())
 
     def test_a_shutdown_is_a_failure_of_fanmill(self):
         command, _ = self.start_slow_command()
         self.fanmill("shutdown", "--now")
-        self.assertEqual(command.wait(rig.PATIENCE_S), 125, self.logs())
+        self.assertEqual(command.wait(PATIENCE_S), 125, self.logs())
 
     def test_a_waiting_command_is_cancelled_when_the_cluster_drains(self):
         self.submit("--shell", "touch began{}; until [ -e go ]; do sleep 0.02; done", ":::", 1, 2)
@@ -128,18 +129,18 @@ class ExecTest(rig.ClusterTest):
         command = self.start("exec", "fanmill", "exec", "--min-workers", "2", "touch", "late")
         self.until(lambda: "ready" in (self.folder / "exec.log").read_text())
         self.start("shutdown", "fanmill", "shutdown")
-        self.assertEqual(command.wait(rig.PATIENCE_S), 125, self.logs())
+        self.assertEqual(command.wait(PATIENCE_S), 125, self.logs())
         self.assertEqual(self.objects("status", 2, "--json")[0]["phase"], "cancelled")
 
 
-class WithoutWorkersTest(rig.ClusterTest):
+class WithoutWorkersTest(ClusterTest):
     slots = 0
 
     def test_the_command_prints_why_it_waits(self):
         command = self.start("exec", "fanmill", "exec", "true", stderr=subprocess.PIPE, text=True)
         self.assertRegex(command.stderr.readline(), "^fanmill: batch 1: .*worker")
         self.start_worker("node1", 1)
-        self.assertEqual(command.wait(rig.PATIENCE_S), 0)
+        self.assertEqual(command.wait(PATIENCE_S), 0)
 
 
 if __name__ == "__main__":

@@ -1,11 +1,12 @@
 """A cluster of fanmill up, with its supervisor."""
 import os
 
-import rig
+from support.cluster import ClusterTest
 
 
-class FleetTest(rig.ClusterTest):
+class FleetTest(ClusterTest):
     """The test calls `up`. The cluster ends with the test."""
+    servers = ()
     slots = 0
 
     def setUp(self):
@@ -14,9 +15,6 @@ class FleetTest(rig.ClusterTest):
         self.env["FANMILL_STATE"] = str(self.state)
         del self.env["FANMILL_KEY"]
         self.addCleanup(self.fanmill, "down", "--now", code=None)
-
-    def start_server(self, role, *options):
-        """fanmill up starts the servers."""
 
     def up(self, *options):
         self.fanmill("up", "--listen", self.head, "--durability", "os", *options)
@@ -27,6 +25,3 @@ class FleetTest(rig.ClusterTest):
             pid, _, name, _ = line.split()
             if name in names:
                 os.kill(int(pid), number)
-
-    def log(self, name):
-        return (self.folder / f"{name}.log").read_text()

@@ -1,9 +1,9 @@
-#!/usr/bin/env python3
 """A task sees only its own GPUs, and a broken GPU fails few tasks. The GPUs are only names."""
 import json
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import ROOT
 
 BROKEN = ("--array", "1-40", "--shell",
           "case $CUDA_VISIBLE_DEVICES in *1*) exit 1; esac; sleep 0.05 # {}")
@@ -46,12 +46,12 @@ class Cases:
         self.batch("--memory", "64M,100M", *script, code=1)
         self.batch(*script, code=1)
         self.assertEqual((self.folder / "sizes").read_text(), f"<{64 << 20}>\n<{100 << 20}>\n<>\n")
-        tool = self.batch("--memory", "64M", "--tool", "perl", rig.ROOT / "tests/tools/puppet.pl",
+        tool = self.batch("--memory", "64M", "--tool", "perl", ROOT / "tests/tools/puppet.pl",
                           ":::", "$ENV{FANMILL_MEMORY}")
         self.assertEqual(int(tool.stdout), 64 << 20)
 
 
-class ClusterGpusTest(Cases, rig.ClusterTest):
+class ClusterGpusTest(Cases, ClusterTest):
     slots = 0
 
     def setUp(self):
@@ -84,7 +84,7 @@ class ClusterGpusTest(Cases, rig.ClusterTest):
             self.assertEqual(self.fanmill("exec", "--on", *words, *show).stdout, expected + "\n")
 
 
-class LocalGpusTest(Cases, rig.ClusterTest):
+class LocalGpusTest(Cases, ClusterTest):
     slots = 0
 
     def batch(self, *words, code=0):

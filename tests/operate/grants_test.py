@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Workers and `fanmill run` give each task its CPUs, memory and GPUs, and enforce the memory."""
 import collections
 import json
@@ -6,8 +5,9 @@ import os
 import pathlib
 import time
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import ROOT
 
 # Each tenth task holds 300 MiB. With its first size it stays until it is killed.
 GROW = """import os, sys, time
@@ -86,12 +86,12 @@ class Cases:
         self.assertIn("fanmill: killed: it used more than --memory 50M\n", done.stderr)
 
     def test_a_tool_gets_its_gpu(self):  # R165
-        used = self.batch("--need", "gpu=2", "--tool", "perl", rig.ROOT / "tests/tools/puppet.pl",
+        used = self.batch("--need", "gpu=2", "--tool", "perl", ROOT / "tests/tools/puppet.pl",
                           ":::", *['"$$:$ENV{CUDA_VISIBLE_DEVICES} "'] * 5).stdout.split()
         self.assertEqual(used, [used[0].split(":")[0] + ":4,6"] * 5)
 
 
-class ClusterGrantsTest(Cases, rig.ClusterTest):
+class ClusterGrantsTest(Cases, ClusterTest):
     slots = 0
 
     def setUp(self):
@@ -149,7 +149,7 @@ class ClusterGrantsTest(Cases, rig.ClusterTest):
             log.unlink()
 
 
-class LocalGrantsTest(Cases, rig.ClusterTest):
+class LocalGrantsTest(Cases, ClusterTest):
     slots = 0
 
     def setUp(self):

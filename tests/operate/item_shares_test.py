@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Tasks with --need gpu=1/2 use a GPU in pairs. A mock of nvidia-smi lists two GPUs."""
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
 
 NVIDIA_SMI = '#!/bin/sh\ntest "$1" = -L || seq 0 1\n'
 # The process fails if its GPU has two others. Otherwise it waits until four have started.
@@ -39,7 +38,7 @@ class Cases:
         self.assertEqual(sorted(self.starts()), PAIRS)
 
 
-class ClusterSharesTest(Cases, rig.ClusterTest):
+class ClusterSharesTest(Cases, ClusterTest):
     def setUp(self):
         super().setUp()
         self.start_worker("node1", 6, "--offer", "gpu=auto")
@@ -57,7 +56,7 @@ class ClusterSharesTest(Cases, rig.ClusterTest):
         self.assertEqual(sorted(self.starts()), PAIRS)
 
 
-class LocalSharesTest(Cases, rig.ClusterTest):
+class LocalSharesTest(Cases, ClusterTest):
     def start_server(self, role, *options):
         """These tests need no cluster."""
 

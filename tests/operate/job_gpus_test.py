@@ -1,9 +1,9 @@
-#!/usr/bin/env python3
 """The worker of a job checks its GPUs against the request of the job. R164"""
 import shutil
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import PATIENCE_S
 
 NVIDIA_SMI = """#!/bin/sh
 for gpu in 0 1 2 3; do
@@ -11,7 +11,7 @@ for gpu in 0 1 2 3; do
 done"""
 
 
-class JobGpus(rig.ClusterTest):
+class JobGpus(ClusterTest):
     slots = 0
 
     def setUp(self):
@@ -33,7 +33,7 @@ class JobGpus(rig.ClusterTest):
         self.assertEqual(self.parts["job-2"].poll(), 5)
         self.assertIn("items=gpu:4", self.start_job("job-3", 1, "NODE=other"))
         self.parts["job-1"].terminate()
-        self.parts["job-1"].wait(rig.PATIENCE_S)
+        self.parts["job-1"].wait(PATIENCE_S)
         self.assertIn("items=gpu:4", self.start_job("job-4", 1))
 
     def test_jobs_with_gpus_of_their_own_share_a_host(self):

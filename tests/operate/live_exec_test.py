@@ -1,15 +1,15 @@
-#!/usr/bin/env python3
 """fanmill exec -u prints each byte of each attempt once, as it arrives (R157)."""
 import signal
 import subprocess
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import PATIENCE_S
 
 AWAIT_GO = "until [ -e go ]; do sleep 0.02; done"
 
 
-class LiveExecTest(rig.ClusterTest):
+class LiveExecTest(ClusterTest):
     def begin(self, script, *options):
         """Returns `exec` when it has printed the line "first"."""
         command = self.start(f"exec{len(self.parts)}", "fanmill", "exec", "-u", *options, "sh",
@@ -53,7 +53,7 @@ class LiveExecTest(rig.ClusterTest):
     def test_a_closed_pipe_cancels_the_task(self):
         command = self.begin("while echo first; do sleep 0.02; done")
         command.stdout.close()
-        self.assertEqual(command.wait(rig.PATIENCE_S), 141)
+        self.assertEqual(command.wait(PATIENCE_S), 141)
         self.assertEqual(self.objects("status", 1, "--json")[0]["phase"], "cancelled")
 
     def test_a_signal_cancels_the_task_although_the_pipe_is_full(self):

@@ -2,15 +2,16 @@
 import os
 import signal
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import PATIENCE_S
 
 # The grace is longer than the patience of any command.
 DEAF = ("--grace", "23s", "sh", "-c",
         "trap '' TERM; echo $$ >$0.new; mv $0.new $0.pid; exec sleep 600")
 
 
-class LongGraceTest(rig.ClusterTest):
+class LongGraceTest(ClusterTest):
     slots = 4
 
     def pid_of(self, name):
@@ -29,7 +30,7 @@ class LongGraceTest(rig.ClusterTest):
         self.start("drain", "fanmill", "drain", "--now", "node2")
         self.parts["exec"].send_signal(signal.SIGTERM)
         for name, pid in tasks.items():
-            code = self.parts[name].wait(rig.PATIENCE_S)
+            code = self.parts[name].wait(PATIENCE_S)
             said = (self.folder / f"{name}.log").read_text()
             self.assertEqual(code, 143 if name == "exec" else 0, said)
             self.assertNotIn("NOT confirm", said)

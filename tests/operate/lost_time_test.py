@@ -1,11 +1,11 @@
 """The report of a real batch names the causes of its idle slots, and adds up. R165, R171"""
 import json
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
 
 
-class LostTimeTest(rig.ClusterTest):
+class LostTimeTest(ClusterTest):
     slots = 0
 
     def report(self, *options):

@@ -5,8 +5,9 @@ import shutil
 import signal
 import subprocess
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import PATIENCE_S
 
 ON_CLUSTER = ["SHELL=fanmill", ".SHELLFLAGS=exec sh -c"]
 PARTS = 12
@@ -21,11 +22,11 @@ greeting.h:
 """
 
 
-class MakeTest(rig.ClusterTest):
+class MakeTest(ClusterTest):
     def make(self, *words, code=0):
         """Omits the lines of the commands that have waited long for a slot."""
         done = subprocess.run(["make", "-j8", *words], env=self.env, cwd=self.folder, text=True,
-                              capture_output=True, timeout=rig.PATIENCE_S)
+                              capture_output=True, timeout=PATIENCE_S)
         self.assertEqual(done.returncode, code, done.stderr)
         done.stderr = re.sub(r"(?m)^fanmill: batch \d+: .*; this batch .*\n", "", done.stderr)
         return done
@@ -75,7 +76,7 @@ class MakeTest(rig.ClusterTest):
         make = self.start("make", "make", "-j8", *ON_CLUSTER, *targets, start_new_session=True)
         self.until(lambda: len(list(self.folder.glob("*.pid"))) == self.slots)
         os.killpg(make.pid, signal.SIGINT)
-        self.assertEqual(make.wait(rig.PATIENCE_S), -signal.SIGINT)
+        self.assertEqual(make.wait(PATIENCE_S), -signal.SIGINT)
         for pid in self.folder.glob("*.pid"):
             self.assertRaises(ProcessLookupError, os.kill, int(pid.read_text()), 0)
         self.assertEqual(list(self.folder.glob("*.out")), [], self.logs())

@@ -1,21 +1,21 @@
-#!/usr/bin/python3
 """The names of batches, their owners, and the ends of batches whose reports are gone."""
 import subprocess
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import BUILD, PATIENCE_S
 
 PYTHON = "/usr/bin/python3"  # Debian's interpreter has zmq and protobuf
 
 
-class NamesTest(rig.ClusterTest):
+class NamesTest(ClusterTest):
     def python(self, owner, code):
-        env = {**self.env, "PYTHONPATH": str(rig.BUILD / "python")}
+        env = {**self.env, "PYTHONPATH": str(BUILD / "python")}
         start = ("import fanmill._discovery\n"
                  f"fanmill._discovery.Access.own_name = lambda _: {owner!r}\n"
                  "cluster = fanmill.connect()\n")
         subprocess.run([PYTHON, "-c", start + code],
-                       env=env, cwd=self.folder, check=True, timeout=rig.PATIENCE_S)
+                       env=env, cwd=self.folder, check=True, timeout=PATIENCE_S)
 
     def phases(self):
         return [batch["phase"] for batch in self.objects("list", "--json")]

@@ -1,11 +1,11 @@
-#!/usr/bin/env python3
 """A later stage reads no stale or half-written input."""
 import os
 import signal
 import subprocess
 
-import harness
-from rig import PATIENCE_S, ClusterTest
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import PATIENCE_S
 
 
 class OrderRig(ClusterTest):

@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """A task with --pin runs on CPUs of its own. All processes of these tests have two CPUs."""
 import os
 import signal
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
 
 CPUS = sorted(os.sched_getaffinity(0))[:2]
 APART = sorted(map(str, CPUS))
@@ -22,7 +21,7 @@ def together(count):
     return "--pin", "--array", f"1-{count}", "--shell", meet(count) + SHOW + " # {}"
 
 
-class LocalPinTest(rig.ClusterTest):
+class LocalPinTest(ClusterTest):
     slots = 0
 
     def setUp(self):
@@ -86,7 +85,7 @@ class LocalPinTest(rig.ClusterTest):
         self.assertIn("such as 2/4", self.logs())
 
 
-class ClusterPinTest(rig.ClusterTest):
+class ClusterPinTest(ClusterTest):
     def test_tasks_follow_the_changes_of_the_workers_mask(self):  # R243
         pid = self.fanmill("exec", "sh", "-c", "echo $PPID").stdout.strip()
         for mask in CPUS, [CPUS[1]] * 2, [CPUS[0]] * 2, CPUS:

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Pipelines with --after-each, and retries with more memory, while servers are killed."""
-import harness
-from rig import SERVERS, ClusterTest
+from support import harness
+from support.cluster import SERVERS, ClusterTest
 
 # STAGE NUMBER: each task notes its start and its success. Task 7 of the first stage fails, and the
 # other tasks of that stage wait for the file that the test creates for their block of 20.

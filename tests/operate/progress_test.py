@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """How far a batch is: status, list, wait and the progress line."""
 import os
 import pty
@@ -8,15 +7,16 @@ import select
 import signal
 import time
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import PATIENCE_S
 
 OWNER = pwd.getpwuid(os.geteuid()).pw_name
 NARROW = "BATCH PHASE TASKS OK FAILED OUT AGE HANDLER NAME".split()
 WIDE = NARROW[:-1] + ["SLOTS", "LEFT", "OWNER", "NAME"]
 
 
-class ProgressTest(rig.ClusterTest):
+class ProgressTest(ClusterTest):
     def start_long_batch(self, *options):
         """Returns the number of a running batch that has a forecast."""
         batch = self.submit("--array", "1-9000", *options, "--shell", "sleep 0.2 # {}")
@@ -85,7 +85,7 @@ class ProgressTest(rig.ClusterTest):
         state = self.until(lambda: [each for each in self.objects("list", "--json")
                                     if each["paused"]])[0]
         self.assertIsNone(state["left_s"])
-        self.assertAlmostEqual(state["submitted_unix_s"], time.time(), delta=10 * rig.PATIENCE_S)
+        self.assertAlmostEqual(state["submitted_unix_s"], time.time(), delta=10 * PATIENCE_S)
 
     def test_status_works_while_a_server_does_not_reply(self):
         batch = self.start_long_batch()
@@ -107,7 +107,7 @@ class ProgressTest(rig.ClusterTest):
         line = r"\r\d+/9000  \d+%  \d running  [\d.]+/s  ETA \d+:\d\d"
         self.until(lambda: re.search(line, screen()))
         self.fanmill("cancel", batch)
-        self.assertEqual(self.parts["wait"].wait(rig.PATIENCE_S), 3)
+        self.assertEqual(self.parts["wait"].wait(PATIENCE_S), 3)
         self.until(lambda: "not done" in screen())
         self.assertRegex(screen(), r"\r\x1b\[Kfanmill: batch 1 was cancelled[^\r]*\r\n$")
 

@@ -1,18 +1,18 @@
-#!/usr/bin/env python3
 """The commands need no writable /var/tmp."""
 import json
 import subprocess
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import BUILD
 
 READ_ONLY = ["unshare", "-rm", "sh", "-c", 'mount -t tmpfs -o ro none /var/tmp && exec "$@"', "sh"]
 LARGE = ["--shell", "yes | head -c {}", ":::", "20000000"]
 
 
-class ReadOnlyTest(rig.ClusterTest):
+class ReadOnlyTest(ClusterTest):
     def test_large_outputs_and_a_run_without_a_home_use_tmpdir(self):
-        if subprocess.run([*READ_ONLY, "ls", "-d", self.folder, rig.BUILD]).returncode:
+        if subprocess.run([*READ_ONLY, "ls", "-d", self.folder, BUILD]).returncode:
             self.skipTest("namespaces cannot be made here")
         self.env["TMPDIR"] = self.env.pop("HOME")
         for verb in ["submit", "--wait"], ["run"]:

@@ -1,13 +1,13 @@
-#!/usr/bin/env python3
 """A retry knows the other retries of its batch, and keeps its order and its files."""
-import harness
-import rig
+from support import harness
+from support.cluster import SERVERS, ClusterTest
+from support.harness import PATIENCE_S
 
 MENDED = ("--shell", "test -e ok{} && echo {} > out{}")
 AWAIT_GO = "until test -e go; do sleep 0.02; done"
 
 
-class RetryFamilyTest(rig.ClusterTest):
+class RetryFamilyTest(ClusterTest):
     slots = 4
 
     def touch(self, *names):
@@ -41,7 +41,7 @@ class RetryFamilyTest(rig.ClusterTest):
         self.fanmill("retry", "--wait", 1, code=1)
         self.assertIn("fanmill retry 1", self.fanmill("wait", 1, code=1).stderr)
         held = self.retry("--hold", "2.2")
-        self.restart(*rig.SERVERS)
+        self.restart(*SERVERS)
         self.touch("ok3")
         self.assertEqual(self.printed("results", self.retry(1)), ["3"])
         said = self.fanmill("wait", 1, code=1).stderr
@@ -50,7 +50,7 @@ class RetryFamilyTest(rig.ClusterTest):
         waiting = self.start("retry", "fanmill", "retry", "--wait", "1")
         self.until(lambda: "batch 3: waiting" in (self.folder / "retry.log").read_text())
         self.fanmill("start", held)
-        self.assertEqual(waiting.wait(rig.PATIENCE_S), 1)
+        self.assertEqual(waiting.wait(PATIENCE_S), 1)
         self.assertEqual(self.printed("retry", "--wait", "1.1"), ["1"])
         self.assert_refused(2, "--retry-on requires --retries", "retry", "--retry-on=3", 1)
 
@@ -59,7 +59,7 @@ class RetryFamilyTest(rig.ClusterTest):
         self.touch("ok")
         commands = [self.start(f"retry{at}", "fanmill", "retry", "--wait", "--failed", name)
                     for at, name in enumerate(("1.1", "1", "1", "1", "1.2", "1"))]
-        self.assertEqual({each.wait(rig.PATIENCE_S) for each in commands}, {0}, self.logs())
+        self.assertEqual({each.wait(PATIENCE_S) for each in commands}, {0}, self.logs())
         self.assertCountEqual(self.files("runs")["runs"].split(), "12")
 
     def test_a_new_batch_follows_the_retries_of_a_failed_one(self):  # R191
@@ -157,7 +157,7 @@ class RetryFamilyTest(rig.ClusterTest):
         self.ended(*MENDED, ":::", 1)
         self.submit("--after=1", "cp", "out1", ":::", "copy")
         self.ended("--after=2", "cat", ":::", "copy", code=3)
-        self.restart(*rig.SERVERS)
+        self.restart(*SERVERS)
         self.touch("ok1")
         first, _, last = (self.retry("--cancelled", *words) for words in (["--hold", 1], [2], [3]))
         self.fanmill("start", first)
@@ -273,7 +273,7 @@ class RetryFamilyTest(rig.ClusterTest):
         self.until(lambda: self.fanmill("retry", "--dry-run", 1, code=None).stdout)
         self.fanmill("retry", "--wait", "--env=V=1", 1)
         self.touch("go")
-        self.assertEqual(first.wait(rig.PATIENCE_S), 1)
+        self.assertEqual(first.wait(PATIENCE_S), 1)
         self.assertEqual(self.files("out*"), {"out": "1", "out.task-2": "2"})
 
 

@@ -1,16 +1,16 @@
-#!/usr/bin/env python3
 """fanmill retry repeats tasks with their numbers and values. R158"""
 import random
 
-import harness
-import rig
+from support import harness
+from support.cluster import SERVERS, ClusterTest
+from support.harness import BUILD, PATIENCE_S
 
 # A task prints its numbers and its value, and fails if a file of that name is in $BAD.
 REPORT = 'echo {#} $FANMILL_TASK_ID {}; test ! -e "$BAD"/{}'
 AWAIT_GO = "until test -e go; do sleep 0.02; done"
 
 
-class RetryTest(rig.ClusterTest):
+class RetryTest(ClusterTest):
     def mark_bad(self, name, values):
         (self.folder / name).mkdir()
         for value in values:
@@ -23,7 +23,7 @@ class RetryTest(rig.ClusterTest):
 
     def restart_all(self):
         self.kill("node1")
-        self.restart(*rig.SERVERS)
+        self.restart(*SERVERS)
         self.start_worker("node1", self.slots)
 
     def refuses(self, text, *words):
@@ -92,7 +92,7 @@ class RetryTest(rig.ClusterTest):
             "    assert value.decode() != os.environ['BAD']\n"
             "    return value.upper()\n"
             "fanmill.serve(work)\n")
-        self.fanmill("submit", "--wait", "--env=BAD=b", f"--env=PYTHONPATH={rig.BUILD}/python",
+        self.fanmill("submit", "--wait", "--env=BAD=b", f"--env=PYTHONPATH={BUILD}/python",
                      "--tool", "python3", "tool.py", ":::", "a", "b", "c", code=1)
         self.assertEqual(self.ran("retry", "--wait", "--tag", "--env=BAD=", 1), ["b\tB"])
 
@@ -122,7 +122,7 @@ class RetryTest(rig.ClusterTest):
         retry = self.start("retry", "fanmill", "retry", "--wait", "--cancelled", "1")
         self.until(lambda: "to confirm" in (self.folder / "retry.log").read_text())
         (self.folder / "go").touch()
-        self.assertEqual(retry.wait(rig.PATIENCE_S), 0, self.logs())
+        self.assertEqual(retry.wait(PATIENCE_S), 0, self.logs())
 
     def test_options_stay_unless_they_are_typed(self):
         self.fanmill("submit", "--wait", "--timeout=50ms", "--retries=1", "--retry-delay=0",

@@ -1,8 +1,8 @@
 """Real programs within their memory and their GPU, and the report about them."""
 import json
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
 
 # It holds 20 MiB at a time, and then as many MiB as its argument names.
 RELEASES_PAGES = """
@@ -29,7 +29,7 @@ while ") Z " not in open(f"/proc/{child}/stat").read():
 """
 
 
-class ScarceResourcesTest(rig.ClusterTest):
+class ScarceResourcesTest(ClusterTest):
     slots = 0
 
     def setUp(self):

@@ -5,8 +5,9 @@ import shutil
 import subprocess
 
 import fleet_rig
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import BUILD, PATIENCE_S
 
 # The user database lacks these ids, so the names come from $USER.
 USERS = {"alice": 3000001, "bob": 3000002}
@@ -27,13 +28,13 @@ class KeyTest(fleet_rig.FleetTest):
                             "--key", copy)
 
 
-class UsersTest(rig.ClusterTest):
+class UsersTest(ClusterTest):
     """The worker belongs to Alice."""
     slots = 0
 
     def setUp(self):
         try:
-            subprocess.run([rig.BUILD / "bin/fanmill", "--version"], user=USERS["bob"],
+            subprocess.run([BUILD / "bin/fanmill", "--version"], user=USERS["bob"],
                            group=USERS["bob"], extra_groups=[], capture_output=True, check=True)
         except (OSError, subprocess.CalledProcessError):
             self.skipTest("this user may not run fanmill as another user")
@@ -53,7 +54,7 @@ class UsersTest(rig.ClusterTest):
 
     def bob(self, *words, code=0):
         done = subprocess.run(["fanmill", *words], capture_output=True, text=True,
-                              stdin=subprocess.DEVNULL, timeout=rig.PATIENCE_S, **self.login("bob"))
+                              stdin=subprocess.DEVNULL, timeout=PATIENCE_S, **self.login("bob"))
         self.assertEqual(done.returncode, code, done.stderr)
         return done.stderr
 
@@ -73,7 +74,7 @@ class UsersTest(rig.ClusterTest):
         with open(outer, "r+b", 0) as terminal, open(inner, "r+b", 0) as line:
             terminal.write(answer)
             subprocess.run(["fanmill", "prune", "--keep", "1"], env=self.env, stdin=line,
-                           stderr=line, timeout=rig.PATIENCE_S, check=True)
+                           stderr=line, timeout=PATIENCE_S, check=True)
 
     def test_prune_names_the_owners_of_unread_results(self):  # R109
         for _ in range(4):

@@ -2,8 +2,9 @@
 import signal
 
 import fleet_rig
-import harness
-import rig
+from support import harness
+from support.cluster import SERVERS
+from support.harness import PATIENCE_S
 
 
 class ShutdownTest(fleet_rig.FleetTest):
@@ -21,7 +22,7 @@ class ShutdownTest(fleet_rig.FleetTest):
         self.send(signal.SIGKILL, *servers)
         (self.folder / "go").touch()
         if ending:
-            self.assertEqual(ending.wait(rig.PATIENCE_S), 0, self.logs())
+            self.assertEqual(ending.wait(PATIENCE_S), 0, self.logs())
         self.until((self.state / "controller/shut_down").exists)
         self.up()
         self.assertEqual(self.fanmill("results", 1).stdout, "kept\n")
@@ -32,7 +33,7 @@ class ShutdownTest(fleet_rig.FleetTest):
         self.assertIn("restarted the sink", self.log("ending"))
 
     def test_down_restarts_all_servers_without_a_supervisor(self):
-        self.assert_work_survives(self.begin("down", "--no-restart"), *rig.SERVERS)
+        self.assert_work_survives(self.begin("down", "--no-restart"), *SERVERS)
 
     def test_the_supervisor_restarts_the_ventilator_during_a_shutdown(self):
         self.assert_work_survives(self.begin("shutdown"), "ventilator")
@@ -40,7 +41,7 @@ class ShutdownTest(fleet_rig.FleetTest):
     def test_the_supervisor_continues_after_an_interrupted_down(self):
         ending = self.begin("down")
         ending.terminate()
-        ending.wait(rig.PATIENCE_S)
+        ending.wait(PATIENCE_S)
         self.assert_work_survives(None, "controller", "sink")
 
 
@@ -58,7 +59,7 @@ class WorkflowTest(fleet_rig.FleetTest):
         self.until(lambda: all(map(self.log, ("word", "job", "later", "wait"))))
         self.send(signal.SIGCONT, "controller")
         for command in word, job, later, wait:
-            self.assertEqual(command.wait(rig.PATIENCE_S), 0, self.logs())
+            self.assertEqual(command.wait(PATIENCE_S), 0, self.logs())
         self.assertRegex(self.log("word"), "retrying.*\nsuccess\n$")
         self.assertRegex(self.log("job"), "\n[23]\n$")
 

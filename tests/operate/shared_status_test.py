@@ -1,14 +1,13 @@
-#!/usr/bin/env python3
 """What status, list, wait, cancel and doctor show of a cluster that several batches share."""
 import contextlib
 import os
 import pty
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
 
 
-class SharedStatusTest(rig.ClusterTest):
+class SharedStatusTest(ClusterTest):
     def batch(self, number):
         return self.objects("status", number, "--json")[0]
 

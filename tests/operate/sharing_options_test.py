@@ -1,14 +1,13 @@
-#!/usr/bin/env python3
 """submit, exec and retry with the options for needs, priority, limit and order."""
 import json
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
 
 PRINT_GRANT = ("sh", "-c", "echo $OMP_NUM_THREADS/$CUDA_VISIBLE_DEVICES/$ROCR_VISIBLE_DEVICES")
 
 
-class SharingOptionsTest(rig.ClusterTest):
+class SharingOptionsTest(ClusterTest):
     def wait(self, batch, code=0):
         self.fanmill("wait", batch, code=code)
 

@@ -6,12 +6,13 @@ import shutil
 import signal
 import subprocess
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import PATIENCE_S, ROOT
 
 DETACHED = ["--cluster", "fanmill exec --script --detach --stamped",
             "--cluster-status", "fanmill status --word", "--cluster-cancel", "fanmill-cancel"]
-UNPACKED = rig.ROOT / "build-tools/usr"  # by .ci/run
+UNPACKED = ROOT / "build-tools/usr"  # by .ci/run
 PYTHON = {"PYTHONPATH": f"{UNPACKED}/lib/python3/dist-packages"}
 SNAKEMAKE = shutil.which("snakemake", path=f"{UNPACKED}/bin:{os.environ['PATH']}")
 SNAKEFILE = """
@@ -29,7 +30,7 @@ rule endless:
 """
 
 
-class SnakemakeTest(rig.ClusterTest):
+class SnakemakeTest(ClusterTest):
     def snakemake(self, *words):
         (self.folder / "Snakefile").write_text(SNAKEFILE)
         # With CI, Snakemake checks its jobs each second instead of every ten.
@@ -38,7 +39,7 @@ class SnakemakeTest(rig.ClusterTest):
                           start_new_session=True)
 
     def assert_one_job_fails(self, snakemake):
-        self.assertEqual(snakemake.wait(rig.PATIENCE_S), 1, self.logs())
+        self.assertEqual(snakemake.wait(PATIENCE_S), 1, self.logs())
         self.assertEqual((self.folder / "good.txt").read_text(), "hello from batch N\n")
         log = (self.folder / "snakemake.log").read_text()
         self.assertIn("Error in rule bad", log)
@@ -54,7 +55,7 @@ class SnakemakeTest(rig.ClusterTest):
         snakemake = self.snakemake("endless.txt", *DETACHED)
         self.until((self.folder / "pid").exists)
         os.killpg(snakemake.pid, signal.SIGINT)
-        snakemake.wait(rig.PATIENCE_S)
+        snakemake.wait(PATIENCE_S)
         self.fanmill("wait", 1, code=3)
         # The worker reaps an orphan later, and a dead process has no command line.
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):

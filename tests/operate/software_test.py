@@ -3,8 +3,8 @@ import random
 import shutil
 
 import driver_rig
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
 
 ENV = ("--software", "env")
 MISSING_MODULE = "echo 'ModuleNotFoundError: No module named x' >&2; exit 1"
@@ -18,7 +18,7 @@ def write_environment(folder, word):
     (folder / "bin/tool").chmod(0o755)
 
 
-class SoftwareTest(rig.ClusterTest):
+class SoftwareTest(ClusterTest):
     slots = 0
 
     def setUp(self):

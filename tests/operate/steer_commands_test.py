@@ -1,17 +1,17 @@
-#!/usr/bin/env python3
 """fanmill cancel, pause, resume and prune, with names of batches and tasks."""
 import json
 import os
 import signal
 
-import harness
-import rig
+from support import harness
+from support.cluster import SERVERS, ClusterTest
+from support.harness import PATIENCE_S
 
 # The task leaves its process id in N.pid, and runs until the file `go` exists.
 WAITS = "echo $$ > {#}.tmp; mv {#}.tmp {#}.pid; until [ -e go ]; do sleep 0.05; done #"
 
 
-class SteerCommandsTest(rig.ClusterTest):
+class SteerCommandsTest(ClusterTest):
     def pid_of(self, task):
         path = self.folder / f"{task}.pid"
         self.until(path.exists)
@@ -77,7 +77,7 @@ class SteerCommandsTest(rig.ClusterTest):
         self.assertTrue(self.status_of(batch)["paused"])
         running = self.started()
         (self.folder / "go").touch()
-        for role in rig.SERVERS:
+        for role in SERVERS:
             self.restart(role)
             # The worker has had free slots if another batch has run.
             self.fanmill("submit", "--wait", "--array", "1-4", "true")
@@ -100,7 +100,7 @@ class SteerCommandsTest(rig.ClusterTest):
         self.assertIn("no ventilator answered", self.fanmill("ps", code=5).stderr)
         self.assertEqual([each.poll() for each in commands], [None, None], self.logs())
         self.start_server("ventilator")
-        self.assertEqual([each.wait(rig.PATIENCE_S) for each in commands], [0, 0], self.logs())
+        self.assertEqual([each.wait(PATIENCE_S) for each in commands], [0, 0], self.logs())
         self.until(lambda: self.status_of(batch)["paused"])
         self.fanmill("start", "last")
         results = self.objects("results", other, "-k", "--json", code=1)

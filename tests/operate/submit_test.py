@@ -1,14 +1,14 @@
-#!/usr/bin/env python3
 """The options of submit and run that steer a batch: --halt, lists in --array, and costs."""
 import shutil
 import subprocess
 import unittest
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import PATIENCE_S
 
 
-class SubmitTest(rig.ClusterTest):
+class SubmitTest(ClusterTest):
     slots = 1
 
     def printed(self, *words, code=0):
@@ -56,7 +56,7 @@ class SubmitTest(rig.ClusterTest):
             endless = self.start("yes", "yes", stdout=subprocess.PIPE)
             submit = self.start("submit", "fanmill", "submit", *words, stdin=endless.stdout,
                                 stderr=subprocess.PIPE, text=True)
-            errors = submit.communicate(timeout=rig.PATIENCE_S)[1]
+            errors = submit.communicate(timeout=PATIENCE_S)[1]
             self.assertEqual(submit.returncode, code, errors)
             self.assertIn(text, errors)
             self.kill("yes")

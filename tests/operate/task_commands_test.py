@@ -1,14 +1,14 @@
-#!/usr/bin/env python3
 """fanmill ps, logs and results, for single tasks."""
 import subprocess
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import PATIENCE_S
 
 WAIT = "until [ -e go ]; do sleep 0.05; done"
 
 
-class TaskCommandsTest(rig.ClusterTest):
+class TaskCommandsTest(ClusterTest):
     def go(self):
         (self.folder / "go").touch()
 
@@ -61,7 +61,7 @@ class TaskCommandsTest(rig.ClusterTest):
         self.assertEqual((so_far.stdout, so_far.stderr), ("one\n", "warning\n"))
         self.restart("ventilator")
         self.go()
-        self.assertEqual(logs.wait(rig.PATIENCE_S), 1, self.text("err"))
+        self.assertEqual(logs.wait(PATIENCE_S), 1, self.text("err"))
         self.assertEqual(self.text("out"), "one\ntwo\n")
         self.assertEqual(self.text("err").splitlines().count("warning"), 1)
         self.assertIn("task 1: exit code 4", self.text("err"))
@@ -73,9 +73,9 @@ class TaskCommandsTest(rig.ClusterTest):
         logs = self.follow(f"{batch}.1")
         self.until(lambda: (self.folder / "err").stat().st_size >= 5000000)
         self.go()
-        self.assertEqual(logs.wait(rig.PATIENCE_S), 0)
+        self.assertEqual(logs.wait(PATIENCE_S), 0)
         results = subprocess.run(["fanmill", "results", str(batch)], env=self.env, check=True,
-                                 capture_output=True, timeout=rig.PATIENCE_S)
+                                 capture_output=True, timeout=PATIENCE_S)
         self.assertEqual(len(results.stdout), 10000000)
         self.assertTrue((self.folder / "out").read_bytes() == results.stdout)
         self.assertTrue((self.folder / "err").read_bytes().endswith(results.stderr))
@@ -86,7 +86,7 @@ class TaskCommandsTest(rig.ClusterTest):
         logs = self.follow(f"{batch}.1")
         self.until(lambda: self.text("out") == "first\n")
         self.go()
-        self.assertEqual(logs.wait(rig.PATIENCE_S), 0)
+        self.assertEqual(logs.wait(PATIENCE_S), 0)
         self.assertEqual(self.text("out"), "first\nsecond attempt\n")
         self.assertRegex(self.text("err"), "has started again|has ended with another output")
 
@@ -95,7 +95,7 @@ class TaskCommandsTest(rig.ClusterTest):
         logs = self.follow(f"{batch}.1")
         self.until(lambda: self.text("out") == "one\n")
         self.fanmill("cancel", batch)
-        self.assertEqual(logs.wait(rig.PATIENCE_S), 3, self.text("err"))
+        self.assertEqual(logs.wait(PATIENCE_S), 3, self.text("err"))
 
     def test_a_log_of_the_cluster_outranks_a_task_of_the_same_name(self):
         self.env["FANMILL_STATE"] = str(self.folder / "state")

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The CPU time and the peak memory of real tasks in every output, and the ends that Python sees."""
 import csv
 import json
@@ -8,8 +7,9 @@ import subprocess
 import sys
 import textwrap
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import BUILD, PATIENCE_S
 
 MIB = 1 << 20
 PYTHON = "/usr/bin/python3"  # Debian's interpreter has zmq and protobuf
@@ -23,7 +23,7 @@ sys.exit(int(sys.argv[1]) == 201)
 """
 
 
-class UsageTest(rig.ClusterTest):
+class UsageTest(ClusterTest):
     def setUp(self):
         super().setUp()
         (self.folder / "work.py").write_text(WORK)
@@ -44,10 +44,10 @@ class UsageTest(rig.ClusterTest):
     def python(self, text):
         """Runs the text beside a connection `cluster`, and returns the JSON that it prints."""
         script = ("import fanmill, json\n"
-                  f"cluster = fanmill.connect(patience={rig.PATIENCE_S})\n{textwrap.dedent(text)}")
+                  f"cluster = fanmill.connect(patience={PATIENCE_S})\n{textwrap.dedent(text)}")
         done = subprocess.run([PYTHON, "-c", script], cwd=self.folder, capture_output=True,
-                              env={**self.env, "PYTHONPATH": str(rig.BUILD / "python")}, text=True,
-                              timeout=rig.PATIENCE_S)
+                              env={**self.env, "PYTHONPATH": str(BUILD / "python")}, text=True,
+                              timeout=PATIENCE_S)
         self.assertEqual(done.returncode, 0, done.stderr)
         return json.loads(done.stdout)
 

@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """No task waits for ever behind a wide one or for more memory, and tools start rarely."""
 import subprocess
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
 
 UNTIL_GO = "until [ -e go ]; do sleep 0.05; done"
 GROW = "import sys, time; held = b'x' * (int(sys.argv[1]) << 20); time.sleep(1)"
@@ -17,7 +16,7 @@ for line in sys.stdin:
 """
 
 
-class ReservedRoom(rig.ClusterTest):
+class ReservedRoom(ClusterTest):
     slots = 4
 
     def block_wide_task(self, then):
@@ -43,7 +42,7 @@ class ReservedRoom(rig.ClusterTest):
         self.assertEqual(self.fanmill("results", 1).stdout, "inner\n")
 
 
-class SmallWorker(rig.ClusterTest):
+class SmallWorker(ClusterTest):
     slots = 1
 
     def start_worker(self, name, slots, *options):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A worker receives the signals of schedulers and of a terminal."""
 import contextlib
 import itertools
@@ -7,8 +6,9 @@ import pathlib
 import signal
 from signal import SIGCONT, SIGINT, SIGKILL, SIGSTOP, SIGTERM, SIGUSR1, SIGUSR2, SIGXCPU
 
-import harness
-import rig
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import PATIENCE_S
 
 # The first attempt of a task waits until the test opens the pipe `go`. Each prints its number.
 WAIT = "[ $FANMILL_ATTEMPT != 1 ] || { echo $$ >pid; true <go; }; echo $FANMILL_ATTEMPT # {}"
@@ -54,7 +54,7 @@ def send(number, *pids):
             os.kill(pid, number)
 
 
-class WorkerSignals(rig.ClusterTest):
+class WorkerSignals(ClusterTest):
     slots = 0
 
     def start_job(self, *task, prefix=(), **options):
@@ -88,7 +88,7 @@ class WorkerSignals(rig.ClusterTest):
     def assert_rerun(self, *worker_codes):
         self.start_worker("spare", 1, "--tag", self.tag)
         self.assert_result_of(2)
-        self.assertIn(self.job.wait(rig.PATIENCE_S), worker_codes)
+        self.assertIn(self.job.wait(PATIENCE_S), worker_codes)
 
     def test_a_stop_signal_to_all_processes_voids_the_attempt(self):  # R66, R103
         for number, *task in ((SIGINT, "--shell", TRAP + WAIT), (SIGXCPU, "--shell", WAIT),
@@ -204,7 +204,7 @@ class WorkerSignals(rig.ClusterTest):
         self.await_drain()
         self.let_task_end()
         self.assert_result_of(1)
-        self.assertEqual(self.job.wait(rig.PATIENCE_S), 0)
+        self.assertEqual(self.job.wait(PATIENCE_S), 0)
 
     def test_a_task_keeps_its_result_after_ctrl_c(self):  # R66
         keyboard, terminal = (self.enterContext(open(fd, "wb", 0)) for fd in os.openpty())

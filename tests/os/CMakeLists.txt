@@ -8,7 +8,5 @@ add_test(NAME os_test COMMAND os_test)
 if(NOT FANMILL_SANITIZE)
   add_executable(without_calls without_calls.cc)
   target_include_directories(without_calls PRIVATE ${PROJECT_SOURCE_DIR})
-  add_test(NAME old_kernel_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/old_kernel_test.py
-    ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  set_tests_properties(old_kernel_test PROPERTIES TIMEOUT 180 LABELS cluster)
+  add_python_test(old_kernel_test old_kernel_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 endif()

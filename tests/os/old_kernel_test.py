@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The programs under a seccomp filter that makes system calls fail, as on an old kernel.
 Usage: old_kernel_test.py BIN_DIR [TEST...]"""
 import contextlib
@@ -10,10 +9,10 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
-import harness
+from support import harness
+from support.harness import until
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
 SSH_MOCK = str(pathlib.Path(__file__).resolve().parent.parent / "deploy" / "ssh-mock.sh")
@@ -54,11 +53,7 @@ def is_alive(pid):
 
 
 def wait_until(condition):
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not condition():
-        if time.monotonic() > deadline:
-            raise AssertionError("the condition did not become true in time")
-        time.sleep(0.01)
+    until(condition, patience_s=PATIENCE_SECONDS)
 
 
 class Case(unittest.TestCase):

@@ -12,7 +12,5 @@ target_link_libraries(sample_pages PRIVATE made_batch)
 
 # The two commands that write it, with real tasks.
 if(NOT FANMILL_SANITIZE)
-  add_test(NAME html_report_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/html_report_test.py
-           ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  set_tests_properties(html_report_test PROPERTIES TIMEOUT 180 LABELS cluster)
+  add_python_test(html_report_test html_report_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 endif()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`fanmill report --html` and `fanmill run --report html` with real tasks.
 
   html_report_test.py FOLDER_OF_THE_PROGRAMS
@@ -11,10 +10,10 @@ import re
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
-import harness
+from support import harness
+from support.harness import until
 
 BIN = os.path.abspath(sys.argv[1])
 PATIENCE_S = 90
@@ -84,10 +83,7 @@ class ClusterTest(PageTest):
         return self.text()
 
     def await_report(self, batch, words):
-        deadline = time.monotonic() + PATIENCE_S
-        while words not in (text := self.report(batch)):
-            self.assertLess(time.monotonic(), deadline, text)
-            time.sleep(0.02)
+        until(lambda: words in self.report(batch), self.text, PATIENCE_S)
 
     def test_the_page_follows_a_batch_until_its_results_are_deleted(self):
         self.addCleanup(self.fanmill, "down", "--now")

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The faults of a pipeline's file, and its limits."""
-import harness
-from rig import PipelineTest, stage, task
+from support import harness
+from support.pipeline import PipelineTest, stage, task
 
 
 def with_x(value: str, run: str = ":", **keys: object) -> str:

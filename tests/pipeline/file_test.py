@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """The meaning of the keys in a pipeline's file."""
 import os
 
-import harness
-from rig import PipelineTest, stage, task
+from support import harness
+from support.pipeline import PipelineTest, stage, task
 
 STRICT = "bash -euo pipefail"
 PROGRAM = r"mkdir -p bin; printf '#!/bin/sh\necho 1\n' >bin/s; chmod +x bin/s"

@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """Logs, goals, --accept and --halt."""
 import json
 
-import harness
-from rig import PipelineTest, stage, task
+from support import harness
+from support.pipeline import PipelineTest, stage, task
 
 MAP = (stage("map", "echo {} >o/{}", None, "o/{}", values=["a", "b c"])
        + stage("end", "cp o/{} e/", "o/{}", "e/{}", values=["a", "b c"]))

@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """The sizes and the costs that `plan` prints, and the order that follows from them."""
 import json
 
-import harness
-from rig import PipelineTest, stage, task
+from support import harness
+from support.pipeline import PipelineTest, stage, task
 
 COPY = stage("copy", "echo {}; head -c5 {} >o/{/}", ["{}", "ref"], "o/{/}", each="in/*")
 FILES = "mkdir in; truncate -s 100 in/a; truncate -s 300 in/b; truncate -s 90000 ref"

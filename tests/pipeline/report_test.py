@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """The report of real runs, and the report that a run with nothing to do keeps."""
 import json
 from typing import Any
 
-import harness
-from rig import PipelineTest, stage
+from support import harness
+from support.pipeline import PipelineTest, stage
 
 COPY = stage("copy", "cp {} {/}.out", "{}", "{/}.out", each="in/*")
 INPUTS = "mkdir in; echo a > in/a; echo bbb > in/b"

@@ -1,9 +1,9 @@
-#!/usr/bin/env python3
 """A second run repeats what has changed, and nothing else."""
 import shutil
 
-import harness
-from rig import ROOT, PipelineTest, stage, task
+from support import harness
+from support.harness import ROOT
+from support.pipeline import PipelineTest, stage, task
 
 RECORD = ".fanmill/p.toml.record"
 SOURCES = "mkdir in; echo 1 >in/a; echo 2 >in/b"

@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """The order of a run, its failures and interruptions, and its report."""
 import json
 import signal
 
-import harness
-from rig import PipelineTest, stage, task
+from support import harness
+from support.pipeline import PipelineTest, stage, task
 
 AWAIT_GO = "until [ -e $TOP/go ] || [ ! -e $TOP ]; do sleep 0.02; done"
 HELD = (stage("a", "echo a; :>a", None, "a")

@@ -1,8 +1,6 @@
 """The keys `software` and `container`, with `plan` and `run`."""
-
-import harness
-import rig
-from rig import stage, task
+from support import harness
+from support.pipeline import PipelineTest, stage, task
 
 ENVIRONMENT = """mkdir -p env/conda-meta env/bin
 printf '#!/bin/sh\\necho one\\n' > env/bin/tool; chmod +x env/bin/tool
@@ -11,7 +9,7 @@ EDIT = "sed -i s/one/two/ $TOP/work/env/bin/tool"
 USER = stage("a", "tool > a", returns="a", software="env")
 
 
-class SoftwareTest(rig.PipelineTest):
+class SoftwareTest(PipelineTest):
     def test_only_changed_content_repeats_a_stage(self):
         self.begin(USER + stage("b", "touch b", returns="b"), ENVIRONMENT)
         self.assert_runs(2)

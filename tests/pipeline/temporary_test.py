@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """Temporary products go when their readers have succeeded, and come back for a reader."""
 import json
 
-import harness
-from rig import PipelineTest, stage, task
+from support import harness
+from support.pipeline import PipelineTest, stage, task
 
 SOURCES = "mkdir in; echo 1 >in/a; echo 2 >in/b"
 COUNT = "echo >>$TOP/count; wc -l <$TOP/count"  # Each call prints another number.

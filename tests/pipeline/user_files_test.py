@@ -1,11 +1,11 @@
-#!/usr/bin/env python3
 """No run destroys the user's bytes, or leaves them out of an input without a true notice."""
 import os
 import shutil
 import tempfile
 
-import harness
-from rig import ROOT, PipelineTest, stage
+from support import harness
+from support.harness import ROOT
+from support.pipeline import PipelineTest, stage
 
 SUM = stage("sum", "cat d/*.csv >t", "d/*.csv", "t")
 CONVERT = stage("conv", "cp {} {.}.csv", "{}", "{.}.csv", each="d/*.tsv")

@@ -1,12 +1,11 @@
-#!/usr/bin/python3
 """submit(), and the results, the report and the cancellation of a batch."""
 import itertools
 import json
 
 import fanmill
-import harness
 import rig
 from functions import act, same
+from support import harness
 
 
 class Batch(rig.LocalTest):

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """How connect() finds a cluster, and what it refuses."""
 import os
 import socket
@@ -8,9 +7,9 @@ import unittest
 from unittest import mock
 
 import fanmill
-import harness
 import rig
 from fanmill._discovery import Access, find_cluster
+from support import harness
 
 
 class Package(unittest.TestCase):

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Runs CPython's tests of ProcessPoolExecutor on fanmill.Executor, from the installed package.
 
 Arguments select tests by their names.
@@ -16,8 +15,8 @@ import unittest
 
 import fanmill
 import foreign
-import harness
 import rig
+from support import harness
 
 PACKAGE = "test.test_concurrent_futures"
 TESTS_MIN = 1 if sys.argv[1:] else 44

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The dialer, with a plain socket in place of the door (R228)."""
 import concurrent.futures
 import os
@@ -8,10 +7,10 @@ import sys
 import threading
 from unittest import mock
 
-import harness
 import rig
 from fanmill import _dialer
 from fanmill._errors import Unavailable
+from support import harness
 
 
 def receive(source, size=-1):

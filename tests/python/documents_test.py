@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Runs the Python programs of examples/, the manual and proto/PROTOCOL.md."""
 import importlib.util
 import math
@@ -8,22 +7,23 @@ import sys
 
 from PIL import Image
 
-import harness
 import rig
+from support import harness
+from support.harness import ROOT
 
 
 def programs(document):
-    return re.findall(r"(?s)```python\n(.*?)```", (rig.ROOT / document).read_text())
+    return re.findall(r"(?s)```python\n(.*?)```", (ROOT / document).read_text())
 
 
 def example(name, *arguments, **options):
-    return rig.run(rig.ROOT / "examples" / f"{name}.py", *arguments, **options)
+    return rig.run(ROOT / "examples" / f"{name}.py", *arguments, **options)
 
 
 class Documents(rig.Test):
     def test_the_smallest_client(self):
         parts = self.enterContext(rig.Parts(self.folder))
-        rig.run("protoc", f"-I{rig.ROOT}/proto", f"--python_out={self.folder}", "fanmill.proto")
+        rig.run("protoc", f"-I{ROOT}/proto", f"--python_out={self.folder}", "fanmill.proto")
         client, = programs("proto/PROTOCOL.md")
         done = rig.run(*self.script(client), parts.address, parts.key)
         self.assertEqual(sorted(done.stdout.splitlines()),
@@ -31,7 +31,7 @@ class Documents(rig.Test):
 
     def test_the_programs_of_the_manual_print_what_their_comments_show(self):
         self.enterContext(rig.Parts(self.folder))
-        pages = rig.ROOT.glob("docs/reference/*.md")
+        pages = ROOT.glob("docs/reference/*.md")
         texts = {text.split()[1]: text for page in pages for text in programs(page)}
         for name, text in texts.items():
             self.script(text, name)
@@ -64,7 +64,7 @@ class Documents(rig.Test):
         self.assertAlmostEqual(float(estimate), math.pi, delta=0.016)
 
     def test_parameter_sweep(self):
-        done = example("parameter_sweep", input=(rig.ROOT / "examples/throws.csv").read_text())
+        done = example("parameter_sweep", input=(ROOT / "examples/throws.csv").read_text())
         lines = done.stdout.splitlines()
         self.assertEqual((len(lines), lines[2]), (7, f"30,45,0,{30**2 / 9.81:.1f}"))
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Executor and the joblib backend below scikit-learn, Dask, asyncio and pandas."""
 import asyncio
 import concurrent.futures
@@ -10,8 +9,8 @@ import unittest
 from unittest import mock
 
 import fanmill
-import harness
 import rig
+from support import harness
 
 
 def needs(module):

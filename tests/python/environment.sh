@@ -4,8 +4,7 @@
 #   environment.sh BUILD_DIR 3.14 TEST...    with this version from conda-forge, PyTorch, JAX and other libraries
 set -eu
 [ $# -ge 3 ] || { sed -n '2,4s/^# //p' "$0" >&2; exit 2; }
-PYTHONPATH=$(cd "$1/python" && pwd)
-export PYTHONPATH
+build=$1
 python=$2
 
 case $2 in
@@ -25,6 +24,7 @@ shift 2
 failed=
 for test; do
   echo "${test##*/}"
-  timeout 1800 "$python" "$test" --quiet </dev/null || failed="$failed ${test##*/}"
+  timeout 1800 "$(dirname "$0")/../run" --build "$build" --python "$python" "$test" --quiet </dev/null ||
+    failed="$failed ${test##*/}"
 done
 [ -z "$failed" ] || { echo "FAILED with $("$python" --version):$failed"; exit 1; }

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The program's assignments to its modules reach the calls, or else each affected call is loud."""
 import argparse
 import logging
@@ -8,10 +7,10 @@ import sys
 import warnings
 
 import executor_rig
-import harness
 import numpy
 import rig
 from executor_rig import call, values
+from support import harness
 
 CONFIG = """
     LIMIT = 1

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """fanmill.Executor on a shared cluster: workers without the client's files, and deaths."""
 import concurrent.futures
 import contextlib
@@ -14,8 +13,9 @@ import unittest.mock
 
 import fanmill
 import numpy
-import harness
 import rig
+from support import harness
+from support.harness import ROOT
 
 
 class SharedTest(rig.Test):
@@ -62,7 +62,7 @@ class Workers(SharedTest):
 
     def test_needs_none_of_the_files_of_the_client(self):
         home, own = self.write_package()
-        hidden = [home, self.folder / "tmp", rig.BUILD / "python", rig.ROOT / "python",
+        hidden = [home, self.folder / "tmp", rig.BUILD / "python", ROOT / "python",
                   *importlib.import_module("cloudpickle").__path__]
         hide = "".join(f"mount -t tmpfs none '{folder}'; " for folder in hidden) + 'exec "$@"'
         hidden[1].mkdir()

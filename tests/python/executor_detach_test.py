@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The calls of an Executor on a shared cluster while its program sleeps, and after its end."""
 import concurrent.futures
 import dataclasses
@@ -12,9 +11,9 @@ import time
 import executor_rig
 import fanmill
 import numpy
-import harness
 import rig
 from executor_rig import call
+from support import harness
 
 CALLS = 30
 MODEL = None

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Edits a program at random between its calls, and compares each result with a direct call.
 
 The program is a series of cells that run in this main module, as in a notebook. A failure prints
@@ -11,8 +10,8 @@ import random
 
 import executor_rig
 import fanmill
-import harness
 import rig
+from support import harness
 
 FIRST_SEED, LAST_SEED = map(int, os.environ.get("SEEDS", "0-1").split("-"))
 STEPS = 90

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Futures as the arguments of an Executor's calls."""
 import concurrent.futures
 import functools
@@ -11,9 +10,9 @@ import types
 import executor_rig
 import fanmill
 import numpy
-import harness
 import rig
 from executor_rig import call, values
+from support import harness
 
 PARENT = None
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """An Executor on two hosts that share no folder with the program or with each other."""
 import glob
 import importlib
@@ -12,9 +11,9 @@ import time
 import executor_rig
 import fanmill
 import numpy
-import harness
 import rig
 from executor_rig import HOSTS, call, needs, values
+from support import harness
 
 
 def on_both_hosts(pool, folder, function):

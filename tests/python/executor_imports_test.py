@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The import hooks of an Executor never fail an import. Stand-ins replace the large libraries."""
 import importlib.util
 import os
@@ -6,9 +5,9 @@ import sys
 import warnings
 
 import executor_rig
-import harness
 import rig
 from executor_rig import call
+from support import harness
 
 # Like PyTorch, it has its functions before it can answer them, and imports other libraries.
 TORCH = """

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Imports each real library of the table of settings in each order. Only `.ci/run --full` runs it.
 
 Each order needs a new process, which imports the library again.
@@ -7,9 +6,9 @@ import importlib.util
 import subprocess
 
 import executor_rig
-import harness
 import rig
 from fanmill._futures.values import settings
+from support import harness
 
 # Each library has a statement that changes a setting, and an expression that depends on it.
 LIBRARIES = {

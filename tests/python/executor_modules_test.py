@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The calls of an Executor after the program has edited its modules, or has assigned to them."""
 import functools
 import importlib
@@ -8,9 +7,9 @@ import sys
 import cloudpickle
 import executor_rig
 import fanmill
-import harness
 import rig
 from executor_rig import call, needs, values
+from support import harness
 
 LOW = """
     def number(*_): return {0}

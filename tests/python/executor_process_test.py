@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The arguments, the version and the global random generators of the processes of an Executor."""
 import random
 import sys
@@ -7,9 +6,9 @@ import warnings
 
 import executor_rig
 import fanmill
-import harness
 import rig
 from executor_rig import call, needs, values
+from support import harness
 
 OPTIONS = """
     import argparse, sys

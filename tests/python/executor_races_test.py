@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """fanmill.Executor with interrupts, late replies, blocked iterators and odd modules."""
 import atexit
 import concurrent.futures
@@ -12,9 +11,9 @@ import threading
 import time
 
 import fanmill
-import harness
 import rig
 from executor_rig import PrivateTest, SharedTest, call, values
+from support import harness
 
 
 class Private(PrivateTest):

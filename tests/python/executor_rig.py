@@ -7,7 +7,6 @@ import importlib
 import importlib.util
 import itertools
 import os
-import pathlib
 import subprocess
 import sys
 import textwrap
@@ -18,6 +17,7 @@ import warnings
 
 import fanmill
 import rig
+from support.harness import ROOT
 
 HOSTS = ("h1", "h2")
 
@@ -140,8 +140,7 @@ class HostsTest(SharedTest):
         list(self.cluster.map("noop", [""], on=host, timeout=rig.LONG_S))
 
     def _prefix(self, host, home=None):
-        hidden = (self.home, self.tmp, rig.BUILD / "python", rig.ROOT / "python",
-                  pathlib.Path(__file__).resolve().parent)
+        hidden = (self.home, self.tmp, rig.BUILD / "python", ROOT / "python", ROOT / "tests")
         steps = ["cd /", f"hostname {host}", *(f"mount -t tmpfs none '{each}'" for each in hidden),
                  *([f"cp -r '{home}/.' '{self.home}'"] if home else []), 'exec "$@"']
         return ["unshare", "--map-root-user", "--mount", "--uts",

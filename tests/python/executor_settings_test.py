@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The calls of an Executor after the program has changed a setting of a library."""
 import concurrent.futures
 import contextlib
@@ -12,8 +11,8 @@ import time
 import warnings
 
 import executor_rig
-import harness
 from executor_rig import call, needs, values
+from support import harness
 
 
 def seventh(*_):

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """An Executor that lives long: it frees disk and memory, renews processes, and uses new workers."""
 import collections
 import concurrent.futures
@@ -11,9 +10,9 @@ import weakref
 import executor_rig
 import fanmill
 import numpy
-import harness
 import rig
 from executor_rig import bytes_in, call, needs, values
+from support import harness
 
 MIB = 1 << 20
 SINK_BYTES = 16 * MIB

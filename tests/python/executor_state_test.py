@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The state that a call of an Executor sees: globals, copies, generators, files and variables."""
 import functools
 import gc
@@ -17,12 +16,12 @@ import cloudpickle
 import executor_rig
 import fanmill
 import numpy
-import harness
 import rig
 from fanmill._futures.messages import Pack, Style
 from fanmill._futures.tool import copies
 from fanmill._futures.tool.writes import Witness
 from executor_rig import call, needs, values
+from support import harness
 
 CONFIG = {"model": "small", "cut": 1}
 CACHE = {}

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Watches and steers single calls of an Executor: their output, their end and their needs."""
 import concurrent.futures
 import contextlib
@@ -15,9 +14,9 @@ from multiprocessing import shared_memory
 
 import executor_rig
 import fanmill
-import harness
 import rig
 from executor_rig import call, needs, values
+from support import harness
 
 MODEL = None
 

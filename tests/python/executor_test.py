@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """fanmill.Executor with a private cluster. This file is the main module, so it travels by value."""
 import concurrent.futures
 import contextlib
@@ -23,8 +22,8 @@ import unittest.mock
 import cloudpickle
 import fanmill
 import numpy
-import harness
 import rig
+from support import harness
 
 LIMIT = 0.5
 COUNT = 0

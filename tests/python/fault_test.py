@@ -1,11 +1,10 @@
-#!/usr/bin/python3
 """The client while parts of its cluster die."""
 import itertools
 
 import fanmill
-import harness
 import rig
 from functions import same
+from support import harness
 
 
 class Faults(rig.Test):

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Files, references, and values above 1 MiB (R175, R176, R177, R178, R179)."""
 import os
 import random
@@ -6,9 +5,9 @@ import tempfile
 import unittest
 
 import fanmill
-import harness
 import rig
 from functions import read_files, same
+from support import harness
 
 NOISE = random.Random(1).randbytes((3 << 20) + 1)  # it travels plain
 TEXT = b"a worker compresses this\n" * 100_000

@@ -1,11 +1,10 @@
-#!/usr/bin/python3
 """The client's flows, without sockets and without a real clock (R246 to R249)."""
 import random
 import unittest
 
-import harness
 from fanmill import fanmill_pb2 as pb
 from fanmill._flow import FRAMES_MAX, WINDOW_BYTES_FIRST, Inflow, Outflow, has_flows
+from support import harness
 
 LARGE = random.Random(1).randbytes(300_000)
 

@@ -2,7 +2,7 @@
 import importlib
 import sys
 
-import harness
+from support import harness
 
 
 def import_or_skip(module, package):

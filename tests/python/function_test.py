@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Programs whose results could differ from those of a plain loop without a message."""
 import importlib
 import inspect
@@ -7,9 +6,9 @@ import sys
 import warnings
 
 import fanmill
-import harness
 import rig
 from functions import act, refill, same
+from support import harness
 
 MODEL = """
     import os

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Runs joblib's tests of its backend loky on the backend "fanmill", from the installed package.
 
 It runs one variant of each test, or with --all each variant. Further arguments go to pytest.
@@ -9,8 +8,8 @@ import sys
 import tempfile
 
 import foreign
-import harness
 import rig
+from support import harness
 
 pytest = foreign.import_or_skip("pytest", "python3-pytest")
 joblib = foreign.import_or_skip("joblib", "python3-joblib")

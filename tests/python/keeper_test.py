@@ -1,12 +1,11 @@
-#!/usr/bin/python3
 """The keeper of local() starts the same parts with the same options as `fanmill up`."""
 import json
 import os
 import pathlib
 
 import fanmill
-import harness
 import rig
+from support import harness
 
 
 def children_of(pid):

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """map() and stream()."""
 import contextlib
 import functools
@@ -11,11 +10,11 @@ import time
 import urllib.parse
 
 import fanmill
-import harness
 import rig
 from fanmill import fanmill_pb2 as pb
 from fanmill._result import ResultDecoder
 from functions import act, same, surroundings
+from support import harness
 
 
 class Map(rig.LocalTest):

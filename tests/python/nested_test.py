@@ -1,11 +1,10 @@
-#!/usr/bin/python3
 """Tasks that call their own cluster."""
 import subprocess
 
 import fanmill
-import harness
 import rig
 from functions import nest
+from support import harness
 
 
 class Nested(rig.LocalTest):

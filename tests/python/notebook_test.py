@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Executor in a real Jupyter kernel."""
 import collections
 import contextlib
@@ -11,8 +10,8 @@ import tempfile
 import textwrap
 
 import foreign
-import harness
 import rig
+from support import harness
 
 os.environ["PYDEVD_DISABLE_FILE_VALIDATION"] = "1"  # hides a warning of the debugger
 jupyter = foreign.import_or_skip("jupyter_client.manager", "python3-ipykernel")

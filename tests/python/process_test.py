@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Main scripts, forks, threads, signals, and the life of a local cluster."""
 import concurrent.futures
 import os
@@ -9,10 +8,10 @@ import sys
 import venv
 
 import fanmill
-import harness
 import rig
 import zmq
 from functions import same
+from support import harness
 
 HANGS = """
     import os, signal, sys, fanmill

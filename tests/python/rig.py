@@ -1,5 +1,6 @@
-"""Shared code of these tests. To run one: PYTHONPATH=build/python tests/python/map_test.py"""
+"""Clusters for a client that runs in the process of the test."""
 import contextlib
+import functools
 import logging
 import os
 import pathlib
@@ -7,28 +8,23 @@ import subprocess
 import sys
 import tempfile
 import textwrap
-import time
 import unittest
 
 import fanmill
+from support import harness
+from support.cluster import server_command
+from support.harness import ROOT
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+# Tasks import this module too, and do not get the variable FANMILL_BUILD.
 BUILD = pathlib.Path(fanmill.__file__).absolute().parents[2]
 BIN = BUILD / "bin"
 LONG_S = 90
+until = functools.partial(harness.until, patience_s=LONG_S)
 
 for name in [name for name in os.environ if name.startswith("FANMILL_")]:
     del os.environ[name]
-os.environ["PYTHONPATH"] = str(BUILD / "python")
+os.environ["PYTHONPATH"] = f"{BUILD}/python:{ROOT}/tests"
 os.environ["PATH"] = f"{BIN}:{os.path.dirname(sys.executable)}:{os.environ['PATH']}"
-
-
-def until(condition):
-    deadline = time.monotonic() + LONG_S
-    while not (value := condition()):
-        assert time.monotonic() < deadline, "the condition never held"
-        time.sleep(0.01)
-    return value
 
 
 def run(*command, code=0, **options):
@@ -90,17 +86,14 @@ class Parts:
 
     def start(self, role, *options, prefix=(), name=None, slots=2):
         """A further worker needs a `name`, which kill() takes in place of the role."""
-        options += ("--listen" if role == "controller" else "--controller", self.address)
+        command = server_command(role, self.address, self.state)
         if role == "worker":
-            options += ("--slots", str(slots), "--drain-timeout", "0")
-        else:
-            options += ("--state", self.state, "--durability", "os")
-        if role in ("ventilator", "sink"):
-            options += ("--listen", "127.0.0.1:0")
+            command = ["fanmill-worker", "--controller", self.address, "--slots", str(slots),
+                       "--drain-timeout", "0"]
         if role == "sink":
             options += self.sink_options
         self.running[name or role] = subprocess.Popen(
-            [*prefix, f"fanmill-{role}", "--key", self.key, "--log-level", "error", *options])
+            [*prefix, *command, "--key", self.key, "--log-level", "error", *options])
 
     def kill(self, role):
         self.running[role].kill()

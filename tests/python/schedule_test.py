@@ -1,13 +1,12 @@
-#!/usr/bin/python3
 """The packs of an Executor, without a cluster."""
 import random
 import unittest
 
-import harness
 from fanmill._futures.messages import Style
 from fanmill._futures.receivers import MapResults
 from fanmill._futures.schedule import Calls, Job, Schedule
 from fanmill._futures.values.snapshots import Found
+from support import harness
 
 
 def calls(count, item_bytes=9):

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """serve() and the JSON codec, without a worker."""
 import json
 import os
@@ -8,9 +7,9 @@ import subprocess
 import sys
 import unittest
 
-import harness
 import rig
 from fanmill._codec import codec_named
+from support import harness
 
 EVALUATES = [sys.executable, "-c",
              "import fanmill, os, sys; fanmill.serve(lambda code: eval(code))"]

@@ -1,67 +1,17 @@
-#!/usr/bin/python3
 """A client behind a slow link and the door sends and receives each byte once (R246 to R249)."""
 import contextlib
 import os
-import socket
 import subprocess
-import threading
 import time
 
 import fanmill
-import harness
 import rig
+from support import harness
+from support.proxy import UP, SlowLink
 
-UP, DOWN = 0, 1
 BYTES_PER_S = 4e6
 STALL_S = 2.6  # longer than each timer that repeats a request or checks a socket
 INLINE, STORED = 900_000, 1_200_000
-
-
-class SlowLink:
-    """A proxy that counts bytes. All its connections share one rate in each direction."""
-
-    def __init__(self, target):
-        self.bytes = [0, 0]
-        self.events = [[], []]  # each has a count of bytes and an action, which blocks the link
-        self._target = target
-        self._locks = threading.Lock(), threading.Lock()
-        self._sockets = []
-        self._listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self._listener.getsockname()[1]
-        threading.Thread(target=self._accept, daemon=True).start()
-
-    def cut(self):
-        self._end(*self._sockets)
-
-    def close(self):
-        self._end(self._listener, *self._sockets)
-        for each in self._listener, *self._sockets:
-            each.close()
-
-    def _accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                pair = self._listener.accept()[0], socket.create_connection(self._target)
-                self._sockets += pair
-                for way in UP, DOWN:
-                    pair[way].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                    threading.Thread(target=self._copy, args=(way, pair), daemon=True).start()
-
-    def _copy(self, way, pair):
-        with contextlib.suppress(OSError):
-            while data := pair[way].recv(16 << 10):
-                with self._locks[way]:
-                    time.sleep(len(data) / BYTES_PER_S)
-                    self.bytes[way] += len(data)
-                    if self.events[way] and self.bytes[way] > self.events[way][0][0]:
-                        self.events[way].pop(0)[1]()
-                pair[1 - way].sendall(data)
-        self._end(*pair)
-
-    def _end(self, *sockets):
-        for each in sockets:
-            with contextlib.suppress(OSError):
-                each.shutdown(socket.SHUT_RDWR)
 
 
 def stall():
@@ -78,7 +28,8 @@ class FarClient(rig.Test):
             ["fanmill-relay", "--door", "0", "--state", parts.state, "--log-level", "error",
              "--address-file", self.folder / "door"])
         port = int(rig.text_of(self.folder / "door").rpartition(":")[2])
-        self.link = self.enterContext(contextlib.closing(SlowLink(("127.0.0.1", port))))
+        self.link = self.enterContext(
+            contextlib.closing(SlowLink(("127.0.0.1", port), BYTES_PER_S)))
         (parts.state / "door").write_text(f"127.0.0.1:{self.link.port}\n")
         (ticket := self.folder / "ticket").touch(0o600)
         ticket.write_text(rig.run("fanmill", "invite", "bob").stdout)
@@ -89,11 +40,11 @@ class FarClient(rig.Test):
         data = os.urandom(size)
         with fanmill.Executor(1, cluster=self.cluster) as pool:
             pool.submit(int).result(rig.LONG_S)
-            self.link.bytes = [0, 0]
+            self.link.moved = [0, 0]
             self.link.events = [[(size // 2, on_upload)], [(size // 2, on_download)]]
             self.assertTrue(pool.submit(bytes, data).result(rig.LONG_S) == data)
             self.assertEqual(self.link.events, [[], []])
-            return max(self.link.bytes) / size
+            return max(self.link.moved) / size
 
     def restart(self, role):
         self.parts.kill(role)
@@ -108,7 +59,7 @@ class FarClient(rig.Test):
     def test_a_stall_repeats_no_spec(self):
         self.link.events[UP].append((50_000, stall))
         self.cluster.submit(fanmill.Command("true"), [], env={"LARGE": "x" * 100_000})
-        self.assertLess(self.link.bytes[UP], 150_000)
+        self.assertLess(self.link.moved[UP], 150_000)
 
     def test_pieces_survive_a_cut(self):
         self.echo(STORED, self.link.cut, self.link.cut)
@@ -119,7 +70,7 @@ class FarClient(rig.Test):
     def test_an_append_leaves_before_the_iterable_blocks(self):
         def items():
             yield bytes(INLINE)
-            rig.until(lambda: self.link.bytes[UP] > INLINE)
+            rig.until(lambda: self.link.moved[UP] > INLINE)
         self.cluster.submit("noop", items())
 
 

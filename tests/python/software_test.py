@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The options software and container, with a venv that lacks fanmill and cloudpickle (R209)."""
 import importlib
 import os
@@ -11,9 +10,9 @@ import venv
 
 import executor_rig
 import fanmill
-import harness
 import rig
 from executor_rig import call
+from support import harness
 
 
 def make_venv(folder):

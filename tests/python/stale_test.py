@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Files that an earlier batch has yet to bring up to date (R194)."""
 import contextlib
 import logging
@@ -10,8 +9,8 @@ import unittest
 import unittest.mock
 
 import fanmill
-import harness
 import rig
+from support import harness
 
 CAT = fanmill.Command("sh", "-c", 'cat "$FANMILL_FILES"/{}')
 

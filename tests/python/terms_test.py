@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The settings of a batch."""
 import fractions
 import gzip
@@ -8,11 +7,12 @@ import unittest
 import unittest.mock
 
 import fanmill
-import harness
 import rig
 from fanmill._spec import batch_spec
 from fanmill._terms import add_terms
 from functions import act, same
+from support import harness
+from support.harness import ROOT
 
 SHELL = fanmill.Command("sh", "-c", "{}")
 
@@ -33,11 +33,11 @@ class Checks(unittest.TestCase):
         self.assertEqual((order.after, order.after_any, order.after_each), ([5, 7], [6], 8))
 
     def test_both_libraries_have_every_row_of_the_table(self):
-        table = (rig.ROOT / "lib/client/term_table.cc").read_text()
+        table = (ROOT / "lib/client/term_table.cc").read_text()
         rows = re.findall(r'\.name = "--([a-z-]+)"', table)
         self.assertEqual(len(rows), table.count(".write ="))
         fields = dict(re.findall(r'\{"--([a-z-]+)",[^}]*job\.(\w+)',
-                                 (rig.ROOT / "lib/api/arguments.cc").read_text()))
+                                 (ROOT / "lib/api/arguments.cc").read_text()))
         self.assertEqual(fields, {row: row.replace("-", "_") for row in rows}
                          | {"secret": "secrets"})
         options = {*batch_spec.__kwdefaults__, *add_terms.__kwdefaults__, "container"}
@@ -184,7 +184,7 @@ class Terms(rig.LocalTest):
 
     def test_the_example(self):
         (self.folder / "a").write_text("2\n1\n")
-        script = rig.ROOT / "examples/stages.py"
+        script = ROOT / "examples/stages.py"
         self.assertRegex(rig.run(script, "a", cwd=self.folder).stdout, r"^\w{64}  a.sorted.gz\n$")
         self.assertEqual(gzip.decompress((self.folder / "a.sorted.gz").read_bytes()), b"1\n2\n")
         self.assertIn("was cancelled, because batch 2",

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tickets, the door and secrets, from Python."""
 import concurrent.futures
 import json
@@ -7,9 +6,9 @@ import subprocess
 from unittest import mock
 
 import fanmill
-import harness
 import rig
 from fanmill._discovery import find_cluster
+from support import harness
 
 SHELL = fanmill.Command("sh", "-c", "{}")
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The parts of large transfers: names, puts, the window, and buffers beside a pickle (R179)."""
 import contextlib
 import hashlib
@@ -12,7 +11,6 @@ import warnings
 import executor_rig
 import fanmill
 import numpy
-import harness
 import rig
 from executor_rig import call, values
 from fanmill import _pieces, _store_wire, _window, _zstd
@@ -21,6 +19,7 @@ from fanmill._futures.values import buffers
 from fanmill._pieces import PIECE_BYTES
 from fanmill._store import Parcel
 from google.protobuf.message import DecodeError
+from support import harness
 
 MIB = 1 << 20
 NOISE = random.Random(1).randbytes(40 * PIECE_BYTES + 1)

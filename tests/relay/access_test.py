@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Which processes the relay refuses, and what it logs about them."""
 import re
 import resource
@@ -6,9 +5,9 @@ import socket
 import subprocess
 
 import zmq
-
-import harness
-from rig import CONTROL, PORT, RelayTest, own_loopback
+from support import harness
+from support.cluster import own_loopback
+from support.relay import CONTROL, PORT, RelayTest
 
 
 class Access(RelayTest):
@@ -59,7 +58,7 @@ class Access(RelayTest):
         self.assertLess(self.log("relay").count("event=refused"), 25)
 
     def test_refuses_connections_before_it_runs_out_of_descriptors(self):
-        self.start_role("controller")
+        self.start_server("controller")
         self.start_relay(preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256)))
         clients = [self.connect(zmq.DEALER, CONTROL) for _ in range(100)]
         self.until(lambda: "its maximum; raise ulimit -n" in self.log("relay"))
@@ -78,7 +77,7 @@ class Access(RelayTest):
     def test_refuses_a_sink_behind_it(self):
         self.start_relay()
         self.head = self.gateway
-        self.start_role("sink")
+        self.start_server("sink")
         self.assertNotEqual(self.parts["sink"].wait(), 0)
         self.assertIn("start the sink beside the controller", self.log("sink"))
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Each device of the relay at work. R132"""
 import concurrent.futures
 import json
@@ -10,18 +9,20 @@ import signal
 import socket
 
 import zmq
+from support import harness
+from support.cluster import own_loopback
+from support.harness import ROOT
+from support.relay import CONTROL, FACTS, PORT, RESULTS, SIGNAL, RelayTest, envelope, pb
 
-import harness
-from rig import CONTROL, FACTS, PORT, RESULTS, SIGNAL, RelayTest, envelope, own_loopback, pb
-
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/ZEROMQ.md"
+PAGE = ROOT / "docs/ZEROMQ.md"
+UNDER_TSAN = bool(os.environ.get("TSAN_OPTIONS"))
 
 
 class Queue(RelayTest):
     def test_answers_the_client_that_asked(self):
         self.start_all()
         # ThreadSanitizer stalls the I/O thread of each command while it reads the debug symbols.
-        with concurrent.futures.ThreadPoolExecutor(4 if self.env["TSAN_OPTIONS"] else 20) as pool:
+        with concurrent.futures.ThreadPoolExecutor(4 if UNDER_TSAN else 20) as pool:
             outputs = pool.map(
                 lambda n: self.fanmill("submit", "--wait", "echo", "{}", given=f"{n}\n"), range(20))
         self.assertEqual(list(map(int, outputs)), list(range(20)))
@@ -89,7 +90,7 @@ class Forwarder(RelayTest):
 
 class Streamer(RelayTest):
     def test_loses_no_result_and_holds_little(self):
-        if self.env["TSAN_OPTIONS"]:
+        if UNDER_TSAN:
             self.skipTest("ThreadSanitizer multiplies the time and the memory of a large output")
         self.start_all()
         go = self.folder / "go"
@@ -124,7 +125,7 @@ class Streamer(RelayTest):
                 return bool(select.select([connection], [], [], 1)[0])
 
         self.until(lambda: not greets())
-        self.start_role("sink")
+        self.start_server("sink")
         self.start_worker()
         self.assert_each_once(self.submit_echoes(3), 3)
 

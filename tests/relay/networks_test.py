@@ -1,11 +1,10 @@
-#!/usr/bin/python3
 """Three network namespaces: the gateway is in both networks, and forwards no packets. Exits with 77
 (skipped) where namespaces cannot be made."""
 import os
 import subprocess
 
-import harness
-from rig import RelayTest
+from support import harness
+from support.relay import RelayTest
 
 
 def namespace(machine):

@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """Restarts of the relay, and of the parts behind it, in the middle of a batch. R132"""
-import harness
-from rig import RelayTest
+from support import harness
+from support.relay import RelayTest
 
 TASKS = 60
 # So few that a restarted relay usually gives a worker the old port of another one.
@@ -36,7 +35,7 @@ class Restart(RelayTest):
     def test_relay_follows_parts_to_other_ports(self):
         for role in ("controller", "ventilator", "sink"):
             self.kill(role)
-            self.start_role(role)
+            self.start_server(role)
         self.assert_heals()
 
 

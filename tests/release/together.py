@@ -8,12 +8,12 @@ import json
 import os
 import pathlib
 import subprocess
-import time
 import unittest
 
-import harness
 import store
-from year_test import PATIENCE_S, Login, Work
+from year_test import Login, Work
+from support import harness
+from support.harness import until
 
 SITE = pathlib.Path(os.environ["W"])
 # All machines see this folder. It has a lock for each task, and a line for each start.
@@ -228,11 +228,8 @@ class Together(unittest.TestCase):
                 if each["role"] != "worker" and each["state"] == "ready"}
 
     def until(self, condition):
-        give_up = time.monotonic() + PATIENCE_S
-        while not condition():
-            self.assertIsNone(self.work and self.work.process.poll(), "the pipeline has ended")
-            self.assertLess(time.monotonic(), give_up, "the condition never held")
-            time.sleep(0.3)
+        until(lambda: condition() or self.assertIsNone(self.work and self.work.process.poll(),
+                                                       "the pipeline has ended"))
 
     def print_logs(self):
         print("started:", starts())

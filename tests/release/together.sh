@@ -61,4 +61,4 @@ within 180 python3 "$root/tests/objects/store.py"
 
 shift
 [ $# -gt 0 ] || set -- python3 "$root/tests/release/together.py"
-PYTHONPATH=$root/tests/team:$root/tests/objects "$@"
+PYTHONPATH=$root/tests:$root/tests/team:$root/tests/objects "$@"

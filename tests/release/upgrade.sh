@@ -68,8 +68,9 @@ else
   build_last_release "$release"
   copy_build "$release/build" old
 fi
-cp "$checkout"/tests/release/{upgrade_*.py,harness.py} "$copy"
+cp -r "$checkout"/tests/{release/upgrade_*.py,support} "$copy"
 chmod -R a+rX "$copy"
 
 without_skips "$on_hosts" /usr/bin/python3 "$copy/upgrade_story.py"
-without_skips env FANMILL_BUILD="$copy/new" FANMILL_OLD_BIN="$copy/old/bin" "$checkout/tests/team/restart_test.py" -k upgrade
+without_skips env FANMILL_OLD_BIN="$copy/old/bin" "$checkout/tests/run" --build "$copy/new" \
+  "$checkout/tests/team/restart_test.py" -k upgrade

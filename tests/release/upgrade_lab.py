@@ -8,7 +8,8 @@ import pathlib
 import shutil
 import subprocess
 import tempfile
-import time
+
+from support import harness
 
 # upgrade.sh copies both builds beside this file.
 OLD, NEW = (pathlib.Path(__file__).resolve().with_name(name) for name in ("old", "new"))
@@ -97,12 +98,11 @@ def run(line, version=INSTALLED, code=0):
 
 def until(condition, waiting=()):
     """Waits for the condition. The commands in `waiting` must not end meanwhile."""
-    deadline = time.monotonic() + PATIENCE_S
-    while not condition():
+    def check_commands():
         for command in waiting:
             assert command.process.poll() is None, f"the command has ended early:\n{command}"
-        assert time.monotonic() < deadline, "the condition never held"
-        time.sleep(0.2)
+
+    harness.until(lambda: condition() or check_commands(), patience_s=PATIENCE_S)
 
 
 def install(version):

@@ -9,9 +9,9 @@ import pathlib
 import signal
 import unittest
 
-import harness
 import upgrade_lab as lab
 from upgrade_lab import HOME, HOSTS, NEW, OLD, STATE, Command, run
+from support import harness
 
 VALUES = list(range(1, 13))
 WORDS = " ".join(map(str, VALUES))

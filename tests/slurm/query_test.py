@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """squeue, sacct, scancel, sinfo, scontrol and sacctmgr on a real cluster."""
 import os
 import pwd
@@ -7,8 +6,10 @@ import signal
 import socket
 import subprocess
 
-import harness
-from rig import BUILD, PATIENCE_S, SERVERS, SlurmTest
+from rig import SlurmTest
+from support import harness
+from support.cluster import SERVERS
+from support.harness import BUILD, PATIENCE_S
 
 USER = pwd.getpwuid(os.geteuid()).pw_name
 HOST = socket.gethostname()

@@ -1,11 +1,5 @@
 """A real cluster for the commands of `fanmill as-slurm`."""
-import pathlib
-import sys
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
-from operate.rig import BUILD, PATIENCE_S, ROOT, SERVERS, ClusterTest  # noqa: E402
-
-__all__ = ["BUILD", "PATIENCE_S", "ROOT", "SERVERS", "ClusterTest", "SlurmTest"]
+from support.cluster import ClusterTest
 
 
 class SlurmTest(ClusterTest):

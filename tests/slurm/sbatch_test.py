@@ -1,12 +1,12 @@
-#!/usr/bin/env python3
 """sbatch and srun on a real cluster. judge/ compares further scripts with a real Slurm. R244"""
 import os
 import re
 import shutil
 import socket
 
-import harness
-from rig import BUILD, ROOT, SlurmTest
+from rig import SlurmTest
+from support import harness
+from support.harness import BUILD, ROOT
 
 # Like Open MPI, it reads --mca anywhere, changes PATH, and stops all ranks after a failure.
 MPIEXEC = """#!/bin/sh

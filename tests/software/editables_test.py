@@ -1,14 +1,10 @@
-#!/usr/bin/env python3
 """An editable package that finds its project from its own path, on a host without that project."""
 import json
 import os
-import pathlib
 import sys
 
-import harness
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "files"))
-import rig  # noqa: E402
+from support import harness
+from support.files import FilesTest
 
 SITE = "env/lib/python%d.%d/site-packages" % sys.version_info[:2]
 MODULE = """import pathlib
@@ -27,7 +23,7 @@ sys.meta_path.append(Finder)
 NOTICE = "an editable package travels without the other files"
 
 
-class EditablesTest(rig.FilesTest):
+class EditablesTest(FilesTest):
     def setUp(self) -> None:
         super().setUp()
         # This environment borrows the host's Python, so it packs quickly.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """--software on workers that cannot see the submitter's files. R209"""
 import os
 import pathlib
@@ -6,14 +5,13 @@ import shutil
 import subprocess
 import sys
 
-import harness
+from support import harness
+from support.files import MIB, FilesTest, noise
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "files"))
-import rig  # noqa: E402
 
 
-class HostsTest(rig.FilesTest):
+class HostsTest(FilesTest):
     def setUp(self):
         super().setUp()
         self.write("env/conda-meta/history")
@@ -30,14 +28,14 @@ class HostsTest(rig.FilesTest):
         return [path for path in self.cache.glob("software/*") if path.is_dir()]
 
     def test_two_workers_unpack_once_and_a_later_batch_sends_nothing(self):
-        self.write("env/lib/large", rig.noise(2 * rig.MIB))
+        self.write("env/lib/large", noise(2 * MIB))
         self.script("env/bin/python", f"echo checked >> {self.folder}/checks")
         for name in "ab":
             self.start_host(name, host="one", slots=2)
         for _ in range(2):
             self.assertEqual(self.run_in("--min-workers=2", "word", tasks=8).stdout, "first\n" * 8)
         self.assertEqual((self.folder / "checks").read_text(), "checked\n")
-        self.assertLess(max(self.gate.moved), 3 * rig.MIB)
+        self.assertLess(max(self.gate.moved), 3 * MIB)
         self.write("env/share/word", "other\n")
         self.assertEqual(self.run_in("word").stdout, "other\n")
 
@@ -122,7 +120,7 @@ class HostsTest(rig.FilesTest):
         self.assertEqual(self.trees(), [])
 
     def test_a_full_disk_leaves_no_tree_and_sends_the_tasks_elsewhere(self):
-        self.write("env/lib/large", b"x" * 4 * rig.MIB)
+        self.write("env/lib/large", b"x" * 4 * MIB)
         self.start_host("a", "--cache=small/c",
                         script="mkdir small && mount -t tmpfs -o size=1m none small")
         self.start_host("b")
@@ -136,7 +134,7 @@ class HostsTest(rig.FilesTest):
         self.assertRegex(self.run_in("word", code=1).stderr, "GLIBC_9 not found.*--container")
 
     def test_a_tree_above_the_size_of_the_cache_stays_only_for_its_batch(self):
-        self.write("env/lib/large", b"x" * 4 * rig.MIB)
+        self.write("env/lib/large", b"x" * 4 * MIB)
         self.start_host("a", "--cache-size=1M")
         self.assertEqual(self.run_in("word", tasks=3).stdout, "first\n" * 3)
         self.until(lambda: not self.trees())

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """fanmill backup and fanmill restore, with the clusters of fanmill up. R238"""
 import contextlib
 import itertools
@@ -9,8 +8,9 @@ import signal
 import subprocess
 import tempfile
 
-import harness
-from rig import BUILD, PATIENCE_S, ClusterTest
+from support import harness
+from support.cluster import ClusterTest
+from support.harness import BUILD, PATIENCE_S
 
 INDEX = "fanmill-backup.txt"
 SEGMENT = "sink/ledger.db-large/000001"

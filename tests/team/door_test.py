@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The door: one port for workers and commands, which leads only to the cluster. R228"""
 import contextlib
 import os
@@ -6,8 +5,10 @@ import random
 import socket
 import subprocess
 
-import harness
-from rig import PATIENCE_S, SERVERS, TeamTest
+from rig import TeamTest
+from support import harness
+from support.cluster import SERVERS
+from support.harness import PATIENCE_S
 
 GREETING = b"\xff" + bytes(8) + b"\x7f\3\0"
 

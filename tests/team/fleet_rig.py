@@ -8,11 +8,10 @@ import signal
 import socket
 import subprocess
 import tempfile
-import time
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-BIN = pathlib.Path(os.environ.get("FANMILL_BUILD", ROOT / "build")).resolve() / "bin"
+from support.harness import BIN, ROOT, until
+
 SSH = ("--ssh", ROOT / "tests/deploy/ssh-mock.sh")
 PATIENCE = 120
 
@@ -33,6 +32,8 @@ def runs(pid):
 
 
 class FleetTest(unittest.TestCase):
+    until = staticmethod(until)
+
     def setUp(self):
         self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.state = self.work / "state"
@@ -63,12 +64,6 @@ class FleetTest(unittest.TestCase):
     def up(self, *words, **expected):
         self.fanmill("up", "--port", "0", "--durability", "os", "--slots", "1", *SSH, *words,
                      **expected)
-
-    def until(self, condition):
-        deadline = time.monotonic() + PATIENCE
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, "the condition never held")
-            time.sleep(0.05)
 
     def rows(self, name):
         return [line.split() for line in (self.state / name).read_text().splitlines()]

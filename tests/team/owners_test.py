@@ -1,11 +1,12 @@
-#!/usr/bin/python3
 """Colleagues change only their own batches, see who else did, and see their usage."""
 import datetime
 import os
 import pwd
 
-import harness
 import rig
+from support import harness
+from support.cluster import SERVERS
+from support.harness import BUILD, PATIENCE_S
 
 ADMIN = pwd.getpwuid(os.geteuid()).pw_name
 # The only slot is busy until the executor has withdrawn the other calls.
@@ -57,9 +58,9 @@ class OwnersTest(rig.TeamTest):
         self.until(lambda: "600" in self.fanmill("ps").stdout)
         self.assertIn("belongs to ada", self.fanmill("prune", 1).stderr)
         self.assertIn("belongs to ada", self.fanmill("cancel", 2).stderr)
-        self.assertEqual(waiter.wait(rig.PATIENCE_S), 3)
+        self.assertEqual(waiter.wait(PATIENCE_S), 3)
         self.assertIn(f"cancelled by {ADMIN}", (self.folder / "waiter.log").read_text())
-        self.restart(*rig.SERVERS)
+        self.restart(*SERVERS)
         self.until(lambda: self.status(1).get("pruned_by") == ADMIN)
         self.until(lambda: f"pruned by {ADMIN}" in self.fanmill("status", 1).stdout)
         self.assertIn(ADMIN, self.fanmill("results", 1, code=5).stderr)
@@ -93,10 +94,10 @@ class OwnersTest(rig.TeamTest):
 
     def test_withdrawn_calls_do_not_fail_their_batch(self):  # R234
         program = self.start("program", "/usr/bin/python3", "-c", WITHDRAWING,
-                             env={**self.env, "PYTHONPATH": str(rig.BUILD / "python")})
+                             env={**self.env, "PYTHONPATH": str(BUILD / "python")})
         self.until(lambda: [each["tasks"] for each in self.objects("list", "--json")] == [20])
         (self.folder / "cancel").touch()
-        self.assertEqual(program.wait(rig.PATIENCE_S), 0, self.logs())
+        self.assertEqual(program.wait(PATIENCE_S), 0, self.logs())
         self.fanmill("wait", 1)
         status = self.status(1)
         self.assertEqual((status["phase"], status["failed"]), ("done", 0))

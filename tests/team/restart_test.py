@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """`fanmill restart`. FANMILL_OLD_BIN may name the programs of an earlier version."""
 import os
 import pathlib
@@ -7,8 +6,9 @@ import shutil
 import signal
 import subprocess
 
-import harness
-from fleet_rig import BIN, PATIENCE, ROOT, FleetTest, runs
+from fleet_rig import PATIENCE, FleetTest, runs
+from support import harness
+from support.harness import BIN, ROOT
 
 
 class RestartTest(FleetTest):

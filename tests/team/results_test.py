@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Colleagues share a small sink. R230, R231"""
-import harness
 import rig
+from support import harness
 
 
 class SharedSinkTest(rig.TeamTest):

@@ -1,12 +1,8 @@
 """A real cluster with colleagues, and with a door if the test opens one."""
 import contextlib
-import pathlib
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
-from operate.rig import BUILD, PATIENCE_S, SERVERS, ClusterTest  # noqa: E402
-
-__all__ = ["BUILD", "PATIENCE_S", "SERVERS", "ClusterTest", "TeamTest"]
+from support.cluster import ClusterTest
+from support.harness import BUILD
 
 
 class TeamTest(ClusterTest):

@@ -1,12 +1,11 @@
-#!/usr/bin/env python3
 """Secrets reach the tasks and no lasting file, and a ticket changes only its own batches."""
 import contextlib
 import os
 import pathlib
 import signal
 
-import harness
 from rig import TeamTest
+from support import harness
 
 MARK = "hushhush"
 VALUE = MARK + " 'a' \"b\" $c \\ =\né\n"

@@ -1,12 +1,12 @@
-#!/usr/bin/python3
 """invite, join, leave, people and revoke, and the limits of a ticket."""
 import json
 import socket
 import subprocess
 import textwrap
 
-import harness
-from rig import PATIENCE_S, TeamTest
+from rig import TeamTest
+from support import harness
+from support.harness import PATIENCE_S
 
 STORED = ".local/state/fanmill/ticket"
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """`fanmill up` with a door and with tickets, on a copy, and after a move."""
 import os
 import shutil
@@ -6,8 +5,9 @@ import signal
 import socket
 import subprocess
 
-import harness
-from fleet_rig import BIN, PATIENCE, FleetTest, free_port, runs
+from fleet_rig import PATIENCE, FleetTest, free_port, runs
+from support import harness
+from support.harness import BIN
 
 
 class UpTest(FleetTest):

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A group lives through a year with one cluster, on the machines of year_machines.sh.
 
 Ada runs the servers behind one open port, and workers on two hosts. Ben and Dan share a desktop,
@@ -16,10 +15,10 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 import unittest
 
-import harness
+from support import harness
+from support.harness import BUILD, until
 
 HERE = pathlib.Path(__file__).resolve().parent
 PATIENCE_S = 120
@@ -251,13 +250,13 @@ class Year(unittest.TestCase):
         os.rename("/etc/hosts.new", "/etc/hosts")
 
     def until(self, condition):
-        give_up = time.monotonic() + PATIENCE_S
-        while not (value := condition()):
+        def holds():
+            if value := condition():
+                return value
             for name, work in self.works.items():
                 self.assertIsNone(work.process.poll(), f"{name} has ended")
-            self.assertLess(time.monotonic(), give_up, "the condition never held")
-            time.sleep(0.05)
-        return value
+
+        return until(holds, patience_s=PATIENCE_S)
 
     def print_logs(self):
         print("started:", *(task for task in starts() if not task[-1].isdigit()), sep="; ")
@@ -269,7 +268,6 @@ class Year(unittest.TestCase):
 
 if __name__ == "__main__":
     if sys.argv[1:2] != ["inside"]:
-        build = os.path.abspath(os.environ.get("FANMILL_BUILD", HERE.parents[1] / "build"))
-        os.execvp("bash", ["bash", HERE / "year_machines.sh", build, sys.executable,
+        os.execvp("bash", ["bash", HERE / "year_machines.sh", BUILD, sys.executable,
                            HERE / "year_test.py", "inside"])
     harness.main(own_arguments=1)

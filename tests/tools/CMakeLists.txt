@@ -13,6 +13,4 @@ target_sources(tool_test PRIVATE commands_test.cc)
 target_link_libraries(tool_test PRIVATE local_cluster)
 add_dependencies(tool_test fanmill fanmill-controller fanmill-ventilator fanmill-sink fanmill-worker)
 add_cluster_test(tool_test)
-add_test(NAME tool_languages_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/languages_test.py
-         $<TARGET_FILE:fanmill> ${CMAKE_CXX_COMPILER})
-set_tests_properties(tool_languages_test PROPERTIES TIMEOUT 180)
+add_python_test(tool_languages_test languages_test.py $<TARGET_FILE:fanmill> ${CMAKE_CXX_COMPILER})

@@ -9,9 +9,9 @@ import sys
 import tempfile
 import unittest
 
-import harness
+from support import harness
+from support.harness import ROOT
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 FANMILL, CXX = sys.argv[1:3]
 INTERPRETERS = {".py": sys.executable, ".sh": "bash", ".js": "node", ".pl": "perl"}
 MOODY = r"""

@@ -1,6 +1,6 @@
 """R's future.batchtools submits its futures with the templates that come with the packages."""
-import harness
 import lab
+from support import harness
 
 PLAN = """
 library(future)

@@ -7,8 +7,8 @@ import dask.bag
 from dask_jobqueue import SLURMCluster
 from distributed import Client
 
-import harness
 import lab
+from support import harness
 
 
 class DaskTest(lab.EngineTest):

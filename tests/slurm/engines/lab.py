@@ -7,12 +7,13 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
+
+from support import harness
+from support.harness import PATIENCE_S
 
 HERE = pathlib.Path(__file__).resolve().parent
 ADDRESS = "10.99.0.1"
-PATIENCE_S = 240
 
 # Two jobs run this command at once, and each prints its host. A job with 2 CPUs fills a host.
 MEET = "touch met.$SLURM_JOB_ID; until [ $(ls met.* | wc -l) = 2 ]; do sleep 0.2; done; hostname"
@@ -27,11 +28,7 @@ def output(*command):
 
 
 def until(condition, what):
-    deadline = time.monotonic() + PATIENCE_S
-    while not condition():
-        if time.monotonic() > deadline:
-            raise AssertionError(f"timed out while waiting for {what}:\n{output('sacct')}")
-        time.sleep(0.5)
+    harness.until(condition, lambda: f"{what}\n{output('sacct')}")
 
 
 class EngineTest(unittest.TestCase):

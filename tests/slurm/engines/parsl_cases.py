@@ -7,8 +7,8 @@ from parsl.jobs.states import JobState
 from parsl.launchers import SrunLauncher
 from parsl.providers import SlurmProvider
 
-import harness
 import lab
+from support import harness
 
 
 @parsl.python_app

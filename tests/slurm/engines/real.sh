@@ -26,7 +26,7 @@ fi
 copy=$(mktemp -d -p /tmp)
 trap 'rm -rf "$copy"' EXIT
 install -D -t "$copy/bin" "$1"/bin/fanmill{,-controller,-ventilator,-sink,-worker,-relay}
-(cd "$here/.." && cp -rL --parents schedulers software/ssh_hosts.sh slurm/engines "$copy")
+(cd "$here/.." && cp -rL --parents schedulers software/ssh_hosts.sh slurm/engines "$copy" && cp -r support "$copy/slurm/engines")
 chmod -R a+rX "$copy"
 
 failed=0

@@ -3,8 +3,8 @@ import os
 import re
 import subprocess
 
-import harness
 import lab
+from support import harness
 
 SNAKEFILE = f"""
 localrules: total

@@ -6,8 +6,8 @@ import tempfile
 import submitit
 from submitit.core.utils import FailedJobError, UncompletedJobError
 
-import harness
 import lab
+from support import harness
 
 SQUARE = "import submitit; print(submitit.SlurmExecutor('logs').submit(pow, %d, 2).result())"
 

@@ -2,49 +2,31 @@
 import json
 import os
 import pathlib
-import random
-import signal
-import subprocess
-import sys
-import tempfile
-import time
-import unittest
 
 import zmq
+from fanmill import fanmill_pb2 as pb
+from support.cluster import SERVERS, own_loopback, server_command
+from support.harness import PATIENCE_S
+from support.sandbox import SandboxTest
 
-BUILD = pathlib.Path(os.environ.get("FANMILL_BUILD", pathlib.Path(__file__).parents[2] / "build"))
-sys.path.insert(0, str(BUILD / "python"))
-from fanmill import fanmill_pb2 as pb  # noqa: E402
-
-PATIENCE_S = 90
 # Distances from a relay's first port.
 CONTROL, SIGNAL, RESULTS, FACTS = 0, 1, 2, 5
 PORT = 21000
-
-
-def own_loopback():
-    """Returns an address on which this test may choose its ports."""
-    return "127.{}.{}.{}".format(random.randrange(192, 255), *random.sample(range(1, 255), 2))
 
 
 def envelope(role=pb.CLIENT, protocol=1, **body):
     return pb.Envelope(protocol=protocol, role=role, epoch=1, **body).SerializeToString()
 
 
-class RelayTest(unittest.TestCase):
+class RelayTest(SandboxTest):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.env = {"PATH": f"{BUILD.resolve()}/bin:{os.environ['PATH']}", "HOME": str(self.folder),
-                    "TSAN_OPTIONS": os.environ.get("TSAN_OPTIONS", "")}
+        super().setUp()
         self.head, self.gateway = own_loopback(), own_loopback()
         self.key = self.new_key("key")
-        self.parts = {}
-        self.addCleanup(lambda: [self.kill(name) for name in list(self.parts)])
 
     def new_key(self, name):
         """Returns the options that pass a new key."""
-        subprocess.run(["fanmill", "keygen", self.folder / name], env=self.env, check=True,
-                       capture_output=True)
+        super().fanmill("keygen", self.folder / name)
         return ["--key", str(self.folder / name)]
 
     def machine_of(self, name):
@@ -52,26 +34,10 @@ class RelayTest(unittest.TestCase):
         return []
 
     def start(self, name, *argv, **options):
-        with open(self.folder / f"{name}.log", "ab") as log:
-            self.parts[name] = subprocess.Popen(
-                [*self.machine_of(name), *argv], env=self.env, stdin=subprocess.DEVNULL, stdout=log,
-                stderr=log, **options)
-        return self.parts[name]
+        return super().start(name, *self.machine_of(name), *argv, **options)
 
-    def kill(self, name):
-        part = self.parts.pop(name)
-        part.send_signal(signal.SIGKILL)
-        part.wait()
-
-    def log(self, name):
-        return (self.folder / f"{name}.log").read_text(errors="replace")
-
-    def start_role(self, role):
-        """The ventilator and the sink get other ports at each start."""
-        where = (["--listen", self.head] if role == "controller" else
-                 ["--listen", f"{self.head}:0", "--controller", self.head])
-        self.start(role, f"fanmill-{role}", *where, "--durability", "os", *self.key,
-                   "--state", self.folder / "state")
+    def start_server(self, role):
+        self.start(role, *server_command(role, self.head, self.folder / "state"), *self.key)
 
     def start_relay(self, *more, name="relay", listen=None, to=None, **options):
         listens = self.folder / f"{name}.address"
@@ -86,8 +52,8 @@ class RelayTest(unittest.TestCase):
                           "--name", name, "--slots", "2", *self.key)
 
     def start_all(self, *relay_options, workers=1):
-        for role in ("controller", "ventilator", "sink"):
-            self.start_role(role)
+        for role in SERVERS:
+            self.start_server(role)
         self.start_relay(*relay_options)
         for number in range(1, workers + 1):
             self.start_worker(f"worker-{number}")
@@ -96,12 +62,8 @@ class RelayTest(unittest.TestCase):
 
     def fanmill(self, verb, *words, to=None, given="", code=0):
         """Runs a command behind the relay, and returns its stdout."""
-        done = subprocess.run(
-            [*self.machine_of("client"), "fanmill", verb, "--controller", to or self.gateway,
-             *self.key, *words],
-            env=self.env, input=given, capture_output=True, text=True, timeout=PATIENCE_S)
-        self.assertEqual(done.returncode, code, done.stdout[-2000:] + done.stderr + self.logs())
-        return done.stdout
+        return super().fanmill(verb, "--controller", to or self.gateway, *self.key, *words,
+                               code=code, stdin=given, before=self.machine_of("client")).stdout
 
     def status(self, *batch, to=None):
         return json.loads(self.fanmill("status", "--json", *batch, to=to))
@@ -128,13 +90,3 @@ class RelayTest(unittest.TestCase):
 
     def relay_files(self):
         return len(os.listdir(f"/proc/{self.parts['relay'].pid}/fd"))
-
-    def logs(self):
-        return "".join(f"\n-- {name}\n{self.log(name)[-2000:]}" for name in self.parts)
-
-    def until(self, condition):
-        give_up = time.monotonic() + PATIENCE_S
-        while not condition():
-            if time.monotonic() > give_up:
-                self.fail("timed out" + self.logs())
-            time.sleep(0.05)

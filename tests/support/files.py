@@ -2,23 +2,15 @@
 import contextlib
 import fcntl
 import functools
-import importlib.util
 import os
-import pathlib
 import random
-import re
-import socket
 import subprocess
-import threading
-import time
 
-_SPEC = importlib.util.spec_from_file_location(
-    "operate_rig", pathlib.Path(__file__).parents[1] / "operate" / "rig.py")
-operate = importlib.util.module_from_spec(_SPEC)
-_SPEC.loader.exec_module(operate)
+from support.cluster import ClusterTest
+from support.harness import PATIENCE_S
+from support.proxy import Gate
 
 MIB = 1 << 20
-UP, DOWN = 0, 1  # to the sink, and from it
 SINK_PORTS = (21002, 21005)
 # Without these two rights, root has to respect the modes of files as any owner does.
 AS_OWNER = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"]
@@ -39,80 +31,7 @@ def noise(size):
     return random.randbytes(size)
 
 
-class Gate:
-    """A TCP proxy that counts the bytes of each way, and can hold a transfer in its middle."""
-    SMALL = 64 << 10  # A connection that has moved no more than this is never held.
-
-    def __init__(self, host, target, ports=SINK_PORTS):
-        self.rate = None  # bytes a second, for each way of each connection
-        self.moved = [0, 0]
-        self.limits = [None, None]
-        self.holds = False
-        self.cuts = 0
-        self.changed = threading.Condition()
-        self.servers = [socket.create_server((host, port)) for port in ports]
-        for server, port in zip(self.servers, ports):
-            threading.Thread(target=self._serve, args=(server, (target, port)), daemon=True).start()
-
-    def shut(self, way, after=MIB):
-        self.holds = False
-        self.limits[way] = self.moved[way] + after
-
-    def open(self):
-        with self.changed:
-            self.limits = [None, None]
-            self.changed.notify_all()
-
-    def cut(self):
-        """Opens the gate, but breaks the connections that it holds."""
-        self.cuts += 1
-        self.open()
-
-    def close(self):
-        self.open()
-        for server in self.servers:
-            server.shutdown(socket.SHUT_RDWR)
-            server.close()
-
-    def _is_shut(self, way):
-        return self.limits[way] is not None and self.moved[way] > self.limits[way]
-
-    def _serve(self, server, target):
-        with contextlib.suppress(OSError):
-            while client := server.accept()[0]:
-                threading.Thread(target=self._link, args=(client, target), daemon=True).start()
-
-    def _link(self, client, target):
-        with client, contextlib.suppress(OSError), socket.create_connection(target) as sink:
-            for end in (client, sink):
-                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            back = threading.Thread(target=self._pump, args=(sink, client, DOWN), daemon=True)
-            back.start()
-            self._pump(client, sink, UP)
-            back.join()
-
-    def _pump(self, source, target, way):
-        total = 0
-        with contextlib.suppress(OSError):
-            while data := source.recv(4096 if self.rate else self.SMALL):
-                if rate := self.rate:
-                    time.sleep(len(data) / rate)
-                total += len(data)
-                with self.changed:
-                    cuts = self.cuts
-                    while cuts == self.cuts and total > self.SMALL and self._is_shut(way):
-                        self.holds = True
-                        self.changed.wait()
-                    if cuts != self.cuts:
-                        break
-                    self.moved[way] += len(data)
-                target.sendall(data)
-        for end in (source, target):
-            with contextlib.suppress(OSError):
-                end.shutdown(socket.SHUT_RDWR)
-
-
-class FilesTest(operate.ClusterTest):
+class FilesTest(ClusterTest):
     """Commands run in `self.work`. A test starts its own workers, which share `self.cache`."""
     slots = 0
     gate = None
@@ -134,7 +53,7 @@ class FilesTest(operate.ClusterTest):
         if role != "sink":
             return super().start_server(role, *options)
         if self.gate is None:
-            self.gate = Gate(self.other_address(1), self.head)
+            self.gate = Gate(self.other_address(1), self.head, SINK_PORTS)
             self.addCleanup(self.gate.close)
         self.start(role, "fanmill-sink", "--listen", self.head, "--durability", "os",
                    "--advertise", self.other_address(1), "--state", self.folder / "state", *options)
@@ -153,17 +72,13 @@ class FilesTest(operate.ClusterTest):
             words = [*self.after(f"{script} && hostname {host or name}"), *AS_OWNER]
             words.insert(1, "--uts")
         self.start(name, *words, "fanmill-worker", "--name", name, "--slots", str(slots), *options)
-        self.until(lambda: re.search(f"ready .*{name}", self.fanmill("status", code=None).stdout))
+        self.await_worker(name)
 
     def fanmill(self, *words, code=0, stdin="", before=()):
         """Runs the command in the submitter's folder, with only the rights of an owner."""
         owner = AS_OWNER if os.geteuid() == 0 and unshare() else []
-        done = subprocess.run([*before, *owner, "fanmill", *map(str, words)], env=self.env,
-                              cwd=getattr(self, "work", self.folder), input=stdin, text=True,
-                              capture_output=True, timeout=operate.PATIENCE_S)
-        if code is not None:
-            self.assertEqual(done.returncode, code, f"{words}\n{done.stderr}{self.logs()}")
-        return done
+        return super().fanmill(*words, code=code, stdin=stdin, before=[*before, *owner],
+                               cwd=getattr(self, "work", None))
 
     def wait(self, *words, **options):
         return self.fanmill("submit", "--wait", "-k", *words, **options)
@@ -173,8 +88,8 @@ class FilesTest(operate.ClusterTest):
 
     def assert_ends(self, name, code=0):
         """Waits for the process, and returns its output."""
-        self.assertEqual(self.parts[name].wait(operate.PATIENCE_S), code, self.logs())
-        return (self.folder / f"{name}.log").read_text()
+        self.assertEqual(self.parts[name].wait(PATIENCE_S), code, self.logs())
+        return self.log(name)
 
     def write(self, path, data=b"text\n", mode=0o644):
         """Creates a file in the submitter's folder, and returns its bytes."""

@@ -1,15 +1,12 @@
 """A folder with a pipeline, and the commands that need no cluster."""
 import json
-import os
 import pathlib
 import subprocess
 import tempfile
-import time
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-BUILD = pathlib.Path(os.environ.get("FANMILL_BUILD", ROOT / "build")).resolve()
-PATIENCE_S = 120  # It only ends a hang.
+from support.harness import PATIENCE_S, until
+from support.sandbox import PATH, watch_sanitizers
 
 
 def keys_of(run, send, returns, keys):
@@ -31,25 +28,18 @@ def task(name, run=":", send=None, returns=None, **keys):
 class PipelineTest(unittest.TestCase):
     """The pipeline is in `self.work`. Scripts know the folder above it as $TOP."""
     patience_s = PATIENCE_S  # for one command
+    until = staticmethod(until)
 
     def begin(self, text, script=""):
         """Starts in a new folder."""
         self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         self.work = self.top / "work"
         self.work.mkdir()
-        self.env = {"PATH": f"{BUILD}/bin:{os.environ['PATH']}", "TOP": str(self.top),
+        self.env = {"PATH": PATH, "TOP": str(self.top), **watch_sanitizers(self, self.top),
                     "FANMILL_STATE": f"{self.top}/state", "FANMILL_CACHE": f"{self.top}/cache"}
-        # A report would hide in the stderr of a command that is meant to fail, or of its children.
-        for name in "ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS":
-            self.env[name] = f"{os.environ.get(name, '')} log_path='{self.top}/sanitizer'"
-        self.addCleanup(self.assert_no_reports, self.top)
         self.file = "p.jsonl" if text.startswith("{") else "p.toml"
         (self.work / self.file).write_text(text)
         self.shell(script)
-
-    def assert_no_reports(self, folder):
-        for report in folder.glob("sanitizer.*"):
-            self.fail(report.read_text(errors="replace"))
 
     def shell(self, script):
         return subprocess.check_output(["sh", "-ec", script], cwd=self.work, env=self.env,
@@ -87,9 +77,3 @@ class PipelineTest(unittest.TestCase):
     def assert_runs(self, count, *words):
         self.pipeline("run", *words)
         self.assertRegex(self.stderr, f"done: {count} tasks? run")
-
-    def until(self, condition):
-        give_up = time.monotonic() + PATIENCE_S
-        while not condition():
-            self.assertLess(time.monotonic(), give_up)
-            time.sleep(0.02)

@@ -1,0 +1,133 @@
+"""TCP proxies that count the bytes of each way."""
+import contextlib
+import socket
+import threading
+import time
+
+UP, DOWN = 0, 1  # to the server, and from it
+
+
+def _shut_down(*sockets):
+    for each in sockets:
+        with contextlib.suppress(OSError):
+            each.shutdown(socket.SHUT_RDWR)
+
+
+class Proxy:
+    """Forwards each address of `routes` to its target. A subclass delays and counts in `admit`."""
+    piece_bytes = 16 << 10
+
+    def __init__(self, routes):
+        self.moved = [0, 0]
+        self.ends = []  # both sockets of each connection
+        self.servers = [socket.create_server(address) for address in routes]
+        for route in zip(self.servers, routes.values()):
+            threading.Thread(target=self._serve, args=route, daemon=True).start()
+
+    def admit(self, way, size, total):
+        """Returns False to break the connection, which has read `total` bytes in this way."""
+        raise NotImplementedError
+
+    def close(self):
+        _shut_down(*self.servers)
+        for server in self.servers:
+            server.close()
+
+    def _serve(self, server, target):
+        with contextlib.suppress(OSError):
+            while client := server.accept()[0]:
+                threading.Thread(target=self._link, args=(client, target), daemon=True).start()
+
+    def _link(self, client, target):
+        with client, contextlib.suppress(OSError), socket.create_connection(target) as server:
+            for end in (client, server):
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self.ends.append(end)
+            back = threading.Thread(target=self._pump, args=(server, client, DOWN), daemon=True)
+            back.start()
+            self._pump(client, server, UP)
+            back.join()
+
+    def _pump(self, source, target, way):
+        total = 0
+        with contextlib.suppress(OSError):
+            while data := source.recv(self.piece_bytes):
+                total += len(data)
+                if not self.admit(way, len(data), total):
+                    break
+                target.sendall(data)
+        _shut_down(source, target)
+
+
+class Gate(Proxy):
+    """Holds large transfers in their middle, while small messages pass."""
+    SMALL = 64 << 10  # A connection that has moved no more than this is never held.
+
+    def __init__(self, host, target, ports):
+        self.rate = None  # bytes a second, for each way of each connection
+        self.limits = [None, None]
+        self.holds = False
+        self.cuts = 0
+        self.changed = threading.Condition()
+        super().__init__({(host, port): (target, port) for port in ports})
+
+    @property
+    def piece_bytes(self):
+        return 4096 if self.rate else self.SMALL
+
+    def shut(self, way, after=1 << 20):
+        self.holds = False
+        self.limits[way] = self.moved[way] + after
+
+    def open(self):
+        with self.changed:
+            self.limits = [None, None]
+            self.changed.notify_all()
+
+    def cut(self):
+        """Opens the gate, but breaks the connections that it holds."""
+        self.cuts += 1
+        self.open()
+
+    def close(self):
+        self.open()
+        super().close()
+
+    def admit(self, way, size, total):
+        if rate := self.rate:
+            time.sleep(size / rate)
+        with self.changed:
+            cuts = self.cuts
+            while cuts == self.cuts and total > self.SMALL and self._is_shut(way):
+                self.holds = True
+                self.changed.wait()
+            if cuts != self.cuts:
+                return False
+            self.moved[way] += size
+            return True
+
+    def _is_shut(self, way):
+        return self.limits[way] is not None and self.moved[way] > self.limits[way]
+
+
+class SlowLink(Proxy):
+    """All its connections share one rate in each way."""
+
+    def __init__(self, target, bytes_per_s):
+        self.events = [[], []]  # each has a count of bytes and an action, which blocks the link
+        self._bytes_per_s = bytes_per_s
+        self._locks = threading.Lock(), threading.Lock()
+        super().__init__({("127.0.0.1", 0): target})
+        self.port = self.servers[0].getsockname()[1]
+
+    def cut(self):
+        """Breaks all connections."""
+        _shut_down(*self.ends)
+
+    def admit(self, way, size, total):
+        with self._locks[way]:
+            time.sleep(size / self._bytes_per_s)
+            self.moved[way] += size
+            if self.events[way] and self.moved[way] > self.events[way][0][0]:
+                self.events[way].pop(0)[1]()
+        return True
