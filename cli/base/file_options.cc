@@ -9,16 +9,14 @@
 #include <system_error>
 #include <utility>
 
-#include "absl/functional/function_ref.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "cli/base/command.h"
 #include "cli/base/input_files.h"
+#include "cli/base/own_command.h"
 #include "cli/base/software.h"
-#include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
 #include "lib/files/content.h"
@@ -76,45 +74,6 @@ absl::Status CheckPath(const char* option, const std::string& word, const v1::Sp
   }
   const absl::Status clean = CleanPath(sample).status();
   return clean.ok() ? clean : OfOption(option, std::string(clean.message()));
-}
-
-bool IsHere(const v1::Spec& spec, const std::string& path) {
-  std::error_code error;
-  const absl::StatusOr<std::string> clean = CleanPath(path);
-  return !clean.value_or("").empty() && std::filesystem::exists(JoinPath(spec.cwd(), path), error);
-}
-
-// The words of a script are only a guess, because it may quote them.
-std::vector<std::string> WordsOfCommand(const v1::Spec& spec) {
-  if (!spec.shell()) return {spec.argv().begin(), spec.argv().end()};
-  return absl::StrSplit(spec.argv(0), absl::ByAnyChar(" \t\n;&|<()'\""), absl::SkipEmpty());
-}
-
-// Returns a --send for each word of the task's command that names wanted files of this machine.
-std::vector<std::string> OptionsToSend(const v1::Spec& spec, const std::string& payload,
-                                       absl::FunctionRef<bool(const std::string&)> is_wanted) {
-  const Recipe recipe = RecipeOf(spec);
-  std::vector<std::string> words = WordsOfCommand(spec);
-  if (Template(recipe).appends() && !IsTool(spec.handler())) words.emplace_back("{}");
-  std::vector<std::string> options;
-  for (size_t i = 0; i < words.size(); ++i) {
-    google::protobuf::RepeatedPtrField<std::string> word;
-    *word.Add() = words[i];
-    const auto paths = ExpandPaths(word, recipe, payload, 1, ValuesAre::kPaths);
-    const auto is_here = [&](const std::string& path) {
-      return is_wanted(path) &&
-             (IsHere(spec, path) ||
-              (RemoteFolderOf(spec.files().remote(), path) != nullptr && SizeOfInput(spec, path)));
-    };
-    const bool is_own = HasPlaceholder(words[i], recipe);
-    if (IsInSoftware(spec.software().folder(), spec.cwd(), words[i])) continue;
-    if ((i == 0 && !is_own) || paths.empty() || !std::ranges::all_of(paths, is_here)) continue;
-    const bool is_plain =
-        is_own && words[i].find_first_of(" \t\n\"$&'()*,;<>?[\\`|") == std::string::npos;
-    const std::string option = "--send " + (is_plain ? words[i] : ShellQuote(words[i]));
-    if (std::ranges::find(options, option) == options.end()) options.push_back(option);
-  }
-  return options;
 }
 
 }  // namespace
@@ -264,40 +223,6 @@ void AddReturnTo(CommandSpec& app, std::string& folder, const char* by_default) 
       ->ValueName("DIR")
       ->Default(by_default)
       ->Group(kFileOptions);
-}
-
-std::string OptionsForFiles(const v1::Spec& spec, const std::string& payload) {
-  const std::vector<std::string> words = WordsOfCommand(spec);
-  const bool has_program =
-      !words.empty() && words[0].starts_with("./") && !HasPlaceholder(words[0], RecipeOf(spec));
-  std::error_code error;
-  if (!std::filesystem::exists(JoinPath(spec.cwd(), has_program ? words[0] : "."), error))
-    return "";
-  std::vector<std::string> options =
-      OptionsToSend(spec, payload, [](const std::string&) { return true; });
-  const bool needs_only_folder = spec.has_software() && options.empty() && !has_program;
-  options.emplace_back(needs_only_folder || IsTool(spec.handler()) || spec.files().has_blocks()
-                           ? "--scratch"
-                           : "--return .");
-  return absl::StrJoin(options, " ");
-}
-
-std::string OptionsForUnsentFiles(const v1::Spec& spec, const std::string& payload,
-                                  const std::string& error) {
-  google::protobuf::RepeatedPtrField<std::string> patterns = spec.files().sent();
-  patterns.MergeFrom(spec.files().common_paths());
-  for (const std::string& pattern : spec.files().returned()) {
-    if (!CleanPath(pattern).value_or("").empty()) *patterns.Add() = pattern;
-  }
-  const auto named = ExpandPaths(patterns, RecipeOf(spec), payload, 1, ValuesAre::kPaths);
-  const auto is_missed = [&](const std::string& path) {
-    const auto covers = [&path](const std::string& other) {
-      const std::string folder = CleanPath(other).value_or("");
-      return folder.empty() || (CleanPath(path).value_or("") + "/").starts_with(folder + "/");
-    };
-    return error.find(path) != std::string::npos && std::ranges::none_of(named, covers);
-  };
-  return absl::StrJoin(OptionsToSend(spec, payload, is_missed), " ");
 }
 
 }  // namespace fanmill::cli

@@ -51,14 +51,6 @@ void NoteUrlAsFolder(const char* option, const std::string& path);
 // Adds --return-to.
 void AddReturnTo(CommandSpec& app, std::string& folder, const char* by_default);
 
-// Returns the options that bring the files of this task to a host that lacks them. Returns an empty
-// text if this machine lacks the directory or the program too.
-std::string OptionsForFiles(const v1::Spec& spec, const std::string& payload);
-// Returns the options for the files that both the command and the error of a task in a private
-// folder name, but that the batch neither sends nor returns.
-std::string OptionsForUnsentFiles(const v1::Spec& spec, const std::string& payload,
-                                  const std::string& error);
-
 }  // namespace fanmill::cli
 
 #endif  // FANMILL_CLI_BASE_FILE_OPTIONS_H_

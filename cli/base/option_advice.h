@@ -1,4 +1,5 @@
-// Advice that the user can copy, either to a command line or to the file of a pipeline.
+// Advice that the user can copy, either to a command line or to the file of a pipeline. A way
+// to run that lacks an option has an empty name for it.
 #ifndef FANMILL_CLI_BASE_OPTION_ADVICE_H_
 #define FANMILL_CLI_BASE_OPTION_ADVICE_H_
 
@@ -8,13 +9,18 @@
 
 namespace fanmill::cli {
 
-inline bool NamesKeys(OptionName name_of) { return !name_of("--csv").starts_with('-'); }
+inline bool NamesKeys(OptionName name_of) { return name_of("--csv") == "csv"; }
 
 // Returns "--colsep ';'" or "colsep = ';'". A flag has no value.
 inline std::string OptionToAdd(OptionName name_of, const char* option,
                                const std::string& value = "") {
   if (NamesKeys(name_of)) return name_of(option) + " = " + (value.empty() ? "true" : value);
   return name_of(option) + (value.empty() ? "" : " " + value);
+}
+
+// Returns "--env PATH" or `env = "PATH"`. REQUIRES: the text needs no escapes.
+inline std::string TextToAdd(OptionName name_of, const char* option, const std::string& text) {
+  return OptionToAdd(name_of, option, NamesKeys(name_of) ? '"' + text + '"' : text);
 }
 
 // Returns the text for --csv, which a further option follows.

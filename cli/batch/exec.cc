@@ -129,9 +129,9 @@ absl::Status PrepareExec(const CommandLine& line, const ExecOptions& options,
   }
   const InputUse use{
       .waits = !options.detach, .sends = !paths.empty(), .sends_stdin = options.files.sends_stdin};
-  const auto cluster = Connect(line.cluster);
+  const auto cluster = ConnectPatiently(line.cluster);
   if (!cluster.ok()) return cluster.status();
-  absl::Status found = OutlastOutage(**cluster, [&] { return (*cluster)->ConnectServers(); });
+  absl::Status found = (*cluster)->ConnectServers();
   if (!found.ok()) return found;
   auto check = PrepareOrder(**cluster, options.batch.sharing, use, spec);
   if (!check.ok()) return check.status();

@@ -20,8 +20,6 @@ namespace {
 
 // A shell runs a file without a #! line as a script of its own.
 constexpr char kRunScript[] = R"(exec "$FANMILL_FILES/$0" "$@")";
-// No path contains it, so no path has a placeholder.
-constexpr char kNoPlaceholder[] = "\n\n{}\n\n";
 
 absl::StatusOr<std::string> ReadWholeStdin() {
   std::optional<std::string> all = ReadToEnd(STDIN_FILENO, kBlockBytesMax);
@@ -86,13 +84,6 @@ absl::StatusOr<ExecFiles> ReadExecFiles(const ExecFileOptions& options, FileOpti
   files.block = *std::move(block);
   spec.mutable_files();
   return files;
-}
-
-std::string OptionsForExecFiles(const std::vector<std::string>& words, pb::Spec spec) {
-  spec.mutable_argv()->Assign(words.begin(), words.end());
-  spec.set_packed(false);
-  spec.set_replace(kNoPlaceholder);
-  return OptionsForFiles(spec, "");
 }
 
 }  // namespace fanmill::cli

@@ -33,9 +33,6 @@ struct ExecFiles {
 absl::StatusOr<ExecFiles> ReadExecFiles(const ExecFileOptions& options, FileOptions paths,
                                         std::vector<std::string>& words, pb::Spec& spec);
 
-// Returns the options that bring the command's files to a host that lacks them.
-std::string OptionsForExecFiles(const std::vector<std::string>& words, pb::Spec spec);
-
 }  // namespace fanmill::cli
 
 #endif  // FANMILL_CLI_BATCH_EXEC_FILES_H_

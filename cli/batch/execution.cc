@@ -13,14 +13,14 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/command.h"
+#include "cli/base/own_command.h"
 #include "cli/base/receipts.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/exec.h"
 #include "cli/batch/exec_files.h"
 #include "cli/batch/file_sender.h"
 #include "cli/batch/live_printer.h"
-#include "cli/batch/send_batch.h"
-#include "cli/batch/size_warning.h"
+#include "cli/batch/submission.h"
 #include "cli/fleet/jobs/jobs_view.h"
 #include "cli/fleet/outlast_outage.h"
 #include "cli/output/follow.h"
@@ -29,9 +29,11 @@
 #include "lib/client/await.h"
 #include "lib/client/batch_end.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/connection.h"
 #include "lib/command/live_output.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/core/status_macros.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -73,6 +75,9 @@ int ExecCodeOf(const client::Result& result) {
   }
 }
 
+// The caller gets the command's own exit code, and needs no advice about it.
+std::string NameInExec(const std::string& option) { return option == "--ok-exit" ? "" : option; }
+
 // One command, from the submit until it has ended or has stopped.
 class Execution {
  public:
@@ -89,50 +94,33 @@ class Execution {
     const absl::StatusOr<int> code = !sent.ok() ? sent : detach ? absl::StatusOr<int>(0) : Wait();
     if (code.ok()) return *code;
     const int failed = ExecFailed(code.status());
-    if (batch_ != 0 && !result_.has_value()) Stop();
+    if (batch() != 0 && !result_.has_value()) Stop();
     return failed;
   }
 
-  // Returns true if the host has lacked the command's directory or program.
-  bool lacked_files() const { return result_.has_value() && LacksFiles(spec_, *result_); }
-  bool was_in_pod() const { return result_.has_value() && PodLacksDirectory(*result_); }
-  const pb::Spec& spec() const { return spec_; }
-
  private:
   absl::Status Submit(const std::string& payload, ExecFiles files, bool is_live) {
-    auto cluster =
-        Connect(options_, OnSignal::kGoOn, [this] { return may_stop_ && SignalSeen() != 0; });
-    if (!cluster.ok()) return cluster.status();
-    cluster_ = *std::move(cluster);
-    absl::Status found = OutlastOutage(*cluster_, [this] { return cluster_->ConnectServers(); });
-    if (found.ok() && is_live) found = cluster_->Require(kRevisionSteering, "fanmill exec -u");
-    if (!found.ok()) return found;
-    // Without the reply to this request, the batch would stay open and could not be cancelled.
-    may_stop_ = false;
-    const auto writer = client::BatchWriter::Open(*cluster_, spec_);
-    may_stop_ = true;
-    if (!writer.ok()) return writer.status();
-    batch_ = (*writer)->batch();
-    if (is_live) live_.emplace(*cluster_, batch_, 0, "the command");
-    WarnOfLargestSize(*cluster_, spec_);
-    (*writer)->OnFull([this](const std::string& why) { SayWaiting(batch_, why); });
-    FileSender sender(**writer, spec_);
-    absl::Status added = sender.SendSoftware(std::move(files.software));
-    if (added.ok() && spec_.has_files()) added = sender.SendCommon(files.common);
-    if (added.ok()) added = sender.Add({.payload = payload, .block = std::move(files.block)});
-    if (added.ok()) added = sender.Flush();
-    if (added.ok()) added = (*writer)->Seal();
-    // The ventilator refuses only if the batch has ended, and its results then show how.
-    return absl::IsFailedPrecondition(added) ? absl::OkStatus() : added;
+    RETURN_IF_ERROR(submission_.Connect(options_));
+    RETURN_IF_ERROR(cluster().ConnectServers());
+    if (is_live) RETURN_IF_ERROR(cluster().Require(kRevisionSteering, "fanmill exec -u"));
+    RETURN_IF_ERROR(
+        submission_.Send({spec_, std::move(files.software), std::move(files.common), payload},
+                         [&](client::BatchWriter&, FileSender& sender) {
+                           return sender.Add({.payload = payload, .block = std::move(files.block)});
+                         }));
+    cluster().connection().OnSilence(nullptr);  // The reader reports an outage itself.
+    spec_ = WithOwnCommand(std::move(spec_), payload);
+    if (is_live) live_.emplace(cluster(), batch(), 0, "the command");
+    return absl::OkStatus();
   }
 
   // The caller may use the number at once, so the controller has to know it first.
   absl::Status PrintNumber(bool is_stamped) {
     absl::Status known = OutlastOutage(
-        *cluster_, [this] { return client::AwaitKnown(*cluster_, batch_); }, true);
+        cluster(), [this] { return client::AwaitKnown(cluster(), batch()); }, true);
     if (!known.ok()) return known;
-    PrintObstacle(*cluster_, batch_, spec_);
-    return WriteAndFlushStdout(NameOfNewBatch(*cluster_, batch_, is_stamped) + "\n");
+    submission_.PrintObstacle();
+    return WriteAndFlushStdout(NameOfNewBatch(cluster(), batch(), is_stamped) + "\n");
   }
 
   // Prints the output, and returns the exit code when the batch has ended. No second copy of the
@@ -142,24 +130,20 @@ class Execution {
     if (!followed.ok()) return followed.status();
     if (followed->reader_gone) return NobodyReads();
     if (!followed->ended) return absl::CancelledError("interrupted");
-    if (followed->failures.lacked_access()) {
-      const std::string advice =
-          followed->failures.AdviceAboutUser(cluster_->Status(batch_).value_or(pb::CommandReply()));
-      if (!advice.empty()) Say(advice);
-    }
-    const std::string cure = followed->failures.AdviceAboutSoftware(spec_);
-    if (!cure.empty()) Say(cure);
     if (result_.has_value() && followed->missing == 0) {
-      return returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;
+      const int code =
+          returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;
+      for (const Problem& hint : followed->hints) Say(hint.text);
+      return code;
     }
     if (result_.has_value() || !followed->end.cancelled) {
-      return ExecFailed(absl::DataLossError(client::ExplainEnd(batch_, {.ok = 1}, 1, {}).text +
+      return ExecFailed(absl::DataLossError(client::ExplainEnd(batch(), {.ok = 1}, 1, {}).text +
                                             "; run the command again"));
     }
     client::BatchStatus status;
-    if (spec_.has_order()) status = cluster_->StatusOf(batch_).value_or(status);
+    if (spec_.has_order()) status = cluster().StatusOf(batch()).value_or(status);
     Say("the command " +
-        client::CancelText(status.progress, absl::StrCat(" (batch ", batch_, ")")));
+        client::CancelText(status.progress, absl::StrCat(" (batch ", batch(), ")")));
     Stop();
     return kExitExecCancelled;
   }
@@ -167,7 +151,7 @@ class Execution {
   absl::StatusOr<Followed> FollowStored(const Watch& watch) {
     const auto output = Output::Open({});
     if (!output.ok()) return output.status();
-    return FollowResults(*cluster_, batch_, **output, watch);
+    return FollowResults(cluster(), batch(), **output, watch);
   }
 
   absl::StatusOr<Followed> FollowLive(LivePrinter& live) {
@@ -185,10 +169,10 @@ class Execution {
       return printed.ok() ? OnLongWait(sink_replies) : printed;
     };
     Output unprinted;
-    absl::StatusOr<Followed> followed = FollowResults(*cluster_, batch_, unprinted, watch);
+    absl::StatusOr<Followed> followed = FollowResults(cluster(), batch(), unprinted, watch);
     if (!is_printed.ok()) return is_printed.status();
     if (*is_printed || !followed.ok() || !followed->ended) return followed;
-    return FollowStored({});
+    return FollowStored({.spec = &spec_, .name_of = NameInExec});
   }
 
   absl::Status PrintLive(LivePrinter& live) {
@@ -198,8 +182,12 @@ class Execution {
   }
 
   Watch WatchOfTask() {
-    Watch watch{
-        .is_new = true, .files = &returned_, .first_wait = kExecFirstWait, .wait = kExecWaitSlice};
+    Watch watch{.is_new = true,
+                .files = &returned_,
+                .spec = &spec_,
+                .name_of = NameInExec,
+                .first_wait = kExecFirstWait,
+                .wait = kExecWaitSlice};
     watch.on_result = [this](const client::Result& result) {
       if (!result.part) result_ = result;
     };
@@ -208,7 +196,7 @@ class Execution {
       const bool is_queued = kind == pb::WAIT_TURN || kind == pb::WAIT_EARLIER_BATCH;
       if (!is_queued || Now() < quiet_until) return;
       quiet_until = kNever;
-      SayWaiting(batch_, why);
+      SayWaiting(batch(), why);
     };
     watch.on_wait = std::bind_front(&JobNotices::OnWait, &notices_);
     watch.reword = std::bind_front(WaitingInFleet, options_.controller);
@@ -223,24 +211,23 @@ class Execution {
   // controller and the sink are silent before it exists, the cluster is gone.
   absl::Status OnLongWait(bool sink_replies) {
     notices_.Update();
-    if (!sink_replies) cluster_->SetPatience(client::Options().patience);
-    const absl::Status listens = cluster_->Listen();
-    if (cluster_->ShutdownHeard() && IsWaiting()) {  // It would run at the cluster's next start.
+    if (!sink_replies) cluster().SetPatience(client::Options().patience);
+    const auto listen = [this] { return cluster().Listen(); };
+    const absl::Status listens = sink_replies ? listen() : OutlastOutage(cluster(), listen);
+    if (cluster().ShutdownHeard() && IsWaiting()) {  // It would run at the cluster's next start.
       return absl::UnavailableError("the cluster is shutting down, so the command will not run");
     }
     return absl::IsUnavailable(listens) && sink_replies ? absl::OkStatus() : listens;
   }
 
   bool IsWaiting() {
-    const absl::StatusOr<client::BatchStatus> status = cluster_->StatusOf(batch_);
+    const absl::StatusOr<client::BatchStatus> status = cluster().StatusOf(batch());
     return status.ok() && status->progress.outstanding() + client::EndedOf(status->progress) == 0;
   }
 
   // Cancels the batch, and waits until every worker has confirmed. A quick stop prints nothing.
   void Stop() {
-    may_stop_ = false;
-    cluster_->SetPatience(client::Options().patience);
-    const absl::Status accepted = client::CancelNew(*cluster_, batch_);
+    const absl::Status accepted = submission_.Cancel();
     if (SignalSeen() == SIGINT) std::signal(SIGINT, SIG_DFL);  // a second Ctrl-C ends the wait
     const auto explain = [](const std::string&) {
       Say("waiting for the command to stop; it is killed when its --grace is over");
@@ -248,22 +235,23 @@ class Execution {
     const Duration grace = Micros(static_cast<int64_t>(spec_.grace_us()));
     if (live_.has_value() && accepted.ok()) live_->PrintUntilStopped(grace);
     const absl::StatusOr<pb::CommandReply> reply =
-        accepted.ok() ? client::CancelAndAwait(*cluster_, batch_, explain, grace) : accepted;
+        accepted.ok() ? client::CancelAndAwait(cluster(), batch(), explain, grace) : accepted;
     if (absl::IsFailedPrecondition(reply.status())) return;  // the task has ended by itself
     if (reply.ok() && reply->done()) {
-      Receipts().ShowMissing(reply->members(), absl::StrCat("batch ", batch_));
-    } else if (cluster_->ShutdownHeard()) {
+      Receipts().ShowMissing(reply->members(), absl::StrCat("batch ", batch()));
+    } else if (cluster().ShutdownHeard()) {
       Say("the command may not have been cancelled, and then runs when the cluster starts again");
     } else {
-      Say(absl::StrCat("the command may still be running; to stop it: fanmill cancel ", batch_));
+      Say(absl::StrCat("the command may still be running; to stop it: fanmill cancel ", batch()));
     }
   }
 
+  client::Cluster& cluster() { return submission_.cluster(); }
+  uint32_t batch() const { return submission_.batch(); }
+
   const ClusterOptions options_;
   pb::Spec spec_;
-  std::unique_ptr<client::Cluster> cluster_;
-  uint32_t batch_ = 0;    // 0: not opened yet
-  bool may_stop_ = true;  // a signal interrupts the calls that wait for the cluster
+  Submission submission_;
   std::optional<client::Result> result_;
   std::optional<LivePrinter> live_;  // with -u
   ReturnedFiles returned_;
@@ -278,10 +266,7 @@ int RunExec(const CommandLine& line, pb::Spec spec, const std::string& payload, 
   WatchSignals();
   // The process ends next, so it does not wait for the threads of its sockets.
   static auto* const execution = new Execution(line.cluster, std::move(spec));
-  const int code = execution->Run(payload, options, std::move(files));
-  if (execution->lacked_files())
-    SayHowToCopy(OptionsForExecFiles(line.command, execution->spec()), execution->was_in_pod());
-  return code;
+  return execution->Run(payload, options, std::move(files));
 }
 
 int ExecFailed(const absl::Status& why) {

@@ -28,6 +28,7 @@
 #include "cli/batch/retry_files.h"
 #include "cli/batch/retry_order.h"
 #include "cli/batch/send_batch.h"
+#include "cli/fleet/outlast_outage.h"
 #include "cli/output/family_words.h"
 #include "cli/output/follow.h"
 #include "cli/output/returned_files.h"
@@ -342,10 +343,8 @@ int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options
   if (!costs.ok()) return Complain(costs.status());
   NewTasks tasks;
   tasks.are_at_hand = !options.resend;
-  tasks.relatives = &relatives;
-  tasks.add = [&](client::BatchWriter& writer, const std::function<bool()>& interrupted,
-                  TaskValues* in_flight) {
-    FileSender sender(writer, spec);
+  tasks.add = [&](client::BatchWriter& writer, FileSender& sender,
+                  const std::function<bool()>& interrupted, TaskValues* in_flight) {
     const auto add = [&](uint64_t task, const std::string& payload) {
       if (interrupted()) return absl::CancelledError("interrupted");
       if (in_flight != nullptr) in_flight->Add(sender.added(), payload);
@@ -354,13 +353,14 @@ int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options
       return sender.AddAgain({payload, cost, earlier.numbers.NumberOf(task)},
                              values.AttachmentOf(task), options.resend);
     };
-    absl::Status added = sender.SendSoftware(parcels.software);
-    if (added.ok() && spec.has_files())
-      added = options.resend ? sender.SendCommon(parcels.common) : sender.HoldCommonAgain();
-    if (added.ok()) added = ForEachPayload(chosen, values, add);
-    return added.ok() ? sender.Flush() : added;
+    return ForEachPayload(chosen, values, add);
   };
-  return SendBatch(cluster_options, spec, tasks, options.waiting);
+  NewBatch batch{.spec = spec,
+                 .software = std::move(parcels.software),
+                 .common = std::nullopt,
+                 .relatives = &relatives};
+  if (options.resend) batch.common = std::move(parcels.common);
+  return SendBatch(cluster_options, std::move(batch), tasks, options.waiting);
 }
 
 absl::StatusOr<pb::Spec> SpecOfRetry(client::Cluster& cluster, const RetryOptions& options,
@@ -405,7 +405,7 @@ int RetryUnmended(const ClusterOptions& cluster_options, const RetryOptions& opt
 
 int Retry(const ClusterOptions& cluster_options, const RetryOptions& options) {
   if (absl::Status fits = options.waiting.Check(); !fits.ok()) return Complain(fits);
-  const auto connected = Connect(cluster_options);
+  const auto connected = ConnectPatiently(cluster_options);
   if (!connected.ok()) return Complain(connected.status());
   client::Cluster& cluster = **connected;
   const absl::Status knows = cluster.Require(kRevisionSteering, "fanmill retry");

@@ -9,14 +9,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_names.h"
-#include "cli/base/file_options.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_progress.h"
 #include "cli/batch/own_link.h"
-#include "cli/batch/size_warning.h"
 #include "cli/batch/temporary_batch.h"
-#include "cli/doctor/ready_offers.h"
 #include "cli/fleet/jobs/jobs_view.h"
+#include "cli/fleet/outlast_outage.h"
 #include "cli/output/following.h"
 #include "cli/output/output.h"
 #include "cli/output/returned_files.h"
@@ -25,8 +23,7 @@
 #include "lib/client/batch_end.h"
 #include "lib/client/connection.h"
 #include "lib/core/handlers.h"
-#include "lib/core/limits.h"
-#include "lib/files/paths.h"
+#include "lib/core/status_macros.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::cli {
@@ -74,17 +71,15 @@ std::optional<int> ExplainRefusal(client::Cluster& cluster, uint32_t batch) {
   return kExitCancelled;
 }
 
-// A batch of which not all tasks could be sent must not look whole: it is cancelled. `sender` has
-// heard whether the cluster was shut down.
-int Abandon(const ClusterOptions& options, client::Cluster& sender, uint32_t batch,
-            const absl::Status& why) {
-  absl::StatusOr<std::unique_ptr<client::Cluster>> cluster = Connect(options, OnSignal::kGoOn);
-  if (cluster.ok() && sender.ShutdownHeard()) (*cluster)->SetPatience(client::kLeavingPatience);
-  if (cluster.ok() && absl::IsFailedPrecondition(why)) {
-    if (const std::optional<int> code = ExplainRefusal(**cluster, batch)) return *code;
+// Cancels a batch that lacks tasks, so that it does not look whole. Returns the exit code.
+int Abandon(Submission& submission, const absl::Status& why) {
+  const uint32_t batch = submission.batch();
+  submission.BeginCleanUp();
+  if (absl::IsFailedPrecondition(why)) {
+    if (const std::optional<int> code = ExplainRefusal(submission.cluster(), batch)) return *code;
   }
   const int code = Complain(why);
-  if (cluster.ok() && client::CancelNew(**cluster, batch).ok()) {
+  if (submission.Cancel().ok()) {
     Say(absl::StrCat("batch ", batch, " was cancelled because not all of its tasks were sent"));
   } else {
     Advise(absl::StrCat("batch ", batch,
@@ -92,27 +87,6 @@ int Abandon(const ClusterOptions& options, client::Cluster& sender, uint32_t bat
                         batch));
   }
   return code;
-}
-
-// Returns the exit code if not all tasks were sent. A cancel may have ended the batch meanwhile.
-int ConcludeUnsent(const ClusterOptions& options, client::Cluster& sender, uint32_t batch,
-                   const absl::Status& why, std::optional<Following>& follow) {
-  if (!follow.has_value() || !follow->over()) return Abandon(options, sender, batch, why);
-  const absl::StatusOr<Followed>& followed = follow->Result();
-  if (!followed.ok()) return Abandon(options, sender, batch, followed.status());
-  if (followed->ended) return Conclude(batch, *followed);
-  return Abandon(options, sender, batch, followed->reader_gone ? NobodyReads() : why);
-}
-
-// Prints why the ventilator takes no more tasks yet. If the batch has not started, the user needs
-// its number now to start it.
-void SayWhyFull(client::Cluster& cluster, uint32_t batch, const std::string& why) {
-  if (!why.empty()) return SayAbout(batch, "cannot send more tasks yet: " + why);
-  const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
-  if (!status.ok() || status->phase != pb::FORMING) return;
-  Say(absl::StrCat("batch ", batch,
-                   " has not started yet, and the cluster has no space for more of ",
-                   "its tasks until then: ", status->progress.waiting()));
 }
 
 void SayIntakeOutage(uint32_t batch, bool silent) {
@@ -131,37 +105,125 @@ int PrintId(uint32_t batch, const std::string& name) {
 }
 
 // Returns the reason if the ventilator takes no more tasks because --halt has stopped the batch.
-std::optional<std::string> WhyHalted(const ClusterOptions& options, const pb::Spec& spec,
-                                     uint32_t batch, const absl::Status& sent) {
-  if (!spec.has_halt() || !absl::IsFailedPrecondition(sent)) return std::nullopt;
-  const auto cluster = Connect(options);
-  if (!cluster.ok()) return std::nullopt;
-  const absl::StatusOr<client::BatchStatus> status = (*cluster)->StatusOf(batch);
+std::optional<std::string> WhyHalted(Submission& submission, const absl::Status& sent) {
+  if (!submission.spec().has_halt() || !absl::IsFailedPrecondition(sent)) return std::nullopt;
+  submission.BeginCleanUp();
+  const absl::StatusOr<client::BatchStatus> status =
+      submission.cluster().StatusOf(submission.batch());
   if (!status.ok() || !status->progress.has_halted()) return std::nullopt;
   return client::CancelText(status->progress, kWhileSending);
 }
 
-absl::Status AddAndSeal(const NewTasks& tasks, client::BatchWriter& writer,
-                        const std::function<bool()>& over, TaskValues* values) {
-  const absl::Status added = tasks.add(
-      writer, [&over] { return SignalSeen() != 0 || over(); }, values);
-  if (writer.has_cut_costs()) {
-    Say("the expected run times are cut to 71 minutes, the limit of an older cluster; update it");
-  }
-  return added.ok() ? writer.Seal() : added;
-}
+// One batch, from the connection to the exit code. With --wait, a thread prints its results while
+// this one still sends its tasks.
+class BatchSender {
+ public:
+  BatchSender(const ClusterOptions& options, const NewTasks& tasks, const WaitOptions& wanted)
+      : options_(options), tasks_(tasks), wanted_(wanted) {}
 
-Watch WatchOfNewBatch(const ClusterOptions& options) {
-  const auto notices = std::make_shared<JobNotices>(options.controller);
-  const auto stop = [notices] {
-    notices->Update();
-    return SignalSeen() != 0;
-  };
-  return {.stop = stop,
-          .on_wait = std::bind_front(&JobNotices::OnWait, notices),
-          .reword = std::bind_front(WaitingInFleet, options.controller),
-          .is_new = true};
-}
+  absl::Status OpenOutputs(pb::Spec& spec) {
+    if (!wanted_.wait) return absl::OkStatus();
+    TaskWords words = WordsOf(spec, &values_);
+    words.host = [this](const client::Result& result) { return hosts_.Of(result); };
+    ASSIGN_OR_RETURN(output_, Output::Open(wanted_.output, std::move(words)));
+    return files_.WriteTo(wanted_.output.return_to, spec);
+  }
+
+  absl::Status OpenBatch(NewBatch batch) {
+    RETURN_IF_ERROR(submission_.Connect(options_, [this] { return IsOver(); }));
+    RETURN_IF_ERROR(submission_.cluster().Listen());
+    if (batch.spec.has_halt())  // R156
+      batch.spec.mutable_halt()->set_awaits_seal(tasks_.are_at_hand && !batch.spec.halt().on_ok());
+    RETURN_IF_ERROR(submission_.Open(std::move(batch)));
+    // The input may not be repeatable, so the rest of it also waits for a ventilator that is gone.
+    submission_.writer().OnOutage(std::bind_front(SayIntakeOutage, submission_.batch()));
+    return absl::OkStatus();
+  }
+
+  // Returns the exit code.
+  int FillAndPrintNumber() {
+    const uint32_t batch = submission_.batch();
+    const absl::Status sent = Fill(nullptr);
+    const std::optional<std::string> halted = WhyHalted(submission_, sent);
+    if (!sent.ok() && !halted.has_value()) return Abandon(submission_, sent);
+    // The next command may name the batch as `last`.
+    const bool is_known = client::AwaitKnown(submission_.cluster(), batch).ok();
+    if (halted.has_value()) {
+      Say(absl::StrCat("batch ", batch, " ", *halted));
+    } else if (is_known) {
+      submission_.PrintObstacle();
+    }
+    return PrintId(batch, NameOfNewBatch(submission_.cluster(), batch, wanted_.is_stamped));
+  }
+
+  // Returns the exit code.
+  int FillAndPrintResults() {
+    const uint32_t batch = submission_.batch();
+    if (absl::Status reads = StartReader(); !reads.ok()) return Abandon(submission_, reads);
+    std::optional<BatchProgressLine> line;
+    if (!tasks_.are_typed) line.emplace(options_, batch, wanted_.progress);
+    const Instant began = Now();
+    const absl::Status sent = Fill(&values_);
+    if (!sent.ok() && !WhyHalted(submission_, sent) && !(IsOver() && files_.has_set_aside())) {
+      line.reset();
+      return ConcludeUnsent(sent);
+    }
+    if (tasks_.are_typed) line.emplace(options_, batch, wanted_.progress);
+    reader_->Result().IgnoreError();
+    line.reset();
+    if (files_.has_set_aside()) output_->Finish().IgnoreError();
+    return files_.ExitCode(ConcludeWait(batch, *reader_, began));
+  }
+
+ private:
+  absl::Status StartReader() {
+    ASSIGN_OR_RETURN(std::unique_ptr<client::Cluster> cluster, ConnectPatiently(options_));
+    const auto stop = [this] {
+      notices_.Update();
+      return SignalSeen() != 0;
+    };
+    Watch watch{.stop = stop,
+                .on_wait = std::bind_front(&JobNotices::OnWait, &notices_),
+                .reword = std::bind_front(WaitingInFleet, options_.controller),
+                .is_new = true,
+                .files = &files_,
+                .spec = &submission_.spec()};
+    hosts_.Use(*cluster, submission_.batch());
+    if (!HasLastingCluster()) temporary_.emplace(*cluster, submission_.batch(), watch);
+    reader_.emplace(std::move(cluster), submission_.batch(), *output_, std::move(watch));
+    return absl::OkStatus();
+  }
+
+  absl::Status Fill(TaskValues* values) {
+    const auto interrupted = [this] { return SignalSeen() != 0 || IsOver(); };
+    return submission_.Fill([&](client::BatchWriter& writer, FileSender& sender) {
+      return tasks_.add(writer, sender, interrupted, values);
+    });
+  }
+
+  // A cancel may have ended the batch meanwhile.
+  int ConcludeUnsent(const absl::Status& why) {
+    if (!IsOver()) return Abandon(submission_, why);
+    const absl::StatusOr<Followed>& followed = reader_->Result();
+    if (!followed.ok()) return Abandon(submission_, followed.status());
+    if (followed->ended) return Conclude(submission_.batch(), *followed);
+    return Abandon(submission_, followed->reader_gone ? NobodyReads() : why);
+  }
+
+  bool IsOver() const { return reader_.has_value() && reader_->over(); }
+
+  const ClusterOptions& options_;
+  const NewTasks& tasks_;
+  const WaitOptions& wanted_;
+  Submission submission_;
+  TaskValues values_;
+  WorkerHosts hosts_;
+  std::unique_ptr<Output> output_;
+  ReturnedFiles files_;
+  JobNotices notices_{options_.controller};
+  std::optional<TemporaryBatch> temporary_;
+  std::optional<Following> reader_;  // Its thread uses the members above, so it ends first.
+};
 
 }  // namespace
 
@@ -200,121 +262,16 @@ absl::Status CheckDirectory(const pb::Spec& spec) {
       "with --cwd");
 }
 
-// A tag, a resource or the name of a worker's tool may be misspelt. It is no error, because a
-// suitable worker may still join.
-void PrintObstacle(client::Cluster& cluster, uint32_t batch, const pb::Spec& spec) {
-  if (spec.files().has_remote() && ReturnsFiles(spec)) {
-    Say(
-        absl::StrCat("returned files get their names, also in a remote folder, only with: fanmill "
-                     "results --return-to . ",
-                     batch));
-  }
-  const bool is_selective = spec.has_needs() || IsWorkersTool(spec.handler());
-  if (!is_selective && !spec.has_order()) return;
-  const absl::StatusOr<pb::CommandReply> reply = cluster.Status(batch);
-  if (!reply.ok() || reply->batches().empty()) return;
-  const pb::BatchProgress& progress = reply->batches(0);
-  if (!progress.cancel_reason().empty()) {
-    Say(absl::StrCat("batch ", batch, " ", client::CancelText(progress)));
-  } else if (is_selective && client::LacksWorkers(client::WaitKindOf(progress))) {
-    SayWaiting(batch, progress.waiting());
-  } else if (spec.has_needs()) {
-    // The controller's text does not cover a batch that first waits for something else.
-    SayWaiting(batch, ReadyOffers(*reply).WhyNoneSuits(progress));
-  }
-}
-
-bool LacksFiles(const pb::Spec& spec, const client::Result& result) {
-  return result.note == pb::LACKS_FILES && !spec.files().scratch();
-}
-
-void SayHowToCopy(const std::string& options, bool is_in_pod) {
-  if (options == "--scratch" || (is_in_pod && options == "--return ."))
-    return Say("to run the tasks in a folder that is deleted afterwards, add: --scratch");
-  if (!options.empty())
-    Say("to run the tasks in a private folder, and copy their files, add: " + options);
-}
-
-int SendBatch(const ClusterOptions& options, pb::Spec spec, const NewTasks& tasks,
+int SendBatch(const ClusterOptions& options, NewBatch batch, const NewTasks& tasks,
               const WaitOptions& wanted) {
-  TaskValues values;
-  WorkerHosts hosts;
-  TaskWords words = WordsOf(spec, &values);
-  words.host = [&hosts](const client::Result& result) { return hosts.Of(result); };
-  auto output =
-      wanted.wait ? Output::Open(wanted.output, std::move(words)) : std::make_unique<Output>();
-  if (!output.ok()) return Complain(output.status());
-  ReturnedFiles files;
-  const absl::Status has_target =
-      wanted.wait ? files.WriteTo(wanted.output.return_to, spec) : absl::OkStatus();
-  if (!has_target.ok()) return Complain(has_target);
-  std::string cure;
-  bool is_in_pod = false;
-  std::optional<std::string> unsent;  // for the first failure
-  Watch watch = WatchOfNewBatch(options);
-  watch.files = &files;
-  watch.on_result = [&](const client::Result& result) {
-    if (cure.empty() && LacksFiles(spec, result)) {
-      cure = OptionsForFiles(spec, values.Of(result.task).value_or(""));
-      is_in_pod = PodLacksDirectory(result);
-    }
-    if (!unsent.has_value() && !result.ok() && spec.files().scratch())
-      unsent = OptionsForUnsentFiles(spec, values.Of(result.task).value_or(""), result.err);
-  };
+  BatchSender sender(options, tasks, wanted);
+  if (absl::Status opened = sender.OpenOutputs(batch.spec); !opened.ok()) return Complain(opened);
   WatchSignals();
-  std::optional<TemporaryBatch> temporary;
-  std::optional<Following> follow;
-  const auto over = [&follow] { return follow.has_value() && follow->over(); };
-  auto cluster = Connect(options, OnSignal::kStopWaiting, over);
-  if (!cluster.ok()) return Complain(cluster.status());
-  if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
-  if (spec.has_halt()) {  // R156
-    spec.mutable_halt()->set_awaits_seal(tasks.are_at_hand && !spec.halt().on_ok());
-  }
-  auto writer = client::BatchWriter::Open(**cluster, spec, AsTyped, tasks.relatives);
-  if (tasks.relatives != nullptr && tasks.relatives->missed != 0) return kExitUnable;
-  if (!writer.ok()) return Complain(writer.status());
-  const uint32_t batch = (*writer)->batch();
-  WarnOfLargestSize(**cluster, spec);
-  (*writer)->OnFull([&](const std::string& why) { SayWhyFull(**cluster, batch, why); });
-  (*writer)->OnOutage([batch](bool silent) { SayIntakeOutage(batch, silent); });
-  std::optional<BatchProgressLine> line;
-  if (wanted.wait) {
-    auto second = Connect(options);
-    if (!second.ok()) return Abandon(options, **cluster, batch, second.status());
-    hosts.Use(**second, batch);
-    if (!HasLastingCluster()) temporary.emplace(**second, batch, watch);
-    follow.emplace(*std::move(second), batch, **output, std::move(watch));
-    if (!tasks.are_typed) line.emplace(options, batch, wanted.progress);
-  }
-  const Instant began = Now();
-  const absl::Status sent = AddAndSeal(tasks, **writer, over, wanted.wait ? &values : nullptr);
-  const std::optional<std::string> halted = WhyHalted(options, spec, batch, sent);
-  if (!sent.ok() && !halted.has_value() && !(over() && files.has_set_aside())) {
-    line.reset();
-    return ConcludeUnsent(options, **cluster, batch, sent, follow);
-  }
-  if (follow.has_value()) {
-    if (tasks.are_typed) line.emplace(options, batch, wanted.progress);
-    follow->Result().IgnoreError();
-    line.reset();
-    if (files.has_set_aside()) (*output)->Finish().IgnoreError();
-    const int code = files.ExitCode(ConcludeWait(batch, *follow, began));
-    SayHowToCopy(cure, is_in_pod);
-    if (!unsent.value_or("").empty())
-      Say("the error names a file that was not sent, and a retry cannot add it. If the tasks read "
-          "it, repeat your command and add: " +
-          *unsent);
-    return code;
-  }
-  // The next command may name the batch as `last`.
-  const bool is_known = client::AwaitKnown(**cluster, batch).ok();
-  if (halted.has_value()) {
-    Say(absl::StrCat("batch ", batch, " ", *halted));
-  } else if (is_known) {
-    PrintObstacle(**cluster, batch, spec);
-  }
-  return PrintId(batch, NameOfNewBatch(**cluster, batch, wanted.is_stamped));
+  const client::Relatives* const relatives = batch.relatives;
+  const absl::Status opened = sender.OpenBatch(std::move(batch));
+  if (relatives != nullptr && relatives->missed != 0) return kExitUnable;
+  if (!opened.ok()) return Complain(opened);
+  return wanted.wait ? sender.FillAndPrintResults() : sender.FillAndPrintNumber();
 }
 
 }  // namespace fanmill::cli

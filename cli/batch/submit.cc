@@ -19,13 +19,14 @@
 #include "cli/batch/file_sender.h"
 #include "cli/batch/fresh_inputs.h"
 #include "cli/batch/measured_times.h"
-#include "cli/batch/path_notice.h"
 #include "cli/batch/send_batch.h"
+#include "cli/fleet/outlast_outage.h"
 #include "cli/input/dry_run.h"
 #include "cli/input/run_times.h"
 #include "cli/input/task_source.h"
 #include "cli/input/task_values.h"
 #include "lib/client/batch_writer.h"
+#include "lib/core/status_macros.h"
 
 namespace fanmill::cli {
 namespace {
@@ -61,7 +62,7 @@ absl::Status ExpectEarlierTimes(const ClusterOptions& options, const SubmitOptio
   const std::string& earlier = submit.batch.expect_from;
   if (earlier.empty()) return absl::OkStatus();
   if (!NamesBatch(earlier)) return source.ExpectJoblog(earlier, submit.waiting.output.joblog, spec);
-  const auto cluster = Connect(options);
+  const auto cluster = ConnectPatiently(options);
   if (!cluster.ok()) return cluster.status();
   absl::StatusOr<RunTimes> times = ReadRunTimes(**cluster, earlier);
   if (times.ok()) return source.Expect(*std::move(times));
@@ -99,7 +100,7 @@ absl::StatusOr<client::InputCheck> PrepareSubmit(const ClusterOptions& options,
   const InputUse use{.waits = submit.waiting.wait,
                      .sends = sends || !batch.each.empty() || batch.pipe.any(),
                      .sends_stdin = batch.pipe.any() && batch.ReadsStdin()};
-  const auto cluster = Connect(options);
+  const auto cluster = ConnectPatiently(options);
   if (!cluster.ok()) return cluster.status();
   absl::StatusOr<client::InputCheck> check = PrepareOrder(**cluster, batch.sharing, use, spec);
   if (!check.ok()) return check;
@@ -127,6 +128,20 @@ absl::Status CheckInputs(const BatchOptions& batch, pb::Spec spec,
   return fresh;
 }
 
+// Completes the spec.
+absl::StatusOr<NewBatch> ReadCommonInputs(const BatchOptions& options, pb::Spec& spec,
+                                          client::InputCheck& check) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> paths, TakeCommonPaths(spec));
+  RETURN_IF_ERROR(CheckInputs(options, spec, paths, check));
+  RETURN_IF_ERROR(CheckRemotesOf(spec, options.each));
+  RETURN_IF_ERROR(AddRemoteTools(spec));
+  NewBatch batch;
+  RETURN_IF_ERROR(HashCommonFiles(paths, spec, batch.common.emplace()));
+  RETURN_IF_ERROR(PackWithProgress(spec, batch.software));
+  batch.spec = spec;
+  return batch;
+}
+
 int Submit(ClusterOptions options, const SubmitOptions& submit,
            const ClusterStart& start = nullptr) {
   if (absl::Status fits = submit.waiting.Check(); !fits.ok()) return Complain(fits);
@@ -141,16 +156,8 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   if (!expects.ok()) return Complain(expects);
   if (submit.batch.dry_run) return DryRun(*source, *spec);
   if (submit.batch.pipe.stream) RecordPipedFile(PathOfInput(submit.batch), *spec);
-  const absl::StatusOr<std::vector<std::string>> paths = TakeCommonPaths(*spec);
-  Parcel common;
-  absl::Status read =
-      paths.ok() ? CheckInputs(submit.batch, *spec, *paths, *check) : paths.status();
-  if (read.ok()) read = CheckRemotesOf(*spec, submit.batch.each);
-  if (read.ok()) read = AddRemoteTools(*spec);
-  if (read.ok()) read = HashCommonFiles(*paths, *spec, common);
-  Parcel software;
-  if (read.ok()) read = PackWithProgress(*spec, software);
-  if (!read.ok()) return Complain(read);
+  absl::StatusOr<NewBatch> batch = ReadCommonInputs(submit.batch, *spec, *check);
+  if (!batch.ok()) return Complain(batch.status());
   if (const std::string notice = check->Notice(*spec); !notice.empty()) Say(notice);
   const absl::StatusOr<ClusterOptions> started = start ? start() : options;
   if (!started.ok()) return Complain(started.status());
@@ -158,22 +165,18 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   NewTasks tasks;
   tasks.are_typed = submit.batch.ReadsStdin() && isatty(STDIN_FILENO) != 0;
   tasks.are_at_hand = HasValuesAtHand(submit.batch) && spec->files().sent().empty();
-  tasks.add = [&](client::BatchWriter& writer, const std::function<bool()>& interrupted,
-                  TaskValues* values) {
-    if (!start) NoteOtherProgram(writer.cluster(), *spec);
+  tasks.add = [&](client::BatchWriter& writer, FileSender& sender,
+                  const std::function<bool()>& interrupted, TaskValues* values) {
     if (check->ChecksTasks(*spec)) {
       writer.OnAdd([&](std::string_view payload) {
         return check->CheckTask(*spec, payload, writer.added() + 1);
       });
     }
-    FileSender sender(writer, *spec);
-    absl::Status added = sender.SendSoftware(software);
-    if (added.ok() && spec->has_files()) added = sender.SendCommon(common);
-    if (added.ok()) added = sender.AddAll(*source, interrupted, values);
+    absl::Status added = sender.AddAll(*source, interrupted, values);
     if (added.ok() && writer.added() == 0) PrintNoTasks(submit.batch, *source);
     return added;
   };
-  return SendBatch(options, *spec, tasks, submit.waiting);
+  return SendBatch(options, *std::move(batch), tasks, submit.waiting);
 }
 
 }  // namespace

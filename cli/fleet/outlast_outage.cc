@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "cli/base/command.h"
 #include "cli/fleet/record/cluster_settings.h"
@@ -27,29 +28,55 @@ bool HasLiveSupervisor(const std::string& state) {
   return supervisor.has_value() && supervisor->Runs();
 }
 
+// Decides after each unanswered request whether to repeat it.
+class OutageRule {
+ public:
+  OutageRule(client::Connection& connection, bool has_existed)
+      : connection_(connection), deadline_(Now() + (has_existed ? kReturnPatience : Duration{0})) {}
+
+  bool KeepsWaiting() {
+    using Port = client::Connection::Port;
+    if (SignalSeen() != 0) return false;
+    const std::string state = OwnState();
+    is_own_ = is_own_ || fleet::IsRecordedController(state, connection_.options().controller);
+    const Port port = connection_.ExaminePort();
+    if (port == Port::kRefusesKey || (is_own_ && HasClusterEnded(state))) return false;
+    if (port == Port::kStalled || (is_own_ && HasLiveSupervisor(state)))
+      deadline_ = Now() + kReturnPatience;
+    // The server may have returned just after the request gave up.
+    if (Now() >= deadline_) return port == Port::kAdmits && std::exchange(has_last_try_, false);
+    if (!std::exchange(has_printed_, true)) Say(client::OutageText("the cluster", true));
+    WaitFor(kOutagePause);
+    return true;
+  }
+
+ private:
+  client::Connection& connection_;
+  Instant deadline_;
+  bool is_own_ = false;
+  bool has_last_try_ = true;
+  bool has_printed_ = false;
+};
+
 }  // namespace
 
 absl::Status OutlastOutage(client::Cluster& cluster, absl::FunctionRef<absl::Status()> request,
                            bool has_existed) {
-  using Port = client::Connection::Port;
   absl::Status status = request();
-  if (!absl::IsUnavailable(status)) return status;
-  const std::string state = OwnState();
-  const bool is_own = fleet::IsRecordedController(state, cluster.connection().options().controller);
-  Instant deadline = Now() + (has_existed ? kReturnPatience : Duration{0});
-  for (bool is_first = true; absl::IsUnavailable(status); is_first = false) {
-    const Port port = cluster.connection().ExaminePort();
-    if (port == Port::kRefusesKey || (is_own && HasClusterEnded(state))) break;
-    if (port == Port::kStalled || (is_own && HasLiveSupervisor(state))) {
-      deadline = Now() + kReturnPatience;
-    }
-    // The controller may have returned just after the request gave up.
-    if (Now() >= deadline) return port == Port::kAdmits ? request() : status;
-    if (is_first) Say(client::OutageText("the cluster", true));
-    WaitFor(kOutagePause);
-    status = request();
-  }
+  OutageRule rule(cluster.connection(), has_existed);
+  while (absl::IsUnavailable(status) && rule.KeepsWaiting()) status = request();
   return status;
+}
+
+void OutlastOutages(client::Cluster& cluster) {
+  cluster.connection().OnSilence(
+      [rule = OutageRule(cluster.connection(), false)]() mutable { return rule.KeepsWaiting(); });
+}
+
+absl::StatusOr<std::unique_ptr<client::Cluster>> ConnectPatiently(const ClusterOptions& options) {
+  absl::StatusOr<std::unique_ptr<client::Cluster>> cluster = Connect(options);
+  if (cluster.ok()) OutlastOutages(**cluster);
+  return cluster;
 }
 
 }  // namespace fanmill::cli

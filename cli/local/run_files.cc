@@ -22,6 +22,7 @@ absl::Status RunFiles::Begin(pb::Spec& spec, Place place) {
   if (!paths.ok()) return paths.status();
   if (!paths->empty()) {
     if (absl::Status listed = ListInputs(spec, *paths).status(); !listed.ok()) return listed;
+    spec.mutable_files()->mutable_common_paths()->Assign(paths->begin(), paths->end());
   }
   const absl::StatusOr<std::string> folder = TargetOf(spec, place.return_to);
   supply_.on_notice = [](const std::string& text) { Say(text); };

@@ -412,6 +412,7 @@ absl::Status Running::OnWrongValue(const absl::Status& why) {
 // `over`: the batch had ended before, and there is what there is.
 Watch Running::Watching(Output& output, bool over) {
   Watch watch;
+  watch.spec = &spec_;
   watch.stop = [this] { return events_.Happened(Events::kTrouble); };
   watch.on_result = [this, &output](const client::Result& result) {
     ++taken_;

@@ -102,8 +102,7 @@ int Running::Conclude(const Course& course) {
       Say(shown > 0 ? absl::StrCat("  and ", failed - shown, " more")
                     : "  all of them failed before the run was resumed");
     }
-    const std::string cure = followed.failures.AdviceAboutSoftware(spec_);
-    if (spec_.has_software() && !cure.empty()) Say(cure);
+    for (const Problem& hint : followed.hints) Say(hint.text);
   }
   if (const std::string left = followed.failures.LeftText(); !left.empty()) Say(left);
   if (const uint64_t ended = end.ok + end.failed; followed.ended && facts.done < ended) {

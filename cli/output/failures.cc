@@ -6,10 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "cli/base/option_advice.h"
 #include "cli/output/one_line_command.h"
 #include "lib/core/count_text.h"
@@ -65,14 +63,6 @@ bool IsMeantForBash(std::string_view said) {
   });
 }
 
-// Returns true if the task seems to be a grep that has found nothing.
-bool IsEmptySearch(const client::Result& result, const std::string& command) {
-  if (result.status != pb::FAILED || result.code != 1 || !result.err.empty()) return false;
-  const std::vector<std::string> words = absl::StrSplit(command, absl::ByAnyChar(" '|/"));
-  return std::ranges::any_of(
-      words, [](const std::string& word) { return word.ends_with("grep") || word == "rg"; });
-}
-
 // `attempt`: of all these tasks; 0: they differ.
 std::string CauseText(std::string text, pb::Status status, uint32_t attempt, std::string_view said,
                       OptionName name_of = AsTyped) {
@@ -95,16 +85,6 @@ std::string OwnError(const client::Result& result) {
   const std::string line = LinePattern(result.error_line).Text();
   const bool is_cut = line.ends_with("...") && whole.starts_with(line.substr(0, line.size() - 3));
   return is_cut ? std::string(whole) : line;
-}
-
-// These are the words of the C library and of Java.
-bool LackedAccess(const client::Result& result) {
-  static constexpr const char* kDenials[] = {"permission denied", "not permitted", "accessdenied"};
-  if (result.status == pb::NOT_STARTED)
-    return result.note == pb::LACKS_FILES && !PodLacksDirectory(result);
-  const std::string text = absl::AsciiStrToLower(result.err + result.error_line);
-  return std::ranges::any_of(kDenials,
-                             [&text](const char* each) { return text.find(each) != text.npos; });
 }
 
 std::string ExampleKey(const client::Result& result) {
@@ -180,40 +160,6 @@ std::string CauseLine(const FailureCause& cause, const TaskWords& words) {
                       WithItemsText(cause.Items()));
 }
 
-bool NamesMissingModule(const std::string& text) {
-  return text.find("ModuleNotFoundError") != text.npos ||
-         text.find(": No module named ") != text.npos;
-}
-
-bool PodLacksDirectory(const client::Result& result) {
-  return (result.error_line + result.err).find("a pod lacks the directory") != std::string::npos;
-}
-
-std::string ContainerAdvice(const std::string& text, OptionName name_of) {
-  const std::string lower = absl::AsciiStrToLower(text);
-  const auto has = [&lower](const char* words) { return lower.find(words) != lower.npos; };
-  if (has("no such file") || has("read-only file system") || has("nonexistent")) {
-    return "a container sees only the task's directory and the temporary folders of its host, also "
-           "through a link; name "
-           "further folders with " +
-           name_of("--mount") + ", or copy files with " + name_of("--send");
-  }
-  if (has(": not found") || has("command not found")) {
-    return "the entry point of an image does not run; if it extends PATH, make it the command's "
-           "first word";
-  }
-  if (!has("permission denied")) return "";
-  return "a task in a container runs as the worker's user, not as root or as the image's user; let "
-         "all users read the image's files";
-}
-
-std::string Failures::AdviceAboutSoftware(const pb::Spec& spec) const {
-  if (!spec.software().image().empty()) return container_advice_;
-  if (!lacked_module_ || spec.has_software()) return "";
-  return "a host lacks a Python module; to send your conda environment or venv with the tasks, add "
-         "--software DIR";
-}
-
 bool Failures::Wants(const client::Result& result) const {
   return shown_ < kFailuresShownMax ||
          (example_keys_.size() < kFailureGroupsMax && !example_keys_.contains(ExampleKey(result)));
@@ -228,13 +174,6 @@ std::string FailureText(const client::Result& result, OptionName name_of) {
 void Failures::Add(const client::Result& result, const std::string& command, uint64_t number,
                    const std::string& host) {
   if (!Wants(result)) return;
-  has_empty_search_ = has_empty_search_ || IsEmptySearch(result, command);
-  // pytest prints its errors to stdout.
-  lacked_module_ =
-      lacked_module_ || NamesMissingModule(result.error_line + result.err + result.out);
-  if (container_advice_.empty() && result.status == pb::FAILED)
-    container_advice_ = ContainerAdvice(result.error_line + result.err);
-  if (LackedAccess(result)) denying_workers_.insert(result.worker);
   example_keys_.insert(ExampleKey(result));
   std::vector<std::string>& example = examples_[result.task] = ToolLinesIn(result.err);
   if (!command.empty()) example.push_back(Shown(command));
@@ -266,19 +205,6 @@ void Failures::UseCauses(const std::vector<FailureCause>& causes, const TaskWord
   by_cause_ = std::move(groups);
 }
 
-std::string Failures::AdviceAboutUser(const pb::CommandReply& status) const {
-  const std::string owner = status.batches().empty() ? "" : status.batches(0).owner();
-  const auto worker = std::ranges::find_if(status.members(), [&](const pb::Member& member) {
-    return denying_workers_.contains(member.number()) && !member.user().empty() &&
-           member.user() != owner;
-  });
-  if (owner.empty() || worker == status.members().end()) return "";
-  return absl::StrCat(
-      "tasks run as the worker's user ", Printable(worker->user(), kTypedBytesShown), ", not as ",
-      Printable(owner, kTypedBytesShown),
-      ". Give that user access to the files, or copy them with --send FILE and --return PATTERN");
-}
-
 void Failures::AddLeft(uint64_t number) {
   ++left_count_;
   if (left_.size() < kFailuresShownMax) left_[number];
@@ -294,15 +220,7 @@ std::string Failures::LeftText() const {
 }
 
 std::vector<FailureGroup> Failures::Groups() const {
-  std::vector<FailureGroup> groups = by_cause_.empty() ? FirstGroups() : by_cause_;
-  if (has_empty_search_) {
-    groups.push_back(
-        {"grep exits with 1 if it finds nothing; to count that as a success, add --ok-exit 1", {}});
-  }
-  return groups;
-}
-
-std::vector<FailureGroup> Failures::FirstGroups() const {
+  if (!by_cause_.empty()) return by_cause_;
   std::vector<FailureGroup> groups;
   for (const Cause& cause : causes_) {
     FailureGroup group;

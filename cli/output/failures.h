@@ -20,15 +20,6 @@ namespace fanmill::cli {
 
 inline constexpr size_t kFailuresShownMax = 10;
 
-// Returns true if the text has Python's error for a missing module.
-bool NamesMissingModule(const std::string& text);
-
-// Returns true if the worker has reported that it runs in a pod without the task's directory.
-bool PodLacksDirectory(const client::Result& result);
-
-// Returns the likely cure if a task in a container has failed with this error text, or "".
-std::string ContainerAdvice(const std::string& text, OptionName name_of = AsTyped);
-
 // Tasks that failed for the same reason.
 struct FailureGroup {
   std::string text;  // "tasks 3, 5-7: exit code 1: No such file"
@@ -58,17 +49,8 @@ class Failures {
   // command of one of its tasks.
   void UseCauses(const std::vector<FailureCause>& causes, const TaskWords& words);
   // The largest cause first, or else in the order of their first tasks to fail. Tasks count from 1.
-  // The last group may be advice.
   std::vector<FailureGroup> Groups() const;
   uint64_t shown() const { return shown_; }  // tasks that Groups covers
-
-  // Returns the advice for tasks that lacked access to files, if they ran as another user than the
-  // owner of the batch. `status` is that of the batch.
-  std::string AdviceAboutUser(const pb::CommandReply& status) const;
-  bool lacked_access() const { return !denying_workers_.empty(); }
-  // Returns the advice about the software of the failed tasks, or "".
-  std::string AdviceAboutSoftware(const pb::Spec& spec) const;
-  bool MayLackSoftware() const { return lacked_module_ || !container_advice_.empty(); }
 
   // A task, by its number, left processes in the background that its worker killed.
   void AddLeft(uint64_t number);
@@ -83,19 +65,14 @@ class Failures {
     std::vector<std::string> tool_lines;    // of the first of them
     ItemLabels items = {};
   };
-  std::vector<FailureGroup> FirstGroups() const;
 
   std::vector<Cause> causes_;
   uint64_t shown_ = 0;
-  bool has_empty_search_ = false;
-  bool lacked_module_ = false;
-  std::string container_advice_;
   std::set<std::string> example_keys_;
   std::map<uint64_t, std::vector<std::string>> examples_;  // FailureGroup::commands, by task
   std::vector<FailureGroup> by_cause_;                     // empty: UseCauses has changed nothing
   std::map<uint64_t, std::string> left_;                   // the first tasks of AddLeft
   uint64_t left_count_ = 0;
-  std::set<uint32_t> denying_workers_;
 };
 
 }  // namespace fanmill::cli

@@ -10,7 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/base/progress.h"
+#include "cli/output/batch_hints.h"
 #include "cli/output/family_words.h"
+#include "cli/output/hints.h"
 #include "cli/output/reading_pause.h"
 #include "cli/output/returned_files.h"
 #include "lib/client/activity_reader.h"
@@ -21,7 +23,6 @@
 #include "lib/client/details_reader.h"
 #include "lib/client/outage.h"
 #include "lib/client/status.h"
-#include "lib/client/value_reader.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/range_algebra.h"
@@ -118,6 +119,10 @@ class Follower {
     if (!end.ok()) return end.status();
     if (end->has_value()) return OnEnd(**end, followed);
     return watch_.on_idle ? watch_.on_idle(results_.caught_up()) : absl::OkStatus();
+  }
+
+  std::vector<Problem> Hints() const {
+    return hints_.List(cluster_, batch_, watch_.spec, watch_.name_of);
   }
 
  private:
@@ -231,6 +236,7 @@ class Follower {
     if (failed && followed.failures.Wants(result)) {
       followed.failures.Add(result, output_.CommandOf(result), output_.NumberOf(result.task),
                             output_.HostOf(result));
+      hints_.Add(result, output_.PayloadOf(result.task).value_or(std::nullopt));
     }
     if (result.note == pb::LEFT_PROCESSES) followed.failures.AddLeft(output_.NumberOf(result.task));
     return output_.Take(result);
@@ -263,6 +269,7 @@ class Follower {
   bool is_still_ = false;  // as the watch was told
   Duration wait_ = watch_.first_wait;
   Pause pause_;
+  BatchHints hints_;
   // For each page that is not printed yet, the highest task so far and the cursor after the page.
   std::deque<std::pair<uint64_t, uint64_t>> unprinted_;
   uint64_t printed_ = 0;  // a cursor
@@ -279,8 +286,7 @@ void AskAboutEnd(client::Cluster& cluster, uint32_t batch, Followed& followed) {
   for (client::EverLonger pause;; WaitFor(pause.Next())) {
     const absl::StatusOr<pb::CommandReply> reply = cluster.Status(batch);
     if (!reply.ok() || reply->batches().empty() || reply->revision() < kRevisionSteering) return;
-    followed.user_advice = followed.failures.AdviceAboutUser(*reply);
-    followed.can_retry = followed.user_advice.empty();
+    followed.can_retry = true;
     const auto [progress, phase] = client::BatchesOf(*reply).front();
     followed.progress = progress;
     if (progress.has_halted() || progress.closed() || IsEnd(phase) || Now() >= deadline) return;
@@ -337,6 +343,7 @@ absl::StatusOr<Followed> FollowResults(client::Cluster& cluster, uint32_t batch,
   }
   const bool is_whole = followed.ended && !watch.only_tasks.has_value() && !watch.only_failed;
   if (watch.files != nullptr) watch.files->End(is_whole);
+  if (followed.over) followed.hints = follower.Hints();
   return followed;
 }
 
@@ -352,10 +359,6 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
   const bool is_local = cluster.connection().options().inside != nullptr;
   if (!is_local && (end.failed > 0 || end.cancelled || followed->missing > 0))
     AskAboutEnd(cluster, batch, *followed);
-  if (!is_local && followed->failures.MayLackSoftware() && followed->user_advice.empty()) {
-    const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, batch).ReadSpec();
-    if (spec.ok()) followed->user_advice = followed->failures.AdviceAboutSoftware(*spec);
-  }
   if (followed->can_retry && !IsStage(*followed)) AskAboutRetries(cluster, batch, *followed);
   if (const uint32_t earlier = followed->progress.order().after_each(); earlier != 0) {
     // A batch that has succeeded may lack tasks, but it has none to retry.
@@ -426,13 +429,14 @@ int Conclude(uint32_t batch, const Followed& followed) {
     }
   }
   if (const std::string left = followed.failures.LeftText(); !left.empty()) Say(left);
-  if (!followed.user_advice.empty()) Say(followed.user_advice);
+  for (const Problem& hint : followed.hints) Say(hint.text);
   // As in `fanmill run`, only a terminal shows a halt that is a success.
   const bool is_success = followed.progress.halted().on_ok();
   if (!problem.cause.empty() && (!is_success || CanRedraw())) Say(problem.text);
   if (is_success) return kExitOk;
   if (!followed.retried.empty()) Say(followed.retried);
-  if (end.failed > 0 && followed.can_retry) SayHowToRetry(batch, followed);
+  if (end.failed > 0 && followed.can_retry && std::ranges::none_of(followed.hints, NeedsNewBatch))
+    SayHowToRetry(batch, followed);
   if (!problem.cause.empty()) return kExitCancelled;
   return end.failed > 0 ? kExitTaskFailed : kExitOk;
 }

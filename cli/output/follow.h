@@ -12,6 +12,7 @@
 #include "cli/output/failures.h"
 #include "cli/output/output.h"
 #include "lib/client/cluster.h"
+#include "lib/client/problem.h"
 #include "lib/client/result_reader.h"
 #include "lib/core/range_set.h"
 
@@ -56,6 +57,9 @@ struct Watch {
   std::function<decltype(SayOutage)> on_outage = SayOutage;
   // A read has found neither a result nor the end. An error stops the reading.
   std::function<absl::Status(bool sink_replies)> on_idle = nullptr;
+  // For the hints. Without a spec, they need a request to the ventilator.
+  const pb::Spec* spec = nullptr;
+  OptionName name_of = AsTyped;
   // How long the first read waits for a result, and how long each later one does.
   Duration first_wait = Millis(200);
   Duration wait = Millis(200);
@@ -71,7 +75,7 @@ struct Followed {
   uint64_t missing = 0;  // tasks that ended, but whose results are damaged
   RangeSet swept;        // their numbers, if the sink has deleted the results. R189
   Failures failures;
-  std::string user_advice;     // as in Failures::AdviceAboutUser, or else AdviceAboutSoftware
+  std::vector<Problem> hints;  // about these failures
   pb::BatchProgress progress;  // from the controller, if a task failed or the batch was cancelled
   bool has_skipped = false;    // a task was cancelled for its task of --after-each
   bool can_retry = false;      // `fanmill retry` works for this batch, and has tasks to repeat

@@ -70,10 +70,9 @@ class Output {
   std::string HostOf(const client::Result& result) const { return words_.HostOf(result); }
   // The command that runs the task again, for a shell; empty: not known. Before its end is taken.
   std::string CommandOf(const client::Result& result) const;
-
- private:
   absl::StatusOr<std::optional<std::string>> PayloadOf(uint64_t task) const;
 
+ private:
   TaskWords words_;
   bool in_task_ = false;  // parts of one were taken, and not its end
   bool needs_payloads_ = false;

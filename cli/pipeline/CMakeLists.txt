@@ -21,7 +21,7 @@ add_subdirectory(views)
 add_library(fanmill_pipeline_driver STATIC driver/backlog.cc driver/batch_log.cc driver/batches.cc
             driver/cluster_site.cc driver/driver.cc driver/products.cc driver/run_folder.cc driver/stage_batch.cc
             driver/batch_context.cc driver/estimate_sender.cc driver/flight.cc driver/landings.cc
-            driver/object_delivery.cc
+            driver/object_delivery.cc driver/stage_advice.cc
             driver/deletion.cc driver/in_place.cc driver/log_spool.cc driver/outcome.cc driver/product_book.cc driver/replacer.cc)
 target_link_libraries(fanmill_pipeline_driver PUBLIC fanmill_cli_batch fanmill_pipeline_costs fanmill_pipeline_views)
 

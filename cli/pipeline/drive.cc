@@ -18,6 +18,7 @@
 #include "cli/base/remote.h"
 #include "cli/batch/own_link.h"
 #include "cli/fleet/launch/parts.h"
+#include "cli/fleet/outlast_outage.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/supervisor/drivers.h"
 #include "cli/pipeline/driver/cluster_site.h"
@@ -209,17 +210,18 @@ class DriverProcess {
 
 absl::StatusOr<std::unique_ptr<client::Cluster>> Reach(const std::string& state,
                                                        const rows::Order& order,
-                                                       Duration patience) {
+                                                       std::optional<Duration> patience) {
   client::Options options =
       order.controller().empty() ? fleet::RecordedClient(state) : client::Options();
   if (!order.controller().empty()) options.controller = order.controller();
   if (!order.key_file().empty()) options.key_file = order.key_file();
   options.insecure_network = order.insecure_network();
-  options.patience = patience;
+  options.patience = patience.value_or(options.patience);
   options.interrupted = [state, order] { return IsDown(state, order); };
   if (IsDown(state, order)) return ClusterIsDown(order);
   auto cluster = client::Cluster::Connect(options);
   if (!cluster.ok()) return cluster;
+  if (!patience.has_value()) cli::OutlastOutages(**cluster);
   absl::Status status = (*cluster)->Listen();
   if (status.ok()) status = (*cluster)->Require(kRevisionRepeats, "pipelines");
   if (absl::IsCancelled(status) || (*cluster)->ShutdownHeard()) return ClusterIsDown(order);

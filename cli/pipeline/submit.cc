@@ -14,6 +14,7 @@
 #include "cli/fleet/supervisor/drivers.h"
 #include "cli/pipeline/costs/summary.h"
 #include "cli/pipeline/driver/driver.h"
+#include "cli/pipeline/driver/stage_advice.h"
 #include "cli/pipeline/file/keys.h"
 #include "cli/pipeline/graph/project.h"
 #include "cli/pipeline/watcher.h"
@@ -91,8 +92,7 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   const absl::StatusOr<std::string> text = status.ok() ? ReadWholeFile(order.file()) : status;
   if (!text.ok()) return text.status();
   if (Stamp::Of(order.file()) != before) return InputHasChanged(request.shown);
-  auto reached =
-      std::async(std::launch::async, Reach, request.state, order, client::Options().patience);
+  auto reached = std::async(std::launch::async, Reach, request.state, order, std::nullopt);
   const bool is_done = !folder.Has("batches") && HasNothingToDo(**project);
   const auto cluster = reached.get();
   status = cluster.status();
@@ -111,6 +111,7 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   if (status.ok() && folder.Has("batches") && !folder.Has("text"))
     status = CancelLogged(**cluster, folder);
   if (!status.ok()) return status;
+  if (!is_done) std::ranges::for_each(NoticesOfStages((*project)->graph, **cluster), cli::Say);
   unlink(FenceOf(order.file()).c_str());
 
   const std::set<std::string>& used = (*project)->pipeline.used_variables;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -43,8 +44,10 @@ int Clean(const Request& request);
 int Drive(const std::string& state, const RunFolder& folder);
 
 // Returns a connection whose controller has replied. kFailedPrecondition: the cluster is down.
+// Without a patience, it outlasts an outage as a Submission does.
 absl::StatusOr<std::unique_ptr<client::Cluster>> Reach(const std::string& state,
-                                                       const rows::Order& order, Duration patience);
+                                                       const rows::Order& order,
+                                                       std::optional<Duration> patience);
 Fleet ReadyWorkers(const pb::CommandReply& status);
 // Cancels the batches of the folder's log, and deletes the log. REQUIRES: the caller has the lock.
 absl::Status CancelLogged(client::Cluster& cluster, const RunFolder& folder);

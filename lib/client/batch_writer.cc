@@ -127,8 +127,13 @@ struct BatchWriter::State {
     if (connection.ShutdownHeard()) {
       if (unheard * kResendAfter > kLeavingPatience) return WasShutDown();
     } else if (unheard * kResendAfter > connection.options().patience && !link.is_under_way) {
-      if (!on_outage) return IsSilent();
-      if (!std::exchange(silent, true)) on_outage(true);
+      if (on_outage) {
+        if (!std::exchange(silent, true)) on_outage(true);
+      } else if (connection.KeepsWaitingFor(Channel::kIntake)) {
+        unheard = 0;
+      } else {
+        return IsSilent();
+      }
     }
     if (queue.all_durable()) return SendSeal();
     if (link.has_flows && queue.RewoundBytes() > kSliceBytesMin) return AskForLoss();

@@ -56,7 +56,8 @@ class BatchWriter {
   // fill their share of the memory, which is told once; else it says what a person has to do.
   void OnFull(std::function<void(const std::string& why)> tell);
   // Calls `tell` when the ventilator has been silent for the whole patience, and again when it
-  // answers: it is waited for, unless the cluster is shut down. Without this it is an error.
+  // answers: it is waited for, unless the cluster is shut down. Without this, the rule of
+  // Connection::OnSilence decides.
   void OnOutage(std::function<void(bool silent)> tell);
   // Add calls `check` first, and returns its error.
   void OnAdd(std::function<absl::Status(std::string_view payload)> check);

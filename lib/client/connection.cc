@@ -104,7 +104,7 @@ absl::Status Connection::OpenSockets() {
 
 absl::Status Connection::ConnectServers() {
   const std::vector<Channel> channels = {Channel::kIntake, Channel::kFacts};
-  absl::Status status = LookUp(channels, options_.patience);
+  absl::Status status = Find(channels);
   for (const Channel channel : channels) {
     if (status.ok()) status = DealerFor(channel).status();
   }
@@ -164,6 +164,23 @@ absl::Status Connection::MindSilence(Channel channel) {
   return absl::OkStatus();
 }
 
+bool Connection::KeepsWaitingFor(Channel channel) {
+  silent_ = channel;
+  return keeps_waiting_ && options_.patience >= Options().patience && !ShutdownHeard() &&
+         keeps_waiting_();
+}
+
+bool Connection::Repeats(const absl::Status& status) {
+  return absl::IsUnavailable(status) && KeepsWaitingFor(silent_);
+}
+
+absl::Status Connection::Find(const std::vector<Channel>& channels) {
+  while (true) {
+    absl::Status found = LookUp(channels, options_.patience);
+    if (!Repeats(found)) return found;
+  }
+}
+
 // A cluster that is just starting does not know its parts yet: that is worth the patience too.
 absl::Status Connection::LookUp(std::vector<Channel> channels, Duration patience) {
   const Instant deadline = Now() + patience;
@@ -191,7 +208,8 @@ absl::Status Connection::LookUp(std::vector<Channel> channels, Duration patience
     WaitFor(wait);
     wait = std::min(wait * 2, kLookUpEvery);
   } while (Now() < deadline);
-  const char* const who = WhoAnswers(channels.front());
+  silent_ = channels.front();
+  const char* const who = WhoAnswers(silent_);
   return absl::UnavailableError(absl::StrCat("the cluster at ", options_.controller, " has no ",
                                              who, " (waited for ", FormatDuration(patience),
                                              "). Start one with: fanmill-", who, " --controller ",
@@ -200,7 +218,7 @@ absl::Status Connection::LookUp(std::vector<Channel> channels, Duration patience
 
 absl::StatusOr<uint32_t> Connection::Revision() {
   if (!revision_.has_value()) {
-    const absl::Status found = LookUp({Channel::kIntake, Channel::kFacts}, options_.patience);
+    const absl::Status found = Find({Channel::kIntake, Channel::kFacts});
     if (!found.ok()) return found;
   }
   return revision_.value_or(0);
@@ -210,7 +228,7 @@ absl::StatusOr<std::string> Connection::FindSink(bool again) {
   const std::string& endpoint = conversations_[Channel::kFacts].endpoint;
   if (!endpoint.empty() && !again) return endpoint;
   const absl::Status found =
-      LookUp({Channel::kFacts}, again ? kLookUpAgainPatience : options_.patience);
+      again ? LookUp({Channel::kFacts}, kLookUpAgainPatience) : Find({Channel::kFacts});
   if (endpoint.empty() || absl::IsCancelled(found)) return found;
   return endpoint;
 }
@@ -221,17 +239,19 @@ absl::Status Connection::Interrupted() const {
 }
 
 Connection::Port Connection::ExaminePort() const {
-  const absl::StatusOr<Address> address =
-      ParseEndpoint(conversations_.at(Channel::kControl).endpoint);
-  if (!address.ok()) return Port::kAbsent;
+  if (!conversations_.contains(silent_)) return Port::kAbsent;
+  const auto address = ParseEndpoint(conversations_.at(Channel::kControl).endpoint);
+  const auto server = ParseEndpoint(conversations_.at(silent_).endpoint);
+  if (!address.ok() || !server.ok()) return Port::kAbsent;
+  const bool is_controller = silent_ == Channel::kControl;
   const auto knock = [&] {
-    const bool has_door = key_ != nullptr && !key_->door().empty();
-    return has_door ? KnockThrough(*address, kPortOfController, kPortPatience).answer
-                    : KnockAt(*address, kPortPatience).answer;
+    if (key_ == nullptr || key_->door().empty()) return KnockAt(*server, kPortPatience).answer;
+    return KnockThrough(*address, is_controller ? kPortOfController : server->port, kPortPatience)
+        .answer;
   };
   Knock::Answer answer = knock();
   if (answer == Knock::Answer::kZeromq) {
-    if (IsAdmitted(*address, key_.get(), kPortPatience)) return Port::kAdmits;
+    if (!is_controller || IsAdmitted(*address, key_.get(), kPortPatience)) return Port::kAdmits;
     answer = knock();  // It may have stalled or ended meanwhile.
   }
   if (answer == Knock::Answer::kZeromq) return Port::kRefusesKey;
@@ -242,6 +262,7 @@ bool Connection::HasTicket() const { return key_ != nullptr && key_->ticket.has_
 
 // The bearer of a ticket cannot start a server, and does not use the servers' own addresses.
 absl::Status Connection::GiveUp(Channel channel, Duration waited) {
+  silent_ = channel;
   if (!HasTicket()) return absl::UnavailableError(Silent(channel, waited));
   if (self_.cluster == 0 && waited > kNewSocketAfter) {
     const absl::Status tried = TryTicket(*key_, kPortPatience);
@@ -345,7 +366,10 @@ absl::StatusOr<std::optional<v1::Envelope>> Connection::Receive(Channel channel,
 
 absl::StatusOr<v1::Envelope> Connection::Ask(Channel channel, v1::Envelope& request,
                                              const Accept& accept) {
-  return AskFor(options_.patience, channel, request, accept);
+  while (true) {
+    absl::StatusOr<v1::Envelope> reply = AskFor(options_.patience, channel, request, accept);
+    if (!Repeats(reply.status())) return reply;
+  }
 }
 
 absl::StatusOr<v1::Envelope> Connection::AskFor(Duration patience, Channel channel,
@@ -414,8 +438,11 @@ absl::StatusOr<v1::CommandReply> Connection::Command(v1::Command::Verb verb, uin
   return Command(CommandOf(verb, batch));
 }
 
-absl::StatusOr<v1::CommandReply> Connection::Command(v1::Command command) {
-  return CommandFor(options_.patience, std::move(command));
+absl::StatusOr<v1::CommandReply> Connection::Command(const v1::Command& command) {
+  while (true) {
+    absl::StatusOr<v1::CommandReply> reply = CommandFor(options_.patience, command);
+    if (!Repeats(reply.status())) return reply;
+  }
 }
 
 absl::StatusOr<v1::ReadReply> Connection::Read(v1::ReadRequest read) {

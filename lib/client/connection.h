@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -50,7 +51,7 @@ class Connection {
   // One command to the controller; its error text becomes kNotFound when there is no such batch,
   // else kFailedPrecondition.
   absl::StatusOr<v1::CommandReply> Command(v1::Command::Verb verb, uint32_t batch);
-  absl::StatusOr<v1::CommandReply> Command(v1::Command command);  // `request` is filled in
+  absl::StatusOr<v1::CommandReply> Command(const v1::Command& command);  // `request` is filled in
   // Sends one read to the sink, and fills in `request`. The reply may have an error text.
   absl::StatusOr<v1::ReadReply> Read(v1::ReadRequest read);
 
@@ -76,7 +77,11 @@ class Connection {
   const Identity& self() const { return self_; }
   const KeyPair* key() const { return key_.get(); }  // null: none
   bool HasTicket() const;
-  // Examines the port of a silent controller, which may take two seconds.
+  // At the end of its patience, a request starts again if the rule returns true. A caller that has
+  // shortened the patience handles the silence itself, so the rule does not apply.
+  void OnSilence(std::function<bool()> rule) { keeps_waiting_ = std::move(rule); }
+  bool KeepsWaitingFor(Channel channel);
+  // Examines the port of the server that was silent last, which may take two seconds.
   enum class Port { kAbsent, kStalled, kRefusesKey, kAdmits };
   Port ExaminePort() const;
   // Returns the error that ends all waiting: an interrupt, or the refusal of the ticket.
@@ -101,6 +106,8 @@ class Connection {
   absl::StatusOr<v1::Envelope> AskFor(Duration patience, Channel channel, v1::Envelope& request,
                                       const Accept& accept);
   absl::StatusOr<v1::CommandReply> CommandFor(Duration patience, v1::Command command);
+  bool Repeats(const absl::Status& status);
+  absl::Status Find(const std::vector<Channel>& channels);
   absl::Status OpenSockets();
   absl::StatusOr<Dealer*> DealerFor(Channel channel);
   absl::StatusOr<Dealer*> DealerToAsk(Channel channel);
@@ -117,6 +124,8 @@ class Connection {
   std::map<Channel, Conversation> conversations_;
   std::map<uint32_t, std::deque<v1::Appended>> inboxes_;
   std::unique_ptr<Ear> ear_;  // null: does not listen
+  std::function<bool()> keeps_waiting_;
+  Channel silent_ = Channel::kControl;
   bool shutdown_heard_ = false;
   std::optional<uint32_t> revision_;
   Instant replaced_at_ = kNever;  // when another cluster replied, until its servers have joined

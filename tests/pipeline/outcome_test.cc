@@ -39,13 +39,6 @@ TEST(FailureOf, RepeatsOnlyWhatTheTaskHasNotCaused) {
   }
 }
 
-TEST(FailureOf, NamesTheKeyIfAHostLacksTheFolder) {
-  client::Result result;
-  result.status = pb::NOT_STARTED;
-  result.note = pb::LACKS_FILES;
-  EXPECT_TRUE(FailureOf(result, {}, {}).cause.ends_with("remove scratch = false)"));
-}
-
 TEST(OutcomeOf, KeepsTheFailureOfAScriptUnlessTheRunHasToStop) {
   using Code = absl::StatusCode;
   const struct {

@@ -9,7 +9,6 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "cli/output/failures.h"
 #include "cli/pipeline/costs/forecast.h"
 #include "cli/pipeline/costs/summary.h"
 #include "cli/pipeline/driver/in_place.h"
@@ -314,7 +313,8 @@ void Driver::Conclude(NodeId id, const std::shared_ptr<Flight>& flight) {
   if (flight->outcome.kind == Outcome::Kind::kOk)
     return !site_.IsCluster() && spec.software().has_files() ? unchecked_.push_back(flight)
                                                              : Succeed(*flight);
-  lacked_module_ |= !spec.has_software() && cli::NamesMissingModule(flight->outcome.cause);
+  if (const auto result = std::move(flight->failure))
+    hints_.OnFailure(project_, id, *result, site_);
   if (graph_.has_temporary()) failed_[task.id] = flight;
   book_.NoteFailure(id, flight->outcome.cause);
   graph_.Fail(id, flight->outcome.cause, flight->has_written_log ? flight->log : "");
@@ -414,11 +414,7 @@ rows::Summary Driver::Finish() {
   AddNotices(project_, summary);
   if (is_whole) OnError(project_.record.Tidy());
   if (!editables_notice_.empty()) summary.add_notices(editables_notice_);
-  if (lacked_module_ && site_.IsCluster()) {
-    summary.add_notices(
-        "a host lacks a Python module; to send your conda environment or venv, as --software does, "
-        "add software = \"DIR\" to the stage");
-  }
+  for (const std::string& line : hints_.Lines()) summary.add_notices(line);
   changed_.resize(std::min(changed_.size(), kPathsInSummaryMax));
   summary.mutable_changed()->Assign(changed_.begin(), changed_.end());
   summary.set_why_stopped(std::string(why_stopped_.message()));

@@ -22,6 +22,7 @@
 #include "cli/pipeline/driver/deletion.h"
 #include "cli/pipeline/driver/estimate_sender.h"
 #include "cli/pipeline/driver/run_folder.h"
+#include "cli/pipeline/driver/stage_advice.h"
 #include "cli/pipeline/graph/project.h"
 #include "lib/os/mailbox.h"
 
@@ -108,7 +109,7 @@ class Driver {
   Flights unchecked_;  // successes with software in place
   Instant check_software_at_{};
   std::string editables_notice_;
-  bool lacked_module_ = false;
+  StageHints hints_;
   size_t failed_batches_ = 0;
   bool has_sent_ = false;
   bool is_cancelled_ = false;

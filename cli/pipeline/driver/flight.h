@@ -55,6 +55,7 @@ struct Flight {
   uint64_t peak_bytes = 0;
   absl::Status local_fault;  // why the worker of this machine could not write its files
   Outcome outcome;
+  std::unique_ptr<client::Result> failure;  // a sample, until the driver has its hints
 };
 
 using Flights = std::vector<std::shared_ptr<Flight>>;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cli/base/remote.h"
+#include "cli/output/hints.h"
 #include "lib/client/connection.h"
 
 namespace fanmill::pipeline {
@@ -41,6 +42,7 @@ absl::Status Landings::Land(const client::Result& result, std::shared_ptr<Flight
     flight->peak_bytes = result.peak_bytes;
     flight->start = std::max(flight->ready, std::min(StartOf(result), DriverTime() - result.run));
     flight->has_failed = !result.ok();
+    if (!result.ok()) flight->failure = std::make_unique<client::Result>(cli::SampleOf(result));
     flight->outcome = result.ok() ? Outcome{Outcome::Kind::kOk} : FailureOf(result, spec_, facts);
     if (HasRun(result)) files = TakeAll(result, *flight);
   }

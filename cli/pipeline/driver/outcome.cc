@@ -17,13 +17,8 @@ Outcome FailureOf(const client::Result& result, const pb::Spec& spec, const Batc
   const bool repeats = (result.status == pb::NOT_STARTED && needs_sink) ||
                        (result.status == pb::CANCELLED && facts.is_cancel_ours) ||
                        facts.is_of_other_run;
-  std::string cure;
-  if (result.status == pb::FAILED && !spec.software().image().empty())
-    cure = cli::ContainerAdvice(result.error_line + result.err, KeyName);
-  if (result.note == pb::LACKS_FILES && !spec.has_files())
-    cure = "in a pipeline, remove scratch = false";
   return {repeats ? Outcome::Kind::kRunAgain : Outcome::Kind::kTaskFailed,
-          cli::FailureText(result, KeyName) + (cure.empty() ? "" : " (" + cure + ")")};
+          cli::FailureText(result, KeyName)};
 }
 
 Outcome OutcomeOf(const Outcome& own, const absl::Status& files, bool is_cancelling) {

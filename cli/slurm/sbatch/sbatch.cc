@@ -11,11 +11,10 @@
 #include "absl/strings/str_split.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/exec_variables.h"
-#include "cli/batch/file_sender.h"
-#include "cli/batch/send_batch.h"
+#include "cli/batch/submission.h"
 #include "cli/fleet/jobs/demand.h"
 #include "cli/fleet/jobs/jobs_view.h"
-#include "cli/fleet/outlast_outage.h"
+#include "cli/output/follow.h"
 #include "cli/slurm/query/jobs.h"
 #include "cli/slurm/sbatch/dependencies.h"
 #include "cli/slurm/sbatch/directives.h"
@@ -25,6 +24,7 @@
 #include "lib/client/connection.h"
 #include "lib/command/values.h"
 #include "lib/core/printable.h"
+#include "lib/core/status_macros.h"
 #include "lib/core/suits.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
@@ -92,7 +92,7 @@ absl::StatusOr<uint32_t> SlotsOfSmallestWorker(client::Cluster& cluster, const p
 
 // Completes the spec, and returns the files.
 absl::StatusOr<Parcel> Prepare(client::Cluster& cluster, const Call& call, Request& job) {
-  absl::Status status = cli::OutlastOutage(cluster, [&] { return cluster.ConnectServers(); });
+  absl::Status status = cluster.ConnectServers();
   cluster.SetPatience(kQueryPatience);
   if (status.ok()) status = cluster.Require(kRevisionShares, "sbatch");
   if (!status.ok()) return status;
@@ -129,20 +129,11 @@ absl::Status AddElements(client::BatchWriter& writer, const Array& array) {
   return absl::OkStatus();
 }
 
-// Returns the batch. After an error, the job does not run on.
-absl::StatusOr<uint32_t> SendJob(client::Cluster& cluster, const Request& job,
-                                 const Parcel& files) {
-  const auto writer = client::BatchWriter::Open(cluster, job.spec);
-  if (!writer.ok()) return writer.status();
-  const uint32_t batch = (*writer)->batch();
-  (*writer)->OnFull([batch](const std::string& why) { cli::SayWaiting(batch, why); });
-  absl::Status sent = cli::FileSender(**writer, job.spec).SendCommon(files);
-  if (sent.ok()) sent = AddElements(**writer, job.array);
-  if (sent.ok()) sent = (*writer)->Seal();
-  // The ventilator refuses only if the job has been cancelled, which sacct then shows.
-  if (sent.ok() || absl::IsFailedPrecondition(sent)) return batch;
-  client::CancelNew(cluster, batch).IgnoreError();
-  return sent;
+// The OptionName for notices and hints.
+std::string NameInSbatch(const std::string& option) {
+  if (option == "--memory") return "--mem";
+  if (option == "--cpus") return "--cpus-per-task";
+  return option == "--timeout" ? "--time" : "";
 }
 
 // The controller would name only the resources that the present workers lack.
@@ -185,17 +176,26 @@ absl::StatusOr<int> AwaitJob(client::Cluster& cluster, uint32_t batch) {
   return code;
 }
 
+void PrintHints(cli::Submission& job) {
+  cli::Output unprinted;
+  const auto followed =
+      cli::FollowResults(job.cluster(), job.batch(), unprinted,
+                         {.only_failed = true, .spec = &job.spec(), .name_of = NameInSbatch});
+  if (!followed.ok()) return;
+  for (const Problem& hint : followed->hints) cli::Say(hint.text);
+}
+
 }  // namespace
 
 absl::StatusOr<int> Sbatch(const Call& call) {
   const absl::StatusOr<Script> script = ReadScript(call.options);
   absl::StatusOr<Request> job = script.ok() ? ReadRequest(call.options, *script) : script.status();
   if (!job.ok()) return job.status();
-  auto connected = cli::Connect(call.cluster);
-  if (!connected.ok()) return connected.status();
   // The process ends next, so it does not wait for the threads of its sockets.
-  static client::Cluster& cluster = *connected->release();
-  const absl::StatusOr<Parcel> files = Prepare(cluster, call, *job);
+  static cli::Submission& submission = *new cli::Submission;
+  RETURN_IF_ERROR(submission.Connect(call.cluster));
+  client::Cluster& cluster = submission.cluster();
+  absl::StatusOr<Parcel> files = Prepare(cluster, call, *job);
   if (!files.ok()) return files.status();
   for (const std::string& notice : job->notices) cli::Say(notice);
   const std::string too_long = WhyTooLongForFleet(call, *job);
@@ -206,13 +206,18 @@ absl::StatusOr<int> Sbatch(const Call& call) {
     return 0;
   }
 
-  const absl::StatusOr<uint32_t> batch = SendJob(cluster, *job, *files);
-  if (!batch.ok()) return batch.status();
-  if (client::AwaitKnown(cluster, *batch).ok() && too_long.empty())
-    cli::PrintObstacle(cluster, *batch, job->spec);
-  const absl::Status printed = PrintJobId(job->options, IdsIn(cluster).IdOf(*batch));
-  if (!printed.ok()) return printed;
-  return job->options.Has("wait") ? AwaitJob(cluster, *batch) : 0;
+  RETURN_IF_ERROR(
+      submission.Send({.spec = job->spec, .common = *std::move(files), .name_of = NameInSbatch},
+                      [&](client::BatchWriter& writer, cli::FileSender&) {
+                        return AddElements(writer, job->array);
+                      }));
+  const uint32_t batch = submission.batch();
+  if (client::AwaitKnown(cluster, batch).ok() && too_long.empty()) submission.PrintObstacle();
+  RETURN_IF_ERROR(PrintJobId(job->options, IdsIn(cluster).IdOf(batch)));
+  if (!job->options.Has("wait")) return 0;
+  ASSIGN_OR_RETURN(const int code, AwaitJob(cluster, batch));
+  if (code != 0) PrintHints(submission);
+  return code;
 }
 
 }  // namespace fanmill::slurm

@@ -1,4 +1,4 @@
-#include "cli/batch/path_notice.h"
+#include "cli/batch/notices.h"
 
 #include <unistd.h>
 
@@ -13,9 +13,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/base/command.h"
-#include "lib/client/connection.h"
 #include "lib/client/earlier_outputs.h"
 #include "lib/command/named_words.h"
+#include "cli/base/option_advice.h"
+#include "cli/doctor/ready_offers.h"
 #include "lib/files/paths.h"
 
 namespace fanmill::cli {
@@ -59,32 +60,67 @@ std::vector<std::string> PossiblePrograms(const pb::Spec& spec) {
   return names;
 }
 
-}  // namespace
+// Each of the following functions returns its notice, or "".
 
-void NoteOtherProgram(client::Cluster& cluster, const pb::Spec& spec) {
+// Tasks get the PATH of their worker, which may give another program than the caller's activated
+// environment. The workers' folders are searched on this machine. R195
+std::string OtherProgram(const pb::Spec& spec, client::WorkerFacts& workers, OptionName name_of) {
+  if (!HasLastingCluster() || name_of("--env").empty()) return "";
   const char* own_path = std::getenv("PATH");
   const auto is_path = [](const std::string& entry) { return entry.starts_with("PATH="); };
   if (own_path == nullptr || spec.has_software() || std::ranges::any_of(spec.env(), is_path))
-    return;
+    return "";
   std::map<std::string, std::string> folders;  // by the name of the program
   for (const std::string& name : PossiblePrograms(spec)) {
     const std::string folder = FolderOfProgram(name, own_path);
     if (!folder.empty() && folder != "/usr/bin" && folder != "/bin") folders[name] = folder;
   }
-  if (folders.empty()) return;
-  pb::Command command;
-  command.set_verb(pb::Command::ENDPOINTS);
-  command.set_wants_search_paths(true);
-  const pb::CommandReply reply = cluster.connection().Command(command).value_or(pb::CommandReply());
-  for (const std::string& search_path : reply.search_paths()) {
+  if (folders.empty()) return "";
+  for (const std::string& search_path : workers.SearchPaths().search_paths()) {
     for (const auto& [name, folder] : folders) {
       const std::string other = FolderOfProgram(name, search_path);
       if (other == folder || other.empty()) continue;  // A missing program has its own error.
-      return Say(absl::StrCat("the workers' PATH gives ", PathText(JoinPath(other, name)),
-                              ", but yours gives ", PathText(JoinPath(folder, name)),
-                              "; to use yours, add --env PATH"));
+      return absl::StrCat("the workers' PATH gives ", PathText(JoinPath(other, name)),
+                          ", but yours gives ", PathText(JoinPath(folder, name)),
+                          "; to use yours, add ", TextToAdd(name_of, "--env", "PATH"));
     }
   }
+  return "";
+}
+
+// The workers have the first size of --memory, but not the largest. R167
+std::string LargestSize(const pb::Spec& spec, client::WorkerFacts& workers, OptionName name_of) {
+  if (spec.needs().memory_max_bytes() <= spec.needs().memory_bytes()) return "";
+  ReadyOffers offers(workers.Members());
+  pb::BatchProgress batch;
+  *batch.mutable_needs() = spec.needs();
+  if (!offers.WhyNoneSuits(batch).empty()) return "";  // The batch reports that as its wait.
+  batch.mutable_needs()->set_memory_bytes(spec.needs().memory_max_bytes());
+  const std::string& lack = offers.WhyNoneSuits(batch);
+  if (lack.empty()) return "";
+  return name_of("--memory") + ": " + lack +
+         ". A task that needs more will wait; add a larger worker, or lower the largest size";
+}
+
+struct NoticeRule {
+  const char* cause;
+  std::string (*text_for)(const pb::Spec&, client::WorkerFacts&, OptionName);
+};
+
+constexpr NoticeRule kNoticeRules[] = {
+    {"largest_size", LargestSize},
+    {"other_program", OtherProgram},
+};
+
+}  // namespace
+
+std::vector<Problem> NoticesFor(const pb::Spec& spec, client::WorkerFacts& workers, OptionName name_of) {
+  std::vector<Problem> notices;
+  for (const NoticeRule& rule : kNoticeRules) {
+    const std::string text = rule.text_for(spec, workers, name_of);
+    if (!text.empty()) notices.push_back({rule.cause, text});
+  }
+  return notices;
 }
 
 }  // namespace fanmill::cli

@@ -1,0 +1,94 @@
+#include "cli/base/own_command.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/str_split.h"
+#include "cli/base/input_files.h"
+#include "cli/base/software.h"
+#include "lib/command/template.h"
+#include "lib/core/handlers.h"
+#include "lib/files/paths.h"
+
+namespace fanmill::cli {
+namespace {
+
+// No command contains it, so no word has a placeholder.
+constexpr char kNoPlaceholder[] = "\n\n{}\n\n";
+constexpr size_t kFileWordsMax = 1000;
+
+v1::Spec WithWords(v1::Spec spec, const std::vector<std::string>& words, bool is_script) {
+  spec.mutable_argv()->Assign(words.begin(), words.end());
+  spec.set_shell(is_script);
+  spec.set_packed(false);
+  spec.set_replace(kNoPlaceholder);
+  return spec;
+}
+
+}  // namespace
+
+v1::Spec WithOwnCommand(v1::Spec spec, const std::string& payload) {
+  if (payload.empty() || !spec.files().sent().empty()) return spec;
+  const bool is_in_payload =
+      spec.argv().empty() || (spec.packed() && spec.argv_size() == 1 && spec.argv(0) == "{}");
+  if (!is_in_payload || spec.handler() != "exec") return spec;
+  const Expanded command = Template(RecipeOf(spec)).Expand(payload, 1, 1);
+  return WithWords(std::move(spec), command.argv, false);
+}
+
+v1::Spec WithOwnScript(v1::Spec spec, const std::string& script) {
+  return WithWords(std::move(spec), {script}, true);
+}
+
+std::vector<std::string> WordsOfCommand(const v1::Spec& spec) {
+  const std::vector<std::string> argv(spec.argv().begin(), spec.argv().end());
+  const std::optional<size_t> script = spec.shell() ? 0 : ScriptAt(argv);
+  std::vector<std::string> words;
+  for (size_t i = 0; i < argv.size(); ++i) {
+    if (i != script) {
+      words.push_back(argv[i]);
+      continue;
+    }
+    for (const absl::string_view word :
+         absl::StrSplit(argv[i], absl::ByAnyChar(" \t\n;&|<()'\""), absl::SkipEmpty()))
+      words.emplace_back(word);
+  }
+  return words;
+}
+
+std::vector<std::string> WordsForFiles(const v1::Spec& spec, const std::string& payload,
+                                       absl::FunctionRef<bool(const std::string&)> is_wanted) {
+  const Recipe recipe = RecipeOf(spec);
+  std::vector<std::string> words = WordsOfCommand(spec);
+  words.resize(std::min(words.size(), kFileWordsMax));
+  if (Template(recipe).appends() && !IsTool(spec.handler())) words.emplace_back("{}");
+  const auto is_here = [&](const std::string& path) {
+    return is_wanted(path) &&
+           (IsHere(spec, path) ||
+            (RemoteFolderOf(spec.files().remote(), path) != nullptr && SizeOfInput(spec, path)));
+  };
+  std::vector<std::string> found;
+  for (size_t i = 0; i < words.size(); ++i) {
+    // The program travels by itself.
+    if (i == 0 && !HasPlaceholder(words[i], recipe)) continue;
+    if (IsInSoftware(spec.software().folder(), spec.cwd(), words[i])) continue;
+    google::protobuf::RepeatedPtrField<std::string> word;
+    *word.Add() = words[i];
+    const auto paths = ExpandPaths(word, recipe, payload, 1, ValuesAre::kPaths);
+    if (!paths.empty() && std::ranges::all_of(paths, is_here) &&
+        std::ranges::find(found, words[i]) == found.end())
+      found.push_back(words[i]);
+  }
+  return found;
+}
+
+bool IsHere(const v1::Spec& spec, const std::string& path) {
+  std::error_code error;
+  return !CleanPath(path).value_or("").empty() &&
+         std::filesystem::exists(JoinPath(spec.cwd(), path), error);
+}
+
+}  // namespace fanmill::cli
