@@ -17,9 +17,11 @@ std::vector<Problem> BatchHints::List(client::Cluster& cluster, uint32_t batch,
                                       const pb::Spec* known, OptionName name_of) const {
   if (samples_.empty()) return {};
   client::ValueReader values(cluster, batch);
-  const absl::StatusOr<pb::Spec> spec = known != nullptr ? *known : values.ReadSpec();
+  absl::StatusOr<pb::Spec> spec = known != nullptr ? *known : values.ReadSpec();
   // Only its pipeline knows the inputs and the keys of a stage.
   if (!spec.ok() || spec->group() != 0) return {};
+  // Only the submitter is known to reach the remote folders.
+  if (known == nullptr && spec->has_files()) spec->mutable_files()->clear_remote();
   std::optional<client::WorkerFacts> workers;
   if (cluster.connection().options().inside == nullptr) workers.emplace(cluster);
   std::vector<Problem> hints;

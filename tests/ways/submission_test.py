@@ -4,7 +4,7 @@ import dataclasses
 from support import harness
 from support.ways import LOCAL, ONE_TASK, PIPELINES, PYTHON, WAYS, Case, WaysTest
 
-# The libraries print nothing, and their callers choose the patience.
+# The libraries give no advice, and their callers choose the patience.
 COMMANDS = tuple(way for way in WAYS if way not in PYTHON)
 SUBMITS = tuple(way for way in COMMANDS if way not in LOCAL)
 
@@ -83,7 +83,10 @@ class Stalls(WaysTest):
             with self.subTest(way=way):
                 self.assert_expected(self.case, running.finish())
         self.assertEqual(retry.wait(harness.PATIENCE_S), 0, self.log("retry"))
-        self.assertEqual(len(self.objects("list", "--json")), len(SUBMITS) + 2)
+        # A repeated request neither leaves an open batch, nor doubles a task.
+        self.until(lambda: all(each["ended"] for each in self.objects("list", "--json")))
+        self.assertEqual(sum(each["ok"] for each in self.objects("list", "--json")),
+                         len(SUBMITS) + 1)
 
     def test_each_way_outlasts_a_stalled_controller(self):
         self.check_stall("controller", SUBMITS)
