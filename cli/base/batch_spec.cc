@@ -102,9 +102,9 @@ void AddCommand(const BatchOptions& options, const Words& command, pb::Spec& spe
 absl::StatusOr<Duration> DurationOption(const char* option, const std::string& text) {
   if (text.empty()) return Duration::max();
   if (const std::optional<Duration> duration = ParseDuration(text)) return *duration;
-  return Wrong(absl::StrCat(
-      option, " ", Quoted(text),
-      " is not a duration (expected a value such as 50ms, 1.5s, 2m or 1h, up to 10 years)"));
+  return Wrong(absl::StrCat(option, " ", Quoted(text),
+                            " is not a duration (expected a value such as 50ms, 1.5s, 1h30m, 2d or "
+                            "01:30:00, up to 10 years)"));
 }
 
 absl::StatusOr<pb::Spec> BatchOptions::ToSpec() const {

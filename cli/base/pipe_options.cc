@@ -3,31 +3,17 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "cli/base/batch_options.h"
 #include "lib/command/template.h"
 #include "lib/core/limits.h"
-#include "lib/core/printable.h"
-#include "lib/core/size_text.h"
+#include "lib/flags/checks.h"
 
 namespace fanmill::cli {
 namespace {
 
 constexpr size_t kRecordMarkBytesMax = 256;
-
-// Replaces the text with its number of bytes.
-std::string ReadBlockSize(std::string& text) {
-  uint64_t bytes = 0;
-  if (!absl::SimpleAtoi(text, &bytes)) bytes = ParseSize(text).value_or(0);
-  if (bytes == 0 || bytes > kBlockBytesMax) {
-    return absl::StrCat("'", Printable(text, kTypedBytesShown), "' is not a size from 1 byte to ",
-                        FormatSize(kBlockBytesMax), " (expected a value such as 500, 64k or 16M)");
-  }
-  text = absl::StrCat(bytes);
-  return "";
-}
 
 void AddRecordMark(CommandSpec& app, const char* name, std::optional<std::string>& mark,
                    const char* text) {
@@ -120,7 +106,7 @@ void PipeOptions::AddTo(CommandSpec& app) {
   Option* const block = app.AddOption("--block", block_bytes,
                                       "with --pipe, put at most SIZE bytes into a block; a longer "
                                       "record is a block of its own")
-                            ->Check(ReadBlockSize)
+                            ->Check(Bytes(1, kBlockBytesMax))
                             ->ValueName("SIZE")
                             ->Default("1M");
   AddRecordMark(app, "--recend", recend,

@@ -101,7 +101,7 @@ absl::Status MatchNames(const BatchOptions& options, InputRules rules, Recipe& r
 absl::StatusOr<std::string> SleepValue(std::string_view text) {
   const bool digits = !text.empty() && text.find_first_not_of("0123456789") == text.npos;
   if (digits && text.size() <= kMicrosDigitsMax) return std::string(text);
-  if (!digits && !text.empty() && std::string_view("smh").find(text.back()) != text.npos) {
+  if (text.find_first_not_of("0123456789.") != text.npos) {
     if (const std::optional<Duration> duration = ParseDuration(text)) {
       return absl::StrCat(duration->count());
     }

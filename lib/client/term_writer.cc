@@ -92,7 +92,8 @@ int64_t TermWriter::Number() {
 uint64_t TermWriter::DurationUs() {
   if (const std::optional<Duration> duration = ParseDuration(value())) return duration->count();
   Fail(Shown(value()),
-       " is not a duration (expected a value such as 50ms, 1.5s, 2m or 1h, up to 10 years)");
+       " is not a duration (expected a value such as 50ms, 1.5s, 1h30m, 2d or 01:30:00, up to 10 "
+       "years)");
   return 0;
 }
 
@@ -297,8 +298,9 @@ void TermWriter::WriteMemory(pb::Needs& needs) {
   const std::vector<std::string> parts = AtCommas(value());
   for (const std::string& part : parts) {
     if (ParseSize(part + "G").has_value()) {
-      return Fail(Shown(value()), ": a size needs a unit (K, M, G or T), such as ", part, "M or ",
-                  part, "G");
+      const absl::string_view number = absl::StripAsciiWhitespace(part);
+      return Fail(Shown(value()), ": a size needs a unit (K, M, G or T), such as ", number, "M or ",
+                  number, "G");
     }
   }
   const std::optional<uint64_t> first = ParseSize(parts.front());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <span>
 
 namespace fanmill {
 namespace {
@@ -11,16 +12,65 @@ struct Unit {
   std::string_view name;
   int64_t micros;
 };
-constexpr std::array<Unit, 5> kUnits = {
-    {{"h", 3'600'000'000}, {"m", 60'000'000}, {"s", 1'000'000}, {"ms", 1'000}, {"us", 1}}};
+constexpr std::array<Unit, 6> kUnits = {{{"d", 86'400'000'000},
+                                         {"h", 3'600'000'000},
+                                         {"m", 60'000'000},
+                                         {"s", 1'000'000},
+                                         {"ms", 1'000},
+                                         {"us", 1}}};
 constexpr int64_t kMicrosMax = int64_t{10} * 365 * 24 * 3'600'000'000;
+constexpr std::string_view kNumberCharacters = "0123456789.";
 
-std::optional<int64_t> UnitMicros(std::string_view name) {
-  if (name.empty()) return 1'000'000;
-  for (const Unit& unit : kUnits) {
-    if (unit.name == name) return unit.micros;
+// REQUIRES: the number has only kNumberCharacters.
+std::optional<int64_t> MicrosOfNumber(std::string_view number, int64_t unit) {
+  const size_t point = number.find('.');
+  const std::string_view whole = number.substr(0, point);
+  const std::string_view fraction =
+      point == std::string_view::npos ? std::string_view{} : number.substr(point + 1);
+  if (whole.size() + fraction.size() == 0 || fraction.find('.') != std::string_view::npos) {
+    return std::nullopt;
   }
-  return std::nullopt;
+  int64_t micros = 0;
+  for (const char c : whole) {
+    micros = micros * 10 + (c - '0') * unit;
+    if (micros > kMicrosMax) return std::nullopt;
+  }
+  // What is below a microsecond is cut off; an hour's tenth digit is.
+  int64_t numerator = 0;
+  int64_t denominator = 1;
+  for (const char c : fraction.substr(0, 9)) {
+    numerator = numerator * 10 + (c - '0');
+    denominator *= 10;
+  }
+  micros += static_cast<int64_t>(static_cast<__int128>(numerator) * unit / denominator);
+  return micros;
+}
+
+// Reads numbers with units, such as "1h30m". Each unit must be smaller than the one before it.
+std::optional<Duration> ParseWithUnits(std::string_view text) {
+  const auto take = [&text](size_t bytes) {
+    const std::string_view start = text.substr(0, bytes);
+    text.remove_prefix(start.size());
+    return start;
+  };
+  int64_t sum = 0;
+  for (auto unit = kUnits.begin(); !text.empty(); ++unit) {
+    const std::string_view number = take(text.find_first_not_of(kNumberCharacters));
+    unit = std::ranges::find(unit, kUnits.end(), take(text.find_first_of(kNumberCharacters)),
+                             &Unit::name);
+    if (unit == kUnits.end()) return std::nullopt;
+    const std::optional<int64_t> micros = MicrosOfNumber(number, unit->micros);
+    if (!micros || *micros > kMicrosMax - sum) return std::nullopt;
+    sum += *micros;
+  }
+  return Micros(sum);
+}
+
+// Returns true for H:MM:SS. "30:00" could mean minutes or hours, so it does not count.
+bool IsClockTime(std::string_view text) {
+  const std::string_view rest = text.substr(std::min(text.find(':'), text.size()));
+  return rest.size() == 6 && rest[3] == ':' && rest[1] < '6' && rest[4] < '6' &&
+         text.find_first_not_of("0123456789:") == text.npos;
 }
 
 std::string WithDecimals(double number, int decimals) {
@@ -32,38 +82,22 @@ std::string WithDecimals(double number, int decimals) {
 }  // namespace
 
 std::optional<Duration> ParseDuration(std::string_view text) {
-  const size_t number_bytes = std::min(text.find_first_not_of("0123456789."), text.size());
-  const std::optional<int64_t> unit = UnitMicros(text.substr(number_bytes));
-  if (!unit) return std::nullopt;
-  const std::string_view number = text.substr(0, number_bytes);
-  const size_t point = number.find('.');
-  const std::string_view whole = number.substr(0, point);
-  const std::string_view fraction =
-      point == std::string_view::npos ? std::string_view{} : number.substr(point + 1);
-  if (whole.size() + fraction.size() == 0 || fraction.find('.') != std::string_view::npos) {
-    return std::nullopt;
+  std::string spelled(text);
+  if (IsClockTime(text)) {
+    spelled[text.find(':')] = 'h';
+    spelled[text.rfind(':')] = 'm';
+    spelled += 's';
+  } else if (text.find_first_not_of(kNumberCharacters) == text.npos) {
+    spelled += 's';
   }
-  int64_t micros = 0;
-  for (const char c : whole) {
-    micros = micros * 10 + (c - '0') * *unit;
-    if (micros > kMicrosMax) return std::nullopt;
-  }
-  // What is below a microsecond is cut off; an hour's tenth digit is.
-  int64_t numerator = 0;
-  int64_t denominator = 1;
-  for (const char c : fraction.substr(0, 9)) {
-    numerator = numerator * 10 + (c - '0');
-    denominator *= 10;
-  }
-  micros += static_cast<int64_t>(static_cast<__int128>(numerator) * *unit / denominator);
-  if (micros > kMicrosMax) return std::nullopt;
-  return Micros(micros);
+  return ParseWithUnits(spelled);
 }
 
 std::string FormatDuration(Duration duration) {
   const int64_t micros = duration.count();
   if (micros == 0) return "0s";
-  for (const Unit& unit : kUnits) {
+  // Older workers read such texts, and know no days.
+  for (const Unit& unit : std::span(kUnits).subspan(1)) {
     if (micros % unit.micros == 0) {
       return std::to_string(micros / unit.micros).append(unit.name);
     }

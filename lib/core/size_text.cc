@@ -28,7 +28,8 @@ std::string BitRateText(uint64_t bytes_per_s) {
 }
 
 std::optional<uint64_t> ParseSize(std::string_view text) {
-  const size_t digits = std::min(text.find_first_not_of("0123456789."), text.size());
+  // SimpleAtod allows a plus sign, and white space around the number.
+  const size_t digits = std::min(text.find_first_not_of("0123456789.+ \t\n\v\f\r"), text.size());
   const std::string unit = absl::AsciiStrToUpper(std::string(text.substr(digits)));
   const size_t step = unit.empty() ? std::string::npos : std::string_view("KMGT").find(unit[0]);
   double number = 0;

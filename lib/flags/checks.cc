@@ -2,42 +2,20 @@
 
 #include <algorithm>
 #include <optional>
-#include <string_view>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/core/size_text.h"
 
 namespace fanmill {
 namespace {
 
-constexpr std::string_view kUnits = "KMGT";
-
-std::optional<uint64_t> ParseBytes(std::string text) {
-  int shift = 0;
-  if (!text.empty()) {
-    const size_t unit = kUnits.find(absl::ascii_toupper(static_cast<unsigned char>(text.back())));
-    if (unit != kUnits.npos) {
-      shift = 10 * static_cast<int>(unit + 1);
-      text.pop_back();
-    }
-  }
-  uint64_t count = 0;
-  if (!absl::SimpleAtoi(text, &count) || count > (UINT64_MAX >> shift)) return std::nullopt;
-  return count << shift;
-}
-
-// In the largest unit that is exact.
 std::string BytesText(uint64_t bytes) {
-  for (size_t unit = kUnits.size(); unit > 0 && bytes > 0; --unit) {
-    const uint64_t each = uint64_t{1} << (10 * unit);
-    if (bytes % each == 0) return absl::StrCat(bytes / each, std::string(1, kUnits[unit - 1]));
-  }
-  return absl::StrCat(bytes);
+  return bytes < 1024 ? absl::StrCat(bytes) : FormatSize(bytes);
 }
 
 }  // namespace
@@ -51,7 +29,8 @@ bool ReadNumber(std::string& text, uint64_t least, uint64_t most) {
 
 ValueCheck Bytes(uint64_t least, uint64_t most) {
   return [least, most](std::string& text) {
-    const std::optional<uint64_t> bytes = ParseBytes(text);
+    uint64_t bare = 0;
+    const std::optional<uint64_t> bytes = absl::SimpleAtoi(text, &bare) ? bare : ParseSize(text);
     if (!bytes.has_value() || *bytes < least || *bytes > most) {
       return absl::StrCat(
           "'", Printable(text, kTypedBytesShown),

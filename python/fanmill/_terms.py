@@ -276,7 +276,8 @@ def _add_memory(needs: pb.Needs, text: str) -> None:
 
 def _size(text: str) -> int:
     """Returns the number of bytes, or 0 if the text is no size."""
-    found = re.fullmatch(r"([0-9]+\.?[0-9]*|\.[0-9]+)([KMGT])(?:I?B)?", text.upper())
+    found = re.fullmatch(r"\s*\+?([0-9]+\.?[0-9]*|\.[0-9]+)\s*([KMGT])(?:I?B)?", text.upper(),
+                         re.ASCII)
     kib = float(found[1]) * 1024.0 ** "KMGT".index(found[2]) if found else 0
     return math.ceil(kib) << 10 if 1 <= kib <= _MEMORY_KIB_MAX else 0
 

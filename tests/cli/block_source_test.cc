@@ -218,7 +218,7 @@ TEST(BlockSource, RefusesOptionsThatDoNotGoTogether) {
       {{"--header-prefix=#", "cat"}, "--header-prefix needs --pipe"},
       {{"--pipe", "--header-prefix", "", "cat"}, "--header-prefix is empty"},
       {{"--pipe", "--block", "0", "cat"}, "'0' is not a size"},
-      {{"--pipe", "--block", "1025M", "cat"}, "is not a size from 1 byte to 1G"},
+      {{"--pipe", "--block", "1025M", "cat"}, "from 1 to 1G"},
       {{"--pipe", "--block", "1G", "-n1", "cat"}, "--block and -n both"},
       {{"--pipe", "--csv", "--recend", ";", "cat"}, "--csv sets the end of a record"},
       {{"--pipe", "--recend", "", "--header", "cat"}, "has no records for -n or --header"},

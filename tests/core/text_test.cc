@@ -85,8 +85,21 @@ TEST(DurationText, ReadsWhatPeopleWrite) {
   EXPECT_EQ(ParseDuration("0"), Micros(0));
 }
 
+TEST(DurationText, ReadsDaysSeveralUnitsAndClockTimes) {
+  for (const char* text : {"1.5d", "1d12h", "35h60m", "35h59m59s999ms1000us", "36:00:00"}) {
+    EXPECT_EQ(ParseDuration(text), Seconds(129'600)) << text;
+  }
+  EXPECT_EQ(ParseDuration("01:02:03"), Seconds(3723));
+  EXPECT_EQ(FormatDuration(Seconds(172'800)), "48h");
+  for (const char* text : {"1h30", "30m1h", "1s1s", "1us1us", "1hm", "1h 30m", "30:00", "1-12",
+                           "1:2:3", "1:60:00", "1:00:60", ":30:00", "1:0::00",
+                           "1:00:0:", "1.5:00:00", "1d1:00:00", "3650d1us", "87600:00:01"}) {
+    EXPECT_EQ(ParseDuration(text), std::nullopt) << text;
+  }
+}
+
 TEST(DurationText, RefusesWhatIsNoDuration) {
-  for (const char* text : {"", ".", "s", "ms", "-1s", "+1s", "1 s", "1.2.3s", "1d", "1S", "1e3",
+  for (const char* text : {"", ".", "s", "ms", "-1s", "+1s", "1 s", "1.2.3s", "1w", "1S", "1e3",
                            "0x10", "1s ", " 1s", "1ss"}) {
     EXPECT_EQ(ParseDuration(text), std::nullopt) << text;
   }

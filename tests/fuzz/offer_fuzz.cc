@@ -1,5 +1,5 @@
-// Offers: the options and variables from which a worker learns its resources. Whatever they
-// contain, the servers accept the resulting offer, and an error is one line.
+// Offers: the options and variables from which a worker learns its resources and its time.
+// Whatever they contain, the servers accept the resulting offer, and an error is one line.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lib/core/check.h"
+#include "lib/core/duration_text.h"
 #include "lib/core/items_text.h"
 #include "lib/core/needs.h"
 #include "lib/core/resources.h"
@@ -18,7 +19,8 @@
 namespace fanmill::fuzz {
 
 std::vector<std::string> Samples() {
-  return {"gpu=0,1", "licence=1-4,a", "ssd,fast", "0,GPU-8f6d,MIG-1", "2(x3),1", "1.5GiB"};
+  return {"gpu=0,1", "licence=1-4,a", "ssd,fast",  "0,GPU-8f6d,MIG-1",
+          "2(x3),1", "1.5GiB",        "1d2.5h30m", "01:30:00"};
 }
 
 bool Holds(std::string_view input) {
@@ -28,6 +30,8 @@ bool Holds(std::string_view input) {
   FANMILL_CHECK(SlurmTasksOnHost({"SLURM_NODEID=3", "SLURM_STEP_TASKS_PER_NODE=" + text}) > 0);
   const std::optional<uint64_t> bytes = ParseSize(input);
   FANMILL_CHECK(!bytes.has_value() || ParseSize(FormatSize(*bytes)) == bytes);
+  const std::optional<Duration> time = ParseDuration(input);
+  FANMILL_CHECK(!time.has_value() || ParseDuration(FormatDuration(*time)) == time);
   resources.memory_bytes = bytes.value_or(0);
   const std::string items = FormatItems(ParseItems(input));
   FANMILL_CHECK(FormatItems(ParseItems(items)) == items);

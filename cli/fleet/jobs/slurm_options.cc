@@ -139,24 +139,18 @@ std::optional<Duration> ParseSlurmTime(const std::string& text) {
   constexpr int64_t kDay = int64_t{24} * 3600;
   constexpr Duration kTimeMax = Seconds(3650 * kDay);  // as in ParseDuration
   Duration time{0};
-  if (text.ends_with('d')) {
-    const std::optional<Duration> hours = ParseDuration(text.substr(0, text.size() - 1) + "h");
-    if (!hours.has_value()) return std::nullopt;
-    time = *hours * 24;
-  } else {
-    if (text.find_first_not_of("0123456789:-") != std::string::npos) return std::nullopt;
-    const size_t dash = text.find('-');
-    const bool has_days = dash != std::string::npos;
-    std::vector<std::string> fields = absl::StrSplit(has_days ? text.substr(dash + 1) : text, ':');
-    if (!has_days && fields.size() == 2) fields.insert(fields.begin(), "0");
-    fields.insert(fields.begin(), has_days ? text.substr(0, dash) : "0");
-    constexpr int64_t kUnits[] = {kDay, 3600, 60, 1};
-    if (fields.size() > std::size(kUnits)) return std::nullopt;
-    for (size_t i = 0; i < fields.size(); ++i) {
-      uint32_t number = 0;
-      if (fields[i].size() > 7 || !absl::SimpleAtoi(fields[i], &number)) return std::nullopt;
-      time += Seconds(number * kUnits[i]);
-    }
+  if (text.find_first_not_of("0123456789:-") != std::string::npos) return std::nullopt;
+  const size_t dash = text.find('-');
+  const bool has_days = dash != std::string::npos;
+  std::vector<std::string> fields = absl::StrSplit(has_days ? text.substr(dash + 1) : text, ':');
+  if (!has_days && fields.size() == 2) fields.insert(fields.begin(), "0");
+  fields.insert(fields.begin(), has_days ? text.substr(0, dash) : "0");
+  constexpr int64_t kUnits[] = {kDay, 3600, 60, 1};
+  if (fields.size() > std::size(kUnits)) return std::nullopt;
+  for (size_t i = 0; i < fields.size(); ++i) {
+    uint32_t number = 0;
+    if (fields[i].size() > 7 || !absl::SimpleAtoi(fields[i], &number)) return std::nullopt;
+    time += Seconds(number * kUnits[i]);
   }
   return time <= kTimeMax ? std::optional(time) : std::nullopt;
 }
