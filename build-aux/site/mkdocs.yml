@@ -74,6 +74,7 @@ nav:
           - docs/reference/exit-codes.md
           - docs/reference/variables.md
           - docs/reference/values.md
+          - docs/reference/settings.md
           - docs/reference/guarantees.md
           - docs/reference/limits.md
           - docs/reference/versions.md

@@ -10,7 +10,6 @@
 #include "cli/batch/tables.h"
 #include "lib/client/batch_terms.h"
 #include "lib/command/shell_quote.h"
-#include "lib/core/limits.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::cli {
@@ -42,17 +41,7 @@ std::string TypedCommand(const pb::Spec& spec) {
   return absl::StrJoin(words, " ");
 }
 
-// The terms of sharing and of software have lines of their own.
-std::string TypedLimits(const pb::Spec& spec) {
-  std::vector<std::string> options;
-  for (const client::Term& term : client::AllTerms()) {
-    if (term.revision != kRevisionSharing && term.revision != kRevisionSoftware &&
-        term.revision != kRevisionMounts && term.revision != kRevisionShares)
-      options.push_back(client::TypedTerm(term, spec));
-  }
-  std::erase(options, "");
-  return absl::StrJoin(options, " ");
-}
+bool IsLimit(const client::Term& term) { return term.line == client::Term::Line::kLimits; }
 
 }  // namespace
 
@@ -70,7 +59,7 @@ std::vector<std::string> SettingsLines(const pb::BatchProgress& batch, const pb:
   add("software:", spec.software().folder());
   add("container:", spec.software().image());
   for (const std::string& path : spec.software().mounts()) add("mount:", path);
-  if (!spec.handler().empty()) add("limits:", TypedLimits(spec));
+  if (!spec.handler().empty()) add("limits:", client::TypedTerms(spec, IsLimit));
   return lines;
 }
 

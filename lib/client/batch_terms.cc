@@ -59,13 +59,16 @@ std::string WhyTermsConflict(const pb::Spec& spec, OptionName name) {
       name("--tool"));
 }
 
+std::vector<std::pair<const char*, std::vector<uint32_t>>> OptionsOfOrder(const pb::Order& order) {
+  return {
+      {"--after-each", std::vector<uint32_t>(order.after_each() == 0 ? 0 : 1, order.after_each())},
+      {"--after", {order.after().begin(), order.after().end()}},
+      {"--after-any", {order.after_any().begin(), order.after_any().end()}}};
+}
+
 absl::Status RequireEarlierBatches(Cluster& cluster, const pb::Order& order, OptionName name) {
   std::set<uint32_t> asked;
-  const std::pair<const char*, std::vector<uint32_t>> options[] = {
-      {"--after", {order.after().begin(), order.after().end()}},
-      {"--after-any", {order.after_any().begin(), order.after_any().end()}},
-      {"--after-each", std::vector<uint32_t>(order.after_each() == 0 ? 0 : 1, order.after_each())}};
-  for (const auto& [option, batches] : options) {
+  for (const auto& [option, batches] : OptionsOfOrder(order)) {
     if (batches.empty()) continue;
     absl::Status knows = cluster.Require(kRevisionSharing, name(option));
     if (!knows.ok()) return knows;
@@ -98,6 +101,29 @@ std::string TypedTerm(const Term& term, const pb::Spec& spec) {
   const std::string value = term.print(spec);
   if (value == term.print(NewSpec(""))) return "";
   return term.value_name.empty() ? term.name : absl::StrCat(term.name, " ", value);
+}
+
+std::string TypedTerms(const pb::Spec& spec, bool (*selects)(const Term& term)) {
+  std::vector<std::string> options;
+  for (const Term& term : AllTerms()) {
+    if (selects(term)) options.push_back(TypedTerm(term, spec));
+  }
+  std::erase(options, "");
+  return absl::StrJoin(options, " ");
+}
+
+std::string SharingOptionsText(const pb::BatchProgress& batch) {
+  pb::Spec spec;
+  *spec.mutable_needs() = batch.needs();
+  spec.set_priority(batch.priority());
+  spec.set_max_running(batch.max_running());
+  std::string text =
+      TypedTerms(spec, [](const Term& term) { return term.line == Term::Line::kOptions; });
+  for (const auto& [option, batches] : OptionsOfOrder(batch.order())) {
+    if (batches.empty()) continue;
+    absl::StrAppend(&text, text.empty() ? "" : " ", option, " ", absl::StrJoin(batches, ","));
+  }
+  return text;
 }
 
 absl::Status WriteTerms(const BatchTerms& terms, pb::Spec& spec, OptionName name) {

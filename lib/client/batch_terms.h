@@ -1,6 +1,7 @@
-// The table of a batch's settings, which are called terms. The commands declare their options from
-// it, and they and the C++ library check and write the values through it, because a server drops an
-// invalid spec without a reply. The order between batches needs a cluster, and has no rows.
+// The table of a batch's settings, which are called terms. It gives the commands their options,
+// pipelines their keys, and `status` its texts. All of them and the C++ library check and write the
+// values through it, because a server drops an invalid spec without a reply. The order between
+// batches needs a cluster, and has no rows.
 #ifndef FANMILL_LIB_CLIENT_BATCH_TERMS_H_
 #define FANMILL_LIB_CLIENT_BATCH_TERMS_H_
 
@@ -24,6 +25,20 @@ class TermWriter;
 
 struct Term {
   enum class Scope { kAnyBatch, kManyTasks, kCluster };
+  // The term's line in `fanmill status`.
+  enum class Line {
+    kLimits,
+    kOptions,  // Lists show it too. REQUIRES: SharingOptionsText finds the term in a BatchProgress.
+    kOwn,
+  };
+  // States whether a stage of a pipeline has the key, and what a new value does to finished tasks.
+  enum class InStage {
+    kNoKey = 1,
+    kKeepsResults,
+    // Records keep a digest of the term's text, so that text must never change. REQUIRES: `print`.
+    kRepeatsTasks,
+    kRepeatsByContent,  // The record compares the variables or the software that the term names.
+  };
 
   // Returns why the value is outside the range of a number, or "". It normalises the digits.
   std::string CheckRange(std::string& value) const;
@@ -34,12 +49,15 @@ struct Term {
   const char* help = "";
   const char* default_text = "";  // for the help; NewSpec sets the defaults
   bool is_list = false;           // The option may be repeated.
+  bool is_path = false;           // In a stage, it starts at the pipeline's folder or at ~.
   bool may_be_empty = false;
   int64_t least = 0;
   int64_t most = 0;                // 0: the value is not a number
   const char* needs = nullptr;     // the name of an earlier row
   const char* excludes = nullptr;  // the name of an earlier row
   Scope scope = Scope::kAnyBatch;
+  Line line = Line::kLimits;
+  InStage in_stage;       // It has no default, because a wrong choice reuses stale results.
   uint32_t revision = 0;  // An older cluster would ignore the term. REQUIRES: `print`.
   // Replaces the term's part of the spec. The writer keeps the first error.
   void (*write)(TermWriter& in, pb::Spec& spec) = nullptr;
@@ -51,6 +69,10 @@ std::span<const Term> AllTerms();
 
 // Returns a text such as "--retries 2", or "" if the spec has the term's default.
 std::string TypedTerm(const Term& term, const pb::Spec& spec);
+// Joins these texts for all terms that the function selects.
+std::string TypedTerms(const pb::Spec& spec, bool (*selects)(const Term& term));
+// Returns "--cpus 4 --memory 8G,32G --priority 2 --after 12", or "". The caller escapes it.
+std::string SharingOptionsText(const pb::BatchProgress& batch);
 
 // Each option that is present replaces its part of the spec. The spec keeps its other parts.
 // REQUIRES: the spec has its handler.

@@ -68,9 +68,9 @@ std::string TypedMemory(const pb::Spec& spec) {
 }
 
 std::string TypedItems(const pb::Spec& spec) {
-  return absl::StrJoin(spec.needs().items(), ",", [](std::string* text, const pb::Amount& item) {
-    *text += TypedAmount(item);
-  });
+  return absl::StrJoin(
+      spec.needs().items(), " --need ",
+      [](std::string* text, const pb::Amount& item) { *text += TypedAmount(item); });
 }
 
 std::string TypedOn(const pb::Spec& spec) {
@@ -93,6 +93,7 @@ constexpr Term kTerms[] = {
      .group = kTimeOptions,
      .help =
          "stop an attempt that takes longer, such as 30s or 10m; 200% is twice the median run time",
+     .in_stage = Term::InStage::kKeepsResults,
      .write = [](auto& in, auto& spec) { in.WriteTimeout(spec); },
      .print = TypedTimeout},
     {.name = "--grace",
@@ -101,12 +102,14 @@ constexpr Term kTerms[] = {
      .help = "time from SIGTERM to SIGKILL when a task is stopped; also how long background "
              "processes may outlive their task",
      .default_text = "5s",
+     .in_stage = Term::InStage::kKeepsResults,
      .write = [](auto& in, auto& spec) { spec.set_grace_us(in.DurationUs()); },
      .print = [](auto& spec) { return TypedTime(spec.grace_us()); }},
     {.name = "--expect",
      .value_name = "DURATION",
      .group = kTimeOptions,
      .help = "expected run time of a task, such as 50ms",
+     .in_stage = Term::InStage::kKeepsResults,
      .write =
          [](auto& in, auto& spec) {
            spec.set_expected_us(in.DurationUs());
@@ -117,12 +120,14 @@ constexpr Term kTerms[] = {
      .value_name = "DURATION",
      .group = kTimeOptions,
      .help = "after this long, start with as few as one worker",
+     .in_stage = Term::InStage::kNoKey,
      .write = [](auto& in, auto& spec) { spec.set_start_timeout_us(in.LimitUs()); },
      .print = [](auto& spec) { return TypedTime(spec.start_timeout_us()); }},
     {.name = "--ok-exit",
      .value_name = "CODES",
      .group = kFailureOptions,
      .help = "treat these exit codes as 0, such as 1 for grep, or 1,3-5",
+     .in_stage = Term::InStage::kRepeatsTasks,
      .revision = kRevisionRepeats,
      .write = [](auto& in, auto& spec) { in.WriteOkExit(spec); },
      .print = [](auto& spec) { return absl::StrJoin(TypedCodes(spec.ok_exit()), ","); }},
@@ -132,6 +137,7 @@ constexpr Term kTerms[] = {
      .help = "retry a failed task up to N times",
      .default_text = "0",
      .most = kRetriesMax,
+     .in_stage = Term::InStage::kKeepsResults,
      .write =
          [](auto& in, auto& spec) {
            spec.set_retries(in.Number());
@@ -145,6 +151,7 @@ constexpr Term kTerms[] = {
              "signal or signal:9, not-started",
      .default_text = "any",
      .needs = "--retries",
+     .in_stage = Term::InStage::kKeepsResults,
      .write = [](auto& in, auto& spec) { in.WriteRetryOn(spec); },
      .print = TypedRetryOn},
     {.name = "--retry-delay",
@@ -154,6 +161,7 @@ constexpr Term kTerms[] = {
              "random part of up to 50% is added",
      .default_text = "100ms,10s",
      .needs = "--retries",
+     .in_stage = Term::InStage::kKeepsResults,
      .write = [](auto& in, auto& spec) { in.WriteRetryDelay(spec); },
      .print = TypedRetryDelay},
     {.name = "--no-rerun",
@@ -161,6 +169,7 @@ constexpr Term kTerms[] = {
      .help = "never start a task twice: if its worker dies, is stopped or stays silent, the task "
              "ends as lost",
      .excludes = "--retries",
+     .in_stage = Term::InStage::kKeepsResults,
      .write =
          [](auto& in, auto& spec) {
            spec.set_no_rerun(true);
@@ -173,6 +182,7 @@ constexpr Term kTerms[] = {
      .help = "stop early, depending on how tasks end: soon,fail=1 starts no more tasks after a "
              "failure, and now,fail=1 also kills the running ones; fail=10% and success=1 work too",
      .scope = Term::Scope::kManyTasks,
+     .in_stage = Term::InStage::kNoKey,
      .revision = kRevisionSteering,
      .write = [](auto& in, auto& spec) { in.WriteHalt(spec); },
      .print = TypedHalt},
@@ -181,12 +191,14 @@ constexpr Term kTerms[] = {
      .group = kExecutionOptions,
      .help = "run the tasks in DIR",
      .default_text = "this directory",
+     .in_stage = Term::InStage::kNoKey,
      .write = [](auto& in, auto& spec) { in.WriteDirectory(spec); }},
     {.name = "--secret",
      .value_name = "NAME",
      .group = kExecutionOptions,
      .help = "pass your variable NAME to the tasks; no file keeps its value after the batch",
      .is_list = true,
+     .in_stage = Term::InStage::kKeepsResults,
      .revision = kRevisionTeam,
      .write = [](auto& in, auto& spec) { in.WriteSecrets(spec); },
      .print =
@@ -198,12 +210,16 @@ constexpr Term kTerms[] = {
      .group = kExecutionOptions,
      .help = "set a variable for the tasks; NAME alone copies its current value",
      .is_list = true,
+     .in_stage = Term::InStage::kRepeatsByContent,
      .write = [](auto& in, auto& spec) { in.WriteVariables(spec); }},
     {.name = "--software",
      .value_name = "DIR",
      .group = kExecutionOptions,
      .help = "run the tasks in this conda environment or venv; it travels to the hosts, with its "
              "interpreter",
+     .is_path = true,
+     .line = Term::Line::kOwn,
+     .in_stage = Term::InStage::kRepeatsByContent,
      .revision = kRevisionSoftware,
      .write = [](auto& in, auto& spec) { in.WriteEnvironment(spec); },
      .print = [](auto& spec) { return TypedPath(spec.software().folder()); }},
@@ -212,7 +228,10 @@ constexpr Term kTerms[] = {
      .group = kExecutionOptions,
      .help =
          "run each task in this image, under Apptainer or podman; a .sif file travels to the hosts",
+     .is_path = true,
      .excludes = "--software",
+     .line = Term::Line::kOwn,
+     .in_stage = Term::InStage::kRepeatsByContent,
      .revision = kRevisionSoftware,
      .write = [](auto& in, auto& spec) { in.WriteImage(spec); },
      .print = [](auto& spec) { return TypedPath(spec.software().image()); }},
@@ -221,13 +240,17 @@ constexpr Term kTerms[] = {
      .group = kExecutionOptions,
      .help = "let the container read and write this folder or file of its host, at the same path",
      .is_list = true,
+     .is_path = true,
      .needs = "--container",
+     .line = Term::Line::kOwn,
+     .in_stage = Term::InStage::kRepeatsByContent,
      .revision = kRevisionMounts,
      .write = [](auto& in, auto& spec) { in.WriteMounts(spec); },
      .print = TypedMounts},
     {.name = "--hold",
      .group = kExecutionOptions,
      .help = "do not start the batch before: fanmill start BATCH",
+     .in_stage = Term::InStage::kNoKey,
      .write = [](auto& in, auto& spec) { spec.set_hold(true); }},
     {.name = "--min-workers",
      .value_name = "N",
@@ -236,6 +259,7 @@ constexpr Term kTerms[] = {
      .default_text = "1",
      .least = 1,
      .most = kMinWorkersMax,
+     .in_stage = Term::InStage::kNoKey,
      .write = [](auto& in, auto& spec) { spec.set_min_workers(in.Number()); },
      .print = [](auto& spec) { return absl::StrCat(std::max(spec.min_workers(), 1U)); }},
     {.name = "--name",
@@ -244,6 +268,7 @@ constexpr Term kTerms[] = {
      .help = "name of the batch in lists and reports",
      .default_text = "the name of the program",
      .may_be_empty = true,
+     .in_stage = Term::InStage::kNoKey,
      .write = [](auto& in, auto& spec) { in.WriteName(spec); }},
     {.name = "--cpus",
      .value_name = "N",
@@ -251,12 +276,16 @@ constexpr Term kTerms[] = {
      .help = "give each task N slots of one worker, and set OMP_NUM_THREADS to N",
      .least = 1,
      .most = kSlotsPerWorkerMax,
+     .line = Term::Line::kOptions,
+     .in_stage = Term::InStage::kKeepsResults,
      .revision = kRevisionSharing,
      .write = [](auto& in, auto& spec) { spec.mutable_needs()->set_cpus(in.Number()); },
      .print = [](auto& spec) { return absl::StrCat(spec.needs().cpus()); }},
     {.name = "--pin",
      .group = kResourceOptions,
      .help = "bind each task to its own CPUs, one for each of its slots",
+     .line = Term::Line::kOptions,
+     .in_stage = Term::InStage::kKeepsResults,
      .revision = kRevisionShares,
      .write = [](auto& in, auto& spec) { spec.mutable_needs()->set_pin(true); },
      .print = [](auto& spec) { return std::to_string(spec.needs().pin()); }},
@@ -265,6 +294,8 @@ constexpr Term kTerms[] = {
      .group = kResourceOptions,
      .help = "reserve this much memory for each task, such as 8G, and kill a task that uses more; "
              "with LARGEST, that task runs again with twice as much, up to LARGEST",
+     .line = Term::Line::kOptions,
+     .in_stage = Term::InStage::kKeepsResults,
      .revision = kRevisionSharing,
      .write = [](auto& in, auto& spec) { in.WriteMemory(*spec.mutable_needs()); },
      .print = TypedMemory},
@@ -275,18 +306,11 @@ constexpr Term kTerms[] = {
              "FANMILL_RESOURCE_NAME, and GPUs also in CUDA_VISIBLE_DEVICES. With gpu=1/4, up to "
              "4 tasks share one GPU",
      .is_list = true,
+     .line = Term::Line::kOptions,
+     .in_stage = Term::InStage::kKeepsResults,
      .revision = kRevisionSharing,
      .write = [](auto& in, auto& spec) { in.WriteItems(*spec.mutable_needs()); },
      .print = TypedItems},
-    {.name = "--max-running",
-     .value_name = "N",
-     .group = kResourceOptions,
-     .help = "run at most N tasks of the batch at once",
-     .least = 1,
-     .most = UINT32_MAX,
-     .revision = kRevisionSharing,
-     .write = [](auto& in, auto& spec) { spec.set_max_running(in.Number()); },
-     .print = [](auto& spec) { return absl::StrCat(spec.max_running()); }},
     {.name = "--on",
      .value_name = "TAGS",
      .group = kResourceOptions,
@@ -294,6 +318,8 @@ constexpr Term kTerms[] = {
              "has to match each --on",
      .is_list = true,
      .scope = Term::Scope::kCluster,
+     .line = Term::Line::kOptions,
+     .in_stage = Term::InStage::kKeepsResults,
      .revision = kRevisionSharing,
      .write = [](auto& in, auto& spec) { in.WriteOn(*spec.mutable_needs()); },
      .print = TypedOn},
@@ -303,6 +329,8 @@ constexpr Term kTerms[] = {
      .help = "use no worker with one of these tags, hosts or names",
      .is_list = true,
      .scope = Term::Scope::kCluster,
+     .line = Term::Line::kOptions,
+     .in_stage = Term::InStage::kKeepsResults,
      .revision = kRevisionSharing,
      .write = [](auto& in, auto& spec) { in.WriteNotOn(*spec.mutable_needs()); },
      .print = [](auto& spec) { return absl::StrJoin(spec.needs().not_on(), ","); }},
@@ -315,10 +343,26 @@ constexpr Term kTerms[] = {
      .least = -kPriorityMax,
      .most = kPriorityMax,
      .scope = Term::Scope::kCluster,
+     .line = Term::Line::kOptions,
+     .in_stage = Term::InStage::kKeepsResults,
      .revision = kRevisionSharing,
      .write = [](auto& in, auto& spec) { spec.set_priority(in.Number()); },
      .print = [](auto& spec) { return absl::StrCat(spec.priority()); }},
+    {.name = "--max-running",
+     .value_name = "N",
+     .group = kResourceOptions,
+     .help = "run at most N tasks of the batch at once",
+     .least = 1,
+     .most = UINT32_MAX,
+     .line = Term::Line::kOptions,
+     .in_stage = Term::InStage::kKeepsResults,
+     .revision = kRevisionSharing,
+     .write = [](auto& in, auto& spec) { spec.set_max_running(in.Number()); },
+     .print = [](auto& spec) { return absl::StrCat(spec.max_running()); }},
 };
+
+static_assert(std::ranges::count(kTerms, Term::InStage(), &Term::in_stage) == 0,
+              "each row must set `in_stage`");
 
 }  // namespace
 

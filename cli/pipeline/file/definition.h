@@ -47,6 +47,7 @@ struct Settings {
   std::vector<PathPattern> excluded;  // by `exclude`, and then by .fanmillignore
   size_t own_excluded = 0;            // the number of the former
   std::string software = {};          // the environment or the image, as the file names it
+  std::string counted_terms = {};     // for reuse, such as "--ok-exit 1"
   bool is_temporary = false;
   bool allows_empty = false;
   Words shell = {};         // the words before -c; empty: /bin/sh
@@ -56,7 +57,7 @@ struct Settings {
 struct Task {
   std::string id;
   std::string payload;
-  Digest command;  // It covers the script, its shell, the returned patterns and `scratch`.
+  Digest command;  // It covers the script, its shell, `return`, `scratch` and `counted_terms`.
   uint32_t line = 0;
   uint32_t settings = 0;
   std::optional<Duration> cost;

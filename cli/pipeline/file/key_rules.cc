@@ -1,73 +1,80 @@
 #include "cli/pipeline/file/key_rules.h"
 
+#include <algorithm>
 #include <optional>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/input/similar_names.h"
+#include "lib/client/batch_terms.h"
 
 namespace fanmill::pipeline {
 namespace {
 
-enum class Takes { kText, kScalar, kFlag, kTexts, kValues };
-enum class Form { kBoth, kToml, kPlain };
+using Takes = KeyRule::Takes;
 
-struct KeyRule {
-  std::string_view name;
-  Takes takes;
-  bool is_option = true;  // of `submit`
-  Form form = Form::kBoth;
-};
+// Returns the rules of the keys that are no plain terms of a batch.
+std::vector<KeyRule> OwnKeyRules() {
+  using enum KeyRule::Takes;
+  using enum KeyRule::Trait;
+  constexpr uint32_t kTaskFiles = kPattern | kPlaceholders;
+  constexpr uint32_t kGivesValues = kOnlyToml | kSource | kNoDefault | kNeverSkipped;
+  constexpr uint32_t kFormatOption = kOnlyToml | kTableFormat | kOption;
+  return {
+      {"id", kText, kOnlyPlain},
+      {"stage", kText, kOnlyPlain},
+      {"name", kText, kOnlyToml | kNoDefault | kNeverSkipped},
+      {"run", kText, kPlaceholders | kNoDefault},
+      {"send", kTexts, kTaskFiles | kNoDefault},
+      {"return", kTexts, kTaskFiles | kNoDefault | kNeverSkipped},
+      {"after", kTexts, kNoDefault},
+      {"watch", kTexts, kTaskFiles | kPath},
+      {"scratch", kFlag},
+      {"shell", kText},
+      {"log", kText, kTaskFiles | kNoDefault},
+      {"return-failed", kTexts, kTaskFiles},
+      {"temporary", kFlag},
+      {"allow-empty", kFlag},
+      // These two replace the term's rule, because each task may have a time of its own.
+      {"expect", kScalar, kOnlyPlain},
+      {"expect", kScalar, kOnlyToml | kOption | kPlaceholders},
+      {"each", kText, kGivesValues},
+      {"values", kValues, kGivesValues},
+      {"arg-file", kText, kGivesValues | kOption},
+      {"array", kScalar, kGivesValues | kOption},
+      {"csv", kFlag, kFormatOption},
+      {"colsep", kText, kFormatOption},
+      {"jsonl", kFlag, kFormatOption},
+      {"header", kFlag, kFormatOption},
+      {"exclude", kTexts, kOption},
+  };
+}
 
-constexpr KeyRule kKeyRules[] = {
-    {"id", Takes::kText, false, Form::kPlain},
-    {"stage", Takes::kText, false, Form::kPlain},
-    {"name", Takes::kText, false, Form::kToml},
-    {"run", Takes::kText, false},
-    {"send", Takes::kTexts, false},
-    {"return", Takes::kTexts, false},
-    {"after", Takes::kTexts, false},
-    {"watch", Takes::kTexts, false},
-    {"scratch", Takes::kFlag, false},
-    {"shell", Takes::kText, false},
-    {"log", Takes::kText, false},
-    {"return-failed", Takes::kTexts, false},
-    {"temporary", Takes::kFlag, false},
-    {"allow-empty", Takes::kFlag, false},
-    {"expect", Takes::kScalar, false, Form::kPlain},
-    {"expect", Takes::kScalar, true, Form::kToml},
-    {"each", Takes::kText, false, Form::kToml},
-    {"values", Takes::kValues, false, Form::kToml},
-    {"arg-file", Takes::kText, true, Form::kToml},
-    {"array", Takes::kScalar, true, Form::kToml},
-    {"csv", Takes::kFlag, true, Form::kToml},
-    {"header", Takes::kFlag, true, Form::kToml},
-    {"colsep", Takes::kText, true, Form::kToml},
-    {"jsonl", Takes::kFlag, true, Form::kToml},
-    {"exclude", Takes::kTexts},
-    {"env", Takes::kTexts},
-    {"secret", Takes::kTexts},
-    {"software", Takes::kText},
-    {"container", Takes::kText},
-    {"mount", Takes::kTexts},
-    {"timeout", Takes::kScalar},
-    {"grace", Takes::kScalar},
-    {"retries", Takes::kScalar},
-    {"retry-on", Takes::kScalar},
-    {"retry-delay", Takes::kScalar},
-    {"no-rerun", Takes::kFlag},
-    {"cpus", Takes::kScalar},
-    {"pin", Takes::kFlag},
-    {"memory", Takes::kScalar},
-    {"need", Takes::kTexts},
-    {"on", Takes::kTexts},
-    {"not-on", Takes::kTexts},
-    {"max-running", Takes::kScalar},
-    {"priority", Takes::kScalar},
-};
+KeyRule RuleOfTerm(const client::Term& term) {
+  KeyRule rule{std::string_view(term.name).substr(2), term.is_path ? Takes::kText : Takes::kScalar,
+               KeyRule::kOption};
+  if (term.value_name.empty()) rule.takes = Takes::kFlag;
+  if (term.is_list) rule.takes = Takes::kTexts;
+  if (term.is_path) rule.traits |= KeyRule::kPath;
+  return rule;
+}
+
+const std::vector<KeyRule>& AllKeyRules() {
+  static const std::vector<KeyRule> all = [] {
+    std::vector<KeyRule> rules = OwnKeyRules();
+    for (const client::Term& term : client::AllTerms()) {
+      if (term.in_stage == client::Term::InStage::kNoKey) continue;
+      const KeyRule rule = RuleOfTerm(term);
+      if (std::ranges::count(rules, rule.name, &KeyRule::name) == 0) rules.push_back(rule);
+    }
+    return rules;
+  }();
+  return all;
+}
 
 bool Applies(const KeyRule& rule, bool is_plain) {
-  return rule.form != (is_plain ? Form::kToml : Form::kPlain);
+  return !rule.Has(is_plain ? KeyRule::kOnlyToml : KeyRule::kOnlyPlain);
 }
 
 // The words of Snakemake, Nextflow and DVC.
@@ -75,12 +82,6 @@ constexpr std::pair<const char*, const char*> kForeignKeys[] = {
     {"input", "send"},   {"deps", "send"},      {"output", "return"},
     {"outs", "return"},  {"cmd", "run"},        {"script", "run"},
     {"threads", "cpus"}, {"temp", "temporary"}, {"conda", "software"}};
-
-const KeyRule* RuleOf(std::string_view name, bool is_plain) {
-  const KeyRule* const rule = std::ranges::find_if(
-      kKeyRules, [&](const KeyRule& each) { return each.name == name && Applies(each, is_plain); });
-  return rule == std::end(kKeyRules) ? nullptr : rule;
-}
 
 // Returns the expected type, or nullptr if the type fits.
 const char* ExpectedType(Takes takes, Key::Type type) {
@@ -104,8 +105,23 @@ const char* ExpectedType(Takes takes, Key::Type type) {
 
 }  // namespace
 
+const KeyRule* FindKeyRule(const Definition& pipeline, std::string_view name) {
+  for (const KeyRule& rule : AllKeyRules()) {
+    if (rule.name == name && Applies(rule, pipeline.is_plain())) return &rule;
+  }
+  return nullptr;
+}
+
+Words KeysWith(KeyRule::Trait trait) {
+  Words names;
+  for (const KeyRule& rule : AllKeyRules()) {
+    if (rule.Has(trait)) names.emplace_back(rule.name);
+  }
+  return names;
+}
+
 absl::Status CheckKey(const Definition& pipeline, Key& key) {
-  const KeyRule* const rule = RuleOf(key.name, pipeline.is_plain());
+  const KeyRule* const rule = key.rule;
   if (rule == nullptr) {
     for (const auto& [foreign, own] : kForeignKeys) {
       if (key.name == foreign)
@@ -113,7 +129,7 @@ absl::Status CheckKey(const Definition& pipeline, Key& key) {
             key.line, absl::StrCat("unknown key '", foreign, "'; did you mean '", own, "'?"));
     }
     Words names;
-    for (const KeyRule& each : kKeyRules) {
+    for (const KeyRule& each : AllKeyRules()) {
       if (Applies(each, pipeline.is_plain())) names.emplace_back(each.name);
     }
     return pipeline.Fault(key.line, SimilarOrAll(key.name, names, "key"));
@@ -134,7 +150,6 @@ absl::Status CheckKey(const Definition& pipeline, Key& key) {
     if (word.empty() && key.name != "values") return wrong("must not be empty");
     if (word.find('\0') != std::string::npos) return wrong("must not contain a NUL byte");
   }
-  key.is_option = rule->is_option;
   return absl::OkStatus();
 }
 

@@ -16,11 +16,13 @@
 #include "cli/base/caller_variables.h"
 #include "cli/base/shell_script.h"
 #include "cli/base/software.h"
+#include "cli/pipeline/file/payload.h"
 #include "cli/pipeline/file/script.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/term_writer.h"
 #include "lib/command/shell_context.h"
 #include "lib/core/printable.h"
+#include "lib/core/retry_on.h"
 #include "lib/flags/command_spec.h"
 #include "lib/flags/parse.h"
 
@@ -40,6 +42,12 @@ bool HasOnly(std::string_view text, std::string_view besides_name) {
 }
 
 std::string VariableOf(const std::string& entry) { return entry.substr(0, entry.find('=')); }
+
+bool NamesSoftware(const Key& key) { return key.name == "software" || key.name == "container"; }
+
+bool RepeatsTasks(const client::Term& term) {
+  return term.in_stage == client::Term::InStage::kRepeatsTasks;
+}
 
 // Returns the name of the file, or that of its folder if the file has the usual name.
 std::string TitleOf(const Definition& pipeline) {
@@ -65,11 +73,12 @@ void Definition::Note(uint32_t line, const std::string& text) {
 }
 
 absl::Status Keys::Add(Key key) {
+  key.rule = FindKeyRule(pipeline_, key.name);
   absl::Status status = parameters_ == nullptr ? absl::OkStatus() : parameters_->Fill(key);
   if (status.ok()) status = CheckKey(pipeline_, key);
   if (!status.ok()) return status;
   if (Find(key.name) != nullptr) return Fault(key.name, "'" + key.name + "' is given twice");
-  if (key.IsAmong({"software", "container", "mount", "watch"})) {
+  if (key.Has(KeyRule::kPath)) {
     for (std::string& word : key.words) ExpandHome(word);
   }
   keys_.reserve(kUsualKeys);
@@ -94,15 +103,14 @@ void Keys::AddDefaults(const Keys& defaults) {
 // A default also gives way to a key that excludes it.
 bool Keys::TakesDefault(const Key& key) const {
   if (Find(key.name) != nullptr) return false;
-  if (key.IsAmong({"software", "container"}))
-    return List("software").empty() && List("container").empty();
+  if (NamesSoftware(key)) return List("software").empty() && List("container").empty();
   if (key.name == "shell") {
     // A bare #!/bin/bash must not cost the stage the options of a strict default.
     const Words line = InterpreterOf(Text("run"));
     const Words shell = ParseShell(absl::StrJoin(key.words, ""), false).value_or(Words());
     return !NamesProgram(line, "bash") || (line.size() == 1 && NamesProgram(shell, "bash"));
   }
-  if (!key.IsAmong({"csv", "colsep", "header", "jsonl"})) return true;
+  if (!key.Has(KeyRule::kTableFormat)) return true;
   const bool is_table = IsTrue("csv") || IsTrue("header") || !List("colsep").empty();
   return !List("arg-file").empty() && !(key.name == "jsonl" ? is_table : IsTrue("jsonl"));
 }
@@ -210,7 +218,7 @@ absl::StatusOr<Words> Keys::Options() const {
   Words of_caller;
   if (absl::Status added = AddVariables(options, of_caller); !added.ok()) return added;
   for (const Key& key : keys_) {
-    if (!key.is_option || key.name == "env") continue;
+    if (!key.Has(KeyRule::kOption) || key.name == "env") continue;
     for (const std::string& word : key.words) {
       if (key.type != Key::Type::kFlag) options.push_back(absl::StrCat("--", key.name, "=", word));
       if (key.type == Key::Type::kFlag && word == "true") options.push_back("--" + key.name);
@@ -284,12 +292,18 @@ absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options
                     {},
                     batch.files.excluded.size()};
   pb::Spec& spec = settings.spec;
-  if (absl::Status named = WriteSoftware(batch, settings); !named.ok()) return named;
+  if (absl::Status named = ResolvePaths(batch, settings); !named.ok()) return named;
   batch.terms["--cwd"] = {pipeline_.folder};
   batch.files.sent = {"."};  // WriteTo then reads .fanmillignore.
   absl::Status written = batch.WriteSettings(spec, batch.ExpectColumn().has_value());
   if (written.ok()) written = batch.files.WriteTo(spec);
   if (!written.ok()) return OptionFault(std::string(written.message()));
+  if (!has_scratch() && IsOkExit(spec, kGuardExitCode)) {
+    return Fault("ok-exit",
+                 absl::StrCat("ok-exit: with scratch = false, the exit code ", kGuardExitCode,
+                              " means that the script could not start; remove it from the list"));
+  }
+  settings.counted_terms = client::TypedTerms(spec, RepeatsTasks);
   for (const std::string& glob : spec.files().excluded())
     settings.excluded.push_back(PathPattern::OfExclude(glob));
   spec.clear_files();
@@ -309,9 +323,11 @@ absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options
 }
 
 // The options would resolve a path from the current directory, not from the pipeline's folder.
-absl::Status Keys::WriteSoftware(cli::BatchOptions& batch, Settings& settings) const {
-  if (const auto mounts = batch.terms.find("--mount"); mounts != batch.terms.end()) {
-    for (std::string& path : mounts->second) path = std::filesystem::path(pipeline_.folder) / path;
+absl::Status Keys::ResolvePaths(cli::BatchOptions& batch, Settings& settings) const {
+  for (const Key& each : keys_) {
+    const auto term = batch.terms.find("--" + each.name);
+    if (!each.Has(KeyRule::kPath) || NamesSoftware(each) || term == batch.terms.end()) continue;
+    for (std::string& path : term->second) path = std::filesystem::path(pipeline_.folder) / path;
   }
   const std::string key = List("container").empty() ? "software" : "container";
   const std::string& word = settings.software = Text(key);

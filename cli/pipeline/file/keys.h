@@ -56,7 +56,7 @@ class Keys {
   absl::Status ChooseShell();
   void ExpandHome(std::string& path) const;
   absl::Status AddVariables(Words& options, Words& of_caller) const;
-  absl::Status WriteSoftware(cli::BatchOptions& batch, Settings& settings) const;
+  absl::Status ResolvePaths(cli::BatchOptions& batch, Settings& settings) const;
   absl::Status OptionFault(const std::string& message) const;
   const std::string* UseVariable(const std::string& name) const;
 

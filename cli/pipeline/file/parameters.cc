@@ -27,7 +27,7 @@ bool IsReserved(const std::string& name) {
 
 // Returns the value as it must stand in the key. No placeholder ends in an escaped brace.
 std::string EscapedFor(const Key& key, const std::string& value) {
-  if (!key.IsAmong({"send", "watch", "return", "return-failed", "log"})) return value;
+  if (!key.Has(KeyRule::kPattern)) return value;
   return absl::StrReplaceAll(key.name == "log" ? WithEscapes(value) : value,
                              {{"\\\\", "\\\\"}, {"\\}", "\\}"}, {"}", "\\}"}});
 }
@@ -80,7 +80,6 @@ const std::string* Parameters::Use(const std::string& name) {
 absl::Status Parameters::Fill(Key& key) {
   NoteBareBraces(key);
   if (key.name == "run") return absl::OkStatus();
-  const bool is_optional = !key.IsAmong({"name", "return", "each", "values", "arg-file", "array"});
   size_t bytes = 0;
   for (const std::string& written : std::exchange(key.words, {})) {
     std::string word = written;
@@ -92,7 +91,7 @@ absl::Status Parameters::Fill(Key& key) {
     if (word != written) {
       bytes += word.size();
       if (bytes > kTomlBytesMax) return wrong(", which exceeds 1 MiB; use shorter values");
-      if (word.empty() && is_optional) continue;
+      if (word.empty() && !key.Has(KeyRule::kNeverSkipped)) continue;
       if (word.empty() && key.name != "values")
         return wrong("; give the parameter a value with --set NAME=VALUE");
       if (key.name == "values" && word.starts_with(":::"))
@@ -144,7 +143,8 @@ absl::Status Parameters::FillWord(Key& key, std::string& word) {
         entry == nullptr ? Unknown(name)
                          : "Fanmill replaces a parameter only in the form ${" + name + "}");
     // The text may be meant as it stands.
-    if (!all_.empty() && !key.IsAmong({"env", "values"})) return pipeline_.Fault(key.line, why);
+    if (!all_.empty() && key.name != "env" && key.name != "values")
+      return pipeline_.Fault(key.line, why);
     pipeline_.Note(key.line, why);
   }
   return absl::OkStatus();

@@ -31,10 +31,11 @@ constexpr char kMoveAside[] =
 // Returns the commands that /bin/sh runs before a script with scratch = false. They check the
 // fence, and clear the paths of the products. A file there may be the user's, so it is kept.
 std::string GuardOf(const Task& task) {
-  return absl::StrCat("[ ! -e \"$", kFenceVariable, "\" ] || exit; for _old in ",
-                      ShellQuote(task.products_in_place),
+  return absl::StrCat("[ ! -e \"$", kFenceVariable, "\" ] || exit ", kGuardExitCode,
+                      "; for _old in ", ShellQuote(task.products_in_place),
                       R"(; do while [ -e "$_old" ] || [ -h "$_old" ]; do )"
-                      R"((eval "$1") || exit; done; done; shift; )");
+                      R"((eval "$1") || exit )",
+                      kGuardExitCode, "; done; done; shift; ");
 }
 
 }  // namespace
@@ -79,7 +80,9 @@ Digest CommandDigest(const std::string& script, const Settings& settings, const 
   parts.insert(parts.end(), returned.begin(), returned.end());
   if (!settings.shell.empty()) parts.emplace_back();  // No pattern is empty.
   parts.insert(parts.end(), settings.shell.begin(), settings.shell.end());
-  return Digest::Of(parts);
+  const Digest digest = Digest::Of(parts);
+  return settings.counted_terms.empty() ? digest
+                                        : Digest::Of({digest.view(), settings.counted_terms});
 }
 
 std::string ScriptOf(const Definition& pipeline, const Task& task) {

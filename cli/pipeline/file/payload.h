@@ -9,6 +9,10 @@
 
 namespace fanmill::pipeline {
 
+// A task with scratch = false exits with this code if its script must not start. `ok-exit` must not
+// cover the code, or an old product would count as new.
+inline constexpr int kGuardExitCode = 255;
+
 // Writes the task's payload and its products in place. Returns the number of the script's parts,
 // which is 1 if it fits into an argument. REQUIRES: the task has its id, and its ties are clean.
 size_t PackScript(std::string script, const Words& shell, bool has_scratch, NewTask& made);

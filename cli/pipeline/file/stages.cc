@@ -17,13 +17,13 @@ namespace fanmill::pipeline {
 namespace {
 
 void NoteBraces(const Key& key, Definition& pipeline) {
-  if (!key.IsAmong({"exclude", "env"})) return;
+  const bool is_env = key.name == "env";
+  if (!is_env && key.name != "exclude") return;
   const auto is_number = [](std::string_view inside) {
     return WithoutPart(inside).find_first_not_of("0123456789#%") == std::string_view::npos;
   };
   for (const std::string& word : key.words) {
     const std::vector<std::string_view> braces = InBraces(word);
-    const bool is_env = key.name == "env";
     if (braces.empty() ||
         (is_env && NamesIn(word).empty() && std::ranges::none_of(braces, is_number)))
       continue;
@@ -37,8 +37,8 @@ void NoteBraces(const Key& key, Definition& pipeline) {
 
 absl::Status ReadDefaults(const KeyTable& table, Definition& pipeline, Keys& defaults) {
   for (const Key& key : table.keys) {
-    if (key.IsAmong({"name", "run", "send", "return", "after", "log", "each", "values", "arg-file",
-                     "array"}))
+    const KeyRule* const rule = FindKeyRule(pipeline, key.name);
+    if (rule != nullptr && rule->Has(KeyRule::kNoDefault))
       return pipeline.Fault(key.line, absl::StrCat("[defaults] cannot have the key '", key.name,
                                                    "'; move it to a [[stage]]"));
     NoteBraces(key, pipeline);
@@ -93,24 +93,21 @@ absl::Status TakePrograms(const Keys& keys, Definition& pipeline) {
 }
 
 absl::Status CheckValueKeys(const Keys& keys, Stage& stage) {
-  Words sources;
-  for (const char* name : {"each", "values", "arg-file", "array"}) {
-    if (!keys.List(name).empty()) sources.emplace_back(name);
-  }
+  Words sources = KeysWith(KeyRule::kSource);
+  std::erase_if(sources, [&keys](const std::string& name) { return keys.List(name).empty(); });
   if (sources.size() > 1) {
     return keys.Fault(sources[1],
                       absl::StrCat("the stage '", stage.name, "' has both '", sources[0], "' and '",
                                    sources[1], "'; keep one of them"));
   }
   stage.has_values = !sources.empty();
-  for (const std::string name : {"csv", "colsep", "jsonl", "header"}) {
+  for (const std::string& name : KeysWith(KeyRule::kTableFormat)) {
     const bool fits =
         !keys.List("arg-file").empty() || (name == "header" && !keys.List("values").empty());
     if (!fits && !keys.List(name).empty() && keys.Text(name) != "false")
       return keys.Fault(name, absl::StrCat("'", name, "' needs 'arg-file'"));
   }
-  for (const std::string name :
-       {"run", "send", "return", "watch", "expect", "log", "return-failed"}) {
+  for (const std::string& name : KeysWith(KeyRule::kPlaceholders)) {
     for (const std::string& word : keys.List(name)) {
       std::vector<std::string_view> braces = InBraces(word);
       std::erase_if(braces, [](std::string_view inside) { return inside.ends_with('\\'); });

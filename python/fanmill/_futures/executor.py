@@ -30,6 +30,12 @@ _LAUNCH_OPTIONS = ("cwd", "env", "secrets", "python", "software", "container", "
                    "fanmillignore")
 _CALL_OPTIONS = ("cpus", "pin", "memory", "gpus", "need", "on", "not_on", "threads", "retries",
                  "task_timeout", "grace", "priority", "min_workers", "start_timeout")
+# The settings of a batch that an executor lacks, each with its substitute.
+_DECLINED_OPTIONS = {
+    "max_running": "use max_workers",
+    "ok_exit": "a call has no exit code, so catch the exception in the function",
+    **dict.fromkeys(("expect", "halt", "hold", "no_rerun", "retry_on", "retry_delay"),
+                    "an executor packs and retries calls by itself, so use cluster.map for it")}
 _forks = 0  # it differs in a forked process, and is quicker to read than the pid
 
 
@@ -291,7 +297,8 @@ def _batch_options(options: dict[str, Any]) -> dict[str, Any]:
 
 def _check_options(call: str, options: dict[str, Any], known: tuple[str, ...]) -> None:
     for option in options.keys() - known:
-        raise TypeError(f"{call} has no option {option!r}; help(fanmill.Executor) lists them")
+        advice = _DECLINED_OPTIONS.get(option, "help(fanmill.Executor) lists them")
+        raise TypeError(f"{call} has no option {option!r}; {advice}")
     for option, least in ("threads", 1), ("cpus", 1), ("retries", 0):
         if option in options and (options[option] is not None or option == "retries"):
             _check_count(option, options[option], least)
