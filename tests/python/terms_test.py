@@ -8,6 +8,7 @@ import unittest.mock
 
 import fanmill
 import rig
+from fanmill._futures.executor import _CALL_OPTIONS, _DECLINED_OPTIONS, _LAUNCH_OPTIONS
 from fanmill._spec import batch_spec
 from fanmill._terms import add_terms
 from functions import act, same
@@ -15,6 +16,38 @@ from support import harness
 from support.harness import ROOT
 
 SHELL = fanmill.Command("sh", "-c", "{}")
+TABLE = (ROOT / "lib/client/term_table.cc").read_text()
+ROWS = dict(row.split('"', 1) for row in TABLE.split('.name = "--')[1:])
+FIELDS = {name: name.replace("-", "_") for name in ROWS} | {"secret": "secrets"}
+KEYWORDS = FIELDS | {"timeout": "task_timeout"}
+
+
+class Table(unittest.TestCase):
+    def test_both_libraries_have_every_row(self):
+        self.assertEqual(len(ROWS), TABLE.count(".write ="))
+        self.assertEqual(FIELDS, dict(re.findall(r'\{"--([a-z-]+)",[^}]*job\.(\w+)',
+                                                 (ROOT / "lib/api/arguments.cc").read_text())))
+        options = {*batch_spec.__kwdefaults__, *add_terms.__kwdefaults__, "container"}
+        self.assertEqual(options - {"python", "after", "after_any", "after_each", "allow_stale"},
+                         set(KEYWORDS.values()))
+
+    def test_the_executor_takes_or_declines_every_row(self):
+        taken = {*_CALL_OPTIONS, *_LAUNCH_OPTIONS, *fanmill.Executor.__init__.__kwdefaults__}
+        self.assertEqual(set(KEYWORDS.values()) - taken, set(_DECLINED_OPTIONS))
+        with self.assertRaisesRegex(TypeError, "no option 'max_running'; use max_workers"):
+            fanmill.Executor(max_running=1)
+
+    def test_a_row_that_repeats_tasks_has_a_text_for_their_digest(self):
+        for name, row in ROWS.items():
+            self.assertTrue("kRepeatsTasks" not in row or ".print =" in row, name)
+
+    def test_the_reference_has_the_names_of_every_row(self):
+        page = (ROOT / "docs/reference/settings.md").read_text().replace("`", "")
+        self.assertCountEqual(
+            re.findall(r"^\| --([a-z-]+).*? \|" + r" (.*?) \|" * 4, page, re.MULTILINE),
+            [(name, "no" if "kNoKey" in row else name + " (counts)" * ("kRepeats" in row),
+              KEYWORDS[name], "no" if KEYWORDS[name] in _DECLINED_OPTIONS else "yes", FIELDS[name])
+             for name, row in ROWS.items()])
 
 
 class Checks(unittest.TestCase):
@@ -31,18 +64,6 @@ class Checks(unittest.TestCase):
                          ([["a", "b"], ["c"]], ["a"]))
         self.assertEqual((spec.priority, spec.max_running), (-5, 3))
         self.assertEqual((order.after, order.after_any, order.after_each), ([5, 7], [6], 8))
-
-    def test_both_libraries_have_every_row_of_the_table(self):
-        table = (ROOT / "lib/client/term_table.cc").read_text()
-        rows = re.findall(r'\.name = "--([a-z-]+)"', table)
-        self.assertEqual(len(rows), table.count(".write ="))
-        fields = dict(re.findall(r'\{"--([a-z-]+)",[^}]*job\.(\w+)',
-                                 (ROOT / "lib/api/arguments.cc").read_text()))
-        self.assertEqual(fields, {row: row.replace("-", "_") for row in rows}
-                         | {"secret": "secrets"})
-        options = {*batch_spec.__kwdefaults__, *add_terms.__kwdefaults__, "container"}
-        self.assertEqual(options - {"python", "after", "after_any", "after_each", "allow_stale"},
-                         set({**fields, "timeout": "task_timeout"}.values()))
 
     def test_a_share_is_a_ratio_or_a_decimal(self):  # R240
         cases = [(each, n) for n in range(2, 65) for each in (1 / n, fractions.Fraction(1, n))]
@@ -119,6 +140,21 @@ class Terms(rig.LocalTest):
             batch = self.command(*line.split()).stdout.strip()
             self.assertIn(f"limits:    {limits}\n", self.command("status", batch).stdout)
             self.command("cancel", batch)
+
+    def test_python_and_the_command_read_the_same_sizes(self):
+        for text in "10GB", "1.5t", ".5GiB", "1.1k", "3.M", "+2 G", "\t1G, 2G", "1024T":
+            with self.subTest(text):
+                own = self.cluster.submit(SHELL, ["true"], hold=True, memory=text)
+                typed = self.command("submit", "--hold", f"--memory={text}", "true", ":::", "a")
+                batches = str(own.id), typed.stdout.strip()
+                self.assertEqual(*(re.search("options:.*", self.command("status", batch).stdout)[0]
+                                   for batch in batches))
+                for batch in batches:
+                    self.command("cancel", batch)
+        for text in "8", "8B", "G", "0.5K", "1025T", "1e3M", "-1G", "++1G", "1 0G", "1G ", "1Gi":
+            with self.subTest(text):
+                self.assertRaises(ValueError, batch_spec, SHELL, "bytes", memory=text)
+                self.command("submit", f"--memory={text}", "true", ":::", "a", code=2)
 
     def test_ok_exit_names_further_successes(self):  # R196
         batch = self.cluster.submit(SHELL, [f"exit {n}" for n in range(5)], ok_exit=[0, 1, "3-4"])
