@@ -14,6 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "cli/dashboard/batch_notes.h"
 #include "lib/client/batch_end.h"
+#include "lib/client/batch_terms.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
@@ -168,7 +169,7 @@ std::string EndOf(const pb::Member& member) {
 }
 
 std::string OptionsLine(const pb::BatchProgress& batch) {
-  const std::string options = dashboard::SharingOptionsText(batch);
+  const std::string options = client::SharingOptionsText(batch);
   return options.empty() ? "" : "options:   " + Printable(options, kOptionsShownMax);
 }
 

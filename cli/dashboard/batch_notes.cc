@@ -4,7 +4,6 @@
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "lib/core/count_text.h"
 #include "lib/core/needs.h"
 #include "lib/core/printable.h"
@@ -27,31 +26,6 @@ std::string AwaitedText(const std::string& scarce) {
 }
 
 }  // namespace
-
-std::string SharingOptionsText(const v1::BatchProgress& batch) {
-  std::vector<std::string> options;
-  const auto add = [&options](const auto&... parts) { options.push_back(absl::StrCat(parts...)); };
-  const auto add_list = [&add](const char* option, const auto& list) {
-    if (!list.empty()) add(option, absl::StrJoin(list, ","));
-  };
-  const v1::Needs& needs = batch.needs();
-  if (needs.cpus() > 0) add("--cpus ", needs.cpus());
-  if (needs.pin()) add("--pin");
-  if (needs.memory_bytes() > 0) {
-    const bool grows = needs.memory_max_bytes() > needs.memory_bytes();
-    add("--memory ", FormatSize(needs.memory_bytes()),
-        grows ? "," + FormatSize(needs.memory_max_bytes()) : "");
-  }
-  for (const v1::Amount& item : needs.items()) add("--need ", TypedAmount(item));
-  for (const v1::Tags& tags : needs.on()) add_list("--on ", tags.any());
-  add_list("--not-on ", needs.not_on());
-  if (batch.priority() != 0) add("--priority ", batch.priority());
-  if (batch.max_running() > 0) add("--max-running ", batch.max_running());
-  if (batch.order().after_each() > 0) add("--after-each ", batch.order().after_each());
-  add_list("--after ", batch.order().after());
-  add_list("--after-any ", batch.order().after_any());
-  return absl::StrJoin(options, " ");
-}
 
 std::vector<std::string> HeldBackTexts(const v1::BatchProgress& batch) {
   std::vector<std::string> texts;

@@ -1,5 +1,5 @@
-// Describes the sharing options of a batch, and the tasks that wait while others of it run. The
-// texts serve `status`, `list` and the dashboard. The caller escapes them.
+// Describes the tasks that wait while others of their batch run. The texts serve `status`, `list`
+// and the dashboard. The caller escapes them.
 #ifndef FANMILL_CLI_DASHBOARD_BATCH_NOTES_H_
 #define FANMILL_CLI_DASHBOARD_BATCH_NOTES_H_
 
@@ -9,9 +9,6 @@
 #include "proto/fanmill.pb.h"
 
 namespace fanmill::dashboard {
-
-// Returns "--cpus 4 --memory 8G,32G --need gpu=1 --priority 2 --after 12", or an empty text.
-std::string SharingOptionsText(const v1::BatchProgress& batch);
 
 // Returns a sentence for each cause that holds back some tasks of a batch. A batch that runs no
 // task at all has its reason in `waiting`, and gets none. REQUIRES: the batch is running.

@@ -14,6 +14,7 @@
 #include "cli/dashboard/metrics.h"
 #include "cli/dashboard/sampler.h"
 #include "cli/dashboard/state_json.h"
+#include "lib/client/batch_terms.h"
 #include "lib/daemon/flags.h"
 #include "lib/net/key_file.h"
 #include "lib/os/process.h"
@@ -65,7 +66,8 @@ int ServeDashboard(const ClusterOptions& cluster, const DashboardOptions& option
     const dashboard::Sample sample = sampler.Next(watch);
     if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
     watch.Add(sample);
-    (*server)->Publish(dashboard::StateJson(watch.view()), dashboard::MetricsText(watch.view()));
+    (*server)->Publish(dashboard::StateJson(watch.view(), client::SharingOptionsText),
+                       dashboard::MetricsText(watch.view()));
     LogOutages(watch.view());
     if (!is_first) continue;
     const int code =

@@ -43,7 +43,6 @@ Json BatchJson(const View& view, const WatchedBatch& batch) {
                {"ok", batch.ok()},
                {"failed", shown.failed},
                {"waiting", Sentence(batch.progress.waiting())},
-               {"options", Sentence(SharingOptionsText(batch.progress))},
                {"cancel_reason", Sentence(batch.progress.cancel_reason())},
                {"held_back", Json::array()},
                {"set_aside", Json::array()},
@@ -278,7 +277,7 @@ void AddQueues(const View& view, Json& state) {
 
 }  // namespace
 
-std::string StateJson(const View& view) {
+std::string StateJson(const View& view, std::string (*options_of)(const v1::BatchProgress&)) {
   Json state = {{"schema", "fanmill.state/1"}, {"at", Rounded(view.at)}};
   for (const char* list : {"outages", "batches", "throughput", "events"}) {
     state[list] = Json::array();
@@ -288,7 +287,10 @@ std::string StateJson(const View& view) {
                                 {"since", Rounded(outage.since)},
                                 {"why", Sentence(outage.why)}});
   }
-  for (const auto& [id, batch] : view.batches) state["batches"].push_back(BatchJson(view, batch));
+  for (const auto& [id, batch] : view.batches) {
+    state["batches"].push_back(BatchJson(view, batch));
+    state["batches"].back()["options"] = Sentence(options_of(batch.progress));
+  }
   AddPipelines(view, state);
   AddQueues(view, state);
   AddShares(view, state);

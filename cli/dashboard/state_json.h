@@ -14,8 +14,9 @@ inline constexpr size_t kWorkersShownMax = 40;
 inline constexpr size_t kOwnersShownMax = 12;
 inline constexpr size_t kCausesShownMax = 12;
 
-// Every text in it has passed Printable.
-std::string StateJson(const View& view);
+// Every text in it has passed Printable. The caller supplies the text of a batch's options, because
+// the table of terms is not pure code.
+std::string StateJson(const View& view, std::string (*options_of)(const v1::BatchProgress&));
 
 }  // namespace fanmill::dashboard
 

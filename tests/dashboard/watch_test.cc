@@ -15,7 +15,9 @@ using nlohmann::json;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-json StateOf(const Watch& watch) { return json::parse(StateJson(watch.view())); }
+json StateOf(const Watch& watch) {
+  return json::parse(StateJson(watch.view(), [](const auto&) { return std::string(); }));
+}
 
 Model Steady() { return {2, std::vector<double>(400, 0.8)}; }
 
