@@ -13,6 +13,7 @@
 #include "lib/daemon/flags.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/process.h"
+#include "lib/transfer/file_fault.h"
 
 namespace fanmill::cli {
 namespace {
@@ -27,6 +28,21 @@ static_assert(std::atomic<int>::is_always_lock_free);
 bool has_lasting_cluster = true;
 
 void OnStopSignal(int number) { signal_seen = number; }
+
+int ExitCodeOfFault(FileFault fault) {
+  switch (fault) {
+    case FileFault::kTask:
+    case FileFault::kChanged:
+    case FileFault::kObject:
+    case FileFault::kStore:
+      return kExitUsage;
+    case FileFault::kContent:
+    case FileFault::kTarget:
+    case FileFault::kOutage:
+      break;
+  }
+  return kExitUnable;
+}
 
 }  // namespace
 
@@ -116,6 +132,7 @@ int Complain(const absl::Status& status) {
     return kExitSignalBase + SignalSeen();
   }
   Say(Printable(std::string(status.message()), kMessageBytesMax));
+  if (const std::optional<FileFault> fault = FaultOf(status)) return ExitCodeOfFault(*fault);
   switch (status.code()) {
     case absl::StatusCode::kInvalidArgument:
     case absl::StatusCode::kNotFound:

@@ -11,12 +11,14 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
 #include "lib/flags/checks.h"
 #include "lib/flags/option_text.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/process.h"
 #include "lib/os/variables_file.h"
+#include "lib/transfer/file_fault.h"
 
 namespace fanmill::cli {
 namespace {
@@ -102,7 +104,7 @@ ObjectIndex& IndexOfObjects(const pb::Remotes& remotes) {
 
 absl::Status WatchRemoteWork(const TransferNews& news) {
   if (!news.outage.empty() && OwnRemoteSettings().gives_up())
-    return absl::UnavailableError(std::string(news.outage));
+    return FileError(FileFault::kOutage, std::string(news.outage));
   return SignalSeen() == 0 ? absl::OkStatus() : absl::CancelledError("interrupted");
 }
 
@@ -136,7 +138,7 @@ absl::Status OpenRemotes(const std::string& directory, pb::Remotes& remotes) {
         folder.url(), " or aside, or choose another name"));
   }
   const auto session = OwnRclone().Connect(WatchRemoteWork);
-  if (!session.ok()) return AsWrongUsage(session.status());
+  if (!session.ok()) return session.status();
   remotes.set_endpoint((*session)->Endpoint(remotes.endpoint()));
   remotes.set_region((*session)->Region(remotes.region()));
   if (remotes.token() == 0) remotes.set_token(RandomId());
@@ -154,9 +156,7 @@ absl::Status CheckRemoteTargets(const pb::Remotes& remotes,
   for (const std::string& pattern : patterns) {
     const RemoteFolder* const folder = RemoteFolderOfPattern(remotes, pattern);
     if (folder == nullptr || !checked->insert(folder->path()).second) continue;
-    const absl::Status written =
-        ObjectStore(OwnRclone(), remotes).CheckWritable(*folder, true, watch);
-    if (!written.ok()) return AsWrongUsage(written);
+    RETURN_IF_ERROR(ObjectStore(OwnRclone(), remotes).CheckWritable(*folder, true, watch));
   }
   return absl::OkStatus();
 }
@@ -165,9 +165,8 @@ absl::Status CheckRemotesOf(const pb::Spec& spec, const std::string& each) {
   const pb::Files& files = spec.files();
   if (!files.has_remote()) return absl::OkStatus();
   for (const RemoteFolder& folder : files.remote().folders()) {
-    const absl::Status read =
-        ObjectStore(OwnRclone(), files.remote()).CheckReadable(folder, WatchRemoteWork);
-    if (!read.ok()) return AsWrongUsage(read);
+    RETURN_IF_ERROR(
+        ObjectStore(OwnRclone(), files.remote()).CheckReadable(folder, WatchRemoteWork));
   }
   google::protobuf::RepeatedPtrField<std::string> words = files.returned();
   words.MergeFrom(files.returned_failed());

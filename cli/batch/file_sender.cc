@@ -13,6 +13,7 @@
 #include "lib/core/size_text.h"
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
+#include "lib/transfer/file_fault.h"
 
 namespace fanmill::cli {
 namespace {
@@ -101,15 +102,13 @@ absl::Status FileSender::SendSoftware(Parcel software) {
     if (sent.ok())
       sent = NameLargest(RemoteTools(), spec_,
                          Upload({&tools, 1}, TransferLine::Work::kSendingSoftware));
-    if (!sent.ok())
-      return absl::IsAborted(sent) ? absl::InvalidArgumentError(sent.message()) : sent;
+    if (!sent.ok()) return sent;
   }
   if (!spec_.software().has_files()) return absl::OkStatus();
   absl::Status sent = store_.Connect();
   if (sent.ok() && software.items().empty()) sent = NameList(spec_.software().files(), software);
   const Shipment shipment{pb::Hold::COMMON, 0, &software};
   if (sent.ok()) sent = Upload({&shipment, 1}, TransferLine::Work::kSendingSoftware);
-  if (absl::IsAborted(sent)) return absl::InvalidArgumentError(sent.message());
   if (!absl::IsResourceExhausted(sent)) return sent;
   return {sent.code(), absl::StrCat("cannot send the software ", PathText(SoftwareOf(spec_)), ": ",
                                     sent.message())};
@@ -119,7 +118,7 @@ absl::Status FileSender::SendCommon(const Parcel& common) {
   const Shipment shipment{pb::Hold::COMMON, 0, &common};
   absl::Status sent = store_.Connect();
   if (sent.ok()) sent = NameLargest(common, spec_, Upload({&shipment, 1}));
-  return absl::IsAborted(sent) ? absl::InvalidArgumentError(sent.message()) : sent;
+  return sent;
 }
 
 absl::Status FileSender::HoldCommonAgain() {
@@ -255,10 +254,11 @@ absl::Status FileSender::Flush() {
 
 absl::Status FileSender::SendWaiting() {
   const absl::Status together = Send(waiting_);
-  const bool goes_alone = absl::IsAborted(together) || absl::IsResourceExhausted(together);
+  const bool has_changed = FaultOf(together) == FileFault::kChanged;
+  const bool goes_alone = has_changed || absl::IsResourceExhausted(together);
   absl::Status sent = goes_alone ? absl::OkStatus() : together;
   for (Waiting& waiting : std::exchange(waiting_, {})) {
-    if (sent.ok() && goes_alone) sent = SendAlone(waiting, absl::IsAborted(together));
+    if (sent.ok() && goes_alone) sent = SendAlone(waiting, has_changed);
     if (!sent.ok()) return sent;
     sent = writer_.Add(waiting.task.payload, waiting.task.cost,
                        waiting.attachment.SerializeAsString());
@@ -272,7 +272,7 @@ absl::Status FileSender::SendWaiting() {
 absl::Status FileSender::SendAlone(Waiting& waiting, bool may_have_changed) {
   absl::Status sent = may_have_changed ? HashOwnFiles(waiting) : absl::OkStatus();
   if (sent.ok()) sent = Send({&waiting, 1});
-  if (!absl::IsAborted(sent) && !absl::IsResourceExhausted(sent)) return sent;
+  if (FaultOf(sent) != FileFault::kChanged && !absl::IsResourceExhausted(sent)) return sent;
   if (waiting.files.items().empty()) return sent;
   waiting.Refuse(NameLargest(waiting.files, spec_, sent));
   return Send({&waiting, 1});  // A retry needs the task's block.

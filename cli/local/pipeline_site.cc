@@ -28,6 +28,7 @@
 #include "lib/os/process.h"
 #include "lib/transfer/partial_file.h"
 #include "worker/exec/leftover_text.h"
+#include "worker/files/local_supply.h"
 #include "worker/process/guardian.h"
 #include "worker/process/usable_cpus.h"
 
@@ -110,7 +111,10 @@ class LocalSite final : public Site, public FileSupply {
     absl::Status written = delivery->Write(returned.list, errand.watch, copy_all, *flight);
     if (written.ok() && errand.spec.files().has_remote())
       written = delivery->objects().Publish(errand.batch, returned.list, errand.watch, *flight);
-    if (absl::IsPermissionDenied(written)) driver->Stop(written);
+    if (OutcomeOf({}, written, false).kind == Outcome::Kind::kDiskFailed) {
+      driver->Stop(written);
+      Keep(errand, returned, *flight);
+    }
     flight->local_fault = written;  // A retry of the task would not help.
     if (absl::IsCancelled(written)) return written;
     return "";
@@ -128,6 +132,18 @@ class LocalSite final : public Site, public FileSupply {
     const std::lock_guard lock(mutex);
     Batch& batch = batches[number];
     return {batch.flights[position].lock(), batch.delivery};
+  }
+
+  // It prints at once, because the closing lines name only the first failures.
+  void Keep(const Errand& errand, const Returned& returned, const Flight& flight) {
+    const std::string advice = KeepUndelivered(errand, returned, errand.spec.cwd());
+    if (advice.empty()) return;
+    cli::Say(absl::StrCat("the files of task ", PathText(flight.task->id), " are kept; ", advice));
+    if (returned.has_failed) return;
+    // The files no longer arrive, so --accept may take the user's copies. The run has stopped
+    // already.
+    for (const pb::FileEntry& file : returned.list.files())
+      driver->book().Announce(flight.node, file.path(), rows::File::FAILED).IgnoreError();
   }
 
   // The copy fails if the original changes, so a task gets the bytes of its key.
@@ -203,9 +219,8 @@ class LocalCarrier final : public Carrier {
                      Flight& flight) override {
     const std::lock_guard lock(site_.mutex);
     site_.batches[batch].flights.erase(result.task);
-    return flight.local_fault.ok() || absl::IsDataLoss(flight.local_fault)
-               ? flight.local_fault
-               : absl::InvalidArgumentError(flight.local_fault.message());
+    flight.outcome = LocalOutcomeOf(flight.outcome, flight.local_fault);
+    return absl::OkStatus();
   }
 
  private:

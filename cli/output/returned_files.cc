@@ -21,6 +21,7 @@
 #include "lib/os/file.h"
 #include "lib/os/process.h"
 #include "lib/transfer/fetch_files.h"
+#include "lib/transfer/file_fault.h"
 
 namespace fanmill::cli {
 namespace {
@@ -166,7 +167,8 @@ absl::StatusOr<pb::FileList> ReturnedFiles::TakeList(uint64_t task, const pb::Co
   }
   absl::StatusOr<pb::FileList> files = store_->downloader().List(list);
   if (files.ok() && !StagedIn(*files).empty())
-    published = absl::PermissionDeniedError(
+    published = FileError(
+        FileFault::kStore,
         "cannot publish its objects, because the ventilator has not supplied the URLs of the "
         "batch; see fanmill doctor");
   return files;
@@ -238,9 +240,10 @@ bool ReturnedFiles::FindWritten(const pb::FileEntry& file, uint64_t number) {
 }
 
 absl::Status ReturnedFiles::Note(const absl::Status& status, uint64_t number) {
-  if (!absl::IsDataLoss(status) && !absl::IsPermissionDenied(status)) return status;
+  const std::optional<FileFault> fault = FaultOf(status);
+  if (!fault) return status;
   has_failed_ = true;
-  is_list_unwritten_ = is_list_unwritten_ || absl::IsPermissionDenied(status);
+  is_list_unwritten_ = is_list_unwritten_ || fault != FileFault::kContent;
   if (!is_quiet_) Say(absl::StrCat("task ", number, ": ", status.message()));
   return absl::OkStatus();
 }

@@ -11,6 +11,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "lib/remote/temporary_folder.h"
+#include "lib/transfer/file_fault.h"
 
 namespace fanmill {
 namespace {
@@ -82,7 +83,7 @@ const char* CureFor(const std::string& refusal) {
 }
 
 absl::Status FinalError(const StoreError& error, const RemoteFolder& folder,
-                        const std::string& path, bool writes) {
+                        const std::string& path, bool writes, bool lists) {
   using enum StoreError::Kind;
   const std::string start = writes ? "cannot write to " : "cannot read ";
   const std::string of_store = absl::StrCat(start, folder.url(), ": ");
@@ -90,30 +91,32 @@ absl::Status FinalError(const StoreError& error, const RemoteFolder& folder,
       absl::StrCat(start, PathText(UrlOf(folder, path)), ": ", error.cause);
   switch (error.kind) {
     case kNoObject:
-      return absl::NotFoundError(of_object);
+      return lists ? FileError(FileFault::kStore, of_object) : absl::NotFoundError(of_object);
     case kNoFolder:
-      return absl::FailedPreconditionError(
+      return FileError(
+          FileFault::kStore,
           of_store +
-          "the bucket does not exist; check its name and AWS_ENDPOINT_URL, or create it");
+              "the bucket does not exist; check its name and AWS_ENDPOINT_URL, or create it");
     case kBadObject:
       return absl::InvalidArgumentError(of_object +
                                         (writes ? "" : "; if it is archived, restore it"));
     case kOtherRegion:
-      return absl::FailedPreconditionError(of_store +
-                                           "the bucket lies in another region; set AWS_REGION");
+      return FileError(FileFault::kStore,
+                       of_store + "the bucket lies in another region; set AWS_REGION");
     case kDiskFull:
-      return absl::ResourceExhaustedError(of_object);
+      return FileError(FileFault::kTarget, of_object);
     case kDamaged:
     case kUnexplained:
-      return absl::PermissionDeniedError(of_object);
+      return FileError(FileFault::kObject, of_object);
     case kBadKey:
-      return absl::FailedPreconditionError(absl::StrCat(
-          of_store, error.cause,
-          "; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, for hosts with --remote-env FILE"));
+      return FileError(FileFault::kStore,
+                       absl::StrCat(of_store, error.cause,
+                                    "; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, for hosts "
+                                    "with --remote-env FILE"));
     default:
       return IsOnWeb(folder)
-                 ? absl::PermissionDeniedError(of_object)
-                 : absl::FailedPreconditionError(of_store + error.cause + CureFor(error.cause));
+                 ? FileError(FileFault::kObject, of_object)
+                 : FileError(FileFault::kStore, of_store + error.cause + CureFor(error.cause));
   }
 }
 
@@ -251,7 +254,9 @@ absl::StatusOr<RcloneReply> ObjectStore::Call(const Request& request,
     const bool is_outage =
         error->kind == kOutage || (error->kind == kBadKey && contact.has_answered) ||
         (is_refusal && keeps_work && contact.has_written && request.method != "movefile");
-    if (!is_outage) return FinalError(*error, *folder, request.remote_path(), request.writes());
+    if (!is_outage)
+      return FinalError(*error, *folder, request.remote_path(), request.writes(),
+                        request.method == "list");
     if (absl::Status waited = outage.OnFailure(error->cause); !waited.ok()) return waited;
   }
 }
@@ -293,7 +298,7 @@ absl::StatusOr<ObjectStore::Answer> ObjectStore::CallOnce(const RemoteFolder& fo
   if (!url.ok()) return url.status();
   const auto session = rclone_.Connect(watch);
   // An rclone that has worked may have been killed during its next start.
-  if (absl::IsFailedPrecondition(session.status()) &&
+  if (FaultOf(session.status()) == FileFault::kStore &&
       rclone_.ContactWith(folder.url()).has_answered)
     return outage(session.status().message());
   if (!session.ok()) return session.status();

@@ -1,10 +1,8 @@
 // ObjectStore: the requests for the objects of some remote folders, by their paths in the project.
 // Each request waits through an outage. Thread-safe. R222
 //
-// Errors: those of the watch; kNotFound, the object is missing; kInvalidArgument, it is archived or
-// has a bad name; kPermissionDenied, the store refuses this object; kFailedPrecondition, this
-// machine cannot use the store; kUnavailable, an outage has lasted too long; kResourceExhausted,
-// the local disk is full.
+// Errors: those of the watch; kNotFound if the object is missing; otherwise a FileFault. With
+// kTask, the object is archived or has a bad name. With kTarget, the local disk is full.
 #ifndef FANMILL_LIB_REMOTE_OBJECT_STORE_H_
 #define FANMILL_LIB_REMOTE_OBJECT_STORE_H_
 

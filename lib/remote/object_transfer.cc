@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/os/process.h"
+#include "lib/transfer/file_fault.h"
 #include "lib/transfer/parcel.h"
 #include "lib/transfer/pieces.h"
 
@@ -19,7 +20,7 @@ absl::Status FetchObject(const ObjectStore& store, const pb::FileEntry& file,
   };
   absl::Status fetched = store.Download(file.path(), local, watch);
   if (absl::IsInvalidArgument(fetched)) return changed(fetched.message());
-  if (!fetched.ok() && !absl::IsNotFound(fetched) && !absl::IsPermissionDenied(fetched))
+  if (!fetched.ok() && !absl::IsNotFound(fetched) && FaultOf(fetched) != FileFault::kObject)
     return fetched;
   if (fetched.ok() && !content.name().empty()) {
     pb::FileEntry hashed;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/os/process.h"
+#include "lib/transfer/file_fault.h"
 
 namespace fanmill {
 namespace {
@@ -42,8 +43,8 @@ absl::Status OutageWatch::Note(const std::string& cause) {
   const bool is_short =
       patience_ != Patience::kNone && rclone_.OnOutage(url_, why_) && Now() < give_up_at_;
   if (is_short || patience_ == Patience::kKeepsWork) return absl::OkStatus();
-  return absl::UnavailableError(why_ +
-                                "; check its address, the keys and the network, then try again");
+  return FileError(FileFault::kOutage,
+                   why_ + "; check its address, the keys and the network, then try again");
 }
 
 }  // namespace fanmill

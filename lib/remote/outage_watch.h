@@ -1,5 +1,5 @@
 // OutageWatch: decides how long one request waits for its store, and reports the reason to the
-// caller's watch. Its methods return kUnavailable when the wait is over. R222, R224
+// caller's watch. Its methods return FileFault::kOutage when the wait is over. R222, R224
 #ifndef FANMILL_LIB_REMOTE_OUTAGE_WATCH_H_
 #define FANMILL_LIB_REMOTE_OUTAGE_WATCH_H_
 

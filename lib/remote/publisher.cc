@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/remote/object_transfer.h"
+#include "lib/transfer/file_fault.h"
 #include "lib/transfer/parallel.h"
 #include "lib/transfer/target_folder.h"
 
@@ -24,15 +25,15 @@ absl::Status Publisher::Publish(const pb::FileList& list, uint64_t number,
   absl::Status fault;
   const auto publish = [&](size_t i, const TransferWatch& own) {
     absl::Status status = PublishOne(*files[i], number, own);
-    if (!absl::IsDataLoss(status) && !absl::IsInvalidArgument(status)) return status;
+    if (FaultOf(status) != FileFault::kContent && FaultOf(status) != FileFault::kTask)
+      return status;
     const std::lock_guard lock(mutex_);
     fault.Update(status);
     return absl::OkStatus();
   };
   absl::Status status = RunParts(files.size(), watch, publish, kRequestsAtOnceMax);
   status.Update(fault);
-  if (status.ok() || absl::IsCancelled(status) || absl::IsDataLoss(status)) return status;
-  return absl::PermissionDeniedError(status.message());
+  return status;
 }
 
 absl::Status Publisher::PublishOne(const pb::FileEntry& file, uint64_t number,

@@ -26,8 +26,8 @@ class Publisher {
         on_conflict_(std::move(on_conflict)),
         on_notice_(std::move(on_notice)) {}
 
-  // Publishes the staged objects of the list. kDataLoss: a product is gone. kPermissionDenied: one
-  // stays staged.
+  // Publishes the staged objects of the list. With FileFault::kContent, a product is gone. With any
+  // other fault, it stays staged.
   absl::Status Publish(const pb::FileList& list, uint64_t number, const TransferWatch& watch);
   // REQUIRES: the batch has ended, and all its products are published.
   void Finish() const { DeleteStaging(store_, batch_); }

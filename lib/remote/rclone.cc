@@ -11,6 +11,7 @@
 #include "lib/core/duration_text.h"
 #include "lib/os/clock.h"
 #include "lib/os/variables_file.h"
+#include "lib/transfer/file_fault.h"
 
 namespace fanmill {
 namespace {
@@ -110,7 +111,7 @@ absl::StatusOr<std::shared_ptr<const Rclone::Session>> Rclone::Connect(const Tra
   if (is_running && !read.ok())
     options_.on_notice(absl::StrCat(read.message(), "; rclone keeps its old variables"));
   if (is_running && (!read.ok() || next.variables == session_->variables)) return session_;
-  if (!read.ok()) return absl::FailedPreconditionError(read.message());
+  if (!read.ok()) return FileError(FileFault::kStore, read.message());
   session_.reset();
   std::vector<std::string> entries;
   for (const auto& [name, value] : next.variables) {
@@ -118,9 +119,10 @@ absl::StatusOr<std::shared_ptr<const Rclone::Session>> Rclone::Connect(const Tra
   }
   auto process = RcloneProcess::Start(
       tools_.contains(kRcloneTool) ? tools_[kRcloneTool] : FindRclone(), entries, watch);
-  if (!process.ok())
-    return {absl::Status(process.status().code(),
-                         next.WithoutSecrets(std::string(process.status().message())))};
+  if (FaultOf(process.status()) == FileFault::kStore)
+    return FileError(FileFault::kStore,
+                     next.WithoutSecrets(std::string(process.status().message())));
+  if (!process.ok()) return process.status();
   next.process = *std::move(process);
   next.number = ++sessions_;
   return session_ = std::make_shared<const Session>(std::move(next));

@@ -63,7 +63,7 @@ class Rclone {
 
   explicit Rclone(Options options) : options_(std::move(options)) {}
 
-  // kFailedPrecondition: the program or the file is unusable.
+  // FileFault::kStore: the program or the file is unusable.
   absl::StatusOr<std::shared_ptr<const Session>> Connect(const TransferWatch& watch);
   // Uses the file at `path` as the tool with this name, from the next request on.
   void UseTool(const std::string& name, const std::string& path);

@@ -20,6 +20,7 @@
 #include "lib/os/process.h"
 #include "lib/remote/replies.h"
 #include "lib/remote/temporary_folder.h"
+#include "lib/transfer/file_fault.h"
 
 namespace fanmill {
 namespace {
@@ -63,14 +64,14 @@ absl::StatusOr<std::shared_ptr<RcloneProcess>> RcloneProcess::Start(
     const std::string& program, const std::vector<std::string>& variables,
     const TransferWatch& watch) {
   const auto refusal = [](absl::string_view why) {
-    return absl::FailedPreconditionError(absl::StrCat(why, "; ", kInstallRclone));
+    return FileError(FileFault::kStore, absl::StrCat(why, "; ", kInstallRclone));
   };
   if (program.empty()) return refusal("a remote folder needs rclone, which is not in PATH");
   const TemporaryFolder folder;
   if (!folder.exists())
-    return absl::FailedPreconditionError(absl::StrCat("cannot create a folder for rclone in ",
-                                                      PathText(TemporaryDirectory()),
-                                                      "; free some space there"));
+    return FileError(FileFault::kStore,
+                     absl::StrCat("cannot create a folder for rclone in ",
+                                  PathText(TemporaryDirectory()), "; free some space there"));
   ProgramCall call{.argv = absl::StrSplit(kRcloneSettings, ' '), .variables = variables};
   call.argv.insert(call.argv.begin(), program);
   call.argv.push_back("--rc-addr=unix://" + folder / "socket");
@@ -151,8 +152,8 @@ absl::StatusOr<std::string> RcloneProcess::Post(const std::string& method, const
     reply.erase(0, body + 4);
     return reply;
   }
-  return absl::FailedPreconditionError(
-      "the listing is larger than the limit of 1 GiB; name a deeper folder");
+  return FileError(FileFault::kStore,
+                   "the listing is larger than the limit of 1 GiB; name a deeper folder");
 }
 
 bool RcloneProcess::EndsWithin(Duration time) const {

@@ -21,7 +21,7 @@ inline constexpr char kInstallRclone[] =
 
 class RcloneProcess {
  public:
-  // kFailedPrecondition: the program does not run here, or is too old.
+  // FileFault::kStore: the program does not run here, or is too old.
   static absl::StatusOr<std::shared_ptr<RcloneProcess>> Start(
       const std::string& program, const std::vector<std::string>& variables,
       const TransferWatch& watch);

@@ -15,6 +15,7 @@
 #include "lib/journal/crc32c.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
+#include "lib/transfer/file_fault.h"
 #include "lib/transfer/pieces.h"
 
 namespace fanmill {
@@ -165,9 +166,9 @@ absl::StatusOr<std::string> ReadPiece(const Parcel::Item& item, uint64_t piece) 
                          : Crc32c(bytes) == item.sums[piece])) {
     return bytes;
   }
-  return absl::AbortedError(absl::StrCat(PathText(item.path),
-                                         " has changed while it was being sent; ",
-                                         "send it when it is complete, or send a copy"));
+  return FileError(FileFault::kChanged,
+                   absl::StrCat(PathText(item.path), " has changed while it was being sent; ",
+                                "send it when it is complete, or send a copy"));
 }
 
 }  // namespace fanmill

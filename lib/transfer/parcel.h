@@ -58,7 +58,8 @@ void DescribeFile(const struct stat& status, pb::FileEntry& entry);
 // Returns true if the path leads to a readable regular file with these bytes.
 bool HasContent(const std::string& path, const pb::Content& content);
 
-// kAborted: the file has changed since it was hashed. kNotFound: the item has only names.
+// FileFault::kChanged: the file has changed since it was hashed. kNotFound: the item has only
+// names.
 absl::StatusOr<std::string> ReadPiece(const Parcel::Item& item, uint64_t piece);
 
 }  // namespace fanmill

@@ -14,6 +14,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
 #include "lib/files/remote.h"
 #include "lib/os/process.h"
@@ -100,8 +101,7 @@ absl::Status TargetFolder::Open(const pb::Spec& spec) {
       pb::FileEntry start;
       start.set_path(pattern->Literal());
       named_.push_back({start.path(), HasPlaceholder(word, recipe)});
-      const absl::Status followed = FollowLinks(start, 0).status();
-      if (!followed.ok()) return absl::InvalidArgumentError(followed.message());
+      RETURN_IF_ERROR(FollowLinks(start, 0, FileFault::kTask).status());
     }
   }
   return absl::OkStatus();
@@ -225,11 +225,14 @@ absl::Status TargetFolder::Append(const pb::FileEntry& file, int fd, std::string
 }
 
 absl::Status TargetFolder::CannotWrite(const std::string& path, int error) const {
-  return absl::PermissionDeniedError(absl::StrCat(
-      "cannot write ", PathText(JoinPath(path_, path)), ": ",
-      error == ELOOP ? "the path has a symbolic link, which a returned file does not follow; name "
-                       "the link in --return, or choose another folder with --return-to"
-                     : ErrorText(error)));
+  return FileError(
+      FileFault::kTarget,
+      absl::StrCat(
+          "cannot write ", PathText(JoinPath(path_, path)), ": ",
+          error == ELOOP
+              ? "the path has a symbolic link, which a returned file does not follow; name "
+                "the link in --return, or choose another folder with --return-to"
+              : ErrorText(error)));
 }
 
 void TargetFolder::NoteWritten(const std::string& path, uint64_t number) {
@@ -244,7 +247,7 @@ absl::Status TargetFolder::Sync() {
     // A pipeline may have deleted the folder of a temporary product.
     const absl::Status one = SyncDirectory(folder);
     if (!one.ok() && (access(folder.c_str(), F_OK) == 0 || access(real_path_.c_str(), F_OK) != 0))
-      synced.Update(one);
+      synced.Update(FileError(FileFault::kTarget, one.message()));
   }
   return synced;
 }
@@ -257,7 +260,7 @@ void TargetFolder::Close() {
 // A task can return only a link whose text stays inside the base. Any other link is the user's, and
 // only such a link may lead outside.
 absl::StatusOr<TargetFolder::Place> TargetFolder::FollowLinks(const pb::FileEntry& file,
-                                                              uint64_t number) {
+                                                              uint64_t number, FileFault fault) {
   namespace fs = std::filesystem;
   Place place{real_path_, ""};
   std::string start;
@@ -272,9 +275,10 @@ absl::StatusOr<TargetFolder::Place> TargetFolder::FollowLinks(const pb::FileEntr
     if (start == file.path() && PathBehindLink(place.below, target) && MayBeReturnedLink(link))
       continue;
     const auto refusal = [&](const char* why) {
-      return absl::PermissionDeniedError(absl::StrCat(
-          "cannot return files through the link ", PathText(JoinPath(path_, start)),
-          ", which leads ", why, "; change the link, or choose another folder with --return-to"));
+      return FileError(
+          fault, absl::StrCat("cannot return files through the link ",
+                              PathText(JoinPath(path_, start)), ", which leads ", why,
+                              "; change the link, or choose another folder with --return-to"));
     };
     std::error_code error;
     const fs::path real = fs::weakly_canonical(link.parent_path() / target, error);

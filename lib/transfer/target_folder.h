@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "lib/files/content.h"
 #include "lib/os/file.h"
+#include "lib/transfer/file_fault.h"
 #include "lib/transfer/watch.h"
 
 namespace fanmill {
@@ -40,7 +41,7 @@ class TargetFolder {
   // Call it before the list's files, to create the folders, and after them, to set their times.
   absl::Status WriteFolders(const pb::FileList& list, uint64_t number);
   // `fill` writes the bytes to a descriptor; it may return CannotWrite. `number` is the task's, as
-  // users see it. kPermissionDenied: this file cannot be written, but others may.
+  // users see it. FileFault::kTarget: this file cannot be written, but others may.
   // REQUIRES: Open has succeeded, and the path is clean.
   absl::Status Write(const pb::FileEntry& file, uint64_t number, const TransferWatch& watch,
                      absl::FunctionRef<absl::Status(int fd)> fill);
@@ -75,7 +76,9 @@ class TargetFolder {
   absl::Status Publish(const std::string& path, uint64_t number, const Place& place, bool is_edited,
                        absl::FunctionRef<bool()> differs,
                        absl::FunctionRef<bool(const std::string&)> rename);
-  absl::StatusOr<Place> FollowLinks(const pb::FileEntry& file, uint64_t number);
+  // A link that cannot be followed gives an error with this fault.
+  absl::StatusOr<Place> FollowLinks(const pb::FileEntry& file, uint64_t number,
+                                    FileFault fault = FileFault::kTarget);
   // Creates and opens the folder of the place. Returns 0, or an errno.
   static int OpenFolderOf(Place& place);
   bool IsNamed(const pb::FileEntry& file, std::string_view start) const;

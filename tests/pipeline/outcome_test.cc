@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "lib/transfer/file_fault.h"
+
 namespace fanmill::pipeline {
 namespace {
 
@@ -40,23 +42,27 @@ TEST(FailureOf, RepeatsOnlyWhatTheTaskHasNotCaused) {
 }
 
 TEST(OutcomeOf, KeepsTheFailureOfAScriptUnlessTheRunHasToStop) {
-  using Code = absl::StatusCode;
   const struct {
-    Code files;
+    absl::Status files;
     bool is_cancelling;
     Outcome::Kind after_success;
     Outcome::Kind after_failure;
   } rows[] = {
-      {Code::kOk, false, kOk, kTaskFailed},
-      {Code::kInvalidArgument, false, kTaskFailed, kTaskFailed},
-      {Code::kDataLoss, false, kRunAgain, kTaskFailed},
-      {Code::kPermissionDenied, false, kDiskFailed, kDiskFailed},
-      {Code::kPermissionDenied, true, kRunAgain, kTaskFailed},
-      {Code::kUnavailable, true, kNoContact, kNoContact},
-      {Code::kCancelled, false, kNoContact, kNoContact},
+      {absl::OkStatus(), false, kOk, kTaskFailed},
+      {FileError(FileFault::kChanged, "why"), false, kTaskFailed, kTaskFailed},
+      {absl::InvalidArgumentError("why"), false, kTaskFailed, kTaskFailed},
+      {absl::DataLossError("why"), false, kRunAgain, kTaskFailed},
+      {FileError(FileFault::kTarget, "why"), false, kDiskFailed, kDiskFailed},
+      {FileError(FileFault::kTarget, "why"), true, kRunAgain, kTaskFailed},
+      {FileError(FileFault::kObject, "why"), false, kDiskFailed, kDiskFailed},
+      {FileError(FileFault::kStore, "why"), false, kDiskFailed, kDiskFailed},
+      {FileError(FileFault::kOutage, "why"), false, kDiskFailed, kDiskFailed},
+      {absl::UnavailableError("why"), true, kNoContact, kNoContact},
+      {absl::CancelledError("why"), false, kNoContact, kNoContact},
   };
   for (const auto& row : rows) {
-    const absl::Status files(row.files, "why");
+    const absl::Status& files = row.files;
+    EXPECT_FALSE(LocalOutcomeOf({kOk}, files).stops_run()) << files;
     EXPECT_EQ(OutcomeOf({kOk}, files, row.is_cancelling).kind, row.after_success) << files;
     EXPECT_EQ(OutcomeOf({kTaskFailed}, files, row.is_cancelling).kind, row.after_failure) << files;
   }

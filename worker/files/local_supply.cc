@@ -29,6 +29,18 @@ bool MoveReturned(const Returned& returned, const std::filesystem::path& folder)
 
 }  // namespace
 
+std::string KeepUndelivered(const Errand& errand, const Returned& returned,
+                            const std::string& target) {
+  std::string folder =
+      absl::StrCat(returned.root.cache(), "/undelivered-", returned.number, "-XXXXXX");
+  if (mkdtemp(folder.data()) == nullptr || !MoveReturned(returned, folder)) return "";
+  return absl::StrCat("remove the cause, then fetch them: cp -r --preserve=timestamps ",
+                      ShellQuote(folder + "/."), " ", ShellQuote(target),
+                      errand.spec.files().has_remote()
+                          ? " (then move those of remote folders to their stores)"
+                          : "");
+}
+
 absl::StatusOr<TaskFiles> LocalSupply::FilesOf(const Errand& errand, const TaskToRun& task) {
   if (has_failed_) return absl::CancelledError("the target cannot take files");
   const pb::Files& wanted = errand.spec.files();
@@ -53,15 +65,10 @@ absl::StatusOr<std::string> LocalSupply::Return(const Errand& errand, Returned& 
   if (delivered.ok()) return "";
   if (absl::IsCancelled(delivered)) return delivered;
   has_failed_ = true;
-  std::string folder = absl::StrCat(root_.cache(), "/undelivered-", returned.number, "-XXXXXX");
-  if (mkdtemp(folder.data()) == nullptr || !MoveReturned(returned, folder)) return delivered;
-  return absl::Status(
-      delivered.code(),
-      absl::StrCat(
-          delivered.message(), ". The task's files are kept; remove the cause, then fetch them: ",
-          "cp -r --preserve=timestamps ", ShellQuote(folder + "/."), " ", ShellQuote(target_),
-          errand.spec.files().has_remote() ? " (then move those of remote folders to their stores)"
-                                           : ""));
+  const std::string advice = KeepUndelivered(errand, returned, target_);
+  if (advice.empty()) return delivered;
+  return absl::Status(delivered.code(),
+                      absl::StrCat(delivered.message(), ". The task's files are kept; ", advice));
 }
 
 absl::StatusOr<std::shared_ptr<const Furnishing>> LocalSupply::Locate(

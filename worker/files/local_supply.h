@@ -16,6 +16,11 @@
 
 namespace fanmill {
 
+// Moves the files that their target has not taken to a lasting folder in the cache. Returns the
+// advice how to fetch them, or an empty text if they cannot be kept.
+std::string KeepUndelivered(const Errand& errand, const Returned& returned,
+                            const std::string& target);
+
 class LocalSupply final : public FileSupply {
  public:
   // Copies the returned files to their target.

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/os/process.h"
 #include "lib/remote/object_transfer.h"
+#include "lib/transfer/file_fault.h"
 #include "lib/transfer/pieces.h"
 
 namespace fanmill {
@@ -64,7 +65,7 @@ absl::StatusOr<bool> ObjectCache::Pin(const ObjectStore& store, const std::strin
     unlink(source.path.c_str());
   }
   const absl::Status fetched = FetchObject(store, source.entry, source.path, watch);
-  if (!fetched.ok()) return absl::IsResourceExhausted(fetched) ? root_.Error(ENOSPC) : fetched;
+  if (!fetched.ok()) return FaultOf(fetched) == FileFault::kTarget ? root_.Error(ENOSPC) : fetched;
   Note(entry, Seen::kDownloaded);
   Add(source.path, entry);
   return true;

@@ -7,6 +7,7 @@
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
 #include "lib/remote/object_transfer.h"
+#include "lib/transfer/file_fault.h"
 #include "lib/transfer/parallel.h"
 #include "worker/files/return_list.h"
 
@@ -198,7 +199,7 @@ absl::StatusOr<std::shared_ptr<const Rclone::Session>> RemoteSupply::Connect(con
   absl::Status fetched = has_certificates ? absl::OkStatus() : FetchTool(errand, kCertificatesTool);
   if (!fetched.ok()) return fetched;
   auto session = rclone_.Connect(errand.watch);
-  if (!absl::IsFailedPrecondition(session.status())) return session;
+  if (FaultOf(session.status()) != FileFault::kStore) return session;
   fetched = FetchTool(errand, kRcloneTool);
   return fetched.ok() ? rclone_.Connect(errand.watch) : fetched;
 }

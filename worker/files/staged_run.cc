@@ -8,6 +8,7 @@
 #include "lib/core/notes.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/transfer/file_fault.h"
 #include "worker/exec/tally.h"
 #include "worker/files/batch_software.h"
 #include "worker/tool/slot_codes.h"
@@ -62,7 +63,7 @@ absl::StatusOr<RunTasks> StagedRun::Prepare() {
     // The cache may have been deleted meanwhile, or its disk may have room after an eviction.
     if (absl::IsResourceExhausted(gathered)) tools_.supply.MakeRoom();
     if (absl::IsResourceExhausted(gathered) || absl::IsAborted(gathered) ||
-        absl::IsUnavailable(gathered)) {
+        absl::IsUnavailable(gathered) || FaultOf(gathered) == FileFault::kOutage) {
       gathered = absl::OkStatus();
     }
   }

@@ -12,6 +12,7 @@
 #include "cli/base/software.h"
 #include "cli/batch/file_sender.h"
 #include "lib/client/store.h"
+#include "lib/core/status_macros.h"
 #include "lib/os/file_lock.h"
 #include "lib/os/process.h"
 #include "lib/remote/publisher.h"
@@ -105,8 +106,7 @@ class StoreCarrier final : public Carrier {
     if (!store_ || !is_due) return absl::OkStatus();
     unreleased_bytes_ = 0;
     release_at_ = Now() + kReleaseEvery;
-    if (const absl::Status synced = delivery_.target().Sync(); !synced.ok())
-      return absl::PermissionDeniedError(synced.message());
+    RETURN_IF_ERROR(delivery_.target().Sync());
     DropTemporaries(is_whole);
     return is_whole ? store_->ReportDelivered() : store_->ReportNoted();
   }

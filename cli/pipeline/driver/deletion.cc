@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "lib/os/process.h"
+#include "lib/transfer/file_fault.h"
 #include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
@@ -42,8 +43,8 @@ absl::StatusOr<bool> DeleteProduct(Project& project, const std::string& path,
     chmod(folder.c_str(), mode);
   }
   if (error != 0)
-    return absl::PermissionDeniedError(
-        absl::StrCat("cannot delete ", PathText(path), ": ", ErrorText(error)));
+    return FileError(FileFault::kTarget,
+                     absl::StrCat("cannot delete ", PathText(path), ": ", ErrorText(error)));
   // A later file with the same bytes is the user's.
   FileTree& tree = project.graph.tree();
   project.record.DropMark(path);

@@ -11,19 +11,10 @@
 #include "lib/remote/object_transfer.h"
 #include "lib/remote/publisher.h"
 #include "lib/remote/temporary_folder.h"
+#include "lib/transfer/file_fault.h"
 #include "lib/transfer/parallel.h"
 
 namespace fanmill::pipeline {
-namespace {
-
-// A store that fails stops the run, as a disk does.
-absl::Status AsFaultOfFolder(const absl::Status& status) {
-  const bool stays = status.ok() || absl::IsInvalidArgument(status) || absl::IsDataLoss(status) ||
-                     absl::IsCancelled(status);
-  return stays ? status : absl::PermissionDeniedError(status.message());
-}
-
-}  // namespace
 
 // Only a cluster keeps the results for a later driver.
 ObjectDelivery::ObjectDelivery(const pb::Remotes& remotes, bool is_on_cluster, ProductBook& book)
@@ -48,10 +39,10 @@ absl::Status ObjectDelivery::Publish(uint32_t batch, const pb::FileList& list,
     if (product.ok()) published[i] = *product;
     return product.status();
   };
-  const absl::Status status = RunParts(files.size(), watch, publish, kRequestsAtOnceMax);
+  absl::Status status = RunParts(files.size(), watch, publish, kRequestsAtOnceMax);
   if (status.ok() && !flight.has_failed)
     flight.products.insert(flight.products.end(), published.begin(), published.end());
-  return AsFaultOfFolder(status);
+  return status;
 }
 
 absl::Status ObjectDelivery::KeepLog(Flight& flight, FillFile fill) {
@@ -74,14 +65,13 @@ absl::Status ObjectDelivery::PublishLog(uint32_t batch, const TransferWatch& wat
   if (status.ok()) status = StageObject(store_, batch, 0, local, watch, log);
   if (status.ok())
     status = PublishOne({flight.node, batch, log, flight.log, rows::File::LOG, watch}).status();
-  return AsFaultOfFolder(status);
+  return status;
 }
 
 absl::Status ObjectDelivery::AwaitStores() const {
   for (const RemoteFolder& folder : store_.remotes().folders()) {
-    const absl::Status read = store_.CheckReadable(folder, cli::WatchRemoteWork);
-    if (absl::IsUnavailable(read) && !cli::OwnRemoteSettings().gives_up())
-      return AsFaultOfFolder(read);
+    absl::Status read = store_.CheckReadable(folder, cli::WatchRemoteWork);
+    if (FaultOf(read) == FileFault::kOutage && !cli::OwnRemoteSettings().gives_up()) return read;
   }
   return absl::OkStatus();
 }

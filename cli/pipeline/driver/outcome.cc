@@ -3,8 +3,35 @@
 #include "absl/strings/str_cat.h"
 #include "cli/output/failures.h"
 #include "cli/pipeline/file/keys.h"
+#include "lib/transfer/file_fault.h"
 
 namespace fanmill::pipeline {
+namespace {
+
+Outcome::Kind OutcomeKindOf(const absl::Status& error) {
+  const std::optional<FileFault> fault = FaultOf(error);
+  if (!fault) return Outcome::Kind::kNoContact;
+  switch (*fault) {
+    case FileFault::kTask:
+    case FileFault::kChanged:
+      return Outcome::Kind::kTaskFailed;
+    case FileFault::kContent:
+      return Outcome::Kind::kRunAgain;
+    case FileFault::kTarget:
+    case FileFault::kObject:
+    case FileFault::kStore:
+    case FileFault::kOutage:
+      break;
+  }
+  return Outcome::Kind::kDiskFailed;
+}
+
+Outcome JoinOutcomes(const Outcome& own, const Outcome& files) {
+  if (own.kind == Outcome::Kind::kOk || files.stops_run()) return files;
+  return {own.kind, absl::StrCat(own.cause, " (and ", files.cause, ")")};
+}
+
+}  // namespace
 
 bool HasRun(const client::Result& result) {
   return result.status != pb::NOT_STARTED && result.status != pb::LOST &&
@@ -24,13 +51,17 @@ Outcome FailureOf(const client::Result& result, const pb::Spec& spec, const Batc
 Outcome OutcomeOf(const Outcome& own, const absl::Status& files, bool is_cancelling) {
   using enum Outcome::Kind;
   if (files.ok()) return own;
-  Outcome outcome{kNoContact, std::string(files.message())};
-  if (absl::IsInvalidArgument(files)) outcome.kind = kTaskFailed;
-  if (absl::IsDataLoss(files)) outcome.kind = kRunAgain;
+  Outcome outcome{OutcomeKindOf(files), std::string(files.message())};
   // A full disk must not keep a cancel from ending.
-  if (absl::IsPermissionDenied(files)) outcome.kind = is_cancelling ? kRunAgain : kDiskFailed;
-  if (own.kind == kOk || outcome.stops_run()) return outcome;
-  return {own.kind, absl::StrCat(own.cause, " (and ", outcome.cause, ")")};
+  if (is_cancelling && outcome.kind == kDiskFailed) outcome.kind = kRunAgain;
+  return JoinOutcomes(own, outcome);
+}
+
+Outcome LocalOutcomeOf(const Outcome& own, const absl::Status& files) {
+  if (files.ok()) return own;
+  Outcome outcome{OutcomeKindOf(files), std::string(files.message())};
+  if (outcome.stops_run()) outcome.kind = Outcome::Kind::kTaskFailed;
+  return JoinOutcomes(own, outcome);
 }
 
 }  // namespace fanmill::pipeline

@@ -38,9 +38,12 @@ bool HasRun(const client::Result& result);
 // REQUIRES: the result is no success.
 Outcome FailureOf(const client::Result& result, const pb::Spec& spec, const BatchFacts& facts);
 
-// Returns the outcome of a task whose files were checked and written with the status `files`, which
-// has the codes of lib/transfer. `own` is the outcome of its script.
+// Returns the outcome of a task whose files were checked and written with the status `files`.
+// `own` is the outcome of its script.
 Outcome OutcomeOf(const Outcome& own, const absl::Status& files, bool is_cancelling);
+// On this machine, no result can wait for the next driver. The task fails instead, and the reader
+// goes on with the tasks that still run.
+Outcome LocalOutcomeOf(const Outcome& own, const absl::Status& files);
 
 }  // namespace fanmill::pipeline
 

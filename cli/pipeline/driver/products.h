@@ -1,5 +1,5 @@
 // Brings the files of a task into the pipeline's folder, and finds their versions.
-// kInvalidArgument is a failure of the task, and kPermissionDenied one of the folder.
+// An error about a file has a FileFault.
 #ifndef FANMILL_CLI_PIPELINE_DRIVER_PRODUCTS_H_
 #define FANMILL_CLI_PIPELINE_DRIVER_PRODUCTS_H_
 

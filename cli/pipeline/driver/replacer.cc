@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/os/process.h"
+#include "lib/transfer/file_fault.h"
 #include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
@@ -15,8 +16,8 @@ namespace {
 mode_t OwnModeOf(const std::string& path) { return Stamp::OfName(AT_FDCWD, path.c_str()).mode; }
 
 absl::Status CannotReplace(const std::string& path, int error) {
-  return absl::PermissionDeniedError(
-      absl::StrCat("cannot replace ", PathText(path), ": ", ErrorText(error)));
+  return FileError(FileFault::kTarget,
+                   absl::StrCat("cannot replace ", PathText(path), ": ", ErrorText(error)));
 }
 
 // Returns the path with a number behind each part whose name is taken, and creates its folders.

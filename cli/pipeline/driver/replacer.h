@@ -1,6 +1,5 @@
 // Replacer: makes room for the files of one task. It deletes only what a task has written, and sets
-// all else aside in .fanmill/replaced. kInvalidArgument is a failure of the task, and
-// kPermissionDenied one of the disk.
+// all else aside in .fanmill/replaced. Each error has a FileFault.
 #ifndef FANMILL_CLI_PIPELINE_DRIVER_REPLACER_H_
 #define FANMILL_CLI_PIPELINE_DRIVER_REPLACER_H_
 
