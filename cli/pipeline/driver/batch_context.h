@@ -18,8 +18,6 @@
 
 namespace fanmill::pipeline {
 
-class StageBatch;
-
 class BatchContext {
  public:
   BatchContext(Site& at, ProductBook& products) : site(at), book(products) {}
@@ -35,9 +33,9 @@ class BatchContext {
   std::string fence;  // empty on this machine
   pb::Halt halt;
   std::atomic<bool> is_halted = false;  // Its condition is met. Only a cluster's batches get this.
-  std::function<void(const StageBatch*, std::shared_ptr<Flight>)> on_outcome;
+  std::function<void(const LiveBatch*, std::shared_ptr<Flight>)> on_outcome;
   // Both threads have ended. `is_over`: a later driver will not need the batch's results.
-  std::function<void(const StageBatch*, bool is_over)> on_end;
+  std::function<void(const LiveBatch*, bool is_over)> on_end;
   std::function<void(const absl::Status&)> on_error;
 
   std::mutex printing;                     // The parts of one output stay together.

@@ -39,7 +39,7 @@ void Batches::Adopt(rows::BatchRow row,
   context_.limits.emplace(row.settings(),
                           row.spec().limit_of() != 0 ? row.spec().limit_of() : row.batch());
   const auto all_sent = std::exchange(*row.mutable_sent(), {});
-  StageBatch& batch = Keep(std::move(row), {});
+  LiveBatch& batch = Keep(std::move(row), {});
   for (const rows::Sent& sent : all_sent) {
     const auto flight = std::make_shared<Flight>();
     flight->fate = Flight::Fate::kUndecided;
@@ -57,7 +57,7 @@ void Batches::Adopt(rows::BatchRow row,
 void Batches::Add(const std::shared_ptr<Flight>& flight, const SentEditables& editables,
                   absl::FunctionRef<FileSets()> common) {
   if (context_.site.IsCluster()) PlanHeadStart(*flight);
-  StageBatch*& batch = open_[{flight->task->settings, editables.variables}];
+  LiveBatch*& batch = open_[{flight->task->settings, editables.variables}];
   while (batch == nullptr || !batch->Add(flight)) {
     const Settings& settings = graph_.SettingsOf(flight->node);
     const client::BatchToken token = client::BatchToken::New();
@@ -100,7 +100,7 @@ void Batches::PlanHeadStart(Flight& flight) {
 void Batches::Flush() {
   added_cpus_ = 0;
   head_start_ = nullptr;
-  for (StageBatch* batch : std::exchange(filled_, {})) batch->Flush(false);
+  for (LiveBatch* batch : std::exchange(filled_, {})) batch->Flush(false);
   for (; !unstarted_.empty() && HasRoom(); unstarted_.pop_front()) unstarted_.front()->Start();
   std::erase_if(open_, [this](const auto& entry) {
     // Its further tasks may depend on a batch that waits for its room.
@@ -111,7 +111,7 @@ void Batches::Flush() {
   });
 }
 
-void Batches::Retire(const StageBatch* batch) {
+void Batches::Retire(const LiveBatch* batch) {
   if (std::erase_if(open_, [batch](const auto& entry) { return entry.second == batch; }) > 0)
     live_.at(batch)->Flush(true);
 }
@@ -120,7 +120,7 @@ void Batches::RetireAll() {
   for (const auto& [kind, batch] : std::exchange(open_, {})) batch->Flush(true);
 }
 
-void Batches::OnEnd(const StageBatch* batch) {
+void Batches::OnEnd(const LiveBatch* batch) {
   Retire(batch);
   ended_[batch->number()] = batch->name();
   live_.erase(batch);
@@ -144,9 +144,9 @@ void Batches::Describe(rows::Summary& summary) const {
   }
 }
 
-StageBatch& Batches::Keep(rows::BatchRow row, FileSets common) {
-  auto batch = std::make_unique<StageBatch>(context_, std::move(row), std::move(common));
-  const StageBatch* const key = batch.get();
+LiveBatch& Batches::Keep(rows::BatchRow row, FileSets common) {
+  auto batch = context_.site.NewBatch(context_, std::move(row), std::move(common));
+  const LiveBatch* const key = batch.get();
   return *(live_[key] = std::move(batch));
 }
 

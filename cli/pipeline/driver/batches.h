@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "cli/pipeline/driver/stage_batch.h"
+#include "cli/pipeline/driver/batch_context.h"
 #include "cli/pipeline/graph/graph.h"
 #include "lib/software/sent_editables.h"
 
@@ -32,9 +32,9 @@ class Batches {
            absl::FunctionRef<FileSets()> common);
   void Flush();
   // Seals the batch, so that further tasks get a new one.
-  void Retire(const StageBatch* batch);
+  void Retire(const LiveBatch* batch);
   void RetireAll();
-  void OnEnd(const StageBatch* batch);
+  void OnEnd(const LiveBatch* batch);
 
   size_t started_max() const { return started_max_; }
   bool empty() const { return live_.empty(); }
@@ -43,17 +43,17 @@ class Batches {
   void Describe(rows::Summary& summary) const;
 
  private:
-  StageBatch& Keep(rows::BatchRow row, FileSets common);
+  LiveBatch& Keep(rows::BatchRow row, FileSets common);
   bool HasRoom() const;
   void PlanHeadStart(Flight& flight);
 
   BatchContext& context_;
   const Graph& graph_;
   const size_t started_max_;
-  std::map<const StageBatch*, std::unique_ptr<StageBatch>> live_;
-  std::map<std::pair<uint32_t, Words>, StageBatch*> open_;  // by their settings and sent editables
-  std::deque<StageBatch*> unstarted_;
-  std::vector<StageBatch*> filled_;        // since the last Flush, the highest rank first
+  std::map<const LiveBatch*, std::unique_ptr<LiveBatch>> live_;
+  std::map<std::pair<uint32_t, Words>, LiveBatch*> open_;  // by their settings and sent editables
+  std::deque<LiveBatch*> unstarted_;
+  std::vector<LiveBatch*> filled_;         // since the last Flush, the highest rank first
   std::map<uint32_t, std::string> ended_;  // the names, by the numbers
   uint64_t added_cpus_ = 0;                // since the last Flush
   std::shared_ptr<HeadStart> head_start_;  // likewise

@@ -60,10 +60,10 @@ Driver::Driver(Project& project, Site& site, const RunFolder& folder, const rows
   context_.run = order.run();
   context_.halt = order.halt();
   if (site.IsCluster()) context_.fence = FenceOf(head_.file());
-  context_.on_outcome = [this](const StageBatch* batch, std::shared_ptr<Flight> flight) {
+  context_.on_outcome = [this](const LiveBatch* batch, std::shared_ptr<Flight> flight) {
     steps_.Put([this, batch, flight = std::move(flight)] { OnOutcome(batch, flight); });
   };
-  context_.on_end = [this](const StageBatch* batch, bool is_over) {
+  context_.on_end = [this](const LiveBatch* batch, bool is_over) {
     steps_.Put([=, this] { OnBatchEnd(batch, is_over); });
   };
   context_.on_error = std::bind_front(&Driver::Stop, this);
@@ -91,20 +91,25 @@ void Driver::Adopt(rows::BatchRow row) {
 
 rows::Summary Driver::Run() {
   Instant summary_at = Now() + kSummaryPauseMin;
-  bool has_news = true;
   for (Duration wait{0};;) {
-    const std::vector<Step> steps = AwaitItems(steps_, wait);
+    if (std::optional<rows::Summary> last = Advance(wait)) return *std::move(last);
     const std::lock_guard lock(mutex_);
-    for (const Step& step : steps) step();
-    if (!Turn()) return Finish();
     wait = graph_.has_ready() && why_stopped_.ok() ? Micros(100) : kLookForCancelEvery;
-    has_news = has_news || !steps.empty();
     const Instant now = Now();
-    if (now < summary_at + (has_news && has_sent_ ? Duration{0} : kIdleSummaryPause)) continue;
-    has_news = false;
+    if (now < summary_at + (has_news_ && has_sent_ ? Duration{0} : kIdleSummaryPause)) continue;
+    has_news_ = false;
     folder_.WriteSummary(Summarise()).IgnoreError();  // The tasks do not depend on it.
     summary_at = now + std::max(kSummaryPauseMin, (Now() - now) * kSummaryPausePerCost);
   }
+}
+
+std::optional<rows::Summary> Driver::Advance(Duration wait) {
+  const std::vector<Step> steps = AwaitItems(steps_, wait);
+  const std::lock_guard lock(mutex_);
+  for (const Step& step : steps) step();
+  has_news_ = has_news_ || !steps.empty();
+  if (Turn()) return std::nullopt;
+  return Finish();
 }
 
 void Driver::Stop(const absl::Status& why) {
@@ -286,7 +291,7 @@ SentEditables Driver::EditablesOf(NodeId id) {
   return editables;
 }
 
-void Driver::OnOutcome(const StageBatch* batch, const std::shared_ptr<Flight>& flight) {
+void Driver::OnOutcome(const LiveBatch* batch, const std::shared_ptr<Flight>& flight) {
   flight->has_landed = true;
   const NodeId id = flight->node;
   if (id == kNoNode) return;
@@ -349,7 +354,7 @@ void Driver::CheckSoftware() {
   }
 }
 
-void Driver::OnBatchEnd(const StageBatch* batch, bool is_over) {
+void Driver::OnBatchEnd(const LiveBatch* batch, bool is_over) {
   // The next driver reads all batches with failures at once. Beyond its room, it repeats the tasks.
   if (!is_over && why_stopped_.ok()) is_over = ++failed_batches_ > batches_.started_max();
   if (is_over && site_.IsCluster()) {

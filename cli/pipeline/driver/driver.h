@@ -43,6 +43,9 @@ class Driver {
   void Adopt(rows::BatchRow row);
   // Returns the last summary, which the caller writes.
   rows::Summary Run();
+  // Does one pass of Run: it waits at most `wait` for news from other threads, and acts on them.
+  // Returns the last summary if the run is over.
+  std::optional<rows::Summary> Advance(Duration wait);
   ProductBook& book() { return book_; }
   const absl::Status& why_stopped() const { return why_stopped_; }
 
@@ -65,15 +68,16 @@ class Driver {
   void Resume(NodeId id, const Digest& key, Flight& adopted);
   void NoteSent(const Flight& flight);
   SentEditables EditablesOf(NodeId id);
-  void OnOutcome(const StageBatch* batch, const std::shared_ptr<Flight>& flight);
+  void OnOutcome(const LiveBatch* batch, const std::shared_ptr<Flight>& flight);
   void Conclude(NodeId id, const std::shared_ptr<Flight>& flight);
   void Succeed(const Flight& flight);
   void CheckSoftware();
-  void OnBatchEnd(const StageBatch* batch, bool is_over);
+  void OnBatchEnd(const LiveBatch* batch, bool is_over);
   void ReadFiles(Mailbox<std::string>& paths);
   void OnError(const absl::Status& why);
   rows::Summary Summarise();
   rows::Summary Finish();
+  Instant Now() const { return site_.Now(); }
   bool MaySend() const {
     return why_stopped_.ok() && !is_cancelled_ && !halted_ && project_.record.folder().fault().ok();
   }
@@ -111,6 +115,7 @@ class Driver {
   std::string editables_notice_;
   StageHints hints_;
   size_t failed_batches_ = 0;
+  bool has_news_ = true;  // since the last summary
   bool has_sent_ = false;
   bool is_cancelled_ = false;
   std::optional<pb::Halted> halted_;

@@ -52,7 +52,7 @@ void EstimateSender::SendIfDue() {
   }).detach();
 }
 
-pb::Estimates EstimateSender::EstimatesOf(const StageBatch& batch) const {
+pb::Estimates EstimateSender::EstimatesOf(const LiveBatch& batch) const {
   pb::Estimates estimates;
   RangeSet tasks;
   batch.ForEachOpen([&](uint64_t position, const Flight& flight) {

@@ -31,7 +31,7 @@ class EstimateSender {
     double run_us = 0;
   };
 
-  pb::Estimates EstimatesOf(const StageBatch& batch) const;
+  pb::Estimates EstimatesOf(const LiveBatch& batch) const;
   uint64_t CostUsOf(NodeId id) const;
   void Send(std::vector<pb::Estimates> all);
 

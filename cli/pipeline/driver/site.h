@@ -11,10 +11,13 @@
 #include "absl/status/status.h"
 #include "cli/pipeline/costs/capacity.h"
 #include "cli/pipeline/driver/batch_log.h"
+#include "cli/pipeline/driver/live_batch.h"
 #include "cli/pipeline/driver/products.h"
 #include "lib/client/result_reader.h"
 
 namespace fanmill::pipeline {
+
+class BatchContext;
 
 // Moves the files of one batch. The batch's writer calls the first three methods, and its reader
 // the others. An input that cannot be sent fails its tasks, and is no error here.
@@ -46,6 +49,12 @@ class Site {
 
   virtual ~Site() = default;
 
+  // The driver paces its work by this clock.
+  virtual Instant Now() const { return fanmill::Now(); }
+  // Returns a StageBatch. The row has the token, the spec and the settings. With a number, the
+  // batch is that of an earlier driver.
+  virtual std::unique_ptr<LiveBatch> NewBatch(BatchContext& context, rows::BatchRow row,
+                                              FileSets common);
   virtual client::Options ClientOptions() = 0;
   virtual bool IsCluster() const = 0;
   // Adds a row to the BatchLog. Only a cluster outlives the driver, and so has one.

@@ -245,6 +245,11 @@ class StageBatch::Reader {
                      std::bind_front(batch_.context_.on_outcome, &batch_)};
 };
 
+std::unique_ptr<LiveBatch> Site::NewBatch(BatchContext& context, rows::BatchRow row,
+                                          FileSets common) {
+  return std::make_unique<StageBatch>(context, std::move(row), std::move(common));
+}
+
 StageBatch::StageBatch(BatchContext& context, rows::BatchRow row, FileSets common)
     : context_(context),
       row_(std::move(row)),

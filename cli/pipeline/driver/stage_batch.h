@@ -13,7 +13,6 @@
 #include <thread>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/pipeline/driver/batch_context.h"
@@ -21,27 +20,22 @@
 
 namespace fanmill::pipeline {
 
-class StageBatch {
+class StageBatch final : public LiveBatch {
  public:
-  // The row has the token, the spec and the settings. With a number, the batch is that of an
-  // earlier driver, and Add has to give it all its flights before Start.
   StageBatch(BatchContext& context, rows::BatchRow row, FileSets common);
-  ~StageBatch();  // REQUIRES: on_end has been called.
+  ~StageBatch() override;  // REQUIRES: on_end has been called.
 
-  // Returns false if the batch has ended.
-  bool Add(std::shared_ptr<Flight> flight);
-  // Passes the added flights to its threads. `is_last`: no further ones follow.
-  void Flush(bool is_last);
-  void Start();
+  bool Add(std::shared_ptr<Flight> flight) override;
+  void Flush(bool is_last) override;
+  void Start() override;
 
-  bool is_started() const { return thread_.joinable(); }
-  bool is_adopted() const { return is_adopted_; }
-  client::BatchToken token() const { return {row_.token_high(), row_.token_low()}; }
-  const std::string& name() const { return name_; }
-  uint32_t number() const { return number_; }  // 0: it is not open yet
-  std::string obstacle() const;
-  // Visits the flights that have no result yet, in the order of their positions.
-  void ForEachOpen(absl::FunctionRef<void(uint64_t position, const Flight&)> visit) const {
+  bool is_started() const override { return thread_.joinable(); }
+  bool is_adopted() const override { return is_adopted_; }
+  client::BatchToken token() const override { return {row_.token_high(), row_.token_low()}; }
+  const std::string& name() const override { return name_; }
+  uint32_t number() const override { return number_; }
+  std::string obstacle() const override;
+  void ForEachOpen(VisitFlight visit) const override {
     const std::lock_guard lock(mutex_);
     for (const auto& [position, flight] : open_) visit(position, *flight);
   }
