@@ -25,10 +25,11 @@ constexpr auto kLineSampleEvery = std::chrono::seconds(1);
 constexpr size_t kLineReasonBytesMax = 400;
 
 ProgressFacts FactsOfBatch(const pb::BatchProgress& batch, const Outlook& outlook) {
+  const BatchCounts counts = outlook.counts.value_or(CountsOf(batch));
   ProgressFacts facts;
-  facts.failed = std::max(batch.failed(), outlook.failed);
-  facts.done = std::max(batch.ok(), outlook.ok) + facts.failed;
-  if (batch.sealed()) facts.total = batch.tasks();
+  facts.failed = counts.failed;
+  facts.done = counts.finished();
+  if (batch.sealed()) facts.total = counts.tasks;
   facts.running = static_cast<uint32_t>(outlook.running.value_or(0));
   facts.tasks_per_s = outlook.tasks_per_s;
   if (const auto& left = outlook.left; left.has_value()) {

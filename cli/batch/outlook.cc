@@ -132,8 +132,7 @@ Outlooks Forecasts::Update(client::Cluster& cluster, const pb::CommandReply& sta
       continue;
     const dashboard::WatchedBatch& batch = watched->second;
     outlook.left = batch.left;
-    outlook.ok = batch.ok();
-    outlook.failed = batch.failed();
+    outlook.counts = batch.counts();
     if (batch.progress.paused()) continue;
     outlook.running = RunningTasks(active, batch.forecaster.pace());
     outlook.tasks_per_s = batch.forecaster.pace().tasks_per_s;

@@ -22,10 +22,8 @@ inline constexpr Duration kOutlookPatience = Seconds(1);
 struct Outlook {
   std::optional<uint64_t> running;  // tasks
   std::optional<dashboard::TimeLeft> left;
-  double tasks_per_s = 0;  // 0: not known
-  // The sink counts these earlier than the controller.
-  uint64_t ok = 0;
-  uint64_t failed = 0;
+  double tasks_per_s = 0;                  // 0: not known
+  std::optional<BatchCounts> counts = {};  // These are newer than the controller's.
 
   // Returns the slots that the running tasks take.
   std::optional<uint64_t> SlotsOf(const pb::BatchProgress& batch) const;

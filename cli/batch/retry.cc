@@ -383,14 +383,15 @@ int RetryUnmended(const ClusterOptions& cluster_options, const RetryOptions& opt
   const absl::StatusOr<client::Family> family = ReadSettledFamily(cluster, named.batch);
   if (!family.ok()) return Complain(family.status());
   for (const auto& [id, each] : family->batches) relatives.known.push_back(id);
-  const RangeSet wanted = earlier->numbers.NumbersOf(*chosen);
   const bool insists = named.numbers.has_value() && !options.failed && !options.cancelled;
   if (insists) relatives.known.clear();
+  const RangeSet wanted =
+      Subtract(earlier->numbers.NumbersOf(*chosen), insists ? RangeSet() : family->withdrawn);
   const RangeSet numbers = insists ? wanted : family->Unmended(wanted);  // R190
   const absl::StatusOr<pb::Spec> spec = SpecOfRetry(cluster, options, *earlier);
   if (!spec.ok()) return Complain(spec.status());
   const RangeSet left_out = Subtract(wanted, numbers);
-  PrintRetryNotice(*earlier, *family, named, options, *chosen);
+  PrintRetryNotice(*earlier, *family, named, options, wanted);
   PrintLeftOut(*family, named.batch, left_out, numbers);
   if (const std::string& owner = earlier->spec.owner();
       !numbers.empty() && !owner.empty() && owner != client::OwnName(cluster))

@@ -33,7 +33,6 @@
 #include "lib/client/value_reader.h"
 #include "lib/command/values.h"
 #include "lib/flags/checks.h"
-#include "lib/report/shown_counts.h"
 
 namespace fanmill::cli {
 namespace {
@@ -64,18 +63,13 @@ size_t ScreenWidth() {
 
 uint64_t IdOfCluster(client::Cluster& cluster) { return cluster.connection().self().cluster; }
 
-bool HasFailures(const client::BatchStatus& status) {
-  const pb::BatchProgress& batch = status.progress;
-  return batch.only_phase() ? status.phase == pb::BATCH_FAILED : ShownCountsOf(batch).failed > 0;
-}
-
 absl::StatusOr<Batches> Filtered(client::Cluster& cluster, const pb::CommandReply& status,
                                  const ListFilter& filter) {
   Batches batches;
   const auto add = [&](client::BatchStatus batch) {
     const bool is_hidden = (filter.mine && !IsOwnBatch(cluster, batch.progress)) ||
                            (filter.running && batch.ended()) ||
-                           (filter.failed && !HasFailures(batch)) ||
+                           (filter.failed && !batch.has_failures()) ||
                            batch.progress.name().find(filter.name) == std::string::npos;
     if (!is_hidden) batches.push_back(std::move(batch));
   };
@@ -206,15 +200,11 @@ class BatchInquiry {
   // The causes list each task by its number minus 1, or no tasks if the numbers cannot be read.
   std::optional<std::vector<FailureCause>> ReadNumberedCauses() {
     if (batch_.only_phase()) return std::nullopt;
-    if (ShownCountsOf(batch_).failed == 0 && batch_.retried() == 0)
-      return std::vector<FailureCause>();
+    if (CountsOf(batch_).failed == 0 && batch_.retried() == 0) return std::vector<FailureCause>();
     if (outlooks_.silent.contains(pb::SINK)) return std::nullopt;
-    std::optional<std::vector<FailureCause>> causes = ReadCauses(cluster_, batch_.batch());
+    std::optional<std::vector<FailureCause>> causes =
+        ReadCauses(cluster_, batch_.batch(), batch_.withdrawn());
     if (!causes.has_value()) return causes;
-    std::erase_if(*causes, [this](const FailureCause& cause) {  // R234
-      return cause.status == pb::CANCELLED && cause.repeated == 0 &&
-             cause.failed <= batch_.withdrawn();
-    });
     const bool is_silent = batch_.retry_of() != 0 && outlooks_.silent.contains(pb::VENTILATOR);
     const absl::StatusOr<TaskNumbers> numbers =
         is_silent ? absl::UnavailableError("") : ReadTaskNumbers(cluster_, batch_);
@@ -269,12 +259,9 @@ int ShowBatch(const ClusterOptions& options, client::Cluster& cluster, client::B
   return PrintOut(text);
 }
 
-// "success" is the case in which `fanmill wait` exits with 0.
-const char* WordOf(const client::BatchStatus& status) {
-  if (!status.ended()) return "running\n";
-  const pb::BatchProgress& batch = status.progress;
-  const bool is_success = batch.has_halted() ? batch.halted().on_ok() : status.phase == pb::DONE;
-  return is_success ? "success\n" : "failed\n";
+const char* WordOf(client::Verdict verdict) {
+  if (verdict == client::Verdict::kUnfinished) return "running\n";
+  return verdict == client::Verdict::kSucceeded ? "success\n" : "failed\n";
 }
 
 absl::StatusOr<client::BatchStatus> StatusOfNamed(client::Cluster& cluster,
@@ -298,7 +285,7 @@ int PrintWord(const ClusterOptions& options, client::Cluster& cluster, const std
   };
   const bool has_existed = !options.controller.empty() || cluster.connection().key() != nullptr;
   const absl::Status known = OutlastOutage(cluster, ask, has_existed);
-  if (known.ok()) return PrintOut(WordOf(*status));
+  if (known.ok()) return PrintOut(WordOf(status->verdict()));
   const int code = Complain(known);
   const uint32_t batch = ParseBatchName(name, {}).value_or(BatchName()).first;
   return known == client::BatchIsLost(batch) ? PrintOut("failed\n") : code;

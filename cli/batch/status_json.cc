@@ -12,7 +12,6 @@
 #include "cli/slurm/base/job_id.h"
 #include "lib/core/names.h"
 #include "lib/core/needs.h"
-#include "lib/report/shown_counts.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill::cli {
@@ -76,19 +75,19 @@ void AddOutlook(const pb::BatchProgress& batch, const Outlook& outlook, Json& js
 
 Json OfBatch(const client::BatchStatus& status, const Outlooks& outlooks) {
   const pb::BatchProgress& batch = status.progress;
-  const ShownCounts shown = ShownCountsOf(batch);
+  const BatchCounts counts = status.counts();
   const uint64_t submitted = batch.submitted_unix_us();
   Json json = {{"batch", batch.batch()},
                {"name", batch.name()},
                {"phase", PhaseName(status.phase)},
                {"ended", status.ended()},
                {"handler", batch.handler()},
-               {"tasks", shown.tasks},
+               {"tasks", counts.tasks},
                {"sealed", batch.sealed()},
-               {"ok", batch.ok()},
-               {"failed", shown.failed},
+               {"ok", counts.ok},
+               {"failed", counts.failed},
                {"lost", batch.lost()},
-               {"cancelled", batch.cancelled_tasks()},
+               {"cancelled", counts.cancelled},
                {"out", batch.outstanding()},
                {"retried", batch.retried()},
                {"age_s", InSeconds(batch.age_us())},
@@ -109,7 +108,7 @@ Json OfBatch(const client::BatchStatus& status, const Outlooks& outlooks) {
                          {"workers", link.workers()},
                          {"hosts", link.hosts()}};
   }
-  if (shown.withdrawn > 0) json["withdrawn"] = shown.withdrawn;
+  if (counts.withdrawn > 0) json["withdrawn"] = counts.withdrawn;
   if (status.is_cancelled() && !batch.cancelled_by().empty()) {
     json["cancelled_by"] = batch.cancelled_by();
   }

@@ -18,7 +18,6 @@
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
-#include "lib/report/shown_counts.h"
 
 namespace fanmill::cli {
 namespace {
@@ -64,6 +63,7 @@ std::vector<BatchColumn> ColumnsOf(const std::vector<client::BatchStatus>& batch
   }
   for (const client::BatchStatus& status : batches) {
     const pb::BatchProgress& batch = status.progress;
+    const BatchCounts counts = status.counts();
     size_t next = 0;
     const auto add = [&](std::string cell) { columns[next++].cells.push_back(std::move(cell)); };
     const auto add_if_kept = [&](const auto&... parts) {
@@ -71,9 +71,9 @@ std::vector<BatchColumn> ColumnsOf(const std::vector<client::BatchStatus>& batch
     };
     add(absl::StrCat(batch.batch()));
     add(std::string(PhaseName(status.phase)));
-    add_if_kept(ShownCountsOf(batch).tasks, batch.sealed() ? "" : "+");
-    add_if_kept(batch.ok());
-    add_if_kept(ShownCountsOf(batch).failed);
+    add_if_kept(counts.tasks, batch.sealed() ? "" : "+");
+    add_if_kept(counts.ok);
+    add_if_kept(counts.failed);
     add_if_kept(batch.outstanding());
     add_if_kept(AgeText(client::AgeOf(batch)));
     add_if_kept(Printable(batch.handler(), kCellBytesMax));

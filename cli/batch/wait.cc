@@ -17,7 +17,6 @@
 #include "lib/client/status.h"
 #include "lib/core/count_text.h"
 #include "lib/os/clock.h"
-#include "lib/report/shown_counts.h"
 
 namespace fanmill::cli {
 namespace {
@@ -38,15 +37,17 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) 
   outcome.end = client::EndOf(status);
   outcome.deleted = batch.results_dropped();
   outcome.progress = batch;
-  if (ShownCountsOf(batch).failed == 0) return outcome;
+  if (!status.has_failures()) return outcome;
   WorkerHosts hosts;
   hosts.Use(cluster, batch.batch());
   TaskWords words = HostWords(hosts);
   words.limits_memory = batch.needs().memory_bytes() > 0;
   const absl::StatusOr<TaskNumbers> numbers = ReadTaskNumbers(cluster, batch);
   if (numbers.ok()) words.number = [&numbers](uint64_t task) { return numbers->NumberOf(task); };
-  if (outcome.deleted || !numbers.ok()) {
-    auto causes = ReadCauses(cluster, batch.batch()).value_or(std::vector<FailureCause>());
+  // Only the causes leave out the withdrawn tasks.
+  if (outcome.deleted || !numbers.ok() || batch.withdrawn() > 0) {
+    auto causes =
+        ReadCauses(cluster, batch.batch(), batch.withdrawn()).value_or(std::vector<FailureCause>());
     for (FailureCause& cause : causes) {
       if (!numbers.ok()) cause.tasks.clear();
     }
@@ -62,12 +63,13 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) 
   return *followed;
 }
 
-int ConcludeByPhase(uint32_t batch, pb::BatchPhase phase) {  // R159
-  if (phase == pb::DONE) return kExitOk;
-  const bool cancelled = phase == pb::BATCH_CANCELLED;
-  Say(absl::StrCat("batch ", batch, cancelled ? " was cancelled" : " has failed",
-                   "; it ended long ago, and only its phase is kept"));
-  return cancelled ? kExitCancelled : kExitTaskFailed;
+int ConcludeByPhase(uint32_t batch, client::Verdict verdict) {  // R159
+  if (verdict != client::Verdict::kSucceeded) {
+    Say(absl::StrCat("batch ", batch,
+                     verdict == client::Verdict::kStopped ? " was cancelled" : " has failed",
+                     "; it ended long ago, and only its phase is kept"));
+  }
+  return ExitCodeOfBatch(verdict);
 }
 
 // Waits for one batch after the other, by the controller's replies alone.
@@ -81,7 +83,7 @@ class BatchWaiter {
   int Await(uint32_t batch, bool is_one_of_several) {
     const absl::StatusOr<client::BatchStatus> status = AwaitWithLine(batch, is_one_of_several);
     if (!status.ok()) return Complain(status.status());
-    if (status->progress.only_phase()) return ConcludeByPhase(batch, status->phase);
+    if (status->progress.only_phase()) return ConcludeByPhase(batch, status->verdict());
     if (status->ended()) {
       SaySetAside(status->progress);
       return Conclude(batch, OutcomeOf(cluster_, *status));

@@ -14,7 +14,7 @@
 #include "cli/dashboard/shares.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
-#include "lib/report/shown_counts.h"
+#include "lib/report/batch_counts.h"
 
 namespace fanmill::dashboard {
 namespace {
@@ -60,14 +60,15 @@ void AddCounts(const View& view, std::string& text) {
   }
   Metric size(text, "fanmill_batch_tasks", "gauge", "Tasks that were submitted to a batch.");
   for (const pb::BatchProgress& batch : view.status.batches()) {
-    size.Add({{"batch", std::to_string(batch.batch())}}, ShownCountsOf(batch).tasks);
+    size.Add({{"batch", std::to_string(batch.batch())}}, CountsOf(batch).tasks);
   }
   Metric ended(text, "fanmill_tasks_total", "counter", "Tasks that have ended.");
   for (const pb::BatchProgress& batch : view.status.batches()) {
     const std::string id = std::to_string(batch.batch());
-    ended.Add({{"batch", id}, {"status", "ok"}}, batch.ok());
-    ended.Add({{"batch", id}, {"status", "failed"}}, ShownCountsOf(batch).failed);
-    ended.Add({{"batch", id}, {"status", "cancelled"}}, batch.cancelled_tasks());
+    const BatchCounts counts = CountsOf(batch);
+    ended.Add({{"batch", id}, {"status", "ok"}}, counts.ok);
+    ended.Add({{"batch", id}, {"status", "failed"}}, counts.failed);
+    ended.Add({{"batch", id}, {"status", "cancelled"}}, counts.cancelled);
   }
 }
 

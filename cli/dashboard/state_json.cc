@@ -13,7 +13,6 @@
 #include "cli/dashboard/queues.h"
 #include "cli/dashboard/shares.h"
 #include "lib/core/printable.h"
-#include "lib/report/shown_counts.h"
 
 namespace fanmill::dashboard {
 namespace {
@@ -31,7 +30,7 @@ std::string GroupText(uint64_t group) { return absl::StrFormat("%016x", group); 
 double Rounded(double number) { return std::round(number * 1000) / 1000; }
 
 Json BatchJson(const View& view, const WatchedBatch& batch) {
-  const ShownCounts shown = ShownCountsOf(batch.progress, batch.failed());
+  const BatchCounts counts = batch.counts();
   Json json = {{"batch", batch.progress.batch()},
                {"name", Name(batch.name())},
                {"owner", Name(batch.progress.owner())},
@@ -39,9 +38,9 @@ Json BatchJson(const View& view, const WatchedBatch& batch) {
                {"paused", batch.progress.paused() && !batch.ended()},
                {"ended", batch.ended()},
                {"sealed", batch.progress.sealed()},
-               {"tasks", shown.tasks},
-               {"ok", batch.ok()},
-               {"failed", shown.failed},
+               {"tasks", counts.tasks},
+               {"ok", counts.ok},
+               {"failed", counts.failed},
                {"waiting", Sentence(batch.progress.waiting())},
                {"cancel_reason", Sentence(batch.progress.cancel_reason())},
                {"held_back", Json::array()},
@@ -94,9 +93,10 @@ void AddPipelines(const View& view, Json& state) {
     const bool is_shown = shown != view.batches.end();  // It has newer counts from the sink.
     ++sums.batches;
     sums.ended += (is_shown ? shown->second.ended() : batch.closed()) ? 1 : 0;
-    sums.tasks += batch.tasks();
-    sums.ok += is_shown ? shown->second.ok() : batch.ok();
-    sums.failed += is_shown ? shown->second.failed() : batch.failed();
+    const BatchCounts counts = is_shown ? shown->second.counts() : CountsOf(batch);
+    sums.tasks += counts.tasks;
+    sums.ok += counts.ok;
+    sums.failed += counts.failed;
   }
   state["pipelines"] = Json::array();
   for (const auto& [group, sums] : pipelines) {

@@ -122,18 +122,19 @@ void Watch::UpdateBatches(const Sample& sample, const pb::CommandReply& status) 
     const uint32_t id = progress.batch();
     const bool is_known = counted_.contains(id);
     Counted before = is_known ? counted_.at(id) : Counted();
-    Counted now = counted[id] = {progress.ok(), progress.failed(), progress.closed()};
+    const BatchCounts reported = CountsOf(progress);
+    Counted now = counted[id] = {reported.ok, reported.failed, progress.closed()};
     if (shown.contains(id)) {
       WatchedBatch& batch = view_.batches[id];
       const bool had_details = batch.details.has_summary();
-      before.ok = std::max(before.ok, batch.ok());
+      before.ok = std::max(before.ok, batch.counts().ok);
       before.failed =
           std::max(before.failed - std::min(before.failed, batch.skipped), batch.failed_attempts());
       batch.OnProgress(sample.at, progress, shown.at(id), view_.events);
       UpdateBatch(sample, batch);
-      now.ok = batch.ok();
-      now.failed =
-          had_details ? batch.failed_attempts() : std::min(batch.failed(), batch.failed_attempts());
+      now.ok = batch.counts().ok;
+      now.failed = had_details ? batch.failed_attempts()
+                               : std::min(batch.counts().failed, batch.failed_attempts());
     }
     // The tasks of a batch that appears late, such as after a restart, did not end in this step.
     const bool is_late = InSeconds(progress.age_us()) > 2 * (step.to - step.from);

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/dashboard/batch_notes.h"
 #include "lib/core/count_text.h"
+#include "lib/core/handlers.h"
 #include "lib/core/sketch.h"
 #include "lib/report/figures.h"
 
@@ -16,15 +17,24 @@ constexpr uint64_t kUsualAfterTasks = 10;
 
 bool CountsCosts(const WatchedBatch& batch) {
   return batch.progress.expected_us() > 0 &&
-         (batch.details.has_declared() || batch.ok() + batch.failed() == 0);
+         (batch.details.has_declared() || batch.counts().finished() == 0);
 }
 
 std::string EndText(const pb::BatchReport& report) {
   if (report.phase() == pb::BATCH_CANCELLED) {
     return "was " + CancelledBecause(report.cancel_reason());
   }
-  if (report.summary().failed() <= report.withdrawn()) return "ended without a failed task";
-  return "ended with " + CountText(report.summary().failed() - report.withdrawn(), "failed task");
+  const uint64_t failed = CountsOf(report).failed;
+  return failed == 0 ? "ended without a failed task"
+                     : "ended with " + CountText(failed, "failed task");
+}
+
+// Returns the number of the sink's newest failures that may turn out to be withdrawn calls of a
+// tool. Only the next progress shows that. R234
+uint64_t DoubtfulFailures(const WatchedBatch& batch) {
+  if (!IsTool(batch.progress.handler())) return 0;
+  const uint64_t failed = batch.details.summary().failed();
+  return failed - std::min(failed, batch.progress.failed());
 }
 
 // The tasks that Order.after_each has cancelled form one cause, which comes last. Only they have a
@@ -64,8 +74,10 @@ void WatchedBatch::OnDetails(double at, const pb::BatchDetails& now, EventLog& e
   const bool was_watched = details.has_summary();
   details = now;
   has_last_details = ended();
+  const bool shows_cancels = std::ranges::count(causes, pb::CANCELLED, &FailureCause::status) > 0;
+  const uint64_t withdrawn = progress.withdrawn() + (shows_cancels ? 0 : DoubtfulFailures(*this));
   const std::vector<FailureCause> before = std::exchange(
-      causes, GroupSkipped(CausesOf(details), progress.order().after_each(), skipped));
+      causes, GroupSkipped(CausesOf(details, withdrawn), progress.order().after_each(), skipped));
   for (const FailureCause& cause : causes) {
     if (!was_watched || std::ranges::count(before, cause.why, &FailureCause::why) > 0) continue;
     events.Add({at, name(), "has a new kind of failure: " + cause.why, true});
@@ -105,28 +117,33 @@ std::string WatchedBatch::name() const {
   return progress.name().empty() ? absl::StrCat("Batch ", progress.batch()) : progress.name();
 }
 
-uint64_t WatchedBatch::ok() const { return std::max(progress.ok(), details.summary().ok()); }
-
-uint64_t WatchedBatch::failed() const {
-  return std::max(progress.failed(), details.summary().failed());
+BatchCounts WatchedBatch::counts() const {
+  pb::BatchSummary newest;
+  newest.set_tasks(progress.tasks());
+  newest.set_ok(std::max(progress.ok(), details.summary().ok()));
+  newest.set_failed(std::max(progress.failed(), details.summary().failed()) -
+                    DoubtfulFailures(*this));
+  newest.set_cancelled_tasks(progress.cancelled_tasks());
+  return CountsOf(newest, progress.withdrawn());
 }
 
 uint64_t WatchedBatch::failed_attempts() const {
   uint64_t attempts = 0;
   for (const FailureCause& cause : causes) attempts += cause.failed + cause.repeated;
   // The progress may be ahead of the details, and does not show which tasks never ran.
-  return progress.order().after_each() != 0 ? attempts - skipped : std::max(attempts, failed());
+  return progress.order().after_each() != 0 ? attempts - skipped
+                                            : std::max(attempts, counts().failed);
 }
 
 double WatchedBatch::done() const {
-  if (!CountsCosts(*this)) return static_cast<double>(ok() + failed());
+  if (!CountsCosts(*this)) return static_cast<double>(counts().finished());
   return InSeconds(details.declared().ok_cost_us()) +
          InSeconds(details.declared().failed_cost_us());
 }
 
 double WatchedBatch::total() const {
   return CountsCosts(*this) ? InSeconds(progress.expected_us())
-                            : static_cast<double>(progress.tasks());
+                            : static_cast<double>(counts().tasks);
 }
 
 std::optional<double> WatchedBatch::UsualRunTime() const {

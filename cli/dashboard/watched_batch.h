@@ -13,6 +13,7 @@
 #include "cli/dashboard/sample.h"
 #include "lib/core/names.h"
 #include "lib/details/causes.h"
+#include "lib/report/batch_counts.h"
 
 namespace fanmill::dashboard {
 
@@ -48,8 +49,7 @@ struct WatchedBatch {
   bool ended() const { return IsEnd(phase); }
   bool running() const { return phase == pb::RUNNING; }
   // The counts of the sink are newer than those of the controller.
-  uint64_t ok() const;
-  uint64_t failed() const;
+  BatchCounts counts() const;
   uint64_t failed_attempts() const;
   // The work that is done, and all work: declared seconds, or tasks if no cost is declared.
   double done() const;

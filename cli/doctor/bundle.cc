@@ -9,6 +9,7 @@
 #include "lib/core/names.h"
 #include "lib/net/knock.h"
 #include "lib/os/process.h"
+#include "lib/report/batch_counts.h"
 
 namespace fanmill::cli {
 namespace {
@@ -69,11 +70,18 @@ Json PartJson(const Part& part, const doctor::Evidence& evidence) {
 }
 
 Json BatchJson(const pb::BatchProgress& batch) {
-  return {
-      {"batch", batch.batch()},     {"tasks", batch.tasks()},   {"sealed", batch.sealed()},
-      {"started", batch.started()}, {"closed", batch.closed()}, {"cancelled", batch.cancelled()},
-      {"ok", batch.ok()},           {"failed", batch.failed()}, {"out", batch.outstanding()},
-      {"retried", batch.retried()}, {"age_us", batch.age_us()}};
+  const BatchCounts counts = CountsOf(batch);
+  return {{"batch", batch.batch()},
+          {"tasks", counts.tasks},
+          {"sealed", batch.sealed()},
+          {"started", batch.started()},
+          {"closed", batch.closed()},
+          {"cancelled", batch.cancelled()},
+          {"ok", counts.ok},
+          {"failed", counts.failed},
+          {"out", batch.outstanding()},
+          {"retried", batch.retried()},
+          {"age_us", batch.age_us()}};
 }
 
 }  // namespace

@@ -57,7 +57,7 @@ void NoteIfPartial(client::Cluster& cluster, const pb::Order& order) {
     if (!family.ok() || seen.Contains(family->first())) continue;
     seen.Add(family->first());
     RangeSet rest = Subtract(family->batches.at(family->first()).tasks, family->ok);
-    rest = Subtract(std::move(rest), family->unknown);
+    rest = Subtract(std::move(rest), Unite(family->unknown, family->withdrawn));
     for (const auto& [id, each] : family->batches) {
       if (std::ranges::count(order.after(), id) > 0) rest = Subtract(std::move(rest), each.tasks);
     }

@@ -28,7 +28,6 @@
 #include "lib/core/range_algebra.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
-#include "lib/report/shown_counts.h"
 
 namespace fanmill::cli {
 namespace {
@@ -307,21 +306,20 @@ void AskAboutRetries(client::Cluster& cluster, uint32_t batch, Followed& followe
   followed.can_retry = !family->Unmended(undone).empty();
 }
 
-void SayHowToRetry(uint32_t batch, const Followed& followed) {
-  const client::BatchEnd& end = followed.end;
+void SayHowToRetry(uint32_t batch, const BatchCounts& counts, const Followed& followed) {
   const uint32_t earlier = followed.progress.order().after_each();
   if (followed.has_skipped && earlier != 0) {  // `retry` would refuse before that.
     Advise(absl::StrCat("to run the cancelled tasks, retry those of batch ", earlier,
                         " first, then: fanmill retry ", batch));
     return;
   }
-  const char* failed = end.failed == 1 ? "the failed task" : "the failed tasks";
+  const char* failed = counts.failed == 1 ? "the failed task" : "the failed tasks";
   if (IsStage(followed)) {
     Advise(absl::StrCat("this batch is a stage of a pipeline; to run ", failed,
                         " again: fanmill pipeline submit"));
     return;
   }
-  Advise(end.cancelled_tasks == 0
+  Advise(counts.cancelled == 0
              ? absl::StrCat("to run ", failed, " again: fanmill retry ", batch)
              : absl::StrCat("to run ", failed, " and the rest: fanmill retry --cancelled ", batch));
 }
@@ -366,16 +364,17 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
     if (status.ok() && status->phase == pb::DONE) followed->has_skipped = false;
   }
   if (std::max(followed->failed, end.failed) > kFailuresShownMax) {
-    const auto causes = ReadCauses(cluster, batch);
+    const auto causes = ReadCauses(cluster, batch, followed->progress.withdrawn());
     if (causes.has_value()) followed->failures.UseCauses(*causes, output.words());
   }
   return followed;
 }
 
-std::optional<std::vector<FailureCause>> ReadCauses(client::Cluster& cluster, uint32_t batch) {
+std::optional<std::vector<FailureCause>> ReadCauses(client::Cluster& cluster, uint32_t batch,
+                                                    uint64_t withdrawn) {
   const absl::StatusOr<pb::BatchDetails> details =
       client::ReadDetails(cluster, batch, pb::DetailsRequest::FAILURES);
-  return details.ok() ? std::optional(CausesOf(*details)) : std::nullopt;
+  return details.ok() ? std::optional(CausesOf(*details, withdrawn)) : std::nullopt;
 }
 
 void SayOutage(uint32_t batch, const char* server, bool silent) {
@@ -399,9 +398,10 @@ void SaySetAside(const pb::BatchProgress& batch) {
 }
 
 int Conclude(uint32_t batch, const Followed& followed) {
-  client::BatchEnd end = followed.end;
-  end.failed = ShownCountsOf(followed.progress, end.failed).failed;
-  const Problem problem = client::ExplainEnd(batch, end, followed.missing, followed.progress);
+  const client::BatchStatus status = client::StatusAtEnd(followed.end, followed.progress);
+  const BatchCounts counts = status.counts();
+  const Problem problem =
+      client::ExplainEnd(batch, followed.end, followed.missing, followed.progress);
   if (problem.cause == "lost") {
     std::string retry;
     for (const auto& [first, after] : followed.swept.ranges()) {
@@ -414,16 +414,16 @@ int Conclude(uint32_t batch, const Followed& followed) {
                  : problem.advice + retry);
     return kExitUnable;
   }
-  if (end.failed > 0) {
-    const uint64_t all = end.ok + end.failed + end.cancelled_tasks;
-    SayAbout(batch, absl::StrCat(end.failed, " of ", CountText(all, "task"), " failed"));
+  if (counts.failed > 0) {
+    SayAbout(batch,
+             absl::StrCat(counts.failed, " of ", CountText(counts.tasks, "task"), " failed"));
     SayFailures(followed.failures);
-    const uint64_t more = end.failed - std::min(end.failed, followed.failures.shown());
-    if (followed.deleted && more == end.failed) {
+    const uint64_t more = counts.failed - std::min(counts.failed, followed.failures.shown());
+    if (followed.deleted && more == counts.failed) {
       Say("  it is not known which ones, because the results of the batch were deleted");
     } else if (followed.deleted || !HasLastingCluster()) {
       if (more > 0) Say(absl::StrCat("  and ", more, " more"));
-    } else if (more > 0 || end.failed > kFailuresShownMax) {
+    } else if (more > 0 || counts.failed > kFailuresShownMax) {
       Say(absl::StrCat("  ", more > 0 ? absl::StrCat("and ", more, " more; ") : "",
                        "to see all of them: fanmill results ", batch, " --json"));
     }
@@ -431,14 +431,28 @@ int Conclude(uint32_t batch, const Followed& followed) {
   if (const std::string left = followed.failures.LeftText(); !left.empty()) Say(left);
   for (const Problem& hint : followed.hints) Say(hint.text);
   // As in `fanmill run`, only a terminal shows a halt that is a success.
-  const bool is_success = followed.progress.halted().on_ok();
+  const bool is_success = status.verdict() == client::Verdict::kSucceeded;
   if (!problem.cause.empty() && (!is_success || CanRedraw())) Say(problem.text);
   if (is_success) return kExitOk;
   if (!followed.retried.empty()) Say(followed.retried);
-  if (end.failed > 0 && followed.can_retry && std::ranges::none_of(followed.hints, NeedsNewBatch))
-    SayHowToRetry(batch, followed);
-  if (!problem.cause.empty()) return kExitCancelled;
-  return end.failed > 0 ? kExitTaskFailed : kExitOk;
+  if (counts.failed > 0 && followed.can_retry &&
+      std::ranges::none_of(followed.hints, NeedsNewBatch))
+    SayHowToRetry(batch, counts, followed);
+  return ExitCodeOfBatch(status.verdict());
+}
+
+int ExitCodeOfBatch(client::Verdict verdict) {
+  switch (verdict) {
+    case client::Verdict::kUnfinished:
+      return kExitTimedOut;
+    case client::Verdict::kSucceeded:
+      return kExitOk;
+    case client::Verdict::kFailed:
+      return kExitTaskFailed;
+    case client::Verdict::kStopped:
+      return kExitCancelled;
+  }
+  return kExitUnable;
 }
 
 }  // namespace fanmill::cli

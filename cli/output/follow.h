@@ -95,8 +95,9 @@ absl::StatusOr<Followed> FollowResults(client::Cluster& cluster, uint32_t batch,
                                        const Watch& watch);
 
 // Returns the causes of the batch's failures. Returns nothing if the sink is of an older version,
-// or does not reply.
-std::optional<std::vector<FailureCause>> ReadCauses(client::Cluster& cluster, uint32_t batch);
+// or does not reply. `withdrawn` is as in CausesOf.
+std::optional<std::vector<FailureCause>> ReadCauses(client::Cluster& cluster, uint32_t batch,
+                                                    uint64_t withdrawn);
 
 // The failures and the commands that run them again, on stderr.
 void SayFailures(const Failures& failures);
@@ -106,6 +107,7 @@ void SaySetAside(const pb::BatchProgress& batch);
 
 // The exit code of a batch that ended, and the words about it on stderr.
 int Conclude(uint32_t batch, const Followed& followed);
+int ExitCodeOfBatch(client::Verdict verdict);
 
 }  // namespace fanmill::cli
 

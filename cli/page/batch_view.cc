@@ -133,6 +133,7 @@ BatchView::BatchView(const PageFacts& page_facts)
     : facts(page_facts),
       details(facts.details),
       timing(MakeTimingReport(facts.report)),
+      causes(CausesOf(details, facts.report.withdrawn())),
       elapsed_s(facts.resumed ? 0 : InSeconds(timing.elapsed_us)),
       ran_to_end(timing.ended && timing.cancelled == 0 && !facts.report.summary().cancelled()),
       has_every_attempt(elapsed_s > 0 && HasEveryAttempt(details, timing)),
@@ -166,10 +167,9 @@ BatchView::BatchView(const PageFacts& page_facts)
     failed_run_s += InSeconds(worker.failed_run_us()) * timing.cpus;
   }
   failed_run_s = std::min(failed_run_s, InSeconds(timing.run_us));
-  for (const pb::FailureGroup& group : details.failures()) {
-    if (group.status() == pb::CANCELLED) cancelled_singly += group.failed();
+  for (const FailureCause& cause : causes) {
+    if (cause.status == pb::CANCELLED) cancelled_singly += cause.failed;
   }
-  cancelled_singly -= std::min(cancelled_singly, facts.report.withdrawn());  // R234
 }
 
 Html BatchView::WorkerName(uint32_t number) const {

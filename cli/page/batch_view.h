@@ -11,6 +11,7 @@
 #include "cli/page/html.h"
 #include "cli/page/report_page.h"
 #include "lib/core/sketch.h"
+#include "lib/details/causes.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill::page {
@@ -52,6 +53,7 @@ struct BatchView {
   const PageFacts& facts;
   const pb::BatchDetails& details;
   TimingReport timing;
+  std::vector<FailureCause> causes;
   double elapsed_s = 0;             // 0 if it is unknown
   bool ran_to_end = false;          // it has ended, and no task was cancelled
   bool has_every_attempt = false;   // with its slot and its start

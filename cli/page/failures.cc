@@ -88,10 +88,7 @@ Html WorstHost(const BatchView& batch, const std::vector<FailureCause>& causes) 
 }  // namespace
 
 Section FailureSection(const BatchView& batch) {
-  std::vector<FailureCause> causes = CausesOf(batch.details);
-  std::erase_if(causes, [&batch](const FailureCause& cause) {  // These tasks are withdrawn. R234
-    return cause.status == pb::CANCELLED && cause.repeated == 0 && batch.cancelled_singly == 0;
-  });
+  const std::vector<FailureCause>& causes = batch.causes;
   if (causes.empty()) return {};
   uint64_t repeated = 0;
   uint64_t final_causes = 0;

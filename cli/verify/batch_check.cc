@@ -149,35 +149,39 @@ void BatchCheck::CheckReport() {
   }
 }
 
+uint64_t WithdrawnOf(const Evidence& evidence) {
+  if (IsReported(evidence)) return evidence.book->withdrawn;
+  return evidence.manifest == nullptr ? 0 : evidence.manifest->withdrawn.size();
+}
+
 Proof ProofOf(const Evidence& evidence) {
+  pb::BatchSummary totals;
   Proof proof;
   proof.batch = evidence.batch;
   proof.in_manifest = evidence.manifest != nullptr;
   if (proof.in_manifest) {
-    proof.tasks = evidence.manifest->tasks;
+    totals.set_tasks(evidence.manifest->tasks);
     proof.sealed = evidence.manifest->seal_row != 0;
   }
   if (evidence.ledger != nullptr) {
-    proof.ok = evidence.ledger->ok;
-    proof.failed = evidence.ledger->failed;
-    proof.cancelled = evidence.ledger->cancelled_tasks;
+    totals.set_ok(evidence.ledger->ok);
+    totals.set_failed(evidence.ledger->failed);
+    totals.set_cancelled_tasks(evidence.ledger->cancelled_tasks);
     proof.late = evidence.ledger->late;
     proof.closed = evidence.ledger->closed_row != 0;
-    if (proof.closed) proof.tasks = evidence.ledger->tasks;
+    if (proof.closed) totals.set_tasks(evidence.ledger->tasks);
   }
+  proof.counts = CountsOf(totals, WithdrawnOf(evidence));
   return proof;
 }
 
 // What the report says stays.
 Proof ProofOfDropped(const Evidence& evidence) {
-  const pb::BatchSummary& summary = evidence.book->summary;
   Proof proof;
   proof.batch = evidence.batch;
   proof.in_manifest = evidence.manifest != nullptr;
-  proof.ok = summary.ok();
-  proof.failed = summary.failed();
-  proof.cancelled = summary.cancelled_tasks();
-  proof.tasks = proof.ok + proof.failed + proof.cancelled;
+  proof.counts = CountsOf(evidence.book->summary, WithdrawnOf(evidence));
+  proof.counts.tasks = proof.counts.finished() + proof.counts.cancelled;
   return proof;
 }
 

@@ -10,6 +10,7 @@
 #include "cli/verify/findings.h"
 #include "cli/verify/ledger_check.h"
 #include "cli/verify/manifest_check.h"
+#include "lib/report/batch_counts.h"
 
 namespace fanmill::verify {
 
@@ -34,10 +35,7 @@ enum class Verdict {
 struct Proof {
   uint32_t batch = 0;
   Verdict verdict = Verdict::kWrong;
-  uint64_t tasks = 0;
-  uint64_t ok = 0;
-  uint64_t failed = 0;
-  uint64_t cancelled = 0;
+  BatchCounts counts;
   uint64_t late = 0;
   bool sealed = false;
   bool in_manifest = false;  // else what was appended can no longer be compared

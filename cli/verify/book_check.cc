@@ -57,6 +57,7 @@ void BookCheck::Report(const Row& row, Findings& findings) {
     batch.report_row = row.sequence;
     batch.phase = report.phase();
     if (!wanted_.Has(row.batch)) return;
+    batch.withdrawn = report.withdrawn();
     batch.summary.set_tasks(report.summary().tasks());
     batch.summary.set_ok(report.summary().ok());
     batch.summary.set_failed(report.summary().failed());

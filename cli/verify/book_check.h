@@ -18,6 +18,7 @@ struct BookBatch {
   uint64_t report_row = 0;  // of the first report; 0: the book knows of no end
   pb::BatchPhase phase = pb::FORMING;
   pb::BatchSummary summary;  // of that report
+  uint64_t withdrawn = 0;
 };
 
 class BookCheck {

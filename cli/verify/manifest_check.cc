@@ -1,8 +1,11 @@
 #include "cli/verify/manifest_check.h"
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
+#include "lib/core/range_algebra.h"
 #include "lib/core/range_set.h"
 #include "lib/core/validate.h"
 
@@ -111,11 +114,16 @@ void ManifestCheck::Append(const Row& row, ManifestBatch& batch, Findings& findi
 }
 
 // R154, R155, R156
-void ManifestCheck::Steer(const Row& row, const ManifestBatch& batch, Findings& findings) const {
+void ManifestCheck::Steer(const Row& row, ManifestBatch& batch, Findings& findings) const {
   if (batch.closed_row != 0) {
     return findings.Add(
         Rule::kAfterClosed, File::kManifest, row,
         absl::StrCat("this row steers the batch after row ", batch.closed_row, " closed it"));
+  }
+  if (record_.steered().action() == pb::SteerBatch::WITHDRAW_TASKS) {
+    RangeSet tasks;
+    RangeSet::Unpack(record_.steered().tasks(), kTasksPerBatchMax, &tasks);
+    batch.withdrawn = Unite(std::move(batch.withdrawn), tasks);
   }
   if (batch.drops_values || RangeSet::IsValid(record_.steered().tasks(), batch.tasks)) return;
   findings.Add(Rule::kStray, File::kManifest, row,

@@ -10,6 +10,7 @@
 
 #include "cli/verify/findings.h"
 #include "cli/verify/row.h"
+#include "lib/core/range_set.h"
 #include "proto/records.pb.h"
 
 namespace fanmill::verify {
@@ -22,6 +23,7 @@ struct ManifestBatch {
   uint64_t closed_row = 0;    // 0: not closed
   bool drops_values = false;  // Appends may be missing, except for the last one. R203
   pb::BatchClosed closed;
+  RangeSet withdrawn;  // R204
 };
 
 class ManifestCheck {
@@ -42,7 +44,7 @@ class ManifestCheck {
 
   void Apply(const Row& row, Findings& findings);
   void Append(const Row& row, ManifestBatch& batch, Findings& findings) const;
-  void Steer(const Row& row, const ManifestBatch& batch, Findings& findings) const;
+  void Steer(const Row& row, ManifestBatch& batch, Findings& findings) const;
   void Seal(const Row& row, ManifestBatch& batch, Findings& findings) const;
 
   const Wanted& wanted_;

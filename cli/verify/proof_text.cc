@@ -14,12 +14,17 @@ using Json = nlohmann::ordered_json;
 constexpr const char* kSchema = "fanmill.verify/1";
 
 std::string Ends(const Proof& proof) {
-  return absl::StrCat(proof.ok, " ok, ", proof.failed, " failed, ", proof.cancelled, " cancelled");
+  return absl::StrCat(proof.counts.ok, " ok, ", proof.counts.failed, " failed, ",
+                      proof.counts.cancelled, " cancelled");
 }
 
 std::string Proven(const Proof& proof) {
-  std::string text = absl::StrCat("proven: ", CountText(proof.tasks, "task"),
+  std::string text = absl::StrCat("proven: ", CountText(proof.counts.tasks, "task"),
                                   ", each with exactly one outcome (", Ends(proof), ")");
+  if (proof.counts.withdrawn > 0) {
+    absl::StrAppend(&text, "; the submitter withdrew ",
+                    CountText(proof.counts.withdrawn, "more task"));
+  }
   if (proof.late > 0) {
     absl::StrAppend(&text, "; ", proof.late,
                     proof.late == 1 ? " late result was" : " late results were", " ignored");
@@ -35,9 +40,9 @@ std::string NotEnded(const Proof& proof) {
     return absl::StrCat("closed (", Ends(proof), "), but book.db has no report of it yet; ",
                         "no problems so far");
   }
-  return absl::StrCat("not ended yet: ", CountText(proof.tasks, "task"),
-                      proof.sealed ? "" : " (more may follow)", ", ", proof.ok, " ok, ",
-                      proof.failed, " failed; no problems so far");
+  return absl::StrCat("not ended yet: ", CountText(proof.counts.tasks, "task"),
+                      proof.sealed ? "" : " (more may follow)", ", ", proof.counts.ok, " ok, ",
+                      proof.counts.failed, " failed; no problems so far");
 }
 
 std::string Line(const Proof& proof, uint64_t findings) {
@@ -52,7 +57,7 @@ std::string Line(const Proof& proof, uint64_t findings) {
           "space, or fanmill prune); book.db reports ", Ends(proof));
     case Verdict::kWrong:
       return absl::StrCat("WRONG: ", CountText(findings, "problem"), " (",
-                          CountText(proof.tasks, "task"), ", ", Ends(proof), ")");
+                          CountText(proof.counts.tasks, "task"), ", ", Ends(proof), ")");
   }
   return "";
 }
@@ -107,13 +112,14 @@ std::string ToJson(const Proofs& proofs) {
   for (const Proof& proof : proofs.batches) {
     json["batches"].push_back({{"batch", proof.batch},
                                {"verdict", VerdictName(proof.verdict)},
-                               {"tasks", proof.tasks},
-                               {"ok", proof.ok},
-                               {"failed", proof.failed},
-                               {"cancelled", proof.cancelled},
+                               {"tasks", proof.counts.tasks},
+                               {"ok", proof.counts.ok},
+                               {"failed", proof.counts.failed},
+                               {"cancelled", proof.counts.cancelled},
                                {"late", proof.late},
                                {"in_manifest", proof.in_manifest},
                                {"findings", proofs.findings.CountOf(proof.batch)}});
+    if (proof.counts.withdrawn > 0) json["batches"].back()["withdrawn"] = proof.counts.withdrawn;
   }
   for (const Finding& finding : proofs.findings.shown()) {
     json["findings"].push_back(FindingJson(finding));

@@ -13,7 +13,6 @@
 #include "lib/command/values.h"
 #include "lib/core/names.h"
 #include "lib/os/clock.h"
-#include "lib/report/shown_counts.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill::client {
@@ -144,10 +143,10 @@ api::BatchProgress BatchSession::Progress() {
                 absl::StrCat("batch ", id_, " has ended (", std::string(PhaseName(phase)),
                              "), and the controller no longer has its counts"));
   }
-  const ShownCounts shown = ShownCountsOf(batch);
-  return {shown.tasks,           batch.ok(),      shown.failed,          batch.cancelled_tasks(),
-          IsEnd(phase),          batch.waiting(), batch.cancel_reason(), batch.blocked(),
-          batch.memory_retries()};
+  const BatchCounts counts = CountsOf(batch);
+  return {counts.tasks,          counts.ok,       counts.failed,
+          counts.cancelled,      IsEnd(phase),    batch.waiting(),
+          batch.cancel_reason(), batch.blocked(), batch.memory_retries()};
 }
 
 api::BatchReport BatchSession::Report() {

@@ -1,6 +1,7 @@
 #include "lib/client/batch_end.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"
@@ -23,8 +24,18 @@ std::string CancelText(const pb::BatchProgress& progress, const std::string& whe
                       when, why.empty() ? "" : ", because ", Printable(why, kWhyBytesMax));
 }
 
+BatchStatus StatusAtEnd(const BatchEnd& end, pb::BatchProgress progress) {
+  progress.set_tasks(end.ok + end.failed + end.cancelled_tasks);
+  progress.set_ok(end.ok);
+  progress.set_failed(end.failed);
+  progress.set_cancelled_tasks(end.cancelled_tasks);
+  const pb::BatchPhase phase = CountsOf(progress).failed > 0 ? pb::BATCH_FAILED : pb::DONE;
+  return {std::move(progress), end.cancelled ? pb::BATCH_CANCELLED : phase};
+}
+
 Problem ExplainEnd(uint32_t batch, const BatchEnd& end, uint64_t missing,
                    const pb::BatchProgress& progress) {
+  const BatchCounts counts = StatusAtEnd(end, progress).counts();
   if (const uint64_t lost = missing + (end.cancelled ? 0 : end.cancelled_tasks); lost > 0) {
     if (end.has_gaps) {
       return {"lost",
@@ -36,17 +47,17 @@ Problem ExplainEnd(uint32_t batch, const BatchEnd& end, uint64_t missing,
     }
     return {"lost",
             absl::StrCat("batch ", batch, " has ended, but the results of ", lost, " of its ",
-                         CountText(end.ok + end.failed + end.cancelled_tasks, "task"),
+                         CountText(counts.tasks, "task"),
                          " are lost: data on the sink's disk is damaged (see the sink's log)"),
             "run those tasks again, or restore the sink's state from a backup"};
   }
   if (!end.cancelled && !progress.has_halted()) return {};
   const std::string ended = progress.has_halted()
-                                ? absl::StrCat(end.ok, " ok, ", end.failed, " failed")
-                                : CountText(end.ok, "task") + " done";
+                                ? absl::StrCat(counts.ok, " ok, ", counts.failed, " failed")
+                                : CountText(counts.ok, "task") + " done";
   return {progress.has_halted() ? "halted" : "cancelled",
           absl::StrCat("batch ", batch, " ", CancelText(progress), ": ", ended, ", ",
-                       end.cancelled_tasks, " not done")};
+                       counts.cancelled, " not done")};
 }
 
 }  // namespace fanmill::client

@@ -4,11 +4,14 @@
 
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
+#include "lib/client/details_reader.h"
 #include "lib/client/result_reader.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/limits.h"
 #include "lib/core/range_algebra.h"
+#include "lib/core/status_macros.h"
 #include "lib/core/task_numbers.h"
+#include "lib/details/causes.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -63,6 +66,21 @@ absl::Status AddRetries(Cluster& cluster, std::map<uint32_t, BatchStatus>& famil
   return absl::OkStatus();
 }
 
+// Returns the positions of the withdrawn tasks, or none if they are unknown. The servers report
+// only their number, so the causes have to name all other failed tasks. R234
+absl::StatusOr<RangeSet> ReadWithdrawn(Cluster& cluster, const BatchStatus& status,
+                                       const TaskEnds& ends) {
+  if (status.phase == pb::DONE) return ends.failed;
+  if (status.progress.withdrawn() == 0 || ends.failed.empty()) return RangeSet();
+  ASSIGN_OR_RETURN(const pb::BatchDetails details,
+                   ReadDetails(cluster, status.progress.batch(), pb::DetailsRequest::FAILURES));
+  RangeSet rest = ends.failed;
+  for (const FailureCause& cause : CausesOf(details, status.progress.withdrawn())) {
+    for (const uint64_t task : cause.tasks) rest.Remove(task);
+  }
+  return rest.size() <= status.progress.withdrawn() ? rest : RangeSet();
+}
+
 absl::StatusOr<Relative> ReadRelative(Cluster& cluster, const BatchStatus& status) {
   const pb::BatchProgress& progress = status.progress;
   const bool needs_spec = progress.retry_of() != 0 || !status.ended();
@@ -81,8 +99,11 @@ absl::StatusOr<Relative> ReadRelative(Cluster& cluster, const BatchStatus& statu
   RangeSet::Unpack(spec->numbers(), kTasksPerBatchMax + 1, &relative.tasks);
   if (relative.tasks.empty()) relative.tasks.Add(1, size + 1);
   const TaskNumbers numbers(spec->numbers());
-  relative.ok = status.phase == pb::DONE ? relative.tasks : numbers.NumbersOf(ends.ok);
+  ASSIGN_OR_RETURN(const RangeSet withdrawn, ReadWithdrawn(cluster, status, ends));
+  relative.withdrawn = numbers.NumbersOf(withdrawn);
   relative.failed = numbers.NumbersOf(ends.failed);
+  relative.ok = status.phase == pb::DONE ? Subtract(relative.tasks, relative.withdrawn)
+                                         : numbers.NumbersOf(ends.ok);
   relative.is_deleted = !read.ok() && status.ended() && status.phase != pb::DONE;
   if (!status.ended() && !status.is_cancelled() && !progress.has_halted() && !ends.end) {
     relative.open = Subtract(Subtract(relative.tasks, relative.ok), relative.failed);
@@ -99,6 +120,7 @@ Family::Family(std::map<uint32_t, Relative> relatives) : batches(std::move(relat
     if (each.status.is_cancelled() && !progress.started() && lacks_success) continue;
     ok = Unite(Subtract(std::move(ok), each.tasks), each.ok);
     open = Unite(std::move(open), each.open);
+    withdrawn = Unite(Subtract(std::move(withdrawn), each.tasks), each.withdrawn);
     unknown = Subtract(std::move(unknown), each.tasks);
     if (!each.is_deleted || lacks_success) continue;
     const RangeSet& doubtful = each.tasks.empty() ? batches.at(first()).tasks : each.tasks;
@@ -109,7 +131,7 @@ Family::Family(std::map<uint32_t, Relative> relatives) : batches(std::move(relat
 }
 
 RangeSet Family::Unmended(RangeSet tasks) const {
-  return Subtract(Subtract(std::move(tasks), ok), open);
+  return Subtract(Subtract(Subtract(std::move(tasks), ok), open), withdrawn);
 }
 
 absl::StatusOr<std::map<uint32_t, BatchStatus>> ListFamily(Cluster& cluster, uint32_t batch) {

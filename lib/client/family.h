@@ -20,6 +20,7 @@ struct Relative {
   RangeSet tasks = {};  // all numbers, while a first batch may still grow
   RangeSet ok = {};
   RangeSet failed = {};
+  RangeSet withdrawn = {};  // the part of `failed` that is no failure. R234
   RangeSet open = {};       // These may still succeed in this batch.
   bool is_deleted = false;  // Its ends are unknown. `tasks` is empty if these are unknown too.
   bool halts_on_ok = false;
@@ -27,16 +28,17 @@ struct Relative {
 
 struct Family {
   // The newest batch that has a task decides whether it is `ok`, because each run may rewrite the
-  // task's files. A task in none of the three sets needs a retry.
+  // task's files. A task in none of the four sets needs a retry.
   explicit Family(std::map<uint32_t, Relative> relatives);
 
   uint32_t first() const { return batches.begin()->first; }
-  // Returns those of the tasks that have not succeeded, and that no batch will run.
+  // Returns those of the tasks that still need a run, and that no batch will run.
   RangeSet Unmended(RangeSet tasks) const;
 
   std::map<uint32_t, Relative> batches;
   RangeSet ok;
   RangeSet open;
+  RangeSet withdrawn;
   RangeSet unknown;  // because results were deleted
 };
 

@@ -32,9 +32,9 @@ absl::Status ShutDownMeanwhile(uint32_t batch, const std::optional<BatchStatus>&
         absl::StrCat("the cluster was shut down before it reported whether batch ", batch,
                      " had ended. To find out, ", go_on));
   }
-  const std::string tasks =
-      absl::StrCat(last->progress.ok(), " of ", CountText(last->progress.tasks(), "task"),
-                   " succeeded, ", last->progress.failed(), " failed");
+  const BatchCounts counts = last->counts();
+  const std::string tasks = absl::StrCat(counts.ok, " of ", CountText(counts.tasks, "task"),
+                                         " succeeded, ", counts.failed, " failed");
   const std::string phase(PhaseName(last->phase));
   if (last->ended()) {
     return absl::FailedPreconditionError(absl::StrCat(

@@ -29,6 +29,13 @@ std::string Obstacle(const pb::CommandReply& status, const pb::Member& worker, p
 
 }  // namespace
 
+Verdict BatchStatus::verdict() const {
+  if (!ended()) return Verdict::kUnfinished;
+  if (progress.halted().on_ok()) return Verdict::kSucceeded;
+  if (progress.has_halted() || is_cancelled()) return Verdict::kStopped;
+  return has_failures() ? Verdict::kFailed : Verdict::kSucceeded;
+}
+
 std::vector<BatchStatus> BatchesOf(const pb::CommandReply& reply) {
   std::vector<BatchStatus> batches;
   std::map<uint32_t, pb::BatchPhase> phases;

@@ -11,6 +11,7 @@
 #include "lib/client/problem.h"
 #include "lib/core/instant.h"
 #include "lib/core/names.h"
+#include "lib/report/batch_counts.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill {
@@ -21,12 +22,23 @@ namespace fanmill::client {
 
 using Members = google::protobuf::RepeatedPtrField<pb::Member>;
 
+enum class Verdict {
+  kUnfinished,
+  kSucceeded,  // No task has failed, or --halt has stopped the batch for its successes.
+  kFailed,
+  kStopped,  // The batch was cancelled, or --halt has stopped it for its failures.
+};
+
 struct BatchStatus {
-  pb::BatchProgress progress;
+  pb::BatchProgress progress;  // Views show counts(), not the counts of this message.
   pb::BatchPhase phase = pb::FORMING;
 
   bool ended() const { return IsEnd(phase); }
   bool is_cancelled() const { return phase == pb::DRAINING || phase == pb::BATCH_CANCELLED; }
+  // All counts are 0 if the controller has kept only the phase. R159
+  BatchCounts counts() const { return CountsOf(progress); }
+  bool has_failures() const { return phase == pb::BATCH_FAILED || counts().failed > 0; }
+  Verdict verdict() const;
 };
 
 std::vector<BatchStatus> BatchesOf(const pb::CommandReply& reply);

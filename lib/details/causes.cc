@@ -62,6 +62,18 @@ void AddToCause(const pb::FailureGroup& group, FailureCause& cause) {
   }
 }
 
+// The sink has one group for withdrawn tasks and those that a user has cancelled, so the rest of
+// that group has no known numbers.
+void DropWithdrawn(uint64_t withdrawn, std::vector<FailureCause>& causes) {
+  const auto cause = std::ranges::find_if(causes, [](const FailureCause& each) {
+    return each.status == pb::CANCELLED && each.line.empty();
+  });
+  if (withdrawn == 0 || cause == causes.end()) return;
+  cause->failed -= std::min(cause->failed, withdrawn);
+  cause->tasks.clear();
+  if (cause->failed == 0 && cause->repeated == 0) causes.erase(cause);
+}
+
 template <class Counted>
 void SortByFailures(std::vector<Counted>& list) {
   std::ranges::stable_sort(list, std::ranges::greater(), [](const Counted& counted) {
@@ -79,7 +91,7 @@ ItemLabels FailureCause::Items() const {
 
 // A value can equal another word of the line by chance, as the 1 in "line 1". That task then has a
 // group of its own, which a more general or a larger group covers.
-std::vector<FailureCause> CausesOf(const pb::BatchDetails& details) {
+std::vector<FailureCause> CausesOf(const pb::BatchDetails& details, uint64_t withdrawn) {
   std::vector<ParsedGroup> groups;
   for (const pb::FailureGroup& group : details.failures()) {
     if (groups.size() < kFailureGroupsMax) groups.push_back({&group, LinePattern(group.line())});
@@ -98,6 +110,7 @@ std::vector<FailureCause> CausesOf(const pb::BatchDetails& details) {
     }
     AddToCause(*parsed.group, causes[index]);
   }
+  DropWithdrawn(withdrawn, causes);
   for (FailureCause& cause : causes) SortByFailures(cause.hosts);
   SortByFailures(causes);
   return causes;

@@ -43,8 +43,9 @@ struct FailureCause {
 };
 
 // Returns the causes, the one with the most failed tasks first. Causes whose attempts were all
-// repeated (`failed` is 0) come last. Accepts any input, and details of any extent.
-std::vector<FailureCause> CausesOf(const pb::BatchDetails& details);
+// repeated (`failed` is 0) come last. Accepts any input, and details of any extent. It leaves
+// out up to `withdrawn` cancelled tasks; a view passes the number from its batch's progress. R234
+std::vector<FailureCause> CausesOf(const pb::BatchDetails& details, uint64_t withdrawn = 0);
 
 // Returns FailureCause::why. `status`: as StatusName returns it. `guesses`: it names a lack of
 // memory as the likely cause of SIGKILL.

@@ -10,6 +10,7 @@
 #include "lib/core/names.h"
 #include "lib/core/needs.h"
 #include "lib/core/sketch.h"
+#include "lib/report/batch_counts.h"
 
 namespace fanmill {
 namespace {
@@ -274,13 +275,11 @@ TimingReport MakeTimingReport(const pb::BatchReport& report) {
   timing.ended = summary.closed();
   timing.complete = report.complete();
   timing.missing.assign(report.missing().begin(), report.missing().end());
-  timing.ok = summary.ok();
-  timing.failed = summary.failed();
-  timing.cancelled = summary.cancelled_tasks();
-  timing.tasks = std::max(summary.tasks(), timing.ok + timing.failed + timing.cancelled);
-  const uint64_t withdrawn = std::min(report.withdrawn(), timing.failed);  // R234
-  timing.failed -= withdrawn;
-  timing.tasks -= withdrawn;
+  const BatchCounts counts = CountsOf(report);
+  timing.tasks = counts.tasks;
+  timing.ok = counts.ok;
+  timing.failed = counts.failed;
+  timing.cancelled = counts.cancelled;
   timing.late = summary.late();
   timing.elapsed_us = summary.elapsed_us();
   if (report.expected_us() != 0) timing.expected_us = report.expected_us();

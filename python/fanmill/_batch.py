@@ -38,6 +38,7 @@ class Report:
     idle_time: dict[str, float] = dataclasses.field(default_factory=dict)
     scarce: str = ""  # the resource that the workers lacked for most of the time "unfit"
     expected: float | None = None  # the sum of the run times that the option `expect` declared
+    withdrawn: int = 0  # the tasks that an Executor has taken back; no other count has them
 
 
 class Batch:
@@ -111,13 +112,14 @@ class Batch:
                 for cause in ("limited", "unfit", "reserved", "blocked")}
         _, scarce = max(((each.unfit_us, each.scarce) for each in accounts), default=(0, ""))
         used = summary.run_us * max(1, report.needs.cpus)
+        withdrawn = min(report.withdrawn, summary.failed)  # R234
         return Report(pb.BatchPhase.Name(report.phase).removeprefix("BATCH_").lower(), summary.ok,
-                      max(0, summary.failed - report.withdrawn),  # R234
+                      summary.failed - withdrawn,
                       summary.cancelled_tasks, summary.elapsed_us / 1e6, summary.run_us / 1e6,
                       used / capacity if report.complete and capacity else None, workers,
                       printable(report.halted.why), printable(report.cancel_reason),
                       report.memory_retries, idle, printable(scarce),
-                      report.expected_us / 1e6 or None)
+                      report.expected_us / 1e6 or None, withdrawn)
 
     def start(self) -> None:
         """Starts a batch that was submitted with `hold`."""

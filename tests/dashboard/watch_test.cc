@@ -327,6 +327,26 @@ TEST(Watch, ShowsTheTasksThatAfterEachHasCancelledAsOneGroupWithoutAttempts) {  
   EXPECT_EQ(MetricsText(watch.view()).find("cause="), std::string::npos);
 }
 
+TEST(Watch, ShowsTheCancelledTasksOfAToolOnlyWhenItKnowsTheWithdrawnOnes) {  // R234
+  Sample sample = Steady().At(1);
+  pb::BatchProgress& progress = *StatusOf(sample).mutable_batches(0);
+  progress.set_handler("tool");
+  sample.details[1].mutable_summary()->set_failed(5);
+  pb::FailureGroup& group = *sample.details[1].add_failures();
+  group.set_status(pb::CANCELLED);
+  group.set_failed(5);
+  Watch watch;
+  watch.Add(sample);
+  EXPECT_EQ(StateOf(watch)["batches"][0]["failed"], 0);
+  EXPECT_EQ(StateOf(watch)["failed_attempts"], 0);
+  progress.set_failed(5);
+  progress.set_withdrawn(4);
+  sample.at += 1;
+  watch.Add(sample);
+  EXPECT_EQ(StateOf(watch)["batches"][0]["failed"], 1);
+  EXPECT_EQ(StateOf(watch)["failed_attempts"], 1);
+}
+
 TEST(Watch, EscapesUserTextAndKeepsOutputOutOfTheMetrics) {
   Sample sample = Steady().At(1);
   StatusOf(sample).mutable_batches(0)->set_name("a\"b\\c\nd");

@@ -39,6 +39,19 @@ class Causes : public testing::Test {
   FailureGroups groups_;
 };
 
+TEST_F(Causes, LeaveOutWithdrawnTasks) {  // R234
+  Fail(0, 1, "alas");
+  for (const uint64_t task : {1, 2, 3})
+    groups_.AddTask(groups_.GroupOf(pb::CANCELLED, 0, ""), task, 0);
+  EXPECT_THAT(CausesOf(Details(), 0).at(0).tasks, ElementsAre(1, 2, 3));
+  EXPECT_EQ(CausesOf(Details(), 1).at(0).failed, 2u);
+  EXPECT_THAT(CausesOf(Details(), 1).at(0).tasks, ElementsAre());
+  for (const uint64_t withdrawn : {3, 4}) {
+    EXPECT_THAT(CausesOf(Details(), withdrawn),
+                ElementsAre(testing::Field(&FailureCause::line, "alas")));
+  }
+}
+
 TEST_F(Causes, TwoThousandFailuresForThreeCausesAreThreeLines) {
   for (uint64_t task = 0; task < 2000; ++task) {
     const std::string value = std::to_string(task);
