@@ -39,13 +39,14 @@ constexpr char kAboutSubmit[] =
     "in COMMAND, or is added at its end. Several ::: give every combination, and :::+ pairs its "
     "values with those of the list before. Options for Fanmill come before COMMAND.";
 
+// -h lists the first options of these examples.
 constexpr char kSubmitExamples[] =
     "  seq 100 | fanmill submit --wait echo task {}\n"
-    "  fanmill submit --array 1-1000 --retries 2 --timeout 10m ./simulate {}\n"
-    "  fanmill submit --expect {cost} --csv --header -a runs.csv ./job {name}\n"
     "  fanmill submit --wait --shell 'sort {} | uniq -c' ::: /etc/*.conf\n"
     "  fanmill submit --wait --send {} --return {.}.out ./count.sh {} ::: *.txt\n"
-    "  fanmill submit --cpus 4 --memory 8G,32G --need gpu -a rates ./train {}\n"
+    "  fanmill submit --cpus 4 --memory 8G,32G --retries 2 -a rates ./train {}\n"
+    "  fanmill submit --array 1-1000 --need gpu --timeout 10m ./simulate {}\n"
+    "  fanmill submit --expect {cost} --csv --header -a runs.csv ./job {name}\n"
     "  fanmill submit --after-each last -a rates ./evaluate {}\n"
     "  batch=$(fanmill submit --hold -a jobs.txt ./job {})\n"
     "  fanmill start $batch; fanmill wait $batch; fanmill report $batch";

@@ -32,7 +32,7 @@ namespace fanmill::pipeline {
 namespace {
 
 constexpr char kAboutPipeline[] =
-    "Run stages that pass files to each other.\n\n"
+    "Run stages that pass files to each other, here or on a cluster.\n\n"
     "FILE lists the stages in TOML, or single tasks if its name ends in .jsonl. A task starts when "
     "its inputs exist, and a second run repeats only what has changed. To resume a run, type the "
     "same command again.";

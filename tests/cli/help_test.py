@@ -176,7 +176,8 @@ class HelpTest(unittest.TestCase):
 
     def test_the_short_help_has_the_main_options(self):
         for command, main in (("run", {"--slots", "--keep-order", "--shell", "--retries"}),
-                              ("submit", {"--wait", "--retries", "--expect"}),
+                              ("submit", {"--wait", "--shell", "--send", "--return", "--cpus",
+                                          "--memory", "--retries"}),
                               ("up", {"--workers", "--slots", "--hosts"}),
                               ("down", {"--now", "--ssh", "--state"})):
             found = map(OPTION.match, text_of("-h", "fanmill", command).splitlines())
