@@ -1,22 +1,21 @@
 #include "cli/base/input_files.h"
 
-#include <fnmatch.h>
+#include <unistd.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
-#include "lib/os/process.h"
+#include "lib/remote/pattern_walk.h"
 #include "lib/transfer/listing.h"
 
 namespace fanmill::cli {
 namespace {
 
-using Found = ObjectIndex::Entry;
 using Paths = std::vector<std::string>;
 
 constexpr char kRemoteForm[] = "give its folder a name, as in --remote in=s3://BUCKET/PREFIX ";
@@ -26,105 +25,73 @@ bool IsRemotePath(const pb::Spec& spec, std::string_view path) {
          RemoteFolderOf(spec.files().remote(), CleanPath(path).value_or("")) != nullptr;
 }
 
-absl::Status AboutPath(const char* start, const std::string& path, const absl::Status& why) {
-  if (!absl::IsInvalidArgument(why)) return AsWrongUsage(why);
-  return absl::InvalidArgumentError(absl::StrCat(start, PathText(path), ": ", why.message()));
+FileSource SourceOfInputs(const pb::Spec& spec) {
+  if (!spec.files().has_remote()) return FileSource(spec.cwd());
+  return FileSource(spec.cwd(), &IndexOfObjects(spec.files().remote()), WatchRemoteWork);
 }
 
-absl::StatusOr<Found> FindNamedObject(ObjectIndex& index, const std::string& path,
-                                      const TransferWatch& watch) {
-  absl::StatusOr<Found> found = index.Find(path, watch);
-  if (!found.ok() || found->kind != Found::Kind::kMissing) return found;
-  const std::string url = UrlOf(*RemoteFolderOf(index.store().remotes(), path), path);
+template <typename Globs>
+std::vector<PathPattern> PatternsOfExclude(const Globs& globs) {
+  std::vector<PathPattern> patterns;
+  patterns.reserve(globs.size());
+  for (const std::string& glob : globs) patterns.push_back(PathPattern::OfExclude(glob));
+  return patterns;
+}
+
+absl::Status AboutWalk(const char* start, const absl::Status& why) {
+  if (!absl::IsInvalidArgument(why)) return AsWrongUsage(why);
+  return absl::InvalidArgumentError(absl::StrCat(start, why.message()));
+}
+
+// Returns the object at the path, or the folder with its contents.
+absl::StatusOr<WalkResult> WalkSentObjects(const pb::Spec& spec, const FileSource& source,
+                                           const std::string& path) {
+  const std::vector<PathPattern> excluded = PatternsOfExclude(spec.files().excluded());
+  absl::StatusOr<WalkResult> found = WalkPattern(source, {WithEscapes(path), kSendObjectRules},
+                                                 {.takes_contents = true, .excluded = excluded});
+  if (!found.ok()) return AboutWalk("cannot send ", found.status());
+  if (!found->matches.empty()) return found;
+  const std::string url = UrlOf(*RemoteFolderOf(spec.files().remote(), path), path);
   return absl::InvalidArgumentError(absl::StrCat(
-      PathText(url), " does not exist",
+      "cannot send ", PathText(path), ": ", PathText(url), " does not exist",
       HasWildcard(path) ? "; --send takes no wildcards, so name the folder, or use --each" : ""));
 }
 
-absl::Status AddObjects(const pb::Spec& spec, ObjectIndex& index, const std::string& named,
-                        const TransferWatch& watch, std::map<std::string, pb::FileEntry>& files) {
-  std::vector<PathPattern> excluded = {PathPattern::OfExclude(".git")};
-  for (const std::string& glob : spec.files().excluded())
-    excluded.push_back(PathPattern::OfExclude(glob));
-  for (Paths rest = {named}; !rest.empty() && files.size() <= kFilesPerListMax;) {
-    const std::string path = std::move(rest.back());
-    rest.pop_back();
-    const absl::StatusOr<Found> found = FindNamedObject(index, path, watch);
-    if (!found.ok()) return AboutPath("cannot send ", path, found.status());
-    const bool is_folder = found->kind == Found::Kind::kFolder;
-    if (path != named && std::ranges::any_of(excluded, [&](const PathPattern& glob) {
-          return glob.Excludes(path, is_folder);
-        }))
-      continue;
-    if (!found->fault.ok()) return AboutPath("cannot send ", path, found->fault);
-    if (!is_folder) {
-      index.store().AwaitSettled(path, found->time_s);
-      files[path] = EntryOfObject(path, found->size, found->time_s);
-      continue;
-    }
-    const absl::StatusOr<Paths> names = index.NamesIn(path, watch);
-    if (!names.ok()) return AboutPath("cannot send ", path, names.status());
-    for (const std::string& name : *names) rest.push_back(JoinPath(path, name));
-  }
-  if (files.size() <= kFilesPerListMax) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("cannot send more than ", kFilesPerListMax,
-                                                 " files (reached in ", PathText(named),
-                                                 "); leave some out with --exclude"));
+std::string FirstPathText(const std::string& first, size_t count) {
+  return PathText(first) + (count > 1 ? absl::StrCat(" (and ", count - 1, " more)") : "");
 }
 
-absl::StatusOr<Found> FindInput(const pb::Spec& spec, const std::string& path) {
-  if (IsRemotePath(spec, path))
-    return IndexOfObjects(spec.files().remote())
-        .Find(CleanPath(path).value_or(""), WatchRemoteWork);
-  const Stamp stamp = Stamp::Of(std::filesystem::path(spec.cwd()) / path);
-  return Found{S_ISDIR(stamp.mode)   ? Found::Kind::kFolder
-               : S_ISREG(stamp.mode) ? Found::Kind::kFile
-                                     : Found::Kind::kMissing,
-               stamp.size};
+// A device or a FIFO can never stand for a folder, but a broken link can.
+void PrintSkippedByEach(WalkResult& found, bool wants_folders) {
+  if (!found.unfollowed.empty()) {
+    Say(absl::StrCat("--each skips the contents of the linked folder ",
+                     FirstPathText(*found.unfollowed.begin(), found.unfollowed.size()),
+                     ", because ** follows no link; match the link with * or by its name"));
+  }
+  std::erase_if(found.unusable, [&](const auto& each) {
+    return wants_folders && !each.second.is_link && each.second.fault.ok();
+  });
+  if (found.unusable.empty()) return;
+  const auto& [path, facts] = *found.unusable.begin();
+  Say(absl::StrCat("--each skips ", FirstPathText(path, found.unusable.size()), ": ",
+                   !facts.fault.ok() ? facts.fault.message()
+                   : facts.is_link   ? "it is a link to a missing or special file"
+                                     : "it is a device, a FIFO or a socket"));
 }
 
-// A local folder leaves the remote ones out. With `is_deep`, it follows no link, which might form a
-// loop.
-absl::StatusOr<Paths> NamesInFolder(const pb::Spec& spec, const std::string& path, bool is_deep) {
-  if (IsRemotePath(spec, path)) {
-    const absl::StatusOr<Found> found = FindInput(spec, path);
-    if (found.ok() && found->kind == Found::Kind::kFile) return Paths();
-    return found.ok() ? IndexOfObjects(spec.files().remote()).NamesIn(path, WatchRemoteWork)
-                      : found.status();
-  }
-  Paths names;
-  std::error_code error;
-  for (std::filesystem::directory_iterator next(std::filesystem::path(spec.cwd()) / path, error),
-       end;
-       !error && next != end; next.increment(error)) {
-    std::error_code unknown;
-    const std::string name = next->path().filename();
-    if (!IsRemotePath(spec, JoinPath(path, name)) && !(is_deep && next->is_symlink(unknown)))
-      names.push_back(name);
-  }
-  if (!error || error.value() == ENOENT || error.value() == ENOTDIR) return names;
-  return absl::InvalidArgumentError(ErrorText(error.value()));
-}
-
-// Returns the paths that the next part of a glob leads to.
-absl::StatusOr<std::set<std::string>> FollowPart(const pb::Spec& spec,
-                                                 const std::set<std::string>& paths,
-                                                 const std::string& part) {
-  const bool is_deep = part == "**";
-  std::set<std::string> next = is_deep ? paths : std::set<std::string>();
-  for (Paths rest(paths.begin(), paths.end()); !rest.empty();) {
-    const std::string path = std::move(rest.back());
-    rest.pop_back();
-    const absl::StatusOr<Paths> names =
-        HasWildcard(part) ? NamesInFolder(spec, path, is_deep) : Paths{WithoutEscapes(part)};
-    if (!names.ok()) return AboutPath("--each: cannot read ", path, names.status());
-    for (const std::string& name : *names) {
-      if (fnmatch(part.c_str(), name.c_str(), FNM_PERIOD) == 0 &&
-          next.insert(JoinPath(path, name)).second && is_deep)
-        rest.push_back(JoinPath(path, name));
+// Names the first match that a stage with the same `exclude` would leave out.
+void PrintIfExcluded(const PathPattern& pattern, const WalkResult& found, const Paths& excluded) {
+  if (excluded.empty()) return;
+  const std::vector<PathPattern> globs = PatternsOfExclude(excluded);
+  const size_t named = pattern.Literal().size() + (pattern.is_absolute() ? 1 : 0);
+  for (const auto& [match, facts] : found.matches) {
+    for (std::string_view path = match; path.size() > named; path = FolderOf(path)) {
+      if (!AnyExcludes(globs, path, path != match || facts.kind == PathFacts::Kind::kFolder))
+        continue;
+      return Say(absl::StrCat("--exclude applies only inside sent folders, so --each still takes ",
+                              PathText(match), "; narrow the glob of --each to leave it out"));
     }
   }
-  return next;
 }
 
 }  // namespace
@@ -147,11 +114,21 @@ absl::StatusOr<pb::FileList> InputLister::List(const Paths& paths, const Transfe
   if (!list.ok() || remote.empty()) return list;
   std::map<std::string, pb::FileEntry> files;
   for (const pb::FileEntry& file : list->files()) files[file.path()] = file;
-  absl::Status added = Foresee(remote, watch);
-  for (const std::string& path : remote) {
-    if (added.ok()) added = AddObjects(spec_, Index(), CleanPath(path).value_or(""), watch, files);
+  RETURN_IF_ERROR(Foresee(remote, watch));
+  const FileSource source(spec_.cwd(), &Index(), watch);
+  for (const std::string& word : remote) {
+    ASSIGN_OR_RETURN(const std::string named, CleanPath(word));
+    ASSIGN_OR_RETURN(const WalkResult found, WalkSentObjects(spec_, source, named));
+    for (const auto& [path, facts] : found.matches) {
+      if (facts.kind != PathFacts::Kind::kFile) continue;
+      Index().store().AwaitSettled(path, facts.time_s);
+      files[path] = EntryOfObject(path, facts.size, facts.time_s);
+      if (files.size() <= kFilesPerListMax) continue;
+      return absl::InvalidArgumentError(absl::StrCat("cannot send more than ", kFilesPerListMax,
+                                                     " files (reached in ", PathText(named),
+                                                     "); leave some out with --exclude"));
+    }
   }
-  if (!added.ok()) return added;
   list->clear_files();
   for (auto& [path, file] : files) *list->add_files() = std::move(file);
   return list;
@@ -163,7 +140,8 @@ absl::Status InputLister::Foresee(const Paths& paths, const TransferWatch& watch
   return AsWrongUsage(Index().Foresee(patterns, ObjectIndex::Reach::kContents, watch));
 }
 
-absl::StatusOr<Paths> MatchesOfEach(const pb::Spec& spec, const std::string& glob) {
+absl::StatusOr<Paths> MatchesOfEach(const pb::Spec& spec, const std::string& glob,
+                                    const Paths& excluded) {
   if (LooksLikeUrl(glob))
     return absl::InvalidArgumentError(
         absl::StrCat("--each takes no URL; ", kRemoteForm, "--each 'in/*'"));
@@ -174,23 +152,19 @@ absl::StatusOr<Paths> MatchesOfEach(const pb::Spec& spec, const std::string& glo
             .Foresee({&glob, 1}, ObjectIndex::Reach::kMatches, WatchRemoteWork);
     if (!listed.ok()) return AsWrongUsage(listed);
   }
-  Paths parts = PartsOfPath(glob);
-  if (!parts.empty() && parts.back() == "**") parts.emplace_back("*");
-  absl::StatusOr<std::set<std::string>> paths =
-      std::set<std::string>{glob.starts_with('/') ? "/" : ""};
-  for (const std::string& part : parts) {
-    if (paths = FollowPart(spec, *paths, part); !paths.ok()) return paths.status();
-  }
+  const PathPattern pattern(glob, kEachRules);
+  absl::StatusOr<WalkResult> found = WalkPattern(SourceOfInputs(spec), pattern);
+  if (!found.ok()) return AboutWalk("--each: cannot read ", found.status());
   const bool wants_folders = glob.ends_with('/');
+  std::erase_if(found->matches, [&](const auto& match) {
+    return (match.second.kind == PathFacts::Kind::kFolder) != wants_folders;
+  });
+  PrintSkippedByEach(*found, wants_folders);
+  PrintIfExcluded(pattern, *found, excluded);
   Paths matches;
-  for (const std::string& path : *paths) {
-    const absl::StatusOr<Found> found = FindInput(spec, path);
-    if (!found.ok() || !found->fault.ok())
-      return AboutPath("--each: cannot read ", path, found.ok() ? found->fault : found.status());
-    // A leading ./ keeps a name such as -x from becoming an option.
-    if (found->kind == (wants_folders ? Found::Kind::kFolder : Found::Kind::kFile))
-      matches.push_back(glob.starts_with("./") ? "./" + path : path);
-  }
+  // A leading ./ keeps a name such as -x from becoming an option.
+  for (const auto& [path, facts] : found->matches)
+    matches.push_back(glob.starts_with("./") ? "./" + path : path);
   if (!matches.empty()) return matches;
   return absl::InvalidArgumentError(
       absl::StrCat("--each ", PathText(glob), " matches no ", wants_folders ? "folder" : "file",
@@ -199,8 +173,9 @@ absl::StatusOr<Paths> MatchesOfEach(const pb::Spec& spec, const std::string& glo
 }
 
 std::optional<uint64_t> SizeOfInput(const pb::Spec& spec, std::string_view path) {
-  const Found found = FindInput(spec, std::string(path)).value_or(Found());
-  return found.kind == Found::Kind::kFile ? std::optional(found.size) : std::nullopt;
+  const std::string name = IsRemotePath(spec, path) ? *CleanPath(path) : std::string(path);
+  const PathFacts facts = SourceOfInputs(spec).Stat(name).value_or(PathFacts());
+  return facts.kind == PathFacts::Kind::kFile ? std::optional(facts.size) : std::nullopt;
 }
 
 pb::FileEntry EntryOfObject(const std::string& path, uint64_t size, int64_t time_s) {

@@ -40,9 +40,11 @@ inline absl::StatusOr<pb::FileList> ListInputs(const pb::Spec& spec,
 }
 
 // Returns the sorted files that match, or the folders if the glob ends in a slash. Fails if there
-// is none.
+// is none. Prints a notice on the paths that it skips, and on the matches that it takes although
+// they fit a glob of --exclude.
 absl::StatusOr<std::vector<std::string>> MatchesOfEach(const pb::Spec& spec,
-                                                       const std::string& glob);
+                                                       const std::string& glob,
+                                                       const std::vector<std::string>& excluded);
 
 // Returns nullopt if the path is no file.
 std::optional<uint64_t> SizeOfInput(const pb::Spec& spec, std::string_view path);

@@ -393,7 +393,8 @@ absl::StatusOr<OpenedSource> OpenSource(const BatchOptions& options, pb::Spec& s
   absl::StatusOr<CommandAndLists> words = SplitValueLists(options.command);
   if (!words.ok()) return words.status();
   if (!options.each.empty()) {
-    absl::StatusOr<std::vector<std::string>> matches = MatchesOfEach(spec, options.each);
+    absl::StatusOr<std::vector<std::string>> matches =
+        MatchesOfEach(spec, options.each, options.files.excluded);
     if (!matches.ok()) return matches.status();
     words->lists.insert(words->lists.begin(), {*std::move(matches)});
   }

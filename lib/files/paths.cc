@@ -15,6 +15,7 @@ namespace {
 
 constexpr size_t kPathBytesMax = 4000;  // Linux takes 4,096, with the folder before it.
 constexpr size_t kPathBytesInMessage = 200;
+constexpr std::string_view kAnyFoldersPart = "**";
 
 bool IsWildcard(char c) { return c == '*' || c == '?' || c == '['; }
 
@@ -23,7 +24,29 @@ bool IsOfAllValues(const Piece& piece) {
   return placeholder != nullptr && placeholder->of == Placeholder::Of::kAllValues;
 }
 
+bool IsGitFolder(const std::string& name) { return name == std::string_view(".git"); }
+
+// A partial file is a returned file that has not arrived whole.
+bool IsGitFolderOrPartialFile(const std::string& name) {
+  return IsGitFolder(name) || fnmatch(".fanmill-*-[0-9]*", name.c_str(), 0) == 0;
+}
+
+// These change while a pipeline runs, so its tasks would never be reused.
+bool IsStateOfTools(const std::string& name) {
+  if (!name.starts_with('.')) return name == kBytecodeFolder;
+  return IsGitFolder(name) || name == ".fanmill" || name.starts_with(".fanmill-");
+}
+
+constexpr WalkRules kReturnRules = {.spans_hidden = true, .ends_at_folder = true};
+constexpr WalkRules kExcludeRules = {
+    .spans_hidden = true, .matches_hidden = true, .ends_at_folder = true};
+
 }  // namespace
+
+const WalkRules kEachRules = {};
+const WalkRules kSendRules = {.leaves_out = IsGitFolderOrPartialFile};
+const WalkRules kSendObjectRules = {.leaves_out = IsGitFolder};
+const WalkRules kStageRules = {.spans_links = true, .leaves_out = IsStateOfTools};
 
 std::vector<std::string> PartsOfPath(std::string_view path) {
   std::vector<std::string> parts;
@@ -157,28 +180,50 @@ std::vector<std::string> ExpandPaths(const google::protobuf::RepeatedPtrField<st
   return paths;
 }
 
-PathPattern::PathPattern(std::string_view pattern, bool matches_dots)
+PathPattern::PathPattern(std::string_view pattern, const WalkRules& rules)
     : parts_(PartsOfPath(pattern)),
       literal_parts_(std::ranges::find_if(parts_, HasWildcard) - parts_.begin()),
       is_folder_(pattern.ends_with('/')),
-      matches_dots_(matches_dots) {}
+      is_absolute_(pattern.starts_with('/')),
+      rules_(&rules) {
+  if (!rules.ends_at_folder && !parts_.empty() && parts_.back() == kAnyFoldersPart)
+    parts_.emplace_back("*");
+}
 
 absl::StatusOr<PathPattern> PathPattern::Parse(std::string_view pattern) {
   const absl::Status clean = CleanPath(WithoutEscapes(pattern)).status();
   if (!clean.ok()) return clean;
-  return PathPattern(pattern, false);
+  return PathPattern(pattern, kReturnRules);
 }
 
 PathPattern PathPattern::OfExclude(std::string_view glob) {
   const bool is_anchored = glob.substr(0, glob.find_last_not_of('/')).find('/') != glob.npos;
-  return {std::string(is_anchored ? "" : "**/").append(glob), true};
+  return {std::string(is_anchored ? "" : "**/").append(glob), kExcludeRules};
 }
 
-// `reached` has the numbers of the pattern's parts that match the path so far.
+PathPattern::Part PathPattern::PartAt(size_t at) const {
+  if (at == parts_.size()) return Part::kEnd;
+  if (parts_[at] == kAnyFoldersPart) return Part::kAnyFolders;
+  return at >= literal_parts_ && HasWildcard(parts_[at]) ? Part::kWildcard : Part::kName;
+}
+
+std::optional<size_t> PathPattern::Advance(size_t at, const std::string& name) const {
+  if (at < parts_.size() && parts_[at] == kAnyFoldersPart) {
+    if (!rules_->spans_hidden && name.starts_with('.')) return std::nullopt;
+  } else if (at < parts_.size()) {
+    if (fnmatch(parts_[at].c_str(), name.c_str(), rules_->matches_hidden ? 0 : FNM_PERIOD) != 0)
+      return std::nullopt;
+    ++at;
+  }
+  if (rules_->leaves_out != nullptr && rules_->leaves_out(name)) return std::nullopt;
+  return at;
+}
+
+// `reached` has the positions that the path has reached so far.
 PathPattern::Match PathPattern::Matches(std::string_view path) const {
   const auto with_empty_runs = [this](std::vector<bool> reached) {
     for (size_t i = 0; i < parts_.size(); ++i) {
-      if (reached[i] && parts_[i] == "**") reached[i + 1] = true;
+      if (reached[i] && parts_[i] == kAnyFoldersPart) reached[i + 1] = true;
     }
     return reached;
   };
@@ -191,11 +236,7 @@ PathPattern::Match PathPattern::Matches(std::string_view path) const {
     std::vector<bool> next(reached.size());
     for (size_t i = 0; i < parts_.size(); ++i) {
       if (!reached[i]) continue;
-      if (parts_[i] == "**") {
-        next[i] = true;
-      } else if (fnmatch(parts_[i].c_str(), name.c_str(), matches_dots_ ? 0 : FNM_PERIOD) == 0) {
-        next[i + 1] = true;
-      }
+      if (const std::optional<size_t> behind = Advance(i, name)) next[*behind] = true;
     }
     reached = with_empty_runs(std::move(next));
   }
@@ -224,12 +265,16 @@ std::string PathPattern::Folder() const {
   return has_wildcard() || is_folder_ ? literal : std::string(FolderOf(literal));
 }
 
+bool AnyExcludes(std::span<const PathPattern> globs, std::string_view path, bool is_folder) {
+  return std::ranges::any_of(
+      globs, [&](const PathPattern& glob) { return glob.Excludes(path, is_folder); });
+}
+
 bool ReturnPatterns::Selects(const PathPattern& pattern, std::string_view path,
                              bool is_folder) const {
   if (pattern.Matches(path) == PathPattern::Match::kNo) return false;
   for (const size_t named = pattern.Literal().size(); path.size() > named; path = FolderOf(path)) {
-    const auto excludes = [&](const PathPattern& glob) { return glob.Excludes(path, is_folder); };
-    if (std::ranges::any_of(excluded, excludes)) return false;
+    if (AnyExcludes(excluded, path, is_folder)) return false;
     if (path.substr(path.rfind('/') + 1) == kBytecodeFolder && !pattern.NamesBytecode())
       return false;
     is_folder = true;

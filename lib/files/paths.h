@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -56,15 +57,42 @@ std::vector<std::string> ExpandPaths(const google::protobuf::RepeatedPtrField<st
                                      const Recipe& recipe, std::string_view payload,
                                      uint64_t number, ValuesAre values_are);
 
+// The differences between the uses of a pattern. A change of a rule would change the matches of
+// released commands, and repeat the tasks of recorded pipelines.
+struct WalkRules {
+  bool spans_links = false;     // The part ** enters a link to a folder.
+  bool spans_hidden = false;    // The part ** matches a name with a leading dot.
+  bool matches_hidden = false;  // The other wildcards match such a name.
+  bool ends_at_folder = false;  // "a/**" matches "a" itself, and not only the paths below it.
+  // Returns true for a name that wildcards and the contents of folders leave out.
+  bool (*leaves_out)(const std::string& name) = nullptr;
+};
+
+extern const WalkRules kEachRules;        // --each
+extern const WalkRules kSendRules;        // --send, on the disk
+extern const WalkRules kSendObjectRules;  // --send, in a remote folder
+extern const WalkRules kStageRules;       // a stage's each, send and watch
+
 // A pattern of paths, with *, ?, [] and \ as in a shell. The part ** matches any number of parts.
 class PathPattern {
  public:
   enum class Match { kNo, kItself, kFolderAbove };
+  enum class Part { kName, kWildcard, kAnyFolders, kEnd };
 
+  // The pattern may be absolute or contain "..". The rules outlive it.
+  PathPattern(std::string_view pattern, const WalkRules& rules);
   // For --return. A wildcard does not match a leading dot.
   static absl::StatusOr<PathPattern> Parse(std::string_view pattern);
   // For --exclude. A glob without an inner "/" matches at any depth.
   static PathPattern OfExclude(std::string_view glob);
+
+  // A walk starts at the position 0, and has a match at kEnd. At kName, it needs no listing. At
+  // kAnyFolders, it also goes on at the next position without a name.
+  Part PartAt(size_t at) const;
+  std::string NameAt(size_t at) const { return WithoutEscapes(parts_[at]); }
+  // Returns the position behind a listed name, or nullopt if the pattern does not take the name. At
+  // kEnd, it takes the contents of the matching folder.
+  std::optional<size_t> Advance(size_t at, const std::string& name) const;
 
   // REQUIRES: the path is clean.
   Match Matches(std::string_view path) const;
@@ -77,15 +105,19 @@ class PathPattern {
   std::string Literal() const;
   // Returns the folder that a task may expect to exist.
   std::string Folder() const;
+  bool is_absolute() const { return is_absolute_; }
+  const std::vector<std::string>& parts() const { return parts_; }
+  const WalkRules& rules() const { return *rules_; }
 
  private:
-  PathPattern(std::string_view pattern, bool matches_dots);
-
   std::vector<std::string> parts_;
   size_t literal_parts_ = 0;
   bool is_folder_;  // It ends in "/".
-  bool matches_dots_;
+  bool is_absolute_;
+  const WalkRules* rules_;
 };
+
+bool AnyExcludes(std::span<const PathPattern> globs, std::string_view path, bool is_folder);
 
 // Returns true if the pattern is valid, and matches the clean path or a folder above it.
 bool PatternCovers(std::string_view pattern, std::string_view path);

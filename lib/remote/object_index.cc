@@ -1,7 +1,5 @@
 #include "lib/remote/object_index.h"
 
-#include <fnmatch.h>
-
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -119,43 +117,46 @@ ObjectIndex::Asks ObjectIndex::Plan(std::span<const std::string> patterns, Reach
   return asks;
 }
 
-void ObjectIndex::PlanOne(const std::string& pattern, Reach reach, Asks& asks) {
-  const RemoteFolder* const top = RemoteFolderOfPattern(store_.remotes(), pattern);
+void ObjectIndex::PlanOne(const std::string& text, Reach reach, Asks& asks) {
+  using enum PathPattern::Part;
+  const RemoteFolder* const top = RemoteFolderOfPattern(store_.remotes(), text);
   if (top == nullptr) return;
-  const std::vector<std::string> parts = PartsOfPath(pattern);
+  const PathPattern pattern(text, kEachRules);  // The rules of a stage reach no further.
   const bool has_listings = !IsOnWeb(*top);
   if (!has_listings) At(top->path()).entry.kind = EntryKind::kFolder;
   std::vector<std::pair<std::string, size_t>> rest = {
       {top->path(), PartsOfPath(top->path()).size()}};
   while (!rest.empty()) {
-    const auto [path, part] = std::move(rest.back());
+    const auto [path, position] = std::move(rest.back());
     rest.pop_back();
+    const PathPattern::Part part = pattern.PartAt(position);
     const Node& node = At(path);
     const auto ask = [&asks, has_listings, &at = path](Ask wanted) {
       if (has_listings || wanted == Ask::kStat) asks[at] = std::max(asks[at], wanted);
     };
     const bool is_unknown = node.entry.kind == EntryKind::kUnknown;
 
-    if (part == parts.size() && is_unknown && !node.is_no_file && path != top->path()) {
+    if (part == kEnd && is_unknown && !node.is_no_file && path != top->path()) {
       ask(Ask::kStat);
     } else if (node.is_listed_deeply || (node.is_listed && !node.has_folders)) {
       continue;
-    } else if (part == parts.size() ? reach == Reach::kContents && node.entry.size == 0
-                                    : parts[part] == "**") {
+    } else if (part == kEnd ? reach == Reach::kContents && node.entry.size == 0
+                            : part == kAnyFolders) {
       ask(Ask::kDeepList);
-    } else if (part == parts.size()) {
+    } else if (part == kEnd) {
       if (is_unknown) ask(Ask::kList);
-    } else if (!node.is_listed && (HasWildcard(parts[part]) || reach == Reach::kFolders)) {
+    } else if (!node.is_listed && (part == kWildcard || reach == Reach::kFolders)) {
       ask(Ask::kList);
-    } else if (!HasWildcard(parts[part])) {
-      rest.emplace_back(JoinPath(path, WithoutEscapes(parts[part])), part + 1);
+    } else if (part == kName) {
+      rest.emplace_back(JoinPath(path, pattern.NameAt(position)), position + 1);
     } else {
-      const std::string start = parts[part].substr(0, parts[part].find_first_of("*?[\\"));
+      const std::string& glob = pattern.parts()[position];
+      const std::string start = glob.substr(0, glob.find_first_of("*?[\\"));
       for (auto next = node.children.lower_bound(start);
            next != node.children.end() && next->first.starts_with(start); ++next) {
-        if (next->second.entry.kind == EntryKind::kFolder &&
-            fnmatch(parts[part].c_str(), next->first.c_str(), FNM_PERIOD) == 0)
-          rest.emplace_back(JoinPath(path, next->first), part + 1);
+        if (next->second.entry.kind != EntryKind::kFolder) continue;
+        if (const std::optional<size_t> behind = pattern.Advance(position, next->first))
+          rest.emplace_back(JoinPath(path, next->first), *behind);
       }
     }
   }
@@ -225,7 +226,10 @@ void ObjectIndex::Add(const std::string& path, const ObjectFacts& facts) {
   if (facts.is_folder) return make_folder(node->entry);
   if (node->entry.kind == EntryKind::kFolder) node->entry.fault = FaultOfTwins(facts.size);
   if (node->entry.kind != EntryKind::kUnknown) return;
-  node->entry = {EntryKind::kFile, facts.size, facts.time_s, FaultOfObject(path, facts)};
+  node->entry = {.kind = EntryKind::kFile,
+                 .size = facts.size,
+                 .time_s = facts.time_s,
+                 .fault = FaultOfObject(path, facts)};
 }
 
 // All that the listing lacks is missing.

@@ -17,16 +17,21 @@
 
 namespace fanmill {
 
+// The facts about one path, in a remote folder or on the disk.
+struct PathFacts {
+  // kOther is a broken link, a device, a FIFO, a socket or an unreadable path on the disk.
+  enum class Kind : uint8_t { kUnknown, kMissing, kFile, kFolder, kOther };
+
+  Kind kind = Kind::kUnknown;
+  bool is_link = false;  // The other facts describe its target.
+  uint64_t size = 0;
+  int64_t time_s = 0;       // of an object
+  absl::Status fault = {};  // why no task can get it
+};
+
 class ObjectIndex {
  public:
-  struct Entry {
-    enum class Kind : uint8_t { kUnknown, kMissing, kFile, kFolder };
-
-    Kind kind = Kind::kUnknown;
-    uint64_t size = 0;
-    int64_t time_s = 0;
-    absl::Status fault = {};  // why no task can get it
-  };
+  using Entry = PathFacts;
   enum class Reach {
     kMatches,
     kContents,  // also all below a matching folder
@@ -69,7 +74,7 @@ class ObjectIndex {
   using Asks = std::map<std::string, Ask>;
 
   Asks Plan(std::span<const std::string> patterns, Reach reach);
-  void PlanOne(const std::string& pattern, Reach reach, Asks& asks);
+  void PlanOne(const std::string& text, Reach reach, Asks& asks);
   absl::Status RequestAll(const Asks& asks, const TransferWatch& watch);
   absl::Status Request(const std::string& path, Ask ask, const TransferWatch& watch);
   void Add(const std::string& path, const ObjectFacts& facts);

@@ -28,8 +28,6 @@ absl::Status CannotSend(const std::string& path, const std::string& why) {
 class FileLister {
  public:
   explicit FileLister(const pb::Spec& spec) : root_(spec.cwd()) {
-    excluded_.push_back(PathPattern::OfExclude(".git"));
-    excluded_.push_back(PathPattern::OfExclude(".fanmill-*-[0-9]*"));  // partial returned files
     for (const std::string& glob : spec.files().excluded()) {
       excluded_.push_back(PathPattern::OfExclude(glob));
     }
@@ -110,13 +108,12 @@ class FileLister {
     std::error_code error;
     for (std::filesystem::directory_iterator next(JoinPath(root_, path), error), end;
          !error && next != end; next.increment(error)) {
-      std::string below = JoinPath(path, next->path().filename().native());
+      const std::string name = next->path().filename();
+      if (kSendRules.leaves_out(name)) continue;
+      std::string below = JoinPath(path, name);
       std::error_code unknown;  // A link whose folder is missing here stays excluded.
       const bool is_folder = next->is_directory(unknown) || unknown;
-      const auto matches = [&](const PathPattern& pattern) {
-        return pattern.Excludes(below, is_folder);
-      };
-      if (std::ranges::none_of(excluded_, matches)) paths.push_back(std::move(below));
+      if (!AnyExcludes(excluded_, below, is_folder)) paths.push_back(std::move(below));
     }
     if (error) return Unreadable(path, error.value());
     if ((status.st_mode & S_IROTH) == 0 && !path.empty() && folders_.size() < kFilesPerListMax) {

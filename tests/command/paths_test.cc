@@ -168,6 +168,23 @@ TEST(Blocks, AreNamedByTheirRange) {  // R175
   }
 }
 
+TEST(PathPattern, AdvancesByOneNameAsItsRulesAllow) {
+  const PathPattern each("in/**/*.x", kEachRules);
+  EXPECT_EQ(each.PartAt(0), PathPattern::Part::kName);
+  EXPECT_EQ(each.Advance(1, "__pycache__"), 1U);
+  EXPECT_FALSE(each.Advance(1, ".hidden"));
+  EXPECT_EQ(each.Advance(2, "a.x"), 3U);
+  EXPECT_FALSE(each.Advance(2, ".a.x"));
+  EXPECT_EQ(each.Advance(3, ".hidden"), 3U);
+  EXPECT_FALSE(PathPattern("in/**/*.x", kStageRules).Advance(1, "__pycache__"));
+  EXPECT_EQ(PathPattern::Parse("in/**/*.x")->Advance(1, ".hidden"), 1U);
+}
+
+TEST(PathPattern, NeedsANameForAFinalDoubleStarOnlyAmongInputs) {
+  EXPECT_EQ(PathPattern("in/**", kEachRules).Matches("in"), Match::kNo);
+  EXPECT_EQ(MatchOf("in/**", "in"), Match::kItself);
+}
+
 TEST(Window, GrowsOnAFastLinkAndShrinksBehindAQueue) {  // R179
   Window window;
   for (int i = 0; i < 20; ++i) window.OnReply(Millis(100), true);

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/pipeline/driver/replacer.h"
+#include "cli/pipeline/graph/project_folder.h"
 #include "lib/journal/disk.h"
 #include "lib/os/process.h"
 #include "lib/transfer/partial_file.h"
@@ -44,7 +45,8 @@ absl::Status ReadProductsInPlace(const std::string& folder, const TransferWatch&
   for (const std::string& path : flight.task->products_in_place) {
     if (!flight.has_failed && status.ok())
       status = AwaitProduct(folder, path, watch, flight.start + flight.run);
-    if (Exists(PathIn(folder, path))) status.Update(ListProduct(folder, path, products));
+    if (Exists(PathIn(folder, path)))
+      status.Update(ProjectFolder(folder).ListProduct(path, products));
   }
   std::erase_if(products, [&](const FileAt& file) { return file.path == flight.log; });
   std::ranges::sort(products, {}, &FileAt::path);

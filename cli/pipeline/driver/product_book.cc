@@ -22,7 +22,8 @@ absl::Status ProductBook::Announce(NodeId task, const std::string& path, Record:
 }
 
 absl::StatusOr<std::string> ProductBook::AdmitFailed(NodeId task, const std::string& path) {
-  if (files().IsRemote(path)) files().Find(path);  // No request then blocks the other threads.
+  // No request then blocks the other threads.
+  if (files().IsRemote(path)) files().Stat(path).IgnoreError();
   const std::lock_guard lock(mutex_);
   Graph& graph = project_.graph;
   const std::string& id = graph.task(task).id;

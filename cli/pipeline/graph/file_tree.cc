@@ -1,15 +1,11 @@
 #include "cli/pipeline/graph/file_tree.h"
 
-#include <fnmatch.h>
-
 #include <algorithm>
-#include <cerrno>
-#include <filesystem>
 #include <utility>
 
 #include "absl/strings/str_join.h"
 #include "cli/base/software.h"
-#include "lib/os/process.h"
+#include "lib/core/status_macros.h"
 
 namespace fanmill::pipeline {
 
@@ -97,65 +93,50 @@ bool FileTree::IsSoftware(const std::string& path) const {
 }
 
 absl::Status FileTree::ReadType(const std::string& path, Entry& entry) const {
-  const ProjectFolder& files = record_.folder();
-  struct stat status = {};
-  if (files.IsRemote(path)) {
-    if (absl::Status fault = files.Find(path).fault; !fault.ok()) return fault;
-    status.st_mode = files.StampOf(path).mode;
-  } else {
-    const std::string whole = PathIn(pipeline_.folder, path);
-    const bool exists = lstat(whole.c_str(), &status) == 0;
-    entry.is_link = exists && S_ISLNK(status.st_mode);
-    if ((entry.is_link ? stat(whole.c_str(), &status) != 0 : !exists) && errno != ENOENT &&
-        errno != ENOTDIR)
-      return absl::InvalidArgumentError(ErrorText(errno));
-    if (!exists && files.IsAboveRemote(path)) status.st_mode = S_IFDIR;
-  }
-  entry.type = S_ISDIR(status.st_mode)   ? Type::kFolder
-               : S_ISREG(status.st_mode) ? Type::kFile
-               : status.st_mode == 0     ? Type::kMissing
-                                         : Type::kOther;
+  using Kind = PathFacts::Kind;
+  ASSIGN_OR_RETURN(const PathFacts facts, record_.folder().Stat(path));
+  entry.is_link = facts.is_link;
+  RETURN_IF_ERROR(facts.fault);
+  entry.type = facts.kind == Kind::kFolder            ? Type::kFolder
+               : facts.kind == Kind::kFile            ? Type::kFile
+               : facts.kind == Kind::kOther           ? Type::kOther
+               : record_.folder().IsAboveRemote(path) ? Type::kFolder
+                                                      : Type::kMissing;
   return absl::OkStatus();
 }
 
 absl::Status FileTree::ReadNames(const std::string& path, Entry& folder) const {
   if (folder.is_listed || folder.type != Type::kFolder) return absl::OkStatus();
-  if (record_.folder().IsRemote(path)) {
-    const absl::StatusOr<Words> names = record_.folder().NamesIn(path);
-    for (const std::string& name : names.value_or(Words())) folder.children.try_emplace(name);
-    folder.is_listed = names.ok();
-    return names.status();
+  const ProjectFolder& files = record_.folder();
+  ASSIGN_OR_RETURN(std::vector<ListedName> names, files.Names(path));
+  for (ListedName& listed : names) {
+    Entry& child = folder.children[std::move(listed.name)];
+    if (child.type == Type::kUnknown && listed.is_regular) child.type = Type::kFile;
   }
-  folder.is_empty = !record_.folder().IsAboveRemote(path);
-  std::error_code error;
-  for (std::filesystem::directory_iterator next(PathIn(pipeline_.folder, path), error), end;
-       !error && next != end; next.increment(error)) {
-    Entry& child = folder.children[next->path().filename()];
-    std::error_code unknown;
-    if (child.type == Type::kUnknown && !next->is_symlink(unknown) &&
-        next->is_regular_file(unknown))
-      child.type = Type::kFile;
-    folder.is_empty = false;
-  }
-  folder.is_listed = !error || error.value() == ENOENT;  // A product's folder may be on its way.
-  return folder.is_listed ? absl::OkStatus() : absl::InvalidArgumentError(ErrorText(error.value()));
+  folder.is_empty = names.empty() && !files.IsRemote(path) && !files.IsAboveRemote(path);
+  folder.is_listed = true;
+  return absl::OkStatus();
 }
 
 // A folder gets an index when its globs have wasted about as much time as the index costs.
-std::vector<FileTree::Child*> FileTree::Matches(Entry& folder, const char* glob) {
+std::vector<std::pair<FileTree::Child*, size_t>> FileTree::Matches(Entry& folder,
+                                                                   const PathPattern& pattern,
+                                                                   size_t at) {
   constexpr size_t kSmallFolder = 64;
   constexpr size_t kScansPerIndex = 100;
   auto& children = folder.children;
+  const char* const glob =
+      pattern.PartAt(at) == PathPattern::Part::kWildcard ? pattern.parts()[at].c_str() : nullptr;
   const std::string start = glob == nullptr ? "" : LiteralStart(glob);
   const std::string_view end = LiteralEnd(glob == nullptr ? "" : glob);
   Search unkept;
   Search& search = glob != nullptr && children.size() > kSmallFolder ? searches_[&folder] : unkept;
-  std::vector<Child*> matches;
+  std::vector<std::pair<Child*, size_t>> matches;
   const auto take = [&](Child& child) {
-    const bool fits = glob == nullptr || (child.first.ends_with(end) &&
-                                          fnmatch(glob, child.first.c_str(), FNM_PERIOD) == 0);
-    if (fits) matches.push_back(&child);
-    return fits;
+    if (!child.first.ends_with(end)) return false;
+    const std::optional<size_t> behind = pattern.Advance(at, child.first);
+    if (behind) matches.emplace_back(&child, *behind);
+    return behind.has_value();
   };
   if (search.misses > kScansPerIndex * children.size()) {
     std::vector<std::string_view> names;

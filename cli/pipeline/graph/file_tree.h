@@ -127,8 +127,9 @@ class FileTree {
   // These two complete the entry from the disk or the store.
   absl::Status ReadType(const std::string& path, Entry& entry) const;
   absl::Status ReadNames(const std::string& path, Entry& folder) const;
-  // Without a glob, it returns all children.
-  std::vector<Child*> Matches(Entry& folder, const char* glob);
+  // Returns the children that the pattern takes at this position, and the position behind each.
+  std::vector<std::pair<Child*, size_t>> Matches(Entry& folder, const PathPattern& pattern,
+                                                 size_t at);
   Entry& At(const std::string& path, bool is_product = false);
   void AddIfTemporary(const Entry& entry, const std::string& path, Found& found) const;
 

@@ -1,12 +1,9 @@
 #include "cli/pipeline/graph/file_version.h"
 
-#include <filesystem>
-
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
-#include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -23,31 +20,6 @@ Duration YouthLeft(const Stamp& stamp) {
 }
 
 }  // namespace
-
-absl::Status ListProduct(const std::string& folder, const std::string& path, FileSet& files) {
-  for (std::vector<std::string> rest = {path}; !rest.empty();) {
-    const std::string next = std::move(rest.back());
-    rest.pop_back();
-    const std::string whole = PathIn(folder, next);
-    const mode_t mode = Stamp::Of(whole).mode;
-    const std::string link = S_ISREG(mode) ? "" : LinkTargetAt(whole);
-    if (!link.empty() && !PathBehindLink(next, link)) {
-      return absl::InvalidArgumentError(PathText(next) +
-                                        " is a link to a folder, or a broken one, so its target "
-                                        "must be relative and lie in the pipeline's folder");
-    }
-    files.push_back({S_ISDIR(mode) && link.empty() ? next + "/" : next, {}, link});
-    if (!files.back().is_folder()) continue;
-    std::error_code error;
-    for (std::filesystem::directory_iterator child(whole, error), end; !error && child != end;
-         child.increment(error))
-      rest.push_back(JoinPath(next, child->path().filename().string()));
-    if (error)
-      return absl::InvalidArgumentError(
-          absl::StrCat("cannot read ", PathText(next), ": ", ErrorText(error.value())));
-  }
-  return absl::OkStatus();
-}
 
 Digest FileDigest(const pb::Content& content, bool is_executable) {
   return Digest::Of({absl::StrCat(content.size(), is_executable ? "x" : ""), content.name()});

@@ -42,10 +42,6 @@ inline bool Exists(const std::string& path) {
   return Stamp::OfName(AT_FDCWD, path.c_str()).mode != 0;
 }
 
-// Adds the file at the path, or the folder with all its content, without versions. A link to a file
-// counts as that file.
-absl::Status ListProduct(const std::string& folder, const std::string& path, FileSet& files);
-
 Digest FileDigest(const pb::Content& content, bool is_executable);
 
 absl::StatusOr<FileVersion> ReadVersion(const std::string& path);

@@ -2,20 +2,16 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/remote.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
+#include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
 
 void ProjectFolder::SetRemotes(const pb::Remotes& remotes) {
-  if (!remotes.folders().empty()) index_ = &cli::IndexOfObjects(remotes);
-}
-
-bool ProjectFolder::IsAboveRemote(std::string_view path) const {
-  const auto is_below = [path](const RemoteFolder& folder) {
-    return IsWithin(folder.path(), path);
-  };
-  return has_remote() && std::any_of(index_->store().remotes().folders().begin(),
-                                     index_->store().remotes().folders().end(), is_below);
+  if (remotes.folders().empty()) return;
+  index_ = &cli::IndexOfObjects(remotes);
+  source_ = FileSource(path_, index_, cli::WatchRemoteWork);
 }
 
 absl::Status ProjectFolder::fault() const {
@@ -24,13 +20,27 @@ absl::Status ProjectFolder::fault() const {
   return fault_->status;
 }
 
+absl::StatusOr<PathFacts> ProjectFolder::Stat(const std::string& path) const {
+  if (!IsRemote(path)) return source_.Stat(path);
+  absl::StatusOr<PathFacts> facts;
+  RETURN_IF_ERROR(Ask([&] { return (facts = source_.Stat(path)).status(); }));
+  return facts;
+}
+
+absl::StatusOr<std::vector<ListedName>> ProjectFolder::Names(const std::string& folder) const {
+  if (!IsRemote(folder)) return source_.Names(folder);
+  absl::StatusOr<std::vector<ListedName>> names;
+  RETURN_IF_ERROR(Ask([&] { return (names = source_.Names(folder)).status(); }));
+  return names;
+}
+
 Stamp ProjectFolder::StampOf(const std::string& path) const {
   if (!IsRemote(path)) return Stamp::Of(PathIn(path_, path));
-  const ObjectIndex::Entry entry = Find(path);
-  if (entry.kind == ObjectIndex::Entry::Kind::kFile && !path.ends_with('/'))
+  const PathFacts entry = Stat(path).value_or(PathFacts());
+  if (entry.kind == PathFacts::Kind::kFile && !path.ends_with('/'))
     return StampOfObject(path, entry.size, entry.time_s);
   Stamp stamp;
-  if (entry.kind == ObjectIndex::Entry::Kind::kFolder) stamp.mode = S_IFDIR;
+  if (entry.kind == PathFacts::Kind::kFolder) stamp.mode = S_IFDIR;
   return stamp;
 }
 
@@ -41,8 +51,8 @@ Stamp ProjectFolder::OwnStampOf(const std::string& path) const {
 absl::StatusOr<FileVersion> ProjectFolder::ReadVersion(const std::string& path) const {
   if (!IsRemote(path)) return pipeline::ReadVersion(PathIn(path_, path));
   const Stamp stamp = StampOf(path);
-  const absl::Status usable =
-      S_ISREG(stamp.mode) ? Find(path).fault : absl::NotFoundError("there is no such object");
+  const absl::Status usable = S_ISREG(stamp.mode) ? Stat(path).value_or(PathFacts()).fault
+                                                  : absl::NotFoundError("there is no such object");
   if (!usable.ok())
     return absl::InvalidArgumentError(
         absl::StrCat("cannot read ", PathText(path), ": ", usable.message()));
@@ -62,17 +72,28 @@ bool ProjectFolder::HasVersion(const std::string& path, const FileVersion& versi
 }
 
 absl::Status ProjectFolder::ListProduct(const std::string& path, FileSet& files) const {
-  if (!IsRemote(path)) return pipeline::ListProduct(path_, path, files);
+  using Kind = PathFacts::Kind;
   for (std::vector<std::string> rest = {path}; !rest.empty();) {
     const std::string next = std::move(rest.back());
     rest.pop_back();
-    files.push_back({S_ISDIR(StampOf(next).mode) ? next + "/" : next});
+    ASSIGN_OR_RETURN(const PathFacts facts, Stat(next));
+    const std::string link =
+        facts.is_link && facts.kind != Kind::kFile ? LinkTargetAt(PathIn(path_, next)) : "";
+    if (!link.empty() && !PathBehindLink(next, link)) {
+      return absl::InvalidArgumentError(PathText(next) +
+                                        " is a link to a folder, or a broken one, so its target "
+                                        "must be relative and lie in the pipeline's folder");
+    }
+    files.push_back({facts.kind == Kind::kFolder && link.empty() ? next + "/" : next, {}, link});
     if (!files.back().is_folder()) continue;
-    const auto names = NamesIn(next);
-    if (!names.ok()) return names.status();
-    for (const std::string& name : *names) rest.push_back(JoinPath(next, name));
+    const auto children = Names(next);
+    if (absl::IsInvalidArgument(children.status()))
+      return absl::InvalidArgumentError(
+          absl::StrCat("cannot read ", PathText(next), ": ", children.status().message()));
+    RETURN_IF_ERROR(children.status());
+    for (const ListedName& child : *children) rest.push_back(JoinPath(next, child.name));
   }
-  return fault();
+  return absl::OkStatus();
 }
 
 void ProjectFolder::Foresee(std::span<const std::string> patterns, ObjectIndex::Reach reach) const {
@@ -82,21 +103,6 @@ void ProjectFolder::Foresee(std::span<const std::string> patterns, ObjectIndex::
 
 void ProjectFolder::Refresh() const {
   if (has_remote()) Ask([&] { return index_->Refresh(cli::WatchRemoteWork); }).IgnoreError();
-}
-
-ObjectIndex::Entry ProjectFolder::Find(const std::string& path) const {
-  absl::StatusOr<ObjectIndex::Entry> entry;
-  const std::string name = path.substr(0, path.find_last_not_of('/') + 1);
-  const absl::Status asked =
-      Ask([&] { return (entry = index_->Find(name, cli::WatchRemoteWork)).status(); });
-  return entry.value_or(ObjectIndex::Entry{.fault = asked});
-}
-
-absl::StatusOr<std::vector<std::string>> ProjectFolder::NamesIn(const std::string& folder) const {
-  absl::StatusOr<std::vector<std::string>> names;
-  const absl::Status asked =
-      Ask([&] { return (names = index_->NamesIn(folder, cli::WatchRemoteWork)).status(); });
-  return asked.ok() ? std::move(names) : asked;
 }
 
 Stamp ProjectFolder::StampOfObject(const std::string& path, uint64_t size, int64_t time_s) const {

@@ -1,8 +1,8 @@
 // ProjectFolder: the files of a pipeline by their paths, on the disk or in a remote folder. An
 // object has a stamp too, which covers its URL and its version. Thread-safe.
 //
-// After a failed request, unknown objects seem to be missing. So the caller has to check `fault`
-// before it acts on any answer.
+// A failed request ends all further ones, and Stat and Names return its error. A stamp or a version
+// then seems to be missing, so the caller has to check `fault` before it acts on these.
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_PROJECT_FOLDER_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_PROJECT_FOLDER_H_
 
@@ -18,7 +18,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "cli/pipeline/graph/file_version.h"
-#include "lib/remote/object_index.h"
+#include "lib/remote/file_source.h"
 
 namespace fanmill::pipeline {
 
@@ -29,12 +29,14 @@ class ProjectFolder {
 
   const std::string& path() const { return path_; }
   bool has_remote() const { return index_ != nullptr; }
-  bool IsRemote(std::string_view path) const {
-    return has_remote() && RemoteFolderOf(index_->store().remotes(), path) != nullptr;
-  }
+  bool IsRemote(std::string_view path) const { return source_.IsRemote(path); }
   // Such a folder need not exist on the disk.
-  bool IsAboveRemote(std::string_view path) const;
+  bool IsAboveRemote(std::string_view path) const { return source_.IsAboveRemote(path); }
   absl::Status fault() const;
+
+  // These two work as in FileSource.
+  absl::StatusOr<PathFacts> Stat(const std::string& path) const;
+  absl::StatusOr<std::vector<ListedName>> Names(const std::string& folder) const;
 
   Stamp StampOf(const std::string& path) const;
   Stamp OwnStampOf(const std::string& path) const;  // It does not follow a link.
@@ -44,6 +46,9 @@ class ProjectFolder {
   absl::StatusOr<FileVersion> ReadVersion(const std::string& path) const;
   FileVersion PresentVersion(const std::string& path, const FileVersion& known) const;
   bool HasVersion(const std::string& path, const FileVersion& version) const;
+
+  // Adds the file at the path, or the folder with all its content, without versions. A link to a
+  // file counts as that file.
   absl::Status ListProduct(const std::string& path, FileSet& files) const;
 
   // These work as in ObjectIndex, and need no remote folder.
@@ -52,8 +57,6 @@ class ProjectFolder {
 
   // The rest serves only remote paths.
   ObjectIndex& index() const { return *index_; }
-  ObjectIndex::Entry Find(const std::string& path) const;
-  absl::StatusOr<std::vector<std::string>> NamesIn(const std::string& folder) const;
   Stamp StampOfObject(const std::string& path, uint64_t size, int64_t time_s) const;
   // Makes the request, unless one has failed. Any error but kInvalidArgument becomes the fault.
   absl::Status Ask(absl::FunctionRef<absl::Status()> request) const;
@@ -66,6 +69,7 @@ class ProjectFolder {
 
   std::string path_;
   ObjectIndex* index_ = nullptr;
+  FileSource source_{path_};
   std::unique_ptr<Fault> fault_ = std::make_unique<Fault>();
 };
 

@@ -17,7 +17,7 @@ class FileTree::Walk {
   Walk(FileTree& tree, const Query& query) : tree_(tree), query_(query) {}
 
   Found Run() {
-    const bool is_absolute = query_.pattern.starts_with('/');
+    const bool is_absolute = pattern_.is_absolute();
     const bool is_outside = is_absolute || std::ranges::count(parts_, "..") > 0;
     const std::string top = is_absolute ? "/" : "";
     places_.push_back({is_outside ? &tree_.outside_[is_absolute ? 1 : 0] : &tree_.root_, top, top});
@@ -52,6 +52,7 @@ class FileTree::Walk {
   }
 
  private:
+  using Part = PathPattern::Part;
   using Wants = Query::Wants;
 
   struct Place {
@@ -97,7 +98,7 @@ class FileTree::Walk {
     }
     if (!has_matched) return FollowPattern(place);
     if (query_.wants == Wants::kFiles) return;
-    PushChildren(place, nullptr, place.part);
+    PushChildren(place);
     if (is_product) {
       stages_.insert(entry.stage);
       found_.producers.push_back(entry.task);
@@ -179,20 +180,16 @@ class FileTree::Walk {
   }
 
   void FollowPattern(Place& place) {
-    const std::string& part = parts_[place.part];
-    if (part == "**") {
+    for (; pattern_.PartAt(place.part) == Part::kAnyFolders; ++place.part) {
       if (!spanned_.emplace(place.path, place.part).second) return;
-      PushChildren(place, "*", place.part + (place.part + 1 == parts_.size() ? 1 : 0));
-      if (place.part + 1 == parts_.size()) return PushChildren(place, "*", place.part);
-      ++place.part;
+      PushChildren(place);
       place.is_named = false;
-      return places_.push_back(place);
     }
-    if (HasWildcard(part)) return PushChildren(place, part.c_str(), place.part + 1);
+    if (pattern_.PartAt(place.part) == Part::kWildcard) return PushChildren(place);
     // One listing costs less than a call for each of many names.
     if (place.entry->children.size() == kNamesBeforeListing && !folder_.IsRemote(place.real))
       List(place, false);
-    const auto [child, is_new] = place.entry->children.try_emplace(WithoutEscapes(part));
+    const auto [child, is_new] = place.entry->children.try_emplace(pattern_.NameAt(place.part));
     Place below = Below(place, *child, place.part + 1);
     if (is_new && TypeOf(below) == Type::kMissing) {
       place.entry->children.erase(child);
@@ -201,16 +198,12 @@ class FileTree::Walk {
     }
   }
 
-  // Python rewrites its bytecode while a task runs.
-  void PushChildren(const Place& place, const char* glob, size_t part) {
+  void PushChildren(const Place& place) {
     List(place);
-    const std::vector<Child*> children = tree_.Matches(*place.entry, glob);
+    const auto children = tree_.Matches(*place.entry, pattern_, place.part);
     if (places_.empty()) places_.reserve(children.size());
-    for (Child* child : children) {
-      const std::string& name = child->first;
-      if (name == kBytecodeFolder || name == ".." || name == ".git" || name == ".fanmill" ||
-          name.starts_with(".fanmill-"))
-        continue;
+    for (const auto& [child, part] : children) {
+      if (child->first == "..") continue;  // Another pattern has named it.
       Place below = Below(place, *child, part);
       below.is_named = false;
       if (!IsExcluded(below)) places_.push_back(std::move(below));
@@ -362,7 +355,8 @@ class FileTree::Walk {
   FileTree& tree_;
   const ProjectFolder& folder_ = tree_.record_.folder();
   const Query& query_;
-  const Words parts_ = PartsOfPath(query_.pattern);
+  const PathPattern pattern_{query_.pattern, kStageRules};
+  const Words& parts_ = pattern_.parts();
   // A local folder or glob leaves the remote folders out.
   const bool starts_in_remote_ =
       RemoteFolderOfPattern(tree_.pipeline_.remotes, query_.pattern) != nullptr;
