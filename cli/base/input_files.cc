@@ -39,7 +39,7 @@ std::vector<PathPattern> PatternsOfExclude(const Globs& globs) {
 }
 
 absl::Status AboutWalk(const char* start, const absl::Status& why) {
-  if (!absl::IsInvalidArgument(why)) return AsWrongUsage(why);
+  if (!absl::IsInvalidArgument(why)) return why;
   return absl::InvalidArgumentError(absl::StrCat(start, why.message()));
 }
 
@@ -137,7 +137,7 @@ absl::StatusOr<pb::FileList> InputLister::List(const Paths& paths, const Transfe
 absl::Status InputLister::Foresee(const Paths& paths, const TransferWatch& watch) {
   Paths patterns;
   for (const std::string& path : paths) patterns.push_back(WithEscapes(path));
-  return AsWrongUsage(Index().Foresee(patterns, ObjectIndex::Reach::kContents, watch));
+  return Index().Foresee(patterns, ObjectIndex::Reach::kContents, watch);
 }
 
 absl::StatusOr<Paths> MatchesOfEach(const pb::Spec& spec, const std::string& glob,
@@ -147,10 +147,8 @@ absl::StatusOr<Paths> MatchesOfEach(const pb::Spec& spec, const std::string& glo
         absl::StrCat("--each takes no URL; ", kRemoteForm, "--each 'in/*'"));
   const RemoteFolder* const remote = RemoteFolderOfPattern(spec.files().remote(), glob);
   if (remote != nullptr) {
-    const absl::Status listed =
-        IndexOfObjects(spec.files().remote())
-            .Foresee({&glob, 1}, ObjectIndex::Reach::kMatches, WatchRemoteWork);
-    if (!listed.ok()) return AsWrongUsage(listed);
+    RETURN_IF_ERROR(IndexOfObjects(spec.files().remote())
+                        .Foresee({&glob, 1}, ObjectIndex::Reach::kMatches, WatchRemoteWork));
   }
   const PathPattern pattern(glob, kEachRules);
   absl::StatusOr<WalkResult> found = WalkPattern(SourceOfInputs(spec), pattern);

@@ -217,10 +217,4 @@ std::vector<std::string> RemoteVariables() {
   return entries;
 }
 
-absl::Status AsWrongUsage(const absl::Status& status) {
-  return absl::IsFailedPrecondition(status) || absl::IsPermissionDenied(status)
-             ? absl::NotFoundError(status.message())
-             : status;
-}
-
 }  // namespace fanmill::cli

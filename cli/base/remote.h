@@ -49,9 +49,6 @@ bool IsInRemoteEnv(std::string_view entry);
 // Returns NAME=VALUE for the variables that lead to the stores and are no secrets.
 std::vector<std::string> RemoteVariables();
 
-// Turns the refusal of a store into an error with the exit code 2.
-absl::Status AsWrongUsage(const absl::Status& status);
-
 }  // namespace fanmill::cli
 
 #endif  // FANMILL_CLI_BASE_REMOTE_H_

@@ -114,14 +114,12 @@ Stamp ProjectFolder::StampOfObject(const std::string& path, uint64_t size, int64
   return stamp;
 }
 
-// For a driver, kUnavailable would mean that the cluster is silent.
 absl::Status ProjectFolder::Ask(absl::FunctionRef<absl::Status()> request) const {
   if (absl::Status earlier = fault(); !earlier.ok()) return earlier;
   absl::Status status = request();
   if (status.ok() || absl::IsInvalidArgument(status)) return status;
   const std::lock_guard lock(fault_->mutex);
-  fault_->status.Update(absl::IsUnavailable(status) ? absl::PermissionDeniedError(status.message())
-                                                    : cli::AsWrongUsage(status));
+  fault_->status.Update(status);
   return fault_->status;
 }
 
