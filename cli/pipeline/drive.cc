@@ -29,6 +29,7 @@
 #include "lib/os/process.h"
 #include "lib/os/subprocess.h"
 #include "lib/os/variables_file.h"
+#include "lib/transfer/file_fault.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -54,8 +55,9 @@ bool IsDown(const std::string& state, const rows::Order& order) {
 absl::Status CheckFolder(const rows::Order& order) {
   const std::string folder(PartOf(order.file(), Placeholder::Part::kFolder));
   if (access(folder.c_str(), F_OK) == 0 || errno != ENOENT) return absl::OkStatus();
-  return absl::PermissionDeniedError(absl::StrCat(
-      "the folder ", PathText(folder), " is missing; restore it, or cancel the pipeline"));
+  return FileError(FileFault::kTarget,
+                   absl::StrCat("the folder ", PathText(folder),
+                                " is missing; restore it, or cancel the pipeline"));
 }
 
 // Counts the slots. A lost server is an error, because the batches would wait for it in silence.

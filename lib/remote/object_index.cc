@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "lib/files/paths.h"
+#include "lib/transfer/file_fault.h"
 #include "lib/transfer/parallel.h"
 
 namespace fanmill {
@@ -189,7 +190,7 @@ absl::Status ObjectIndex::Request(const std::string& path, Ask ask, const Transf
   const absl::Status named = CheckObjectName(path);
   const absl::StatusOr<ObjectFacts> facts = named.ok() ? store_.Stat(path, watch) : named;
   const bool is_own_fault =
-      absl::IsInvalidArgument(facts.status()) || absl::IsPermissionDenied(facts.status());
+      FaultOf(facts.status()) == FileFault::kTask || FaultOf(facts.status()) == FileFault::kObject;
   if (!facts.ok() && !is_own_fault && !absl::IsNotFound(facts.status())) return facts.status();
   const std::lock_guard lock(mutex_);
   ++At(std::string(FolderOf(path))).asked;

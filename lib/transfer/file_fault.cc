@@ -16,8 +16,6 @@ absl::StatusCode StatusCodeOf(FileFault fault) {
       return absl::StatusCode::kInvalidArgument;
     case FileFault::kContent:
       return absl::StatusCode::kDataLoss;
-    case FileFault::kObject:
-      return absl::StatusCode::kPermissionDenied;
     default:
       return absl::StatusCode::kUnknown;
   }
@@ -36,7 +34,6 @@ std::optional<FileFault> FaultOf(const absl::Status& status) {
     return static_cast<FileFault>((*payload)[0]);
   if (absl::IsInvalidArgument(status)) return FileFault::kTask;
   if (absl::IsDataLoss(status)) return FileFault::kContent;
-  if (absl::IsPermissionDenied(status)) return FileFault::kTarget;
   return std::nullopt;
 }
 

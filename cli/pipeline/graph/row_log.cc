@@ -10,6 +10,7 @@
 #include "lib/journal/crc32c.h"
 #include "lib/os/process.h"
 #include "lib/os/stamp.h"
+#include "lib/transfer/file_fault.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -44,7 +45,7 @@ absl::StatusOr<std::string> ReadWholeFile(const std::string& path) {
 }
 
 absl::Status DiskError(const std::string& path, int error) {
-  return absl::PermissionDeniedError(cli::CouldNotWrite(path, error).message());
+  return FileError(FileFault::kTarget, cli::CouldNotWrite(path, error).message());
 }
 
 absl::Status RowLog::Read(absl::FunctionRef<void(std::string_view)> take) {

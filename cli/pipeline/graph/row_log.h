@@ -19,7 +19,7 @@ namespace fanmill::pipeline {
 // Returns kNotFound if the file is missing.
 absl::StatusOr<std::string> ReadWholeFile(const std::string& path);
 
-// Returns kPermissionDenied, because kUnavailable stands for a silent cluster.
+// Returns an error with FileFault::kTarget.
 absl::Status DiskError(const std::string& path, int error);
 
 class RowLog {
