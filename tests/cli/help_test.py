@@ -57,13 +57,13 @@ NOT_IN_DRY_RUN |= {"--software"}
 NOT_IN_DRY_RUN |= {"--remote"}
 
 
+@functools.cache
 def run(*words):
     path = os.path.join(BUILD, "bin", words[0])
     return subprocess.run([path, *words[1:]], input="1\n2\n", capture_output=True, text=True,
                           env=ENVIRONMENT, cwd=FOLDER, timeout=60)
 
 
-@functools.lru_cache(maxsize=None)
 def text_of(flag, *command):
     return run(*command, flag).stdout
 

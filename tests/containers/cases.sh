@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../schedulers/checks.sh"
 unset FANMILL_CONTROLLER FANMILL_KEY
 export FANMILL_STATE=$PWD/state FANMILL_CACHE=$PWD/cache
-nap=9$$ # These seconds identify the tasks of this test.
+nap=900$$ # These seconds identify the tasks of this test.
 
 # This script serves as a command and as a tool. It ignores SIGTERM.
 cat >task <<END

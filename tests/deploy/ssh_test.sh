@@ -43,6 +43,8 @@ ssh-keygen -q -t ed25519 -N '' -f "$work/hostkey"
 ssh-keygen -q -t ed25519 -N '' -f "$work/id"
 cat >"$work/sshd_config" <<CONFIG
 Port 22
+# The default key exchange would take most of the processor time of this test.
+KexAlgorithms curve25519-sha256
 HostKey $work/hostkey
 AuthorizedKeysFile $work/id.pub
 StrictModes no

@@ -3,7 +3,7 @@ add_python_test(manual_links_test links_test.py $<TARGET_FILE:fanmill>)
 
 # Where namespaces are not allowed, the clusters of these pages compete for the default ports.
 function(add_page_test name)
-  add_test(NAME manual_${name}_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/isolated.sh
+  add_test(NAME manual_${name}_test COMMAND ${PROJECT_SOURCE_DIR}/tests/support/isolated.sh
            ${PROJECT_SOURCE_DIR}/tests/run ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py ${PROJECT_BINARY_DIR} ${ARGN})
   set_tests_properties(manual_${name}_test PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 240 LABELS cluster
                        RESOURCE_LOCK default_ports)

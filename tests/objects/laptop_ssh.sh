@@ -20,7 +20,7 @@ as_user ssh-keygen -qt ed25519 -N '' -f .ssh/id_ed25519
 ssh-keygen -qt ed25519 -N '' -f "$W/hostkey"
 echo "* $(cat "$W/hostkey.pub")" >/etc/ssh/ssh_known_hosts
 printf '%s\n' "HostKey $W/hostkey" 'AuthorizedKeysFile .ssh/id_ed25519.pub' 'StrictModes no' 'PidFile none' \
-  'SetEnv AWS_EC2_METADATA_DISABLED=true AWS_ENDPOINT_URL=http://10.99.0.1:9000' >/etc/ssh/sshd_config
+  'KexAlgorithms curve25519-sha256' 'SetEnv AWS_EC2_METADATA_DISABLED=true AWS_ENDPOINT_URL=http://10.99.0.1:9000' >/etc/ssh/sshd_config
 mkdir /run/sshd
 /usr/sbin/sshd
 

@@ -26,7 +26,8 @@ mkdir /run/sshd
 ssh-keygen -q -t ed25519 -N '' -f /run/host_key
 as_user ssh-keygen -q -t ed25519 -N '' -f "$W/home/.ssh/id_ed25519"
 cp "$W/home/.ssh/id_ed25519.pub" /run/user_key
-printf '%s\n' 'HostKey /run/host_key' 'AuthorizedKeysFile /run/user_key' 'PidFile none' >/run/sshd_config
+printf '%s\n' 'HostKey /run/host_key' 'AuthorizedKeysFile /run/user_key' 'PidFile none' \
+  'KexAlgorithms curve25519-sha256' >/run/sshd_config
 ip link add name switch up type bridge
 ip link set eth1 master switch
 start_host h1 10.99.0.11

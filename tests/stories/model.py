@@ -55,6 +55,10 @@ class Entry:
     data: bytes = b""
     kind: str = "f644"  # the type and the mode, as find prints them
 
+    @functools.cached_property
+    def md5(self):
+        return md5(self.data)
+
 
 FOLDER = Entry(kind="d755")
 
@@ -63,7 +67,7 @@ def listing(folder):
     """Returns the lines that `list_files` in stage.sh prints for the folder."""
     lines = [f"./{path} {entry.kind}" + (entry.data.decode() if entry.kind[0] == "l" else "")
              for path, entry in folder.items()]
-    lines += [f"{md5(entry.data)}  ./{path}"
+    lines += [f"{entry.md5}  ./{path}"
               for path, entry in folder.items() if entry.kind[0] == "f"]
     return sorted(lines)
 
@@ -85,11 +89,12 @@ class Job:
     def run(self, task, folder, is_broken):
         """Returns the line that the task prints, or None if it fails, and its files in out/."""
         path, part = self.place(task)
-        rows = folder[path].data.splitlines(keepends=True)[part]
+        own = folder[path].data
+        if part != slice(0, None):
+            own = b"".join(own.splitlines(keepends=True)[part])
         out = f"out/{self.names[task]}"
-        if is_broken or BAD_ROW in rows:
+        if is_broken or b"\n" + BAD_ROW in b"\n" + own:
             return None, {out: Entry(b"half\n")}
-        own = b"".join(rows)
         common = b"".join(folder[path].data for path in sorted(folder) if path.startswith("ref/"))
         sums = [f"{md5(data)}  -" for data in (own, common, folder["job.sh"].data)]
         if "software" in self.habits:

@@ -23,12 +23,14 @@ def draw(seed):
 
 
 def play(script, programs):
+    # Another python3 may be a slow wrapper, as with pyenv.
+    path = f"{programs}:{os.path.dirname(sys.executable)}:{os.environ['PATH']}"
     with tempfile.NamedTemporaryFile("w", suffix=".sh") as file:
         file.write(script)
         file.flush()
         return subprocess.run(["bash", file.name], text=True, errors="replace",
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              env={**os.environ, "PATH": f"{programs}:{os.environ['PATH']}"})
+                              env={**os.environ, "PATH": path})
 
 
 def passes(seed, options):

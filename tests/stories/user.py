@@ -32,7 +32,7 @@ class User:
     def make_rows(self, path, first, count):
         target = f"| bucket put {path}" if self.is_remote(path) else f">{path}"
         self.do(f"seq {first} {first + count - 1} {target}")
-        self.folder[path] = model.Entry(b"".join(b"%d\n" % (first + i) for i in range(count)))
+        self.folder[path] = model.Entry(b"%d\n" * count % tuple(range(first, first + count)))
 
     def set_row(self, path, index, text, in_place):
         edit = f"'{index + 1}s/.*/{text}/'"

@@ -17,7 +17,8 @@ done
 mkdir /run/sshd
 ssh-keygen -qt ed25519 -N '' -f /run/hostkey
 echo "* $(cat /run/hostkey.pub)" >/etc/ssh/ssh_known_hosts
-printf '%s\n' 'HostKey /run/hostkey' 'AuthorizedKeysFile .ssh/id_ed25519.pub' 'PidFile none' >/etc/ssh/sshd_config
+printf '%s\n' 'HostKey /run/hostkey' 'AuthorizedKeysFile .ssh/id_ed25519.pub' 'PidFile none' \
+  'KexAlgorithms curve25519-sha256' >/etc/ssh/sshd_config
 
 for machine in first second spare; do add_machine $machine; done
 for machine in node1 node2; do add_machine $machine 'mount -t tmpfs none /usr/local; /usr/sbin/sshd'; done

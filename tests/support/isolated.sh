@@ -1,6 +1,6 @@
 #!/bin/sh
-# Runs a command with a loopback network of its own, so that its clusters can take the default ports. Where namespaces
-# are not allowed, it runs on this machine's loopback, and `fanmill up` looks for free ports.
+# Runs a command with its own process ids and loopback network, so that its clusters can take the default ports.
+# Where namespaces are not allowed, it runs on this machine's loopback, and `fanmill up` looks for free ports.
 user=-r
 [ "$(id -u)" != 0 ] || user=
 PATH=$PATH:/usr/sbin
