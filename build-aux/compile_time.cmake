@@ -16,6 +16,31 @@ if(PROJECT_IS_TOP_LEVEL AND CCACHE AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE> -include <PCH_HEADER>.h)
 endif()
 
+# GCC is quicker if it seldom collects its garbage, but a unit then takes up to 3 GB. Ninja runs two more
+# units than the machine has processors, and a container may have less memory than its machine.
+cmake_host_system_information(RESULT fanmill_machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
+list(POP_FRONT fanmill_machine fanmill_mib fanmill_cores)
+foreach(limit /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)
+  if(EXISTS ${limit})
+    file(STRINGS ${limit} bytes)
+    if(bytes MATCHES "^([0-9]+)......$" AND CMAKE_MATCH_1 LESS fanmill_mib)
+      set(fanmill_mib ${CMAKE_MATCH_1})
+    endif()
+  endif()
+endforeach()
+math(EXPR fanmill_mib "${fanmill_mib} / (${fanmill_cores} + 2)")
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND fanmill_mib GREATER 4096 AND NOT CMAKE_EXPORT_COMPILE_COMMANDS)
+  add_compile_options(--param=ggc-min-heapsize=2000000)
+endif()
+
+# These options make the same checks with less code. A trap gets its report from ASan's handle_sigill.
+# Without PIE, a program starts without relocating the tables of the sanitizers.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND FANMILL_SANITIZE MATCHES "address")
+  add_compile_options(-fsanitize-address-outline-instrumentation -fsanitize-address-use-after-return=always
+                      -fsanitize-trap=null,alignment,pointer-overflow)
+  string(APPEND CMAKE_EXE_LINKER_FLAGS " -no-pie")
+endif()
+
 # FANMILL_HEAT is a property of a target, or of a folder for all targets in and below it:
 #   hot    runs for each task or message (the default)
 #   cold   runs once for a command, or waits for a person

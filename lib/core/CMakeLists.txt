@@ -4,7 +4,7 @@ add_library(fanmill_core STATIC access.cc chunk_tasks.cc count_text.cc describe.
             gpu_names.cc halt.cc items_text.cc member.cc names.cc needs.cc peer.cc
             printable.cc random.cc range_set.cc resources.cc retry_on.cc routes.cc signal.cc signal_name.cc
             secrets.cc size_text.cc sketch.cc stamp.cc suits.cc
-            task_numbers.cc task_set.cc validate.cc validate_chunks.cc validate_store.cc wire.cc)
+            task_numbers.cc task_set.cc validate.cc validate_chunks.cc validate_store.cc message.cc wire.cc)
 target_link_libraries(fanmill_core PUBLIC fanmill_proto absl::function_ref
                       PRIVATE absl::strings $<TARGET_NAME_IF_EXISTS:absl::log_globals>)
 target_include_directories(fanmill_core PUBLIC ${PROJECT_SOURCE_DIR})

@@ -42,29 +42,17 @@ struct Outgoing {
 // The only effect a node has: a list of messages to send, in order.
 class Outbox {
  public:
-  void Send(PeerId to, Message message) { sent_.push_back({to, std::move(message)}); }
-  void Send(PeerId to, pb::Envelope envelope) {
-    Send(to, Wire{std::make_shared<const pb::Envelope>(std::move(envelope)), {}});
-  }
-  void Send(Outgoing outgoing) { sent_.push_back(std::move(outgoing)); }
+  void Send(PeerId to, Message message);
+  void Send(PeerId to, pb::Envelope envelope);
+  void Send(Outgoing outgoing);
 
   const std::vector<Outgoing>& sent() const { return sent_; }
-  std::vector<Outgoing> Take() { return std::exchange(sent_, {}); }
+  std::vector<Outgoing> Take();
   // Removes the messages from this index on, and returns them.
-  std::vector<Outgoing> TakeFrom(size_t first) {
-    const auto begin = sent_.begin() + static_cast<ptrdiff_t>(first);
-    std::vector<Outgoing> taken(std::make_move_iterator(begin),
-                                std::make_move_iterator(sent_.end()));
-    sent_.erase(begin, sent_.end());
-    return taken;
-  }
+  std::vector<Outgoing> TakeFrom(size_t first);
   // As every loop sends them: the journal's last. The others need not wait until its thread is
   // awake, and the disk takes longer anyway.
-  std::vector<Outgoing> TakeJournalLast() {
-    std::ranges::stable_partition(
-        sent_, [](const Outgoing& each) { return each.to.channel != Channel::kJournal; });
-    return Take();
-  }
+  std::vector<Outgoing> TakeJournalLast();
   bool empty() const { return sent_.empty(); }
 
  private:

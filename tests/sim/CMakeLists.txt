@@ -22,11 +22,14 @@ endif()
 add_executable(sim_test links_test.cc live_output_test.cc seeds_test.cc sharing_test.cc sim_test.cc
                small_sink_test.cc spread_test.cc)
 target_link_libraries(sim_test PRIVATE fanmill_simulator GTest::gtest_main)
-# As one test, these would keep one processor busy long after all others under a sanitizer.
-add_pure_test(sim_test sim_test --gtest_filter=-*SmallSink.*:FullLink.*)
+# The tests with the label `long` repeat the code of the others with more seeds. Under ASan, only
+# .ci/run --full runs them.
+set(many_seeds SinkCrashes/SmallSink.*:AllFaults/SmallSink.*:SharedCluster.GivesOnlyGreedyTasksMoreMemory)
+add_pure_test(sim_test sim_test --gtest_filter=-${many_seeds}:FullLink.*)
 add_pure_test(sim_links_test sim_test --gtest_filter=FullLink.*)
-add_pure_test(sim_small_sink_test sim_test --gtest_filter=*SmallSink.*)
-set_tests_properties(sim_test sim_links_test sim_small_sink_test PROPERTIES COST 200)
+add_pure_test(sim_many_seeds_test sim_test --gtest_filter=${many_seeds})
+set_tests_properties(sim_test sim_links_test sim_many_seeds_test PROPERTIES COST 200)
+set_tests_properties(sim_many_seeds_test PROPERTIES LABELS long TIMEOUT 3600)
 
 # Thousands of clusters; fails too when a fault or a rule in required.txt was never met.
 if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
@@ -36,6 +39,7 @@ if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
     add_pure_test(sim_seeds_${first} fanmill-sim --seeds 50 --from ${first} --threads 1)
     set_tests_properties(sim_seeds_${first} PROPERTIES TIMEOUT 1400 COST 100)
   endforeach()
+  set_tests_properties(sim_seeds_101 sim_seeds_151 PROPERTIES LABELS long)
   add_pure_test(sim_rollback_seeds fanmill-sim --seeds 20 --from 2000000000 --threads 1)
   add_pure_test(sim_share_seeds fanmill-sim --seeds 10 --from 4000000000 --threads 1)
   add_pure_test(sim_link_seeds fanmill-sim --seeds 8 --from 5000000000 --threads 1)
