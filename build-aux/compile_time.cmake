@@ -18,6 +18,7 @@ endif()
 
 # GCC is quicker if it seldom collects its garbage, but a unit then takes up to 3 GB. Ninja runs two more
 # units than the machine has processors, and a container may have less memory than its machine.
+# The tools that read compile_commands.json do not know this option.
 cmake_host_system_information(RESULT fanmill_machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
 list(POP_FRONT fanmill_machine fanmill_mib fanmill_cores)
 foreach(limit /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)

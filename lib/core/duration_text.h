@@ -1,4 +1,5 @@
-// Durations as people write them: "50ms", "1.5s", "2m", "1h", "300us"; a bare number is seconds.
+// Durations as people write them: "50ms", "1.5s", "2d", "1h30m", "01:30:00"; a bare number is
+// seconds.
 #ifndef FANMILL_LIB_CORE_DURATION_TEXT_H_
 #define FANMILL_LIB_CORE_DURATION_TEXT_H_
 

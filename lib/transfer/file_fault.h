@@ -1,7 +1,8 @@
 // FileFault: the reason why a file cannot be read, sent or written. The source of an error attaches
 // it to the status, and each caller passes that status on unchanged. Only the last receiver turns
 // it into an exit code, or into the outcome of a pipeline's task.
-#pragma once
+#ifndef FANMILL_LIB_TRANSFER_FILE_FAULT_H_
+#define FANMILL_LIB_TRANSFER_FILE_FAULT_H_
 
 #include <cstdint>
 #include <optional>
@@ -29,3 +30,5 @@ absl::Status FileError(FileFault fault, absl::string_view message);
 std::optional<FileFault> FaultOf(const absl::Status& status);
 
 }  // namespace fanmill
+
+#endif  // FANMILL_LIB_TRANSFER_FILE_FAULT_H_

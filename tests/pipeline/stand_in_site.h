@@ -1,6 +1,7 @@
 // StandInSite: a site without a cluster, whose clock stands still. It holds the flights that a
 // driver sends until the test ends them.
-#pragma once
+#ifndef FANMILL_TESTS_PIPELINE_STAND_IN_SITE_H_
+#define FANMILL_TESTS_PIPELINE_STAND_IN_SITE_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -150,3 +151,5 @@ class StandInSite final : public Site {
 };
 
 }  // namespace fanmill::pipeline
+
+#endif  // FANMILL_TESTS_PIPELINE_STAND_IN_SITE_H_

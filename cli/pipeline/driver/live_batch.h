@@ -1,6 +1,7 @@
 // LiveBatch: a batch as the driver's thread sees it. It takes flights, and reports their outcomes
 // and its own end through the BatchContext. StageBatch runs them, and tests have a stand-in.
-#pragma once
+#ifndef FANMILL_CLI_PIPELINE_DRIVER_LIVE_BATCH_H_
+#define FANMILL_CLI_PIPELINE_DRIVER_LIVE_BATCH_H_
 
 #include <cstdint>
 #include <memory>
@@ -35,3 +36,5 @@ class LiveBatch {
 };
 
 }  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_DRIVER_LIVE_BATCH_H_
