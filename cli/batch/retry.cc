@@ -374,6 +374,18 @@ absl::StatusOr<pb::Spec> SpecOfRetry(client::Cluster& cluster, const RetryOption
   return spec;
 }
 
+// A retry must not run the calls that a program has cancelled, or has sent again. R234
+absl::Status CheckWithdrawn(const client::Family& family, uint32_t batch) {
+  const client::Relative& own = family.batches.at(batch);
+  if (own.status.counts().withdrawn == 0 || own.failed.empty() || !own.withdrawn.empty())
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "cannot distinguish the failed tasks of batch ", batch,
+      " from those that its program has withdrawn; run the program again, or name the tasks: "
+      "fanmill retry ",
+      batch, ".TASKS"));
+}
+
 int RetryUnmended(const ClusterOptions& cluster_options, const RetryOptions& options,
                   client::Cluster& cluster, const NamedBatch& named, client::Relatives& relatives) {
   const absl::StatusOr<EarlierBatch> earlier = ReadEarlierBatch(cluster, named.batch);
@@ -388,6 +400,8 @@ int RetryUnmended(const ClusterOptions& cluster_options, const RetryOptions& opt
   const RangeSet wanted =
       Subtract(earlier->numbers.NumbersOf(*chosen), insists ? RangeSet() : family->withdrawn);
   const RangeSet numbers = insists ? wanted : family->Unmended(wanted);  // R190
+  if (const absl::Status known = CheckWithdrawn(*family, named.batch); !insists && !known.ok())
+    return Complain(known);
   const absl::StatusOr<pb::Spec> spec = SpecOfRetry(cluster, options, *earlier);
   if (!spec.ok()) return Complain(spec.status());
   const RangeSet left_out = Subtract(wanted, numbers);

@@ -66,6 +66,12 @@ class Counts(ClusterTest):
         self.assert_views(1, 1, "1 of ", ok, 1, 0, withdrawn)
         self.assertRegex(self.fanmill("wait", 1, code=1).stderr, "task 1: .*7")
 
+    def test_retry_does_not_guess_the_withdrawn_tasks(self):
+        self.withdraw()
+        self.fanmill("cancel", "1.1")
+        self.finish()
+        self.assertIn("name the tasks", self.fanmill("retry", 1, code=2).stderr)
+
     def withdraw(self, *words):
         self.start("program", sys.executable, "-c", WITHDRAWING, *words)
         self.until(lambda: [(each["tasks"], each["out"] > 0)
