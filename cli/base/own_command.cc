@@ -6,9 +6,11 @@
 #include <system_error>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "cli/base/input_files.h"
 #include "cli/base/software.h"
+#include "lib/command/named_words.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
 #include "lib/files/paths.h"
@@ -29,6 +31,12 @@ v1::Spec WithWords(v1::Spec spec, const std::vector<std::string>& words, bool is
 }
 
 }  // namespace
+
+std::vector<std::string> ArgumentsOf(const v1::Spec& spec) {
+  std::vector<std::string> argv(spec.argv().begin(), spec.argv().end());
+  if (spec.shell()) argv.insert(argv.begin(), {"sh", "-c"});
+  return argv;
+}
 
 v1::Spec WithOwnCommand(v1::Spec spec, const std::string& payload) {
   if (payload.empty() || !spec.files().sent().empty()) return spec;
@@ -59,11 +67,28 @@ std::vector<std::string> WordsOfCommand(const v1::Spec& spec) {
   return words;
 }
 
+std::vector<std::string> WordsOfLastCommand(const v1::Spec& spec) {
+  std::vector<std::string> argv = ArgumentsOf(spec);
+  const std::optional<size_t> script = ScriptAt(argv);
+  if (!script.has_value()) return argv;
+  const std::vector<std::string> commands =
+      absl::StrSplit(absl::StrReplaceAll(argv[*script], {{"&&", ";"}, {"||", ";"}, {"\\\n", ""}}),
+                     absl::ByAnyChar(";\n"), absl::SkipWhitespace());
+  return commands.empty() ? commands : WordsOfCommand(WithOwnScript({}, commands.back()));
+}
+
 std::vector<std::string> WordsForFiles(const v1::Spec& spec, const std::string& payload,
                                        absl::FunctionRef<bool(const std::string&)> is_wanted) {
   const Recipe recipe = RecipeOf(spec);
-  std::vector<std::string> words = WordsOfCommand(spec);
-  words.resize(std::min(words.size(), kFileWordsMax));
+  const std::vector<std::string> command = WordsOfCommand(spec);
+  std::vector<std::string> words;
+  for (NamedWord& word : NamedWords(ArgumentsOf(spec))) {
+    // The program travels by itself.
+    const bool is_program =
+        !command.empty() && word.text == command[0] && !HasPlaceholder(word.text, recipe);
+    if (!word.is_written && !is_program && words.size() < kFileWordsMax)
+      words.push_back(std::move(word.text));
+  }
   if (Template(recipe).appends() && !IsTool(spec.handler())) words.emplace_back("{}");
   const auto is_here = [&](const std::string& path) {
     return is_wanted(path) &&
@@ -71,16 +96,14 @@ std::vector<std::string> WordsForFiles(const v1::Spec& spec, const std::string& 
             (RemoteFolderOf(spec.files().remote(), path) != nullptr && SizeOfInput(spec, path)));
   };
   std::vector<std::string> found;
-  for (size_t i = 0; i < words.size(); ++i) {
-    // The program travels by itself.
-    if (i == 0 && !HasPlaceholder(words[i], recipe)) continue;
-    if (IsInSoftware(spec.software().folder(), spec.cwd(), words[i])) continue;
+  for (const std::string& text : words) {
+    if (IsInSoftware(spec.software().folder(), spec.cwd(), text)) continue;
     google::protobuf::RepeatedPtrField<std::string> word;
-    *word.Add() = words[i];
+    *word.Add() = text;
     const auto paths = ExpandPaths(word, recipe, payload, 1, ValuesAre::kPaths);
     if (!paths.empty() && std::ranges::all_of(paths, is_here) &&
-        std::ranges::find(found, words[i]) == found.end())
-      found.push_back(words[i]);
+        std::ranges::find(found, text) == found.end())
+      found.push_back(text);
   }
   return found;
 }

@@ -17,8 +17,12 @@ v1::Spec WithOwnCommand(v1::Spec spec, const std::string& payload);
 // Likewise for a script that has no placeholders.
 v1::Spec WithOwnScript(v1::Spec spec, const std::string& script);
 
+// Returns the arguments, with `sh -c` before the script of --shell.
+std::vector<std::string> ArgumentsOf(const v1::Spec& spec);
 // Also splits the script of a shell. The words keep their placeholders.
 std::vector<std::string> WordsOfCommand(const v1::Spec& spec);
+// Likewise for the last command of a script, which gives its exit code. A pipe counts as one.
+std::vector<std::string> WordsOfLastCommand(const v1::Spec& spec);
 
 // Returns the words that name wanted files of this machine in the task with this payload.
 std::vector<std::string> WordsForFiles(const v1::Spec& spec, const std::string& payload,

@@ -13,10 +13,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/base/command.h"
+#include "cli/base/option_advice.h"
+#include "cli/base/own_command.h"
+#include "cli/doctor/ready_offers.h"
 #include "lib/client/earlier_outputs.h"
 #include "lib/command/named_words.h"
-#include "cli/base/option_advice.h"
-#include "cli/doctor/ready_offers.h"
 #include "lib/files/paths.h"
 
 namespace fanmill::cli {
@@ -43,10 +44,8 @@ std::string FolderOfProgram(const std::string& name, const std::string& search_p
 // Returns the words of the command, and those at the start of its scripts: "#!/usr/bin/env
 // python3".
 std::vector<std::string> PossiblePrograms(const pb::Spec& spec) {
-  std::vector<std::string> argv(spec.argv().begin(), spec.argv().end());
-  if (spec.shell()) argv.insert(argv.begin(), {"sh", "-c"});
   std::vector<std::string> names;
-  for (const NamedWord& word : NamedWords(argv)) {
+  for (const NamedWord& word : NamedWords(ArgumentsOf(spec))) {
     if (names.size() >= kWordsLookedUpMax) break;
     if (word.text.find('/') == std::string::npos) {
       names.push_back(word.text);
@@ -114,7 +113,8 @@ constexpr NoticeRule kNoticeRules[] = {
 
 }  // namespace
 
-std::vector<Problem> NoticesFor(const pb::Spec& spec, client::WorkerFacts& workers, OptionName name_of) {
+std::vector<Problem> NoticesFor(const pb::Spec& spec, client::WorkerFacts& workers,
+                                OptionName name_of) {
   std::vector<Problem> notices;
   for (const NoticeRule& rule : kNoticeRules) {
     const std::string text = rule.text_for(spec, workers, name_of);

@@ -13,13 +13,14 @@
 #include "lib/core/handlers.h"
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
+#include "lib/os/clock.h"
 
 namespace fanmill::cli {
 
 absl::Status Submission::Connect(const ClusterOptions& options,
                                  const std::function<bool()>& is_over) {
   const auto stops = [this, is_over] {
-    return may_stop_ && (SignalSeen() != 0 || (is_over && is_over()));
+    return (SignalSeen() != 0 || (is_over && is_over())) && Now() >= stops_from_;
   };
   ASSIGN_OR_RETURN(cluster_, cli::Connect(options, OnSignal::kGoOn, stops));
   OutlastOutages(*cluster_);
@@ -37,9 +38,9 @@ absl::Status Submission::Send(NewBatch batch, AddTasks add) {
 absl::Status Submission::Open(NewBatch batch) {
   batch_ = std::move(batch);
   // Without the reply to this request, the batch would stay open and could not be cancelled.
-  may_stop_ = false;
+  stops_from_ = Now() + client::Options().patience;
   auto opened = client::BatchWriter::Open(*cluster_, spec(), AsTyped, batch_.relatives);
-  may_stop_ = true;
+  stops_from_ = {};
   if (!opened.ok() && SignalSeen() != 0) return absl::CancelledError("interrupted");
   ASSIGN_OR_RETURN(writer_, std::move(opened));
   writer_->OnFull(std::bind_front(&Submission::PrintWhyFull, this));
@@ -69,7 +70,7 @@ absl::Status Submission::Cancel() {
 }
 
 void Submission::BeginCleanUp() {
-  may_stop_ = false;
+  stops_from_ = kNever;
   cluster_->connection().OnSilence(nullptr);
   cluster_->SetPatience(client::Options().patience);
 }

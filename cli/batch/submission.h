@@ -66,7 +66,7 @@ class Submission {
  private:
   void PrintWhyFull(const std::string& why);
 
-  bool may_stop_ = true;
+  Instant stops_from_{};  // An earlier interrupt waits until then.
   NewBatch batch_;
   std::unique_ptr<client::Cluster> cluster_;
   std::unique_ptr<client::BatchWriter> writer_;

@@ -36,7 +36,6 @@ class OutageRule {
 
   bool KeepsWaiting() {
     using Port = client::Connection::Port;
-    if (SignalSeen() != 0) return false;
     const std::string state = OwnState();
     is_own_ = is_own_ || fleet::IsRecordedController(state, connection_.options().controller);
     const Port port = connection_.ExaminePort();

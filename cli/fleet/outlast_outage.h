@@ -13,8 +13,8 @@
 namespace fanmill::cli {
 
 // Repeats a request that returns kUnavailable while its server is stalled or has a supervisor, and
-// for a minute longer. `has_existed`: that minute also applies without such a sign. A signal, a
-// refused key or the end of the user's cluster ends the wait.
+// for a minute longer. `has_existed`: that minute also applies without such a sign. A refused
+// key or the end of the user's cluster ends the wait.
 absl::Status OutlastOutage(client::Cluster& cluster, absl::FunctionRef<absl::Status()> request,
                            bool has_existed = false);
 

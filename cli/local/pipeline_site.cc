@@ -24,7 +24,9 @@
 #include "cli/pipeline/driver/driver.h"
 #include "cli/pipeline/file/keys.h"
 #include "cli/pipeline/views/status.h"
+#include "lib/command/shell_quote.h"
 #include "lib/core/needs.h"
+#include "lib/core/printable.h"
 #include "lib/os/process.h"
 #include "lib/transfer/partial_file.h"
 #include "worker/exec/leftover_text.h"
@@ -140,6 +142,8 @@ class LocalSite final : public Site, public FileSupply {
     if (advice.empty()) return;
     cli::Say(absl::StrCat("the files of task ", PathText(flight.task->id), " are kept; ", advice));
     if (returned.has_failed) return;
+    cli::Say("to use the fetched files instead of running the task again, add: --accept " +
+             Printable(ShellQuote(flight.task->id), PATH_MAX));
     // The files no longer arrive, so --accept may take the user's copies. The run has stopped
     // already.
     for (const pb::FileEntry& file : returned.list.files())

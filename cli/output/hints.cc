@@ -59,7 +59,7 @@ std::string EmptySearch(const TaskToExplain& task) {
   const auto is_search = [](const std::string& word) {
     return word.ends_with("grep") || ("/" + word).ends_with("/rg");
   };
-  if (std::ranges::none_of(WordsOfCommand(task.spec), is_search)) return "";
+  if (std::ranges::none_of(WordsOfLastCommand(task.spec), is_search)) return "";
   return "grep exits with 1 if it finds nothing; to count that as a success, add " +
          OptionToAdd(task.name_of, "--ok-exit", "1");
 }
@@ -160,7 +160,8 @@ std::string UnsentFile(const TaskToExplain& task) {
            "it, repeat your command and add:" +
            SendOptions(words, task.spec);
   }
-  for (std::string& word : words) word = PathText(word);
+  for (std::string& word : words)
+    word = PathText(HasPlaceholder(word, RecipeOf(task.spec)) ? word : WithEscapes(word));
   return "the error names a file that was not sent. If the tasks read it, add " +
          absl::StrJoin(words, ", ") + " to the key 'send'";
 }

@@ -33,7 +33,7 @@ class ValueReader {
   absl::StatusOr<std::string> Of(uint64_t task);
   // Returns true if the ventilator has stored the task, so that Of does not wait for it.
   absl::StatusOr<bool> IsStored(uint64_t task);
-  bool has_read(uint64_t task) const { return task < read_; }  // Of then makes no request.
+  bool has_read(uint64_t task) const { return task < read_; }  // It needs no further request.
   bool has_read_all() const { return read_ == UINT64_MAX; }    // The batch gets no more tasks.
   // Frees memory. Call it at most once for each task, after Of.
   void Forget(uint64_t task);

@@ -90,7 +90,7 @@ const char* ExpectedType(Takes takes, Key::Type type) {
     case Takes::kText:
       return type == kText ? nullptr : "a string";
     case Takes::kScalar:
-      return type == kText || type == kNumber ? nullptr : "a string or a number";
+      return type == kText || type == kNumber ? nullptr : "a string in quotes, or a number";
     case Takes::kFlag:
       return type == kFlag ? nullptr : "true or false";
     case Takes::kTexts:
