@@ -24,12 +24,10 @@ TemporaryBatch::TemporaryBatch(client::Cluster& cluster, uint32_t batch, Watch& 
     return is_paused_ ? "waiting for the running tasks"
                       : WaitingWithoutAdvice(cluster_.Status(batch_).value_or(pb::CommandReply()));
   };
-  watch.on_result = [this, files = watch.files,
-                     next = watch.on_result](const client::Result& result) {
+  watch.on_result = [this, files = watch.files](const client::Result& result) {
     if (files->has_set_aside() && !is_paused_) {
       is_paused_ = Steering(cluster_, batch_, pb::SteerBatch::PAUSE).Request().ok();
     }
-    next(result);
   };
   watch.on_idle = [this](bool) { return OnIdle(); };
   watch.no_more = [this] { return has_stopped_; };

@@ -166,6 +166,17 @@ std::string UnsentFile(const TaskToExplain& task) {
          absl::StrJoin(words, ", ") + " to the key 'send'";
 }
 
+std::string ProgramWithoutPath(const TaskToExplain& task) {
+  const std::vector<std::string> words = WordsOfCommand(task.spec);
+  if (words.empty() || words[0].find('/') != std::string::npos) return "";
+  const std::string error = ErrorOf(task.result);
+  if (error.find(words[0]) == std::string::npos || !Mentions(error, {"not found"})) return "";
+  std::error_code ignored;
+  if (!std::filesystem::is_regular_file(JoinPath(task.spec.cwd(), words[0]), ignored)) return "";
+  return "PATH does not include the current directory; to run your file, write " +
+         ShellQuote("./" + words[0]);
+}
+
 struct HintRule {
   const char* cause;
   std::string (*text_for)(const TaskToExplain&);
@@ -178,6 +189,7 @@ constexpr HintRule kHintRules[] = {
     {.cause = "other_user", .text_for = OtherUser, .needs_new_batch = true},
     {.cause = "missing_module", .text_for = MissingModule, .option = "--software"},
     {.cause = "container", .text_for = LimitOfContainer, .option = "--mount"},
+    {.cause = "no_path", .text_for = ProgramWithoutPath, .needs_new_batch = true},
     {.cause = "no_folder", .text_for = MissingFolder, .option = "--send", .needs_new_batch = true},
     {.cause = "unsent_file", .text_for = UnsentFile, .option = "--send", .needs_new_batch = true},
 };

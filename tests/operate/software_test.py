@@ -118,7 +118,7 @@ class PipelineTest(driver_rig.Pipeline, SoftwareTest):
                    {"name": "c", "run": MISSING_MODULE})
         done = self.pipeline("submit", "--wait", code=1)
         self.assertRegex(done.stderr, "b failed: .*env' has changed during the run")
-        self.assertEqual((done.stdout, done.stderr.count("--software")), ("", 1))
+        self.assertEqual((done.stdout, done.stderr.count('add software = "DIR"')), ("", 1))
 
 
 if __name__ == "__main__":

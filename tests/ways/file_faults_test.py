@@ -55,6 +55,7 @@ class FileFaults(WaysTest):
             self.fetch_kept_files(result)
             self.assertEqual((result.folder / "out/a").stat().st_size, 1000000)
             if way == "pipeline run":
+                self.assertIn("add: --accept stage\n", result.stderr)
                 again = self.fanmill("pipeline", "run", "--accept", "stage", cwd=result.folder)
                 self.assertEqual(again.stdout, "")
 

@@ -60,6 +60,16 @@ class Advice(WaysTest):
         self.check_advice(dataclasses.replace(case, without=ONE_TASK),
                           "add --ok-exit 1", "add ok-exit = 1")
         self.check_absent("ok-exit", case, ways=ONE_TASK)
+        self.check_absent("ok-exit", Case("echo a | grep a; false", ok=False))
+
+    def test_a_hint_names_a_program_without_a_path(self):
+        self.check_advice(Case(["job.sh"], files={"job.sh": "#!/bin/sh"}, ok=False,
+                               without=["sbatch"]), "write ./job.sh", "write ./job.sh")
+
+    def test_a_hint_quotes_an_odd_name(self):
+        self.check_advice(Case("sh 'a [1].sh'", files={"a [1].sh": "", "in": ""}, ok=False,
+                               options={"send": "in"}, without=["sbatch"]),
+                          "add: --send 'a [1].sh'", r"add 'a \[1].sh' to")
 
     def test_a_hint_explains_a_missing_module_of_another_host(self):
         case = Case("echo ModuleNotFoundError >&2; exit 1", ok=False, without=["sbatch"])
@@ -95,12 +105,13 @@ class Stalls(WaysTest):
         self.check_stall("ventilator", ("submit", "wait", "exec"))
 
     def test_a_signal_ends_the_wait(self):
-        with self.stalled("ventilator"):
-            started = [self.start_way(way, self.case) for way in ("submit", "exec")]
-            for running in started:
-                self.until(running.output)
-                running.process.terminate()
-            self.assertEqual([running.finish().code for running in started], [143, 143])
+        for server in "controller", "ventilator":
+            with self.stalled(server):
+                started = [self.start_way(way, self.case) for way in ("submit", "exec")]
+                for running in started:
+                    self.until(running.output)
+                    running.process.terminate()
+                self.assertEqual([running.finish().code for running in started], [143, 143])
 
     def test_no_way_waits_for_an_absent_cluster(self):
         self.kill("controller")
