@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "cli/output/hints.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
 #include "worker/exec/executor.h"
@@ -35,7 +36,15 @@ absl::Status FindProgram(const v1::Spec& spec) {
   }
   const SpawnFailure failure =
       resolved.failure.error == 0 ? CheckInterpreter(resolved.path) : resolved.failure;
-  return failure.error == 0 ? absl::OkStatus() : absl::InvalidArgumentError(failure.text);
+  if (failure.error == 0) return absl::OkStatus();
+  client::Result result;  // Each task would end like this.
+  result.status = v1::NOT_STARTED;
+  result.err = failure.text;
+  std::string text = failure.text;
+  for (const Problem& hint : HintsFor({spec, "", result})) {
+    if (hint.cause == "no_path") text += "; " + hint.text;
+  }
+  return absl::InvalidArgumentError(text);
 }
 
 }  // namespace fanmill::cli

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <sstream>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -47,7 +48,9 @@ class Run : public ::testing::Test {
   }
   std::string TextOf(const std::string& name) const {
     std::ifstream file(folder_ + "/" + name);
-    return {std::istreambuf_iterator<char>(file), {}};
+    std::ostringstream text;
+    text << file.rdbuf();
+    return text.str();
   }
   // The runs that can be gone on with.
   std::vector<std::string> Kept() const {

@@ -2,4 +2,4 @@
 add_python_tests(SANITIZED executor executor_cluster files EXCEPT executor_libraries)
 
 add_python_test(functions_smoke ${PROJECT_SOURCE_DIR}/bench/functions.py --scale 0.01
-                --only noop --only call --only cancel --only crash --only executor TIMEOUT 120)
+                --only noop --only call --only cancel --only crash --only executor)
