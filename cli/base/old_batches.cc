@@ -30,7 +30,7 @@ absl::StatusOr<OldBatches> OldBatches::Read(client::Cluster& cluster,
   pb::Command command;
   command.set_verb(pb::Command::STATUS);
   command.set_wants_old_batches(true);
-  const absl::StatusOr<pb::CommandReply> reply = cluster.connection().Command(std::move(command));
+  const absl::StatusOr<pb::CommandReply> reply = cluster.connection().Command(command);
   if (!reply.ok()) return reply.status();
   const pb::OldBatches& packed = reply->old_batches();
   old.undeleted_ = UnpackBatches(packed.batches());

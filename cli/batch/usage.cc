@@ -92,8 +92,7 @@ int PrintUsage(const ClusterOptions& options, const UsageOptions& wanted) {
   command.set_verb(pb::Command::STATUS);
   command.mutable_usage_of()->set_since(since);
   command.mutable_usage_of()->set_until(until);
-  const absl::StatusOr<pb::CommandReply> reply =
-      (*cluster)->connection().Command(std::move(command));
+  const absl::StatusOr<pb::CommandReply> reply = (*cluster)->connection().Command(command);
   if (!reply.ok()) return Complain(reply.status());
   if (!reply->has_usage()) {
     return Complain(absl::FailedPreconditionError(

@@ -34,7 +34,7 @@ absl::StatusOr<v1::CommandReply> Cluster::Status(uint32_t batch) {
     v1::Command command;
     command.set_verb(v1::Command::STATUS);
     command.set_batches_from(all->batches_next());
-    const absl::StatusOr<v1::CommandReply> page = connection_->Command(std::move(command));
+    const absl::StatusOr<v1::CommandReply> page = connection_->Command(command);
     if (!page.ok()) return page.status();
     all->mutable_batches()->MergeFrom(page->batches());
     all->mutable_states()->MergeFrom(page->states());
@@ -48,14 +48,14 @@ absl::StatusOr<v1::CommandReply> Cluster::BriefStatus() {
   v1::Command command;
   command.set_verb(v1::Command::STATUS);
   command.set_brief(true);
-  return connection_->Command(std::move(command));
+  return connection_->Command(command);
 }
 
 absl::StatusOr<v1::CommandReply> Cluster::LastStatus(const std::string& owner) {
   v1::Command command;
   command.set_verb(v1::Command::STATUS);
   command.set_last_of(owner);
-  return connection_->Command(std::move(command));
+  return connection_->Command(command);
 }
 
 absl::StatusOr<BatchStatus> Cluster::StatusOf(uint32_t batch) {
@@ -117,7 +117,7 @@ absl::StatusOr<v1::CommandReply> Cluster::Drain(const Members& workers, bool now
     wish.set_incarnation(worker.incarnation());
     wish.set_wish(now ? v1::KILL : v1::DRAIN);
   }
-  return connection_->Command(std::move(command));
+  return connection_->Command(command);
 }
 
 absl::StatusOr<uint64_t> Cluster::Prune(uint32_t batch) {

@@ -53,7 +53,7 @@ absl::Status AddRetries(Cluster& cluster, std::map<uint32_t, BatchStatus>& famil
     pb::Command command;
     command.set_verb(pb::Command::STATUS);
     command.set_batches_from(from);
-    const absl::StatusOr<pb::CommandReply> page = cluster.connection().Command(std::move(command));
+    const absl::StatusOr<pb::CommandReply> page = cluster.connection().Command(command);
     if (!page.ok()) return page.status();
     for (const BatchStatus& each : BatchesOf(*page)) {
       if (each.progress.retry_of() != 0) retries.emplace(each.progress.batch(), each);
