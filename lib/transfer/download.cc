@@ -59,7 +59,7 @@ absl::Status Downloader::Pieces(const PieceList& pieces, uint64_t first, WriteBy
   StoreLink::Exchange exchange(link_, batch_, watch_);
   std::deque<uint64_t> ends;  // of the pieces of each open request
   for (uint64_t next = first, asked = first; next < pieces.size(); ends.pop_front()) {
-    while (asked < pieces.size() && ends.size() <= kStoreRequestsMax) {
+    while (asked < pieces.size() && exchange.WantsMore()) {
       pb::StoreRequest request;
       uint64_t bytes = 0;
       for (; asked < pieces.size() && bytes + pieces[asked].size <= kPieceBytesMax; ++asked) {

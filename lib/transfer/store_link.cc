@@ -37,6 +37,8 @@ bool StoreLink::Exchange::HasReply() const {
   return !open_.empty() && open_.front()->reply.has_value();
 }
 
+bool StoreLink::Exchange::WantsMore() const { return open_.size() <= kStoreRequestsMax; }
+
 absl::StatusOr<pb::StoreReply> StoreLink::Exchange::Receive() {
   const Instant began = Now();
   Request& oldest = *open_.front();
@@ -83,6 +85,11 @@ void StoreLink::LeadTo(const Identity& self, const std::string& endpoint, uint64
   if (thread_.joinable()) wake_->Wake();
 }
 
+void StoreLink::Open() {
+  const Lock lock(mutex_);
+  WakeThread();
+}
+
 void StoreLink::LearnStamp(uint32_t batch, uint64_t stamp) {
   const Lock lock(mutex_);
   stamps_.Learn(batch, stamp);
@@ -109,10 +116,13 @@ std::shared_ptr<StoreLink::Request> StoreLink::Enqueue(const void* owner, uint32
   queued->is_large = bytes > kSmallRequestBytesMax;
   queued->owner = owner;
   waiting_.push_back(queued);
-  if (thread_.joinable()) {
-    wake_->Wake();
-    return queued;
-  }
+  WakeThread();
+  return queued;
+}
+
+// Starts the thread if there is none. REQUIRES: the caller holds the lock.
+void StoreLink::WakeThread() {
+  if (thread_.joinable()) return wake_->Wake();
   try {
     wake_.emplace();
     trouble_ = absl::OkStatus();
@@ -121,7 +131,6 @@ std::shared_ptr<StoreLink::Request> StoreLink::Enqueue(const void* owner, uint32
     trouble_ = absl::UnavailableError(
         "cannot create a thread for files; raise the limit of processes (ulimit -u)");
   }
-  return queued;
 }
 
 void StoreLink::Serve() {

@@ -44,6 +44,8 @@ class StoreLink {
     absl::StatusOr<pb::StoreReply> Receive();
     // Returns true if Receive would return a reply at once.
     bool HasReply() const;
+    // Returns true while a bulk transfer should queue a further request to keep the link busy.
+    bool WantsMore() const;
     size_t open() const { return open_.size(); }
 
    private:
@@ -53,7 +55,7 @@ class StoreLink {
     std::deque<std::shared_ptr<Request>> open_;
   };
 
-  // It starts its thread and connects at the first request.
+  // It starts its thread and connects at the first request, or at Open.
   StoreLink(std::optional<KeyPair> key, bool insecure_network)
       : key_(std::move(key)), insecure_network_(insecure_network) {}
   ~StoreLink();
@@ -61,6 +63,8 @@ class StoreLink {
   // Sets the sender of the requests and the sink's endpoint for facts. Requests wait for it.
   void LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch,
               bool has_flows);
+  // Connects as soon as the endpoint is known, so that the first request need not wait for that.
+  void Open();
   // Later requests for the batch carry this stamp. R213
   void LearnStamp(uint32_t batch, uint64_t stamp);
   // Sends a small request whose reply does not matter. It drops the request if many are waiting.
@@ -79,6 +83,7 @@ class StoreLink {
 
   std::shared_ptr<Request> Enqueue(const void* owner, uint32_t batch, pb::StoreRequest request,
                                    uint64_t bytes);
+  void WakeThread();
   void Serve();
   absl::Status Connect(ClientSockets& sockets, std::unique_ptr<Dealer>& dealer);
   void RepeatLate();
