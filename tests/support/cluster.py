@@ -7,6 +7,7 @@ import re
 import select
 import signal
 
+from support.proxy import FarLink
 from support.sandbox import SandboxTest
 
 SERVERS = ("controller", "ventilator", "sink")
@@ -49,6 +50,17 @@ class ClusterTest(SandboxTest):
 
     def await_worker(self, name):
         self.until(lambda: re.search(f"ready .*{name}", self.fanmill("status", code=None).stdout))
+
+    def far_link(self, round_trip_s: float) -> FarLink:
+        """Returns a link to a new relay. A far client or worker gets `--controller link.host`."""
+        relay, front = own_loopback(), own_loopback()
+        name = f"relay-{relay}"
+        self.start(name, "fanmill-relay", "--listen", relay, "--advertise", front,
+                   "--lane-ports", "21007-21015")
+        self.until(lambda: "event=connected" in self.log(name))
+        link = FarLink({(front, port): (relay, port) for port in range(21000, 21016)}, round_trip_s)
+        self.addCleanup(link.close)
+        return link
 
     def restart(self, *roles):
         """Kills these servers with SIGKILL, and starts them again."""

@@ -1,5 +1,6 @@
-"""TCP proxies that count the bytes of each way."""
+"""TCP proxies that count, hold or delay the bytes of each way."""
 import contextlib
+import queue
 import socket
 import threading
 import time
@@ -131,3 +132,57 @@ class SlowLink(Proxy):
             if self.events[way] and self.moved[way] > self.events[way][0][0]:
                 self.events[way].pop(0)[1]()
         return True
+
+
+class FarLink(Proxy):
+    """Delays each way by half of `round_trip_s`, which a test may change. It has no rate.
+
+    `round_trips` is the longest chain of requests and replies over all connections, including TCP's
+    handshakes. A pause adds nothing to it. Each request counts as caused by all earlier replies,
+    so a chain also grows with heartbeats, and with requests that leave over a round trip apart.
+    """
+    piece_bytes = 1 << 20
+
+    def __init__(self, routes: dict[tuple[str, int], tuple[str, int]], round_trip_s: float) -> None:
+        self.round_trip_s = round_trip_s
+        self._depths = [0, 0]  # the longest chain that each way has delivered
+        self._lock = threading.Lock()
+        super().__init__(routes)
+        self.host, self.port = self.servers[0].getsockname()
+
+    @property
+    def round_trips(self) -> int:
+        return self._depths[DOWN]
+
+    def _link(self, client: socket.socket, target: tuple[str, int]) -> None:
+        depth = self._next_depth(UP)
+        for way in (UP, DOWN):  # This is TCP's handshake.
+            time.sleep(self.round_trip_s / 2)
+            self._count(way, depth, 0)
+        super()._link(client, target)
+
+    def _pump(self, source: socket.socket, target: socket.socket, way: int) -> None:
+        pieces: queue.SimpleQueue[tuple[float, int, bytes] | None] = queue.SimpleQueue()
+
+        def read() -> None:
+            with contextlib.suppress(OSError):
+                while data := source.recv(self.piece_bytes):
+                    due = time.monotonic() + self.round_trip_s / 2
+                    pieces.put((due, self._next_depth(way), data))
+            pieces.put(None)
+
+        threading.Thread(target=read, daemon=True).start()
+        with contextlib.suppress(OSError):
+            for due, depth, data in iter(pieces.get, None):
+                time.sleep(max(0, due - time.monotonic()))
+                self._count(way, depth, len(data))
+                target.sendall(data)
+            target.shutdown(socket.SHUT_WR)
+
+    def _next_depth(self, way: int) -> int:
+        return self._depths[DOWN] + 1 if way == UP else self._depths[UP]
+
+    def _count(self, way: int, depth: int, size: int) -> None:
+        with self._lock:
+            self._depths[way] = max(self._depths[way], depth)
+            self.moved[way] += size
