@@ -23,6 +23,10 @@
 #include "lib/net/client_sockets.h"
 #include "lib/net/keys.h"
 
+namespace fanmill {
+class StoreLink;
+}
+
 namespace fanmill::client {
 
 // For who is silent in a cluster that is being shut down: most likely it has left.
@@ -74,6 +78,7 @@ class Connection {
   absl::StatusOr<std::string> FindSink(bool again);
   KnownBatches& known() const { return *options_.known; }
   std::shared_ptr<ClientSockets> sockets() const { return sockets_; }  // It may be null.
+  std::shared_ptr<StoreLink>& store_link() { return store_link_; }  // The first Store creates it.
   const Identity& self() const { return self_; }
   const KeyPair* key() const { return key_.get(); }  // null: none
   bool HasTicket() const;
@@ -120,6 +125,7 @@ class Connection {
   std::unique_ptr<KeyPair> key_;
   absl::Status revoked_;
   std::shared_ptr<ClientSockets> sockets_;  // null until the first one is needed
+  std::shared_ptr<StoreLink> store_link_;
   Identity self_;
   std::map<Channel, Conversation> conversations_;
   std::map<uint32_t, std::deque<v1::Appended>> inboxes_;

@@ -7,18 +7,35 @@
 #include "absl/strings/str_cat.h"
 #include "lib/client/connection.h"
 #include "lib/core/duration_text.h"
+#include "lib/core/status_macros.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::client {
 namespace {
 
 constexpr Duration kFindSinkAfter = Seconds(1);
+constexpr size_t kOpenReportsMax = 32;
 
-std::optional<KeyPair> KeyOf(const Connection& connection) {
-  return connection.key() == nullptr ? std::nullopt : std::optional(*connection.key());
+std::shared_ptr<StoreLink> StoreLinkOf(Connection& connection) {
+  std::shared_ptr<StoreLink>& link = connection.store_link();
+  if (link != nullptr) return link;
+  auto key = connection.key() == nullptr ? std::nullopt : std::optional(*connection.key());
+  return link = std::make_shared<StoreLink>(std::move(key), connection.options().insecure_network);
+}
+
+absl::Status LeadToSink(Connection& connection, bool again) {
+  ASSIGN_OR_RETURN(const std::string endpoint, connection.FindSink(again));
+  StoreLinkOf(connection)->LeadTo(connection.self(), endpoint, 0, connection.SinkHasFlows());
+  return absl::OkStatus();
 }
 
 }  // namespace
+
+absl::Status OpenStore(Cluster& cluster) {
+  RETURN_IF_ERROR(LeadToSink(cluster.connection(), false));
+  cluster.connection().store_link()->Open();
+  return absl::OkStatus();
+}
 
 Store::Store(Cluster& cluster, uint32_t batch, TransferWatch on_news,
              std::function<void(bool)> on_outage)
@@ -26,14 +43,11 @@ Store::Store(Cluster& cluster, uint32_t batch, TransferWatch on_news,
       batch_(batch),
       on_news_(std::move(on_news)),
       on_outage_(std::move(on_outage)),
-      link_(KeyOf(cluster.connection()), cluster.connection().options().insecure_network) {}
+      link_(StoreLinkOf(cluster.connection())) {}
 
 absl::Status Store::Connect(bool again) {
-  const absl::StatusOr<std::string> endpoint = cluster_.connection().FindSink(again);
-  link_.LearnStamp(batch_, cluster_.connection().known().StampOf(batch_));
-  if (endpoint.ok())
-    link_.LeadTo(cluster_.connection().self(), *endpoint, 0, cluster_.connection().SinkHasFlows());
-  return endpoint.status();
+  link_->LearnStamp(batch_, cluster_.connection().known().StampOf(batch_));
+  return LeadToSink(cluster_.connection(), again);
 }
 
 absl::Status Store::NoteDelivered(uint64_t task, const pb::Content& list) {
@@ -47,11 +61,10 @@ absl::Status Store::ReportNoted() {
 }
 
 absl::Status Store::ReportDelivered() {
-  StoreLink::Exchange exchange(link_, batch_, watch_);
   pb::StoreRequest request;
   request.set_is_delivered(true);
-  exchange.Send(std::move(request));
-  return exchange.Receive().status();
+  RETURN_IF_ERROR(SendReport(batch_, std::move(request)));
+  return AwaitReports();
 }
 
 Store::Returned Store::ReturnedBy(uint64_t task, const pb::Content& list) const {
@@ -62,7 +75,7 @@ absl::Status Store::DropReturned(std::span<const Returned> tasks) {
   absl::Status status;
   std::map<uint32_t, std::vector<pb::Hold>> batches;
   for (const Returned& each : tasks) {
-    if (each.batch != batch_) link_.LearnStamp(each.batch, each.stamp);
+    if (each.batch != batch_) link_->LearnStamp(each.batch, each.stamp);
     status.Update(AddDelivered(each.task, each.list, batches[each.batch]));
   }
   for (const auto& [batch, holds] : batches) status.Update(Report(batch, holds, true));
@@ -70,7 +83,6 @@ absl::Status Store::DropReturned(std::span<const Returned> tasks) {
 }
 
 absl::Status Store::DropInputs(pb::Hold::Kind kind, std::span<const uint64_t> tasks) {
-  StoreLink::Exchange exchange(link_, batch_, watch_);
   for (size_t next = 0; next < tasks.size();) {
     pb::StoreRequest request;
     for (size_t count = 0; next < tasks.size() && count < kPiecesPerRequestMax; ++count) {
@@ -78,8 +90,7 @@ absl::Status Store::DropInputs(pb::Hold::Kind kind, std::span<const uint64_t> ta
       hold.set_kind(kind);
       hold.set_task(tasks[next++]);
     }
-    exchange.Send(std::move(request));
-    if (absl::Status dropped = exchange.Receive().status(); !dropped.ok()) return dropped;
+    RETURN_IF_ERROR(SendReport(batch_, std::move(request)));
   }
   return absl::OkStatus();
 }
@@ -97,7 +108,6 @@ absl::Status Store::AddDelivered(uint64_t task, const pb::Content& list,
 }
 
 absl::Status Store::Report(uint32_t batch, std::span<const pb::Hold> holds, bool releases) {
-  StoreLink::Exchange exchange(link_, batch, watch_);
   for (size_t next = 0; next < holds.size();) {
     pb::StoreRequest request;
     request.set_release(releases);
@@ -105,9 +115,20 @@ absl::Status Store::Report(uint32_t batch, std::span<const pb::Hold> holds, bool
       names += 1 + holds[next].names().size() / kPieceNameBytes;
       *request.add_holds() = holds[next];
     }
-    exchange.Send(std::move(request));
-    if (absl::Status reported = exchange.Receive().status(); !reported.ok()) return reported;
+    RETURN_IF_ERROR(SendReport(batch, std::move(request)));
   }
+  return absl::OkStatus();
+}
+
+absl::Status Store::SendReport(uint32_t batch, pb::StoreRequest request) {
+  RETURN_IF_ERROR(AwaitReportsBut(kOpenReportsMax - 1));
+  reports_.emplace_back(*link_, batch, watch_).Send(std::move(request));
+  return absl::OkStatus();
+}
+
+absl::Status Store::AwaitReportsBut(size_t open) {
+  for (; reports_.size() > open; reports_.pop_front())
+    RETURN_IF_ERROR(reports_.front().Receive().status());
   return absl::OkStatus();
 }
 
@@ -124,7 +145,7 @@ absl::Status Store::OnNews(const TransferNews& news) {
     return absl::UnavailableError(
         absl::StrCat("the cluster was shut down during a transfer of the files of batch ", batch_));
   }
-  if (link_.IsUnderWay()) return absl::OkStatus();
+  if (link_->IsUnderWay()) return absl::OkStatus();
   const Duration patience = connection.options().patience;
   if (news.silence > patience && !on_outage_) {
     return absl::UnavailableError(absl::StrCat(

@@ -1,10 +1,12 @@
-// Store: a client's access to the files of one batch in the sink. It connects at its first
-// transfer, and follows a sink that has moved. Not thread-safe.
+// Store: a client's access to the files of one batch in the sink. The stores of a connection share
+// one socket, which follows a sink that has moved. Not thread-safe.
 #ifndef FANMILL_LIB_CLIENT_STORE_H_
 #define FANMILL_LIB_CLIENT_STORE_H_
 
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <memory>
 #include <span>
 #include <vector>
 
@@ -14,6 +16,9 @@
 #include "lib/transfer/upload.h"
 
 namespace fanmill::client {
+
+// Starts the handshake of that socket, so that the first transfer need not wait for it.
+absl::Status OpenStore(Cluster& cluster);
 
 class Store {
  public:
@@ -32,15 +37,18 @@ class Store {
 
   // As fanmill::Upload.
   absl::StatusOr<uint64_t> Upload(std::span<const Shipment> shipments) {
-    return fanmill::Upload(link_, batch_, shipments, watch_);
+    return fanmill::Upload(*link_, batch_, shipments, watch_);
   }
-  Downloader downloader() { return {link_, batch_, watch_}; }
+  Downloader downloader() { return {*link_, batch_, watch_}; }
   // Records that the caller has the files and the value of a task. The sink keeps their `list`.
   absl::Status NoteDelivered(uint64_t task, const pb::Content& list = {});
-  // Reports those tasks, so the sink may delete their files. R187
+  // Reports those tasks, so the sink may delete their files. Like DropReturned and DropInputs, it
+  // does not wait for the reply. R187
   absl::Status ReportNoted();
   void ForgetNoted() { noted_.clear(); }
-  // Reports that all returned files are written, so the sink may delete them. R180
+  // Waits until the sink has all reports. The destructor withdraws the others.
+  absl::Status AwaitReports() { return AwaitReportsBut(0); }
+  // Reports that all returned files are written, so the sink may delete them, and waits. R180
   absl::Status ReportDelivered();
   Returned ReturnedBy(uint64_t task, const pb::Content& list) const;
   // Lets the sink delete these files at once. It keeps their lists. R187
@@ -56,6 +64,8 @@ class Store {
  private:
   absl::Status AddDelivered(uint64_t task, const pb::Content& list, std::vector<pb::Hold>& holds);
   absl::Status Report(uint32_t batch, std::span<const pb::Hold> holds, bool releases);
+  absl::Status SendReport(uint32_t batch, pb::StoreRequest request);
+  absl::Status AwaitReportsBut(size_t open);
   absl::Status OnNews(const TransferNews& news);
 
   Cluster& cluster_;
@@ -63,7 +73,8 @@ class Store {
   const TransferWatch on_news_;
   const std::function<void(bool)> on_outage_;
   const TransferWatch watch_ = [this](const TransferNews& news) { return OnNews(news); };
-  StoreLink link_;
+  const std::shared_ptr<StoreLink> link_;
+  std::deque<StoreLink::Exchange> reports_;  // They lack their replies.
   std::vector<pb::Hold> noted_;
   Instant next_look_up_{};
   bool is_silent_ = false;
