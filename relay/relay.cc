@@ -105,13 +105,14 @@ void Relay::Sweep() {
 void Relay::Ask() {
   const Upstream::Step step = upstream_.Tick(Now());
   ask_timer_.CallAt(upstream_.NextDeadline());
-  if (step == Upstream::Step::kAskOnNewSocket) {
+  if (!AwaitsHandshake() && step == Upstream::Step::kAskOnNewSocket) {
     if (controller_ != nullptr) {
       site_.warnings.Log("no_answer controller=" + options_.controller,
                          "no reply from the controller; retrying. To find the cause, run fanmill "
                          "doctor on this machine with the same --controller and --key");
     }
     has_contact_ = false;
+    connected_at_ = Now();
     controller_ = End::Connect(site_, Channel::kControl, options_.controller, [this] {
       while (const std::optional<Received> answer = controller_->Receive()) OnAnswer(answer->frame);
     });
@@ -120,6 +121,15 @@ void Relay::Ask() {
   pb::Envelope hello = NewEnvelope({pb::CLIENT, 0, 0});
   hello.mutable_hello()->set_name(options_.name);
   controller_->Send(FrameOf(hello));
+}
+
+// It also measures the distance if the first reply is late. R266
+bool Relay::AwaitsHandshake() const {
+  const absl::StatusOr<Address> address = ParseEndpoint(options_.controller);
+  if (has_contact_ || controller_ == nullptr || !address.ok()) return false;
+  const Distance distance = site_.sockets.DistanceTo(*address);
+  distance.OnSilence(connected_at_);
+  return distance.MayBeConnecting(connected_at_);
 }
 
 void Relay::OnAnswer(const Frame& frame) {

@@ -44,6 +44,7 @@ class Relay {
 
   // The relay's own conversation with the controller.
   void Ask();
+  bool AwaitsHandshake() const;
   void OnAnswer(const Frame& frame);
 
   Site& site_;
@@ -58,6 +59,7 @@ class Relay {
   Forwarder signals_;
   Streamer results_;
   std::unique_ptr<End> controller_;
+  Instant connected_at_ = kNever;  // of that socket
   bool has_contact_ = false;
   Watch ask_timer_;
   Watch sweep_timer_;

@@ -15,6 +15,7 @@
 #include "cli/output/returned_files.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
+#include "lib/client/connection.h"
 #include "lib/client/outage.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/handlers.h"
@@ -171,6 +172,7 @@ int Results(const ClusterOptions& options, ResultsOptions wanted) {
   WatchSignals();
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
+  (*cluster)->connection().Prepare({Channel::kIntake, Channel::kFacts});
   if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
   const absl::StatusOr<ResultChoice> choice = ChooseResults(**cluster, wanted);
   if (!choice.ok()) return Complain(choice.status());

@@ -22,8 +22,10 @@
 #include "lib/client/await.h"
 #include "lib/client/batch_end.h"
 #include "lib/client/connection.h"
+#include "lib/client/store.h"
 #include "lib/core/handlers.h"
 #include "lib/core/status_macros.h"
+#include "lib/files/paths.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::cli {
@@ -130,8 +132,7 @@ class BatchSender {
   }
 
   absl::Status OpenBatch(NewBatch batch) {
-    RETURN_IF_ERROR(submission_.Connect(options_, [this] { return IsOver(); }));
-    RETURN_IF_ERROR(submission_.cluster().Listen());
+    RETURN_IF_ERROR(ConnectSideBySide(batch.spec));
     if (batch.spec.has_halt())  // R156
       batch.spec.mutable_halt()->set_awaits_seal(tasks_.are_at_hand && !batch.spec.halt().on_ok());
     RETURN_IF_ERROR(submission_.Open(std::move(batch)));
@@ -159,7 +160,7 @@ class BatchSender {
   // Returns the exit code.
   int FillAndPrintResults() {
     const uint32_t batch = submission_.batch();
-    if (absl::Status reads = StartReader(); !reads.ok()) return Abandon(submission_, reads);
+    StartReader();
     std::optional<BatchProgressLine> line;
     if (!tasks_.are_typed) line.emplace(options_, batch, wanted_.progress);
     const Instant began = Now();
@@ -176,8 +177,19 @@ class BatchSender {
   }
 
  private:
-  absl::Status StartReader() {
-    ASSIGN_OR_RETURN(std::unique_ptr<client::Cluster> cluster, ConnectPatiently(options_));
+  absl::Status ConnectSideBySide(const pb::Spec& spec) {
+    RETURN_IF_ERROR(submission_.Connect(options_, [this] { return IsOver(); }));
+    submission_.cluster().connection().Prepare({Channel::kIntake});
+    if (!wanted_.wait) return submission_.cluster().Listen();
+    ASSIGN_OR_RETURN(for_reader_, ConnectPatiently(options_));
+    for_reader_->connection().Prepare({Channel::kFacts});
+    RETURN_IF_ERROR(submission_.cluster().Listen());
+    RETURN_IF_ERROR(for_reader_->Listen());
+    return ReturnsFiles(spec) ? client::OpenStore(*for_reader_) : absl::OkStatus();
+  }
+
+  void StartReader() {
+    std::unique_ptr<client::Cluster> cluster = std::move(for_reader_);
     const auto stop = [this] {
       notices_.Update();
       return SignalSeen() != 0;
@@ -191,7 +203,6 @@ class BatchSender {
     hosts_.Use(*cluster, submission_.batch());
     if (!HasLastingCluster()) temporary_.emplace(*cluster, submission_.batch(), watch);
     reader_.emplace(std::move(cluster), submission_.batch(), *output_, std::move(watch));
-    return absl::OkStatus();
   }
 
   absl::Status Fill(TaskValues* values) {
@@ -216,6 +227,7 @@ class BatchSender {
   const NewTasks& tasks_;
   const WaitOptions& wanted_;
   Submission submission_;
+  std::unique_ptr<client::Cluster> for_reader_;  // until the reader starts
   TaskValues values_;
   WorkerHosts hosts_;
   std::unique_ptr<Output> output_;

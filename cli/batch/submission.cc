@@ -10,6 +10,7 @@
 #include "lib/client/await.h"
 #include "lib/client/batch_end.h"
 #include "lib/client/connection.h"
+#include "lib/client/store.h"
 #include "lib/core/handlers.h"
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
@@ -37,8 +38,11 @@ absl::Status Submission::Send(NewBatch batch, AddTasks add) {
 
 absl::Status Submission::Open(NewBatch batch) {
   batch_ = std::move(batch);
+  client::Connection& connection = cluster_->connection();
+  if (spec().has_files() || spec().software().has_files())
+    RETURN_IF_ERROR(client::OpenStore(*cluster_));
   // Without the reply to this request, the batch would stay open and could not be cancelled.
-  stops_from_ = Now() + client::Options().patience;
+  stops_from_ = Now() + connection.Stretch(client::Options().patience);
   auto opened = client::BatchWriter::Open(*cluster_, spec(), AsTyped, batch_.relatives);
   stops_from_ = {};
   if (!opened.ok() && SignalSeen() != 0) return absl::CancelledError("interrupted");

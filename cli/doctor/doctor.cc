@@ -43,14 +43,21 @@ struct DoctorOptions {
   std::string bundle;
 };
 
+// CheckEntrance has measured it.
+Distance DistanceOf(const Entrance& entrance) {
+  return {entrance.controller, entrance.key.has_value() ? &*entrance.key : nullptr};
+}
+
 absl::StatusOr<doctor::Evidence> Examine(const Entrance& entrance, bool insecure_network,
                                          const DoctorOptions& options) {
   absl::StatusOr<std::unique_ptr<Sockets>> sockets =
       Sockets::Open({entrance.key, insecure_network});
   if (!sockets.ok()) return sockets.status();
   spdlog::set_level(spdlog::level::off);  // the checks report what the loop would log
+  // The connections for control, lease and lane follow each other.
+  const Duration patience = options.timeout + 3 * DistanceOf(entrance).Stretch(Duration{0});
   doctor::Examination examination({entrance.controller.Endpoint(), RandomId(), options.worker,
-                                   options.timeout, !entrance.HasTicket()});
+                                   patience, !entrance.HasTicket()});
   Loop(**sockets).Run(examination);
   return examination.evidence();
 }
@@ -60,9 +67,10 @@ bool Judge(const doctor::Evidence& evidence, const Entrance& entrance, const Doc
            Findings& findings) {
   const Address& controller = entrance.controller;
   const bool uses_door = entrance.key.has_value() && !entrance.key->door().empty();
+  const Duration patience = DistanceOf(entrance).Stretch(kKnockPatience);
   const auto knock = [&](const Address& address) {
-    return uses_door ? KnockThrough(controller, address.port, kKnockPatience)
-                     : KnockAt(address, kKnockPatience);
+    return uses_door ? KnockThrough(controller, address.port, patience)
+                     : KnockAt(address, patience);
   };
   const Examined examined{evidence,  PartsOf(evidence), controller, options.worker, options.timeout,
                           Version(), UnixOffset(),      knock,      uses_door};

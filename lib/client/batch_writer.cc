@@ -116,7 +116,7 @@ struct BatchWriter::State {
 
   // Nothing was heard for a while: says it again, and at last gives up, or goes on waiting.
   absl::Status OnSilence() {
-    if (Now() - said < kResendAfter) return absl::OkStatus();
+    if (Now() - said < kResendAfter + 2 * connection.RoundTrip()) return absl::OkStatus();
     const Transit link = transit();
     if (link.moved > said) {
       OnHeard();

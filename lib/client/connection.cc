@@ -1,6 +1,7 @@
 #include "lib/client/connection.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -8,11 +9,11 @@
 #include "lib/core/flow/conversations.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/core/status_macros.h"
 #include "lib/net/address.h"
-#include "lib/net/door.h"
+#include "lib/net/distance.h"
 #include "lib/net/hub.h"
 #include "lib/net/knock.h"
-#include "lib/net/listener.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -21,16 +22,11 @@
 namespace fanmill::client {
 namespace {
 
-constexpr Duration kRepeatEvery = Millis(500);
-constexpr Duration kNewSocketAfter = Seconds(2);
 constexpr Duration kWaitSliceMax = Millis(100);  // how soon an interrupt is noticed
 constexpr Duration kLookUpSoon = Micros(200);    // doubled each time, up to:
 constexpr Duration kLookUpEvery = Millis(50);
 // For where a silent conversation goes on: without the controller it goes on where it was.
 constexpr Duration kLookUpAgainPatience = Millis(500);
-constexpr Duration kPortPatience = Seconds(1);
-constexpr Duration kDoorPatience = Millis(300);
-constexpr size_t kReasonBytesMax = 300;
 
 v1::Command CommandOf(v1::Command::Verb verb, uint32_t batch) {
   v1::Command command;
@@ -46,25 +42,9 @@ bool MayRepeat(const v1::Envelope& request, Instant sent, const Transit& transit
   return transit.settled > sent;
 }
 
-const char* WhoAnswers(Channel channel) {
-  switch (channel) {
-    case Channel::kIntake:
-      return "ventilator";
-    case Channel::kFacts:
-      return "sink";
-    default:
-      return "controller";
-  }
-}
-
-// Names the owner of the port if it is another user of this machine. With sudo, the cluster is
-// often that of the user who typed the command.
-std::string OtherOwner(const std::string& endpoint) {
-  const absl::StatusOr<Address> address = ParseEndpoint(endpoint);
-  if (!address.ok() || !IsLocal(*address)) return "";
-  const std::optional<uid_t> owner = ListenerOwner(*address);
-  if (!owner.has_value() || *owner == geteuid()) return "";
-  return absl::StrCat(" The process at that address belongs to ", UserName(*owner), ".");
+ServerPort PortIn(const v1::ClusterState& state, Channel channel) {
+  return {channel == Channel::kIntake ? state.ventilator().intake() : state.sink().facts(),
+          HasFlows(state, channel)};
 }
 
 }  // namespace
@@ -95,35 +75,67 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const Options& give
   return connection;
 }
 
-absl::Status Connection::OpenSockets() {
-  if (sockets_ != nullptr || options_.inside != nullptr) return absl::OkStatus();
-  auto sockets = ClientSockets::Open(key_.get(), options_.insecure_network);
-  if (sockets.ok()) sockets_ = *std::move(sockets);
-  return sockets.status();
-}
-
 absl::Status Connection::ConnectServers() {
   const std::vector<Channel> channels = {Channel::kIntake, Channel::kFacts};
-  absl::Status status = Find(channels);
+  Prepare(channels);
+  return Find(channels);
+}
+
+// The first use of a channel reports any error.
+void Connection::Prepare(const std::vector<Channel>& channels) {
+  if (options_.inside != nullptr) return;
+  OpenDealer(Channel::kControl).IgnoreError();
   for (const Channel channel : channels) {
-    if (status.ok()) status = DealerFor(channel).status();
+    Conversation& conversation = conversations_[channel];
+    if (conversation.endpoint.empty()) {
+      LeadTo(channel, known().PortOf(options_.controller, channel));
+      conversation.is_guess = true;
+    }
+    if (!conversation.endpoint.empty()) OpenDealer(channel).IgnoreError();
   }
-  return status;
+}
+
+// Returns false if the port is unknown.
+bool Connection::LeadTo(Channel channel, const ServerPort& port) {
+  if (port.endpoint.empty()) return false;
+  Conversation& conversation = conversations_[channel];
+  if (conversation.endpoint != port.endpoint || conversation.has_flows != port.has_flows)
+    conversation = {port.endpoint, port.has_flows, nullptr, std::nullopt};
+  conversation.is_guess = false;
+  return true;
+}
+
+void Connection::OnState(const v1::ClusterState& state) {
+  for (const Channel channel : {Channel::kIntake, Channel::kFacts}) {
+    const ServerPort port = PortIn(state, channel);
+    known().LearnPort(options_.controller, channel, port);
+    if (conversations_[channel].is_guess && LeadTo(channel, port))
+      OpenDealer(channel).IgnoreError();
+  }
+}
+
+absl::Status Connection::OpenDealer(Channel channel) {
+  Conversation& conversation = conversations_[channel];
+  if (conversation.dealer != nullptr) return absl::OkStatus();
+  if (options_.inside != nullptr) {
+    conversation.dealer = options_.inside->ConnectDealer(channel);
+    return absl::OkStatus();
+  }
+  if (sockets_ == nullptr) {
+    ASSIGN_OR_RETURN(sockets_, ClientSockets::Open(key_.get(), options_.insecure_network));
+  }
+  ASSIGN_OR_RETURN(conversation.dealer, sockets_->ConnectDealer(channel, conversation.endpoint));
+  if (conversation.has_flows) conversation.dealer->UseFlows();
+  return absl::OkStatus();
 }
 
 absl::StatusOr<Dealer*> Connection::DealerFor(Channel channel) {
-  Conversation& conversation = conversations_[channel];
-  if (conversation.dealer != nullptr) return conversation.dealer.get();
-  if (conversation.endpoint.empty() && channel != Channel::kControl) {
-    if (absl::Status found = LookUp({channel}, options_.patience); !found.ok()) return found;
+  const Conversation& conversation = conversations_[channel];
+  if (!conversation.IsFound() && channel != Channel::kControl) {
+    Prepare({channel});
+    RETURN_IF_ERROR(LookUp({channel}, options_.patience));
   }
-  if (absl::Status opened = OpenSockets(); !opened.ok()) return opened;
-  absl::StatusOr<std::unique_ptr<Dealer>> dealer =
-      options_.inside != nullptr ? options_.inside->ConnectDealer(channel)
-                                 : sockets_->ConnectDealer(channel, conversation.endpoint);
-  if (!dealer.ok()) return dealer.status();
-  conversation.dealer = *std::move(dealer);
-  if (conversation.has_flows) conversation.dealer->UseFlows();
+  RETURN_IF_ERROR(OpenDealer(channel));
   return conversation.dealer.get();
 }
 
@@ -141,16 +153,29 @@ Transit Connection::TransitOf(Channel channel) const {
   return has_dealer ? found->second.dealer->transit() : Transit();
 }
 
+Duration Connection::RoundTrip() const {
+  Duration longest{0};
+  for (const auto& [channel, conversation] : conversations_) {
+    if (conversation.dealer != nullptr)
+      longest = std::max(longest, conversation.dealer->round_trip());
+  }
+  return longest;
+}
+
+Duration Connection::Stretch(Duration near) const {
+  return near + kRoundTripsPerWait * RoundTrip();
+}
+
 // libzmq may have given up on that socket for ever, or who listens may have moved.
 absl::Status Connection::MindSilence(Channel channel) {
   Conversation& conversation = conversations_[channel];
   if (!conversation.unanswered_since.has_value() ||
       Now() - std::max(*conversation.unanswered_since, TransitOf(channel).moved) <=
-          kNewSocketAfter) {
+          Stretch(kNewSocketAfter)) {
     return absl::OkStatus();
   }
-  conversation.unanswered_since.reset();
   if (channel != Channel::kControl) {
+    conversation.unanswered_since.reset();
     const absl::Status found = LookUp({channel}, kLookUpAgainPatience);
     if (absl::IsCancelled(found)) return found;
     if (!found.ok() && Now() > After(replaced_at_, options_.patience)) {  // R3
@@ -160,7 +185,9 @@ absl::Status Connection::MindSilence(Channel channel) {
                        ". Restart it with its previous --state"));
     }
   }
-  if (!TransitOf(channel).is_in_use) conversation.dealer.reset();
+  if (TransitOf(channel).is_in_use) return absl::OkStatus();
+  conversation.unanswered_since.reset();
+  conversation.dealer.reset();
   return absl::OkStatus();
 }
 
@@ -189,17 +216,9 @@ absl::Status Connection::LookUp(std::vector<Channel> channels, Duration patience
     absl::StatusOr<v1::CommandReply> reply =
         CommandFor(patience, CommandOf(v1::Command::ENDPOINTS, 0));
     if (reply.ok()) {
-      const v1::ClusterState& state = reply->state();
-      std::erase_if(channels, [&](Channel channel) {
-        const std::string& endpoint =
-            channel == Channel::kIntake ? state.ventilator().intake() : state.sink().facts();
-        if (endpoint.empty()) return false;
-        Conversation& conversation = conversations_[channel];
-        const bool has_flows = HasFlows(state, channel);
-        if (conversation.endpoint != endpoint || conversation.has_flows != has_flows)
-          conversation = {endpoint, has_flows, nullptr, std::nullopt};
-        return true;
-      });
+      OnState(reply->state());
+      std::erase_if(channels,
+                    [&](Channel each) { return LeadTo(each, PortIn(reply->state(), each)); });
       if (channels.empty()) return absl::OkStatus();
     } else if (reply.status().code() != absl::StatusCode::kFailedPrecondition) {
       return reply.status();
@@ -225,12 +244,12 @@ absl::StatusOr<uint32_t> Connection::Revision() {
 }
 
 absl::StatusOr<std::string> Connection::FindSink(bool again) {
-  const std::string& endpoint = conversations_[Channel::kFacts].endpoint;
-  if (!endpoint.empty() && !again) return endpoint;
+  const Conversation& sink = conversations_[Channel::kFacts];
+  if (sink.IsFound() && !again) return sink.endpoint;
   const absl::Status found =
       again ? LookUp({Channel::kFacts}, kLookUpAgainPatience) : Find({Channel::kFacts});
-  if (endpoint.empty() || absl::IsCancelled(found)) return found;
-  return endpoint;
+  if (!sink.IsFound() || absl::IsCancelled(found)) return found;
+  return sink.endpoint;
 }
 
 absl::Status Connection::Interrupted() const {
@@ -238,88 +257,7 @@ absl::Status Connection::Interrupted() const {
   return now ? absl::CancelledError("interrupted") : revoked_;
 }
 
-Connection::Port Connection::ExaminePort() const {
-  if (!conversations_.contains(silent_)) return Port::kAbsent;
-  const auto address = ParseEndpoint(conversations_.at(Channel::kControl).endpoint);
-  const auto server = ParseEndpoint(conversations_.at(silent_).endpoint);
-  if (!address.ok() || !server.ok()) return Port::kAbsent;
-  const bool is_controller = silent_ == Channel::kControl;
-  const auto knock = [&] {
-    if (key_ == nullptr || key_->door().empty()) return KnockAt(*server, kPortPatience).answer;
-    return KnockThrough(*address, is_controller ? kPortOfController : server->port, kPortPatience)
-        .answer;
-  };
-  Knock::Answer answer = knock();
-  if (answer == Knock::Answer::kZeromq) {
-    if (!is_controller || IsAdmitted(*address, key_.get(), kPortPatience)) return Port::kAdmits;
-    answer = knock();  // It may have stalled or ended meanwhile.
-  }
-  if (answer == Knock::Answer::kZeromq) return Port::kRefusesKey;
-  return answer == Knock::Answer::kMute ? Port::kStalled : Port::kAbsent;
-}
-
 bool Connection::HasTicket() const { return key_ != nullptr && key_->ticket.has_value(); }
-
-// The bearer of a ticket cannot start a server, and does not use the servers' own addresses.
-absl::Status Connection::GiveUp(Channel channel, Duration waited) {
-  silent_ = channel;
-  if (!HasTicket()) return absl::UnavailableError(Silent(channel, waited));
-  if (self_.cluster == 0 && waited > kNewSocketAfter) {
-    const absl::Status tried = TryTicket(*key_, kPortPatience);
-    if (!tried.ok()) return absl::UnavailableError(tried.message());
-  }
-  return absl::UnavailableError(absl::StrCat(
-      "the ", WhoAnswers(channel), " of the cluster at ", options_.controller,
-      " did not answer within ", FormatDuration(waited), ". To find the cause: fanmill doctor"));
-}
-
-std::string Connection::Silent(Channel channel, Duration waited) const {
-  const char* const who = WhoAnswers(channel);
-  const Conversation& conversation = conversations_.at(channel);
-  const bool may_be_refused = key_ != nullptr && self_.cluster == 0 && waited > kNewSocketAfter;
-  if (may_be_refused && ExaminePort() == Port::kRefusesKey) {
-    return absl::StrCat("the cluster at ", conversation.endpoint, " does not accept the key ",
-                        Printable(options_.key_file, kReasonBytesMax), ".",
-                        OtherOwner(conversation.endpoint),
-                        " Check that the --key file belongs to this cluster. After fanmill down, a "
-                        "cluster gets a new key, unless it was started with fanmill up --keep-key");
-  }
-  const Address address = ParseEndpoint(conversation.endpoint).value_or(Address());
-  if (self_.cluster == 0 && waited > kNewSocketAfter && IsDoor(address, kDoorPatience)) {
-    return absl::StrCat(options_.controller,
-                        " is the door of a cluster, which needs a ticket. Ask its administrator "
-                        "for one, and run: fanmill join FILE");
-  }
-  std::string text =
-      absl::StrCat("no ", who, " answered at ", conversation.endpoint, " within ",
-                   FormatDuration(waited), " (asked every ", FormatDuration(kRepeatEvery), ").");
-  if (conversation.dealer != nullptr) {
-    if (const std::string bad = conversation.dealer->LastBadFrame(); !bad.empty()) {
-      absl::StrAppend(&text, " A message from that address was invalid (",
-                      Printable(bad, kReasonBytesMax), ").");
-    }
-  }
-  absl::StrAppend(&text, OtherOwner(conversation.endpoint));
-  if (options_.is_temporary) return text;
-  if (channel == Channel::kControl) {
-    absl::StrAppend(&text,
-                    " Start a cluster with: fanmill up; or pass the address of a running one with"
-                    " --controller HOST[:PORT] or FANMILL_CONTROLLER.");
-  } else {
-    absl::StrAppend(&text,
-                    " If a firewall or a tunnel passes only some ports, let the cluster use a "
-                    "single one: fanmill up --door NAME:PORT.");
-    absl::StrAppend(&text, " If the ", who, " has stopped, start it again with: fanmill-", who,
-                    " --controller ", options_.controller, ".");
-  }
-  if (key_ == nullptr) {
-    absl::StrAppend(&text, " If the cluster has a key, pass it with --key FILE.");
-  } else {
-    absl::StrAppend(&text, " Check that the --key file belongs to this cluster. The key is from ",
-                    Printable(options_.key_file, kReasonBytesMax), ".");
-  }
-  return text + " To find the cause: fanmill doctor";
-}
 
 absl::Status Connection::Send(Channel channel, v1::Envelope& request) {
   if (!known().OnRequest(request)) return BatchIsLost(StampedBatch(request));
@@ -379,9 +317,10 @@ absl::StatusOr<v1::Envelope> Connection::AskFor(Duration patience, Channel chann
     return ShutdownHeard() ? std::min(patience, kLeavingPatience) : patience;
   };
   const auto waits = [&] {
-    if (Now() < begun + limit()) return true;
+    const Duration stretched = Stretch(limit());
+    if (Now() < begun + stretched) return true;
     const Transit transit = TransitOf(channel);
-    return transit.is_under_way || Now() < transit.moved + limit();
+    return transit.is_under_way || Now() < transit.moved + stretched;
   };
   for (Instant sent = kNever; waits();) {
     const bool is_first = sent == kNever;
@@ -392,7 +331,7 @@ absl::StatusOr<v1::Envelope> Connection::AskFor(Duration patience, Channel chann
       if (absl::Status taken = Send(channel, request); !taken.ok()) return taken;
       sent = Now();
     }
-    const Instant repeat = Now() + kRepeatEvery;
+    const Instant repeat = Now() + kRepeatEvery + 2 * RoundTrip();
     while (Now() < repeat && waits()) {
       absl::StatusOr<std::optional<v1::Envelope>> answer = Receive(channel, repeat - Now());
       if (!answer.ok()) return answer.status();
@@ -405,7 +344,7 @@ absl::StatusOr<v1::Envelope> Connection::AskFor(Duration patience, Channel chann
       if (accept(**answer)) return **std::move(answer);
     }
   }
-  return GiveUp(channel, limit());
+  return GiveUp(channel, limit() + std::chrono::floor<std::chrono::seconds>(Stretch(Duration{0})));
 }
 
 absl::Status Connection::Listen() {
@@ -417,6 +356,8 @@ absl::Status Connection::Listen() {
   if (!answer.ok()) return answer.status();
   const v1::Welcome& welcome = answer->welcome();
   shutdown_heard_ = welcome.state().wish() != v1::RUN;
+  if (self_.cluster == 0) self_.cluster = welcome.cluster();
+  if (self_.cluster == welcome.cluster()) OnState(welcome.state());
   const std::vector<std::string> topics = {SignalPrefix(Signal::Topic::kAll, 0)};
   absl::StatusOr<std::unique_ptr<Ear>> ear = options_.inside != nullptr
                                                  ? options_.inside->ConnectEar(topics)

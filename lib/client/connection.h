@@ -74,6 +74,12 @@ class Connection {
   // Returns the lowest revision of the three servers. It waits for those that have not joined. R153
   absl::StatusOr<uint32_t> Revision();
   absl::Status ConnectServers();  // as in Cluster
+  // Starts the handshakes of the control channel and of these ones, and does not wait. It uses the
+  // ports that Options::known has, or those of the next welcome or look-up.
+  void Prepare(const std::vector<Channel>& channels);
+  Duration RoundTrip() const;  // to the farthest server; see Dealer::round_trip
+  // Returns how long to wait, if `near` suits a near cluster. Requests do this with their patience.
+  Duration Stretch(Duration near) const;
   // Returns the sink's endpoint for facts. `again`: asks the controller whether it has moved.
   absl::StatusOr<std::string> FindSink(bool again);
   KnownBatches& known() const { return *options_.known; }
@@ -100,11 +106,18 @@ class Connection {
   uint64_t NextRequest() { return ++request_; }
 
  private:
+  static constexpr Duration kRepeatEvery = Millis(500);
+  static constexpr Duration kNewSocketAfter = Seconds(2);
+  static constexpr size_t kReasonBytesMax = 300;
+
   struct Conversation {
+    bool IsFound() const { return !endpoint.empty() && !is_guess; }
+
     std::string endpoint;  // empty: not looked up yet
     bool has_flows = false;
     std::unique_ptr<Dealer> dealer;
     std::optional<Instant> unanswered_since;
+    bool is_guess = false;  // It is prepared, but the controller has not named the endpoint yet.
   };
 
   explicit Connection(Options options);
@@ -113,13 +126,16 @@ class Connection {
   absl::StatusOr<v1::CommandReply> CommandFor(Duration patience, v1::Command command);
   bool Repeats(const absl::Status& status);
   absl::Status Find(const std::vector<Channel>& channels);
-  absl::Status OpenSockets();
+  bool LeadTo(Channel channel, const ServerPort& port);
+  void OnState(const v1::ClusterState& state);
+  absl::Status OpenDealer(Channel channel);
   absl::StatusOr<Dealer*> DealerFor(Channel channel);
   absl::StatusOr<Dealer*> DealerToAsk(Channel channel);
   absl::Status MindSilence(Channel channel);
   absl::Status LookUp(std::vector<Channel> channels, Duration patience);
   absl::Status GiveUp(Channel channel, Duration waited);
   std::string Silent(Channel channel, Duration waited) const;
+  static const char* WhoAnswers(Channel channel);
 
   Options options_;
   std::unique_ptr<KeyPair> key_;

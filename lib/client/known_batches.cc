@@ -87,4 +87,16 @@ void KnownBatches::Clear() {
   lost_.Clear();
 }
 
+void KnownBatches::LearnPort(const std::string& controller, Channel channel,
+                             const ServerPort& port) {
+  const std::lock_guard lock(mutex_);
+  ports_[{controller, channel}] = port;
+}
+
+ServerPort KnownBatches::PortOf(const std::string& controller, Channel channel) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = ports_.find({controller, channel});
+  return found == ports_.end() ? ServerPort() : found->second;
+}
+
 }  // namespace fanmill::client

@@ -1,6 +1,6 @@
 // KnownBatches: the batches that a client has opened or asked about. It keeps the client from
 // taking a later batch with the same number for one of them. Connections in any threads may share
-// it. R215
+// it, and also learn the servers' ports from each other. R215
 #ifndef FANMILL_LIB_CLIENT_KNOWN_BATCHES_H_
 #define FANMILL_LIB_CLIENT_KNOWN_BATCHES_H_
 
@@ -8,11 +8,19 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <string>
+#include <utility>
 
+#include "lib/core/peer.h"
 #include "lib/core/range_set.h"
 #include "lib/core/stamp.h"
 
 namespace fanmill::client {
+
+struct ServerPort {
+  std::string endpoint;  // empty: unknown
+  bool has_flows = false;
+};
 
 class KnownBatches {
  public:
@@ -36,11 +44,16 @@ class KnownBatches {
   // Forgets all batches, for a viewer of whatever batch has a number now.
   void Clear();
 
+  void LearnPort(const std::string& controller, Channel channel, const ServerPort& port);
+  // The server may have moved since then.
+  ServerPort PortOf(const std::string& controller, Channel channel) const;
+
  private:
   mutable std::mutex mutex_;
   BatchStamps stamps_;
   std::map<uint32_t, Seal> sealed_;
   RangeSet lost_;
+  std::map<std::pair<std::string, Channel>, ServerPort> ports_;
 };
 
 }  // namespace fanmill::client

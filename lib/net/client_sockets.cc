@@ -5,7 +5,9 @@
 #include <variant>
 #include <zmq.hpp>
 
+#include "lib/core/status_macros.h"
 #include "lib/core/wire.h"
+#include "lib/net/distance.h"
 #include "lib/net/flow_line.h"
 #include "lib/net/line.h"
 #include "lib/net/pace.h"
@@ -47,7 +49,8 @@ v1::Envelope TakeEnvelope(const Wire& wire) {
 
 class ConnectedDealer final : public Dealer {
  public:
-  explicit ConnectedDealer(Line line) : line_(std::move(line)) {}
+  ConnectedDealer(Line line, Distance distance)
+      : line_(std::move(line)), distance_(std::move(distance)) {}
 
   bool Send(const v1::Envelope& envelope) override {
     v1::Envelope request = envelope;
@@ -55,6 +58,7 @@ class ConnectedDealer final : public Dealer {
     const bool was_idle = !HasUnconfirmed();
     const bool is_taken = line_.Send(0, std::move(request));
     if (was_idle && HasUnconfirmed()) used_until_ = Now() + kDealerStallMax;
+    if (silent_since_ == kNever) silent_since_ = Now();
     return is_taken;
   }
 
@@ -69,12 +73,14 @@ class ConnectedDealer final : public Dealer {
         if (const auto* bad = std::get_if<BadFrame>(&*message)) last_bad_frame_ = bad->reason;
       }
     } while ((!had_unsent || HasUnsent()) && Wait(std::min(deadline, NextDeadline()) - Now()));
+    distance_.OnSilence(silent_since_);
     return std::nullopt;
   }
 
   std::string LastBadFrame() const override { return last_bad_frame_; }
   int event_fd() const override { return news_[0].fd; }
   Instant NextDeadline() const override { return line_.flows().NextDeadline(); }
+  Duration round_trip() const override { return distance_.round_trip(); }
   void UseFlows() override { has_flows_ = true; }
 
   // These marks form a flow of their own. Their sequence is the time at which they leave.
@@ -89,12 +95,13 @@ class ConnectedDealer final : public Dealer {
 
   // A DEALER does not report the end of its connection, but libzmq closes the descriptor.
   Transit transit() const override {
-    if (!has_flows_) return {};
+    const bool is_connecting = !has_received_ && distance_.MayBeConnecting(opened_);
+    if (!has_flows_) return {.is_in_use = is_connecting};
     const bool is_in_use = Now() < used_until_ && inode_ != 0 && SocketInode(descriptor_) == inode_;
     return {.has_flows = true,
             .has_unsent = HasUnsent(),
             .has_unconfirmed = HasUnconfirmed(),
-            .is_in_use = is_in_use,
+            .is_in_use = is_in_use || is_connecting,
             .is_under_way = is_in_use && (is_receiving_ || HasUnconfirmed()),
             .moved = line_.flows().moved(),
             .settled = settled_};
@@ -102,6 +109,8 @@ class ConnectedDealer final : public Dealer {
 
  private:
   std::optional<Message> OnFrame(const Received& received) {
+    has_received_ = true;
+    silent_since_ = kNever;
     Message frame = Decode(line_.channel(), received.frame);
     const auto* const wire = std::get_if<Wire>(&frame);
     if (wire == nullptr || !has_flows_) return frame;
@@ -126,6 +135,9 @@ class ConnectedDealer final : public Dealer {
 
   FlowLine line_;
   std::vector<pollfd> news_{{line_.event_fd(), POLLIN, 0}};
+  const Distance distance_;
+  Instant silent_since_ = kNever;  // the first request after the last received frame
+  bool has_received_ = false;
   std::string last_bad_frame_;
   bool has_flows_ = false;
   bool is_receiving_ = false;          // A message has arrived in part.
@@ -196,9 +208,9 @@ absl::StatusOr<std::unique_ptr<ClientSockets>> ClientSockets::Open(const KeyPair
 
 absl::StatusOr<std::unique_ptr<Dealer>> ClientSockets::ConnectDealer(Channel channel,
                                                                      const std::string& endpoint) {
-  absl::StatusOr<Line> line = ConnectLine(*sockets_, channel, endpoint);
-  if (!line.ok()) return line.status();
-  return std::make_unique<ConnectedDealer>(*std::move(line));
+  ASSIGN_OR_RETURN(const Address address, ParseEndpoint(endpoint));
+  ASSIGN_OR_RETURN(Line line, ConnectLine(*sockets_, channel, endpoint));
+  return std::make_unique<ConnectedDealer>(std::move(line), sockets_->DistanceTo(address));
 }
 
 absl::StatusOr<std::unique_ptr<Ear>> ClientSockets::ConnectEar(

@@ -39,6 +39,8 @@ class Dealer {
   virtual int event_fd() const { return -1; }
   // Returns when Receive needs a call even without an event.
   virtual Instant NextDeadline() const { return kNever; }
+  // It is 0 until a reply from that host has been late. See Distance.
+  virtual Duration round_trip() const { return Duration{0}; }
 
   // Lets large messages travel in flows. Call it before the first Send. A hub ignores it. R249
   virtual void UseFlows() {}

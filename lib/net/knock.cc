@@ -15,6 +15,7 @@
 #include "lib/core/access.h"
 #include "lib/net/context_threads.h"
 #include "lib/net/dialer.h"
+#include "lib/net/distance.h"
 #include "lib/net/door.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/await_events.h"
@@ -115,7 +116,9 @@ Admission AwaitHandshake(const Address& address, const KeyPair* key, Duration pa
   StartThreadsOf(context);
   zmq::socket_t shows_admission = ConnectTrial(context, address, key, true);
   std::optional<zmq::socket_t> shows_refusal;
-  for (const Instant deadline = Now() + patience; Now() < deadline;) {
+  const Distance distance(address, key);
+  for (const Instant began = Now(); Now() < began + distance.Stretch(patience);) {
+    distance.OnSilence(began);
     const int room = PollForRoom(shows_admission, kLookEvery);
     if (room != 0) return room > 0 ? Admission::kAdmitted : Admission::kNoHandshake;
     if (key == nullptr || !key->ticket.has_value()) continue;
@@ -181,6 +184,7 @@ absl::Status TryTicket(const KeyPair& key, Duration patience) {
   const Admission admission = TryKey(*address, &key, patience);
   if (admission == Admission::kAdmitted) return absl::OkStatus();
 
+  patience = Distance(*address, &key).Stretch(patience);
   const Knock knock = ticket.has_door ? KnockThrough(*address, kPortOfController, patience)
                                       : KnockAt(*address, patience);
   if (knock.answer == Knock::Answer::kZeromq) {

@@ -38,6 +38,7 @@ Knock KnockThrough(const Address& door, uint16_t port, Duration patience);
 bool IsDoor(const Address& address, Duration patience);
 
 // Returns true if a ROUTER at that address completes the handshake in time. `key`: null for none.
+// Here and in TryTicket, the patience grows with the distance.
 bool IsAdmitted(const Address& address, const KeyPair* key, Duration patience);
 
 // Tries the key at the address of its ticket. Returns kUnauthenticated if the cluster refuses it,

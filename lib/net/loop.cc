@@ -127,6 +127,7 @@ void Loop::ReceiveFrom(Line& line) {
   for (int i = 0; i < kMessagesPerTurnMax; ++i) {
     std::optional<Received> received = line.Receive();
     if (!received.has_value()) return;
+    if (i == 0) attempts_.erase(&line);
     heard_control_ = heard_control_ || line.channel() == Channel::kControl;
     if (line.channel() == Channel::kControl || line.channel() == Channel::kLease) {
       quick_repeats_.Renew(Now(), SourceDescriptor(*received));
@@ -227,6 +228,8 @@ void Loop::SendOut(PeerId to, Message message) {
 }
 
 void Loop::SendFrame(Line* line, PeerId to, const Message& message) {
+  if (const auto attempt = attempts_.find(line); attempt != attempts_.end() && line->receives())
+    attempt->second.distance.OnSilence(attempt->second.began);
   const Sent sent = line == nullptr ? Sent::kUnreachable : line->Send(to.id, Encode(message));
   if (sent == Sent::kTaken) return;
   if (sent == Sent::kTooLarge) {
@@ -252,10 +255,7 @@ void Loop::OnRequest(Message& request) {
                  [this](const OpenLane& open) { OpenLaneFor(open.lane); },
                  [this](const CloseLane& close) { CloseLaneOf(close.lane); },
                  [this](const Connect& connect) { ConnectLine(connect); },
-                 [this](const Disconnect& disconnect) {
-                   LineOf(disconnect.channel).reset();
-                   lines_changed_ = true;
-                 },
+                 [this](const Disconnect& disconnect) { CloseLine(LineOf(disconnect.channel)); },
                  [](const auto&) { FANMILL_CHECK(false, "not a request to the network"); },
              },
              request);
@@ -279,9 +279,9 @@ void Loop::CloseLaneOf(uint64_t lane) {
 void Loop::ConnectLine(const Connect& connect) {
   std::unique_ptr<Line>& line = IsBulk(connect) ? lines_.back() : LineOf(connect.channel);
   FANMILL_CHECK(line == nullptr || !line->bound(), "a listening socket does not connect");
+  if (IsStillConnecting(line.get(), connect)) return;
   if (line != nullptr && connect.channel == Channel::kControl) NoteSilence(connect.endpoint);
-  line.reset();
-  lines_changed_ = true;
+  CloseLine(line);
   // The endpoint is another process's word: never resolved, and not everywhere may one go.
   absl::StatusOr<Address> address = ParseEndpoint(connect.endpoint);
   absl::StatusOr<zmq::socket_t> socket =
@@ -293,6 +293,22 @@ void Loop::ConnectLine(const Connect& connect) {
     return;
   }
   line = std::make_unique<Line>(connect.channel, false, *std::move(socket));
+  attempts_.emplace(line.get(), Attempt{connect, sockets_.DistanceTo(*address), Now()});
+}
+
+// A node replaces a silent socket, but a new one would begin the same long handshake again. R266
+bool Loop::IsStillConnecting(const Line* line, const Connect& connect) const {
+  const auto attempt = attempts_.find(line);
+  if (attempt == attempts_.end()) return false;
+  const auto& [request, distance, began] = attempt->second;
+  return request.endpoint == connect.endpoint && request.prefixes == connect.prefixes &&
+         request.lane == connect.lane && Now() < began + distance.Stretch(Duration{0});
+}
+
+void Loop::CloseLine(std::unique_ptr<Line>& line) {
+  attempts_.erase(line.get());
+  line.reset();
+  lines_changed_ = true;
 }
 
 // Reports an unreachable controller at first, and then ever more rarely.

@@ -53,6 +53,13 @@ class Loop {
     bool ready = true;  // may have messages for the node
   };
 
+  // A socket that has received nothing since it was connected.
+  struct Attempt {
+    Connect request;
+    Distance distance;
+    Instant began;
+  };
+
   void Turn();
   void Wait();
   Duration Patience() const;
@@ -72,6 +79,8 @@ class Loop {
   void OpenLaneFor(uint64_t lane);
   void CloseLaneOf(uint64_t lane);
   void ConnectLine(const Connect& connect);
+  bool IsStillConnecting(const Line* line, const Connect& connect) const;
+  void CloseLine(std::unique_ptr<Line>& line);
   void NoteSilence(const std::string& controller);
   void Give(PeerId from, const Message& message);
   void LogBadFrame(Channel channel, const std::string& reason);
@@ -83,6 +92,7 @@ class Loop {
   LoopOptions options_;
   // By channel, and then kBulkResults. The lanes that were bound are in lanes_.
   std::array<std::unique_ptr<Line>, 9> lines_;
+  std::map<const Line*, Attempt> attempts_;
   std::optional<Lanes> lanes_;
   std::vector<Peer> peers_;
   Node* node_ = nullptr;

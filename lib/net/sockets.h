@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "lib/core/peer.h"
 #include "lib/net/address.h"
+#include "lib/net/distance.h"
 #include "lib/net/keys.h"
 #include "lib/net/zap.h"
 
@@ -74,6 +75,9 @@ class Sockets {
   absl::StatusOr<zmq::socket_t> Connect(Channel channel, const Address& address,
                                         const std::vector<std::string>& prefixes = {},
                                         uint64_t lane = 0);
+  Distance DistanceTo(const Address& server) const {
+    return {server, options_.key.has_value() ? &*options_.key : nullptr};
+  }
   // Whether the address may be listened on or connected to: else a sentence that says what to do.
   absl::Status Allow(const Address& address) const;
   // Strangers that the doorkeeper sent away, the one of the test at start included.

@@ -1,5 +1,5 @@
-// Transit: what a dealer knows about the messages on their way. Without flows it knows nothing, and
-// only time can show a loss. R249
+// Transit: what a dealer knows about the messages on their way. Without flows it knows only of
+// a handshake, and only time can show a loss. R249
 #ifndef FANMILL_LIB_NET_TRANSIT_H_
 #define FANMILL_LIB_NET_TRANSIT_H_
 
@@ -11,7 +11,8 @@ struct Transit {
   bool has_flows = false;
   bool has_unsent = false;       // These bytes leave only during calls of Receive.
   bool has_unconfirmed = false;  // The flow still takes care of a message.
-  // The connection is open, and a flow has used it lately. A full link may explain its silence.
+  // A new socket would not help. Either its handshake may still finish, or the connection is open
+  // and a flow has used it lately, so that a full link may explain its silence.
   bool is_in_use = false;
   bool is_under_way = false;  // It is in use, and in the middle of a message.
   Instant moved{};            // when bytes of a flow have last arrived at either end

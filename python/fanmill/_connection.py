@@ -1,4 +1,4 @@
-"""The sockets to a cluster, and requests that are repeated until they have a reply.
+"""The links to a cluster, and what they have learnt about it.
 
 Each conversation borrows a link of its own. Two iterators, or a finalizer that interrupts a
 request, therefore never receive each other's replies.
@@ -12,28 +12,29 @@ import math
 import os
 import threading
 import time
-from typing import Any, Callable, Iterator, NamedTuple, Sequence
+from typing import Any, Callable, Iterator
 
 import zmq
-from google.protobuf.message import DecodeError
 
-from . import _store_wire
 from . import fanmill_pb2 as pb
 from ._discovery import Access
-from ._errors import Error, Unavailable, printable
-from ._flow import Inflow, Outflow, has_flows
+from ._distance import Distance
+from ._errors import Error, Unavailable
+from ._flow import has_flows
 from ._known import KnownBatches
+from ._link import REPEAT_S as REPEAT_S, Link as Link, Server
+from ._link import await_message as await_message  # noqa: F401
 from ._sockets import Sockets
 
-REPEAT_S = 0.5
-_NEW_SOCKET_AFTER_S = 2.0
-_STALL_S = 15.0  # three leases, as in R250. On a full link, TCP can stand still for 10 s.
-_WAIT_MS = 100
-_PROTOCOL = 1
 REVISION_FILES = 3
 REVISION_CALLS = 5
 REVISION_SUMS = 9
 _PARTS_KNOWN_S = 10.0
+_FIRST_REPLY_ROUND_TRIPS = 6
+_REVISION_KNOWN_ROUND_TRIPS = 24
+# From this round trip on, a connection opens the links of a batch in advance.
+_FAR_S = 0.01
+_BATCH_PEERS = ("ventilator", "ventilator", "sink", "sink")
 
 
 def ask_about(connection: Connection, verb: pb.Command.Verb, batch: int) -> pb.CommandReply:
@@ -53,242 +54,37 @@ def pauses(longest: float = 0.05) -> Iterator[float]:
         time.sleep(min(longest, 0.001 + (time.monotonic() - begun) / 5))
 
 
-def await_message(*links: Link, descriptor: int | None = None) -> bool:
-    """Waits a short time for a message or the descriptor. Returns True if that is readable."""
-    sources: list[Any] = [(link.socket, zmq.POLLIN) for link in links]
-    if descriptor is not None:
-        sources.append((descriptor, zmq.POLLIN))
-    ready: dict[Any, int] = dict(zmq.zmq_poll(sources, _WAIT_MS))
-    return descriptor in ready
-
-
-class Server(NamedTuple):
-    endpoint: str
-    epoch: int = 0
-    has_flows: bool = False
-
-
-class Link:
-    """A socket to the controller, the ventilator or the sink. It follows a restarted peer.
-
-    If the peer has flows, a large message moves only while the caller keeps receiving.
-    """
-
-    socket: Any
-    has_flows: bool
-    _server: Server
-    _inflow: Inflow
-
-    def __init__(self, connection: Connection, peer: str) -> None:
-        self._connection = connection
-        self._peer = peer
-        self._silent_since: float | None = None
-        self._checked_at = self._moved_at = -math.inf
-        self._outflow = Outflow()
-        self._open()
-
-    def send(self, message: pb.Envelope, fields: Sequence[bytes] = ()) -> int:
-        """Never blocks. The message may get lost. `fields` has further fields, encoded already.
-
-        Returns a number for has_passed().
-        """
-        self._check_silence()
-        self._sign(message)
-        message.sender = self._connection.owner  # R229
-        message.takes_slices = self.has_flows
-        self._connection.known.on_request(message)
-        frame = b"".join([message.SerializeToString(), *fields])
-        if self.has_flows:
-            self._outflow.add(time.monotonic(), frame)
-            self._send_outbox()
-        else:
-            self._send_frame(frame)
-        return self._outflow.added
-
-    def flush(self) -> None:
-        """Passes the unsent bytes to ZeroMQ, because the caller stops receiving for a while."""
-        if self._outflow.unsent:
-            self._outflow.pump(time.monotonic(), ignores_window=True)
-            self._send_outbox()
-
-    def receive(self) -> Iterator[pb.Envelope]:
-        """Yields the messages that have arrived."""
-        while arrived := self._next(has_pieces=False):
-            yield arrived[0]
-
-    def receive_pieces(self) -> Iterator[tuple[pb.StoreReply, list[memoryview]]]:
-        """Yields the store's replies that have arrived, each with the bytes of its pieces."""
-        while arrived := self._next(has_pieces=True):
-            yield arrived[0].store_reply, arrived[1]
-
-    def has_unsent(self) -> bool:
-        return bool(self._outflow.unsent)
-
-    def is_busy(self) -> bool:
-        """Returns True in the middle of a large message, in either direction."""
-        return bool(self._outflow.unsent or self._inflow.joined_bytes)
-
-    def window_bytes(self) -> float:
-        return self._outflow.window.size if self.has_flows else math.inf
-
-    def has_passed(self, number: int) -> bool:
-        """Returns False while that message may be on its way in a flow. Poll it."""
-        has_passed = not self.has_flows or self._outflow.has_passed(time.monotonic(), number)
-        self._send_marks()
-        return has_passed
-
-    def may_repeat(self) -> bool:
-        """Returns False while a request or a reply may be on its way in a flow. Poll it."""
-        now = time.monotonic()
-        is_drained = not self.has_flows or (now > self._moved_at + REPEAT_S
-                                            and self._outflow.is_drained(now, self._moved_at))
-        self._send_marks()
-        return is_drained
-
-    def ask(self, request: pb.Envelope, is_reply: Callable[[pb.Envelope], bool],
-            patience: float, awaits_link: bool = True) -> pb.Envelope:
-        """With `awaits_link`, the patience counts from the last movement of bytes."""
-        # Counts rounds instead of time, so that a suspended client does not blame its peer.
-        rounds = sends = 0
-        while rounds * REPEAT_S < patience:
-            is_sent, begun = False, time.monotonic()
-            while time.monotonic() < begun + REPEAT_S:
-                if not is_sent and (not sends or self.may_repeat()):
-                    self.send(request)
-                    is_sent, sends, begun = True, sends + 1, time.monotonic()
-                await_message(self)
-                for reply in filter(is_reply, self.receive()):
-                    return reply
-            if not awaits_link or self._moved_at < begun:
-                may_be_stalled = self.is_busy() and begun < self._moved_at + _STALL_S
-                rounds += not (awaits_link and may_be_stalled)
-            elif sends == 1 or self.is_busy():  # quick repeats must not keep the wait alive
-                rounds = 0
-        access, endpoint = self._connection.access, self._server.endpoint
-        if not self.socket.poll(0, zmq.POLLOUT):
-            self._connection.sockets.check_ticket(self._peer, endpoint)
-        where = access.endpoint if access.ticket and access.ticket.has_door else endpoint
-        raise Unavailable(f"no {self._peer} replied at {printable(where)} within {patience:g} s. "
-                          + self._advice())
-
-    def _advice(self) -> str:
-        if failure := self._connection.sockets.door_failure():
-            return (f"The door is out of reach ({failure}); check the network and any tunnel, or "
-                    "ask the cluster's administrator")
-        if self._connection.cluster:
-            return f"Check that fanmill-{self._peer} is still running"
-        if self._connection.access.ticket:
-            return ("Ask the administrator whether the cluster is running, and whether its address "
-                    "or its key has changed since the invitation")
-        return ("Start a cluster with `fanmill up`, or use fanmill.local(). If the cluster is "
-                "running, check the address and the key. The key changes after `fanmill down`, "
-                "unless `fanmill up` has --keep-key")
-
-    def _next(self, has_pieces: bool) -> tuple[pb.Envelope, list[memoryview]] | None:
-        """Returns the next message for the caller, and serves the flows meanwhile."""
-        joined = None
-        while joined or zmq.zmq_poll([(self.socket, zmq.POLLIN)], 0):
-            frame, joined = joined or self.socket.recv(copy=not has_pieces), None
-            try:
-                message, pieces = (_store_wire.parse(memoryview(frame)) if has_pieces
-                                   else (pb.Envelope.FromString(frame), []))
-            except DecodeError:  # R1
-                continue
-            if (body := message.WhichOneof("body")) == "refused":  # R2, R215, R226, R227
-                raise Error(printable(message.refused.reason))
-            self._silent_since = None
-            if body == "slice":
-                has_moved, joined = self._inflow.on_slice(message.slice)
-                self._send_frame(self._encode(credit=self._inflow.credit))
-            elif body == "credit":
-                has_moved = self._outflow.on_credit(time.monotonic(), message.credit)
-                self._send_outbox()
-            else:
-                self._connection.known.on_reply(message)
-                return message, pieces
-            if has_moved:
-                self._moved_at = self._connection.moved_at = time.monotonic()
-        self._outflow.tick(time.monotonic())
-        self._send_marks()
-        return None
-
-    def _send_marks(self) -> None:
-        if self._outflow.outbox:
-            self._check_silence()
-            self._send_outbox()
-
-    def _send_outbox(self) -> None:
-        outbox, self._outflow.outbox = self._outflow.outbox, []
-        for each in outbox:
-            self._send_frame(each if isinstance(each, bytes) else self._encode(slice=each))
-
-    def _send_frame(self, frame: bytes) -> None:
-        try:
-            self.socket.send(frame, zmq.NOBLOCK)
-        except zmq.Again:  # ZeroMQ drops the queue after a refused handshake.
-            self._connection.sockets.check_ticket(self._peer, self._server.endpoint)
-
-    def _encode(self, **body: Any) -> bytes:
-        self._sign(message := pb.Envelope(**body))
-        return bytes(message.SerializeToString())
-
-    def _sign(self, message: pb.Envelope) -> None:
-        message.protocol = _PROTOCOL
-        message.role = pb.CLIENT
-        if not message.HasField("hello"):
-            message.cluster = self._connection.cluster  # R3: a later cluster has other batches
-
-    def _check_silence(self) -> None:
-        """Replaces the socket of a silent peer, unless a full link can explain the silence."""
-        connection, now = self._connection, time.monotonic()
-        if self._silent_since is None:
-            self._silent_since = self._checked_at = now
-        if now - self._checked_at <= _NEW_SOCKET_AFTER_S or self.socket.poll(0):
-            return
-        if self._peer == "controller":
-            may_be_full = now < connection.moved_at + _STALL_S
-        else:
-            with contextlib.suppress(Unavailable):
-                connection.command(pb.Command.ENDPOINTS, patience=REPEAT_S)
-            may_be_full = (self.has_flows and now < self._silent_since + _STALL_S
-                           and connection.server_of(self._peer) == self._server)
-        self._checked_at = time.monotonic()
-        if not may_be_full or not self.socket.poll(0, zmq.POLLOUT):
-            self.socket.close()
-            self._open()
-            self._silent_since = self._checked_at
-
-    def _open(self) -> None:
-        self._server = server = self._connection.server_of(self._peer)
-        self.socket = self._connection.sockets.connect(zmq.DEALER, self._peer, server.endpoint)
-        self.has_flows = server.has_flows
-        self._inflow = Inflow()
-        if not self.has_flows:  # an older server may have taken the place of a newer one
-            self._outflow.clear()
-
-
 class Connection:
     """The links of one thread to one cluster."""
 
     def __init__(self, access: Access, patience: float,
-                 has_ended: Callable[[], bool] | None = None) -> None:
-        """`has_ended` serves a caller that has started the processes of the cluster."""
+                 has_ended: Callable[[], bool] | None = None,
+                 model: Connection | None = None) -> None:
+        """`has_ended` serves a caller that has started the processes of the cluster.
+
+        A `model` passes on what it has learnt, so that all links can open at once.
+        """
         if not patience > 0:
             raise ValueError(f"patience must be above 0, not {patience}")
         self.access = access
         self.owner = access.own_name()
-        self.sockets = Sockets(access)
+        self.distance: Distance = model.distance if model else Distance(access)
+        self.stretch = self.distance.stretch
+        self.round_trip: float = model.round_trip if model else 0.0  # the shortest so far
+        self.sockets = Sockets(access, self.distance)
         self.patience = patience
         self.cluster = 0
         self.moved_at = -math.inf  # a slice has last crossed one of its links then
-        self.known = KnownBatches()
+        self.known: KnownBatches = model.known if model else KnownBatches()
         self.drawn: dict[bytes, object] = {}  # the first task that has drawn from each random state
         self.requests = itertools.count(1)
         # The thread cannot read the results of these batches while it waits in an upload (R188).
         self.detached: collections.deque[int] = collections.deque(maxlen=1000)
         self._has_ended = has_ended
         self.is_private = has_ended is not None
-        self._servers = {"controller": Server(access.endpoint)}
+        self._servers: dict[str, Server] = (dict(model._servers) if model and model._is_far()
+                                            else {"controller": Server(access.endpoint)})
+        self._revision, self._revision_until = 0, -math.inf
         self._wish = pb.RUN
         self._is_closed = False
         self._all_know_files = False
@@ -296,13 +92,11 @@ class Connection:
         try:
             self._join()
         except BaseException:
-            self.sockets.close()
+            self._close_links()
             raise
 
     def clone(self) -> Connection:
-        clone = Connection(self.access, self.patience, self._has_ended)
-        clone.known = self.known
-        return clone
+        return Connection(self.access, self.patience, self._has_ended, self)
 
     def claim(self) -> None:
         """Checks that this thread may use the connection. Connects again after a fork."""
@@ -318,28 +112,35 @@ class Connection:
     def close(self) -> None:
         self._is_closed = True
         self._signals.close()  # pyzmq leaves the sockets of a parent process alone
-        while self._idle:
-            self._idle.popitem()[1].socket.close()
-        self.sockets.close()
+        self._close_links()
+
+    def prepare(self, *peers: str) -> None:
+        """Starts the handshakes of an idle link for each of these names. Never blocks."""
+        for peer in filter(self._servers.__contains__, peers):
+            if len(self._idle[peer]) < peers.count(peer):
+                with contextlib.suppress(Error):  # the first use reports it
+                    self._idle[peer].insert(0, Link(self, peer))
 
     @contextlib.contextmanager
     def link(self, peer: str) -> Iterator[Link]:
         """Lends a link. After an exception the link is closed, which ends a read (R68)."""
-        link = self._idle.pop(peer, None) or Link(self, peer)
+        link = self._take_idle(peer) or Link(self, peer)
         is_kept = False
         try:
             yield link
             is_kept = (not self._is_closed and not link.has_unsent()
-                       and self._idle.setdefault(peer, link) is link)
+                       and len(self._idle[peer]) < (len(_BATCH_PEERS) if self._is_far() else 1))
         finally:
-            if not is_kept:
+            if is_kept:
+                self._idle[peer].append(link)
+            else:
                 link.socket.close()
 
     def command(self, verb: pb.Command.Verb, batch: int = 0,
                 patience: float | None = None, last_of: str = "",
                 batches_from: int = 0) -> pb.CommandReply:
         """Returns the controller's reply, which may contain an error."""
-        request = next(self.requests)
+        request, began = next(self.requests), time.monotonic()
         command = pb.Command(verb=verb, batch=batch, request=request, last_of=last_of,
                              batches_from=batches_from)
         answer = self._ask(pb.Envelope(command=command),
@@ -347,6 +148,9 @@ class Connection:
         self.known.on_command_reply(batch, answer)
         reply = answer.command_reply
         self._learn(reply.state, reply.wish)
+        self.round_trip = min(self.round_trip, time.monotonic() - began)
+        self._revision = reply.revision
+        self._revision_until = began + _REVISION_KNOWN_ROUND_TRIPS * self.round_trip
         if any(progress.only_phase for progress in reply.batches):
             reply.error = ""  # R159: the error is for older clients
         return reply
@@ -374,7 +178,9 @@ class Connection:
         """Returns the lowest revision of the controller, the ventilator and the sink (R153)."""
         for peer in "ventilator", "sink":
             self.server_of(peer)
-        return self.command(pb.Command.ENDPOINTS).revision
+        if not (self._revision and self._is_far() and time.monotonic() < self._revision_until):
+            self.command(pb.Command.ENDPOINTS)
+        return self._revision
 
     def all_parts_know_files(self) -> bool:
         """Returns True if the cluster has a worker, and none of its parts is too old (R175).
@@ -411,14 +217,36 @@ class Connection:
     def _is_gone(self) -> bool:
         return self._has_ended is not None and self._has_ended()
 
+    def _is_far(self) -> bool:
+        return self.round_trip > _FAR_S and not self.is_private
+
+    def _take_idle(self, peer: str) -> Link | None:
+        with contextlib.suppress(IndexError):
+            while (link := self._idle[peer].pop()).is_outdated():
+                link.socket.close()
+            return link
+        return None
+
+    def _close_links(self) -> None:
+        while self._idle:
+            for link in self._idle.popitem()[1]:
+                link.socket.close()
+        self.sockets.close()
+
     def _join(self) -> None:
-        self._idle: dict[str, Link] = {}
+        self._idle: dict[str, list[Link]] = collections.defaultdict(list)
+        if self._is_far():
+            self.prepare("controller", *_BATCH_PEERS)
+        began = time.monotonic()
         welcome = self._greet()
+        self.round_trip = self.round_trip or (time.monotonic() - began) / _FIRST_REPLY_ROUND_TRIPS
         self.cluster = self.cluster or welcome.cluster
         self._signals = self.sockets.connect(zmq.SUB, "signals", welcome.signal)
         self._signals.subscribe("all DRAIN ")
         self._signals.subscribe("all KILL ")
         self._learn(welcome.state, welcome.state.wish)
+        if self._is_far():
+            self.prepare(*_BATCH_PEERS)
         self._pid = os.getpid()
         self._thread = threading.current_thread()
 

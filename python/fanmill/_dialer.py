@@ -12,6 +12,7 @@ import os
 import select
 import socket
 import struct
+import sys
 import threading
 import time
 import weakref
@@ -24,6 +25,8 @@ _CALL = b"FANMILL\1"
 _RESOLVE_EVERY_S = 3.0
 _CALL_PATIENCE_S = 3.0
 _NEXT_ADDRESS_AFTER_S = 1.0
+_FAR_S = 0.005
+_TRUSTED_ROUND_TRIPS = 24
 _PAUSE_S = 0.1  # Without free descriptors, a listener stays readable.
 _BUFFER_BYTES = 1 << 20
 _TCP_USER_TIMEOUT = 18  # A Python that was built with old headers lacks this name.
@@ -40,6 +43,10 @@ def dialer_for(door: str, cluster_key: bytes) -> Dialer:
     dialer = _dialers.get((door, cluster_key)) or Dialer(door)
     _dialers[door, cluster_key] = dialer
     return dialer
+
+
+def door_call(port: int) -> bytes:
+    return _CALL + port.to_bytes(2, "big")
 
 
 class Dialer:
@@ -88,6 +95,7 @@ class _Caller:
         self._addresses = resolve_all(door)
         self._resolve_at = time.monotonic() + _RESOLVE_EVERY_S
         self._reached = self._addresses[0]
+        self._trusted_until = 0.0
 
     def run(self) -> None:
         sockets = [self._stopped, *self._listeners.values()]
@@ -112,12 +120,17 @@ class _Caller:
             # Every user can find an abstract socket. ZeroMQ may have hung up during a slow call.
             if pid == os.getpid() and not _poll({own: select.POLLHUP}, 0):
                 own.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, _BUFFER_BYTES)
-                self._copier.add(own, self._call(self.ports[peer]))
+                self._copier.add(own, self._call(), door_call(self.ports[peer]))
                 self.failure = ""
                 undo.pop_all()
 
-    def _call(self, port: int) -> socket.socket:
-        """The result of a slow resolver or a slow search still serves the next call."""
+    def _call(self) -> socket.socket:
+        """The result of a slow resolver or a slow search still serves the next call.
+
+        If a far door has just accepted a call, further ones do not wait, so that they overlap.
+        """
+        if time.monotonic() < self._trusted_until:
+            return _connect(self._reached, 0)
         if time.monotonic() >= self._resolve_at:
             with contextlib.suppress(Unavailable):
                 self._addresses = resolve_all(self._door)
@@ -126,9 +139,11 @@ class _Caller:
         addresses = sorted(self._addresses, key=lambda each: each != self._reached)
         for address in addresses:
             try:
-                door = _connect(address, port, _CALL_PATIENCE_S if address == addresses[-1]
+                door = _connect(address, _CALL_PATIENCE_S if address == addresses[-1]
                                 else _NEXT_ADDRESS_AFTER_S)
                 self._reached = address
+                if (round_trip := _round_trip_of(door)) > _FAR_S:
+                    self._trusted_until = time.monotonic() + _TRUSTED_ROUND_TRIPS * round_trip
                 return door
             except OSError as error:
                 errors.append(error)
@@ -140,14 +155,14 @@ class _Copier:
 
     def __init__(self, wake: socket.socket, woken: socket.socket) -> None:
         self._wake, self._woken = wake, woken
-        self._new: collections.deque[tuple[socket.socket, socket.socket]] = collections.deque()
+        self._new = collections.deque[tuple[socket.socket, socket.socket, bytes]]()
         self._partners: dict[socket.socket, socket.socket] = {}
         self._unsent: dict[socket.socket, memoryview] = {}  # The key is the destination.
         self._buffer = memoryview(bytearray(_BUFFER_BYTES))
 
-    def add(self, own: socket.socket, door: socket.socket) -> None:
+    def add(self, own: socket.socket, door: socket.socket, call: bytes) -> None:
         """Another thread calls this method and stop()."""
-        self._new.append((own, door))
+        self._new.append((own, door, call))
         with contextlib.suppress(BlockingIOError):
             self._wake.send(b"\0", socket.MSG_NOSIGNAL)
 
@@ -175,7 +190,8 @@ class _Copier:
                     _close(ended)
         is_stopped = self._woken in ready and not self._woken.recv_into(self._buffer)
         while self._new:
-            own, door = self._new.popleft()
+            own, door, call = self._new.popleft()
+            self._unsent[door] = memoryview(call)
             self._partners.update({own: door, door: own})
         return not is_stopped
 
@@ -195,17 +211,28 @@ class _Copier:
         return bool(events & (select.POLLIN | select.POLLOUT))
 
 
-def _connect(address: tuple[str, int], port: int, patience: float) -> socket.socket:
-    door = _adopt(socket.create_connection(address, patience))
+def _connect(address: tuple[str, int], patience: float) -> socket.socket:
+    """With a patience of 0, it returns before the connection is complete."""
+    family, _, _, _, target = socket.getaddrinfo(*address, type=socket.SOCK_STREAM)[0]
+    door = _adopt(socket.socket(family))
     try:
         door.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         for option, value in _TCP_OPTIONS.items():
             door.setsockopt(socket.IPPROTO_TCP, option, value)
-        door.sendall(_CALL + port.to_bytes(2, "big"), socket.MSG_NOSIGNAL)
+        door.settimeout(patience)
+        with contextlib.suppress(BlockingIOError):
+            door.connect(target)
+        door.setblocking(False)
     except OSError:
         _close(door)
         raise
     return door
+
+
+def _round_trip_of(door: socket.socket) -> float:
+    """Returns tcpi_rtt of the kernel's struct tcp_info, in seconds."""
+    fields = door.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 72)
+    return int.from_bytes(fields[68:], sys.byteorder) / 1e6
 
 
 def _send(destination: socket.socket, data: memoryview) -> memoryview:

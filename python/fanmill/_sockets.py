@@ -9,9 +9,10 @@ from zmq.utils.monitor import parse_monitor_message
 
 from ._dialer import Dialer, dialer_for
 from ._discovery import Access
+from ._distance import Distance
 from ._errors import Error, Unavailable
 
-_HANDSHAKE_MS = 3000
+_HANDSHAKE_S = 3.0
 # ZeroMQ always reaches the dialer, so it never backs off. `ssh -L` prints each failed call.
 _REDIAL_MS = 500
 _ZAP_DENIED = 400
@@ -20,7 +21,8 @@ _ZAP_DENIED = 400
 class Sockets:
     """The caller closes each socket that it gets."""
 
-    def __init__(self, access: Access) -> None:
+    def __init__(self, access: Access, distance: Distance) -> None:
+        self._distance = distance
         self._access = access
         self._dialer: Dialer | None = None
 
@@ -47,7 +49,7 @@ class Sockets:
                 f"inproc://fanmill-{os.urandom(8).hex()}") as events:
             try:
                 self._connect(socket, peer, endpoint)
-                if not events.poll(_HANDSHAKE_MS):
+                if not events.poll(int(1000 * self._distance.stretch(_HANDSHAKE_S))):
                     return
                 first = parse_monitor_message(events.recv_multipart())
             finally:

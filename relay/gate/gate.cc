@@ -16,6 +16,8 @@ namespace fanmill::relay {
 namespace {
 
 constexpr Duration kCallPatience = Seconds(3);
+// A silent peer that leaves within this time has only measured its distance. R266
+constexpr Duration kKnockTimeMax = Seconds(5);
 
 void AcceptLater(Port& port) {
   port.watch->Await(0);  // the listener stays readable
@@ -117,7 +119,9 @@ void Gate::Pass(uint64_t id, FileDescriptor own) {
   const auto observe = [this, id, &handshake](Tunnel::Origin origin, std::string_view bytes) {
     return handshake.admitted() || Observe(id, origin, bytes);
   };
-  const auto on_end = [this, id, &handshake] { Close(id, handshake.WhyRefused()); };
+  const auto on_end = [this, id, &handshake, knocks_until = Now() + kKnockTimeMax] {
+    Close(id, handshake.is_silent() && Now() < knocks_until ? "" : handshake.WhyRefused());
+  };
   connection.tunnel = std::make_unique<Tunnel>(poller_, std::move(connection.peer), std::move(own),
                                                observe, on_end);
 }

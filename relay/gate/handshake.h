@@ -20,6 +20,7 @@ class Handshake {
   bool OnPeerBytes(std::string_view bytes);
   void OnOwnBytes(std::string_view bytes);
 
+  bool is_silent() const { return peer_bytes_ == 0; }
   bool admitted() const { return admitted_; }
   // Returns why a connection that has ended was not admitted.
   std::string_view WhyRefused() const;
