@@ -25,8 +25,8 @@ cat >"$work/program/start" <<'START'
 echo "started in $PWD with $* and umask $(umask)"
 exec sleep 1000
 START
-chmod +x "$work/program/start"
 echo library >"$work/program/library"
+chmod +x "$work/program"/*
 tar -C "$work/program" --mtime=@1 -cf "$work/archive" start library
 
 # call VERB HAS_ARCHIVE KEY [ARGUMENT...]: the answer of the script. The variables stand before it.
@@ -43,6 +43,13 @@ call() {
   } >"$work/script"
   { printf %s "$key"; [ -z "$has_archive" ] || cat "$work/archive"; } |
     $shell "$work/script" 2>&1 | sed -n 's/^@fanmill //p'
+}
+# Repeats the last call with a part of the archive. After the first line, it closes stdout and then stdin.
+break_copy() {
+  rm -f "$work/broken"
+  { printf key1; head -c 600 "$work/archive"; until [ -e "$work/broken" ]; do sleep 0.05; done; } |
+    env --default-signal=PIPE sh -c "exec $shell '$work/script'" 2>/dev/null |
+    { timeout 100 grep -m 1 . || :; exec <&-; : >"$work/broken"; }
 }
 check() { # check WHAT EXPECTED GOT
   # shellcheck disable=SC2053  # the expectation is a pattern
@@ -84,6 +91,27 @@ for shell in dash bash "busybox sh"; do
   first=$(call start yes key1)
   check "and completes it" "started [1-9]* library" "$first $(cat "$HOME/.cache/fanmill/p1/library")"
   await_line
+
+  copy=$HOME/.cache/fanmill/p1
+  inode=$(stat -c %i "$copy/start")
+  for damage in 'truncate -s 3' 'sed -i s/li/il/' 'chmod -x'; do
+    $damage "$copy/library"
+    check "asks for the program after $damage" program "$(call start '' key1)"
+    check "and replaces only that file" "$first library $inode" \
+      "$(call start yes key1) $(cat "$copy/library") $(stat -c %i "$copy/start")"
+    check "which it then accepts" "$first" "$(call start '' key1)"
+  done
+
+  old=$HOME/.cache/fanmill/fanmill-worker-0.2.0-12345678
+  mkdir "$old" "$old.71" "$old.72" "$here/copy.73"
+  touch "$old/start" "$old.71/start" "$old.72/start"
+  touch -d '1 hour ago' "$old"* "$old/start" "$old.71/start"
+  call start yes key1 >/dev/null
+  check "deletes broken copies, but no growing one" "$old $old.72" "$(echo "$old"*)$(find "$here" -name 'copy.*')"
+  rm -r "$old"* "$copy/library"
+  check "reports the progress of a copy" @fanmill-progress "$(break_copy)"
+  check "and deletes it if the connection breaks" "" "$(find "$HOME/.cache" -name '*.[0-9]*')"
+  call start yes key1 >/dev/null
 
   second=$(cluster=10.0.0.2:21000 call start '' key1)
   check "replaces the worker of a cluster that has moved" "no yes" \

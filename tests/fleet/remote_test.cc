@@ -135,6 +135,23 @@ TEST_F(RemoteTest, GivesEachHostItsOwnTime) {
               ElementsAre("it did not answer within 1ms", "it did not answer within 1ms", ""));
 }
 
+TEST_F(RemoteTest, WaitsAgainAfterProgressButNotForEver) {
+  RemoteCalls calls(
+      Ssh("echo @fanmill-progress; : >\"$host\"\n"
+          "await() { until [ -e \"$1\" ]; do sleep 0.01; done; }\n"
+          "case $host in quick) await slow; await stuck ;; *) await \"end-$host\" ;; esac\n"
+          "echo @fanmill yes"));
+  for (const char* const host : {"quick", "slow", "stuck"}) {
+    calls.Add({.host = host, .script = "true", .patience = Millis(0)});
+  }
+  const auto next = [&calls] { return calls.Next(Seconds(100)).value_or(RemoteAnswer{}); };
+  EXPECT_EQ(next().host, "quick");
+  EXPECT_FALSE(calls.Next(Millis(0)).has_value());  // Only this call checks the deadlines.
+  WriteFile(dir_ / "end-slow", "");
+  EXPECT_THAT(next().lines, ElementsAre("yes"));
+  EXPECT_THAT(AnswersOf(calls).at(0).error, HasSubstr("made no progress"));
+}
+
 TEST_F(RemoteTest, EndsCallsThatNobodyWaitsFor) {
   {
     RemoteCalls calls(Ssh(": >begun; exec sleep 1000"));

@@ -174,6 +174,15 @@ TEST(HostRestarts, PauseLongAfterFailedStartsUntilTheHostGoesDown) {
   EXPECT_EQ(host.AwaitProbe(), Seconds(8));
 }
 
+TEST(HostRestarts, RepeatAnInterruptedStartWithTheNextOne) {
+  OneHost host;
+  host.Probe(Result::kReplied);
+  EXPECT_THAT(host.restarts.TakeReached(), ElementsAre("n1"));
+  host.restarts.OnStartsInterrupted();
+  host.restarts.OnStartsEnded(host.now);
+  EXPECT_THAT(host.restarts.TakeReached(), ElementsAre("n1"));
+}
+
 TEST(HostRestarts, ForgetAHostThatIsNoLongerOnRecord) {
   OneHost host;
   host.Probe(Result::kReplied);

@@ -25,7 +25,7 @@
 #   addresses    for relay: it listens at the first one that is free
 #
 # The folder holds the files key, worker ("PID START BOOT"), begun ("CLUSTER CONTROLLER LOG_LINES") and log.
-# With --remote-env, it also holds remote-env and remote-env.path.
+# With --remote-env, it also holds remote-env and remote-env.path. The program arrives in copy.PID.
 # A relay is treated as a worker. Hosts may share a home, and clusters may share hosts: they have only the
 # program in common.
 controller=$controller_host:$controller_port
@@ -142,22 +142,63 @@ free_space() {
   echo "${4:-?} KiB are free"
 }
 
-# A cleaner of caches may have deleted single files.
+# shellcheck disable=SC2086  # the words are files
+sums_in() (cd "$1" && "$sum" $files)
+
+# A cleaner of caches may have deleted single files, and a power cut may have damaged them.
 has_program() {
-  for file in $files; do [ -s "$base/$program/$file" ] || return 1; done
+  for file in $files; do [ -x "$base/$program/$file" ] || return 1; done
+  sums=$(sums_in "$base/$program") && [ "$sums" = "$(cat "$base/$program/$sum")" ]
+} 2>/dev/null
+
+# Prints a line for each second in which the copy has grown. RemoteCalls then keeps waiting.
+report_progress() {
+  trap 'kill $!; wait; exit' TERM
+  while [ -d "$fresh" ] && kill -0 $$; do
+    sleep 1 >/dev/null &
+    wait
+    last_sizes=${sizes-} sizes=$(ls -ln "$fresh")
+    [ "$sizes" = "$last_sizes" ] || printf '\n@fanmill-progress\n'
+  done
+} 2>/dev/null
+
+end_copy() {
+  kill "$reporter"
+  rm -rf "$fresh"
+  wait "$reporter"
+} 2>/dev/null
+
+# Each file appears as a whole. Intact files stay, because other hosts with this home may run them.
+install_program() {
+  sums_in "$fresh" >"$fresh/$sum" && mkdir -p "$base/$program" || return
+  for file in $files $sum; do
+    old=$base/$program/$file
+    [ -x "$old" ] && [ "$("$sum" <"$old")" = "$("$sum" <"$fresh/$file")" ] && continue
+    mv -f "$fresh/$file" "$old" || return
+  done
 }
 
-# Each file appears as a whole. Files that exist stay, because other hosts with this home may run them.
 take_program() {
-  fresh=$base/$program.$$
-  trap 'rm -rf "$fresh"' EXIT
-  attempt "cannot create a folder in $shown" mkdir -p "$fresh" "$base/$program"
+  fresh=$here/copy.$$
+  attempt "cannot create a folder in $shown" mkdir "$fresh"
+  report_progress &
+  reporter=$!
+  trap end_copy EXIT
+  trap 'exit 1' HUP PIPE TERM
   attempt "cannot unpack the $role program in $shown ($(free_space))" tar -xf - -C "$fresh"
-  for file in $files; do
-    [ -s "$base/$program/$file" ] || mv -f "$fresh/$file" "$base/$program/$file"
-  done
-  rm -rf "$fresh"
+  attempt "cannot install the $role program in $shown" install_program
+  end_copy
+  trap - EXIT HUP PIPE TERM
 }
+
+# Older versions unpack into PROGRAM.PID, where another host with this home may still be writing.
+delete_broken_copies() {
+  for old in "$here"/copy.*; do [ ! -d "$old" ] || rm -rf "$old"; done
+  for old in "$base"/fanmill-worker-*.* "$base"/fanmill-relay-*.*; do
+    case ${old##*.} in '' | *[!0-9]*) continue ;; esac
+    recent=$(find "$old" -mmin -10) && [ -z "$recent" ] && rm -rf "$old" && rmdir "${old%.*}"
+  done
+} 2>/dev/null
 
 # Puts the program and the key in place. Exits if the program has to be sent first, or if the worker is kept.
 prepare() {
@@ -165,16 +206,17 @@ prepare() {
   [ -z "$is_outdated" ] || end_outdated_worker
   mask=$(umask)
   umask 077
+  delete_broken_copies
   attempt "cannot create a folder in $shown" mkdir -p "$here"
   locate "$dir" || fail "$shown belongs to another user$advice" # it may be new
   check_exec
-  if ! has_program && [ -z "$has_archive" ]; then
+  if [ -z "$has_archive" ] && ! has_program; then
     answer program
     exit 0
   fi
   attempt "cannot write to $shown" take_key
   attempt "cannot write to $shown" take_remote_env
-  has_program || take_program
+  [ -z "$has_archive" ] || has_program || take_program
   touch "$base/$program"/* # cleaners delete old files
   if runs && [ "$pid" = "${kept_pid-}" ]; then
     rm -f "$here/key.new"
@@ -182,7 +224,7 @@ prepare() {
     exit 0
   fi
   # An earlier start of this cluster may have had another key.
-  if runs && [ "$(cksum <"$here/key")" != "$(cksum <"$here/key.new")" ]; then end_worker; fi
+  if runs && [ "$("$sum" <"$here/key")" != "$("$sum" <"$here/key.new")" ]; then end_worker; fi
   ask_begun
   [ "$its_cluster" = "$cluster" ] || end_worker
   attempt "cannot write to $shown" mv -f "$here/key.new" "$here/key"
@@ -315,6 +357,8 @@ end_of_log() { tail -c 1048576 "$here/log" 2>/dev/null; }
 
 boot=
 read -r boot 2>/dev/null </proc/sys/kernel/random/boot_id || :
+# Some builds of busybox lack cksum.
+for sum in cksum md5sum wc; do ! command -v "$sum" >/dev/null || break; done
 advice='; name another folder with --host-dir' role=worker
 [ -z "${is_temporary-}" ] || advice="; name another folder with 'HOST host-dir=DIR'"
 if ! locate "$dir"; then
@@ -341,6 +385,7 @@ case $verb in
   log) answer_with_text log "$(end_of_log)" ;;
   stop)
     end_worker
+    delete_broken_copies
     log=$(end_of_log) advice=
     [ ! -e "$here" ] || attempt "cannot delete the key in $shown" rm -rf "$here"
     rmdir "${here%/*}" 2>/dev/null || :

@@ -21,6 +21,7 @@ namespace fanmill::fleet {
 namespace {
 
 constexpr char kMark[] = "@fanmill ";
+constexpr char kProgressMark[] = "@fanmill-progress\n";
 constexpr char kTextMark[] = "\n@fanmill text\n";
 
 // These override what ssh_config(5) may set for interactive logins.
@@ -178,11 +179,16 @@ std::vector<std::string> RemoteCalls::LocalCommand(const RemoteCall& call) const
   return SshCommand(options_, absl::StrCat("/proc/", getpid(), "/fd/", askpass_.get()), words);
 }
 
+// Only the host knows the progress of a copy, because ssh reads megabytes ahead.
 void RemoteCalls::KillLateCalls() {
   for (Attempt& attempt : running_) {
-    if (Now() < attempt.deadline) continue;
-    attempt.is_late = true;
-    attempt.ssh->SignalGroup(SIGKILL);
+    const size_t progress = attempt.ssh->Output().rfind(kProgressMark);
+    if (std::exchange(attempt.progress, progress) != progress) {
+      attempt.deadline = After(Now(), attempt.call.patience);
+    } else if (Now() >= attempt.deadline) {
+      attempt.is_late = true;
+      attempt.ssh->SignalGroup(SIGKILL);
+    }
   }
 }
 
@@ -197,7 +203,11 @@ std::optional<RemoteAnswer> RemoteCalls::Finish(Attempt attempt) {
   // ssh reads the script only after the login.
   answer.is_reached = attempt.ssh->HasReadInput();
   if (attempt.is_late) {
-    answer.error = "it did not answer within " + FormatDuration(attempt.call.patience);
+    const std::string time = FormatDuration(attempt.call.patience);
+    answer.error = attempt.progress == std::string::npos
+                       ? "it did not answer within " + time
+                       : absl::StrCat("the copy of the program made no progress for ", time,
+                                      "; check the network and the host's disk");
     return answer;
   }
   const std::string errors = attempt.ssh->Errors();

@@ -53,8 +53,8 @@ struct RemoteCall {
   std::string script;        // for a POSIX shell
   std::string input = {};    // what the script can read from its stdin
   std::string archive = {};  // a file whose content follows there; empty: none
-  Duration patience =
-      kLoginPatience;            // from the start of ssh; the wait for its turn does not count
+  // It counts from the start of ssh, and again from each line "@fanmill-progress" of the script.
+  Duration patience = kLoginPatience;
   std::string destination = {};  // for ssh; empty: `host`
   std::string jump = {};         // the jump host; empty: as ssh is configured
 };
@@ -87,7 +87,8 @@ class RemoteCalls {
     bool is_last = false;
     size_t settings = 0;  // the size of `settings_` at its start
     Instant deadline = kNever;
-    bool is_late = false;  // ssh was killed at the deadline
+    size_t progress = std::string::npos;  // the place of the last such line in the output
+    bool is_late = false;                 // ssh was killed at the deadline
     std::optional<Subprocess> ssh = {};
   };
   absl::Status Start(Attempt& attempt);

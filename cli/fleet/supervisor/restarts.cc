@@ -186,6 +186,12 @@ std::vector<std::string> HostRestarts::TakeReached() {
   return names;
 }
 
+void HostRestarts::OnStartsInterrupted() {
+  for (auto& [name, host] : absent_) {
+    if (host.phase == Phase::kStarting) host.phase = Phase::kReached;
+  }
+}
+
 // Next forgets the hosts whose worker is ready, so all others have failed.
 void HostRestarts::OnStartsEnded(Instant now) {
   for (auto& [name, host] : absent_) {

@@ -102,6 +102,8 @@ class HostRestarts {
   // Returns the hosts to start now. They count as starting until OnStartsEnded.
   std::vector<std::string> TakeReached();
   void OnStartsEnded(Instant now);
+  // These hosts join the next start. After a pause, two slow copies would interrupt each other.
+  void OnStartsInterrupted();
 
   std::set<std::string> left() const;
 

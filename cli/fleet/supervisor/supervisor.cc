@@ -264,6 +264,7 @@ void Supervisor::LookAtHosts(const fleet::Members& members) {
   if (host_starts_.has_value() && host_restarts_.HasReached() &&
       Now() >= host_starts_began_ + kHostStartTurn) {
     StopHostStarts();
+    host_restarts_.OnStartsInterrupted();
   }
   if (host_starts_.has_value() && !host_starts_->Running()) {
     host_starts_.reset();
