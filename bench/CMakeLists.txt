@@ -19,8 +19,10 @@ target_link_libraries(bare_splitter PRIVATE Threads::Threads)
 add_executable(bare_results bare_results.cc)
 target_link_libraries(bare_results PRIVATE fanmill_crc32c PkgConfig::fanmill_zmq Threads::Threads)
 
-# A link with a rate and a delay, for links.py.
+# A link with a rate and a delay, and a disk with slow syncs, for links.py and distance.py.
 add_executable(slow_link slow_link.cc)
+add_library(slow_sync MODULE slow_sync.cc)
+set_target_properties(slow_sync PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 
 # The Guide's pipeline, to be measured beside ours by ring_bench.py and compare.
 add_executable(guide_pipeline guide_pipeline.cc)
@@ -67,7 +69,7 @@ endif()
 
 # No test runs these, so they are built only on demand: cmake --build build --target benchmarks
 add_custom_target(benchmarks)
-foreach(name bare_results bare_splitter cost_traces forecast_tape nodes_bench recovery_bench slow_link spawn_bench spread_sim)
+foreach(name bare_results bare_splitter cost_traces forecast_tape nodes_bench recovery_bench slow_link slow_sync spawn_bench spread_sim)
   if(TARGET ${name})
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     add_dependencies(benchmarks ${name})

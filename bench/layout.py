@@ -137,6 +137,7 @@ TABLES = {
                        without("serves a file")),
                Command("build/bin/spread_sim", "build/bin/spread_sim", 30)],
     "links": [Command("bench/links.py --jobs 2", "bench/links.py --only beside --tcp cubic", 300)],
+    "distance": [Command("bench/distance.py", "bench/distance.py --only trips", 500)],
     "objects": [Command("bench/objects.py --only hosts submitter traffic",
                         "bench/objects.py --only traffic --scale 0.01", 420),
                 Command("bench/objects.py --only many large",

@@ -1,6 +1,6 @@
-// slow_link MBIT_TO_FAR MBIT_FROM_FAR ROUND_TRIP_MS: joins the new tun devices `near` and `far`.
-// Each direction has a rate, a delay and a queue of 100 ms, and drops a packet only if that queue
-// is full. The program returns when the devices exist, and goes on in the background.
+// slow_link MBIT_TO_FAR MBIT_FROM_FAR ROUND_TRIP_MS [LOSS_PERCENT]: joins the new tun devices
+// `near` and `far`. Each direction has a rate, a delay, a queue of 100 ms and random losses. The
+// program returns when the devices exist, and goes on in the background.
 #include <fcntl.h>
 #include <linux/if_tun.h>
 #include <net/if.h>
@@ -14,6 +14,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <deque>
+#include <random>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -43,7 +44,7 @@ struct Direction {
     std::array<char, 2048> packet{};
     for (ssize_t size = 0; (size = read(from, packet.data(), packet.size())) > 0;) {
       const double now = Now();
-      if (free_at > now + kQueueSeconds) continue;
+      if (free_at > now + kQueueSeconds || is_lost(random)) continue;
       free_at = std::max(free_at, now) + static_cast<double>(size) * 8 / (mbit * 1e6);
       queue.emplace_back(free_at + delay, std::string(packet.data(), size));
     }
@@ -58,6 +59,8 @@ struct Direction {
   int to;
   double mbit;
   double delay;
+  std::bernoulli_distribution is_lost;
+  std::minstd_rand random{std::random_device()()};
   double free_at = 0;
   std::deque<std::pair<double, std::string>> queue = {};  // with the times of arrival
 };
@@ -65,8 +68,8 @@ struct Direction {
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc != 4) {
-    std::fputs("usage: slow_link MBIT_TO_FAR MBIT_FROM_FAR ROUND_TRIP_MS\n", stderr);
+  if (argc != 4 && argc != 5) {
+    std::fputs("usage: slow_link MBIT_TO_FAR MBIT_FROM_FAR ROUND_TRIP_MS [LOSS_PERCENT]\n", stderr);
     return 2;
   }
   const int near = OpenTun("near");
@@ -76,8 +79,9 @@ int main(int argc, char** argv) {
     return 1;
   }
   const double delay = std::strtod(argv[3], nullptr) / 2000;
-  Direction out{near, far, std::strtod(argv[1], nullptr), delay};
-  Direction back{far, near, std::strtod(argv[2], nullptr), delay};
+  const std::bernoulli_distribution is_lost(argc == 5 ? std::strtod(argv[4], nullptr) / 100 : 0);
+  Direction out{near, far, std::strtod(argv[1], nullptr), delay, is_lost};
+  Direction back{far, near, std::strtod(argv[2], nullptr), delay, is_lost};
   std::array<pollfd, 2> ends{{{near, POLLIN, 0}, {far, POLLIN, 0}}};
   while (true) {
     const double wait =
