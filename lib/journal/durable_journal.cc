@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
 #include "lib/journal/secret_files.h"
+#include "lib/os/clock.h"
 
 namespace fanmill {
 namespace {
@@ -28,6 +29,8 @@ constexpr uint64_t kRoomSteps = 64;
 constexpr size_t kAtOnceBytesMax = 4096;
 // So near the end a small row was written just now, and no disk is needed to read it.
 constexpr uint64_t kAtOnceRowsMax = 64;
+// A quicker disk does not wait for further orders.
+constexpr Duration kSlowCommitMin = Millis(8);
 
 // Returns how many of the orders share the next commit. It ends with a checkpoint.
 size_t CountForCommit(absl::Span<const Message> orders) {
@@ -39,6 +42,12 @@ size_t CountForCommit(absl::Span<const Message> orders) {
     if (piece != nullptr && piece->piece + 1 == piece->pieces) return count + 1;
   }
   return count;
+}
+
+bool NeedsCommit(const Message& order) {
+  return std::holds_alternative<JournalWrite>(order) ||
+         std::holds_alternative<JournalSecrets>(order) ||
+         std::holds_alternative<JournalForget>(order);
 }
 
 bool DeletesChosenRows(const Message& order) {
@@ -164,9 +173,48 @@ std::chrono::milliseconds DurableJournal::PauseBeforeChores() const {
   return HasChores() ? std::chrono::milliseconds(0) : kCalm;
 }
 
+// On a slow disk, an order that just misses a commit waits for long. So the commit waits for a
+// short pause in the orders, and the reads that it cannot change go first.
+void DurableJournal::Gather(std::vector<Message>& orders) {
+  const Duration commit = std::min<Duration>(commit_time_.value_or(Duration{0}), 2 * kCalm);
+  if (commit < kSlowCommitMin) return;
+  const Instant end = Now() + commit / 4;
+  for (std::vector<Message> come = std::exchange(orders, {}); !come.empty();) {
+    for (Message& order : come) {
+      if (!AnswerEarly(order, orders)) orders.push_back(std::move(order));
+    }
+    if (Now() >= end || CountForCommit(orders) < orders.size()) return;
+    std::unique_lock lock(mutex_);
+    changed_.wait_for(lock, commit / 16,
+                      [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return !orders_.empty(); });
+    come = std::exchange(orders_, {});
+  }
+}
+
+// Returns false unless the order is a read whose rows the earlier orders cannot change.
+bool DurableJournal::AnswerEarly(const Message& order, absl::Span<const Message> earlier) {
+  const auto* const read = std::get_if<JournalRead>(&order);
+  if (read == nullptr || read->batch == 0 || read->from > store_.last()) return false;
+  bool grows = false;
+  for (const Message& each : earlier) {
+    const auto* const forget = std::get_if<JournalForget>(&each);
+    if (forget != nullptr && forget->batch == read->batch) return false;
+    const auto* const write = std::get_if<JournalWrite>(&each);
+    grows = grows || (write != nullptr && write->batch == read->batch);
+  }
+  absl::StatusOr<RowStore::Page> page = store_.Read(read->batch, read->from, read->max_bytes);
+  if (!page.ok() || page->damaged > 0) return false;
+  const bool is_full =
+      page->next != 0 || (!page->rows.empty() && read->max_bytes < kJournalRowBytes);
+  if (grows && !is_full) return false;
+  Put(RowsOf(*read, *std::move(page)));
+  return true;
+}
+
 void DurableJournal::Serve() {
   Recover();
   for (std::vector<Message> orders; TakeOrders(orders);) {
+    if (std::ranges::any_of(orders, NeedsCommit)) Gather(orders);
     absl::Span<Message> left = absl::MakeSpan(orders);
     do {
       const size_t count = CountForCommit(left);
@@ -187,8 +235,10 @@ bool DurableJournal::CarryOut(absl::Span<Message> orders) {
   }
   const uint64_t before = store_.last();
   const uint64_t bytes_before = store_.bytes();
+  const Instant began = Now();
   if (!Apply(orders)) return false;
   if (store_.last() > before) {
+    commit_time_ = std::min(Now() - began, commit_time_.value_or(Duration::max()));
     // The node stops counting durable rows as waiting, and would use their room a second time.
     const bool is_large = store_.bytes() > bytes_before + told_room_.bytes / kRoomSteps;
     Put(JournalDurable{store_.last()},
@@ -268,12 +318,7 @@ void DurableJournal::RecoverRows(uint64_t from) {
 // In one transaction. A full disk is waited for: none of it was reported as durable. False: it is
 // over.
 bool DurableJournal::Apply(absl::Span<const Message> orders) {
-  const auto writes = [](const Message& order) {
-    return std::holds_alternative<JournalWrite>(order) ||
-           std::holds_alternative<JournalSecrets>(order) ||
-           std::holds_alternative<JournalForget>(order);
-  };
-  if (std::none_of(orders.begin(), orders.end(), writes)) return true;
+  if (std::ranges::none_of(orders, NeedsCommit)) return true;
   while (true) {
     const absl::Status status = InTransaction([&] {
       absl::Status applied;

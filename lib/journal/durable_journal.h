@@ -81,6 +81,8 @@ class DurableJournal final : public LocalPeer {
   }
   bool TakeOrders(std::vector<Message>& orders);
   std::chrono::milliseconds PauseBeforeChores() const;
+  void Gather(std::vector<Message>& orders);
+  bool AnswerEarly(const Message& order, absl::Span<const Message> earlier);
   bool DoAtOnce(const Message& order) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::optional<Message> WriteAtOnce(const JournalWrite& write);
   std::optional<Message> ReadAtOnce(const JournalRead& read);
@@ -111,6 +113,7 @@ class DurableJournal final : public LocalPeer {
   bool told_damage_ = false;
   bool index_is_new_ = false;  // made by this process
   JournalRoom told_room_{0};
+  std::optional<Duration> commit_time_;   // the shortest so far
   std::deque<JournalCheckpoint> pieces_;  // to be written; at most those of one checkpoint
   bool takes_pieces_ = false;             // of the one that is coming
   bool chores_rest_ = false;              // the disk is full
