@@ -5,16 +5,11 @@
 
 #include "lib/client/connection.h"
 #include "lib/core/limits.h"
+#include "lib/core/status_macros.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::client {
 namespace {
-
-constexpr uint64_t kPageBytes = 1 << 20;
-// Results appear only with their whole page. Without a flow, a page also has to arrive before the
-// connection takes its socket for dead.
-constexpr uint64_t kSlowPageBytes = 256 << 10;
-constexpr Duration kFastPageWithin = Millis(100);
 
 Result ToResult(v1::TerminalRow& row) {
   Result result;
@@ -54,6 +49,17 @@ void AddRanges(const v1::Ranges& packed, RangeSet& to) {
   RangeSet page;
   RangeSet::Unpack(packed, kTasksPerBatchMax, &page);
   for (const auto& [begin, end] : page.ranges()) to.Add(begin, end);
+}
+
+// Requests the ends of no task, which the sink answers at once.
+absl::StatusOr<Duration> TimeRoundTrip(Connection& connection, uint32_t batch) {
+  v1::ReadRequest read;
+  read.set_batch(batch);
+  read.set_only_ends(true);
+  read.mutable_tasks();
+  const Instant begun = Now();
+  RETURN_IF_ERROR(connection.Read(read).status());
+  return Now() - begun;
 }
 
 }  // namespace
@@ -99,6 +105,11 @@ void ResultReader::Pop() {
 
 absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   Connection& connection = cluster_.connection();
+  // Without a flow, a page has to arrive before the connection takes its socket for dead.
+  if (page_.NeedsRoundTrip() && connection.SinkHasFlows()) {
+    ASSIGN_OR_RETURN(const Duration round_trip, TimeRoundTrip(connection, batch_));
+    page_.OnRoundTrip(round_trip);
+  }
   v1::Envelope envelope;
   v1::ReadRequest& read = *envelope.mutable_read_request();
   // Not another one after a silence: a slow sink would begin again each time. R79
@@ -107,7 +118,7 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   read.set_batch(batch_);
   read.set_cursor(next_cursor_);
   read.set_epoch(sink_epoch_);
-  read.set_max_bytes(is_link_fast_ ? kPageBytes : kSlowPageBytes);
+  read.set_max_bytes(page_.bytes());
   read.set_wait_us(static_cast<uint64_t>(timeout.count()));
   read.set_request(asked_);
   const bool is_used = used_ != 0 && !only_failed_ && !tasks_.has_value();
@@ -120,9 +131,11 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   const Instant begun = Now();
   absl::StatusOr<v1::Envelope> answer =
       connection.Ask(Channel::kFacts, envelope, &v1::Envelope::read_reply, asked_);
-  is_link_fast_ =
-      !is_repeated && answer.ok() && answer->read_reply().more() && Now() - begun < kFastPageWithin;
-  if (!answer.ok()) return answer.status();
+  if (!answer.ok()) {
+    page_ = {};
+    return answer.status();
+  }
+  if (!is_repeated) page_.OnPage(Now() - begun, answer->read_reply().more());
   asked_ = 0;
   v1::ReadReply& reply = *answer->mutable_read_reply();
   if (reply.lost()) {

@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/client/cluster.h"
+#include "lib/core/flow/page_size.h"
 #include "lib/core/range_set.h"
 
 namespace fanmill::client {
@@ -123,9 +124,9 @@ class ResultReader {
   ReadPlace place_;
   uint64_t skip_;  // results that were returned before
   uint64_t next_cursor_;
-  uint64_t sink_epoch_ = 0;    // of who gave it
-  uint64_t asked_ = 0;         // the request that has no answer yet; 0: none
-  bool is_link_fast_ = false;  // The last page was full, and came quickly.
+  uint64_t sink_epoch_ = 0;  // of who gave it
+  uint64_t asked_ = 0;       // the request that has no answer yet; 0: none
+  PageSize page_;
   bool may_go_ = true;
   uint64_t used_ = 0;
   uint64_t awaits_below_ = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <system_error>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -13,7 +14,6 @@
 namespace fanmill {
 namespace {
 
-constexpr uint64_t kSmallRequestBytesMax = 32 << 10;  // The window does not count these.
 constexpr size_t kWaitingNoticesMax = 256;
 constexpr Duration kWatchEvery = Millis(50);
 constexpr Duration kStoreMarkEvery = Millis(500);
@@ -30,6 +30,7 @@ StoreLink::Exchange::~Exchange() {
 void StoreLink::Exchange::Send(pb::StoreRequest request, uint64_t bytes) {
   const Lock lock(link_.mutex_);
   open_.push_back(link_.Enqueue(this, batch_, std::move(request), bytes));
+  open_bytes_ += bytes;
 }
 
 bool StoreLink::Exchange::HasReply() const {
@@ -37,14 +38,21 @@ bool StoreLink::Exchange::HasReply() const {
   return !open_.empty() && open_.front()->reply.has_value();
 }
 
-bool StoreLink::Exchange::WantsMore() const { return open_.size() <= kStoreRequestsMax; }
+// Many threads share one large window, instead of each filling its memory with one.
+bool StoreLink::Exchange::WantsMore() const {
+  if (open_.size() >= 2 * kStoreRequestsMax) return false;
+  if (open_bytes_ <= kNearWindowBytes) return true;
+  const Lock lock(link_.mutex_);
+  return open_bytes_ < link_.window_.bytes() + kNearWindowBytes / 2 &&
+         link_.waiting_.size() < kPlainRequestsMax;
+}
 
 absl::StatusOr<pb::StoreReply> StoreLink::Exchange::Receive() {
   const Instant began = Now();
   Request& oldest = *open_.front();
   Lock lock(link_.mutex_);
   const auto is_over = [&] { return oldest.reply.has_value() || !link_.trouble_.ok(); };
-  while (!link_.replied_.wait_for(lock, kWatchEvery, is_over)) {
+  while (!oldest.replied.wait_for(lock, kWatchEvery, is_over)) {
     const Duration silence = Now() - std::max(began, link_.heard_);
     lock.unlock();
     if (absl::Status goes_on = watch_({.silence = silence}); !goes_on.ok()) return goes_on;
@@ -52,10 +60,11 @@ absl::StatusOr<pb::StoreReply> StoreLink::Exchange::Receive() {
   }
   if (!oldest.reply.has_value()) return link_.trouble_;
   pb::StoreReply reply = *std::move(oldest.reply);
-  if (oldest.is_large && reply.no_room().empty()) {
+  if (oldest.is_large() && reply.no_room().empty()) {
     LinkMeter::OfProcess().Add(std::max(began, oldest.sent), Now(),
                                oldest.envelope.ByteSizeLong() + reply.ByteSizeLong());
   }
+  open_bytes_ -= oldest.bytes;
   open_.pop_front();
   return reply;
 }
@@ -105,6 +114,11 @@ bool StoreLink::IsUnderWay() {
   return transit_.is_under_way;
 }
 
+Duration StoreLink::RoundTrip() {
+  const Lock lock(mutex_);
+  return window_.round_trip();
+}
+
 // REQUIRES: the caller holds the lock.
 std::shared_ptr<StoreLink::Request> StoreLink::Enqueue(const void* owner, uint32_t batch,
                                                        pb::StoreRequest request, uint64_t bytes) {
@@ -113,7 +127,7 @@ std::shared_ptr<StoreLink::Request> StoreLink::Enqueue(const void* owner, uint32
   request.set_request(++last_request_);
   *queued->envelope.mutable_store_request() = std::move(request);
   queued->envelope.set_stamp(stamps_.Of(batch));
-  queued->is_large = bytes > kSmallRequestBytesMax;
+  queued->bytes = bytes;
   queued->owner = owner;
   waiting_.push_back(queued);
   WakeThread();
@@ -147,18 +161,15 @@ void StoreLink::Serve() {
     if (needs_socket_ && !endpoint_.empty()) {
       if (!sockets.ok()) sockets = ClientSockets::Open(key_ ? &*key_ : nullptr, insecure_network_);
       trouble_ = sockets.ok() ? Connect(**sockets, dealer) : sockets.status();
-      replied_.notify_all();
     }
-    const std::shared_ptr<Request> next = dealer == nullptr ? nullptr : TakeNext();
-    Instant due = Now() + kLinkIdleWait;
-    if (!in_flight_.empty())
-      due = has_flows_ ? Now() + kStoreMarkEvery : in_flight_.front()->sent + window_.patience();
+    const Instant now = Now();
+    const std::shared_ptr<Request> next = dealer == nullptr ? nullptr : TakeNext(now, *dealer);
+    const Instant due = NextDeadline(now);
     lock.unlock();
     if (next != nullptr) dealer->Send(next->envelope);  // A refused one is like a lost one.
     std::optional<pb::Envelope> reply = dealer ? dealer->Receive(Duration{0}) : std::nullopt;
     lock.lock();
-    transit_ = dealer ? dealer->transit() : Transit();
-    heard_ = std::max(heard_, transit_.moved);
+    OnTransit(dealer ? dealer->transit() : Transit());
     if (reply.has_value()) OnReply(std::move(*reply->mutable_store_reply()));
     if (next != nullptr || reply.has_value()) continue;
     lock.unlock();
@@ -175,6 +186,7 @@ absl::Status StoreLink::Connect(ClientSockets& sockets, std::unique_ptr<Dealer>&
   auto connected = sockets.ConnectDealer(Channel::kFacts, endpoint_);
   needs_socket_ = !connected.ok();
   dealer = nullptr;
+  probed_ = kNever;
   if (!connected.ok()) return connected.status();
   dealer = *std::move(connected);
   if (has_flows_) dealer->UseFlows();
@@ -187,6 +199,7 @@ void StoreLink::RepeatLate() {
   if (heard_ > in_flight_.front()->sent) {
     return waiting_.splice(waiting_.begin(), in_flight_, in_flight_.begin());
   }
+  if (transit_.is_in_use) return;
   window_.OnSilence();
   needs_socket_ = true;
 }
@@ -210,29 +223,65 @@ void StoreLink::RepeatLost(Dealer& dealer) {
   }
 }
 
-// The exchange with the fewest requests in flight goes first. Otherwise the batches take turns.
-std::shared_ptr<StoreLink::Request> StoreLink::TakeNext() {
+// The exchange with the fewest requests in flight goes first. Small and large requests each get the
+// room of one piece, even if the others fill the window.
+StoreLink::Requests::iterator StoreLink::FindNext(Instant now) {
+  auto next = waiting_.end();
+  size_t fewest = has_flows_ ? kStoreRequestsMax : kPlainRequestsMax;
+  if (waiting_.empty() || in_flight_.size() >= fewest) return next;
+  std::unordered_map<const void*, size_t> ranks;
+  uint64_t small_bytes = 0;
+  for (const auto& request : in_flight_) {
+    ++ranks[request->owner];
+    if (!request->is_large()) small_bytes += request->bytes;
+  }
+  const uint64_t flying = FlyingBytes();
+  const bool is_open = now >= window_.OpensAt(flying);
+  const bool takes_small = is_open || small_bytes < kPieceBytesMax;
+  const bool takes_large = is_open || small_bytes == flying;
+  for (auto at = waiting_.begin(); at != waiting_.end() && fewest > 0; ++at) {
+    const Request& request = **at;
+    // Only the first request of each exchange has a rank.
+    const size_t rank = std::exchange(ranks[request.owner], SIZE_MAX);
+    const bool fits = request.is_large() ? takes_large : takes_small || request.bytes == 0;
+    if (!fits || rank >= fewest) continue;
+    fewest = rank;
+    next = at;
+  }
+  return next;
+}
+
+// After a large request, the other batches have their turns.
+std::shared_ptr<StoreLink::Request> StoreLink::TakeNext(Instant now, Dealer& dealer) {
   waiting_.remove_if([](const auto& request) { return request->owner == nullptr; });
-  if (in_flight_.size() >= kStoreRequestsMax) return nullptr;
-  const auto large = static_cast<size_t>(std::ranges::count(in_flight_, true, &Request::is_large));
-  const auto rank = [&](const std::shared_ptr<Request>& request) {
-    if (request->is_large && large >= window_.size()) return kStoreRequestsMax;
-    return static_cast<size_t>(std::ranges::count(in_flight_, request->owner, &Request::owner));
-  };
-  const auto next = std::ranges::min_element(waiting_, {}, rank);
-  if (next == waiting_.end() || rank(*next) == kStoreRequestsMax) return nullptr;
+  const auto next = FindNext(now);
+  if (next == waiting_.end()) return nullptr;
   Request& request = **next;
   request.envelope.MergeFrom(NewEnvelope(self_));
   if (self_.role == pb::CLIENT) request.envelope.set_sender(UserOf(key_ ? &*key_ : nullptr));
+  // The first reply includes the handshake, and later ones the queue, so a mark measures the link.
+  if (request.is_large() && FlyingBytes() == 0 && now >= marked_ + kStoreMarkEvery) {
+    probed_ = marked_ = now;
+    dealer.SendMark();
+  }
   request.sent = Now();
+  window_.OnSend(now, request.bytes, FlyingBytes());
   in_flight_.splice(in_flight_.end(), waiting_, next);
-  if (request.is_large) {
+  if (request.is_large()) {
     const uint32_t batch = request.envelope.store_request().batch();
     std::ranges::stable_partition(waiting_, [batch](const auto& each) {
       return each->envelope.store_request().batch() != batch;
     });
   }
   return in_flight_.back();
+}
+
+void StoreLink::OnTransit(const Transit& transit) {
+  transit_ = transit;
+  heard_ = std::max(heard_, transit.moved);
+  if (transit.settled < probed_) return;
+  window_.OnRoundTrip(Now() - transit.settled);
+  probed_ = kNever;
 }
 
 void StoreLink::OnReply(pb::StoreReply reply) {
@@ -242,10 +291,23 @@ void StoreLink::OnReply(pb::StoreReply reply) {
   });
   if (asked == in_flight_.end()) return;
   answered_ = std::max(answered_, (*asked)->sent);
-  window_.OnReply(heard_ - (*asked)->sent, (*asked)->is_large);
+  window_.OnReply(heard_, heard_ - (*asked)->sent, (*asked)->bytes, FlyingBytes());
   (*asked)->reply = std::move(reply);
+  (*asked)->replied.notify_one();
   in_flight_.erase(asked);
-  replied_.notify_all();
+}
+
+Instant StoreLink::NextDeadline(Instant now) const {
+  if (in_flight_.empty()) return now + kLinkIdleWait;
+  const Instant repeat = now + kStoreMarkEvery;
+  const Instant opens = waiting_.empty() ? kNever : window_.OpensAt(FlyingBytes());
+  return opens > now ? std::min(opens, repeat) : repeat;
+}
+
+uint64_t StoreLink::FlyingBytes() const {
+  uint64_t bytes = 0;
+  for (const auto& request : in_flight_) bytes += request->bytes;
+  return bytes;
 }
 
 }  // namespace fanmill

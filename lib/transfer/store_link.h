@@ -29,7 +29,7 @@ class StoreLink {
   struct Request;
 
  public:
-  // The requests of one thread, whose replies it takes in their order.
+  // The requests of one thread, which leave in their order. It takes the replies in that order.
   class Exchange {
    public:
     // The link and the watch outlive it.
@@ -53,6 +53,7 @@ class StoreLink {
     const uint32_t batch_;
     const TransferWatch& watch_;
     std::deque<std::shared_ptr<Request>> open_;
+    uint64_t open_bytes_ = 0;
   };
 
   // It starts its thread and connects at the first request, or at Open.
@@ -70,15 +71,21 @@ class StoreLink {
   // Sends a small request whose reply does not matter. It drops the request if many are waiting.
   void Notify(uint32_t batch, pb::StoreRequest request);
   bool IsUnderWay();  // as in Transit
+  // Returns the shortest one so far, or 0. The first one may include the handshake.
+  Duration RoundTrip();
 
  private:
   struct Request {
+    bool is_large() const { return bytes > kSmallRequestBytesMax; }
+
     pb::Envelope envelope;
-    bool is_large = false;
+    uint64_t bytes = 0;           // as in Send
     const void* owner = nullptr;  // its Exchange, or the link; null: withdrawn
     Instant sent{};
     std::optional<pb::StoreReply> reply;
+    std::condition_variable replied;
   };
+  using Requests = std::list<std::shared_ptr<Request>>;
   using Lock = std::unique_lock<std::mutex>;
 
   std::shared_ptr<Request> Enqueue(const void* owner, uint32_t batch, pb::StoreRequest request,
@@ -88,8 +95,12 @@ class StoreLink {
   absl::Status Connect(ClientSockets& sockets, std::unique_ptr<Dealer>& dealer);
   void RepeatLate();
   void RepeatLost(Dealer& dealer);
-  std::shared_ptr<Request> TakeNext();
+  Requests::iterator FindNext(Instant now);
+  std::shared_ptr<Request> TakeNext(Instant now, Dealer& dealer);
+  void OnTransit(const Transit& transit);
   void OnReply(pb::StoreReply reply);
+  Instant NextDeadline(Instant now) const;
+  uint64_t FlyingBytes() const;
 
   const std::optional<KeyPair> key_;
   const bool insecure_network_;
@@ -97,7 +108,6 @@ class StoreLink {
   std::thread thread_;
 
   std::mutex mutex_;  // guards the rest, and the requests
-  std::condition_variable replied_;
   Identity self_;
   BatchStamps stamps_;
   std::string endpoint_;
@@ -107,12 +117,13 @@ class StoreLink {
   bool is_over_ = false;
   absl::Status trouble_;
   Window window_;
-  std::list<std::shared_ptr<Request>> waiting_;
-  std::list<std::shared_ptr<Request>> in_flight_;  // the oldest first
+  Requests waiting_;
+  Requests in_flight_;  // the oldest first
   uint64_t last_request_ = 0;
   Instant heard_{};     // a reply, or the progress of a flow
   Instant answered_{};  // when the newest request with a reply was sent
   Instant marked_{};
+  Instant probed_ = kNever;  // when a mark has left to measure the round trip
   Transit transit_;
 };
 

@@ -3,6 +3,7 @@
 #define FANMILL_LIB_TRANSFER_UPLOAD_H_
 
 #include <cstdint>
+#include <functional>
 #include <span>
 
 #include "absl/status/statusor.h"
@@ -19,12 +20,16 @@ struct Shipment {
   std::span<const uint32_t> unread = {};  // as in Unsent
 };
 
+// Learns that the first `stored` shipments are durable. An error ends the upload.
+using OnStored = std::function<absl::Status(size_t stored)>;
+
 // Waits while the sink is silent or full. Returns the most bytes of inputs that the store takes.
 // Errors: those of the watch and of ReadPiece; kFailedPrecondition, the batch has ended;
 // kResourceExhausted, these files can never fit, or not beside `unread`; kOutOfRange, they cannot
 // fit while the batch is held.
 absl::StatusOr<uint64_t> Upload(StoreLink& link, uint32_t batch,
-                                std::span<const Shipment> shipments, const TransferWatch& watch);
+                                std::span<const Shipment> shipments, const TransferWatch& watch,
+                                const OnStored& on_stored = {});
 
 }  // namespace fanmill
 

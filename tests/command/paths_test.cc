@@ -9,7 +9,6 @@
 #include "lib/command/values.h"
 #include "lib/files/block.h"
 #include "lib/files/content.h"
-#include "lib/files/window.h"
 
 namespace fanmill {
 namespace {
@@ -183,23 +182,6 @@ TEST(PathPattern, AdvancesByOneNameAsItsRulesAllow) {
 TEST(PathPattern, NeedsANameForAFinalDoubleStarOnlyAmongInputs) {
   EXPECT_EQ(PathPattern("in/**", kEachRules).Matches("in"), Match::kNo);
   EXPECT_EQ(MatchOf("in/**", "in"), Match::kItself);
-}
-
-TEST(Window, GrowsOnAFastLinkAndShrinksBehindAQueue) {  // R179
-  Window window;
-  for (int i = 0; i < 20; ++i) window.OnReply(Millis(100), true);
-  EXPECT_EQ(window.size(), kStoreRequestsMax);
-  for (int i = 0; i < 20; ++i) window.OnReply(Millis(151), true);
-  EXPECT_EQ(window.size(), 1U);
-}
-
-TEST(Window, DoublesItsPatienceAfterEachSilence) {
-  Window window;
-  EXPECT_EQ(window.patience(), Seconds(2));
-  window.OnSilence();
-  EXPECT_EQ(window.patience(), Seconds(4));
-  for (int i = 0; i < 20; ++i) window.OnSilence();
-  EXPECT_EQ(window.patience(), Seconds(32));
 }
 
 }  // namespace

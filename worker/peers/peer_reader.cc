@@ -32,8 +32,9 @@ PeerReader::PeerReader(std::unique_ptr<Dealer> dealer, pb::SourceReply peer, con
 }
 
 absl::StatusOr<std::optional<std::string>> PeerReader::Next() {
-  while (asked_.size() < std::max(window_.size(), kAskedPiecesMin) &&
-         next_ + asked_.size() < pieces_.size()) {
+  const uint64_t most =
+      std::clamp<uint64_t>(window_.bytes() / kPieceBytesMax, kAskedPiecesMin, kPlainRequestsMax);
+  while (asked_.size() < most && next_ + asked_.size() < pieces_.size()) {
     const uint64_t piece = next_ + asked_.size();
     pb::CachedPiece wanted;
     *wanted.mutable_file() = pieces_.files()[pieces_[piece].file]->content();
@@ -89,11 +90,11 @@ void PeerReader::OnReply(pb::StoreReply reply) {
   const Instant now = Now();
   const Duration silence = now - std::exchange(heard_, now);
   patience_ = std::max({kPeerSilenceMin, 3 * silence, patience_ - patience_ / 8});
-  if (reply.request() == kGreeting) return window_.OnReply(silence, false);
+  if (reply.request() == kGreeting) return window_.OnRoundTrip(silence);
   const auto asked = asked_.find(reply.request());
   if (asked == asked_.end() || reply.is_pending()) return;
   const Instant left = std::min(asked->second.sent + Micros(reply.waited_us()), now);
-  window_.OnReply(now - left, true);
+  window_.OnReply(now, now - left, kPieceBytesMax, asked_.size() * kPieceBytesMax);
   speed_.OnPiece(reply.ByteSizeLong(), now - std::max(left, std::exchange(last_piece_, now)));
   asked->second.reply = std::move(reply);
 }
