@@ -22,6 +22,7 @@
 #include "lib/daemon/host_health.h"
 #include "lib/daemon/log_file.h"
 #include "lib/daemon/own_controller.h"
+#include "lib/files/content.h"
 #include "lib/net/address.h"
 #include "lib/net/free_ports.h"
 #include "lib/net/keys.h"
@@ -137,6 +138,8 @@ class SessionWithFiles final : public WrappedNode {
     const auto* wire = std::get_if<Wire>(&message);
     if (wire != nullptr && wire->envelope->has_spec_reply()) {
       link_.LearnStamp(wire->envelope->spec_reply().batch(), wire->envelope->stamp());
+      // The handshake then runs beside the first task.
+      if (ReturnsFiles(wire->envelope->spec_reply().spec())) link_.Open();
     }
     if (from.channel != Channel::kControl) return;
     const pb::ClusterState& state = session_.member().state();

@@ -106,6 +106,32 @@ TEST(FullLink, KeepsTheSlotOfAFarWorkerBusy) {  // R24
   }
 }
 
+// Each slot of the far worker could run 10 tasks in a round trip.
+Scenario FarWorker(uint64_t tasks, uint64_t group) {
+  Scenario run = Crowd(1, 2, 100'000);
+  run.plan.links[0].delay = Millis(250);
+  BatchPlan& batch = AddLoad(run.plan, tasks);
+  batch.run_min = batch.run_max = Millis(50);
+  batch.opens += Seconds(10);
+  batch.group = group;
+  batch.costs = group != 0;
+  return run;
+}
+
+TEST(FullLink, CostsAFarWorkerOnlyAFewRoundTrips) {  // R24, R208
+  for (const uint64_t group : {0u, 7u})
+    EXPECT_LE(InMs(Passes(FarWorker(200, group)).traffic.took.at(0)), 5'000 + 6 * 500) << group;
+}
+
+TEST(FullLink, EndsOnAFarAndANearWorkerTogether) {  // R24, R208
+  for (const uint64_t group : {0u, 7u}) {
+    Scenario run = FarWorker(400, group);
+    run.plan.workers.emplace_back().slots = 2;
+    run.plan.workers.back().machine = 1;
+    EXPECT_LE(InMs(Passes(run).traffic.took.at(0)), 5'000 + 4 * 500) << group;
+  }
+}
+
 TEST(FullLink, RunsATaskBesideABatchWithManyOutputs) {  // R251
   for (const uint64_t spool_bytes : {128u << 20, 256u << 10}) {
     for (const uint64_t output_bytes : {50'000u, 3'000'000u}) {

@@ -3,6 +3,7 @@
 #include "lib/core/outcome_code.h"
 #include "tests/worker/stage.h"
 #include "worker/files/store_outage.h"
+#include "worker/files/upload_limit.h"
 
 namespace fanmill {
 namespace {
@@ -107,6 +108,27 @@ TEST(StoreOutage, KeepsItsFirstReasonWhileItHoldsAndEndsByItself) {  // R224
   outage.Note(at(1900), "b");
   EXPECT_EQ(outage.Why(at(3899)), "b");
   EXPECT_EQ(outage.Why(at(3900)), "");
+}
+
+// Fills the limit ten times, and returns its room after that.
+uint32_t RoomAfterRounds(UploadLimit& limit, Duration took, Duration round_trip) {
+  for (int round = 0; round < 10; ++round) {
+    const uint32_t room = limit.Room();
+    for (uint32_t i = 0; i < room; ++i) limit.OnStart(1);
+    for (uint32_t i = 0; i < room; ++i) limit.OnEnd(1, took, round_trip);
+  }
+  return limit.Room();
+}
+
+TEST(UploadLimit, GrowsWithDistanceAndSyncsButNotOnAFullLink) {  // R183
+  UploadLimit limit(2);
+  EXPECT_EQ(RoomAfterRounds(limit, Seconds(1), Millis(1)), 2u);
+  EXPECT_EQ(RoomAfterRounds(limit, Seconds(1), Millis(500)), 2 + kExtraUploadsMax);
+  EXPECT_EQ(RoomAfterRounds(limit, Seconds(3), Millis(500)), 2u);
+  EXPECT_EQ(RoomAfterRounds(limit, Millis(40), Millis(0)), 2u);
+  EXPECT_EQ(RoomAfterRounds(limit, Millis(40), Millis(1)), 2 + kExtraUploadsMax);
+  limit.OnStart(kExtraUploadBytesMax);
+  EXPECT_EQ(limit.Room(), 1u);
 }
 
 }  // namespace

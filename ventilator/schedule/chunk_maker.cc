@@ -19,18 +19,6 @@ constexpr uint32_t kSlotsForFractions = 4;
 constexpr double kGrowthPerChunk = 1.0 / 16;
 // Tasks in advance delay a task that gets none by at most this part of its run time.
 constexpr uint64_t kDelayParts = 8;
-constexpr int kPromptInRoundTrips = 8;  // from the sending of a chunk to the ack of the next one
-constexpr int kLongInRoundTrips = 20;   // Such a task may leave its slot idle for a round trip.
-
-// Returns the delay that tasks in advance should bridge. It is 0 unless results get their acks
-// promptly, because further results would only wait for the link. R24
-Duration DelayToBridge(Instant now, const Lane& lane) {
-  const Duration round_trip = lane.delay.RoundTrip();
-  const bool is_prompt = now <= lane.last_ack.chunk_sent + kPromptInRoundTrips * round_trip;
-  return is_prompt && lane.results.backlogs().empty() ? round_trip : Duration{0};
-}
-
-uint64_t InNs(Duration time) { return static_cast<uint64_t>(time.count()) * 1000; }
 
 bool HasOwnFiles(const pb::Spec& spec) {
   const pb::Files& files = spec.files();
@@ -68,8 +56,10 @@ class ChunkFiller {
         std::min(Window(cost), static_cast<double>(lane_.slots + kTinyChunksPerLane * chunk_max)));
     const uint64_t room = window - std::min(window, unfinished_);
     const uint64_t aim = std::min(ChunkTasksAim(cost, chunk_max, window), TasksOfOneTurn());
-    // Rather wait for more room than dribble: unless a slot is idle.
-    lacks_room_ = room == 0 || (!lane_.IsIdle() && room < aim / 2);
+    // Rather wait for more room than dribble: unless a slot is idle. A far lane would get its last
+    // tasks too late in that way.
+    const uint64_t least = cost < LongTaskNs(lane_) ? std::min(aim / 2, batch_.Left()) : aim / 2;
+    lacks_room_ = room == 0 || (!lane_.IsIdle() && room < least);
     return lacks_room_ ? 0 : FitBytes(first, std::min({count, room, aim, tasks_max_}));
   }
 
@@ -155,19 +145,30 @@ class ChunkFiller {
     for (auto at = lane_.chunks.rbegin(); at != lane_.chunks.rend(); ++at) {
       const Chunk& last = at->second;
       if (last.batch != batch_.id || last.unfinished == 0) continue;
-      return batch_.costs.CostNs(last.tasks[last.tasks.size() - 1]) > kNextNsMax;
+      return batch_.costs.CostNs(last.tasks[last.tasks.size() - 1]) >
+             std::max(kNextNsMax, LongTaskNs(lane_));
     }
     return false;
   }
   // How much work each slot may hold ahead.
   uint64_t Prefetch(uint64_t cost) const {
     if (sharing_.prefetch_ns != 0) return sharing_.prefetch_ns;
-    const bool is_far = cost < InNs(kLongInRoundTrips * lane_.delay.RoundTrip());
+    const bool is_far = cost < LongTaskNs(lane_);
     // The files of the next task arrive while a task runs, however long that takes. R181
     const uint64_t counted = HasOwnFiles(batch_.spec) || is_far ? 0 : cost;
     const uint64_t next = WaitsBehindOne(batch_.Left(), counted, slots_of_all_) ? cost : 0;
     const double left_ns = batch_.costs.LeftNs(batch_.Left(), cost);
-    return std::max(PrefetchNs(left_ns, slots_of_all_, DelayToBridge(now_, lane_)), next);
+    return std::max({PrefetchNs(left_ns, slots_of_all_), next, is_far ? Bridge(cost, left_ns) : 0});
+  }
+  // A far lane holds at most its share of the remaining work, so that it ends with the others.
+  uint64_t Bridge(uint64_t cost, double left_ns) const {
+    const uint64_t wanted = BridgeNs(now_, lane_, batch_);
+    if (wanted == 0) return 0;
+    const auto held_ns = static_cast<double>((unfinished_ + chunk_.tasks.size()) * cost);
+    const double share = (left_ns + held_ns) / static_cast<double>(slots_of_all_);
+    // The share includes the running task, so a share of exactly one task leaves none in advance.
+    return static_cast<uint64_t>(
+        std::clamp(share - 1, 0.0, static_cast<double>(std::max(wanted, cost))));
   }
   // How many of `count` tasks from `first` on have payloads of one kind that fit together.
   uint64_t FitBytes(uint64_t first, uint64_t count) const {
@@ -217,15 +218,12 @@ uint64_t TasksAllowed(Instant now, const Lane& lane, const Batch& batch) {
 }
 
 // Many slots ask for much: with more ahead they ask more rarely.
-uint64_t PrefetchNsMost(uint64_t slots_of_all, Duration round_trip) {
-  // Two chunks fill the window, and each must last for a round trip.
-  const uint64_t far_ns = InNs(2 * round_trip);
-  return std::clamp(std::max(kPrefetchNsForSlot * slots_of_all, far_ns), kPrefetchNsMax,
-                    kPrefetchNsEver);
+uint64_t PrefetchNsMost(uint64_t slots_of_all) {
+  return std::clamp(kPrefetchNsForSlot * slots_of_all, kPrefetchNsMax, kPrefetchNsEver);
 }
 
-uint64_t PrefetchNs(double left_ns, uint64_t slots_of_all, Duration round_trip) {
-  const uint64_t most = PrefetchNsMost(slots_of_all, round_trip);
+uint64_t PrefetchNs(double left_ns, uint64_t slots_of_all) {
+  const uint64_t most = PrefetchNsMost(slots_of_all);
   const double share = left_ns / static_cast<double>(kSharesPerSlot * slots_of_all);
   if (share >= static_cast<double>(most)) return most;
   return std::max(static_cast<uint64_t>(share), kPrefetchNsMin);
@@ -250,10 +248,10 @@ uint64_t ChunkTasksAim(uint64_t cost_ns, uint64_t chunk_max, uint64_t window) {
 
 Sharing SharingOf(Instant now, const Lane& lane, const BatchShares& shares, bool has_rivals,
                   uint64_t slots_of_all) {
-  uint64_t prefetch_ns = PrefetchNsMost(slots_of_all, DelayToBridge(now, lane));
+  uint64_t prefetch_ns = std::max(PrefetchNsMost(slots_of_all), BridgeNs(now, lane, *shares.batch));
   for (const BatchWindows::Window& window : lane.windows.all()) {
     const Batch& other = *window.shares->batch;
-    if (window.shares == &shares || !GetsNoneInAdvance(other)) continue;
+    if (window.shares == &shares || !GetsNoneInAdvance(other, lane)) continue;
     has_rivals = true;
     const uint64_t cost = other.costs.learned_ns();
     if (cost != 0) prefetch_ns = std::clamp(cost / kDelayParts, kPrefetchNsMin, prefetch_ns);

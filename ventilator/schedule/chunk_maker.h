@@ -13,6 +13,7 @@
 #include "lib/core/needs.h"
 #include "ventilator/batch/batch.h"
 #include "ventilator/lanes/lane.h"
+#include "ventilator/schedule/distance.h"
 
 namespace fanmill::ventilator {
 
@@ -26,10 +27,10 @@ inline constexpr uint64_t kChunkWorkNs = 4'000'000;         // that is worth a m
 inline constexpr uint64_t kTinyChunksPerLane = 4;           // of kTasksPerChunkMax tasks each
 inline constexpr double kRoundingError = 1e-6;              // in places
 
-// Returns the most work that a slot may hold ahead.
-uint64_t PrefetchNsMost(uint64_t slots_of_all, Duration round_trip);
+// Returns the most work that a slot of a near lane may hold ahead.
+uint64_t PrefetchNsMost(uint64_t slots_of_all);
 // How much work a slot may hold ahead, when so much is left for so many slots.
-uint64_t PrefetchNs(double left_ns, uint64_t slots_of_all, Duration round_trip = {});
+uint64_t PrefetchNs(double left_ns, uint64_t slots_of_all);
 // Whether each slot holds the next task too while one runs, though that may take long: else it
 // would stand still for the way there and back. Not at the end, where a slot elsewhere may be idle
 // sooner.
@@ -67,9 +68,9 @@ struct NextTask {
 inline bool GoesOneByOne(const Batch& batch) {
   return batch.spec.max_running() != 0 || NeedsGrant(batch.spec.needs());
 }
-inline bool GetsNoneInAdvance(const Batch& batch) {
+inline bool GetsNoneInAdvance(const Batch& batch, const Lane& lane) {
   return GoesOneByOne(batch) || batch.spec.no_rerun() ||
-         (batch.spec.group() != 0 && !batch.costs.HasProvedShort());
+         (batch.spec.group() != 0 && !batch.costs.HasProvedShort() && !IsFarFor(lane, batch));
 }
 // Returns true if the task can end before the lane's worker does. R168
 inline bool HasTime(Instant now, const Lane& lane, const Batch& batch, uint64_t task) {

@@ -212,7 +212,7 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
   }
   BatchShares& first = *waiting_.front();
   Batch& batch = *first.batch;
-  if (waiting_.size() > 1 || !lane.reservations.empty() || GetsNoneInAdvance(batch) ||
+  if (waiting_.size() > 1 || !lane.reservations.empty() || GetsNoneInAdvance(batch, lane) ||
       batch.waiting.HasLonely() || batch.spec.group() != 0) {
     if (HoldAuction(now, lane, outbox) || Lend(now, lane, outbox)) return true;
     lane.unsold_until = now + kUnsoldKept;

@@ -5,7 +5,7 @@
 namespace fanmill::ventilator {
 namespace {
 
-// A task goes in advance only if so many wait for each slot of the lane,
+// A task goes to a near lane in advance only if so many wait for each slot of the lane,
 constexpr uint64_t kWaitingPerSlotMin = 16;
 // and if its rank exceeds theirs by at most this. A higher rank means a long or a critical task.
 constexpr uint64_t kRankLeadUsMax = 50'000;
@@ -78,11 +78,13 @@ bool DropLowerRanks(Instant now, const std::vector<Bid>& kept, std::vector<Bid>&
 
 bool NeedsFreeSlot(const Batch& batch, uint64_t task, const Lane& lane) {
   if (batch.spec.group() == 0) return false;
-  if (!batch.costs.HasProvedShort() || batch.Left() < kWaitingPerSlotMin * lane.slots) return true;
+  const bool is_mass =
+      batch.costs.HasProvedShort() && batch.Left() >= kWaitingPerSlotMin * lane.slots;
+  if (!is_mass && !IsFarFor(lane, batch)) return true;
+  const uint64_t lead_us_max = std::max(kRankLeadUsMax, LongTaskNs(lane) / 1000);
   // The middle of the heap is a leaf, so it stands for the mass of the waiting tasks.
   const std::vector<LookAhead::Entry>& ahead = batch.fresh.ahead().entries();
-  return !ahead.empty() &&
-         RankOfTask(batch, task) > ahead[ahead.size() / 2].cost_us + kRankLeadUsMax;
+  return !ahead.empty() && RankOfTask(batch, task) > ahead[ahead.size() / 2].cost_us + lead_us_max;
 }
 
 pb::Envelope AnswerEstimates(Mill& mill, const pb::Estimates& estimates) {

@@ -15,6 +15,7 @@ namespace {
 
 constexpr Duration kUploadStall = Seconds(1);
 constexpr size_t kFetchesAheadMax = 4;
+constexpr uint64_t kSmallFetchesWeightMax = 8 << 20;  // of all together
 constexpr size_t kHintsMax = 4096;
 
 absl::Status NoThreadForFiles() {
@@ -26,9 +27,7 @@ absl::Status NoThreadForFiles() {
 
 FileStage::FileStage(Executor& executor, FileSupply& supply, WorkRoot& root, std::string host,
                      uint32_t slots)
-    : executor_(executor),
-      tools_{supply, root, std::move(host), supply.UploadsPerSlotMax() * slots},
-      slots_(slots) {}
+    : executor_(executor), tools_{supply, root, std::move(host)}, slots_(slots) {}
 
 FileStage::~FileStage() {
   for (const auto& [handle, transfer] : transfers_) *transfer.is_stopped = true;
@@ -80,7 +79,7 @@ bool FileStage::OnRun(RunTasks work) {
   const bool has_process = work.spec->handler() == "exec" || IsTool(work.spec->handler());
   const bool needs_work = files.scratch() || files.has_common() || files.has_blocks() ||
                           work.spec->has_software() || !attachment.empty() ||
-                          batch.files->uploads >= tools_.uploads_max;
+                          batch.uploads.Room() == 0;
   if (!has_process || !needs_work) return executor_.Deliver(std::move(work));
   const auto hint = std::ranges::find(hints_, attachment, &Hint::attachment);
   if (hint != hints_.end()) hints_.erase(hint);
@@ -156,6 +155,7 @@ void FileStage::Collect(std::vector<Message>& messages) {
   lock.unlock();
   for (const Step& step : steps) step(messages);
   ReportStopped(messages);
+  FetchSmallInputs();
   FetchAheadIfIdle();
 }
 
@@ -210,27 +210,72 @@ void FileStage::StartUpload(uint32_t batch, std::shared_ptr<Returned> returned,
     Post(report(NoThreadForFiles(), {}));
 }
 
-// A task that waits for its files comes first, so nothing is fetched ahead beside it.
+void FileStage::OnUploadEnded(const Transfer& upload) {
+  Batch& batch = batches_.at(upload.batch);
+  const Duration round_trip =
+      batch.spec->files().has_remote() ? Duration{0} : tools_.supply.RoundTrip();
+  batch.uploads.OnEnd(upload.bytes, Now() - upload.began, round_trip);
+  batch.files->has_upload_room = batch.uploads.Room() > 0;
+  batch.files->upload_ended.notify_all();
+}
+
+// From a far store, small inputs cost round trips rather than bytes, so their fetches overlap.
+void FileStage::FetchSmallInputs() {
+  if (hints_.empty() || !tools_.supply.IsFar()) return;
+  uint64_t room = kSmallFetchesWeightMax;
+  for (const auto& [handle, transfer] : transfers_) room -= transfer.weight;
+  for (auto hint = hints_.begin();
+       hint != hints_.end() && std::max(hint->weight, kFetchWeightMin) <= room;) {
+    if (const uint64_t weight = hint->weight; weight != 0) {
+      room -= weight;
+      StartFetch(std::move(*hint), weight);
+      hint = hints_.erase(hint);
+      continue;
+    }
+    if (hint->weighing == 0) {
+      room -= kFetchWeightMin;
+      StartWeighing(*hint);
+    }
+    ++hint;
+  }
+}
+
+// A task that waits for its files comes first, so no large fetch starts beside it.
 void FileStage::FetchAheadIfIdle() {
   const auto prepares = [](const Slot& slot) { return slot.run != nullptr && !slot.is_prepared; };
   if (hints_.empty() || std::ranges::any_of(slots_, prepares)) return;
   auto fetches = static_cast<size_t>(
       std::ranges::count_if(transfers_, [](const auto& entry) { return entry.second.is_ahead; }));
   for (; !hints_.empty() && fetches < std::min(slots_.size(), kFetchesAheadMax); ++fetches) {
-    StartTransfer(
-        ++last_handle_, {hints_.front().batch, true},
-        [this, attachment = std::move(hints_.front().attachment)](const Errand& errand) -> Step {
-          tools_.supply.FetchAhead(errand, attachment);
-          return [](auto&) {};
-        });
+    StartFetch(std::move(hints_.front()), 0);
     hints_.pop_front();
   }
 }
 
+void FileStage::StartWeighing(Hint& hint) {
+  hint.weighing = ++last_handle_;
+  const auto weigh = [this, hint](const Errand& errand) -> Step {
+    const uint64_t weight = tools_.supply.WeighInputs(errand, hint.attachment);
+    return [this, weight, handle = hint.weighing](auto&) {
+      const auto waiting = std::ranges::find(hints_, handle, &Hint::weighing);
+      if (waiting != hints_.end()) waiting->weight = std::max(weight, kFetchWeightMin);
+    };
+  };
+  StartTransfer(hint.weighing, {.batch = hint.batch, .is_ahead = true, .weight = kFetchWeightMin},
+                weigh);
+}
+
+void FileStage::StartFetch(Hint hint, uint64_t weight) {
+  const auto fetch = [this, attachment = std::move(hint.attachment)](const Errand& errand) -> Step {
+    tools_.supply.FetchAhead(errand, attachment);
+    return [](auto&) {};
+  };
+  StartTransfer(++last_handle_, {.batch = hint.batch, .is_ahead = true, .weight = weight}, fetch);
+}
+
 bool FileStage::StartTransfer(uint64_t handle, Transfer transfer,
                               const std::function<Step(const Errand&)>& work) {
-  const Batch& batch = batches_.at(transfer.batch);
-  const uint32_t uploads = transfer.is_ahead ? 0 : 1;
+  Batch& batch = batches_.at(transfer.batch);
   const bool has_started = jobs_.Start([=, this, spec = batch.spec, files = batch.files] {
     Instant refused = kNever;
     const TransferWatch watch = [&](const TransferNews& news) {
@@ -244,16 +289,17 @@ bool FileStage::StartTransfer(uint64_t handle, Transfer transfer,
       return *transfer.is_stopped ? absl::CancelledError("stopped") : absl::OkStatus();
     };
     pb::FileBytes bytes;
-    Post([this, handle, files, uploads,
-          step = work({transfer.batch, *spec, watch, bytes})](auto& messages) {
-      transfers_.erase(handle);
-      files->uploads -= uploads;
-      files->upload_ended.notify_all();
+    Post([this, handle, files, step = work({transfer.batch, *spec, watch, bytes})](auto& messages) {
+      const Transfer ended = std::move(transfers_.extract(handle).mapped());
+      const auto owner = batches_.find(ended.batch);  // An upload may outlast its batch.
+      if (!ended.is_ahead && owner != batches_.end() && owner->second.files == files)
+        OnUploadEnded(ended);
       step(messages);
     });
   });
   if (!has_started) return false;
-  batch.files->uploads += uploads;
+  if (!transfer.is_ahead) batch.uploads.OnStart(transfer.bytes);
+  batch.files->has_upload_room = batch.uploads.Room() > 0;
   transfers_.emplace(handle, std::move(transfer));
   return true;
 }
@@ -292,10 +338,12 @@ std::map<uint32_t, std::string> FileStage::Stalls(Instant now) const {
 // enough.
 SlowUploads FileStage::Uploads(Instant now) {
   SlowUploads slow{{}, uploaded_bytes_};
+  if (transfers_.empty() && slow_until_.empty()) return slow;
+  const Duration slow_after = kUploadStall + kUploadRoundTripsMax * tools_.supply.RoundTrip();
   for (const auto& [handle, transfer] : transfers_) {  // The oldest comes first.
     const uint64_t left = transfer.bytes - std::min(transfer.bytes, transfer.sent->load());
-    if (left > 0 && now >= transfer.began + kUploadStall)
-      slow_until_[transfer.batch] = now + 2 * kUploadStall;
+    if (left > 0 && now >= transfer.began + slow_after)
+      slow_until_[transfer.batch] = now + slow_after + kUploadStall;
     if (slow_until_.contains(transfer.batch)) slow.batches[transfer.batch].bytes += left;
   }
   for (const auto& [number, until] : std::map(slow_until_)) {
@@ -304,8 +352,7 @@ SlowUploads FileStage::Uploads(Instant now) {
       slow_until_.erase(number);
       slow.batches.erase(number);
     } else {
-      const uint32_t waiting = std::min(tools_.uploads_max, batch->second.files->uploads.load());
-      slow.batches[number].room = tools_.uploads_max - waiting;
+      slow.batches[number].room = batch->second.uploads.Room();
     }
   }
   return slow;
@@ -313,7 +360,8 @@ SlowUploads FileStage::Uploads(Instant now) {
 
 FileStage::Batch& FileStage::BatchOf(uint32_t number, const std::shared_ptr<const pb::Spec>& spec) {
   has_seen_files_ = true;
-  Batch& batch = batches_[number];
+  const auto slots = static_cast<uint32_t>(slots_.size());
+  Batch& batch = batches_.try_emplace(number, tools_.supply.UploadsPerSlot() * slots).first->second;
   batch.spec = spec;
   return batch;
 }

@@ -20,6 +20,7 @@
 #include "worker/exec/executor.h"
 #include "worker/files/jobs.h"
 #include "worker/files/staged_run.h"
+#include "worker/files/upload_limit.h"
 
 namespace fanmill {
 
@@ -42,6 +43,9 @@ class FileStage final : public LocalPeer {
 
  private:
   struct Batch {
+    explicit Batch(uint32_t uploads_min) : uploads(uploads_min) {}
+
+    UploadLimit uploads;
     std::shared_ptr<const pb::Spec> spec;
     std::shared_ptr<BatchFiles> files = std::make_shared<BatchFiles>();
     std::map<uint32_t, std::shared_ptr<ScratchFolder>> folders;  // by slot
@@ -55,12 +59,15 @@ class FileStage final : public LocalPeer {
   struct Hint {
     uint32_t batch;
     std::string attachment;
+    uint64_t weighing = 0;  // the handle of the transfer that finds the weight; 0: none has started
+    uint64_t weight = 0;    // as in WeighInputs; 0: unknown
   };
   struct Transfer {  // an upload, or a fetch ahead
     uint32_t batch;
     bool is_ahead;
     uint64_t bytes = 0;  // for the sink
     Instant began{};
+    uint64_t weight = 0;  // of a small fetch
     std::shared_ptr<std::atomic<uint64_t>> sent = std::make_shared<std::atomic<uint64_t>>(0);
     std::shared_ptr<std::atomic<bool>> is_stopped = std::make_shared<std::atomic<bool>>(false);
   };
@@ -73,7 +80,11 @@ class FileStage final : public LocalPeer {
   void Finish(StagedRun::End end, std::vector<Message>& messages);
   void PassOn(TasksRan ran, std::vector<Message>& messages);
   void StartUpload(uint32_t batch, std::shared_ptr<Returned> returned, TaskOutcome& outcome);
+  void OnUploadEnded(const Transfer& upload);
+  void FetchSmallInputs();
   void FetchAheadIfIdle();
+  void StartWeighing(Hint& hint);
+  void StartFetch(Hint hint, uint64_t weight);
   // Runs `work` as a job, and then its step on the loop's thread. Returns false without a thread.
   bool StartTransfer(uint64_t handle, Transfer transfer,
                      const std::function<Step(const Errand&)>& work);

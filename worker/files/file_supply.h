@@ -18,6 +18,9 @@
 
 namespace fanmill {
 
+// A fetch counts with at least this for each file, which limits its threads and descriptors.
+inline constexpr uint64_t kFetchWeightMin = 64 << 10;
+
 // A file for a task, and the place on this host that has its bytes.
 struct Source {
   // kOriginal has to have the entry's bytes. A task gets a kLive file as it is at the task's start.
@@ -100,6 +103,11 @@ class FileSupply {
                                                        const std::string& attachment) {
     return nullptr;
   }
+  // Returns the bytes that FetchAhead would move. It may fetch the list of files for that.
+  virtual uint64_t WeighInputs(const Errand& errand, const std::string& attachment) { return 0; }
+  // Returns the shortest round trip to the store, or 0 if it is unknown.
+  virtual Duration RoundTrip() const { return Duration{0}; }
+  bool IsFar() const { return RoundTrip() >= Millis(5); }
   // An empty list lets the tasks use their software in place. R209
   virtual absl::StatusOr<pb::FileList> ListSoftware(const Errand& errand) { return pb::FileList(); }
   // `files` is a part of that list.
@@ -109,8 +117,8 @@ class FileSupply {
   }
   // Counts the cache again, and applies its limit. Returns false if the supply has no cache.
   virtual bool TrimCache() { return false; }
-  // No task of a batch starts while so many calls of Return for each slot are unfinished. R183
-  virtual uint32_t UploadsPerSlotMax() const { return 2; }
+  // So many calls of Return for each slot may always be unfinished. R183
+  virtual uint32_t UploadsPerSlot() const { return 2; }
   // Frees as much of the cache's disk as it can.
   virtual void MakeRoom() {}
   // The task will not run again.

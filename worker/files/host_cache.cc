@@ -308,6 +308,10 @@ void HostCache::Recount() {
   Trim();
 }
 
+bool HostCache::HasEntry(const pb::Content& content) const {
+  return access(JoinPath(folder_, KeyOf(content)).c_str(), F_OK) == 0;
+}
+
 void HostCache::Remove(const pb::Content& content) {
   const std::string key = KeyOf(content);
   if (unlink(JoinPath(folder_, key).c_str()) != 0) return;

@@ -35,6 +35,7 @@ class HostCache {
   void Trim(bool deletes_all = false);
   // Trims it after a change of the trees, which also count as entries.
   void Recount();
+  bool HasEntry(const pb::Content& content) const;  // It does not check the bytes.
   void Remove(const pb::Content& content);
   // Returns true if so many bytes may be fetched before a task needs them.
   bool HasRoomAhead(uint64_t bytes);

@@ -43,7 +43,7 @@ class LocalSupply final : public FileSupply {
     return Locate(errand, common_paths_);
   }
   absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) override;
-  uint32_t UploadsPerSlotMax() const override { return 1; }
+  uint32_t UploadsPerSlot() const override { return 1; }
   void OnSuccess(const TaskToRun& task) override { shelf_.Remove(task.payload); }
   absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) override;
 

@@ -39,8 +39,12 @@ class RemoteSupply final : public FileSupply {
       const Errand& errand, const pb::FileList& files) override {
     return inner_.FetchSoftware(errand, files);
   }
+  uint64_t WeighInputs(const Errand& errand, const std::string& attachment) override {
+    return inner_.WeighInputs(errand, attachment);
+  }
+  Duration RoundTrip() const override { return inner_.RoundTrip(); }
   bool TrimCache() override { return inner_.TrimCache(); }
-  uint32_t UploadsPerSlotMax() const override { return inner_.UploadsPerSlotMax(); }
+  uint32_t UploadsPerSlot() const override { return inner_.UploadsPerSlot(); }
   void OnSuccess(const TaskToRun& task) override { inner_.OnSuccess(task); }
 
  private:

@@ -82,7 +82,7 @@ absl::Status StagedRun::OnNews(const TransferNews& news) {
 absl::Status StagedRun::AwaitUploads() {
   const Instant began = Now();
   std::unique_lock lock(mutex_);
-  while (batch_->uploads >= tools_.uploads_max && !is_stopped_) {
+  while (!batch_->has_upload_room && !is_stopped_) {
     batch_->upload_ended.wait_for(lock, kStagedWait);
     // The tasks go back, because other batches may need the slot.
     if (Now() < batch_->stalled_until.load()) return absl::CancelledError("the sink is full");

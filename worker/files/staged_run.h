@@ -30,8 +30,8 @@ struct BatchFiles {
   std::timed_mutex mutex;  // One slot fetches the software and the common files for all.
   std::shared_ptr<const Furnishing> common;  // null: not found yet
   std::shared_ptr<BatchSoftware> software;
-  std::atomic<bool> has_warned{false};  // of a part file with another size or time. R197
-  std::atomic<uint32_t> uploads{0};
+  std::atomic<bool> has_warned{false};      // of a part file with another size or time. R197
+  std::atomic<bool> has_upload_room{true};  // No task starts without it. R183
   std::condition_variable_any upload_ended;
   std::atomic<Instant> stalled_until{};  // An upload has long been waiting for space. R188
   StoreOutage outage;
@@ -42,8 +42,7 @@ class StagedRun {
   struct Tools {
     FileSupply& supply;
     WorkRoot& root;
-    std::string host;      // as in ExecutorOptions
-    uint32_t uploads_max;  // No task of a batch starts while so many uploads of it wait.
+    std::string host;  // as in ExecutorOptions
   };
   struct End {
     TasksRan ran;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
 #include "lib/transfer/download.h"
@@ -17,6 +18,8 @@
 
 namespace fanmill {
 namespace {
+
+constexpr Duration kStoreRoundTripMax = Seconds(1);  // A longer one shows a full link.
 
 pb::FileList ListOfBlock(const pb::Content& block) {
   pb::FileList list;
@@ -50,11 +53,12 @@ absl::StatusOr<TaskFiles> StoreSupply::FilesOf(const Errand& errand, const TaskT
     files.block = std::make_shared<const FileDescriptor>(*std::move(block));
   }
   if (attachment->has_value()) {
-    auto value = Downloader(link_, errand.batch, errand.watch)
-                     .Bytes(attachment->value(), "the task's value");
-    if (!value.ok()) return value.status();
-    errand.bytes.set_fetched(errand.bytes.fetched() + value->size());
-    files.value = *std::move(value);
+    files.value = ReadThroughCache(errand, attachment->value(), false);
+    if (!files.value.has_value()) {
+      const Downloader store(link_, errand.batch, errand.watch);
+      ASSIGN_OR_RETURN(files.value, store.Bytes(attachment->value(), "the task's value"));
+    }
+    errand.bytes.set_fetched(errand.bytes.fetched() + attachment->value().size());
   }
   return files;
 }
@@ -63,14 +67,30 @@ absl::StatusOr<TaskFiles> StoreSupply::FilesOf(const Errand& errand, const TaskT
 std::shared_ptr<const Furnishing> StoreSupply::FetchAhead(const Errand& errand,
                                                           const std::string& bytes) {
   const pb::Attachment attachment = ParseAttachment(bytes).value_or(pb::Attachment());
-  const auto own = Downloader(link_, errand.batch, errand.watch).List(attachment.files());
+  const auto own = ReadList(errand, attachment.files(), true);
   WorkFolder probe(root_);  // The cache's directory has to exist.
   if (!own.ok() || !probe.Make().ok()) return nullptr;
-  if (!cache_.HasRoomAhead(BytesOf(*own) + attachment.block().size())) return nullptr;
+  if (!cache_.HasRoomAhead(BytesOf(*own) + attachment.block().size() + attachment.value().size()))
+    return nullptr;
 
+  if (IsFar()) Locate(errand, ListOfBlock(attachment.value()), "", true).IgnoreError();
   Locate(errand, ListOfBlock(attachment.block()), "", true).IgnoreError();
   return Locate(errand, *own, errand.spec.cwd(), true).value_or(nullptr);
 }
+
+uint64_t StoreSupply::WeighInputs(const Errand& errand, const std::string& bytes) {
+  const pb::Attachment attachment = ParseAttachment(bytes).value_or(pb::Attachment());
+  const pb::FileList own = ReadList(errand, attachment.files(), true).value_or(pb::FileList());
+  uint64_t weight = attachment.block().size() + attachment.value().size();
+  for (const pb::FileEntry& file : own.files()) {
+    const pb::Content& content = file.has_object() ? file.object().content() : file.content();
+    if (!IsInline(content) && !cache_.HasEntry(content))
+      weight += std::max(content.size(), kFetchWeightMin);
+  }
+  return weight;
+}
+
+Duration StoreSupply::RoundTrip() const { return std::min(link_.RoundTrip(), kStoreRoundTripMax); }
 
 absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& returned) {
   Parcel parcel;
@@ -143,9 +163,35 @@ absl::StatusOr<std::shared_ptr<const Furnishing>> StoreSupply::Locate(const Erra
 
 absl::StatusOr<std::shared_ptr<const Furnishing>> StoreSupply::LocateList(const Errand& errand,
                                                                           const pb::Content& list) {
-  const auto files = Downloader(link_, errand.batch, errand.watch).List(list);
+  const auto files = ReadList(errand, list, false);
   if (!files.ok()) return files.status();
   return Locate(errand, *files, errand.spec.cwd(), false);
+}
+
+absl::StatusOr<pb::FileList> StoreSupply::ReadList(const Errand& errand, const pb::Content& list,
+                                                   bool is_ahead) {
+  const std::optional<std::string> bytes =
+      IsValid(list, kFileListBytesMax) ? ReadThroughCache(errand, list, is_ahead) : std::nullopt;
+  std::optional<pb::FileList> files = bytes.has_value() ? ParseFileList(*bytes) : std::nullopt;
+  if (files.has_value()) return *std::move(files);
+  return Downloader(link_, errand.batch, errand.watch).List(list);
+}
+
+// On a far host, lists and values wait in the cache until their task starts. After nullopt, the
+// caller reads from the store, which also yields the right error.
+std::optional<std::string> StoreSupply::ReadThroughCache(const Errand& errand,
+                                                         const pb::Content& content,
+                                                         bool is_ahead) {
+  if (IsInline(content) || !IsFar()) return std::nullopt;
+  pb::FileBytes uncounted;
+  const auto found = Locate({errand.batch, errand.spec, errand.watch, uncounted},
+                            ListOfBlock(content), "", is_ahead);
+  if (!found.ok()) return std::nullopt;
+  if (!is_ahead) cache_.Remove(content);
+  const FileDescriptor file(open((*found)->sources.front().path.c_str(), O_RDONLY | O_CLOEXEC));
+  std::string bytes(content.size(), '\0');
+  if (!ReadAllAt(file.get(), bytes, 0)) return std::nullopt;
+  return bytes;
 }
 
 // A batch that drops its values may run for weeks, and would fill the cache with useless files.

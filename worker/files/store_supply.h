@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "lib/transfer/download.h"
@@ -26,6 +27,8 @@ class StoreSupply final : public FileSupply {
   absl::StatusOr<TaskFiles> FilesOf(const Errand& errand, const TaskToRun& task) override;
   std::shared_ptr<const Furnishing> FetchAhead(const Errand& errand,
                                                const std::string& attachment) override;
+  uint64_t WeighInputs(const Errand& errand, const std::string& attachment) override;
+  Duration RoundTrip() const override;
   absl::StatusOr<pb::FileList> ListSoftware(const Errand& errand) override {
     return Downloader(link_, errand.batch, errand.watch).List(errand.spec.software().files());
   }
@@ -47,6 +50,10 @@ class StoreSupply final : public FileSupply {
                                                            bool is_ahead);
   absl::StatusOr<std::shared_ptr<const Furnishing>> LocateList(const Errand& errand,
                                                                const pb::Content& list);
+  absl::StatusOr<pb::FileList> ReadList(const Errand& errand, const pb::Content& list,
+                                        bool is_ahead);
+  std::optional<std::string> ReadThroughCache(const Errand& errand, const pb::Content& content,
+                                              bool is_ahead);
   absl::Status Upload(const Errand& errand, uint64_t task, const Parcel& parcel);
   void RemoveIdleFiles(const Furnishing& own);
   absl::StatusOr<FileDescriptor> OpenBlock(const Errand& errand, const pb::Content& block);
