@@ -32,9 +32,9 @@ if TYPE_CHECKING:
     from ._batch import Batch, Report
     from ._cluster import Cluster
     from ._futures.executor import Executor
+    from ._parcel import Item, Reference
     from ._result import Result
     from ._spec import Command, Tool
-    from ._store import Item, Reference
 else:
     def __getattr__(name):
         if name not in __all__:
@@ -45,8 +45,8 @@ else:
             from ._futures.executor import Executor
             return Executor
         _require(f"fanmill.{name}", "zmq", "google.protobuf")
-        from . import _batch, _cluster, _result, _spec, _store
-        return (vars(_batch) | vars(_cluster) | vars(_result) | vars(_spec) | vars(_store))[name]
+        from . import _batch, _cluster, _parcel, _result, _spec
+        return (vars(_batch) | vars(_cluster) | vars(_parcel) | vars(_result) | vars(_spec))[name]
 
 
 def connect(controller: "str | None" = None, key: "str | PathLike[str] | None" = None, *,

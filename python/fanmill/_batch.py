@@ -10,10 +10,11 @@ from ._connection import REVISION_FILES, Connection, ask_about, pauses
 from ._errors import Error, Timeout, printable
 from ._inputs import Inputs
 from ._nested import OpenNotice
+from ._parcel import Data, Parcel, Reference
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
 from ._stale import InputCheck
-from ._store import Data, Parcel, Reference, Store
+from ._store import Store
 from ._watch import ENDS, Watch
 
 _ACCOUNTS_WAIT_S = 3.0
@@ -67,16 +68,19 @@ class Batch:
                  keeps: bool = False) -> Iterator[Result]:
         """With `keeps`, they count as unread until the last one, or until the batch lacks room."""
         watch = Watch(self._connection, self.id, timeout, self._open_notice)
-        store = Store(self._connection, watch)
-        store.kept = [] if keeps else None
-        decoder = ResultDecoder(self._decode, store, drawn=self._connection.drawn)
-        items = Inputs(self._connection, watch, self._decode)
-        for page in read_pages(self._connection, watch, store):
-            for result in decoder.results(page):
+        with Store(self._connection, watch) as store, Store(self._connection, watch) as item_store:
+            store.kept = [] if keeps else None
+            decoder = ResultDecoder(self._decode, store, drawn=self._connection.drawn)
+            items = Inputs(self._connection, watch, item_store, self._decode)
+            for page in read_pages(self._connection, watch, store):
                 if inputs:
-                    result.input = items.take(result.task)
-                yield result
-        store.on_all_read()
+                    items.fetch_ahead(task for row in page.rows if not row.part
+                                      for task in range(row.task, row.task + row.more + 1))
+                for result in decoder.results(page):
+                    if inputs:
+                        result.input = items.take(result.task)
+                    yield result
+            store.on_all_read()
 
     def put(self, data: Data, *, timeout: float | None = None) -> Reference:
         """Stores bytes, or the file at a path, until the batch ends."""
@@ -86,12 +90,14 @@ class Batch:
         content = parcel.add(data)
         if self.id not in self._connection.detached:
             self._connection.detached.append(self.id)
-        store.send(parcel)
+        with store:
+            store.send(parcel)
         return Reference(content.size, content.name)
 
     def get(self, reference: Reference, *, timeout: float | None = None) -> bytes:
         """Returns stored bytes. Raises Error if the sink has deleted them."""
-        return self._store(timeout).get(reference)
+        with self._store(timeout) as store:
+            return bytes(store.take(store.request(reference)))
 
     def report(self) -> Report:
         """Returns the current report, without waiting for the batch to end."""

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import itertools
 import operator
 import os
 import sys
@@ -19,6 +20,7 @@ from ._connection import REPEAT_S, Connection, ask_about, await_message
 from ._cures import CURES
 from ._errors import Cancelled, Error, TaskFailed, printable
 from ._nested import before_termination, own_worker
+from ._parcel import Files, Item, Parcel
 from ._progress import upload_bar, with_bar
 from ._reader import read_pages
 from ._result import Result, ResultDecoder
@@ -26,7 +28,7 @@ from ._secrets import secret_values
 from ._software import Software
 from ._spec import Command, Tool, Work, add_files, batch_spec, codec_for, function_files
 from ._stale import InputCheck
-from ._store import Files, Item, Parcel, Store
+from ._store import Store
 from ._terms import micros, require_terms
 from ._watch import Watch, log
 from ._writer import Source, Writer, iterate, pack
@@ -171,7 +173,7 @@ class Cluster:
                     watch.on_progress()
                 watch.check()
                 if not is_busy:
-                    await_message(writer.link)
+                    await_message(*writer.links())
             if not writer.is_sealed:  # a restarted ventilator may have finished the batch
                 status = ask_about(self._connection, pb.Command.STATUS, writer.batch)
                 if not any(state.phase in (pb.DONE, pb.BATCH_FAILED) for state in status.states):
@@ -249,6 +251,7 @@ class Cluster:
                                     self._connection.drawn)
             for page in read_pages(self._connection, watch, writer.store, writer):
                 early.update(decoder.values(page))
+                decoder.fetch_ahead(early, itertools.count(turn))
                 while turn in early:
                     value = early.pop(turn)
                     if type(value) is large:
@@ -258,6 +261,7 @@ class Cluster:
                     yield value
                     turn += 1
                 if page.lacks_room:  # the next value may wait for the space of later ones
+                    decoder.fetch_ahead(early, early)
                     early.update({task: decoder.fetch(row) for task, row in early.items()
                                   if type(row) is large})
                 writer.consumed = turn
@@ -274,12 +278,12 @@ class Cluster:
             _writers[submission] = connection
             opened = submission.open(connection, connection.patience)
             watch = Watch(connection, opened.batch, timeout, self._open_notice)
-            store = Store(connection, watch)
-            submission.send_files(store)
-            with connection.link("ventilator") as link:
-                yield Writer(link, opened, submission.source, submission.ahead,
-                             submission.request.spec, store, submission.check), watch
-            store.on_all_read()
+            with Store(connection, watch) as store:
+                submission.send_files(store)
+                with connection.link("ventilator") as link:
+                    yield Writer(link, opened, submission.source, submission.ahead,
+                                 submission.request.spec, store, submission.check), watch
+                store.on_all_read()
         except BaseException:
             submission.abandon(connection)
             raise

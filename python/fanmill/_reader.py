@@ -14,6 +14,8 @@ from ._watch import Watch
 from ._writer import Writer
 
 _PAGE_BYTES = 256 << 10
+_FAR_PAGE_BYTES_MAX = 4 << 20
+_ROUND_TRIPS_PER_PAGE = 6  # the link rests for one of them
 _WAIT_US = 400_000
 
 
@@ -24,8 +26,7 @@ def read_pages(connection: Connection, watch: Watch, store: Store,
     pid = os.getpid()
     with connection.link("sink") as link:
         stays_unread = store.kept is not None
-        cursor = Cursor(link, watch.batch, connection.requests, stays_unread=stays_unread)
-        links = [link, writer.link] if writer else [link]
+        cursor = Cursor(link, watch.batch, connection, stays_unread=stays_unread)
         while True:
             cursor.is_used = not store.has_returned_files and store.kept is None
             page = cursor.next_page(watch)
@@ -49,8 +50,11 @@ def read_pages(connection: Connection, watch: Watch, store: Store,
                 if page.rows:
                     watch.on_progress()
             watch.check()
-            if not (writer and writer.step()):
-                await_message(*links)
+            if not writer:
+                store.step()
+                await_message(link, *store.links())
+            elif not writer.step():
+                await_message(link, *writer.links())
 
 
 def _mark_as_read(connection: Connection, last: pb.ReadReply) -> None:
@@ -72,14 +76,14 @@ def _on_error(page: pb.ReadReply, watch: Watch) -> None:
 class Cursor:
     """Keeps one read request on its way, so that the sink works while the caller does."""
 
-    def __init__(self, link: Link, batch: int, requests: Iterator[int],
+    def __init__(self, link: Link, batch: int, connection: Connection,
                  release: bool = False, stays_unread: bool = False) -> None:
         """With `release`, the sink deletes the results that have arrived here (R105)."""
         self.is_used = False  # the sink may delete the pages that the caller has passed (R189)
         self.link = link
-        self._requests = requests
+        self._connection = connection
         self._message = pb.Envelope(read_request=pb.ReadRequest(
-            batch=batch, max_bytes=_PAGE_BYTES, wait_us=_WAIT_US, request=next(requests),
+            batch=batch, max_bytes=_PAGE_BYTES, wait_us=_WAIT_US, request=next(connection.requests),
             release=release, tasks=ALL_TASKS if stays_unread else None))
         self._send()
 
@@ -96,17 +100,25 @@ class Cursor:
             page = message.read_reply
             if page.request != request.request:
                 continue
-            request.request, self._is_sent = next(self._requests), False
+            request.request, self._is_sent = next(self._connection.requests), False
             if not page.error and not page.HasField("closed"):
                 request.used = max(request.cursor, 1) if self.is_used else 0
                 request.cursor, request.epoch = page.next, message.epoch
+                if page.more and page.rows and self.link.has_flows:
+                    request.max_bytes = self._next_page_bytes(request.max_bytes)
                 self._send()
             return page
-        if time.monotonic() > self._repeat_at and (not self._is_sent or self.link.may_repeat()):
+        if time.monotonic() > self._sent_at + REPEAT_S and (
+                not self._is_sent or self.link.may_repeat()):
             self._send()
         return None
+
+    def _next_page_bytes(self, last: int) -> int:
+        aim = _ROUND_TRIPS_PER_PAGE * self._connection.round_trip
+        fitting = int(last * aim / max(time.monotonic() - self._sent_at, 1e-6))
+        return min(max(fitting, _PAGE_BYTES), _FAR_PAGE_BYTES_MAX)
 
     def _send(self) -> None:
         self.link.send(self._message)
         self._is_sent = True
-        self._repeat_at = time.monotonic() + REPEAT_S
+        self._sent_at = time.monotonic()

@@ -1,6 +1,7 @@
 """The result of a task, and how it is made of the sink's rows."""
 from __future__ import annotations
 
+import collections
 import dataclasses
 import re
 import signal
@@ -8,6 +9,7 @@ from typing import Any, Callable, Iterable, Iterator
 
 from . import _draws
 from . import fanmill_pb2 as pb
+from ._downloader import Download
 from ._errors import Error, TaskFailed, printable
 from ._store import Lost, Store
 from ._warnings import warn_caller
@@ -68,12 +70,40 @@ class ResultDecoder:
         self._store = store
         self._drawn = {} if drawn is None else drawn
         self._parts: dict[tuple[int, int], list[bytes]] = {}  # by task and stream
+        self._downloads: collections.deque[Download] = collections.deque()  # in the order of use
+        self._unfetched = 0  # the large values that values() has left in the store
+        self._arriving: collections.deque[pb.TerminalRow] = collections.deque()
         self._has_warned = False
         self._count = 0
         self._sum = 0  # of the counted tasks
 
     def results(self, page: pb.ReadReply) -> Iterator[Result]:
-        return self._results(page, page.rows)
+        rows = [*page.rows]
+        for row in rows:
+            if row.attachment:
+                self._request(row)
+        return self._results(page, rows)
+
+    def results_at_hand(self, page: pb.ReadReply) -> Iterator[Result]:
+        """Never waits. The results with large values follow through take_arriving()."""
+        others = []
+        for row in page.rows:
+            if row.attachment and self._request(row):
+                self._arriving.append(row)
+                self._count += 1
+                self._sum += row.task
+            else:
+                others.append(row)
+        if self._arriving:
+            self._store.ask_more()
+        return self._results(page, others)
+
+    def has_arrived(self) -> bool:
+        return bool(self._arriving) and self._downloads[0].has_ended()
+
+    def take_arriving(self, waits: bool) -> Iterator[Result]:
+        while self._arriving and (waits or self.has_arrived()):
+            yield self._counted_result(self._arriving.popleft())
 
     def values(self, page: pb.ReadReply) -> dict[int, Any]:
         """Returns a value or a TaskFailed for each task. This is much faster than results().
@@ -88,6 +118,7 @@ class ResultDecoder:
                 values[row.task] = decode(value)
             elif row.attachment and pb.Attachment.FromString(row.attachment).HasField("value"):
                 values[row.task] = row
+                self._unfetched += 1
             else:
                 others.append(row)
         self._count += len(values)
@@ -96,11 +127,33 @@ class ResultDecoder:
             values[result.task] = result.value if result.ok else TaskFailed(result)
         return values
 
+    def fetch_ahead(self, values: dict[int, Any], tasks: Iterable[int]) -> None:
+        """The caller will fetch the large values of these tasks, up to the first absent task."""
+        for task in tasks if self._unfetched else ():
+            if task not in values:
+                break
+            if type(values[task]) is pb.TerminalRow:
+                self._request(values[task])
+
     def fetch(self, row: pb.TerminalRow) -> Any:
-        result, = self._results(pb.ReadReply(), [row])
-        self._count -= 1  # values() has counted it
-        self._sum -= row.task
+        """REQUIRES: fetch_ahead()."""
+        self._unfetched -= 1
+        result = self._counted_result(row)
         return result.value if result.ok else TaskFailed(result)
+
+    def _request(self, row: pb.TerminalRow) -> bool:
+        """Returns False if the row has no large value."""
+        attachment = pb.Attachment.FromString(row.attachment)
+        if row.part or not attachment.HasField("value"):
+            return False
+        self._downloads.append(self._store.request(attachment.value))
+        return True
+
+    def _counted_result(self, row: pb.TerminalRow) -> Result:
+        result, = self._results(pb.ReadReply(), [row])
+        self._count -= 1
+        self._sum -= row.task
+        return result
 
     def _results(self, page: pb.ReadReply, rows: Iterable[pb.TerminalRow]) -> Iterator[Result]:
         for row in rows:
@@ -130,7 +183,7 @@ class ResultDecoder:
                 self._store.has_returned_files |= attachment.HasField("files")
                 try:
                     if attachment.HasField("value"):
-                        data = self._store.take_result(first, attachment.value)
+                        data = self._store.take_result(first, self._downloads.popleft())
                 except Lost as why:
                     status, err = "lost", b"%b%b\n" % (err, str(why).encode())
             value = self._decode(data) if status == "ok" else None

@@ -13,7 +13,7 @@ from typing import Iterable, Iterator, Mapping, Union
 from . import fanmill_pb2 as pb
 from ._cures import OPTION_VARIABLE
 from ._errors import Error, Unavailable, printable
-from ._store import Parcel
+from ._parcel import Parcel
 
 Path = Union[str, "os.PathLike[str]"]
 

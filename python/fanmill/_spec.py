@@ -17,9 +17,9 @@ from ._connection import Connection
 from ._drift import pin_file
 from ._function import HOME, MODULES_FILE, fingerprint, locate
 from ._futures.values.modules import is_users
+from ._parcel import Data, Files, Parcel
 from ._secrets import secret_names
 from ._software import Software, package_files
-from ._store import Data, Files, Parcel
 from ._terms import OWN_HANDLERS, Paths, Texts, add_terms, mounted_paths
 
 _SPEC_BYTES_MAX = 1 << 20

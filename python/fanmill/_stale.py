@@ -15,7 +15,8 @@ from ._connection import REVISION_FILES, Connection
 from ._errors import Error
 from ._inputs import Block
 from ._named_words import Task
-from ._store import ALL_TASKS, Files, Lost, Parcel, Store
+from ._parcel import Files, Parcel
+from ._store import ALL_TASKS, Lost, Store
 from ._watch import ENDS, Watch, log
 
 _INDIRECT_BATCHES_MAX = 256
@@ -115,23 +116,20 @@ class InputCheck:
     def _read_results(self, values: pb.ValuesReply) -> set[int]:
         """Notes the returned files that are not here. Returns the tasks that have ended."""
         spec, batch = values.spec, values.batch
-        store = Store(self._connection, Watch(self._connection, batch, None, None))
         request = pb.ReadRequest(batch=batch, tasks=ALL_TASKS)  # the results stay unread
         ends = self._connection.ask("sink", "read", pb.ReadRequest(batch=batch, only_ends=True))
         ended: set[int] = set()
         folder, why = spec.files.return_to or spec.cwd, _why_returned(values)
         while True:
             page = self._connection.ask("sink", "read", request)
-            for row in page.rows:
-                ended.add(row.task)
+            ended.update(row.task for row in page.rows)
+            for row, listed in self._file_lists(batch, page):
                 end_us = max(spec.submitted_unix_us, row.start_unix_us + row.run_us)
-                with contextlib.suppress(Lost):
-                    listed = store.get(pb.Attachment.FromString(row.attachment).files)
-                    for file in pb.FileList.FromString(listed).files:
-                        path = os.fsdecode(os.path.join(folder, file.path))
-                        if not _is_fetched(path, file, end_us, ends.is_read):
-                            self._returned.add(path, why)
-                            self._unfetched = why
+                for file in listed.files:
+                    path = os.fsdecode(os.path.join(folder, file.path))
+                    if not _is_fetched(path, file, end_us, ends.is_read):
+                        self._returned.add(path, why)
+                        self._unfetched = why
             if not page.more:
                 if page.has_gaps:
                     self._note_unlisted(values, ended)
@@ -152,6 +150,15 @@ class InputCheck:
                     if os.path.isfile(path) and os.path.getctime(path) < since:
                         stale.add(path, why)
                         self._unfetched = why
+
+    def _file_lists(self, batch: int,
+                    page: pb.ReadReply) -> Iterator[tuple[pb.TerminalRow, pb.FileList]]:
+        with Store(self._connection, Watch(self._connection, batch, None, None)) as store:
+            lists = [store.request(pb.Attachment.FromString(row.attachment).files)
+                     for row in page.rows]
+            for row, download in zip(page.rows, lists):
+                with contextlib.suppress(Lost):
+                    yield row, pb.FileList.FromString(bytes(store.take(download)))
 
     def _read_tasks(self, page: pb.ValuesReply, ended: set[int]) -> None:
         spec, batch = page.spec, page.batch

@@ -2,22 +2,27 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import itertools
 import math
 import time
-from typing import Any, Callable, Iterable, Iterator, Sized
+from typing import Any, Callable, Iterable, Iterator, NamedTuple, Sized
 
 from . import fanmill_pb2 as pb
 from ._codec import LARGE_VALUE_BYTES_MAX, VALUE_BYTES_MAX
 from ._connection import REPEAT_S, Link
 from ._errors import Error, printable
+from ._parcel import Item, Parcel
 from ._stale import InputCheck
-from ._store import ASK_FOR_ROOM_S, Item, Parcel, Store
+from ._stand_in import stand_in
+from ._store import Store
+from ._store_link import AHEAD_BYTES_MAX
 
 _APPEND_TASKS_MAX = 8192
 APPEND_BYTES_AIM = 256 << 10
 _UNSAVED_BYTES_MAX = 2 << 20
 _UNSAVED_APPENDS_MAX = 64
+_WAITING_PARTS_MAX = 4096
 _GATHER_S = 0.01
 _IDLE_S = 6.0  # R112
 
@@ -28,14 +33,15 @@ def iterate(items: Iterable[Any]) -> Iterator[Any]:
     return iter(items)
 
 
-def pack(what: str, value: bytes, item: Any, spec: pb.Spec) -> tuple[Parcel, pb.Attachment]:
+def pack(what: str, value: bytes, item: Any, spec: pb.Spec,
+         copy_bytes: int = 0) -> tuple[Parcel, pb.Attachment]:
     """Returns the parts of a task that travel through the store, if the batch allows them."""
     limit = LARGE_VALUE_BYTES_MAX if spec.files.large_values else VALUE_BYTES_MAX
     if len(value) > limit:
         raise ValueError(f"{what} has {len(value)} bytes; the limit is {limit}. Pass large data in "
                          "files, or lower the chunksize. With files={}, a function or a tool "
                          "takes 1 GiB")
-    parcel, attachment = Parcel(), pb.Attachment()
+    parcel, attachment = Parcel(copy_bytes), pb.Attachment()
     if len(value) > VALUE_BYTES_MAX:
         attachment.value.CopyFrom(parcel.add(value))
     if type(item) is Item:
@@ -59,6 +65,8 @@ class Source:
         self._cost_us = cost_us
         self._items = iterate(items)
         self._may_block = not isinstance(items, Sized)
+        # The program's code may block, or change the files of an earlier item.
+        self.runs_code = type(items) not in (list, tuple, range)
         self._encode = encode
 
     def take(self, most: int, under_way: int) -> list[bytes]:
@@ -94,6 +102,17 @@ class Source:
         return values
 
 
+class _Part(NamedTuple):
+    """Tasks that wait for their append. Only the last one can have an attachment."""
+
+    values: list[bytes]
+    costs_us: list[int]
+    attachment: bytes
+    size: int
+    uploads: int  # so many have to end first (R177)
+    reads_files: bool
+
+
 class Writer:
     """Keeps each append until it is durable. Only the caller's iterable can block a step."""
 
@@ -114,9 +133,9 @@ class Writer:
         # Each append has its number on the link.
         self._unsaved: collections.deque[tuple[pb.Envelope, int]] = collections.deque()
         self._unsaved_bytes = 0
-        # The next append waits here while the sink lacks space, because reading results frees some.
-        self._next: tuple[pb.Envelope, Parcel | None] | None = None
-        self._ask_for_room_at = 0.0
+        self._waiting: collections.deque[_Part] = collections.deque()
+        self._waiting_bytes = 0
+        self._appended = 0  # tasks
         self._must_resend = False
         self._may_have_gap = False
         self._is_sealing = False
@@ -124,14 +143,23 @@ class Writer:
 
     def step(self) -> bool:
         """Returns True if the next step can follow without waiting for a message."""
+        return self._advance(self._source.is_over) and self._add()
+
+    def links(self) -> list[Link]:
+        return [self.link, *self.store.links()]
+
+    def _advance(self, may_seal: bool) -> bool:
+        """Moves the tasks that were taken. Returns True if the ventilator can take more."""
+        self.store.step()
         for message in self.link.receive():
             if message.appended.batch == self.batch:
                 self._on_appended(message.appended)
-        # The iterable may block, so it waits until the last append has left.
+        if self.store.uploader.error:
+            raise self.store.uploader.error
         if self.is_sealed or self.refusal or self.link.has_unsent():
             return False
         quiet = time.monotonic() - self._contact
-        if self._source.is_over and not self._unsaved and not self._next:
+        if may_seal and not self._unsaved and not self._waiting:
             if not self._is_sealing or quiet > REPEAT_S:
                 self._is_sealing = True
                 self._send(pb.Envelope(seal=pb.Seal(batch=self.batch, tasks=self.durable)))
@@ -140,7 +168,8 @@ class Writer:
             # An empty append requests the durable count.
             self._must_resend = bool(self._unsaved) or not self.link.has_flows
             self._send(self._append(self.durable, []))
-        return self._send_next() if self._next else self._add()
+        self._append_ready()
+        return self._may_append()
 
     def _quiet_max(self) -> float:
         if self._room and self._unsaved_bytes > APPEND_BYTES_AIM // 4 and not self.link.has_flows:
@@ -171,45 +200,76 @@ class Writer:
         if self._may_have_gap and self._room:
             self._contact = -math.inf
 
+    def _may_append(self) -> bool:
+        # The iterable may block, so it also waits until the last append has left.
+        return (not self._may_have_gap and not self.link.has_unsent()
+                and len(self._unsaved) < _UNSAVED_APPENDS_MAX
+                and self._unsaved_bytes < min(self._room, _UNSAVED_BYTES_MAX))
+
+    def _may_overlap(self) -> bool:
+        """Returns True if it may take further items while earlier ones wait for their uploads."""
+        return (self.store.uploader.wants_more() and len(self._waiting) < _WAITING_PARTS_MAX
+                and self._waiting_bytes < _UNSAVED_BYTES_MAX
+                and not (self._source.runs_code and self._waiting[-1].reads_files))
+
     def _add(self) -> bool:
-        first = self._source.taken
+        source, uploader, first = self._source, self.store.uploader, self._source.taken
         under_way = first - self.consumed
-        if (self._source.is_over or under_way >= self._ahead or self._may_have_gap
-                or len(self._unsaved) >= _UNSAVED_APPENDS_MAX
-                or self._unsaved_bytes >= min(self._room, _UNSAVED_BYTES_MAX)):
+        if source.is_over or under_way >= self._ahead or self._waiting and not self._may_overlap():
             return False
-        if values := self._source.take(min(self._ahead - under_way, _APPEND_TASKS_MAX), under_way):
+        with (stand_in(self._finish_taken) if self._waiting and source.runs_code
+              else contextlib.nullcontext()):
+            values = source.take(min(self._ahead - under_way, _APPEND_TASKS_MAX), under_way)
+        if values:
             self._check.check_values(first, values)
             parcel, attachment = self._pack_last(values)
-            message = self._append(first, values)
-            message.append.cost_us.extend(self._source.costs_us)
-            if attachment:
-                message.append.attachment.extend([b""] * (len(values) - 1) + [attachment])
-            self._next = message, parcel
-            return self._send_next()
+            if parcel:
+                uploader.add(parcel, source.taken - 1, self._spec.hold)
+                self.store.ask_more()
+            size = sum(map(len, values)) + len(values) + len(attachment)
+            self._waiting.append(_Part(values, source.costs_us[:], attachment, size, uploader.added,
+                                       bool(parcel and parcel.reads_files)))
+            self._waiting_bytes += size
+            self._append_ready()
         return True
 
-    def _send_next(self) -> bool:
-        assert self._next
-        message, parcel = self._next
-        if parcel and time.monotonic() < self._ask_for_room_at:
-            return False
-        if parcel and not self.store.try_send(parcel, self._source.taken - 1, self._spec.hold):
-            self._ask_for_room_at = time.monotonic() + ASK_FOR_ROOM_S
-            return False
-        self._next = None
-        if not self._unsaved:
-            self._contact = time.monotonic()
-        self._unsaved.append((message, self.link.send(message)))
-        self._unsaved_bytes += message.append.ByteSize()
-        return True
+    def _finish_taken(self) -> bool:
+        """Returns False when all tasks have left."""
+        self._advance(may_seal=False)
+        return not self.refusal and (bool(self._waiting) or self.link.has_unsent())
+
+    def _append_ready(self) -> None:
+        waiting, ended = self._waiting, self.store.uploader.ended
+        while waiting and waiting[0].uploads <= ended and self._may_append():
+            parts = [waiting.popleft()]
+            size, values = parts[0].size, parts[0].values[:]
+            while (waiting and waiting[0].uploads <= ended and size < APPEND_BYTES_AIM
+                   and len(values) < _APPEND_TASKS_MAX
+                   and bool(waiting[0].costs_us) == bool(parts[0].costs_us)):
+                parts.append(waiting.popleft())
+                size += parts[-1].size
+                values += parts[-1].values
+            message = self._append(self._appended, values)
+            has_attachments = any(part.attachment for part in parts)
+            for part in parts:
+                message.append.cost_us.extend(part.costs_us)
+                if has_attachments:
+                    message.append.attachment.extend([b""] * (len(part.values) - 1))
+                    message.append.attachment.append(part.attachment)
+            self._appended += len(values)
+            self._waiting_bytes -= size
+            if not self._unsaved:
+                self._contact = time.monotonic()
+            self._unsaved.append((message, self.link.send(message)))
+            self._unsaved_bytes += message.append.ByteSize()
 
     def _pack_last(self, values: list[bytes]) -> tuple[Parcel | None, bytes]:
         """Returns the files and the attachment of the last task. It empties a large value. R177"""
         item, self._source.last = self._source.last, None
         if len(values[-1]) <= VALUE_BYTES_MAX and type(item) is not Item:
             return None, b""
-        parcel, attachment = pack(f"task {self._source.taken - 1}", values[-1], item, self._spec)
+        parcel, attachment = pack(f"task {self._source.taken - 1}", values[-1], item, self._spec,
+                                  AHEAD_BYTES_MAX // 2 if self._source.runs_code else 0)
         self._check.check_files(item.files if type(item) is Item else {})
         if attachment.HasField("value"):
             values[-1] = b""

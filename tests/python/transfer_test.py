@@ -1,4 +1,5 @@
 """The parts of large transfers: names, puts, the window, and buffers beside a pickle (R179)."""
+import collections
 import contextlib
 import hashlib
 import pickle
@@ -16,8 +17,8 @@ from executor_rig import call, values
 from fanmill import _pieces, _store_wire, _window, _zstd
 from fanmill import fanmill_pb2 as pb
 from fanmill._futures.values import buffers
+from fanmill._parcel import Parcel
 from fanmill._pieces import PIECE_BYTES
-from fanmill._store import Parcel
 from google.protobuf.message import DecodeError
 from support import harness
 
@@ -122,20 +123,33 @@ class Replies(unittest.TestCase):
 
 
 class Windows(unittest.TestCase):
-    def sizes(self, latency, seconds_per_request):
-        window, sizes = _window.Window(), []
-        window.on_reply(latency, is_large=False)
-        for _ in range(50):
-            window.on_reply(latency + window.size * seconds_per_request, is_large=True)
-            sizes.append(window.size)
-        return set(sizes[10:])
+    def transfer(self, round_trip, piece_s):
+        """Returns the used part of a link and its longest queue, after the window has settled."""
+        window, flying, replies = _window.Window(), collections.deque(), []
+        window.on_reply(now := 0, 0, round_trip)
+        free_at = 0
+        for _ in range(800):
+            while window.flying + PIECE_BYTES // 2 <= window.size:
+                window.on_send(now, PIECE_BYTES)
+                free_at = max(now, free_at) + piece_s
+                flying.append((now, free_at + round_trip))
+            sent, now = flying.popleft()
+            window.on_reply(now, PIECE_BYTES, now - sent)
+            replies.append((now, now - sent - round_trip))
+            self.assertLessEqual(window.size, _window.FAR_BYTES_MAX)
+        return 399 * piece_s / (now - replies[400][0]), max(queue for _, queue in replies[400:])
 
-    def test_is_full_on_a_fast_link_even_if_that_is_long(self):
-        self.assertEqual(self.sizes(0.2, 0.001), {_window.REQUESTS_MAX})
+    def test_fills_a_link_with_a_short_queue(self):
+        for round_trip, piece_s in (0.001, 0.002), (0.001, 0.021), (0.08, 0.007), (0.2, 0.007):
+            used, queue = self.transfer(round_trip, piece_s)
+            self.assertGreater(used, 0.98)
+            self.assertLess(queue, 0.1)
 
-    def test_is_small_on_a_slow_link(self):
-        self.assertEqual(self.sizes(0.001, 0.021), {2, 3})
-        self.assertEqual(self.sizes(0.001, 2), {1})
+    def test_has_one_piece_on_a_slow_link(self):
+        self.assertAlmostEqual(self.transfer(0.001, 2)[1], 2)
+
+    def test_stays_bounded_on_a_very_long_link(self):
+        self.assertLess(self.transfer(1, 0.001)[0], 0.1)
 
 
 class Buffers(unittest.TestCase):
@@ -168,7 +182,7 @@ class Results(executor_rig.SharedTest):
             self.assertFalse(_pieces.matches_name(b"", name))
             self.assertFalse(_pieces.matches_name(bytes([piece[0] ^ 1]) + piece[1:], name))
             return _pieces.matches_name(piece, name)
-        with unittest.mock.patch("fanmill._store.matches_name", check):
+        with unittest.mock.patch("fanmill._downloader.matches_name", check):
             for data in NOISE, bytes(2 * MIB):
                 self.assertTrue(call(pool, bytes, data) == data)
         self.assertEqual(names[-1].startswith(b"fanmill-sum:"), platform.machine() == "x86_64")

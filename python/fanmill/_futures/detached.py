@@ -17,8 +17,9 @@ from .._connection import REVISION_CALLS, Connection, pauses
 from .._errors import Cancelled, Error, TaskFailed, printable
 from .._function import HOME
 from .._inputs import Inputs
+from .._parcel import Item, Reference
 from .._result import Result
-from .._store import Item, Reference
+from .._store import Store
 from .._terms import numbers_in
 from .._watch import Watch
 from . import guard
@@ -108,9 +109,10 @@ def attach(home: Home, number: int, timeout: float | None,
     """Yields the values in the order of the items."""
     loader = AnswerLoader(home.folder.path, home.notices)
     position = 0
-    with home.connect() as cluster:
+    with home.connect() as cluster, contextlib.ExitStack() as cleanup:
         connection = cluster._connection
-        inputs = Inputs(connection, Watch(connection, number, None, None), bytes)
+        watch = Watch(connection, number, None, None)
+        inputs = Inputs(connection, watch, cleanup.enter_context(Store(connection, watch)), bytes)
         for task, end in enumerate(_ends_in_order(cluster, number, timeout)):
             values, errors = (_failures(end, _count_calls(inputs, task))
                               if isinstance(end, Cancelled)

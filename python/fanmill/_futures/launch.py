@@ -18,10 +18,10 @@ import cloudpickle
 from .. import __version__
 from .._cures import python_cure
 from .._function import HOME
+from .._parcel import Data, EmptyFolder
 from .._secrets import secret_names
 from .._software import PACKAGE, Path, Software, package_files
 from .._spec import Tool, _module_path
-from .._store import Data, EmptyFolder
 from .._terms import Paths, Texts, mounted_paths
 from .ignored import IgnoreFile
 from .messages import EARLY_VARIABLE, SETUP_FILE, Setup

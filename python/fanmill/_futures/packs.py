@@ -9,7 +9,9 @@ from .._codec import VALUE_BYTES_MAX
 from .._connection import Link
 from .._errors import Error, printable
 from .._function import HOME
-from .._store import ASK_FOR_ROOM_S, Item, NoRoom, Store
+from .._parcel import Item
+from .._store import Store
+from .._uploader import ASK_FOR_ROOM_S, NoRoom
 from .._writer import APPEND_BYTES_AIM
 from .answers import failure_of
 from .backlog import Backlog
@@ -64,7 +66,7 @@ class Packs:
     def __init__(self, backlog: Backlog) -> None:
         self.taken = 0
         self.is_over = False
-        self.has_more = False
+        self.has_more = self.runs_code = False
         self.last: Item | None = None
         self.costs_us: list[int] = []
         self._backlog = backlog
@@ -74,6 +76,9 @@ class Packs:
 
     def on_result(self, task: int) -> None:
         """Frees what only this task has needed."""
+
+    def free_space(self) -> None:
+        """Drops the uploads that are no longer needed."""
 
 
 class PrivatePacks(Packs):
@@ -145,7 +150,12 @@ class SharedPacks(Packs):
         self._answered_at = time.monotonic()
         self._uploads.on_result(task)
 
+    def free_space(self) -> None:
+        self._uploads.flush()
+
     def _next(self) -> Calls | None:
+        if self._store.uploader.fills_link():  # calls that wait here can still be cancelled
+            return None
         if calls := self._backlog.take(self.taken):
             return calls
         now = time.monotonic()
@@ -153,7 +163,7 @@ class SharedPacks(Packs):
             self._ahead_at = now + _AHEAD_EVERY_S
         if not self._is_current or now < self._ahead_at:
             return None
-        room = min(_AHEAD_BYTES_MAX, self._store.input_bytes_max // 4 or _AHEAD_BYTES_MAX)
+        room = min(_AHEAD_BYTES_MAX, self._store.uploader.input_bytes_max // 4 or _AHEAD_BYTES_MAX)
         silence = max(0.0, now - self._answered_at - _START_S)
         blind_max = int(_BLIND_PACKS_PER_S * silence)
         if self._weight < room and (calls := self._backlog.take(self.taken, blind_max)):
@@ -164,14 +174,17 @@ class SharedPacks(Packs):
         return None
 
     def _send(self, calls: Calls) -> bytes | None:
-        """Returns the value of the task, when the sink has its files."""
+        """Returns the value of the task, unless its files have to wait."""
         self._unsent = calls
         if time.monotonic() < self._ask_for_room_at:
             return None
         value, files = label_of(calls) + pack_bytes(calls), set(blobs_of(calls))
         if files or len(value) > VALUE_BYTES_MAX:
+            overlaps = self._uploads.may_overlap(files)
+            if not overlaps and not self._store.uploader.is_idle():
+                return None
             try:
-                references = self._uploads.try_send(self.taken, files)
+                references = self._uploads.try_send(self.taken, files, overlaps)
             except NoRoom as error:
                 self._unsent = None
                 self._backlog.start(self.taken)

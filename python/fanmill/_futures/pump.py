@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
+import itertools
 import math
 import os
 import sys
@@ -137,7 +138,7 @@ class Pump(threading.Thread):
             try:
                 with connection.link("sink") as sink:
                     self._serve(connection, writer, self._watch, source,
-                                Cursor(sink, writer.batch, connection.requests, release=True))
+                                Cursor(sink, writer.batch, connection, release=True))
             except BaseException as error:
                 self._fail(error)  # the cancel of the batch may take some seconds
                 raise
@@ -167,18 +168,18 @@ class Pump(threading.Thread):
         count_at = math.inf if self.home.is_private else time.monotonic() + _COUNT_PLACES_S
         nudge_at = 0.0
         while not self._kill_error:
-            if page := cursor.next_page(watch):
-                if writer.link.has_unsent() and any(row.attachment for row in page.rows):
-                    writer.link.flush()  # the download of a large value blocks this thread
-                for result in decoder.results(page):
-                    source.on_result(result.task)
-                    self._on_result(result)
-                    del result
-                if page.HasField("closed"):
-                    writer.store.deliver()
-                    if page.closed.cancelled:
-                        raise watch.cancellation()
-                    return
+            page = None if writer.store.downloader.is_full() else cursor.next_page(watch)
+            is_last = page is not None and page.HasField("closed")
+            for result in itertools.chain(decoder.results_at_hand(page) if page else (),
+                                          decoder.take_arriving(waits=is_last)):
+                source.on_result(result.task)
+                self._on_result(result)
+                del result
+            if page and is_last:
+                writer.store.await_reports()
+                if page.closed.cancelled:
+                    raise watch.cancellation()
+                return
             if backlog.wants_recall:
                 backlog.wants_recall = False
                 self.recall()
@@ -186,7 +187,7 @@ class Pump(threading.Thread):
                 pass
             if source.is_over:
                 writer.step()  # sends the seal
-            writer.store.deliver()  # this waits, so the workers have received their next packs
+            source.free_space()
             if writer.refusal:
                 raise Cancelled(writer.refusal)
             if writer.is_sealed and not source.taken:
@@ -200,12 +201,13 @@ class Pump(threading.Thread):
                 for reader in backlog.open_readers():
                     reader.send_if_blocked()
                     del reader
-            if now > count_at and (now > count_at + _COUNT_DELAY_S
-                                   or not (cursor.link.is_busy() or writer.link.is_busy())):
+            links = writer.links() + [cursor.link] * (not writer.store.downloader.is_full())
+            if now > count_at and (now > count_at + _COUNT_DELAY_S or not (
+                    writer.store.links() or any(link.is_busy() for link in links))):
                 self._count_places(connection)
                 count_at = time.monotonic() + _COUNT_PLACES_S
-            elif await_message(cursor.link, writer.link, *self._live.links(),
-                               descriptor=backlog.wake_fd):
+            elif not decoder.has_arrived() and await_message(*links, *self._live.links(),
+                                                             descriptor=backlog.wake_fd):
                 backlog.on_awake()
         raise Cancelled("the executor was shut down with kill=True")
 

@@ -8,8 +8,10 @@ import weakref
 from typing import Iterable
 
 from .. import fanmill_pb2 as pb
+from .._parcel import Parcel, ReadOnly, Reference
 from .._pieces import OwnFile
-from .._store import NoRoom, Parcel, ReadOnly, Reference, Store
+from .._store import Store
+from .._uploader import NoRoom
 from .values.blobs import Blob
 
 
@@ -29,23 +31,29 @@ class Uploads:
         self._references: weakref.WeakKeyDictionary[Blob, Reference] = weakref.WeakKeyDictionary()
         self._numbers = itertools.count(1)
         self._holds: dict[str, int] = {}  # by the name of the blob
-        self._whole: set[str] = set()  # the sink has all pieces of these
+        self._whole: set[str] = set()  # the sink or the uploader has all pieces of these
         self._users: collections.Counter[str] = collections.Counter()  # the tasks of each blob
         self._names: dict[int, list[str]] = {}  # the blobs of each task that has files
         self._dead: collections.deque[str] = collections.deque()  # any thread adds to this
         self._dropped: list[pb.Hold] = []
 
-    def try_send(self, task: int, blobs: Iterable[Blob]) -> dict[str, Reference] | None:
+    def may_overlap(self, blobs: Iterable[Blob]) -> bool:
+        """Returns True if the blobs can travel behind other uploads, because they surely fit."""
+        size = sum(blob.size for blob in blobs if blob.name not in self._whole)
+        return not size or self._store.uploader.may_overlap(size)
+
+    def try_send(self, task: int, blobs: Iterable[Blob],
+                 overlaps: bool) -> dict[str, Reference] | None:
         """Returns the references by name, or None if the sink lacks space for now.
 
-        Raises NoRoom if the blobs do not fit although no other task holds any.
+        Raises NoRoom if the blobs do not fit although no other task holds any. With `overlaps`, it
+        only starts the uploads. Without it, the uploader has to be idle.
         """
         by_name = {blob.name: blob for blob in blobs}
-        self.flush()
         while True:
             refusal = ""
             try:
-                if all(map(self._try_send, by_name.values())):
+                if all(self._try_send(blob, overlaps) for blob in by_name.values()):
                     break
             except NoRoom as error:
                 refusal = str(error)  # the error itself would keep the blobs in a cycle
@@ -72,7 +80,9 @@ class Uploads:
                     del self._users[name]
 
     def flush(self) -> None:
-        """Frees the space of the blobs that are gone."""
+        """Frees the space of the blobs that are gone, and of unused ones if an upload waits."""
+        if self._store.uploader.is_refused and self._can_drop:
+            self._dead += self._holds.keys() - self._users.keys()
         while self._dead:
             self._whole.discard(name := self._dead.popleft())
             with contextlib.suppress(KeyError):
@@ -81,7 +91,7 @@ class Uploads:
         if dropped and self._can_drop:
             self._store.drop(dropped)
 
-    def _try_send(self, blob: Blob) -> bool:
+    def _try_send(self, blob: Blob, overlaps: bool) -> bool:
         if blob not in self._references:
             self._references[blob] = reference_to(blob)
             weakref.finalize(blob, self._dead.append, blob.name).atexit = False
@@ -89,7 +99,9 @@ class Uploads:
             return True
         parcel, hold = self._references[blob].unsent, self._holds.setdefault(
             blob.name, next(self._numbers) if self._can_drop else 0)
-        if parcel and not self._store.try_send(parcel, hold=hold):
+        if parcel and overlaps:
+            self._store.uploader.add(parcel, hold=hold)
+        elif parcel and not self._store.try_send(parcel, hold):
             return False
         self._whole.add(blob.name)
         return True
