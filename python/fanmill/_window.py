@@ -49,7 +49,11 @@ class Window:
                 return self.size + share
             return self.size + share * min(1, (self.shortest + queue) / round_trip - 1)
 
-        near, far = scaled(_NEAR_QUEUE_S), scaled(self.shortest / _ROUND_TRIPS_PER_QUEUE)
+        # TCP may send at the rate that it has seen so far. It finds a higher one only if a piece
+        # waits behind the one that is crossing.
+        crossing = min(round_trip * PIECE_BYTES / max(self.flying, 1), self.shortest)
+        near = scaled(_NEAR_QUEUE_S)
+        far = scaled(max(self.shortest / _ROUND_TRIPS_PER_QUEUE, 2 * crossing))
         # A window that is mostly unused proves nothing about a larger one.
         proven = min(max(4 * self.flying, self.size), FAR_BYTES_MAX)
         self.size = int(min(max(min(near, NEAR_BYTES_MAX), far, PIECE_BYTES), proven))

@@ -145,6 +145,9 @@ class Windows(unittest.TestCase):
             self.assertGreater(used, 0.98)
             self.assertLess(queue, 0.1)
 
+    def test_fills_a_link_that_is_long_and_slow(self):
+        self.assertGreater(self.transfer(0.4, 0.3)[0], 0.98)
+
     def test_has_one_piece_on_a_slow_link(self):
         self.assertAlmostEqual(self.transfer(0.001, 2)[1], 2)
 

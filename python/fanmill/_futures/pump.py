@@ -34,6 +34,7 @@ from .schedule import Calls
 from .steering import Steering
 
 _COUNT_PLACES_S = 1.0
+_COUNT_PLACES_ROUND_TRIPS = 40  # on a long link
 _COUNT_DELAY_S = 4.0  # the flows stand still during a count
 _NUDGE_S = 0.05
 _TOOLS_EXIT_S = 12.0  # R207
@@ -165,7 +166,8 @@ class Pump(threading.Thread):
     def _serve(self, connection: Connection, writer: Writer, watch: Watch, source: Packs,
                cursor: Cursor) -> None:
         backlog, decoder = self.backlog, ResultDecoder(lambda value: value, writer.store)
-        count_at = math.inf if self.home.is_private else time.monotonic() + _COUNT_PLACES_S
+        count_every = max(_COUNT_PLACES_S, _COUNT_PLACES_ROUND_TRIPS * connection.round_trip)
+        count_at = math.inf if self.home.is_private else time.monotonic() + count_every
         nudge_at = 0.0
         while not self._kill_error:
             page = None if writer.store.downloader.is_full() else cursor.next_page(watch)
@@ -205,7 +207,7 @@ class Pump(threading.Thread):
             if now > count_at and (now > count_at + _COUNT_DELAY_S or not (
                     writer.store.links() or any(link.is_busy() for link in links))):
                 self._count_places(connection)
-                count_at = time.monotonic() + _COUNT_PLACES_S
+                count_at = time.monotonic() + count_every
             elif not decoder.has_arrived() and await_message(*links, *self._live.links(),
                                                              descriptor=backlog.wake_fd):
                 backlog.on_awake()
