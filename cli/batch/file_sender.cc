@@ -11,6 +11,7 @@
 #include "cli/base/software.h"
 #include "cli/output/follow.h"
 #include "lib/core/size_text.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
 #include "lib/transfer/file_fault.h"
@@ -18,11 +19,9 @@
 namespace fanmill::cli {
 namespace {
 
-constexpr uint64_t kFirstGroupBytes = 1 << 20;
-constexpr uint64_t kGroupBytesMax = 16 << 20;
-constexpr uint64_t kGroupsInStore = 8;  // At least so many fit into the store's space for inputs.
-constexpr size_t kGroupTasksMax = 512;
-constexpr Duration kGroupWait = Millis(20);
+constexpr Duration kGroupWait = UploadGroup::kWaitMin;
+constexpr size_t kShipmentsPerTask = 2;
+constexpr uint64_t kUnnamedTaskBytesMax = 1 << 20;
 constexpr size_t kUnlistedTasksMax = 16'384;
 constexpr Duration kUnlistedWait = Millis(100);
 constexpr Duration kPrintFullAfter = Seconds(1);
@@ -92,8 +91,7 @@ FileSender::FileSender(client::BatchWriter& writer, const pb::Spec& spec)
     : writer_(writer),
       spec_(spec),
       store_(writer.cluster(), writer.batch(), std::bind_front(&FileSender::OnNews, this),
-             std::bind_front(SayOutage, writer.batch(), "the sink")),
-      group_bytes_(kFirstGroupBytes) {}
+             std::bind_front(SayOutage, writer.batch(), "the sink")) {}
 
 absl::Status FileSender::SendSoftware(Parcel software) {
   if (spec_.files().remote().has_tools()) {
@@ -137,7 +135,7 @@ absl::Status FileSender::AddAll(TaskSource& source, const std::function<bool()>&
   }
   for (TaskSource::Task next; !interrupted();) {
     const absl::StatusOr<Got> got =
-        source.Next(std::clamp(send_at_ - Now(), Duration{0}, kGroupWait), next);
+        source.Next(std::clamp(group_.due() - Now(), Duration{0}, kGroupWait), next);
     if (!got.ok()) return got.status();
     if (*got == Got::kEnd && interrupted()) break;
     if (*got == Got::kEnd) return Flush();
@@ -172,12 +170,12 @@ absl::Status FileSender::Add(Task task) {
 absl::Status FileSender::AddAgain(Task task, const std::string& attachment, bool resends) {
   Waiting waiting{std::move(task), ParseAttachment(attachment).value_or(pb::Attachment())};
   const pb::Attachment& had = waiting.attachment;
-  absl::Status named = Name(had.block(), waiting.rest);
-  if (named.ok()) named = Name(had.value(), waiting.rest);
-  if (named.ok())
-    named = had.error().empty() && !resends ? NameList(had.files(), waiting.files)
-                                            : HashOwnFiles(waiting);
-  return named.ok() ? Enqueue(std::move(waiting)) : named;
+  waiting.reads_again = resends || !had.error().empty();
+  unnamed_bytes_ += waiting.task.payload.size() + had.files().size();
+  unnamed_.push_back(std::move(waiting));
+  const bool is_due =
+      unnamed_.size() >= UploadGroup::kTasksMax || unnamed_bytes_ >= kUnnamedTaskBytesMax;
+  return is_due ? EnqueueUnnamed() : absl::OkStatus();
 }
 
 absl::Status FileSender::AddHashed(Task task, const absl::StatusOr<pb::Content>& list,
@@ -210,6 +208,24 @@ absl::Status FileSender::EnqueueUnlisted() {
   return status;
 }
 
+absl::Status FileSender::EnqueueUnnamed() {
+  std::vector<Waiting> tasks = std::exchange(unnamed_, {});
+  unnamed_bytes_ = 0;
+  std::vector<Stored> contents;
+  std::vector<Stored> lists;
+  for (Waiting& each : tasks) {
+    contents.emplace_back(each.attachment.block(), &each.rest);
+    contents.emplace_back(each.attachment.value(), &each.rest);
+    if (!each.reads_again) lists.emplace_back(each.attachment.files(), &each.files);
+  }
+  RETURN_IF_ERROR(Name(std::move(contents), lists));
+  for (Waiting& each : tasks) {
+    if (each.reads_again) RETURN_IF_ERROR(HashOwnFiles(each));
+    RETURN_IF_ERROR(Enqueue(std::move(each)));
+  }
+  return absl::OkStatus();
+}
+
 // A task whose files are unreadable carries the reason instead.
 absl::Status FileSender::HashOwnFiles(Waiting& waiting) {
   if (spec_.files().sent().empty()) return absl::OkStatus();
@@ -234,38 +250,44 @@ absl::Status FileSender::HashOwnFiles(Waiting& waiting) {
 }
 
 absl::Status FileSender::Enqueue(Waiting waiting) {
-  const uint64_t bytes = waiting.files.bytes() + waiting.rest.bytes() + waiting.task.payload.size();
-  // The tasks before a large one need not wait for it.
-  if (bytes > group_bytes_) {
-    if (absl::Status sent = SendWaiting(); !sent.ok()) return sent;
-  }
-  if (waiting_.empty()) send_at_ = Now() + kGroupWait;
-  waiting_bytes_ += bytes;
+  const uint64_t in_memory =
+      waiting.rest.bytes() + waiting.task.payload.size() + waiting.attachment.files().size();
+  if (group_.IsLarge(waiting.files.bytes() + in_memory)) RETURN_IF_ERROR(SendWaiting());
+  group_.Add(Now(), waiting.files.bytes(), in_memory);
   waiting_.push_back(std::move(waiting));
-  const bool is_due =
-      waiting_bytes_ >= group_bytes_ || waiting_.size() >= kGroupTasksMax || Now() >= send_at_;
-  return is_due ? SendWaiting() : absl::OkStatus();
+  return Now() >= group_.due() ? SendWaiting() : absl::OkStatus();
 }
 
 absl::Status FileSender::Flush() {
-  const absl::Status listed = EnqueueUnlisted();
-  return listed.ok() ? SendWaiting() : listed;
+  RETURN_IF_ERROR(EnqueueUnlisted());
+  RETURN_IF_ERROR(EnqueueUnnamed());
+  return SendWaiting();
 }
 
+// The first tasks of a group start while the files of the others travel.
 absl::Status FileSender::SendWaiting() {
-  const absl::Status together = Send(waiting_);
+  std::vector<Waiting> tasks = std::exchange(waiting_, {});
+  group_.Clear();
+  size_t next = 0;
+  absl::Status appended;
+  const absl::Status together = Send(tasks, [&](size_t shipments) {
+    while (appended.ok() && next < shipments / kShipmentsPerTask) appended = Append(tasks[next++]);
+    if (appended.ok()) appended = writer_.Flush();
+    return appended;
+  });
+  RETURN_IF_ERROR(appended);
   const bool has_changed = FaultOf(together) == FileFault::kChanged;
-  const bool goes_alone = has_changed || absl::IsResourceExhausted(together);
-  absl::Status sent = goes_alone ? absl::OkStatus() : together;
-  for (Waiting& waiting : std::exchange(waiting_, {})) {
-    if (sent.ok() && goes_alone) sent = SendAlone(waiting, has_changed);
-    if (!sent.ok()) return sent;
-    sent = writer_.Add(waiting.task.payload, waiting.task.cost,
-                       waiting.attachment.SerializeAsString());
+  if (!has_changed && !absl::IsResourceExhausted(together)) RETURN_IF_ERROR(together);
+  for (; next < tasks.size(); ++next) {
+    if (!together.ok()) RETURN_IF_ERROR(SendAlone(tasks[next], has_changed));
+    RETURN_IF_ERROR(Append(tasks[next]));
   }
-  waiting_bytes_ = 0;
-  send_at_ = kNever;
-  return sent.ok() ? writer_.Flush() : sent;
+  return writer_.Flush();
+}
+
+absl::Status FileSender::Append(const Waiting& waiting) {
+  return writer_.Add(waiting.task.payload, waiting.task.cost,
+                     waiting.attachment.SerializeAsString());
 }
 
 // A task whose own files keep changing, or can never fit, carries the reason instead.
@@ -279,41 +301,59 @@ absl::Status FileSender::SendAlone(Waiting& waiting, bool may_have_changed) {
 }
 
 // REQUIRES: the writer gets these tasks next.
-absl::Status FileSender::Send(std::span<const Waiting> tasks) {
+absl::Status FileSender::Send(std::span<const Waiting> tasks, const OnStored& on_stored) {
   std::vector<Shipment> shipments;
   for (size_t i = 0; i < tasks.size(); ++i) {
     for (const Parcel* parcel : {&tasks[i].files, &tasks[i].rest}) {
       shipments.push_back({pb::Hold::OF_TASK, writer_.added() + i, parcel, spec_.hold()});
     }
   }
-  return Upload(shipments);
+  return Upload(shipments, TransferLine::Work::kSending, on_stored);
 }
 
-absl::Status FileSender::Upload(std::span<const Shipment> shipments, TransferLine::Work work) {
+absl::Status FileSender::Upload(std::span<const Shipment> shipments, TransferLine::Work work,
+                                const OnStored& on_stored) {
   uint64_t bytes = 0;
   for (const Shipment& shipment : shipments) bytes += shipment.parcel->bytes();
   line_.emplace(work, bytes);
-  const absl::StatusOr<uint64_t> room = store_.Upload(shipments);
+  const Instant began = Now();
+  const absl::StatusOr<uint64_t> room = store_.Upload(shipments, on_stored);
   line_.reset();
   full_since_.reset();
-  if (room.ok() && *room != UINT64_MAX)
-    group_bytes_ = std::min(kGroupBytesMax, *room / kGroupsInStore);
+  if (room.ok()) group_.OnUploaded(*room, Now() - began);
   return absl::IsNotFound(room.status()) ? FilesAreGone() : room.status();
 }
 
 absl::Status FileSender::NameList(const pb::Content& content, Parcel& parcel) {
-  const absl::StatusOr<pb::FileList> list = store_.downloader().List(content);
-  if (!list.ok()) return absl::IsDataLoss(list.status()) ? FilesAreGone() : list.status();
-  for (const pb::FileEntry& file : list->files()) {
-    if (absl::Status named = Name(file.content(), parcel); !named.ok()) return named;
-  }
-  return Name(content, parcel);
+  if (!IsValid(content, kFileListBytesMax)) return FilesAreGone();
+  const Stored list{content, &parcel};
+  return Name({}, {&list, 1});
 }
 
-absl::Status FileSender::Name(const pb::Content& content, Parcel& parcel) {
-  absl::StatusOr<std::string> names = store_.downloader().Names(content, "");
-  if (!names.ok()) return absl::IsDataLoss(names.status()) ? FilesAreGone() : names.status();
-  parcel.AddNames(*std::move(names));
+// Names the pieces of the contents, of the lists and of their files, with each level of indexes in
+// the same round trips.
+absl::Status FileSender::Name(std::vector<Stored> contents, std::span<const Stored> lists) {
+  const auto fetch = [this](std::span<const Stored> all) -> absl::StatusOr<Downloader::Texts> {
+    std::vector<pb::Content> wanted;
+    for (const auto& [content, parcel] : all) wanted.push_back(content);
+    ASSIGN_OR_RETURN(Downloader::Texts texts, store_.downloader().AllBytes(wanted));
+    if (std::count(texts.begin(), texts.end(), std::nullopt) > 0) return FilesAreGone();
+    return texts;
+  };
+  ASSIGN_OR_RETURN(const Downloader::Texts texts, fetch(lists));
+  for (size_t i = 0; i < lists.size(); ++i) {
+    const absl::StatusOr<pb::FileList> list = ListOfBytes(texts[i]);
+    if (!list.ok()) return FilesAreGone();
+    for (const pb::FileEntry& file : list->files())
+      contents.emplace_back(file.content(), lists[i].second);
+    contents.push_back(lists[i]);
+  }
+  while (!contents.empty()) {
+    std::erase_if(contents, [](const Stored& each) { return IsInline(each.first); });
+    for (auto& [content, parcel] : contents) content = IndexOf(content);
+    ASSIGN_OR_RETURN(Downloader::Texts names, fetch(contents));
+    for (size_t i = 0; i < names.size(); ++i) contents[i].second->AddNames(*std::move(names[i]));
+  }
   return absl::OkStatus();
 }
 

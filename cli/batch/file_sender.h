@@ -17,6 +17,7 @@
 #include "lib/client/batch_writer.h"
 #include "lib/client/status.h"
 #include "lib/client/store.h"
+#include "lib/transfer/upload_group.h"
 
 namespace fanmill::cli {
 
@@ -56,7 +57,9 @@ class FileSender {
   // Likewise for a task whose files are hashed into `files`. An error of the list fails the task.
   absl::Status AddHashed(Task task, const absl::StatusOr<pb::Content>& list, Parcel files);
   absl::Status Flush();
-  uint64_t added() const { return writer_.added() + waiting_.size() + unlisted_.size(); }
+  uint64_t added() const {
+    return writer_.added() + waiting_.size() + unlisted_.size() + unnamed_.size();
+  }
 
  private:
   struct Waiting {
@@ -70,18 +73,24 @@ class FileSender {
     pb::Attachment attachment = {};
     Parcel files = {};
     Parcel rest = {};
+    bool reads_again = false;  // its files, for a retry
   };
+  // Content of an earlier batch, and the parcel for the names of its pieces.
+  using Stored = std::pair<pb::Content, Parcel*>;
 
   absl::Status EnqueueUnlisted();
+  absl::Status EnqueueUnnamed();
   absl::Status HashOwnFiles(Waiting& waiting);
   absl::Status Enqueue(Waiting waiting);
   absl::Status SendWaiting();
   absl::Status SendAlone(Waiting& waiting, bool may_have_changed);
-  absl::Status Send(std::span<const Waiting> tasks);
+  absl::Status Send(std::span<const Waiting> tasks, const OnStored& on_stored = {});
+  absl::Status Append(const Waiting& waiting);
   absl::Status Upload(std::span<const Shipment> shipments,
-                      TransferLine::Work work = TransferLine::Work::kSending);
+                      TransferLine::Work work = TransferLine::Work::kSending,
+                      const OnStored& on_stored = {});
   absl::Status NameList(const pb::Content& list, Parcel& parcel);
-  absl::Status Name(const pb::Content& content, Parcel& parcel);
+  absl::Status Name(std::vector<Stored> contents, std::span<const Stored> lists);
   absl::Status FilesAreGone() const;
   absl::Status OnNews(const TransferNews& news);
 
@@ -92,10 +101,10 @@ class FileSender {
   std::vector<Waiting> unlisted_;  // Their objects are requested together.
   Instant list_at_{};
   std::optional<InputLister> lister_{spec_};
+  std::vector<Waiting> unnamed_;  // Their stored lists are requested together.
+  uint64_t unnamed_bytes_ = 0;
   std::vector<Waiting> waiting_;
-  uint64_t waiting_bytes_ = 0;
-  uint64_t group_bytes_;  // So many are sent together.
-  Instant send_at_ = kNever;
+  UploadGroup group_;
   Instant poll_at_{};
   std::optional<TransferLine> line_;
   std::optional<Instant> full_since_;

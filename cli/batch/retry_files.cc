@@ -18,9 +18,11 @@
 #include "lib/client/input_check.h"
 #include "lib/client/store.h"
 #include "lib/command/template.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/block.h"
 #include "lib/files/paths.h"
 #include "lib/os/file.h"
+#include "lib/transfer/look_ahead.h"
 #include "lib/transfer/part_file.h"
 
 namespace fanmill::cli {
@@ -56,17 +58,22 @@ class RetryFiles {
   absl::Status CompareCommon();
   absl::Status CompareTask(const std::string& payload, uint64_t number,
                            const std::string& attachment);
-  // Names the paths that those three have found changed, deleted or new.
+  // Call it after the last task, because the tasks wait to share the requests for their lists.
+  absl::Status CompareWaiting();
+  // Names the paths that those have found changed, deleted or new.
   // Returns an error instead if a later retry of an earlier stage may have made the change.
   absl::Status ReportChanges(uint32_t earlier_retry) const;
 
  private:
   absl::Status Compare(const pb::Content& stored, const std::vector<std::string>& paths);
+  void CompareList(const pb::FileList& list, const std::vector<std::string>& paths);
   bool Differs(const pb::FileEntry& stored, const std::string& path) const;
 
   pb::Spec& spec_;
   const Recipe recipe_ = RecipeOf(spec_);
   client::Store store_;
+  LookAhead lists_{store_.downloader(), LookAhead::NoFiles};
+  std::vector<std::vector<std::string>> waiting_;  // the paths of each of those lists
   std::set<std::string> seen_;
   std::vector<std::string> changed_;
   std::vector<std::string> added_;
@@ -154,10 +161,27 @@ absl::Status RetryFiles::ReportChanges(uint32_t earlier_retry) const {
 
 absl::Status RetryFiles::Compare(const pb::Content& stored, const std::vector<std::string>& paths) {
   if (access(spec_.cwd().c_str(), X_OK) != 0) return absl::OkStatus();  // on another machine
-  const absl::StatusOr<pb::FileList> list = store_.downloader().List(stored);
-  // The FileSender reports deleted files.
-  if (!list.ok()) return absl::IsDataLoss(list.status()) ? absl::OkStatus() : list.status();
-  for (const pb::FileEntry& file : list->files()) {
+  if (!IsValid(stored, kFileListBytesMax)) return absl::OkStatus();
+  pb::Attachment attachment;
+  *attachment.mutable_files() = stored;
+  lists_.Add(std::move(attachment));
+  waiting_.push_back(paths);
+  return waiting_.size() < kResultsAheadMax ? absl::OkStatus() : CompareWaiting();
+}
+
+// The FileSender reports deleted files.
+absl::Status RetryFiles::CompareWaiting() {
+  for (const std::vector<std::string>& paths : std::exchange(waiting_, {})) {
+    const absl::StatusOr<pb::FileList> list = lists_.List();
+    lists_.Pop();
+    if (!list.ok() && !absl::IsDataLoss(list.status())) return list.status();
+    if (list.ok()) CompareList(*list, paths);
+  }
+  return absl::OkStatus();
+}
+
+void RetryFiles::CompareList(const pb::FileList& list, const std::vector<std::string>& paths) {
+  for (const pb::FileEntry& file : list.files()) {
     if (!seen_.insert(file.path()).second || file.is_folder()) continue;
     const bool is_script = file.path().starts_with(kScriptPrefix);
     if (!is_script && !spec_.files().scratch()) continue;  // A library chooses any names.
@@ -169,7 +193,6 @@ absl::Status RetryFiles::Compare(const pb::Content& stored, const std::vector<st
   for (const pb::FileEntry& file : now.files()) {
     if (seen_.insert(file.path()).second) added_.push_back(file.path());
   }
-  return absl::OkStatus();
 }
 
 bool RetryFiles::Differs(const pb::FileEntry& stored, const std::string& path) const {
@@ -268,7 +291,9 @@ absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
       return files.CompareTask(payload, earlier.numbers.NumberOf(task), values.AttachmentOf(task));
     });
   }
-  return compared.ok() ? files.ReportChanges(stages.newest_retry) : compared;
+  RETURN_IF_ERROR(compared);
+  RETURN_IF_ERROR(files.CompareWaiting());
+  return files.ReportChanges(stages.newest_retry);
 }
 
 }  // namespace fanmill::cli

@@ -219,10 +219,9 @@ class LocalCarrier final : public Carrier {
     return writer.Flush();
   }
 
-  absl::Status Fetch(client::Cluster&, uint32_t batch, const client::Result& result,
-                     Flight& flight) override {
+  absl::Status Fetch(const client::Result& result, WriteGroup&, Flight& flight) override {
     const std::lock_guard lock(site_.mutex);
-    site_.batches[batch].flights.erase(result.task);
+    site_.batches[number_].flights.erase(result.task);
     flight.outcome = LocalOutcomeOf(flight.outcome, flight.local_fault);
     return absl::OkStatus();
   }

@@ -14,6 +14,7 @@
 #include "cli/output/returned_files.h"
 #include "lib/os/process.h"
 #include "lib/transfer/partial_file.h"
+#include "lib/transfer/write_group.h"
 
 namespace fanmill::cli {
 
@@ -65,19 +66,24 @@ absl::Status RunFiles::Deliver(const Errand& errand, const Returned& returned) {
   target_->WriteFolders(returned.list, number).IgnoreError();  // The second call reports it.
   absl::Status all = Publish(errand, returned);
   if (absl::IsCancelled(all)) return all;
+  WriteGroup group(*target_);
   for (int i = 0; i < returned.list.files_size(); ++i) {
     const pb::FileEntry& file = returned.list.files(i);
     if (file.has_object()) continue;
-    const absl::Status written = target_->Write(file, number, watch, [&](int to) {
+    const auto fill = [&](int to) {
       const FileDescriptor from(open(returned.PathOf(i).c_str(), O_RDONLY | O_CLOEXEC));
       if (from.get() < 0) return root_.Error(errno);
       return CopyBytes(from.get(), to, watch) ? absl::OkStatus()
                                               : target_->CannotWrite(file.path(), errno);
-    });
-    if (written.ok()) Log(number, file.path());
+    };
+    const auto on_end = [&, path = file.path()](const absl::Status& written) {
+      if (written.ok()) Log(number, path);
+      all.Update(written);
+    };
+    all.Update(group.Write(file, number, watch, fill, {.on_end = on_end}));
     if (absl::Status goes_on = watch({}); !goes_on.ok()) return goes_on;
-    all.Update(written);
   }
+  group.Settle();
   all.Update(target_->WriteFolders(returned.list, number));
   for (const pb::FileEntry& folder : returned.list.folders()) {
     if (folder.mode() != 0 && (folder.mode() & S_IWUSR) == 0) Log(number, folder.path() + "/");

@@ -3,13 +3,13 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 #include "lib/client/family.h"
-#include "lib/client/store.h"
+#include "lib/client/returned_lists.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
 #include "lib/transfer/listing.h"
 #include "lib/transfer/parcel.h"
@@ -98,24 +98,16 @@ absl::Status FamilyFiles::ReadNew(const pb::BatchProgress& batch) {
     sources_.emplace(batch.batch(), std::move(source));
   }
   Source& source = sources_.at(batch.batch());
-  client::Store store(cluster_, batch.batch());
-  absl::Status read = store.Connect();
-  while (read.ok() || absl::IsDataLoss(read)) {
-    const absl::StatusOr<std::optional<client::Result>> next = source.results.Next(Duration{0});
-    if (!next.ok()) return next.status();
-    const std::optional<client::Result>& result = *next;
-    if (!result.has_value()) break;
-    const auto attachment = ParseAttachment(result->attachment).value_or(pb::Attachment());
-    const absl::StatusOr<pb::FileList> list = store.downloader().List(attachment.files());
-    if (!list.ok()) {
-      read = list.status();
-      continue;
-    }
+  absl::Status read;
+  const auto take = [&](const client::ResultHead& result,
+                        const absl::StatusOr<pb::FileList>& list) {
+    if (!list.ok()) return read.Update(list.status());
     for (const pb::FileEntry& file : list->files()) {
       returned_.insert(
-          {file.path(), {batch.batch(), source.numbers.NumberOf(result->task), file.content()}});
+          {file.path(), {batch.batch(), source.numbers.NumberOf(result.task), file.content()}});
     }
-  }
+  };
+  RETURN_IF_ERROR(client::ReadReturnedLists(cluster_, batch.batch(), source.results, take));
   if (source.results.has_gaps()) read.Update(absl::DataLossError("results were deleted"));  // R189
   return read;
 }

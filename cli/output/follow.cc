@@ -26,6 +26,7 @@
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/range_algebra.h"
+#include "lib/core/status_macros.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -90,7 +91,9 @@ class Follower {
                   .only_failed = watch.only_failed,
                   .from = watch.from,
                   .only_tasks = watch.only_tasks}),
-        pause_(cluster, batch, output, watch) {}
+        pause_(cluster, batch, output, watch) {
+    if (watch.files != nullptr) watch.files->Begin(cluster, batch);
+  }
 
   // One piece of output, one result, or a short wait for one.
   absl::Status Step(Followed& followed) {
@@ -109,7 +112,7 @@ class Follower {
         results_.Next(last ? Duration{0} : std::exchange(wait_, watch_.wait));
     if (!next.ok()) return next.status();
     if (next->has_value())
-      return WantsMore() ? PutAhead(**std::move(next)) : OnResult(**next, followed);
+      return HasTransfer(**next) ? ReadAhead(**std::move(next)) : OnResult(**next, followed);
     if (last && results_.caught_up() && !results_.reader().end().has_value()) {
       followed.over = true;
       return absl::OkStatus();
@@ -125,20 +128,23 @@ class Follower {
   }
 
  private:
-  // The objects of several results are published at a time. R223
-  bool WantsMore() const { return watch_.files != nullptr && watch_.files->WantsMore(); }
+  bool HasTransfer(const client::Result& result) const {
+    return watch_.files != nullptr && !result.attachment.empty();
+  }
 
-  absl::Status PutAhead(client::Result result) {
-    const client::Result& kept = ahead_.emplace_back(std::move(result));
-    return watch_.files->Foresee(cluster_, batch_, output_.NumberOf(kept.task), kept);
+  // Announces this result and the others of its page, so that their transfers overlap.
+  absl::Status ReadAhead(std::optional<client::Result> next) {
+    while (next.has_value()) {
+      const client::Result& kept = ahead_.emplace_back(*std::move(next));
+      if (HasTransfer(kept))
+        RETURN_IF_ERROR(watch_.files->Foresee(output_.NumberOf(kept.task), kept));
+      if (!results_.reader().buffered() || ahead_.size() == kResultsAheadMax) break;
+      ASSIGN_OR_RETURN(next, results_.Next(Duration{0}));
+    }
+    return absl::OkStatus();
   }
 
   absl::Status TakeFromAhead(Followed& followed) {
-    if (results_.reader().buffered() && WantsMore()) {
-      absl::StatusOr<std::optional<client::Result>> next = results_.Next(Duration{0});
-      if (!next.ok()) return next.status();
-      if (next->has_value()) return PutAhead(**std::move(next));
-    }
     client::Result result = std::move(ahead_.front());
     ahead_.pop_front();
     return OnResult(result, followed);
@@ -217,11 +223,7 @@ class Follower {
   }
 
   absl::Status OnResult(client::Result& result, Followed& followed) {
-    if (watch_.files != nullptr && !result.attachment.empty()) {
-      absl::Status taken =
-          watch_.files->Take(cluster_, batch_, output_.NumberOf(result.task), result);
-      if (!taken.ok()) return taken;
-    }
+    if (HasTransfer(result)) RETURN_IF_ERROR(watch_.files->Take(result));
     if (is_still_) ReportWait("", pb::WAIT_NONE);
     has_news_ = true;
     highest_ = std::max(highest_, result.task);

@@ -16,7 +16,9 @@
 #include "cli/base/file_options.h"
 #include "cli/base/remote.h"
 #include "cli/output/follow.h"
+#include "lib/client/connection.h"
 #include "lib/command/shell_quote.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
@@ -27,6 +29,8 @@ namespace fanmill::cli {
 namespace {
 
 constexpr uint64_t kUnreportedBytesMax = 1 << 20;
+constexpr uint64_t kFetchedValueBytesMax = 1 << 20;
+constexpr size_t kFetchedResultsMax = 256;
 constexpr Duration kDeliverAgainAfter = Seconds(1);
 
 bool ShareAPath(const pb::FileList& few, const pb::FileList& many) {
@@ -70,133 +74,176 @@ absl::Status ReturnedFiles::WriteTo(const std::string& return_to, pb::Spec& spec
   return OpenTarget(*folder, spec);
 }
 
-absl::Status ReturnedFiles::Connect(client::Cluster& cluster, uint32_t batch, bool has_files) {
-  if (store_.has_value()) return absl::OkStatus();
+void ReturnedFiles::Begin(client::Cluster& cluster, uint32_t batch) {
+  cluster_ = &cluster;
   batch_ = batch;
-  if (target_ && HasLastingCluster()) family_.emplace(cluster, batch, is_retry_, *target_);
+  ahead_.reset();
+  arrivals_.clear();
+  fetched_ = 0;
+}
+
+absl::Status ReturnedFiles::Connect(bool has_files) {
+  if (store_.has_value()) return absl::OkStatus();
+  if (target_ && HasLastingCluster()) family_.emplace(*cluster_, batch_, is_retry_, *target_);
   if (!target_ && has_files) {
-    const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
+    const absl::StatusOr<client::BatchStatus> status = cluster_->StatusOf(batch_);
     has_driver_ = status.ok() && status->progress.group() != 0 && status->progress.retry_of() == 0;
   }
   const auto on_news = [this](const TransferNews& news) {
     if (line_.has_value()) line_->Add(news);
     return absl::OkStatus();
   };
-  store_.emplace(cluster, batch, on_news, std::bind_front(SayOutage, batch, "the sink"));
+  store_.emplace(*cluster_, batch_, on_news, std::bind_front(SayOutage, batch_, "the sink"));
   if (remotes_) {
     const auto patience =
         HasLastingCluster() ? ObjectStore::Patience::kUsual : ObjectStore::Patience::kKeepsWork;
-    publisher_.emplace(ObjectStore(OwnRclone(), *remotes_, patience), batch,
+    publisher_.emplace(ObjectStore(OwnRclone(), *remotes_, patience), batch_,
                        std::bind_front(&ReturnedFiles::OnConflict, this), Say);
   }
   return store_->Connect();
 }
 
-bool ReturnedFiles::WantsMore() const {
-  size_t objects = 0;
-  for (const auto& [task, ahead] : publications_) objects += std::max(1, ahead.list.files_size());
-  return remotes_.has_value() && objects < kRequestsAtOnceMax;
+absl::Status ReturnedFiles::Foresee(uint64_t number, const client::Result& result) {
+  const std::optional<pb::Attachment> attachment = ParseAttachment(result.attachment);
+  pb::Attachment wanted = attachment.value_or(pb::Attachment());
+  RETURN_IF_ERROR(Connect(wanted.has_files()));
+  if (!target_.has_value()) wanted.clear_files();
+  if (!ahead_.has_value()) ahead_.emplace(store_->downloader(), LookAhead::AllFiles);
+  ahead_->Add(std::move(wanted));
+  arrivals_.push_back({number, attachment});
+  return absl::OkStatus();
 }
 
-absl::Status ReturnedFiles::Foresee(client::Cluster& cluster, uint32_t batch, uint64_t number,
-                                    const client::Result& result) {
-  if (!remotes_ || publications_.contains(result.task)) return absl::OkStatus();
-  const auto attachment = ParseAttachment(result.attachment).value_or(pb::Attachment());
-  if (!attachment.has_files()) return absl::OkStatus();
-  if (absl::Status found = Connect(cluster, batch, true); !found.ok()) return found;
-  absl::StatusOr<pb::FileList> list = store_->downloader().List(attachment.files());
-  if (!list.ok()) return absl::IsDataLoss(list.status()) ? absl::OkStatus() : list.status();
-  // The first result gets a contested path, so that two readers decide alike.
-  for (const auto& [task, earlier] : publications_) {
-    while (ShareAPath(earlier.list, *list) && !earlier.work->EndsWithin(Millis(20))) {
-      if (absl::Status goes_on = store_->watch()({}); !goes_on.ok()) return goes_on;
-    }
+absl::Status ReturnedFiles::Take(client::Result& result) {
+  if (fetched_ == 0 || remotes_.has_value()) RETURN_IF_ERROR(FetchSome());
+  absl::Status concluded = Conclude(arrivals_.front(), result);
+  arrivals_.pop_front();
+  --fetched_;
+  return concluded;
+}
+
+// Fetches the oldest result, and the following ones whose bytes have arrived meanwhile.
+absl::Status ReturnedFiles::FetchSome() {
+  std::optional<WriteGroup> group;
+  if (target_.has_value()) group.emplace(*target_);
+  absl::Status fetched;
+  while (fetched.ok() && (fetched_ == 0 || (HasRoomToFetch() && ahead_->HasArrived()))) {
+    fetched = Fetch(arrivals_[fetched_++], group ? &*group : nullptr);
+    ahead_->Pop();
+    if (group && group->IsDue()) break;
   }
-  Publication& publication = publications_[result.task];
-  publication.list = *std::move(list);
-  publication.work.emplace([this, &publication, number](const TransferWatch& watch) {
-    return publisher_->Publish(publication.list, number, watch);
+  if (group) group->Settle();
+  return fetched;
+}
+
+// The objects of several results are published at a time. R223
+bool ReturnedFiles::HasRoomToFetch() const {
+  if (fetched_ == std::min(arrivals_.size(), kFetchedResultsMax)) return false;
+  size_t objects = 0;
+  uint64_t value_bytes = 0;
+  for (size_t i = 0; i < fetched_; ++i) {
+    objects += arrivals_[i].objects.files_size();
+    value_bytes += arrivals_[i].value.size();
+  }
+  return objects < kRequestsAtOnceMax && value_bytes < kFetchedValueBytesMax;
+}
+
+absl::Status ReturnedFiles::Fetch(Arrival& arrival, WriteGroup* group) {
+  if (!arrival.attachment) return Note(absl::DataLossError("its attachment is invalid"), arrival);
+  absl::StatusOr<std::string> value = ahead_->Value("its result");
+  if (!value.ok()) return Note(value.status(), arrival);
+  arrival.value = *std::move(value);
+  absl::StatusOr<pb::FileList> list = ahead_->List();
+  if (!list.ok()) return Note(list.status(), arrival);
+  arrival.list = *std::move(list);
+  arrival.is_readable = true;
+  if (!arrival.attachment->has_files()) return absl::OkStatus();
+  arrival.is_unwritten = group == nullptr;
+  if (group == nullptr) return absl::OkStatus();
+  RETURN_IF_ERROR(StartPublication(arrival));
+  if (family_) RETURN_IF_ERROR(family_->Protect(arrival.list, arrival.number, store_->watch()));
+  return WriteList(*ahead_, *group, arrival);
+}
+
+absl::Status ReturnedFiles::StartPublication(Arrival& arrival) {
+  if (!publisher_ || StagedIn(arrival.list).empty()) return absl::OkStatus();
+  // The first result gets a contested path, so that two readers decide alike.
+  for (size_t i = 0; &arrivals_[i] != &arrival; ++i) {
+    const Arrival& earlier = arrivals_[i];
+    while (ShareAPath(earlier.objects, arrival.list) &&
+           !earlier.publication->EndsWithin(Millis(20)))
+      RETURN_IF_ERROR(store_->watch()({}));
+  }
+  arrival.objects = arrival.list;
+  arrival.publication = std::make_unique<Background>([this, &arrival](const TransferWatch& watch) {
+    return publisher_->Publish(arrival.objects, arrival.number, watch);
   });
   return absl::OkStatus();
 }
 
-absl::Status ReturnedFiles::Take(client::Cluster& cluster, uint32_t batch, uint64_t number,
-                                 client::Result& result) {
-  if (result.attachment.empty()) return absl::OkStatus();
-  const std::optional<pb::Attachment> attachment = ParseAttachment(result.attachment);
-  if (!attachment.has_value())
-    return Note(absl::DataLossError("its attachment is invalid"), number);
-  if (absl::Status found = Connect(cluster, batch, attachment->has_files()); !found.ok())
-    return found;
-  if (absl::Status begun = Foresee(cluster, batch, number, result); !begun.ok()) return begun;
-  if (attachment->has_value()) {
-    absl::StatusOr<std::string> value =
-        store_->downloader().Bytes(attachment->value(), "its result");
-    if (!value.ok()) return Note(value.status(), number);
-    result.value = *std::move(value);
+// The caller settles the group, and then writes the folders again.
+absl::Status ReturnedFiles::WriteList(LookAhead& ahead, WriteGroup& group, Arrival& arrival) {
+  line_.emplace(TransferLine::Work::kReceiving, BytesOf(arrival.list));
+  group.WriteFolders(arrival.list, arrival.number).IgnoreError();  // The second call reports it.
+  const auto on_end = [this, &arrival](const absl::Status& named) {
+    Note(named, arrival).IgnoreError();
+  };
+  const auto write = [&](const pb::FileEntry& file, FillFile fill) {
+    const absl::Status written =
+        group.Write(file, arrival.number, store_->watch(), fill, {.on_end = on_end});
+    if (!absl::IsDataLoss(written)) return Note(written, arrival);
+    if (FindWritten(file, arrival.number)) return absl::OkStatus();
+    const char* const hint = ". If an earlier reader has written the file, look in its folder";
+    return Note(absl::DataLossError(absl::StrCat(written.message(), hint)), arrival);
+  };
+  absl::Status written = FetchFiles(ahead, arrival.list, group.target(), write);
+  line_.reset();
+  return written;
+}
+
+absl::Status ReturnedFiles::Conclude(Arrival& arrival, client::Result& result) {
+  const uint64_t bytes = arrival.value.size() + BytesOf(arrival.list);
+  if (!arrival.value.empty()) result.value = std::move(arrival.value);
+  if (!arrival.is_readable) return absl::OkStatus();
+  if (target_.has_value()) {
+    RETURN_IF_ERROR(Note(target_->WriteFolders(arrival.list, arrival.number), arrival));
+    if (!HasLastingCluster()) RETURN_IF_ERROR(Rescue(arrival));
   }
-  uint64_t bytes = attachment->value().size();
-  if (attachment->has_files()) {
-    is_left_in_store_ = is_left_in_store_ || !target_.has_value();
-    if (!target_.has_value()) return absl::OkStatus();
-    absl::Status published;
-    absl::StatusOr<pb::FileList> list = TakeList(result.task, attachment->files(), published);
-    if (!list.ok()) return Note(list.status(), number);
-    absl::Status written =
-        family_ ? family_->Protect(*list, number, store_->watch()) : absl::OkStatus();
-    if (written.ok()) written = Deliver(*list, number);
-    if (written.ok()) written = Note(published, number);
-    line_.reset();
-    is_left_in_store_ = is_left_in_store_ || is_list_unwritten_;
-    if (!written.ok() || is_list_unwritten_) return written;
-    bytes += BytesOf(*list);
+  if (arrival.publication != nullptr) {
+    RETURN_IF_ERROR(Note(arrival.publication->Await(store_->watch()), arrival));
+  } else if (!StagedIn(arrival.list).empty()) {
+    const char* const why =
+        "cannot publish its objects, because the ventilator has not supplied the URLs of the "
+        "batch; see fanmill doctor";
+    RETURN_IF_ERROR(Note(FileError(FileFault::kStore, why), arrival));
   }
-  if (bytes <= kInlineContentBytesMax) return absl::OkStatus();  // The store has no piece of them.
-  const absl::Status noted = store_->NoteDelivered(result.task, attachment->files());
+  is_left_in_store_ = is_left_in_store_ || arrival.is_unwritten;
+  // The store has no piece of inline bytes.
+  if (arrival.is_unwritten || bytes <= kInlineContentBytesMax) return absl::OkStatus();
+  const absl::Status noted = store_->NoteDelivered(result.task, arrival.attachment->files());
   unreported_bytes_ += bytes;
   if (unreported_bytes_ >= kUnreportedBytesMax) Report();
-  return Note(noted, number);
-}
-
-// Returns the list when its objects have been published.
-absl::StatusOr<pb::FileList> ReturnedFiles::TakeList(uint64_t task, const pb::Content& list,
-                                                     absl::Status& published) {
-  if (const auto ahead = publications_.extract(task)) {
-    published = ahead.mapped().work->Await(store_->watch());
-    return ahead.mapped().list;
-  }
-  absl::StatusOr<pb::FileList> files = store_->downloader().List(list);
-  if (files.ok() && !StagedIn(*files).empty())
-    published = FileError(
-        FileFault::kStore,
-        "cannot publish its objects, because the ventilator has not supplied the URLs of the "
-        "batch; see fanmill doctor");
-  return files;
-}
-
-void ReturnedFiles::OnConflict(const std::string& text) {
-  has_conflict_ = true;
-  Say(text);
+  return Note(noted, arrival);
 }
 
 // A run waits until one of its two folders takes the files, because they would be lost otherwise.
-absl::Status ReturnedFiles::Deliver(const pb::FileList& list, uint64_t number) {
-  for (;; WaitFor(kDeliverAgainAfter)) {
-    absl::Status written = WriteList(*target_, list, number);
-    if (HasLastingCluster()) return written;
-    if (written.ok() && is_list_unwritten_) written = SetAside(list, number);
-    if (written.ok() && is_list_unwritten_) written = store_->watch()({});
-    if (!written.ok() || !is_list_unwritten_) {
-      is_quiet_ = false;
-      return written;
+absl::Status ReturnedFiles::Rescue(Arrival& arrival) {
+  while (arrival.is_unwritten) {
+    RETURN_IF_ERROR(SetAside(arrival));
+    if (!arrival.is_unwritten) break;
+    RETURN_IF_ERROR(store_->watch()({}));
+    if (!std::exchange(is_quiet_, true)) {
+      Say(absl::StrCat("waiting until ", PathText(folder_), " or ", PathText(spare_folder_),
+                       " can take the files; free some space. Ctrl-C discards them"));
     }
-    if (std::exchange(is_quiet_, true)) continue;
-    Say(absl::StrCat("waiting until ", PathText(folder_), " or ", PathText(spare_folder_),
-                     " can take the files; free some space. Ctrl-C discards them"));
+    WaitFor(kDeliverAgainAfter);
+    RETURN_IF_ERROR(WriteAgain(*target_, arrival));
   }
+  is_quiet_ = false;
+  return absl::OkStatus();
 }
 
-absl::Status ReturnedFiles::SetAside(const pb::FileList& list, uint64_t number) {
+absl::Status ReturnedFiles::SetAside(Arrival& arrival) {
   if (!has_set_aside()) {
     const char* const variable = std::getenv("TMPDIR");
     const std::string parent =
@@ -204,25 +251,19 @@ absl::Status ReturnedFiles::SetAside(const pb::FileList& list, uint64_t number) 
     spare_folder_ = absl::StrCat(parent, "/fanmill-undelivered-", absl::Hex(RandomId()));
     Say("no more tasks start; the running ones may finish");
   }
-  TargetFolder spare(absl::StrCat(spare_folder_, "/", number), true, Say);
+  TargetFolder spare(absl::StrCat(spare_folder_, "/", arrival.number), true, Say);
   const bool exists = mkdir(spare_folder_.c_str(), 0700) == 0 || errno == EEXIST;
-  return exists && spare.Open(pb::Spec()).ok() ? WriteList(spare, list, number) : absl::OkStatus();
+  return exists && spare.Open(pb::Spec()).ok() ? WriteAgain(spare, arrival) : absl::OkStatus();
 }
 
-absl::Status ReturnedFiles::WriteList(TargetFolder& target, const pb::FileList& list,
-                                      uint64_t number) {
-  is_list_unwritten_ = false;
-  line_.emplace(TransferLine::Work::kReceiving, BytesOf(list));
-  target.WriteFolders(list, number).IgnoreError();  // The second call reports it.
-  const auto write = [&](const pb::FileEntry& file, FillFile fill) {
-    const absl::Status written = target.Write(file, number, store_->watch(), fill);
-    if (!absl::IsDataLoss(written)) return Note(written, number);
-    if (FindWritten(file, number)) return absl::OkStatus();
-    const char* const hint = ". If an earlier reader has written the file, look in its folder";
-    return Note(absl::DataLossError(absl::StrCat(written.message(), hint)), number);
-  };
-  const absl::Status written = FetchFiles(store_->downloader(), list, target, write);
-  return written.ok() ? Note(target.WriteFolders(list, number), number) : written;
+absl::Status ReturnedFiles::WriteAgain(TargetFolder& target, Arrival& arrival) {
+  arrival.is_unwritten = false;
+  LookAhead ahead(store_->downloader(), LookAhead::AllFiles);
+  ahead.Add(*arrival.attachment);
+  WriteGroup group(target);
+  RETURN_IF_ERROR(WriteList(ahead, group, arrival));
+  group.Settle();
+  return Note(target.WriteFolders(arrival.list, arrival.number), arrival);
 }
 
 // Returns true if an earlier reader has written the file to the target. R187
@@ -239,17 +280,27 @@ bool ReturnedFiles::FindWritten(const pb::FileEntry& file, uint64_t number) {
   return false;
 }
 
-absl::Status ReturnedFiles::Note(const absl::Status& status, uint64_t number) {
+void ReturnedFiles::OnConflict(const std::string& text) {
+  has_conflict_ = true;
+  Say(text);
+}
+
+absl::Status ReturnedFiles::Note(const absl::Status& status, Arrival& arrival) {
   const std::optional<FileFault> fault = FaultOf(status);
   if (!fault) return status;
   has_failed_ = true;
-  is_list_unwritten_ = is_list_unwritten_ || fault != FileFault::kContent;
-  if (!is_quiet_) Say(absl::StrCat("task ", number, ": ", status.message()));
+  arrival.is_unwritten = arrival.is_unwritten || fault != FileFault::kContent;
+  if (!is_quiet_) Say(absl::StrCat("task ", arrival.number, ": ", status.message()));
   return absl::OkStatus();
 }
 
 bool ReturnedFiles::Report() {
-  if (!store_.has_value()) return true;
+  if (!store_.has_value()) {
+    // The handshake need not wait for the first result, once the sink is known.
+    if (target_ && cluster_->connection().SinkHasFlows())
+      client::OpenStore(*cluster_).IgnoreError();
+    return true;
+  }
   unreported_bytes_ = 0;
   if (const absl::Status synced = target_ ? target_->Sync() : absl::OkStatus(); !synced.ok()) {
     has_failed_ = is_left_in_store_ = true;
@@ -270,6 +321,7 @@ void ReturnedFiles::End(bool is_whole) {
     store_->ReportDelivered().IgnoreError();  // Without it, the sink only keeps them longer.
     if (publisher_) publisher_->Finish();
   }
+  store_->AwaitReports().IgnoreError();
 }
 
 int ReturnedFiles::ExitCode(int code) const {

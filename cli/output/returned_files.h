@@ -6,7 +6,7 @@
 
 #include <atomic>
 #include <cstdint>
-#include <map>
+#include <deque>
 #include <optional>
 #include <string>
 
@@ -17,8 +17,9 @@
 #include "lib/client/result_reader.h"
 #include "lib/client/store.h"
 #include "lib/remote/publisher.h"
+#include "lib/transfer/look_ahead.h"
 #include "lib/transfer/parallel.h"
-#include "lib/transfer/target_folder.h"
+#include "lib/transfer/write_group.h"
 
 namespace fanmill::cli {
 
@@ -32,14 +33,12 @@ class ReturnedFiles {
   // It records the folder in the spec, for retries and later stages.
   absl::Status WriteTo(const std::string& return_to, pb::Spec& spec);
 
-  // Returns true if Foresee should get a further result.
-  bool WantsMore() const;
-  // Starts to publish the objects of a result that Take will get.
-  absl::Status Foresee(client::Cluster& cluster, uint32_t batch, uint64_t number,
-                       const client::Result& result);
-  // Writes the files of a result, and gives it its value. The cluster is the same in each call.
-  absl::Status Take(client::Cluster& cluster, uint32_t batch, uint64_t number,
-                    client::Result& result);
+  // Call it whenever the reading starts. The arguments are the same in each call.
+  void Begin(client::Cluster& cluster, uint32_t batch);
+  // Announces a result with an attachment, so that its transfers overlap with those of others.
+  absl::Status Foresee(uint64_t number, const client::Result& result);
+  // Writes the files of the oldest announced result, and gives it its value.
+  absl::Status Take(client::Result& result);
   // Syncs the files so far, and reports them to the sink. Returns true if none is left there. R187
   bool Report();
   bool has_set_aside() const { return !spare_folder_.empty(); }
@@ -49,22 +48,34 @@ class ReturnedFiles {
   int ExitCode(int code) const;
 
  private:
-  struct Publication {
-    pb::FileList list;
-    std::optional<Background> work;
+  // A result between Foresee and Take.
+  struct Arrival {
+    uint64_t number;
+    std::optional<pb::Attachment> attachment;  // nullopt: invalid
+    std::string value = {};
+    pb::FileList list = {};
+    bool is_readable = false;   // It has its value and its list.
+    bool is_unwritten = false;  // A part of it stays in the store.
+    pb::FileList objects = {};
+    std::unique_ptr<Background> publication = nullptr;
   };
 
-  absl::Status Connect(client::Cluster& cluster, uint32_t batch, bool has_files);
-  absl::StatusOr<pb::FileList> TakeList(uint64_t task, const pb::Content& list,
-                                        absl::Status& published);
-  void OnConflict(const std::string& text);
-  absl::Status Deliver(const pb::FileList& list, uint64_t number);
-  absl::Status SetAside(const pb::FileList& list, uint64_t number);
-  absl::Status WriteList(TargetFolder& target, const pb::FileList& list, uint64_t number);
+  absl::Status Connect(bool has_files);
+  absl::Status FetchSome();
+  bool HasRoomToFetch() const;
+  absl::Status Fetch(Arrival& arrival, WriteGroup* group);
+  absl::Status StartPublication(Arrival& arrival);
+  absl::Status WriteList(LookAhead& ahead, WriteGroup& group, Arrival& arrival);
+  absl::Status Conclude(Arrival& arrival, client::Result& result);
+  absl::Status Rescue(Arrival& arrival);
+  absl::Status SetAside(Arrival& arrival);
+  absl::Status WriteAgain(TargetFolder& target, Arrival& arrival);
   bool FindWritten(const pb::FileEntry& file, uint64_t number);
+  void OnConflict(const std::string& text);
   // Prints an error that concerns only one file, and returns any other one.
-  absl::Status Note(const absl::Status& status, uint64_t number);
+  absl::Status Note(const absl::Status& status, Arrival& arrival);
 
+  client::Cluster* cluster_ = nullptr;
   std::string folder_;
   std::string spare_folder_;
   std::optional<TargetFolder> target_;
@@ -72,17 +83,18 @@ class ReturnedFiles {
   bool is_retry_ = false;
   bool has_driver_ = false;  // The driver of a pipeline writes the files.
   std::optional<client::Store> store_;
+  std::optional<LookAhead> ahead_;
   std::optional<TransferLine> line_;
   uint32_t batch_ = 0;
   uint64_t unreported_bytes_ = 0;
-  bool is_list_unwritten_ = false;  // a part of the last one
-  bool is_quiet_ = false;           // The same errors were printed before.
+  bool is_quiet_ = false;  // The same errors were printed before.
   bool is_left_in_store_ = false;
   std::atomic<bool> has_conflict_ = false;
   bool has_failed_ = false;
   std::optional<pb::Remotes> remotes_;
   std::optional<Publisher> publisher_;
-  std::map<uint64_t, Publication> publications_;  // by the task
+  std::deque<Arrival> arrivals_;
+  size_t fetched_ = 0;  // So many of them have left `ahead_`.
 };
 
 // Returns the folder for the returned files of a new batch, or "" if it returns none.

@@ -221,6 +221,9 @@ class Batch {
   // batch of a tool or a command with Job::use_store.
   Reference Put(std::string_view bytes);
   Reference PutFile(const std::string& path);
+  // These do the same for many inputs, which share their round trips to the cluster.
+  std::vector<Reference> PutAll(const std::vector<std::string_view>& texts);
+  std::vector<Reference> PutFiles(const std::vector<std::string>& paths);
   // Returns stored bytes. Throws kDataLost if the sink has deleted them.
   std::string Get(const Reference& reference);
   // Returns when all tasks so far are durable. Call it before the program waits for other things.

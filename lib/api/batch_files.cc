@@ -1,10 +1,15 @@
 #include "lib/api/batch_files.h"
 
+#include <vector>
+
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "lib/api/errors.h"
 #include "lib/client/outage.h"
 #include "lib/core/handlers.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
+#include "lib/os/clock.h"
 
 namespace fanmill::client {
 
@@ -62,54 +67,119 @@ pb::Content ContentOf(const Reference& reference) {
   return content;
 }
 
-absl::Status BatchFiles::Send(const Parcel& parcel, pb::Hold::Kind kind, uint64_t task,
-                              bool is_held) {
+BatchFiles::BatchFiles(Session& session, uint32_t batch, bool is_held, OnWaiting on_waiting)
+    : session_(session),
+      is_held_(is_held),
+      on_waiting_(std::move(on_waiting)),
+      store_(session.cluster(), batch, std::bind_front(&BatchFiles::OnNews, this),
+             [this](bool silent) { on_waiting_(OutageText("the sink", silent)); }) {}
+
+absl::Status BatchFiles::SendCommon(const Parcel& parcel) {
   if (parcel.items().empty()) return absl::OkStatus();
-  if (absl::Status connected = Connect(); !connected.ok()) return connected;
-  const Shipment shipment{kind, task, &parcel, is_held, session_.opened()};
-  return store_->Upload({&shipment, 1}).status();
+  RETURN_IF_ERROR(Connect());
+  const Shipment shipment{pb::Hold::COMMON, 0, &parcel, false, session_.opened()};
+  return store_.Upload({&shipment, 1}).status();
+}
+
+// The store may refuse a large task, or one of a held batch. Such a task goes at once, so that its
+// own call gets the error.
+absl::Status BatchFiles::Add(BatchWriter& writer, Task task) {
+  if (unsent_.empty() && task.parcel.items().empty())
+    return writer.Add(task.payload, task.cost, task.attachment);
+  const uint64_t bytes = task.parcel.bytes() + task.payload.size();
+  if (group_.IsLarge(bytes)) RETURN_IF_ERROR(Flush(writer));
+  group_.Add(Now(), 0, bytes);
+  unsent_.push_back(std::move(task));
+  if (!is_held_ && Now() < group_.due()) return absl::OkStatus();
+  absl::Status sent = Flush(writer);
+  if (!unsent_.empty()) unsent_.pop_back();
+  return sent;
+}
+
+// Single tasks may fit where their group does not.
+absl::Status BatchFiles::Flush(BatchWriter& writer) {
+  if (unsent_.empty()) return absl::OkStatus();
+  const absl::Status together = SendFirst(unsent_.size(), writer);
+  if (!absl::IsResourceExhausted(together) || unsent_.size() <= 1) RETURN_IF_ERROR(together);
+  while (!unsent_.empty()) RETURN_IF_ERROR(SendFirst(1, writer));
+  group_.Clear();
+  return absl::OkStatus();
+}
+
+absl::Status BatchFiles::Poll(BatchWriter& writer) {
+  waits_for_space_ = false;
+  const absl::Cleanup restore = [this] { waits_for_space_ = true; };
+  const absl::Status sent = Flush(writer);
+  return absl::IsDeadlineExceeded(sent) ? absl::OkStatus() : sent;
+}
+
+absl::Status BatchFiles::SendFirst(size_t count, BatchWriter& writer) {
+  session_.RestorePatience();
+  RETURN_IF_ERROR(Connect());
+  const uint64_t first = writer.added();
+  std::vector<Shipment> shipments;
+  shipments.reserve(count);
+  for (size_t i = 0; i < count; ++i)
+    shipments.push_back(
+        {pb::Hold::OF_TASK, first + i, &unsent_[i].parcel, is_held_, session_.opened()});
+  const auto appended = [&] { return static_cast<ptrdiff_t>(writer.added() - first); };
+  // The caller's on_waiting may throw.
+  const absl::Cleanup drop = [&] { unsent_.erase(unsent_.begin(), unsent_.begin() + appended()); };
+  const OnStored append = [&](size_t stored) {
+    while (writer.added() < first + stored) {
+      const Task& task = unsent_[appended()];
+      RETURN_IF_ERROR(writer.Add(task.payload, task.cost, task.attachment));
+    }
+    return absl::OkStatus();
+  };
+  const Instant began = Now();
+  ASSIGN_OR_RETURN(const uint64_t room, store_.Upload(shipments, append));
+  group_.OnUploaded(room, Now() - began);
+  return append(count);
 }
 
 absl::StatusOr<std::string> BatchFiles::Get(const pb::Content& content, std::string_view label) {
-  if (absl::Status connected = Connect(); !connected.ok()) return connected;
-  return store_->downloader().Bytes(content, label);
+  RETURN_IF_ERROR(Connect());
+  return store_.downloader().Bytes(content, label);
 }
 
-std::optional<pb::Content> BatchFiles::OnResult(std::string_view attachment) {
-  if (attachment.empty()) return std::nullopt;
-  const pb::Attachment parsed = ParseAttachment(attachment).value_or(pb::Attachment());
+bool BatchFiles::OnResult(std::string_view attachment) {
+  if (attachment.empty()) return false;
+  pb::Attachment parsed = ParseAttachment(attachment).value_or(pb::Attachment());
   has_returned_files_ = has_returned_files_ || parsed.has_files();
-  has_large_results_ = has_large_results_ || parsed.has_value();
-  return parsed.has_value() ? std::optional(parsed.value()) : std::nullopt;
+  if (!parsed.has_value()) return false;
+  parsed.clear_files();
+  values_.Add(std::move(parsed));
+  has_large_results_ = true;
+  return true;
 }
 
-absl::StatusOr<std::string> BatchFiles::TakeValue(uint64_t task, const pb::Content& value) {
-  absl::StatusOr<std::string> bytes = Get(value, "the result");
-  if (bytes.ok() && !has_returned_files_ && store_->NoteDelivered(task).ok()) {
-    store_->ReportNoted().IgnoreError();  // The next report repeats it.
-  }
+absl::StatusOr<std::string> BatchFiles::TakeValue(uint64_t task) {
+  RETURN_IF_ERROR(Connect());
+  absl::StatusOr<std::string> bytes = values_.Value("the result");
+  if (bytes.ok() && !has_returned_files_ && store_.NoteDelivered(task).ok())
+    store_.ReportNoted().IgnoreError();  // The next report repeats it.
+  if (bytes.ok() || absl::IsDataLoss(bytes.status())) values_.Pop();
   return bytes;
 }
 
 // Without the report, the sink only keeps the results for longer.
 void BatchFiles::OnAllRead() {
-  if (std::exchange(has_large_results_, false) && !has_returned_files_ && store_.has_value()) {
-    store_->ReportDelivered().IgnoreError();
-  }
+  if (std::exchange(has_large_results_, false) && !has_returned_files_)
+    store_.ReportDelivered().IgnoreError();
+}
+
+absl::Status BatchFiles::Connect() {
+  RETURN_IF_ERROR(session_.cluster().Require(kRevisionFiles, "files"));
+  return store_.Connect();
 }
 
 // The buffered tasks keep moving during a transfer, because their end may free the space for it.
-absl::Status BatchFiles::Connect() {
-  if (store_.has_value()) return store_->Connect();
-  Cluster& cluster = session_.cluster();
-  if (absl::Status knows = cluster.Require(kRevisionFiles, "files"); !knows.ok()) return knows;
-  const auto on_news = [this](const TransferNews& news) {
-    for (BatchWriter* writer : session_.writers()) writer->Poll().IgnoreError();
-    if (!news.no_room.empty()) on_waiting_("cannot send files yet: " + std::string(news.no_room));
-    return absl::OkStatus();
-  };
-  const auto on_outage = [this](bool silent) { on_waiting_(OutageText("the sink", silent)); };
-  return store_.emplace(cluster, batch_, on_news, on_outage).Connect();
+absl::Status BatchFiles::OnNews(const TransferNews& news) {
+  for (const auto& [writer, files] : session_.writers()) writer->Poll().IgnoreError();
+  if (news.no_room.empty()) return absl::OkStatus();
+  on_waiting_("cannot send files yet: " + std::string(news.no_room));
+  return waits_for_space_ ? absl::OkStatus() : absl::DeadlineExceededError("the store is full");
 }
 
 }  // namespace fanmill::client

@@ -4,6 +4,7 @@
 #define FANMILL_LIB_API_BATCH_FILES_H_
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -14,6 +15,8 @@
 #include "fanmill/client.h"
 #include "lib/api/session.h"
 #include "lib/client/store.h"
+#include "lib/transfer/look_ahead.h"
+#include "lib/transfer/upload_group.h"
 
 namespace fanmill::client {
 
@@ -30,29 +33,48 @@ class BatchFiles {
  public:
   using OnWaiting = std::function<void(const std::string& reason)>;
 
-  BatchFiles(Session& session, uint32_t batch, OnWaiting on_waiting)
-      : session_(session), batch_(batch), on_waiting_(std::move(on_waiting)) {}
+  struct Task {
+    std::string payload;
+    std::optional<Duration> cost;
+    std::string attachment;
+    Parcel parcel;
+  };
+
+  BatchFiles(Session& session, uint32_t batch, bool is_held, OnWaiting on_waiting);
 
   // Returns when the store has the parcel durably.
-  absl::Status Send(const Parcel& parcel, pb::Hold::Kind kind, uint64_t task = 0,
-                    bool is_held = false);
+  absl::Status SendCommon(const Parcel& parcel);
+  // Passes the task to the writer when the store has its parcel. It may wait for other tasks until
+  // Flush or Poll. After an error, only the earlier tasks still wait.
+  absl::Status Add(BatchWriter& writer, Task task);
+  absl::Status Flush(BatchWriter& writer);
+  // Like Flush, but it does not wait for space in the store.
+  absl::Status Poll(BatchWriter& writer);
+  size_t unsent() const { return unsent_.size(); }
   absl::StatusOr<std::string> Get(const pb::Content& content, std::string_view label);
 
-  // Returns the reference to the value of a result, if the attachment has one.
-  std::optional<pb::Content> OnResult(std::string_view attachment);
-  // Returns that value. The sink may then delete it if it needs space.
-  absl::StatusOr<std::string> TakeValue(uint64_t task, const pb::Content& value);
+  // Returns true if the value of the result is in the store. Its transfer overlaps with others.
+  bool OnResult(std::string_view attachment);
+  // Returns the oldest such value. The sink may then delete it if it needs space. The call may be
+  // repeated after any error but kDataLoss.
+  absl::StatusOr<std::string> TakeValue(uint64_t task);
   bool has_returned_files() const { return has_returned_files_; }
   // Call it after the last result. The sink may then delete the large ones.
   void OnAllRead();
 
  private:
+  absl::Status SendFirst(size_t count, BatchWriter& writer);
   absl::Status Connect();
+  absl::Status OnNews(const TransferNews& news);
 
   Session& session_;
-  const uint32_t batch_;
+  const bool is_held_;
   const OnWaiting on_waiting_;
-  std::optional<Store> store_;
+  Store store_;
+  LookAhead values_{store_.downloader(), LookAhead::NoFiles};
+  std::deque<Task> unsent_;
+  UploadGroup group_;
+  bool waits_for_space_ = true;
   bool has_large_results_ = false;
   bool has_returned_files_ = false;  // These wait for `fanmill results`.
 };

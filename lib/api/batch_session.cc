@@ -39,7 +39,7 @@ BatchSession::BatchSession(std::shared_ptr<Session> session, const pb::Spec& spe
       check_(std::move(check)) {
   writer_->OnFull([this](const std::string& why) { OnFull(why); });
   writer_->OnOutage([this](bool silent) { OnWaiting(OutageText("the ventilator", silent)); });
-  session_->writers().insert(writer_.get());
+  session_->writers().emplace(writer_.get(), &files_);
   session_->OnOpened(id_);
 }
 
@@ -56,10 +56,10 @@ uint64_t BatchSession::Add(std::string_view value, const std::map<std::string, R
     ThrowInvalid(absl::StrCat(
         "batch ", id_, " is not open; Add works only between Cluster::Open and Close or Cancel"));
   }
-  const uint64_t task = writer_->added();
+  const uint64_t task = added();
   if (check_.ChecksTasks(spec_)) OrThrow(check_.CheckTask(spec_, value, task + 1));
   const bool is_large = value.size() > kTaskPayloadBytesMax;
-  if (!is_large && files.empty()) {
+  if (!is_large && files.empty() && files_.unsent() == 0) {
     CheckSent(writer_->Add(value, cost));
     return task;
   }
@@ -69,8 +69,8 @@ uint64_t BatchSession::Add(std::string_view value, const std::map<std::string, R
   pb::Attachment attachment;  // R177
   if (!files.empty()) *attachment.mutable_files() = AddListTo(parcel, files);
   if (is_large) *attachment.mutable_value() = parcel.AddBytes(std::string(value));
-  CheckSent(files_.Send(parcel, pb::Hold::OF_TASK, task, spec_.hold()));
-  CheckSent(writer_->Add(is_large ? "" : value, cost, attachment.SerializeAsString()));
+  CheckSent(files_.Add(*writer_, {std::string(is_large ? "" : value), cost,
+                                  attachment.SerializeAsString(), std::move(parcel)}));
   return task;
 }
 
@@ -78,12 +78,17 @@ void BatchSession::CheckSentPath(const std::string& path) const {
   OrThrow(check_.CheckSent(spec_, ".", path));
 }
 
-Reference BatchSession::Put(absl::FunctionRef<pb::Content(Parcel&)> add) {
+std::vector<Reference> BatchSession::Put(size_t count,
+                                         absl::FunctionRef<pb::Content(Parcel&, size_t)> add) {
   RequireFolder();
   Parcel parcel;
-  const pb::Content content = add(parcel);
+  std::vector<Reference> references;
+  for (size_t i = 0; i < count; ++i) {
+    const pb::Content content = add(parcel, i);
+    references.push_back({content.size(), content.name()});
+  }
   SendCommon(parcel);
-  return {content.size(), content.name()};
+  return references;
 }
 
 std::string BatchSession::Get(const Reference& reference) {
@@ -98,11 +103,15 @@ void BatchSession::RequireFolder() const {
 void BatchSession::Start() { OrThrow(Controller().Start(id_)); }
 
 void BatchSession::Flush() {
-  if (writer_ != nullptr) CheckSent(writer_->AwaitDurable());
+  if (writer_ == nullptr) return;
+  CheckSent(files_.Flush(*writer_));
+  CheckSent(writer_->AwaitDurable());
 }
 
 void BatchSession::Close() {
-  if (writer_ != nullptr) CheckSent(writer_->Seal());
+  if (writer_ == nullptr) return;
+  CheckSent(files_.Flush(*writer_));
+  CheckSent(writer_->Seal());
   DropWriter();
 }
 
@@ -116,7 +125,7 @@ void BatchSession::CheckSent(const absl::Status& sent) {
     throw Error(Error::Kind::kCancelled,
                 absl::StrCat("batch ", id_, " ", CancelText(batch->progress)));
   }
-  if (!batch->ended() || batch->progress.tasks() != writer_->added()) OrThrow(sent);
+  if (!batch->ended() || batch->progress.tasks() != added()) OrThrow(sent);
 }
 
 bool BatchSession::WaitUntil(Instant deadline) {
@@ -170,17 +179,22 @@ bool BatchSession::Cancel() {
 }
 
 bool BatchSession::IsReady() const {
-  if (next_.has_value()) return !next_value_.has_value() && (next_has_input_ || !includes_inputs_);
-  return end_.has_value() || (writer_ != nullptr && results_ == writer_->added());
+  if (next_.has_value()) return !next_lacks_value_ && (next_has_input_ || !includes_inputs_);
+  return end_.has_value() || (writer_ != nullptr && results_ == added());
 }
 
 // Takes one step towards the next result. Returns false if nothing arrived.
 bool BatchSession::Read(Duration timeout) {
-  if (next_.has_value() && next_value_.has_value()) {
-    ReadLargeValue(*next_value_, *next_);
+  if (next_.has_value() && next_lacks_value_) {
+    ReadLargeValue(*next_);
     return true;
   }
   if (next_.has_value()) return next_has_input_ = ReadInput(*next_);
+  if (!ahead_.empty()) {
+    TakeRow(std::move(ahead_.front().first), ahead_.front().second);
+    ahead_.pop_front();
+    return true;
+  }
   if (!follower_.reader().buffered()) SendBufferedTasks();
   follower_.reader().SetUsed(!files_.has_returned_files());
   std::optional<Result> row = OrThrow(follower_.Next(timeout));
@@ -188,23 +202,39 @@ bool BatchSession::Read(Duration timeout) {
     end_ = OrThrow(follower_.CheckEnd());
     return false;
   }
-  next_value_ = files_.OnResult(row->attachment);
-  next_ = joiner_.Take(*std::move(row));
-  next_has_input_ = false;
-  if (next_.has_value()) ++results_;
+  const bool lacks_value = files_.OnResult(row->attachment);
+  TakeRow(*std::move(row), lacks_value);
+  if (lacks_value) ReadAhead();
   return true;
 }
 
-void BatchSession::ReadLargeValue(const pb::Content& content, api::Result& result) {
+// Announces the other values of the page, so that their transfers overlap.
+void BatchSession::ReadAhead() {
+  while (follower_.reader().buffered() && ahead_.size() < kResultsAheadMax) {
+    std::optional<Result> row = OrThrow(follower_.Next(Duration{0}));
+    if (!row.has_value()) return;
+    const bool lacks_value = files_.OnResult(row->attachment);
+    ahead_.emplace_back(*std::move(row), lacks_value);
+  }
+}
+
+void BatchSession::TakeRow(Result row, bool lacks_value) {
+  next_lacks_value_ = lacks_value;
+  next_ = joiner_.Take(std::move(row));
+  next_has_input_ = false;
+  if (next_.has_value()) ++results_;
+}
+
+void BatchSession::ReadLargeValue(api::Result& result) {
   session_->RestorePatience();
-  absl::StatusOr<std::string> value = files_.TakeValue(result.task, content);
+  absl::StatusOr<std::string> value = files_.TakeValue(result.task);
   if (absl::IsDataLoss(value.status())) {
     result.status = api::Result::Status::kLost;
     result.error = absl::StrCat("lost: ", value.status().message());
   } else {
     result.value = OrThrow(std::move(value));
   }
-  next_value_.reset();
+  next_lacks_value_ = false;
 }
 
 bool BatchSession::ReadInput(api::Result& result) {
@@ -233,8 +263,11 @@ bool BatchSession::ReadInput(api::Result& result) {
 // Another batch gets its error again at its own next call. If the ventilator refuses tasks, the
 // batch has ended, and its results come first.
 void BatchSession::SendBufferedTasks() {
-  for (BatchWriter* writer : session_->writers()) {
-    const absl::Status sent = writer->Poll();
+  for (const auto& [writer, files] : session_->writers()) {
+    const absl::Status stored = files->Poll(*writer);
+    absl::Status sent = writer->Poll();
+    // The outstanding results may free the space that the store lacks.
+    if (results_ == writer->added()) sent.Update(stored);
     if (writer == writer_.get() && !absl::IsFailedPrecondition(sent)) OrThrow(sent);
   }
 }

@@ -4,11 +4,14 @@
 #define FANMILL_LIB_API_BATCH_SESSION_H_
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "fanmill/client.h"
@@ -33,11 +36,12 @@ class BatchSession {
   Session& session() { return *session_; }
   uint32_t id() const { return id_; }
 
-  void SendCommon(const Parcel& parcel) { CheckSent(files_.Send(parcel, pb::Hold::COMMON)); }
+  void SendCommon(const Parcel& parcel) { CheckSent(files_.SendCommon(parcel)); }
   uint64_t Add(std::string_view value, const std::map<std::string, Reference>& files = {},
                std::optional<Duration> cost = {});
   void CheckSentPath(const std::string& path) const;
-  Reference Put(absl::FunctionRef<pb::Content(Parcel&)> add);
+  // `add` gets each index below `count`.
+  std::vector<Reference> Put(size_t count, absl::FunctionRef<pb::Content(Parcel&, size_t)> add);
   std::string Get(const Reference& reference);
   void Flush();
   void Close();
@@ -50,11 +54,14 @@ class BatchSession {
   bool Cancel();
 
  private:
+  uint64_t added() const { return writer_->added() + files_.unsent(); }
   void RequireFolder() const;
   void CheckSent(const absl::Status& sent);
   bool IsReady() const;
   bool Read(Duration timeout);
-  void ReadLargeValue(const pb::Content& content, api::Result& result);
+  void ReadAhead();
+  void TakeRow(Result row, bool lacks_value);
+  void ReadLargeValue(api::Result& result);
   bool ReadInput(api::Result& result);
   void SendBufferedTasks();
   void ThrowIfIncomplete(const BatchEnd& end) const;
@@ -69,7 +76,8 @@ class BatchSession {
   const uint32_t id_;
   const pb::Spec spec_;  // empty if another handle has opened the batch
   InputCheck check_;
-  BatchFiles files_{*session_, id_, [this](const std::string& reason) { OnWaiting(reason); }};
+  BatchFiles files_{*session_, id_, spec_.hold(),
+                    [this](const std::string& reason) { OnWaiting(reason); }};
   bool is_new_ = writer_ != nullptr;  // the controller may not know the batch yet
   BatchFollower follower_{session_->cluster(), id_, Observer(), {.is_new = is_new_}};
   ResultJoiner joiner_;
@@ -78,8 +86,9 @@ class BatchSession {
   bool includes_inputs_ = false;
   std::optional<bool> is_packed_;  // an input holds several values
   WaitingReasons reasons_;
+  std::deque<std::pair<Result, bool>> ahead_;  // rows, and whether they lack their values
   std::optional<api::Result> next_;
-  std::optional<pb::Content> next_value_;  // which is still in the store
+  bool next_lacks_value_ = false;  // It is still in the store.
   bool next_has_input_ = false;
   uint64_t results_ = 0;  // read so far
   std::optional<BatchEnd> end_;

@@ -116,15 +116,22 @@ uint64_t Batch::Add(std::string_view value, const std::map<std::string, Referenc
   return state_->Add(value, files, expect);
 }
 
-Reference Batch::Put(std::string_view bytes) {
+Reference Batch::Put(std::string_view bytes) { return PutAll({bytes}).front(); }
+
+Reference Batch::PutFile(const std::string& path) { return PutFiles({path}).front(); }
+
+std::vector<Reference> Batch::PutAll(const std::vector<std::string_view>& texts) {
   const Session::Call call(state_->session());
-  return state_->Put([bytes](Parcel& parcel) { return parcel.AddBytes(std::string(bytes)); });
+  return state_->Put(texts.size(), [&](Parcel& parcel, size_t i) {
+    return parcel.AddBytes(std::string(texts[i]));
+  });
 }
 
-Reference Batch::PutFile(const std::string& path) {
+std::vector<Reference> Batch::PutFiles(const std::vector<std::string>& paths) {
   const Session::Call call(state_->session());
-  state_->CheckSentPath(path);
-  return state_->Put([&path](Parcel& parcel) { return client::AddFileTo(parcel, path); });
+  for (const std::string& path : paths) state_->CheckSentPath(path);
+  return state_->Put(paths.size(),
+                     [&](Parcel& parcel, size_t i) { return client::AddFileTo(parcel, paths[i]); });
 }
 
 std::string Batch::Get(const Reference& reference) {

@@ -7,8 +7,8 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -17,6 +17,8 @@
 #include "lib/client/cluster.h"
 
 namespace fanmill::client {
+
+class BatchFiles;
 
 class Session {
  public:
@@ -40,7 +42,7 @@ class Session {
   // seconds old, so that short batches need no further request.
   bool AllPartsKnowFiles();
   // The writers of all open batches. A wait for results keeps their tasks moving.
-  std::set<BatchWriter*>& writers() { return writers_; }
+  std::map<BatchWriter*, BatchFiles*>& writers() { return writers_; }
   // Returns the newest batches of the caller, which cannot read them during an upload. R188
   const std::vector<uint32_t>& opened() const { return opened_; }
   void OnOpened(uint32_t batch) {
@@ -55,7 +57,7 @@ class Session {
   const Options options_;
   const std::function<void(uint32_t, const std::string&)> on_waiting_;
   const std::unique_ptr<Cluster> cluster_;
-  std::set<BatchWriter*> writers_;
+  std::map<BatchWriter*, BatchFiles*> writers_;
   std::vector<uint32_t> opened_;
   bool all_know_files_ = false;
   Instant ask_for_parts_at_{};

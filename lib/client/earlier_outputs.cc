@@ -12,15 +12,17 @@
 #include "lib/client/await.h"
 #include "lib/client/family.h"
 #include "lib/client/result_reader.h"
-#include "lib/client/store.h"
+#include "lib/client/returned_lists.h"
 #include "lib/client/value_reader.h"
 #include "lib/command/named_words.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
+#include "lib/core/status_macros.h"
 #include "lib/core/task_numbers.h"
 #include "lib/files/paths.h"
 #include "lib/files/remote.h"
 #include "lib/transfer/listing.h"
+#include "lib/transfer/parcel.h"
 
 namespace fanmill::client {
 namespace {
@@ -98,19 +100,10 @@ class OutputsOfBatch {
     all.Add(0, kTasksPerBatchMax);
     ResultReader reader(cluster_, batch_);
     reader.OnlyTasks(all);  // The results stay unread.
-    Store store(cluster_, batch_);
-    if (absl::Status connected = store.Connect(); !connected.ok()) return connected;
     const Duration submitted = Micros(static_cast<int64_t>(spec_.submitted_unix_us()));
-    while (true) {
-      const absl::StatusOr<std::optional<Result>> next = reader.Next(Duration{0});
-      if (!next.ok()) return next.status();
-      if (!next->has_value()) return reader.has_gaps() ? AddUnlisted(unlisted) : absl::OkStatus();
-      const Result& result = **next;
+    const auto take = [&](const ResultHead& result, const absl::StatusOr<pb::FileList>& list) {
       unlisted.Remove(result.task);
-      const absl::StatusOr<pb::FileList> list = store.downloader().List(
-          ParseAttachment(result.attachment).value_or(pb::Attachment()).files());
-      if (!UnlessDeleted(list.status()).ok()) return list.status();
-      if (!list.ok()) continue;
+      if (!list.ok()) return;
       const Duration ended = std::max(submitted, result.start + result.run);
       for (const pb::FileEntry& file : list->files()) {
         if (IsFetched(JoinPath(ReturnFolderOf(spec_), file.path()), file, ended, ends.is_read))
@@ -118,7 +111,9 @@ class OutputsOfBatch {
         Keep(file.path(), "", OutputKind::kReturned);
         outputs_.unfetched = batch_;
       }
-    }
+    };
+    RETURN_IF_ERROR(ReadReturnedLists(cluster_, batch_, reader, take));
+    return reader.has_gaps() ? AddUnlisted(unlisted) : absl::OkStatus();
   }
 
   // The sink has deleted the lists of these tasks with their printed outputs. A file here that

@@ -36,8 +36,9 @@ class Store {
         std::function<void(bool silent)> on_outage = nullptr);
 
   // As fanmill::Upload.
-  absl::StatusOr<uint64_t> Upload(std::span<const Shipment> shipments) {
-    return fanmill::Upload(*link_, batch_, shipments, watch_);
+  absl::StatusOr<uint64_t> Upload(std::span<const Shipment> shipments,
+                                  const OnStored& on_stored = {}) {
+    return fanmill::Upload(*link_, batch_, shipments, watch_, on_stored);
   }
   Downloader downloader() { return {*link_, batch_, watch_}; }
   // Records that the caller has the files and the value of a task. The sink keeps their `list`.

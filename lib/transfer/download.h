@@ -4,6 +4,8 @@
 #define FANMILL_LIB_TRANSFER_DOWNLOAD_H_
 
 #include <cstdint>
+#include <deque>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -29,6 +31,8 @@ class PieceList {
   // `names` is empty for an inline file.
   void Add(const pb::FileEntry& file, std::string_view names);
   Piece operator[](uint64_t piece) const;
+  // Returns the first piece of a file, or size() for the index behind the last file.
+  uint64_t FirstOf(size_t file) const { return file < firsts_.size() ? firsts_[file] : size(); }
   uint64_t size() const { return names_.size() / kPieceNameBytes; }
   std::span<const pb::FileEntry* const> files() const { return files_; }
 
@@ -54,14 +58,57 @@ class Downloader {
   absl::Status Pieces(const PieceList& pieces, uint64_t first, WriteBytes write) const;
   absl::StatusOr<std::string> Bytes(const pb::Content& content, std::string_view label) const;
   absl::StatusOr<pb::FileList> List(const pb::Content& content) const;
+  // Gets all contents in the same round trips. A lost one is nullopt.
+  using Texts = std::vector<std::optional<std::string>>;
+  absl::StatusOr<Texts> AllBytes(std::span<const pb::Content> contents) const;
+  // Likewise for the names of their pieces, which are "" for an inline content.
+  absl::StatusOr<Texts> Indexes(std::span<const pb::Content> contents) const;
   // Returns the names of all pieces that the content needs, side by side.
   absl::StatusOr<std::string> Names(const pb::Content& content, std::string_view label) const;
 
  private:
+  friend class PieceStream;
+
   StoreLink& link_;
   const uint32_t batch_;
   const TransferWatch& watch_;
 };
+
+// Requests the pieces of a list ahead of its reader, as far as the link needs.
+class PieceStream {
+ public:
+  // The list outlives it.
+  PieceStream(const Downloader& store, const PieceList& pieces)
+      : pieces_(pieces), watch_(store.watch_), exchange_(store.link_, store.batch_, store.watch_) {}
+
+  // Writes the pieces from `first` to before `end`. REQUIRES: no earlier call had a higher `end`
+  // than this `first`.
+  absl::Status Read(uint64_t first, uint64_t end, WriteBytes write);
+  // Returns true if Read would not wait for any piece before `end`.
+  bool HasArrived(uint64_t end);
+
+ private:
+  struct Request {
+    uint64_t first;
+    uint64_t end;
+    pb::StoreReply reply = {};
+  };
+
+  void Ask();
+  absl::StatusOr<pb::Piece> Take(uint64_t piece);
+  absl::Status Receive();
+
+  const PieceList& pieces_;
+  const TransferWatch& watch_;
+  StoreLink::Exchange exchange_;
+  std::deque<Request> open_;
+  std::deque<Request> answered_;
+  uint64_t asked_ = 0;  // the pieces before this one
+};
+
+// Checks and parses the bytes of a list, which are nullopt if they are lost.
+absl::StatusOr<pb::FileList> ListOfBytes(const std::optional<std::string>& bytes);
+absl::Status PieceIsLost(std::string_view label);
 
 }  // namespace fanmill
 

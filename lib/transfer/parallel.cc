@@ -51,6 +51,20 @@ absl::Status RunParts(size_t count, const TransferWatch& watch,
   return first_error;
 }
 
+void SyncTogether(size_t count, absl::FunctionRef<void(size_t)> sync) {
+  constexpr size_t kSyncsAtOnceMax = 32;
+  std::atomic<size_t> next{0};
+  const auto work = [&] {
+    for (size_t i = next++; i < count; i = next++) sync(i);
+  };
+  // On a quick disk, the first threads have done the work before the others would start.
+  std::vector<std::future<void>> threads;
+  while (threads.size() + 1 < std::min(count, kSyncsAtOnceMax) && next < count)
+    threads.push_back(std::async(std::launch::async | std::launch::deferred, work));
+  work();
+  for (auto& thread : threads) thread.get();
+}
+
 Background::Background(std::function<absl::Status(const TransferWatch&)> work)
     : result_(std::async(std::launch::async | std::launch::deferred, std::move(work),
                          [this](const TransferNews&) {

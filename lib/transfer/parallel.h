@@ -18,6 +18,10 @@ absl::Status RunParts(size_t count, const TransferWatch& watch,
                       absl::FunctionRef<absl::Status(size_t, const TransferWatch&)> part,
                       size_t threads_max = 0);
 
+// Calls `sync` for each index below `count`, many at a time. A file system serves the syncs that
+// wait together with one commit.
+void SyncTogether(size_t count, absl::FunctionRef<void(size_t)> sync);
+
 // One piece of work that goes on while its owner does something else.
 class Background {
  public:

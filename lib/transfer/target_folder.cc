@@ -8,7 +8,6 @@
 #include <cstdio>
 #include <ctime>
 #include <filesystem>
-#include <memory>
 #include <system_error>
 #include <utility>
 
@@ -19,8 +18,8 @@
 #include "lib/files/remote.h"
 #include "lib/os/process.h"
 #include "lib/transfer/listing.h"
+#include "lib/transfer/parallel.h"
 #include "lib/transfer/parcel.h"
-#include "lib/transfer/partial_file.h"
 #include "lib/transfer/pieces.h"
 
 namespace fanmill {
@@ -139,9 +138,8 @@ absl::Status TargetFolder::WriteFolders(const pb::FileList& list, uint64_t numbe
   return all;
 }
 
-absl::Status TargetFolder::Write(const pb::FileEntry& file, uint64_t number,
-                                 const TransferWatch& watch,
-                                 absl::FunctionRef<absl::Status(int fd)> fill) {
+absl::StatusOr<std::unique_ptr<TargetFolder::Draft>> TargetFolder::WriteDraft(
+    const pb::FileEntry& file, uint64_t number, const TransferWatch& watch, FillFile fill) {
   const std::string& path = file.path();
   absl::StatusOr<Place> place = FollowLinks(file, number);
   if (!place.ok()) return place.status();
@@ -153,12 +151,11 @@ absl::Status TargetFolder::Write(const pb::FileEntry& file, uint64_t number,
   if (!link.empty() &&
       (!PathBehindLink(place->below, link) || !(file.is_link() || MayBeReturnedLink(whole))))
     return CannotWrite(path, ELOOP);
-  const auto is_edited = [&] {
-    return is_origin_ && file.has_sent() && link.empty() && access(whole.c_str(), F_OK) == 0 &&
-           !HasContent(whole, file.sent());
-  };
-  if (file.is_link()) return WriteLink(file, number, *place, is_edited());
-  if (AreEqual(file.content(), file.sent()) && is_edited()) return absl::OkStatus();
+  if (file.is_link()) {
+    RETURN_IF_ERROR(WriteLink(file, number, *place, IsEdited(file, *place)));
+    return nullptr;
+  }
+  if (AreEqual(file.content(), file.sent()) && IsEdited(file, *place)) return nullptr;
 
   const mode_t mode = file.mode() != 0 ? 0600 : file.is_executable() ? 0777 : 0666;
   std::unique_ptr<PartialFile> partial;
@@ -171,11 +168,22 @@ absl::Status TargetFolder::Write(const pb::FileEntry& file, uint64_t number,
   // Some file systems refuse modes and times, and the bytes matter more.
   SetModified(partial->fd(), file.modified_ns());
   if (file.mode() != 0) fchmod(partial->fd(), file.mode());
-  if (is_synced_ && fdatasync(partial->fd()) != 0) return CannotWrite(path, errno);
+  return std::make_unique<Draft>(Draft{file, number, *std::move(place), std::move(partial)});
+}
+
+absl::Status TargetFolder::GiveName(Draft& draft) {
+  const Place& place = draft.place;
   return Publish(
-      path, number, *place, is_edited(),
-      [&] { return Differs(partial->fd(), folder, place->name); },
-      [&](const std::string& name) { return partial->Rename(name); });
+      draft.file.path(), draft.number, place, IsEdited(draft.file, place),
+      [&] { return Differs(draft.partial->fd(), place.folder.get(), place.name); },
+      [&](const std::string& name) { return draft.partial->Rename(name); });
+}
+
+bool TargetFolder::IsEdited(const pb::FileEntry& file, const Place& place) const {
+  if (!is_origin_ || !file.has_sent()) return false;
+  const std::string whole = JoinPath(place.base, place.below);
+  return LinkTargetAt(whole).empty() && access(whole.c_str(), F_OK) == 0 &&
+         !HasContent(whole, file.sent());
 }
 
 absl::Status TargetFolder::WriteLink(const pb::FileEntry& file, uint64_t number, const Place& place,
@@ -242,14 +250,17 @@ void TargetFolder::NoteWritten(const std::string& path, uint64_t number) {
 
 absl::Status TargetFolder::Sync() {
   const std::lock_guard lock(mutex_);
-  absl::Status synced;
-  for (const std::string& folder : std::exchange(unsynced_, {})) {
+  const std::vector<std::string> folders(unsynced_.begin(), unsynced_.end());
+  unsynced_.clear();
+  std::vector<absl::Status> results(folders.size());
+  SyncTogether(folders.size(), [&](size_t i) { results[i] = SyncDirectory(folders[i]); });
+  for (size_t i = 0; i < folders.size(); ++i) {
     // A pipeline may have deleted the folder of a temporary product.
-    const absl::Status one = SyncDirectory(folder);
-    if (!one.ok() && (access(folder.c_str(), F_OK) == 0 || access(real_path_.c_str(), F_OK) != 0))
-      synced.Update(FileError(FileFault::kTarget, one.message()));
+    if (!results[i].ok() &&
+        (access(folders[i].c_str(), F_OK) == 0 || access(real_path_.c_str(), F_OK) != 0))
+      return FileError(FileFault::kTarget, results[i].message());
   }
-  return synced;
+  return absl::OkStatus();
 }
 
 void TargetFolder::Close() {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <set>
 #include <string>
@@ -18,6 +19,7 @@
 #include "lib/files/content.h"
 #include "lib/os/file.h"
 #include "lib/transfer/file_fault.h"
+#include "lib/transfer/partial_file.h"
 #include "lib/transfer/watch.h"
 
 namespace fanmill {
@@ -27,10 +29,28 @@ std::string TwoTasksText(const std::string& path, uint64_t first, uint64_t later
                          const std::string& other);
 std::string EditedText(const std::string& path, uint64_t number, const std::string& other);
 
+// It writes the bytes of a file to a descriptor, and may return TargetFolder::CannotWrite.
+using FillFile = absl::FunctionRef<absl::Status(int fd)>;
+
 class TargetFolder {
  public:
-  // With `is_synced`, a file is on the disk before it gets its name. `on_conflict` gets a sentence
-  // for each conflict.
+  // The place of a path, behind the links that are followed.
+  struct Place {
+    std::string base;  // the real path of the target, or the one to which a link has left it
+    std::string below;
+    FileDescriptor folder = FileDescriptor();  // has the last part
+    std::string name = {};
+  };
+  // A file that has its bytes, but only a temporary name.
+  struct Draft {
+    pb::FileEntry file;
+    uint64_t number;
+    Place place;
+    std::unique_ptr<PartialFile> partial = nullptr;
+  };
+
+  // With `is_synced`, a WriteGroup puts a file on the disk before it gets its name. `on_conflict`
+  // gets a sentence for each conflict.
   TargetFolder(std::string path, bool is_synced,
                std::function<void(const std::string&)> on_conflict)
       : path_(std::move(path)), is_synced_(is_synced), on_conflict_(std::move(on_conflict)) {}
@@ -40,11 +60,12 @@ class TargetFolder {
   absl::Status Open(const pb::Spec& spec);
   // Call it before the list's files, to create the folders, and after them, to set their times.
   absl::Status WriteFolders(const pb::FileList& list, uint64_t number);
-  // `fill` writes the bytes to a descriptor; it may return CannotWrite. `number` is the task's, as
-  // users see it. FileFault::kTarget: this file cannot be written, but others may.
-  // REQUIRES: Open has succeeded, and the path is clean.
-  absl::Status Write(const pb::FileEntry& file, uint64_t number, const TransferWatch& watch,
-                     absl::FunctionRef<absl::Status(int fd)> fill);
+  // Returns null if nothing is left to do, as for a link. `number` is the task's, as users see it.
+  // It calls the watch only while another writer has the temporary name. FileFault::kTarget: this
+  // file cannot be written, but others may. REQUIRES: Open has succeeded, and the path is clean.
+  absl::StatusOr<std::unique_ptr<Draft>> WriteDraft(const pb::FileEntry& file, uint64_t number,
+                                                    const TransferWatch& watch, FillFile fill);
+  absl::Status GiveName(Draft& draft);
   // For `fill`.
   absl::Status Append(const pb::FileEntry& file, int fd, std::string_view bytes) const;
   absl::Status CannotWrite(const std::string& path, int error) const;
@@ -55,6 +76,7 @@ class TargetFolder {
   // Gives read-only folders their modes. They are writable until then, because tasks share them.
   void Close();
   const std::string& path() const { return path_; }
+  bool is_synced() const { return is_synced_; }
 
  private:
   // The start of a pattern, before its first wildcard or placeholder.
@@ -62,14 +84,8 @@ class TargetFolder {
     std::string path;
     bool has_placeholder;
   };
-  // The place of a path, behind the links that are followed.
-  struct Place {
-    std::string base;  // the real path of the target, or the one to which a link has left it
-    std::string below;
-    FileDescriptor folder = FileDescriptor();  // has the last part
-    std::string name = {};
-  };
 
+  bool IsEdited(const pb::FileEntry& file, const Place& place) const;
   absl::Status WriteLink(const pb::FileEntry& file, uint64_t number, const Place& place,
                          bool is_edited);
   // Gives the new file its name, or one with a suffix if it differs from a file that has to stay.

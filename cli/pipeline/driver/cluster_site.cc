@@ -4,6 +4,7 @@
 
 #include <cerrno>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <vector>
 
@@ -75,35 +76,59 @@ class StoreCarrier final : public Carrier {
     return sender_->Flush();
   }
 
-  absl::Status Fetch(client::Cluster& cluster, uint32_t batch, const client::Result& result,
-                     Flight& flight) override {
+  absl::Status Foresee(client::Cluster& cluster, uint32_t batch,
+                       const client::Result& result) override {
+    if (!ahead_) {
+      RETURN_IF_ERROR(store_.emplace(cluster, batch).Connect());
+      ahead_.emplace(store_->downloader(),
+                     [this](const pb::FileEntry& file) { return !delivery_.SeemsToHave(file); });
+    }
+    pb::Attachment wanted = ParseAttachment(result.attachment).value_or(pb::Attachment());
+    wanted.clear_value();
+    ahead_->Add(std::move(wanted));
+    foreseen_.push_back(result.task);
+    return absl::OkStatus();
+  }
+
+  bool HasArrived(const client::Result& result) override {
+    SkipTo(result.task);
+    return ahead_->HasArrived();
+  }
+
+  absl::Status Fetch(const client::Result& result, WriteGroup& group, Flight& flight) override {
+    SkipTo(result.task);
     const std::optional<pb::Attachment> attachment = ParseAttachment(result.attachment);
     if (!attachment) return absl::DataLossError("its list of files is invalid");
-    if (!attachment->has_files() && !flight.reads_temporary) return absl::OkStatus();
-    absl::Status status = store_ ? absl::OkStatus() : store_.emplace(cluster, batch).Connect();
+    has_reports_ = has_reports_ || attachment->has_files() || flight.reads_temporary;
     if (flight.reads_temporary && temporaries_.OnRead(flight.sent, 0, spent_makers_))
       spent_readers_.push_back(result.task);
-    if (!status.ok() || !attachment->has_files()) return status;
-    const absl::StatusOr<pb::FileList> list = store_->downloader().List(attachment->files());
-    if (!list.ok()) return list.status();
+    if (!attachment->has_files()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(pb::FileList list, ahead_->List());
     const auto fetch = [&](const TargetFolder& target, WriteFile write) {
-      return FetchFiles(store_->downloader(), *list, target, write);
+      return FetchFiles(*ahead_, list, target, write);
     };
-    status = delivery_.Write(*list, store_->watch(), fetch, flight);
-    if (status.ok() && !StagedIn(*list).empty())
-      flight.staged = std::make_unique<pb::FileList>(*list);
-    if (!status.ok() || BytesOf(*list) <= kInlineContentBytesMax) return status;
+    delivery_.BeginWrite(list, store_->watch(), fetch, group, flight);
+    fetched_[result.task] = {attachment->files(), std::move(list)};
+    return absl::OkStatus();
+  }
+
+  absl::Status EndFetch(const client::Result& result, Flight& flight) override {
+    const auto fetched = fetched_.extract(result.task);
+    if (!fetched) return absl::OkStatus();
+    const auto& [content, list] = fetched.mapped();
+    RETURN_IF_ERROR(delivery_.EndWrite(list, flight));
+    if (!StagedIn(list).empty()) flight.staged = std::make_unique<pb::FileList>(list);
+    if (BytesOf(list) <= kInlineContentBytesMax) return absl::OkStatus();
     if (flight.makes_temporary && result.ok())
-      temporaries_.OnMade(store_->ReturnedBy(result.task, attachment->files()), *list);
-    unreleased_bytes_ += BytesOf(*list);
-    status = store_->NoteDelivered(result.task, attachment->files());
-    return status.ok() ? Release(false) : status;
+      temporaries_.OnMade(store_->ReturnedBy(result.task, content), list);
+    unreleased_bytes_ += BytesOf(list);
+    return store_->NoteDelivered(result.task, content);
   }
 
   absl::Status Release(bool is_whole) override {  // R187
     const bool is_due =
         is_whole || unreleased_bytes_ >= kUnreleasedBytesMax || Now() >= release_at_;
-    if (!store_ || !is_due) return absl::OkStatus();
+    if (!has_reports_ || !is_due) return absl::OkStatus();
     unreleased_bytes_ = 0;
     release_at_ = Now() + kReleaseEvery;
     RETURN_IF_ERROR(delivery_.target().Sync());
@@ -112,6 +137,11 @@ class StoreCarrier final : public Carrier {
   }
 
  private:
+  // REQUIRES: Foresee has had the task.
+  void SkipTo(uint64_t task) {
+    for (; foreseen_.front() != task; foreseen_.pop_front()) ahead_->Pop();
+  }
+
   absl::Status AwaitLeaders(const Flight& flight) {
     if (flight.leads || flight.head_start == nullptr || flight.head_start->IsOver(Now()))
       return absl::OkStatus();
@@ -148,8 +178,12 @@ class StoreCarrier final : public Carrier {
   absl::Status common_fault_;
   std::optional<cli::FileSender> sender_;
   std::optional<client::Store> store_;
+  std::optional<LookAhead> ahead_;
+  std::deque<uint64_t> foreseen_;                                     // its tasks
+  std::map<uint64_t, std::pair<pb::Content, pb::FileList>> fetched_;  // by the task, until EndFetch
   std::vector<client::Store::Returned> spent_makers_;
   std::vector<uint64_t> spent_readers_;
+  bool has_reports_ = false;  // for the sink
   uint64_t unreleased_bytes_ = 0;
   Instant release_at_ = Now() + kReleaseEvery;
 };

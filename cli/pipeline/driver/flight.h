@@ -53,6 +53,7 @@ struct Flight {
   Duration run{0};
   Duration cpu{0};
   uint64_t peak_bytes = 0;
+  absl::Status write_fault;  // between Delivery::BeginWrite and EndWrite
   absl::Status local_fault;  // why the worker of this machine could not write its files
   Outcome outcome;
   std::unique_ptr<client::Result> failure;  // a sample, until the driver has its hints

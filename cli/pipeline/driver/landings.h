@@ -5,6 +5,7 @@
 #define FANMILL_CLI_PIPELINE_DRIVER_LANDINGS_H_
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <list>
 #include <memory>
@@ -36,23 +37,36 @@ class Landings {
 
   // Keeps the output of a result, or of one of its parts, for the task's log.
   absl::Status AddToLog(const client::Result& result) { return spool_.Add(result); }
-  // The flight stays here while it is undecided, and while its objects are being published.
+  // The flight stays here until Continue, so that the flights of one page share their round trips
+  // and syncs. It also stays while it is undecided, and while its objects are being published.
   absl::Status Add(client::Result result, std::shared_ptr<Flight> flight, const BatchFacts& facts);
   // Passes on the flights that need not stay any longer. Call it before each request for results.
   absl::Status Continue(const BatchFacts& facts);
 
-  bool empty() const { return undecided_.empty() && publications_.empty(); }
+  bool empty() const { return arrived_.empty() && undecided_.empty() && publications_.empty(); }
   bool has_failures() const { return has_failures_; }
 
  private:
-  absl::Status Land(const client::Result& result, std::shared_ptr<Flight> flight,
-                    const BatchFacts& facts);
+  struct Landing {
+    client::Result result;
+    std::shared_ptr<Flight> flight;
+    bool is_wanted = false;
+    bool is_fetched = false;  // The carrier awaits EndFetch.
+    absl::Status files = {};
+  };
+
+  absl::Status Enqueue(Landing landing);
+  bool NeedsCarrier(const Landing& landing) const;
+  absl::Status LandArrived(const BatchFacts& facts);
+  absl::Status LandGroup(const BatchFacts& facts);
+  void Begin(Landing& landing, WriteGroup& group, const BatchFacts& facts);
+  absl::Status End(Landing& landing);
   absl::Status Conclude(std::shared_ptr<Flight> flight, const absl::Status& files);
   void Publish(const std::shared_ptr<Flight>& flight);
   absl::Status ConcludePublished(Duration time);
   size_t FilesInPublications() const;
-  absl::Status TakeAll(const client::Result& result, Flight& flight);
-  absl::Status TakeFiles(const client::Result& result, Flight& flight);
+  absl::Status TakeLog(const Landing& landing);
+  absl::Status TakeFiles(Landing& landing, WriteGroup& group);
   Duration StartOf(const client::Result& result);
 
   const Site& site_;
@@ -66,7 +80,8 @@ class Landings {
   CheckedSets checked_;             // since the last Continue
   std::optional<Duration> origin_;  // 0: the controller no longer knows it
   bool has_failures_ = false;
-  std::list<std::pair<client::Result, std::shared_ptr<Flight>>> undecided_;
+  std::list<Landing> undecided_;
+  std::deque<Landing> arrived_;
   std::list<std::pair<std::shared_ptr<Flight>, Background>> publications_;
 };
 

@@ -12,6 +12,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "cli/pipeline/driver/replacer.h"
+#include "lib/core/status_macros.h"
 #include "lib/transfer/partial_file.h"
 
 namespace fanmill::pipeline {
@@ -20,6 +21,20 @@ namespace {
 // Admit finds the conflicts. With one number, a run also replaces the partial files of a killed
 // one.
 constexpr uint64_t kAnyTask = 1;
+
+// Returns the version of a file that has just got its name.
+FileVersion WrittenVersion(const std::string& path, const pb::FileEntry& file) {
+  Stamp stamp = Stamp::Of(path);
+  stamp.is_young |= stamp.modified_ns != file.modified_ns() || stamp.size != file.content().size();
+  return {stamp, FileDigest(file.content(), (stamp.mode & S_IXUSR) != 0)};
+}
+
+// Keeps the first error, unless that is only a conflict and this one is worse.
+void NoteWriteFault(const absl::Status& fault, Flight& flight) {
+  const bool is_worse = !fault.ok() && !absl::IsInvalidArgument(fault);
+  if (is_worse && absl::IsInvalidArgument(flight.write_fault)) flight.write_fault = fault;
+  flight.write_fault.Update(fault);
+}
 
 }  // namespace
 
@@ -32,50 +47,82 @@ Delivery::Delivery(const pb::Spec& spec, bool is_synced, ProductBook& book)
 
 absl::Status Delivery::Write(const pb::FileList& list, const TransferWatch& watch, Fetch fetch,
                              Flight& flight) {
-  if (!opened_.ok()) return opened_;
-  if (flight.has_failed) return WriteFailed(watch, fetch, flight);
-  FileSet products;
-  for (const pb::FileEntry& folder : list.folders()) products.push_back({folder.path() + "/"});
-  FileSet& written = flight.products = products;
+  WriteGroup group(target_);
+  BeginWrite(list, watch, fetch, group, flight);
+  group.Settle();
+  return EndWrite(list, flight);
+}
+
+void Delivery::BeginWrite(const pb::FileList& list, const TransferWatch& watch, Fetch fetch,
+                          WriteGroup& group, Flight& flight) {
+  flight.products.clear();
+  flight.write_fault = opened_;
+  if (!opened_.ok()) return;
+  NoteWriteFault(flight.has_failed ? WriteFailed(watch, fetch, group, flight)
+                                   : WriteProducts(list, watch, fetch, group, flight),
+                 flight);
+}
+
+absl::Status Delivery::EndWrite(const pb::FileList& list, Flight& flight) {
+  const absl::Status& fault = flight.write_fault;
+  if (flight.has_failed) return fault;
+  book_.NoteWritten(flight.node, flight.products,
+                    fault.ok() ? rows::File::PRODUCT : rows::File::FAILED, is_synced_);
+  return fault.ok() ? target_.WriteFolders(list, kAnyTask) : fault;
+}
+
+bool Delivery::SeemsToHave(const pb::FileEntry& file) {
+  const FileVersion known = book_.Look(file.path()).version;
+  return known.digest == FileDigest(file.content(), file.is_executable()) &&
+         Stamp::Of(PathIn(target_.path(), file.path())).size == file.content().size();
+}
+
+absl::Status Delivery::WriteProducts(const pb::FileList& list, const TransferWatch& watch,
+                                     Fetch fetch, WriteGroup& group, Flight& flight) {
+  FileSet folders;
+  for (const pb::FileEntry& folder : list.folders()) folders.push_back({folder.path() + "/"});
+  FileSet products = folders;
   for (const pb::FileEntry& file : list.files())
     products.push_back({file.path(), {}, file.is_link() ? file.content().name() : ""});
-  absl::Status status = book_.Admit(flight.node, products);
-  for (const FileAt& folder : written) {
-    if (status.ok()) status = Replacer(book_, flight.node).ClearFolders(folder.path);
-  }
-  if (status.ok()) status = target_.WriteFolders(list, kAnyTask);
-  if (!status.ok()) return status;
-  status = fetch(target_, [&](const pb::FileEntry& file, FillFile fill) {
-    const absl::StatusOr<FileAt> product = WriteOne(flight.node, file, watch, fill);
-    if (product.ok()) written.push_back(*product);
-    return product.status();
+  RETURN_IF_ERROR(book_.Admit(flight.node, products));
+  for (const FileAt& folder : folders)
+    RETURN_IF_ERROR(Replacer(book_, flight.node).ClearFolders(folder.path));
+  RETURN_IF_ERROR(group.WriteFolders(list, kAnyTask));
+  flight.products = std::move(folders);
+  const OnWritten on_written = [&flight](const absl::StatusOr<FileAt>& product) {
+    product.ok() ? flight.products.push_back(*product) : NoteWriteFault(product.status(), flight);
+  };
+  return fetch(target_, [&](const pb::FileEntry& file, FillFile fill) {
+    RETURN_IF_ERROR(flight.write_fault);
+    return WriteOne(flight.node, file, watch, fill, group, on_written);
   });
-  book_.NoteWritten(flight.node, written, status.ok() ? rows::File::PRODUCT : rows::File::FAILED,
-                    is_synced_);
-  return status.ok() ? target_.WriteFolders(list, kAnyTask) : status;
 }
 
 // A conflict of one file does not keep the others away.
-absl::Status Delivery::WriteFailed(const TransferWatch& watch, Fetch fetch, const Flight& flight) {
-  absl::Status conflict;
-  const absl::Status fetched = fetch(target_, [&](pb::FileEntry file, FillFile fill) {
+absl::Status Delivery::WriteFailed(const TransferWatch& watch, Fetch fetch, WriteGroup& group,
+                                   Flight& flight) {
+  const OnWritten on_written = [this, &flight](const absl::StatusOr<FileAt>& file) {
+    if (!file.ok()) return NoteWriteFault(file.status(), flight);
+    book_.NoteWritten(flight.node, {*file}, rows::File::FAILED, is_synced_);
+  };
+  absl::Status fetched = fetch(target_, [&](pb::FileEntry file, FillFile fill) {
     const absl::StatusOr<std::string> path = book_.AdmitFailed(flight.node, file.path());
     file.set_path(path.value_or(""));
     file.clear_sent();
-    const absl::StatusOr<FileAt> written =
-        path.ok() ? WriteOne(flight.node, file, watch, fill) : path.status();
-    if (written.ok()) book_.NoteWritten(flight.node, {*written}, rows::File::FAILED, is_synced_);
-    if (!absl::IsInvalidArgument(written.status())) return written.status();
-    conflict.Update(written.status());
+    absl::Status written =
+        path.ok() ? WriteOne(flight.node, file, watch, fill, group, on_written) : path.status();
+    if (!absl::IsInvalidArgument(written)) return written;
+    NoteWriteFault(written, flight);
     return absl::OkStatus();
   });
-  return fetched.ok() ? conflict : fetched;
+  group.Settle();  // These files own no path, so a later product may have to replace them.
+  return fetched;
 }
 
 // An old file with the same bytes stays, and so keeps its time. An earlier driver may also have
 // written it, and let the sink delete it.
-absl::StatusOr<FileAt> Delivery::WriteOne(NodeId task, const pb::FileEntry& file,
-                                          const TransferWatch& watch, FillFile fill) {
+absl::Status Delivery::WriteOne(NodeId task, const pb::FileEntry& file, const TransferWatch& watch,
+                                FillFile fill, WriteGroup& group, const OnWritten& on_written) {
   const std::string path = PathIn(target_.path(), file.path());
   FileAt next{file.path(), {}, file.is_link() ? file.content().name() : ""};
   if (next.is_file()) {
@@ -83,27 +130,29 @@ absl::StatusOr<FileAt> Delivery::WriteOne(NodeId task, const pb::FileEntry& file
     next.version.stamp.size = file.content().size();
   }
   Replacer replacer(book_, task);
-  if (absl::Status cleared = replacer.ClearFolders(next.path); !cleared.ok()) return cleared;
-  const absl::StatusOr<std::optional<FileVersion>> room = replacer.MakeRoom(next);
-  if (!room.ok()) return room.status();
-  if (const std::optional<FileVersion>& same = *room;
-      same && (file.mode() == 0 || file.mode() == (same->stamp.mode & ACCESSPERMS))) {
+  RETURN_IF_ERROR(replacer.ClearFolders(next.path));
+  ASSIGN_OR_RETURN(const std::optional<FileVersion> same, replacer.MakeRoom(next));
+  if (same && (file.mode() == 0 || file.mode() == (same->stamp.mode & ACCESSPERMS))) {
     next.version = *same;
-    const FileDescriptor old(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    if (!is_synced_ || fdatasync(old.get()) == 0) return next;
+    const auto on_kept = [=](const absl::Status& synced) {
+      synced.ok() ? on_written(next) : on_written(synced);
+    };
+    FileDescriptor old(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    if (!is_synced_ || old.get() >= 0) {
+      group.Keep(next.path, std::move(old), {.on_end = on_kept});
+      return absl::OkStatus();
+    }
   }
   // The user may save a file during a long download.
-  const Stamp before = Stamp::Of(path);
-  const absl::Status written = target_.Write(file, kAnyTask, watch, [&](int fd) {
-    const absl::Status filled = fill(fd);
-    return filled.ok() && Stamp::Of(path) != before ? replacer.MakeRoom(next).status() : filled;
-  });
-  if (!written.ok()) return written;
-  if (file.is_link()) return next;
-  Stamp stamp = Stamp::Of(path);
-  stamp.is_young |= stamp.modified_ns != file.modified_ns() || stamp.size != file.content().size();
-  next.version = {stamp, FileDigest(file.content(), (stamp.mode & S_IXUSR) != 0)};
-  return next;
+  const auto before_name = [=, this, before = Stamp::Of(path)] {
+    return Stamp::Of(path) == before ? absl::OkStatus()
+                                     : Replacer(book_, task).MakeRoom(next).status();
+  };
+  const auto on_end = [=](const absl::Status& named) {
+    if (!named.ok()) return on_written(named);
+    on_written(file.is_link() ? next : FileAt{next.path, WrittenVersion(path, file)});
+  };
+  return group.Write(file, kAnyTask, watch, fill, {before_name, on_end});
 }
 
 absl::Status Delivery::WriteLog(const Flight& flight, FillFile fill) {

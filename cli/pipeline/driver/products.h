@@ -3,6 +3,7 @@
 #ifndef FANMILL_CLI_PIPELINE_DRIVER_PRODUCTS_H_
 #define FANMILL_CLI_PIPELINE_DRIVER_PRODUCTS_H_
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "cli/pipeline/driver/object_delivery.h"
 #include "cli/pipeline/driver/product_book.h"
 #include "lib/transfer/fetch_files.h"
+#include "lib/transfer/write_group.h"
 
 namespace fanmill::pipeline {
 
@@ -28,15 +30,27 @@ class Delivery {
   // files.
   absl::Status Write(const pb::FileList& list, const TransferWatch& watch, Fetch fetch,
                      Flight& flight);
+  // These two do the same, but let several flights share a group. Settle it between them. The
+  // flight keeps the errors until EndWrite.
+  void BeginWrite(const pb::FileList& list, const TransferWatch& watch, Fetch fetch,
+                  WriteGroup& group, Flight& flight);
+  absl::Status EndWrite(const pb::FileList& list, Flight& flight);
+  // Returns true if the folder seems to have this file from an earlier run.
+  bool SeemsToHave(const pb::FileEntry& file);
   absl::Status WriteLog(const Flight& flight, FillFile fill);
   TargetFolder& target() { return target_; }
   ObjectDelivery& objects() { return objects_; }
   ProductBook& book() { return book_; }
 
  private:
-  absl::Status WriteFailed(const TransferWatch& watch, Fetch fetch, const Flight& flight);
-  absl::StatusOr<FileAt> WriteOne(NodeId task, const pb::FileEntry& file,
-                                  const TransferWatch& watch, FillFile fill);
+  using OnWritten = std::function<void(const absl::StatusOr<FileAt>&)>;
+
+  absl::Status WriteProducts(const pb::FileList& list, const TransferWatch& watch, Fetch fetch,
+                             WriteGroup& group, Flight& flight);
+  absl::Status WriteFailed(const TransferWatch& watch, Fetch fetch, WriteGroup& group,
+                           Flight& flight);
+  absl::Status WriteOne(NodeId task, const pb::FileEntry& file, const TransferWatch& watch,
+                        FillFile fill, WriteGroup& group, const OnWritten& on_written);
 
   TargetFolder target_;
   const absl::Status opened_;

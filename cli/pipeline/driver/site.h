@@ -30,9 +30,20 @@ class Carrier {
   virtual absl::Status Begin(client::BatchWriter& writer) = 0;
   virtual absl::Status Send(client::BatchWriter& writer, const Flights& flights) = 0;
 
-  // Writes the returned files of a flight. kDataLoss: the cluster no longer has them.
-  virtual absl::Status Fetch(client::Cluster& cluster, uint32_t batch, const client::Result& result,
-                             Flight& flight) = 0;
+  // Announces a result that Fetch may get, so that its transfer overlaps with those of others.
+  virtual absl::Status Foresee(client::Cluster& cluster, uint32_t batch,
+                               const client::Result& result) {
+    return absl::OkStatus();
+  }
+  // Returns true if Fetch would not wait for the sink. Like Fetch, it drops the earlier
+  // announcements.
+  virtual bool HasArrived(const client::Result& result) { return true; }
+  // Starts to write the returned files of a flight. kDataLoss: the cluster no longer has them.
+  virtual absl::Status Fetch(const client::Result& result, WriteGroup& group, Flight& flight) = 0;
+  // Completes a Fetch that has succeeded. REQUIRES: its group has settled.
+  virtual absl::Status EndFetch(const client::Result& result, Flight& flight) {
+    return absl::OkStatus();
+  }
   // Lets the cluster delete the products so far. `is_whole`: the batch has no further ones.
   virtual absl::Status Release(bool is_whole) { return absl::OkStatus(); }
 };

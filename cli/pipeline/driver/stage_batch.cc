@@ -15,6 +15,7 @@
 #include "lib/client/batch_terms.h"
 #include "lib/client/connection.h"
 #include "lib/core/size_text.h"
+#include "lib/core/status_macros.h"
 #include "lib/os/process.h"
 
 namespace fanmill::pipeline {
@@ -48,6 +49,7 @@ class StageBatch::Reader {
     }
     if (absl::Status read = ReadAll(); !read.ok()) return read;
     if (printing_.owns_lock()) printing_.unlock();
+    RETURN_IF_ERROR(landings_.Continue(facts_));
     const bool is_cancelled = results_.end() && results_.end()->cancelled &&
                               (facts_.is_cancel_ours || !IsCancelledForLoss());
     const bool is_by_user = is_cancelled && !facts_.is_cancel_ours && !HasHalted();
