@@ -415,6 +415,28 @@ TEST_F(Client, CarriesValuesAndResultsAbove1MiB) {  // R177, R183
   EXPECT_TRUE(ByTask(cluster.Attach(batch.id()))[0].value == large);
 }
 
+TEST_F(Client, KeepsTheOrderOfTasksWhoseTransfersOverlap) {  // R177
+  Job job = kEvaluates;
+  job.use_store = true;
+  Batch batch = cluster.Open(job);
+  const std::string large = Numbers(1'100'000);
+  std::vector<std::string> expected;
+  const std::vector<Reference> stored = batch.PutAll({large, "small"});
+  for (int round = 0; round < 3; ++round) {
+    EXPECT_EQ(batch.Add(large + std::to_string(round)), expected.size());
+    expected.push_back(large + std::to_string(round));
+    batch.Add("cd $FANMILL_FILES; cat b a", {{"a", stored.at(0)}, {"b", stored.at(1)}});
+    expected.push_back("small" + large);
+    EXPECT_EQ(batch.Add("printf plain"), expected.size());
+    expected.emplace_back("plain");
+  }
+  auto live = ByTask(batch);  // The wait sends the buffered tasks.
+  batch.Close();
+  auto later = ByTask(cluster.Attach(batch.id()));
+  for (size_t i = 0; i < expected.size(); ++i)
+    EXPECT_TRUE(live[i].value == expected[i] && later[i].value == expected[i]) << i;
+}
+
 TEST(ClientOfASmallSink, ReadsMoreLargeValuesThanItHolds) {  // R187
   LocalCluster servers;
   setenv("FANMILL_CACHE", (servers.folder() + "/cache").c_str(), 1);

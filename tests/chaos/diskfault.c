@@ -286,6 +286,26 @@ int rename(const char* from, const char* to) {
   return FaultOf("rename", to) == kNone ? REAL(rename)(from, to) : -1;
 }
 
+// The unsynced bytes of the file stay so under its new name. REQUIRES: `to` is absolute, or
+// `to_folder` is a descriptor.
+int renameat(int from_folder, const char* from, int to_folder, const char* to) {
+  char path[PATH_MAX] = "";
+  if (to[0] != '/') PathOf(to_folder, path);
+  const size_t size = strlen(path);
+  snprintf(path + size, sizeof path - size, "%s%s", size == 0 ? "" : "/", to);
+  if (FaultOf("rename", path) != kNone) return -1;
+  pthread_mutex_lock(&unsynced_mutex);
+  const int result = REAL(renameat)(from_folder, from, to_folder, to);
+  struct stat64 file;
+  if (result == 0 && Loses() && stat64(path, &file) == 0) {
+    for (struct Unsynced* entry = last_unsynced; entry != NULL; entry = entry->before) {
+      if (entry->inode == file.st_ino) memcpy(entry->path, path, sizeof path);
+    }
+  }
+  pthread_mutex_unlock(&unsynced_mutex);
+  return result;
+}
+
 int unlink(const char* path) {
   return getenv("FAULT_CALL") == NULL || FaultOf("unlink", path) == kNone ? REAL(unlink)(path) : -1;
 }
