@@ -16,7 +16,6 @@
 #include "cli/base/file_options.h"
 #include "cli/base/remote.h"
 #include "cli/output/follow.h"
-#include "lib/client/connection.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
@@ -80,6 +79,7 @@ void ReturnedFiles::Begin(client::Cluster& cluster, uint32_t batch) {
   ahead_.reset();
   arrivals_.clear();
   fetched_ = 0;
+  if (target_.has_value()) client::PrepareStore(cluster);
 }
 
 absl::Status ReturnedFiles::Connect(bool has_files) {
@@ -295,12 +295,7 @@ absl::Status ReturnedFiles::Note(const absl::Status& status, Arrival& arrival) {
 }
 
 bool ReturnedFiles::Report() {
-  if (!store_.has_value()) {
-    // The handshake need not wait for the first result, once the sink is known.
-    if (target_ && cluster_->connection().SinkHasFlows())
-      client::OpenStore(*cluster_).IgnoreError();
-    return true;
-  }
+  if (!store_.has_value()) return true;
   unreported_bytes_ = 0;
   if (const absl::Status synced = target_ ? target_->Sync() : absl::OkStatus(); !synced.ok()) {
     has_failed_ = is_left_in_store_ = true;

@@ -10,6 +10,7 @@
 #include "lib/api/batch_session.h"
 #include "lib/api/errors.h"
 #include "lib/api/session.h"
+#include "lib/client/connection.h"
 #include "lib/os/clock.h"
 #include "lib/software/pack.h"
 
@@ -32,6 +33,7 @@ std::shared_ptr<State> MakeForThisProcess(Arguments&&... arguments) {
 std::shared_ptr<BatchSession> OpenFor(const std::shared_ptr<Session>& session, const Job& job,
                                       const std::vector<std::string>& values) {
   pb::Spec spec = client::SpecOf(job);
+  session->cluster().connection().Prepare({Channel::kIntake, Channel::kFacts});
   const auto has_path = [](const CommonFile& file) { return !file.path.empty(); };
   const bool sends = job.use_store || std::ranges::any_of(job.files, has_path);
   client::InputCheck check = client::OrThrow(
@@ -47,6 +49,7 @@ std::shared_ptr<BatchSession> OpenFor(const std::shared_ptr<Session>& session, c
     client::OrThrow(
         PackForBatch(spec, sent, {"Job::files", "Job::env"}, common, {.on_notice = keep}));
   }
+  if (job.use_store || !common.items().empty()) client::PrepareStore(session->cluster());
   auto batch = MakeForThisProcess<BatchSession>(session, spec, std::move(check));
   for (const std::string& notice : notices) {
     if (!notice.empty()) session->ReportWaiting(batch->id(), notice);

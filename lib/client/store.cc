@@ -37,6 +37,15 @@ absl::Status OpenStore(Cluster& cluster) {
   return absl::OkStatus();
 }
 
+void PrepareStore(Cluster& cluster) {
+  Connection& connection = cluster.connection();
+  const ServerPort sink =
+      connection.known().PortOf(connection.options().controller, Channel::kFacts);
+  if (sink.endpoint.empty() || connection.options().inside != nullptr) return;
+  StoreLinkOf(connection)->LeadTo(connection.self(), sink.endpoint, 0, sink.has_flows);
+  connection.store_link()->Open();
+}
+
 Store::Store(Cluster& cluster, uint32_t batch, TransferWatch on_news,
              std::function<void(bool)> on_outage)
     : cluster_(cluster),
@@ -137,7 +146,7 @@ absl::Status Store::OnNews(const TransferNews& news) {
   absl::Status goes_on = connection.Interrupted();
   if (goes_on.ok() && on_news_) goes_on = on_news_(news);
   if (!goes_on.ok()) return goes_on;
-  if (news.silence < kFindSinkAfter) {
+  if (news.silence < connection.Stretch(kFindSinkAfter)) {
     if (news.moved + news.skipped > 0 && std::exchange(is_silent_, false)) on_outage_(false);
     return absl::OkStatus();
   }
@@ -146,7 +155,7 @@ absl::Status Store::OnNews(const TransferNews& news) {
         absl::StrCat("the cluster was shut down during a transfer of the files of batch ", batch_));
   }
   if (link_->IsUnderWay()) return absl::OkStatus();
-  const Duration patience = connection.options().patience;
+  const Duration patience = connection.Stretch(connection.options().patience);
   if (news.silence > patience && !on_outage_) {
     return absl::UnavailableError(absl::StrCat(
         "the sink did not answer a transfer of files within ", FormatDuration(patience),

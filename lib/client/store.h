@@ -19,6 +19,8 @@ namespace fanmill::client {
 
 // Starts the handshake of that socket, so that the first transfer need not wait for it.
 absl::Status OpenStore(Cluster& cluster);
+// Likewise, but it never waits. It does nothing unless Options::known has the sink's port.
+void PrepareStore(Cluster& cluster);
 
 class Store {
  public:

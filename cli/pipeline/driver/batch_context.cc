@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "lib/client/connection.h"
+#include "lib/client/store.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -13,15 +14,15 @@ constexpr size_t kConnectionsPerContextMax = 64;
 
 }  // namespace
 
-absl::StatusOr<std::shared_ptr<client::Cluster>> BatchContext::Connect() {
-  const std::lock_guard lock(mutex_);
+absl::StatusOr<std::shared_ptr<client::Cluster>> BatchContext::Connect(Use use) {
+  std::unique_lock lock(mutex_);
   if (idle_.empty()) {
     client::Options options = site.ClientOptions();
     options.interrupted = [this] { return site.phase == Site::Phase::kAborted; };
     if (connections_++ % kConnectionsPerContextMax != 0) options.sockets = sockets_;
     auto cluster = client::Cluster::Connect(options);
     if (!cluster.ok()) return cluster.status();
-    if (revision_ == 0) revision_ = (*cluster)->connection().Revision().value_or(0);
+    (*cluster)->connection().Prepare({});
     sockets_ = (*cluster)->connection().sockets();
     idle_.push_back(*std::move(cluster));
   }
@@ -33,6 +34,10 @@ absl::StatusOr<std::shared_ptr<client::Cluster>> BatchContext::Connect() {
                                                    idle_.push_back(std::move(owned));
                                                });
   idle_.pop_back();
+  lock.unlock();
+  taken->connection().Prepare({use.channel});
+  if (use.has_transfers) client::PrepareStore(*taken);
+  if (revision_ == 0) revision_ = taken->connection().Revision().value_or(0);
   return taken;
 }
 

@@ -23,7 +23,12 @@ class BatchContext {
   BatchContext(Site& at, ProductBook& products) : site(at), book(products) {}
 
   // A connection returns to a pool after its use, because a new one takes several round trips.
-  absl::StatusOr<std::shared_ptr<client::Cluster>> Connect();
+  // The sockets for its use open side by side.
+  struct Use {
+    Channel channel;
+    bool has_transfers = false;
+  };
+  absl::StatusOr<std::shared_ptr<client::Cluster>> Connect(Use use);
   // Returns true if the cluster is known to take no estimates. The first Connect finds that out.
   bool has_fixed_ranks() const { return revision_ != 0 && revision_ < kRevisionEstimates; }
 

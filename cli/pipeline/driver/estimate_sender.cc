@@ -78,7 +78,7 @@ uint64_t EstimateSender::CostUsOf(NodeId id) const {
 
 // No task depends on the estimates, and the batches themselves report a fault of the cluster.
 void EstimateSender::Send(std::vector<pb::Estimates> all) {
-  const auto cluster = context_.Connect();
+  const auto cluster = context_.Connect({Channel::kIntake});
   if (!cluster.ok() || context_.has_fixed_ranks()) return;
   client::Connection& connection = (*cluster)->connection();
   for (pb::Estimates& estimates : all) {

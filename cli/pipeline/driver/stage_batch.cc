@@ -288,7 +288,7 @@ void StageBatch::Serve(FileSets common) {
     is_over = std::async(std::launch::deferred, &StageBatch::Read, this);
   } else {
     carrier_->SetCommon(std::move(common), *row_.mutable_spec());
-    const auto cluster = context_.Connect();
+    const auto cluster = context_.Connect({Channel::kIntake, row_.spec().has_files()});
     const auto writer = cluster.ok() ? Open(**cluster) : cluster.status();
     if (writer.ok()) is_over = std::async(std::launch::async, &StageBatch::Read, this);
     const absl::Status sent = writer.ok() ? SendAll(**writer) : writer.status();
@@ -355,7 +355,7 @@ absl::Status StageBatch::Log(const rows::BatchRow& row, bool is_synced) const {
 
 // Only the sink remembers a failure, so a later driver has to read such a batch again.
 bool StageBatch::Read() {
-  const auto cluster = context_.Connect();
+  const auto cluster = context_.Connect({Channel::kFacts, ReturnsFiles(row_.spec())});
   std::optional<Reader> reader;
   const absl::Status read =
       cluster.ok() ? reader.emplace(*this, **cluster).Run() : cluster.status();
