@@ -87,9 +87,10 @@ absl::Status HashCommonFiles(const std::vector<std::string>& paths, pb::Spec& sp
   return absl::OkStatus();
 }
 
-FileSender::FileSender(client::BatchWriter& writer, const pb::Spec& spec)
+FileSender::FileSender(client::BatchWriter& writer, const pb::Spec& spec, UploadTurns* turns)
     : writer_(writer),
       spec_(spec),
+      turns_(turns),
       store_(writer.cluster(), writer.batch(), std::bind_front(&FileSender::OnNews, this),
              std::bind_front(SayOutage, writer.batch(), "the sink")) {}
 
@@ -315,9 +316,13 @@ absl::Status FileSender::Upload(std::span<const Shipment> shipments, TransferLin
                                 const OnStored& on_stored) {
   uint64_t bytes = 0;
   for (const Shipment& shipment : shipments) bytes += shipment.parcel->bytes();
+  if (turns_ != nullptr) {
+    ASSIGN_OR_RETURN(turn_, turns_->Await(shipments, store_.watch()));
+  }
   line_.emplace(work, bytes);
   const Instant began = Now();
   const absl::StatusOr<uint64_t> room = store_.Upload(shipments, on_stored);
+  turn_.reset();
   line_.reset();
   full_since_.reset();
   if (room.ok()) group_.OnUploaded(*room, Now() - began);
@@ -367,6 +372,7 @@ absl::Status FileSender::FilesAreGone() const {
 
 absl::Status FileSender::OnNews(const TransferNews& news) {
   if (line_.has_value()) line_->Add(news);
+  if (!news.no_room.empty()) turn_.reset();
   if (news.moved > 0) full_since_.reset();
   if (!news.no_room.empty() &&
       Now() - full_since_.emplace(full_since_.value_or(Now())) >= kPrintFullAfter) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +19,7 @@
 #include "lib/client/status.h"
 #include "lib/client/store.h"
 #include "lib/transfer/upload_group.h"
+#include "lib/transfer/upload_turns.h"
 
 namespace fanmill::cli {
 
@@ -35,8 +37,8 @@ class FileSender {
     std::optional<std::string> block = {};
   };
 
-  // The writer and the spec outlive it.
-  FileSender(client::BatchWriter& writer, const pb::Spec& spec);
+  // The arguments outlive it. Senders that work at the same time share their `turns`.
+  FileSender(client::BatchWriter& writer, const pb::Spec& spec, UploadTurns* turns = nullptr);
 
   // Sends the spec's software and its rclone, if it has any. The parcel is empty for that of an
   // earlier batch.
@@ -96,6 +98,8 @@ class FileSender {
 
   client::BatchWriter& writer_;
   const pb::Spec& spec_;
+  UploadTurns* const turns_;
+  std::shared_ptr<UploadTurns::Turn> turn_;
   const Recipe recipe_ = RecipeOf(spec_);
   client::Store store_;
   std::vector<Waiting> unlisted_;  // Their objects are requested together.

@@ -62,6 +62,16 @@ class Overlap(FilesTest):
         self.assertEqual((self.work / "out").read_bytes(), data)
         self.assertLess(max(link.moved), 1.5 * len(data))
 
+    def test_stages_that_start_together_send_a_common_file_once(self):
+        link = self.far_link(0.05)
+        data = self.write("in", noise(2_000_000))
+        self.write("pipeline.toml", "".join(
+            f'[[stage]]\nname = "{name}"\nsend = "in"\nrun = "wc -c < in; : {name}"\n'
+            for name in "abc"))
+        done = self.fanmill("pipeline", "submit", "--wait", "--controller", link.host)
+        self.assertEqual(done.stdout, f"{len(data)}\n" * 3)
+        self.assertLess(max(link.moved), 1.5 * len(data))
+
 
 if __name__ == "__main__":
     harness.main()

@@ -50,7 +50,8 @@ class StoreCarrier final : public Carrier {
   }
 
   absl::Status Begin(client::BatchWriter& writer) override {
-    absl::Status sent = sender_.emplace(writer, *spec_).SendSoftware(std::exchange(software_, {}));
+    absl::Status sent =
+        sender_.emplace(writer, *spec_, &site_.turns()).SendSoftware(std::exchange(software_, {}));
     if (sent.ok()) sent = sender_->SendCommon(std::exchange(common_, {}));
     if (!absl::IsInvalidArgument(sent) && !absl::IsResourceExhausted(sent)) return sent;
     common_fault_.Update(sent);

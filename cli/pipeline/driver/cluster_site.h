@@ -14,6 +14,7 @@
 #include "cli/pipeline/driver/run_folder.h"
 #include "cli/pipeline/driver/site.h"
 #include "cli/pipeline/driver/stored_temporaries.h"
+#include "lib/transfer/upload_turns.h"
 
 namespace fanmill::pipeline {
 
@@ -35,6 +36,7 @@ class ClusterSite final : public Site {
   void Cancel() override { phase = std::max(phase.load(), Phase::kCancelling); }
 
   BatchLog& log() { return log_; }
+  UploadTurns& turns() { return turns_; }
   // Returns a watch that ends the work when the run stops.
   TransferWatch Watch() const;
   // Hashes the files and their list into the parcel. Thread-safe.
@@ -44,6 +46,7 @@ class ClusterSite final : public Site {
   const client::Options options_;
   const RunFolder& folder_;
   BatchLog log_;
+  UploadTurns turns_;
   StoredTemporaries temporaries_;
   std::mutex mutex_;
   // Many tasks may send the same large file. The key has its path and the time of its version.
