@@ -127,7 +127,7 @@ void Loop::ReceiveFrom(Line& line) {
   for (int i = 0; i < kMessagesPerTurnMax; ++i) {
     std::optional<Received> received = line.Receive();
     if (!received.has_value()) return;
-    if (i == 0) attempts_.erase(&line);
+    if (i == 0 && !line.bound()) attempts_.at(&line).silent_since = kNever;
     heard_control_ = heard_control_ || line.channel() == Channel::kControl;
     if (line.channel() == Channel::kControl || line.channel() == Channel::kLease) {
       quick_repeats_.Renew(Now(), SourceDescriptor(*received));
@@ -229,7 +229,7 @@ void Loop::SendOut(PeerId to, Message message) {
 
 void Loop::SendFrame(Line* line, PeerId to, const Message& message) {
   if (const auto attempt = attempts_.find(line); attempt != attempts_.end() && line->receives())
-    attempt->second.distance.OnSilence(attempt->second.began);
+    attempt->second.distance.OnSilence(attempt->second.silent_since);
   const Sent sent = line == nullptr ? Sent::kUnreachable : line->Send(to.id, Encode(message));
   if (sent == Sent::kTaken) return;
   if (sent == Sent::kTooLarge) {
@@ -296,13 +296,24 @@ void Loop::ConnectLine(const Connect& connect) {
   attempts_.emplace(line.get(), Attempt{connect, sockets_.DistanceTo(*address), Now()});
 }
 
-// A node replaces a silent socket, but a new one would begin the same long handshake again. R266
+// A node replaces a silent socket, but a new one would begin the same long handshake again. A
+// worker with a silent lane also replaces its lease socket, which would cost a far one its lease.
+// R266
 bool Loop::IsStillConnecting(const Line* line, const Connect& connect) const {
   const auto attempt = attempts_.find(line);
   if (attempt == attempts_.end()) return false;
-  const auto& [request, distance, began] = attempt->second;
-  return request.endpoint == connect.endpoint && request.prefixes == connect.prefixes &&
-         request.lane == connect.lane && Now() < began + distance.Stretch(Duration{0});
+  const Connect& earlier = attempt->second.request;
+  if (earlier.endpoint != connect.endpoint || earlier.prefixes != connect.prefixes ||
+      earlier.lane != connect.lane) {
+    return false;
+  }
+  return std::ranges::any_of(attempts_, [&](const auto& entry) {
+    const Attempt& each = entry.second;
+    const bool is_awaited = entry.first == line || (connect.channel == Channel::kLease &&
+                                                    each.request.channel == Channel::kLane);
+    return is_awaited && each.silent_since != kNever &&
+           Now() < each.silent_since + each.distance.Stretch(Duration{0});
+  });
 }
 
 void Loop::CloseLine(std::unique_ptr<Line>& line) {

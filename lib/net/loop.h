@@ -53,11 +53,11 @@ class Loop {
     bool ready = true;  // may have messages for the node
   };
 
-  // A socket that has received nothing since it was connected.
+  // Each connecting socket has one.
   struct Attempt {
     Connect request;
     Distance distance;
-    Instant began;
+    Instant silent_since;  // its start, or kNever after the first message
   };
 
   void Turn();

@@ -15,7 +15,8 @@
 namespace fanmill::relay {
 namespace {
 
-constexpr Duration kCallPatience = Seconds(3);
+// On a long way, TCP needs more than 3 s to repeat a lost call.
+constexpr Duration kCallPatience = Millis(kUnacknowledgedMsMax);
 // A silent peer that leaves within this time has only measured its distance. R266
 constexpr Duration kKnockTimeMax = Seconds(5);
 
