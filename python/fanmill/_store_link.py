@@ -16,7 +16,7 @@ from ._window import Window
 AHEAD_BYTES_MAX = 32 << 20  # of the transfers that overlap, in each direction
 NAMES_MAX = 4096  # in one request
 
-_REQUESTS_MAX = 64
+_REQUESTS_MAX = 48
 _PLAIN_REQUESTS_MAX = 8  # without flows; a relay has room for so many
 _FIRST_REPEAT_S = 1.0
 _ABSENCE_S = 0.2  # after a longer pause of the caller, a late reply says nothing about the link

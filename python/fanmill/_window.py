@@ -49,8 +49,7 @@ class Window:
                 return self.size + share
             return self.size + share * min(1, (self.shortest + queue) / round_trip - 1)
 
-        # TCP may send at the rate that it has seen so far. It finds a higher one only if a piece
-        # waits behind the one that is crossing.
+        # A piece's own crossing is no queue, and TCP speeds up only while a further piece waits.
         crossing = min(round_trip * PIECE_BYTES / max(self.flying, 1), self.shortest)
         near = scaled(_NEAR_QUEUE_S)
         far = scaled(max(self.shortest / _ROUND_TRIPS_PER_QUEUE, 2 * crossing))
