@@ -57,11 +57,13 @@ void Window::OnSilence() {
   bytes_ = kPieceBytesMax;
 }
 
-// One piece would leave a slow link idle for a round trip, and two would double its queue. So the
-// second one leaves a round trip before the reply to the first one is due.
+// On a slow link, one piece needs longer than the wanted queue, so the window is at its minimum.
+// The pieces then follow each other at that distance in time, until the first reply is due.
 Instant Window::OpensAt(uint64_t flying) const {
   if (flying + kPieceBytesMax / 2 <= bytes_) return Instant{};
-  return flying <= kPieceBytesMax + kSmallRequestBytesMax ? sent_ + crossing_ : kNever;
+  const auto paced = static_cast<uint64_t>(
+      1 + std::min<int64_t>(round_trip() / std::max(crossing_, Micros(1)), kRoundTripsPerQueue));
+  return flying <= paced * kPieceBytesMax + kSmallRequestBytesMax ? sent_ + crossing_ : kNever;
 }
 
 Duration Window::patience() const {

@@ -61,10 +61,12 @@ TEST(Window, FillsALongLinkAndKeepsItsQueueShort) {  // R179
 }
 
 TEST(Window, FillsASlowLinkWithAQueueOfOnePiece) {  // R179
-  WindowedLink link(20, Millis(60));
-  link.Move(50);
-  EXPECT_GT(link.Move(100), 0.95);
-  EXPECT_LT(link.queue_max, Millis(110));
+  for (const int64_t delay_ms : {5, 60, 150, 280}) {
+    WindowedLink link(20, Millis(delay_ms));
+    link.Move(100);
+    EXPECT_GT(link.Move(100), 0.95) << delay_ms;
+    EXPECT_LT(link.queue_max, Millis(110)) << delay_ms;
+  }
 }
 
 TEST(Window, StopsAtItsLimitsAndShrinksBehindAQueue) {  // R179
