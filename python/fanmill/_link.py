@@ -124,7 +124,7 @@ class Link:
         """With `awaits_link`, the patience counts from the last movement of bytes."""
         # Counts rounds instead of time, so that a suspended client does not blame its peer.
         rounds = sends = 0
-        while rounds * REPEAT_S < (limit := self._connection.stretch(patience)):
+        while rounds * REPEAT_S < self._connection.stretch(patience):
             is_sent, begun = False, time.monotonic()
             while time.monotonic() < begun + REPEAT_S:
                 if not is_sent and (not sends or self.may_repeat()):
@@ -142,7 +142,8 @@ class Link:
         if not self.socket.poll(0, zmq.POLLOUT):
             self._connection.sockets.check_ticket(self._peer, endpoint)
         where = access.endpoint if access.ticket and access.ticket.has_door else endpoint
-        raise Unavailable(f"no {self._peer} replied at {printable(where)} within {limit:g} s. "
+        waited = patience + int(self._connection.stretch(0))
+        raise Unavailable(f"no {self._peer} replied at {printable(where)} within {waited:g} s. "
                           + self._advice())
 
     def _advice(self) -> str:
