@@ -33,8 +33,8 @@ constexpr Duration kKnockPatience = Seconds(2);
 // `fanmill allocate` needs 5 s to see a new batch, and 5 s more to see the state of its job.
 constexpr Duration kJobReportPatience = Seconds(13);
 constexpr Duration kJobReportEvery = Millis(500);
-// A look at a host includes a test of its connection to the controller.
-constexpr Duration kLookPatience = Seconds(5);
+// A look at a host needs a dozen round trips, and tests its connection to the controller.
+constexpr Duration kLookPatience = Seconds(20);
 
 struct DoctorOptions {
   std::string worker;

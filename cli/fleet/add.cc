@@ -22,7 +22,7 @@ struct AddOptions {
   std::string state;
   HostOptions hosts;
   std::string remote_env;
-  std::string timeout = "30s";
+  std::string timeout = "60s";
 };
 
 int Add(const AddOptions& options) {

@@ -24,7 +24,7 @@
 namespace fanmill::cli {
 namespace {
 
-constexpr Duration kTemporaryStartPatience = Seconds(30);
+constexpr Duration kTemporaryStartPatience = Seconds(60);
 constexpr Duration kTemporaryStopPatience = Seconds(3);
 constexpr Duration kTemporaryKillAfter = Seconds(1);  // on a host that has not confirmed the stop
 constexpr Duration kTemporaryLoginPatience = Seconds(5);

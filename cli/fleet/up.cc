@@ -42,7 +42,7 @@ struct UpOptions {
   KeyOptions keys;
   bool dry_run = false;
   bool json = false;
-  std::string timeout = "30s";
+  std::string timeout = "60s";
 };
 
 struct Requests {
