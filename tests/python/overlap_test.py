@@ -1,10 +1,12 @@
 """The transfers of different tasks share their round trips, within a bound of bytes (R179)."""
+import itertools
 import os
 import unittest.mock
 
 import fanmill
 import rig
 from fanmill import _downloader, _store_link
+from fanmill import fanmill_pb2 as pb
 from functions import read_files, same
 from support import harness
 
@@ -52,6 +54,20 @@ class Overlap(rig.Test):
         self.assertEqual([*self.cluster.map(read_files, items, codec="bytes", files={})], own)
         self.assertLess(self.put_depth, 30)
         self.assertLess(self.put_bytes, 2 * len(common))
+
+    def test_uploads_go_on_after_refused_and_lost_puts(self):  # R178, R188
+        ask, puts = _store_link.StoreLink.ask, itertools.count()
+
+        def faulty_ask(link, request, on_reply, size=0):
+            if not request.pieces or (number := next(puts)) not in (2, 3, 9, 12, 20):
+                return ask(link, request, on_reply, size)
+            reply = pb.StoreReply(no_room="full" * (number % 2), input_bytes_max=1 << 30)
+            ask(link, request._replace(message=pb.StoreRequest(), pieces=()),
+                lambda *_: on_reply(reply, []))
+        own = [os.urandom(300_000) for _ in range(12)]
+        items = [fanmill.Item("own", {"own": each}) for each in own]
+        with unittest.mock.patch.object(_store_link.StoreLink, "ask", faulty_ask):
+            self.assertTrue([*self.cluster.map(read_files, items, codec="bytes", files={})] == own)
 
     def test_a_generator_may_rewrite_its_file_and_wait_for_its_tasks(self):
         path, contents = self.folder / "file", [os.urandom(300) for _ in range(8)]
