@@ -17,6 +17,7 @@
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
 #include "lib/client/outage.h"
+#include "lib/client/store.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
@@ -174,6 +175,9 @@ int Results(const ClusterOptions& options, ResultsOptions wanted) {
   if (!cluster.ok()) return Complain(cluster.status());
   (*cluster)->connection().Prepare({Channel::kIntake, Channel::kFacts});
   if (absl::Status listens = (*cluster)->Listen(); !listens.ok()) return Complain(listens);
+  if (!wanted.output.return_to.empty()) {
+    if (absl::Status opened = client::OpenStore(**cluster); !opened.ok()) return Complain(opened);
+  }
   const absl::StatusOr<ResultChoice> choice = ChooseResults(**cluster, wanted);
   if (!choice.ok()) return Complain(choice.status());
   const uint32_t batch = choice->batch;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "lib/core/duration_text.h"
 #include "lib/core/names.h"
@@ -55,10 +56,15 @@ void Member::SayHello(Instant now, Outbox& outbox) {  // R10
 Member::Event Member::Handle(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
   if (envelope.role() != pb::CONTROLLER) return Event::kNothing;
   if (!envelope.has_welcome() && !IsOurs(envelope.cluster())) return Event::kNothing;  // R3
-  unanswered_ = kNever;
+  const Duration waited = now - std::min(now, std::exchange(unanswered_, kNever));
   switch (envelope.body_case()) {
-    case pb::Envelope::kWelcome:
-      return OnWelcome(now, envelope.welcome(), outbox);
+    case pb::Envelope::kWelcome: {
+      const Event event = OnWelcome(now, envelope.welcome(), outbox);
+      // The handshake of the signal channel takes as long as that of this one. R18
+      if (event == Event::kWelcomed)
+        watch_.Excuse(std::max(Duration{0}, 2 * waited - options_.signal_patience));
+      return event;
+    }
     case pb::Envelope::kHeartbeatReply:
       return OnReply(now, envelope.heartbeat_reply(), outbox);
     case pb::Envelope::kRefused:

@@ -38,7 +38,7 @@ class Watch:
         self.on_progress()
 
     def on_progress(self) -> None:
-        self._look_at = time.monotonic() + _STILL_S
+        self._look_at = time.monotonic() + self._connection.stretch(_STILL_S)
         self._logged = ""
         if self.nested:
             self.nested.end()
