@@ -12,6 +12,16 @@ constexpr int kOpeningRoundTrips = 10;
 constexpr Duration kLinkRestsAfter = Seconds(1);
 constexpr Duration kReplyPatienceMin = Seconds(2);
 constexpr Duration kReplyPatienceMax = Seconds(32);
+constexpr Duration kVeryLongRoundTrip = Millis(100);
+constexpr uint64_t kBacklogBytes = 3 * kPieceBytesMax;
+
+// On a very long link, TCP needs long to recover from a loss, and does so only while bytes wait.
+Duration FarQueue(Duration shortest, Duration round_trip, uint64_t flying) {
+  const Duration backlog = round_trip * static_cast<int64_t>(kBacklogBytes) /
+                           static_cast<int64_t>(std::max<uint64_t>(flying, 1));
+  return std::max(shortest / kRoundTripsPerQueue,
+                  std::min(backlog, 2 * (shortest - kVeryLongRoundTrip)));
+}
 
 }  // namespace
 
@@ -40,7 +50,7 @@ void Window::OnReply(Instant now, Duration round_trip, uint64_t bytes, uint64_t 
            std::min(is_opening ? UINT64_MAX : share * wanted_us / real_us, 2 * share);
   };
   const uint64_t fitting = std::max(std::min(scaled(kNearQueueMax), kNearWindowBytes),
-                                    scaled(shortest_ / kRoundTripsPerQueue));
+                                    scaled(FarQueue(shortest_, round_trip, flying)));
   // A window that is mostly unused proves nothing about a larger one.
   const uint64_t proven = std::clamp(4 * flying, bytes_, kFarWindowBytesMax);
   bytes_ = std::clamp<uint64_t>(fitting, kPieceBytesMax, proven);

@@ -61,12 +61,20 @@ TEST(Window, FillsALongLinkAndKeepsItsQueueShort) {  // R179
 }
 
 TEST(Window, FillsASlowLinkWithAQueueOfOnePiece) {  // R179
-  for (const int64_t delay_ms : {5, 60, 150, 280}) {
+  for (const int64_t delay_ms : {5, 60, 130}) {
     WindowedLink link(20, Millis(delay_ms));
     link.Move(100);
     EXPECT_GT(link.Move(100), 0.95) << delay_ms;
     EXPECT_LT(link.queue_max, Millis(110)) << delay_ms;
   }
+}
+
+TEST(Window, KeepsAFewPiecesWaitingOnAVeryLongLink) {  // R179
+  WindowedLink link(20, Millis(400));
+  link.Move(200);
+  EXPECT_GT(link.Move(100), 0.98);
+  EXPECT_GT(link.queue_max, Millis(250));
+  EXPECT_LT(link.queue_max, Millis(500));
 }
 
 TEST(Window, StopsAtItsLimitsAndShrinksBehindAQueue) {  // R179
