@@ -65,13 +65,14 @@ RemoteCall StartCallOf(const HostPlan& plan, const Host& host, const std::string
   const Host* const outdated = FindHost(plan.outdated, host.name);
   const std::string& key = plan.door.has_value() ? plan.ticket : plan.key;
   if (plan.kept.contains(host.name)) variables["kept_pid"] = absl::StrCat(plan.kept.at(host.name));
+  const auto add_name = [](std::string* text, const auto& file) { *text += file.first; };
   variables.insert({{"is_outdated", outdated == nullptr ? "" : "yes"},
                     {"old_dir", outdated == nullptr ? "" : outdated->dir},
                     {"is_temporary", plan.is_temporary ? "yes" : ""},
                     {"patience", absl::StrCat(kOldWorkerPatience / Seconds(1))},
                     {"cluster", plan.door.value_or(plan.controller).ForPeople()},
                     {"program", program.name},
-                    {"files", absl::StrJoin(program.files, " ")},
+                    {"files", absl::StrJoin(program.sizes, " ", add_name)},
                     {"has_archive", archive == Archive::kSent ? "yes" : ""},
                     {"key_bytes", absl::StrCat(key.size())},
                     {"machine", Processor()}});

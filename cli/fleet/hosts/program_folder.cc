@@ -95,6 +95,7 @@ std::string TarHeader(const std::string& name, size_t size) {
 // Writes through a small buffer, because fresh memory for the whole stream costs more than a login.
 struct TarStream {
   int fd;
+  std::map<std::string, uint64_t>& sizes;
   uint32_t crc = 0;
 
   bool Append(std::string_view bytes) {
@@ -105,6 +106,7 @@ struct TarStream {
   bool AppendEntry(const std::string& name, std::istream&& content) {
     const std::streamoff size = content.seekg(0, std::ios::end).tellg();
     if (size <= 0 || !Append(TarHeader(name, static_cast<size_t>(size)))) return false;
+    sizes[name] = static_cast<uint64_t>(size);
     content.seekg(0);
     std::string buffer(kTarBlock * 256, '\0');
     for (auto left = static_cast<size_t>(size); left > 0; left -= buffer.size()) {
@@ -128,15 +130,13 @@ absl::StatusOr<ProgramFolder> PackProgram(const std::string& executable,
     return absl::UnavailableError(
         absl::StrCat("cannot pack ", path, " for other hosts: ", ErrorText(errno)));
   };
-  TarStream tar{folder.file.get()};
+  TarStream tar{folder.file.get(), folder.sizes};
   if (tar.fd < 0 ||
       !tar.AppendEntry("start", std::istringstream(StartScript(libraries->loader, program)))) {
     return failure(executable);
   }
-  folder.files = {"start"};
   for (const auto& [name, path] : libraries->paths) {
     if (!tar.AppendEntry(name, std::ifstream(path, std::ios::binary))) return failure(path);
-    folder.files.push_back(name);
   }
   if (!tar.Append(std::string(2 * kTarBlock, '\0'))) return failure(executable);
   folder.name = absl::StrFormat("%s-%s-%08x", program, Version(), tar.crc);

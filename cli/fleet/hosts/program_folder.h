@@ -4,8 +4,9 @@
 #ifndef FANMILL_CLI_FLEET_HOSTS_PROGRAM_FOLDER_H_
 #define FANMILL_CLI_FLEET_HOSTS_PROGRAM_FOLDER_H_
 
+#include <cstdint>
+#include <map>
 #include <string>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "lib/os/file.h"
@@ -16,7 +17,7 @@ struct ProgramFolder {
   std::string name;     // fanmill-worker-VERSION-CHECKSUM: equal for equal files
   std::string archive;  // path of a tar stream, also for child processes; `tar x` makes the files
   FileDescriptor file;  // keeps the stream, which has no other name
-  std::vector<std::string> files;  // the names in the stream
+  std::map<std::string, uint64_t> sizes;  // of the files in the stream, by their names
 };
 
 // `program` is the name of the executable in the folder.

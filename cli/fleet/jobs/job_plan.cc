@@ -30,14 +30,14 @@ absl::Status CannotWrite(const std::string& path, const std::string& why) {
   return absl::UnavailableError(absl::StrCat("cannot write ", path, ": ", why));
 }
 
-// A cleaner of old files may have deleted some or all files of the folder.
+// A cleaner of old files may have deleted files of the folder, and a power cut may have cut them.
 bool HasAllFiles(const std::string& folder, const ProgramFolder& program) {
-  const auto has_content = [&folder](const std::string& name) {
+  const auto is_whole = [&folder](const auto& file) {
     std::error_code error;
-    return std::filesystem::file_size(absl::StrCat(folder, "/", name), error) > 0 && !error;
+    return std::filesystem::file_size(absl::StrCat(folder, "/", file.first), error) == file.second;
   };
   return access((folder + "/start").c_str(), X_OK) == 0 &&
-         std::ranges::all_of(program.files, has_content);
+         std::ranges::all_of(program.sizes, is_whole);
 }
 
 // The folder is named by its content, and appears as a whole: other clusters may use it too.
