@@ -7,11 +7,11 @@
 #include <cstdlib>
 #include <filesystem>
 #include <map>
-#include <random>
 #include <ranges>
 #include <thread>
 
 #include "lib/api/result_joiner.h"
+#include "tests/api/client_fixture.h"
 #include "tests/cluster/local_cluster.h"
 
 namespace fanmill {
@@ -24,40 +24,6 @@ using testing::HasSubstr;
 using Strings = std::vector<std::string>;
 
 static_assert(std::ranges::input_range<ResultRange>);
-
-void ExpectError(Error::Kind kind, const std::string& text, const std::function<void()>& call) {
-  try {
-    call();
-    ADD_FAILURE() << "expected an error: " << text;
-  } catch (const Error& error) {
-    EXPECT_EQ(error.kind(), kind) << error.what();
-    EXPECT_THAT(error.what(), HasSubstr(text));
-  }
-}
-
-std::map<uint64_t, Result> ByTask(Batch batch) {
-  std::map<uint64_t, Result> results;
-  for (const Result& result : batch.Results())
-    EXPECT_TRUE(results.emplace(result.task, result).second);
-  return results;
-}
-
-class Client : public testing::Test {
- protected:
-  ClusterOptions Start() {
-    setenv("FANMILL_CACHE", (servers.folder() + "/cache").c_str(), 1);
-    servers.StartAll();
-    return {.controller = servers.address(),
-            .patience = kPatience,
-            .on_waiting = [this](uint32_t, const std::string& reason) { on_waiting(reason); }};
-  }
-
-  LocalCluster servers{{.workers = 1}};
-  std::function<void(const std::string&)> on_waiting = [](const std::string&) {};
-  const ClusterOptions options = Start();
-  Cluster cluster{options};
-  const Job echo{.command = {"printf", "%s"}};
-};
 
 TEST_F(Client, GivesTasksTheirNeeds) {  // R164
   const Job job{.command = {"printenv"},
@@ -388,104 +354,6 @@ TEST_F(Client, RefusesBadArgumentsBeforeItOpensABatch) {
   ExpectError(kInvalid, "index 0", [&] { batch.Add(largest + "x"); });
   EXPECT_EQ(batch.Add(largest), 0);
   EXPECT_TRUE(ByTask(batch).at(0).ok());
-}
-
-// The tool answers a short value with the output of that command, and a long one with itself.
-const Job kEvaluates{.tool = {"bash", "-c", R"sh(echo ready 1
-  while read -r _ id size; do
-    file=$(mktemp); head -c "$size" >"$file"
-    if [ "$size" -lt 999 ]; then sh "$file" >"$file.out"; mv "$file.out" "$file"; fi
-    echo "ok $id $(stat -c %s "$file")"; cat "$file"; rm "$file"
-  done)sh"}};
-
-std::string Numbers(size_t size) {
-  std::string text;
-  while (text.size() < size) text += std::to_string(text.size()) + "\n";
-  return text;
-}
-
-TEST_F(Client, CarriesValuesAndResultsAbove1MiB) {  // R177, R183
-  const std::string large = Numbers(3 << 20);
-  Batch batch = cluster.Submit(kEvaluates, {large, "echo small", "head -c 1048577 /dev/zero"});
-  batch.IncludeInputs();
-  auto results = ByTask(batch);
-  EXPECT_TRUE(results[0].value == large && results[0].input == large) << results[0].error;
-  EXPECT_EQ(results[1].value, "small\n");
-  EXPECT_TRUE(results[2].value == std::string(1048577, '\0')) << results[2].error;
-  EXPECT_TRUE(ByTask(cluster.Attach(batch.id()))[0].value == large);
-}
-
-TEST_F(Client, KeepsTheOrderOfTasksWhoseTransfersOverlap) {  // R177
-  Job job = kEvaluates;
-  job.use_store = true;
-  Batch batch = cluster.Open(job);
-  const std::string large = Numbers(1'100'000);
-  std::vector<std::string> expected;
-  const std::vector<Reference> stored = batch.PutAll({large, "small"});
-  for (int round = 0; round < 3; ++round) {
-    EXPECT_EQ(batch.Add(large + std::to_string(round)), expected.size());
-    expected.push_back(large + std::to_string(round));
-    batch.Add("cd $FANMILL_FILES; cat b a", {{"a", stored.at(0)}, {"b", stored.at(1)}});
-    expected.push_back("small" + large);
-    EXPECT_EQ(batch.Add("printf plain"), expected.size());
-    expected.emplace_back("plain");
-  }
-  auto live = ByTask(batch);  // The wait sends the buffered tasks.
-  batch.Close();
-  auto later = ByTask(cluster.Attach(batch.id()));
-  for (size_t i = 0; i < expected.size(); ++i)
-    EXPECT_TRUE(live[i].value == expected[i] && later[i].value == expected[i]) << i;
-}
-
-TEST(ClientOfASmallSink, ReadsMoreLargeValuesThanItHolds) {  // R187
-  LocalCluster servers;
-  setenv("FANMILL_CACHE", (servers.folder() + "/cache").c_str(), 1);
-  servers.StartController();
-  servers.StartVentilator();
-  servers.StartSink({"--disk", "16M"});
-  servers.StartWorker();
-  ASSERT_TRUE(servers.AwaitReadyWorkers(1));
-  Cluster cluster({.controller = servers.address(), .patience = kPatience});
-  const std::vector<std::string> tasks(10, "head -c 3M /dev/urandom");
-  auto results = ByTask(cluster.Submit(kEvaluates, tasks));
-  for (size_t i = 0; i < tasks.size(); ++i) EXPECT_EQ(results[i].value.size(), 3u << 20);
-
-  Job job = kEvaluates;
-  job.use_store = true;
-  Batch batch = cluster.Open(job);
-  const auto add_many = [&batch] {
-    for (int i = 0; i < 20; ++i) {
-      std::string noise(1 << 20, '\0');
-      std::ranges::generate(noise, std::mt19937(i));
-      batch.Add("head -c 3M /dev/urandom", {{"in", batch.Put(noise)}});
-      while (i < 3 && std::cmp_less_equal(batch.Progress().ok, i)) batch.Flush();
-    }
-  };
-  ExpectError(Error::Kind::kRefused, "the unread results of batch", add_many);
-  EXPECT_EQ(batch.Next().value().value.size(), 3u << 20);
-}
-
-TEST_F(Client, GivesTasksCommonFilesAndTheirOwn) {  // R175, R176
-  const std::string large = Numbers(300'000);
-  Job job = kEvaluates;
-  job.files = {{.name = "in/text", .bytes = large}, {.name = "shell", .path = "/bin/sh"}};
-  Batch batch = cluster.Open(job);
-  const Reference own = batch.Put(large + "own");
-  EXPECT_TRUE(batch.Get(own) == large + "own");
-  batch.Add("cd $FANMILL_FILES; cmp shell /bin/sh && cat in/text own", {{"own", own}});
-  batch.Add("cmp $FANMILL_FILES/own /bin/sh && echo same", {{"own", batch.PutFile("/bin/sh")}});
-  batch.Add("ls $FANMILL_FILES");
-  ExpectError(kInvalid, "invalid file name", [&] { batch.Add("", {{"../own", own}}); });
-  ExpectError(kInvalid, "invalid Reference", [&] { batch.Get({1000, "short"}); });
-  ExpectError(kInvalid, "cannot read", [&] { batch.PutFile("/absent"); });
-  ExpectError(kDataLost, "has lost", [&] { batch.Get({1000, std::string(32, 'x')}); });
-  batch.Close();
-  auto results = ByTask(batch);
-  EXPECT_TRUE(results[0].value == large + large + "own") << results[0].error;
-  EXPECT_EQ(results[1].value, "same\n");
-  EXPECT_EQ(results[2].value, "in\nshell\n");
-  ExpectError(kInvalid, "Job::use_store", [&] { cluster.Open(echo).Put("a"); });
-  ExpectError(kInvalid, "no folder", [&] { cluster.Open({.handler = "a", .files = job.files}); });
 }
 
 TEST(ResultJoiner, HasTheUsageOnlyIfItIsKnown) {  // R160
