@@ -22,8 +22,8 @@
 #include "lib/files/block.h"
 #include "lib/files/paths.h"
 #include "lib/os/file.h"
-#include "lib/transfer/look_ahead.h"
 #include "lib/transfer/part_file.h"
+#include "lib/transfer/prefetcher.h"
 
 namespace fanmill::cli {
 namespace {
@@ -72,7 +72,7 @@ class RetryFiles {
   pb::Spec& spec_;
   const Recipe recipe_ = RecipeOf(spec_);
   client::Store store_;
-  LookAhead lists_{store_.downloader(), LookAhead::NoFiles};
+  Prefetcher lists_{store_.downloader(), Prefetcher::NoFiles};
   std::vector<std::vector<std::string>> waiting_;  // the paths of each of those lists
   std::set<std::string> seen_;
   std::vector<std::string> changed_;

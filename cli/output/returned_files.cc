@@ -108,7 +108,7 @@ absl::Status ReturnedFiles::Foresee(uint64_t number, const client::Result& resul
   pb::Attachment wanted = attachment.value_or(pb::Attachment());
   RETURN_IF_ERROR(Connect(wanted.has_files()));
   if (!target_.has_value()) wanted.clear_files();
-  if (!ahead_.has_value()) ahead_.emplace(store_->downloader(), LookAhead::AllFiles);
+  if (!ahead_.has_value()) ahead_.emplace(store_->downloader(), Prefetcher::AllFiles);
   ahead_->Add(std::move(wanted));
   arrivals_.push_back({number, attachment});
   return absl::OkStatus();
@@ -182,7 +182,7 @@ absl::Status ReturnedFiles::StartPublication(Arrival& arrival) {
 }
 
 // The caller settles the group, and then writes the folders again.
-absl::Status ReturnedFiles::WriteList(LookAhead& ahead, WriteGroup& group, Arrival& arrival) {
+absl::Status ReturnedFiles::WriteList(Prefetcher& ahead, WriteGroup& group, Arrival& arrival) {
   line_.emplace(TransferLine::Work::kReceiving, BytesOf(arrival.list));
   group.WriteFolders(arrival.list, arrival.number).IgnoreError();  // The second call reports it.
   const auto on_end = [this, &arrival](const absl::Status& named) {
@@ -258,7 +258,7 @@ absl::Status ReturnedFiles::SetAside(Arrival& arrival) {
 
 absl::Status ReturnedFiles::WriteAgain(TargetFolder& target, Arrival& arrival) {
   arrival.is_unwritten = false;
-  LookAhead ahead(store_->downloader(), LookAhead::AllFiles);
+  Prefetcher ahead(store_->downloader(), Prefetcher::AllFiles);
   ahead.Add(*arrival.attachment);
   WriteGroup group(target);
   RETURN_IF_ERROR(WriteList(ahead, group, arrival));

@@ -17,8 +17,8 @@
 #include "lib/client/result_reader.h"
 #include "lib/client/store.h"
 #include "lib/remote/publisher.h"
-#include "lib/transfer/look_ahead.h"
 #include "lib/transfer/parallel.h"
+#include "lib/transfer/prefetcher.h"
 #include "lib/transfer/write_group.h"
 
 namespace fanmill::cli {
@@ -65,7 +65,7 @@ class ReturnedFiles {
   bool HasRoomToFetch() const;
   absl::Status Fetch(Arrival& arrival, WriteGroup* group);
   absl::Status StartPublication(Arrival& arrival);
-  absl::Status WriteList(LookAhead& ahead, WriteGroup& group, Arrival& arrival);
+  absl::Status WriteList(Prefetcher& ahead, WriteGroup& group, Arrival& arrival);
   absl::Status Conclude(Arrival& arrival, client::Result& result);
   absl::Status Rescue(Arrival& arrival);
   absl::Status SetAside(Arrival& arrival);
@@ -83,7 +83,7 @@ class ReturnedFiles {
   bool is_retry_ = false;
   bool has_driver_ = false;  // The driver of a pipeline writes the files.
   std::optional<client::Store> store_;
-  std::optional<LookAhead> ahead_;
+  std::optional<Prefetcher> ahead_;
   std::optional<TransferLine> line_;
   uint32_t batch_ = 0;
   uint64_t unreported_bytes_ = 0;

@@ -15,7 +15,7 @@
 #include "fanmill/client.h"
 #include "lib/api/session.h"
 #include "lib/client/store.h"
-#include "lib/transfer/look_ahead.h"
+#include "lib/transfer/prefetcher.h"
 #include "lib/transfer/upload_group.h"
 
 namespace fanmill::client {
@@ -71,7 +71,7 @@ class BatchFiles {
   const bool is_held_;
   const OnWaiting on_waiting_;
   Store store_;
-  LookAhead values_{store_.downloader(), LookAhead::NoFiles};
+  Prefetcher values_{store_.downloader(), Prefetcher::NoFiles};
   std::deque<Task> unsent_;
   UploadGroup group_;
   bool waits_for_space_ = true;

@@ -6,7 +6,7 @@
 
 #include "lib/client/store.h"
 #include "lib/core/status_macros.h"
-#include "lib/transfer/look_ahead.h"
+#include "lib/transfer/prefetcher.h"
 
 namespace fanmill::client {
 
@@ -14,7 +14,7 @@ absl::Status ReadReturnedLists(Cluster& cluster, uint32_t batch, ResultReader& r
                                TakeList take) {
   Store store(cluster, batch);
   RETURN_IF_ERROR(store.Connect());
-  LookAhead ahead(store.downloader(), LookAhead::NoFiles);
+  Prefetcher ahead(store.downloader(), Prefetcher::NoFiles);
   std::vector<ResultHead> waiting;
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<Result> next, reader.Next(Duration{0}));

@@ -6,7 +6,7 @@
 
 namespace fanmill {
 
-absl::Status FetchFiles(LookAhead& ahead, const pb::FileList& list, const TargetFolder& target,
+absl::Status FetchFiles(Prefetcher& ahead, const pb::FileList& list, const TargetFolder& target,
                         WriteFile write) {
   for (const pb::FileEntry& file : list.files()) {
     if (file.has_object()) continue;

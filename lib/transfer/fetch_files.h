@@ -4,7 +4,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "lib/transfer/look_ahead.h"
+#include "lib/transfer/prefetcher.h"
 #include "lib/transfer/target_folder.h"
 
 namespace fanmill {
@@ -13,7 +13,7 @@ using WriteFile = absl::FunctionRef<absl::Status(const pb::FileEntry& file, Fill
 
 // Calls `write` for each local file of the oldest task, with the `fill` for WriteGroup::Write.
 // Stops at the first error.
-absl::Status FetchFiles(LookAhead& ahead, const pb::FileList& list, const TargetFolder& target,
+absl::Status FetchFiles(Prefetcher& ahead, const pb::FileList& list, const TargetFolder& target,
                         WriteFile write);
 
 }  // namespace fanmill

@@ -179,7 +179,7 @@ class StoreCarrier final : public Carrier {
   absl::Status common_fault_;
   std::optional<cli::FileSender> sender_;
   std::optional<client::Store> store_;
-  std::optional<LookAhead> ahead_;
+  std::optional<Prefetcher> ahead_;
   std::deque<uint64_t> foreseen_;                                     // its tasks
   std::map<uint64_t, std::pair<pb::Content, pb::FileList>> fetched_;  // by the task, until EndFetch
   std::vector<client::Store::Returned> spent_makers_;

@@ -1,8 +1,8 @@
-// LookAhead: gets the lists, values and files of many tasks in the same few round trips, and hands
+// Prefetcher: gets the lists, values and files of many tasks in the same few round trips, and hands
 // them out in order. Its memory does not depend on the size of the files. Errors are those of a
 // Downloader.
-#ifndef FANMILL_LIB_TRANSFER_LOOK_AHEAD_H_
-#define FANMILL_LIB_TRANSFER_LOOK_AHEAD_H_
+#ifndef FANMILL_LIB_TRANSFER_PREFETCHER_H_
+#define FANMILL_LIB_TRANSFER_PREFETCHER_H_
 
 #include <cstdint>
 #include <deque>
@@ -21,14 +21,14 @@ namespace fanmill {
 // A reader keeps at most so many results, to add their attachments early.
 inline constexpr size_t kResultsAheadMax = 4096;
 
-class LookAhead {
+class Prefetcher {
  public:
   // Returns true if the caller expects to read the file.
   using WantsFile = std::function<bool(const pb::FileEntry&)>;
   static bool AllFiles(const pb::FileEntry&) { return true; }
   static bool NoFiles(const pb::FileEntry&) { return false; }
 
-  LookAhead(Downloader store, WantsFile wants) : store_(store), wants_(std::move(wants)) {}
+  Prefetcher(Downloader store, WantsFile wants) : store_(store), wants_(std::move(wants)) {}
 
   // Queues the `value` and the `files` of a task. REQUIRES: they are valid, as for ParseAttachment.
   void Add(pb::Attachment attachment) { tasks_.push_back({std::move(attachment)}); }
@@ -70,4 +70,4 @@ class LookAhead {
 
 }  // namespace fanmill
 
-#endif  // FANMILL_LIB_TRANSFER_LOOK_AHEAD_H_
+#endif  // FANMILL_LIB_TRANSFER_PREFETCHER_H_

@@ -1,4 +1,4 @@
-#include "lib/transfer/look_ahead.h"
+#include "lib/transfer/prefetcher.h"
 
 #include <vector>
 
@@ -12,12 +12,12 @@ constexpr uint64_t kPlannedBytesMax = uint64_t{8} << 30;  // Their pieces have 1
 
 }  // namespace
 
-absl::StatusOr<pb::FileList> LookAhead::List() {
+absl::StatusOr<pb::FileList> Prefetcher::List() {
   RETURN_IF_ERROR(MakePlan());
   return *tasks_.front().list;
 }
 
-absl::StatusOr<std::string> LookAhead::Value(std::string_view label) {
+absl::StatusOr<std::string> Prefetcher::Value(std::string_view label) {
   pb::FileEntry value;
   *value.mutable_content() = tasks_.front().attachment.value();
   std::string all;
@@ -30,7 +30,7 @@ absl::StatusOr<std::string> LookAhead::Value(std::string_view label) {
   return all;
 }
 
-absl::Status LookAhead::Read(const pb::FileEntry& file, WriteBytes write) {
+absl::Status Prefetcher::Read(const pb::FileEntry& file, WriteBytes write) {
   if (IsInline(file.content())) return write(0, file.content().name());
   RETURN_IF_ERROR(MakePlan());
   for (size_t i = plan_->next; i < *tasks_.front().files_end; ++i) {
@@ -44,20 +44,20 @@ absl::Status LookAhead::Read(const pb::FileEntry& file, WriteBytes write) {
   return store_.Files({&only, 1}, write);
 }
 
-bool LookAhead::HasArrived() {
+bool Prefetcher::HasArrived() {
   const std::optional<size_t> end = tasks_.front().files_end;
   if (!end.has_value()) return false;
   return *end == plan_->next || plan_->stream.HasArrived(plan_->pieces.FirstOf(*end));
 }
 
-void LookAhead::Pop() {
+void Prefetcher::Pop() {
   if (const std::optional<size_t> end = tasks_.front().files_end) plan_->next = *end;
   tasks_.pop_front();
   if (tasks_.empty() || !tasks_.front().files_end.has_value()) plan_.reset();
 }
 
 // Gets the lists of the oldest tasks, unless the first one has its list.
-absl::Status LookAhead::FetchLists() {
+absl::Status Prefetcher::FetchLists() {
   if (tasks_.front().list.has_value()) return absl::OkStatus();
   std::vector<pb::Content> lists;
   for (uint64_t bytes = 0; lists.size() < tasks_.size() && bytes < kListBytesAhead;)
@@ -68,7 +68,7 @@ absl::Status LookAhead::FetchLists() {
 }
 
 // A file whose index is lost has no pieces in the plan. A file beyond the limit is not in it.
-absl::Status LookAhead::MakePlan() {
+absl::Status Prefetcher::MakePlan() {
   if (plan_ != nullptr) return absl::OkStatus();
   RETURN_IF_ERROR(FetchLists());
   auto plan = std::make_unique<Plan>(store_);
