@@ -211,6 +211,12 @@ TEST(JobPlan, PutsTheKeyAndTheWorkerWhereTheNodesSeeThem) {
   std::filesystem::remove(std::filesystem::path(*program).replace_filename("fanmill-worker"));
   EXPECT_EQ(PrepareNodes(plan, dir / "cluster.key", worker).value(), *program);
   EXPECT_EQ(std::system((ShellQuote(*program) + " --version >/dev/null").c_str()), 0);
+
+  // A power cut has left a part of a file.
+  std::filesystem::resize_file(std::filesystem::path(*program).replace_filename("fanmill-worker"),
+                               1000);
+  EXPECT_EQ(PrepareNodes(plan, dir / "cluster.key", worker).value(), *program);
+  EXPECT_EQ(std::system((ShellQuote(*program) + " --version >/dev/null").c_str()), 0);
 }
 
 TEST(JobPlan, KeepsTheLogsOfTheJobsAndDeletesTheKey) {
