@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/base/stdout.h"
 #include "cli/pipeline/driver/deletion.h"
+#include "cli/pipeline/driver/products.h"
 #include "cli/pipeline/graph/leftovers.h"
 #include "cli/pipeline/verbs.h"
 #include "lib/core/count_text.h"
@@ -48,6 +49,7 @@ int Clean(const Request& request) {
   absl::Status status = loaded.ok() ? (*loaded)->graph.FirstFault() : loaded.status();
   if (!status.ok()) return cli::Complain(status);
   Project& project = **loaded;
+  if (!request.is_dry_run) DeleteDeadDrafts(project.record);
   Words leftovers = LeftoversOf(project);
   SpareLastRun(request, leftovers);
   if (status = project.record.folder().fault(); !status.ok()) return cli::Complain(status);

@@ -73,6 +73,7 @@ bool HasNothingToDo(Project& project) {
 // Does the work of a driver that sends no task.
 absl::Status EndAtOnce(Project& project, const rows::Order& order, rows::Summary& summary) {
   if (absl::Status opened = project.record.log().Open(DEFFILEMODE); !opened.ok()) return opened;
+  DeleteDeadDrafts(project.record);
   Sweeper(project, order.keeps_temporary()).Finish();
   AddNotices(project, summary);
   summary.set_state(rows::Summary::DONE);

@@ -76,6 +76,13 @@ std::string EditedText(const std::string& path, uint64_t number, const std::stri
                       number, ". Your file stays, and the task's is in ", other);
 }
 
+void DeleteDeadDraft(const std::string& path, uint64_t number) {
+  const std::string draft =
+      JoinPath(FolderOf(path), TemporaryNameOf(path.substr(path.rfind('/') + 1), number));
+  // The new file replaces only that of a dead writer, and then deletes itself.
+  if (access(draft.c_str(), F_OK) == 0) PartialFile::TryCreate(AT_FDCWD, draft, S_IRUSR | S_IWUSR);
+}
+
 absl::Status TargetFolder::Open(const pb::Spec& spec) {
   std::error_code error;
   std::filesystem::create_directories(path_, error);

@@ -29,6 +29,9 @@ std::string TwoTasksText(const std::string& path, uint64_t first, uint64_t later
                          const std::string& other);
 std::string EditedText(const std::string& path, uint64_t number, const std::string& other);
 
+// Deletes the draft of this path, if a killed writer has left one.
+void DeleteDeadDraft(const std::string& path, uint64_t number);
+
 // It writes the bytes of a file to a descriptor, and may return TargetFolder::CannotWrite.
 using FillFile = absl::FunctionRef<absl::Status(int fd)>;
 

@@ -1,5 +1,6 @@
 #include "lib/transfer/write_group.h"
 
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -20,6 +21,11 @@ constexpr Duration kWriteGroupAge = Millis(100);
 // A new descriptor has the lowest free number.
 bool AreDescriptorsScarce(int newest) { return newest > sysconf(_SC_OPEN_MAX) / 2; }
 
+bool IsSpaceScarce(int fd) {
+  struct statvfs disk = {};
+  return fstatvfs(fd, &disk) == 0 && disk.f_bavail * disk.f_frsize < 2 * kUnnamedBytesMax;
+}
+
 }  // namespace
 
 absl::Status WriteGroup::WriteFolders(const pb::FileList& list, uint64_t number) {
@@ -36,7 +42,12 @@ absl::Status WriteGroup::Write(const pb::FileEntry& file, uint64_t number,
     Settle();
     return watch(news);
   };
-  ASSIGN_OR_RETURN(auto draft, target_.WriteDraft(file, number, while_taken, fill));
+  auto written = target_.WriteDraft(file, number, while_taken, fill);
+  if (!waiting_.empty() && FaultOf(written.status()) == FileFault::kTarget) {
+    Settle();  // The waiting files may have used up a quota.
+    written = target_.WriteDraft(file, number, while_taken, fill);
+  }
+  ASSIGN_OR_RETURN(auto draft, std::move(written));
   if (draft == nullptr) {
     hooks.on_end(absl::OkStatus());
   } else {
@@ -70,7 +81,8 @@ void WriteGroup::Enqueue(Waiting file, uint64_t bytes) {
   began_ = std::min(began_, Now());
   bytes_ += bytes;
   const int fd = waiting_.emplace_back(std::move(file)).fd();
-  if (!target_.is_synced() || waiting_.size() >= kUnnamedFilesMax || AreDescriptorsScarce(fd))
+  if (!target_.is_synced() || waiting_.size() >= kUnnamedFilesMax || AreDescriptorsScarce(fd) ||
+      (waiting_.size() == 1 && IsSpaceScarce(fd)))
     Settle();
 }
 

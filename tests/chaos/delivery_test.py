@@ -69,6 +69,16 @@ class Delivery(FilesTest):
         self.assertEqual(self.tree("out"), self.inputs)
         self.assertEqual(runs.read_text(), "\n" * TASKS)
 
+    def test_the_next_run_deletes_the_unnamed_products_of_an_edited_stage(self):
+        stage = STAGE % "/dev/null"
+        self.write("pipeline.toml", stage)
+        self.fanmill("pipeline", "submit", before=self.fault("kill", calls="rename"))
+        self.until(lambda: self.objects("pipeline", "status", "--json")[0]["state"] == "stopped")
+        self.assertTrue(self.tree("out"))
+        self.write("pipeline.toml", stage.replace("{/}", "{/}.new"))
+        self.fanmill("pipeline", "submit", "--wait")
+        self.assertEqual(sorted(self.tree("out")), [name + ".new" for name in self.inputs])
+
 
 if __name__ == "__main__":
     harness.main()

@@ -51,6 +51,15 @@ class Overlap(FilesTest):
                   before=["prlimit", "--nofile=128"])
         self.assertEqual(self.tree("out"), inputs)
 
+    def test_a_nearly_full_disk_takes_the_files_that_replace_others(self):
+        inputs = self.write_inputs()
+        self.fanmill("submit", "--send", "in", "--return", "out", "cp", "-r", "in", ":::", "out")
+        fetch = ["results", "1", "--return-to", "disk"]
+        for limit in (f"nr_blocks={len(inputs) + 3}", f"nr_inodes={len(inputs) + TASKS + 5}"):
+            filled = self.after(f"mkdir -p disk && mount -t tmpfs -o {limit} none disk && "
+                                f"fanmill {' '.join(fetch)}")
+            self.fanmill(*fetch, before=filled)
+
     def test_a_pipeline_does_not_fetch_a_product_that_it_has(self):
         link = self.far_link(0)
         data = self.write("in", noise(1_000_000))

@@ -56,6 +56,7 @@ Driver::Driver(Project& project, Site& site, const RunFolder& folder, const rows
       folder_(folder),
       head_(std::move(head)),
       sweeper_(project, order.keeps_temporary()) {
+  DeleteDeadDrafts(project.record);
   project.reuse.VoidForced();
   context_.run = order.run();
   context_.halt = order.halt();

@@ -178,6 +178,13 @@ absl::Status Delivery::WriteLog(const Flight& flight, FillFile fill) {
   return absl::OkStatus();
 }
 
+void DeleteDeadDrafts(Record& record) {
+  for (const auto& [path, file] : record.files()) {
+    if (file.kind == rows::File::ARRIVING)
+      DeleteDeadDraft(PathIn(record.folder().path(), path), kAnyTask);
+  }
+}
+
 absl::StatusOr<std::vector<const FileAt*>> MergeSets(const FileSets& sets) {
   std::vector<const FileAt*> all;
   for (const auto& files : sets) {

@@ -59,6 +59,9 @@ class Delivery {
   ObjectDelivery objects_;
 };
 
+// Deletes the unnamed products of a killed driver, because their tasks may never run again.
+void DeleteDeadDrafts(Record& record);
+
 // Returns the files of all sets in the order of a FileList, each once.
 absl::StatusOr<std::vector<const FileAt*>> MergeSets(const FileSets& sets);
 
