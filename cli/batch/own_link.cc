@@ -29,10 +29,10 @@ std::string HostOfSink(client::Cluster& cluster) {
 
 // A tunnel has a local address too, and two machines may have one name.
 bool IsBesideSink(client::Cluster& cluster) {
-  if (HostOfSink(cluster) != HostName()) return false;
   const absl::StatusOr<Address> sink =
       ParseEndpoint(cluster.connection().FindSink(false).value_or(""));
-  return sink.ok() && (IsLocal(*sink) || OwnHostTowards(*sink).value_or("") == sink->host);
+  return sink.ok() && (IsLocal(*sink) || OwnHostTowards(*sink).value_or("") == sink->host) &&
+         HostOfSink(cluster) == HostName();
 }
 
 void NoteSlowLink(client::Cluster& cluster, uint32_t batch, Duration elapsed) {

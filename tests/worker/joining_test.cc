@@ -68,6 +68,16 @@ int AsksWithin(Stage& stage, Duration span) {
   return asks;
 }
 
+TEST(SessionJoining, WaitsLongerForASignalAfterASlowWelcome) {  // R18
+  Stage stage;
+  stage.BeWelcomed(Seconds(1));
+  AnswerHeartbeat(stage);
+  AsksWithin(stage, Millis(1900));
+  EXPECT_EQ(stage.session.TakeNotices(), Lines{});
+  AsksWithin(stage, Millis(300));
+  EXPECT_EQ(stage.session.TakeNotices().size(), 1u);
+}
+
 TEST(SessionJoining, WarnsOnceOfASilentSignalChannelAndWorksAllTheSame) {  // R18
   Stage stage;
   stage.BeWelcomed();

@@ -64,8 +64,9 @@ Lines Stage::Wait(Duration span) {
   return lines;
 }
 
-void Stage::BeWelcomed() {
+void Stage::BeWelcomed(Duration after) {
   Begin();
+  now += after;
   pb::Envelope envelope = From(pb::CONTROLLER, 1);
   envelope.mutable_welcome()->set_cluster(kCluster);
   envelope.mutable_welcome()->set_number(4);

@@ -36,7 +36,7 @@ class Stage {
   Lines Wait(Duration span);
 
   // Welcomed, and has said so far what follows from it at once; no signal came yet.
-  void BeWelcomed();
+  void BeWelcomed(Duration after = Duration{0});
   // Welcomed, hears signals, knows ventilator and sink, has a lane and is ready; knows the spec of
   // batch 1.
   void Join();
