@@ -40,6 +40,11 @@ void ForgetBefore(double limit, WorkerLine& worker) {
   }
 }
 
+// One entry may stand for several short tasks, each with its own serial.
+uint64_t LastSerialOf(const pb::Attempt& attempt) {
+  return attempt.serial() + std::max(attempt.tasks(), 1U) - 1;
+}
+
 }  // namespace
 
 std::string WorkerLine::name() const {
@@ -98,7 +103,7 @@ void Timeline::OnAttempts(double at, double started, const pb::BatchDetails& bef
         AttemptsOf(counts) - std::min(AttemptsOf(counts), counted[counts.number()]);
   }
 
-  uint64_t seen = before.attempts().empty() ? 0 : before.attempts().rbegin()->serial();
+  uint64_t seen = before.attempts().empty() ? 0 : LastSerialOf(*before.attempts().rbegin());
   for (const pb::Attempt& attempt : details.attempts()) {
     if (attempt.serial() <= seen) continue;
     const double from = started + InSeconds(attempt.start_us());
@@ -106,7 +111,7 @@ void Timeline::OnAttempts(double at, double started, const pb::BatchDetails& bef
     if (attempt.serial() != seen + 1 || attempt.slot() == 0 || slots_ > kDrawnSlotsMax) {
       incomplete_until_ = std::max(incomplete_until_, std::min(at, to) + kTimelineSeconds);
     }
-    seen = attempt.serial();
+    seen = LastSerialOf(attempt);
     WorkerLine* worker = Find(attempt.worker());
     if (worker == nullptr || slots_ > kDrawnSlotsMax || to < at - kTimelineSeconds) continue;
     AddBar(at, *worker, attempt.slot(), {from, to, FateOf(attempt)});

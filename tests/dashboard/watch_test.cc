@@ -70,6 +70,19 @@ TEST(Watch, MarksATaskThatRunsFarLongerThanOthers) {
   EXPECT_EQ(StateOf(model.WatchedUntil(6))["workers"][0]["bars"][0][0][2], "overdue");
 }
 
+TEST(Timeline, KeepsItsBarsIfOneEntryStandsForSeveralTasks) {
+  pb::BatchDetails details;
+  for (const uint64_t serial : {1, 3}) {
+    pb::Attempt& attempt = *details.add_attempts();
+    attempt.set_serial(serial);
+    attempt.set_tasks(2);
+    attempt.set_slot(1);
+  }
+  Timeline timeline;
+  timeline.OnAttempts(kModelStart, kModelStart, {}, details);
+  EXPECT_TRUE(timeline.HasBars(kModelStart));
+}
+
 TEST(Watch, ShowsBandsIfBarsWouldBeTooManyOrIncomplete) {
   const auto has_bars = [](uint32_t slots, size_t tasks, double seconds) {
     const json state = StateOf(Model(slots, std::vector<double>(tasks, seconds)).WatchedUntil(1));
