@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/report/findings.h"
 #include "lib/report/links.h"
 #include "proto/fanmill.pb.h"
 
@@ -162,6 +163,7 @@ struct TimingReport {
 
   std::optional<CpuTime> cpu;
   std::optional<PeakMemory> memory;
+  std::vector<Finding> findings;      // MakeTimingReport gives those that need no details
   std::optional<OrderAdvice> advice;  // MakeTimingReport leaves it empty; it needs the details
 };
 
