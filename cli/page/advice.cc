@@ -9,49 +9,12 @@
 #include "cli/page/replay.h"
 #include "cli/page/sections.h"
 #include "cli/page/words.h"
-#include "lib/core/needs.h"
 #include "lib/report/figures.h"
 
 namespace fanmill::page {
 namespace {
 
 constexpr double kUsefulBelow = 0.985;  // of the measured time
-
-Html RemedyForScarce(const std::string& scarce) {
-  if (scarce.empty()) return "Workers that fit the tasks would have helped";
-  if (scarce == kScarceCpus)
-    return "A <code>--cpus</code> that divides the slots would have helped";
-  if (scarce == kScarceMemory)
-    return "More memory, or a lower <code>--memory</code>, would have helped";
-  if (scarce == kScarceTime) return "Workers with more time left would have helped";
-  if (scarce == kScarceTags) return "More workers with the right tags would have helped";
-  return Fill("More items of <code>{}</code> would have helped", UserText(scarce, 64));
-}
-
-Html RemedyFor(const BatchView& batch, Cause cause) {
-  if (cause == Cause::kLimited) return "A higher <code>--max-running</code> would have helped";
-  if (cause == Cause::kUnfit) return RemedyForScarce(ScarcestOf(batch.timing));
-  if (cause == Cause::kReserved) return "Tasks with fewer CPUs would have helped";
-  if (cause == Cause::kBlocked) {
-    return Fill("A faster batch {} would have helped", batch.timing.after_each);
-  }
-  if (cause == Cause::kWaiting) return "A faster supply of tasks would have helped";
-  if (cause == Cause::kBackingOff) return "A shorter delay before retries would have helped";
-  if (cause == Cause::kFiles) return "Smaller files or a faster network would have helped";
-  if (cause == Cause::kSoftware) return "Hosts with the software in their caches would have helped";
-  if (cause == Cause::kPaused) return "A shorter pause would have helped";
-  if (cause == Cause::kOtherBatch) return "Slots of its own would have helped";
-  return batch.was_delayed ? "A shorter <code>--delay</code> would have helped"
-                           : "More work in each task would have helped";
-}
-
-Section StarvedSection(const BatchView& batch, const Starvation& starvation) {
-  return {RemedyFor(batch, starvation.cause),
-          Fill("<p>The slots lost {} of their time for this reason. The run times of the tasks "
-               "therefore do not predict the effect of other changes.</p>",
-               Share(InSeconds(starvation.lost_us), InSeconds(batch.timing.capacity_us))),
-          170};
-}
 
 Section LinkSection(const TimingReport& timing, const LinkWait& link) {
   std::string text = LinkText(timing);
@@ -64,7 +27,7 @@ Section LinkSection(const TimingReport& timing, const LinkWait& link) {
 Html Condition(const BatchView& batch, Change change) {
   std::vector<Html> names;
   for (const WorkerView& worker : batch.workers) {
-    if (change == Change::kEvenWorkers ? worker.slowness > 1 : worker.gone_s.has_value()) {
+    if (change == Change::kEvenWorkers ? worker.speed.slowness > 1 : worker.gone_s.has_value()) {
       names.push_back(worker.Name());
     }
   }
@@ -93,8 +56,8 @@ Html Uncertainty(const BatchView& batch) {
   double usual_s = InSeconds(longest.run_us());
   double slowness = 1;
   for (const WorkerView& worker : batch.workers) {
-    slowness = std::max(slowness, worker.slowness);
-    if (worker.timing.number == longest.worker()) usual_s /= worker.slowness;
+    slowness = std::max(slowness, worker.speed.slowness);
+    if (worker.timing.number == longest.worker()) usual_s /= worker.speed.slowness;
   }
   const double difference_s = usual_s * (slowness - 1);
   if (difference_s < 0.05 * batch.elapsed_s) return {};
@@ -112,7 +75,7 @@ Html EstimateRow(const BatchView& batch, const Html& text, const Estimate& estim
 }
 
 Html HowToStartLongestFirst(const BatchView& batch) {
-  const std::optional<OrderAdvice> advice = AdviseOrder(batch);
+  const std::optional<OrderAdvice>& advice = batch.timing.advice;
   if (!advice.has_value()) return {};
   const auto code = [](const std::string& option) {
     return Fill("<code>{}</code>", UserText(option, kOptionBytesMax));
@@ -133,8 +96,7 @@ Html HowToStartLongestFirst(const BatchView& batch) {
 
 Section ReplaySection(const BatchView& batch) {
   if (const auto& link = batch.timing.link) return LinkSection(batch.timing, *link);
-  if (!CanAdvise(batch)) return {};
-  if (const auto starvation = StarvationOf(batch)) return StarvedSection(batch, *starvation);
+  if (!CanAdvise(batch) || WasStarved(batch)) return {};
   const std::vector<Estimate> estimates = Estimates(batch);
   if (estimates.empty()) {
     return {"There are no estimates of what would have helped",
@@ -176,8 +138,7 @@ Section ReplaySection(const BatchView& batch) {
 
 Section MoreSlotsSection(const BatchView& batch) {
   const double slots = batch.timing.slots.value_or(0);
-  if (!CanAdvise(batch) || slots <= 0 || batch.timing.link || StarvationOf(batch).has_value())
-    return {};
+  if (!CanAdvise(batch) || slots <= 0 || batch.timing.link || WasStarved(batch)) return {};
   const double run_s = InSeconds(batch.timing.task_run_us);
   const double cpus = batch.timing.cpus;
   const Html fewest = cpus == 1 ? "one slot" : Plural(batch.timing.cpus, "slot");

@@ -1,22 +1,19 @@
 #include "cli/page/batch_view.h"
 
 #include <algorithm>
-#include <cmath>
 #include <map>
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
+#include "cli/page/order_advice.h"
 #include "cli/page/words.h"
 #include "lib/core/limits.h"
+#include "lib/report/time_facts.h"
 
 namespace fanmill::page {
 namespace {
 
 using WorkersByNumber = std::map<uint32_t, WorkerView>;
-
-constexpr double kSlowFrom = 1.25;
-constexpr uint64_t kTasksToCompareMin = 10;
-constexpr double kAbsenceToCompareMax = 0.1;  // of the elapsed time
 
 // Several incarnations can share a number. They become one worker.
 void AddReports(const pb::BatchReport& report, WorkersByNumber& workers) {
@@ -40,13 +37,12 @@ void AddReports(const pb::BatchReport& report, WorkersByNumber& workers) {
   }
 }
 
-void AddDetails(const pb::BatchDetails& details, bool compares_costs, WorkersByNumber& workers) {
+void AddDetails(const pb::BatchDetails& details, WorkersByNumber& workers) {
   for (const pb::WorkerDetails& detailed : details.workers()) {
     if (detailed.number() == 0) continue;  // the sum of many workers
     WorkerView& worker = workers[detailed.number()];
     worker.details = &detailed;
     worker.slots = std::max(worker.slots, detailed.slots());
-    worker.speed = Sketch::Unpack(compares_costs ? detailed.ratio() : detailed.ok_us());
     if (worker.name.empty()) worker.name = detailed.host();
   }
 }
@@ -105,26 +101,20 @@ uint64_t PeakSlots(const std::vector<WorkerView>& workers) {
   return static_cast<uint64_t>(peak);
 }
 
-// The true median lies between the results for -2 and +2 with a probability of 95 %.
-double MedianOf(const WorkerView& worker, double deviations = 0) {
-  const double deviation = 0.5 / std::sqrt(static_cast<double>(worker.speed.count()));
-  return static_cast<double>(worker.speed.Quantile(0.5 + deviations * deviation));
-}
-
-// A worker is slow only if chance cannot explain its distance to the typical worker.
-void FindSlowWorkers(std::vector<WorkerView>& workers) {
-  std::vector<std::pair<double, WorkerView*>> medians;
-  for (WorkerView& worker : workers) {
-    if (!worker.is_comparable || worker.speed.count() < kTasksToCompareMin) continue;
-    medians.emplace_back(MedianOf(worker), &worker);
-  }
-  if (medians.size() < 2) return;
-  std::ranges::sort(medians);
-  const auto [usual, typical] = medians[(medians.size() - 1) / 2];
-  for (const auto& [median, worker] : medians) {
-    const bool is_certain = MedianOf(*worker, -2) > MedianOf(*typical, 2);
-    if (usual > 0 && median > kSlowFrom * usual && is_certain) worker->slowness = median / usual;
-  }
+// Only this process knows the options of `fanmill run`, and only the replay knows a better order.
+void Explain(BatchView& batch) {
+  TimeFacts times = FactsOf(batch.facts.report, batch.details);
+  if (batch.facts.is_local) times.way = TimeFacts::Way::kRun;
+  times.has_start_delay = batch.was_delayed;
+  times.order = AdviseOrder(batch);
+  SetFindings(times, batch.timing);
+  // The order is not worth a word beside a larger cause.
+  const std::vector<Finding>& findings = batch.timing.findings;
+  const auto is_about_lengths = [](const Finding& each) {
+    return each.cause == "tail" || each.cause == "expectation";
+  };
+  if (findings.empty() || std::ranges::any_of(findings, is_about_lengths))
+    batch.timing.advice = times.order;
 }
 
 }  // namespace
@@ -132,16 +122,17 @@ void FindSlowWorkers(std::vector<WorkerView>& workers) {
 BatchView::BatchView(const PageFacts& page_facts)
     : facts(page_facts),
       details(facts.details),
-      timing(MakeTimingReport(facts.report)),
+      timing(SumTimes(facts.report)),
       causes(CausesOf(details, facts.report.withdrawn())),
       elapsed_s(facts.resumed ? 0 : InSeconds(timing.elapsed_us)),
       ran_to_end(timing.ended && timing.cancelled == 0 && !facts.report.summary().cancelled()),
       has_every_attempt(elapsed_s > 0 && HasEveryAttempt(details, timing)),
-      compares_costs(2 * Sketch::Unpack(details.declared().ratio()).count() > timing.ok) {
+      compares_costs(ComparesCosts(facts.report, details)) {
   WorkersByNumber by_number;
   for (const WorkerTiming& worker : timing.per_worker) by_number[worker.number].timing = worker;
   AddReports(facts.report, by_number);
-  AddDetails(details, compares_costs, by_number);
+  AddDetails(details, by_number);
+  std::map<uint32_t, WorkerSpeed> speeds = SpeedsOf(facts.report, details);
   if (has_every_attempt) AddRows(details, by_number);
   for (auto& [number, worker] : by_number) {
     worker.timing.number = number;
@@ -149,17 +140,13 @@ BatchView::BatchView(const PageFacts& page_facts)
     worker.places = std::max(1u, worker.slots / timing.cpus);
     if (timing.cpus > 1) PackRows(worker);
     if (worker.name.empty()) worker.name = absl::StrCat("worker ", number);
-    // With sorted input, the tasks of one part of the batch are longer than those of another.
-    const double absent_s =
-        worker.joined_s + std::max(0.0, elapsed_s - worker.gone_s.value_or(elapsed_s));
-    worker.is_comparable = compares_costs || absent_s <= kAbsenceToCompareMax * elapsed_s;
+    worker.speed = std::move(speeds[number]);
     workers.push_back(std::move(worker));
   }
   // Shorter names come first, so that node9 precedes node10.
   std::ranges::stable_sort(workers, {}, [](const WorkerView& worker) {
     return std::pair<size_t, std::string_view>(worker.name.size(), worker.name);
   });
-  FindSlowWorkers(workers);
   slots = PeakSlots(workers);
   const double delays_s = facts.start_delay_s * static_cast<double>(timing.tasks * slots);
   was_delayed = 2 * delays_s > InSeconds(timing.lost_us[static_cast<size_t>(Cause::kTransferring)]);
@@ -170,6 +157,7 @@ BatchView::BatchView(const PageFacts& page_facts)
   for (const FailureCause& cause : causes) {
     if (cause.status == pb::CANCELLED) cancelled_singly += cause.failed;
   }
+  if (!facts.resumed) Explain(*this);
 }
 
 Html BatchView::WorkerName(uint32_t number) const {

@@ -12,6 +12,7 @@
 #include "cli/page/report_page.h"
 #include "lib/core/sketch.h"
 #include "lib/details/causes.h"
+#include "lib/report/slow_workers.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill::page {
@@ -33,11 +34,7 @@ struct WorkerView {
   std::optional<double> gone_s;
   const pb::WorkerDetails* details = &pb::WorkerDetails::default_instance();
   std::vector<Attempts> rows;  // for each place, by start; only with BatchView::has_every_attempt
-  // Of its successful tasks: run time / declared cost if BatchView::compares_costs, otherwise the
-  // run time. Both in millionths.
-  Sketch speed;
-  bool is_comparable = true;  // false: its tasks may differ from those of the other workers
-  double slowness = 1;        // above 1 if it needed clearly longer than the other workers
+  WorkerSpeed speed;
 
   Html Name() const { return UserText(name, 40); }
 };

@@ -17,6 +17,14 @@ Html PageTop(const Html& name, const Html& top_line, const Verdict& verdict,
       top_line, verdict.sign.style, verdict.sign.path, verdict.headline);
 }
 
+Html FindingsList(const std::vector<Finding>& findings) {
+  Html items;
+  for (const Finding& finding : findings)
+    items += Fill("<li>{}</li>", Escape(finding.text, finding.text.size()));
+  return items.empty() ? items
+                       : Fill("<ol class=findings aria-label='Causes of the delay'>{}</ol>", items);
+}
+
 Html PageEnd(const Html& script) {
   return Fill(
       "<footer><div>Fanmill wrote this page. It is one file, which loads nothing and sends "

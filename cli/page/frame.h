@@ -2,7 +2,10 @@
 #ifndef FANMILL_CLI_PAGE_FRAME_H_
 #define FANMILL_CLI_PAGE_FRAME_H_
 
+#include <vector>
+
 #include "cli/page/html.h"
+#include "lib/report/findings.h"
 
 namespace fanmill::page {
 
@@ -23,6 +26,8 @@ struct Verdict {
 // Returns the page up to its headline. The caller closes the <header>.
 Html PageTop(const Html& name, const Html& top_line, const Verdict& verdict,
              const Html& more_style = {});
+// Returns the list that follows the headline, or nothing.
+Html FindingsList(const std::vector<Finding>& findings);
 Html PageEnd(const Html& script = {});
 
 }  // namespace fanmill::page

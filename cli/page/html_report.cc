@@ -14,6 +14,7 @@
 #include "lib/client/value_reader.h"
 #include "lib/core/task_numbers.h"
 #include "lib/os/clock.h"
+#include "lib/report/time_facts.h"
 
 namespace fanmill::cli {
 namespace {
@@ -96,7 +97,13 @@ absl::StatusOr<std::string> HtmlReport(client::Cluster& cluster, uint32_t batch,
 
 TimingReport AdvisedReport(client::Cluster& cluster, const v1::BatchReport& report,
                            page::PageFacts facts) {
-  TimingReport timing = MakeTimingReport(report);
+  facts.report = report;
+  if (NeedsDetails(report) ||
+      (!report.summary().cancelled() && page::MayAdviseOrder(SumTimes(report)))) {
+    facts.details = client::ReadDetails(cluster, report.batch(), v1::DetailsRequest::ALL)
+                        .value_or(v1::BatchDetails());
+  }
+  TimingReport timing = page::BatchView(facts).timing;
   if (!facts.halted.empty()) timing.halted = facts.halted;
   if (timing.memory.has_value()) {
     const uint64_t task = report.summary().largest_peak_task();
@@ -107,13 +114,6 @@ TimingReport AdvisedReport(client::Cluster& cluster, const v1::BatchReport& repo
       timing.memory->largest_number = TaskNumbers(spec->numbers()).NumberOf(task);
     }
   }
-  if (report.summary().cancelled() || !page::MayAdviseOrder(timing)) return timing;
-  absl::StatusOr<v1::BatchDetails> details =
-      client::ReadDetails(cluster, report.batch(), v1::DetailsRequest::ALL);
-  if (!details.ok()) return timing;
-  facts.report = report;
-  facts.details = *std::move(details);
-  timing.advice = page::AdviseOrder(page::BatchView(facts));
   return timing;
 }
 

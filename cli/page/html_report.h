@@ -17,8 +17,9 @@ namespace fanmill::cli {
 absl::StatusOr<std::string> HtmlReport(client::Cluster& cluster, uint32_t batch,
                                        page::PageFacts facts = {});
 
-// Returns MakeTimingReport(report) with the task numbers that users know, and with the advice. It
-// asks the ventilator and the sink only if it needs them, and leaves out what they do not deliver.
+// Returns MakeTimingReport(report) with the task numbers that users know, all findings and the
+// advice. It asks the ventilator and the sink only if it needs them, and leaves out what they do
+// not deliver.
 TimingReport AdvisedReport(client::Cluster& cluster, const v1::BatchReport& report,
                            page::PageFacts facts = {});
 

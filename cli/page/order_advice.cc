@@ -59,13 +59,13 @@ OrderAdvice AdviceFor(const PageFacts& facts, double better_s) {
 }  // namespace
 
 bool MayAdviseOrder(const TimingReport& timing) {
-  if (!timing.lower_bound_us.has_value() || timing.link.has_value()) return false;
+  if (!timing.lower_bound_us.has_value()) return false;
   return IsWorthAdvice(InSeconds(timing.elapsed_us), InSeconds(*timing.lower_bound_us));
 }
 
 std::optional<OrderAdvice> AdviseOrder(const BatchView& batch) {
   if (!CanAdvise(batch) || !MayAdviseOrder(batch.timing) || batch.details.longest().empty() ||
-      StarvationOf(batch).has_value() || CostsWereRight(batch) || TasksAreAlike(batch)) {
+      WasStarved(batch) || CostsWereRight(batch) || TasksAreAlike(batch)) {
     return std::nullopt;
   }
   const std::vector<Estimate> estimates = Estimates(batch);

@@ -55,7 +55,7 @@ std::vector<Job> Jobs(const BatchView& batch, Change change) {
       for (size_t i = 0; i < row.size(); ++i) {
         const pb::Attempt& attempt = *row[i];
         const bool is_faster = change == Change::kEvenWorkers && attempt.status() != pb::TIMED_OUT;
-        const double run_s = InSeconds(attempt.run_us()) / (is_faster ? worker.slowness : 1);
+        const double run_s = InSeconds(attempt.run_us()) / (is_faster ? worker.speed.slowness : 1);
         jobs.push_back({&attempt, run_s, std::nullopt});
         if (i > 0) jobs.back().idle_s = StartOf(attempt) - EndOf(*row[i - 1]);
       }
@@ -177,7 +177,7 @@ double Work(const BatchView& batch, Change change) {
     const LostTime& lost = worker.timing.lost_us;
     double run_s = InSeconds(worker.timing.run_us);
     if (change != Change::kNoFailures) run_s += LostSeconds(lost, Cause::kRetrying);
-    work_s += run_s / (change == Change::kEvenWorkers ? worker.slowness : 1);
+    work_s += run_s / (change == Change::kEvenWorkers ? worker.speed.slowness : 1);
     for (const Cause gap : {Cause::kTransferring, Cause::kHandling, Cause::kWaiting, Cause::kFiles,
                             Cause::kSoftware}) {
       work_s += LostSeconds(lost, gap);
@@ -223,7 +223,7 @@ bool Applies(const BatchView& batch, Change change) {
     if (change == Change::kNoFailures) {
       return worker.details->failed() + worker.details->repeated() > 0;
     }
-    if (change == Change::kEvenWorkers) return worker.slowness > 1;
+    if (change == Change::kEvenWorkers) return worker.speed.slowness > 1;
     return change != Change::kWorkersStay || worker.gone_s.has_value();
   });
 }
@@ -234,19 +234,17 @@ bool CanAdvise(const BatchView& batch) {
   return batch.ran_to_end && batch.timing.tasks > 1 && batch.elapsed_s > 0;
 }
 
-std::optional<Starvation> StarvationOf(const BatchView& batch) {
+bool WasStarved(const BatchView& batch) {
   const auto lost_us = [&](Cause cause) {
     return batch.timing.lost_us[static_cast<size_t>(cause)];
   };
-  Starvation most{Cause::kTransferring, lost_us(Cause::kTransferring) + lost_us(Cause::kHandling)};
+  uint64_t most_us = lost_us(Cause::kTransferring) + lost_us(Cause::kHandling);
   for (const Cause cause :
        {Cause::kWaiting, Cause::kBackingOff, Cause::kPaused, Cause::kOtherBatch, Cause::kLimited,
         Cause::kUnfit, Cause::kReserved, Cause::kBlocked, Cause::kFiles, Cause::kSoftware}) {
-    if (lost_us(cause) > most.lost_us) most = {cause, lost_us(cause)};
+    most_us = std::max(most_us, lost_us(cause));
   }
-  if (InSeconds(most.lost_us) <= kStarvedFrom * InSeconds(batch.timing.capacity_us))
-    return std::nullopt;
-  return most;
+  return InSeconds(most_us) > kStarvedFrom * InSeconds(batch.timing.capacity_us);
 }
 
 std::optional<double> Replay(const BatchView& batch, Change change) {

@@ -30,15 +30,9 @@ enum class Change {
 // Returns true if the batch ran several tasks to its end, and its elapsed time is known.
 bool CanAdvise(const BatchView& batch);
 
-// A large loss of slot time that the replay knows nothing of: late tasks, a pause, other batches,
-// a limit, a scarce resource, or the cluster's own top speed. kTransferring includes kHandling.
-struct Starvation {
-  Cause cause;
-  uint64_t lost_us;
-};
-
-// Returns the largest such loss. If there is one, the replay cannot predict the effect of a change.
-std::optional<Starvation> StarvationOf(const BatchView& batch);
+// Returns true if the slots lost much time to a cause that the replay knows nothing of, such as
+// late tasks or other batches. It then cannot predict the effect of a change.
+bool WasStarved(const BatchView& batch);
 
 // Returns the seconds that the batch takes in the replay. Returns nothing if the slots leave before
 // the work is done.

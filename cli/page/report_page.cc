@@ -172,8 +172,8 @@ std::string ReportPage(const PageFacts& facts) {
   const Html name = batch.timing.name.empty() ? Fill("batch {}", batch.timing.batch)
                                               : Escape(batch.timing.name, 60);
   Html page = PageTop(name, TopLine(batch), VerdictOf(batch));
-  page += Fill("<p class=lead>{}{}</p>{}{}</header>\n", StopReason(batch), Lead(batch),
-               MissingDetails(batch), MissingNumbers(batch));
+  page += Fill("<p class=lead>{}{}</p>{}{}{}</header>\n", StopReason(batch), Lead(batch),
+               FindingsList(batch.timing.findings), MissingDetails(batch), MissingNumbers(batch));
   const Html columns = Columns({LostTimeSection(batch), FailureSection(batch), ReplaySection(batch),
                                 OwnerSection(batch), MoreSlotsSection(batch), WorkerSection(batch),
                                 FileSection(batch), DeclaredSection(batch), TaskTimeSection(batch),

@@ -14,7 +14,7 @@ constexpr size_t kFastestWorkersShown = 2;
 constexpr size_t kFileRowsShown = 14;
 
 double SpeedAt(const WorkerView& worker, double quantile) {
-  return InSeconds(worker.speed.Quantile(quantile));
+  return InSeconds(worker.speed.times.Quantile(quantile));
 }
 
 Html WorkerRow(const BatchView& batch, const WorkerView& worker, const LogScale& scale) {
@@ -27,8 +27,8 @@ Html WorkerRow(const BatchView& batch, const WorkerView& worker, const LogScale&
   return Fill(
       "<tr{}><th scope=row>{}</th><td><div class=spread>{}{}<b style='left:{}%'></b></div></td>"
       "<td class=n>{}</td><td class=n>{}</td></tr>",
-      worker.slowness > 1 ? " class=slow" : "", worker.Name(), range(0.1, 0.9), range(0.25, 0.75),
-      scale.Percent(median),
+      worker.speed.slowness > 1 ? " class=slow" : "", worker.Name(), range(0.1, 0.9),
+      range(0.25, 0.75), scale.Percent(median),
       batch.compares_costs ? Fill("{}\u00a0×", Fixed(median, 2)) : Span(median),
       Count(worker.details->failed() + worker.details->repeated()));
 }
@@ -38,8 +38,8 @@ Html WorkerTitle(const BatchView& batch, const std::vector<const WorkerView*>& w
   std::vector<Html> slow;
   double slowness = 1;
   for (const WorkerView* worker : workers) {
-    if (worker->slowness > 1) slow.push_back(worker->Name());
-    slowness = std::max(slowness, worker->slowness);
+    if (worker->speed.slowness > 1) slow.push_back(worker->Name());
+    slowness = std::max(slowness, worker->speed.slowness);
   }
   if (slow.empty()) return "No worker was clearly slower than the others";
   return Fill("{} needed {}{} as long as the others for {}", Enumerate(slow),
@@ -50,7 +50,7 @@ Html WorkerTitle(const BatchView& batch, const std::vector<const WorkerView*>& w
 Html Unjudged(const BatchView& batch) {
   std::vector<Html> names;
   for (const WorkerView& worker : batch.workers) {
-    if (!worker.is_comparable) names.push_back(worker.Name());
+    if (!worker.speed.is_comparable) names.push_back(worker.Name());
   }
   if (names.empty()) return {};
   return Fill(" {} missed a part of the batch. Without declared costs, {} speed is not comparable.",
@@ -62,7 +62,7 @@ Html Unjudged(const BatchView& batch) {
 Section WorkerSection(const BatchView& batch) {
   std::vector<const WorkerView*> workers;
   for (const WorkerView& worker : batch.workers) {
-    if (worker.speed.count() > 0) workers.push_back(&worker);
+    if (worker.speed.times.count() > 0) workers.push_back(&worker);
   }
   if (workers.size() < 2 || batch.timing.longest_us == 0) return {};
   std::ranges::stable_sort(workers, std::greater(),

@@ -1,12 +1,10 @@
-// Decides whether a link of the network has decided the time of a batch or a pipeline, and words
-// the verdict. It sees only waits, so a host's own slow link looks like that of the sink. R182
+// The words for a link whose files have decided the time of a batch or a pipeline. Only waits are
+// measured, so a host's own slow link looks like that of the sink. R182
 #ifndef FANMILL_LIB_REPORT_LINKS_H_
 #define FANMILL_LIB_REPORT_LINKS_H_
 
 #include <cstdint>
-#include <optional>
 #include <string>
-#include <vector>
 
 namespace fanmill {
 
@@ -27,16 +25,10 @@ struct LinkWait {
   uint64_t bytes = 0;
 };
 
-// Returns the waits of the workers whose transfers have outlasted their tasks.
-std::vector<LinkWait> WaitsOfWorkers(const TimingReport& report);
-
-// Returns the wait that has decided the time, if any. `bound_us` is the time that the tasks would
-// have needed without any transfer.
-std::optional<LinkWait> DecidingLink(const std::vector<LinkWait>& waits, uint64_t elapsed_us,
-                                     uint64_t bound_us);
-// Likewise for a batch. The tasks of a pipeline's stage also wait for other stages.
-std::optional<LinkWait> DecidingLink(const TimingReport& report, bool is_stage);
-
+// Returns a text such as "2.1 MB/s".
+std::string RateText(uint64_t bytes, uint64_t us);
+// Returns a sentence without its full stop.
+std::string LinkCure(LinkWait::Kind kind, bool is_pipeline);
 // Returns the name for JSON.
 const char* LinkName(LinkWait::Kind kind);
 // Returns a phrase such as "the submitter's link".

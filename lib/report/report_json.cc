@@ -142,6 +142,7 @@ std::string ToJson(const TimingReport& report) {
     json["is_link_bound"] = report.IsLinkBound();
     json["deciding_link"] = report.link ? Json(LinkName(report.link->kind)) : Json(nullptr);
   }
+  json["findings"] = FindingsJson<Json>(report.findings);
   return json.dump(2) + "\n";
 }
 

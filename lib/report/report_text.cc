@@ -213,9 +213,9 @@ std::string Missing(const TimingReport& report) {
 
 std::string ToText(const TimingReport& report) {
   return absl::StrCat(ExpectedLine(report), ElapsedLine(report), Work(report), Wall(report),
-                      Counts(report), WhereTheTimeWent(report), TaskTimes(report),
-                      UsageLines(report, false), Workers(report), FileRows(report),
-                      AdviceLines(report), Durability(report), Missing(report));
+                      FindingsText(report.findings), Counts(report), WhereTheTimeWent(report),
+                      TaskTimes(report), UsageLines(report, false), Workers(report),
+                      FileRows(report), AdviceLines(report), Durability(report), Missing(report));
 }
 
 }  // namespace fanmill

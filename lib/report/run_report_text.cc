@@ -76,8 +76,9 @@ std::string TaskCounts(const TimingReport& report) {
 std::string ToRunText(const TimingReport& report) {
   const std::string usage = UsageLines(report, true);
   return absl::StrCat(report.expected_us.has_value() ? ExpectedLine(report) : "",
-                      ElapsedLine(report), TaskCounts(report), SlotRows(report), SlotTimes(report),
-                      TaskRows(report), usage.empty() ? "" : "\n", usage, AdviceLines(report));
+                      ElapsedLine(report), TaskCounts(report), FindingsText(report.findings, 40),
+                      SlotRows(report), SlotTimes(report), TaskRows(report),
+                      usage.empty() ? "" : "\n", usage, AdviceLines(report));
 }
 
 }  // namespace fanmill

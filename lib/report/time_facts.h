@@ -48,7 +48,7 @@ struct TimeFacts {
   bool has_ended = true;
   double elapsed_s = 0;
   double best_s = 0;  // with the run times as they were
-  double slots = 0;   // on average, including those of silent workers
+  double slots = 0;   // that the tasks may fill, on average; those of silent workers count too
   // The run times by the expected ones. Without it, there is no finding about the expectation.
   std::optional<double> cost_ratio;
   double cpu_share = 0;  // the CPU time of the tasks by their run time
@@ -75,6 +75,9 @@ struct TimeFacts {
   bool has_start_delay = false;  // --delay can explain the gaps
   std::optional<OrderAdvice> order;
 };
+
+// Returns true if the submitter has not measured its link, but has sent enough to fill a slow one.
+bool MaySupplyFillLink(const TimeFacts& facts);
 
 // Returns true if the details of the batch may change its findings.
 bool NeedsDetails(const pb::BatchReport& report);

@@ -11,6 +11,7 @@
 #include "lib/core/needs.h"
 #include "lib/core/sketch.h"
 #include "lib/report/batch_counts.h"
+#include "lib/report/time_facts.h"
 
 namespace fanmill {
 namespace {
@@ -226,7 +227,8 @@ void AddWorkers(const pb::BatchReport& report, TimingReport& timing) {
     WorkerTiming worker = Time(number, sources, report.summary());
     const uint64_t its_us = std::min(worker.capacity_us, OfferedMost(sources, report.summary()));
     offered_us += its_us;
-    usable_us += static_cast<double>(its_us) * UsableShare(sources, timing.cpus);
+    worker.usable_share = UsableShare(sources, timing.cpus);
+    usable_us += static_cast<double>(its_us) * worker.usable_share;
     timing.run_us += worker.run_us;
     timing.capacity_us += worker.capacity_us;
     for (size_t i = 0; i < kCauses; ++i) timing.lost_us[i] += worker.lost_us[i];
@@ -258,6 +260,17 @@ void AddFileBytes(const pb::FileBytes& bytes, pb::FileBytes& sum) {
 }
 
 TimingReport MakeTimingReport(const pb::BatchReport& report) {
+  TimingReport timing = SumTimes(report);
+  SetFindings(FactsOf(report), timing);
+  return timing;
+}
+
+void SetFindings(const TimeFacts& facts, TimingReport& report) {
+  report.findings = FindCauses(facts);
+  report.link = report.has_files ? DecidingLink(report.findings, facts.elapsed_s) : std::nullopt;
+}
+
+TimingReport SumTimes(const pb::BatchReport& report) {
   const pb::BatchSummary& summary = report.summary();
   TimingReport timing;
   timing.batch = report.batch();
@@ -285,7 +298,6 @@ TimingReport MakeTimingReport(const pb::BatchReport& report) {
   if (report.expected_us() != 0) timing.expected_us = report.expected_us();
   timing.longest_us = summary.longest_us();
   AddWorkers(report, timing);
-  timing.link = DecidingLink(timing, report.group() != 0);
   AddPercentiles(summary, timing);
   timing.cpu = CpuTimeOf(summary);
   timing.memory = PeakMemoryOf(report);

@@ -65,6 +65,7 @@ struct WorkerTiming {
   uint64_t tasks = 0;
   uint64_t run_us = 0;
   uint64_t capacity_us = 0;
+  double usable_share = 1;  // of its slots, which whole tasks can fill
   LostTime lost_us{};
   pb::FileBytes file_bytes;
 };
@@ -106,7 +107,7 @@ struct TimingReport {
     return cause != Cause::kFiles || has_files;
   }
   // Returns true if the transfers of the workers have decided the time.
-  bool IsLinkBound() const { return link.has_value() && link->kind != LinkWait::Kind::kSupply; }
+  bool IsLinkBound() const { return link.has_value() && link->kind < LinkWait::Kind::kSubmitter; }
 
   uint32_t batch = 0;
   std::string name;
@@ -168,6 +169,10 @@ struct TimingReport {
 };
 
 TimingReport MakeTimingReport(const pb::BatchReport& report);
+// Returns that report without `findings` and `link`.
+TimingReport SumTimes(const pb::BatchReport& report);
+// Replaces these two.
+void SetFindings(const TimeFacts& facts, TimingReport& report);
 
 void AddFileBytes(const pb::FileBytes& bytes, pb::FileBytes& sum);
 // Returns the bytes that have crossed a link.

@@ -1,0 +1,203 @@
+// Explains the time beyond the best one. Each cause claims as much as was measured for it, but only
+// from the kinds of idle time that it can produce. So a pause that delayed nothing costs nothing.
+#include <algorithm>
+#include <initializer_list>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "lib/report/idle_words.h"
+#include "lib/report/loss.h"
+
+namespace fanmill {
+namespace {
+
+constexpr double kFarFromSeconds = 0.01;
+constexpr double kEndRoundTrips = 3;  // for the first task, its spec and the last result
+constexpr double kTaskOverheadSecondsMax = 0.01;
+
+double FileTime(const WorkerFacts& worker) { return worker.files.s + worker.objects.s; }
+
+class IdleJudge {
+ public:
+  IdleJudge(const TimeFacts& facts, const SlowTasks& slow) : facts_(facts), slow_(slow) {}
+
+  // A cause that stops everything comes before those that merely last while it does.
+  std::vector<Loss> Explain() {
+    ChargeSilence(pb::VENTILATOR);
+    ChargeInput();
+    ChargeSilence(pb::SINK);
+    ChargeWorkers(&IdleWords::SilentWorker, [this](const WorkerFacts& worker) {
+      return worker.silent_s + (worker.is_lost && !WereServersDown() ? facts_.longest_task_s : 0);
+    });
+    ChargeLinks();
+    ChargeSilence(pb::CONTROLLER);
+    ChargeCommits();
+    Add(words_.SlowSending(),
+        Take(SendTime() - InSeconds(facts_.submitter.send_link_us()), {&gaps_s_}));
+    ChargeKnownCauses();
+    ChargeDistance();
+    ChargeRest();
+    ChargeDelivery();
+    return std::move(losses_);
+  }
+
+ private:
+  using Wording = Loss (IdleWords::*)(const WorkerFacts&, const Place&) const;
+
+  double Known(Cause cause) const { return facts_.known_s[static_cast<size_t>(cause)]; }
+  double SendTime() const { return InSeconds(facts_.submitter.send_us()); }
+  bool WereServersDown() const {
+    return std::ranges::any_of(facts_.servers, [](const pb::ServerWaits& server) {
+      return server.role() == pb::CONTROLLER && server.silent_us() > 0;
+    });
+  }
+
+  // Returns as much of the time as the delay still has.
+  double Take(double wanted_s) {
+    const double taken_s = std::max(0.0, std::min(wanted_s, delay_s_));
+    delay_s_ -= taken_s;
+    return taken_s;
+  }
+
+  // Likewise, but only from these kinds of idle time.
+  double Take(double wanted_s, std::initializer_list<double*> kinds) {
+    double taken_s = 0;
+    for (double* left_s : kinds) {
+      const double part_s = Take(std::min(wanted_s - taken_s, *left_s));
+      *left_s -= part_s;
+      taken_s += part_s;
+    }
+    return taken_s;
+  }
+
+  void Add(Loss loss, double seconds) {
+    loss.s = seconds;
+    losses_.push_back(std::move(loss));
+  }
+
+  void ChargeSilence(pb::Role role) {
+    for (const pb::ServerWaits& server : facts_.servers) {
+      if (server.role() != role) continue;
+      const double silent_s = InSeconds(server.silent_us());
+      Add(words_.SilentServer(server), role == pb::VENTILATOR
+                                           ? Take(silent_s, {&gaps_s_})
+                                           : Take(silent_s, {&end_s_, &files_s_, &gaps_s_}));
+    }
+  }
+
+  void ChargeInput() {
+    const double lost_s = Take(facts_.input_s - SendTime(), {&gaps_s_});
+    Add(words_.SlowInput(lost_s), lost_s);
+  }
+
+  // A worker's wait idles its own slots. At the end, it keeps all slots waiting.
+  void ChargeWorkers(Wording wording, absl::FunctionRef<double(const WorkerFacts&)> wait_of) {
+    Blame blame;
+    double idle_s = 0;
+    double explained_s = 0;
+    for (const WorkerFacts& worker : facts_.workers) {
+      blame.Add(worker, wait_of(worker));
+      idle_s += worker.gaps_s + worker.files_s;
+      explained_s += std::min(wait_of(worker) * worker.slots, worker.gaps_s + worker.files_s);
+    }
+    if (blame.empty()) return;
+    const double longest_s = wait_of(blame.worst());
+    const double all_s = facts_.gaps_s + Known(Cause::kFiles) + Known(Cause::kSoftware);
+    double lost_s = Take(std::min(longest_s, idle_s > 0 ? all_s * explained_s / idle_s : all_s),
+                         {&files_s_, &gaps_s_});
+    lost_s += Take(longest_s - lost_s, {&end_s_});
+    Add((words_.*wording)(blame.worst(), blame.In(facts_)), lost_s);
+  }
+
+  void ChargeLinks() {
+    const double own_s = InSeconds(facts_.submitter.send_link_us());
+    const auto charge_submitter = [&] {
+      Add(words_.SubmitterLink({own_s, facts_.submitter.send_bytes()}),
+          IsPipeline(facts_) ? Take(own_s, {&gaps_s_, &end_s_}) : Take(own_s, {&gaps_s_}));
+    };
+    // If the submitter and a worker have waited about as long, their common end is the slow one.
+    const bool is_submitter_slowest =
+        std::ranges::none_of(facts_.workers, [own_s](const WorkerFacts& worker) {
+          return worker.files.s >= 0.75 * own_s || worker.objects.s > own_s;
+        });
+    if (is_submitter_slowest) charge_submitter();
+    ChargeWorkers(&IdleWords::WorkerLink,
+                  [](const WorkerFacts& worker) { return worker.results.s + FileTime(worker); });
+    if (!is_submitter_slowest) charge_submitter();
+  }
+
+  void ChargeCommits() {
+    std::vector<pb::ServerWaits> servers = facts_.servers;
+    std::ranges::stable_sort(servers, std::greater(),
+                             [](const pb::ServerWaits& each) { return each.commits().us(); });
+    for (const pb::ServerWaits& server : servers)
+      Add(words_.SlowCommits(server), Take(InSeconds(server.commits().us()), {&end_s_, &gaps_s_}));
+  }
+
+  void ChargeKnownCauses() {
+    for (const Cause cause :
+         {Cause::kPaused, Cause::kBlocked, Cause::kBackingOff, Cause::kRetrying})
+      Add(words_.KnownCause(cause), Take(Known(cause)));
+    Add(words_.KnownCause(Known(Cause::kSoftware) > Known(Cause::kFiles) ? Cause::kSoftware
+                                                                         : Cause::kFiles),
+        Take(files_s_));
+    for (const Cause cause : {Cause::kLimited, Cause::kUnfit})  // Slow tasks have their part of it.
+      Add(words_.KnownCause(cause), Take(Known(cause)) * (1 - slow_.share));
+    for (const Cause cause :
+         {Cause::kOtherBatch, Cause::kReserved, Cause::kStarting, Cause::kDraining})
+      Add(words_.KnownCause(cause), Take(Known(cause)));
+  }
+
+  // At worst, a slot waits for two round trips before each task.
+  void ChargeDistance() {
+    ChargeWorkers(&IdleWords::FarWorker, [this](const WorkerFacts& worker) {
+      if (worker.round_trip_s < kFarFromSeconds || worker.tasks == 0 || IsOnOneMachine(facts_))
+        return 0.0;
+      const double rounds = static_cast<double>(worker.tasks) /
+                            std::max(1.0, std::min<double>(worker.slots, facts_.slots));
+      return worker.round_trip_s * (2 * rounds + kEndRoundTrips);
+    });
+  }
+
+  void ChargeRest() {
+    double tasks = 0;
+    for (const WorkerFacts& worker : facts_.workers) tasks += static_cast<double>(worker.tasks);
+    const double each_s = (gaps_s_ + end_s_) * facts_.slots / std::max(1.0, tasks);
+    if (facts_.has_start_delay) Add(words_.StartDelay(), Take(delay_s_, {&gaps_s_, &end_s_}));
+    Add(each_s < kTaskOverheadSecondsMax ? words_.Overhead(each_s) : words_.Unexplained(),
+        Take(delay_s_, {&gaps_s_, &end_s_}));
+    // Tasks of the usual length leave a tail in any order.
+    const double tail_s = facts_.tail_s - slow_.tail_s;
+    if (facts_.longest_task_s > 0 && tail_s > 2 * facts_.median_task_s)
+      Add(words_.Tail(), Take(tail_s));
+  }
+
+  // This time follows the batch's end. The reader of the output decides the rest of it.
+  void ChargeDelivery() {
+    const pb::SubmitterWaits& waits = facts_.submitter;
+    delay_s_ = InSeconds(waits.delivery_us());
+    const double link_s = InSeconds(waits.delivery_link_us());
+    Add(words_.SubmitterLink({link_s, waits.delivery_bytes()}), Take(link_s));
+    Add(words_.SubmitterDisk(), Take(InSeconds(waits.delivery_disk_us())));
+  }
+
+  const TimeFacts& facts_;
+  const SlowTasks& slow_;
+  const IdleWords words_{facts_};
+  // These four have the time that no cause has claimed yet.
+  double delay_s_ = facts_.elapsed_s - facts_.best_s;
+  double gaps_s_ = facts_.gaps_s;
+  double end_s_ = facts_.end_wait_s;
+  double files_s_ = Known(Cause::kFiles) + Known(Cause::kSoftware);
+  std::vector<Loss> losses_;
+};
+
+}  // namespace
+
+std::vector<Loss> ExplainIdleSlots(const TimeFacts& facts, const SlowTasks& slow) {
+  return IdleJudge(facts, slow).Explain();
+}
+
+}  // namespace fanmill
