@@ -156,5 +156,6 @@ nav:
           - docs/design/fleets.md
           - docs/design/slurm.md
           - docs/design/monitoring.md
+          - docs/design/findings.md
           - docs/design/libraries.md
           - docs/design/build.md

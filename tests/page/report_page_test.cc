@@ -135,9 +135,9 @@ TEST(ReportPage, NamesTheDelayBetweenStartsIfItExplainsTheIdleSlots) {
   plan.gap_us = 700'000;
   PageFacts facts = MakeBatch(plan);
   facts.start_delay_s = 0.001;
-  EXPECT_THAT(Headings(facts), Contains("More work in each task would have helped"));
+  EXPECT_THAT(TextOf(facts), HasSubstr("idle for an unexplained reason"));
   facts.start_delay_s = 0.2;
-  EXPECT_THAT(Headings(facts), Contains("A shorter --delay would have helped"));
+  EXPECT_THAT(TextOf(facts), HasSubstr("Lower --delay."));
   EXPECT_THAT(TextOf(facts), Not(HasSubstr("more work")));
 }
 
@@ -176,7 +176,8 @@ TEST(ReportPage, DoesNotRecommendMoreSlotsIfTheSlotsWaitedForTasks) {
   for (auto& worker : *facts.report.mutable_workers()) {
     worker.mutable_account()->set_waiting_us(14'000'000);
   }
-  EXPECT_THAT(Headings(facts), Contains("A faster supply of tasks would have helped"));
+  facts.report.set_input_us(10'000'000);
+  EXPECT_THAT(TextOf(facts), HasSubstr("Speed up the program that writes them"));
   EXPECT_THAT(TextOf(facts), Not(HasSubstr("can help")));
 }
 
@@ -331,7 +332,7 @@ TEST(ReportPage, NamesAPauseAndTheReasonOfAHalt) {  // R155, R156
     worker.mutable_account()->set_paused_us(10'000'000);
   }
   EXPECT_THAT(Headings(facts), Contains(HasSubstr("were lost, most to “paused”")));
-  EXPECT_THAT(Headings(facts), Contains("A shorter pause would have helped"));
+  EXPECT_THAT(TextOf(facts), HasSubstr("The batch was paused, which cost about 5.0 s"));
   summary.set_cancelled(true);
   facts.report.mutable_halted()->set_why("3 tasks failed");
   EXPECT_THAT(Headings(facts).front(), StartsWith("Halted after"));
@@ -352,7 +353,7 @@ TEST(ReportPage, NamesTheWaitForFilesAndTheirBytes) {  // R182
   bytes.set_cached(77 << 10);
   bytes.set_returned(2048);
   EXPECT_THAT(Headings(facts), Contains(HasSubstr("were lost, most to “waiting for files”")));
-  EXPECT_THAT(Headings(facts), Contains("Smaller files or a faster network would have helped"));
+  EXPECT_THAT(TextOf(facts), HasSubstr("the workers prepared their files"));
   EXPECT_THAT(Headings(facts), Contains("The workers fetched 3 MiB of files and returned 2 KiB"));
   EXPECT_THAT(TextOf(facts), HasSubstr("77 KiB"));
   bytes.set_from_remote(5 << 20);

@@ -385,13 +385,13 @@ TEST(Json, HasTheFieldsOfItsSchemaInTheirOrder) {
   std::vector<std::string> keys;
   for (const auto& [key, value] : parsed.items()) keys.push_back(key);
   EXPECT_THAT(
-      keys,
-      ElementsAre("schema", "batch", "complete", "missing", "durability", "tasks", "ok", "failed",
-                  "cancelled", "slots", "workers", "elapsed_s", "expected_s", "run_s", "capacity_s",
-                  "lower_bound_s", "bound_ratio", "efficiency", "speedup", "cost_ratio", "lost",
-                  "per_worker", "task_seconds", "owner", "retry_of", "halted", "cpu_s", "cpu_ratio",
-                  "peak_memory", "longest_first", "cancel_reason", "cpus", "task_run_s",
-                  "memory_bytes", "memory_retries", "smaller_needs", "other_owners", "scarce"));
+      keys, ElementsAre("schema", "batch", "complete", "missing", "durability", "tasks", "ok",
+                        "failed", "cancelled", "slots", "workers", "elapsed_s", "expected_s",
+                        "run_s", "capacity_s", "lower_bound_s", "bound_ratio", "efficiency",
+                        "speedup", "cost_ratio", "lost", "per_worker", "task_seconds", "owner",
+                        "retry_of", "halted", "cpu_s", "cpu_ratio", "peak_memory", "longest_first",
+                        "cancel_reason", "cpus", "task_run_s", "memory_bytes", "memory_retries",
+                        "smaller_needs", "other_owners", "scarce", "findings"));
   EXPECT_EQ(parsed["schema"], "fanmill.report/1");
   EXPECT_EQ(parsed["tasks"], 33);
   EXPECT_EQ(parsed["slots"], 4);
