@@ -89,6 +89,7 @@ nav:
           - docs/reference/exec.md
           - docs/reference/operating.md
           - docs/reference/report.md
+          - docs/reference/findings.md
           - docs/reference/dashboard.md
           - docs/reference/retry.md
           - docs/reference/resources.md
