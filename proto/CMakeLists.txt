@@ -22,4 +22,4 @@ add_library(fanmill_details_proto STATIC ${details_generated})
 target_link_libraries(fanmill_details_proto PUBLIC fanmill_proto)
 
 add_library(fanmill_pipeline_proto STATIC ${pipeline_generated})
-target_link_libraries(fanmill_pipeline_proto PUBLIC fanmill_proto)
+target_link_libraries(fanmill_pipeline_proto PUBLIC fanmill_details_proto)
