@@ -24,6 +24,7 @@
 #include "cli/pipeline/driver/driver.h"
 #include "cli/pipeline/file/keys.h"
 #include "cli/pipeline/views/status.h"
+#include "lib/client/await.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/needs.h"
 #include "lib/core/printable.h"
@@ -128,6 +129,7 @@ class LocalSite final : public Site, public FileSupply {
   Driver* driver = nullptr;
   std::mutex mutex;  // guards the batches
   std::map<uint32_t, Batch> batches;
+  std::atomic<uint32_t> opened = 0;  // The batches count from 1.
 
  private:
   std::pair<std::shared_ptr<Flight>, Delivery*> Find(uint32_t number, uint64_t position) {
@@ -204,6 +206,7 @@ class LocalCarrier final : public Carrier {
   absl::Status Begin(client::BatchWriter& writer) override {
     const std::lock_guard lock(site_.mutex);
     site_.batches[number_ = writer.batch()] = batch_;
+    ++site_.opened;
     return absl::OkStatus();
   }
 
@@ -288,6 +291,20 @@ absl::Status StartCluster(const LocalRun& run, const cli::LocalWorker& worker, S
   return absl::OkStatus();
 }
 
+// The cluster ends with this process, so the summary keeps its reports: all of them, or none.
+void KeepBatchReports(LocalSite& site, rows::Summary& summary) {
+  constexpr Duration kExplainedRunMin = Seconds(1);
+  if (Micros(summary.elapsed_us()) < kExplainedRunMin || site.opened == 0 ||
+      summary.replayed_us() == 0 || site.phase != Site::Phase::kRunning)
+    return;
+  const auto cluster = client::Cluster::Connect(site.ClientOptions());
+  for (uint32_t batch = 1; cluster.ok() && batch <= site.opened; ++batch) {
+    absl::StatusOr<pb::BatchReport> report = client::AwaitReport(**cluster, batch, true);
+    if (!report.ok()) return summary.clear_batches();
+    *summary.add_batches()->mutable_report() = *std::move(report);
+  }
+}
+
 int DriveHere(const LocalRun& run, cli::LocalWorker& worker, SlotTable& table,
               const rows::Summary& head, int signals_fd) {
   std::signal(SIGPIPE, SIG_IGN);
@@ -319,9 +336,10 @@ int DriveHere(const LocalRun& run, cli::LocalWorker& worker, SlotTable& table,
                   .running = [&] { return site.Running(); },
                   .printed = cli::StdoutBytes});
   std::unique_ptr<cli::Progress> progress = ShowProgress(run.folder);
-  const rows::Summary summary = driver.Run();
+  rows::Summary summary = driver.Run();
   progress.reset();
   site.root.Remove();
+  KeepBatchReports(site, summary);
   if (status = run.folder.WriteSummary(summary); !status.ok()) cli::Complain(status);
   if (absl::IsAborted(driver.why_stopped())) EndGuarded(cli::kExitSignalBase + SIGPIPE);
   const int code = Conclude(summary);

@@ -21,6 +21,7 @@
 #include "cli/fleet/outlast_outage.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/supervisor/drivers.h"
+#include "cli/pipeline/costs/forecast.h"
 #include "cli/pipeline/driver/cluster_site.h"
 #include "cli/pipeline/driver/driver.h"
 #include "cli/pipeline/verbs.h"
@@ -66,7 +67,10 @@ absl::Status CheckMembers(client::Cluster& cluster, Site& site) {
   if (!reply.ok())
     return absl::IsFailedPrecondition(reply.status()) ? absl::OkStatus() : reply.status();
   for (const pb::Member& member : reply->members()) {
-    if (member.gone() && (member.role() == pb::SINK || member.role() == pb::VENTILATOR)) {
+    if (member.role() != pb::SINK && member.role() != pb::VENTILATOR) continue;
+    site.silences.Add(member.role(), member.host(),
+                      Bounded(static_cast<double>(member.silent_us())), DriverTime());
+    if (member.gone()) {
       return absl::UnavailableError(absl::StrCat("no contact with the ",
                                                  member.role() == pb::SINK ? "sink" : "ventilator",
                                                  "; to find the cause: fanmill doctor"));
@@ -79,7 +83,11 @@ absl::Status CheckMembers(client::Cluster& cluster, Site& site) {
 // Returns the reason why the driver has to stop.
 absl::Status WatchCluster(client::Cluster& cluster, Site& site, const rows::Order& order) {
   const uint64_t id = cluster.connection().self().cluster;
-  for (Instant ask_at = Now() + kAskSlotsEvery; !cluster.ShutdownHeard(); WaitFor(kListenEvery)) {
+  const std::string host = HostName();
+  for (Instant ask_at = Now() + kAskSlotsEvery; !cluster.ShutdownHeard();) {
+    const Duration before = DriverTime();
+    WaitFor(kListenEvery);
+    site.silences.Add(pb::CLIENT, host, DriverTime() - before, DriverTime());
     if (Now() < ask_at) continue;
     ask_at = Now() + kAskSlotsEvery;
     absl::Status replied = CheckMembers(cluster, site);
@@ -109,6 +117,7 @@ class DriverProcess {
                                                                   : cli::kExitUnable);
     }
     const std::string last_reason = summary_.why_stopped();
+    AddAbsence(summary_, DriverTime());
     Publish(rows::Summary::RUNNING, "");
     const absl::Status why = DriveOnce();
     if (folder_.Has("cancel")) folder_.Remove("secrets");
@@ -137,7 +146,10 @@ class DriverProcess {
     ClusterSite& site = *new ClusterSite(cluster.connection().options(), folder_);
     site.OnWorkers(summary_.workers());
     site.slots = summary_.slots();
-    if (absl::Status checked = CheckMembers(cluster, site); !checked.ok()) return checked;
+    site.silences.Restore(summary_);
+    absl::Status checked = CheckMembers(cluster, site);
+    site.silences.Describe(summary_);
+    if (!checked.ok()) return checked;
     if (absl::Status loaded = Load(); !loaded.ok()) {
       summary_.set_state(rows::Summary::CANCELLED);
       return folder_.Has("cancel") ? CancelLogged(cluster, folder_) : loaded;
@@ -147,6 +159,7 @@ class DriverProcess {
     rows::Summary head = HeadOf(order_);
     *head.mutable_set_aside() = summary_.set_aside();
     head.set_set_aside_count(summary_.set_aside_count());
+    if (summary_.has_first()) *head.mutable_first() = summary_.first();
     if (!cli::IsBesideSink(cluster)) *head.mutable_own_link() = summary_.own_link();
     Driver& driver = *new Driver(**project_, site, folder_, order_, head);
     for (; !batches->empty(); batches->pop_front()) driver.Adopt(std::move(batches->front()));

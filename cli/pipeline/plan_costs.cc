@@ -96,29 +96,42 @@ class PlanCosts {
     const Forecast expected = On(slots_, fleet_);
     if (expected.work == Duration{0}) return;
     const char* const least = expected.is_partial ? "at least " : "";
-    lines.push_back(absl::StrCat("expected: ", least, TimeText(InSeconds(expected.work)),
-                                 " of work, ", SlotsText(expected.time, slots_),
-                                 expected.is_partial ? " (some costs are unknown)" : ""));
-    const Forecast low = On(slots_, fleet_, Times::kLow);
-    const Forecast high = On(slots_, fleet_, Times::kHigh);
-    // A list of shorter tasks may still take longer.
-    if (low.work < high.work) {
-      lines.push_back(absl::StrCat(
-          "range: ", TimeText(InSeconds(low.work)), " to ", TimeText(InSeconds(high.work)),
-          " of work, ", TimeText(InSeconds(std::min(low.time, expected.time))), " to ",
-          TimeText(InSeconds(std::max(high.time, expected.time))), " in all",
-          expected.is_partial ? " (without the unknown costs)" : ""));
+    lines.push_back(
+        absl::StrCat("expected: ", least, TimeText(InSeconds(expected.work)), " of work, ",
+                     SlotsText(expected.time, slots_),
+                     graph_.pipeline().remotes.folders().empty() ? "" : ", without transfers",
+                     expected.is_partial ? " (some costs are unknown)" : ""));
+    Words unknown;
+    for (const auto& [stage, nodes] : open_) {
+      if (!graph_.IsExpanded(stage)) unknown.push_back(NameOf(stage));
     }
+    AddRange(expected, unknown, lines);
     const std::string others = TimesText({slots_ / 2, slots_ * 2, slots_ * 4}, fleet_);
     if (!others.empty()) lines.push_back(absl::StrCat("other slots: ", least, others));
-    const auto lacks_values = [](const auto& entry) {
-      return entry.second.guess == rows::GUESS_VALUES;
-    };
-    if (std::ranges::any_of(outlooks_, lacks_values) &&
+    if (!unknown.empty() &&
         On(slots_ * 4, fleet_, Times::kDivided).time < On(slots_ * 4, fleet_).time * 0.9)
       lines.push_back("if more data gives more tasks: " +
                       TimesText({slots_, slots_ * 2, slots_ * 4}, fleet_, Times::kDivided));
     AddLimits(lines);
+  }
+
+  // A stage with unknown values may get any number of tasks.
+  void AddRange(const Forecast& expected, const Words& unknown, Words& lines) const {
+    const Forecast low = On(slots_, fleet_, Times::kLow);
+    const Forecast high = On(slots_, fleet_, Times::kHigh);
+    if (low.work >= high.work && unknown.empty()) return;
+    const auto span = [&](Duration from, Duration to) {
+      return TimeText(InSeconds(from)) +
+             (unknown.empty() ? " to " + TimeText(InSeconds(to)) : " or more");
+    };
+    std::string note = expected.is_partial ? " (without the unknown costs)" : "";
+    if (!unknown.empty())
+      note = " (the values of " + views::ListText(unknown, unknown.size()) + " are unknown)";
+    // A list of shorter tasks may still take longer.
+    lines.push_back(
+        absl::StrCat("range: ", span(low.work, high.work), " of work, ",
+                     span(std::min(low.time, expected.time), std::max(high.time, expected.time)),
+                     " in all", note));
   }
 
   // Fewer slots than the largest task needs could not run the pipeline.

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <map>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -16,53 +16,58 @@
 #include "cli/pipeline/views/status.h"
 #include "cli/pipeline/watcher.h"
 #include "lib/client/await.h"
-#include "lib/report/timing_report.h"
+#include "lib/client/details_reader.h"
+#include "lib/report/time_facts.h"
 
 namespace fanmill::pipeline {
 namespace {
 
 // The rest of the report needs no cluster, so it does not wait long for one.
-constexpr Duration kTransfersPatience = Seconds(2);
+constexpr Duration kReportsPatience = Seconds(2);
+constexpr size_t kDetailedBatchesMax = 16;
 
-// Sums the waits of each worker over its batches, and keeps the longest sums.
-void AddLongestWaits(const std::vector<LinkWait>& waits, rows::Transfers& transfers) {
-  std::map<std::pair<LinkWait::Kind, std::string>, rows::LinkWait> sums;
-  for (const LinkWait& wait : waits) {
-    rows::LinkWait& sum = sums[{wait.kind, wait.worker}];
-    sum.set_name(wait.worker);
-    sum.set_us(static_cast<int64_t>(sum.us() + wait.us));
-    sum.set_bytes(sum.bytes() + wait.bytes);
-    rows::LinkWait& longest = wait.kind == LinkWait::Kind::kRemote ? *transfers.mutable_for_remote()
-                                                                   : *transfers.mutable_for_sink();
-    if (sum.us() > longest.us()) longest = sum;
+// Details are large, and only those of the batches with the most work can show a slow worker.
+void AddDetails(client::Cluster& cluster, rows::Summary& summary) {
+  std::vector<rows::BatchTimes*> chosen;
+  for (rows::BatchTimes& batch : *summary.mutable_batches()) {
+    if (NeedsDetails(batch.report())) chosen.push_back(&batch);
+  }
+  std::ranges::stable_sort(chosen, std::greater(), [](const rows::BatchTimes* batch) {
+    return batch->report().summary().run_us();
+  });
+  chosen.resize(std::min(chosen.size(), kDetailedBatchesMax));
+  for (rows::BatchTimes* batch : chosen) {
+    auto details = client::ReadDetails(cluster, batch->report().batch(), pb::DetailsRequest::ALL);
+    if (absl::IsUnavailable(details.status())) return;
+    if (details.ok()) *batch->mutable_details() = *std::move(details);
   }
 }
 
 // Adds nothing unless the cluster has the report of each batch of the run.
-void AddTransfers(const Request& request, const RunFolder& folder, rows::Summary& summary) {
+void AddBatchReports(const Request& request, const RunFolder& folder, rows::Summary& summary) {
   const auto has_batches = [](const auto& stage) { return !stage.batches().empty(); };
   if (std::ranges::none_of(summary.stages(), has_batches)) return;
   const absl::StatusOr<rows::Order> order = folder.ReadOrder();
-  const auto cluster =
-      order.ok() ? Reach(request.state, *order, kTransfersPatience) : order.status();
+  const auto cluster = order.ok() ? Reach(request.state, *order, kReportsPatience) : order.status();
   if (!cluster.ok()) return;
   rows::Transfers transfers;
-  std::vector<LinkWait> waits;
+  google::protobuf::RepeatedPtrField<rows::BatchTimes> batches;
   for (const rows::StageSummary& stage : summary.stages()) {
     bool is_link_bound = false;
     for (const uint32_t batch : stage.batches()) {
-      const absl::StatusOr<pb::BatchReport> report =
+      absl::StatusOr<pb::BatchReport> report =
           client::AwaitReport(**cluster, batch, summary.state() == rows::Summary::DONE);
       // A new cluster may have another batch with this number.
       if (!report.ok() || report->group() != order->run()) return;
       const TimingReport timing = MakeTimingReport(*report);
       AddFileBytes(timing.file_bytes, *transfers.mutable_bytes());
       is_link_bound |= timing.IsLinkBound();
-      for (const LinkWait& wait : WaitsOfWorkers(timing)) waits.push_back(wait);
+      *batches.Add()->mutable_report() = *std::move(report);
     }
     if (is_link_bound) transfers.add_link_bound(stage.name());
   }
-  AddLongestWaits(waits, transfers);
+  *summary.mutable_batches() = std::move(batches);
+  AddDetails(**cluster, summary);
   *summary.mutable_transfers() = std::move(transfers);
 }
 
@@ -72,7 +77,7 @@ std::unique_ptr<rows::Summary> EarlierSummary(const Request& request) {
   absl::StatusOr<rows::Summary> summary = folder.ReadSummary();
   if (!summary.ok() || !HasTimes(*summary)) return nullptr;
   if (!HasEnded(*summary)) summary->set_state(rows::Summary::STOPPED);
-  AddTransfers(request, folder, *summary);
+  AddBatchReports(request, folder, *summary);
   return std::make_unique<rows::Summary>(*std::move(summary));
 }
 
@@ -87,7 +92,7 @@ int Status(const Request& request) {
 int Report(const Request& request) {
   absl::StatusOr<rows::Summary> summary = PresentSummary(request);
   if (!summary.ok()) return cli::Complain(summary.status());
-  AddTransfers(request, request.folder, *summary);
+  AddBatchReports(request, request.folder, *summary);
   const auto earlier = WasIdle(*summary) ? EarlierSummary(request) : nullptr;
   if (!request.html.empty()) {
     absl::StatusOr<cli::TextFile> file = cli::TextFile::CreatePrivate(request.html);

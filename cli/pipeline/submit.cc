@@ -53,6 +53,14 @@ void ContinueStoppedRun(const RunFolder& folder, const std::string& text, rows::
   order.set_began_unix_us(last->began_unix_us());
 }
 
+void KeepMeasurements(const RunFolder& folder, rows::Summary& summary) {
+  absl::StatusOr<rows::Summary> last = folder.ReadSummary();
+  if (!last.ok()) return;
+  AddAbsence(*last, DriverTime());
+  *summary.mutable_silences() = last->silences();
+  if (last->has_first()) *summary.mutable_first() = last->first();
+}
+
 // The driver may not find the task of a product, because a stage above it has to run first.
 void NameByIds(const Definition& pipeline, const Selection& selection,
                google::protobuf::RepeatedPtrField<std::string>& names) {
@@ -124,6 +132,7 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   ContinueStoppedRun(folder, *text, order);
   rows::Summary summary = HeadOf(order);
   summary.clear_pid();
+  if (order.run() != request.order.run()) KeepMeasurements(folder, summary);
   Costs costs(**project);
   if (!is_done) costs.Update();
   Summarise((*project)->graph, costs, DriverTime(), summary);

@@ -79,6 +79,7 @@ TEST_F(PipelineCosts, ANarrowStageOutweighsMoreWorkOnManySlots) {
 TEST_F(PipelineCosts, OtherCausesBlameNoStage) {
   run_.set_replayed_us(13 * kS);
   EXPECT_STREQ(MainCause(run_).kind, "waiting");
+  EXPECT_THAT(Sentence(), EndsWith("less urgent tasks of the run held the slots."));
   stage_.mutable_costs()->set_retried(1);
   EXPECT_THAT(Sentence(), HasSubstr("1 task of stage s0 needed several attempts"));
   stage_.set_ok(10'000);

@@ -151,33 +151,6 @@ TEST(PipelineViews, TheReportNamesTheSourcesOfFilesAndTheStagesThatLinksDecided)
   EXPECT_THAT(ReportText(summary), HasSubstr("1 MiB from object storage, and uploaded 2 MiB.\n"));
 }
 
-TEST(PipelineViews, TheReportNamesTheDecidingLinkInsteadOfMoreSlots) {
-  Summary summary = MakePipeline(2, 2);  // Its bound is 14 s.
-  summary.set_elapsed_us(40'000'000);
-  const auto expect = [&](const std::string& name, const std::string& words) {
-    EXPECT_THAT(ReportJson(summary), HasSubstr("\"deciding_link\":" + name));
-    for (const std::string& text : {ReportText(summary), ReportHtml(summary)}) {
-      EXPECT_THAT(text, HasSubstr(words));
-      EXPECT_EQ(text.find("More slots would save") != std::string::npos, name == "null");
-    }
-  };
-  summary.mutable_own_link()->set_us(19'000'000);
-  expect("null", "at most");
-  summary.mutable_own_link()->set_us(30'000'000);
-  expect("\"submitter\"", "([remote]), or run the driver beside the servers.");
-  summary.mutable_transfers()->mutable_for_sink()->set_us(22'000'000);
-  expect("\"submitter\"", "beside the servers");
-  summary.mutable_transfers()->mutable_for_sink()->set_us(23'000'000);
-  expect("\"sink\"", "bypass the sink");
-  summary.mutable_transfers()->mutable_for_remote()->set_us(39'000'000);
-  expect("\"remote\"", "the links to the object store decided the time");
-  summary.set_replayed_us(35'000'000);
-  expect("null", "at most");
-  summary.clear_replayed_us();
-  summary.set_work_us(140'000'000);
-  expect("null", "at most");
-}
-
 TEST(PipelineViews, AReusedRunNamesTheLimitsOfReuse) {
   Summary summary = MakePipeline(1, 0);
   summary.mutable_stages(0)->set_reused(3);

@@ -133,6 +133,26 @@ class DriverTest : public testing::Test {
   std::optional<Summary> last_;
 };
 
+TEST(Silences, EachMomentCountsOnceThroughRestarts) {
+  Silences silences;
+  silences.Add(pb::VENTILATOR, "a", Millis(500), Seconds(100));
+  silences.Add(pb::SINK, "a", Seconds(3), Seconds(103));
+  silences.Add(pb::SINK, "a", Seconds(4), Seconds(104));
+  silences.Add(pb::SINK, "a", Seconds(2), Seconds(110));
+  rows::Summary summary;
+  silences.Describe(summary);
+  summary.set_elapsed_us(Seconds(110).count());
+  summary.set_why_stopped("no contact with the sink");
+  AddAbsence(summary, Seconds(115));
+  ASSERT_EQ(summary.silences_size(), 1);
+  summary.set_state(rows::Summary::STOPPED);
+  AddAbsence(summary, Seconds(115));
+  AddAbsence(summary, Seconds(120));
+  ASSERT_EQ(summary.silences_size(), 2);
+  EXPECT_EQ(summary.silences(0).us(), 10'000'000);
+  EXPECT_EQ(summary.silences(1).us(), 6'000'000);
+}
+
 TEST_F(DriverTest, ReleasesTheLongestChainFirstAndAReaderAfterItsInput) {
   slots_ = 1;
   BeginRun();

@@ -24,6 +24,22 @@ class Report(PipelineTest):
         self.assertCountEqual([point["bytes"] for point in row["points"]], [2, 4])
         self.assertIn(report["cause"]["text"], self.pipeline("report"))
 
+    def test_a_local_run_keeps_its_measurements(self) -> None:
+        self.begin(stage("a", "sleep 1", expect="10ms"))
+        self.assert_runs(1)
+        self.assertNotEqual(self.report()["findings"], [])
+
+    def test_unknown_values_open_the_range_and_change_the_expected_time(self) -> None:
+        self.begin(stage("split", "mkdir in; cd in; xargs touch < ../list", "list", "in/*", expect="1s")
+                   + COPY + 'expect = "2s"\n', "seq 1 > list")
+        self.assert_runs(2, "-j1")
+        self.shell("seq 4 > list")
+        self.assertRegex(self.pipeline("plan"),
+                         "3.00 s on 1 slot\nrange: 3.00 s or more of work, .* of copy are unknown")
+        self.pipeline("run", "-j1", "--force", "copy")
+        self.assertIn("expected 9.00 s (at first 3.00 s, before the values of copy were known)",
+                      self.pipeline("report"))
+
     def test_a_task_that_was_killed_for_its_memory_gets_advice(self) -> None:
         self.begin(stage("a", "python3 -c 'import signal; a = b\"a\" * 2**26; signal.pause()'",
                          memory="32M"))

@@ -41,6 +41,8 @@ class Costs {
 
   // The task's inputs exist now, so their sizes correct its cost and its rank.
   void OnReady(NodeId task);
+  // Update includes this. Their costs depend on how many tasks above them are reused.
+  void PriceUnknownValues();
   void SetPeakBytes(NodeId task, uint64_t bytes);
   // Returns the task's sample, without the measurements of its run.
   rows::Sample SampleFor(NodeId task) const;
@@ -74,7 +76,6 @@ class Costs {
   void Begin();
   void LearnFrom(NodeId task);
   void PriceTask(NodeId id);
-  void PriceUnknownValues();
   void PriceValues(NodeId id);
   Duration WeightOf(NodeId id) const;
 

@@ -188,4 +188,20 @@ void Summarise(const Graph& graph, const Costs& costs, Duration now, rows::Summa
   }
 }
 
+rows::FirstForecast ForecastAsPlanned(const Graph& graph, Costs& costs, const Fleet& fleet,
+                                      uint32_t slots) {
+  const Definition& pipeline = graph.pipeline();
+  rows::FirstForecast first;
+  first.set_slots(slots);
+  first.set_has_remote(!pipeline.remotes.folders().empty());
+  for (uint32_t stage = 0; stage < pipeline.stages.size(); ++stage) {
+    if (!graph.IsExpanded(stage) && graph.dag()[ValuesOf(stage)].is_wanted)
+      first.add_unknown(pipeline.stages[stage].name);
+  }
+  costs.PriceUnknownValues();
+  const Forecast whole = Simulate(graph, costs, {pipeline, slots, fleet}, Times::kExpected);
+  if (!whole.is_partial) first.set_expected_us(whole.time.count());
+  return first;
+}
+
 }  // namespace fanmill::pipeline

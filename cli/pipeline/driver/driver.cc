@@ -138,6 +138,7 @@ bool Driver::Turn() {
     CheckHalt();
   }
   batches_.Flush();
+  NoteFirstForecast();
   if (MaySend() && graph_.has_ranks()) estimates_.SendIfDue();
   CheckSoftware();
   const absl::Status recorded = project_.record.log().Flush();
@@ -199,6 +200,13 @@ void Driver::UpdateCosts() {
   backlog_.OnNewRanks();
   if (has_sent_) estimates_.OnNewCosts();
   update_costs_at_ = Now() + (Now() - began) * kUpdatePausePerCost;
+}
+
+// Like `plan`, the driver first has to know which of the ready tasks are reusable.
+void Driver::NoteFirstForecast() {
+  if (head_.has_first() || !has_sent_ || graph_.has_ready() || site_.slots == 0) return;
+  UpdateCosts();
+  *head_.mutable_first() = ForecastAsPlanned(graph_, *costs_, site_.workers(), site_.slots);
 }
 
 void Driver::EndSurvey() {
@@ -399,6 +407,7 @@ rows::Summary Driver::Summarise() {
   pipeline::Summarise(graph_, *costs_, DriverTime(), summary);
   if (site_.IsCluster()) batches_.Describe(summary);
   book_.Describe(summary);
+  site_.silences.Describe(summary);
   if (head_.has_own_link()) {
     const auto [waited, bytes] = LinkMeter::OfProcess().Read();
     summary.mutable_own_link()->set_us(head_.own_link().us() + waited.count());

@@ -60,6 +60,7 @@ class Driver {
   void Decide(NodeId id);
   void AwaitHash(NodeId id, const std::string& path);
   void UpdateCosts();
+  void NoteFirstForecast();
   void EndSurvey();
   bool BeginRound();
   void CheckHalt();
@@ -86,7 +87,7 @@ class Driver {
   Graph& graph_ = project_.graph;
   Site& site_;
   const RunFolder& folder_;
-  const rows::Summary head_;
+  rows::Summary head_;
   Mailbox<Step> steps_;
   Mailbox<std::string> large_files_;
   Mailbox<std::string>

@@ -49,4 +49,14 @@ Digest TicketOf(Project& project, NodeId id, const Digest& key) {
   return Digest::Of({key.view(), project.graph.SettingsOf(id).digest.view(), absl::StrCat(sum)});
 }
 
+Duration DriverTime() {
+  const auto since_boot = [] {
+    timespec now;
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return Seconds(now.tv_sec) + Micros(now.tv_nsec / 1'000);
+  };
+  static const Duration offset = UnixOffset() + Now().time_since_epoch() - since_boot();
+  return since_boot() + offset;
+}
+
 }  // namespace fanmill::pipeline

@@ -70,11 +70,9 @@ FileSets CommonFilesOf(Project& project, NodeId id);
 // Returns a digest that a flight must have to count as the task with this key.
 Digest TicketOf(Project& project, NodeId id, const Digest& key);
 
-// Returns the time since 1970. It does not jump while the process runs.
-inline Duration DriverTime() {
-  static const Duration offset = UnixOffset();
-  return Now().time_since_epoch() + offset;
-}
+// Returns the time since 1970. It counts while the machine sleeps, and does not jump when the wall
+// clock is set.
+Duration DriverTime();
 
 }  // namespace fanmill::pipeline
 

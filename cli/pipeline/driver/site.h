@@ -13,6 +13,7 @@
 #include "cli/pipeline/driver/batch_log.h"
 #include "cli/pipeline/driver/live_batch.h"
 #include "cli/pipeline/driver/products.h"
+#include "cli/pipeline/driver/silences.h"
 #include "lib/client/result_reader.h"
 
 namespace fanmill::pipeline {
@@ -96,6 +97,7 @@ class Site {
 
   std::atomic<Phase> phase = Phase::kRunning;
   std::atomic<uint32_t> slots = 0;
+  Silences silences;
 
  private:
   mutable std::mutex workers_mutex_;

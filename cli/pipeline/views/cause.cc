@@ -5,8 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "cli/pipeline/views/requests.h"
+#include "cli/pipeline/views/run_facts.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 
@@ -123,13 +124,58 @@ std::vector<double> StageEffects(const Summary& summary, double sign) {
   return effects;
 }
 
+// Returns a clause for the largest finding if that explains much of the lost time, or "".
+std::string MeasuredReason(const std::vector<Finding>& findings, double lost, bool is_in_tasks) {
+  struct Reason {
+    const char* cause;
+    bool slows_tasks;
+    const char* words;  // {} is the place
+  };
+  static constexpr Reason kReasons[] = {{"cpu", true, "{} was short of CPUs"},
+                                        {"memory", true, "{} was short of memory"},
+                                        {"slow_worker", true, "{} was slow"},
+                                        {"disk", true, "a disk was slow ({})"},
+                                        {"worker_silent", true, "{} was silent"},
+                                        {"server_silent", true, "the run was held up ({})"},
+                                        {"link", false, "a link was slow ({})"},
+                                        {"files", false, "their files were not ready"},
+                                        {"software", false, "their software was not ready"},
+                                        {"other_batch", false, "other batches held the slots"},
+                                        {"paused", false, "a batch was paused"},
+                                        {"workers", false, "workers were missing"}};
+  if (findings.empty() || lost <= 0 || findings[0].lost_s < lost / 3) return "";
+  for (const Reason& reason : kReasons) {
+    if (findings[0].cause == reason.cause && (reason.slows_tasks || !is_in_tasks))
+      return absl::StrReplaceAll(reason.words, {{"{}", findings[0].where}});
+  }
+  return "";
+}
+
+// Returns a clause for a wait that no finding explains.
+std::string OtherReason(const Summary& summary, double lost) {
+  const auto retried = [](const StageSummary& stage) { return stage.costs().retried(); };
+  const StageSummary& most = *std::ranges::max_element(summary.stages(), {}, retried);
+  if (retried(most) > 0) {
+    return absl::StrCat(CountText(retried(most), "task"), " of ", StageWords(most),
+                        " needed several attempts");
+  }
+  if (BusyChainSeconds(summary) - ToSeconds(summary.replayed_us()) >= lost / 2)
+    return "less urgent tasks of the run held the slots";
+  return summary.is_local() || summary.has_transfers()
+             ? "no measurement explains that"
+             : "the reason is unknown without the cluster's reports of the batches";
+}
+
 // The texts of this function and the next one continue "mainly because".
-Cause CauseInTasks(const Summary& summary, double sign) {
+Cause CauseInTasks(const Summary& summary, double lost) {
+  const double sign = std::copysign(1.0, lost);
   const std::vector<double> effects = StageEffects(summary, sign);
   const auto most = std::ranges::max_element(effects);
   if (*most <= 0) return {"order", "the work was spread differently over the tasks"};
   const StageSummary& stage = summary.stages(static_cast<int>(most - effects.begin()));
-  const Cause why = WhyStageDiffers(summary, stage);
+  Cause why = WhyStageDiffers(summary, stage);
+  const std::string measured = MeasuredReason(FindingsOf(summary), lost, true);
+  if (!measured.empty() && why.kind != std::string_view("threads")) why = {"stage", measured};
   const bool is_alone = *most > std::reduce(effects.begin(), effects.end()) / 2;
   return {
       why.kind,
@@ -146,10 +192,12 @@ Cause CauseBetweenTasks(const Summary& summary, double lost) {
   if (lost < 0) return {"order", "its tasks overlapped better than in the forecast"};
   double overhead = 0;
   for (const Link& link : summary.chain()) overhead += ToSeconds(link.overhead_us());
-  if (const std::optional<LinkWait> link = DecidingLinkOf(summary)) {
-    return {overhead >= lost / 2 ? "overhead" : "waiting",
-            absl::StrCat("its files waited for ", LinkWords(link->kind))};
-  }
+  const char* const kind = overhead >= lost / 2 ? "overhead" : "waiting";
+  const std::vector<Finding> findings = FindingsOf(summary);
+  if (const std::optional<LinkWait> link = DecidingLink(findings, ToSeconds(summary.elapsed_us())))
+    return {kind, absl::StrCat("its files waited for ", LinkWords(link->kind))};
+  if (const std::string measured = MeasuredReason(findings, lost, false); !measured.empty())
+    return {kind, absl::StrCat("tasks waited ", TimeText(lost), " longer: ", measured)};
   if (overhead >= lost / 2) {
     return {"overhead", "of " + TimeText(overhead) +
                             " of overhead, such as checking inputs and returning files"};
@@ -158,24 +206,12 @@ Cause CauseBetweenTasks(const Summary& summary, double lost) {
   for (const StageSummary& stage : summary.stages()) {
     if (stage.end_us() > 0) first = std::min(first, ToSeconds(stage.start_us()));
   }
-  const auto retried = [](const StageSummary& stage) { return stage.costs().retried(); };
-  const StageSummary& most = *std::ranges::max_element(summary.stages(), {}, retried);
-  const std::string retries = retried(most) == 0
-                                  ? ""
-                                  : absl::StrCat("; ", CountText(retried(most), "task"), " of ",
-                                                 StageWords(most), " needed several attempts");
-  Texts awaited = {"files"};
-  if (!summary.is_local()) awaited.insert(awaited.end(), {"workers", "other batches"});
-  if (first < lost / 2) awaited.emplace_back("each other");
-  if (!retries.empty()) awaited.insert(awaited.begin(), "retries");
-  if (retries.empty() && !summary.transfers().link_bound().empty())
-    awaited = {"the transfer of their files"};
   if (first < lost / 2 && IsOverheadOfTasks(summary, lost)) {
     const double each = lost * SlotCount(summary) / TasksRun(SumOfStages(summary));
     return {"overhead", "the slots lost " + TimeText(each) + " between two tasks, on average"};
   }
-  return {"waiting", absl::StrCat("tasks waited ", TimeText(lost - overhead), " longer, for ",
-                                  absl::StrJoin(awaited, " or "), retries)};
+  return {"waiting", absl::StrCat("tasks waited ", TimeText(lost - overhead),
+                                  " longer: ", OtherReason(summary, lost))};
 }
 
 }  // namespace
@@ -200,23 +236,10 @@ Cause MainCause(const Summary& summary) {
                                          extra > 0 ? " longer" : " less", " than expected");
   if (summary.replayed_us() <= 0) return {"unknown", start + ", and did not record the cause."};
   const double of_tasks = ToSeconds(summary.replayed_us()) - expected;
-  Cause cause = of_tasks / extra >= 0.5 ? CauseInTasks(summary, std::copysign(1.0, extra))
+  Cause cause = of_tasks / extra >= 0.5 ? CauseInTasks(summary, of_tasks)
                                         : CauseBetweenTasks(summary, extra - of_tasks);
   cause.text = absl::StrCat(start, ", mainly because ", cause.text, ".");
   return cause;
-}
-
-std::optional<LinkWait> DecidingLinkOf(const Summary& summary) {
-  const auto in_us = [](double seconds) { return static_cast<uint64_t>(seconds * 1e6); };
-  const auto wait = [&](LinkWait::Kind kind, const v1::pipeline::LinkWait& row) {
-    return LinkWait{kind, row.name(), in_us(ToSeconds(row.us())), row.bytes()};
-  };
-  // The replay also knows the limits of memory, items and `max-running`.
-  return DecidingLink({wait(LinkWait::Kind::kSubmitter, summary.own_link()),
-                       wait(LinkWait::Kind::kSink, summary.transfers().for_sink()),
-                       wait(LinkWait::Kind::kRemote, summary.transfers().for_remote())},
-                      in_us(ToSeconds(summary.elapsed_us())),
-                      in_us(std::max(BoundSeconds(summary), ToSeconds(summary.replayed_us()))));
 }
 
 bool WaitedBesideFreeSlots(const Summary& summary) {

@@ -3,11 +3,9 @@
 #ifndef FANMILL_CLI_PIPELINE_VIEWS_CAUSE_H_
 #define FANMILL_CLI_PIPELINE_VIEWS_CAUSE_H_
 
-#include <optional>
 #include <string>
 
 #include "cli/pipeline/views/phrases.h"
-#include "lib/report/links.h"
 
 namespace fanmill::pipeline::views {
 
@@ -17,11 +15,8 @@ struct Cause {
   const StageSummary* stage = nullptr;
 };
 
-// REQUIRES: HasTimes(summary).
+// A measured cause among the findings outweighs a guess. REQUIRES: HasTimes(summary).
 Cause MainCause(const Summary& summary);
-
-// Returns the wait for a link of the network, if that has decided the time.
-std::optional<LinkWait> DecidingLinkOf(const Summary& summary);
 
 // Returns true if the run's own tasks cannot have filled the slots while its chain waited.
 bool WaitedBesideFreeSlots(const Summary& summary);

@@ -5,6 +5,7 @@
 #include "cli/pipeline/views/phrases.h"
 #include "cli/pipeline/views/report.h"
 #include "cli/pipeline/views/requests.h"
+#include "cli/pipeline/views/run_facts.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -60,7 +61,7 @@ Json CostFields(const StageSummary& stage) {
           {"points", points}};
 }
 
-Json CauseFields(const Cause& cause) {
+Json CauseFields(const views::Cause& cause) {
   return {{"kind", cause.kind},
           {"stage", cause.stage != nullptr ? Json(cause.stage->name()) : Json()},
           {"text", cause.text}};
@@ -80,7 +81,8 @@ Json ReportFields(const Summary& summary) {
                                                         {"from_remote", bytes.from_remote()},
                                                         {"to_remote", bytes.to_remote()}});
   json["link_bound_stages"] = OrNull(summary.has_transfers(), summary.transfers().link_bound());
-  const std::optional<LinkWait> deciding = DecidingLinkOf(summary);
+  const std::vector<Finding> findings = FindingsOf(summary);
+  const std::optional<LinkWait> deciding = DecidingLink(findings, ToSeconds(summary.elapsed_us()));
   json["deciding_link"] = deciding ? Json(LinkName(deciding->kind)) : Json();
   json["submitter_link_s"] = OrNull(summary.has_own_link(), ToSeconds(summary.own_link().us()));
   json["bound_s"] = BoundSeconds(summary);
@@ -99,6 +101,9 @@ Json ReportFields(const Summary& summary) {
   json["started_unix_s"] = ToSeconds(summary.began_unix_us());
   json["replayed_s"] = OrNull(summary.replayed_us() > 0, ToSeconds(summary.replayed_us()));
   json["cause"] = HasTimes(summary) ? CauseFields(MainCause(summary)) : Json();
+  json["findings"] = FindingsJson<Json>(findings);
+  const double first_s = ToSeconds(summary.first().expected_us());
+  json["first_expected_s"] = OrNull(first_s > 0, first_s);
   Json& advice = json["advice"] = Json::array();
   for (const auto& [stage, key, line, text] : AdviceFor(summary))
     advice.push_back({{"stage", stage->name()}, {"key", key}, {"line", line}, {"text", text}});

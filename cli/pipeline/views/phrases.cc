@@ -1,5 +1,7 @@
 #include "cli/pipeline/views/phrases.h"
 
+#include <cmath>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -49,7 +51,24 @@ std::string TimeText(double seconds) {
 std::string ElapsedText(const Summary& summary) {
   const double expected = ToSeconds(summary.expected_us());
   return "elapsed " + TimeText(ToSeconds(summary.elapsed_us())) +
-         (expected > 0 ? ", expected " + TimeText(expected) : "");
+         (expected > 0 ? ", expected " + TimeText(expected) + ExpectedNote(summary) : "");
+}
+
+std::string ExpectedNote(const Summary& summary) {
+  const auto& first = summary.first();
+  const char* const omitted = first.has_remote() ? " without transfers" : "";
+  const double before = ToSeconds(first.expected_us());
+  const double change = ToSeconds(summary.expected_us()) - before;
+  if (before <= 0 || std::abs(change) <= before / 20) return omitted;
+  Texts reasons;
+  if (first.slots() != summary.slots()) reasons.push_back("on " + CountText(first.slots(), "slot"));
+  if (const auto& names = first.unknown(); !names.empty()) {
+    reasons.push_back("before the values of " +
+                      ListText({names.begin(), names.end()}, names.size()) + " were known");
+  }
+  if (reasons.empty()) reasons.emplace_back("before it was known which tasks had to run");
+  return absl::StrCat(omitted, " (at first ", TimeText(before), ", ", absl::StrJoin(reasons, ", "),
+                      ")");
 }
 
 std::string CountsText(const Summary& summary, const StageSummary& stage) {

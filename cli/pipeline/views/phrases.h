@@ -52,6 +52,8 @@ Summary::State StateOf(const Summary& summary);
 const char* StateName(const Summary& summary);
 std::string TimeText(double seconds);             // "2 min 14 s"
 std::string ElapsedText(const Summary& summary);  // "elapsed 4.00 s, expected 3.00 s"
+// Continues the expected time: it names what that omits, and why `plan` had another one.
+std::string ExpectedNote(const Summary& summary);
 // Returns a text such as "1 failed, 3 ok, 2 reused".
 std::string CountsText(const Summary& summary, const StageSummary& stage);
 // Lists the first of `count` names: "a, b and 7 more".

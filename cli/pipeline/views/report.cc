@@ -14,6 +14,7 @@
 #include "cli/pipeline/views/embedded.h"
 #include "cli/pipeline/views/phrases.h"
 #include "cli/pipeline/views/requests.h"
+#include "cli/pipeline/views/run_facts.h"
 #include "cli/pipeline/views/size_charts.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
@@ -94,8 +95,8 @@ std::string BoundText(const Summary& summary) {
                       TimeText(work / summary.slots()), ")");
 }
 
-std::string Conclusion(const Summary& summary) {
-  const std::optional<LinkWait> link = DecidingLinkOf(summary);
+std::string Conclusion(const Summary& summary, const std::vector<Finding>& findings) {
+  const std::optional<LinkWait> link = DecidingLink(findings, ToSeconds(summary.elapsed_us()));
   if (summary.state() != Summary::DONE) {
     return "The figures cover only the tasks that have ended." +
            (link ? "\n" + LinkText(*link, true) : "");
@@ -104,11 +105,11 @@ std::string Conclusion(const Summary& summary) {
   const StageSummary sum = SumOfStages(summary);
   if (sum.ok() == 0) return sum.reused() > 0 ? "All tasks were reused." : "No task ran.";
   const double saved = ToSeconds(summary.elapsed_us()) - ToSeconds(summary.critical_path_us());
-  return "More slots would save " + (saved > 0 ? "at most " + TimeText(saved) : "nothing") + "." +
-         (saved > 0 && WaitedBesideFreeSlots(summary)
-              ? " They may save nothing: tasks also waited for something else, such as `memory`, "
-                "`need`, `max-running`, files, a retry or a worker."
-              : "");
+  std::string text =
+      "More slots would save " + (saved > 0 ? "at most " + TimeText(saved) : "nothing") + ".";
+  if (saved > 0 && WaitedBesideFreeSlots(summary))
+    text += " They may save nothing, because tasks also waited beside free slots.";
+  return text;
 }
 
 std::string EarlierText(const Summary& last, const Summary& earlier) {
@@ -294,10 +295,12 @@ bool WasIdle(const Summary& summary) {
 
 std::string ReportText(const Summary& last, const Summary* earlier) {
   const Summary& summary = earlier != nullptr ? *earlier : last;
+  const std::vector<Finding> findings = FindingsOf(summary);
   Texts lines = {absl::StrCat(StateName(summary), ": ", CountsText(summary, SumOfStages(summary))),
                  "elapsed " + TimeText(ToSeconds(summary.elapsed_us())) + BoundText(summary)};
   if (summary.expected_us() > 0) {
-    lines.push_back("expected " + TimeText(ToSeconds(summary.expected_us())));
+    lines.push_back("expected " + TimeText(ToSeconds(summary.expected_us())) +
+                    ExpectedNote(summary));
   }
   if (!summary.chain().empty()) {
     Texts names;
@@ -306,7 +309,7 @@ std::string ReportText(const Summary& last, const Summary* earlier) {
     lines.push_back("deciding chain: " + absl::StrJoin(names, " > ") + "\n  " +
                     ChainTimes(summary));
   }
-  lines.push_back(Conclusion(summary));
+  lines.push_back(Conclusion(summary, findings));
   for (const std::string& line : TransferLines(summary)) lines.push_back(line);
   std::vector<Texts> rows = {{"STAGE", "START", "END", "WORK", "TASKS"}};
   for (const StageSummary& stage : summary.stages()) {
@@ -318,7 +321,7 @@ std::string ReportText(const Summary& last, const Summary* earlier) {
   }
   const std::string failures = JoinLines(FailureLines(summary));
   return absl::StrCat(earlier != nullptr ? EarlierText(last, *earlier) + "\n\n" : "",
-                      JoinLines(lines), "\n", JoinLines(AlignColumns(rows)),
+                      JoinLines(lines), FindingsText(findings), "\n", JoinLines(AlignColumns(rows)),
                       failures.empty() ? "" : "\n", failures, JoinLines(CostLines(summary)));
 }
 
@@ -332,14 +335,16 @@ std::string ReportHtml(const Summary& last, const Summary* earlier) {
       {page::kSignStopped, "was cancelled after"}};
   const auto [sign, verb] = kVerdicts[StateOf(summary)];
   const Html elapsed = page::Span(ToSeconds(summary.elapsed_us()));
+  const std::vector<Finding> findings = FindingsOf(summary);
   Html lead;
   if (summary.expected_us() > 0) {
-    lead = Fill("The expected time was {}. ", page::Span(ToSeconds(summary.expected_us())));
+    lead = Fill("The expected time was {}{}. ", page::Span(ToSeconds(summary.expected_us())),
+                Phrase(ExpectedNote(summary)));
   }
   if (BoundSeconds(summary) > 0) {
     lead += Fill("The elapsed time is {}{}. ", elapsed, Phrase(BoundText(summary)));
   }
-  lead += Phrase(absl::StrReplaceAll(Conclusion(summary), {{"\n", " "}}));
+  lead += Phrase(absl::StrReplaceAll(Conclusion(summary, findings), {{"\n", " "}}));
   for (const std::string& line : TransferLines(summary)) lead += Fill(" {}", Phrase(line));
   Html failures;
   for (const std::string& line : FailureLines(summary)) {
@@ -356,6 +361,7 @@ std::string ReportHtml(const Summary& last, const Summary* earlier) {
     top += Fill("<p class=earlier>{}</p>", Phrase(EarlierText(last, *earlier)));
   if (HasTimes(summary))
     top += Fill("<p class=lead><bdi dir=ltr>{}</bdi></p>", Phrase(MainCause(summary).text));
+  top += page::FindingsList(findings);
   return Fill("{}<p>{}</p></header>\n<main>{}{}{}{}{}</main>\n{}", top, lead, failures,
               StageSection(summary), CostSection(summary), SizeCharts(summary),
               ChainSection(summary), page::PageEnd())
