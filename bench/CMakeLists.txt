@@ -19,7 +19,7 @@ target_link_libraries(bare_splitter PRIVATE Threads::Threads)
 add_executable(bare_results bare_results.cc)
 target_link_libraries(bare_results PRIVATE fanmill_crc32c PkgConfig::fanmill_zmq Threads::Threads)
 
-# A link with a rate and a delay, and a disk with slow syncs, for links.py and distance.py.
+# A link with a rate and a delay, and a disk with slow syncs, for link_rig.py.
 add_executable(slow_link slow_link.cc)
 add_library(slow_sync MODULE slow_sync.cc)
 set_target_properties(slow_sync PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

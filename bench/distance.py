@@ -220,8 +220,7 @@ EVERYDAY: list[tuple[str, Work, tuple[int, ...], tuple[int, ...]]] = [
 def work_inside(place: Place, work: Work, numbers: list[int]) -> float:
     link_rig.make_link(place.link)
     if place.slow_disk:
-        os.environ["LD_PRELOAD"] = shutil.which("libslow_sync.so", os.R_OK) or ""
-        require(os.environ["LD_PRELOAD"], "libslow_sync.so is missing; build the target benchmarks")
+        os.environ["LD_PRELOAD"] = link_rig.slow_sync()
     if place.far != "host":
         link_rig.start_cluster(1, 4, place.far == "client", place.door)
     os.makedirs("work", exist_ok=True)

@@ -1,4 +1,4 @@
-"""A cluster and one link with real TCP, for links.py and distance.py.
+"""A cluster and one link with real TCP, for links.py, distance.py and causes.py.
 
 A script calls `apart` to run itself again in new namespaces. Their end stops all its processes.
 """
@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -99,26 +100,45 @@ def await_bytes(count: float) -> None:
 
 def start_cluster(workers: int, slots: int, far_client: bool, door: bool = False) -> None:
     """Either the client or the workers are far. The workers cannot see the new folder ~/work."""
-    os.mkdir("work")
-    if door:
-        run("fanmill", "up", "--workers", 0, "--door", f"{NEAR}:7000")
-        run("sh", "-ec", "umask 077; fanmill invite guest >guest; fanmill invite lab --worker >lab")
-        access = "--key lab"
-    else:
-        said = run("sh", "-c", f"fanmill up --workers 0 --address {NEAR} 2>&1").decode()
-        os.environ.update(FANMILL_CONTROLLER=re.findall(r"running at ([\d.:]+\d)", said)[0],
-                          FANMILL_KEY=os.path.abspath("state/cluster.key"))
-        access = '--controller "$FANMILL_CONTROLLER" --key "$FANMILL_KEY"'
+    access = start_servers(door)
     for number in range(workers):
-        worker = (f'hostname h{number}; mount -t tmpfs none work; '
-                  f'exec fanmill-worker {access} --slots {slots} --cache "$PWD/cache{number}"')
-        subprocess.Popen([*([] if far_client else BEHIND_LINK), "unshare", "-um", "sh", "-c",
-                          worker], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    run("fanmill", "submit", "--wait", "--min-workers", workers, "true", ":::", 1)
+        start_worker(number, [] if far_client else BEHIND_LINK, f"{access} --slots {slots}")
+    await_workers(workers)
     if far_client:
         os.environ["FANMILL_STATE"] = os.path.abspath("laptop")
         if door:
             run(*BEHIND_LINK, "fanmill", "join", "guest")
+
+
+def start_servers(door: bool = False) -> str:
+    """Returns the options with which a worker connects."""
+    os.mkdir("work")
+    if door:
+        run("fanmill", "up", "--workers", 0, "--door", f"{NEAR}:7000")
+        run("sh", "-ec", "umask 077; fanmill invite guest >guest; fanmill invite lab --worker >lab")
+        return "--key lab"
+    said = run("sh", "-c", f"fanmill up --workers 0 --address {NEAR} 2>&1").decode()
+    os.environ.update(FANMILL_CONTROLLER=re.findall(r"running at ([\d.:]+\d)", said)[0],
+                      FANMILL_KEY=os.path.abspath("state/cluster.key"))
+    return '--controller "$FANMILL_CONTROLLER" --key "$FANMILL_KEY"'
+
+
+def start_worker(number: int, place: list[str], options: str) -> int:
+    """Starts the host hNUMBER through the command `place`. Returns the process id of its worker."""
+    worker = (f'hostname h{number}; mount -t tmpfs none work; '
+              f'exec fanmill-worker {options} --cache "$PWD/cache{number}"')
+    return subprocess.Popen([*place, "unshare", "-um", "sh", "-c", worker],
+                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).pid
+
+
+def await_workers(workers: int) -> None:
+    run("fanmill", "submit", "--wait", "--min-workers", workers, "true", ":::", 1)
+
+
+def slow_sync() -> str:
+    """Returns the value of LD_PRELOAD for a slow disk."""
+    return shutil.which("libslow_sync.so", os.R_OK) or sys.exit(
+        f"{SCRIPT.name}: libslow_sync.so is missing; build the target benchmarks")
 
 
 def outputs(tasks: int, size: int, first: str = ":") -> list[object]:

@@ -27,6 +27,20 @@ def seconds(bin_dir: str, tasks: int, words: list[str]) -> float:
         return float(json.loads(cluster.run("report", "--json", batch))["elapsed_s"])
 
 
+def compare(name: str, this: str, other: str, runs: int) -> None:
+    tasks, words = CASES[name]
+    ours: list[float] = []
+    theirs: list[float] = []
+    builds = [(this, ours), (other, theirs)]
+    for _ in range(runs):
+        for bin_dir, times in builds:
+            times.append(seconds(os.path.abspath(bin_dir), tasks, words))
+        builds.reverse()
+    ratios = [own / other for own, other in zip(ours, theirs)]
+    rows.show(HEADER, f"{tasks:,} {name}", statistics.median(ours), statistics.median(theirs),
+              f"{statistics.median(ratios):.3f}", f"{min(ratios):.2f} to {max(ratios):.2f}")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -34,17 +48,8 @@ def main() -> None:
     parser.add_argument("--runs", type=int, default=10, help="pairs of runs (default: 10)")
     parser.add_argument("--bin", default=ring.ROOT + "/build/bin", help="folder of the programs")
     args = parser.parse_args()
-    for name, (tasks, words) in CASES.items():
-        ours: list[float] = []
-        theirs: list[float] = []
-        builds = [(args.bin, ours), (args.other, theirs)]
-        for _ in range(args.runs):
-            for bin_dir, times in builds:
-                times.append(seconds(os.path.abspath(bin_dir), tasks, words))
-            builds.reverse()
-        ratios = [own / other for own, other in zip(ours, theirs)]
-        rows.show(HEADER, f"{tasks:,} {name}", statistics.median(ours), statistics.median(theirs),
-                  f"{statistics.median(ratios):.3f}", f"{min(ratios):.2f} to {max(ratios):.2f}")
+    for name in CASES:
+        compare(name, args.bin, args.other, args.runs)
 
 
 if __name__ == "__main__":

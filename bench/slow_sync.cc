@@ -1,11 +1,18 @@
-// This library for LD_PRELOAD adds 20 ms to each sync, as a spinning disk does.
+// This library for LD_PRELOAD adds 20 ms to each sync, as a spinning disk does. SLOW_SYNC_MS
+// sets another time. With SLOW_SYNC_WHILE, syncs are slow only while that file exists.
 #include <sys/syscall.h>
 #include <unistd.h>
+
+#include <cstdlib>
 
 namespace {
 
 int SyncLate(long call, int fd) {
-  usleep(20'000);
+  const char* ms = std::getenv("SLOW_SYNC_MS");
+  const char* file = std::getenv("SLOW_SYNC_WHILE");
+  if (file == nullptr || access(file, F_OK) == 0) {
+    usleep(static_cast<useconds_t>(1000 * (ms == nullptr ? 20 : std::strtol(ms, nullptr, 10))));
+  }
   return static_cast<int>(syscall(call, fd));
 }
 
