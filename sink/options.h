@@ -3,6 +3,7 @@
 #define FANMILL_SINK_OPTIONS_H_
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "lib/core/flow/inflows.h"
@@ -21,9 +22,10 @@ struct LedgerOptions : RoomOptions {
   std::string host;
   std::string name;
   uint64_t pid = 0;
-  pb::Durability durability = pb::DURABILITY_UNKNOWN;  // of the journal
-  std::string controller;                              // numeric endpoint of its control ROUTER
-  pb::Endpoints endpoints;                             // results and facts, as others reach them
+  pb::Durability durability = pb::DURABILITY_UNKNOWN;    // of the journal
+  std::string controller;                                // numeric endpoint of its control ROUTER
+  pb::Endpoints endpoints;                               // results and facts, as others reach them
+  std::function<pb::SlowCommits(Instant)> read_commits;  // as in MemberOptions
 
   uint64_t batches_max = 100'000;      // known at all; then the oldest ends are let go
   uint64_t keep_batches = UINT64_MAX;  // whose results stay once they ended. R109

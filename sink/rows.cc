@@ -183,6 +183,7 @@ void Ledger::Apply(const LedgerRow& row, Instant now) {
   if (!batch->begun && (row.record == nullptr || row.record->has_opened())) begun_.Add(*batch);
   if (row.record != nullptr) {
     ApplyRecord(*batch, row, now);
+    if (row.record->has_closed()) member_.ReportCommits(now);
   } else if (row.envelope->has_results()) {
     ApplyResults(*batch, row, now);
   } else {

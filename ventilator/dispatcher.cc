@@ -298,7 +298,7 @@ void Dispatcher::OnIntake(Instant now, PeerId from, const Wire& wire, Outbox& ou
     case pb::Envelope::kAppend:
       return intake_.OnAppend(now, from, envelope.append(), outbox);
     case pb::Envelope::kSeal:
-      return intake_.OnSeal(from, envelope.seal(), outbox);
+      return intake_.OnSeal(now, from, envelope.seal(), outbox);
     case pb::Envelope::kActivityRequest:  // R146
       return outbox.Send(
           from, ventilator::AnswerActivity(now, mill_, lanes_, envelope.activity_request()));
@@ -452,6 +452,7 @@ void Dispatcher::NotePause(Instant now) {  // R55
   mill_.sink_heard = After(mill_.sink_heard, pause);
   leases_.Excuse(pause);
   facts_.Excuse(pause);
+  for (const auto& [id, batch] : mill_.active) batch->input.Excuse(pause);
   rest_until_ = After(rest_until_, pause);
   due_ = now;
 }

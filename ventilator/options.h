@@ -23,6 +23,7 @@ struct DispatcherOptions {
   std::function<void(v1::Spec&)> amend_spec;
   // Returns the value of a secret, in the submitter's own process. No file then keeps it. R237
   std::function<std::string(const std::string& name)> read_secret;
+  std::function<v1::SlowCommits(Instant)> read_commits;  // as in MemberOptions
   std::string version, host, name;
   uint64_t pid = 0;
   v1::Durability durability = v1::DURABILITY_UNKNOWN;  // of the journal

@@ -232,6 +232,7 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   progress.set_estimate_us(batch.blocks.estimates().MeanUs(batch.states, batch.accepted()));
   progress.set_retried(batch.states.retried());
   progress.set_age_us(static_cast<uint64_t>((now - batch.opened).count()));
+  progress.set_input_us(static_cast<uint64_t>(batch.input.Until(now).count()));  // R274
   progress.set_name(batch.spec.name());
   progress.set_owner(batch.spec.owner());
   progress.set_submitted_unix_us(batch.spec.submitted_unix_us());

@@ -9,10 +9,16 @@ namespace {
 constexpr Duration kBacklogAim = Seconds(1);
 constexpr Duration kRateMeasuredFor = Seconds(2);
 constexpr Duration kRateKeptFor = Seconds(60);  // An upload shows progress only in whole pieces.
+// A busy host delays a credit by less than this.
+constexpr Duration kLinkQueueMin = Millis(50);
+// A longer gap between credits is an outage. The limit grows while the link stays full.
+constexpr Duration kCreditGapFirst = Millis(500);
+constexpr Duration kCreditGapMax = Seconds(4);
 
 // The small results of a batch do not wait behind its large outputs.
 uint64_t SmallTrack(uint32_t batch) { return uint64_t{batch} * 2; }
 uint64_t LargeTrack(uint32_t batch) { return SmallTrack(batch) + 1; }
+uint32_t BatchOfTrack(uint64_t track) { return static_cast<uint32_t>(track / 2); }
 
 }  // namespace
 
@@ -40,6 +46,31 @@ void ResultFlow::AddPart(Instant now, OutputTransfer::Part part) {
     const bool is_result = message.envelope->has_results();
     flow_.Add(now, std::move(message), {part.chunk, LargeTrack(part.batch), is_result});
   }
+}
+
+bool ResultFlow::OnCredit(Instant now, const pb::Credit& credit, SlotAccounts& accounts) {
+  if (const std::optional<Duration> wait = TakeLinkWait(now, credit)) {
+    std::map<uint32_t, uint64_t> batches;
+    for (const auto& [track, bytes] : flow_.BytesByTrack(credit))
+      batches[BatchOfTrack(track)] += bytes;
+    for (const auto& [batch, bytes] : batches) accounts.AddLinkWait(batch, *wait, bytes);
+  }
+  return flow_.OnCredit(now, credit);
+}
+
+// On a full link, the credits come late, but one after the other. After an outage, they come all at
+// once. Returns nullopt unless the link has delayed this credit. R270
+std::optional<Duration> ResultFlow::TakeLinkWait(Instant now, const pb::Credit& credit) {
+  const Instant due = flow_.DueAt(credit);
+  if (due == kNever) return std::nullopt;
+  const Duration gap = now - std::max(due, std::exchange(moved_at_, now));
+  if (now < due + kLinkQueueMin || credit.wait() || flow_.is_told_to_wait()) {
+    queued_ = Duration{0};
+    return std::nullopt;
+  }
+  const bool is_outage = gap > std::min(kCreditGapFirst + queued_, kCreditGapMax);
+  queued_ += gap;
+  return is_outage ? std::nullopt : std::optional(gap);
 }
 
 void ResultFlow::SetUploads(SlowUploads uploads) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "lib/core/flow/outflow.h"
@@ -12,6 +13,7 @@
 #include "lib/files/slow_uploads.h"
 #include "worker/output_transfer.h"
 #include "worker/session_context.h"
+#include "worker/slot_account.h"
 
 namespace fanmill::worker {
 
@@ -24,6 +26,8 @@ class ResultFlow {
   void Add(Instant now, const ResultPacket& packet, bool is_repeated, Outbox& outbox);
   bool WantsPart(uint32_t batch) const;
   void AddPart(Instant now, OutputTransfer::Part part);
+  // Adds the wait for a full link to the accounts. Returns false for a credit of another flow.
+  bool OnCredit(Instant now, const pb::Credit& credit, SlotAccounts& accounts);
   // Files have their own connection, but they share the link.
   void SetUploads(SlowUploads uploads);
   // Returns the batches whose tasks have begun to wait for uploads in their slots, each once.
@@ -52,6 +56,7 @@ class ResultFlow {
   uint64_t AllowedBytes(const Backlog& backlog) const;
   bool IsTooLong(uint32_t batch, const Backlog& backlog, uint64_t waiting_bytes,
                  bool is_spool_full) const;
+  std::optional<Duration> TakeLinkWait(Instant now, const pb::Credit& credit);
   void MeasureRate(Instant now);
 
   const SessionContext context_;
@@ -63,6 +68,8 @@ class ResultFlow {
   std::map<uint32_t, uint64_t> upload_room_;  // of the batches that have used it up before
   RangeSet blocked_;
   bool has_upload_news_ = false;
+  Instant moved_at_{};  // the last credit for bytes
+  Duration queued_{0};  // For so long, all such credits have been late.
   Instant replaced_at_{};
   Instant measured_since_ = kNever;
   uint64_t confirmed_before_ = 0;

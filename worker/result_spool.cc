@@ -128,7 +128,7 @@ bool ResultSpool::Settle(Instant now, Duration lease, Outbox& outbox) {
 }
 
 bool ResultSpool::OnCredit(Instant now, const pb::Credit& credit) {
-  return flow_ != nullptr && flow_->outflow().OnCredit(now, credit);
+  return flow_ != nullptr && flow_->OnCredit(now, credit, accounts_);
 }
 
 void ResultSpool::ForgiveStall(Instant now) {

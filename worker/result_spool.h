@@ -21,7 +21,7 @@ namespace fanmill::worker {
 
 class ResultSpool {
  public:
-  ResultSpool(SessionContext context, HeldChunks& held, const SlotAccounts& accounts)
+  ResultSpool(SessionContext context, HeldChunks& held, SlotAccounts& accounts)
       : context_(context), held_(held), accounts_(accounts) {}
 
   // Connects to the sink of the cluster's state. Returns false if that sink is not new.
@@ -80,7 +80,7 @@ class ResultSpool {
 
   const SessionContext context_;
   HeldChunks& held_;
-  const SlotAccounts& accounts_;
+  SlotAccounts& accounts_;
   OutputTransfer transfer_;
   Random flow_ids_{context_.options.incarnation};
   std::unique_ptr<ResultFlow> flow_;  // null: the servers send no credits

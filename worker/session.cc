@@ -10,6 +10,9 @@ namespace fanmill {
 namespace {
 
 constexpr int kCouldNotWork = 5;
+constexpr Duration kSoFarAfter = Seconds(2);
+constexpr Duration kSoFarEvery = Seconds(1);
+constexpr int kSoFarAccountsMax = 4;  // in one heartbeat
 
 MemberOptions MemberOptionsOf(const SessionOptions& options) {
   MemberOptions member(pb::WORKER, options.incarnation, options);
@@ -31,7 +34,7 @@ Session::Session(SessionOptions options)
 }
 
 void Session::Start(Instant now, Outbox& outbox) {
-  ticked_ = now;
+  ticked_ = stepped_ = now;
   accounts_ = worker::SlotAccounts(options_.slots, now);
   departure_.Start(now);
   member_.Start(now, outbox);
@@ -118,6 +121,9 @@ void Session::OnUndeliverable(Instant now, const Undeliverable& undeliverable, O
 
 void Session::NoticePause(Instant now) {  // R55
   const Instant due = NextDeadline();
+  const Instant seen = std::exchange(stepped_, now);
+  if (now > After(std::max(due, seen), options_.pause_after / 2))  // R270
+    accounts_.AddPause(now, seen, std::max(due, seen));
   if (due == kNever || now <= due + options_.pause_after) return;
   Count("R55");
   const Duration pause = now - due;
@@ -366,9 +372,9 @@ void Session::Fill(Instant now, pb::Heartbeat& heartbeat) {
   for (const pb::BatchState& batch : member_.state().batches()) {  // R95
     if (!accounts_.Knows(batch.batch()) || !(batch.ended() || leaving_.leaving())) continue;
     if (batches_.IsClosingTools(batch.batch()) && !leaving_.leaving()) continue;  // R207
-    pb::SlotAccount& account = *heartbeat.add_accounts() = accounts_.Account(now, batch.batch());
-    account.set_stamp(batches_.stamps().Of(batch.batch()));
+    *heartbeat.add_accounts() = AccountOf(now, batch.batch());
   }
+  if (now >= so_far_due_ && !leaving_.leaving()) AddAccountsSoFar(now, heartbeat);
   for (const auto& [batch, why] : stalls_) {  // R224
     if (heartbeat.stalls_size() == kStallsMax) break;
     pb::Stall& stall = *heartbeat.add_stalls();
@@ -380,6 +386,24 @@ void Session::Fill(Instant now, pb::Heartbeat& heartbeat) {
     heartbeat.set_busy_slots(busy);
   heartbeat.set_leaving(leaving_.leaving());
   heartbeat.set_draining(leaving_.wish() != pb::RUN);
+}
+
+void Session::AddAccountsSoFar(Instant now, pb::Heartbeat& heartbeat) {  // R270
+  const auto& batches = member_.state().batches();
+  for (int left = batches.size(); left > 0 && heartbeat.so_far_size() < kSoFarAccountsMax; --left) {
+    const pb::BatchState& batch = batches[static_cast<int>(so_far_turn_++ % batches.size())];
+    if (!batch.started() || batch.ended() || !accounts_.Knows(batch.batch())) continue;
+    if (now < accounts_.Origin(batch.batch()) + kSoFarAfter) continue;
+    *heartbeat.add_so_far() = AccountOf(now, batch.batch());
+    so_far_due_ = now + kSoFarEvery;
+  }
+}
+
+pb::SlotAccount Session::AccountOf(Instant now, uint32_t batch) {
+  pb::SlotAccount account = accounts_.Account(now, batch);
+  account.set_stamp(batches_.stamps().Of(batch));
+  account.set_round_trip_us(static_cast<uint64_t>(member_.round_trip().count()));
+  return account;
 }
 
 void Session::MaybeLeave(Instant now, Outbox& outbox) {

@@ -85,6 +85,8 @@ class Session final : public Node {
   void BeginAgain(Instant now, const std::string& evidence, Outbox& outbox);
   void OnStopped(Instant now, const TasksStopped& stopped);
   void Fill(Instant now, pb::Heartbeat& heartbeat);
+  void AddAccountsSoFar(Instant now, pb::Heartbeat& heartbeat);
+  pb::SlotAccount AccountOf(Instant now, uint32_t batch);
   void MaybeLeave(Instant now, Outbox& outbox);
 
   const SessionOptions options_;
@@ -105,7 +107,10 @@ class Session final : public Node {
   Instant contradicted_since_ = kNever;  // by the controller's state
   bool is_revoked_ = false;
   bool begins_again_ = false;
-  Instant ticked_{};  // last
+  Instant ticked_{};   // last
+  Instant stepped_{};  // the last message or tick
+  Instant so_far_due_{};
+  size_t so_far_turn_ = 0;  // an index into the batches of the state
   std::vector<std::string> notices_;
 };
 

@@ -154,6 +154,7 @@ void SlotAccounts::Ran(Instant now, uint32_t slot, Instant began, Instant ended,
     const Instant cut = to - std::clamp(stopped, Duration{0}, to - from);
     AddPiece({from, cut, taken.retry ? kRetrying : kRun}, batch);
     AddPiece({cut, to, kStopped}, batch);
+    batch.last_ran = std::max(batch.last_ran, to);
     if (idle) batch.mine.Set(now, batch.mine.slots() - taken.cpus);
   }
   if (!idle) return;
@@ -358,6 +359,7 @@ pb::SlotAccount SlotAccounts::Between(uint32_t number, const Batch& batch, Insta
   if (batch.file_bytes.ByteSizeLong() > 0) *account.mutable_file_bytes() = batch.file_bytes;
   if (parts[kUnfit] > 0) account.set_scarce(ScarceUntil(end, batch));
   if (parts[kOther] > 0) AddOthers(end, batch, account);
+  AddWaits(end, batch, account);
   return account;
 }
 

@@ -64,6 +64,11 @@ class SlotAccounts {
   // Adds the slot's wait for files and their bytes. Call it before Ran. R182
   void AddFiles(const TasksRan& ran);
   void AddReturned(uint32_t batch, const Uploaded& uploaded);
+  // The batch's results have waited so long for a full link, which has carried `bytes` of them.
+  // R270
+  void AddLinkWait(uint32_t batch, Duration wait, uint64_t bytes);
+  // This process has stood still until now. It last ran at `seen`, and was `due` to run again.
+  void AddPause(Instant now, Instant seen, Instant due);
 
   bool Knows(uint32_t batch) const { return batches_.contains(batch); }
   std::vector<uint32_t> BatchesOutside(const RangeSet& set) const;
@@ -109,6 +114,11 @@ class SlotAccounts {
     Instant to;
     Part part;  // kRun, kRetrying or kStopped
   };
+  struct Pause {
+    Instant from{};
+    Instant to{};
+    int64_t slots = 0;  // with tasks of the batch
+  };
   struct Batch {
     explicit Batch(Instant origin) : mine(origin) {}
     Tally mine;  // slots that were handed a task of it
@@ -130,6 +140,11 @@ class SlotAccounts {
     int64_t files_us = 0;     // a part of kTransferring
     int64_t software_us = 0;  // a part of files_us
     pb::FileBytes file_bytes;
+    Instant last_ran{};  // the end of its last attempt
+    Duration link_wait{0};
+    uint64_t link_bytes = 0;
+    int64_t frozen_us = 0;
+    Pause last_pause;
     std::optional<pb::SlotAccount> final;
   };
   struct Slot {
@@ -155,6 +170,7 @@ class SlotAccounts {
   Parts PartsFrom(Instant start, const Batch& batch, const Parts& at_end) const;
   pb::SlotAccount Between(uint32_t number, const Batch& batch, Instant start, Instant end) const;
   std::string ScarceUntil(Instant end, const Batch& batch) const;
+  static void AddWaits(Instant end, const Batch& batch, pb::SlotAccount& account);
   void AddOthers(Instant end, const Batch& batch, pb::SlotAccount& account) const;
 
   uint32_t slots_count_;

@@ -39,6 +39,12 @@ constexpr uint64_t kResultsInMemoryMax = 64 << 20;
 // Where a node listens, as it tells the others: in a hub the channel says it all.
 std::string Inside(Channel channel) { return std::string(ChannelName(channel)); }
 
+std::function<pb::SlowCommits(Instant)> CommitsOf(LocalPeer& journal) {
+  auto* const durable = dynamic_cast<DurableJournal*>(&journal);
+  if (durable == nullptr) return {};
+  return std::bind_front(&DurableJournal::SlowCommits, durable);
+}
+
 // How often it is looked which task runs longest; that takes a step for each slot.
 constexpr Duration kLookAtSlotsEvery = Millis(100);
 
@@ -121,8 +127,8 @@ void EmbeddedCluster::Run() {
   std::unique_ptr<LocalPeer> results = OpenLedger();
   MemoryJournal book({.readable = false});
   const std::unique_ptr<Controller> controller = MakeController();
-  const std::unique_ptr<Dispatcher> ventilator = MakeVentilator();
-  const std::unique_ptr<Ledger> sink = MakeSink();
+  const std::unique_ptr<Dispatcher> ventilator = MakeVentilator(*manifest);
+  const std::unique_ptr<Ledger> sink = MakeSink(*results);
   const auto ends_with = [this](std::unique_ptr<LocalPeer>& journal) {
     return [this, &journal](int exit_code) { OnEnd(exit_code, journal); };
   };
@@ -194,12 +200,13 @@ std::unique_ptr<Controller> EmbeddedCluster::MakeController() const {
   return std::make_unique<Controller>(options);
 }
 
-std::unique_ptr<Dispatcher> EmbeddedCluster::MakeVentilator() const {
+std::unique_ptr<Dispatcher> EmbeddedCluster::MakeVentilator(LocalPeer& journal) const {
   auto options = Introduced<DispatcherOptions>();
   options.controller = Inside(Channel::kControl);
   options.endpoints.set_acks(Inside(Channel::kAcks));
   options.endpoints.set_lease(Inside(Channel::kLease));
   options.endpoints.set_intake(Inside(Channel::kIntake));
+  options.read_commits = CommitsOf(journal);
   options.read_secret = OwnVariable;
   if (options_.state.has_value()) {
     options.directory = options_.state->id;
@@ -215,12 +222,13 @@ std::unique_ptr<Dispatcher> EmbeddedCluster::MakeVentilator() const {
   return std::make_unique<Dispatcher>(options);
 }
 
-std::unique_ptr<Ledger> EmbeddedCluster::MakeSink() const {
+std::unique_ptr<Ledger> EmbeddedCluster::MakeSink(LocalPeer& journal) const {
   auto options = Introduced<LedgerOptions>();
   options.controller = Inside(Channel::kControl);
   options.endpoints.set_results(Inside(Channel::kResults));
   options.endpoints.set_facts(Inside(Channel::kFacts));
   options.memory_bytes = kResultsInMemoryMax;
+  options.read_commits = CommitsOf(journal);
   options.has_store = false;
   options.journal_lasts = options_.state.has_value();
   options.full_text =

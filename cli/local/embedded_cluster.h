@@ -106,8 +106,8 @@ class EmbeddedCluster {
   std::unique_ptr<LocalPeer> OpenManifest() const;
   std::unique_ptr<LocalPeer> OpenLedger() const;
   std::unique_ptr<Controller> MakeController() const;
-  std::unique_ptr<Dispatcher> MakeVentilator() const;
-  std::unique_ptr<Ledger> MakeSink() const;
+  std::unique_ptr<Dispatcher> MakeVentilator(LocalPeer& journal) const;
+  std::unique_ptr<Ledger> MakeSink(LocalPeer& journal) const;
   void OnEnd(int exit_code, std::unique_ptr<LocalPeer>& journal) const;
   template <class Options>
   Options Introduced() const;

@@ -105,6 +105,8 @@ Member::Event Member::OnReply(Instant now, const pb::HeartbeatReply& reply, Outb
     SayHello(now, outbox);
     return Event::kNothing;
   }
+  if (sequence_ != 0 && reply.sequence() == sequence_)
+    round_trip_ = std::min(now - sent_, round_trip_.value_or(Duration::max()));
   answered_ = std::max(answered_, reply.sequence());
   controller_revision_ = std::max(controller_revision_, reply.revision());
   BeatEvery(reply.heartbeat_us());  // R19
@@ -133,12 +135,29 @@ void Member::Tick(Instant now, Outbox& outbox, Fill fill) {
   heartbeat.set_unheard(watch_.Ask(now, sequence_, answered_));
   const Duration next = watch_.Every(now, heartbeat_every_);
   heartbeat.set_next_us(static_cast<uint64_t>(next.count()));
+  AddCommits(now, heartbeat);
   fill(heartbeat);
   if (heartbeat.leaving() && farewell_ == 0) farewell_ = sequence_;
   outbox.Send(PeerId{Channel::kControl}, std::move(envelope));
   unanswered_ = std::min(unanswered_, now);
+  sent_ = now;
   due_ = now + next;
   next_news_ = now + NewsGap(state_);
+}
+
+void Member::AddCommits(Instant now, pb::Heartbeat& heartbeat) {  // R272
+  if (!options_.read_commits) return;
+  const pb::SlowCommits before = std::exchange(journal_commits_, options_.read_commits(now));
+  // If the process is stopped during a commit, the journal blames the disk.
+  if (!std::exchange(has_paused_, false)) {
+    commits_.set_count(commits_.count() + journal_commits_.count() - before.count());
+    commits_.set_us(commits_.us() + journal_commits_.us() - before.us());
+  }
+  if (commits_.us() > 0) *heartbeat.mutable_commits() = commits_;
+}
+
+void Member::ReportCommits(Instant now) {
+  if (options_.read_commits && options_.read_commits(now).us() > journal_commits_.us()) News(now);
 }
 
 std::string Member::TakeWarning() {  // R18

@@ -10,6 +10,8 @@
 #define FANMILL_LIB_CORE_MEMBER_H_
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -40,6 +42,7 @@ struct MemberOptions {
     hello.set_pid(node.pid);
     hello.set_name(node.name);
     hello.set_directory(node.directory);
+    if constexpr (requires { node.read_commits; }) read_commits = node.read_commits;
   }
 
   pb::Role role = pb::ROLE_UNKNOWN;
@@ -51,6 +54,7 @@ struct MemberOptions {
   Duration heartbeat_every = Seconds(1);  // until the controller says how often
   Duration lease = Seconds(5);
   Duration signal_patience{0};  // of silence on the signal channel, until it is warned of. R18
+  std::function<pb::SlowCommits(Instant)> read_commits;  // of the journal; may be empty. R272
 };
 
 class Member {
@@ -84,6 +88,8 @@ class Member {
   // There is news (R13: a signal came, or the role has something to tell): heartbeat at once,
   // which is to say at the next Tick. Among many running batches, news is gathered first. R172
   void News(Instant now) { due_ = std::min(due_, std::max(now, next_news_)); }
+  // Sends a heartbeat at once if a commit has been slow since the last one. R272
+  void ReportCommits(Instant now);
   // A signal came, whatever it says: that is news, and its channel works.
   void OnSignal(Instant now) {
     watch_.Heard();
@@ -95,6 +101,7 @@ class Member {
   void Excuse(Duration pause) {
     unanswered_ = After(unanswered_, pause);
     watch_.Excuse(pause);
+    has_paused_ = true;
   }
 
   // R3: whether an envelope of that cluster id may be believed.
@@ -102,6 +109,8 @@ class Member {
     return cluster == 0 || identity_.cluster == 0 || cluster == identity_.cluster;
   }
   const Identity& identity() const { return identity_; }
+  // Returns the shortest wait for the reply to a heartbeat so far, or 0.
+  Duration round_trip() const { return round_trip_.value_or(Duration{0}); }
   bool joined() const { return joined_; }
   uint32_t number() const { return options_.hello.number(); }
   uint32_t controller_revision() const { return controller_revision_; }  // R153
@@ -116,6 +125,7 @@ class Member {
   void BeatEvery(uint64_t wanted_us);
   Event OnReply(Instant now, const pb::HeartbeatReply& reply, Outbox& outbox);
   bool Take(const pb::ClusterState& state);
+  void AddCommits(Instant now, pb::Heartbeat& heartbeat);
 
   MemberOptions options_;
   Identity identity_{options_.role, options_.epoch, 0};
@@ -133,6 +143,11 @@ class Member {
   Instant due_ = kNever;
   Instant next_news_{};
   Instant unanswered_ = kNever;  // since when the controller owes a word
+  Instant sent_{};               // the newest heartbeat
+  std::optional<Duration> round_trip_;
+  bool has_paused_ = false;          // since the newest heartbeat
+  pb::SlowCommits journal_commits_;  // at that heartbeat
+  pb::SlowCommits commits_;          // the same without those around pauses
 };
 
 }  // namespace fanmill

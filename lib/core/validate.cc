@@ -188,9 +188,8 @@ const char* WhyInvalid(const v1::HeartbeatReply& reply) {
 
 const char* WhyInvalid(const v1::Heartbeat& heartbeat, v1::Role role) {
   if (role == v1::GUARDIAN && !heartbeat.leaving()) return "guardian heartbeat without a death";
-  if (heartbeat.running() > kSlotsPerWorkerMax || heartbeat.busy_slots() > kSlotsPerWorkerMax) {
+  if (heartbeat.running() > kSlotsPerWorkerMax || heartbeat.busy_slots() > kSlotsPerWorkerMax)
     return "too many running tasks";
-  }
   if (!RangeSet::IsValid(heartbeat.quiet(), kNumberLimit)) return "invalid batch ranges";
   if (heartbeat.health().size() > kHealthBytesMax) return "health report too large";
   if (heartbeat.stalls_size() > kStallsMax) return "too many stalls";
@@ -199,6 +198,7 @@ const char* WhyInvalid(const v1::Heartbeat& heartbeat, v1::Role role) {
   }
   if (heartbeat.next_us() > kDurationMax) return "duration above 10 years";
   if (const char* why = WhyAnyInvalid(heartbeat.accounts())) return why;
+  if (const char* why = WhyAnyInvalid(heartbeat.so_far())) return why;
   if (const char* why = WhyAnyInvalid(heartbeat.batches())) return why;
   return WhyAnyInvalid(heartbeat.ready());
 }

@@ -16,7 +16,6 @@
 #include "lib/daemon/log_file.h"
 #include "lib/daemon/own_controller.h"
 #include "lib/journal/disk.h"
-#include "lib/journal/durable_journal.h"
 #include "lib/net/free_ports.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
@@ -127,7 +126,7 @@ void AddDaemonFlags(CommandSpec& app, DaemonFlags& flags) {
 }
 
 Daemon::Daemon(const DaemonFlags& flags, Addresses addresses, StateDirectory state,
-               std::unique_ptr<Sockets> sockets, std::unique_ptr<LocalPeer> journal)
+               std::unique_ptr<Sockets> sockets, std::unique_ptr<DurableJournal> journal)
     : flags_(flags),
       addresses_(std::move(addresses)),
       sockets_(std::move(sockets)),

@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "lib/core/node.h"
 #include "lib/daemon/flags.h"
+#include "lib/journal/durable_journal.h"
 #include "lib/journal/state_directory.h"
 #include "lib/net/loop.h"
 #include "lib/os/person.h"
@@ -63,6 +64,8 @@ class Daemon {
     options.name = options.host;
     options.pid = static_cast<uint64_t>(getpid());
     options.durability = flags_.durability == "os" ? v1::DURABLE_IN_OS : v1::DURABLE_ON_DISK;
+    if constexpr (requires { options.read_commits; })
+      options.read_commits = std::bind_front(&DurableJournal::SlowCommits, journal_.get());
   }
   // The numeric endpoint of --controller; empty at the controller itself.
   const std::string& controller() const { return addresses_.controller; }
@@ -78,7 +81,7 @@ class Daemon {
   };
 
   Daemon(const DaemonFlags& flags, Addresses addresses, StateDirectory state,
-         std::unique_ptr<Sockets> sockets, std::unique_ptr<LocalPeer> journal);
+         std::unique_ptr<Sockets> sockets, std::unique_ptr<DurableJournal> journal);
   static absl::StatusOr<Addresses> Resolve(const DaemonFlags& flags, const Sockets& sockets);
   static absl::StatusOr<Address> ChooseListen(const DaemonFlags& flags, const Address& controller);
   std::string AddressText() const;
@@ -89,7 +92,7 @@ class Daemon {
   std::unique_ptr<Sockets> sockets_;
   StateDirectory state_;  // free for the next when nobody listens here any more
   Person person_;
-  std::unique_ptr<LocalPeer> journal_;
+  std::unique_ptr<DurableJournal> journal_;
   Loop loop_;
   std::vector<std::pair<Channel, Address>> told_;  // what others are to use
 };

@@ -320,6 +320,7 @@ void DurableJournal::RecoverRows(uint64_t from) {
 bool DurableJournal::Apply(absl::Span<const Message> orders) {
   if (std::ranges::none_of(orders, NeedsCommit)) return true;
   while (true) {
+    meter_.Begin(Now());
     const absl::Status status = InTransaction([&] {
       absl::Status applied;
       for (const Message& order : orders) {
@@ -327,6 +328,7 @@ bool DurableJournal::Apply(absl::Span<const Message> orders) {
       }
       return applied;
     });
+    meter_.End(Now());
     if (status.ok()) {
       told_full_ = chores_rest_ = false;
       return true;
@@ -389,9 +391,11 @@ bool DurableJournal::ReadAllNextTime() {
 // the file back to the disk. A full disk has no place for a checkpoint, and forgets later. False:
 // it is over.
 bool DurableJournal::DoChore() {
+  meter_.Begin(Now());
   const absl::Status status = !HasChores() ? store_.Shrink() : InTransaction([this] {
     return pieces_.empty() ? store_.ForgetSome() : store_.checkpoints().Write(pieces_.front());
   });
+  meter_.End(Now());
   chores_rest_ = !status.ok();
   if (status.ok()) {
     if (!pieces_.empty()) pieces_.pop_front();

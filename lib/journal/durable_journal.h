@@ -35,6 +35,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
+#include "lib/journal/commit_meter.h"
 #include "lib/journal/disk_room.h"
 #include "lib/journal/row_store.h"
 #include "lib/os/file.h"
@@ -66,6 +67,8 @@ class DurableJournal final : public LocalPeer {
   bool Deliver(Message message) override;
   int event_fd() const override { return event_.get(); }
   void Collect(std::vector<Message>& messages) override;
+
+  pb::SlowCommits SlowCommits(Instant now) { return meter_.Read(now); }
 
  private:
   DurableJournal(DurableJournalOptions options, RowStore store);
@@ -118,6 +121,7 @@ class DurableJournal final : public LocalPeer {
   bool takes_pieces_ = false;             // of the one that is coming
   bool chores_rest_ = false;              // the disk is full
 
+  CommitMeter meter_;
   const FileDescriptor event_;
   std::mutex mutex_;
   std::condition_variable changed_;

@@ -27,6 +27,7 @@
 #include "lib/core/task_numbers.h"
 #include "ventilator/batch/copies.h"
 #include "ventilator/batch/gate.h"
+#include "ventilator/batch/input_wait.h"
 #include "ventilator/batch/item_record.h"
 #include "ventilator/batch/outcomes.h"
 #include "ventilator/batch/served_pauses.h"
@@ -118,6 +119,11 @@ struct Batch {
     return gate == nullptr || !life.live() ? 0
                                            : gate->blocked().size() + accepted() - gate->admitted();
   }
+  // Call this when the queue may have run empty, and after a commit. R274
+  void MeasureInput(Instant now) {
+    input.Set(now, !life.sealed() && life.HandsOut() && Startable() + blocked() == 0,
+              accepted() > life.durable());
+  }
   // These three concern the retries with more memory. R167
   uint64_t MemoryOf(uint64_t task) const { return troubles.MemoryOf(task); }
   uint64_t MemoryWanted() const { return waiting.MemoryWanted(); }
@@ -172,6 +178,7 @@ struct Batch {
   uint64_t frontier_row = 0;    // the newest Frontier in the manifest; 0: there is none
   uint64_t frontier_asked = 0;  // This frontier is written, but may not be durable yet.
   BatchLife life;
+  InputWait input;
   HaltState halt;
   ServedPauses pauses;
   PayloadBlocks blocks;

@@ -225,11 +225,12 @@ void Intake::OnAppend(Instant now, PeerId from, const pb::AppendTasks& append, O
   record.set_batch(append.batch());
   *record.mutable_appended() = CutOverlap(append, known);
   batch->blocks.Append(record.appended(), sequence_ + 1);
+  batch->input.OnTasks(now);
   mill_.feed_all |= batch->life.started();  // R113
   Write(std::move(record), batch->accepted(), from, outbox);
 }
 
-void Intake::OnSeal(PeerId from, const pb::Seal& seal, Outbox& outbox) {
+void Intake::OnSeal(Instant now, PeerId from, const pb::Seal& seal, Outbox& outbox) {
   Batch* batch = mill_.Find(seal.batch());
   if (batch == nullptr || (!batch->life.live() && !batch->life.sealed())) {
     return Answer(from, seal.batch(), WhyNotLive(seal.batch(), batch) + "; it cannot be completed",
@@ -248,6 +249,7 @@ void Intake::OnSeal(PeerId from, const pb::Seal& seal, Outbox& outbox) {
   Record record;
   record.set_batch(seal.batch());
   *record.mutable_sealed() = seal;
+  batch->input.OnSeal(now);
   Write(std::move(record), seal.tasks(), from, outbox);
 }
 
@@ -358,6 +360,7 @@ void Intake::Apply(Instant now, const Pending& pending, Outbox& outbox) {
     case Record::kAppended:  // R81
       if (batch->fresh.next() > batch->life.durable()) mill_.Count("R113");
       if (batch->life.live()) batch->life.MakeDurable(pending.value);
+      batch->MeasureInput(now);
       mill_.feed_all |= mill_.options.values_may_change || batch->spec.group() != 0;  // R113, R208
       Answer(pending.reply_to, pending.batch, {}, outbox);
       break;

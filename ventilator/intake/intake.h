@@ -26,7 +26,7 @@ class Intake {
   // ---- clients --------------------------------------------------------------------------------
   void OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox& outbox);
   void OnAppend(Instant now, PeerId from, const pb::AppendTasks& append, Outbox& outbox);
-  void OnSeal(PeerId from, const pb::Seal& seal, Outbox& outbox);
+  void OnSeal(Instant now, PeerId from, const pb::Seal& seal, Outbox& outbox);
   // Whoever may still add to a batch is asked whether they are there. R112
   void Tick(Instant now, Outbox& outbox);
   Instant NextDeadline() const { return ask_at_; }

@@ -75,6 +75,7 @@ bool Feeder::Feed(Instant now, Outbox& outbox) {
   waits_due_ = kNever;
   for (const auto& [id, batch] : mill_.active) {
     waits_due_ = std::min({waits_due_, batch->waiting.back_off().due(), batch->hosts.due()});
+    batch->MeasureInput(now);
   }
   return true;
 }

@@ -29,6 +29,7 @@ class CreditWindow {
   void OnSend(Instant now);
 
   uint64_t bytes() const { return bytes_; }
+  Duration round_trip() const { return round_trip_; }
   uint64_t SliceBytes() const;
   // Returns about as many bytes as the link is known to carry in this time.
   uint64_t BytesIn(Duration time) const;

@@ -220,6 +220,28 @@ size_t Outflow::UnsentMessages(uint64_t track) const {
   return found == turns_.end() ? 0 : found->second.unsent.size();
 }
 
+Instant Outflow::DueAt(const pb::Credit& credit) const {
+  if (credit.flow() != id_) return kNever;
+  bool has_bytes = false;
+  for (const Flight& flight : flights_) {
+    if (flight.number > credit.received()) break;
+    has_bytes = has_bytes || flight.bytes > 0;
+    if (flight.sequence == credit.sequence())
+      return has_bytes ? flight.sample.sent + window_.round_trip() : kNever;
+  }
+  return kNever;
+}
+
+std::map<uint64_t, uint64_t> Outflow::BytesByTrack(const pb::Credit& credit) const {
+  std::map<uint64_t, uint64_t> bytes;
+  for (const auto& [number, track] : turns_) bytes[number] = 0;
+  for (const Flight& flight : flights_) {
+    if (flight.item == nullptr) continue;
+    bytes[flight.item->label.track] += flight.sequence <= credit.sequence() ? flight.bytes : 0;
+  }
+  return bytes;
+}
+
 Instant Outflow::NextDeadline() const {
   if (open_.empty() && !HasUnsent()) return kNever;
   if (is_told_to_wait()) {

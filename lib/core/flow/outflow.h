@@ -58,6 +58,11 @@ class Outflow {
   bool HasUnsent() const { return !turns_.empty(); }
   uint64_t UnsentBytes(uint64_t track) const;
   size_t UnsentMessages(uint64_t track) const;
+  // Returns when an idle link would have brought this credit, or kNever if it confirms no bytes.
+  // Call this and the next function before OnCredit.
+  Instant DueAt(const pb::Credit& credit) const;
+  // Returns all tracks with unconfirmed messages, and the bytes of each that the credit confirms.
+  std::map<uint64_t, uint64_t> BytesByTrack(const pb::Credit& credit) const;
   // Returns since when the flow has asked in vain for progress, or kNever.
   Instant stalled_since() const { return stalled_since_; }
   bool is_told_to_wait() const { return waits_since_ != kNever; }
