@@ -382,6 +382,9 @@ std::string Describe(const Message& message) {
           },
           [](const FetchAhead& m) { return Line("FetchAhead").Number("batch", m.batch).Take(); },
           [](const TasksBegan& m) { return Line("TasksBegan").Number("slot", m.slot).Take(); },
+          [](const LoadMeasured& m) {
+            return Line("LoadMeasured").Number("batch", m.batch).Take();
+          },
           [](const Uploaded& m) { return Line("Uploaded").Number("bytes", m.bytes).Take(); },
           [](const StopAttempt& m) { return Line("StopAttempt").Number("slot", m.slot).Take(); },
           [](const ClearSlot& m) {

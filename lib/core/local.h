@@ -284,6 +284,11 @@ struct TasksRan {
   uint64_t remote_us = 0;
   Duration software_wait{0};  // a part of files_wait. R209
 };
+// Executor -> session: the figures since the last such message for the batch. R271
+struct LoadMeasured {
+  uint32_t batch;
+  pb::HostLoad load;
+};
 // Executor -> session, after the task's outcome: its files are durable, or cannot be returned.
 // OutputDone with the handle stops the upload instead. R183
 struct Uploaded {
