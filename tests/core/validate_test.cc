@@ -157,6 +157,9 @@ TEST(ControlDecoding, BoundsWhatIsSaidOfOneBatch) {
       GrowTo(bytes, *e.mutable_heartbeat()->mutable_accounts(0));
     });
   };
+  EXPECT_FALSE(Takes(v1::Envelope::kHeartbeat, [](v1::Envelope& e) {  // R270
+    GrowTo(kProgressBytesMax + 1, *e.mutable_heartbeat()->add_so_far() = e.heartbeat().accounts(0));
+  }));
   EXPECT_TRUE(with_account(kProgressBytesMax));
   EXPECT_FALSE(with_account(kProgressBytesMax + 1));
 }

@@ -98,6 +98,7 @@ class Talk {
     for (Message& message : messages) Take(message);
     return true;
   }
+  pb::SlowCommits SlowCommits(Instant now) { return journal_->SlowCommits(now); }
   void Close() { journal_.reset(); }
 
   std::vector<std::string> recovered;   // "3/7 text"

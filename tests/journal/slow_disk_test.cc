@@ -6,6 +6,7 @@
 #include <atomic>
 #include <climits>
 
+#include "lib/os/clock.h"
 #include "tests/journal/journal_talk.h"
 #include "tests/os/temp_dir.h"
 
@@ -68,6 +69,31 @@ TEST_F(SlowDisk, LetsAReadSeeTheDeletionsBeforeIt) {
   talk_.Ask(7, 1);
   syncs_allowed = INT_MAX;
   EXPECT_EQ(talk_.AwaitRows().rows.size(), 1u);
+}
+
+TEST_F(SlowDisk, CountsACommitThatHangsOnlyOnce) {  // R272
+  const pb::SlowCommits early = talk_.SlowCommits(Now() + Seconds(1000));
+  const pb::SlowCommits late = talk_.SlowCommits(Now() + Seconds(2000));
+  EXPECT_GT(late.us(), early.us());
+  EXPECT_EQ(late.count(), early.count());
+  syncs_allowed = INT_MAX;
+  talk_.AwaitDurable(2);
+  EXPECT_EQ(talk_.SlowCommits(Now() + Seconds(3000)).us(), late.us());
+}
+
+TEST(CommitMeter, CountsNeitherAQuickCommitNorTimeOnACpu) {  // R272
+  CommitMeter meter;
+  const Instant began{Seconds(1)};
+  meter.Begin(began);
+  meter.End(began + Millis(9));
+  meter.Begin(began);
+  for (const clock_t until = clock() + CLOCKS_PER_SEC / 40; clock() < until;) {
+  }
+  meter.End(began + Millis(20));
+  EXPECT_EQ(meter.Read(began).count(), 0u);
+  meter.Begin(began);
+  meter.End(began + Seconds(1000));
+  EXPECT_EQ(meter.Read(began).count(), 1u);
 }
 
 }  // namespace

@@ -204,5 +204,22 @@ TEST(Recovery, PassesOverADamagedRowAndNamesIt) {
               ElementsAre(HasSubstr("ignoring damaged rows of the ledger (1);")));
 }
 
+TEST(Life, ReportsSlowCommitsWhenABatchClosesButNoneDuringAPause) {  // R272
+  pb::SlowCommits commits;
+  LedgerOptions options;
+  options.read_commits = [&commits](Instant) { return commits; };
+  Rig rig(options);
+  rig.Join();
+  commits.set_us(3'000'000);
+  rig.Tick(Seconds(3));
+  rig.Say(Channel::kResults, Opens());
+  rig.Say(Channel::kFacts, Facts(Sealed(0)));
+  rig.Sync();
+  commits.set_us(3'040'000);
+  rig.Sync();
+  rig.Tick(Duration{0});
+  EXPECT_THAT(rig.Sent(), Contains(HasSubstr("commits { us: 40000 }")));
+}
+
 }  // namespace
 }  // namespace fanmill

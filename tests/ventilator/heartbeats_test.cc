@@ -95,5 +95,47 @@ TEST(Intake, RefusesToFollowABatchThatDoesNotExist) {  // R169
   EXPECT_EQ(rig.Open(spec), 2u);
 }
 
+TEST(Heartbeats, CountAnEmptyQueueFromTheStartUntilTheSeal) {  // R274
+  Rig rig;
+  const uint32_t batch = rig.Open();
+  rig.Pass(Millis(100));
+  rig.StartBatch(batch);
+  rig.Pass(Millis(200));
+  rig.Append(batch, 0, 1);
+  rig.Pass(Millis(400));
+  EXPECT_EQ(rig.Progress(batch).input_us(), 200'000u);
+  rig.Ready(1);
+  rig.Pass(Millis(50));
+  rig.Seal(batch, 1);
+  rig.Pass(Millis(800));
+  EXPECT_EQ(rig.Progress(batch).input_us(), 250'000u);
+}
+
+TEST(Heartbeats, CountNoCommitThatOnlyTheSealFollows) {  // R274
+  Rig rig;
+  rig.Ready(1, 4);
+  const uint32_t batch = rig.Open();
+  rig.StartBatch(batch);
+  rig.Append(batch, 0, 1);
+  rig.durable_at_once = false;
+  rig.Append(batch, 1, 1);
+  rig.Pass(Millis(100));
+  rig.Append(batch, 2, 1);
+  rig.Pass(Millis(200));
+  rig.MakeDurable();
+  rig.Seal(batch, 3);
+  rig.Pass(Millis(400));
+  EXPECT_EQ(rig.Progress(batch).input_us(), 100'000u);
+}
+
+TEST(Heartbeats, CountNoPauseOfTheVentilatorAsSlowInput) {  // R274
+  Rig rig;
+  const uint32_t batch = rig.Open();
+  rig.StartBatch(batch);
+  rig.Pass(Millis(100));
+  rig.TickAt(rig.now + Seconds(60));
+  EXPECT_LE(rig.Progress(batch).input_us(), 1'000'000u);
+}
+
 }  // namespace
 }  // namespace fanmill
