@@ -17,19 +17,19 @@ constexpr double kFarFromSeconds = 0.01;
 constexpr double kEndRoundTrips = 3;  // for the first task, its spec and the last result
 constexpr double kTaskOverheadSecondsMax = 0.01;
 
-double FileTime(const WorkerFacts& worker) { return worker.files.s + worker.objects.s; }
-
 class IdleJudge {
  public:
   IdleJudge(const TimeFacts& facts, const SlowTasks& slow) : facts_(facts), slow_(slow) {}
 
   // A cause that stops everything comes before those that merely last while it does.
   std::vector<Loss> Explain() {
+    ChargeSilence(pb::CLIENT);
     ChargeSilence(pb::VENTILATOR);
     ChargeInput();
     ChargeSilence(pb::SINK);
     ChargeWorkers(&IdleWords::SilentWorker, [this](const WorkerFacts& worker) {
-      return worker.silent_s + (worker.is_lost && !WereServersDown() ? facts_.longest_task_s : 0);
+      return worker.silent_s +
+             (worker.is_lost && SilenceOf(pb::CONTROLLER) == 0 ? facts_.longest_task_s : 0);
     });
     ChargeLinks();
     ChargeSilence(pb::CONTROLLER);
@@ -48,10 +48,13 @@ class IdleJudge {
 
   double Known(Cause cause) const { return facts_.known_s[static_cast<size_t>(cause)]; }
   double SendTime() const { return InSeconds(facts_.submitter.send_us()); }
-  bool WereServersDown() const {
-    return std::ranges::any_of(facts_.servers, [](const pb::ServerWaits& server) {
-      return server.role() == pb::CONTROLLER && server.silent_us() > 0;
-    });
+  double SilenceOf(pb::Role role) const {
+    const auto server = std::ranges::find(facts_.servers, role, &pb::ServerWaits::role);
+    return server == facts_.servers.end() ? 0 : InSeconds(server->silent_us());
+  }
+  // A transfer also lasts while one of its ends is silent.
+  double FileTime(const WorkerFacts& worker) const {
+    return std::max(0.0, worker.files.s - SilenceOf(pb::SINK) - worker.silent_s) + worker.objects.s;
   }
 
   // Returns as much of the time as the delay still has.
@@ -112,7 +115,7 @@ class IdleJudge {
   }
 
   void ChargeLinks() {
-    const double own_s = InSeconds(facts_.submitter.send_link_us());
+    const double own_s = InSeconds(facts_.submitter.send_link_us()) - SilenceOf(pb::SINK);
     const auto charge_submitter = [&] {
       Add(words_.SubmitterLink({own_s, facts_.submitter.send_bytes()}),
           IsPipeline(facts_) ? Take(own_s, {&gaps_s_, &end_s_}) : Take(own_s, {&gaps_s_}));
@@ -123,8 +126,9 @@ class IdleJudge {
           return worker.files.s >= 0.75 * own_s || worker.objects.s > own_s;
         });
     if (is_submitter_slowest) charge_submitter();
-    ChargeWorkers(&IdleWords::WorkerLink,
-                  [](const WorkerFacts& worker) { return worker.results.s + FileTime(worker); });
+    ChargeWorkers(&IdleWords::WorkerLink, [this](const WorkerFacts& worker) {
+      return worker.results.s + FileTime(worker);
+    });
     if (!is_submitter_slowest) charge_submitter();
   }
 

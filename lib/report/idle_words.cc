@@ -42,6 +42,12 @@ Loss ScarceResource(const TimeFacts& facts) {
 Loss IdleWords::SilentServer(const pb::ServerWaits& server) const {
   const std::string role(RoleName(server.role()));
   const std::string time = RoughTime(InSeconds(server.silent_us()));
+  if (server.role() == pb::CLIENT) {
+    return {"server_silent", "driver",
+            absl::StrCat("The driver", OnHost(server.host()),
+                         " was stopped, or its machine slept, for ", time),
+            "Keep that machine awake, or use one that stays on"};
+  }
   if (IsOnOneMachine(facts_)) {
     return {"server_silent", role, "The run was stopped, or this machine slept, for " + time,
             "Keep the machine awake, for example with systemd-inhibit"};
@@ -145,6 +151,10 @@ Loss IdleWords::KnownCause(Cause cause) const {
       return {"retries", "tasks", "Attempts failed or came too late, and ran again",
               "Fix the cause of the first attempts' failures"};
     case Cause::kFiles:
+      if (std::ranges::any_of(facts_.workers,
+                              [](const WorkerFacts& each) { return each.objects.bytes > 0; }))
+        return {"files", "workers", "The tasks waited for the object store",
+                "Use fewer and larger objects, or more slots"};
       return {"files", "workers", "The tasks waited while the workers prepared their files",
               "Send fewer files, or keep the workers' caches on faster disks"};
     case Cause::kSoftware:

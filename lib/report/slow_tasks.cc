@@ -183,10 +183,10 @@ class TaskJudge {
                               lost_s});
       return;
     }
+    const std::string cure = IsPipeline(facts_) ? "check the stages that differed"
+                                                : "raise --expect, or check the program";
     slow_.losses.push_back({"expectation", "tasks", fact,
-                            "They did not wait for a CPU or a local disk in that time, so raise " +
-                                OptionText(facts_, "expect") + ", or check the program",
-                            lost_s});
+                            "No wait for a CPU or a local disk explains that, so " + cure, lost_s});
   }
 
   const TimeFacts& facts_;
