@@ -14,11 +14,12 @@ class RunTest(Cases, rig.LocalTest):
     def test_plan_has_the_sizes_and_downloads_only_the_values(self):
         self.sources("a", "bb")
         self.store.put("in/list", "a\nbb\n")
-        self.define(stage("map", ":", "in/{}", "out/{}", arg_file="in/list"))
+        self.define(stage("map", ":", "in/{}", "out/{}", arg_file="in/list", expect="1s"))
         rows = self.objects("pipeline", "plan", "--json")
         self.assertEqual({row["id"]: row["input_bytes"] for row in rows},
                          {"map:a": 600, "map:bb": 900})
         self.assertEqual(self.store.seen("(get|put|copy|delete) "), ["get in/list"])
+        self.assertRegex(self.fanmill("pipeline", "plan").stdout, "expected: .*, without transfers")
 
     def test_a_listing_has_all_its_pages_or_fails(self):
         for number in range(1001):
