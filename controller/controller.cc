@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "controller/batch/owners.h"
+#include "controller/batch/submitter_waits.h"
 #include "controller/status/job_list.h"
 #include "controller/status/status_replies.h"
 #include "lib/core/check.h"
@@ -145,7 +146,9 @@ bool Controller::RunCommand(Instant now, PeerId from, const Wire& wire, pb::Comm
       answered = shutdowns_.ShutDown(now, from, wire, reply, outbox);
       break;
     case pb::Command::REPORT:
+      control::TakeSubmitterWaits(state_, command, outbox);
       answered = sink_.Report(now, from, command, reply, outbox);
+      control::AddSubmitterWaits(state_, reply);
       break;
     case pb::Command::ENDPOINTS:
       if (command.wants_search_paths()) state_.members.AddSearchPaths(reply);

@@ -93,6 +93,7 @@ struct ControllerState {
   Checkup checkup{options.epoch};
   std::map<uint32_t, Batch> batches;  // All whose report is not durable, except those in `queue`.
   StartQueue queue;
+  std::map<uint32_t, pb::SubmitterWaits> submitters;  // until the report is deleted. R275
   RangeSet unknown;  // The ventilator has these batches, and has yet to list them. R172
   RangeSet dropped;  // batches whose results the sink has deleted
   bool recovered = false;

@@ -18,8 +18,8 @@ std::string OwnerOfBatch(const ControllerState& state, uint32_t id) {
 
 std::optional<std::string> WhyForbidden(const ControllerState& state, const Wire& wire) {
   const pb::Command& command = wire.envelope->command();
-  const bool changes =
-      command.verb() == pb::Command::START || command.verb() == pb::Command::CANCEL;
+  const bool changes = command.verb() == pb::Command::START ||
+                       command.verb() == pb::Command::CANCEL || command.has_submitter();
   if (!changes || !IsPerson(wire)) return "";
   const uint32_t id = command.batch();
   const Batch* live = state.Find(id);

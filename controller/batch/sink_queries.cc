@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "controller/batch/submitter_waits.h"
 #include "controller/status/status_replies.h"
 #include "lib/core/check.h"
 #include "lib/core/names.h"
@@ -121,7 +122,7 @@ bool SinkQueries::Report(Instant now, PeerId from, const pb::Command& command,
     return true;
   }
   Batch& batch = found->second;
-  if (!batch.closed && !facts_.empty() &&
+  if (!batch.closed && !facts_.empty() && !command.skips_sink() &&
       report_waiters_.size() < state_.options.report_waiters_max) {
     AskSummary(now, batch, outbox);
     report_waiters_.push_back({from, command.request(), id, now + state_.options.report_wait});
@@ -148,6 +149,7 @@ void SinkQueries::TellReports(Instant now, uint32_t batch, Outbox& outbox) {
     } else if (ended != nullptr) {
       *reply.mutable_report() = ended->report;
     }
+    AddSubmitterWaits(state_, reply);
     outbox.Send(waiter.from, std::move(envelope));
     return true;
   });

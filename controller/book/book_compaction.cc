@@ -55,6 +55,7 @@ void BookCompaction::ForgetReports(Outbox& outbox) {
   WriteBygone(/*has_history=*/true, outbox);
   for (const uint32_t batch : let_go) {
     state_.Count("reports_forgotten");
+    state_.submitters.erase(batch);
     outbox.Send(PeerId{Channel::kJournal}, JournalForget{batch});
   }
 }

@@ -69,6 +69,8 @@ void BookRecovery::Recover(Instant now, uint64_t row, const pb::BookRecord& reco
     case pb::BookRecord::kReport:
       return RecoverReport(now, record, outbox);
     case pb::BookRecord::kReceipt:
+      if (record.has_submitter())  // R275
+        state_.submitters[record.receipt().batch()] = record.submitter();
       return receipts_.RecoverReceipt(row, record.receipt());
     case pb::BookRecord::kMember:
       return RecoverMember(now, row, record.member());

@@ -55,6 +55,19 @@ TEST_F(OwnersTest, APersonStartsAndCancelsOnlyOwnBatches) {  // R232
   EXPECT_EQ(PhaseOf(1), "draining") << "it needs no ventilator";
 }
 
+TEST_F(OwnersTest, OnlyTheOwnerAddsTheWaitsOfTheSubmitter) {  // R275
+  Assemble(1);
+  Tell(OfAlice(1));
+  pb::Envelope command = Command(pb::Command::REPORT, 1);
+  command.mutable_command()->set_skips_sink(true);
+  command.mutable_command()->mutable_submitter()->set_send_us(7);
+  EXPECT_EQ(WithTicket("bob", command), Lines{"9 CommandReply"});
+  EXPECT_NE(Answer().error(), "");
+  command.mutable_command()->mutable_submitter()->set_send_us(8);
+  WithTicket("alice", command);
+  EXPECT_EQ(Answer().report().submitter().send_us(), 8u);
+}
+
 TEST_F(OwnersTest, APersonWaitsForTheOwnerThatAnOlderBookLacks) {  // R232
   RunBatch(1);
   Boot();
