@@ -1,5 +1,6 @@
 #include "cli/base/stdout.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,6 +13,7 @@
 #include "cli/base/command.h"
 #include "cli/base/progress.h"
 #include "lib/os/process.h"
+#include "lib/transfer/thread_waits.h"
 
 namespace fanmill::cli {
 namespace {
@@ -33,6 +35,14 @@ bool IsTerminal(int fd) {
   return terminals[fd];
 }
 
+bool IsStdoutOnDisk() {
+  static const bool is_file = [] {
+    struct stat status = {};
+    return fstat(STDOUT_FILENO, &status) == 0 && S_ISREG(status.st_mode);
+  }();
+  return is_file;
+}
+
 }  // namespace
 
 absl::Status NobodyReads() { return absl::AbortedError("the reader of the output has exited"); }
@@ -42,6 +52,8 @@ absl::Status WriteStdout(const std::string& bytes) {
   std::optional<AboveProgress> above;
   if (IsTerminal(STDOUT_FILENO)) above.emplace().Printed(bytes);
   unflushed = true;
+  std::optional<TimedWait> wait;  // The clock would cost more than a short write.
+  if (bytes.size() >= BUFSIZ && IsStdoutOnDisk()) wait.emplace(&ThreadWaits::disk);
   for (size_t at = 0; at < bytes.size(); at += kPieceBytes) {
     const size_t size = std::min(kPieceBytes, bytes.size() - at);
     stdout_bytes += size;

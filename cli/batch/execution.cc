@@ -131,6 +131,7 @@ class Execution {
     if (followed->reader_gone) return NobodyReads();
     if (!followed->ended) return absl::CancelledError("interrupted");
     if (result_.has_value() && followed->missing == 0) {
+      submission_.waits().OnDelivered(cluster(), batch(), followed->backlog);
       const int code =
           returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;
       for (const Problem& hint : followed->hints) Say(hint.text);

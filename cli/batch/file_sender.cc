@@ -15,6 +15,7 @@
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
 #include "lib/transfer/file_fault.h"
+#include "lib/transfer/thread_waits.h"
 
 namespace fanmill::cli {
 namespace {
@@ -230,6 +231,7 @@ absl::Status FileSender::EnqueueUnnamed() {
 // A task whose files are unreadable carries the reason instead.
 absl::Status FileSender::HashOwnFiles(Waiting& waiting) {
   if (spec_.files().sent().empty()) return absl::OkStatus();
+  const TimedWait wait(&ThreadWaits::other);
   const Task& task = waiting.task;
   waiting.files = {};
   waiting.attachment.clear_error();
@@ -272,6 +274,7 @@ absl::Status FileSender::SendWaiting() {
   size_t next = 0;
   absl::Status appended;
   const absl::Status together = Send(tasks, [&](size_t shipments) {
+    const TimedWait wait(&ThreadWaits::ignored);
     while (appended.ok() && next < shipments / kShipmentsPerTask) appended = Append(tasks[next++]);
     if (appended.ok()) appended = writer_.Flush();
     return appended;
@@ -320,8 +323,10 @@ absl::Status FileSender::Upload(std::span<const Shipment> shipments, TransferLin
     ASSIGN_OR_RETURN(turn_, turns_->Await(shipments, store_.watch()));
   }
   line_.emplace(work, bytes);
+  TimedWait wait(&ThreadWaits::other);
   const Instant began = Now();
   const absl::StatusOr<uint64_t> room = store_.Upload(shipments, on_stored);
+  if (std::exchange(has_lacked_room_, false)) wait.Ignore();
   turn_.reset();
   line_.reset();
   full_since_.reset();
@@ -373,6 +378,7 @@ absl::Status FileSender::FilesAreGone() const {
 absl::Status FileSender::OnNews(const TransferNews& news) {
   if (line_.has_value()) line_->Add(news);
   if (!news.no_room.empty()) turn_.reset();
+  has_lacked_room_ |= !news.no_room.empty();
   if (news.moved > 0) full_since_.reset();
   if (!news.no_room.empty() &&
       Now() - full_since_.emplace(full_since_.value_or(Now())) >= kPrintFullAfter) {

@@ -112,6 +112,7 @@ class FileSender {
   Instant poll_at_{};
   std::optional<TransferLine> line_;
   std::optional<Instant> full_since_;
+  bool has_lacked_room_ = false;  // during this upload
   client::WaitingReasons printed_full_;
 };
 

@@ -8,11 +8,13 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "cli/dashboard/forecast.h"
 #include "cli/dashboard/shares.h"
 #include "cli/dashboard/watch.h"
 #include "lib/client/cluster.h"
+#include "lib/report/findings.h"
 
 namespace fanmill::cli {
 
@@ -33,6 +35,7 @@ struct Outlooks {
   std::map<uint32_t, Outlook> running;
   std::set<pb::Role> silent;  // the servers that did not reply
   dashboard::Owners owners;
+  std::map<uint32_t, std::vector<Finding>> findings;  // of the batches that were examined
 
   Outlook Of(uint32_t batch) const {
     return running.contains(batch) ? running.at(batch) : Outlook();

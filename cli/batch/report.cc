@@ -24,6 +24,14 @@ int WritePage(client::Cluster& cluster, uint32_t batch, const std::string& path)
   return written.ok() ? kExitOk : Complain(written);
 }
 
+const char* WhyIncomplete(const pb::BatchReport& report) {
+  if (report.phase() == pb::RUNNING && report.summary().closed())
+    return " has ended, but the controller has not recorded that yet; see fanmill doctor";
+  if (!IsEnd(report.phase())) return " has not ended yet; this is the report so far";
+  return report.final() ? ": timing data from some workers is missing"
+                        : ": timing data from some workers has not arrived yet";
+}
+
 int Report(const ClusterOptions& options, const std::string& name, bool json,
            const std::string& html) {
   auto cluster = Connect(options);
@@ -35,10 +43,7 @@ int Report(const ClusterOptions& options, const std::string& name, bool json,
   if (!report.ok()) return Complain(report.status());
   if (!report->complete()) {
     const bool ended = IsEnd(report->phase());
-    Say(absl::StrCat("batch ", batch,
-                     !ended            ? " has not ended yet; this is the report so far"
-                     : report->final() ? ": timing data from some workers is missing"
-                                       : ": timing data from some workers has not arrived yet"));
+    Say(absl::StrCat("batch ", batch, WhyIncomplete(*report)));
     // Such as the sink, which knows the figures.
     const absl::StatusOr<client::BatchStatus> status = (*cluster)->StatusOf(batch);
     const bool waits = status.ok() && !ended;

@@ -11,7 +11,6 @@
 #include "cli/base/batch_names.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_progress.h"
-#include "cli/batch/own_link.h"
 #include "cli/batch/temporary_batch.h"
 #include "cli/fleet/jobs/jobs_view.h"
 #include "cli/fleet/outlast_outage.h"
@@ -26,7 +25,6 @@
 #include "lib/core/handlers.h"
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
-#include "lib/os/clock.h"
 
 namespace fanmill::cli {
 namespace {
@@ -40,7 +38,7 @@ int Detached(uint32_t batch, int signal) {
   return kExitSignalBase + signal;
 }
 
-int ConcludeWait(uint32_t batch, Following& follow, Instant began) {
+int ConcludeWait(uint32_t batch, Following& follow, OwnWaits& waits) {
   const absl::StatusOr<Followed>& followed = follow.Result();
   if (!followed.ok()) {
     const int code = Complain(followed.status());
@@ -53,7 +51,7 @@ int ConcludeWait(uint32_t batch, Following& follow, Instant began) {
     follow.cluster().SetPatience(client::kLeavingPatience);  // the results are complete without it
     const absl::StatusOr<client::BatchStatus> status = follow.cluster().StatusOf(batch);
     if (status.ok()) SaySetAside(status->progress);
-    if (status.ok()) NoteSlowLink(follow.cluster(), batch, Now() - began);
+    if (status.ok()) waits.OnDelivered(follow.cluster(), batch, followed->backlog);
     return Conclude(batch, *followed);
   }
   if (followed->over) {
@@ -163,7 +161,6 @@ class BatchSender {
     StartReader();
     std::optional<BatchProgressLine> line;
     if (!tasks_.are_typed) line.emplace(options_, batch, wanted_.progress);
-    const Instant began = Now();
     const absl::Status sent = Fill(&values_);
     if (!sent.ok() && !WhyHalted(submission_, sent) && !(IsOver() && files_.has_set_aside())) {
       line.reset();
@@ -173,7 +170,7 @@ class BatchSender {
     reader_->Result().IgnoreError();
     line.reset();
     if (files_.has_set_aside()) output_->Finish().IgnoreError();
-    return files_.ExitCode(ConcludeWait(batch, *reader_, began));
+    return files_.ExitCode(ConcludeWait(batch, *reader_, submission_.waits()));
   }
 
  private:

@@ -17,6 +17,7 @@
 #include "cli/base/old_batches.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_settings.h"
+#include "cli/batch/live_findings.h"
 #include "cli/batch/outlook.h"
 #include "cli/batch/overview.h"
 #include "cli/batch/status_json.h"
@@ -114,8 +115,9 @@ std::string BatchTableFor(const ClusterOptions& options, Batches batches, const 
 int List(const ClusterOptions& options, const ListFilter& filter, StatusFormat format) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
-  const absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
+  absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
   if (!status.ok()) return Complain(status.status());
+  client::AwaitRecordedEnds(**cluster, *status);
   absl::StatusOr<Batches> batches = Filtered(**cluster, *status, filter);
   if (!batches.ok()) return Complain(batches.status());
   const Outlooks outlooks =
@@ -129,7 +131,7 @@ int Status(const ClusterOptions& options, StatusFormat format) {
   if (!cluster.ok()) return Complain(cluster.status());
   // A script gets all unfinished batches, and no new column between others.
   const bool is_for_person = !format.json && isatty(STDOUT_FILENO) != 0;
-  const absl::StatusOr<pb::CommandReply> status =
+  absl::StatusOr<pb::CommandReply> status =
       is_for_person ? (*cluster)->BriefStatus() : (*cluster)->Status();
   const std::optional<fleet::FleetView> view =
       fleet::ViewOwnFleet(options.controller, status.ok() ? &status->members() : nullptr);
@@ -139,11 +141,13 @@ int Status(const ClusterOptions& options, StatusFormat format) {
     for (const Problem& problem : view->problems) Say(ProblemText(problem));
     return code;
   }
+  client::AwaitRecordedEnds(**cluster, *status);
   const Batches batches =
       format.json ? client::BatchesOf(*status) : BatchesInOverview(*status, is_for_person);
   const bool is_shared = dashboard::IsShared(*status);
-  const Outlooks outlooks =
+  Outlooks outlooks =
       format.HasOutlooks() || is_shared ? OutlooksFor(**cluster, *status, batches) : Outlooks();
+  AddFindings(**cluster, status->members(), BatchesToExamine(**cluster, *status), outlooks);
   const fleet::JobReport jobs = JobReportOf(options.controller);
   if (format.json) {
     return PrintOut(StatusLine(*status, outlooks, jobs, view));
@@ -152,18 +156,25 @@ int Status(const ClusterOptions& options, StatusFormat format) {
       MemberTable(*status, is_for_person), OfferLines(*status),
       is_shared ? ShareLines(*status, outlooks.owners) : "", DurabilityLine(status->durability()),
       JobLines(jobs.kind.Title(), jobs.Lines()), view.has_value() ? FleetLines(*view) : "", "\n",
-      BatchTableFor(options, batches, outlooks, format), OtherBatchLines(*status, batches)));
+      BatchTableFor(options, batches, outlooks, format), OtherBatchLines(*status, batches),
+      FindingLines(outlooks)));
 }
 
 // Asks the ventilator and the sink about one batch. It waits only once for a silent server.
 class BatchInquiry {
  public:
-  BatchInquiry(client::Cluster& cluster, const client::BatchStatus& status)
+  // It updates the status of a running batch.
+  BatchInquiry(client::Cluster& cluster, client::BatchStatus& status)
       : cluster_(cluster), batch_(status.progress) {
     cluster.SetPatience(kOutlookPatience);
     if (status.phase != pb::RUNNING) return;
-    const absl::StatusOr<pb::CommandReply> reply = cluster.Status(batch_.batch());
-    if (reply.ok()) outlooks_ = Forecasts().Update(cluster, *reply, {batch_.batch()});
+    absl::StatusOr<pb::CommandReply> reply = cluster.Status(batch_.batch());
+    if (!reply.ok()) return;
+    client::AwaitRecordedEnds(cluster, *reply);
+    if (!reply->batches().empty()) status = client::BatchesOf(*reply).front();
+    if (status.phase != pb::RUNNING) return;
+    outlooks_ = Forecasts().Update(cluster, *reply, {batch_.batch()});
+    AddFindings(cluster, reply->members(), {batch_.batch()}, outlooks_);
   }
 
   const Outlooks& outlooks() const { return outlooks_; }
@@ -256,7 +267,7 @@ int ShowBatch(const ClusterOptions& options, client::Cluster& cluster, client::B
   for (const std::string& line : lines) {
     if (!line.empty()) absl::StrAppend(&text, "        ", line, "\n");
   }
-  return PrintOut(text);
+  return PrintOut(text + FindingLines(inquiry.outlooks()));
 }
 
 const char* WordOf(client::Verdict verdict) {
@@ -285,6 +296,11 @@ int PrintWord(const ClusterOptions& options, client::Cluster& cluster, const std
   };
   const bool has_existed = !options.controller.empty() || cluster.connection().key() != nullptr;
   const absl::Status known = OutlastOutage(cluster, ask, has_existed);
+  if (known.ok() && status->phase == pb::RUNNING && status->progress.closed()) {
+    pb::CommandReply reply = cluster.Status(status->progress.batch()).value_or(pb::CommandReply());
+    client::AwaitRecordedEnds(cluster, reply);
+    if (!reply.batches().empty()) status = client::BatchesOf(reply).front();
+  }
   if (known.ok()) return PrintOut(WordOf(status->verdict()));
   const int code = Complain(known);
   const uint32_t batch = ParseBatchName(name, {}).value_or(BatchName()).first;
@@ -326,8 +342,8 @@ void AddStatus(CommandSpec& app, CommandLine& line) {
       "fanmill up, it also shows the hosts without a worker, and each restart.");
   Option* batch = AddBatchName(*status, options->batch);
   batch->text =
-      "show only this batch (a number, or last), with its time left, the causes of its failures "
-      "and its command";
+      "show only this batch (a number, or last), with its time left, the causes of its delay "
+      "and of its failures, and its command";
   AddFormatFlags(*status, options->format, "print the status as JSON");
   status
       ->AddFlag("--word", options->word,

@@ -102,6 +102,8 @@ Json OfBatch(const client::BatchStatus& status, const Outlooks& outlooks) {
                {"halted", batch.halted().why()}};
   AddOutlook(batch, outlooks.Of(batch.batch()), json);
   AddSharing(status, json);
+  if (const auto found = outlooks.findings.find(batch.batch()); found != outlooks.findings.end())
+    json["findings"] = FindingsJson<Json>(found->second);
   if (const pb::FullLink& link = batch.full_link(); batch.has_full_link() && !status.ended()) {
     json["full_link"] = {{"bytes", link.bytes()},
                          {"bytes_per_s", link.bytes_per_s()},

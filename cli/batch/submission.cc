@@ -56,6 +56,7 @@ absl::Status Submission::Open(NewBatch batch) {
 }
 
 absl::Status Submission::Fill(AddTasks add) {
+  const ThreadWaits before = ThreadWaits::Own();
   FileSender sender(*writer_, spec());
   RETURN_IF_ERROR(sender.SendSoftware(std::exchange(batch_.software, {})));
   if (spec().has_files())
@@ -64,7 +65,9 @@ absl::Status Submission::Fill(AddTasks add) {
   RETURN_IF_ERROR(sender.Flush());
   if (writer_->has_cut_costs())
     Say("the expected run times are cut to 71 minutes, the limit of an older cluster; update it");
-  return writer_->Seal();
+  RETURN_IF_ERROR(writer_->Seal());
+  waits_.OnSealed(*cluster_, batch(), ThreadWaits::Own().Since(before));
+  return absl::OkStatus();
 }
 
 absl::Status Submission::Cancel() {

@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "cli/base/command.h"
 #include "cli/batch/file_sender.h"
+#include "cli/batch/own_waits.h"
 #include "lib/client/batch_writer.h"
 #include "lib/transfer/parcel.h"
 
@@ -60,6 +61,7 @@ class Submission {
 
   client::Cluster& cluster() { return *cluster_; }
   client::BatchWriter& writer() { return *writer_; }
+  OwnWaits& waits() { return waits_; }
   const pb::Spec& spec() const { return batch_.spec; }
   uint32_t batch() const { return writer_ == nullptr ? 0 : writer_->batch(); }  // 0: not opened
 
@@ -71,6 +73,7 @@ class Submission {
   std::unique_ptr<client::Cluster> cluster_;
   std::unique_ptr<client::BatchWriter> writer_;
   std::optional<absl::Status> cancelled_;
+  OwnWaits waits_;
 };
 
 }  // namespace fanmill::cli

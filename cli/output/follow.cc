@@ -5,6 +5,7 @@
 #include <deque>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -109,7 +110,7 @@ class Follower {
     if (!ahead_.empty()) return TakeFromAhead(followed);
     const bool last = watch_.no_more && watch_.no_more();  // asked before looking
     absl::StatusOr<std::optional<client::Result>> next =
-        results_.Next(last ? Duration{0} : std::exchange(wait_, watch_.wait));
+        Next(last ? Duration{0} : std::exchange(wait_, watch_.wait));
     if (!next.ok()) return next.status();
     if (next->has_value())
       return HasTransfer(**next) ? ReadAhead(**std::move(next)) : OnResult(**next, followed);
@@ -127,7 +128,19 @@ class Follower {
     return hints_.List(cluster_, batch_, watch_.spec, watch_.name_of);
   }
 
+  Backlog BacklogSoFar() const {
+    return {behind_since_, Now(), ThreadWaits::Own().Since(waits_before_)};
+  }
+
  private:
+  absl::StatusOr<std::optional<client::Result>> Next(Duration timeout) {
+    if (results_.reader().buffered()) return results_.Next(timeout);
+    const std::pair before(Now(), ThreadWaits::Own());
+    absl::StatusOr<std::optional<client::Result>> next = results_.Next(timeout);
+    if (results_.reader().has_kept_up()) std::tie(behind_since_, waits_before_) = before;
+    return next;
+  }
+
   bool HasTransfer(const client::Result& result) const {
     return watch_.files != nullptr && !result.attachment.empty();
   }
@@ -278,6 +291,8 @@ class Follower {
   bool has_news_ = false;
   bool is_stuck_ = false;
   std::string notice_;  // the last one about saved outputs
+  Instant behind_since_ = Now();
+  ThreadWaits waits_before_ = ThreadWaits::Own();
 };
 
 // Adds the facts that the sink lacks. The controller learns of the last tasks after the reader, and
@@ -343,6 +358,7 @@ absl::StatusOr<Followed> FollowResults(client::Cluster& cluster, uint32_t batch,
   }
   const bool is_whole = followed.ended && !watch.only_tasks.has_value() && !watch.only_failed;
   if (watch.files != nullptr) watch.files->End(is_whole);
+  followed.backlog = follower.BacklogSoFar();
   if (followed.over) followed.hints = follower.Hints();
   return followed;
 }

@@ -15,6 +15,7 @@
 #include "lib/client/problem.h"
 #include "lib/client/result_reader.h"
 #include "lib/core/range_set.h"
+#include "lib/transfer/thread_waits.h"
 
 namespace fanmill::cli {
 
@@ -65,6 +66,14 @@ struct Watch {
   Duration wait = Millis(200);
 };
 
+// The last stretch of the reading, in which the reader was behind the sink. The batch has ended
+// somewhere within it. A wait for the reader of stdout is not among its waits.
+struct Backlog {
+  Instant from{};
+  Instant until{};
+  ThreadWaits waits;
+};
+
 struct Followed {
   bool ended = false;        // the batch; false: stopped before its end
   bool over = false;         // that, or no more is made
@@ -80,6 +89,7 @@ struct Followed {
   bool has_skipped = false;    // a task was cancelled for its task of --after-each
   bool can_retry = false;      // `fanmill retry` works for this batch, and has tasks to repeat
   std::string retried;         // the RetriedText of the tasks without success
+  Backlog backlog;
 };
 
 // Until the end, until watch.stop() returns true, or an error. At the end, all of the output is

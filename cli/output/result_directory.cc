@@ -13,6 +13,7 @@
 #include "absl/strings/str_format.h"
 #include "cli/output/task_json.h"
 #include "lib/core/printable.h"
+#include "lib/transfer/thread_waits.h"
 
 namespace fanmill::cli {
 namespace {
@@ -101,6 +102,7 @@ absl::Status ResultDirectory::Flush(bool synced) {
 }
 
 absl::Status ResultDirectory::Take(const client::Result& result, const std::string* payload) {
+  const TimedWait wait(&ThreadWaits::disk);
   unused_ = false;
   if (written_.Contains(words_.NumberOf(result.task))) return absl::OkStatus();
   if (out_.get() < 0 || task_ != result.task) {

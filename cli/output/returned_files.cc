@@ -23,6 +23,7 @@
 #include "lib/os/process.h"
 #include "lib/transfer/fetch_files.h"
 #include "lib/transfer/file_fault.h"
+#include "lib/transfer/thread_waits.h"
 
 namespace fanmill::cli {
 namespace {
@@ -115,6 +116,7 @@ absl::Status ReturnedFiles::Foresee(uint64_t number, const client::Result& resul
 }
 
 absl::Status ReturnedFiles::Take(client::Result& result) {
+  const TimedWait wait(&ThreadWaits::other);
   if (fetched_ == 0 || remotes_.has_value()) RETURN_IF_ERROR(FetchSome());
   absl::Status concluded = Conclude(arrivals_.front(), result);
   arrivals_.pop_front();
@@ -296,6 +298,7 @@ absl::Status ReturnedFiles::Note(const absl::Status& status, Arrival& arrival) {
 
 bool ReturnedFiles::Report() {
   if (!store_.has_value()) return true;
+  const TimedWait wait(&ThreadWaits::other);
   unreported_bytes_ = 0;
   if (const absl::Status synced = target_ ? target_->Sync() : absl::OkStatus(); !synced.ok()) {
     has_failed_ = is_left_in_store_ = true;
@@ -308,6 +311,7 @@ bool ReturnedFiles::Report() {
 
 void ReturnedFiles::End(bool is_whole) {
   if (!store_.has_value() || has_driver_) return;
+  const TimedWait wait(&ThreadWaits::other);
   Report();
   if (is_left_in_store_) {
     SayAbout(0, absl::StrCat("batch ", batch_, " has returned files that were not written"),

@@ -186,9 +186,18 @@ struct BatchProgress {
 // The timing report of `fanmill report`. It lacks the advice on the order of the tasks, and for a
 // batch of `fanmill retry` the number of the task with the largest memory.
 struct BatchReport {
+  // A cause of a delay, as in `findings` of the JSON.
+  struct Finding {
+    std::string cause;  // such as "cpu" or "link"
+    std::string where;  // such as a host or "sink"
+    std::chrono::duration<double> lost{0};
+    std::string text;
+  };
+
   bool complete = false;  // false: the batch still runs, or the times of a worker are missing
   std::string text;
   std::string json;
+  std::vector<Finding> findings = {};  // at most three, the largest first
 };
 
 class ResultRange;

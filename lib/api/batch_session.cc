@@ -10,6 +10,7 @@
 #include "lib/api/errors.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_end.h"
+#include "lib/client/details_reader.h"
 #include "lib/command/values.h"
 #include "lib/core/names.h"
 #include "lib/os/clock.h"
@@ -160,8 +161,14 @@ api::BatchProgress BatchSession::Progress() {
 
 api::BatchReport BatchSession::Report() {
   const pb::BatchReport report = OrThrow(AwaitReport(Controller(), id_, end_.has_value()));
-  const TimingReport timing = MakeTimingReport(report);
-  return {report.complete(), ToText(timing), ToJson(timing)};
+  TimingReport timing = SumTimes(report);
+  SetFindings(ReadFacts(Controller(), report), timing);
+  api::BatchReport result{report.complete(), ToText(timing), ToJson(timing)};
+  for (const Finding& each : timing.findings) {
+    result.findings.push_back(
+        {each.cause, each.where, std::chrono::duration<double>(each.lost_s), each.text});
+  }
+  return result;
 }
 
 bool BatchSession::Cancel() {

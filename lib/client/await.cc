@@ -11,6 +11,8 @@ namespace fanmill::client {
 namespace {
 
 constexpr Duration kAccountsWait = Seconds(3);
+constexpr Duration kEndCommitWait = Seconds(10);
+constexpr int kAwaitedEndsMax = 3;
 constexpr Duration kReceiptPatience = Seconds(20);  // in addition to the grace
 
 // The second case is a controller that has restarted and has no list of batches yet.
@@ -18,12 +20,15 @@ bool MayLearnOfBatch(const absl::Status& status) {
   return absl::IsNotFound(status) || absl::IsFailedPrecondition(status);
 }
 
+// A disk that hangs must not delay each later command.
+bool IsRecordingEnd(const pb::BatchState& state) {
+  return state.phase() == pb::RUNNING && state.ended() &&
+         std::cmp_less(state.end_age_us(), kEndCommitWait.count());
+}
+
 absl::StatusOr<pb::Spec> AskForSpec(Cluster& cluster, uint32_t batch) {
-  const Duration patience = cluster.connection().options().patience;
-  cluster.SetPatience(kRetryPatience);
-  absl::StatusOr<pb::Spec> spec = ValueReader(cluster, batch).ReadSpec();
-  cluster.SetPatience(patience);
-  return spec;
+  const BriefPatience patience(cluster, kRetryPatience);
+  return ValueReader(cluster, batch).ReadSpec();
 }
 
 absl::StatusOr<pb::CommandReply> RepeatUntilDone(
@@ -36,6 +41,11 @@ absl::StatusOr<pb::CommandReply> RepeatUntilDone(
 }
 
 }  // namespace
+
+BriefPatience::BriefPatience(Cluster& cluster, Duration patience)
+    : cluster_(cluster), before_(cluster.connection().options().patience) {
+  cluster.SetPatience(patience);
+}
 
 absl::Status AwaitKnown(Cluster& cluster, uint32_t batch) {
   const Instant deadline = Now() + kNewBatchDelayMax;
@@ -91,12 +101,30 @@ absl::StatusOr<BatchStatus> AwaitEnd(Cluster& cluster, uint32_t batch, const Wai
   return last.value_or(BatchStatus());
 }
 
+void AwaitRecordedEnds(Cluster& cluster, pb::CommandReply& status) {
+  const BriefPatience patience(cluster);
+  const Instant deadline = Now() + kEndCommitWait;
+  int awaited = 0;
+  for (int i = std::min(status.states_size(), status.batches_size()) - 1; i >= 0; --i) {
+    if (IsRecordingEnd(status.states(i)) && ++awaited > kAwaitedEndsMax) return;
+    for (EverLonger pause; IsRecordingEnd(status.states(i)) && Now() < deadline;) {
+      WaitFor(pause.Next());
+      const absl::StatusOr<pb::CommandReply> reply = cluster.Status(status.states(i).batch());
+      if (!reply.ok() || reply->states().empty() || reply->batches().empty()) return;
+      *status.mutable_states(i) = reply->states(0);
+      *status.mutable_batches(i) = reply->batches(0);
+    }
+  }
+}
+
 absl::StatusOr<pb::BatchReport> AwaitReport(Cluster& cluster, uint32_t batch, bool ended) {
-  const Instant deadline = Now() + kAccountsWait;
+  const Instant began = Now();
   for (EverLonger pause;; WaitFor(pause.Next())) {
     absl::StatusOr<pb::BatchReport> report = cluster.ReportOf(batch);
-    if (!report.ok() || report->final() || Now() >= deadline) return report;
-    if (!IsEnd(report->phase()) && !ended) return report;
+    if (!report.ok() || report->final()) return report;
+    const bool is_ending = report->summary().closed() && !IsEnd(report->phase());
+    if (!is_ending && !IsEnd(report->phase()) && !ended) return report;
+    if (Now() - began >= (is_ending ? kEndCommitWait : kAccountsWait)) return report;
   }
 }
 

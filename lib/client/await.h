@@ -29,6 +29,20 @@ class EverLonger {
   Duration next_ = Millis(1);
 };
 
+// Shortens the patience while it exists, for requests that the caller can do without. The default
+// exceeds the time for which the controller lets a report wait for the sink.
+class BriefPatience {
+ public:
+  explicit BriefPatience(Cluster& cluster, Duration patience = Seconds(2));
+  BriefPatience(const BriefPatience&) = delete;
+  BriefPatience& operator=(const BriefPatience&) = delete;
+  ~BriefPatience() { cluster_.SetPatience(before_); }
+
+ private:
+  Cluster& cluster_;
+  const Duration before_;
+};
+
 // Receives the explanations of a long wait. Both functions are required.
 struct WaitObserver {
   std::function<void(const pb::BatchProgress&)> on_still;  // its `waiting` has the reason
@@ -47,7 +61,12 @@ absl::StatusOr<BatchStatus> StatusOfNew(Cluster& cluster, uint32_t batch);
 absl::StatusOr<BatchStatus> AwaitEnd(Cluster& cluster, uint32_t batch, const WaitObserver& observer,
                                      const std::function<bool()>& stop);
 
-// Returns the report. If the batch has just ended, waits for the last accounts of the workers.
+// The controller shows an end only after its commit (R97), but a reader of the sink has seen it
+// before. If `status` has such batches, this waits some seconds at most, and updates a few of them.
+void AwaitRecordedEnds(Cluster& cluster, pb::CommandReply& status);
+
+// Returns the report. If the batch has just ended, waits some seconds at most for that commit and
+// for the last accounts of the workers.
 // `ended`: the caller knows of the end, which may reach the controller a little later.
 absl::StatusOr<pb::BatchReport> AwaitReport(Cluster& cluster, uint32_t batch, bool ended = false);
 

@@ -134,8 +134,10 @@ absl::StatusOr<uint64_t> Cluster::Prune(uint32_t batch) {
                                : absl::FailedPreconditionError(reply.error());
 }
 
-absl::StatusOr<v1::BatchReport> Cluster::ReportOf(uint32_t batch) {
-  absl::StatusOr<v1::CommandReply> reply = connection_->Command(v1::Command::REPORT, batch);
+absl::StatusOr<v1::BatchReport> Cluster::ReportOf(uint32_t batch, v1::Command command) {
+  command.set_verb(v1::Command::REPORT);
+  command.set_batch(batch);
+  absl::StatusOr<v1::CommandReply> reply = connection_->Command(command);
   if (!reply.ok()) return reply.status();
   return std::move(*reply->mutable_report());
 }

@@ -70,7 +70,8 @@ class Cluster {
   // were dropped before. kNotFound: the sink knows no such batch. kFailedPrecondition: it has not
   // ended.
   absl::StatusOr<uint64_t> Prune(uint32_t batch);
-  absl::StatusOr<pb::BatchReport> ReportOf(uint32_t batch);
+  // `command` may have the further fields of REPORT. R275
+  absl::StatusOr<pb::BatchReport> ReportOf(uint32_t batch, pb::Command command = {});
 
   Connection& connection() { return *connection_; }
 

@@ -1,5 +1,6 @@
 #include "lib/client/details_reader.h"
 
+#include "lib/client/await.h"
 #include "lib/client/connection.h"
 
 namespace fanmill::client {
@@ -23,6 +24,14 @@ absl::StatusOr<v1::BatchDetails> ReadDetails(Cluster& cluster, uint32_t batch,
   v1::BatchDetails details;
   if (details.ParseFromString(reply->details())) return details;
   return absl::DataLossError("the sink sent invalid details; check the version of fanmill-sink");
+}
+
+TimeFacts ReadFacts(Cluster& cluster, const v1::BatchReport& report) {
+  const BriefPatience patience(cluster, kRetryPatience);
+  v1::BatchDetails details;
+  if (NeedsDetails(report))
+    details = ReadDetails(cluster, report.batch(), v1::DetailsRequest::ALL).value_or(details);
+  return FactsOf(report, details);
 }
 
 }  // namespace fanmill::client

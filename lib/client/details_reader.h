@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/client/cluster.h"
+#include "lib/report/time_facts.h"
 #include "proto/details.pb.h"
 
 namespace fanmill::client {
@@ -20,6 +21,10 @@ namespace fanmill::client {
 // Do not call it while a ResultReader of the same Cluster is in the middle of a call.
 absl::StatusOr<v1::BatchDetails> ReadDetails(Cluster& cluster, uint32_t batch,
                                              v1::DetailsRequest::Extent extent);
+
+// Returns the facts for the findings. It reads the details only if they may matter, and does
+// without them if the sink is silent or refuses.
+TimeFacts ReadFacts(Cluster& cluster, const v1::BatchReport& report);
 
 }  // namespace fanmill::client
 

@@ -6,7 +6,9 @@
 #include "lib/client/connection.h"
 #include "lib/core/limits.h"
 #include "lib/core/status_macros.h"
+#include "lib/files/window.h"
 #include "lib/os/clock.h"
+#include "lib/transfer/thread_waits.h"
 
 namespace fanmill::client {
 namespace {
@@ -39,6 +41,13 @@ Result ToResult(v1::TerminalRow& row) {
   result.attachment = std::move(*row.mutable_attachment());
   result.dropped = row.dropped();
   return result;
+}
+
+// The exact size of a page would cost much time for very short tasks.
+uint64_t RoughBytesOf(const v1::TerminalRow& row) {
+  constexpr uint64_t kHeadBytes = 40;
+  return kHeadBytes + row.bytes().size() + row.value().size() + row.stdout_bytes().size() +
+         row.stderr_bytes().size() + row.attachment().size();
 }
 
 BatchEnd ToBatchEnd(const v1::BatchClosed& closed) {
@@ -135,7 +144,8 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
     page_ = {};
     return answer.status();
   }
-  if (!is_repeated) page_.OnPage(Now() - begun, answer->read_reply().more());
+  const Duration waited = Now() - begun;
+  if (!is_repeated) page_.OnPage(waited, answer->read_reply().more());
   asked_ = 0;
   v1::ReadReply& reply = *answer->mutable_read_reply();
   if (reply.lost()) {
@@ -147,8 +157,13 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   }
   is_released_ = reply.error_kind() == v1::RELEASED;
   if (!reply.error().empty()) return absl::NotFoundError(reply.error());
-  for (v1::TerminalRow& row : *reply.mutable_rows())
+  uint64_t bytes = 0;
+  for (v1::TerminalRow& row : *reply.mutable_rows()) {
+    bytes += RoughBytesOf(row);
     fetched_.push_back({ToResult(row), row.more()});
+  }
+  if (!is_repeated && bytes > kSmallRequestBytesMax) ThreadWaits::Own().AddLink(waited, bytes);
+  has_kept_up_ = !reply.more() && !reply.has_closed();
   has_gaps_ = reply.has_gaps();
   next_cursor_ = reply.next();
   sink_epoch_ = answer->epoch();

@@ -101,6 +101,8 @@ class ResultReader {
   void OnlyTasks(const RangeSet& tasks) { tasks_ = tasks.Pack(); }
   // Whether Next would return one without asking the sink.
   bool buffered() const { return !fetched_.empty(); }
+  // Returns true if the last page had all results so far, and the batch had not ended.
+  bool has_kept_up() const { return has_kept_up_; }
   // How the batch ended, once every result was returned.
   std::optional<BatchEnd> end() const { return buffered() ? std::nullopt : end_; }
   // Returns true if the sink has deleted results that another reader had used. R189
@@ -132,6 +134,7 @@ class ResultReader {
   uint64_t awaits_below_ = 0;
   bool is_released_ = false;
   bool has_gaps_ = false;
+  bool has_kept_up_ = true;
   bool only_failed_ = false;
   std::optional<pb::Ranges> tasks_;
   std::deque<Fetched> fetched_;

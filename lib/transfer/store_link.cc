@@ -10,6 +10,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/stop_signals.h"
 #include "lib/transfer/link_meter.h"
+#include "lib/transfer/thread_waits.h"
 
 namespace fanmill {
 namespace {
@@ -61,8 +62,11 @@ absl::StatusOr<pb::StoreReply> StoreLink::Exchange::Receive() {
   if (!oldest.reply.has_value()) return link_.trouble_;
   pb::StoreReply reply = *std::move(oldest.reply);
   if (oldest.is_large() && reply.no_room().empty()) {
-    LinkMeter::OfProcess().Add(std::max(began, oldest.sent), Now(),
-                               oldest.envelope.ByteSizeLong() + reply.ByteSizeLong());
+    const Instant from = std::max(began, oldest.sent);
+    const Instant now = Now();
+    const uint64_t bytes = oldest.envelope.ByteSizeLong() + reply.ByteSizeLong();
+    LinkMeter::OfProcess().Add(from, now, bytes);
+    ThreadWaits::Own().AddLink(now - from, bytes);
   }
   open_bytes_ -= oldest.bytes;
   open_.pop_front();

@@ -21,6 +21,7 @@
 #include "lib/transfer/parallel.h"
 #include "lib/transfer/parcel.h"
 #include "lib/transfer/pieces.h"
+#include "lib/transfer/thread_waits.h"
 
 namespace fanmill {
 namespace {
@@ -147,6 +148,7 @@ absl::Status TargetFolder::WriteFolders(const pb::FileList& list, uint64_t numbe
 
 absl::StatusOr<std::unique_ptr<TargetFolder::Draft>> TargetFolder::WriteDraft(
     const pb::FileEntry& file, uint64_t number, const TransferWatch& watch, FillFile fill) {
+  const TimedWait wait(&ThreadWaits::disk);
   const std::string& path = file.path();
   absl::StatusOr<Place> place = FollowLinks(file, number);
   if (!place.ok()) return place.status();
@@ -235,6 +237,7 @@ absl::Status TargetFolder::Publish(const std::string& path, uint64_t number, con
 }
 
 absl::Status TargetFolder::Append(const pb::FileEntry& file, int fd, std::string_view bytes) const {
+  const TimedWait wait(&ThreadWaits::disk);
   return AppendBytes(fd, bytes, file.is_sparse()) ? absl::OkStatus()
                                                   : CannotWrite(file.path(), errno);
 }
@@ -256,6 +259,7 @@ void TargetFolder::NoteWritten(const std::string& path, uint64_t number) {
 }
 
 absl::Status TargetFolder::Sync() {
+  const TimedWait wait(&ThreadWaits::disk);
   const std::lock_guard lock(mutex_);
   const std::vector<std::string> folders(unsynced_.begin(), unsynced_.end());
   unsynced_.clear();

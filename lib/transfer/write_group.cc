@@ -10,6 +10,7 @@
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
 #include "lib/transfer/parallel.h"
+#include "lib/transfer/thread_waits.h"
 
 namespace fanmill {
 namespace {
@@ -61,6 +62,7 @@ void WriteGroup::Keep(std::string path, FileDescriptor file, Hooks hooks) {
 }
 
 void WriteGroup::Settle() {
+  const TimedWait wait(&ThreadWaits::disk);
   SyncTogether(target_.is_synced() ? waiting_.size() : 0, [this](size_t i) {
     if (fdatasync(waiting_[i].fd()) != 0) waiting_[i].sync_error = errno;
   });

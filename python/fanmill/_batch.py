@@ -18,6 +18,7 @@ from ._store import Store
 from ._watch import ENDS, Watch
 
 _ACCOUNTS_WAIT_S = 3.0
+_END_COMMIT_WAIT_S = 10.0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -107,7 +108,9 @@ class Batch:
             if reply.error:
                 raise Error(printable(reply.error))
             report, summary = reply.report, reply.report.summary
-            if report.final or not summary.closed or waited > _ACCOUNTS_WAIT_S:  # R95
+            is_recorded = report.phase not in (pb.RUNNING, pb.DRAINING)  # R97
+            patience = _ACCOUNTS_WAIT_S if is_recorded else _END_COMMIT_WAIT_S
+            if report.final or not summary.closed or waited > patience:  # R95
                 break
         capacity = sum(each.account.slots * each.account.window_us for each in report.workers)
         workers: dict[str, int] = {}
