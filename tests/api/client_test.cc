@@ -81,6 +81,13 @@ TEST_F(Client, ReportsTheExpectedCost) {
   ExpectError(kInvalid, "between 0 and", [&] { cluster.Submit(echo, {"a"}, {-1s}); });
 }
 
+TEST_F(Client, ReportsTheCausesOfADelay) {
+  Batch batch = cluster.Submit({.command = {"sleep"}, .expect = 10ms}, {"1.5"});
+  ByTask(batch);
+  EXPECT_THAT(batch.Report().findings,
+              testing::Contains(testing::Field(&BatchReport::Finding::cause, "expectation")));
+}
+
 TEST_F(Client, HoldsAndHaltsABatch) {
   Batch batch =
       cluster.Submit({.command = {"sleep"}, .halt = "now,fail=1", .hold = true}, {"x", "600"});
