@@ -22,9 +22,11 @@ KINDS = {
 }
 ON_LAST_HOST = {"busy", "slow", "cut", "paused"}
 CPUS = 2  # The hosts of computing tasks divide so many CPUs.
+# Even a sleeping task takes some CPU time from the clusters beside it.
+SLOTS_MAX, TASKS_MAX = 8, 70
 # In other pairs, one fault often hides the other: a slow input leaves time for a slow host.
 PAIRS = [("sink", "slow"), ("ventilator", "expectation"), ("input", "tail"), ("link", "sink"),
-         ("syncs", "tail"), ("busy", "ventilator"), ("memory", "sink"), ("paused", "expectation"),
+         ("syncs", "tail"), ("busy", "ventilator"), ("memory", "tail"), ("paused", "expectation"),
          ("files", "slow"), ("crowded", "sink"), ("cut", "memory"), ("syncs", "ventilator")]
 
 
@@ -32,13 +34,14 @@ PAIRS = [("sink", "slow"), ("ventilator", "expectation"), ("input", "tail"), ("l
 class Batch:
     hosts: int = 2
     slots: int = 2  # of each host
-    tasks: int = 80
-    task_s: float = 0.2  # on average
+    tasks: int = 40
+    task_s: float = 0.4  # on average
     spread: float = 0  # the sigma of log-normal lengths
     computes: bool = False
     expects: bool = True
     seed: int = 0
-    output_bytes: int = 0
+    output_bytes: int = 0  # of each task
+    files: int = 0  # Each task returns so many.
 
     def lengths_s(self) -> list[float]:
         draws = random.Random(self.seed)
@@ -94,19 +97,19 @@ class Case:
 
 def fixed() -> list[Case]:
     return [Case(fault.kind, batch, (fault,)) for fault, batch in [
-        (Fault("link", 5), Batch(tasks=40, task_s=0.02, output_bytes=200_000, expects=False)),
+        (Fault("link", 5), Batch(tasks=24, task_s=0.05, output_bytes=300_000, expects=False)),
         (Fault("sink", 15, 2), Batch()),
         (Fault("ventilator", 12, 1), Batch()),
-        (Fault("syncs", 150), Batch(task_s=0.05)),
-        (Fault("files", 150), Batch(task_s=0.05)),
-        (Fault("input", 12), Batch(task_s=0.05)),
-        (Fault("busy", 5), Batch(hosts=1, tasks=16, computes=True)),
-        (Fault("crowded", 4), Batch(hosts=1, slots=8, tasks=48, computes=True)),
-        (Fault("slow", 5), Batch(tasks=120)),
-        (Fault("memory", 4), Batch(hosts=1, slots=4, tasks=60)),
+        (Fault("syncs", 150), Batch(task_s=0.1)),
+        (Fault("files", 150), Batch(tasks=24, files=40)),
+        (Fault("input", 12), Batch(task_s=0.1)),
+        (Fault("busy", 5), Batch(hosts=1, tasks=16, task_s=0.2, computes=True)),
+        (Fault("crowded", 4), Batch(hosts=1, slots=8, tasks=48, task_s=0.2, computes=True)),
+        (Fault("slow", 5), Batch(tasks=60)),
+        (Fault("memory", 4), Batch(hosts=1, slots=4, tasks=32)),
         (Fault("tail", 8), Batch(expects=False)),
-        (Fault("cut", 10, 1), Batch(tasks=160)),
-        (Fault("paused", 10, 1), Batch(tasks=160)),
+        (Fault("cut", 10, 1), Batch(tasks=72)),
+        (Fault("paused", 10, 1), Batch(tasks=72)),
         (Fault("expectation", 3), Batch())]]
 
 
@@ -128,26 +131,29 @@ def draw(name: str, seed: int, *kinds: str) -> Case:
         len(kinds) < 2 and "memory" not in kinds and draws.random() < 0.12)
     fewest = 2 if {"slow", "cut", "paused"} & set(kinds) else 1
     hosts = draws.randint(fewest, CPUS if computes else 3)
-    slots = CPUS // hosts if computes else draws.randint(1, 4)
+    slots = CPUS // hosts if computes else draws.randint(1, SLOTS_MAX // hosts)
     span_s = draws.uniform(2, 3) if computes else draws.uniform(3, 7)
     if "crowded" in kinds:
         slots, span_s = slots * draws.randint(2, 4), span_s * 0.7
     if "memory" in kinds:
-        slots = draws.choice([2, 4, 6])
+        slots = 2 * draws.randint(1, SLOTS_MAX // hosts // 2)
     if hosts * slots == 1 and "tail" in kinds:
         slots = 2
-    rounds = draws.uniform(15 if {"syncs", "files"} & set(kinds) else 6, 15 if computes else 30)
+    rounds = draws.uniform(5, min(20, TASKS_MAX / (hosts * slots)))
     tasks = round(rounds * hosts * slots)
     batch = Batch(hosts, slots, tasks, span_s / rounds, draws.choice([0, 0, 0.3, 0.7]), computes,
                   "expectation" in kinds or ("tail" not in kinds and draws.random() < 0.5),
-                  draws.getrandbits(32), 4_000_000 // tasks if "link" in kinds else 0)
+                  draws.getrandbits(32), 3_000_000 // tasks if "link" in kinds else 0,
+                  draws.choice([1, 5, 20]) if "files" in kinds else 0)
     return Case(name, batch, tuple(draw_fault(kind, batch, span_s, draws) for kind in kinds))
 
 
 def draw_fault(kind: str, batch: Batch, span_s: float, draws: random.Random) -> Fault:
     """`span_s` is about the time of the undisturbed batch."""
     factor, onset_s = draws.uniform(1.6, 3), draws.uniform(0.1, 0.6) * span_s
-    if kind in ("sink", "ventilator", "cut", "paused"):
+    if kind == "sink":  # The workers go on for a while without it.
+        return Fault(kind, draws.randint(8, 15), onset_s)
+    if kind in ("ventilator", "cut", "paused"):
         return Fault(kind, draws.randint(5, 12), onset_s)
     if kind in ("syncs", "files"):
         return Fault(kind, draws.randint(80, 250), draws.choice([0, onset_s]))

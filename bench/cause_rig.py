@@ -86,9 +86,9 @@ def submit_command(case: Case) -> list[str]:
         words += ["--expect", "{2}" if batch.spread else f"{batch.task_s:.6f}s"]
     if batch.output_bytes:
         script += f"; head -c {batch.output_bytes} /dev/urandom"
-    if case.has("files"):
-        script += "; head -c 2000 /dev/urandom >{#}.out"
-        words += ["--return", "{#}.out"]
+    if batch.files:
+        script += f"; for i in $(seq {batch.files}); do echo {{#}} $i >{{#}}-$i.out; done"
+        words += ["--return", "*.out"]
     if case.has("syncs"):
         words += ["--no-rerun"]
     if case.has("memory"):

@@ -30,7 +30,7 @@ PARTS = {"fixed": "fixed cases: the first finding is the injected cause",
          "pairs": "two causes at once are both named",
          "healthy": "healthy batches without any finding"}
 DELAY_S_MIN, DELAY_SHARE_MIN = 1, 0.15
-START_GAP_S = 0.4  # Clusters that start together would compete for the CPUs.
+START_GAP_S = 1  # Clusters that start together would compete for the CPUs.
 RIGHT, WRONG, TOO_WEAK = "right", "**wrong**", "too weak"
 Outcomes = dict[Case, dict[str, Any]]
 
@@ -78,7 +78,8 @@ def judge(case: Case, outcomes: Outcomes) -> str:
 def error_of(case: Case, outcomes: Outcomes) -> float:
     """Returns the relative error of lost_s, for a case with one fault. No finding counts as 0 s."""
     finding = finding_for(case.faults[0], case.batch, outcomes[case]["findings"])
-    return abs((finding["lost_s"] if finding else 0) / delay_s(case, outcomes, *case.faults) - 1)
+    lost_s: float = finding["lost_s"] if finding else 0
+    return abs(lost_s / delay_s(case, outcomes, *case.faults) - 1)
 
 
 def show(case: Case, outcomes: Outcomes, verdict: str) -> None:
@@ -125,8 +126,8 @@ def main() -> None:
     parser.add_argument("--tasks", choices=["sleep", "compute"],
                         help="run only the cases with such tasks")
     parser.add_argument("--seed", type=int, default=1, help="draw other cases (default: 1)")
-    parser.add_argument("--jobs", type=int, default=12,
-                        help="clusters with sleeping tasks at a time (default: 12)")
+    parser.add_argument("--jobs", type=int, default=16,
+                        help="clusters with sleeping tasks at a time (default: 16)")
     parser.add_argument("--keep", type=pathlib.Path, metavar="DIR",
                         help="save each run's report, BatchReport and BatchDetails below DIR")
     parser.add_argument("--other", metavar="DIR",

@@ -176,6 +176,8 @@ TABLES = {
         "bench/expected_end.py record DIR --each 1 --only even --scale 0.4", 75,
         pick({"kind": "batches", "inside": "end within the band", "width": "width",
               "error": "error"}, {r"all \| (\d+)": r"\1"}))],
+    "causes": [Command("bench/causes.py", "bench/causes.py --cases memory", 400,
+                       pick({"what": "what", "result": "result"}, {r"(.*?) \|": r"\1"}))],
     "estimates": [Command("bench/replay_bench.py --tasks 250",
                           "bench/replay_bench.py --tasks 60", 40,
                           pick({"change": "change", "error": "error"}, {r"(.*?) \|": r"\1"}))],
