@@ -53,7 +53,8 @@ void Session::Handle(Instant now, PeerId from, const Message& message, Outbox& o
                    if (tasks_.OnRan(now, ran, outbox)) lane_.ReportSoon();
                  },
                  [&](const Uploaded& uploaded) { tasks_.OnUploaded(now, uploaded, outbox); },
-                 [&](const TasksStopped& stopped) { OnStopped(now, stopped); },
+                 [&](const LoadMeasured& measured) { loads_.Add(measured); },
+[&](const TasksStopped& stopped) { OnStopped(now, stopped); },
                  [&](const OutputRead& read) { results_.OnOutputRead(now, read, outbox); },
                  [&](const OutputPeeked& peeked) {
                    const size_t first = outbox.sent().size();
@@ -226,6 +227,7 @@ void Session::OnState(Instant now, Outbox& outbox) {
   lane_.Know(now, state.ventilator_epoch(), state.ventilator().lease(), outbox);
   for (const pb::BatchState& batch : state.batches()) OnBatchState(now, batch, outbox);
   tasks_.ForgetBatches();
+  loads_.ForgetBatches();
   Obey(now, state.wish(), true, state.generation(), outbox);
   for (const pb::WorkerWish& wish : state.workers()) {
     if (wish.number() != member_.number()) continue;
@@ -403,6 +405,7 @@ pb::SlotAccount Session::AccountOf(Instant now, uint32_t batch) {
   pb::SlotAccount account = accounts_.Account(now, batch);
   account.set_stamp(batches_.stamps().Of(batch));
   account.set_round_trip_us(static_cast<uint64_t>(member_.round_trip().count()));
+  loads_.Fill(batches_.SpecOf(batch), account);
   return account;
 }
 

@@ -18,6 +18,7 @@
 
 #include "lib/core/flow/conversations.h"
 #include "lib/core/node.h"
+#include "worker/batch_loads.h"
 #include "worker/batch_table.h"
 #include "worker/departure.h"
 #include "worker/lane.h"
@@ -97,6 +98,7 @@ class Session final : public Node {
   worker::Leaving leaving_{options_.leave_after};
   worker::HeldChunks held_;
   worker::SlotAccounts accounts_{options_.slots, Instant{}};
+  worker::BatchLoads loads_{accounts_};
   worker::BatchTable batches_{context_, held_};
   worker::ResultSpool results_{context_, held_, accounts_};
   worker::TaskFlow tasks_{context_, held_, accounts_, batches_, results_};

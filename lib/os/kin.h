@@ -25,6 +25,8 @@ std::optional<std::string> EnvironmentOf(pid_t pid);
 // Its command. Empty if it has ended, or is about to.
 std::vector<std::string> ArgumentsOf(pid_t pid);
 
+std::vector<pid_t> ThreadsOf(pid_t pid);
+
 // Returns the children of all threads of the process.
 std::vector<pid_t> ChildrenOf(pid_t pid);
 

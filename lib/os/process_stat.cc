@@ -22,6 +22,7 @@ constexpr size_t kStatBytesMax = 2048;
 constexpr int kStateField = 3;
 constexpr int kParentField = 4;
 constexpr int kFlagsField = 9;
+constexpr int kMajorFaultsField = 12;
 constexpr int kFirstCpuField = 14;  // utime, stime, cutime and cstime
 constexpr int kLastCpuField = 17;
 constexpr int kThreadsField = 20;
@@ -31,13 +32,18 @@ constexpr int kPendingSignalsField = 31;
 // PF_EXITING and PF_SIGNALED of the kernel's sched.h.
 constexpr uint64_t kEndingFlags = 0x4 | 0x400;
 
-// The name, which may hold anything, ends at the last parenthesis.
 ProcessStat ReadStat(int folder, const char* path) {
   const FileDescriptor file(openat(folder, path, O_RDONLY | O_CLOEXEC));
   char bytes[kStatBytesMax];
   const ssize_t size = file.get() < 0 ? -1 : read(file.get(), bytes, sizeof bytes);
   if (size <= 0) return {};
-  const std::string_view text(bytes, static_cast<size_t>(size));
+  return ParseProcessStat({bytes, static_cast<size_t>(size)});
+}
+
+}  // namespace
+
+// The name, which may hold anything, ends at the last parenthesis.
+ProcessStat ParseProcessStat(std::string_view text) {
   const size_t name_end = text.rfind(')');
   if (name_end == std::string_view::npos || name_end + 4 >= text.size()) return {};
   ProcessStat stat;
@@ -49,6 +55,7 @@ ProcessStat ReadStat(int folder, const char* path) {
   for (int field = kStateField; at < end && field <= kPendingSignalsField; ++field) {
     if (field == kParentField) std::from_chars(at, end, stat.parent);
     if (field == kFlagsField) std::from_chars(at, end, flags);
+    if (field == kMajorFaultsField) std::from_chars(at, end, stat.major_faults);
     if (field >= kFirstCpuField && field <= kLastCpuField) {
       uint64_t ticks = 0;
       std::from_chars(at, end, ticks);
@@ -57,13 +64,11 @@ ProcessStat ReadStat(int folder, const char* path) {
     if (field == kThreadsField) std::from_chars(at, end, stat.threads);
     if (field == kBeganField) std::from_chars(at, end, stat.began);
     if (field == kPendingSignalsField) std::from_chars(at, end, signals);
-    at = std::find(at, end, ' ') + 1;
+    at = std::find(at, end - 1, ' ') + 1;
   }
   stat.is_ending = (signals & (1 << (SIGKILL - 1))) != 0 || (flags & kEndingFlags) != 0;
   return stat;
 }
-
-}  // namespace
 
 ProcessStat StatOf(pid_t pid) {
   return ReadStat(AT_FDCWD, ("/proc/" + std::to_string(pid) + "/stat").c_str());

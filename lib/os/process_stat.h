@@ -17,12 +17,16 @@ struct ProcessStat {
   uint64_t began = 0;      // with the pid, this names a process for good
   bool is_ending = false;  // it exits, or has received a SIGKILL, and is still there for a moment
   uint64_t cpu_ticks = 0;  // includes the children that it has waited for; see _SC_CLK_TCK
+  uint64_t major_faults = 0;
 
   bool IsDead() const { return state == 'Z' || state == 'X'; }
   // The state is that of the main thread. The others may outlive it, and keep all files open.
   bool HasEnded() const { return IsDead() && threads <= 1; }
   bool IsStopped() const { return state == 'T' || state == 't'; }
 };
+
+// Parses the file of a process or of a thread. Any text is allowed.
+ProcessStat ParseProcessStat(std::string_view text);
 
 ProcessStat StatOf(pid_t pid);
 

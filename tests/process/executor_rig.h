@@ -57,6 +57,7 @@ class Rig {
     options.spill_dir = testing::TempDir();
     options.environment = {"PATH=/usr/bin:/bin", "INHERITED=yes"};
     options.host = "h3";
+    options.measures_load = false;  // Its reads would disturb the tests that count descriptors.
     return options;
   }
 
@@ -139,6 +140,7 @@ class Rig {
   std::vector<TasksRan> told;             // as they came
   std::map<uint32_t, TaskOutcome> ended;  // by index, whatever the form they were told in
   std::vector<OutputRead> parts;
+  std::vector<LoadMeasured> loads;
   std::optional<pb::OutputReply> peeked;
   std::vector<uint32_t> stopped;  // batches told to be, as they came
 
@@ -150,6 +152,7 @@ class Rig {
       if (auto* part = std::get_if<OutputRead>(&message)) parts.push_back(std::move(*part));
       if (auto* live = std::get_if<OutputPeeked>(&message)) peeked = std::move(live->reply);
       if (auto* ran = std::get_if<TasksRan>(&message)) OnRan(std::move(*ran));
+      if (auto* load = std::get_if<LoadMeasured>(&message)) loads.push_back(std::move(*load));
       if (auto* quiet = std::get_if<TasksStopped>(&message)) stopped.push_back(quiet->batch);
     }
   }

@@ -233,6 +233,7 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
   entry.state = SlotState::kRunning;
   entry.pid = spawned.child.pid;
   tools_.table.slot(slot_number).Set(entry);
+  tools_.load.NoteAttempt();
   slot.child = spawned.child;
   slot.phase = Phase::kRunning;
   slot.was_stopped = slot.used_too_much = false;

@@ -55,7 +55,8 @@ uint32_t FilesOfOneTask(const ExecutorOptions& options) {
 Executor::Executor(const ExecutorOptions& options, SlotTable& table)
     : spills_(answers_),
       lines_(MakeLinePrinter(options.output)),
-      tools_{options, answers_, spills_, table, lines_.get()},
+      load_(table, answers_),
+      tools_{options, answers_, spills_, table, lines_.get(), load_},
       offered_(options.handlers.begin(), options.handlers.end()) {
   FANMILL_CHECK(!options.handlers.empty(), "an executor without a handler");
   for (const std::string& name : options.handlers) {
@@ -64,6 +65,7 @@ Executor::Executor(const ExecutorOptions& options, SlotTable& table)
     std::unique_ptr<Handler>& handler = handlers_[RunnerOf(name)];
     if (handler == nullptr) handler = MakeHandler(RunnerOf(name), tools_);
   }
+  if (options.measures_load && handlers_.contains("exec")) load_.Start();
 }
 
 void Executor::AwaitLines() {

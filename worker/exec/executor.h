@@ -54,6 +54,7 @@ class Executor final : public LocalPeer {
   Mailbox<Message> answers_;
   Spills spills_;
   std::unique_ptr<LinePrinter> lines_;  // of TaskOutput::kLines
+  LoadWatch load_;
   HandlerTools tools_;
   const std::set<std::string> offered_;
   std::map<std::string, std::unique_ptr<Handler>> handlers_;  // exec also runs the tools

@@ -18,6 +18,7 @@
 #include "lib/core/local.h"
 #include "lib/core/message.h"
 #include "lib/os/mailbox.h"
+#include "worker/exec/load_watch.h"
 #include "worker/exec/spills.h"
 #include "worker/exec/task_output.h"
 #include "worker/process/leftovers.h"
@@ -48,6 +49,7 @@ struct ExecutorOptions {
   // These void the running attempts if they reach the whole job. The executor takes them.
   sigset_t job_signals = {};
   const Suspension* suspension = nullptr;  // null: the guardian never stops the tasks
+  bool measures_load = true;  // R271
 };
 
 // What a handler works with. All of it outlives the handler.
@@ -56,6 +58,7 @@ struct HandlerTools : ExecutorOptions {
   Spills& spills;
   SlotTable& table;    // a started attempt is entered; idle before it is told
   LinePrinter* lines;  // null but where whole lines are printed
+  LoadWatch& load;
 };
 
 class Handler {

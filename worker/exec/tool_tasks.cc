@@ -36,6 +36,7 @@ void ToolTasks::SendTo(ToolProcess& process, Instant now) {
   pid_ = process.pid();
   since_ = sent_at_ = now;
   NoteRunning();
+  tools_.load.NoteAttempt();
 }
 
 void ToolTasks::AddOutput(std::string_view bytes) {
