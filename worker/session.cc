@@ -54,7 +54,7 @@ void Session::Handle(Instant now, PeerId from, const Message& message, Outbox& o
                  },
                  [&](const Uploaded& uploaded) { tasks_.OnUploaded(now, uploaded, outbox); },
                  [&](const LoadMeasured& measured) { loads_.Add(measured); },
-[&](const TasksStopped& stopped) { OnStopped(now, stopped); },
+                 [&](const TasksStopped& stopped) { OnStopped(now, stopped); },
                  [&](const OutputRead& read) { results_.OnOutputRead(now, read, outbox); },
                  [&](const OutputPeeked& peeked) {
                    const size_t first = outbox.sent().size();

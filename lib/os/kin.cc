@@ -94,7 +94,9 @@ std::vector<std::string> ArgumentsOf(pid_t pid) {
   return arguments;
 }
 
-std::vector<pid_t> ThreadsOf(pid_t pid) { return NumbersIn("/proc/" + std::to_string(pid) + "/task"); }
+std::vector<pid_t> ThreadsOf(pid_t pid) {
+  return NumbersIn("/proc/" + std::to_string(pid) + "/task");
+}
 
 std::vector<pid_t> ChildrenOf(pid_t pid) {
   return KernelListsChildren() ? ListedChildren(pid) : ScanChildren()[pid];

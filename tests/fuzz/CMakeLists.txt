@@ -64,6 +64,7 @@ fuzz_target(kept_run 3000 fanmill_journal nlohmann_json::nlohmann_json)
 # The library of these files would link all roles, and the engine reads their counters for each input.
 target_sources(kept_run_fuzz PRIVATE ../../cli/local/failed_tasks.cc ../../cli/local/run_facts.cc
                ../../cli/local/run_progress.cc ../../cli/output/text_file.cc)
+fuzz_target(load 10000 worker_process)
 fuzz_target(offer 10000 fanmill_core worker_process)
 fuzz_target(pipeline_plain 3000 fanmill_pipeline_graph)
 fuzz_target(pipeline_record 500 fanmill_pipeline_costs)

@@ -49,7 +49,7 @@ struct ExecutorOptions {
   // These void the running attempts if they reach the whole job. The executor takes them.
   sigset_t job_signals = {};
   const Suspension* suspension = nullptr;  // null: the guardian never stops the tasks
-  bool measures_load = true;  // R271
+  bool measures_load = true;               // R271
 };
 
 // What a handler works with. All of it outlives the handler.

@@ -112,7 +112,8 @@ void LoadWatch::SampleWhileBusy(AttemptSampler& attempts) {
     cost += (ThreadCpuTime() - cpu - cost) / 8;
     gap = std::clamp((now - newest_batch) / kAgePerLoadGap, kLoadGapMin, kLoadGapMax);
     // A fixed gap could keep step with the tasks, or with the period of a quota.
-    gap = std::max(gap, cost * kLoadGapPerCost) * std::uniform_int_distribution(50, 150)(random) / 100;
+    gap = std::max(gap, cost * kLoadGapPerCost) * std::uniform_int_distribution(50, 150)(random) /
+          100;
   }
 }
 

@@ -108,9 +108,9 @@ HostSampler::HostSampler(const std::vector<std::string>& cgroups, std::string pr
 
 HostSample HostSampler::Sample(Instant now, Duration own, const std::vector<uint32_t>& mask) {
   // The own time falls for a moment if a child is reaped between two reads.
-  const Reading before = std::exchange(
-      last_, {now, std::max(own, last_.own), mask, ParseCpuTicks(ReadCounters(proc_ + "/stat"), mask),
-              ParseRefaults(ReadCounters(proc_ + "/vmstat"))});
+  const Reading before = std::exchange(last_, {now, std::max(own, last_.own), mask,
+                                               ParseCpuTicks(ReadCounters(proc_ + "/stat"), mask),
+                                               ParseRefaults(ReadCounters(proc_ + "/vmstat"))});
   const Duration throttled = TakeThrottled();
   HostSample sample;
   pb::HostLoad& load = sample.load;
