@@ -6,7 +6,7 @@ add_library(controller_core STATIC controller.cc membership.cc ready_workers.cc 
             book/book_compaction.cc book/book_recovery.cc joining/admission.cc
             joining/worker_receipts.cc shutdown/shutdowns.cc shutdown/wishes.cc
             batch/submitter_waits.cc shutdown/worker_wishes.cc status/checkup.cc status/status_replies.cc
-            batch/job_records.cc status/job_list.cc)
+            batch/job_records.cc status/job_list.cc batch/wait_meter.cc book/book_clock.cc)
 target_link_libraries(controller_core PUBLIC fanmill_core absl::strings)
 
 add_executable(fanmill-controller main.cc)

@@ -33,7 +33,7 @@ Controller::Controller(ControllerOptions options) : state_(std::move(options)) {
 void Controller::Start(Instant, Outbox&) {}
 
 void Controller::Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) {
-  NoticePause(now);
+  now = BeginStep(now);
   std::visit(Overloaded{
                  [&](const Wire& wire) { OnWire(now, from, wire, outbox); },
                  [&](const JournalRecovered& page) { recovery_.OnRecovered(now, page, outbox); },
@@ -209,6 +209,18 @@ void Controller::OnDurable(Instant now, uint64_t through, Outbox& outbox) {
   }
 }
 
+// Returns the time by the BookClock. R91
+Instant Controller::BeginStep(Instant loop_time) {
+  NoticePause(loop_time);
+  if (const Duration sleep = state_.clock.TakeSleep(); sleep > Duration{0}) {
+    state_.members.Excuse(sleep);
+    state_.view.Changed();  // The sink corrects its times by the new ages.
+  }
+  const Instant now = state_.clock.FromLoop(loop_time);
+  state_.waits.Advance(now);
+  return now;
+}
+
 // After a pause of our own everybody looks silent, though they spoke to us meanwhile.
 void Controller::NoticePause(Instant now) {
   const Instant heard = std::exchange(last_step_, now);
@@ -219,7 +231,7 @@ void Controller::NoticePause(Instant now) {
 }
 
 void Controller::Tick(Instant now, Outbox& outbox) {
-  NoticePause(now);
+  now = BeginStep(now);
   const bool has_restarted = recovery_.Tick(now);  // R13
   if (state_.checkup.Tick(now) || has_restarted) {
     state_.Send({Signal::Topic::kAll, 0, Signal::Verb::kAsk, 0}, outbox);
@@ -234,9 +246,16 @@ void Controller::Tick(Instant now, Outbox& outbox) {
 Instant Controller::NextDeadline() const {
   if (done_) return kNever;
   const Instant of_batches = std::min(updates_.NextDeadline(), sink_.NextDeadline());
-  if (shutdowns_.WaitsForDisk()) return of_batches;  // the disk comes first
-  return std::min({of_batches, state_.members.next_sweep(), recovery_.NextDeadline(),
-                   state_.checkup.NextDeadline(), shutdowns_.NextDeadline()});
+  if (shutdowns_.WaitsForDisk()) return state_.clock.ToLoop(of_batches);  // the disk comes first
+  return state_.clock.ToLoop(
+      std::min({of_batches, state_.members.next_sweep(), recovery_.NextDeadline(),
+                state_.checkup.NextDeadline(), shutdowns_.NextDeadline()}));
+}
+
+bool Controller::HasRunningBatch() const {
+  return state_.recovered && std::ranges::any_of(state_.batches, [](const auto& entry) {
+           return entry.second.started && !entry.second.closed;
+         });
 }
 
 void Controller::CheckInvariants() const {

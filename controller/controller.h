@@ -57,6 +57,7 @@ class Controller final : public Node {
 
   // Returns true if a shutdown has ended the whole cluster.
   bool HasShutDown() const { return shutdowns_.over_durable(); }
+  bool HasRunningBatch() const;
 
  private:
   void OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
@@ -68,6 +69,7 @@ class Controller final : public Node {
                   Outbox& outbox);
   bool MayComeYet(uint32_t batch) const;
   void OnDurable(Instant now, uint64_t through, Outbox& outbox);
+  Instant BeginStep(Instant loop_time);
   void NoticePause(Instant now);
 
   control::ControllerState state_;

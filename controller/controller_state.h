@@ -14,6 +14,7 @@
 #include "controller/batch/job_records.h"
 #include "controller/batch/start_queue.h"
 #include "controller/book/book.h"
+#include "controller/book/book_clock.h"
 #include "controller/state_view.h"
 #include "controller/status/checkup.h"
 #include "lib/core/limits.h"
@@ -31,11 +32,10 @@ struct ControllerOptions {
   std::string host;
   std::string name;
   uint64_t pid = 0;
-  uint64_t boot = 0;                                   // BootId
   pb::Durability durability = pb::DURABILITY_UNKNOWN;  // of the journal
   std::string signal;                                  // endpoint of the PUB
-  // Returns the time since 1970 minus the Instant, which only dates the reports. It may be null.
-  Duration (*unix_offset)() = nullptr;
+  MachineClock clock;
+  pb::Moment last_alive;  // of the previous controller, while a batch ran; it may be empty
 
   Duration heartbeat_every = Millis(500);  // of up to 50 workers; of more the less often. R19
   Duration lease = Seconds(5);
@@ -82,6 +82,7 @@ struct ControllerState {
 
   const ControllerOptions options;
   Book book;
+  BookClock clock{options.clock, options.last_alive};
   std::deque<Waiting> waiting;  // by row
   Membership members{{options.lease, options.gone_shown, options.workers_max, options.gone_max}};
   Wishes wishes;
@@ -93,6 +94,7 @@ struct ControllerState {
   Checkup checkup{options.epoch};
   std::map<uint32_t, Batch> batches;  // All whose report is not durable, except those in `queue`.
   StartQueue queue;
+  WaitMeter waits{members, batches, options.heartbeat_every, options.host};
   std::map<uint32_t, pb::SubmitterWaits> submitters;  // until the report is deleted. R275
   RangeSet unknown;  // The ventilator has these batches, and has yet to list them. R172
   RangeSet dropped;  // batches whose results the sink has deleted
@@ -122,6 +124,9 @@ struct ControllerState {
   const pb::ClusterState& ClusterState(Instant now) {
     Count("R12");
     return view.State(now, members, wishes, worker_wishes, batches, queue, reports);
+  }
+  pb::BatchReport ReportOf(Instant now, const Batch& batch) const {
+    return BuildReport(now, batch, members, waits);
   }
   const ReadyWorkers::Suiting& Suiting(const Batch& batch) const {
     return members.ready().For(NeedsOf(batch.progress));

@@ -2,6 +2,8 @@
 #include <unistd.h>
 
 #include "controller/controller.h"
+#include "lib/core/wrapped_node.h"
+#include "lib/daemon/alive_file.h"
 #include "lib/daemon/daemon.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
@@ -25,6 +27,27 @@ constexpr char kExamples[] =
     "Exit codes: 0 stopped on request, 2 wrong usage, 5 Fanmill itself failed (port in use, disk "
     "full).";
 
+// Renews the file while a batch runs. The heartbeats provide the steps. R273
+class AliveController final : public WrappedNode {
+ public:
+  AliveController(Controller& controller, AliveFile& file)
+      : WrappedNode(controller), controller_(controller), file_(file) {}
+
+  void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override {
+    WrappedNode::Handle(now, from, message, outbox);
+    if (now < due_) return;
+    due_ = now + kRenewedEvery;
+    if (controller_.HasRunningBatch()) file_.Renew();
+  }
+
+ private:
+  static constexpr Duration kRenewedEvery = Millis(400);
+
+  Controller& controller_;
+  AliveFile& file_;
+  Instant due_;
+};
+
 absl::StatusOr<int> Serve(const DaemonFlags& flags) {
   absl::StatusOr<std::unique_ptr<Daemon>> daemon = Daemon::Start(flags);
   if (!daemon.ok()) return daemon.status();
@@ -38,13 +61,15 @@ absl::StatusOr<int> Serve(const DaemonFlags& flags) {
   // A restarted controller is still the same cluster.
   options.cluster = (*daemon)->state().id();
   options.signal = *signal;
-  options.boot = BootId();
-  options.unix_offset = UnixOffset;
+  options.clock = {BootId(), UnixOffset, TimeAsleep};
+  AliveFile alive((*daemon)->state().path() + "/alive", options.clock);
+  options.last_alive = alive.Read();
   Controller controller(options);
+  AliveController node(controller, alive);
   // By this file, the supervisor of `fanmill up` tells a shutdown from a crash.
   const std::string marker = (*daemon)->state().path() + "/shut_down";
   unlink(marker.c_str());
-  absl::StatusOr<int> code = (*daemon)->Run(controller);
+  absl::StatusOr<int> code = (*daemon)->Run(node);
   if (controller.HasShutDown()) (void)ReplaceFile(marker, "", false);
   return code;
 }

@@ -38,13 +38,18 @@ struct Member {
   bool ready = false;
   bool gone = false;
   bool left = false;
-  std::string death;       // why it left, if it died. R144
-  bool ran = false;        // was there while a batch ran: something of it may run
-  bool asked = false;      // a cluster wish concerns it: it was here then, came later, or lacks
-  bool confirmed = false;  // gave its receipt: nothing of it runs, nor ever will
-  bool draining = false;   // a worker that takes no more tasks, and leaves when it has none
-  Instant away;            // since when it is gone or left
-  uint64_t left_row = 0;   // of the book, that says so
+  std::string death;          // why it left, if it died. R144
+  bool ran = false;           // was there while a batch ran: something of it may run
+  bool asked = false;         // a cluster wish concerns it: it was here then, came later, or lacks
+  bool confirmed = false;     // gave its receipt: nothing of it runs, nor ever will
+  bool draining = false;      // a worker that takes no more tasks, and leaves when it has none
+  Instant away;               // since when it is gone or left
+  uint64_t left_row = 0;      // of the book, that says so
+  bool is_recovered = false;  // only the book has named it so far
+
+  // The WaitMeter sets these two at each heartbeat of a worker.
+  Instant expected = kNever;  // its next one, by a clock that stops while no member is heard
+  Duration congested{0};
 
   bool live() const { return !gone && !left; }
 };

@@ -237,7 +237,7 @@ void BatchFold::ApplyClosed(const pb::BatchClosed& closed, Instant now) {
   cancelled_ = closed.cancelled();
   cancelled_tasks_ = total - std::min(total, terminal());
   StartClock(now);
-  if (cancelled_ || terminal() == 0) ended_at_ = now;
+  ended_at_ = EndIfClosed(cancelled_, now);
   details_.Close();
 }
 

@@ -68,6 +68,15 @@ class BatchFold {
   void TakeStamp(uint64_t stamp) { stamp_ = stamp_ != 0 ? stamp_ : stamp; }
   // After recovery the clock's true start is unknown; the controller remembers it.
   void ClockIs(Instant started, Instant ended);
+  // Returns true if the clock lacks a second or more since that start, as it does after a sleep.
+  bool HasMissedTime(Instant started) const {
+    return clock_runs_ && started + Seconds(1) <= started_at_;
+  }
+  Duration ElapsedAt(Instant at) const { return clock_runs_ ? at - started_at_ : Duration{0}; }
+  // Returns the end that the batch has if it is closed now.
+  Instant EndIfClosed(bool cancelled, Instant now) const {
+    return cancelled || terminal() == 0 || !clock_runs_ ? now : ended_at_;
+  }
 
   // ---- Checkpoints: fold_checkpoint.cc ----
   pb::FoldHead Head(Instant now) const;  // what is said once, beside what the ledger itself knows

@@ -33,6 +33,7 @@ void Checkpoints::SaveWhenDue(const LedgerScene& scene, uint64_t must_cover) {
 std::vector<std::string> Checkpoints::Save(const LedgerScene& scene) const {
   pb::LedgerCheckpoint first;
   first.set_ventilator_epoch(epoch_.newest());
+  if (clock_.HasDate()) *first.mutable_saved() = clock_.MomentOf(scene.now);
   deletions_.Save(first);
   for (const uint64_t row : damaged_) {
     if (first.damaged_size() < kDamagedKept) first.add_damaged(row);
@@ -52,6 +53,7 @@ std::optional<pb::LedgerCheckpoint> Checkpoints::Load(const JournalCheckpoint& p
   const std::string_view bytes = piece.bytes.bytes;
   if (!saved.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return std::nullopt;
   epoch_.OnStored(saved.ventilator_epoch());
+  if (saved.has_saved()) saved_ = saved.saved();
   deletions_.Load(saved);
   damaged_.insert(saved.damaged().begin(), saved.damaged().end());
   loaded_bytes_ += bytes.size();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/container/btree_set.h"
+#include "lib/core/machine_clock.h"
 #include "sink/checkpoint_pace.h"
 #include "sink/deletions.h"
 #include "sink/scene.h"
@@ -18,8 +19,9 @@ namespace fanmill {
 
 class Checkpoints {
  public:
-  Checkpoints(const CheckpointLimits& limits, VentilatorEpoch& epoch, Deletions& deletions)
-      : pace_(limits), epoch_(epoch), deletions_(deletions) {}
+  Checkpoints(const CheckpointLimits& limits, MachineClock clock, VentilatorEpoch& epoch,
+              Deletions& deletions)
+      : pace_(limits), clock_(clock), epoch_(epoch), deletions_(deletions) {}
 
   // Call this for each applied or recovered row.
   void OnRow(uint64_t bytes) { pace_.Passed(bytes); }
@@ -31,11 +33,15 @@ class Checkpoints {
   void SaveWhenDue(const LedgerScene& scene, uint64_t must_cover = 0);
   // Loads the piece except for its folds, and returns it. Returns nullopt if it does not parse.
   std::optional<pb::LedgerCheckpoint> Load(const JournalCheckpoint& piece);
+  // Returns when the loaded checkpoint was saved, or `now` if that is unknown. R91
+  Instant SavedAt(Instant now) const { return clock_.InstantOf(saved_, now); }
 
  private:
   std::vector<std::string> Save(const LedgerScene& scene) const;
 
   CheckpointPace pace_;
+  MachineClock clock_;
+  pb::Moment saved_;
   VentilatorEpoch& epoch_;
   Deletions& deletions_;
   uint64_t saved_through_ = 0;

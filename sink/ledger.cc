@@ -174,9 +174,10 @@ void Ledger::OnState(Instant now, Outbox& outbox) {
   CloseGone(now, outbox);
   for (const pb::BatchState& known : state.batches()) {
     Batch* batch = BatchFor(known.batch(), now, outbox);
-    if (batch == nullptr || !batch->recovered || !known.started()) continue;
+    if (batch == nullptr || !known.started()) continue;
     if (StampsDiffer(known.stamp(), batch->fold.stamp())) continue;
-    const auto ago = [&](uint64_t age_us) { return now - Micros(static_cast<int64_t>(age_us)); };
+    const auto ago = [&](uint64_t age_us) { return now - Micros(std::min(age_us, kDurationMax)); };
+    if (!batch->recovered && !batch->fold.HasMissedTime(ago(known.start_age_us()))) continue;
     batch->fold.ClockIs(ago(known.start_age_us()), known.ended() ? ago(known.end_age_us()) : now);
   }
   if (state.wish() == pb::RUN || state.leave_stage() < 3 || phase_ == Phase::kLeaving) return;

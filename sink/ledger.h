@@ -140,7 +140,7 @@ class Ledger final : public Node {
   Admission admission_{options_, commit_, store_, room_, deletions_};
   FactsReplies facts_replies_{options_, admission_};
   DetailsLimit details_{options_.details_bytes, batches_, deletions_};
-  Checkpoints checkpoints_{options_.checkpoints, epoch_, deletions_};
+  Checkpoints checkpoints_{options_.checkpoints, options_.clock, epoch_, deletions_};
 };
 
 }  // namespace fanmill

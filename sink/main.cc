@@ -3,6 +3,7 @@
 #include <string>
 
 #include "lib/daemon/daemon.h"
+#include "lib/os/clock.h"
 #include "sink/ledger.h"
 
 namespace fanmill {
@@ -42,6 +43,7 @@ absl::StatusOr<int> Serve(const DaemonFlags& flags, uint64_t disk_bytes, uint64_
   LedgerOptions options;
   (*daemon)->Introduce(options);
   options.controller = (*daemon)->controller();
+  options.clock = {BootId(), UnixOffset, TimeAsleep};
   options.folder = (*daemon)->state().path();
   options.disk_bytes = disk_bytes;
   options.keep_batches = keep_batches;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "lib/core/flow/inflows.h"
+#include "lib/core/machine_clock.h"
 #include "sink/checkpoint_pace.h"
 #include "sink/facts.h"
 #include "sink/reads.h"
@@ -22,9 +23,10 @@ struct LedgerOptions : RoomOptions {
   std::string host;
   std::string name;
   uint64_t pid = 0;
-  pb::Durability durability = pb::DURABILITY_UNKNOWN;    // of the journal
-  std::string controller;                                // numeric endpoint of its control ROUTER
-  pb::Endpoints endpoints;                               // results and facts, as others reach them
+  pb::Durability durability = pb::DURABILITY_UNKNOWN;  // of the journal
+  std::string controller;                              // numeric endpoint of its control ROUTER
+  pb::Endpoints endpoints;                             // results and facts, as others reach them
+  MachineClock clock;
   std::function<pb::SlowCommits(Instant)> read_commits;  // as in MemberOptions
 
   uint64_t batches_max = 100'000;      // known at all; then the oldest ends are let go

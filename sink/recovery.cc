@@ -10,7 +10,10 @@ namespace fanmill {
 void Ledger::OnCheckpoint(Instant now, const JournalCheckpoint& piece) {
   if (phase_ != Phase::kRecovering) return Count("unexpected");
   const std::optional<pb::LedgerCheckpoint> saved = checkpoints_.Load(piece);
-  const auto loads = [&](const pb::FoldCheckpoint& fold) { return LoadFold(now, fold) != nullptr; };
+  const Instant then = checkpoints_.SavedAt(now);
+  const auto loads = [&](const pb::FoldCheckpoint& fold) {
+    return LoadFold(then, fold) != nullptr;
+  };
   if (!saved.has_value() || !std::ranges::all_of(saved->folds(), loads)) {
     refused_checkpoint_ = done_ = true;  // Its checksum is right, so the disk is not the cause.
     notices_.push_back("this version cannot read the ledger's checkpoint at row " +

@@ -136,6 +136,11 @@ void Ledger::Close(Batch& batch, bool cancelled, uint64_t tasks, Instant now, Ou
   closed = batch.fold.Closed();
   closed.set_cancelled(cancelled);
   closed.set_cancelled_tasks(tasks - std::min(tasks, batch.fold.terminal()));
+  if (options_.clock.HasDate()) {  // R91
+    const Instant end = batch.fold.EndIfClosed(cancelled, now);
+    *record.mutable_ended() = options_.clock.MomentOf(end);
+    record.set_elapsed_us(static_cast<uint64_t>(batch.fold.ElapsedAt(end).count()));
+  }
   commit_.WriteRecord(batch.fold.batch(), std::move(record), now, outbox);
 }
 
@@ -254,6 +259,10 @@ void Ledger::ApplyRecord(Batch& batch, const LedgerRow& row, Instant now) {
       batch.closing = false;
       if (!batch.fold.closed()) deletions_.OnEnded(row.batch);
       batch.fold.ApplyClosed(record.closed(), now);
+      if (phase_ == Phase::kRecovering && record.has_ended()) {  // R91
+        const Instant end = options_.clock.InstantOf(record.ended(), now);
+        batch.fold.ClockIs(end - Micros(std::min(record.elapsed_us(), kDurationMax)), end);
+      }
       details_.OnClosed(batch);
       owners_.AddIfMissing(batch);
       if (ack_link_.connected() && phase_ != Phase::kRecovering) {

@@ -241,8 +241,7 @@ void Session::OnBatchState(Instant now, const pb::BatchState& state, Outbox& out
   if (!CheckStamp(now, batch, state.stamp(), outbox)) return;
   if (state.generation() != 0) tasks_.KillBatch(now, batch, state.generation(), outbox);
   const auto ago = [now](uint64_t age_us) {
-    const auto most = static_cast<uint64_t>(std::max<int64_t>(0, now.time_since_epoch().count()));
-    return now - Micros(static_cast<int64_t>(std::min(age_us, most)));
+    return now - Micros(static_cast<int64_t>(std::min(age_us, kDurationMax)));
   };
   if (state.started()) accounts_.BatchStarted(now, batch, ago(state.start_age_us()));
   if (!state.ended()) return;

@@ -195,6 +195,7 @@ std::unique_ptr<LocalPeer> EmbeddedCluster::OpenLedger() const {
 std::unique_ptr<Controller> EmbeddedCluster::MakeController() const {
   auto options = Introduced<ControllerOptions>();
   options.cluster = RandomId();
+  options.clock.slept = TimeAsleep;
   options.heartbeat_every = kHeartbeatEvery;
   options.signal = Inside(Channel::kSignal);
   return std::make_unique<Controller>(options);

@@ -15,6 +15,12 @@ void Attendance::RecordAway(const Member& worker, Instant at) {
   }
 }
 
+void Attendance::RecordSilence(Instant at) {
+  if (away_ != kNever) return;
+  away_ = at;
+  how_ = pb::WorkerEvent::FELL_SILENT;
+}
+
 void Attendance::Describe(Instant start, Instant end, pb::WorkerReport& worker,
                           pb::BatchReport& report) const {
   const auto add = [&](pb::WorkerEvent::Kind kind, Instant at) -> pb::WorkerEvent& {

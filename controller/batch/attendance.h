@@ -20,8 +20,11 @@ class Attendance {
 
   // The worker left, died or fell silent. If it was silent before, that earlier time stays.
   void RecordAway(const Member& worker, Instant at);
+  // The worker counts as silent, unless it is away already.
+  void RecordSilence(Instant at);
   // The worker is live again, so its silence is no event.
   void RecordReturn() { away_ = kNever; }
+  Instant away() const { return away_; }
 
   // Sets the times of `worker` and adds its events to `report`, if they lie between `start` and
   // `end`.

@@ -158,14 +158,14 @@ void BatchEnds::TryEnd(Instant now, Batch& batch, Outbox& outbox) {
     batch.summary.set_cancelled_tasks(tasks - std::min(terminal, tasks));
     batch.accounts_due = now;
   }
-  WriteEnd(batch, outbox);
+  WriteEnd(now, batch, outbox);
 }
 
 // R97: nobody is told of an end that a restart could take back.
-void BatchEnds::WriteEnd(Batch& batch, Outbox& outbox) {
+void BatchEnds::WriteEnd(Instant now, Batch& batch, Outbox& outbox) {
   batch.end_asked = true;
   pb::BookRecord record;
-  *record.mutable_report() = BuildReport(batch, state_.members);
+  *record.mutable_report() = state_.ReportOf(now, batch);
   record.mutable_report()->set_phase(*NextPhase(batch.phase, EndOf(batch.summary)));
   record.mutable_report()->set_final(false);
   state_.book.Write(std::move(record), batch.id, outbox);
@@ -207,16 +207,12 @@ void BatchEnds::TryReport(Instant now, Batch& batch, Outbox& outbox) {
   batch.report_asked = true;
   batch.accounts_due = kNever;
   pb::BookRecord record;
-  *record.mutable_report() = BuildReport(batch, state_.members);
+  *record.mutable_report() = state_.ReportOf(now, batch);
   record.mutable_report()->set_final(true);  // whoever was there and said nothing is given up
   if (batch.phase == pb::DONE && EndOf(batch.summary) == BatchEvent::kEndedFailed) {
     record.mutable_report()->set_phase(pb::BATCH_FAILED);  // R234
   }
-  if (state_.options.unix_offset != nullptr) {  // R235
-    const Instant end = (batch.closed ? batch.end : now) + state_.options.unix_offset();
-    record.mutable_report()->set_ended_unix_us(
-        static_cast<uint64_t>(end.time_since_epoch().count()));
-  }
+  record.mutable_report()->set_ended_unix_us(state_.clock.UnixUs(EndOrNow(batch, now)));  // R235
   if (batch.generation != 0) {
     for (pb::Member& lacking : Unconfirmed(batch, state_.members)) {
       state_.Count("unconfirmed");

@@ -28,7 +28,7 @@ class BatchEnds {
 
  private:
   void WriteKill(Batch& batch, Outbox& outbox);
-  void WriteEnd(Batch& batch, Outbox& outbox);
+  void WriteEnd(Instant now, Batch& batch, Outbox& outbox);
   void Retire(const pb::BookRecord& reported, Outbox& outbox);
 
   ControllerState& state_;

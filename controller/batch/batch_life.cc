@@ -44,6 +44,14 @@ void RecordAway(const Member& member, Instant at, std::map<uint32_t, Batch>& bat
   }
 }
 
+void RecordReturn(const Member& member, std::map<uint32_t, Batch>& batches) {
+  if (member.role != pb::WORKER) return;
+  for (auto& [id, batch] : batches) {
+    const auto served = batch.served.find(member.incarnation);
+    if (served != batch.served.end() && !batch.closed) served->second.attendance.RecordReturn();
+  }
+}
+
 pb::BookRecord WishOf(const Batch& batch) {
   pb::BookRecord record;
   pb::BatchWish& wish = *record.mutable_batch();

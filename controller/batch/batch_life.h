@@ -6,6 +6,7 @@
 #ifndef FANMILL_CONTROLLER_BATCH_BATCH_LIFE_H_
 #define FANMILL_CONTROLLER_BATCH_BATCH_LIFE_H_
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -13,6 +14,7 @@
 #include <string>
 
 #include "controller/batch/attendance.h"
+#include "controller/batch/span_sum.h"
 #include "lib/core/instant.h"
 #include "lib/core/local.h"
 #include "proto/fanmill.pb.h"
@@ -44,7 +46,21 @@ struct Served {
   std::optional<uint32_t> places;  // as in WorkerReport
   Attendance attendance;
   std::optional<pb::SlotAccount> account;
-  bool final = false;  // given after the end, or on leaving
+  bool final = false;                     // given after the end, or on leaving
+  std::optional<pb::SlotAccount> so_far;  // R270
+  SpanSum silent_us;
+};
+
+inline constexpr std::array kServerRoles = {pb::CONTROLLER, pb::VENTILATOR, pb::SINK};
+constexpr size_t ServerIndex(pb::Role role) {
+  return role == pb::SINK ? 2 : role == pb::VENTILATOR ? 1 : 0;
+}
+
+// The figures of a ServerWaits. R273
+struct ServerSums {
+  SpanSum silent_us;
+  SpanSum commits;
+  SpanSum commit_us;
 };
 
 struct Batch {
@@ -86,12 +102,17 @@ struct Batch {
   bool checks_ledger = false;         // it was asked
   Instant accounts_due = kNever;      // when to stop waiting for accounts
   std::map<uint64_t, Served> served;  // by incarnation
+  std::array<ServerSums, kServerRoles.size()> servers;
+  Duration earlier_input{0};  // the `input_us` of earlier ventilators. R274
 
   bool IsHeld() const { return progress.hold() && !released; }
 };
 
 // Records in each batch that the worker served that it is no longer live. R144
 void RecordAway(const Member& member, Instant at, std::map<uint32_t, Batch>& batches);
+
+// Records in each batch that has not ended that the worker is live again.
+void RecordReturn(const Member& member, std::map<uint32_t, Batch>& batches);
 
 // Returns a row for the book that repeats whether the batch was released and started.
 pb::BookRecord WishOf(const Batch& batch);

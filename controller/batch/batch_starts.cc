@@ -167,8 +167,11 @@ void BatchStarts::Start(Instant now, Batch& batch, Outbox& outbox) {
   batch.start_asked = true;
   state_.view.Changed();
   pb::BookRecord record = WishOf(batch);
-  record.mutable_batch()->set_start_us(static_cast<uint64_t>(now.time_since_epoch().count()));
-  record.mutable_batch()->set_boot(state_.options.boot);
+  pb::BatchWish& wish = *record.mutable_batch();
+  wish.set_start_us(static_cast<uint64_t>(state_.clock.ToLoop(now).time_since_epoch().count()));
+  wish.set_boot(state_.options.clock.boot);
+  *wish.mutable_start() = state_.clock.MomentOf(now);
+  wish.set_queued_us(AgeUs(batch, now));
   state_.book.Write(std::move(record), batch.id, outbox);
 }
 
@@ -180,11 +183,8 @@ void BatchStarts::ApplyStart(Instant now, const pb::BatchWish& wish, Batch& batc
   state_.Count("R91");
   if (state_.recovered) state_.Notice(absl::StrCat("batch ", batch.id, " starts"));
   batch.started = true;
-  // After a restart of the controller it is known if the machine's clock has gone on.
-  const Instant start = Instant(Micros(static_cast<int64_t>(wish.start_us())));
-  const bool known = wish.boot() != 0 && wish.boot() == state_.options.boot && start <= now;
-  batch.start = state_.recovered || !known ? now : start;
-  batch.start_guessed = !state_.recovered && !known;
+  batch.start = now;
+  batch.start_guessed = !state_.recovered;
   state_.Send({Signal::Topic::kBatch, batch.id, Signal::Verb::kStart, 0}, outbox);
   state_.view.Changed();
   for (auto& [incarnation, worker] : state_.members.workers()) {

@@ -35,6 +35,11 @@ pb::BatchProgress Trimmed(pb::BatchProgress progress) {
 void BatchUpdates::OnNewVentilator() {
   told_.Clear();
   sequence_ = 0;
+  for (auto& [id, batch] : state_.batches) {  // R274
+    batch.earlier_input += Believable(batch.progress.input_us());
+    batch.earlier_input = Believable(batch.earlier_input.count());
+    batch.progress.clear_input_us();
+  }
 }
 
 // Returns the batches whose progress it has taken.

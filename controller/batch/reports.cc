@@ -32,10 +32,10 @@ std::map<uint32_t, uint64_t> TasksByNumber(const pb::BatchSummary& summary) {
 
 // From START to the end, by the clock whose ages tell the workers of both. The sink's own starts
 // only when it hears of the batch; when tasks are short, much of it may be over then.
-uint64_t ElapsedUs(const Batch& batch) {
-  const bool timed = batch.closed && batch.started && !batch.start_guessed;
-  if (!timed || batch.end < batch.start) return batch.summary.elapsed_us();
-  return static_cast<uint64_t>((batch.end - batch.start).count());
+uint64_t ElapsedUs(const Batch& batch, Instant now) {
+  const Instant end = EndOrNow(batch, now);
+  if (!batch.started || batch.start_guessed || end < batch.start) return batch.summary.elapsed_us();
+  return static_cast<uint64_t>((end - batch.start).count());
 }
 
 // Copies between a BatchProgress and a BatchReport.
@@ -53,6 +53,12 @@ void CopyTerms(const From& from, To& to) {
 }
 
 }  // namespace
+
+Instant EndOrNow(const Batch& batch, Instant now) {
+  if (batch.closed) return batch.end;
+  const bool is_known = batch.end_recovered && batch.started && !batch.start_guessed;
+  return is_known ? batch.start + Believable(batch.summary.elapsed_us()) : now;
+}
 
 uint64_t AgeUs(const Batch& batch, Instant now) {
   const bool known = batch.opened != kNever || batch.started;
@@ -83,6 +89,7 @@ pb::BatchProgress FinalProgress(pb::BatchProgress progress, const pb::BatchRepor
   progress.set_wants_cancel(false);
   progress.set_age_us(report.age_us());
   progress.set_expected_us(report.expected_us());
+  progress.set_input_us(report.input_us());
   progress.set_outstanding(0);
   progress.set_closed(true);
   progress.set_cancelled(summary.cancelled());
@@ -117,7 +124,8 @@ bool AccountsOutstanding(const Batch& batch, const Membership& members) {
   });
 }
 
-pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
+pb::BatchReport BuildReport(Instant now, const Batch& batch, const Membership& members,
+                            const WaitMeter& waits) {
   pb::BatchReport report;
   report.set_batch(batch.id);
   report.set_phase(batch.phase);
@@ -127,21 +135,23 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
   report.set_submitted_unix_us(batch.progress.submitted_unix_us());
   report.set_retry_of(batch.progress.retry_of());
   if (batch.progress.has_halted()) *report.mutable_halted() = batch.progress.halted();
-  report.set_age_us(batch.closed ? AgeUs(batch, batch.end) : batch.progress.age_us());
+  report.set_age_us(AgeUs(batch, now));
   CopyTerms(batch.progress, report);
   report.set_cancel_reason(batch.cancel_reason);
   report.set_cancelled_by(batch.cancelled_by);
   report.set_expected_us(batch.progress.expected_us());
+  report.set_input_us((batch.earlier_input + Believable(batch.progress.input_us())).count());
   report.set_durability(members.durability());
   *report.mutable_summary() = batch.summary;
-  report.mutable_summary()->set_elapsed_us(ElapsedUs(batch));
+  report.mutable_summary()->set_elapsed_us(ElapsedUs(batch, now));
   if (!batch.closed) {  // the sink learns the number when the batch runs and is sealed
     report.mutable_summary()->set_tasks(std::max(batch.summary.tasks(), batch.progress.tasks()));
   }
   const std::map<uint32_t, uint64_t> tasks = TasksByNumber(batch.summary);
   std::set<uint32_t> named;
   const bool over = batch.closed || IsEnd(batch.phase);
-  const Instant end = over ? After(batch.start, Believable(ElapsedUs(batch))) : kNever;
+  const Instant end = over ? After(batch.start, Believable(ElapsedUs(batch, now))) : kNever;
+  waits.AddServers(now, batch, end, report);
   for (const auto& [incarnation, served] : batch.served) {
     // While it runs, only who can no longer give its account is missing.
     const bool counts =
@@ -155,6 +165,8 @@ pb::BatchReport BuildReport(const Batch& batch, const Membership& members) {
     if (served.places.has_value()) worker.set_places(*served.places);
     served.attendance.Describe(batch.start, end, worker, report);
     if (counts) *worker.mutable_account() = *served.account;
+    if (!counts && served.so_far.has_value()) *worker.mutable_so_far() = *served.so_far;
+    worker.set_silent_us(waits.SilentUs(now, batch, end, incarnation));
     if (missing) report.add_missing(WorkerName(served.number, served.label));
     if (!named.insert(served.number).second) continue;  // its tasks are counted
     const auto done = tasks.find(served.number);

@@ -11,6 +11,7 @@
 
 #include "controller/batch/batch_life.h"
 #include "controller/batch/past_ends.h"
+#include "controller/batch/wait_meter.h"
 #include "controller/membership.h"
 
 namespace fanmill::control {
@@ -24,6 +25,9 @@ pb::BatchSummary Bounded(const pb::BatchSummary& summary);
 // Whether a worker that is still there owes the ended batch its account. R95
 bool AccountsOutstanding(const Batch& batch, const Membership& members);
 
+// Returns the end of the batch, or `now` if it runs or if that time is unknown.
+Instant EndOrNow(const Batch& batch, Instant now);
+
 // Since it was opened, until its end if that has come.
 uint64_t AgeUs(const Batch& batch, Instant now);
 
@@ -32,7 +36,8 @@ pb::BatchProgress FinalProgress(pb::BatchProgress progress, const pb::BatchRepor
 
 // With what is known now; complete when the batch has ended and no account is missing, final when
 // none that is missing can still come.
-pb::BatchReport BuildReport(const Batch& batch, const Membership& members);
+pb::BatchReport BuildReport(Instant now, const Batch& batch, const Membership& members,
+                            const WaitMeter& waits);
 
 // Ended batches, the newest of them.
 class Reports {

@@ -90,11 +90,10 @@ void SinkQueries::OnSummary(Instant now, const pb::BatchSummary& summary, Outbox
     state_.view.Changed();
   }
   if (batch.summary.known() && batch.summary.closed()) {
+    const bool is_in_book = batch.end_recovered && batch.started && !batch.start_guessed;
+    batch.end = is_in_book ? EndOrNow(batch, now) : now - end_age;
     batch.closed = true;
     batch.ask_due = kNever;
-    batch.end = batch.end_recovered && !batch.start_guessed
-                    ? batch.start + Micros(static_cast<int64_t>(batch.summary.elapsed_us()))
-                    : now - end_age;
     batch.accounts_due = now + state_.options.account_wait;
     state_.ChangedForAll(outbox);  // the workers owe their accounts now
     ends_.TryEnd(now, batch, outbox);
@@ -129,7 +128,7 @@ bool SinkQueries::Report(Instant now, PeerId from, const pb::Command& command,
     return false;
   }
   reply.set_done(true);
-  *reply.mutable_report() = BuildReport(batch, state_.members);
+  *reply.mutable_report() = state_.ReportOf(now, batch);
   return true;
 }
 
@@ -145,7 +144,7 @@ void SinkQueries::TellReports(Instant now, uint32_t batch, Outbox& outbox) {
     const auto found = state_.batches.find(waiter.batch);
     const Reports::Ended* ended = state_.reports.Find(waiter.batch);
     if (found != state_.batches.end()) {
-      *reply.mutable_report() = BuildReport(found->second, state_.members);
+      *reply.mutable_report() = state_.ReportOf(now, found->second);
     } else if (ended != nullptr) {
       *reply.mutable_report() = ended->report;
     }

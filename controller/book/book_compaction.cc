@@ -11,9 +11,12 @@ void BookCompaction::WriteMember(Instant at, const Member& member, Outbox& outbo
   record.mutable_member()->set_incarnation(member.incarnation);
   record.mutable_member()->set_left(member.left);
   record.mutable_member()->set_death(member.death);
+  record.mutable_member()->set_silent(member.gone && !member.left);
   if (at != kNever) {
-    record.mutable_member()->set_at_us(static_cast<uint64_t>(at.time_since_epoch().count()));
-    record.mutable_member()->set_boot(state_.options.boot);
+    record.mutable_member()->set_at_us(
+        static_cast<uint64_t>(state_.clock.ToLoop(at).time_since_epoch().count()));
+    record.mutable_member()->set_boot(state_.options.clock.boot);
+    *record.mutable_member()->mutable_at() = state_.clock.MomentOf(at);
   }
   if (!member.left) *record.mutable_member()->mutable_hello() = member.hello;
   state_.book.Write(std::move(record), 0, outbox);

@@ -1,5 +1,7 @@
 #include "controller/book/book_recovery.h"
 
+#include <utility>
+
 #include "lib/core/names.h"
 
 namespace fanmill::control {
@@ -29,6 +31,7 @@ void BookRecovery::OnRecovered(Instant now, const JournalRecovered& page, Outbox
     state_.Notice(
         "the controller stopped during a shutdown of this cluster; the shutdown continues");
   }
+  ResumeBatches(now, outbox);
   compaction_.ForgetMembers(outbox);
   compaction_.ForgetReports(outbox);
   sink_.ConnectFacts(now, outbox);
@@ -52,7 +55,8 @@ void BookRecovery::Recover(Instant now, uint64_t row, const pb::BookRecord& reco
       progress.set_stamp(record.batch().stamp());
       if (progress.owner().empty()) progress.set_owner(record.batch().owner());  // R232
       if (record.has_job()) RestoreJob(record.job(), progress);                  // R244
-      return updates_.ApplyWish(now, record.batch(), outbox);
+      updates_.ApplyWish(now, record.batch(), outbox);
+      return RecoverTimes(now, record.batch(), state_.batches.at(id));
     }
     case pb::BookRecord::kWorker:
       return RecoverWorkerWish(row, record.worker(), outbox);
@@ -89,6 +93,52 @@ Batch& BookRecovery::RecoverBatch(uint32_t id) {
   return batch;
 }
 
+// R91
+void BookRecovery::RecoverTimes(Instant now, const pb::BatchWish& wish, Batch& batch) {
+  const Instant start = wish.has_start()
+                            ? state_.clock.Recover(now, wish.start())
+                            : state_.clock.RecoverOld(now, wish.boot(), wish.start_us());
+  if (!batch.started || start == kNever) return;
+  batch.start = start;
+  batch.start_guessed = false;
+  batch.opened = start - Believable(wish.queued_us());
+  const Instant resumed = state_.clock.Recover(now, wish.resumed());
+  if (resumed == kNever) return;
+  SpanSum& down_us = batch.servers[ServerIndex(pb::CONTROLLER)].silent_us;
+  down_us = {};
+  down_us.Add({resumed - Believable(wish.down_us()), resumed}, start);
+  RecordLostWorkers(resumed, /*has_rebooted=*/false, batch);
+}
+
+// R273. The new row ties the start to this boot, and keeps the downtime for the next controller.
+void BookRecovery::ResumeBatches(Instant now, Outbox& outbox) {
+  const bool was_down = state_.waits.Begin(now, state_.clock.DownSince(now));
+  const bool has_rebooted = state_.clock.has_rebooted();
+  for (auto& [id, batch] : state_.batches) {
+    if (!batch.started || batch.start_guessed || IsEnd(batch.phase)) continue;
+    RecordLostWorkers(now, has_rebooted, batch);
+    if (!state_.options.clock.HasDate() || !(was_down || has_rebooted)) continue;
+    pb::BookRecord record = WishOf(batch);
+    record.clear_job();  // An earlier row has it.
+    pb::BatchWish& wish = *record.mutable_batch();
+    *wish.mutable_start() = state_.clock.MomentOf(batch.start);
+    *wish.mutable_resumed() = state_.clock.MomentOf(now);
+    wish.set_queued_us(AgeUs(batch, batch.start));
+    wish.set_down_us(batch.servers[ServerIndex(pb::CONTROLLER)].silent_us.Until(now));
+    state_.book.Write(std::move(record), id, outbox);
+  }
+}
+
+// A reboot or a restore may have ended any worker, which must not count beside its successor. The
+// first heartbeat of a survivor takes this back.
+void BookRecovery::RecordLostWorkers(Instant at, bool has_rebooted, Batch& batch) {
+  for (auto& [incarnation, served] : batch.served) {
+    if (has_rebooted || state_.members.Find(pb::WORKER, incarnation) == nullptr) {
+      served.attendance.RecordSilence(at);
+    }
+  }
+}
+
 void BookRecovery::RecoverReport(Instant now, const pb::BookRecord& record, Outbox& outbox) {
   const pb::BatchReport& report = record.report();
   if (!report.final() &&
@@ -98,14 +148,19 @@ void BookRecovery::RecoverReport(Instant now, const pb::BookRecord& record, Outb
     batch.summary = report.summary();
     batch.end_recovered = true;
     batch.progress = FinalProgress(batch.progress, report);
+    for (const pb::ServerWaits& server : report.servers()) {
+      batch.servers[ServerIndex(server.role())] = {SpanSum(server.silent_us()),
+                                                   SpanSum(server.commits().count()),
+                                                   SpanSum(server.commits().us())};
+    }
   }
   ends_.ApplyReport(now, record, outbox);
 }
 
 void BookRecovery::RecoverMember(Instant now, uint64_t row, const pb::MemberFact& fact) {
   compaction_.NoteRow(fact.role(), fact.incarnation(), row);
-  const bool is_timed = fact.boot() != 0 && fact.boot() == state_.options.boot;
-  const Instant at = is_timed ? Instant(Micros(static_cast<int64_t>(fact.at_us()))) : kNever;
+  const Instant at = fact.has_at() ? state_.clock.Recover(now, fact.at())
+                                   : state_.clock.RecoverOld(now, fact.boot(), fact.at_us());
   Member* member = state_.members.Find(fact.role(), fact.incarnation());
   if (member == nullptr && !fact.left()) {
     member = &state_.members.Add(now, fact.role(), fact.incarnation(), fact.hello());
@@ -114,12 +169,16 @@ void BookRecovery::RecoverMember(Instant now, uint64_t row, const pb::MemberFact
       if (member->role == pb::WORKER && batch.started) starts_.Serve(batch, *member, at);
     }
   }
-  if (!fact.left()) state_.members.RecoverJoin(now, *member, fact.hello());
+  if (!fact.left()) {
+    state_.members.RecoverJoin(now, *member, fact.hello());
+    member->is_recovered = true;
+    fact.silent() ? RecordAway(*member, at, state_.batches) : RecordReturn(*member, state_.batches);
+  }
   if (member != nullptr && fact.left()) {
     state_.worker_wishes.End(fact.incarnation());
     member->death = fact.death();
     state_.members.Leave(now, *member);
-    RecordAway(*member, at, state_.batches);
+    if (at != kNever) RecordAway(*member, at, state_.batches);
     // Before a shutdown nobody asks after those who left: they need not come back from the book.
     if (state_.wishes.wish() == pb::RUN && fact.role() == pb::WORKER) {
       state_.members.workers().erase(fact.incarnation());

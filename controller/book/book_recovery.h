@@ -39,6 +39,9 @@ class BookRecovery {
  private:
   void Recover(Instant now, uint64_t row, const pb::BookRecord& record, Outbox& outbox);
   Batch& RecoverBatch(uint32_t id);
+  void RecoverTimes(Instant now, const pb::BatchWish& wish, Batch& batch);
+  void ResumeBatches(Instant now, Outbox& outbox);
+  void RecordLostWorkers(Instant at, bool has_rebooted, Batch& batch);
   void RecoverReport(Instant now, const pb::BookRecord& record, Outbox& outbox);
   void RecoverMember(Instant now, uint64_t row, const pb::MemberFact& fact);
   void RecoverWorkerWish(uint64_t row, const pb::WorkerWish& wish, Outbox& outbox);

@@ -37,6 +37,12 @@ bool Same(const pb::Endpoints& a, const pb::Endpoints& b) {
          a.results() == b.results() && a.facts() == b.facts();
 }
 
+// Returns true if a later controller needs the times of the member's silence for a report. R273
+bool RecordsSilence(const ControllerState& state, const Member& member) {
+  return member.role == pb::WORKER && member.ran && !member.left && !state.batches.empty() &&
+         state.options.clock.HasDate();
+}
+
 }  // namespace
 
 // R10
@@ -143,9 +149,12 @@ Member& Admission::Join(Instant now, const pb::Envelope& envelope, pb::Hello hel
   const bool renumbered = !fresh && member->hello.number() != hello.number();
   if (fresh) member = &state_.members.Add(now, role, envelope.epoch(), hello);
   member->hello = std::move(hello);
+  state_.waits.OnHeard(now, *member, HeartbeatEvery(role));
   state_.members.Return(now, *member);
   member->asked = member->asked || state_.wishes.wish() != pb::RUN;
-  if (fresh || moved || renumbered) compaction_.WriteMember(now, *member, outbox);
+  if (fresh || moved || renumbered || (was_gone && RecordsSilence(state_, *member))) {
+    compaction_.WriteMember(now, *member, outbox);
+  }
   if (fresh || was_gone) {
     NoticeJoin(*member);
     ReviewOwed(*member);
@@ -228,7 +237,13 @@ void Admission::OnHeartbeat(Instant now, PeerId from, const Wire& wire, Outbox& 
     reply.mutable_heartbeat_reply()->set_unknown(true);
     return outbox.Send(from, std::move(reply));
   }
-  state_.members.Heard(now, *member, Micros(static_cast<int64_t>(heartbeat.next_us())));
+  const Duration next = Believable(heartbeat.next_us());
+  state_.members.Heard(now, *member, next);
+  state_.waits.OnHeard(now, *member, next);
+  if (IsRole(member->role)) state_.waits.OnServerHeartbeat(now, *member, heartbeat);
+  if (std::exchange(member->is_recovered, false) && member->live()) {
+    RecordReturn(*member, state_.batches);
+  }
   if (heartbeat.unheard()) {  // before the reply: who has that should have heard this
     state_.Count("R18");
     state_.Send({Signal::Topic::kWorker, member->hello.number(), Signal::Verb::kAsk, 0}, outbox);
@@ -312,6 +327,7 @@ void Admission::Sweep(Instant now, Outbox& outbox) {
     state_.Notice(absl::StrCat("no contact with ", MemberName(member), " for ",
                                (now - member.heard) / Seconds(1), " s; it is listed as gone"));
     RecordAway(member, member.heard, state_.batches);
+    if (RecordsSilence(state_, member)) compaction_.WriteMember(member.heard, member, outbox);
     ReviewOwed(member);
   }
   for (Member member : swept.forgotten) {

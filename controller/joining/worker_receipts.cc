@@ -16,6 +16,21 @@ bool SharesMachine(const Member& worker, const Member* sink) {
          endpoint.starts_with("ipc:");
 }
 
+// Returns the account as the report shows it.
+pb::SlotAccount ShownAccount(pb::SlotAccount account, const Member& worker, const Member* sink) {
+  if (account.has_file_bytes() && SharesMachine(worker, sink))
+    account.mutable_file_bytes()->clear_link_us();
+  return account;
+}
+
+std::optional<uint32_t> PlacesFor(const pb::BatchProgress& batch, const Member& worker) {
+  if (!batch.has_needs()) return std::nullopt;
+  const Needs needs = NeedsOf(batch);
+  Offer offer = OfferOf(worker.hello);
+  offer.handlers = {needs.handler};  // The stored Hello lacks them.
+  return Suits(offer, needs) ? Places(offer.amounts, needs.amounts) : 0;
+}
+
 }  // namespace
 
 void WorkerReceipts::OnReceipts(Instant now, Member& worker, const pb::Heartbeat& heartbeat,
@@ -28,6 +43,7 @@ void WorkerReceipts::OnReceipts(Instant now, Member& worker, const pb::Heartbeat
   for (const pb::SlotAccount& account : heartbeat.accounts()) {
     if (!state_.IsOfOtherBatch(account)) OnAccount(worker, account, heartbeat.leaving());
   }
+  for (const pb::SlotAccount& account : heartbeat.so_far()) OnAccountSoFar(worker, account);
   for (const pb::Receipt& receipt : heartbeat.receipts()) {
     OnReceipt(now, worker, receipt, heartbeat.leaving(), outbox);
   }
@@ -105,16 +121,20 @@ void WorkerReceipts::OnAccount(Member& worker, const pb::SlotAccount& account, b
   if (found == state_.batches.end()) return state_.Count("stray_account");
   const auto served = found->second.served.find(worker.incarnation);
   if (served == found->second.served.end()) return state_.Count("stray_account");
-  pb::SlotAccount& kept = served->second.account.emplace(account);
-  if (kept.has_file_bytes() && SharesMachine(worker, state_.members.sink()))
-    kept.mutable_file_bytes()->clear_link_us();
-  if (const pb::BatchProgress& batch = found->second.progress; batch.has_needs()) {
-    const Needs needs = NeedsOf(batch);
-    Offer offer = OfferOf(worker.hello);
-    offer.handlers = {needs.handler};  // The stored Hello lacks them.
-    served->second.places = Suits(offer, needs) ? Places(offer.amounts, needs.amounts) : 0;
-  }
+  served->second.account = ShownAccount(account, worker, state_.members.sink());
+  served->second.places = PlacesFor(found->second.progress, worker);
   served->second.final = served->second.final || found->second.closed || leaving;
+}
+
+// R270
+void WorkerReceipts::OnAccountSoFar(const Member& worker, const pb::SlotAccount& account) {
+  const auto found = state_.batches.find(account.batch());
+  if (found == state_.batches.end() || found->second.closed || state_.IsOfOtherBatch(account))
+    return;
+  const auto served = found->second.served.find(worker.incarnation);
+  if (served == found->second.served.end()) return;
+  served->second.so_far = ShownAccount(account, worker, state_.members.sink());
+  served->second.places = PlacesFor(found->second.progress, worker);
 }
 
 }  // namespace fanmill::control

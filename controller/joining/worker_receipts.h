@@ -23,6 +23,7 @@ class WorkerReceipts {
  private:
   void OnLateReceipt(const Member& worker, const pb::Receipt& receipt, Outbox& outbox);
   void Confirm(Member& worker);
+  void OnAccountSoFar(const Member& worker, const pb::SlotAccount& account);
   void OnAccount(Member& worker, const pb::SlotAccount& account, bool leaving);
 
   ControllerState& state_;

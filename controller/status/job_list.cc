@@ -30,7 +30,6 @@ class JobPage {
       : state_(state), now_(now), request_(command.jobs()), reply_(reply) {
     RangeSet::Unpack(request_.batches(), UINT32_MAX, &batches_);
     past_ = state.jobs.all().lower_bound(WantsEnded() ? command.batches_from() : UINT32_MAX);
-    if (state.options.unix_offset != nullptr) unix_offset_ = state.options.unix_offset();
   }
 
   // These two return false when the page is full.
@@ -39,8 +38,8 @@ class JobPage {
     if (!progress.has_job() || !IsChosen(batch.id, !progress.job().array().empty())) return true;
     if (IsEnd(batch.phase)) {
       if (!WantsEnded()) return true;
-      pb::JobRecord record = RecordOfEndedJob(BuildReport(batch, state_.members));
-      record.set_ended_unix_us(UnixUs(batch.closed ? batch.end : now_));
+      pb::JobRecord record = RecordOfEndedJob(state_.ReportOf(now_, batch));
+      record.set_ended_unix_us(state_.clock.UnixUs(EndOrNow(batch, now_)));
       return Add(std::move(record));
     }
     pb::JobRecord record = RecordOfJob(progress);
@@ -54,7 +53,7 @@ class JobPage {
   bool AddPastBelow(uint32_t end) {
     const uint64_t age_max =
         request_.has_ended_within_us() ? request_.ended_within_us() : UINT64_MAX;
-    const uint64_t since = UnixUs(now_) - std::min(age_max, UnixUs(now_));
+    const uint64_t since = state_.clock.UnixUs(now_) - std::min(age_max, state_.clock.UnixUs(now_));
     for (; past_ != state_.jobs.all().end() && past_->first < end; ++past_) {
       const PastJobs::Entry& entry = past_->second;
       if (entry.ended_unix_us < since || !IsChosen(past_->first, entry.is_array)) continue;
@@ -74,9 +73,6 @@ class JobPage {
   // This test spares most records their parsing.
   bool MayHaveName(const std::string& bytes) const {
     return request_.names_size() != 1 || bytes.find(request_.names(0)) != std::string::npos;
-  }
-  uint64_t UnixUs(Instant at) const {
-    return static_cast<uint64_t>((at + unix_offset_).time_since_epoch().count());
   }
 
   bool Add(pb::JobRecord record) {
@@ -98,7 +94,6 @@ class JobPage {
   pb::CommandReply& reply_;
   RangeSet batches_;
   std::map<uint32_t, PastJobs::Entry>::const_iterator past_;
-  Duration unix_offset_{0};
   std::optional<std::string> joining_;
   size_t bytes_ = 0;
 };

@@ -15,16 +15,24 @@ inline Instant Now() {
   return Instant(Micros(int64_t{now.tv_sec} * 1'000'000 + now.tv_nsec / 1'000));
 }
 
-// Returns the time since 1970 minus Now(). It changes when the wall clock is set.
-inline Duration UnixOffset() {
+// Returns the time of that clock minus Now().
+inline Duration OffsetOfClock(clockid_t clock) {
   for (int tries = 1;; ++tries) {
     const Instant before = Now();
-    const auto wall = std::chrono::system_clock::now().time_since_epoch();
-    const bool was_interrupted = Now() - before > Micros(20);
+    timespec other;
+    clock_gettime(clock, &other);
+    const Instant after = Now();
+    const bool was_interrupted = after - before > Micros(20);
     if (was_interrupted && tries < 3) continue;
-    return std::chrono::duration_cast<Duration>(wall) - before.time_since_epoch();
+    return Seconds(other.tv_sec) + Micros(other.tv_nsec / 1'000) - after.time_since_epoch();
   }
 }
+
+// Returns the time since 1970 minus Now(). It changes when the wall clock is set.
+inline Duration UnixOffset() { return OffsetOfClock(CLOCK_REALTIME); }
+
+// Returns for how long the machine has slept since its boot.
+inline Duration TimeAsleep() { return OffsetOfClock(CLOCK_BOOTTIME); }
 
 }  // namespace fanmill
 

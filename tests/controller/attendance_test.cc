@@ -8,7 +8,7 @@ namespace {
 class AttendanceTest : public ControllerTest {
  protected:
   void SetUp() override {
-    options_.boot = 5;
+    options_.clock.boot = 5;
     Boot();
   }
 
@@ -104,7 +104,7 @@ TEST_F(AttendanceTest, ARestartedControllerReadsTheEventsInItsBook) {
 
 TEST_F(AttendanceTest, AfterARestartOfTheMachineEarlierEventsAreUnknown) {
   RunEventfulBatch();
-  ++options_.boot;
+  ++options_.clock.boot;
   Boot();
   VentilatorBeats();
   Wait(Millis(500));

@@ -30,7 +30,7 @@ class HistoryTest : public ControllerTest {
  protected:
   void SetUp() override {
     options_.reports_max = 2;
-    options_.unix_offset = [] { return Micros(100 * kUsPerDay); };
+    options_.clock.unix_offset = [] { return Micros(100 * kUsPerDay); };
     Boot();
     Assemble(1);
   }

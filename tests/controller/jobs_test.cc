@@ -12,7 +12,7 @@ class JobsTest : public ControllerTest {
     options_.reports_max = 1;
     options_.past_jobs_max = 3;
     options_.page_batches_max = 2;
-    options_.unix_offset = [] { return Seconds(1'000'000); };
+    options_.clock.unix_offset = [] { return Seconds(1'000'000); };
     Boot();
     Assemble(1);
   }

@@ -118,7 +118,7 @@ TEST_F(RestartTest, KeepsTheOwnerOfABatchThatClosedMeanwhile) {  // R97
 }
 
 TEST_F(RestartTest, WhenRunningItKnowsWhenItStartedWhileTheMachineIsUp) {
-  options_.boot = 7;
+  options_.clock.boot = 7;
   Boot();
   RunBatch(1);
   now_ += Seconds(3);
@@ -126,7 +126,7 @@ TEST_F(RestartTest, WhenRunningItKnowsWhenItStartedWhileTheMachineIsUp) {
   EXPECT_EQ(State().batches(0).start_age_us(), 3'000'000u);
   VentilatorBeats();  // it was started again too, and says that the batch is new
   EXPECT_EQ(Ask(pb::Command::STATUS, 1).batches(0).age_us(), 3'000'000u);
-  options_.boot = 8;
+  options_.clock.boot = 8;
   Restart();
   EXPECT_EQ(State().batches(0).start_age_us(), 0u) << "the clock began anew";
 }
@@ -212,7 +212,7 @@ TEST_F(RestartTest, AnEndThatWasToldStandsThoughTheSinkIsSilent) {  // R97
 }
 
 TEST_F(RestartTest, AnEndThatWasToldTookAsLongAsItDid) {  // R97
-  options_.boot = 7;
+  options_.clock.boot = 7;
   Boot();
   RunBatch(1);
   now_ += Seconds(3);

@@ -108,7 +108,7 @@ Process::Setup ControllerSetup(const ClusterPlan& plan, const Faults& faults) {
     options.host = "host";
     options.name = "controller";
     options.signal = Process::Endpoint(kControllerHost, Channel::kSignal);
-    options.boot = StartsOf(epoch) / 2;  // The machine reboots at every second start.
+    options.clock.boot = StartsOf(epoch) / 2;  // The machine reboots at every second start.
     if (plan.line_width > 0) options.line_width = plan.line_width;
     if (plan.started_per_owner_max > 0) options.started_per_owner_max = plan.started_per_owner_max;
     if (plan.page_batches_max > 0) options.page_batches_max = plan.page_batches_max;
