@@ -178,13 +178,14 @@ class IdleJudge {
       Add(words_.Tail(), Take(tail_s));
   }
 
-  // This time follows the batch's end. The reader of the output decides the rest of it.
+  // This time follows the batch's end.
   void ChargeDelivery() {
     const pb::SubmitterWaits& waits = facts_.submitter;
     delay_s_ = InSeconds(waits.delivery_us());
     const double link_s = InSeconds(waits.delivery_link_us());
     Add(words_.SubmitterLink({link_s, waits.delivery_bytes()}), Take(link_s));
     Add(words_.SubmitterDisk(), Take(InSeconds(waits.delivery_disk_us())));
+    Add(words_.SlowDelivery(), delay_s_);
   }
 
   const TimeFacts& facts_;

@@ -101,6 +101,11 @@ Loss IdleWords::SubmitterDisk() const {
           "Return fewer files, or keep them on a faster disk"};
 }
 
+Loss IdleWords::SlowDelivery() const {
+  return {"files", "submitter", "After the batch, the submitter was still fetching its results",
+          "Return fewer or smaller files and outputs"};
+}
+
 Loss IdleWords::SilentWorker(const WorkerFacts& worker, const Place& place) const {
   const std::string fact = worker.is_lost ? " died or stopped replying"
                                           : " was silent for " + RoughTime(worker.silent_s);

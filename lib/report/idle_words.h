@@ -21,6 +21,7 @@ class IdleWords {
   Loss SlowSending() const;
   Loss SubmitterLink(const TransferTime& time) const;
   Loss SubmitterDisk() const;
+  Loss SlowDelivery() const;
 
   Loss SilentWorker(const WorkerFacts& worker, const Place& place) const;
   Loss WorkerLink(const WorkerFacts& worker, const Place& place) const;

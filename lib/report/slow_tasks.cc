@@ -186,7 +186,7 @@ class TaskJudge {
     const std::string cure = IsPipeline(facts_) ? "check the stages that differed"
                                                 : "raise --expect, or check the program";
     slow_.losses.push_back({"expectation", "tasks", fact,
-                            "No wait for a CPU or a local disk explains that, so " + cure, lost_s});
+                            "No wait for a CPU or a disk explains that, so " + cure, lost_s});
   }
 
   const TimeFacts& facts_;
