@@ -346,6 +346,42 @@ TEST(Clock, IsSetAfterARestartByWhatTheControllerRemembers) {  // R78
   EXPECT_EQ(rig.Summary().elapsed_us(), 70'000'000u);
 }
 
+TEST(Clock, TakesASleepFromTheController) {  // R78
+  Rig rig;
+  Begin(rig);
+  pb::BatchState& known = *rig.state().add_batches();
+  known.set_batch(kBatch);
+  known.set_started(true);
+  known.set_start_age_us(70'000'000);
+  rig.SayState();
+  EXPECT_EQ(rig.Summary().elapsed_us(), 70'000'000u);
+}
+
+TEST(Clock, KeepsTheTimesOfAnEndedBatchInRowsAndInCheckpoints) {  // R78 R91
+  for (const bool has_checkpoint : {false, true}) {
+    LedgerOptions options;
+    options.clock.unix_offset = [] { return Seconds(1'000'000); };
+    if (has_checkpoint) options.checkpoints.rows = 1;
+    Rig rig(options);
+    Begin(rig);
+    rig.Say(Channel::kFacts, Facts(Sealed(1)), 8);
+    rig.Tick(Millis(300));
+    rig.Say(Channel::kResults, Oks(0, 1));
+    rig.Sync();
+    rig.Sync();
+    rig.Say(Channel::kResults, Opens(kBatch + 1));
+    pb::Envelope large = Part(0, 0, std::string(10'000, 'x'));  // It makes a checkpoint due.
+    large.mutable_output()->set_batch(kBatch + 1);
+    rig.Say(Channel::kResults, large);
+    rig.Sync();
+    ASSERT_EQ(!rig.checkpoint.empty() && rig.checkpoint[0].through == rig.rows().size(),
+              has_checkpoint);
+    rig.Restart();
+    EXPECT_EQ(rig.Summary().elapsed_us(), 300'000u);
+    EXPECT_EQ(rig.Summary().end_age_us(), 10'000'000u);
+  }
+}
+
 TEST(Summary, TellsHowLongAttemptsRanThatWereRepeated) {
   Rig rig;
   Begin(rig);
