@@ -63,8 +63,11 @@ bool ResultFlow::OnCredit(Instant now, const pb::Credit& credit, SlotAccounts& a
 std::optional<Duration> ResultFlow::TakeLinkWait(Instant now, const pb::Credit& credit) {
   const Instant due = flow_.DueAt(credit);
   if (due == kNever) return std::nullopt;
-  const Duration gap = now - std::max(due, std::exchange(moved_at_, now));
-  if (now < due + kLinkQueueMin || credit.wait() || flow_.is_told_to_wait()) {
+  const Instant before = std::exchange(moved_at_, now);
+  const Duration gap = now - before;
+  // A single late credit proves no queue, because a server may have waited for a CPU.
+  const bool has_queued = due <= before && now >= due + kLinkQueueMin;
+  if (!has_queued || credit.wait() || flow_.is_told_to_wait()) {
     queued_ = Duration{0};
     return std::nullopt;
   }

@@ -43,6 +43,7 @@ class SessionWaits : public ::testing::Test {
     stage_.HearOutcome(0, outcome);
     TakeSlices();
     Confirm(1, Duration{0});  // This mark measures the idle link.
+    Confirm(1, Millis(100));  // The first late credit does not count.
   }
   void TakeSlices() {
     for (const Wire& wire : stage_.SaidLocal<Wire>()) {
@@ -72,21 +73,20 @@ TEST_F(SessionWaits, CountAFullLinkForEachBatchThatWaits) {
   StartBatch(2);
   StartBatch(3);
   EndWithLargeValue();
-  Confirm(2, Millis(200));
+  Confirm(1, Millis(200));
   stage_.HearChunk(2, 0, 1, [](pb::TaskChunk& chunk) { chunk.set_batch(2); });
   stage_.HearSpec(2);
   stage_.HearRan(0, 2, 0, 1, Millis(1));
   Confirm(2, Millis(200));
   const pb::SlotAccount account = EndBatch();
-  EXPECT_EQ(account.results_link_us(), 800'000u);
-  EXPECT_EQ(account.results_bytes(), kWindowBytesFirst);
+  EXPECT_EQ(account.results_link_us(), 600'000u);
+  EXPECT_EQ(account.results_bytes(), kWindowBytesFirst / 4 * 3);
   EXPECT_EQ(EndBatch(1).results_link_us(), 400'000u);
   EXPECT_EQ(EndBatch(2).results_link_us(), 0u);
 }
 
-TEST_F(SessionWaits, CountNoQuickLinkAndNoOutage) {
+TEST_F(SessionWaits, CountNoOutage) {
   EndWithLargeValue();
-  Confirm(2, Millis(10));
   Confirm(1, Seconds(2));
   Confirm(2, Duration{0});
   EXPECT_EQ(EndBatch().results_link_us(), 0u);
@@ -94,7 +94,7 @@ TEST_F(SessionWaits, CountNoQuickLinkAndNoOutage) {
 
 TEST_F(SessionWaits, CountNoLinkWhileTheSinkIsBusy) {
   EndWithLargeValue();
-  Confirm(3, Millis(200), /*must_wait=*/true);
+  Confirm(2, Millis(200), /*must_wait=*/true);
   Confirm(1, Millis(200));
   EXPECT_EQ(EndBatch().results_link_us(), 0u);
 }
