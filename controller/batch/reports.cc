@@ -38,6 +38,22 @@ uint64_t ElapsedUs(const Batch& batch, Instant now) {
   return static_cast<uint64_t>((end - batch.start).count());
 }
 
+// A worker's clock stands still while its machine sleeps, so its account lacks that time. R273
+void AddSleep(const pb::BatchReport& report, pb::WorkerReport& worker) {
+  if (!worker.has_account() || report.servers().empty()) return;
+  pb::SlotAccount& account = *worker.mutable_account();
+  const uint64_t until_us =
+      worker.gone_us() != 0 ? worker.gone_us() : report.summary().elapsed_us();
+  const Duration lacking =
+      Believable(until_us) - Believable(worker.joined_us()) - Believable(account.window_us());
+  const uint64_t down_us = report.servers(ServerIndex(pb::CONTROLLER)).silent_us();
+  const Duration sleep = std::min(lacking, Believable(down_us + worker.silent_us()));
+  if (sleep < Seconds(1)) return;
+  const auto sleep_us = static_cast<uint64_t>(sleep.count());
+  account.set_window_us(account.window_us() + sleep_us);
+  account.set_waiting_us(account.waiting_us() + sleep_us * account.slots());
+}
+
 // Copies between a BatchProgress and a BatchReport.
 template <class From, class To>
 void CopyTerms(const From& from, To& to) {
@@ -167,6 +183,7 @@ pb::BatchReport BuildReport(Instant now, const Batch& batch, const Membership& m
     if (counts) *worker.mutable_account() = *served.account;
     if (!counts && served.so_far.has_value()) *worker.mutable_so_far() = *served.so_far;
     worker.set_silent_us(waits.SilentUs(now, batch, end, incarnation));
+    AddSleep(report, worker);
     if (missing) report.add_missing(WorkerName(served.number, served.label));
     if (!named.insert(served.number).second) continue;  // its tasks are counted
     const auto done = tasks.find(served.number);

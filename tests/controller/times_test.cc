@@ -144,6 +144,17 @@ TEST_F(TimesTest, SleepCountsForTheBatchAndEndsNoLease) {
   EXPECT_EQ(Counted("R16"), 0);
 }
 
+TEST_F(TimesTest, TheAccountOfAWorkerThatSleptCoversTheWholeBatch) {
+  slept_ += Seconds(600);
+  Pass(1);
+  End();
+  pb::Envelope beat = Account(101, 1);
+  beat.mutable_heartbeat()->mutable_accounts(0)->set_window_us(8'000'000);
+  Give(101, beat);
+  EXPECT_EQ(Report().workers(0).account().window_us(), 608'000'000);
+  EXPECT_EQ(Report().workers(0).account().waiting_us(), 2'400'000'000);
+}
+
 TEST_F(TimesTest, ABatchThatEndedBeforeTheRebootKeepsItsTimes) {
   Pass(2, kSink);
   Pass(1);
