@@ -45,6 +45,16 @@ TEST(LoadEstimate, DoesNotChargeThreadsForWaitingForEachOther) {
   EXPECT_EQ(Estimated(RoundWith(Runnable(2, 10, 10))).cpu_wait_us(), 500u);
 }
 
+TEST(LoadEstimate, ChargesAShortfallOfCpuTimeAsFarAsAQuotaExplainsIt) {
+  for (const auto& [throttled_us, wait_us] : {std::pair{0u, 0u}, {100u, 200u}, {9000u, 600u}}) {
+    HostSample host;
+    host.load.set_window_us(1000);
+    host.load.set_own_us(400);
+    host.load.set_throttled_us(throttled_us);
+    EXPECT_EQ(Estimated({Micros(1000), {{1, {Runnable(1, 10, 0)}}}, host}).cpu_wait_us(), wait_us);
+  }
+}
+
 TEST(LoadEstimate, BlamesMemoryOnlyForPageFaultsWhileEvictedPagesReturn) {
   const AttemptSample faulting{.is_blocked = true, .has_faulted = true};
   EXPECT_EQ(Estimated(RoundWith(faulting, 0, 999)).swap_wait_us(), 1000u);

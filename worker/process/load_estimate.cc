@@ -15,7 +15,11 @@ constexpr Duration kRefaultEvery = Millis(20);
 }  // namespace
 
 std::vector<LoadMeasured> LoadEstimate::Add(const LoadRound& round) {
-  for (const auto& [number, samples] : round.batches) NoteTimes(samples, batches_[number]);
+  for (const auto& [number, samples] : round.batches) {
+    NoteTimes(samples, batches_[number]);
+    for (const AttemptSample& sample : samples)
+      quota_.wanted_us += static_cast<double>(round.weight.count()) * sample.runnable;
+  }
   if (round.host.has_value()) NoteHost(*round.host);
   std::vector<LoadMeasured> measured;
   for (const auto& [number, batch] : batches_) {
@@ -50,14 +54,26 @@ void LoadEstimate::NoteHost(const HostSample& host) {
   const auto stolen = static_cast<double>(load.steal_us());
   stolen_share_ = stolen / std::max(1.0, stolen + static_cast<double>(load.busy_us()));
   lacks_memory_ = host.refaults > Micros(static_cast<int64_t>(load.window_us())) / kRefaultEvery;
+  NoteQuota(load);
   std::erase_if(batches_, [](const auto& each) { return !each.second.has_run; });
   for (auto& [number, batch] : batches_) batch.has_run = false;
+}
+
+// A quota stops the sampler too, so a short task often ends before a sample has seen its wait.
+// The shortfall of CPU time shows that wait, as far as the cgroup's counter confirms it.
+void LoadEstimate::NoteQuota(const pb::HostLoad& load) {
+  if (load.window_us() == 0) quota_ = {};
+  const double used = quota_.used_us + static_cast<double>(load.own_us());
+  const double throttled = quota_.throttled_us + static_cast<double>(load.throttled_us());
+  const double lost = std::clamp(quota_.wanted_us - used, 0.0, throttled);
+  throttled_share_ = lost / std::max(1.0, used + lost);
+  quota_ = {quota_.wanted_us * kKeptPerRound, used * kKeptPerRound, throttled * kKeptPerRound};
 }
 
 void LoadEstimate::SetWaits(const std::vector<AttemptSample>& samples, Duration weight,
                             const Batch& batch, pb::HostLoad& load) const {
   const double queued_share = batch.queued_us / std::max(1.0, batch.ran_us + batch.queued_us);
-  const double speed = (1 - queued_share) * (1 - stolen_share_);
+  const double speed = (1 - std::max(queued_share, throttled_share_)) * (1 - stolen_share_);
   double cpu = 0;
   double disk = 0;
   double swap = 0;

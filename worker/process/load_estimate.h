@@ -51,13 +51,23 @@ class LoadEstimate {
     bool has_run = false;  // since the last HostSample
   };
 
+  // CPU times of the whole worker. Older samples count less.
+  struct Quota {
+    double wanted_us = 0;
+    double used_us = 0;
+    double throttled_us = 0;
+  };
+
   void NoteHost(const HostSample& host);
+  void NoteQuota(const pb::HostLoad& load);
   static void NoteTimes(const std::vector<AttemptSample>& samples, Batch& batch);
   void SetWaits(const std::vector<AttemptSample>& samples, Duration weight, const Batch& batch,
                 pb::HostLoad& load) const;
 
   uint32_t cpus_ = 1;
   double stolen_share_ = 0;  // of the time in which the CPUs had work
+  Quota quota_;
+  double throttled_share_ = 0;  // of the wanted time
   bool lacks_memory_ = false;
   std::map<uint32_t, Batch> batches_;
 };
