@@ -63,7 +63,9 @@ absl::Status CheckFolder(const rows::Order& order) {
 
 // Counts the slots. A lost server is an error, because the batches would wait for it in silence.
 absl::Status CheckMembers(client::Cluster& cluster, Site& site) {
+  const Instant asked = Now();
   const absl::StatusOr<pb::CommandReply> reply = cluster.BriefStatus();
+  site.silences.Add(pb::CONTROLLER, "", Now() - asked, DriverTime());
   if (!reply.ok())
     return absl::IsFailedPrecondition(reply.status()) ? absl::OkStatus() : reply.status();
   for (const pb::Member& member : reply->members()) {
@@ -119,7 +121,7 @@ class DriverProcess {
     const std::string last_reason = summary_.why_stopped();
     AddAbsence(summary_, DriverTime());
     Publish(rows::Summary::RUNNING, "");
-    const absl::Status why = DriveOnce();
+    const absl::Status why = DriveOnce(!last_reason.empty());
     if (folder_.Has("cancel")) folder_.Remove("secrets");
     const std::string reason(why.message());
     if (absl::IsUnavailable(why) && !folder_.Has("cancel") && folder_.Has("batches")) {
@@ -139,8 +141,11 @@ class DriverProcess {
   }
 
  private:
-  absl::Status DriveOnce() {
+  absl::Status DriveOnce(bool was_waiting) {
+    const Instant asked = Now();
     cluster_ = Reach(state_, order_, kSilencePatience);
+    if (was_waiting || !cluster_.ok())
+      AddSilence(pb::CONTROLLER, "", Now() - asked + kRepeatedRestartPause, DriverTime(), summary_);
     if (!cluster_.ok()) return cluster_.status();
     client::Cluster& cluster = **cluster_;
     ClusterSite& site = *new ClusterSite(cluster.connection().options(), folder_);

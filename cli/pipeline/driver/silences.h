@@ -45,15 +45,21 @@ class Silences {
   std::map<pb::Role, rows::Silence> rows_;
 };
 
+// Does the same as Silences::Add while no Driver exists.
+inline void AddSilence(pb::Role role, const std::string& host, Duration length, Duration now,
+                       rows::Summary& summary) {
+  Silences silences;
+  silences.Restore(summary);
+  silences.Add(role, host, length, now);
+  silences.Describe(summary);
+}
+
 // Notes that no driver has run since this summary, unless one was waiting for the cluster.
 inline void AddAbsence(rows::Summary& last, Duration now) {
   const bool was_waiting = last.state() == rows::Summary::RUNNING && !last.why_stopped().empty();
   if (was_waiting || last.elapsed_us() <= 0) return;
-  Silences silences;
-  silences.Restore(last);
-  silences.Add(pb::CLIENT, last.host(), now - Micros(last.began_unix_us() + last.elapsed_us()),
-               now);
-  silences.Describe(last);
+  AddSilence(pb::CLIENT, last.host(), now - Micros(last.began_unix_us() + last.elapsed_us()), now,
+             last);
 }
 
 }  // namespace fanmill::pipeline

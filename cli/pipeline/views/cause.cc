@@ -124,28 +124,33 @@ std::vector<double> StageEffects(const Summary& summary, double sign) {
   return effects;
 }
 
+enum class LostIn { kTasks, kGaps, kBoth };
+
 // Returns a clause for the largest finding if that explains much of the lost time, or "".
-std::string MeasuredReason(const std::vector<Finding>& findings, double lost, bool is_in_tasks) {
+std::string MeasuredReason(const Summary& summary, const std::vector<Finding>& findings,
+                           double lost, LostIn part) {
+  using enum LostIn;
   struct Reason {
     const char* cause;
-    bool slows_tasks;
+    LostIn part;
     const char* words;  // {} is the place
   };
-  static constexpr Reason kReasons[] = {{"cpu", true, "{} was short of CPUs"},
-                                        {"memory", true, "{} was short of memory"},
-                                        {"slow_worker", true, "{} was slow"},
-                                        {"disk", true, "a disk was slow ({})"},
-                                        {"worker_silent", true, "{} was silent"},
-                                        {"server_silent", true, "the run was held up ({})"},
-                                        {"link", false, "a link was slow ({})"},
-                                        {"files", false, "their files were not ready"},
-                                        {"software", false, "their software was not ready"},
-                                        {"other_batch", false, "other batches held the slots"},
-                                        {"paused", false, "a batch was paused"},
-                                        {"workers", false, "workers were missing"}};
+  const Reason reasons[] = {
+      {"cpu", kTasks, "{} was short of CPUs"},
+      {"memory", kTasks, "{} was short of memory"},
+      {"slow_worker", kTasks, "{} was slow"},
+      {"disk", kBoth, "a disk was slow ({})"},
+      {"worker_silent", kBoth, "{} was silent"},
+      {"server_silent", kBoth, summary.is_local() ? "the run was suspended" : "the {} was silent"},
+      {"link", kGaps, "a link was slow ({})"},
+      {"files", kGaps, "their files were not ready"},
+      {"software", kGaps, "their software was not ready"},
+      {"other_batch", kGaps, "other batches held the slots"},
+      {"paused", kGaps, "a batch was paused"},
+      {"workers", kGaps, "workers were missing"}};
   if (findings.empty() || lost <= 0 || findings[0].lost_s < lost / 3) return "";
-  for (const Reason& reason : kReasons) {
-    if (findings[0].cause == reason.cause && (reason.slows_tasks || !is_in_tasks))
+  for (const Reason& reason : reasons) {
+    if (findings[0].cause == reason.cause && (reason.part == part || reason.part == kBoth))
       return absl::StrReplaceAll(reason.words, {{"{}", findings[0].where}});
   }
   return "";
@@ -162,7 +167,7 @@ std::string OtherReason(const Summary& summary, double lost) {
   if (BusyChainSeconds(summary) - ToSeconds(summary.replayed_us()) >= lost / 2)
     return "less urgent tasks of the run held the slots";
   return summary.is_local() || summary.has_transfers()
-             ? "no measurement explains that"
+             ? "no single measurement explains that"
              : "the reason is unknown without the cluster's reports of the batches";
 }
 
@@ -174,7 +179,7 @@ Cause CauseInTasks(const Summary& summary, double lost) {
   if (*most <= 0) return {"order", "the work was spread differently over the tasks"};
   const StageSummary& stage = summary.stages(static_cast<int>(most - effects.begin()));
   Cause why = WhyStageDiffers(summary, stage);
-  const std::string measured = MeasuredReason(FindingsOf(summary), lost, true);
+  const std::string measured = MeasuredReason(summary, FindingsOf(summary), lost, LostIn::kTasks);
   if (!measured.empty() && why.kind != std::string_view("threads")) why = {"stage", measured};
   const bool is_alone = *most > std::reduce(effects.begin(), effects.end()) / 2;
   return {
@@ -196,7 +201,8 @@ Cause CauseBetweenTasks(const Summary& summary, double lost) {
   const std::vector<Finding> findings = FindingsOf(summary);
   if (const std::optional<LinkWait> link = DecidingLink(findings, ToSeconds(summary.elapsed_us())))
     return {kind, absl::StrCat("its files waited for ", LinkWords(link->kind))};
-  if (const std::string measured = MeasuredReason(findings, lost, false); !measured.empty())
+  const std::string measured = MeasuredReason(summary, findings, lost, LostIn::kGaps);
+  if (!measured.empty())
     return {kind, absl::StrCat("tasks waited ", TimeText(lost), " longer: ", measured)};
   if (overhead >= lost / 2) {
     return {"overhead", "of " + TimeText(overhead) +

@@ -156,7 +156,7 @@ pb::ServerWaits MergeServer(const Summary& summary, const std::vector<BatchPart>
   // Only the driver sees a silence between two batches.
   for (const auto& seen : summary.silences()) {
     if (seen.role() != role || ToSeconds(seen.us()) <= silent.seconds()) continue;
-    merged.set_host(seen.host());
+    if (!seen.host().empty()) merged.set_host(seen.host());
     merged.set_silent_us(seen.us());
   }
   if (commits_s <= 0) return merged;
