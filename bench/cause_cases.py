@@ -59,7 +59,7 @@ class Batch:
 class Fault:
     kind: str
     strength: float  # 0: the run has the options that this kind needs, but is undisturbed
-    onset_s: float = 0
+    onset_s: float = 0  # after the start of the first task; 0: from the submission on
 
     @property
     def cause(self) -> str:

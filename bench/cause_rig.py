@@ -38,6 +38,7 @@ def measure(case: Case, keep: pathlib.Path | None) -> dict[str, Any]:
         waited_s = time.monotonic() - began
         said = pathlib.Path("stderr").read_text()
         if code:
+            pathlib.Path("started").touch()  # The faults may still wait for it.
             sys.exit(f"causes.py: {case.name}: submit failed: {said}")
         report = json.loads(run("fanmill", "report", "--json", "last"))
         if keep:
@@ -67,6 +68,8 @@ def start_cluster(case: Case) -> int:
         place = ["env", f"PERCENT={100 * pace:.0f}"]
         if batch.computes:
             place += ["taskset", "-c", ",".join(cpus_of(host, batch))]
+        else:  # The kernel may divide the CPUs among sessions, and this one starts all clusters.
+            place += ["setsid"]
         if case.has("link") or (case.has("cut") and is_last):
             place += link_rig.BEHIND_LINK
         worker = link_rig.start_worker(host, place, options)
@@ -81,7 +84,7 @@ def cpus_of(host: int, batch: Batch) -> list[str]:
 def submit_command(case: Case) -> list[str]:
     batch = case.batch
     words = ["fanmill", "submit", "--wait", "--name", case.name, "--colsep", ","]
-    script = f"us={{1}}; {COMPUTE if batch.computes else SLEEP} $((us * PERCENT))e-8"
+    script = f": >~/started; us={{1}}; {COMPUTE if batch.computes else SLEEP} $((us * PERCENT))e-8"
     if batch.expects:
         words += ["--expect", "{2}" if batch.spread else f"{batch.task_s:.6f}s"]
     if batch.output_bytes:
@@ -109,6 +112,8 @@ def write_values(case: Case, pipe: IO[str]) -> None:
 
 def inject(fault: Fault, batch: Batch, worker: int) -> None:
     """Injects the kinds of fault that can begin while the batch runs."""
+    while fault.onset_s and not os.path.exists("started"):
+        time.sleep(0.05)
     time.sleep(fault.onset_s)
     if fault.kind in ("sink", "ventilator"):
         pause(ring.parts("state")[fault.kind], fault.strength)
