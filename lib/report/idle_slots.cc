@@ -13,6 +13,7 @@
 namespace fanmill {
 namespace {
 
+constexpr double kUsualLeaseSeconds = 5;
 constexpr double kFarFromSeconds = 0.01;
 constexpr double kEndRoundTrips = 3;  // for the first task, its spec and the last result
 constexpr double kTaskOverheadSecondsMax = 0.01;
@@ -28,12 +29,12 @@ class IdleJudge {
     ChargeInput();
     ChargeSilence(pb::SINK);
     ChargeWorkers(&IdleWords::SilentWorker, [this](const WorkerFacts& worker) {
-      return worker.silent_s +
-             (worker.is_lost && SilenceOf(pb::CONTROLLER) == 0 ? facts_.longest_task_s : 0);
+      return worker.silent_s + (worker.is_lost && SilenceOf(pb::CONTROLLER) == 0 ? RerunTime() : 0);
     });
     ChargeLinks();
     ChargeSilence(pb::CONTROLLER);
-    ChargeCommits();
+    ChargeCommits(pb::VENTILATOR);
+    ChargeCommits(pb::SINK);
     Add(words_.SlowSending(),
         Take(SendTime() - InSeconds(facts_.submitter.send_link_us()), {&gaps_s_}));
     ChargeKnownCauses();
@@ -48,10 +49,13 @@ class IdleJudge {
 
   double Known(Cause cause) const { return facts_.known_s[static_cast<size_t>(cause)]; }
   double SendTime() const { return InSeconds(facts_.submitter.send_us()); }
-  double SilenceOf(pb::Role role) const {
+  const pb::ServerWaits& Server(pb::Role role) const {
     const auto server = std::ranges::find(facts_.servers, role, &pb::ServerWaits::role);
-    return server == facts_.servers.end() ? 0 : InSeconds(server->silent_us());
+    return server == facts_.servers.end() ? pb::ServerWaits::default_instance() : *server;
   }
+  double SilenceOf(pb::Role role) const { return InSeconds(Server(role).silent_us()); }
+  // Returns the longest time that the attempts of a lost worker can cost.
+  double RerunTime() const { return kUsualLeaseSeconds + facts_.longest_task_s; }
   // A transfer also lasts while one of its ends is silent.
   double FileTime(const WorkerFacts& worker) const {
     return std::max(0.0, worker.files.s - SilenceOf(pb::SINK) - worker.silent_s) + worker.objects.s;
@@ -75,19 +79,24 @@ class IdleJudge {
     return taken_s;
   }
 
+  // Likewise for a cause that keeps tasks from their start. In a pipeline, tasks follow each end.
+  double TakeBeforeTasks(double wanted_s) {
+    return IsPipeline(facts_) ? Take(wanted_s, {&gaps_s_, &end_s_}) : Take(wanted_s, {&gaps_s_});
+  }
+
   void Add(Loss loss, double seconds) {
     loss.s = seconds;
     losses_.push_back(std::move(loss));
   }
 
   void ChargeSilence(pb::Role role) {
-    for (const pb::ServerWaits& server : facts_.servers) {
-      if (server.role() != role) continue;
-      const double silent_s = InSeconds(server.silent_us());
-      Add(words_.SilentServer(server), role == pb::VENTILATOR
-                                           ? Take(silent_s, {&gaps_s_})
-                                           : Take(silent_s, {&end_s_, &files_s_, &gaps_s_}));
-    }
+    double silent_s = SilenceOf(role);
+    if (role == pb::CONTROLLER && silent_s > 0 &&
+        std::ranges::any_of(facts_.workers, &WorkerFacts::is_lost))
+      silent_s += RerunTime();  // A reboot has also ended workers.
+    Add(words_.SilentServer(Server(role)), role == pb::VENTILATOR
+                                               ? TakeBeforeTasks(silent_s)
+                                               : Take(silent_s, {&end_s_, &files_s_, &gaps_s_}));
   }
 
   void ChargeInput() {
@@ -117,8 +126,7 @@ class IdleJudge {
   void ChargeLinks() {
     const double own_s = InSeconds(facts_.submitter.send_link_us()) - SilenceOf(pb::SINK);
     const auto charge_submitter = [&] {
-      Add(words_.SubmitterLink({own_s, facts_.submitter.send_bytes()}),
-          IsPipeline(facts_) ? Take(own_s, {&gaps_s_, &end_s_}) : Take(own_s, {&gaps_s_}));
+      Add(words_.SubmitterLink({own_s, facts_.submitter.send_bytes()}), TakeBeforeTasks(own_s));
     };
     // If the submitter and a worker have waited about as long, their common end is the slow one.
     const bool is_submitter_slowest =
@@ -132,12 +140,12 @@ class IdleJudge {
     if (!is_submitter_slowest) charge_submitter();
   }
 
-  void ChargeCommits() {
-    std::vector<pb::ServerWaits> servers = facts_.servers;
-    std::ranges::stable_sort(servers, std::greater(),
-                             [](const pb::ServerWaits& each) { return each.commits().us(); });
-    for (const pb::ServerWaits& server : servers)
-      Add(words_.SlowCommits(server), Take(InSeconds(server.commits().us()), {&end_s_, &gaps_s_}));
+  // Only the sink's commits follow the last task of a batch.
+  void ChargeCommits(pb::Role role) {
+    const pb::ServerWaits& server = Server(role);
+    const double commits_s = InSeconds(server.commits().us());
+    Add(words_.SlowCommits(server),
+        role == pb::SINK ? Take(commits_s, {&end_s_, &gaps_s_}) : TakeBeforeTasks(commits_s));
   }
 
   void ChargeKnownCauses() {

@@ -160,8 +160,9 @@ Loss IdleWords::KnownCause(Cause cause) const {
                               [](const WorkerFacts& each) { return each.objects.bytes > 0; }))
         return {"files", "workers", "The tasks waited for the object store",
                 "Use fewer and larger objects, or more slots"};
-      return {"files", "workers", "The tasks waited while the workers prepared their files",
-              "Send fewer files, or keep the workers' caches on faster disks"};
+      return {"files", "workers",
+              "The tasks waited while the workers fetched and prepared their files",
+              "Send fewer files, or check the disks and links of the workers"};
     case Cause::kSoftware:
       return {"software", "workers", "The hosts fetched and unpacked the software",
               "Keep their caches, so that the next run finds it there"};
@@ -205,10 +206,13 @@ Loss IdleWords::Overhead(double each_s) const {
 }
 
 Loss IdleWords::Unexplained() const {
-  return {"unexplained", "cluster", "The slots were idle for an unexplained reason",
-          IsOnOneMachine(facts_)
-              ? "Check the load of this machine, and the program that reads the output"
-              : "Run `fanmill doctor`; parts of an older version do not measure their waits"};
+  const char* cure = "Run `fanmill doctor`; parts of an older version do not measure their waits";
+  if (std::ranges::any_of(facts_.workers,
+                          [](const WorkerFacts& each) { return each.files.bytes > 0; }))
+    cure = "Run `fanmill doctor`, and check the links; the waits for small files are not measured";
+  if (IsOnOneMachine(facts_))
+    cure = "Check the load of this machine, and the program that reads the output";
+  return {"unexplained", "cluster", "The slots were idle for an unexplained reason", cure};
 }
 
 Loss IdleWords::Tail() const {

@@ -7,7 +7,6 @@
 #include "absl/strings/str_format.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/count_text.h"
-#include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
 
 namespace fanmill {
@@ -62,7 +61,8 @@ std::string RoughTime(double seconds) {
   if (seconds < 0.000995) return absl::StrFormat("%.0f us", seconds * 1e6);
   if (seconds < 0.25) return absl::StrFormat("%.0f ms", seconds * 1e3);
   if (seconds < 300) return absl::StrFormat("%.*f s", seconds < 9.95 ? 1 : 0, seconds);
-  return AboutText(Micros(static_cast<int64_t>(InMicroseconds(seconds))));
+  if (seconds < 7200) return absl::StrFormat("%.0f min", seconds / 60);
+  return absl::StrFormat("%.1f h", seconds / 3600);
 }
 
 uint64_t InMicroseconds(double seconds) {

@@ -104,7 +104,9 @@ std::map<uint32_t, Presence> PresencesOf(const pb::BatchReport& report) {
     worker.name = each.name();
     worker.host = each.host();
     worker.slots = std::max({worker.slots, each.slots(), account.slots()});
-    worker.silent_s += InSeconds(each.silent_us()) + absent_s;
+    // The worker notices even a pause that falls between two heartbeats.
+    const double paused_s = InSeconds(account.frozen_us()) / std::max(1U, worker.slots);
+    worker.silent_s += std::max(InSeconds(each.silent_us()), down_s > 0 ? 0 : paused_s) + absent_s;
     worker.is_lost |= absences.contains(&each);
     presence.capacity_s += (present_s + absent_s) * worker.slots;
   }
@@ -135,9 +137,9 @@ class BatchTimes {
     worker.files_s =
         SecondsOf(timing.lost_us, Cause::kFiles) + SecondsOf(timing.lost_us, Cause::kSoftware);
     const pb::FileBytes& bytes = timing.file_bytes;
-    worker.files = {InSeconds(bytes.link_us()),
-                    bytes.fetched() + bytes.from_peers() + bytes.returned()};
-    worker.objects = {InSeconds(bytes.remote_us()), bytes.from_remote() + bytes.to_remote()};
+    worker.files = {FileLinkTime(timing), bytes.fetched() + bytes.from_peers() + bytes.returned()};
+    worker.objects = {std::min(InSeconds(bytes.remote_us()), facts_.elapsed_s),
+                      bytes.from_remote() + bytes.to_remote()};
     capacity_s_ += capacity_s;
     usable_s_ += capacity_s * timing.usable_share;
     run_s_ += worker.run_s;
@@ -188,6 +190,21 @@ class BatchTimes {
         frozen_s / std::max(1.0, std::min<double>(timing.slots, static_cast<double>(timing.tasks) *
                                                                     timing_.cpus)));
     return run_s - frozen_s;
+  }
+
+  // The worker sums transfers that overlap. An upload also waits for the sink's current commit, and
+  // then for its own.
+  double FileLinkTime(const WorkerTiming& timing) const {
+    double link_s = InSeconds(timing.file_bytes.link_us());
+    for (const pb::ServerWaits& server : facts_.servers) {
+      const pb::SlowCommits& slow = server.commits();
+      if (server.role() != pb::SINK || slow.count() == 0 || timing.file_bytes.returned() == 0)
+        continue;
+      const double each_s = InSeconds(slow.us() / slow.count());
+      link_s -= 2 * each_s * static_cast<double>(timing.tasks) *
+                Percent(slow.us(), timing_.elapsed_us) / 100;
+    }
+    return std::clamp(link_s, 0.0, facts_.elapsed_s);
   }
 
   // No running task explains the time after the last attempt, or a tail beyond the longest task.

@@ -353,7 +353,7 @@ TEST(ReportPage, NamesTheWaitForFilesAndTheirBytes) {  // R182
   bytes.set_cached(77 << 10);
   bytes.set_returned(2048);
   EXPECT_THAT(Headings(facts), Contains(HasSubstr("were lost, most to “waiting for files”")));
-  EXPECT_THAT(TextOf(facts), HasSubstr("the workers prepared their files"));
+  EXPECT_THAT(TextOf(facts), HasSubstr("fetched and prepared their files"));
   EXPECT_THAT(Headings(facts), Contains("The workers fetched 3 MiB of files and returned 2 KiB"));
   EXPECT_THAT(TextOf(facts), HasSubstr("77 KiB"));
   bytes.set_from_remote(5 << 20);

@@ -36,7 +36,7 @@ TEST(SharingPage, NamesTheOwnersAndTheScarceResourceAndEscapesThem) {
   facts.report.set_cancel_reason("batch 2 <i>");
   const std::string page = ReportPage(facts);
   for (const char* text :
-       {"batches of <bdi>alice&lt;i&gt;", "gpu&lt;i&gt; was scarce", "More items of",
+       {"batches of <bdi>alice&lt;i&gt;", "gpu&lt;i&gt; was scarce; offer more of it",
         "each row is 4 slots", "batch 2 &lt;i&gt;", "Try <code>--cpus 1 --memory 8G</code>"}) {
     EXPECT_THAT(page, HasSubstr(text));
   }

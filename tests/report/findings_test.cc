@@ -196,6 +196,13 @@ constexpr FindingCase kFindingCases[] = {
                     s.report.mutable_submitter()->set_send_link_us(17 * kSecond); }},
     {"slow commits", "disk ventilator 6;", "needed 200 ms for a commit",
      [](Scene& s) { s.Wait(6); s.SlowCommits(pb::VENTILATOR, 14); }},
+    {"uploads that wait for slow commits", "disk sink 3;", "",
+     [](Scene& s) { s.Linger(3); s.SlowCommits(pb::SINK, 13);
+                    s.account[1]->mutable_file_bytes()->set_returned(1 << 22);
+                    s.account[1]->mutable_file_bytes()->set_link_us(7 * kSecond); }},
+    {"uploads that wait for a stopped sink", "server_silent sink 8;", "",
+     [](Scene& s) { s.Linger(9); s.Server(pb::SINK).set_silent_us(8 * kSecond);
+                    s.account[1]->mutable_file_bytes()->set_link_us(8 * kSecond); }},
     {"a slow delivery", "disk submitter 10;", "Together, that cost about 10 s",
      [](Scene& s) { s.Linger(3); s.SlowCommits(pb::SINK, 9);
                     s.report.mutable_submitter()->set_delivery_us(7 * kSecond);
