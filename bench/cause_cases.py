@@ -25,9 +25,9 @@ CPUS = 2  # The hosts of computing tasks divide so many CPUs.
 # Even a sleeping task takes some CPU time from the clusters beside it.
 SLOTS_MAX, TASKS_MAX = 8, 70
 # In other pairs, one fault often hides the other: a slow input leaves time for a slow host.
-PAIRS = [("sink", "slow"), ("ventilator", "expectation"), ("input", "tail"), ("link", "sink"),
+PAIRS = [("ventilator", "slow"), ("cut", "expectation"), ("input", "tail"), ("link", "sink"),
          ("syncs", "tail"), ("busy", "ventilator"), ("memory", "tail"), ("paused", "expectation"),
-         ("files", "slow"), ("crowded", "sink"), ("cut", "memory"), ("syncs", "ventilator")]
+         ("files", "slow"), ("crowded", "tail"), ("cut", "memory"), ("syncs", "ventilator")]
 
 
 @dataclass(frozen=True)
@@ -144,7 +144,7 @@ def draw(name: str, seed: int, *kinds: str) -> Case:
     batch = Batch(hosts, slots, tasks, span_s / rounds, draws.choice([0, 0, 0.3, 0.7]), computes,
                   "expectation" in kinds or ("tail" not in kinds and draws.random() < 0.5),
                   draws.getrandbits(32), 3_000_000 // tasks if "link" in kinds else 0,
-                  draws.choice([1, 5, 20]) if "files" in kinds else 0)
+                  draws.choice([2, 10, 20]) if "files" in kinds else 0)
     return Case(name, batch, tuple(draw_fault(kind, batch, span_s, draws) for kind in kinds))
 
 
@@ -156,7 +156,7 @@ def draw_fault(kind: str, batch: Batch, span_s: float, draws: random.Random) -> 
     if kind in ("ventilator", "cut", "paused"):
         return Fault(kind, draws.randint(5, 12), onset_s)
     if kind in ("syncs", "files"):
-        return Fault(kind, draws.randint(80, 250), draws.choice([0, onset_s]))
+        return Fault(kind, draws.randint(120, 350), draws.choice([0, onset_s]))
     if kind == "busy":
         return Fault(kind, draws.randint(2, 4), draws.choice([0, onset_s]))
     return Fault(kind, {"link": batch.tasks * batch.output_bytes * 8e-6 / (factor * span_s),
