@@ -231,8 +231,7 @@ double UsualOverheadSeconds(const Summary& summary) {
          kUsualStepSeconds * summary.chain_size();
 }
 
-// Each wait may hold up the whole run, as at the end of a batch. FindCauses charges only the
-// ventilator's silence against the gaps alone.
+// Each wait may hold up the whole run, as at the end of a batch.
 void AddIdleTime(double unusual_s, TimeFacts& facts) {
   double measured_s = 0;
   for (const WorkerFacts& worker : facts.workers) {
@@ -242,13 +241,10 @@ void AddIdleTime(double unusual_s, TimeFacts& facts) {
   measured_s += InSeconds(facts.submitter.send_link_us());
   for (const pb::ServerWaits& server : facts.servers) {
     measured_s += InSeconds(server.silent_us()) + InSeconds(server.commits().us());
-    if (server.role() == pb::VENTILATOR) facts.gaps_s = InSeconds(server.silent_us());
   }
   const double known_s = std::reduce(facts.known_s.begin(), facts.known_s.end());
-  const double idle_s =
+  facts.end_wait_s =
       std::min(facts.elapsed_s - facts.best_s, std::max(unusual_s - known_s, measured_s));
-  facts.gaps_s = std::min(facts.gaps_s, idle_s);
-  facts.end_wait_s = idle_s - facts.gaps_s;
 }
 
 double CpuShareOf(const Summary& summary) {
