@@ -56,10 +56,6 @@ class IdleJudge {
   double SilenceOf(pb::Role role) const { return InSeconds(Server(role).silent_us()); }
   // Returns the longest time that the attempts of a lost worker can cost.
   double RerunTime() const { return kUsualLeaseSeconds + facts_.longest_task_s; }
-  // A transfer also lasts while one of its ends is silent.
-  double FileTime(const WorkerFacts& worker) const {
-    return std::max(0.0, worker.files.s - SilenceOf(pb::SINK) - worker.silent_s) + worker.objects.s;
-  }
 
   // Returns as much of the time as the delay still has.
   double Take(double wanted_s) {
@@ -134,8 +130,8 @@ class IdleJudge {
           return worker.files.s >= 0.75 * own_s || worker.objects.s > own_s;
         });
     if (is_submitter_slowest) charge_submitter();
-    ChargeWorkers(&IdleWords::WorkerLink, [this](const WorkerFacts& worker) {
-      return worker.results.s + FileTime(worker);
+    ChargeWorkers(&IdleWords::WorkerLink, [](const WorkerFacts& worker) {
+      return worker.results.s + worker.files.s + worker.objects.s;
     });
     if (!is_submitter_slowest) charge_submitter();
   }

@@ -37,6 +37,20 @@ Loss ScarceResource(const TimeFacts& facts) {
   return {"resources", "workers", "The tasks waited for a free " + scarce, "Offer more of it"};
 }
 
+// Names the waits that have no measurement.
+const char* WhereToLook(const TimeFacts& facts) {
+  if (facts.servers.empty()) return "Upgrade the servers, so that they measure their waits";
+  if (IsPipeline(facts))
+    return IsOnOneMachine(facts) ? "Check the disk and the load of this machine"
+                                 : "Check the driver's machine, and its distance to the servers";
+  if (IsOnOneMachine(facts))
+    return "Check the load of this machine, and the program that reads the output";
+  if (std::ranges::any_of(facts.workers,
+                          [](const WorkerFacts& each) { return each.files.bytes > 0; }))
+    return "Check the links, because the waits for small files are not measured";
+  return "Check the load, the links and the versions of the hosts, starting with `fanmill doctor`";
+}
+
 }  // namespace
 
 Loss IdleWords::SilentServer(const pb::ServerWaits& server) const {
@@ -206,13 +220,8 @@ Loss IdleWords::Overhead(double each_s) const {
 }
 
 Loss IdleWords::Unexplained() const {
-  const char* cure = "Run `fanmill doctor`; parts of an older version do not measure their waits";
-  if (std::ranges::any_of(facts_.workers,
-                          [](const WorkerFacts& each) { return each.files.bytes > 0; }))
-    cure = "Run `fanmill doctor`, and check the links; the waits for small files are not measured";
-  if (IsOnOneMachine(facts_))
-    cure = "Check the load of this machine, and the program that reads the output";
-  return {"unexplained", "cluster", "The slots were idle for an unexplained reason", cure};
+  return {"unexplained", "cluster", "The slots were idle for an unexplained reason",
+          WhereToLook(facts_)};
 }
 
 Loss IdleWords::Tail() const {

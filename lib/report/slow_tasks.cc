@@ -17,7 +17,7 @@ constexpr double kWaitError = 0.35;         // The kernel's waits may be too low
 
 enum class Brake { kOthers, kSteal, kQuota, kSlots, kThreads, kSwap, kDisk, kSlowWorker };
 
-// Who has used the CPUs of a worker. The shares are of all these CPUs.
+// The users of a worker's CPUs have these shares of them.
 struct CpuUse {
   double own = 0;
   double others = 0;
@@ -167,7 +167,8 @@ class TaskJudge {
     const double own_ratio = ratio * (1 - slow_.share);
     if (own_ratio <= kLateFrom) return;
     const double share = (own_ratio - 1) / ratio;
-    if (share < kWaitError * slow_.share) return;
+    const bool is_proven = facts_.cpu_share < 1 && facts_.cpu_share * ratio > 1 + kWaitError;
+    if (share < kWaitError * slow_.share && !is_proven) return;
     Blame unmeasured;
     for (const WorkerFacts& worker : facts_.workers) {
       if (!worker.load.has_cpu_wait_us()) unmeasured.Add(worker, worker.run_s);

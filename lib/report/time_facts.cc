@@ -137,7 +137,8 @@ class BatchTimes {
     worker.files_s =
         SecondsOf(timing.lost_us, Cause::kFiles) + SecondsOf(timing.lost_us, Cause::kSoftware);
     const pb::FileBytes& bytes = timing.file_bytes;
-    worker.files = {FileLinkTime(timing), bytes.fetched() + bytes.from_peers() + bytes.returned()};
+    worker.files = {FileLinkTime(worker, bytes.link_us()),
+                    bytes.fetched() + bytes.from_peers() + bytes.returned()};
     worker.objects = {std::min(InSeconds(bytes.remote_us()), facts_.elapsed_s),
                       bytes.from_remote() + bytes.to_remote()};
     capacity_s_ += capacity_s;
@@ -192,19 +193,17 @@ class BatchTimes {
     return run_s - frozen_s;
   }
 
-  // The worker sums transfers that overlap. An upload also waits for the sink's current commit, and
-  // then for its own.
-  double FileLinkTime(const WorkerTiming& timing) const {
-    double link_s = InSeconds(timing.file_bytes.link_us());
+  // The worker sums transfers that overlap. Each of them also lasts while one end is silent.
+  double FileLinkTime(const WorkerFacts& worker, uint64_t sum_us) const {
+    constexpr uint64_t kFetchesAhead = 4;
+    const uint64_t transfers =
+        std::clamp<uint64_t>(worker.tasks, 1, uint64_t{2} * worker.slots + kFetchesAhead);
+    double silent_s = worker.silent_s;
     for (const pb::ServerWaits& server : facts_.servers) {
-      const pb::SlowCommits& slow = server.commits();
-      if (server.role() != pb::SINK || slow.count() == 0 || timing.file_bytes.returned() == 0)
-        continue;
-      const double each_s = InSeconds(slow.us() / slow.count());
-      link_s -= 2 * each_s * static_cast<double>(timing.tasks) *
-                Percent(slow.us(), timing_.elapsed_us) / 100;
+      if (server.role() != pb::VENTILATOR) silent_s += InSeconds(server.silent_us());
     }
-    return std::clamp(link_s, 0.0, facts_.elapsed_s);
+    return std::max(0.0, std::min(InSeconds(sum_us) - silent_s * static_cast<double>(transfers),
+                                  facts_.elapsed_s - silent_s));
   }
 
   // No running task explains the time after the last attempt, or a tail beyond the longest task.

@@ -196,13 +196,9 @@ constexpr FindingCase kFindingCases[] = {
                     s.report.mutable_submitter()->set_send_link_us(17 * kSecond); }},
     {"slow commits", "disk ventilator 6;", "needed 200 ms for a commit",
      [](Scene& s) { s.Wait(6); s.SlowCommits(pb::VENTILATOR, 14); }},
-    {"uploads that wait for slow commits", "disk sink 3;", "",
-     [](Scene& s) { s.Linger(3); s.SlowCommits(pb::SINK, 13);
-                    s.account[1]->mutable_file_bytes()->set_returned(1 << 22);
-                    s.account[1]->mutable_file_bytes()->set_link_us(7 * kSecond); }},
     {"uploads that wait for a stopped sink", "server_silent sink 8;", "",
      [](Scene& s) { s.Linger(9); s.Server(pb::SINK).set_silent_us(8 * kSecond);
-                    s.account[1]->mutable_file_bytes()->set_link_us(8 * kSecond); }},
+                    s.account[1]->mutable_file_bytes()->set_link_us(24 * kSecond); }},
     {"a slow delivery", "disk submitter 10;", "Together, that cost about 10 s",
      [](Scene& s) { s.Linger(3); s.SlowCommits(pb::SINK, 9);
                     s.report.mutable_submitter()->set_delivery_us(7 * kSecond);
@@ -234,6 +230,14 @@ constexpr FindingCase kFindingCases[] = {
      [](Scene& s) { s.SlowNode2(); s.worker[1]->set_host("a b;c"); }},
 
     {"a low expectation", "expectation tasks 10;", "2.0 times", [](Scene& s) { s.DoubleAllTasks(); }},
+    {"the same on very busy hosts", "cpu node1 80;expectation tasks 10;", "likewise 1 other host",
+     [](Scene& s) { s.elapsed = 100;
+                    s.report.mutable_summary()->set_cpu_us(80 * kSecond);
+                    s.report.mutable_summary()->set_cpu_run_us(400 * kSecond);
+                    for (const int i : {0, 1}) {
+                      s.tasks[i].assign(20, 10);
+                      s.load[i]->set_cpu_wait_us(160 * kSecond);
+                    } }},
     {"the same without the kernel's figures", "unexplained node1 10;", "no figures",
      [](Scene& s) { s.DoubleAllTasks(); s.load[0]->Clear(); s.load[1]->Clear(); }},
     {"older servers", "unexplained cluster 9;", "",
