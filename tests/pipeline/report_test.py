@@ -30,7 +30,8 @@ class Report(PipelineTest):
         self.assertNotEqual(self.report()["findings"], [])
 
     def test_unknown_values_open_the_range_and_change_the_expected_time(self) -> None:
-        self.begin(stage("split", "mkdir in; cd in; xargs touch < ../list", "list", "in/*", expect="1s")
+        self.begin(stage("split", "mkdir in; cd in; xargs touch < ../list", "list", "in/*",
+                         expect="1s")
                    + COPY + 'expect = "2s"\n', "seq 1 > list")
         self.assert_runs(2, "-j1")
         self.shell("seq 4 > list")
