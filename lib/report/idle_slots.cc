@@ -33,6 +33,7 @@ class IdleJudge {
     });
     ChargeLinks();
     ChargeSilence(pb::CONTROLLER);
+    Add(words_.NoWorker(), Take(facts_.vacant_s - SilenceOf(pb::CONTROLLER), {&gaps_s_}));
     ChargeCommits(pb::VENTILATOR);
     ChargeCommits(pb::SINK);
     Add(words_.SlowSending(),
@@ -96,7 +97,7 @@ class IdleJudge {
   }
 
   void ChargeInput() {
-    const double lost_s = Take(facts_.input_s - SendTime(), {&gaps_s_});
+    const double lost_s = Take(facts_.input_s - SendTime(), {&gaps_s_, &others_s_});
     Add(words_.SlowInput(lost_s), lost_s);
   }
 
@@ -153,8 +154,9 @@ class IdleJudge {
         Take(files_s_));
     for (const Cause cause : {Cause::kLimited, Cause::kUnfit})  // Slow tasks have their part of it.
       Add(words_.KnownCause(cause), Take(Known(cause)) * (1 - slow_.share));
-    for (const Cause cause :
-         {Cause::kOtherBatch, Cause::kReserved, Cause::kStarting, Cause::kDraining})
+    Add(words_.KnownCause(Cause::kOtherBatch), Take(others_s_));
+    if (IsOnOneMachine(facts_)) return;  // Its worker drains only if the run is to stop.
+    for (const Cause cause : {Cause::kReserved, Cause::kStarting, Cause::kDraining})
       Add(words_.KnownCause(cause), Take(Known(cause)));
   }
 
@@ -178,7 +180,7 @@ class IdleJudge {
         Take(delay_s_, {&gaps_s_, &end_s_}));
     // Tasks of the usual length leave a tail in any order.
     const double tail_s = facts_.tail_s - slow_.tail_s;
-    if (facts_.longest_task_s > 0 && tail_s > 2 * facts_.median_task_s)
+    if (facts_.longest_task_s > 0 && tail_s > 1.5 * facts_.median_task_s)
       Add(words_.Tail(), Take(tail_s));
   }
 
@@ -195,11 +197,12 @@ class IdleJudge {
   const TimeFacts& facts_;
   const SlowTasks& slow_;
   const IdleWords words_{facts_};
-  // These four have the time that no cause has claimed yet.
+  // These five have the time that no cause has claimed yet.
   double delay_s_ = facts_.elapsed_s - facts_.best_s;
   double gaps_s_ = facts_.gaps_s;
   double end_s_ = facts_.end_wait_s;
   double files_s_ = Known(Cause::kFiles) + Known(Cause::kSoftware);
+  double others_s_ = Known(Cause::kOtherBatch);
   std::vector<Loss> losses_;
 };
 

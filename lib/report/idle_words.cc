@@ -39,7 +39,8 @@ Loss ScarceResource(const TimeFacts& facts) {
 
 // Names the waits that have no measurement.
 const char* WhereToLook(const TimeFacts& facts) {
-  if (facts.servers.empty()) return "Upgrade the servers, so that they measure their waits";
+  if (facts.servers.empty())
+    return "Its servers were too old to measure their waits, so run it on newer ones";
   if (IsPipeline(facts))
     return IsOnOneMachine(facts) ? "Check the disk and the load of this machine"
                                  : "Check the driver's machine, and its distance to the servers";
@@ -64,11 +65,12 @@ Loss IdleWords::SilentServer(const pb::ServerWaits& server) const {
   }
   if (IsOnOneMachine(facts_)) {
     return {"server_silent", role, "The run was stopped, or this machine slept, for " + time,
-            "Keep the machine awake, for example with systemd-inhibit"};
+            "Let it run, and keep the machine awake"};
   }
   return {"server_silent", role,
           absl::StrCat("The ", role, OnHost(server.host()), " was silent for ", time),
-          "Check its log, and whether its machine rebooted, slept or lost its network"};
+          "Check its log for a stop or a restart, and its machine for a reboot, sleep or a lost "
+          "network"};
 }
 
 Loss IdleWords::SlowCommits(const pb::ServerWaits& server) const {
@@ -158,7 +160,7 @@ Loss IdleWords::FarWorker(const WorkerFacts& worker, const Place& place) const {
 Loss IdleWords::KnownCause(Cause cause) const {
   switch (cause) {
     case Cause::kPaused:
-      return {"paused", "batch", "The batch was paused", "Run `fanmill resume` sooner"};
+      return {"paused", "batch", "The batch was paused", "`fanmill resume` ends a pause"};
     case Cause::kBlocked:
       return {"input", absl::StrCat("batch ", facts_.after_each),
               absl::StrCat("The tasks waited for those of batch ", facts_.after_each),
@@ -202,9 +204,14 @@ Loss IdleWords::KnownCause(Cause cause) const {
     case Cause::kStarting:
       return {"workers", "workers", "Workers were still starting", "Start them before the batch"};
     default:
-      return {"workers", "workers", "Draining workers took no more tasks",
+      return {"workers", "workers", "Leaving workers stopped their tasks or took no more",
               "Let them stay until the batch has ended"};
   }
+}
+
+Loss IdleWords::NoWorker() const {
+  return {"workers", "workers", "The batch had no worker for " + RoughTime(facts_.vacant_s),
+          "Start new workers before the old ones leave"};
 }
 
 Loss IdleWords::StartDelay() const {
@@ -225,13 +232,15 @@ Loss IdleWords::Unexplained() const {
 }
 
 Loss IdleWords::Tail() const {
+  const std::string fact =
+      "Slots were idle while long tasks of up to " + RoughTime(facts_.longest_task_s) + " ran last";
+  if (facts_.way == TimeFacts::Way::kSlurm)
+    return {"tail", "tasks", fact, "Split these tasks, or give them the lowest indexes"};
   const bool has_option = facts_.order.has_value() && facts_.order->first_option.empty();
-  return {
-      "tail", "tasks",
-      "Slots were idle while long tasks of up to " + RoughTime(facts_.longest_task_s) + " ran last",
-      "Split these tasks, or start them first with " +
-          (has_option ? facts_.order->option
-                      : OptionText(facts_, IsPipeline(facts_) ? "expect" : "expect-from"))};
+  return {"tail", "tasks", fact,
+          "Split these tasks, or start them first with " +
+              (has_option ? facts_.order->option
+                          : OptionText(facts_, IsPipeline(facts_) ? "expect" : "expect-from"))};
 }
 
 std::optional<LinkWait> IdleWords::FileWait(LinkWait::Kind kind, const std::string& worker,

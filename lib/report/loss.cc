@@ -31,7 +31,7 @@ Place Blame::In(const TimeFacts& facts) const {
   bool has_other_host = false;
   for (const WorkerFacts& worker : facts.workers) {
     if (affected.contains(&worker)) continue;
-    if (worker.host == first.host && !first.is_lost && !worker.is_lost) is_whole_host = false;
+    if (worker.host == first.host && !worker.is_lost) is_whole_host = false;
     if (!hosts.contains(worker.host)) has_other_host = true;
   }
   Place place;
@@ -54,6 +54,14 @@ bool IsOnOneMachine(const TimeFacts& facts) {
 }
 
 std::string OptionText(const TimeFacts& facts, const std::string& name) {
+  if (facts.way == TimeFacts::Way::kSlurm) {
+    for (const auto& [own, slurm] : {std::pair{"cpus", "--cpus-per-task"},
+                                     {"max-running", "the limit in --array"},
+                                     {"memory", "--mem"},
+                                     {"not-on", "--exclude"}}) {
+      if (name == own) return slurm;
+    }
+  }
   return IsPipeline(facts) ? "`" + name + "`" : "--" + name;
 }
 

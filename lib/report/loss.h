@@ -62,7 +62,7 @@ class Blame {
 
 bool IsPipeline(const TimeFacts& facts);
 bool IsOnOneMachine(const TimeFacts& facts);
-// Returns "--memory", or the key of a pipeline's file.
+// Returns "--memory", the option of sbatch, or the key of a pipeline's file.
 std::string OptionText(const TimeFacts& facts, const std::string& name);
 // Returns about two figures: "150 ms", "0.8 s", "12 s".
 std::string RoughTime(double seconds);

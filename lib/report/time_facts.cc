@@ -30,6 +30,7 @@ struct Presence {
   double frozen_s = 0;                // slot time
   std::optional<double> idle_from_s;  // when its last attempt ended
   bool has_account = false;
+  bool has_left = false;
 };
 
 pb::BatchReport WithAccountsSoFar(pb::BatchReport report) {
@@ -58,6 +59,25 @@ std::map<const pb::WorkerReport*, double> AbsencesOf(const pb::BatchReport& repo
     absences[&worker] = std::max(0.0, InSeconds(until_us) - InSeconds(worker.gone_us()));
   }
   return absences;
+}
+
+// Returns the time between workers that have left in good order, and the next ones.
+double VacantTime(const pb::BatchReport& report) {
+  const double elapsed_s = InSeconds(report.summary().elapsed_us());
+  std::map<const pb::WorkerReport*, double> absences = AbsencesOf(report);
+  std::multimap<double, double> stays;
+  for (const pb::WorkerReport& worker : report.workers())
+    stays.emplace(
+        InSeconds(worker.joined_us()),
+        worker.gone_us() == 0 ? elapsed_s : InSeconds(worker.gone_us()) + absences[&worker]);
+  if (!report.summary().closed()) stays.emplace(elapsed_s, elapsed_s);
+  double vacant_s = 0;
+  double covered_s = 0;
+  for (const auto& [from_s, until_s] : stays) {
+    vacant_s += std::max(0.0, from_s - covered_s);
+    covered_s = std::max(covered_s, until_s);
+  }
+  return vacant_s;
 }
 
 void AddMeasurements(const pb::SlotAccount& account, uint32_t cpus, Presence& presence) {
@@ -107,6 +127,7 @@ std::map<uint32_t, Presence> PresencesOf(const pb::BatchReport& report) {
     // The worker notices even a pause that falls between two heartbeats.
     const double paused_s = InSeconds(account.frozen_us()) / std::max(1U, worker.slots);
     worker.silent_s += std::max(InSeconds(each.silent_us()), down_s > 0 ? 0 : paused_s) + absent_s;
+    presence.has_left |= each.gone_us() != 0;
     worker.is_lost |= absences.contains(&each);
     presence.capacity_s += (present_s + absent_s) * worker.slots;
   }
@@ -131,7 +152,8 @@ class BatchTimes {
       Known(cause) += SecondsOf(timing.lost_us, cause);
       worker.gaps_s -= SecondsOf(timing.lost_us, cause);
     }
-    worker.gaps_s = std::max(0.0, worker.gaps_s);
+    Known(Cause::kDraining) += AbandonedTime(timing, presence);
+    worker.gaps_s = std::max(0.0, worker.gaps_s - AbandonedTime(timing, presence));
     facts_.gaps_s += worker.gaps_s;
     facts_.tail_s += SecondsOf(timing.lost_us, Cause::kTail);
     worker.files_s =
@@ -146,18 +168,20 @@ class BatchTimes {
     run_s_ += worker.run_s;
   }
 
-  // `after_s` is the time after the last attempt.
-  TimeFacts Finish(double after_s) {
+  // `after_s` follows the end of the last attempt. `dry_s` lies between the last start and that
+  // end.
+  TimeFacts Finish(double after_s, double dry_s) {
     facts_.best_s = facts_.elapsed_s;
-    if (usable_s_ <= 0 || facts_.elapsed_s <= 0) return std::move(facts_);
-    const double slots = capacity_s_ / facts_.elapsed_s;
-    facts_.gaps_s /= slots;
+    if (usable_s_ <= 0 || facts_.elapsed_s <= facts_.vacant_s) return std::move(facts_);
+    const double slots = capacity_s_ / (facts_.elapsed_s - facts_.vacant_s);
+    facts_.gaps_s = facts_.gaps_s / slots + facts_.vacant_s;
     facts_.tail_s /= slots;
     for (double& seconds : facts_.known_s) seconds /= slots;
     facts_.longest_task_s = std::max(facts_.median_task_s, facts_.longest_task_s - frozen_task_s_);
     if (facts_.cost_ratio.has_value() && frozen_s_ > 0)
       *facts_.cost_ratio *= run_s_ / (run_s_ + frozen_s_);
     SplitTail(after_s);
+    UncoverTail(slots, dry_s);
     const double spread_s = run_s_ / SplitLimits(slots);
     facts_.best_s =
         IsWhole() ? std::max(spread_s, facts_.longest_task_s) : spread_s + facts_.tail_s;
@@ -174,9 +198,15 @@ class BatchTimes {
   // Returns true if the run times of all tasks are known.
   bool IsWhole() const { return timing_.ended && timing_.cancelled == 0; }
 
+  // Returns the slot time of the attempts that a leaving worker has stopped.
+  double AbandonedTime(const WorkerTiming& timing, const Presence& presence) const {
+    return presence.has_left && IsWhole() ? SecondsOf(timing.lost_us, Cause::kStopped) : 0;
+  }
+
   // A pause of a worker is part of the run times, as far as it has prolonged them.
   double RunTime(const WorkerTiming& timing, const Presence& presence) {
-    const double run_s = InSeconds(timing.run_us) + SecondsOf(timing.lost_us, Cause::kStopped);
+    const double run_s = InSeconds(timing.run_us) + SecondsOf(timing.lost_us, Cause::kStopped) -
+                         AbandonedTime(timing, presence);
     const double without_result_s = SecondsOf(timing.lost_us, Cause::kHandling);
     if (!timing_.ended) return std::max(0.0, run_s + without_result_s - presence.frozen_s);
     const double usual_s = facts_.median_task_s * static_cast<double>(timing.tasks) * timing_.cpus;
@@ -216,16 +246,36 @@ class BatchTimes {
     facts_.end_wait_s = all_s - facts_.tail_s + filled_s;
   }
 
+  // Other batches, a pause and a late seal take nothing while all remaining tasks are running.
+  void UncoverTail(double slots, double dry_s) {
+    const auto move_to_tail = [this](double& from_s, double tail_max_s) {
+      const double moved_s = std::clamp(tail_max_s - facts_.tail_s, 0.0, from_s);
+      from_s -= moved_s;
+      facts_.tail_s += moved_s;
+    };
+    // The other slots have ended their own last tasks first.
+    const double tail_s = (dry_s - facts_.median_task_s / 2) * (1 - timing_.cpus / slots);
+    if (facts_.input_s >= tail_s) move_to_tail(facts_.gaps_s, tail_s);
+    const auto open = static_cast<double>(timing_.tasks - timing_.ok - timing_.failed);
+    const bool may_all_run = !IsWhole() && open * timing_.cpus <= slots;
+    for (const Cause cause : {Cause::kOtherBatch, Cause::kPaused})
+      move_to_tail(Known(cause), may_all_run ? facts_.elapsed_s : tail_s);
+  }
+
   // A limit explains idle slots only while the permitted ones run tasks. Returns the slots that
   // count for the best time: all that can take a task, or could with a smaller --memory.
   double SplitLimits(double slots) {
-    const double fitting = usable_s_ / facts_.elapsed_s;
+    const double fitting = slots * usable_s_ / capacity_s_;
     const double allowed = static_cast<double>(timing_.max_running) * timing_.cpus;
     facts_.slots = allowed > 0 ? std::min(fitting, allowed) : fitting;
     const double unfit_s = run_s_ / fitting - run_s_ / slots;
     const auto keep = [this](Cause cause, double most_s) {
+      if (Known(cause) == 0) return;
+      // Without the limit, the last tasks would not have run alone either.
+      const double of_tail_s = std::clamp(most_s - Known(cause), 0.0, facts_.tail_s);
       const double rest_s = std::max(0.0, Known(cause) - most_s);
-      Known(cause) -= rest_s;
+      Known(cause) += of_tail_s - rest_s;
+      facts_.tail_s -= of_tail_s;
       facts_.gaps_s += rest_s;
       for (WorkerFacts& worker : facts_.workers) worker.gaps_s += rest_s * worker.slots;
     };
@@ -250,6 +300,8 @@ TimeFacts TotalsOf(const pb::BatchReport& report, const TimingReport& timing,
                    const pb::DeclaredCosts& declared) {
   TimeFacts facts;
   facts.way = report.group() != 0 ? TimeFacts::Way::kPipeline : TimeFacts::Way::kSubmit;
+  if (report.has_job()) facts.way = TimeFacts::Way::kSlurm;
+  facts.vacant_s = VacantTime(report);
   facts.has_ended = timing.ended;
   facts.elapsed_s = InSeconds(timing.elapsed_us);
   facts.cost_ratio = timing.cost_ratio;
@@ -316,7 +368,9 @@ TimeFacts FactsOf(const pb::BatchReport& report, const pb::BatchDetails& details
     times.Add(worker, presence);
   }
   const double elapsed_s = InSeconds(timing.elapsed_us);
-  return times.Finish(std::max(0.0, elapsed_s - last_s.value_or(elapsed_s)));
+  const double end_s = std::min(elapsed_s, last_s.value_or(elapsed_s));
+  const double dry_s = details.workers().empty() ? 0 : end_s - InSeconds(details.last_start_us());
+  return times.Finish(elapsed_s - end_s, std::min(dry_s, InSeconds(timing.longest_us)));
 }
 
 }  // namespace fanmill

@@ -42,7 +42,7 @@ struct WorkerFacts {
 
 struct TimeFacts {
   // Decides the words of the cures.
-  enum class Way { kSubmit, kRun, kPipeline, kLocalPipeline };
+  enum class Way { kSubmit, kSlurm, kRun, kPipeline, kLocalPipeline };
 
   Way way = Way::kSubmit;
   bool has_ended = true;
@@ -63,7 +63,8 @@ struct TimeFacts {
 
   std::vector<WorkerFacts> workers;
   std::vector<pb::ServerWaits> servers;
-  double input_s = 0;  // The queue was empty before the seal.
+  double input_s = 0;   // The queue was empty before the seal.
+  double vacant_s = 0;  // The batch had no worker at all. This is a part of gaps_s.
   pb::SubmitterWaits submitter;
   uint64_t fetched_bytes = 0;  // from the sink
 

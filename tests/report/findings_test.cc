@@ -95,6 +95,13 @@ struct Scene {
     account[1]->set_tail_us(16 * kSecond);
     account[1]->set_after_us(8 * kSecond);
   }
+  void FillIdleSlots() {
+    for (pb::SlotAccount* each : account) {
+      each->set_other_us(each->waiting_us() + each->tail_us());
+      each->clear_waiting_us();
+      each->clear_tail_us();
+    }
+  }
   // One task fits each worker.
   void MakeScarce(const char* resource, uint64_t idle_seconds = 10) {
     Wait(idle_seconds);
@@ -109,6 +116,7 @@ struct Scene {
     pb::BatchSummary& summary = *report.mutable_summary();
     summary.set_elapsed_us(elapsed * kSecond);
     pb::BatchDetails details;
+    details.set_last_start_us((elapsed - tasks[0].back()) * kSecond - account[0]->after_us());
     Sketch all;
     for (const int i : {0, 1}) {
       pb::WorkerTasks& sum = *summary.add_workers();
@@ -171,7 +179,7 @@ constexpr FindingCase kFindingCases[] = {
     {"a stopped ventilator beside scarce GPUs", "server_silent ventilator 7;", "",
      [](Scene& s) { s.MakeScarce("gpu", 17);
                     s.Server(pb::VENTILATOR).set_silent_us(7 * kSecond); }},
-    {"a sleep of the only machine", "server_silent controller 60;", "slept",
+    {"a sleep of the only machine", "server_silent controller 60;", "sleep",
      [](Scene& s) { s.elapsed += 60; s.Server(pb::CONTROLLER).set_silent_us(60 * kSecond); }},
     {"a cut-off host", "worker_silent node2 4;", "Host node2 was silent for 8.0 s",
      [](Scene& s) { s.IdleNode2For8Seconds(); s.worker[1]->set_silent_us(8 * kSecond); }},
@@ -245,6 +253,27 @@ constexpr FindingCase kFindingCases[] = {
     {"scarce memory", "memory workers 10;", "--memory", [](Scene& s) { s.MakeScarce("memory"); }},
     {"a long last task beside a harmless silence", "tail tasks 6;", "--expect-from",
      [](Scene& s) { s.AddLongLastTask(); s.Server(pb::SINK).set_silent_us(5 * kSecond); }},
+
+    {"a long last task beside another batch", "tail tasks 6;", "",
+     [](Scene& s) { s.AddLongLastTask(); s.FillIdleSlots(); }},
+    {"a long last task before the seal", "tail tasks 6;", "",
+     [](Scene& s) { s.AddLongLastTask(); s.report.set_input_us(8 * kSecond);
+                    for (auto* each : s.account) {
+                      each->set_waiting_us(each->tail_us());
+                      each->clear_tail_us();
+                    } }},
+    {"a running last task beside another batch", "", "",
+     [](Scene& s) { s.AddLongLastTask(); s.FillIdleSlots();
+                    s.report.mutable_summary()->set_closed(false); }},
+    {"slow values beside another batch", "input input 30;", "",
+     [](Scene& s) { s.Wait(30); s.report.set_input_us(39 * kSecond); s.FillIdleSlots(); }},
+    {"another batch", "other_batch workers 30;", "", [](Scene& s) { s.Wait(30); s.FillIdleSlots(); }},
+    {"the limit of an array", "limit batch 10;", "Raise the limit in --array above 2",
+     [](Scene& s) { s.Wait(10); s.report.set_max_running(2); s.report.mutable_job();
+                    for (auto* each : s.account) each->set_limited_us(each->waiting_us()); }},
+    {"a time between two workers", "workers workers 6;", "no worker for 6.0 s",
+     [](Scene& s) { s.elapsed = 26; s.worker[0]->set_gone_us(10 * kSecond);
+                    s.worker[1]->set_joined_us(16 * kSecond); }},
 
     {"slow values, then a stopped sink", "server_silent sink 9;input input 5;", "",
      [](Scene& s) { s.Wait(5); s.report.set_input_us(14 * kSecond);
