@@ -210,7 +210,7 @@ Loss IdleWords::KnownCause(Cause cause) const {
 }
 
 Loss IdleWords::NoWorker() const {
-  return {"workers", "workers", "The batch had no worker for " + RoughTime(facts_.vacant_s),
+  return {"workers", "workers", "For a while, the batch had no worker",
           "Start new workers before the old ones leave"};
 }
 

@@ -271,7 +271,7 @@ constexpr FindingCase kFindingCases[] = {
     {"the limit of an array", "limit batch 10;", "Raise the limit in --array above 2",
      [](Scene& s) { s.Wait(10); s.report.set_max_running(2); s.report.mutable_job();
                     for (auto* each : s.account) each->set_limited_us(each->waiting_us()); }},
-    {"a time between two workers", "workers workers 6;", "no worker for 6.0 s",
+    {"a time between two workers", "workers workers 6;", "had no worker",
      [](Scene& s) { s.elapsed = 26; s.worker[0]->set_gone_us(10 * kSecond);
                     s.worker[1]->set_joined_us(16 * kSecond); }},
 
