@@ -53,7 +53,7 @@ class JobPage {
   bool AddPastBelow(uint32_t end) {
     const uint64_t age_max =
         request_.has_ended_within_us() ? request_.ended_within_us() : UINT64_MAX;
-    const uint64_t since = state_.clock.UnixUs(now_) - std::min(age_max, state_.clock.UnixUs(now_));
+    const uint64_t since = unix_us_ - std::min(age_max, unix_us_);
     for (; past_ != state_.jobs.all().end() && past_->first < end; ++past_) {
       const PastJobs::Entry& entry = past_->second;
       if (entry.ended_unix_us < since || !IsChosen(past_->first, entry.is_array)) continue;
@@ -90,6 +90,7 @@ class JobPage {
 
   const ControllerState& state_;
   const Instant now_;
+  const uint64_t unix_us_ = state_.clock.UnixUs(now_);  // Two readings may differ a little.
   const pb::JobsRequest& request_;
   pb::CommandReply& reply_;
   RangeSet batches_;

@@ -71,6 +71,16 @@ TEST_F(JobsTest, ARecordOutlivesItsReportAndRestarts) {  // R244
   EXPECT_EQ(old.owner(), "alice");
 }
 
+TEST_F(JobsTest, ListsEndedJobsAlthoughTheReadingsOfTheWallClockDiffer) {  // R245
+  options_.clock.unix_offset = [] {
+    static Duration offset = Seconds(1'000'000);
+    return offset += Micros(1);
+  };
+  Restart();
+  Fail(JobOf(1));
+  EXPECT_EQ(Page(), Numbers{1});
+}
+
 TEST_F(JobsTest, TheOldestRecordsGoWithTheirRows) {  // R244
   for (uint32_t batch = 1; batch <= 4; ++batch) Fail(JobOf(batch));
   const size_t rows = disk_.size() - forgotten_.size();
