@@ -6,10 +6,12 @@
 #include <fcntl.h>
 
 #include <array>
-#include <atomic>
+#include <condition_variable>
 #include <cstdint>
+#include <mutex>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include "lib/core/machine_clock.h"
 #include "lib/os/clock.h"
@@ -46,15 +48,20 @@ class AliveFile {
   using Words = std::array<int64_t, 3>;
 
   void Ask(Order order) {
+    const std::lock_guard lock(mutex_);
     order_ = order;
-    order_.notify_one();
+    asked_.notify_one();
+  }
+
+  Order AwaitOrder() {
+    std::unique_lock lock(mutex_);
+    asked_.wait(lock, [this] { return order_ != Order::kNone; });
+    return std::exchange(order_, Order::kNone);
   }
 
   void Serve() {
     BlockAllSignals();
-    while (true) {
-      order_.wait(Order::kNone);
-      if (order_.exchange(Order::kNone) == Order::kStop) return;
+    while (AwaitOrder() == Order::kWrite) {
       const v1::Moment now = clock_.MomentOf(Now());
       const Words words = {static_cast<int64_t>(now.boot()), now.boot_us(), now.unix_us()};
       WriteAllAt(file_.get(), {reinterpret_cast<const char*>(words.data()), sizeof words}, 0);
@@ -63,7 +70,9 @@ class AliveFile {
 
   const FileDescriptor file_;
   const MachineClock clock_;
-  std::atomic<Order> order_ = Order::kNone;
+  std::mutex mutex_;  // guards order_
+  std::condition_variable asked_;
+  Order order_ = Order::kNone;
   std::thread writer_{[this] { Serve(); }};
 };
 
