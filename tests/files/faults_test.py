@@ -61,7 +61,8 @@ class BadPathTest(FilesTest):
         self.start_command("submit", "submit", "--wait", "--send", "{}", "cat", ":::", "once",
                            "restless")
         self.until(lambda: self.gate.holds)
-        self.write("once", "second version\n")
+        with self.stalled("submit"):  # Otherwise it may read the file while that is empty.
+            self.write("once", "second version\n")
         self.gate.open()
         self.assertRegex(self.assert_ends("submit", 1), "(?s)second version.*keeps changing")
 
