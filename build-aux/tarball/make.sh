@@ -113,5 +113,7 @@ sed "s/@MACHINE@/$(uname -m)/g; s/@LOADER@/${loader##*/}/" "$here/install.sh" >i
 chmod 755 install
 ln -s share/doc/fanmill/docs/INSTALL.md INSTALL.md
 
-tar -czf "$out/$name.tar.gz" --sort=name --owner=0 --group=0 --numeric-owner --mode=go=u-w -C "$work" "$name"
+tar -cf "$work/all.tar" --sort=name --owner=0 --group=0 --numeric-owner --mode=go=u-w -C "$work" "$name"
+# This program writes smaller files than gzip, in the same format.
+libdeflate-gzip -10 <"$work/all.tar" >"$out/$name.tar.gz"
 echo "$out/$name.tar.gz"
