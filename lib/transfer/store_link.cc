@@ -194,6 +194,7 @@ absl::Status StoreLink::Connect(ClientSockets& sockets, std::unique_ptr<Dealer>&
   if (!connected.ok()) return connected.status();
   dealer = *std::move(connected);
   if (has_flows_) dealer->UseFlows();
+  transit_ = dealer->transit();
   return absl::OkStatus();
 }
 
@@ -281,9 +282,11 @@ std::shared_ptr<StoreLink::Request> StoreLink::TakeNext(Instant now, Dealer& dea
 }
 
 void StoreLink::OnTransit(const Transit& transit) {
+  // A new socket is settled up to its opening, so only a rise shows the credit for a mark.
+  const bool is_probe_back = transit.settled > transit_.settled && transit.settled >= probed_;
   transit_ = transit;
   heard_ = std::max(heard_, transit.moved);
-  if (transit.settled < probed_) return;
+  if (!is_probe_back) return;
   window_.OnRoundTrip(Now() - transit.settled);
   probed_ = kNever;
 }

@@ -118,6 +118,20 @@ TEST_F(StoreLinkTest, SendsThePiecesOfBatchesInTurns) {
   for (const uint32_t batch : {1u, 2u}) EXPECT_EQ(Next().batch(), batch);
 }
 
+// The first request may leave in the very microsecond in which its socket opens.
+TEST_F(StoreLinkTest, KnowsNoRoundTripBeforeAnyReply) {
+  for (uint32_t batch = 1; batch <= 300; ++batch) {
+    StoreLink link(std::nullopt, false);
+    StoreLink::Exchange exchange(link, batch, watch_);
+    exchange.Send({}, kPieceBytesMax);
+    exchange.Send({});
+    link.LeadTo({pb::WORKER, 1, 1}, sink_.get(zmq::sockopt::last_endpoint), 1, true);
+    for (pb::StoreRequest last; last.batch() != batch || last.request() != 2; last = Next())
+      replies_.clear();
+    ASSERT_EQ(link.RoundTrip().count(), 0) << batch;
+  }
+}
+
 TEST_F(StoreLinkTest, HasManySmallRequestsInFlight) {  // R179
   StoreLink::Exchange exchange(link_, 1, watch_);
   while (exchange.WantsMore()) exchange.Send({}, 1000);
