@@ -94,6 +94,7 @@ void Lane::OnChunk(Instant now, std::shared_ptr<const pb::Envelope> envelope, Ou
   Hint(now, chunk.state_version());
   if (chunk.chunk() <= durable_) return context_.Count("R22");
   through_ = std::max(through_, chunk.chunk());
+  newest_chunk_ = std::max(newest_chunk_, chunk.chunk());
   OnDurable(now, chunk.durable_through(), outbox);
   if (batches_.IsDead(chunk.batch())) return context_.Count("R93");
   if (leaving_.leaving()) return context_.Count("chunk_while_leaving");
@@ -110,6 +111,8 @@ void Lane::OnLease(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
   lease_heard_ = now;
   switch (envelope.body_case()) {
     case pb::Envelope::kLeaseGrant:
+      if (const uint64_t round = envelope.lease_grant().round(); round != 0 && round != round_)
+        return context_.Count("stale_grant");  // R276
       if (!Grant(now, envelope.epoch(), envelope.lease_grant(), outbox)) context_.Count("R21");
       batches_.OnGrant(now);
       return OnVerdicts(now, envelope.lease_grant().verdicts(), outbox);
@@ -239,6 +242,7 @@ void Lane::OnDurable(Instant now, uint64_t through, Outbox& outbox) {  // R41
 }
 
 void Lane::Lose(Instant now) {
+  if (granted_) ++round_;
   granted_ = false;
   ready_ = false;
   paused_ = false;
@@ -317,6 +321,8 @@ void Lane::SayHello(Instant now, Outbox& outbox) {  // R20
   *hello.mutable_offer() = context_.options.resources.ToOffer();  // R164
   hello.set_time_left_us(TimeLeftUs(now, context_.options.stopped_at));
   hello.set_is_job(context_.options.is_job);
+  hello.set_round(round_);
+  hello.set_newest_chunk(newest_chunk_);
   outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
 }
 

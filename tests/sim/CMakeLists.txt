@@ -20,7 +20,7 @@ if(FANMILL_SANITIZE STREQUAL "thread")
 endif()
 
 add_executable(sim_test links_test.cc live_output_test.cc seeds_test.cc sharing_test.cc sim_test.cc
-               small_sink_test.cc spread_test.cc)
+               small_sink_test.cc spread_test.cc stalls_test.cc)
 target_link_libraries(sim_test PRIVATE fanmill_simulator GTest::gtest_main)
 # The tests with the label `long` repeat the code of the others with more seeds. Under ASan, only
 # .ci/run --full runs them.

@@ -135,6 +135,8 @@ class Cluster {
       case Incident::kCutResults:
         coverage_.Count("fault.results_cut");
         return network_.CutResults(incident.host, until);
+      case Incident::kPause:
+        return by_host_.at(incident.host)->PauseFor(incident.lasts);
     }
   }
 

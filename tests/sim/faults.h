@@ -14,12 +14,12 @@ using HostId = uint32_t;  // one simulated process, over all its restarts
 
 // A fault at a fixed time.
 struct Incident {
-  enum Kind : uint8_t { kCrash, kCut, kCutResults };
+  enum Kind : uint8_t { kCrash, kCut, kCutResults, kPause };
 
   Kind kind = kCrash;
   HostId host = 0;
   Duration at{};
-  Duration lasts{};  // of a cut
+  Duration lasts{};  // of a cut or a pause
 };
 
 // Chances are in millionths, per message, per write or per step as named.

@@ -70,10 +70,13 @@ void Process::MaybeJump() {
 
 void Process::MaybePause() {
   if (world_.scheduler.now() < paused_until_ || !Chance(world_.faults.pause_per_step)) return;
-  world_.coverage.Count("fault.pause");
   const uint64_t most = world_.random.Uniform(4) == 0 ? 20'000'000 : 1'500'000;
-  const Duration pause = std::min(Micros(static_cast<int64_t>(world_.random.Uniform(most))),
-                                  world_.faults.until - world_.scheduler.now());
+  PauseFor(std::min(Micros(static_cast<int64_t>(world_.random.Uniform(most))),
+                    world_.faults.until - world_.scheduler.now()));
+}
+
+void Process::PauseFor(Duration pause) {
+  world_.coverage.Count("fault.pause");
   if (noting()) Note("pauses " + std::to_string(pause.count()) + " us");
   paused_until_ = world_.scheduler.now() + pause;
   world_.scheduler.At(paused_until_, [this, life = life_] {

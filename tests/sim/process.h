@@ -75,6 +75,7 @@ class Process {
 
   void Start();
   void Crash(const std::string& why);  // and starts again after a while
+  void PauseFor(Duration pause);
   State CopyState() const { return {disk_, epoch_}; }
   void ReturnWith(const State& state, bool is_clock_behind);  // rollbacks.cc
   void Arrive(PeerId from, const Message& message);

@@ -239,6 +239,64 @@ TEST(NoRerun, LosesTheTasksOfASilentWorkerAndNoOthers) {  // R151
   EXPECT_EQ(Rig::Tasks(rig.Chunks()), std::vector<uint64_t>{2});
 }
 
+// Returns the grants for a hello of worker 1, which has one slot and holds no chunk.
+std::vector<pb::Envelope> HelloInRound(Rig& rig, uint64_t round, uint64_t newest_chunk = 0) {
+  rig.FromWorker(1, [&](pb::Envelope& e) {
+    pb::LeaseHello& hello = *e.mutable_lease_hello();
+    hello.set_slots(1);
+    hello.add_handlers("noop");
+    hello.set_round(round);
+    hello.set_newest_chunk(newest_chunk);
+  });
+  return rig.Sent(pb::Envelope::kLeaseGrant);
+}
+
+// The worker's lane is of round 2, and task 0 was sent on it.
+class HelloRounds : public testing::Test {
+ protected:
+  HelloRounds() {
+    rig_.Tell();
+    rig_.Echo(HelloInRound(rig_, 2).at(0).lease_grant().lane());
+    batch_ = BatchWithoutRerun(rig_, 100);
+    sent_ = rig_.Chunks().at(0);
+  }
+
+  int CountLost() {
+    rig_.Pass(Seconds(1));
+    return rig_.FactsOf(batch_).finalise_size();
+  }
+
+  Rig rig_;
+  uint32_t batch_ = 0;
+  pb::TaskChunk sent_;
+};
+
+TEST_F(HelloRounds, ReturnATaskThatTheWorkerHasNotReceived) {  // R276
+  const pb::LeaseGrant grant = HelloInRound(rig_, 3, sent_.chunk() - 1).at(0).lease_grant();
+  EXPECT_EQ(grant.round(), 3u);
+  EXPECT_NE(grant.lane(), sent_.lane());
+  rig_.Echo(grant.lane());
+  EXPECT_EQ(Rig::Tasks(rig_.Chunks()), std::vector<uint64_t>{0});
+  EXPECT_EQ(CountLost(), 0);
+}
+
+TEST_F(HelloRounds, LoseATaskThatTheWorkerMayHaveStarted) {  // R276
+  HelloInRound(rig_, 3, sent_.chunk());
+  EXPECT_EQ(CountLost(), 1);
+}
+
+TEST_F(HelloRounds, ProveNothingAboutAnOlderWorker) {  // R276
+  HelloInRound(rig_, 0);
+  EXPECT_EQ(CountLost(), 1);
+}
+
+TEST_F(HelloRounds, KeepTheLaneIfAHelloArrivesLate) {  // R276
+  EXPECT_TRUE(HelloInRound(rig_, 1).empty());
+  EXPECT_EQ(HelloInRound(rig_, 2).at(0).lease_grant().lane(), sent_.lane());
+  EXPECT_EQ(CountLost(), 0);
+  EXPECT_TRUE(rig_.Chunks().empty());
+}
+
 TEST(NoRerun, LosesOnlyTasksThatWereHandedOutBeforeARestart) {  // R151
   Rig before;
   before.Tell();

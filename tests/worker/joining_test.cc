@@ -235,6 +235,26 @@ TEST(SessionJoining, AsksForANewLaneWhenToldThatItHasNone) {  // R20
   EXPECT_EQ(stage.HearGrant(51), Lines{"Connect channel=lane to=\"tcp://v:21151\""});
 }
 
+TEST(SessionJoining, NeverReturnsToTheGrantOfAnEarlierRound) {  // R276
+  Stage stage;
+  stage.Join();
+  stage.HearChunk(3, 0, 1);
+  stage.HearReply([](pb::LeaseReply& reply) { reply.set_unknown(true); });
+  stage.Tick();
+  const pb::LeaseHello hello = stage.Said(pb::Envelope::kLeaseHello).lease_hello();
+  EXPECT_EQ(hello.round(), 2u);
+  EXPECT_EQ(hello.newest_chunk(), Chunk(3));
+  pb::Envelope envelope = stage.From(pb::VENTILATOR, kEpoch);
+  envelope.mutable_lease_grant()->set_lane(kLaneToken);
+  envelope.mutable_lease_grant()->set_endpoint("tcp://v:21777");
+  for (const uint64_t round : {1u, 2u}) {
+    envelope.mutable_lease_grant()->set_round(round);
+    stage.Hear(Channel::kLease, envelope);
+    stage.HearChunk(4, 1, 1);
+    EXPECT_EQ(stage.Counted("R22"), 1u) << "only the first chunk is dropped";
+  }
+}
+
 TEST(SessionJoining, FollowsItsLaneToAnotherPortOfARelay) {  // R132
   Stage stage;
   stage.Join();

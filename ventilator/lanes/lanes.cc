@@ -244,6 +244,11 @@ void Lanes::LoseAll(Instant now, Lane& lane, Chunk& chunk, const char* why) {
   }
 }
 
+void Lanes::ReturnAll(Instant now, Lane& lane, Chunk& chunk) {
+  for (uint64_t index = 0; index < chunk.tasks.size(); ++index)
+    LoseIndex(now, lane, chunk, index, Loss::kReturned);
+}
+
 void Lanes::LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Loss loss) {
   if (chunk.gone.Contains(index)) return;
   chunk.gone.Add(index);

@@ -69,6 +69,8 @@ class Lanes {
   bool AllTerminal(const Chunk& chunk);
   // A living worker loses the chunk. `why` is as in LossLog.
   void LoseAll(Instant now, Lane& lane, Chunk& chunk, const char* why);
+  // Hands out the tasks of a chunk that no worker has started.
+  void ReturnAll(Instant now, Lane& lane, Chunk& chunk);
   LossLog& losses() { return losses_; }
   void LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Loss loss);
   void MarkHungry(const Lane& lane) { hungry_.push_back(lane.token); }

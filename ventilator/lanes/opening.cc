@@ -16,6 +16,14 @@ void Opening::OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::
   }
   Lane* lane = lanes_.ByIncarnation(incarnation);
   if (lane == nullptr && lanes_.all().size() >= mill_.options.lanes_max) return RefuseLane(hello);
+  if (lane != nullptr && hello.round() != 0) {  // R276
+    if (hello.round() < lane->grant.round()) return mill_.Count("stale_hello");
+    if (hello.round() == lane->grant.round() && lane->sent_through != 0) {
+      mill_.Count("hello_again");
+      lanes_.Heard(now, from, *lane);
+      return Grant(*lane, outbox);
+    }
+  }
   Chunks before;
   if (lane != nullptr) before = lanes_.TakeChunks(*lane);
   if (lane != nullptr && lane->sent_through != 0) {  // R21
@@ -25,6 +33,7 @@ void Opening::OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::
   }
   if (lane == nullptr) lane = &NewLane(incarnation, outbox);
   Introduce(now, from, hello, *lane);
+  lane->grant.set_round(hello.round());
   lane->grant.clear_verdicts();
   for (const pb::HeldChunk& held : hello.held()) {
     const Row row = reports_.TakeOver(now, *lane, held, before);
@@ -35,8 +44,14 @@ void Opening::OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::
                      : row == Row::kResume ? pb::RESEND
                                            : pb::ADOPT);
   }
-  for (auto& [id, chunk] : before)
-    lanes_.LoseAll(now, *lane, chunk, "it has reconnected without them");
+  for (auto& [id, chunk] : before) {
+    if (hello.round() != 0 && id > hello.newest_chunk()) {
+      mill_.Count("R276");
+      lanes_.ReturnAll(now, *lane, chunk);
+    } else {
+      lanes_.LoseAll(now, *lane, chunk, "it has reconnected without them");
+    }
+  }
   if (!lane->chunks.empty()) lanes_.MarkHungry(*lane);  // The shares must count them.
   if (missing_.has_value()) missing_->erase(incarnation);
   if (!lane->endpoint.empty()) Grant(*lane, outbox);

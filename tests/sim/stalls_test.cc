@@ -1,0 +1,49 @@
+// A server that stands still only delays a batch.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+
+#include "tests/sim/cluster.h"
+#include "tests/sim/roles.h"
+
+namespace fanmill::sim {
+namespace {
+
+// With `no_rerun`, each task that the cluster gives up shows in the results.
+Coverage LosesNoTaskInAStallOf(HostId server) {
+  Scenario run;
+  run.plan.workers.resize(3);
+  for (WorkerPlan& worker : run.plan.workers) worker.slots = 2;
+  BatchPlan& batch = run.plan.batches.emplace_back();
+  batch.tasks = 400;
+  batch.run_min = Millis(20);
+  batch.run_max = Millis(200);
+  batch.no_rerun = true;
+  Coverage met;
+  for (run.seed = 1; run.seed <= 40; ++run.seed) {
+    SCOPED_TRACE(run.seed);
+    run.faults = {};
+    run.faults.slow_disk = true;
+    run.faults.slow_per_message = run.seed % 2 == 0 ? 0 : 50'000;
+    run.faults.Add({Incident::kPause, server, Seconds(6), Seconds(static_cast<int64_t>(run.seed))});
+    run.faults.until += Seconds(10);
+    const Outcome outcome = Simulate(run);
+    for (const std::string& failure : outcome.failures) ADD_FAILURE() << failure;
+    EXPECT_EQ(outcome.coverage.Of("fault.pause"), 1u);
+    EXPECT_EQ(outcome.coverage.Of("seen.lost_without_rerun"), 0u);
+    met.Merge(outcome.coverage);
+  }
+  return met;
+}
+
+TEST(Stall, OfTheVentilatorLosesNoTask) {  // R276
+  EXPECT_GT(LosesNoTaskInAStallOf(kVentilatorHost).Of("node.R276"), 0u);
+}
+
+TEST(Stall, OfTheSinkLosesNoTask) { LosesNoTaskInAStallOf(kSinkHost); }
+
+TEST(Stall, OfTheControllerLosesNoTask) { LosesNoTaskInAStallOf(kControllerHost); }
+
+}  // namespace
+}  // namespace fanmill::sim
