@@ -336,6 +336,7 @@ void Lane::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe
   pb::LeaseReport& report = *envelope.mutable_lease_report();
   report.set_sequence(sequence);
   report.set_probe(probe);
+  report.set_round(round_);
   report.set_named_through(results_.DescribeChunks(false, report.mutable_held()));
   if (report.named_through() != 0) context_.Count("held_cut");
   for (uint32_t slot = 0; slot < tasks_.schedule().slots(); ++slot) {

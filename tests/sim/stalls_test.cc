@@ -1,4 +1,4 @@
-// A server that stands still only delays a batch.
+// A stalled server only delays a batch.
 #include <gtest/gtest.h>
 
 #include <cstdint>

@@ -292,9 +292,35 @@ TEST_F(HelloRounds, ProveNothingAboutAnOlderWorker) {  // R276
 
 TEST_F(HelloRounds, KeepTheLaneIfAHelloArrivesLate) {  // R276
   EXPECT_TRUE(HelloInRound(rig_, 1).empty());
-  EXPECT_EQ(HelloInRound(rig_, 2).at(0).lease_grant().lane(), sent_.lane());
+  EXPECT_TRUE(HelloInRound(rig_, 2).empty());
   EXPECT_EQ(CountLost(), 0);
   EXPECT_TRUE(rig_.Chunks().empty());
+}
+
+TEST_F(HelloRounds, KeepATaskThatAReportOfAnEarlierRoundLacks) {  // R276
+  for (const uint64_t round : {1u, 2u}) {
+    rig_.Report(1, [&](pb::LeaseReport& report) {
+      report.set_round(round);
+      report.set_lane_through(sent_.chunk());
+    });
+    EXPECT_EQ(rig_.Counted("R33"), round - 1);
+  }
+}
+
+TEST(NoRerun, SendsNoTaskAfterTheEchoOfAnEarlierRound) {  // R276
+  Rig rig;
+  rig.Tell();
+  BatchWithoutRerun(rig, 100);
+  const uint64_t lane = HelloInRound(rig, 1).at(0).lease_grant().lane();
+  rig.Pass(Millis(0));
+  pb::Ack late;
+  late.add_probes()->set_lane(lane);
+  late.mutable_probes(0)->set_nonce(rig.Sent(pb::Envelope::kProbe).at(0).probe().nonce());
+  ASSERT_EQ(HelloInRound(rig, 2).at(0).lease_grant().lane(), lane);
+  rig.Ack(late);
+  EXPECT_TRUE(rig.Chunks().empty());
+  rig.Echo(lane);
+  EXPECT_EQ(Rig::Tasks(rig.Chunks()), std::vector<uint64_t>{0});
 }
 
 TEST(NoRerun, LosesOnlyTasksThatWereHandedOutBeforeARestart) {  // R151

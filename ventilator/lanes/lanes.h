@@ -69,7 +69,7 @@ class Lanes {
   bool AllTerminal(const Chunk& chunk);
   // A living worker loses the chunk. `why` is as in LossLog.
   void LoseAll(Instant now, Lane& lane, Chunk& chunk, const char* why);
-  // Hands out the tasks of a chunk that no worker has started.
+  // Requeues the tasks of a chunk that the worker has not received.
   void ReturnAll(Instant now, Lane& lane, Chunk& chunk);
   LossLog& losses() { return losses_; }
   void LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Loss loss);

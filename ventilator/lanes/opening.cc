@@ -7,6 +7,16 @@
 #include "lib/core/printable.h"
 
 namespace fanmill::ventilator {
+namespace {
+
+// A chunk leaves only after an echo, which proves that the grant of its round has arrived. R276
+bool IsLateHello(const pb::LeaseHello& hello, const Lane& lane) {
+  if (hello.round() == 0) return false;
+  return hello.round() < lane.grant.round() ||
+         (hello.round() == lane.grant.round() && lane.sent_through != 0);
+}
+
+}  // namespace
 
 void Opening::OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::LeaseHello& hello,
                       Outbox& outbox) {
@@ -16,14 +26,7 @@ void Opening::OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::
   }
   Lane* lane = lanes_.ByIncarnation(incarnation);
   if (lane == nullptr && lanes_.all().size() >= mill_.options.lanes_max) return RefuseLane(hello);
-  if (lane != nullptr && hello.round() != 0) {  // R276
-    if (hello.round() < lane->grant.round()) return mill_.Count("stale_hello");
-    if (hello.round() == lane->grant.round() && lane->sent_through != 0) {
-      mill_.Count("hello_again");
-      lanes_.Heard(now, from, *lane);
-      return Grant(*lane, outbox);
-    }
-  }
+  if (lane != nullptr && IsLateHello(hello, *lane)) return mill_.Count("stale_hello");
   Chunks before;
   if (lane != nullptr) before = lanes_.TakeChunks(*lane);
   if (lane != nullptr && lane->sent_through != 0) {  // R21
@@ -33,7 +36,6 @@ void Opening::OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::
   }
   if (lane == nullptr) lane = &NewLane(incarnation, outbox);
   Introduce(now, from, hello, *lane);
-  lane->grant.set_round(hello.round());
   lane->grant.clear_verdicts();
   for (const pb::HeldChunk& held : hello.held()) {
     const Row row = reports_.TakeOver(now, *lane, held, before);
@@ -85,6 +87,8 @@ void Opening::Introduce(Instant now, PeerId from, const pb::LeaseHello& hello, L
   lane.running.clear();
   lane.awaited_report = lane.asks + 1;
   lane.opened = now;
+  if (hello.round() != lane.grant.round()) ++lane.nonce;  // R276
+  lane.grant.set_round(hello.round());
   lane.number = hello.number();
   lane.name = hello.name();
   lane.host = hello.host();

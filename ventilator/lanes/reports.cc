@@ -182,6 +182,8 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
     outbox.Send(from, std::move(envelope));
     return mill_.Count("unknown_lane");
   }
+  if (report.round() != 0 && report.round() < lane->grant.round())
+    return mill_.Count("stale_report");  // R276
   lanes_.Heard(now, from, *lane);
   lane->delay.OnReport(now, report.sequence());
   lane->pause = std::max(lane->pause, report.pause());  // R55
