@@ -270,6 +270,7 @@ std::shared_ptr<StoreLink::Request> StoreLink::TakeNext(Instant now, Dealer& dea
     dealer.SendMark();
   }
   request.sent = Now();
+  request.first_sent = std::min(request.first_sent, request.sent);
   window_.OnSend(now, request.bytes, FlyingBytes());
   in_flight_.splice(in_flight_.end(), waiting_, next);
   if (request.is_large()) {
@@ -282,7 +283,7 @@ std::shared_ptr<StoreLink::Request> StoreLink::TakeNext(Instant now, Dealer& dea
 }
 
 void StoreLink::OnTransit(const Transit& transit) {
-  // A new socket is settled up to its opening, so only a rise shows the credit for a mark.
+  // `settled` starts at the socket's opening time, and rises only when a mark is answered.
   const bool is_probe_back = transit.settled > transit_.settled && transit.settled >= probed_;
   transit_ = transit;
   heard_ = std::max(heard_, transit.moved);
@@ -298,7 +299,10 @@ void StoreLink::OnReply(pb::StoreReply reply) {
   });
   if (asked == in_flight_.end()) return;
   answered_ = std::max(answered_, (*asked)->sent);
-  window_.OnReply(heard_, heard_ - (*asked)->sent, (*asked)->bytes, FlyingBytes());
+  // The reply may answer any copy of a repeated request, so the last copy proves no shorter link.
+  const Duration took =
+      std::clamp(window_.round_trip(), heard_ - (*asked)->sent, heard_ - (*asked)->first_sent);
+  window_.OnReply(heard_, took, (*asked)->bytes, FlyingBytes());
   (*asked)->reply = std::move(reply);
   (*asked)->replied.notify_one();
   in_flight_.erase(asked);

@@ -81,6 +81,7 @@ class StoreLink {
     pb::Envelope envelope;
     uint64_t bytes = 0;           // as in Send
     const void* owner = nullptr;  // its Exchange, or the link; null: withdrawn
+    Instant first_sent = kNever;
     Instant sent{};
     std::optional<pb::StoreReply> reply;
     std::condition_variable replied;

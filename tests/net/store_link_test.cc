@@ -132,6 +132,23 @@ TEST_F(StoreLinkTest, KnowsNoRoundTripBeforeAnyReply) {
   }
 }
 
+TEST_F(StoreLinkTest, LearnsNoShorterRoundTripFromARepeatedRequest) {
+  StoreLink::Exchange exchange(link_, 1, watch_);
+  exchange.Send({});
+  exchange.Send({});
+  Connect();
+  Next();
+  const pb::StoreRequest second = Next();
+  Listen();  // Its timeout makes the link far.
+  Answer(second);
+  replies_.erase(1);
+  const pb::StoreRequest repeated = Next();
+  const Duration known = link_.RoundTrip();
+  Answer(repeated);
+  while (!exchange.HasReply()) Listen();
+  EXPECT_GE(link_.RoundTrip(), known);
+}
+
 TEST_F(StoreLinkTest, HasManySmallRequestsInFlight) {  // R179
   StoreLink::Exchange exchange(link_, 1, watch_);
   while (exchange.WantsMore()) exchange.Send({}, 1000);

@@ -34,7 +34,8 @@ class UploadLimit {
   void OnEnd(uint64_t bytes, Duration took, Duration round_trip) {
     --open_;
     bytes_ -= bytes;
-    quickest_ = std::min(quickest_, took);
+    // An upload that is quicker than the link has sent nothing.
+    if (took >= round_trip) quickest_ = std::min(quickest_, took);
     const Duration prompt =
         kUploadRoundTripsMax * round_trip + std::min(kSlowdownMax * quickest_, kSyncsMax);
     if (round_trip > Duration{0} && took <= prompt) {

@@ -39,8 +39,8 @@ absl::StatusOr<std::optional<std::string>> PeerReader::Next() {
     pb::CachedPiece wanted;
     *wanted.mutable_file() = pieces_.files()[pieces_[piece].file]->content();
     wanted.set_piece(pieces_[piece].number);
-    Send(piece, std::move(wanted));
     asked_.emplace(piece, Asked{Now()});
+    Send(piece, std::move(wanted));
   }
   std::optional<pb::StoreReply>& reply = asked_.begin()->second.reply;
   if (!reply.has_value()) {
