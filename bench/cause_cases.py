@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 
 # Each kind of fault has the cause that the report should give, and a title with its strength.
 KINDS = {
-    "link": ("link", "outputs fill a link of {:.2g} Mbit/s"),
+    "link": ("link", "transfers fill a link of {:.2g} Mbit/s"),
     "sink": ("server_silent", "the sink stops for {:.0f} s"),
     "ventilator": ("server_silent", "the ventilator stops for {:.0f} s"),
     "syncs": ("disk", "syncs take {:.0f} ms, with `--no-rerun`"),
@@ -42,6 +42,8 @@ class Batch:
     seed: int = 0
     output_bytes: int = 0  # of each task
     files: int = 0  # Each task returns so many.
+    sent_bytes: int = 0  # Each task gets a file of this size.
+    returned_bytes: int = 0  # Each task returns a file of this size.
 
     def lengths_s(self) -> list[float]:
         draws = random.Random(self.seed)
@@ -110,7 +112,15 @@ def fixed() -> list[Case]:
         (Fault("tail", 8), Batch(expects=False)),
         (Fault("cut", 10, 1), Batch(tasks=72)),
         (Fault("paused", 10, 1), Batch(tasks=72)),
-        (Fault("expectation", 3), Batch())]]
+        (Fault("expectation", 3), Batch())]] + with_small_files()
+
+
+def with_small_files() -> list[Case]:
+    batch = Batch(tasks=70, task_s=0.1, expects=False)
+    return [Case("link-sent", replace(batch, sent_bytes=40_000), (Fault("link", 3),)),
+            Case("link-returned", replace(batch, returned_bytes=40_000), (Fault("link", 3),)),
+            Case("files-both", replace(batch, sent_bytes=4000, returned_bytes=4000),
+                 (Fault("files", 150),))]
 
 
 def drawn(seed: int) -> list[Case]:

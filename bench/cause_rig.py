@@ -26,6 +26,8 @@ COMPUTE = (f"{sys.executable} -ISc 'import sys, time\n"
 def measure(case: Case, keep: pathlib.Path | None) -> dict[str, Any]:
     """Returns the time for which the user has waited, and the findings."""
     last_worker = start_cluster(case)
+    for task in range(case.batch.tasks if case.batch.sent_bytes else 0):
+        pathlib.Path(f"work/{task + 1}.in").write_bytes(os.urandom(case.batch.sent_bytes))
     began = time.monotonic()
     with (open("stderr", "w") as stderr, concurrent.futures.ThreadPoolExecutor() as pool):
         submit = subprocess.Popen(submit_command(case), cwd="work", text=True, stderr=stderr,
@@ -92,6 +94,11 @@ def submit_command(case: Case) -> list[str]:
     if batch.files:
         script += f"; for i in $(seq {batch.files}); do echo {{#}} $i >{{#}}-$i.out; done"
         words += ["--return", "*.out"]
+    if batch.sent_bytes:
+        words += ["--send", "{#}.in"]
+    if batch.returned_bytes:
+        script += f"; head -c {batch.returned_bytes} /dev/urandom >{{#}}.bin"
+        words += ["--return", "{#}.bin"]
     if case.has("syncs"):
         words += ["--no-rerun"]
     if case.has("memory"):

@@ -4,6 +4,14 @@
 #include "worker/slot_account.h"
 
 namespace fanmill::worker {
+namespace {
+
+void AddSmallTransfers(uint64_t wait_us, pb::FileBytes& bytes) {
+  constexpr uint64_t kWaitUsMin = 10'000;  // A shorter wait is usual on any link.
+  if (wait_us >= kWaitUsMin) bytes.set_small_us(bytes.small_us() + wait_us);
+}
+
+}  // namespace
 
 void SlotAccounts::AddFiles(const TasksRan& ran) {
   const Slot& slot = slots_[ran.slot];
@@ -19,6 +27,7 @@ void SlotAccounts::AddFiles(const TasksRan& ran) {
   bytes.set_in_place(bytes.in_place() + ran.in_place_bytes);
   bytes.set_from_peers(bytes.from_peers() + ran.peer_bytes);
   bytes.set_link_us(bytes.link_us() + ran.link_us);
+  AddSmallTransfers(ran.small_us, bytes);
   bytes.set_from_remote(bytes.from_remote() + ran.remote_bytes);
   bytes.set_remote_us(bytes.remote_us() + ran.remote_us);
 }
@@ -29,6 +38,7 @@ void SlotAccounts::AddReturned(uint32_t batch, const Uploaded& uploaded) {
   pb::FileBytes& bytes = known->second.file_bytes;
   bytes.set_returned(bytes.returned() + uploaded.bytes);
   bytes.set_link_us(bytes.link_us() + uploaded.link_us);
+  AddSmallTransfers(uploaded.small_us, bytes);
   bytes.set_to_remote(bytes.to_remote() + uploaded.remote_bytes);
   bytes.set_remote_us(bytes.remote_us() + uploaded.remote_us);
 }

@@ -18,8 +18,10 @@ bool SharesMachine(const Member& worker, const Member* sink) {
 
 // Returns the account as the report shows it.
 pb::SlotAccount ShownAccount(pb::SlotAccount account, const Member& worker, const Member* sink) {
-  if (account.has_file_bytes() && SharesMachine(worker, sink))
+  if (account.has_file_bytes() && SharesMachine(worker, sink)) {
     account.mutable_file_bytes()->clear_link_us();
+    account.mutable_file_bytes()->clear_small_us();
+  }
   return account;
 }
 

@@ -275,11 +275,12 @@ struct TasksRan {
   Duration ok_cpu{0};          // the CPU time of the plain successes, in sum; 0: not known. R160
   uint64_t ok_peak_kib = 0;    // the largest peak memory among them; 0: not known
   Duration files_wait{0};      // The slot has waited so long for files, just before `began`. R182
-  uint64_t fetched_bytes = 0;  // This field and the next six are as in FileBytes.
+  uint64_t fetched_bytes = 0;  // This field and the next seven are as in FileBytes.
   uint64_t cached_bytes = 0;
   uint64_t in_place_bytes = 0;
   uint64_t peer_bytes = 0;
   uint64_t link_us = 0;
+  uint64_t small_us = 0;
   uint64_t remote_bytes = 0;
   uint64_t remote_us = 0;
   Duration software_wait{0};  // a part of files_wait. R209
@@ -297,7 +298,8 @@ struct Uploaded {
   std::string attachment = {};
   uint64_t bytes = 0;
   std::string error = {};  // for a person; empty: none
-  uint64_t link_us = 0;    // This field and the next two are as in FileBytes.
+  uint64_t link_us = 0;    // This field and the next three are as in FileBytes.
+  uint64_t small_us = 0;
   uint64_t remote_bytes = 0;
   uint64_t remote_us = 0;
 };

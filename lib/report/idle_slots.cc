@@ -137,12 +137,15 @@ class IdleJudge {
     if (!is_submitter_slowest) charge_submitter();
   }
 
-  // Only the sink's commits follow the last task of a batch.
+  // Only the sink's commits follow the last task of a batch, and delay the files of a cluster.
   void ChargeCommits(pb::Role role) {
     const pb::ServerWaits& server = Server(role);
     const double commits_s = InSeconds(server.commits().us());
-    Add(words_.SlowCommits(server),
-        role == pb::SINK ? Take(commits_s, {&end_s_, &gaps_s_}) : TakeBeforeTasks(commits_s));
+    if (role != pb::SINK) return Add(words_.SlowCommits(server), TakeBeforeTasks(commits_s));
+    double lost_s = Take(commits_s, {&end_s_, &gaps_s_});
+    if (!IsOnOneMachine(facts_))
+      lost_s += Take(std::min(commits_s - lost_s, Known(Cause::kFiles)), {&files_s_});
+    Add(words_.SlowCommits(server), lost_s);
   }
 
   void ChargeKnownCauses() {

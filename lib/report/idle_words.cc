@@ -46,9 +46,6 @@ const char* WhereToLook(const TimeFacts& facts) {
                                  : "Check the driver's machine, and its distance to the servers";
   if (IsOnOneMachine(facts))
     return "Check the load of this machine, and the program that reads the output";
-  if (std::ranges::any_of(facts.workers,
-                          [](const WorkerFacts& each) { return each.files.bytes > 0; }))
-    return "Check the links, because the waits for small files are not measured";
   return "Check the load, the links and the versions of the hosts, starting with `fanmill doctor`";
 }
 

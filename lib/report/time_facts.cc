@@ -134,6 +134,19 @@ std::map<uint32_t, Presence> PresencesOf(const pb::BatchReport& report) {
   return presences;
 }
 
+// Returns how much of a worker's transfer time the sink's disk can explain. A download or a small
+// upload may wait for the running commit, and then for the next one.
+double CommitWaits(const pb::SlowCommits& commits, uint64_t tasks, const pb::FileBytes& bytes,
+                   double transfers_at_once) {
+  constexpr double kCommitsPerTransfer = 2;
+  if (commits.count() == 0) return 0;
+  const int ways =
+      (bytes.fetched() > 0 ? 1 : 0) + (bytes.returned() > 0 && bytes.small_us() > 0 ? 1 : 0);
+  const double waits = kCommitsPerTransfer * ways * static_cast<double>(tasks);
+  return InSeconds(commits.us()) *
+         std::min(waits / static_cast<double>(commits.count()), transfers_at_once);
+}
+
 // Collects the facts of one batch. The sums are slot times until Finish.
 class BatchTimes {
  public:
@@ -159,7 +172,7 @@ class BatchTimes {
     worker.files_s =
         SecondsOf(timing.lost_us, Cause::kFiles) + SecondsOf(timing.lost_us, Cause::kSoftware);
     const pb::FileBytes& bytes = timing.file_bytes;
-    worker.files = {FileLinkTime(worker, bytes.link_us()),
+    worker.files = {FileLinkTime(worker, bytes),
                     bytes.fetched() + bytes.from_peers() + bytes.returned()};
     worker.objects = {std::min(InSeconds(bytes.remote_us()), facts_.elapsed_s),
                       bytes.from_remote() + bytes.to_remote()};
@@ -224,16 +237,18 @@ class BatchTimes {
   }
 
   // The worker sums transfers that overlap. Each of them also lasts while one end is silent.
-  double FileLinkTime(const WorkerFacts& worker, uint64_t sum_us) const {
+  double FileLinkTime(const WorkerFacts& worker, const pb::FileBytes& bytes) const {
     constexpr uint64_t kFetchesAhead = 4;
-    const uint64_t transfers =
-        std::clamp<uint64_t>(worker.tasks, 1, uint64_t{2} * worker.slots + kFetchesAhead);
+    const auto transfers = static_cast<double>(
+        std::clamp<uint64_t>(worker.tasks, 1, uint64_t{2} * worker.slots + kFetchesAhead));
+    double sum_s = InSeconds(bytes.link_us()) + InSeconds(bytes.small_us());
     double silent_s = worker.silent_s;
     for (const pb::ServerWaits& server : facts_.servers) {
       if (server.role() != pb::VENTILATOR) silent_s += InSeconds(server.silent_us());
+      if (server.role() == pb::SINK)
+        sum_s -= CommitWaits(server.commits(), worker.tasks, bytes, transfers);
     }
-    return std::max(0.0, std::min(InSeconds(sum_us) - silent_s * static_cast<double>(transfers),
-                                  facts_.elapsed_s - silent_s));
+    return std::max(0.0, std::min(sum_s - silent_s * transfers, facts_.elapsed_s - silent_s));
   }
 
   // No running task explains the time after the last attempt, or a tail beyond the longest task.

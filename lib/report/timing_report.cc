@@ -254,6 +254,7 @@ void AddFileBytes(const pb::FileBytes& bytes, pb::FileBytes& sum) {
   sum.set_returned(sum.returned() + bytes.returned());
   sum.set_from_peers(sum.from_peers() + bytes.from_peers());
   sum.set_link_us(sum.link_us() + bytes.link_us());
+  sum.set_small_us(sum.small_us() + bytes.small_us());
   sum.set_from_remote(sum.from_remote() + bytes.from_remote());
   sum.set_to_remote(sum.to_remote() + bytes.to_remote());
   sum.set_remote_us(sum.remote_us() + bytes.remote_us());

@@ -55,6 +55,16 @@ struct Scene {
     for (pb::SlotAccount* each : account)
       each->set_waiting_us(each->waiting_us() + 2 * seconds * kSecond);
   }
+  // All slots wait while small files arrive.
+  void Fetch(uint64_t seconds) {
+    elapsed += seconds;
+    for (pb::SlotAccount* each : account) {
+      each->set_transferring_us(2 * seconds * kSecond);
+      each->set_files_us(2 * seconds * kSecond);
+      each->mutable_file_bytes()->set_fetched(800'000);
+      each->mutable_file_bytes()->set_small_us(2 * seconds * kSecond);
+    }
+  }
   // The batch stays open after its last task.
   void Linger(uint64_t seconds) {
     elapsed += seconds;
@@ -207,6 +217,15 @@ constexpr FindingCase kFindingCases[] = {
     {"uploads that wait for a stopped sink", "server_silent sink 8;", "",
      [](Scene& s) { s.Linger(9); s.Server(pb::SINK).set_silent_us(8 * kSecond);
                     s.account[1]->mutable_file_bytes()->set_link_us(24 * kSecond); }},
+    {"small files fill the link", "link node1 4;", "Files waited for the link",
+     [](Scene& s) { s.Fetch(4); }},
+    {"small files wait for commits", "disk sink 4;", "needed 200 ms for a commit",
+     [](Scene& s) { s.Fetch(4); s.SlowCommits(pb::SINK, 14); }},
+    {"small files wait for longer than commits", "link node1 20;", "",
+     [](Scene& s) { s.Fetch(20); s.SlowCommits(pb::SINK, 14); }},
+    {"software is unpacked during commits", "software workers 4;", "",
+     [](Scene& s) { s.Fetch(4); s.SlowCommits(pb::SINK, 14);
+                    for (auto* each : s.account) each->set_software_us(each->files_us()); }},
     {"a slow delivery", "disk submitter 10;", "Together, that cost about 10 s",
      [](Scene& s) { s.Linger(3); s.SlowCommits(pb::SINK, 9);
                     s.report.mutable_submitter()->set_delivery_us(7 * kSecond);

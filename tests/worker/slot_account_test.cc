@@ -33,6 +33,7 @@ TEST(SlotAccount, CountsTheWaitForFilesAsAPartOfTransferring) {  // R182
   ran.in_place_bytes = 3;
   ran.peer_bytes = 11;
   ran.link_us = 4;
+  ran.small_us = 10'000;
   ran.software_wait = Micros(20);
   const auto run = [&](int64_t wait, int64_t began, int64_t ended, bool idle) {
     ran.files_wait = Micros(wait);
@@ -42,7 +43,7 @@ TEST(SlotAccount, CountsTheWaitForFilesAsAPartOfTransferring) {  // R182
   };
   run(30, 50, 60, false);
   run(99, 65, 100, true);  // The slot has had this task for only 5 us.
-  accounts.AddReturned(1, {.handle = 1, .chunk = 1, .bytes = 7, .link_us = 5});
+  accounts.AddReturned(1, {.handle = 1, .chunk = 1, .bytes = 7, .link_us = 5, .small_us = 9'999});
   accounts.AddReturned(2, {.handle = 2, .chunk = 2, .bytes = 9});
   const pb::SlotAccount account = accounts.Account(At(100), 1);
   EXPECT_EQ(Sum(account), 200u);
@@ -55,6 +56,7 @@ TEST(SlotAccount, CountsTheWaitForFilesAsAPartOfTransferring) {  // R182
   EXPECT_EQ(account.file_bytes().returned(), 7u);
   EXPECT_EQ(account.file_bytes().from_peers(), 22u);
   EXPECT_EQ(account.file_bytes().link_us(), 13u);
+  EXPECT_EQ(account.file_bytes().small_us(), 20'000u);
 }
 
 TEST(SlotAccount, NamesTheCauseOfEveryMicrosecond) {

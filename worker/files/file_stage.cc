@@ -193,6 +193,7 @@ void FileStage::StartUpload(uint32_t batch, std::shared_ptr<Returned> returned,
     uploaded.attachment = attachment.value_or("");
     uploaded.bytes = bytes.returned();
     uploaded.link_us = bytes.link_us();
+    uploaded.small_us = bytes.small_us();
     uploaded.remote_bytes = bytes.to_remote();
     uploaded.remote_us = bytes.remote_us();
     if (!attachment.ok()) uploaded.error = absl::StrCat("fanmill: ", attachment.status().message());

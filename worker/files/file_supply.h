@@ -77,11 +77,15 @@ struct Returned {
 
 // The batch for which a thread works.
 struct Errand {
-  // The time of a small transfer shows the latency and the sink's disk, and not the link.
+  // The time of a smaller transfer may show only the latency and the sink's disk.
   static constexpr uint64_t kTimedBytesMin = 64 << 10;
 
   void AddLinkTime(uint64_t moved, Duration took) const {
-    if (moved >= kTimedBytesMin) bytes.set_link_us(bytes.link_us() + took.count());
+    if (moved >= kTimedBytesMin) {
+      bytes.set_link_us(bytes.link_us() + took.count());
+    } else {
+      bytes.set_small_us(bytes.small_us() + took.count());
+    }
   }
 
   uint32_t batch;

@@ -217,6 +217,7 @@ void StagedRun::AddWait(TasksRan& ran) {
   ran.in_place_bytes = bytes_.in_place();
   ran.peer_bytes = bytes_.from_peers();
   ran.link_us = bytes_.link_us();
+  ran.small_us = bytes_.small_us();
   ran.remote_bytes = bytes_.from_remote();
   ran.remote_us = bytes_.remote_us();
   bytes_.Clear();
