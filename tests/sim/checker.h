@@ -76,7 +76,7 @@ class Checker {
   bool WasCancelAsked(uint32_t batch, uint64_t task);
   void OnSteerAsked(uint32_t plan_index, const SteerStep& step);  // for the first time
   void OnLeaseReply(uint64_t incarnation);                        // it has reached the worker
-  void OnSteer(const v1::SteerBatch& steer);                      // A ventilator receives it.
+  void OnSteerAnswered(const v1::Steered& reply);                 // A ventilator sends it.
   void OnSteered(uint32_t plan_index, const SteerStep& step);     // it is complete
   void OnWithdrawn(uint32_t plan_index, const v1::Ranges& tasks);
 
@@ -98,7 +98,7 @@ class Checker {
     bool start_asked = false;
     bool cancel_asked = false;  // by its client, by --halt, or by the end of an earlier batch
     bool paused = false;
-    bool is_step_under_way = false;  // The last request has not reached a ventilator.
+    bool is_step_under_way = false;  // No ventilator has answered the last request.
     std::set<uint64_t> informed;     // workers that have had a LeaseReply since the last request
     RangeSet cancels_asked;          // tasks
     RangeSet cancels_complete;

@@ -301,7 +301,6 @@ void Process::Arrive(PeerId from, const Message& message) {
   if (const auto* wire = std::get_if<Wire>(&message)) {
     ++world_.bodies[wire->envelope->body_case()];
     if (wire->envelope->has_lease_reply()) world_.checker.OnLeaseReply(epoch_);
-    if (wire->envelope->has_steer()) world_.checker.OnSteer(wire->envelope->steer());
     if (wire->envelope->has_lease_report()) world_.copies.OnReport(wire->envelope->epoch());
   }
   if (groups_ != nullptr) groups_->OnReceives(message);
@@ -333,6 +332,7 @@ void Process::Flush(Outbox& outbox) {
     if (MayCrash(world_.faults.crash_per_send)) return Crash("between two messages");
     WatchReceipts(outgoing);
     WatchReads(outgoing);
+    WatchSteering(outgoing);
     world_.links.OnSends(setup_.host, outgoing);
     world_.files.OnWorkerSends(epoch_, outgoing.message);
     if (groups_ != nullptr) groups_->OnSends(outgoing.message);

@@ -110,6 +110,7 @@ class Process {
   void WatchClose(const JournalWrite& write);
   void WatchFrontier(const JournalWrite& write);
   void WatchReads(const Outgoing& outgoing);
+  void WatchSteering(const Outgoing& outgoing);
   void MaybePause();
   void MaybeJump();
   void Resume();

@@ -46,6 +46,12 @@ void Process::WatchReceipts(const Outgoing& outgoing) {
   }
 }
 
+void Process::WatchSteering(const Outgoing& outgoing) {
+  const auto* wire = std::get_if<Wire>(&outgoing.message);
+  if (wire != nullptr && wire->envelope->has_steered())
+    world_.checker.OnSteerAnswered(wire->envelope->steered());
+}
+
 void Process::WatchReads(const Outgoing& outgoing) {
   const auto* wire = std::get_if<Wire>(&outgoing.message);
   if (wire == nullptr || !wire->envelope->has_read_reply()) return;

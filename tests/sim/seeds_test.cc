@@ -78,6 +78,13 @@ TEST(Seeds, AWorkerThatIsCutOffBeforeAPauseArrivesMayStartTasks) {  // R51, R155
   EXPECT_GT(outcome.coverage.Of("seen.start_while_cut_off"), 0u);
 }
 
+TEST(Seeds, AWorkerThatIsCutOffBeforeAPauseIsDurableMayStartTasks) {  // R154, R155
+  const Outcome outcome = Simulate(Scenario::FromSeed(3333770622));
+  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  EXPECT_GT(outcome.coverage.Of("node.R51"), 0u);
+  EXPECT_GT(outcome.coverage.Of("seen.start_while_cut_off"), 0u);
+}
+
 TEST(Seeds, ABatchWaitsForACopyThatOnlyAHelloHasNamed) {  // R148
   PassesSeed(3403534557);
 }

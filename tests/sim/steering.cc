@@ -116,10 +116,10 @@ void Checker::OnSteerAsked(uint32_t plan_index, const SteerStep& step) {
   for (const auto& [begin, end] : step.tasks.ranges()) seen.withdrawals_asked.Add(begin, end);
 }
 
-// A LeaseReply cannot name a change before the ventilator has the request. R154, R155
-void Checker::OnSteer(const v1::SteerBatch& steer) {
-  const auto plan = plan_of_.find(steer.batch());
-  if (plan == plan_of_.end()) return;
+// A LeaseReply cannot name a change before its row is durable, which the answer shows. R154, R155
+void Checker::OnSteerAnswered(const v1::Steered& reply) {
+  const auto plan = plan_of_.find(reply.batch());
+  if (plan == plan_of_.end() || !reply.error().empty()) return;
   Seen& seen = seen_[plan->second];
   if (std::exchange(seen.is_step_under_way, false) && !seen.paused) seen.informed.clear();
 }
