@@ -15,7 +15,7 @@
 #include "cli/backup/contents.h"
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
-#include "cli/fleet/up_plan.h"
+#include "cli/fleet/journal_place.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/flags/checks.h"

@@ -13,6 +13,7 @@
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/jobs/fleet_jobs.h"
 #include "cli/fleet/jobs/job_options.h"
+#include "cli/fleet/journal_place.h"
 #include "cli/fleet/record/door_record.h"
 #include "cli/fleet/record/record_machine.h"
 #include "cli/fleet/remote_env.h"

@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/record/cluster_settings.h"
@@ -19,15 +18,6 @@ fleet::Request RememberedRequest(const std::string& state);
 // Returns the plan of the running cluster.
 fleet::Plan RecordedPlan(const fleet::ClusterRecord& record,
                          const fleet::ClusterSettings& settings);
-
-// Returns the directory on a local disk that takes the journals if `state` is on a network file
-// system, and otherwise nothing. `cluster` is the cluster's id.
-std::string LocalJournals(const std::string& state, const std::string& cluster);
-
-// Prepares that directory if the cluster needs it, and prints where it is. Links in the cluster's
-// directory lead there, so that `fanmill verify` finds the journals.
-absl::Status PlaceJournals(const fleet::ClusterRecord& record, const std::string& last_machine,
-                           fleet::ClusterSettings& settings, fleet::Plan& plan);
 
 // Returns the command lines that `fanmill up` would run, for --dry-run: a line for each, as a shell
 // reads it, or a JSON list of objects with the fields name, argv and, on another machine, host.
