@@ -132,7 +132,7 @@ bool Controller::RunCommand(Instant now, PeerId from, const Wire& wire, pb::Comm
       reply = command.has_jobs() ? control::ListJobs(state_, now, command)
                                  : control::Status(state_, now, command);
       if (command.doctor() != 0) {
-        state_.checkup.OnDoctor(now, command.doctor(), state_.members, reply);
+        state_.checkup.OnDoctor(now, command, state_.members, reply);
       }
       break;
     case pb::Command::START:

@@ -18,6 +18,8 @@ std::string OwnerOfBatch(const ControllerState& state, uint32_t id) {
 
 std::optional<std::string> WhyForbidden(const ControllerState& state, const Wire& wire) {
   const pb::Command& command = wire.envelope->command();
+  if (command.prunes_caches() && IsPerson(wire))  // R277
+    return "a ticket cannot free the hosts' caches; ask the cluster's administrator";
   const bool changes = command.verb() == pb::Command::START ||
                        command.verb() == pb::Command::CANCEL || command.has_submitter();
   if (!changes || !IsPerson(wire)) return "";

@@ -281,6 +281,7 @@ void Admission::AnswerHeartbeat(Instant now, PeerId to, const Member& member,
   reply.set_heartbeat_us(static_cast<uint64_t>(TellHowOften(member).count()));
   reply.set_checkup(state_.checkup.OnHeartbeat(now, member, heartbeat));
   if (reply.checkup() != 0) Checkup::AddPeers(member, state_.members, reply);
+  if (reply.checkup() != 0 && member.role == pb::WORKER) reply.set_prune(state_.checkup.prune());
   if (member.role == pb::VENTILATOR && !state_.unknown.empty()) {  // R172
     *reply.mutable_missing() = state_.unknown.Pack();
   }

@@ -17,11 +17,13 @@ constexpr size_t kVisitedWorkersMax = 256;  // in the search for the peers of on
 
 }  // namespace
 
-void Checkup::OnDoctor(Instant now, uint64_t id, const Membership& members,
+void Checkup::OnDoctor(Instant now, const pb::Command& command, const Membership& members,
                        pb::CommandReply& reply) {
+  const uint64_t id = command.doctor();
   if (std::ranges::count(doctors_, id, &Doctor::id) == 0) {
     if (doctors_.size() >= kDoctorsMax) doctors_.pop_front();
     doctors_.push_back({id, ++number_, now});
+    if (command.prunes_caches()) prune_ = id;
     signal_at_ = now;
     std::erase_if(reports_, [&](const auto& each) {
       const bool is_gone = members.Find(each.first.first, each.first.second) == nullptr;
@@ -32,6 +34,7 @@ void Checkup::OnDoctor(Instant now, uint64_t id, const Membership& members,
   const Doctor& doctor = *std::ranges::find(doctors_, id, &Doctor::id);
   ends_ = now + kEndsAfter;
   reply.set_checkup(number_);
+  reply.set_prunes_caches(command.prunes_caches());
   reply.set_checkup_age_us(static_cast<uint64_t>((now - doctor.began).count()));
   for (pb::Member& shown : *reply.mutable_members()) {
     const Member& member = *members.Find(shown.role(), shown.incarnation());
@@ -82,6 +85,7 @@ void Checkup::AddPeers(const Member& worker, const Membership& members, pb::Hear
 bool Checkup::Tick(Instant now) {
   if (now >= ends_) {
     doctors_.clear();
+    prune_ = 0;
     reports_.clear();
     reports_bytes_ = 0;
     signal_at_ = ends_ = kNever;

@@ -22,10 +22,13 @@ class Checkup {
   explicit Checkup(uint64_t epoch) : number_(epoch << 32) {}
 
   // Adds the reports to the reply to a doctor's STATUS. A new doctor begins a new checkup.
-  void OnDoctor(Instant now, uint64_t id, const Membership& members, pb::CommandReply& reply);
+  void OnDoctor(Instant now, const pb::Command& command, const Membership& members,
+                pb::CommandReply& reply);
   // Takes the report that the heartbeat may contain. Returns the checkup that the member still has
   // to answer, or 0.
   uint64_t OnHeartbeat(Instant now, const Member& member, const pb::Heartbeat& heartbeat);
+  // Returns the newest doctor that has asked the workers to free their caches, or 0. R277
+  uint64_t prune() const { return prune_; }
   // Adds the file ports of the next few other hosts, so that each host is tried by some. R212
   static void AddPeers(const Member& worker, const Membership& members, pb::HeartbeatReply& reply);
   // Returns true if the signal ASK is due.
@@ -45,6 +48,7 @@ class Checkup {
   };
 
   uint64_t number_;
+  uint64_t prune_ = 0;
   std::deque<Doctor> doctors_;  // the newest ones; empty: there is no checkup
   std::map<std::pair<pb::Role, uint64_t>, Report> reports_;
   size_t reports_bytes_ = 0;

@@ -18,7 +18,10 @@ void HealthReporter::Start(Instant now, Outbox& outbox) {
 void HealthReporter::Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) {
   if (const auto* wire = std::get_if<Wire>(&message)) {
     const pb::HeartbeatReply& reply = wire->envelope->heartbeat_reply();
-    if (wire->envelope->has_heartbeat_reply()) OnCheckup(now, reply.checkup(), reply.peers());
+    if (wire->envelope->has_heartbeat_reply()) {
+      OnCheckup(now, reply.checkup(), reply.peers());
+      OnPrune(reply.prune());
+    }
   } else if (const auto* bad = std::get_if<BadFrame>(&message)) {
     OnBadFrame(now, from.channel, *bad);
   } else if (std::holds_alternative<Signal>(message)) {
@@ -50,6 +53,11 @@ void HealthReporter::OnCheckup(Instant now, uint64_t checkup,
   } else if (!deaf_.has_value() && now >= asked_ + kDeafAfter) {
     deaf_ = true;
   }
+}
+
+void HealthReporter::OnPrune(uint64_t prune) {  // R277
+  awaits_prune_ = prune != 0;
+  if (awaits_prune_ && std::exchange(prune_, prune) != prune) source_.Prune();
 }
 
 void HealthReporter::OnBadFrame(Instant now, Channel channel, const BadFrame& bad) {
@@ -114,6 +122,11 @@ std::optional<std::string> HealthReporter::Report(Instant now) {
   std::optional<pb::Health> measured = source_.Result(now);
   if (!measured.has_value() || !deaf_.has_value()) return std::nullopt;
   pb::Health& health = *measured;
+  if (awaits_prune_) {
+    std::optional<pb::PrunedCache> cache = source_.Pruned();
+    if (!cache.has_value()) return std::nullopt;
+    *health.mutable_cache() = *std::move(cache);
+  }
   health.set_deaf(*deaf_);
   for (const auto& [channel, endpoint] : links_) {
     pb::Link& link = *health.add_links();

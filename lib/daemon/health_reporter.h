@@ -21,6 +21,9 @@ class HealthSource {
   virtual void Begin(Instant now) = 0;
   // Adds an attempt to connect to this file port to the measurement. R212
   virtual void TryPeer(const std::string& endpoint) {}
+  // Begins to free the cache. Pruned returns nullopt until that has ended. R277
+  virtual void Prune() {}
+  virtual std::optional<pb::PrunedCache> Pruned() { return pb::PrunedCache(); }
   // Returns the measurement with the clock of this moment, or nullopt if it is not finished.
   virtual std::optional<pb::Health> Result(Instant now) = 0;
 };
@@ -46,6 +49,7 @@ class HealthReporter final : public WrappedNode {
 
   void OnCheckup(Instant now, uint64_t checkup,
                  const google::protobuf::RepeatedPtrField<std::string>& peers);
+  void OnPrune(uint64_t prune);
   void OnBadFrame(Instant now, Channel channel, const BadFrame& bad);
   // Looks at the messages of the outbox from `first` on.
   void Complete(Instant now, size_t first, Outbox& outbox);
@@ -55,6 +59,8 @@ class HealthReporter final : public WrappedNode {
   HealthSource& source_;
   uint64_t checkup_ = 0;  // that awaits an answer; 0: none
   Instant asked_{};
+  uint64_t prune_ = 0;  // the last request that the source has got
+  bool awaits_prune_ = false;
   std::optional<bool> deaf_;  // empty: not known yet
   std::map<Channel, std::string> links_;
   std::deque<Dropped> dropped_;  // the newest first

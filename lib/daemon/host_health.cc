@@ -107,6 +107,18 @@ void HostHealth::TryPeer(const std::string& endpoint) {
     trial = Detach([endpoint] { return ErrorOfPort(endpoint); });
 }
 
+void HostHealth::Prune() {
+  if (pruning_.valid() && !IsReady(pruning_)) return;
+  pruning_ = Detach([prune = prune_cache] { return prune(); });
+  if (!pruning_.valid()) pruned_.set_error("the worker cannot start a thread; see: fanmill doctor");
+}
+
+std::optional<pb::PrunedCache> HostHealth::Pruned() {
+  if (pruning_.valid() && !IsReady(pruning_)) return std::nullopt;
+  if (pruning_.valid()) pruned_ = pruning_.get();
+  return pruned_;
+}
+
 std::optional<pb::Health> HostHealth::Result(Instant now) {
   for (; !trials_.empty(); trials_.erase(trials_.begin())) {
     auto& [endpoint, error] = *trials_.begin();

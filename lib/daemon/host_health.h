@@ -3,6 +3,7 @@
 #ifndef FANMILL_LIB_DAEMON_HOST_HEALTH_H_
 #define FANMILL_LIB_DAEMON_HOST_HEALTH_H_
 
+#include <functional>
 #include <future>
 #include <map>
 #include <optional>
@@ -24,7 +25,12 @@ class HostHealth final : public HealthSource {
 
   void Begin(Instant now) override;
   void TryPeer(const std::string& endpoint) override;
+  void Prune() override;
+  std::optional<pb::PrunedCache> Pruned() override;
   std::optional<pb::Health> Result(Instant now) override;
+
+  // A worker sets it. It runs on a thread that may outlive this object.
+  std::function<pb::PrunedCache()> prune_cache = [] { return pb::PrunedCache(); };
 
  private:
   const std::string folder_;
@@ -34,6 +40,8 @@ class HostHealth final : public HealthSource {
   std::future<pb::DiskHealth> disk_;  // valid until the thread's result is taken
   Instant disk_began_{};
   std::map<std::string, std::future<std::string>> trials_;  // the error for each endpoint
+  std::future<pb::PrunedCache> pruning_;
+  pb::PrunedCache pruned_;
 };
 
 }  // namespace fanmill

@@ -173,6 +173,7 @@ absl::StatusOr<pb::Content> PackEnvironment(pb::Software& software, const PackCa
       RunParts(files.size(), watch.on_news, [&](size_t i, const TransferWatch& own) {
         PackedFile& file = files[i];
         file.item.path = file.entry;
+        file.item.lock = cache.lock();
         const absl::Status written = cache.Provide(
             file.entry, own, [&](int fd) { return WriteArchive(file.members, fd, own); });
         return written.ok() ? HashOnce(
@@ -204,7 +205,7 @@ absl::Status PackSoftware(pb::Software& software, Parcel& parcel, const PackWatc
   const bool is_file =
       image.starts_with('/') && (S_ISREG(mode) || (mode == 0 && image.ends_with(".sif")));
   if (software.folder().empty() && !is_file) return absl::OkStatus();
-  const PackCache cache;
+  PackCache cache;
   if (absl::Status opened = cache.Open(); !opened.ok()) return opened;
   const auto files = is_file ? PackImage(image, cache, watch, parcel)
                              : PackEnvironment(software, cache, watch, format, parcel);

@@ -1,5 +1,7 @@
 #include "lib/software/pack_cache.h"
 
+#include <sys/file.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <tuple>
@@ -14,11 +16,19 @@
 
 namespace fanmill {
 
-absl::Status PackCache::Open() const {
+bool IsCacheEntry(const std::string& path, size_t digits) {
+  const std::string_view name = BaseName(path);
+  return std::min(name.find_first_not_of("0123456789abcdef"), name.size()) == digits;
+}
+
+absl::Status PackCache::Open() {
   const DirectoryNames names = {"cache", "$FANMILL_CACHE"};
   absl::Status made = MakeOwnDirectory(std::string(FolderOf(folder_)), MadeFor::kAnything, names);
   if (made.ok()) made = MakeOwnDirectory(folder_, MadeFor::kAnything, names);
-  return made.ok() ? made : absl::UnavailableError(made.message());
+  if (!made.ok()) return absl::UnavailableError(made.message());
+  lock_ = std::make_shared<const FileDescriptor>(open(folder_.c_str(), O_RDONLY | O_CLOEXEC));
+  while (flock(lock_->get(), LOCK_SH) != 0 && errno == EINTR) continue;
+  return absl::OkStatus();
 }
 
 std::string PackCache::PathFor(std::span<const TarMember> members, const std::string& kind) const {
@@ -79,6 +89,19 @@ void PackCache::Trim() const {
     bytes += size;
     if (age > (bytes > kBytesMax ? kHour : kWeek)) unlink(path.c_str());
   }
+}
+
+PackCache::Cleared PackCache::Clear() const {
+  Cleared cleared;
+  if (!CheckOwnDirectory(std::string(FolderOf(folder_))).ok()) return cleared;
+  const FileDescriptor folder(open(folder_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  const bool is_unused = flock(folder.get(), LOCK_EX | LOCK_NB) == 0;
+  for (const std::string& path : PathsIn(folder_)) {
+    const uint64_t bytes = Stamp::Of(path).size;
+    const bool is_gone = is_unused && IsCacheEntry(path) && unlink(path.c_str()) == 0;
+    (is_gone ? cleared.freed_bytes : cleared.kept_bytes) += bytes;
+  }
+  return cleared;
 }
 
 absl::Status PackCache::Error(absl::string_view cause) const {

@@ -3,6 +3,7 @@
 #ifndef FANMILL_LIB_SOFTWARE_PACK_CACHE_H_
 #define FANMILL_LIB_SOFTWARE_PACK_CACHE_H_
 
+#include <memory>
 #include <span>
 #include <string>
 
@@ -11,9 +12,15 @@
 
 namespace fanmill {
 
+// Returns true if the path's last name begins with so many hexadecimal digits, as those of all
+// entries do. The directory of a cache may also hold the user's own files.
+bool IsCacheEntry(const std::string& path, size_t digits = 64);
+
 class PackCache {
  public:
-  absl::Status Open() const;
+  absl::Status Open();
+  // Clear spares the entries as long as this object or a copy of the lock exists.
+  const std::shared_ptr<const FileDescriptor>& lock() const { return lock_; }
   // Returns a path that changes with any change of the members or of `kind`.
   std::string PathFor(std::span<const TarMember> members, const std::string& kind) const;
   // Calls `write` with a new file, unless the path exists. It waits for another process that is
@@ -24,11 +31,18 @@ class PackCache {
                                    absl::FunctionRef<absl::StatusOr<std::string>()> make) const;
   // Deletes the entries that have been unused for a week, and above 4 GiB also after an hour.
   void Trim() const;
+  // Deletes all entries, unless a client is using the cache.
+  struct Cleared {
+    uint64_t freed_bytes = 0;
+    uint64_t kept_bytes = 0;
+  };
+  Cleared Clear() const;
 
  private:
   absl::Status Error(absl::string_view cause) const;
 
   const std::string folder_ = DefaultCache() + "/packed";
+  std::shared_ptr<const FileDescriptor> lock_;
 };
 
 }  // namespace fanmill

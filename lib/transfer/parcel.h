@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,7 @@ class Parcel {
     std::string text;
     // The CRC32C of each piece, which shows a later change of the file; empty: the names do.
     std::vector<uint32_t> sums = {};
+    std::shared_ptr<const void> lock = {};  // protects a file in a cache from deletion
   };
 
   // With `is_summed`, equal bytes get different names, and older readers reject them. R225
