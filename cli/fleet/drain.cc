@@ -129,6 +129,15 @@ absl::Status StrikeOffWorkersHere(const fleet::ClusterRecord& record, const Memb
   return settings.drained.size() == before ? absl::OkStatus() : RecordSettings(record, settings);
 }
 
+// The record forgets the host's settings, so the user gets them.
+absl::Status StrikeOffHost(fleet::ClusterRecord& record, const std::string& name) {
+  const fleet::Host* const host = fleet::FindHost(record.hosts(), name);
+  if (host == nullptr) return absl::OkStatus();
+  if (const std::string line = host->Line(); line != name)
+    Say(absl::StrCat("to bring ", name, " back with its settings: fanmill add ", ShellQuote(line)));
+  return record.DropHost(name);
+}
+
 // Otherwise, the supervisor or `fanmill up` would start these workers again.
 absl::Status StrikeOff(const std::string& controller, const Members& workers) {
   auto opened = RecordOf(controller);
@@ -136,10 +145,7 @@ absl::Status StrikeOff(const std::string& controller, const Members& workers) {
   std::optional<fleet::ClusterRecord>& record = *opened;
   if (!record.has_value()) return absl::OkStatus();
   absl::Status recorded = StrikeOffWorkersHere(*record, workers);
-  for (const pb::Member& worker : workers) {
-    if (fleet::FindHost(record->hosts(), worker.name()) == nullptr) continue;
-    recorded.Update(record->DropHost(worker.name()));
-  }
+  for (const pb::Member& worker : workers) recorded.Update(StrikeOffHost(*record, worker.name()));
   return recorded;
 }
 
@@ -160,7 +166,7 @@ absl::Status StrikeOffHostsWithoutWorker(const std::string& controller,
     if (fleet::FindHost(record->hosts(), name) == nullptr) return no_worker(name);
   }
   for (const std::string& name : names) {
-    if (absl::Status dropped = record->DropHost(name); !dropped.ok()) return dropped;
+    if (absl::Status dropped = StrikeOffHost(*record, name); !dropped.ok()) return dropped;
     Say(absl::StrCat(name, " has no worker in the cluster; fanmill up no longer starts one there"));
   }
   return absl::OkStatus();
