@@ -4,6 +4,7 @@
 
 #include "lib/daemon/daemon.h"
 #include "lib/os/clock.h"
+#include "lib/core/sink_limits.h"
 #include "sink/ledger.h"
 
 namespace fanmill {
@@ -25,9 +26,6 @@ constexpr char kExamples[] =
     "Exit codes: 0 stopped on request, 2 wrong usage, 5 Fanmill itself failed (port in use, disk "
     "full).";
 
-// Each row of results must fit, and so must some of every worker's.
-constexpr uint64_t kDiskMin = 16 << 20;
-constexpr uint64_t kDiskMax = uint64_t{1} << 40;
 // A new sink on a smaller disk would soon stand still.
 constexpr uint64_t kDiskFreeMin = 32 << 20;
 
@@ -73,14 +71,14 @@ int Main(int argc, char** argv) {
              "disk space for results, such as 200G. When it is used up, results of ended "
              "batches are deleted: first those that a client has read, then the oldest. Without "
              "--disk, results that no client has read stay")
-          ->Check(Bytes(kDiskMin, kDiskMax))
+          ->Check(Bytes(kSinkDiskMin, kSinkDiskMax))
           ->ValueName("SIZE")
           ->Default("the whole disk of --state, up to 1 TiB");
   app.AddOption(
          "--keep", keep_batches,
          "keep results of the newest N ended batches; fanmill prune deletes those of a single "
          "batch")
-      ->Range(1, LedgerOptions().batches_max)
+      ->Range(1, kSinkBatchesMax)
       ->ValueName("N")
       ->Default("all that fit on disk");
   return RunDaemon(app, flags.common, argc, argv, [&] {

@@ -8,6 +8,7 @@
 
 #include "lib/core/flow/inflows.h"
 #include "lib/core/machine_clock.h"
+#include "lib/core/sink_limits.h"
 #include "sink/checkpoint_pace.h"
 #include "sink/facts.h"
 #include "sink/reads.h"
@@ -29,7 +30,7 @@ struct LedgerOptions : RoomOptions {
   MachineClock clock;
   std::function<pb::SlowCommits(Instant)> read_commits;  // as in MemberOptions
 
-  uint64_t batches_max = 100'000;      // known at all; then the oldest ends are let go
+  uint64_t batches_max = kSinkBatchesMax;      // known at all; then the oldest ends are let go
   uint64_t keep_batches = UINT64_MAX;  // whose results stay once they ended. R109
   uint64_t details_bytes = 32 << 20;   // for the details of ended batches. R142
   uint64_t askers_max = 64;            // whose facts wait for the disk

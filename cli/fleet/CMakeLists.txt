@@ -29,6 +29,6 @@ add_library(fanmill_cli_fleet STATIC add.cc demo.cc down.cc drain.cc hosts/fleet
   keygen.cc logs.cc outlast_outage.cc shutdown.cc jobs/allocate.cc jobs/fleet_jobs.cc jobs/job_options.cc jobs/jobs_view.cc
   journal_place.cc remote_env.cc restart.cc supervisor/supervise.cc
   supervisor/supervisor.cc temporary_cluster.cc up.cc up_address.cc up_notices.cc up_plan.cc
-  supervisor/restart_hosts.cc up_access.cc)
+  supervisor/restart_hosts.cc up_access.cc up_environment.cc)
 target_link_libraries(fanmill_cli_fleet PUBLIC fanmill_cli_output fanmill_fleet nlohmann_json::nlohmann_json)
 fanmill_cold(fanmill_fleet fanmill_cli_fleet)

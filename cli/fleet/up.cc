@@ -20,9 +20,11 @@
 #include "cli/fleet/supervisor/supervisor_record.h"
 #include "cli/fleet/up_access.h"
 #include "cli/fleet/up_address.h"
+#include "cli/fleet/up_environment.h"
 #include "cli/fleet/up_notices.h"
 #include "cli/fleet/up_plan.h"
 #include "lib/core/limits.h"
+#include "lib/core/sink_limits.h"
 #include "lib/daemon/flags.h"
 #include "lib/os/clock.h"
 
@@ -150,7 +152,7 @@ absl::Status PrepareJobs(const fleet::ClusterRecord& record, const Requests& req
 
 // Completes `plan`, and makes the files that its parts need.
 absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& record,
-                     const fleet::SshOptions& ssh, Requests& requests, fleet::Plan& plan) {
+                     const fleet::SshOptions& ssh, Duration patience, Requests& requests, fleet::Plan& plan) {
   if (!requests.all.hosts.empty()) {
     if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return usable;
   }
@@ -160,7 +162,7 @@ absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& recor
   const bool is_new =
       requests.typed.jobs.has_value() || requests.state == fleet::ClusterState::kNone;
   if (!checked.ok() && (is_new || absl::IsCancelled(checked))) return checked;
-  absl::StatusOr<std::string> listen = ChooseListen(record, requests.all, requests.typed, ssh);
+  absl::StatusOr<std::string> listen = ChooseListen(record, requests.all, requests.typed, ssh, patience);
   if (!listen.ok()) return listen.status();
   plan.listen = *std::move(listen);
   absl::Status status = PlaceJournals(record, requests.remembered.settings.journal_machine,
@@ -231,16 +233,23 @@ int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Request
                  Duration patience) {
   const fleet::SshOptions ssh = options.hosts.Ssh(record);
   fleet::Plan plan = PlanOf(options, requests.all);
-  const absl::Status prepared = Prepare(options, record, ssh, requests, plan);
+  const absl::Status prepared = Prepare(options, record, ssh, patience, requests, plan);
   if (!prepared.ok()) return Complain(prepared);
   const std::vector<fleet::RecordedProcess> earlier = record.Running();
   std::erase_if(requests.all.settings.drained, [&earlier](const std::string& name) {
     return std::ranges::count(earlier, name, &fleet::RecordedProcess::name) == 0;
   });
-  fleet::Launch launch(record, plan, HooksOfCommand());
+  fleet::ClusterSettings& settings = requests.all.settings;
+  if (plan.workers == 0 && !plan.scheduler.has_value() && earlier.empty()) settings.variables.clear();
+  fleet::LaunchHooks hooks = HooksOfCommand();
+  hooks.environment = [&](const pb::CommandReply& status) {
+    return ChooseEnvironment(record.state(), requests.state, status, requests.typed, settings);
+  };
+  fleet::Launch launch(record, plan, std::move(hooks));
   if (const absl::Status ready = launch.Run(patience); !ready.ok()) return Complain(ready);
   const pb::CommandReply status = launch.cluster().Status().value_or(pb::CommandReply());
-  SayUnusedGpus(record.state(), status, requests.all.settings);
+  SayUnusedGpus(record.state(), status, settings);
+  settings.last_start = fleet::LastStart::Here(launch.controller());
   absl::Status recorded = Remember(record, requests);
   if (!options.hosts.ssh.empty()) recorded.Update(RecordSsh(record, ssh));
   if (!options.fresh) SayForgotten(requests.remembered, requests.all);
@@ -286,6 +295,25 @@ int Up(const UpOptions& options) {
   const int code = StartCluster(options, *record, *requests, *patience);
   if (requests->state == fleet::ClusterState::kNone && record->Running().empty()) record->Clear();
   return code;
+}
+
+void AddSinkOptions(CommandSpec& up, fleet::ClusterSettings& settings) {
+  up.AddOption("--keep", settings.keep,
+               "keep the results of only the newest N ended batches; 'all' ends the limit")
+      ->Check([](std::string& text) {
+        if (text == fleet::kNoSinkLimit || ReadNumber(text, 1, kSinkBatchesMax)) return std::string();
+        return absl::StrCat("expected a number from 1 to ", kSinkBatchesMax, ", or 'all'");
+      })
+      ->ValueName("N")
+      ->Default(fleet::kNoSinkLimit);
+  up.AddOption("--disk", settings.disk,
+               "disk space for results, such as 200G. When it is used up, the results of ended "
+               "batches are deleted, also unread ones; 'all' ends the limit")
+      ->Check([](std::string text) {  // The copy keeps the unit in the settings.
+        return text == fleet::kNoSinkLimit ? "" : Bytes(kSinkDiskMin, kSinkDiskMax)(text);
+      })
+      ->ValueName("SIZE")
+      ->Default(fleet::kNoSinkLimit);
 }
 
 void AddPlaceOptions(CommandSpec& up, UpOptions& options) {
@@ -340,13 +368,15 @@ void AddUp(CommandSpec& app, CommandLine& line) {
   up->AddFlag("--dry-run", options->dry_run, "show the commands, and start nothing");
   up->AddFlag("--json", options->json, "with --dry-run: as JSON")
       ->Needs(up->FindOption("--dry-run"));
+  up->option_group = kOutputOptions;
+  AddSinkOptions(*up, options->settings);
   up->option_group = kFailureOptions;
   Option* const no_restart =
       up->AddFlag("--no-restart", options->no_restart,
                   "do not restart parts that die, or bring back hosts that fail");
   up->AddFlag("--restart", options->restart, "undo an earlier --no-restart")->Excludes(no_restart);
   AddTimeout(*up, options->timeout,
-             "give up on a login or a process that takes longer to get ready")
+             "give up on the network, a login or a process that takes longer to get ready")
       ->ShowDefault();
   up->option_group = kClusterOptions;
   AddPlaceOptions(*up, *options);

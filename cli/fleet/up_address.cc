@@ -1,5 +1,7 @@
 #include "cli/fleet/up_address.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
@@ -7,6 +9,7 @@
 #include "cli/fleet/jobs/scheduler.h"
 #include "cli/fleet/launch/ports.h"
 #include "cli/fleet/record/door_record.h"
+#include "lib/core/duration_text.h"
 #include "lib/net/address.h"
 #include "lib/net/free_ports.h"
 #include "lib/net/own_cluster.h"
@@ -41,18 +44,54 @@ absl::StatusOr<std::string> KeepListen(const fleet::Place& place,
                    ". For a second cluster, use another --state"));
 }
 
-bool CanListenAgain(const Address& last, bool has_door) {
+bool CanListenAgain(const Address& last) {
   if (!last.tcp()) return true;
-  const bool is_own = fleet::IsOwnHost(last.host);
-  for (const Instant deadline = Now() + kPortPatience; is_own && Now() < deadline;) {
+  if (!fleet::IsOwnHost(last.host)) return false;
+  for (const Instant deadline = Now() + kPortPatience; Now() < deadline;) {
     if (CanListen(last.host, last.port, kPortsOfController)) return true;
     WaitFor(kPortRetry);
   }
+  return false;
+}
+
+void SayMove(const Address& last, bool has_door) {
   Say(absl::StrCat("the cluster's last address, ", last.ForPeople(), ", is no longer available: ",
-                   is_own ? "another program uses the port" : "it is gone from this machine",
+                   fleet::IsOwnHost(last.host) ? "another program uses the port" : "it is gone from this machine",
                    ". The cluster moves, and tasks that still run elsewhere start again",
                    has_door ? ", except behind the door" : ""));
-  return false;
+}
+
+// Returns the last address without its port, or "" if the command asks for another cluster.
+std::string RememberedHost(const fleet::ClusterRecord& record, const fleet::Request& request,
+                           const fleet::Request& typed) {
+  const auto is_new = [&record](const fleet::Host& host) {
+    return fleet::FindHost(record.hosts(), host.name) == nullptr;
+  };
+  const bool needs_address = !request.settings.place.empty() ||
+                             (request.IsRemote() && request.settings.door.empty());
+  const bool is_same = typed.settings.place.empty() && !typed.jobs.has_value() &&
+                       std::ranges::none_of(typed.hosts, is_new);
+  return needs_address && is_same ? request.settings.last_start.host : "";
+}
+
+// A host that replies proves that the network is there. A named address may be on a second one.
+bool MayLackNetwork(const fleet::Request& request, const fleet::SshOptions& ssh) {
+  const fleet::ClusterSettings& settings = request.settings;
+  const bool has_rebooted = settings.last_start.IsBeforeReboot();
+  if (request.hosts.empty() || !settings.door.empty()) return has_rebooted;
+  if (has_rebooted && !(settings.place.address.empty() && settings.place.listen.empty())) return true;
+  fleet::LaunchHooks quiet = HooksOfCommand();
+  quiet.say = [](const std::string&) {};
+  return !fleet::AddressSeenBy(request.hosts, ssh, quiet).ok();
+}
+
+absl::Status AwaitOwnHost(const std::string& host, Duration patience) {
+  Say(absl::StrCat("waiting up to ", FormatDuration(patience), " (--timeout) until this machine has the cluster's last address, ", host));
+  for (const Instant deadline = After(Now(), patience); !fleet::IsOwnHost(host) && Now() < deadline;) {
+    if (SignalSeen() != 0) return absl::CancelledError("interrupted");
+    WaitFor(kPortRetry);
+  }
+  return absl::OkStatus();
 }
 
 // A cluster for this machine alone moves if it gets its first hosts or jobs, and has no door.
@@ -107,16 +146,20 @@ std::string AddressOfOwnName() {
 }
 
 absl::StatusOr<std::string> NewListen(const fleet::Place& place, const fleet::Request& request,
-                                      const fleet::SshOptions& ssh) {
+                                      const fleet::SshOptions& ssh, const std::string& last_host) {
   if (!place.listen.empty()) return place.listen;
   // A scheduler script need not name any nodes. If Slurm's names none, Slurm is down.
   const bool knows_no_nodes = request.settings.door.empty() && request.hosts.empty() &&
                               request.jobs.has_value() && request.jobs->nodes.empty() &&
                               !request.jobs->kind.IsSlurm();
-  const absl::StatusOr<std::string> host = !place.address.empty()
+  absl::StatusOr<std::string> host = !place.address.empty()
                                                ? NamedHost(place.address, request, ssh)
                                            : knows_no_nodes ? AddressOfOwnName()
                                                             : AddressSeenByWorkers(request, ssh);
+  if (absl::IsUnavailable(host.status()) && !last_host.empty() && fleet::IsOwnHost(last_host)) {
+    Say("using the cluster's last address, " + last_host);
+    host = last_host;
+  }
   if (!host.ok()) return host.status();
   if (place.port.has_value()) return Address{*host, *place.port, ""}.ForPeople();
   const absl::StatusOr<uint16_t> port =
@@ -133,16 +176,18 @@ absl::StatusOr<std::string> NewListen(const fleet::Place& place, const fleet::Re
 
 absl::StatusOr<std::string> ChooseListen(const fleet::ClusterRecord& record,
                                          const fleet::Request& request, const fleet::Request& typed,
-                                         const fleet::SshOptions& ssh) {
-  if (const absl::StatusOr<Address> last = ParseAddress(record.address(), kControlPort);
-      last.ok()) {
-    if (!record.Running().empty()) return KeepListen(typed.settings.place, record, *last);
-    if (StaysAt(*last, record.state(), typed) &&
-        CanListenAgain(*last, !request.settings.door.empty()))
-      return record.address();
+                                         const fleet::SshOptions& ssh, Duration patience) {
+  const absl::StatusOr<Address> last = ParseAddress(record.address(), kControlPort);
+  if (last.ok() && !record.Running().empty()) return KeepListen(typed.settings.place, record, *last);
+  const bool stays = last.ok() && StaysAt(*last, record.state(), typed);
+  const std::string host = stays ? last->host : RememberedHost(record, request, typed);
+  if (!host.empty() && !fleet::IsOwnHost(host) && MayLackNetwork(request, ssh)) {
+    if (absl::Status waited = AwaitOwnHost(host, patience); !waited.ok()) return waited;
   }
-  absl::StatusOr<std::string> listen = NewListen(UsablePlace(request, typed), request, ssh);
+  if (stays && CanListenAgain(*last)) return record.address();
+  absl::StatusOr<std::string> listen = NewListen(UsablePlace(request, typed), request, ssh, host);
   if (!listen.ok()) return listen;
+  if (stays && *listen != record.address()) SayMove(*last, !request.settings.door.empty());
   // The controller would refuse such an address too, but suggest options that `fanmill up` lacks.
   const absl::StatusOr<Address> address = ParseAddress(*listen, kControlPort);
   if (!address.ok() || !IsWildcard(*address)) return listen;

@@ -13,9 +13,10 @@ namespace fanmill::cli {
 
 // Returns the address. A cluster keeps it until `fanmill down`, unless it has stopped and this
 // machine can no longer listen there. `typed` is the part of `request` from the command line.
+// If the network may still be starting, the function waits up to `patience` for the last address.
 absl::StatusOr<std::string> ChooseListen(const fleet::ClusterRecord& record,
                                          const fleet::Request& request, const fleet::Request& typed,
-                                         const fleet::SshOptions& ssh);
+                                         const fleet::SshOptions& ssh, Duration patience);
 
 // Returns the address for a dry run, which asks no host.
 std::string PlannedListen(const std::string& state, const fleet::Request& request,

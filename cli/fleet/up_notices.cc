@@ -13,12 +13,25 @@
 #include "lib/core/gpu_names.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/os/kin.h"
 
 namespace fanmill::cli {
 namespace {
 
 constexpr size_t kBatchesNamed = 10;
 constexpr size_t kWorkersNamed = 4;
+
+bool SinkHasOtherLimits(const std::vector<fleet::RecordedProcess>& running,
+                        const fleet::ClusterSettings& typed) {
+  const auto sink = std::ranges::find(running, "sink", &fleet::RecordedProcess::name);
+  if (sink == running.end()) return false;
+  const std::vector<std::string> words = ArgumentsOf(sink->pid);
+  const auto differs = [&words](const char* option, const std::string& value) {
+    const auto found = std::ranges::find(words, option);
+    return !value.empty() && value != (words.end() - found > 1 ? found[1] : fleet::kNoSinkLimit);
+  };
+  return differs("--keep", typed.keep) || differs("--disk", typed.disk);
+}
 
 }  // namespace
 
@@ -58,6 +71,8 @@ void SayUnapplied(const std::string& state, const fleet::ClusterSettings& rememb
     Say(absl::StrCat("the running servers keep --durability ", durability,
                      "; to change it: fanmill down", where, ", then fanmill up", where));
   }
+  if (SinkHasOtherLimits(earlier, typed))
+    Say("the running sink keeps its earlier --keep and --disk; to change them: fanmill restart" + where);
   const bool has_other_settings =
       remembered.worker.With(typed.worker).Sorted() != remembered.worker.Sorted();
   const bool has_more_workers = typed.workers > remembered.workers;

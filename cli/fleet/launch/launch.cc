@@ -170,8 +170,9 @@ absl::Status Launch::Run(Duration patience) {
     if (plan_.scheduler.has_value()) wanted.push_back(AllocateOf(plan_, controller_));
     std::ranges::copy_if(wanted, std::back_inserter(missing),
                          [&](const Part& part) { return !runs(part.name); });
-    status = Start(missing);
+    status = SetEnvironments(missing);
   }
+  if (status.ok()) status = Start(missing);
   if (status.ok()) status = AwaitParts();
   is_ready_ = status.ok();
   return status;
@@ -208,6 +209,20 @@ absl::Status Launch::StartDoor() {
   while (status.ok() && !IsOpenHere(DoorPort(plan_.door)))
     status = StillWaiting("the door does not listen");
   return status;
+}
+
+absl::Status Launch::SetEnvironments(std::vector<Part>& parts) {
+  std::optional<PartEnvironment> environment;
+  for (Part& part : parts) {
+    if (!hooks_.environment || part.name == "ventilator" || part.name == "sink") continue;
+    if (!environment.has_value()) {
+      const absl::StatusOr<pb::CommandReply> status = cluster_->Status();
+      if (!status.ok()) return status.status();
+      environment = hooks_.environment(*status);
+    }
+    part.environment = environment;
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Launch::Connect() {

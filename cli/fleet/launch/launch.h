@@ -23,6 +23,8 @@ struct LaunchHooks {
   std::function<bool()> interrupted;                     // asked while it waits
   std::function<void(const std::string&)> say = {};      // what a person should know meanwhile
   std::function<decltype(StartFree)> start = StartFree;  // the parts outlive this process
+  // Returns the environment of the parts that run or request tasks, if any of them has to start.
+  std::function<PartEnvironment(const pb::CommandReply& status)> environment = {};
 };
 
 // Returns a `start` whose parts end with this process, or with `children`.
@@ -54,6 +56,7 @@ class Launch {
   absl::Status Start(const std::vector<Part>& parts);
   absl::Status StartController();
   absl::Status StartDoor();
+  absl::Status SetEnvironments(std::vector<Part>& parts);
   absl::Status EndLastShutdown();
   absl::Status Connect();
   absl::Status AwaitParts();

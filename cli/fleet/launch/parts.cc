@@ -100,6 +100,8 @@ std::vector<Part> RolesOf(const Plan& plan, const std::string& controller) {
                                "--durability", plan.durability});
     roles.push_back(Make(plan, role, role, std::move(flags)));
   }
+  std::vector<std::string>& sink = roles.back().argv;
+  sink.insert(sink.end(), plan.sink_flags.begin(), plan.sink_flags.end());
   return roles;
 }
 
@@ -133,7 +135,7 @@ Part AllocateOf(const Plan& plan, const std::string& controller) {
   Part part{kAllocate, {plan.programs + "/fanmill", kAllocate}};
   if (plan.scheduler.has_value() && plan.scheduler->IsSlurm()) part.argv.emplace_back("--slurm");
   part.argv.insert(part.argv.end(),
-                   {"--state", plan.state, "--controller", controller, "--key", plan.key_file});
+                   {"--state", FullPath(plan.state), "--controller", controller, "--key", FullPath(plan.key_file)});
   return part;
 }
 

@@ -32,6 +32,7 @@ struct Plan {
   bool is_temporary = false;  // as in client::Options
   std::string door = {};      // NAME:PORT; empty: none
   uint32_t highest_worker = 0;
+  std::vector<std::string> sink_flags = {};
 
   // Leaves this process its part of the CPUs if it is a worker. Its number may exceed `workers`
   // after a drain. R243

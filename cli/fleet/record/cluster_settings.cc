@@ -12,7 +12,10 @@
 #include "lib/command/shell_quote.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
+#include "lib/net/own_cluster.h"
+#include "lib/os/clock.h"
 #include "lib/os/kin.h"
+#include "lib/os/process.h"
 
 namespace fanmill::fleet {
 namespace {
@@ -51,6 +54,7 @@ std::vector<std::string> WordsOf(const ClusterSettings& settings) {
   for (const auto& [name, value] : settings.worker.options) add(name.c_str(), value);
   if (settings.durability != Plan().durability) add("--durability", settings.durability);
   if (!settings.restarts.value_or(true)) words.emplace_back("--no-restart");
+  for (const std::string& word : settings.SinkFlags()) words.push_back(word);
   add("--door", settings.door);
   add("--listen", settings.place.listen);
   add("--address", settings.place.address);
@@ -59,6 +63,22 @@ std::vector<std::string> WordsOf(const ClusterSettings& settings) {
 }
 
 }  // namespace
+
+LastStart LastStart::Here(const std::string& controller) {
+  return {ParseAddress(controller, kControlPort).value_or(Address()).host, HostName(),
+          absl::StrCat(BootId())};
+}
+
+bool LastStart::IsBeforeReboot() const {
+  return machine == HostName() && boot != absl::StrCat(BootId());
+}
+
+std::vector<std::string> ClusterSettings::SinkFlags() const {
+  std::vector<std::string> flags;
+  if (!keep.empty() && keep != kNoSinkLimit) flags.insert(flags.end(), {"--keep", keep});
+  if (!disk.empty() && disk != kNoSinkLimit) flags.insert(flags.end(), {"--disk", disk});
+  return flags;
+}
 
 std::vector<std::string> ClusterSettings::Lines() const {
   std::vector<std::string> lines;
@@ -76,6 +96,13 @@ std::vector<std::string> ClusterSettings::Lines() const {
   for (const std::string& name : drained) add("drained", name);
   add("journal_machine", journal_machine);
   add("gpus", gpus);
+  add("keep", keep);
+  add("disk", disk);
+  add("last_host", last_start.host);
+  add("last_machine", last_start.machine);
+  add("last_boot", last_start.boot);
+  for (const std::string& entry : variables) add("variable", entry);
+  add("directory", directory);
   return lines;
 }
 
@@ -99,6 +126,13 @@ ClusterSettings ClusterSettings::Parse(const std::vector<std::string>& lines) {
     if (name == "drained") settings.drained.push_back(value);
     if (name == "journal_machine") settings.journal_machine = value;
     if (name == "gpus") settings.gpus = value;
+    if (name == "keep") settings.keep = value;
+    if (name == "disk") settings.disk = value;
+    if (name == "last_host") settings.last_start.host = value;
+    if (name == "last_machine") settings.last_start.machine = value;
+    if (name == "last_boot") settings.last_start.boot = value;
+    if (name == "variable") settings.variables.push_back(value);
+    if (name == "directory") settings.directory = value;
   }
   return settings;
 }
@@ -138,6 +172,8 @@ Request StillApplying(Request remembered, const Request& typed, ClusterState sta
   if (typed.settings.slots > 0) kept.slots = 0;
   kept.worker = kept.worker.KeptBeside(typed.settings.worker);
   if (!typed.settings.durability.empty()) kept.durability.clear();
+  if (!typed.settings.keep.empty()) kept.keep.clear();
+  if (!typed.settings.disk.empty()) kept.disk.clear();
   if (typed.settings.restarts.has_value()) kept.restarts.reset();
   if (replaces || !was_remote || !typed.settings.place.empty()) kept.place = {};
   if (!typed.settings.door.empty()) {
@@ -157,6 +193,8 @@ Request Combined(const Request& kept, const Request& typed) {
   if (typed.settings.slots > 0) settings.slots = typed.settings.slots;
   settings.worker = settings.worker.With(typed.settings.worker);
   if (!typed.settings.durability.empty()) settings.durability = typed.settings.durability;
+  if (!typed.settings.keep.empty()) settings.keep = typed.settings.keep;
+  if (!typed.settings.disk.empty()) settings.disk = typed.settings.disk;
   if (typed.settings.restarts.has_value()) settings.restarts = typed.settings.restarts;
   if (!typed.settings.place.empty()) settings.place = typed.settings.place;
   if (!typed.settings.door.empty()) settings.door = typed.settings.door;
@@ -224,6 +262,7 @@ void Apply(const ClusterSettings& settings, Plan& plan) {
   plan.slots = settings.slots;
   plan.worker = settings.worker;
   plan.door = settings.door;
+  plan.sink_flags = settings.SinkFlags();
   if (!settings.durability.empty()) plan.durability = settings.durability;
 }
 

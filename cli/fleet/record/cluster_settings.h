@@ -27,6 +27,20 @@ struct Place {
   bool operator==(const Place&) const = default;
 };
 
+// Where the last `fanmill up` has run. Earlier versions leave it empty.
+struct LastStart {
+  std::string host = {};  // the controller's numeric address
+  std::string machine = {};
+  std::string boot = {};
+
+  static LastStart Here(const std::string& controller);
+  // Returns true if it was on this machine, which has restarted since.
+  bool IsBeforeReboot() const;
+  bool operator==(const LastStart&) const = default;
+};
+
+inline constexpr char kNoSinkLimit[] = "all";
+
 // An empty value stands for the default.
 struct ClusterSettings {
   std::optional<uint32_t> workers = {};  // on this machine
@@ -39,6 +53,14 @@ struct ClusterSettings {
   std::string journal_machine = {};       // it has the journals, if they are not in the directory
   std::string gpus = {};                  // the variable that last gave GPUs to a worker here
   std::string door = {};  // NAME:PORT; it has a file of its own, which RecordDoor writes
+  std::string keep = {};  // the sink's option, or kNoSinkLimit
+  std::string disk = {};  // likewise
+  LastStart last_start = {};
+  // The environment of the workers here: NAME=VALUE for a search path, and otherwise only NAME.
+  std::vector<std::string> variables = {};
+  std::string directory = {};
+
+  std::vector<std::string> SinkFlags() const;
 
   // The file `settings` in the cluster's directory has these lines: NAME VALUE.
   std::vector<std::string> Lines() const;
