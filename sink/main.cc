@@ -2,9 +2,9 @@
 #include <cstdint>
 #include <string>
 
+#include "lib/core/sink_limits.h"
 #include "lib/daemon/daemon.h"
 #include "lib/os/clock.h"
-#include "lib/core/sink_limits.h"
 #include "sink/ledger.h"
 
 namespace fanmill {

@@ -30,10 +30,10 @@ struct LedgerOptions : RoomOptions {
   MachineClock clock;
   std::function<pb::SlowCommits(Instant)> read_commits;  // as in MemberOptions
 
-  uint64_t batches_max = kSinkBatchesMax;      // known at all; then the oldest ends are let go
-  uint64_t keep_batches = UINT64_MAX;  // whose results stay once they ended. R109
-  uint64_t details_bytes = 32 << 20;   // for the details of ended batches. R142
-  uint64_t askers_max = 64;            // whose facts wait for the disk
+  uint64_t batches_max = kSinkBatchesMax;  // known at all; then the oldest ends are let go
+  uint64_t keep_batches = UINT64_MAX;      // whose results stay once they ended. R109
+  uint64_t details_bytes = 32 << 20;       // for the details of ended batches. R142
+  uint64_t askers_max = 64;                // whose facts wait for the disk
   // R105: whether its journal recovers, so that what is let go of has to be remembered there; and
   // how many rows are let go of at once.
   bool journal_lasts = true;

@@ -152,7 +152,8 @@ absl::Status PrepareJobs(const fleet::ClusterRecord& record, const Requests& req
 
 // Completes `plan`, and makes the files that its parts need.
 absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& record,
-                     const fleet::SshOptions& ssh, Duration patience, Requests& requests, fleet::Plan& plan) {
+                     const fleet::SshOptions& ssh, Duration patience, Requests& requests,
+                     fleet::Plan& plan) {
   if (!requests.all.hosts.empty()) {
     if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return usable;
   }
@@ -162,7 +163,8 @@ absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& recor
   const bool is_new =
       requests.typed.jobs.has_value() || requests.state == fleet::ClusterState::kNone;
   if (!checked.ok() && (is_new || absl::IsCancelled(checked))) return checked;
-  absl::StatusOr<std::string> listen = ChooseListen(record, requests.all, requests.typed, ssh, patience);
+  absl::StatusOr<std::string> listen =
+      ChooseListen(record, requests.all, requests.typed, ssh, patience);
   if (!listen.ok()) return listen.status();
   plan.listen = *std::move(listen);
   absl::Status status = PlaceJournals(record, requests.remembered.settings.journal_machine,
@@ -240,7 +242,8 @@ int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Request
     return std::ranges::count(earlier, name, &fleet::RecordedProcess::name) == 0;
   });
   fleet::ClusterSettings& settings = requests.all.settings;
-  if (plan.workers == 0 && !plan.scheduler.has_value() && earlier.empty()) settings.variables.clear();
+  if (plan.workers == 0 && !plan.scheduler.has_value() && earlier.empty())
+    settings.variables.clear();
   fleet::LaunchHooks hooks = HooksOfCommand();
   hooks.environment = [&](const pb::CommandReply& status) {
     return ChooseEnvironment(record.state(), requests.state, status, requests.typed, settings);
@@ -301,7 +304,8 @@ void AddSinkOptions(CommandSpec& up, fleet::ClusterSettings& settings) {
   up.AddOption("--keep", settings.keep,
                "keep the results of only the newest N ended batches; 'all' ends the limit")
       ->Check([](std::string& text) {
-        if (text == fleet::kNoSinkLimit || ReadNumber(text, 1, kSinkBatchesMax)) return std::string();
+        if (text == fleet::kNoSinkLimit || ReadNumber(text, 1, kSinkBatchesMax))
+          return std::string();
         return absl::StrCat("expected a number from 1 to ", kSinkBatchesMax, ", or 'all'");
       })
       ->ValueName("N")

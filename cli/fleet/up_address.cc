@@ -56,7 +56,8 @@ bool CanListenAgain(const Address& last) {
 
 void SayMove(const Address& last, bool has_door) {
   Say(absl::StrCat("the cluster's last address, ", last.ForPeople(), ", is no longer available: ",
-                   fleet::IsOwnHost(last.host) ? "another program uses the port" : "it is gone from this machine",
+                   fleet::IsOwnHost(last.host) ? "another program uses the port"
+                                               : "it is gone from this machine",
                    ". The cluster moves, and tasks that still run elsewhere start again",
                    has_door ? ", except behind the door" : ""));
 }
@@ -67,8 +68,8 @@ std::string RememberedHost(const fleet::ClusterRecord& record, const fleet::Requ
   const auto is_new = [&record](const fleet::Host& host) {
     return fleet::FindHost(record.hosts(), host.name) == nullptr;
   };
-  const bool needs_address = !request.settings.place.empty() ||
-                             (request.IsRemote() && request.settings.door.empty());
+  const bool needs_address =
+      !request.settings.place.empty() || (request.IsRemote() && request.settings.door.empty());
   const bool is_same = typed.settings.place.empty() && !typed.jobs.has_value() &&
                        std::ranges::none_of(typed.hosts, is_new);
   return needs_address && is_same ? request.settings.last_start.host : "";
@@ -79,15 +80,18 @@ bool MayLackNetwork(const fleet::Request& request, const fleet::SshOptions& ssh)
   const fleet::ClusterSettings& settings = request.settings;
   const bool has_rebooted = settings.last_start.IsBeforeReboot();
   if (request.hosts.empty() || !settings.door.empty()) return has_rebooted;
-  if (has_rebooted && !(settings.place.address.empty() && settings.place.listen.empty())) return true;
+  if (has_rebooted && !(settings.place.address.empty() && settings.place.listen.empty()))
+    return true;
   fleet::LaunchHooks quiet = HooksOfCommand();
   quiet.say = [](const std::string&) {};
   return !fleet::AddressSeenBy(request.hosts, ssh, quiet).ok();
 }
 
 absl::Status AwaitOwnHost(const std::string& host, Duration patience) {
-  Say(absl::StrCat("waiting up to ", FormatDuration(patience), " (--timeout) until this machine has the cluster's last address, ", host));
-  for (const Instant deadline = After(Now(), patience); !fleet::IsOwnHost(host) && Now() < deadline;) {
+  Say(absl::StrCat("waiting up to ", FormatDuration(patience),
+                   " (--timeout) until this machine has the cluster's last address, ", host));
+  for (const Instant deadline = After(Now(), patience);
+       !fleet::IsOwnHost(host) && Now() < deadline;) {
     if (SignalSeen() != 0) return absl::CancelledError("interrupted");
     WaitFor(kPortRetry);
   }
@@ -152,9 +156,8 @@ absl::StatusOr<std::string> NewListen(const fleet::Place& place, const fleet::Re
   const bool knows_no_nodes = request.settings.door.empty() && request.hosts.empty() &&
                               request.jobs.has_value() && request.jobs->nodes.empty() &&
                               !request.jobs->kind.IsSlurm();
-  absl::StatusOr<std::string> host = !place.address.empty()
-                                               ? NamedHost(place.address, request, ssh)
-                                           : knows_no_nodes ? AddressOfOwnName()
+  absl::StatusOr<std::string> host = !place.address.empty() ? NamedHost(place.address, request, ssh)
+                                     : knows_no_nodes       ? AddressOfOwnName()
                                                             : AddressSeenByWorkers(request, ssh);
   if (absl::IsUnavailable(host.status()) && !last_host.empty() && fleet::IsOwnHost(last_host)) {
     Say("using the cluster's last address, " + last_host);
@@ -178,7 +181,8 @@ absl::StatusOr<std::string> ChooseListen(const fleet::ClusterRecord& record,
                                          const fleet::Request& request, const fleet::Request& typed,
                                          const fleet::SshOptions& ssh, Duration patience) {
   const absl::StatusOr<Address> last = ParseAddress(record.address(), kControlPort);
-  if (last.ok() && !record.Running().empty()) return KeepListen(typed.settings.place, record, *last);
+  if (last.ok() && !record.Running().empty())
+    return KeepListen(typed.settings.place, record, *last);
   const bool stays = last.ok() && StaysAt(*last, record.state(), typed);
   const std::string host = stays ? last->host : RememberedHost(record, request, typed);
   if (!host.empty() && !fleet::IsOwnHost(host) && MayLackNetwork(request, ssh)) {

@@ -21,16 +21,18 @@ constexpr size_t kVariableNamesBytesShown = 4000;
 
 // Only these values are stored, because any other one may be a password.
 constexpr const char* kSearchPaths[] = {
-    "PATH", "LD_LIBRARY_PATH", "LIBRARY_PATH", "CPATH", "PKG_CONFIG_PATH", "MODULEPATH",
-    "PYTHONPATH", "PYTHONHOME", "VIRTUAL_ENV", "CONDA_PREFIX", "PERL5LIB", "R_HOME", "R_LIBS",
-    "R_LIBS_USER", "JAVA_HOME", "CLASSPATH", "NODE_PATH", "RUBYLIB", "JULIA_PROJECT", "MATLABPATH"};
+    "PATH",       "LD_LIBRARY_PATH", "LIBRARY_PATH", "CPATH",         "PKG_CONFIG_PATH",
+    "MODULEPATH", "PYTHONPATH",      "PYTHONHOME",   "VIRTUAL_ENV",   "CONDA_PREFIX",
+    "PERL5LIB",   "R_HOME",          "R_LIBS",       "R_LIBS_USER",   "JAVA_HOME",
+    "CLASSPATH",  "NODE_PATH",       "RUBYLIB",      "JULIA_PROJECT", "MATLABPATH"};
 
 // These variables describe a login, a terminal or a shell.
 constexpr const char* kLoginPrefixes[] = {
-    "_", "SSH_", "KRB5", "XDG_", "DBUS_", "SUDO_", "MOTD_", "HOME=", "USER=", "LOGNAME=", "MAIL=",
-    "HOSTNAME=", "SHELL=", "SHLVL=", "PWD=", "OLDPWD=", "PS1=", "VIRTUAL_ENV_PROMPT=", "TERM=",
-    "TERM_", "COLORTERM=", "LS_COLORS=", "LESSOPEN=", "LESSCLOSE=", "TMUX", "STY=", "DISPLAY=",
-    "XAUTHORITY=", "FANMILL_STATE="};
+    "_",      "SSH_",   "KRB5",       "XDG_",        "DBUS_",         "SUDO_",
+    "MOTD_",  "HOME=",  "USER=",      "LOGNAME=",    "MAIL=",         "HOSTNAME=",
+    "SHELL=", "SHLVL=", "PWD=",       "OLDPWD=",     "PS1=",          "VIRTUAL_ENV_PROMPT=",
+    "TERM=",  "TERM_",  "COLORTERM=", "LS_COLORS=",  "LESSOPEN=",     "LESSCLOSE=",
+    "TMUX",   "STY=",   "DISPLAY=",   "XAUTHORITY=", "FANMILL_STATE="};
 
 std::string NameOfEntry(const std::string& entry) { return entry.substr(0, entry.find('=')); }
 
@@ -92,8 +94,8 @@ fleet::PartEnvironment ChooseEnvironment(const std::string& state, fleet::Cluste
   for (const auto& [batch, phase] : client::BatchesOf(status)) has_batches |= !IsEnd(phase);
   const bool has_stopped = before == fleet::ClusterState::kStopped;
   // A user changes the environment with `down` and `up`, without a reboot between them.
-  const bool resumes = !settings.variables.empty() &&
-                       (before != fleet::ClusterState::kNone || settings.last_start.IsBeforeReboot());
+  const bool resumes = !settings.variables.empty() && (before != fleet::ClusterState::kNone ||
+                                                       settings.last_start.IsBeforeReboot());
   const bool keeps_paths = resumes && has_batches;
   if (!settings.variables.empty() && (has_batches || has_stopped))
     SayEnvironment(state, settings.variables, keeps_paths);

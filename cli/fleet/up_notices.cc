@@ -72,7 +72,8 @@ void SayUnapplied(const std::string& state, const fleet::ClusterSettings& rememb
                      "; to change it: fanmill down", where, ", then fanmill up", where));
   }
   if (SinkHasOtherLimits(earlier, typed))
-    Say("the running sink keeps its earlier --keep and --disk; to change them: fanmill restart" + where);
+    Say("the running sink keeps its earlier --keep and --disk; to change them: fanmill restart" +
+        where);
   const bool has_other_settings =
       remembered.worker.With(typed.worker).Sorted() != remembered.worker.Sorted();
   const bool has_more_workers = typed.workers > remembered.workers;

@@ -134,8 +134,8 @@ Part DoorOf(Plan plan) {
 Part AllocateOf(const Plan& plan, const std::string& controller) {
   Part part{kAllocate, {plan.programs + "/fanmill", kAllocate}};
   if (plan.scheduler.has_value() && plan.scheduler->IsSlurm()) part.argv.emplace_back("--slurm");
-  part.argv.insert(part.argv.end(),
-                   {"--state", FullPath(plan.state), "--controller", controller, "--key", FullPath(plan.key_file)});
+  part.argv.insert(part.argv.end(), {"--state", FullPath(plan.state), "--controller", controller,
+                                     "--key", FullPath(plan.key_file)});
   return part;
 }
 
