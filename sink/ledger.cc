@@ -276,6 +276,7 @@ void Ledger::Tick(Instant now, Outbox& outbox) {
     if (phase_ == Phase::kRecovering) return;
     heartbeat.set_ledger_through(LastOpened());
     deletions_.Report(heartbeat);
+    if (const auto bytes = room_.UsableBytes()) heartbeat.set_free_bytes(*bytes);
     if (member_.controller_revision() >= kRevisionTeam) owners_.Ask(heartbeat);
   });
   if (now >= leave_by_) done_ = true;

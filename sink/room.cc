@@ -82,6 +82,7 @@ void SinkRoom::OnReport(const JournalRoom& room) {
   journal_room_ =
       std::clamp(journal_room_, less_pieces(reported), less_pieces(reported + dropped_bytes_));
   journal_beyond_ = room.beyond;
+  has_report_ = true;
   uint64_t used = 0;
   result_bytes_ = read_bytes_ = 0;
   for (const auto& [number, batch] : batches_.all()) {
@@ -151,6 +152,11 @@ uint64_t SinkRoom::WantedForTasks(const Batch& batch) const {
 uint64_t SinkRoom::ReportedBytes() const {
   const uint64_t free = FreeBytes();
   return free < lacked_ || journal_room_ < FloorBytes(false) ? 0 : std::min(free, journal_room_);
+}
+
+std::optional<uint64_t> SinkRoom::UsableBytes() const {
+  if (!has_report_) return std::nullopt;
+  return journal_room_ - std::min(journal_room_, FloorBytes(false));
 }
 
 uint64_t SinkRoom::SpaceBytes() const {

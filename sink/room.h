@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -55,6 +56,8 @@ class SinkRoom {
 
   uint64_t ReserveBytes() const;
   uint64_t ReportedBytes() const;  // for the ventilator
+  // Returns the free space above the reserve, or nullopt before the journal's first report. R279
+  std::optional<uint64_t> UsableBytes() const;
   // Returns the bytes that have to be deleted before so many are free.
   uint64_t Lack(uint64_t wanted) const { return wanted - std::min(wanted, journal_room_); }
   bool LacksMemoryAlone() const { return FreeBytes() < journal_room_; }
@@ -119,6 +122,7 @@ class SinkRoom {
   uint64_t lacked_ = 0;                            // bytes of the row that last found no room
   std::map<uint32_t, HeldPieces::Inputs> inputs_;  // by batch; counting them is slow
   Instant count_inputs_at_{};
+  bool has_report_ = false;
   bool told_of_full_ = false;
   bool warned_of_nearly_full_ = false;
 };

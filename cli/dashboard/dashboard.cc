@@ -14,6 +14,7 @@
 #include "cli/dashboard/metrics.h"
 #include "cli/dashboard/sampler.h"
 #include "cli/dashboard/state_json.h"
+#include "cli/fleet/fleet_view.h"
 #include "lib/client/batch_terms.h"
 #include "lib/daemon/flags.h"
 #include "lib/net/key_file.h"
@@ -52,6 +53,15 @@ void LogOutages(const dashboard::View& view) {
   }
 }
 
+// The controller forgets a lost worker, but the record of `fanmill up` keeps its host.
+dashboard::HostsUp ReadHostsUp(const ClusterOptions& cluster, const dashboard::View& view) {
+  dashboard::HostsUp hosts;
+  if (const auto own = fleet::ViewOwnFleet(cluster.controller, &view.status.members())) {
+    for (const fleet::HostView& host : own->hosts) hosts[host.name] = host.reason.empty();
+  }
+  return hosts;
+}
+
 int ServeDashboard(const ClusterOptions& cluster, const DashboardOptions& options) {
   WatchSignals();
   absl::StatusOr<std::string> key = PageKey(options.page_key_file);
@@ -67,7 +77,7 @@ int ServeDashboard(const ClusterOptions& cluster, const DashboardOptions& option
     if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
     watch.Add(sample);
     (*server)->Publish(dashboard::StateJson(watch.view(), client::SharingOptionsText),
-                       dashboard::MetricsText(watch.view()));
+                       dashboard::MetricsText(watch.view(), ReadHostsUp(cluster, watch.view())));
     LogOutages(watch.view());
     if (!is_first) continue;
     const int code =

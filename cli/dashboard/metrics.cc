@@ -39,7 +39,8 @@ class Metric {
           absl::StrReplaceAll(Printable(content, kNameBytesMax), {{"\\", "\\\\"}, {"\"", "\\\""}});
       absl::StrAppend(&text_, std::exchange(before, ","), label, "=\"", escaped, "\"");
     }
-    absl::StrAppendFormat(&text_, "} %.15g\n", static_cast<double>(value));
+    absl::StrAppendFormat(&text_, "%s %.15g\n", labels.size() > 0 ? "}" : "",
+                          static_cast<double>(value));
   }
 
  private:
@@ -174,7 +175,7 @@ void AddResources(const View& view, std::string& text) {
 
 }  // namespace
 
-std::string MetricsText(const View& view) {
+std::string MetricsText(const View& view, const HostsUp& hosts) {
   std::string text;
   const bool has_controller = !view.outages.contains(pb::CONTROLLER);
   Metric up(text, "fanmill_up", "gauge", "1 if this part of the cluster replies.");
@@ -182,6 +183,11 @@ std::string MetricsText(const View& view) {
     up.Add({{"part", RoleName(role)}}, has_controller && !view.outages.contains(role) ? 1 : 0);
   }
   if (!has_controller) return text;
+  Metric host_up(text, "fanmill_host_up", "gauge", "1 if this host of fanmill up has a worker.");
+  for (const auto& [name, is_up] : hosts) host_up.Add({{"host", name}}, is_up ? 1 : 0);
+  Metric space(text, "fanmill_sink_free_bytes", "gauge",
+               "The space that is left for results and files.");
+  if (view.status.has_sink_free_bytes()) space.Add({}, view.status.sink_free_bytes());
   AddCounts(view, text);
   AddDetails(view, text);
   AddSlots(view, text);

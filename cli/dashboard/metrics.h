@@ -3,14 +3,18 @@
 #ifndef FANMILL_CLI_DASHBOARD_METRICS_H_
 #define FANMILL_CLI_DASHBOARD_METRICS_H_
 
+#include <map>
 #include <string>
 
 #include "cli/dashboard/watch.h"
 
 namespace fanmill::dashboard {
 
+// States for each host of `fanmill up` whether it has a worker.
+using HostsUp = std::map<std::string, bool>;
+
 // Without a reply of the controller, the text contains only fanmill_up.
-std::string MetricsText(const View& view);
+std::string MetricsText(const View& view, const HostsUp& hosts = {});
 
 }  // namespace fanmill::dashboard
 

@@ -255,6 +255,7 @@ void Admission::OnHeartbeat(Instant now, PeerId from, const Wire& wire, Outbox& 
     if (heartbeat.sees_congestion()) state_.members.ExcuseReady(now);
     updates_.OnProgress(now, heartbeat, outbox);
   } else if (member->role == pb::SINK) {
+    if (heartbeat.has_free_bytes()) member->free_bytes = heartbeat.free_bytes();
     RangeSet dropped;
     RangeSet::Unpack(heartbeat.dropped(), uint64_t{1} << 32, &dropped);
     for (const auto& [begin, end] : dropped.ranges()) state_.dropped.Add(begin, end);        // R68
