@@ -26,6 +26,7 @@ pb::BatchState StateOf(const Batch& batch, Instant now) {
   state.set_phase(batch.phase);
   state.set_generation(batch.generation);
   state.set_started(batch.started);
+  state.set_earlier_end(batch.earlier_end);
   state.set_ended(batch.closed);
   FillAges(state, now, batch.start, batch.end);
   return state;

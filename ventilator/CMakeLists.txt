@@ -6,7 +6,7 @@ add_library(ventilator_core STATIC
             batch/host_record.cc batch/outcomes.cc batch/payload_blocks.cc batch/retries.cc
             batch/ended_jobs.cc batch/estimates.cc batch/item_record.cc batch/waiting_tasks.cc
             intake/intake.cc intake/intake_recovery.cc intake/intake_settled.cc intake/refill.cc
-            intake/owners.cc intake/room.cc intake/secrets.cc
+            intake/owners.cc intake/room.cc intake/secrets.cc intake/worker_spec.cc
             intake/stored_values.cc intake/value_reads.cc
             lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/opening.cc
             lanes/links.cc lanes/loss_log.cc lanes/reports.cc lanes/shares.cc lanes/teams.cc

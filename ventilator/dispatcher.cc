@@ -7,6 +7,7 @@
 #include "lib/core/count_text.h"
 #include "ventilator/activity.h"
 #include "ventilator/intake/owners.h"
+#include "ventilator/intake/worker_spec.h"
 #include "ventilator/lanes/acks.h"
 #include "ventilator/lanes/links.h"
 #include "ventilator/schedule/groups.h"
@@ -140,7 +141,8 @@ void Dispatcher::OnState(Instant now, Outbox& outbox) {
     if (batch == nullptr || batch->life.closed()) continue;
     if (wanted.generation() > 0) {
       CancelBatch(now, *batch, outbox);
-    } else if (wanted.started()) {
+    } else if (wanted.started() && !batch->life.started()) {
+      batch->earlier_end = wanted.earlier_end();
       StartBatch(now, *batch, outbox);
     }
   }
@@ -153,12 +155,11 @@ void Dispatcher::OnState(Instant now, Outbox& outbox) {
 }
 
 void Dispatcher::StartBatch(Instant now, Batch& batch, Outbox& outbox) {  // R91
-  if (batch.life.started()) return;
   mill_.Count("R91");
   mill_.Activate(batch);
   batch.life.Start();
   mill_.has_halts |= batch.spec.has_halt();
-  intake_.WriteStarted(batch.id, outbox);
+  intake_.WriteStarted(batch, outbox);
   facts_.OpenBatch(batch.id, outbox);
   mill_.facts_news = true;
   mill_.member.News(now);
@@ -276,7 +277,7 @@ void Dispatcher::AnswerSpec(PeerId to, uint32_t batch, Outbox& outbox) {  // R25
   reply.set_batch(batch);
   if (known != nullptr && known->life.live()) {
     if (known->life.lacks_secrets()) return;  // The worker waits for the cancel. R237
-    *reply.mutable_spec() = secrets_.SpecForWorker(*known);
+    *reply.mutable_spec() = ventilator::SpecForWorker(*known, secrets_);
     envelope.set_stamp(known->stamp);
   } else {
     reply.set_unknown(true);

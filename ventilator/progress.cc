@@ -177,6 +177,8 @@ void AddSharing(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
                 pb::BatchProgress& progress) {
   if (batch.spec.has_needs()) *progress.mutable_needs() = batch.spec.needs();
   if (batch.spec.has_order()) *progress.mutable_order() = batch.spec.order();
+  if (batch.spec.has_conditions() && !batch.life.started())  // R278
+    *progress.mutable_conditions()->mutable_after_any() = batch.spec.conditions().after_any();
   progress.set_group(batch.spec.group());
   progress.set_priority(batch.spec.priority());
   progress.set_max_running(batch.spec.max_running());

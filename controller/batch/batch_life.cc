@@ -60,6 +60,7 @@ pb::BookRecord WishOf(const Batch& batch) {
   wish.set_owner(batch.progress.owner());
   wish.set_released(batch.released);
   wish.set_started(batch.started || batch.start_asked);
+  wish.set_earlier_end(batch.earlier_end);
   // The ventilator may forget an ended job while the controller is away. R244
   if (batch.progress.has_job()) *record.mutable_job() = RecordOfJob(batch.progress);
   return record;

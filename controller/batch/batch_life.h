@@ -93,6 +93,8 @@ struct Batch {
   std::string cancel_reason;  // R169
   std::string cancelled_by;   // R232
 
+  pb::BatchPhase earlier_end = pb::FORMING;  // as in BatchState
+
   pb::BatchSummary summary;  // the sink's last word
   bool closed = false;
   bool end_recovered = false;  // summary and progress are the book's: of the end, and final

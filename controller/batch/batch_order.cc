@@ -74,4 +74,18 @@ OrderVerdict JudgeOrder(const ControllerState& state, const Batch& batch) {
   return verdict;
 }
 
+pb::BatchPhase EarlierEndOf(const ControllerState& state, const Batch& batch) {
+  const pb::BatchProgress& progress = batch.progress;
+  const pb::Order& named = progress.has_conditions() ? progress.conditions() : progress.order();
+  std::set<pb::BatchPhase> ends;
+  for (const uint32_t id : named.after_any()) {
+    const pb::BatchPhase phase = PhaseOfEarlier(state, id).value_or(pb::FORMING);
+    ends.insert(!IsEnd(phase) ? pb::FORMING : IsExcused(state, {}, id) ? pb::DONE : phase);
+  }
+  for (const pb::BatchPhase end : {pb::BATCH_FAILED, pb::BATCH_CANCELLED, pb::FORMING, pb::DONE}) {
+    if (ends.contains(end)) return end;
+  }
+  return pb::FORMING;
+}
+
 }  // namespace fanmill::control

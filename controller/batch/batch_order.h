@@ -21,6 +21,10 @@ struct OrderVerdict {
 
 OrderVerdict JudgeOrder(const ControllerState& state, const Batch& batch);
 
+// Returns the worst end among the batches that the user has named in Order.after_any. Returns
+// FORMING if there is no such batch, or if a forgotten end may hide a failure. R278
+pb::BatchPhase EarlierEndOf(const ControllerState& state, const Batch& batch);
+
 }  // namespace fanmill::control
 
 #endif  // FANMILL_CONTROLLER_BATCH_BATCH_ORDER_H_

@@ -165,6 +165,7 @@ void BatchStarts::Start(Instant now, Batch& batch, Outbox& outbox) {
   state_.Count("R90");
   Move(batch, BatchEvent::kBarrierPassed);
   batch.start_asked = true;
+  batch.earlier_end = EarlierEndOf(state_, batch);
   state_.view.Changed();
   pb::BookRecord record = WishOf(batch);
   pb::BatchWish& wish = *record.mutable_batch();
@@ -183,6 +184,7 @@ void BatchStarts::ApplyStart(Instant now, const pb::BatchWish& wish, Batch& batc
   state_.Count("R91");
   if (state_.recovered) state_.Notice(absl::StrCat("batch ", batch.id, " starts"));
   batch.started = true;
+  batch.earlier_end = wish.earlier_end();
   batch.start = now;
   batch.start_guessed = !state_.recovered;
   state_.Send({Signal::Topic::kBatch, batch.id, Signal::Verb::kStart, 0}, outbox);

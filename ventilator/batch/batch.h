@@ -168,7 +168,8 @@ struct Batch {
   // No task is finalised before the controller has answered this heartbeat, because the reply may
   // show that the batch is cancelled.
   uint64_t awaited_heartbeat = 0;
-  bool lacks_sink_room = false;  // Its uploads wait for space. R188
+  pb::BatchPhase earlier_end = pb::FORMING;  // as in BatchState
+  bool lacks_sink_room = false;              // Its uploads wait for space. R188
   Instant sink_room_since{};
   // These tasks are cancelled before their start. The sink learns of none until its row is durable,
   // and it moves from the first set to the second. R204

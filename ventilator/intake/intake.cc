@@ -387,10 +387,11 @@ uint64_t Intake::WriteRow(Record record, Outbox& outbox) {
   return sequence_;
 }
 
-void Intake::WriteStarted(uint32_t batch, Outbox& outbox) {
+void Intake::WriteStarted(const Batch& batch, Outbox& outbox) {
   Record record;
-  record.set_batch(batch);
-  record.set_started(batch);
+  record.set_batch(batch.id);
+  record.set_started(batch.id);
+  record.set_earlier_end(batch.earlier_end);
   Write(std::move(record), 0, {}, outbox);
 }
 

@@ -38,7 +38,7 @@ class Intake {
   void OnRecovered(Instant now, const JournalRecovered& page, Outbox& outbox);
   bool recovered() const { return recovered_; }
   void OnDurable(Instant now, const JournalDurable& durable, Outbox& outbox);
-  void WriteStarted(uint32_t batch, Outbox& outbox);
+  void WriteStarted(const Batch& batch, Outbox& outbox);
   void WriteClosed(const pb::BatchClosed& closed, Outbox& outbox);
   // Writes a row that needs no reply. Returns its sequence, to be compared with durable().
   uint64_t WriteRow(pb::ManifestRecord record, Outbox& outbox);

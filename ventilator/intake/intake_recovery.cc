@@ -93,6 +93,7 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
       batch->frontier_row = row;
       return;
     case Record::kStarted:
+      batch->earlier_end = record.earlier_end();
       return batch->life.Start();
     case Record::kClosed:
       return mill_.Close(*batch, record.closed());

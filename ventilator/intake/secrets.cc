@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "lib/command/live_output.h"
 #include "lib/core/check.h"
 #include "lib/core/stamp.h"
 
@@ -18,22 +17,16 @@ void Secrets::Keep(uint32_t batch, const pb::OpenBatch& open, Outbox& outbox) {
   outbox.Send(PeerId{Channel::kJournal}, JournalSecrets{batch, file.SerializeAsString()});
 }
 
-pb::Spec Secrets::SpecForWorker(const Batch& batch) const {
-  pb::Spec spec = batch.spec;
-  if (spec.secrets().empty()) return spec;
-  // This entry has to stay the last one. R157
-  const bool is_live = !spec.env().empty() && *spec.env().rbegin() == kLiveOutputEntry;
-  if (is_live) spec.mutable_env()->RemoveLast();
+void Secrets::AddVariables(uint32_t batch, pb::Spec& spec) const {
+  if (spec.secrets().empty()) return;
   const auto& read = mill_.options.read_secret;
   std::string names;
   for (int i = 0; i < spec.secrets_size(); ++i) {
     const std::string& name = spec.secrets(i);
-    spec.add_env(name + "=" + (read ? read(name) : files_.at(batch.id).secret_values(i)));
+    spec.add_env(name + "=" + (read ? read(name) : files_.at(batch).secret_values(i)));
     names.append(i == 0 ? "" : " ").append(name);
   }
   spec.add_env("FANMILL_SECRETS=" + names);
-  if (is_live) spec.add_env(kLiveOutputEntry);
-  return spec;
 }
 
 void Secrets::Delete(uint32_t batch, Outbox& outbox) {

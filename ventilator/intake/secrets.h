@@ -19,7 +19,7 @@ class Secrets {
   // Call it before the first row of the batch is written.
   void Keep(uint32_t batch, const pb::OpenBatch& open, Outbox& outbox);
   // REQUIRES: the batch is live, and does not lack its secrets.
-  pb::Spec SpecForWorker(const Batch& batch) const;
+  void AddVariables(uint32_t batch, pb::Spec& spec) const;
   void Delete(uint32_t batch, Outbox& outbox);
 
   // A restart calls these three in this order. The second deletes the files of no live batch, and
