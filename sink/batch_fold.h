@@ -64,6 +64,7 @@ class BatchFold {
   void Shed();
   // R142: of its details, only the failures stay. REQUIRES: closed().
   void ShedDetails() { details_.KeepOnlyFailures(); }
+  bool DropErrorLines() { return details_.DropErrorLines(); }
   // The first stamp stands. It counts before its row is durable. R213
   void TakeStamp(uint64_t stamp) { stamp_ = stamp_ != 0 ? stamp_ : stamp; }
   // After recovery the clock's true start is unknown; the controller remembers it.

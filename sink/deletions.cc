@@ -16,7 +16,7 @@ constexpr uint64_t kRangesPerReleasedRow = 8;
 // The controller keeps as many reports of ended batches.
 constexpr size_t kDroppedReportedMax = 1000;
 
-void ForgetReleased(uint64_t row, Outbox& outbox) {
+void ForgetRecord(uint64_t row, Outbox& outbox) {
   if (row != 0) outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, {row}});
 }
 
@@ -160,7 +160,7 @@ void Deletions::Release(SpentRows spent, bool is_for_space, const Scene& scene) 
     }
     const uint64_t before = batch->released_row;
     batch->released_row = commit_.WriteRecord(0, std::move(record), scene.now, scene.outbox);
-    ForgetReleased(before, scene.outbox);
+    ForgetRecord(before, scene.outbox);
     if (!is_for_space) batch->fold.ForgetRows(spent.rows);
   }
   scene.outbox.Send(PeerId{Channel::kJournal}, JournalForget{spent.batch, std::move(spent.rows)});
@@ -192,24 +192,30 @@ void Deletions::Forget(uint32_t number, const Scene& scene) {
   scene.Count("forgotten_batches");
   scene.Count("forgotten_bytes", batch.RowBytes());
   room_.OnRowsDeleted(batch.RowBytes());
-  batch.forgotten_row = commit_.written() + 1;
   forgotten_.push_back(number);
   batch.fold.Shed();
   batch.end_rows = {};
   batch.arriving.clear();
-  pb::LedgerRecord record;
-  pb::FoldCheckpoint& end = *record.mutable_forgotten();
-  end.set_batch(number);
-  *end.mutable_head() = batch.Head(scene.now);
-  end.set_details(batch.fold.details().Save());
-  commit_.WriteRecord(0, std::move(record), scene.now, scene.outbox);
+  WriteEnd(batch, scene);
   scene.outbox.Send(PeerId{Channel::kJournal}, JournalForget{number, {}, batch.RowBytes()});
   // The files go last, so that a crash leaves no result without them.
   const uint64_t piece_bytes = store_.held().bytes();
   store_.DropBatch(number, scene.outbox);
   room_.OnPiecesChanged(piece_bytes);
-  ForgetReleased(std::exchange(batch.released_row, 0), scene.outbox);
+  ForgetRecord(std::exchange(batch.released_row, 0), scene.outbox);
   member_.News(scene.now);  // `fanmill list` shows it
+}
+
+// Writes the row that stays of a batch without results. It replaces an earlier such row.
+void Deletions::WriteEnd(Batch& batch, const Scene& scene) {
+  const uint64_t before = std::exchange(batch.forgotten_row, commit_.written() + 1);
+  pb::LedgerRecord record;
+  pb::FoldCheckpoint& end = *record.mutable_forgotten();
+  end.set_batch(batch.fold.batch());
+  *end.mutable_head() = batch.Head(scene.now);
+  end.set_details(batch.fold.details().Save());
+  commit_.WriteRecord(0, std::move(record), scene.now, scene.outbox);
+  ForgetRecord(before, scene.outbox);
 }
 
 void Deletions::MakePlace(absl::FunctionRef<bool(uint32_t)> is_gone, const Scene& scene) {
@@ -267,8 +273,11 @@ void Deletions::OnPrune(PeerId from, const Wire& wire, const Scene& scene) {
     notices_.push_back((batch->pruned_by.empty() ? "an older client" : batch->pruned_by) +
                        " prunes the results of " + name +
                        (batch->owner.empty() ? "" : " (owner: " + batch->owner + ")"));
+    batch->fold.DropErrorLines();
     Forget(request.batch(), scene);
     reply.set_bytes(before - store_.held().bytes());
+  } else if (Sender::Of(wire).MayChange(*batch) && batch->fold.DropErrorLines()) {
+    WriteEnd(*batch, scene);
   }
   scene.outbox.Send(PeerId{Channel::kFacts, from.id}, std::move(envelope));
 }

@@ -76,6 +76,7 @@ class Deletions {
   void Release(SpentRows spent, bool is_for_space, const Scene& scene);
   void Drop(uint32_t number, const std::string& why, const Scene& scene);
   void Forget(uint32_t number, const Scene& scene);
+  void WriteEnd(Batch& batch, const Scene& scene);
 
   const LedgerOptions& options_;
   Member& member_;

@@ -13,6 +13,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/backup/contents.h"
+#include "cli/backup/deleted_results.h"
+#include "cli/base/command.h"
 #include "cli/verify/pinned_files.h"
 #include "lib/journal/database.h"
 #include "lib/journal/segments.h"
@@ -151,6 +153,8 @@ absl::StatusOr<std::time_t> CopyJournals(const std::string& state, const std::st
                      " times); try again when the cluster is less busy, or use a faster disk"));
   }
   if (!instant.ok()) return instant;
+  if (absl::Status erased = EraseDeletedResults(kLedger.FileIn(target)); !erased.ok())
+    cli::Say(absl::StrCat("the backup may contain remains of pruned results: ", erased.message()));
   for (JournalCopy& copy : copies) {
     if (absl::Status finished = copy.Finish(); !finished.ok()) return finished;
   }

@@ -30,6 +30,20 @@ void DetailsFold::KeepOnlyFailures() {
   open_.reset();
 }
 
+bool DetailsFold::DropErrorLines() {
+  pb::BatchDetails details = Read(pb::DetailsRequest::FAILURES, 0);
+  bool had_lines = false;
+  for (pb::FailureGroup& group : *details.mutable_failures()) {
+    // The ventilator has written the reasons of these ends.
+    if (group.status() == pb::CANCELLED || group.status() == pb::LOST) continue;
+    had_lines |= !group.line().empty();
+    group.clear_line();
+  }
+  details.SerializeAsString().swap(packed_);
+  open_.reset();
+  return had_lines;
+}
+
 pb::BatchDetails DetailsFold::Read(pb::DetailsRequest::Extent extent, uint64_t ok_tasks) const {
   const std::unique_ptr<Folds> unpacked = open_ == nullptr ? Unpack(packed_) : nullptr;
   const Folds& folds = open_ == nullptr ? *unpacked : *open_;

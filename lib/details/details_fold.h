@@ -23,6 +23,8 @@ class DetailsFold {
   void Close();
   // Closes them, and deletes all but the failures.
   void KeepOnlyFailures();
+  // Does the same, and deletes the error lines that tasks have printed. Returns true if it had any.
+  bool DropErrorLines();
   uint64_t closed_bytes() const { return packed_.size(); }  // 0 while they are open
 
   // Returns them without the summary. `ok_tasks`: of the batch. If the details know fewer, they do
