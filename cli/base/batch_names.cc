@@ -203,7 +203,8 @@ class ListedBatches {
   bool knows_old_ = false;  // Otherwise each unlisted number may be an old batch.
 };
 
-// Returns an error only if the controller is silent. The command itself reports a wrong number.
+}  // namespace
+
 absl::Status NoticeOtherOwner(client::Cluster& cluster, uint32_t batch) {
   const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(batch);
   if (absl::IsUnavailable(status.status())) return status.status();
@@ -212,8 +213,6 @@ absl::Status NoticeOtherOwner(client::Cluster& cluster, uint32_t batch) {
   }
   return absl::OkStatus();
 }
-
-}  // namespace
 
 absl::StatusOr<BatchName> ParseBatchName(const std::string& word, NameForms forms) {
   const auto refuse = [&word](const std::string& why) {

@@ -64,6 +64,9 @@ absl::StatusOr<NamedBatch> FindBatch(client::Cluster& cluster, const std::string
 bool IsOwnBatch(client::Cluster& cluster, const pb::BatchProgress& batch);
 // Returns the escaped name, or "an unknown owner".
 std::string OwnerText(const pb::BatchProgress& batch);
+// Prints a notice if the batch has another owner. Returns an error only if the controller is
+// silent, because the command itself reports a wrong number.
+absl::Status NoticeOtherOwner(client::Cluster& cluster, uint32_t batch);
 
 struct BatchChoice {
   bool others = false;      // a range includes the batches of other owners

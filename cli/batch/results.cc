@@ -203,6 +203,8 @@ int Results(const ClusterOptions& options, ResultsOptions wanted) {
   };
   ReturnedFiles files;
   if (const std::string& folder = wanted.output.return_to; !folder.empty()) {
+    if (absl::Status asked = NoticeOtherOwner(**cluster, batch); !asked.ok())
+      return Complain(asked);
     // Without the spec, the files are still written, but through no link.
     const pb::Spec spec = client::ValueReader(**cluster, batch).ReadSpec().value_or(pb::Spec());
     if (absl::Status opened = files.OpenTarget(folder, spec); !opened.ok()) return Complain(opened);
