@@ -150,11 +150,14 @@ class Link:
         if failure := self._connection.sockets.door_failure():
             return (f"The door is out of reach ({failure}); check the network and any tunnel, or "
                     "ask the cluster's administrator")
+        ticket = self._connection.access.ticket
+        hint = (". The door may be full: its log then asks the administrator to raise ulimit -n"
+                if ticket and ticket.has_door else "")
         if self._connection.cluster:
-            return f"Check that fanmill-{self._peer} is still running"
-        if self._connection.access.ticket:
+            return f"Check that fanmill-{self._peer} is still running{hint}"
+        if ticket:
             return ("Ask the administrator whether the cluster is running, and whether its address "
-                    "or its key has changed since the invitation")
+                    f"or its key has changed since the invitation{hint}")
         return ("Start a cluster with `fanmill up`, or use fanmill.local(). If the cluster is "
                 "running, check the address and the key. The key changes after `fanmill down`, "
                 "unless `fanmill up` has --keep-key")
