@@ -10,7 +10,7 @@
 
 namespace fanmill {
 
-inline constexpr size_t kKeyFileBytesMax = 1024;
+inline constexpr size_t kKeyFileBytesMax = 16 << 10;  // A ticket may stand in a whole mail.
 
 // Creates the file, 0600, in one step. Never overwrites.
 absl::Status CreateKeyText(const std::string& path, std::string_view text);

@@ -39,7 +39,24 @@ bool HasUtf16Mark(std::string_view text) {
 
 absl::Status BadTicket(const char* why) {
   return absl::InvalidArgumentError(
-      absl::StrCat(why, "; copy the whole line that fanmill invite has printed, and nothing else"));
+      absl::StrCat(why, "; copy the whole line that fanmill invite has printed"));
+}
+
+// Returns the words of the ticket. A mail or a chat may have put text and quotes around it.
+absl::StatusOr<std::vector<std::string>> FindTicketWords(std::string_view text) {
+  std::vector<std::string> words = WordsOfLine(absl::StrReplaceAll(std::string(text), {{">", ""}}));
+  if (words.empty()) return BadTicket("it is empty");
+  const auto is_start = [](const std::string& word, const std::string& next) {
+    return word.ends_with(kTicketMark) && std::ranges::all_of(next, absl::ascii_isdigit);
+  };
+  words.erase(words.begin(), std::ranges::adjacent_find(words, is_start));
+  if (words.empty()) return BadTicket("it does not contain 'fanmill-ticket 1'");
+  if (std::adjacent_find(words.begin() + 1, words.end(), is_start) != words.end())
+    return absl::InvalidArgumentError("it contains several tickets; keep only one");
+  words.resize(kTicketWords);
+  std::string& secret = words[kSecretWord];
+  secret.erase(std::ranges::find_if_not(secret, absl::ascii_isalnum), secret.end());
+  return words;
 }
 
 }  // namespace
@@ -67,16 +84,14 @@ absl::Status CheckNoTicketText(std::string_view words) {
 
 absl::StatusOr<KeyPair> ParseTicket(std::string_view text) {
   if (HasUtf16Mark(text)) return absl::InvalidArgumentError("it is UTF-16 text; save it as UTF-8");
-  const std::vector<std::string> words = WordsOfLine(text);
-  if (words.empty()) return BadTicket("it is empty");
-  if (words[kMarkWord] != kTicketMark) return BadTicket("it does not begin with 'fanmill-ticket'");
-  if (words.size() > kVersionWord && words[kVersionWord] != kTicketVersion) {
+  const absl::StatusOr<std::vector<std::string>> found = FindTicketWords(text);
+  if (!found.ok()) return found.status();
+  const std::vector<std::string>& words = *found;
+  if (words[kVersionWord] != kTicketVersion) {
     return absl::InvalidArgumentError(
         "its version is unknown; install the cluster's version of Fanmill");
   }
-  if (words.size() > kTicketWords) return BadTicket("it has too many words");
-  if (words.size() < kTicketWords || words[kSecretWord].size() < 2 * kKeyBytes)
-    return BadTicket("it is incomplete");
+  if (words[kSecretWord].size() < 2 * kKeyBytes) return BadTicket("it is incomplete");
 
   const std::optional<Bearer> bearer = ParseBearer(words[kNameWord], words[kRoleWord]);
   const std::string cluster_key = KeyOfHex(words[kClusterWord]);

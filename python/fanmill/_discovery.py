@@ -19,7 +19,7 @@ from ._address import is_local, resolve
 from ._errors import Error
 from ._ticket import Ticket, looks_like_ticket, parse_ticket, refuse_pasted_ticket
 
-_KEY_FILE_BYTES_MAX = 1024
+_KEY_FILE_BYTES_MAX = 16 << 10
 _OWNER_BYTES_MAX = 64
 _Z85_KEY = rb"([][0-9a-zA-Z.:+=^!/*?&<>(){}@%$#-]{40})"
 

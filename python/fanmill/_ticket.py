@@ -43,19 +43,23 @@ def refuse_pasted_ticket(argument: str) -> None:
 def parse_ticket(path: str, text: bytes) -> Ticket:
     """Raises an Error that quotes nothing of the text."""
     def refusal(why: str, cure: str = "") -> Error:
-        cure = cure or "copy the whole line that fanmill invite has printed, and nothing else"
+        cure = cure or "copy the whole line that fanmill invite has printed"
         return Error(f"cannot use the ticket {path!r}: {why}; {cure}")
 
     if text.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         raise refusal("it is UTF-16 text", "save it as UTF-8")
-    # Mail programs wrap lines, and turn blanks into no-break spaces.
-    words = re.findall(rb"[^ \t\r\n]+", text.replace(b"\xc2\xa0", b" "))
-    if words[:1] != [_MARK]:
-        raise refusal("it does not begin with 'fanmill-ticket'")
-    if len(words) > 1 and words[1] != b"1":
+    # Mail programs wrap and quote lines, and turn blanks into no-break spaces.
+    words = re.findall(rb"[^ \t\r\n]+", text.replace(b">", b"").replace(b"\xc2\xa0", b" "))
+    starts = [at for at, word in enumerate(words[:-1])
+              if word.endswith(_MARK) and words[at + 1].isdigit()]
+    if not starts:
+        raise refusal("it does not contain 'fanmill-ticket 1'")
+    if len(starts) > 1:
+        raise refusal("it contains several tickets", "keep only one")
+    words = words[starts[0]:][:_WORDS]
+    words[-1] = re.split(rb"[^0-9A-Za-z]", words[-1])[0]
+    if words[1] != b"1":
         raise refusal("its version is unknown", "install the cluster's version of Fanmill")
-    if len(words) > _WORDS:
-        raise refusal("it has too many words")
     if len(words) < _WORDS or len(words[-1]) < _KEY_DIGITS:
         raise refusal("it is incomplete")
     fields = re.fullmatch(_FIELDS, b" ".join(words[2:]).decode("latin-1"))
