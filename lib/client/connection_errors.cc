@@ -37,8 +37,7 @@ absl::Status Connection::GiveUp(Channel channel, Duration waited) {
   }
   return absl::UnavailableError(absl::StrCat(
       "the ", WhoAnswers(channel), " of the cluster at ", options_.controller,
-      " did not answer within ", FormatDuration(waited), key_->door().empty() ? "" : kFullDoorHint,
-      ". To find the cause: fanmill doctor"));
+      " did not answer within ", FormatDuration(waited), ". To find the cause: fanmill doctor"));
 }
 
 std::string Connection::Silent(Channel channel, Duration waited) const {

@@ -29,7 +29,6 @@ namespace {
 constexpr std::string_view kGreetingStart("\xff\0\0\0\0\0\0\0\1\x7f\3", 11);
 constexpr size_t kMechanismAt = 12;
 constexpr size_t kMechanismBytes = 20;
-constexpr char kClosedByDoor[] = "the door closed the connection";
 
 bool AwaitReady(int fd, int16_t events, Instant deadline) {
   std::vector<pollfd> wanted{{fd, events, 0}};
@@ -166,7 +165,7 @@ Knock KnockAt(const Address& address, Duration patience) { return Greet(address,
 Knock KnockThrough(const Address& door, uint16_t port, Duration patience) {
   Knock knock = Greet(door, DoorCall(port), patience);
   if (knock.answer != Knock::Answer::kForeign || !knock.detail.empty()) return knock;
-  return {Knock::Answer::kClosed, kClosedByDoor};
+  return {Knock::Answer::kClosed, "the door closed the connection"};
 }
 
 bool IsDoor(const Address& address, Duration patience) {
@@ -201,8 +200,7 @@ absl::Status TryTicket(const KeyPair& key, Duration patience) {
                                                                     : knock.detail;
   return absl::UnavailableError(absl::StrCat(
       "no cluster answers at ", ticket.has_door ? "the door " : "", ticket.address, " (", why,
-      "). Check the network or the tunnel, or ask the cluster's administrator",
-      why == kClosedByDoor ? kFullDoorHint : ""));
+      "). Check the network or the tunnel, or ask the cluster's administrator"));
 }
 
 std::string LibzmqVersion() {

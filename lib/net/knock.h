@@ -12,10 +12,6 @@
 
 namespace fanmill {
 
-// A full door closes new connections, as does one whose server is down.
-inline constexpr char kFullDoorHint[] =
-    ". The door may be full: its log then asks the administrator to raise ulimit -n";
-
 // Opens a connection without ZeroMQ. The error is kNotFound if the host answers that nothing
 // listens there, and otherwise kUnavailable; its message is the kernel's reason.
 absl::StatusOr<FileDescriptor> ConnectPlain(const Address& address, Duration patience);
