@@ -47,7 +47,7 @@ struct Member {
   uint64_t left_row = 0;      // of the book, that says so
   bool is_recovered = false;  // only the book has named it so far
 
-  std::optional<uint64_t> free_bytes;  // of a sink. R279
+  std::optional<uint64_t> free_bytes;  // of a sink. R65
 
   // The WaitMeter sets these two at each heartbeat of a worker.
   Instant expected = kNever;  // its next one, by a clock that stops while no member is heard

@@ -56,7 +56,7 @@ class SinkRoom {
 
   uint64_t ReserveBytes() const;
   uint64_t ReportedBytes() const;  // for the ventilator
-  // Returns the free space above the reserve, or nullopt before the journal's first report. R279
+  // Returns the free space above the reserve, or nullopt before the journal's first report. R65
   std::optional<uint64_t> UsableBytes() const;
   // Returns the bytes that have to be deleted before so many are free.
   uint64_t Lack(uint64_t wanted) const { return wanted - std::min(wanted, journal_room_); }

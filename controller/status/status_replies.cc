@@ -244,7 +244,7 @@ pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& 
   reply.set_done(true);
   reply.set_knows_all_batches(state.view.knows_all_batches());
   reply.set_durability(std::min(state.options.durability, state.members.durability()));
-  if (const Member* sink = state.members.sink(); sink != nullptr && sink->live()) {  // R279
+  if (const Member* sink = state.members.sink(); sink != nullptr && sink->live()) {  // R65
     if (const std::optional<uint64_t> bytes = sink->free_bytes) reply.set_sink_free_bytes(*bytes);
   }
   const uint32_t from = batch == 0 ? command.batches_from() : 0;
