@@ -8,17 +8,7 @@ require ssh /usr/sbin/sshd
 isolate "$@"
 install_fanmill "$1"
 
-for user in ada ben cleo dan; do
-  add_user $user
-  mkdir -m 700 "$W/homes/$user/.ssh"
-  ssh-keygen -qt ed25519 -N '' -f "$W/homes/$user/.ssh/id_ed25519"
-  chown -R $user: "$W/homes/$user"
-done
-mkdir /run/sshd
-ssh-keygen -qt ed25519 -N '' -f /run/hostkey
-echo "* $(cat /run/hostkey.pub)" >/etc/ssh/ssh_known_hosts
-printf '%s\n' 'HostKey /run/hostkey' 'AuthorizedKeysFile .ssh/id_ed25519.pub' 'PidFile none' \
-  'KexAlgorithms curve25519-sha256' >/etc/ssh/sshd_config
+add_ssh_users ada ben cleo dan
 
 for machine in first second spare; do add_machine $machine; done
 for machine in node1 node2; do add_machine $machine 'mount -t tmpfs none /usr/local; /usr/sbin/sshd'; done
