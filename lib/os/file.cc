@@ -10,6 +10,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/process.h"
 
 namespace fanmill {
@@ -113,6 +114,7 @@ bool ReadAllAt(int fd, std::string& bytes, uint64_t offset) {
 absl::Status ReplaceFile(const std::string& path, std::string_view text, bool synced) {
   const std::string fresh = path + ".new";
   const FileDescriptor file(MakeFile(fresh));
+  if (file.get() >= 0) KeepWithFolder(fresh);
   if (file.get() < 0 || !WriteAll(file.get(), text) || (synced && fsync(file.get()) != 0) ||
       rename(fresh.c_str(), path.c_str()) != 0) {
     return CouldNotWrite(path, errno);
