@@ -29,6 +29,7 @@
 #include "lib/net/loop.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/trace.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/file.h"
 #include "lib/os/kernel_check.h"
 #include "lib/os/person.h"
@@ -200,6 +201,10 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   });
   Executor executor(ExecutorOptionsOf(flags), table);
   WorkRoot root(flags.cache);
+  // With dir=/tmp, the program, the key and the record of a host lie in a temporary folder.
+  const FileDescriptor host_hold = HoldUsersFolderOf(flags.common.key_file);
+  const FileDescriptor spill_hold =
+      flags.spill_dir == TemporaryDirectory() ? FileDescriptor() : HoldFolder(flags.spill_dir);
   root.RemoveThoseOfTheDead();
   StoreLink link(flags.common.key, flags.common.insecure_network);
   const auto log = [](const auto& text) { spdlog::info("event=notice text={}", Quoted(text)); };

@@ -3,7 +3,7 @@ add_library(fanmill_fleet STATIC fleet_view.cc hosts/host.cc hosts/host_call.cc
   hosts/host_list.cc hosts/host_workers.cc hosts/program_folder.cc hosts/relays.cc hosts/remote.cc
   hosts/ssh_error.cc launch/child_process.cc launch/launch.cc launch/parts.cc launch/ports.cc
   launch/part_environment.cc launch/start_free.cc launch/start_program.cc record/cluster_record.cc record/cluster_settings.cc
-  record/record_machine.cc record/recorded_process.cc record/worker_settings.cc jobs/allocation.cc
+  record/record_machine.cc record/journal_record.cc record/recorded_process.cc record/worker_settings.cc jobs/allocation.cc
   jobs/allocation_report.cc jobs/demand.cc jobs/job_request.cc jobs/job_shape.cc jobs/scheduler_kind.cc jobs/script_answer.cc
   jobs/growth.cc jobs/job_judge.cc jobs/known_jobs.cc
   jobs/scheduler.cc jobs/job.cc jobs/slurm_options.cc jobs/job_plan.cc jobs/job_report.cc

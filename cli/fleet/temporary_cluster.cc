@@ -17,6 +17,7 @@
 #include "cli/fleet/remote_env.h"
 #include "cli/fleet/supervisor/restarts.h"
 #include "lib/client/await.h"
+#include "lib/journal/witness.h"
 #include "lib/net/keys.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -120,6 +121,7 @@ absl::Status TemporaryCluster::MakeDirectory(const char* purpose) {
   absl::StatusOr<fleet::ClusterRecord> record = fleet::ClusterRecord::Open(state);
   if (!record.ok()) return record.status();
   record_ = *std::move(record);
+  ReplaceFile(state + kTemporaryMark, "", /*synced=*/false).IgnoreError();
   return MakeKeyFile(record_->KeyFile());
 }
 

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/local/run_facts.h"
 #include "lib/journal/disk.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/clock.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
@@ -124,6 +125,7 @@ absl::StatusOr<KeptRun> KeptRun::Make(const std::string& state, Durability durab
       fs::remove_all(path, error);
       return directory.status();
     }
+    KeepFolder(path);
     KeptRun made(number, *std::move(directory));
     if (durability != Durability::kFull) return made;
     if (absl::Status synced = SyncAbove(state); !synced.ok()) return synced;
@@ -151,6 +153,7 @@ absl::StatusOr<KeptRun> KeptRun::TakeUp(const std::string& state, uint64_t numbe
   }
   auto directory = StateDirectory::Open(path);
   if (!directory.ok()) return directory.status();
+  KeepFolder(path);
   return KeptRun(number, *std::move(directory));
 }
 

@@ -12,6 +12,7 @@
 #include "cli/base/file_options.h"
 #include "cli/base/input_files.h"
 #include "cli/output/returned_files.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/process.h"
 #include "lib/transfer/partial_file.h"
 #include "lib/transfer/write_group.h"
@@ -56,8 +57,10 @@ absl::Status RunFiles::OpenLog(const std::string& path) {
     }
   }
   log_ = FileDescriptor(open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
-  if (log_.get() >= 0) return absl::OkStatus();
-  return absl::UnavailableError(absl::StrCat("cannot write ", path, ": ", ErrorText(errno)));
+  if (log_.get() < 0)
+    return absl::UnavailableError(absl::StrCat("cannot write ", path, ": ", ErrorText(errno)));
+  KeepWithFolder(path);
+  return absl::OkStatus();
 }
 
 absl::Status RunFiles::Deliver(const Errand& errand, const Returned& returned) {

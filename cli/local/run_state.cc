@@ -25,6 +25,7 @@
 #include "lib/core/signal_name.h"
 #include "lib/core/task_numbers.h"
 #include "lib/journal/disk.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
 #include "worker/exec/leftover_text.h"
@@ -100,6 +101,7 @@ int Leave(RunOrder& order, int code) {
   KeptRun::Prune(state);
   TrimPrintedOutputs(state);
   std::ofstream(kept.File(kLeftFile)) << code << "\n";
+  KeepWithFolder(kept.File(kLeftFile));
   if (!has_outputs) SayHowToContinue(order);
   return code;
 }

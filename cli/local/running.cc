@@ -26,6 +26,7 @@
 #include "lib/client/value_reader.h"
 #include "lib/core/handlers.h"
 #include "lib/core/printable.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/process.h"
 #include "worker/exec/leftover_text.h"
 #include "worker/process/guardian.h"
@@ -170,6 +171,7 @@ absl::Status Running::OpenKept() {
   auto failed = FailedTasksFile::Open(order_.kept->FailedOf(round));
   if (!failed.ok()) return failed.status();
   failed_ = *std::move(failed);
+  KeepFolder(order_.kept->path());
   if (goes_on()) options_.batch.terms["--env"] = order_.facts.env;
   return absl::OkStatus();
 }

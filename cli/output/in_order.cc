@@ -16,6 +16,7 @@
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
 #include "lib/core/range_algebra.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/file.h"
 
 namespace fanmill::cli {
@@ -137,11 +138,13 @@ absl::StatusOr<std::string> InOrder::Save(const TaskWords& words) {
       return absl::ErrnoToStatus(errno, "cannot make a folder in " + directory_);
     }
     saved_folder_ = folder;
+    KeepFolder(folder);
   }
   for (auto& [task, waiting] : waiting_) {
     if (waiting.saved == waiting.pieces.size()) continue;
     const std::string& stem = saved_[task] = absl::StrCat(saved_folder_, "/", words.NumberOf(task));
     if (absl::Status saved = SaveTask(waiting, stem); !saved.ok()) return saved;
+    for (const char* ending : {".out", ".err"}) KeepWithFolder(stem + ending);
     waiting.saved = waiting.pieces.size();
   }
   return saved_folder_;

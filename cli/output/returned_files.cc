@@ -19,6 +19,7 @@
 #include "lib/command/shell_quote.h"
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
 #include "lib/transfer/fetch_files.h"
@@ -253,9 +254,13 @@ absl::Status ReturnedFiles::SetAside(Arrival& arrival) {
     spare_folder_ = absl::StrCat(parent, "/fanmill-undelivered-", absl::Hex(RandomId()));
     Say("no more tasks start; the running ones may finish");
   }
-  TargetFolder spare(absl::StrCat(spare_folder_, "/", arrival.number), true, Say);
+  const std::string folder = absl::StrCat(spare_folder_, "/", arrival.number);
+  TargetFolder spare(folder, true, Say);
   const bool exists = mkdir(spare_folder_.c_str(), 0700) == 0 || errno == EEXIST;
-  return exists && spare.Open(pb::Spec()).ok() ? WriteAgain(spare, arrival) : absl::OkStatus();
+  if (!exists || !spare.Open(pb::Spec()).ok()) return absl::OkStatus();
+  absl::Status written = WriteAgain(spare, arrival);
+  KeepFiles(folder);
+  return written;
 }
 
 absl::Status ReturnedFiles::WriteAgain(TargetFolder& target, Arrival& arrival) {

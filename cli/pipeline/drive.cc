@@ -27,6 +27,7 @@
 #include "cli/pipeline/verbs.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/process.h"
 #include "lib/os/subprocess.h"
 #include "lib/os/variables_file.h"
@@ -281,6 +282,7 @@ int Drive(const std::string& state, const RunFolder& folder) {
     return cli::kExitUsage;
   }
   if (!folder.Has("batches")) return cli::kExitOk;
+  KeepFolder(folder.path());
   std::signal(SIGHUP, SIG_IGN);
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);

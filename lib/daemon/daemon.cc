@@ -20,6 +20,7 @@
 #include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
 #include "lib/net/trace.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
 #include "lib/os/kernel_check.h"
@@ -33,9 +34,10 @@ std::string JournalIn(const std::string& directory, const DaemonFlags& flags) {
   return fmt::format("{}/{}.db", directory, flags.journal);
 }
 
-DurableJournalOptions JournalOf(const DaemonFlags& flags, const StateDirectory& state) {
+DurableJournalOptions JournalOf(const DaemonFlags& flags, ServerState& state) {
   DurableJournalOptions options;
-  options.file = JournalIn(state.path(), flags);
+  options.file = JournalIn(state.directory().path(), flags);
+  options.on_checked = std::bind_front(&ServerState::OnChecked, &state);
   options.what = flags.journal;
   options.durability = flags.durability == "os" ? Durability::kOs : Durability::kFull;
   options.bytes_max = flags.journal_bytes;
@@ -117,6 +119,13 @@ void AddDaemonFlags(CommandSpec& app, DaemonFlags& flags) {
           ->Check(NotEmpty)
           ->ValueName("DIR");
   if (flags.state.empty()) state->Required();
+  app.AddOption("--witness", flags.witness,
+                "record each start in DIR, to notice the loss of the stored data")
+      ->Check(NotEmpty)
+      ->ValueName("DIR")
+      ->Default("witness/ in --state");
+  app.AddFlag("--accept-loss", flags.accepts_loss,
+              "start even if the stored data was deleted or replaced");
   OneOf(app.AddOption(
             "--durability", flags.durability,
             "full: acknowledged data survives a crash of the machine; os: only a crash of this "
@@ -125,7 +134,7 @@ void AddDaemonFlags(CommandSpec& app, DaemonFlags& flags) {
       ->ShowDefault();
 }
 
-Daemon::Daemon(const DaemonFlags& flags, Addresses addresses, StateDirectory state,
+Daemon::Daemon(const DaemonFlags& flags, Addresses addresses, std::unique_ptr<ServerState> state,
                std::unique_ptr<Sockets> sockets, std::unique_ptr<DurableJournal> journal)
     : flags_(flags),
       addresses_(std::move(addresses)),
@@ -147,14 +156,14 @@ absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(const DaemonFlags& flags) 
   const std::string directory = flags.state + "/" + flags.role;
   if (absl::Status fits = CheckSpace(flags, directory); !fits.ok()) return fits;
   // Last: a wrong flag must not cost an epoch.
-  absl::StatusOr<StateDirectory> state = StateDirectory::Open(directory);
+  absl::StatusOr<std::unique_ptr<ServerState>> state = ServerState::Open(flags);
   if (!state.ok()) return state.status();
-  if (const std::string warning = DiskWarning(state->path()); !warning.empty()) {
+  if (const std::string warning = DiskWarning(directory); !warning.empty()) {
     spdlog::warn("event=state text={}", Quoted(warning));
   }
-  const DurableJournalOptions options = JournalOf(flags, *state);
+  const DurableJournalOptions options = JournalOf(flags, **state);
   std::error_code error;
-  if (state->epoch() > 1 && !std::filesystem::exists(options.file, error)) {
+  if ((*state)->directory().epoch() > 1 && !std::filesystem::exists(options.file, error)) {
     options.on_trouble(
         absl::DataLossError(fmt::format("{} is missing, although this process has run here before. "
                                         "Its data is lost, and a new file is created",
@@ -266,7 +275,8 @@ absl::StatusOr<int> Daemon::Run(Node& node) {
                "from others, restart with --listen ADDRESS and --key FILE"));
   }
   WarnWithoutKey(flags_.common, addresses_.listen);
-  HostHealth host(state_.path(), flags_.durability == "full");
+  HostHealth host(state().path(), flags_.durability == "full");
+  host.read_loss = [this] { return state_->LossText(); };
   HealthReporter reporter(node, host);
   OwnController guarded(reporter, [this] { return CheckControllersOwner(addresses_.controller); });
   const int code = loop_.Run(flags_.common.is_guess ? static_cast<Node&>(guarded) : reporter);
@@ -300,6 +310,7 @@ int RunDaemon(CommandSpec& app, CommonFlags& flags, int argc, char** argv,
   const bool is_controller = app.FindOption("--controller") == nullptr;
   const absl::Status found = flags.joins ? FindClusterKey(flags, is_controller) : absl::OkStatus();
   if (!found.ok()) return Complain(flags, found);
+  const FileDescriptor hold = HoldUsersFolderOf(flags.key_file);
   const absl::StatusOr<int> code = serve();
   if (code.ok() && *code == kBeginAgain) return BeginAgain(flags, argv);
   return code.ok() ? *code : Complain(flags, code.status());

@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "lib/core/node.h"
 #include "lib/daemon/flags.h"
+#include "lib/daemon/server_state.h"
 #include "lib/journal/durable_journal.h"
 #include "lib/journal/state_directory.h"
 #include "lib/net/loop.h"
@@ -30,6 +31,8 @@ struct DaemonFlags {
   std::string listen;     // HOST[:PORT]; empty: where the other processes can reach it
   std::string advertise;  // HOST
   std::string state;
+  std::string witness;  // empty: in `state`
+  bool accepts_loss = false;
   std::string address_file;
   std::string journal;  // what its node's rows are called: "ledger", in ledger.db
   uint64_t journal_bytes = uint64_t{1} << 40;
@@ -37,7 +40,7 @@ struct DaemonFlags {
   std::string durability = "full";
 };
 
-// --listen, --advertise, --address-file, --state, --durability.
+// --listen, --advertise, --address-file, --state, --witness, --accept-loss, --durability.
 void AddDaemonFlags(CommandSpec& app, DaemonFlags& flags);
 
 class Daemon {
@@ -51,13 +54,13 @@ class Daemon {
   // Where lanes are to listen, without their ports.
   LaneOptions LanesHere() const;
   Loop& loop() { return loop_; }
-  const StateDirectory& state() const { return state_; }
+  const StateDirectory& state() const { return state_->directory(); }
 
   // Fills what the options of every node have.
   template <class Options>
   void Introduce(Options& options) const {
-    options.epoch = state_.dated_epoch();
-    options.directory = state_.id();
+    options.epoch = state().dated_epoch();
+    options.directory = state().id();
     options.seed = RandomId();
     options.version = Version();
     options.host = HostName();
@@ -80,7 +83,7 @@ class Daemon {
     std::string controller;
   };
 
-  Daemon(const DaemonFlags& flags, Addresses addresses, StateDirectory state,
+  Daemon(const DaemonFlags& flags, Addresses addresses, std::unique_ptr<ServerState> state,
          std::unique_ptr<Sockets> sockets, std::unique_ptr<DurableJournal> journal);
   static absl::StatusOr<Addresses> Resolve(const DaemonFlags& flags, const Sockets& sockets);
   static absl::StatusOr<Address> ChooseListen(const DaemonFlags& flags, const Address& controller);
@@ -90,7 +93,7 @@ class Daemon {
   Addresses addresses_;
   std::unique_ptr<ExitWatchdog> watchdog_;  // once the node is done; outlives the sockets
   std::unique_ptr<Sockets> sockets_;
-  StateDirectory state_;  // free for the next when nobody listens here any more
+  std::unique_ptr<ServerState> state_;  // free for the next when nobody listens here any more
   Person person_;
   std::unique_ptr<DurableJournal> journal_;
   Loop loop_;

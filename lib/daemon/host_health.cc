@@ -136,6 +136,8 @@ std::optional<pb::Health> HostHealth::Result(Instant now) {
     health_.mutable_disk()->set_sync_us(static_cast<uint64_t>((now - disk_began_).count()));
   }
   if (health_.has_disk()) health_.mutable_disk()->set_folder(Printable(folder_, kNameBytesMax));
+  if (health_.has_disk() && read_loss)
+    health_.mutable_disk()->set_loss(Printable(read_loss(), 2 * kNameBytesMax));
   health_.set_unix_us(static_cast<uint64_t>((now.time_since_epoch() + UnixOffset()).count()));
   return health_;
 }

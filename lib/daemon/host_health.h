@@ -32,6 +32,8 @@ class HostHealth final : public HealthSource {
   // A worker sets it. It runs on a thread that may outlive this object.
   std::function<pb::PrunedCache()> prune_cache = [] { return pb::PrunedCache(); };
 
+  std::function<std::string()> read_loss;  // for DiskHealth.loss; may be empty
+
  private:
   const std::string folder_;
   const bool syncs_;

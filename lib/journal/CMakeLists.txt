@@ -1,7 +1,7 @@
 # What outlives a process: rows in a SQLite file, large parts beside it, the state directory.
 add_library(fanmill_journal STATIC checkpoint_store.cc commit_meter.cc database.cc disk.cc disk_room.cc
             durable_journal.cc forgetting.cc last_row.cc memory_journal.cc row_store.cc segments.cc
-            secret_files.cc spool_file.cc state_directory.cc)
+            journal_check.cc secret_files.cc spool_file.cc state_directory.cc witness.cc)
 target_link_libraries(fanmill_journal PUBLIC fanmill_crc32c fanmill_os ${fanmill_sqlite} absl::statusor)
 
 # A worker needs the checksum, but not SQLite.

@@ -80,6 +80,7 @@ DurableJournal::DurableJournal(DurableJournalOptions options, RowStore store)
       not_at_hand_(store_.last()),
       event_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   FANMILL_CHECK(event_.get() >= 0);
+  CheckFiles(SIZE_MAX);
   thread_ = std::thread([this] { Serve(); });
 }
 
@@ -222,8 +223,15 @@ void DurableJournal::Serve() {
       left.remove_prefix(count);
     } while (!left.empty());
     if (orders.empty()) store_.FreeDropped();
+    CheckFiles(JournalCheck::kSegmentsAtOnce);
   }
   store_.FreeDropped();
+}
+
+void DurableJournal::CheckFiles(size_t segments) {
+  if (!options_.on_checked || Now() < check_due_) return;
+  check_due_ = Now() + kLookEvery;
+  options_.on_checked(check_.FindLoss(store_, segments));
 }
 
 // With one commit. Then it is time for a chore. False: it is over.

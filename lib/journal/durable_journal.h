@@ -37,6 +37,7 @@
 #include "absl/types/span.h"
 #include "lib/journal/commit_meter.h"
 #include "lib/journal/disk_room.h"
+#include "lib/journal/journal_check.h"
 #include "lib/journal/row_store.h"
 #include "lib/os/file.h"
 #include "lib/os/local_peer.h"
@@ -56,6 +57,8 @@ struct DurableJournalOptions {
   // What was written may not be there: to end the process, before anybody is told otherwise. Must
   // not return.
   std::function<void(const absl::Status&)> on_failure = {};
+  // Gets the outcome of each check of the files: one in Open, and then one a second.
+  std::function<void(const FileLoss&)> on_checked = {};
 };
 
 class DurableJournal final : public LocalPeer {
@@ -73,6 +76,7 @@ class DurableJournal final : public LocalPeer {
  private:
   DurableJournal(DurableJournalOptions options, RowStore store);
   void Serve();
+  void CheckFiles(size_t segments);
   bool CarryOut(absl::Span<Message> orders);
   void Recover();
   uint64_t RecoverCheckpoint();
@@ -112,6 +116,8 @@ class DurableJournal final : public LocalPeer {
   RowStore store_;        // of the thread; while it rests, of who delivers
   DiskRoom disk_;         // likewise
   uint64_t not_at_hand_;  // likewise: the last row that was there at the start, or is large
+  JournalCheck check_{options_.file};
+  Instant check_due_{};
   bool told_full_ = false;
   bool told_damage_ = false;
   bool index_is_new_ = false;  // made by this process

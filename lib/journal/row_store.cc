@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/journal/crc32c.h"
+#include "lib/os/cleaner.h"
 
 namespace fanmill {
 namespace {
@@ -90,6 +91,7 @@ absl::StatusOr<RowStore> RowStore::Open(const std::string& file, const std::stri
   if (absl::Status read = store.ReadTotals(); !read.ok()) return read;
   if (absl::Status recovered = store.RecoverSegments(); !recovered.ok()) return recovered;
   if (durability == Durability::kFull && !alone) store.database_.LayOutLog();
+  for (const char* ending : {"", "-wal", "-shm", "-last"}) KeepWithFolder(file + ending);
   store.lost_ = std::max(store.last_row_.Read(), store.last_) - store.last_;
   return store;
 }

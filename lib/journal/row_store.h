@@ -93,6 +93,7 @@ class RowStore {
     return bytes_ - std::min(bytes_, promised_bytes()) + checkpoints_->bytes();
   }
   CheckpointStore& checkpoints() { return *checkpoints_; }  // inside transactions of this store
+  FileLoss FindLostSegment(size_t count) { return segments_.FindLoss(count); }
 
  private:
   RowStore(Database database, const std::string& file, Durability durability)

@@ -12,6 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "lib/journal/crc32c.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
 
@@ -49,6 +50,7 @@ absl::Status WriteSecretFile(const std::string& path, const std::string& bytes, 
     unlink(path.c_str());
     return SecretFileError(path, error);
   }
+  KeepWithFolder(path);
   return is_synced ? SyncDirectoryAbove(path) : absl::OkStatus();
 }
 
@@ -68,6 +70,7 @@ absl::Status WriteJournalSecrets(const std::string& journal, const JournalSecret
   const std::string folder = journal + kSecretsSuffix;
   if (!secrets.bytes.empty() && access(folder.c_str(), F_OK) != 0) {
     if (mkdir(folder.c_str(), S_IRWXU) != 0) return SecretFileError(folder, errno);
+    KeepWithFolder(folder);
     if (absl::Status synced = SyncDirectoryAbove(folder); !synced.ok()) return synced;
   }
   return WriteSecretFile(absl::StrCat(folder, "/", secrets.batch), secrets.bytes, is_synced);

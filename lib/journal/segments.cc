@@ -13,6 +13,8 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
 #include "lib/journal/disk.h"
+#include "lib/journal/state_directory.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/process.h"
 
 namespace fanmill {
@@ -96,13 +98,16 @@ absl::StatusOr<Segments::Segment*> Segments::Writable() {
     Segment& segment = newest->second;
     if (segment.file.get() >= 0 && segment.end < kSegmentBytesMax) return &segment;
   }
-  if (mkdir(directory_.c_str(), 0700) != 0 && errno != EEXIST) {
+  if (mkdir(directory_.c_str(), 0700) == 0) {
+    KeepWithFolder(directory_);
+  } else if (errno != EEXIST) {
     return Failed("create", directory_, errno);
   }
   const std::string path = PathOf(newest_ + 1);
   FileDescriptor file(
       open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (file.get() < 0) return Failed("create", path, errno);
+  KeepWithFolder(path);
   directory_unsynced_ = true;
   Segment& segment = segments_[++newest_];
   segment.file = std::move(file);
@@ -252,6 +257,25 @@ void Segments::PunchOut(Segment& segment, const SegmentSpan& span) const {
 }
 
 // ---- Reading ------------------------------------------------------------------------------------
+
+FileLoss Segments::FindLoss(size_t count) {
+  for (count = std::min(count, segments_.size()); count > 0; --count) {
+    auto next = segments_.upper_bound(checked_);
+    if (next == segments_.end()) next = segments_.begin();
+    const Segment& segment = next->second;
+    const std::string path = PathOf(next->first);
+    if (segment.live > 0) {
+      const int fd = segment.file.get();
+      if (fd >= 0 && !IsOpenFileAt(fd, path))
+        return {FileLoss::Kind::kOpen, path + " was deleted or replaced"};
+      struct stat status = {};
+      if (stat(path.c_str(), &status) != 0 || static_cast<uint64_t>(status.st_size) < segment.end)
+        return {FileLoss::Kind::kPart, path + " is missing or incomplete"};
+    }
+    checked_ = next->first;
+  }
+  return {};
+}
 
 absl::StatusOr<std::string> Segments::Read(const SegmentSpan& span) const {
   const auto found = segments_.find(span.segment);

@@ -16,6 +16,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "lib/journal/file_loss.h"
 #include "lib/os/file.h"
 
 namespace fanmill {
@@ -67,6 +68,9 @@ class Segments {
   void FreeDropped(bool ignores_hold = false);
   void Rollback();
 
+  // Checks up to `count` files, and continues there at the next call. It stays at a lost file.
+  FileLoss FindLoss(size_t count);
+
  private:
   struct Segment {
     FileDescriptor file;
@@ -88,6 +92,7 @@ class Segments {
   std::string directory_;
   std::map<uint64_t, Segment> segments_;
   uint64_t newest_ = 0;
+  uint64_t checked_ = 0;               // by FindLoss
   std::vector<SegmentSpan> appended_;  // since the last Settle or Rollback
   std::vector<SegmentSpan> dropped_;
   std::vector<SegmentSpan> unfreed_;

@@ -20,6 +20,7 @@
 #include "lib/core/epoch.h"
 #include "lib/core/printable.h"
 #include "lib/journal/disk.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
 
@@ -71,6 +72,7 @@ absl::StatusOr<FileDescriptor> Lock(const std::string& path) {
         path, Holder(lock.get()) +
                   " is using it; stop that process, or choose another directory with --state DIR");
   }
+  KeepWithFolder(name);
   const std::string holder = absl::StrCat(getpid(), "\n");
   // In this order: a file that is emptied and written anew, ext4 writes to the disk when it is
   // closed, and a short run waits for that at its end.
@@ -128,6 +130,21 @@ uint64_t TimeAfter(uint64_t last) {
 
 }  // namespace
 
+std::string SmallFileText(const std::string& path) {
+  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  return file.get() < 0 ? "" : ReadToEnd(file.get(), 0).value_or("");
+}
+
+uint64_t InodeAt(const std::string& path) {
+  struct stat status = {};
+  return stat(path.c_str(), &status) == 0 ? status.st_ino : 0;
+}
+
+bool IsOpenFileAt(int fd, const std::string& path) {
+  struct stat status = {};
+  return fstat(fd, &status) == 0 && status.st_ino == InodeAt(path);
+}
+
 absl::Status CheckNoBackup(const std::string& state) {
   const auto has = [&state](const char* name) {
     return access((std::filesystem::path(state) / name).c_str(), F_OK) == 0;
@@ -150,9 +167,11 @@ absl::StatusOr<StateDirectory> StateDirectory::Open(const std::string& path, boo
                          "it is on a network file system, where locks and durable writes are not "
                          "reliable; choose a local directory with --state DIR");
   }
+  FileDescriptor hold = HoldFolder(path);
   absl::StatusOr<FileDescriptor> lock = Lock(path);
   if (!lock.ok()) return lock.status();
   StateDirectory directory(path, *std::move(lock));
+  directory.hold_ = std::move(hold);
   if (absl::Status raised = directory.RaiseEpoch(synced); !raised.ok()) return raised;
   return directory;
 }
@@ -163,6 +182,28 @@ bool StateDirectory::IsHeld(const std::string& path) {
   if (flock(lock.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) return true;
   return DiskAt(path).kind != DiskKind::kLocal && HolderRuns(lock.get());
 }
+
+bool StateDirectory::IsOlderOrOther(const std::string& identity, const std::string& last) {
+  const std::optional<Stamp> is = Parse(identity), was = Parse(last);
+  return is.has_value() && was.has_value() && (is->id != was->id || is->epoch < was->epoch);
+}
+
+absl::StatusOr<bool> StateDirectory::Mend() {
+  const bool has_lock = IsOpenFileAt(lock_.get(), path_ + "/lock");
+  if (!has_lock) {
+    absl::StatusOr<FileDescriptor> lock = Lock(path_);
+    if (!lock.ok()) return lock.status();
+    lock_ = *std::move(lock);
+  }
+  const std::string name = path_ + "/identity";
+  // A read also fails without a free descriptor.
+  const std::string text = SmallFileText(name);
+  if (text.empty() ? InodeAt(name) != 0 : text == IdentityText()) return !has_lock;
+  if (absl::Status written = ReplaceFile(name, IdentityText()); !written.ok()) return written;
+  return true;
+}
+
+std::string StateDirectory::IdentityText() const { return Format({id_, epoch_, time_}); }
 
 uint64_t StateDirectory::dated_epoch() const { return EpochAt(time_, epoch_); }
 

@@ -20,6 +20,12 @@ class StateDirectory {
   static absl::StatusOr<StateDirectory> Open(const std::string& path, bool synced = true);
   // Whether a process holds it.
   static bool IsHeld(const std::string& path);
+  // Compares two texts of the file `identity`. Returns false if one of them is damaged.
+  static bool IsOlderOrOther(const std::string& identity, const std::string& last);
+
+  // Creates `lock` and `identity` again if they were deleted or replaced. Returns true if one was.
+  absl::StatusOr<bool> Mend();
+  std::string IdentityText() const;
 
   const std::string& path() const { return path_; }
   uint64_t id() const { return id_; }        // random, not 0
@@ -34,10 +40,17 @@ class StateDirectory {
 
   std::string path_;
   FileDescriptor lock_;  // held as long as this lives, and no longer than the process
+  FileDescriptor hold_;  // against the system's cleaner
   uint64_t id_ = 0;
   uint64_t epoch_ = 0;
   uint64_t time_ = 0;  // as EpochAt takes it
 };
+
+// Returns the start of a small file, or "".
+std::string SmallFileText(const std::string& path);
+// Returns the inode number, or 0 for a missing file.
+uint64_t InodeAt(const std::string& path);
+bool IsOpenFileAt(int fd, const std::string& path);
 
 // The first file marks a backup, and the second one a state that `fanmill restore` still writes.
 inline constexpr char kBackupIndexFile[] = "fanmill-backup.txt";

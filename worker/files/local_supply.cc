@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/command/shell_quote.h"
 #include "lib/files/paths.h"
+#include "lib/os/cleaner.h"
 
 namespace fanmill {
 namespace {
@@ -34,6 +35,7 @@ std::string KeepUndelivered(const Errand& errand, const Returned& returned,
   std::string folder =
       absl::StrCat(returned.root.cache(), "/undelivered-", returned.number, "-XXXXXX");
   if (mkdtemp(folder.data()) == nullptr || !MoveReturned(returned, folder)) return "";
+  KeepFiles(folder);
   return absl::StrCat("remove the cause, then fetch them: cp -r --preserve=timestamps ",
                       ShellQuote(folder + "/."), " ", ShellQuote(target),
                       errand.spec.files().has_remote()

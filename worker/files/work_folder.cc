@@ -12,6 +12,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
 #include "lib/transfer/pieces.h"
@@ -88,6 +89,7 @@ std::string WorkRoot::ShortPath(const std::string& path) {
   const std::string shortcut = ShortcutOf(path_);
   const bool exists = MakeOwnDirectory(std::string(FolderOf(shortcut))).ok() &&
                       (symlink(path_.c_str(), shortcut.c_str()) == 0 || errno == EEXIST);
+  if (exists) shortcut_hold_ = HoldFolder(std::string(FolderOf(shortcut)));
   return exists ? shortcut + path.substr(path_.size()) : path;
 }
 
@@ -97,6 +99,8 @@ absl::Status WorkRoot::Open() {
   for (const std::string& folder : {cache_, work}) {
     const absl::Status made = MakeOwnDirectory(folder, MadeFor::kAnything, {"cache", kOtherCache});
     if (!made.ok()) return absl::UnavailableError(made.message());
+    // A cleaner that is at work might delete files of a tree whose seal has just been checked.
+    if (folder == cache_) cache_hold_ = HoldFolder(cache_, std::chrono::minutes(1));
   }
   RemoveThoseOfTheDead();
   const std::string path =

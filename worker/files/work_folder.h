@@ -42,6 +42,8 @@ class WorkRoot {
   std::mutex mutex_;
   std::string path_;
   FileDescriptor lock_;
+  FileDescriptor cache_hold_;  // against the system's cleaner
+  FileDescriptor shortcut_hold_;
   uint64_t folders_ = 0;
 };
 

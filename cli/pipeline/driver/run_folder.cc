@@ -18,6 +18,7 @@
 #include "cli/pipeline/views/status.h"
 #include "lib/core/printable.h"
 #include "lib/journal/secret_files.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/clock.h"
 #include "lib/os/file_lock.h"
 #include "lib/os/own_directory.h"
@@ -89,6 +90,7 @@ absl::StatusOr<FileDescriptor> RunFolder::Lock() const {
   if (is_new) DeleteOldRuns(runs);
   FileDescriptor lock(open(File("lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
   if (lock.get() < 0) return UnusableState(path_, errno);
+  KeepFolder(path_);
   // The driver of an ended run only cancels its last batches.
   const Instant deadline = Now() + kCleanupPatience;
   for (bool is_cleaning = true; is_cleaning && Now() < deadline;) {
@@ -154,7 +156,9 @@ void RunFolder::KeepReport() const {
 absl::Status RunFolder::Create(const char* name) const {
   const FileDescriptor file(
       open(File(name).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
-  return file.get() >= 0 ? absl::OkStatus() : cli::CouldNotWrite(File(name), errno);
+  if (file.get() < 0) return cli::CouldNotWrite(File(name), errno);
+  KeepWithFolder(File(name));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<FileDescriptor> LockProject(const std::string& file) {
