@@ -17,6 +17,7 @@
 #include "cli/backup/contents.h"
 #include "cli/backup/journal_copy.h"
 #include "cli/base/command.h"
+#include "cli/fleet/journal_place.h"
 #include "cli/verify/prove.h"
 #include "cli/verify/row_file.h"
 #include "lib/command/shell_quote.h"
@@ -232,6 +233,7 @@ int ReportBackup(const std::string& target, const WrittenBackup& written) {
 int BackUp(const BackupOptions& options) {
   fs::path target = options.target;
   if (!target.has_filename()) target = target.parent_path();
+  const bool has_loss = CheckNoBackup(options.state).ok() && PrintLosses(options.state);
   if (absl::Status usable = CheckBackupPaths(options.state, target); !usable.ok()) {
     return Complain(usable);
   }
@@ -258,7 +260,8 @@ int BackUp(const BackupOptions& options) {
     return Complain(written.status());
   }
   if (absl::Status synced = SyncDirectory(target / ".."); !synced.ok()) return Complain(synced);
-  return ReportBackup(target, *written);
+  const int code = ReportBackup(target, *written);
+  return has_loss ? kExitTaskFailed : code;
 }
 
 }  // namespace

@@ -24,6 +24,7 @@
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
+#include "lib/os/cleaner.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
 #include "proto/records.pb.h"
@@ -68,6 +69,7 @@ std::vector<std::string> RestoredPaths(const std::string& state) {
     }
   }
   for (const char* name : backup::kSmallFiles) paths.push_back(fs::path(state) / name);
+  paths.push_back(state + kWitnessFolder);
   return paths;
 }
 
@@ -116,10 +118,11 @@ absl::Status RestoreFiles(const RestoreOptions& options, const verify::BackupInd
 absl::Status PlaceRoles(const fleet::ClusterRecord& record, fleet::ClusterSettings& settings) {
   const std::string& state = record.state();
   std::error_code ignored;
-  if (fs::exists(LocalJournals(state, fleet::RecordedId(state)), ignored)) {
+  if (fs::exists(fleet::LocalJournals(state, fleet::RecordedId(state)), ignored)) {
     unlink((state + "/id").c_str());
   }
-  if (!LocalJournals(state, "").empty()) {  // An interrupted restore may have left its links.
+  if (!fleet::LocalJournals(state, "")
+           .empty()) {  // An interrupted restore may have left its links.
     for (const backup::Journal& journal : backup::kJournals)
       unlink(journal.FolderIn(state).c_str());
   }
@@ -190,6 +193,8 @@ absl::Status WriteState(const RestoreOptions& options, const verify::BackupIndex
   if (status.ok()) status = AppendRestoreRows(state, index.last_batch + kSkippedBatches);
   if (!status.ok() && !RemoveRestored(state).ok()) return status;
   if (unlink(marker.c_str()) != 0) status.Update(verify::BackupFileError("delete", marker, errno));
+  KeepTopIfTemporary(state);
+  for (const backup::Journal& journal : backup::kJournals) KeepFolder(journal.FolderIn(state));
   return status.ok() ? SyncDirectory(state) : status;
 }
 

@@ -15,6 +15,9 @@ namespace {
 constexpr size_t kJobsShownMax = 10;
 
 void WithdrawExplained(const Problem& problem, Findings& findings) {
+  if (problem.cause == "files_lost") {
+    for (const char* role : {"controller", "ventilator", "sink"}) findings.Withdraw("disks", role);
+  }
   if (problem.name.empty() && problem.cause != "address_gone") return;
   const bool is_part = problem.cause == "part_ended";
   if (problem.name.empty() || (is_part && problem.name == "controller")) {

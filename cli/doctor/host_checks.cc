@@ -7,6 +7,7 @@
 #include "cli/doctor/checks.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
+#include "lib/core/names.h"
 #include "lib/core/size_text.h"
 #include "lib/daemon/host_health.h"
 
@@ -119,6 +120,12 @@ void CheckDisk(const Part& part, const pb::Health& health, Findings& findings) {
             "fanmill add --spill-dir DIR HOST or fanmill up --spill-dir DIR"
           : "stop " + part.name + ", move its state to another disk, and pass --state DIR";
   const std::string time = RoughTime(Reported(disk.sync_us()));
+  if (!disk.loss().empty()) {
+    findings.Add("disks", {"files_lost", absl::StrCat("on ", part.host, ", ", disk.loss()),
+                           "fetch the results that you need while the servers run; then restore a "
+                           "backup, or restart that server with --accept-loss",
+                           std::string(RoleName(part.member.role()))});
+  }
   if (disk.hangs()) {
     return findings.Add(
         "disks",

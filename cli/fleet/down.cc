@@ -14,6 +14,7 @@
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/hosts/host_workers.h"
 #include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/journal_place.h"
 #include "cli/fleet/record/record_machine.h"
 #include "cli/fleet/shutdown.h"
 #include "cli/fleet/supervisor/supervisor.h"
@@ -68,6 +69,8 @@ bool CanReachController(const fleet::ClusterRecord& record) {
     why = gone->text;
   } else if (!fleet::IsRunning(record.processes(), "controller") || record.address().empty()) {
     why = "no controller is running";
+  } else if (HasLoss(fleet::FindLosses(record.state()), FileLoss::Kind::kJournal)) {
+    why = "a server cannot start without its files";
   }
   if (!why.empty()) Say(why + "; stopping the remaining processes directly");
   return why.empty();
@@ -184,7 +187,7 @@ int Down(const DownOptions& options) {
   code = std::max(code, ShowSilent(ends));
   if (ends.is_complete) ends.known.clear();  // the next controller begins afresh
   stopped.Update(record->SetEndedWorkers(ends.known));
-  if (had_cluster) SayHowToStartAgain(options.state, had_key);
+  if (!PrintLosses(options.state) && had_cluster) SayHowToStartAgain(options.state, had_key);
   if (!stopped.ok()) return Complain(stopped);
   if (!record->reached_hosts().empty()) {
     SayLeft(*record);

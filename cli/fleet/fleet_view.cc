@@ -10,6 +10,7 @@
 #include "cli/fleet/launch/ports.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/record/cluster_settings.h"
+#include "cli/fleet/record/journal_record.h"
 #include "cli/fleet/record/record_machine.h"
 #include "lib/command/shell_quote.h"
 #include "lib/net/address.h"
@@ -75,10 +76,15 @@ void AddEndedParts(const std::string& state, const Members* members, FleetView& 
 
 std::optional<FleetView> ViewOwnFleet(const std::string& controller, const Members* members) {
   const std::string state = OwnState();
-  if (RecordedProcesses(state).empty() || !IsRecordedController(state, controller)) {
-    return std::nullopt;
-  }
+  const bool is_recorded = IsRecordedController(state, controller);
   FleetView view;
+  if (is_recorded || (controller.empty() && members == nullptr)) {
+    const std::vector<ServerLoss> losses = FindLosses(state);
+    if (!losses.empty() && CheckMachine(state).ok())
+      view.problems.push_back(ProblemOfLosses(state, losses));
+  }
+  if (view.problems.empty() && (!is_recorded || RecordedProcesses(state).empty()))
+    return std::nullopt;
   view.restarts = RecordedRestarts(state);
   // The processes of another machine are not visible here. They count as running.
   const absl::Status here = CheckMachine(state);

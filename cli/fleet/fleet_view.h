@@ -28,9 +28,9 @@ struct FleetView {
   std::vector<Problem> problems;
 };
 
-// Returns the view of the user's own cluster. Returns nothing if `fanmill up` has started none, or
-// if `controller` names another one. `controller` is as typed, and may be empty. `members` is null
-// if the controller has not replied.
+// Returns the view of the user's own cluster. Returns nothing if `fanmill up` has started none and
+// no file is lost, or if `controller` names another one. `controller` is as typed, and may be
+// empty. `members` is null if the controller has not replied.
 std::optional<FleetView> ViewOwnFleet(const std::string& controller, const Members* members);
 
 // Returns the problem if the cluster listens at an address that this machine no longer has.

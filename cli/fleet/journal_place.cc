@@ -31,7 +31,7 @@ absl::Status PlaceJournals(const fleet::ClusterRecord& record, const std::string
   if (DiskAt(record.state()).kind != DiskKind::kNetwork) return absl::OkStatus();
   const absl::StatusOr<std::string> id = record.Id();
   if (!id.ok()) return id.status();
-  plan.journals = LocalJournals(record.state(), *id);
+  plan.journals = fleet::LocalJournals(record.state(), *id);
   for (const std::string& folder : {LocalState(record.state()), plan.journals}) {
     if (absl::Status own = MakeOwnDirectory(folder); !own.ok()) return own;
   }

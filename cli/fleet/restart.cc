@@ -12,6 +12,7 @@
 #include "cli/fleet/fleet_view.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/jobs/fleet_jobs.h"
+#include "cli/fleet/journal_place.h"
 #include "cli/fleet/launch/part_environment.h"
 #include "cli/fleet/launch/ports.h"
 #include "cli/fleet/record/door_record.h"
@@ -44,6 +45,7 @@ class ClusterRestart {
   absl::Status Run() {
     environments_.Learn(record_.processes());
     absl::Status status = CheckCluster();
+    if (status.ok()) status = CheckJournals(record_);
     if (status.ok()) status = CheckPrograms();
     if (status.ok()) status = ConnectToController();
     // The new supervisor comes first. If this command dies, it starts the part that is missing.
@@ -200,6 +202,7 @@ class ClusterRestart {
 
   void SayRest() const {
     Say("the servers have restarted, with version " + Version());
+    PrintLosses(record_.state());
     const std::string workers = CountText(outdated_, "worker");
     if (outdated_ > 0 && is_supervised_) {
       Say(absl::StrCat("the supervisor now replaces ", workers,

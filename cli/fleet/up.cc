@@ -40,6 +40,7 @@ struct UpOptions {
   JobOptions jobs;
   std::string remote_env;
   bool fresh = false;
+  bool accepts_loss = false;
   bool restart = false;
   bool no_restart = false;
   KeyOptions keys;
@@ -226,7 +227,7 @@ int ShowPlan(const UpOptions& options, const fleet::Request& typed) {
   fleet::Plan plan = PlanOf(options, requests->all);
   if (!options.keys.no_key) plan.key_file = options.state + "/cluster.key";
   const std::string id = fleet::RecordedId(options.state);
-  plan.journals = LocalJournals(options.state, id.empty() ? "CLUSTER" : id);
+  plan.journals = fleet::LocalJournals(options.state, id.empty() ? "CLUSTER" : id);
   plan.listen = PlannedListen(options.state, requests->all, typed);
   return PrintOut(PlanText(plan, requests->all.hosts, options.json));
 }
@@ -258,6 +259,7 @@ int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Request
   if (!options.fresh) SayForgotten(requests.remembered, requests.all);
   SayUnapplied(record.state(), requests.remembered.settings, requests.typed.settings, earlier,
                status);
+  PrintLosses(record.state());
   SayContinued(status);
   const std::vector<fleet::Host> hosts = HostsToVisit(record, requests, status.members());
   int code = kExitOk;
@@ -291,6 +293,8 @@ int Up(const UpOptions& options) {
   }
   absl::StatusOr<Requests> requests = WithRemembered(options, *typed);
   if (!requests.ok()) return Complain(requests.status());
+  if (absl::Status whole = CheckJournals(*record, options.accepts_loss); !whole.ok())
+    return Complain(whole);
   if (absl::Status own = fleet::ClaimMachine(options.state); !own.ok()) return Complain(own);
   if (requests->state != fleet::ClusterState::kRunning) {
     SayRemembered(options.state, requests->kept, requests->all);
@@ -379,6 +383,8 @@ void AddUp(CommandSpec& app, CommandLine& line) {
       up->AddFlag("--no-restart", options->no_restart,
                   "do not restart parts that die, or bring back hosts that fail");
   up->AddFlag("--restart", options->restart, "undo an earlier --no-restart")->Excludes(no_restart);
+  up->AddFlag("--accept-loss", options->accepts_loss,
+              "start even if stored batches or results were deleted or replaced");
   AddTimeout(*up, options->timeout,
              "give up on the network, a login or a process that takes longer to get ready")
       ->ShowDefault();

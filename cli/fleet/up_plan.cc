@@ -77,7 +77,7 @@ fleet::Plan RecordedPlan(const fleet::ClusterRecord& record,
   for (const fleet::RecordedProcess& process : record.processes()) plan.KeepCpusOf(process.name);
   for (const std::string& name : settings.drained) plan.KeepCpusOf(name);
   plan.state = record.state();
-  plan.journals = LocalJournals(record.state(), record.Id().value_or(""));
+  plan.journals = fleet::LocalJournals(record.state(), record.Id().value_or(""));
   plan.listen = client.controller;
   plan.log_folder = record.LogFolder();
   plan.key_file = client.key_file;

@@ -9,6 +9,7 @@ opens TCP ports, which other users could reach in a cluster without a key. A tes
 from __future__ import annotations
 
 import contextlib
+import fcntl
 import os
 import re
 import select
@@ -71,6 +72,10 @@ def main(programs: str, *worker_options: str) -> None:
     with contextlib.ExitStack() as cleanup:
         folder = cleanup.enter_context(  # mode 0700
             tempfile.TemporaryDirectory(prefix="fanmill-", dir=_parent_of_sockets()))
+        with contextlib.suppress(OSError):  # systemd-tmpfiles skips a locked folder
+            fcntl.flock(os.open(folder, os.O_RDONLY), fcntl.LOCK_SH)
+        os.mkdir(f"{folder}/state", 0o700)
+        open(f"{folder}/state/temporary", "x").close()  # The cleaner may delete what a kill leaves.
         parts = _Parts(programs, cleanup)
         endpoint = f"ipc://{folder}/controller"
         for role in ("controller", "sink", "ventilator"):

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/fleet/launch/ports.h"
 #include "cli/fleet/record/door_record.h"
+#include "cli/fleet/record/journal_record.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/variables_file.h"
 
@@ -46,6 +47,12 @@ Part Make(const Plan& plan, const std::string& role, const std::string& name,
   }
   if (!plan.key_file.empty()) part.argv.insert(part.argv.end(), {"--key", FullPath(plan.key_file)});
   return part;
+}
+
+Part ServerOf(const Plan& plan, const std::string& role, std::vector<std::string> flags) {
+  if (!plan.journals.empty())
+    flags.insert(flags.end(), {"--witness", WitnessOfLocalJournals(FullPath(plan.state))});
+  return Make(plan, role, role, std::move(flags));
 }
 
 // The flags with which a role listens. Beside a controller at port N, a multiple of 1000, all ports
@@ -87,9 +94,9 @@ std::string OwnFolder() {
 }
 
 Part ControllerOf(const Plan& plan, const std::string& address_file) {
-  return Make(plan, "controller", "controller",
-              {"--listen", plan.listen, "--state", JournalsOf(plan), "--durability",
-               plan.durability, "--address-file", address_file});
+  return ServerOf(plan, "controller",
+                  {"--listen", plan.listen, "--state", JournalsOf(plan), "--durability",
+                   plan.durability, "--address-file", address_file});
 }
 
 std::vector<Part> RolesOf(const Plan& plan, const std::string& controller) {
@@ -98,7 +105,7 @@ std::vector<Part> RolesOf(const Plan& plan, const std::string& controller) {
     std::vector<std::string> flags = ListenOf(role, plan.listen);
     flags.insert(flags.end(), {"--controller", controller, "--state", JournalsOf(plan),
                                "--durability", plan.durability});
-    roles.push_back(Make(plan, role, role, std::move(flags)));
+    roles.push_back(ServerOf(plan, role, std::move(flags)));
   }
   std::vector<std::string>& sink = roles.back().argv;
   sink.insert(sink.end(), plan.sink_flags.begin(), plan.sink_flags.end());

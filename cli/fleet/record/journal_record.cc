@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/record/cluster_settings.h"
+#include "cli/fleet/record/record_file.h"
 #include "lib/command/shell_quote.h"
 #include "lib/journal/disk.h"
 #include "lib/journal/state_directory.h"
@@ -13,6 +15,17 @@
 #include "lib/os/process.h"
 
 namespace fanmill::fleet {
+namespace {
+
+// The lock may be gone too. A server that is about to refuse its start has not mapped this file.
+bool HasJournalOpen(const std::string& state, const char* role) {
+  return std::ranges::any_of(RecordedProcesses(state), [role](const RecordedProcess& process) {
+    return process.name == role && process.Runs() &&
+           absl::StrContains(RecordText(absl::StrCat("/proc/", process.pid, "/maps")), ".db-shm");
+  });
+}
+
+}  // namespace
 
 // Earlier versions have kept journals on Lustre and the like, so only NFS and its kind count.
 std::string LocalJournals(const std::string& state, const std::string& cluster) {
@@ -34,7 +47,6 @@ std::vector<ServerLoss> FindLosses(const std::string& state) {
   const ClusterSettings settings = RecordedSettings(state);
   const bool has_run = settings.workers.has_value() &&
                        (settings.journal_machine.empty() || settings.journal_machine == HostName());
-  const std::vector<RecordedProcess> processes = RecordedProcesses(state);
   std::vector<ServerLoss> losses;
   for (const auto& [role, kind] : kServers) {
     const Witness witness(folder, journals, role, kind);
@@ -42,7 +54,7 @@ std::vector<ServerLoss> FindLosses(const std::string& state) {
     const FileLoss recorded = witness.RecordedLoss();
     if (!loss.exists() && !recorded.exists()) continue;
     const bool serves =
-        StateDirectory::IsHeld(absl::StrCat(journals, "/", role)) || IsRunning(processes, role);
+        StateDirectory::IsHeld(absl::StrCat(journals, "/", role)) || HasJournalOpen(state, role);
     if (serves && loss.exists()) loss.kind = FileLoss::Kind::kOpen;
     if (serves && recorded.exists() && (!loss.exists() || recorded.kind == loss.kind))
       loss = recorded;

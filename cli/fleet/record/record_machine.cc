@@ -5,9 +5,12 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
+#include <system_error>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/record/door_record.h"
@@ -32,8 +35,23 @@ std::string MachineFileIn(const std::string& state) {
   return absl::StrCat(state, "/", kMachineFile);
 }
 
+// A copy of the directory has the same processes on record, but their key is in the original.
+bool HasKeyIn(const RecordedProcess& process, const std::string& state) {
+  const std::vector<std::string> words =
+      absl::StrSplit(SmallFileText(absl::StrCat("/proc/", process.pid, "/cmdline")), '\0');
+  const auto option = std::find(words.begin(), words.end() - 1, "--key");
+  std::error_code ignored;
+  return option != words.end() - 1 &&
+         std::filesystem::equivalent(std::filesystem::path(option[1]).parent_path(), state,
+                                     ignored);
+}
+
+// The lock may have been deleted.
 bool HasController(const std::string& state) {
-  return StateDirectory::IsHeld(state + "/controller");
+  return StateDirectory::IsHeld(state + "/controller") ||
+         std::ranges::any_of(RecordedProcesses(state), [&state](const RecordedProcess& process) {
+           return process.name == "controller" && process.Runs() && HasKeyIn(process, state);
+         });
 }
 
 // Only the key proves that a controller at a recorded address belongs to this cluster.

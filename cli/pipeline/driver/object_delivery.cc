@@ -49,7 +49,9 @@ absl::Status ObjectDelivery::KeepLog(Flight& flight, FillFile fill) {
   flight.log_copy = std::make_unique<TemporaryFolder>();
   flight.staged = std::make_unique<pb::FileList>();
   const std::string local = *flight.log_copy / "log";
-  const FileDescriptor file(open(local.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
+  // The store may be away for long, and the system's cleaner skips a file with the sticky bit.
+  const FileDescriptor file(
+      open(local.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, S_ISVTX | S_IRUSR | S_IWUSR));
   return file.get() < 0 ? DiskError(local, errno) : fill(file.get());
 }
 

@@ -32,6 +32,11 @@ class Home:
             cluster = cleanup.enter_context(self.connect())
             folder = tempfile.mkdtemp(prefix="fanmill-")
             cleanup.callback(shutil.rmtree, folder, ignore_errors=True)
+            with contextlib.suppress(OSError, ImportError):  # The cleaner skips a locked folder.
+                import fcntl  # Windows lacks it.
+                hold = os.open(folder, os.O_RDONLY)
+                cleanup.callback(os.close, hold)
+                fcntl.flock(hold, fcntl.LOCK_SH)
         else:
             cluster = cleanup.enter_context(start_private(self.most, needs_of(options)))
             folder = tempfile.mkdtemp(dir=os.path.dirname(cluster.address.removeprefix("ipc://")))
