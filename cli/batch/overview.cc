@@ -91,7 +91,7 @@ std::string OtherBatchLines(const pb::CommandReply& status,
                          " more): fanmill list --running\n",
                          OwnerLines(queues, &dashboard::Queue::owner, dashboard::QueueText));
   }
-  if (const size_t ended = CountEnded(status); ended > kEndedRowsMax) {
+  if (const size_t ended = CountEnded(status) + status.ended_omitted(); ended > kEndedRowsMax) {
     absl::StrAppend(&lines, "to see all ended batches (", ended - kEndedRowsMax,
                     " more): fanmill list\n");
   }

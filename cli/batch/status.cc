@@ -131,8 +131,9 @@ int Status(const ClusterOptions& options, StatusFormat format) {
   if (!cluster.ok()) return Complain(cluster.status());
   // A script gets all unfinished batches, and no new column between others.
   const bool is_for_person = !format.json && isatty(STDOUT_FILENO) != 0;
+  const uint32_t ended = format.json ? client::Cluster::kAllEnded : kEndedRowsMax;
   absl::StatusOr<pb::CommandReply> status =
-      is_for_person ? (*cluster)->BriefStatus() : (*cluster)->Status();
+      is_for_person ? (*cluster)->BriefStatus(ended) : (*cluster)->Status(0, ended);
   const std::optional<fleet::FleetView> view =
       fleet::ViewOwnFleet(options.controller, status.ok() ? &status->members() : nullptr);
   if (!status.ok()) {

@@ -100,7 +100,7 @@ absl::Status Sampler::AskStatus(dashboard::Sample& sample) {
     if (absl::Status opened = Open(); !opened.ok()) return opened;
   }
   cluster_->connection().known().Clear();
-  absl::StatusOr<pb::CommandReply> reply = cluster_->BriefStatus();
+  absl::StatusOr<pb::CommandReply> reply = cluster_->BriefStatus(client::Cluster::kAllEnded);
   if (!reply.ok()) return reply.status();
   sample.status = *std::move(reply);
   return absl::OkStatus();

@@ -210,11 +210,13 @@ void Reports::Keep(const pb::BatchReport& report, const pb::BatchProgress& progr
     oldest_first_.erase(std::find(oldest_first_.begin(), oldest_first_.end(), batch));
   }
   bytes_ += entry.bytes;
+  if (!entry.unconfirmed.empty()) unconfirmed_.insert(batch);
   kept_[batch] = std::move(entry);
   oldest_first_.push_back(batch);
   while (kept_.size() > 1 && (kept_.size() > kept_max_ || bytes_ > bytes_max_)) {
     const auto oldest = kept_.find(oldest_first_.front());
     bytes_ -= oldest->second.bytes;
+    unconfirmed_.erase(oldest->first);
     kept_.erase(oldest);
     let_go_.push_back(oldest_first_.front());
     oldest_first_.pop_front();
@@ -233,14 +235,16 @@ const Reports::Ended* Reports::Find(uint32_t batch) const {
 }
 
 bool Reports::Owes(uint64_t incarnation) const {
-  return std::any_of(kept_.begin(), kept_.end(), [&](const auto& entry) {
-    return Named(entry.second.unconfirmed, incarnation) != entry.second.unconfirmed.end();
+  return std::ranges::any_of(unconfirmed_, [&](uint32_t batch) {
+    const std::vector<pb::Member>& lacking = kept_.at(batch).unconfirmed;
+    return Named(lacking, incarnation) != lacking.end();
   });
 }
 
 std::vector<pb::BatchState> Reports::Owed(const Membership& members) const {
   std::vector<pb::BatchState> owed;
-  for (const auto& [batch, entry] : kept_) {
+  for (const uint32_t batch : unconfirmed_) {
+    const Ended& entry = kept_.at(batch);
     const bool somebody =
         std::any_of(entry.unconfirmed.begin(), entry.unconfirmed.end(),
                     [&](const pb::Member& named) { return IsLive(members, named.incarnation()); });

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -82,6 +83,7 @@ class Reports {
   const size_t bytes_max_;
   std::map<uint32_t, Ended> kept_;
   std::deque<uint32_t> oldest_first_;
+  std::set<uint32_t> unconfirmed_;  // the kept batches that have had an unconfirmed kill
   size_t bytes_ = 0;
   PastEnds ends_;
   std::vector<uint32_t> let_go_;

@@ -270,7 +270,12 @@ pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& 
   if (reply.batches_next() != 0) state.Count("R174");
   // A page covers a range of numbers, so a batch that ends between two pages is in one of them.
   pb::CommandReply with_ended;
-  for (auto at = state.reports.kept().lower_bound(from); at != state.reports.kept().end(); ++at) {
+  const auto& kept = state.reports.kept();
+  const size_t listed =
+      std::min<size_t>(kept.size(), command.has_ended_max() ? command.ended_max() : UINT32_MAX);
+  reply.set_ended_omitted(static_cast<uint32_t>(kept.size() - listed));
+  for (auto at = std::prev(kept.end(), static_cast<int64_t>(listed)); at != kept.end(); ++at) {
+    if (at->first < from) continue;
     if (reply.batches_next() != 0 && at->first >= reply.batches_next()) break;
     ShowEnded(state, now, at->second, with_ended);
     pb::BatchProgress& shown = *with_ended.mutable_batches()->rbegin();

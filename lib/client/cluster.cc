@@ -28,11 +28,13 @@ absl::Status Cluster::Require(uint32_t revision, const std::string& what) {
       "this cluster is too old for ", what, "; update its controller, ventilator and sink"));
 }
 
-absl::StatusOr<v1::CommandReply> Cluster::Status(uint32_t batch) {
-  absl::StatusOr<v1::CommandReply> all = connection_->Command(v1::Command::STATUS, batch);
+absl::StatusOr<v1::CommandReply> Cluster::Status(uint32_t batch, uint32_t ended) {
+  if (batch != 0) return connection_->Command(v1::Command::STATUS, batch);
+  v1::Command command;
+  command.set_verb(v1::Command::STATUS);
+  if (ended != kAllEnded) command.set_ended_max(ended);
+  absl::StatusOr<v1::CommandReply> all = connection_->Command(command);
   while (all.ok() && all->batches_next() != 0) {  // R174
-    v1::Command command;
-    command.set_verb(v1::Command::STATUS);
     command.set_batches_from(all->batches_next());
     const absl::StatusOr<v1::CommandReply> page = connection_->Command(command);
     if (!page.ok()) return page.status();
@@ -44,10 +46,11 @@ absl::StatusOr<v1::CommandReply> Cluster::Status(uint32_t batch) {
   return all;
 }
 
-absl::StatusOr<v1::CommandReply> Cluster::BriefStatus() {
+absl::StatusOr<v1::CommandReply> Cluster::BriefStatus(uint32_t ended) {
   v1::Command command;
   command.set_verb(v1::Command::STATUS);
   command.set_brief(true);
+  command.set_ended_max(ended);
   return connection_->Command(command);
 }
 

@@ -43,10 +43,11 @@ class Cluster {
   // the request for the user, such as "fanmill pause". R153
   absl::Status Require(uint32_t revision, const std::string& what);
 
-  // batch 0: everything.
-  absl::StatusOr<pb::CommandReply> Status(uint32_t batch = 0);
+  static constexpr uint32_t kAllEnded = UINT32_MAX;
+  // Batch 0 stands for all unfinished batches, and at least the newest `ended` of the others.
+  absl::StatusOr<pb::CommandReply> Status(uint32_t batch = 0, uint32_t ended = kAllEnded);
   // Like Status(0), but among very many batches it only counts most of those that wait. R174
-  absl::StatusOr<pb::CommandReply> BriefStatus();
+  absl::StatusOr<pb::CommandReply> BriefStatus(uint32_t ended = 0);
   // Lists the newest batch of the owner. It may list others too. R174
   absl::StatusOr<pb::CommandReply> LastStatus(const std::string& owner);
   absl::StatusOr<BatchStatus> StatusOf(uint32_t batch);
