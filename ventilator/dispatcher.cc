@@ -277,6 +277,7 @@ void Dispatcher::AnswerSpec(PeerId to, uint32_t batch, Outbox& outbox) {  // R25
   reply.set_batch(batch);
   if (known != nullptr && known->life.live()) {
     if (known->life.lacks_secrets()) return;  // The worker waits for the cancel. R237
+    if (!known->life.started() && !known->spec.order().after_any().empty()) return;  // R278
     *reply.mutable_spec() = ventilator::SpecForWorker(*known, secrets_);
     envelope.set_stamp(known->stamp);
   } else {
