@@ -54,7 +54,8 @@ TEST_F(Client, CancelsWhatFollowsAFailure) {  // R169, R170
   Batch first = cluster.Open({.command = {"test"}});
   Batch each = cluster.Submit({.handler = "noop", .after_each = first.id()}, {"", ""});
   Batch all = cluster.Submit({.handler = "noop", .after = {first.id()}}, {""});
-  Batch any = cluster.Submit({.handler = "noop", .after_any = {first.id(), all.id()}}, {""});
+  Batch any = cluster.Submit({.command = {"printenv"}, .after_any = {first.id(), all.id()}},
+                             {"FANMILL_OUTCOME"});
   EXPECT_TRUE(WaitUntil([&] { return each.Progress().blocked == 2; }));
   first.Add("x");
   first.Add("");
@@ -64,7 +65,7 @@ TEST_F(Client, CancelsWhatFollowsAFailure) {  // R169, R170
   EXPECT_EQ(results[1].status, Result::Status::kCancelled);
   ExpectError(kCancelled, "because batch 1 failed", [&] { all.Next(); });
   EXPECT_THAT(all.Progress().cancel_reason, HasSubstr("batch 1 failed"));
-  EXPECT_EQ(ByTask(any).size(), 1);
+  EXPECT_EQ(ByTask(any).at(0).value, "failed\n");  // R278
 }
 
 TEST_F(Client, ReportsTheExpectedCost) {

@@ -184,6 +184,26 @@ TEST_F(QueueTest, AFailureCancelsTheChainWithADurableReasonAndReleasesAfterAny) 
   EXPECT_EQ(Shown(3).cancel_reason(), "batch 2 was cancelled");
 }
 
+TEST_F(QueueTest, AStartHasTheWorstEndOfTheNamedBatchesEvenWithoutTheirReports) {  // R278
+  options_.reports_max = 1;
+  Boot();
+  for (const uint32_t batch : {1, 2, 3}) {
+    Add(batch).mutable_halted()->set_on_ok(batch == 2);
+    VentilatorBeats();
+    End(batch, batch == 3 ? 0 : 1);
+  }
+  EXPECT_TRUE(Shown(1).only_phase());
+  for (const uint32_t batch : {4, 5}) {
+    pb::Order& order = *Add(batch).mutable_order();
+    for (const uint32_t earlier : {1, 2, 3}) order.add_after_any(earlier);
+  }
+  told_[5].mutable_conditions()->add_after_any(2);
+  VentilatorBeats();
+  Boot();
+  EXPECT_EQ(Ask(pb::Command::STATUS, 4).states(0).earlier_end(), pb::BATCH_FAILED);
+  EXPECT_EQ(Ask(pb::Command::STATUS, 5).states(0).earlier_end(), pb::DONE);
+}
+
 TEST_F(QueueTest, AHaltOnSuccessAndExcusedFailuresSatisfyAfter) {  // R169
   Add(1).mutable_halted()->set_on_ok(true);
   Add(2);

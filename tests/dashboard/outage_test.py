@@ -1,4 +1,6 @@
 """`fanmill dashboard` outlives every part of its cluster."""
+import re
+
 import rig
 from support import harness
 
@@ -31,6 +33,21 @@ class OutageTest(rig.DashboardTest):
         self.start_cluster("node2", "other-state")
         self.until(lambda state: not missing(state) and not state["batches"] and
                    [worker["name"] for worker in state["workers"]] == ["node2"])
+
+    def test_the_space_of_the_sink_follows_its_results(self):  # R65
+        def free_mib():
+            found = re.search(r"(?m)^fanmill_sink_free_bytes (\d+)$", self.request("/metrics")[1])
+            return int(found[1]) >> 20 if found else -1
+
+        self.start_cluster()
+        self.kill("sink")
+        self.start_server("sink", "--disk", "64M")
+        self.start_dashboard()
+        self.fanmill("exec", "--detach", "head", "-c", "20M", "/dev/zero")
+        self.fanmill("wait", 1)
+        self.until(lambda _: 30 < free_mib() < 44)
+        self.fanmill("prune", 1)
+        self.until(lambda _: 50 < free_mib() < 64)
 
 
 if __name__ == "__main__":

@@ -42,6 +42,18 @@ TEST(Ticket, SurvivesMailAndEditors) {
   }
 }
 
+TEST(Ticket, IsFoundInAGreetingAQuoteOrACodeFence) {
+  const std::string text = TicketText(LongestTicket());
+  const std::string line = text.substr(0, text.size() - 1);
+  for (const std::string& message :
+       {"Hi, your fanmill-ticket is:\n```\n" + text + "```\nAda", "`" + line + "`.",
+        "\u201c" + line + "\u201d", absl::StrReplaceAll(text, {{" ", "\n> >"}})}) {
+    const absl::StatusOr<KeyPair> read = ParseTicket(message);
+    ASSERT_TRUE(read.ok()) << read.status();
+    EXPECT_EQ(TicketText(*read), text);
+  }
+}
+
 TEST(Ticket, IsRefusedIfItIsCutAnywhere) {
   const std::string text = TicketText(LongestTicket());
   for (size_t size = 0; size + 1 < text.size(); ++size) {

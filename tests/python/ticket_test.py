@@ -22,9 +22,13 @@ class Texts(rig.Test):
         access = find_cluster(None, path, False)
         self.assertEqual((access.endpoint, access.own_name()), ("tcp://[::1]:7", "bob"))
         self.assertNotIn(secret, repr(access))
+        for text in (f"Hi, your fanmill-ticket is:\n```\n{line}\n```\nAda", f"`{line}`.",
+                     f"\u201c{line}\u201d", "Hello\n" * 300 + line.replace(" ", "\n> >")):
+            path.write_bytes(text.encode())
+            self.assertEqual(find_cluster(None, path, False).key, access.key)
         for why, text in [
-                ("incomplete", line[:-1]), ("too many words", line + " x"),
-                ("does not begin", "> " + line), ("version", line.replace(" 1 ", " 2 ")),
+                ("incomplete", line[:-1]), ("several", f"{line} {line}"), ("damaged", line + "0"),
+                ("does not contain", line[:14]), ("version", line.replace(" 1 ", " 2 ")),
                 ("damaged", line.replace("bob", "Bob")), ("damaged", line.replace(":7", ":0")),
                 ("damaged", line.replace("person", secret)), ("UTF-16", line)]:
             path.write_text(text, "utf-16" if why == "UTF-16" else "utf-8")
@@ -45,10 +49,10 @@ class Team(rig.Test):
         self.admin = self.enterContext(self.parts.connect())
         self.admin._connection.revision()  # This waits for all servers.
 
-    def open_door(self, port="0"):
+    def open_door(self, port="0", before=()):
         state = self.parts.state
         self.parts.running["door"] = subprocess.Popen(
-            ["fanmill-relay", "--door", port, "--state", state, "--log-level", "error",
+            [*before, "fanmill-relay", "--door", port, "--state", state, "--log-level", "error",
              "--address-file", self.folder / "door"])
         port = rig.text_of(self.folder / "door").rpartition(":")[2]
         (state / "door").write_text(f"localhost:{port}\n")
@@ -125,6 +129,13 @@ class Team(rig.Test):
         for name in "sink", "ventilator":
             self.parts.start(name)
         self.assertEqual(list(values), [b"2\n"])
+
+    def test_a_full_door_is_named_as_a_cause(self):
+        self.open_door(before=("prlimit", "--nofile=256"))
+        ticket = self.invite("bob")
+        with self.assertRaisesRegex(fanmill.Unavailable, "door may be full"):
+            for _ in range(128):
+                self.enterContext(fanmill.connect(key=ticket, patience=1))
 
     def test_the_dialer_ends_with_its_connections_and_serves_a_fork_and_the_exit(self):
         self.open_door()

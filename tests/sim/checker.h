@@ -33,6 +33,7 @@ class Checker {
   void OnDiskFull(uint32_t machine, uint32_t plan_index, uint64_t task);
   void OnOutOfMemory(uint32_t plan_index, uint64_t task);
   void OnTaskSucceeds(uint32_t plan_index, uint64_t task);
+  void CheckOutcome(const BatchPlan& plan, const v1::Spec& spec);
   void OnMachineWorks(uint32_t machine, uint32_t plan_index);   // and has started a task of it
   void OnRuns(uint64_t incarnation, uint32_t batch, int more);  // so many more tasks run now
   void OnReceipt(uint64_t incarnation, uint32_t batch);         // batch 0: of everything

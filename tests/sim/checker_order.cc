@@ -106,6 +106,24 @@ void Checker::CheckOrderedStart(uint32_t plan_index, uint64_t task) {
   Fail(TaskText(plan_index, task) + " started before its task of --after-each had succeeded");
 }
 
+void Checker::CheckOutcome(const BatchPlan& plan, const v1::Spec& spec) {  // R278
+  if (plan.after_any.empty()) return;
+  const auto is = [&spec](const std::string& word) {
+    return std::ranges::count(spec.env(), "FANMILL_OUTCOME=" + word) == 1;
+  };
+  bool may_be_done = true;
+  bool is_done = true;
+  for (const uint32_t earlier : plan.after_any) {
+    may_be_done &= MayHaveSucceeded(earlier);
+    is_done &= HasSucceeded(earlier) && !seen_[earlier].cancel_asked;
+  }
+  if ((is("done") && may_be_done) || ((is("failed") || is("cancelled")) && !is_done) ||
+      (is("unknown") && plan_.loses_book)) {
+    return;
+  }
+  Fail("plan " + std::to_string(plan.index) + " got a wrong outcome of --after-any");
+}
+
 void Checker::CheckAfter(const BatchPlan& plan, const Seen& seen) {
   const std::string text = "plan " + std::to_string(plan.index);
   const bool is_blocked =

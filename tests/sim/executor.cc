@@ -79,6 +79,7 @@ void Executor::Run(const RunTasks& run) {
   Slot& slot = slots_[run.slot];
   FANMILL_CHECK(!slot.busy, "a busy slot was given tasks");
   FANMILL_CHECK(!run.tasks.empty(), "a slot was given no task");
+  checker_.CheckOutcome(PlanOf(*run.spec), *run.spec);
   slot.work = run;
   slot.next = 0;
   slot.busy = true;

@@ -181,7 +181,7 @@ TEST_F(SinkDetails, HaveOneEntryForAllWorkersAboveTheLimit) {  // R142
   EXPECT_EQ(details.workers(0).ok(), 3u);
 }
 
-TEST_F(SinkDetails, KeepTheFailuresWhenTheResultsAreDeleted) {  // R142
+TEST_F(SinkDetails, KeepTheFailuresWithoutTheirLinesAfterAPrune) {  // R109, R142
   AddMixedTasks();
   Add(Sealed(5));
   pb::Envelope prune = FromClient();
@@ -192,7 +192,8 @@ TEST_F(SinkDetails, KeepTheFailuresWhenTheResultsAreDeleted) {  // R142
   const pb::BatchDetails details = Details();
   EXPECT_FALSE(details.every_attempt());
   EXPECT_EQ(details.attempts_size(), 0);
-  EXPECT_EQ(CausesOf(details).at(0).line, "alas!");
+  EXPECT_EQ(CausesOf(details).at(0).failed, 1u);
+  EXPECT_EQ(CausesOf(details).at(0).line, "");
 }
 
 class SavedSinkDetails : public SinkDetails {

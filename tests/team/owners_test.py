@@ -106,6 +106,16 @@ class OwnersTest(rig.TeamTest):
         self.assertIn(" 0 failed", self.fanmill("report", 1).stdout)
         self.fanmill("verify", "--state", self.folder / "state")
 
+    def test_fetching_the_files_of_a_colleague_names_the_owner(self):
+        self.join("bob")
+        self.submit("--scratch", "--return", "{}", "touch", ":::", "out")
+        self.assertNotIn("belongs", self.fanmill("results", 1, "--return-to", ".").stderr)
+        with self.acting_as("bob"):
+            self.assertNotIn("belongs", self.fanmill("results", 1).stderr)
+            for name in "1", "1.1":
+                self.assertIn(f"batch 1 belongs to {ADMIN}",
+                              self.fanmill("results", name, "--return-to", ".").stderr)
+
     def test_a_notification_follows_any_end(self):
         notify = self.folder / "notify"
         notify.write_text('#!/bin/sh\necho "$1" >>notified\n')

@@ -32,6 +32,12 @@ class TeamTest(ClusterTest):
         finally:
             self.env = before
 
+    def backup_files_with(self, text: bytes) -> list[str]:
+        """Makes the folder `backup`, and returns the names of its files that contain the text."""
+        self.fanmill("backup", "--state", self.folder / "state", "backup")
+        return [path.name for path in (self.folder / "backup").rglob("*")
+                if path.is_file() and text in path.read_bytes()]
+
     def open_door(self, port=0, name="door"):
         """Returns the port. Later tickets lead through this door."""
         written = self.folder / "door.address"

@@ -76,6 +76,13 @@ class Tickets(TeamTest):
             self.assertEqual(self.parts[name].wait(PATIENCE_S), code)
             self.assertIn(text, (self.folder / f"{name}.log").read_text())
 
+    def test_join_finds_the_ticket_in_a_mail(self):
+        line = self.invite("guest").read_text()
+        mail = "Welcome!\n" * 200 + line.replace(" ", "\n> ") + "Regards\n"
+        with self.acting_as("guest"):
+            self.fanmill("join", "-", stdin=mail)
+        self.assertEqual((self.folder / "guest" / STORED).read_text(), line)
+
     def test_bad_input_stores_nothing_and_shows_no_key(self):
         text = self.invite("guest").read_text()
         for name in ("Guest", ".guest", "a b", "a\nb", "", "a" * 65):
@@ -90,7 +97,7 @@ class Tickets(TeamTest):
         with self.acting_as("guest"):
             for code, why, *words in (
                     (2, "incomplete", "cut"), (2, "UTF-16", "wide"), (2, "too long", "/dev/zero"),
-                    (2, "does not begin", "key"), (2, "no such file", "missing"),
+                    (2, "does not contain", "key"), (2, "no such file", "missing"),
                     (2, "save it in a file", text), (2, "save it in a file", *text.split()),
                     (2, "HOST:PORT", "guest.ticket", "--door", "localhost"),
                     (5, "refused", "guest.ticket", "--door", "%s:%d" % closed.getsockname())):

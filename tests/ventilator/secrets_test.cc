@@ -59,6 +59,25 @@ struct DiskWithSecrets {
   std::vector<JournalSecrets> files;
 };
 
+TEST(SpecForWorker, HasTheOutcomeFromTheStartOnAndAfterARestart) {  // R278
+  for (const auto& [end, entry] : {std::pair(pb::BATCH_FAILED, "FANMILL_OUTCOME=failed"),
+                                   std::pair(pb::FORMING, "FANMILL_OUTCOME=unknown")}) {
+    Rig rig;
+    pb::Spec spec = SteeringRig::ExecSpec();
+    spec.mutable_order()->add_after_any(rig.Open());
+    const uint32_t batch = rig.Open(spec);
+    EXPECT_EQ(FirstVariableForWorker(rig, batch), "no reply");
+    rig.state.clear_batches();
+    rig.state.add_batches()->set_batch(batch);
+    rig.state.mutable_batches(0)->set_earlier_end(end);
+    rig.StartBatch(batch);
+    EXPECT_EQ(FirstVariableForWorker(rig, batch), entry);
+    SteeringRig again(SteeringRig::NextEpoch(), rig.journal);
+    again.Tell();
+    EXPECT_EQ(FirstVariableForWorker(again, batch), entry);
+  }
+}
+
 TEST(Secrets, GoOnlyToNewWorkersUntilTheCancel) {  // R237
   Rig rig;
   const uint32_t batch = StartWithSecret(rig);
