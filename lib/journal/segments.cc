@@ -53,6 +53,8 @@ absl::Status Segments::Recover(const std::vector<SegmentSpan>& spans) {
   }
   for (const auto& [segment, end] : ends) {
     if (absl::Status adopted = Adopt(segment, end); !adopted.ok()) return adopted;
+    if (segment + kCachedSegments <= ends.rbegin()->first)
+      segments_[segment].file = FileDescriptor();
   }
   for (const SegmentSpan& span : spans) segments_[span.segment].live += span.size;
   return RemoveUnknown();
@@ -111,16 +113,24 @@ absl::StatusOr<Segments::Segment*> Segments::Writable() {
   directory_unsynced_ = true;
   Segment& segment = segments_[++newest_];
   segment.file = std::move(file);
-  if (newest_ > kCachedSegments) Uncache(newest_ - kCachedSegments);
+  if (newest_ > kCachedSegments) CloseOld();
   return &segment;
 }
 
 // Pages that were never used cost a virtual machine ten times those that were: so what comes next
 // takes the place of what is old, and not that of other programs' files.
-void Segments::Uncache(uint64_t number) const {
-  const auto old = segments_.find(number);
-  if (old == segments_.end() || old->second.file.get() < 0 || old->second.unsynced) return;
-  (void)posix_fadvise(old->second.file.get(), 0, 0, POSIX_FADV_DONTNEED);
+void Segments::CloseOld() {
+  const auto old = segments_.find(newest_ - kCachedSegments);
+  if (old == segments_.end()) return;
+  const FileDescriptor file(old->second.file.Release());
+  if (!old->second.unsynced) (void)posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED);
+}
+
+int Segments::FileOf(uint64_t number, FileDescriptor& spare) const {
+  const int fd = segments_.at(number).file.get();
+  if (fd >= 0) return fd;
+  spare = FileDescriptor(open(PathOf(number).c_str(), O_RDWR | O_NOFOLLOW | O_CLOEXEC));
+  return spare.get();
 }
 
 absl::StatusOr<SegmentSpan> Segments::Append(std::string_view bytes) {
@@ -153,7 +163,8 @@ void Segments::BeginSync(const SegmentSpan& span) const {
 absl::Status Segments::Sync() {
   for (auto& [number, segment] : segments_) {
     if (!std::exchange(segment.unsynced, false)) continue;
-    if (fdatasync(segment.file.get()) != 0) {
+    FileDescriptor spare;
+    if (const int fd = FileOf(number, spare); fd < 0 || fdatasync(fd) != 0) {
       return absl::UnavailableError(Failed("sync", PathOf(number), errno).message());
     }
   }
@@ -198,6 +209,7 @@ void Segments::RemoveEmptied(bool closes_later) {
   for (const SegmentSpan& span : unfreed_) {
     const auto found = segments_.find(span.segment);
     if (found == segments_.end() || found->second.live > 0) continue;
+    FileOf(span.segment, found->second.file);  // Otherwise the unlink would free the space.
     unlink(PathOf(span.segment).c_str());
     if (closes_later) {  // Closing frees the space, which can take as long as many commits.
       closed_ =
@@ -234,7 +246,8 @@ bool Segments::Erase(const SegmentSpan& span) {
   Segment& segment = segments_.at(span.segment);
   if (segment.has_overlap) return true;
   std::ranges::fill(*bytes, '\0');
-  if (WriteAllAt(segment.file.get(), *bytes, span.offset)) segment.unsynced = true;
+  FileDescriptor spare;
+  if (WriteAllAt(FileOf(span.segment, spare), *bytes, span.offset)) segment.unsynced = true;
   return true;
 }
 
@@ -245,14 +258,16 @@ void Segments::Rollback() {
     Segment& segment = segments_[span.segment];
     segment.end = span.offset;
     segment.live -= span.size;
-    (void)!ftruncate(segment.file.get(), static_cast<off_t>(segment.end));
+    FileDescriptor spare;
+    (void)!ftruncate(FileOf(span.segment, spare), static_cast<off_t>(segment.end));
   }
 }
 
 // So that its room is free at once. Where the file system cannot, it is when the file goes.
-void Segments::PunchOut(Segment& segment, const SegmentSpan& span) const {
-  if (segment.file.get() < 0 || segment.has_overlap) return;
-  (void)fallocate(segment.file.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+void Segments::PunchOut(const Segment& segment, const SegmentSpan& span) const {
+  if (segment.has_overlap) return;
+  FileDescriptor spare;
+  (void)fallocate(FileOf(span.segment, spare), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                   static_cast<off_t>(span.offset), static_cast<off_t>(span.size));
 }
 
@@ -278,13 +293,11 @@ FileLoss Segments::FindLoss(size_t count) {
 }
 
 absl::StatusOr<std::string> Segments::Read(const SegmentSpan& span) const {
-  const auto found = segments_.find(span.segment);
-  if (found == segments_.end() || found->second.file.get() < 0) {
-    return Failed("read", PathOf(span.segment), ENOENT);
-  }
-  const int fd = found->second.file.get();
+  if (!segments_.contains(span.segment)) return Failed("read", PathOf(span.segment), ENOENT);
+  FileDescriptor spare;
+  const int fd = FileOf(span.segment, spare);
   struct stat status = {};
-  if (fstat(fd, &status) != 0) return Failed("read", PathOf(span.segment), errno);
+  if (fd < 0 || fstat(fd, &status) != 0) return Failed("read", PathOf(span.segment), errno);
   // A damaged span can have any size, so the check precedes the allocation.
   const auto size = static_cast<uint64_t>(status.st_size);
   if (span.offset <= size && span.size <= size - span.offset) {

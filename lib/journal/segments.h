@@ -24,7 +24,7 @@ namespace fanmill {
 // A file that reached this takes no more; one piece may be larger.
 inline constexpr uint64_t kSegmentBytesMax = uint64_t{64} << 20;
 // The newest so many stay in the system's cache, and whoever reads along reads no disk; of the
-// others what was synced leaves it.
+// others what was synced leaves it. Only these stay open, so a large journal needs few descriptors.
 inline constexpr uint64_t kCachedSegments = 4;
 
 struct SegmentSpan {
@@ -73,7 +73,7 @@ class Segments {
 
  private:
   struct Segment {
-    FileDescriptor file;
+    FileDescriptor file;  // -1: it is missing, or not among the newest
     uint64_t end = 0;
     uint64_t live = 0;
     bool unsynced = false;
@@ -81,13 +81,15 @@ class Segments {
   };
   std::string PathOf(uint64_t segment) const;
   absl::StatusOr<Segment*> Writable();
-  void Uncache(uint64_t number) const;
+  void CloseOld();
+  // Opens a closed file into `spare`. Returns -1 and sets errno if that fails.
+  int FileOf(uint64_t number, FileDescriptor& spare) const;
   absl::Status Adopt(uint64_t segment, uint64_t end);
   absl::Status RemoveUnknown() const;
   absl::Status Failed(const char* what, const std::string& path, int error) const;
   bool IsHeld() const;
   void RemoveEmptied(bool closes_later);
-  void PunchOut(Segment& segment, const SegmentSpan& span) const;
+  void PunchOut(const Segment& segment, const SegmentSpan& span) const;
 
   std::string directory_;
   std::map<uint64_t, Segment> segments_;

@@ -41,6 +41,28 @@ std::vector<std::string> FilesIn(const std::string& directory) {
 
 using Names = std::vector<std::string>;
 
+TEST(Segments, KeepOnlyTheNewestFilesOpen) {
+  const TempDir dir;
+  std::filesystem::create_directory(dir / "s");
+  std::vector<SegmentSpan> known;
+  for (uint64_t number = 10; number < 40; ++number) {
+    const std::string path = dir / ("s/0000" + std::to_string(number));
+    std::ofstream(path) << "old";
+    std::filesystem::resize_file(path, kSegmentBytesMax);
+    known.push_back({number, 0, 3});
+    known.push_back({number, kSegmentBytesMax - 1, 1});
+  }
+  const size_t open_before = FilesIn("/proc/self/fd").size();
+  Segments segments(dir / "s");
+  ASSERT_TRUE(segments.Recover(known).ok());
+  EXPECT_EQ(Put(segments, "new").segment, 40u);
+  EXPECT_EQ(Got(segments, known[0]), "old");
+  EXPECT_TRUE(segments.Erase(known[0]));
+  EXPECT_TRUE(segments.Sync().ok());
+  EXPECT_EQ(Got(segments, known[0]), std::string(3, '\0'));
+  EXPECT_EQ(FilesIn("/proc/self/fd").size(), open_before + kCachedSegments);
+}
+
 TEST(Segments, GiveBackAfterARestartWhatTheirOwnerKnowsOf) {
   const TempDir dir;
   std::vector<SegmentSpan> known;
