@@ -23,6 +23,7 @@
 #include "lib/flags/help.h"
 #include "lib/flags/man_page.h"
 #include "lib/flags/parse.h"
+#include "lib/net/file_room.h"
 #include "lib/net/ticket.h"
 #include "lib/os/kernel_check.h"
 #include "lib/os/last_words.h"
@@ -185,8 +186,10 @@ int Main(int argc, char** argv) {
     return is_exec ? kExitExecFailed : kExitUsage;
   }
   if (!parsed.reply.empty()) return PrintOut(parsed.reply);
-  if (const absl::Status kernel = CheckKernel(); !kernel.ok()) {
-    Say(std::string(kernel.message()));
+  absl::Status usable = RequireFileLimit(kFileLimitMin);
+  if (usable.ok()) usable = CheckKernel();
+  if (!usable.ok()) {
+    Say(std::string(usable.message()));
     return is_exec ? kExitExecFailed : kExitUnable;
   }
   if (is_exec) PrepareLastWords(kExitExecFailed);

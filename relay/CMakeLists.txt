@@ -4,5 +4,5 @@ target_link_libraries(relay_core PUBLIC fanmill_core)
 
 add_executable(fanmill-relay devices/end.cc devices/forwarder.cc devices/queue.cc devices/streamer.cc
   gate/gate.cc main.cc relay.cc warnings.cc worker_lanes.cc)
-target_link_libraries(fanmill-relay PRIVATE relay_core fanmill_daemon fanmill_version)
+target_link_libraries(fanmill-relay PRIVATE relay_core fanmill_daemon fanmill_version guarded_accept)
 fanmill_man_pages(fanmill-relay)

@@ -37,8 +37,7 @@ constexpr char kExamples[] =
     "Exit codes: 0 stopped on request, 2 wrong usage, 5 Fanmill itself failed (port in use).";
 
 // A worker takes four ZeroMQ sockets and 24 descriptors, or five and 32 with large outputs and
-// files. The rest is for clients, and for connections that are being replaced: libzmq aborts if it
-// runs out of descriptors.
+// files. The rest is for clients, and for connections that are being replaced.
 constexpr uint64_t kWorkersMax = 2000;
 constexpr uint64_t kFilesForEachWorker = 40;
 constexpr uint64_t kConnectionsForEachWorker = 8;  // at the gate, with 3 descriptors each
@@ -157,7 +156,8 @@ absl::StatusOr<int> ServeDoor(const RelayFlags& flags) {
   Person person(HangupOf(flags.common));
   if (absl::Status own = CheckOwnDirectory(flags.state); !own.ok()) return own;
   Poller poller;
-  Gate gate(poller, true, (std::max(RaiseFileLimit(), kFilesMin) - kOwnFiles) / 2);
+  const uint64_t files = RaiseFileLimit();
+  Gate gate(poller, true, (files - std::min(kOwnFiles, files / 4)) / 2);
   const bool has_ipv6 = FileDescriptor(socket(AF_INET6, SOCK_STREAM, 0)).get() >= 0;
   const auto door = gate.OpenDoor({has_ipv6 ? "::" : "0.0.0.0", flags.door, ""}, flags.state);
   if (!door.ok()) return door.status();

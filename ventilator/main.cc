@@ -30,6 +30,8 @@ constexpr char kExamples[] =
     "full).";
 
 absl::StatusOr<int> Serve(const DaemonFlags& flags, const std::string& lane_ports) {
+  if (absl::Status files = CheckFileLimitForLanes(1, /*has_twins=*/false); !files.ok())
+    return files;
   absl::StatusOr<std::unique_ptr<Daemon>> daemon = Daemon::Start(flags);
   if (!daemon.ok()) return daemon.status();
   const absl::StatusOr<std::string> acks = (*daemon)->Bind(Channel::kAcks, 0);

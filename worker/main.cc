@@ -24,6 +24,7 @@
 #include "lib/daemon/own_controller.h"
 #include "lib/files/content.h"
 #include "lib/net/address.h"
+#include "lib/net/file_room.h"
 #include "lib/net/free_ports.h"
 #include "lib/net/keys.h"
 #include "lib/net/loop.h"
@@ -308,7 +309,8 @@ int Main(int argc, char** argv) {
   if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
   flags.executor.job_signals = JobSignalsOf(flags);
   IgnoreHangupWithoutTerminal();
-  absl::Status status = CheckKernel();
+  absl::Status status = RequireFileLimit(kFileLimitMin);
+  if (status.ok()) status = CheckKernel();
   if (status.ok()) status = flags.handlers.Fill(flags.executor);
   if (status.ok()) status = flags.offer.Fill(OwnEnvironment(), flags.resources);
   if (status.ok()) status = OpenLog(flags.common.log_file);

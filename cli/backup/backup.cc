@@ -18,6 +18,7 @@
 #include "cli/backup/journal_copy.h"
 #include "cli/base/command.h"
 #include "cli/fleet/journal_place.h"
+#include "cli/fleet/record/restored_address.h"
 #include "cli/verify/prove.h"
 #include "cli/verify/row_file.h"
 #include "lib/command/shell_quote.h"
@@ -147,6 +148,10 @@ absl::Status CopySmallFiles(const std::string& state, const std::string& folder)
   for (const char* name : backup::kSmallFiles) {
     absl::Status copied = verify::ScanFile(state, name, folder).status();
     if (!copied.ok() && !absl::IsNotFound(copied)) return copied;
+  }
+  if (const std::string last = fleet::LastAddressIn(state); IsRestored(state) && !last.empty()) {
+    absl::Status copied = ReplaceFile(fs::path(folder) / kAddressFile, last + "\n");
+    if (!copied.ok()) return copied;
   }
   // Without an address, `fanmill up` cannot test whether the original runs again. A new id then
   // keeps the restored cluster away from the original's workers and jobs.

@@ -6,16 +6,20 @@
 #include <cerrno>
 #include <climits>
 #include <csignal>
+#include <cstdio>
 #include <filesystem>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "cli/backup/contents.h"
+#include "cli/backup/skipped_numbers.h"
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/journal_place.h"
+#include "cli/fleet/up_plan.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/flags/checks.h"
@@ -24,6 +28,7 @@
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
+#include "lib/net/restored.h"
 #include "lib/os/cleaner.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
@@ -33,8 +38,6 @@ namespace fanmill::cli {
 namespace {
 
 namespace fs = std::filesystem;
-
-constexpr uint32_t kSkippedBatches = 100'000;
 
 struct RestoreOptions {
   std::string state;
@@ -70,6 +73,7 @@ std::vector<std::string> RestoredPaths(const std::string& state) {
   }
   for (const char* name : backup::kSmallFiles) paths.push_back(fs::path(state) / name);
   paths.push_back(state + kWitnessFolder);
+  paths.push_back(RestoredAddressFile(state));
   return paths;
 }
 
@@ -152,6 +156,14 @@ absl::Status AdaptToMachine(const fleet::ClusterRecord& record) {
   return settings == saved ? absl::OkStatus() : RecordSettings(record, settings);
 }
 
+// Clients of earlier versions would follow the file to the original.
+absl::Status HideAddress(const fleet::ClusterRecord& record) {
+  const std::string file = record.AddressFile();
+  if (rename(file.c_str(), RestoredAddressFile(record.state()).c_str()) == 0 || errno == ENOENT)
+    return absl::OkStatus();
+  return verify::BackupFileError("rename", file, errno);
+}
+
 absl::Status AppendRow(const std::string& state, const backup::Journal& journal,
                        const std::string& record) {
   absl::StatusOr<RowStore> store =
@@ -175,7 +187,8 @@ absl::Status AppendRestoreRows(const std::string& state, uint32_t skipped_throug
   return status.ok() ? AppendRow(state, backup::kBook, wish.SerializeAsString()) : status;
 }
 
-absl::Status WriteState(const RestoreOptions& options, const verify::BackupIndex& index) {
+absl::Status WriteState(const RestoreOptions& options, const verify::BackupIndex& index,
+                        uint32_t skipped_through) {
   const std::string& state = options.state;
   // The first check changes nothing in a used directory. The second one has the lock.
   if (absl::Status empty = CheckEmpty(state); !empty.ok()) return empty;
@@ -186,11 +199,13 @@ absl::Status WriteState(const RestoreOptions& options, const verify::BackupIndex
   const std::string marker = fs::path(state) / kRestoringFile;
   absl::Status status = ReplaceFile(marker, "");
   if (status.ok()) status = RemoveRestored(state);
+  if (status.ok()) status = ReplaceFile(RestoredAddressFile(state), "");
   if (status.ok()) status = RestoreFiles(options, index, /*of_roles=*/false);
   if (status.ok()) status = AdaptToMachine(*record);
   if (status.ok()) status = RestoreFiles(options, index, /*of_roles=*/true);
   if (status.ok()) status = backup::SyncContents(state, index.files);
-  if (status.ok()) status = AppendRestoreRows(state, index.last_batch + kSkippedBatches);
+  if (status.ok()) status = HideAddress(*record);
+  if (status.ok()) status = AppendRestoreRows(state, skipped_through);
   if (!status.ok() && !RemoveRestored(state).ok()) return status;
   if (unlink(marker.c_str()) != 0) status.Update(verify::BackupFileError("delete", marker, errno));
   KeepTopIfTemporary(state);
@@ -217,18 +232,22 @@ void PrintValidTickets(const std::string& state, const std::string& state_words)
 int Restore(const RestoreOptions& options) {
   const absl::StatusOr<verify::BackupIndex> index = ReadIndex(options);
   if (!index.ok()) return Complain(index.status());
-  RaiseFileLimit();  // Each segment of the manifest is open at once.
   std::signal(SIGXFSZ, SIG_IGN);
-  if (absl::Status written = WriteState(options, *index); !written.ok()) return Complain(written);
+  const int64_t age_ms =
+      absl::ToInt64Milliseconds(absl::Now() - absl::FromUnixSeconds(index->time_s));
+  const uint32_t skipped_through = backup::SkippedThrough(index->last_batch, age_ms);
+  if (absl::Status written = WriteState(options, *index, skipped_through); !written.ok())
+    return Complain(written);
   Say(absl::StrCat("restored the state of ",
                    absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", absl::FromUnixSeconds(index->time_s),
                                     absl::UTCTimeZone()),
                    " into ", Printable(options.state, PATH_MAX)));
-  Say(absl::StrCat("later batches are lost; the next batch gets the number ",
-                   index->last_batch + kSkippedBatches + 1));
+  Say(absl::StrCat("later batches are lost; the next batch gets the number ", skipped_through + 1));
   Say("tasks that ran after the backup may run again, even with --no-rerun");
   const std::string state_words = Printable(StateWords(options.state), PATH_MAX);
   PrintValidTickets(options.state, state_words);
+  if (RememberedRequest(options.state).IsRemote())
+    Say("fanmill up takes over the hosts and jobs of the original cluster, so stop that one first");
   Say("to start the cluster and continue its batches: fanmill up" + state_words);
   return kExitOk;
 }
@@ -243,7 +262,7 @@ void AddRestore(CommandSpec& app, CommandLine& line) {
       "Afterwards, fanmill up starts the cluster with its key, hosts and results, also on another "
       "machine. Unfinished batches continue from the time of the backup, so tasks may run again, "
       "even with --no-rerun. Tickets that you revoked after the backup are valid again. New "
-      "batches skip 100,000 numbers. The backup does not change.");
+      "batches skip at least 100,000 numbers. The backup does not change.");
   command->AddOption("DIR", options->source, "folder that fanmill backup has written")
       ->Required()
       ->Check(NotEmpty)

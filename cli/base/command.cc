@@ -11,6 +11,7 @@
 #include "lib/client/known_batches.h"
 #include "lib/core/printable.h"
 #include "lib/daemon/flags.h"
+#include "lib/net/file_room.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/process.h"
 #include "lib/transfer/file_fault.h"
@@ -82,6 +83,7 @@ Option* AddStateDirectory(CommandSpec& command, std::string& state, const char* 
 absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(const ClusterOptions& options,
                                                          OnSignal on_signal,
                                                          std::function<bool()> over) {
+  if (absl::Status files = RequireFileLimit(kClientFileLimitMin); !files.ok()) return files;
   ShareOneHeap();
   static const auto known = std::make_shared<client::KnownBatches>();
   client::Options client;

@@ -1,6 +1,7 @@
 #include "cli/doctor/ports.h"
 
 #include "absl/strings/str_cat.h"
+#include "lib/net/file_room.h"
 
 namespace fanmill::cli {
 namespace {
@@ -47,6 +48,9 @@ std::optional<Problem> PortProblem(const Knock& knock, const Address& address,
                                     : "sent '" + line.substr(0, kForeignBytesShown) + "'"),
           "check the address, or " + ListenerFix(address)};
     }
+    case Knock::Answer::kFull:
+      return Problem{"files_limit",
+                     absl::StrCat(owner.name, " at ", at, " is full: ", knock.detail), kFullCure};
     case Knock::Answer::kZeromq:
       break;
   }

@@ -21,6 +21,7 @@
 #include "cli/fleet/supervisor/supervisor_record.h"
 #include "cli/fleet/up_plan.h"
 #include "lib/daemon/flags.h"
+#include "lib/net/restored.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -165,6 +166,10 @@ int Down(const DownOptions& options) {
       });
   if (!record.ok()) return Complain(record.status());
   if (absl::Status own = CheckNotOnlyJoined(*record, "down"); !own.ok()) return Complain(own);
+  if (IsRestored(options.state)) {  // The hosts and jobs on record are still the original's.
+    Say(absl::StrCat("no cluster is running from the restored copy ", options.state));
+    return kExitOk;
+  }
   StopJobRequests(*record);
   const bool had_cluster = fleet::StateOfCluster(options.state) != fleet::ClusterState::kNone;
   const bool had_key = !ClusterIn(options.state).key.empty();

@@ -16,6 +16,7 @@
 #include "cli/fleet/journal_place.h"
 #include "cli/fleet/record/door_record.h"
 #include "cli/fleet/record/record_machine.h"
+#include "cli/fleet/record/restored_address.h"
 #include "cli/fleet/remote_env.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
 #include "cli/fleet/up_access.h"
@@ -26,6 +27,7 @@
 #include "lib/core/limits.h"
 #include "lib/core/sink_limits.h"
 #include "lib/daemon/flags.h"
+#include "lib/net/lanes.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::cli {
@@ -91,7 +93,7 @@ absl::Status KeepOfferFromJobs(fleet::Request& request) {
 absl::StatusOr<Requests> WithRemembered(const UpOptions& options, fleet::Request typed) {
   Requests requests{fleet::StateOfCluster(options.state), options.fresh,
                     RememberedRequest(options.state), std::move(typed)};
-  if (options.fresh && requests.state != fleet::ClusterState::kNone) {
+  if (options.fresh && requests.state != fleet::ClusterState::kNone && !IsRestored(options.state)) {
     return absl::FailedPreconditionError(
         absl::StrCat("--fresh starts a new cluster; end this one first: fanmill down",
                      StateWords(options.state), ". Its batches continue afterwards"));
@@ -151,6 +153,18 @@ absl::Status PrepareJobs(const fleet::ClusterRecord& record, const Requests& req
   return absl::OkStatus();
 }
 
+// A new ventilator inherits this command's limit. The cluster can run without some of its hosts.
+absl::Status CheckRoomForWorkers(const fleet::ClusterRecord& record, const fleet::Plan& plan,
+                                 size_t hosts) {
+  if (fleet::IsRunning(record.processes(), "ventilator")) return absl::OkStatus();
+  const bool has_twins = !fleet::ValidTickets(record.state()).empty();
+  absl::Status local = CheckFileLimitForLanes(std::max<uint64_t>(plan.workers, 1), has_twins);
+  const absl::Status all =
+      CheckFileLimitForLanes(plan.workers + hosts, has_twins || (hosts > 0 && !plan.door.empty()));
+  if (local.ok() && !all.ok()) Complain(all);
+  return local;
+}
+
 // Completes `plan`, and makes the files that its parts need.
 absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& record,
                      const fleet::SshOptions& ssh, Duration patience, Requests& requests,
@@ -158,6 +172,8 @@ absl::Status Prepare(const UpOptions& options, const fleet::ClusterRecord& recor
   if (!requests.all.hosts.empty()) {
     if (absl::Status usable = fleet::CheckSsh(ssh); !usable.ok()) return usable;
   }
+  if (absl::Status fits = CheckRoomForWorkers(record, plan, requests.all.hosts.size()); !fits.ok())
+    return fits;
   if (absl::Status usable = CheckDoor(record, plan.door); !usable.ok()) return usable;
   absl::Status checked;
   if (requests.all.jobs.has_value()) checked = CheckScheduler(record, *requests.all.jobs);
@@ -281,6 +297,9 @@ int Up(const UpOptions& options) {
 
   absl::StatusOr<fleet::ClusterRecord> record = OpenRecord(options.state, *patience);
   if (!record.ok()) return Complain(record.status());
+  const fleet::RestoredAddress restored(*record);
+  const absl::Status adopted = options.fresh ? absl::OkStatus() : restored.Adopt();
+  if (!adopted.ok()) return Complain(adopted);
   if (const std::optional<Problem> gone = fleet::AddressProblem(options.state)) {
     return Complain(
         absl::FailedPreconditionError(absl::StrCat(gone->text, ". To fix: ", gone->advice)));

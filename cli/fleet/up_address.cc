@@ -9,6 +9,7 @@
 #include "cli/fleet/jobs/scheduler.h"
 #include "cli/fleet/launch/ports.h"
 #include "cli/fleet/record/door_record.h"
+#include "cli/fleet/record/restored_address.h"
 #include "lib/core/duration_text.h"
 #include "lib/net/address.h"
 #include "lib/net/free_ports.h"
@@ -202,7 +203,7 @@ absl::StatusOr<std::string> ChooseListen(const fleet::ClusterRecord& record,
 
 std::string PlannedListen(const std::string& state, const fleet::Request& request,
                           const fleet::Request& typed) {
-  std::string last = fleet::RecordedClient(state).controller;
+  std::string last = fleet::LastAddressIn(state);
   const absl::StatusOr<Address> address = ParseAddress(last, kControlPort);
   if (address.ok() && StaysAt(*address, state, typed)) return last;
   const fleet::Place& place = request.settings.place;

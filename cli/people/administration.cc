@@ -6,6 +6,7 @@
 #include "cli/fleet/record/cluster_record.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
+#include "lib/net/restored.h"
 
 namespace fanmill::cli {
 namespace {
@@ -40,6 +41,7 @@ absl::StatusOr<std::string> FindPeople(const ClusterOptions& options, const std:
 }
 
 absl::StatusOr<ClusterOptions> ClusterIn(const std::string& folder, ClusterOptions options) {
+  if (IsRestored(folder)) return RestoredError(folder);
   const client::Options recorded = fleet::RecordedClient(folder);
   if (options.controller.empty()) options.controller = recorded.controller;
   if (options.key.empty()) options.key = recorded.key_file;

@@ -13,6 +13,7 @@
 #include "lib/net/key_file.h"
 #include "lib/net/knock.h"
 #include "lib/net/own_cluster.h"
+#include "lib/net/restored.h"
 #include "lib/net/ticket.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
@@ -63,6 +64,7 @@ absl::Status CheckRoomForTicket(const std::string& state) {
   if (state.empty())
     return absl::InvalidArgumentError(
         "you have no home directory; set FANMILL_STATE to a directory for the ticket");
+  if (IsRestored(state)) return RestoredError(state);
   std::error_code error;
   if (!std::filesystem::exists(state + "/" + kAddressFile, error)) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(

@@ -7,6 +7,7 @@
 #include "cli/people/administration.h"
 #include "lib/net/known_tickets.h"
 #include "lib/net/people.h"
+#include "lib/net/restored.h"
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
@@ -41,6 +42,11 @@ int RevokeOne(const ClusterOptions& given, const RevokeOptions& options) {
   if (!damage.empty()) Say(damage);
   const bool is_of_fleet = fleet::FleetTicket(*folder) == options.name;
   if (absl::Status revoked = Revoke(*folder, options.name); !revoked.ok()) return Complain(revoked);
+  if (IsRestored(*folder)) {
+    Say(absl::StrCat("revoked the ticket of ", options.name, " only in the restored copy ", *folder,
+                     "; if the original cluster still runs, revoke it there too"));
+    return kExitOk;
+  }
   const absl::StatusOr<ClusterOptions> cluster = ClusterIn(*folder, given);
   if (cluster.ok()) WaitFor(KnownTickets::kUsualAge);  // Then no server accepts another message.
   Say(absl::StrCat("revoked the ticket of ", options.name));

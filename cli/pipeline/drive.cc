@@ -27,6 +27,7 @@
 #include "cli/pipeline/verbs.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
+#include "lib/net/restored.h"
 #include "lib/os/cleaner.h"
 #include "lib/os/process.h"
 #include "lib/os/subprocess.h"
@@ -232,6 +233,7 @@ class DriverProcess {
 absl::StatusOr<std::unique_ptr<client::Cluster>> Reach(const std::string& state,
                                                        const rows::Order& order,
                                                        std::optional<Duration> patience) {
+  if (order.controller().empty() && IsRestored(state)) return RestoredError(state);
   client::Options options =
       order.controller().empty() ? fleet::RecordedClient(state) : client::Options();
   if (!order.controller().empty()) options.controller = order.controller();

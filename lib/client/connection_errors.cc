@@ -5,6 +5,7 @@
 #include "lib/core/printable.h"
 #include "lib/net/address.h"
 #include "lib/net/door.h"
+#include "lib/net/file_room.h"
 #include "lib/net/knock.h"
 #include "lib/net/listener.h"
 #include "lib/os/user.h"
@@ -30,6 +31,7 @@ std::string OtherOwner(const std::string& endpoint) {
 // The bearer of a ticket cannot start a server, and does not use the servers' own addresses.
 absl::Status Connection::GiveUp(Channel channel, Duration waited) {
   silent_ = channel;
+  if (absl::Status room = CheckFreeFiles(kFilesOfSocket); !room.ok()) return room;
   if (!HasTicket()) return absl::UnavailableError(Silent(channel, waited));
   if (self_.cluster == 0 && waited > kNewSocketAfter) {
     const absl::Status tried = TryTicket(*key_, kPortPatience);
@@ -52,6 +54,12 @@ std::string Connection::Silent(Channel channel, Duration waited) const {
                         "cluster gets a new key, unless it was started with fanmill up --keep-key");
   }
   const Address address = ParseEndpoint(conversation.endpoint).value_or(Address());
+  if (options_.inside == nullptr && waited > kNewSocketAfter) {
+    const Knock knock = KnockAt(address, Stretch(kDoorPatience));
+    if (knock.answer == Knock::Answer::kFull)
+      return absl::StrCat("the ", who, " at ", conversation.endpoint, " is full: ", knock.detail,
+                          "; ", kFullCure);
+  }
   if (self_.cluster == 0 && waited > kNewSocketAfter && IsDoor(address, Stretch(kDoorPatience))) {
     return absl::StrCat(options_.controller,
                         " is the door of a cluster, which needs a ticket. Ask its administrator "

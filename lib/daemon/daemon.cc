@@ -16,6 +16,7 @@
 #include "lib/daemon/log_file.h"
 #include "lib/daemon/own_controller.h"
 #include "lib/journal/disk.h"
+#include "lib/net/file_room.h"
 #include "lib/net/free_ports.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
@@ -149,6 +150,7 @@ Daemon::Daemon(const DaemonFlags& flags, Addresses addresses, std::unique_ptr<Se
 
 absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(const DaemonFlags& flags) {
   RaiseFileLimit();
+  ReserveFiles();
   absl::StatusOr<std::unique_ptr<Sockets>> sockets = OpenSockets(flags.common, SocketsOf(flags));
   if (!sockets.ok()) return sockets.status();
   absl::StatusOr<Addresses> addresses = Resolve(flags, **sockets);
@@ -302,6 +304,8 @@ int RunDaemon(CommandSpec& app, CommonFlags& flags, int argc, char** argv,
   BlockStopSignals();
   AddCommonFlags(app, flags);
   if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
+  if (const absl::Status files = RequireFileLimit(kFileLimitMin); !files.ok())
+    return Complain(flags, files);
   if (const absl::Status kernel = CheckKernel(); !kernel.ok()) return Complain(flags, kernel);
   if (const absl::Status log = OpenLog(flags.log_file); !log.ok()) {
     return Complain(flags, log);

@@ -4,12 +4,16 @@ target_link_libraries(fanmill_address PUBLIC fanmill_os PkgConfig::fanmill_zmq a
 
 # The network around the pure nodes: the loop, sockets, keys, and the network inside one process.
 set_source_files_properties(pace.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # for <linux/tcp.h>
-add_library(fanmill_net STATIC client_sockets.cc dialer.cc distance.cc flow_line.cc hub.cc knock.cc known_tickets.cc
+add_library(fanmill_net STATIC client_sockets.cc dialer.cc distance.cc file_room.cc flow_line.cc hub.cc knock.cc known_tickets.cc
             lanes.cc line.cc listener.cc loop.cc own_cluster.cc pace.cc sockets.cc tcp.cc trace.cc tunnel.cc zap.cc)
 target_link_libraries(fanmill_net PUBLIC fanmill_address fanmill_spdlog)
 if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
   target_compile_definitions(fanmill_net PRIVATE FANMILL_CHECK_INVARIANTS)
 endif()
+
+# For the programs that listen. The client library must not change its user's program in this way.
+add_library(guarded_accept OBJECT guarded_accept.cc)
+target_link_libraries(guarded_accept PUBLIC fanmill_net)
 
 # For a program that may never need libzmq: linked to it, this takes its place.
 add_library(libzmq_on_demand OBJECT libzmq_on_demand.cc)

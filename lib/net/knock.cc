@@ -17,6 +17,7 @@
 #include "lib/net/dialer.h"
 #include "lib/net/distance.h"
 #include "lib/net/door.h"
+#include "lib/net/file_room.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
@@ -77,6 +78,8 @@ Knock Greet(const Address& address, const std::string& call, Duration patience) 
     char more[64];
     const ssize_t size = recv(fd->get(), more, sizeof more, 0);
     if (size > 0) bytes.append(more, static_cast<size_t>(size));
+    if (bytes == kFullMark)
+      return {kFull, "it has too many connections for its limit of open files"};
     if (size <= 0 || !MayBeGreeting(bytes)) return {kForeign, bytes};
   }
   const std::string mechanism = bytes.substr(kMechanismAt, kMechanismBytes);
@@ -129,6 +132,7 @@ Admission AwaitHandshake(const Address& address, const KeyPair* key, Duration pa
 }
 
 Admission TryKey(const Address& address, const KeyPair* key, Duration patience) {
+  if (!CheckFreeFiles(kFilesOfContext).ok()) return Admission::kNoHandshake;
   try {
     if (key == nullptr || key->door().empty()) return AwaitHandshake(address, key, patience);
     Dialer dialer(key->door());
@@ -181,12 +185,18 @@ absl::Status TryTicket(const KeyPair& key, Duration patience) {
   const Ticket ticket = key.ticket.value_or(Ticket());
   const absl::StatusOr<Address> address = ParseAddress(ticket.address, kControlPort);
   if (!address.ok()) return address.status();
+  if (absl::Status room = CheckFreeFiles(kFilesOfContext); !room.ok()) return room;
   const Admission admission = TryKey(*address, &key, patience);
   if (admission == Admission::kAdmitted) return absl::OkStatus();
 
   patience = Distance(*address, &key).Stretch(patience);
   const Knock knock = ticket.has_door ? KnockThrough(*address, kPortOfController, patience)
                                       : KnockAt(*address, patience);
+  if (knock.answer == Knock::Answer::kFull) {
+    return absl::UnavailableError(absl::StrCat(
+        "the cluster ", ticket.has_door ? "or its door " : "", "at ", ticket.address, " is full: ",
+        knock.detail, ". Try again later, or ask its administrator to raise ulimit -n"));
+  }
   if (knock.answer == Knock::Answer::kZeromq) {
     // A server with another key cannot read the handshake, and only closes the connection.
     if (admission == Admission::kRefused && knock.detail == "CURVE")

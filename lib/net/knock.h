@@ -22,6 +22,7 @@ struct Knock {
     kUnreachable,  // no route, or a firewall drops the packets
     kMute,         // a program accepts the connection and sends nothing
     kForeign,      // a program sends something other than ZMTP 3
+    kFull,         // a server, a relay or a door has no room for another connection (R280)
     kZeromq,
   };
   Answer answer;

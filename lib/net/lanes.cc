@@ -5,13 +5,16 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/check.h"
+#include "lib/core/count_text.h"
+#include "lib/net/file_room.h"
+#include "lib/os/process.h"
 
 namespace fanmill {
 namespace {
 
 // Of one lane: its socket, its listener, its worker's connection, and one that is just coming.
 constexpr uint64_t kFilesPerLane = 4;
-// For everything else a process opens. At the very edge libzmq aborts, so nobody goes there.
+// For clients, and for the process's own files.
 constexpr uint64_t kFilesReserved = 128;
 constexpr uint32_t kSocketsReserved = 32;
 
@@ -39,6 +42,17 @@ uint32_t LaneCapacity(uint64_t files_max, uint32_t sockets_max, uint32_t ports) 
   const uint64_t by_sockets = sockets_max - std::min(sockets_max, kSocketsReserved);
   const uint64_t by_ports = ports == 0 ? UINT32_MAX : ports;
   return static_cast<uint32_t>(std::min({by_files, by_sockets, by_ports}));
+}
+
+absl::Status CheckFileLimitForLanes(uint64_t workers, bool has_twins) {
+  const uint64_t needed =
+      std::max(kFilesReserved + workers * kFilesPerLane,
+               has_twins ? kFilesReserved + workers * (kFilesPerLane + 1) - kFilesPerLane : 0);
+  const uint64_t limit = OriginalFileLimit().rlim_max;
+  if (limit >= needed) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat("the limit of ", limit, " open files is too low: the ventilator needs ", needed,
+                   " for ", CountText(workers, "worker"), "; raise the hard limit (ulimit -Hn)"));
 }
 
 Lanes::Lanes(Sockets& sockets, LaneOptions options)
@@ -78,6 +92,7 @@ absl::StatusOr<std::string> Lanes::Open(uint64_t lane, Instant now) {
   FANMILL_CHECK(Find(lane) == nullptr, "a lane is opened once");
   const bool twins_fit = kFilesReserved + lanes_.size() * (kFilesPerLane + 1) < options_.files_max;
   if (lanes_.size() >= capacity_ || (!twins_fit && sockets_.LanesHaveTwins())) return NoRoom();
+  if (absl::Status room = CheckFreeFiles(kFilesOfSocket); !room.ok()) return room;
   absl::StatusOr<Sockets::Bound> bound = absl::UnknownError("");
   if (PortCount(options_) > 0) {
     bound = BindOnRange(lane, now);

@@ -55,6 +55,9 @@ struct LaneOptions {
 
 // How many lanes fit, given the limits of open files, of sockets, and of ports (0: any).
 uint32_t LaneCapacity(uint64_t files_max, uint32_t sockets_max, uint32_t ports);
+// Returns an error with the cure if this process's hard limit of open files is too low for the
+// lanes of so many workers.
+absl::Status CheckFileLimitForLanes(uint64_t workers, bool has_twins);
 
 class Lanes {
  public:

@@ -12,6 +12,7 @@
 #include "lib/net/address.h"
 #include "lib/net/keys.h"
 #include "lib/net/listener.h"
+#include "lib/net/restored.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/user.h"
 
@@ -47,6 +48,7 @@ absl::StatusOr<Recorded> ReadRecord() {
   Recorded recorded;
   std::error_code error;
   if (state.empty()) return recorded;
+  if (IsRestored(state)) return RestoredError(state);
   if (!std::filesystem::exists(state + "/" + kAddressFile, error)) return ReadJoined(state);
   if (absl::Status own = CheckOwnDirectory(state); !own.ok()) return own;
   std::ifstream file(state + "/" + kAddressFile);
@@ -83,7 +85,7 @@ std::string OwnState() {
   for (const std::string& each :
        {state, state + "/systemd", "/var/lib/fanmill/" + UserName(geteuid())}) {
     std::error_code error;
-    if (std::filesystem::exists(each + "/" + kAddressFile, error)) return each;
+    if (std::filesystem::exists(each + "/" + kAddressFile, error) || IsRestored(each)) return each;
   }
   return state;
 }

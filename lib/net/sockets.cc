@@ -15,6 +15,7 @@
 #include "lib/net/context_threads.h"
 #include "lib/net/dialer.h"
 #include "lib/net/door.h"
+#include "lib/net/file_room.h"
 #include "lib/net/listener.h"
 #include "lib/net/trace.h"
 #include "lib/os/clock.h"
@@ -180,6 +181,7 @@ Sockets::~Sockets() {
 }
 
 absl::StatusOr<std::unique_ptr<Sockets>> Sockets::Open(SocketsOptions options) {
+  if (absl::Status room = CheckFreeFiles(kFilesOfContext); !room.ok()) return room;
   try {
     std::unique_ptr<Sockets> sockets(new Sockets(std::move(options)));
     StartThreadsOf(sockets->context_, sockets->options_.serves_facts ? 2 : 1);
@@ -326,8 +328,9 @@ absl::StatusOr<zmq::socket_t> Sockets::Connect(Channel channel, const Address& a
     }
     return socket;
   } catch (const zmq::error_t& error) {
-    return absl::UnavailableError(
-        absl::StrCat("could not connect to ", address.Endpoint(), ": ", ErrorText(error.num())));
+    return absl::UnavailableError(absl::StrCat("could not connect to ", address.Endpoint(), ": ",
+                                               ErrorText(error.num()),
+                                               error.num() == EMFILE ? kRaiseOpenFiles : ""));
   }
 }
 

@@ -89,7 +89,13 @@ def _state_directories() -> list[str]:
 def _read_record() -> tuple[str, str]:
     """Returns the address and the key file of `fanmill up` or `join`. Either may be empty."""
     states = _state_directories()
-    for state in (each for each in states if os.path.exists(f"{each}/address")):
+    for state in states:
+        if (os.path.exists(f"{state}/restored_address")
+                and not os.path.exists(f"{state}/controller/lock")):  # as in lib/net/restored.h
+            raise Error(f"{state!r} is a restored copy whose cluster has not started; start it "
+                        "with fanmill up. To reach the original, use its own state directory")
+        if not os.path.exists(f"{state}/address"):
+            continue
         _check_directory(state)
         key = f"{state}/cluster.key"
         try:

@@ -1,6 +1,7 @@
 """Opens ZeroMQ sockets with a key or a ticket, either directly or through the door."""
 from __future__ import annotations
 
+import contextlib
 import os
 from typing import Any
 
@@ -16,6 +17,19 @@ _HANDSHAKE_S = 3.0
 # ZeroMQ always reaches the dialer, so it never backs off. `ssh -L` prints each failed call.
 _REDIAL_MS = 500
 _ZAP_DENIED = 400
+_FILES_OF_SOCKET = 12  # with a new context and a dialer
+
+
+def _check_free_files() -> None:
+    """Without free descriptors, libzmq aborts the process, or never connects."""
+    try:
+        with contextlib.ExitStack() as taken:
+            for _ in range(_FILES_OF_SOCKET // 2):
+                for end in os.pipe():
+                    taken.callback(os.close, end)
+    except OSError:
+        raise Error("too many open files for another connection; raise this process's limit "
+                    "(ulimit -n)") from None
 
 
 class Sockets:
@@ -63,6 +77,7 @@ class Sockets:
         return self._dialer.failure() if self._dialer else ""
 
     def _new_socket(self, kind: int) -> Any:
+        _check_free_files()
         socket = zmq.Context.instance().socket(kind)  # a forked process gets a new context
         socket.linger = 0
         socket.ipv6 = True

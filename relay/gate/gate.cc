@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "lib/net/door.h"
+#include "lib/net/file_room.h"
 #include "lib/net/tcp.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -82,6 +83,7 @@ void Gate::Accept(Port& port, const OnConnection& on_connection) {
     return AcceptLater(port);
   }
   if (connections_.size() >= connections_max_) {
+    SendFullMark(peer.get());  // R280
     return LogRefusal(host,
                       fmt::format("this relay has {} connections, its maximum; raise ulimit -n "
                                   "or start another relay",

@@ -15,6 +15,7 @@
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/record/door_record.h"
 #include "cli/fleet/record/record_file.h"
+#include "cli/fleet/record/restored_address.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
@@ -97,7 +98,7 @@ absl::Status CheckNoCopy(const ClusterRecord& record) {
   absl::StatusOr<KeyPair> key = LoadKeyFile(record.KeyFile());
   if (!key.ok()) key = LoadKeyFile(record.KeptKeyFile());
   if (!key.ok() || HasController(state)) return absl::OkStatus();
-  std::string where = record.address();
+  std::string where = LastAddressIn(state);
   if (!AcceptsKey(where, *key)) {
     where = RecordedDoor(state);
     key->ticket =
