@@ -3,9 +3,11 @@ import contextlib
 import itertools
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 
 from support import harness
@@ -20,6 +22,10 @@ NUMBERS = "".join(f"{number}\n" for number in range(1, 100_001))
 def files_in(folder):
     return {str(path.relative_to(folder)): path.read_bytes()
             for path in folder.rglob("*") if path.is_file()}
+
+
+def next_number(notices: str) -> int:
+    return int(re.findall(r"the next batch gets the number (\d+)", notices)[0])
 
 
 def flip(path):
@@ -104,13 +110,14 @@ class BackupTest(ClusterTest):
         self.assertIn("--slots 3", self.fanmill("up").stderr)
         self.assertEqual((self.state / "cluster.key").read_bytes(), key)
         (self.folder / "go").touch()
-        self.assertEqual(self.submit("--after", 2, "echo", ":::", "new"), 100_003)
-        self.fanmill("wait", "1-100003")
+        self.assertGreaterEqual(new := next_number(notices), 100_003)
+        self.assertEqual(self.submit("--after", 2, "echo", ":::", "new"), new)
+        self.fanmill("wait", f"1-{new}")
         self.assertEqual(self.fanmill("results", 2).stdout, "continued\n")
         self.assertEqual(self.fanmill("results", "last").stdout, "new\n")
         self.fanmill("results", 3, code=2)
         self.assert_whole()
-        self.assertIn("3 batches", self.fanmill("prune", "1-100003", "--others").stderr)
+        self.assertIn("3 batches", self.fanmill("prune", f"1-{new}", "--others").stderr)
         self.fanmill("down")
 
     def test_each_restore_of_a_stopped_cluster_skips_further_numbers(self):
@@ -120,10 +127,11 @@ class BackupTest(ClusterTest):
         for name in ("second", "third"):
             self.fanmill("backup", f"for-{name}")
             self.use_state(name)
-            self.fanmill("restore", f"for-{name}")
+            new = next_number(self.fanmill("restore", f"for-{name}").stderr)
         self.fanmill("up", "--port", 0)
         self.assertEqual((self.state / "cluster.key").read_bytes(), key)
-        self.assertEqual(self.submit("true", ":::", 1), 200_002)
+        self.assertGreaterEqual(new, 200_002)
+        self.assertEqual(self.submit("true", ":::", 1), new)
         self.assert_whole()
 
     def test_neither_a_backup_nor_its_restored_copy_disturbs_the_original(self):
@@ -133,6 +141,59 @@ class BackupTest(ClusterTest):
             self.assert_refused(2, "is a backup", command, "--state", "copy")
             self.fanmill(command, "--state", "second", code=5)
         self.fanmill("verify", "--state", "copy")
+        self.assert_whole()
+
+    def test_two_restores_of_one_backup_give_out_different_job_ids(self) -> None:
+        self.fanmill("backup", "copy")
+        ids = set()
+        for name in ("second", "third"):
+            self.lose_machine()
+            self.use_state(name)
+            self.fanmill("restore", "copy")
+            self.fanmill("up")
+            ids |= {self.fanmill("as-slurm", "sbatch", "--hold", "--wrap", "true").stdout
+                    for _ in range(2)}
+        self.assertEqual(len(ids), 4, ids)
+
+    def test_a_restored_copy_reaches_no_cluster_before_its_first_up(self) -> None:
+        (self.folder / "ticket").touch(0o600)
+        (self.folder / "ticket").write_text(self.fanmill("invite", "guest").stdout)
+        address = (self.state / "address").read_text()
+        self.fanmill("backup", "copy")
+        self.use_state("second")
+        self.fanmill("restore", "copy")
+        self.assert_refused(5, "is a copy", "up")
+        self.assertFalse((self.state / "address").exists())
+        for line in ("prune --keep 0", "cancel 1", "shutdown --now", "submit true ::: 1", "list",
+                     "invite bob", "drain worker-1", "join ticket"):
+            self.assert_refused(5, "is a restored copy", *line.split())
+        library = subprocess.run([sys.executable, "-c", "import fanmill; fanmill.connect()"],
+                                 env={**self.env, "PYTHONPATH": str(BUILD / "python")},
+                                 capture_output=True, text=True, timeout=PATIENCE_S)
+        self.assertIn("is a restored copy", library.stderr)
+        self.assertIn("only in the restored copy", self.fanmill("revoke", "guest").stderr)
+        self.fanmill("backup", "again")
+        self.assertEqual((self.folder / "again/address").read_text(), address)
+
+        self.use_state("first")
+        self.assert_whole()
+        self.lose_machine()
+        self.use_state("second")
+        self.assertIn("no cluster is running", self.fanmill("down").stderr)
+        self.fanmill("up")
+        self.assertEqual((self.state / "address").read_text(), address)
+        self.assertIn("revoked", self.fanmill("list", "--key", "ticket", code=5).stderr)
+        self.assert_whole()
+
+    def test_a_trial_runs_beside_the_original(self) -> None:
+        self.fanmill("backup", "copy")
+        self.use_state("trial")
+        self.fanmill("restore", "copy")
+        (self.state / "cluster.key").unlink()
+        self.fanmill("up", "--fresh", "--workers", 0, "--port", 0)
+        self.assert_whole()
+        self.fanmill("prune", "--keep", 0)
+        self.use_state("first")
         self.assert_whole()
 
     def test_a_backup_has_variables_but_no_secrets(self):
