@@ -21,7 +21,9 @@ namespace {
 bool HasJournalOpen(const std::string& state, const char* role) {
   return std::ranges::any_of(RecordedProcesses(state), [role](const RecordedProcess& process) {
     return process.name == role && process.Runs() &&
-           absl::StrContains(RecordText(absl::StrCat("/proc/", process.pid, "/maps")), ".db-shm");
+           std::ranges::any_of(
+               RecordLines(absl::StrCat("/proc/", process.pid, "/maps")),
+               [](const std::string& line) { return absl::StrContains(line, ".db-shm"); });
   });
 }
 
