@@ -50,6 +50,7 @@
 #include "worker/process/slot_table.h"
 #include "worker/process/slurm_step.h"
 #include "worker/process/spawn.h"
+#include "worker/prune_cache.h"
 #include "worker/session.h"
 #include "worker/worker_flags.h"
 
@@ -226,6 +227,7 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   Session session(options);
   GuardedSession guarded(session, table, options);
   HostHealth host(flags.spill_dir, false, port_error);
+  host.prune_cache = std::bind_front(PruneCache, flags.cache);
   SessionWithFiles with_files(guarded, session, link, peers, stage);
   CpuWatch with_cpus(with_files, {flags.slots, flags.offer.pin_part(),
                                   std::bind_front(&Session::SetCpus, &session), log, "--slots"});
@@ -307,6 +309,7 @@ int Main(int argc, char** argv) {
   CommandSpec app(flags.common.program, kAbout);
   AddWorkerFlags(app, flags);
   if (const std::optional<int> code = ParseCommandLine(app, argc, argv)) return *code;
+  if (flags.only_prunes) return PruneCacheAndPrint(flags.cache);
   flags.executor.job_signals = JobSignalsOf(flags);
   IgnoreHangupWithoutTerminal();
   absl::Status status = RequireFileLimit(kFileLimitMin);

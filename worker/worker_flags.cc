@@ -120,6 +120,7 @@ void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
       ->Check(Bytes(1, kMemoryBytesMax))
       ->ValueName("SIZE")
       ->Default("a quarter of the free space or of $FANMILL_JOB_DISK_MIB, at most 50G");
+  app.AddFlag("--prune", flags.only_prunes)->Group(kUnlisted);  // for `fanmill prune --caches`
   app.AddOption("--remote-env", flags.remote_env,
                 "give the NAME=VALUE lines of this file, such as the keys of an object store, to "
                 "rclone but not to tasks. The file may change or appear later")

@@ -36,6 +36,7 @@ struct WorkerFlags {
   std::string spill_dir = TemporaryDirectory();
   std::string cache = DefaultCache();
   uint64_t cache_bytes = 0;
+  bool only_prunes = false;
   std::string remote_env;
   std::string serve = "yes";
   std::string serve_ports = "any";

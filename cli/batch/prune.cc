@@ -1,4 +1,4 @@
-// fanmill prune: drops the results of batches that have ended.
+// fanmill prune: drops the results of batches that have ended, or frees the hosts' caches.
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,6 +11,7 @@
 #include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 #include "cli/base/old_batches.h"
+#include "cli/fleet/prune_caches.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/connection.h"
 #include "lib/client/result_reader.h"
@@ -27,6 +28,8 @@ struct PruneOptions {
   bool others = false;
   std::optional<uint64_t> keep;
   std::string owner;  // empty: all
+  bool caches = false;
+  Duration timeout = Seconds(600);
 };
 
 bool IsPrunable(const client::BatchStatus& batch) {
@@ -115,10 +118,11 @@ absl::StatusOr<std::vector<NamedBatch>> TypedBatches(client::Cluster& cluster,
 }
 
 int Prune(const ClusterOptions& options, const PruneOptions& wanted) {
+  if (wanted.caches) return PruneCaches(options, wanted.timeout);
   if (wanted.batches.empty() && !wanted.keep.has_value()) {
     return Complain(absl::InvalidArgumentError(
         "prune needs BATCH numbers, or --keep N to keep only the results of the newest N ended "
-        "batches; to see the batches: fanmill list"));
+        "batches, or --caches; to see the batches: fanmill list"));
   }
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
@@ -148,15 +152,18 @@ void AddPrune(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<PruneOptions>();
   CommandSpec* prune = app.AddSubcommand(
       "prune",
-      "Delete the results of batches that have ended.\n\n"
+      "Delete the results of ended batches, or free the caches.\n\n"
       "The reports of the batches stay available. fanmill-sink --keep N deletes old results "
       "automatically.\n\n"
       "The command names the other owners whose unread results it deletes. On a terminal, --keep "
-      "asks first, unless you pass --others.");
+      "asks first, unless you pass --others.\n\n"
+      "--caches spares the files that tasks use, and all results. It also works after fanmill "
+      "down, and exits with 6 if it has missed a host.");
   prune->footer =
       "  fanmill prune 3 4 10-20\n"
       "  fanmill prune --keep 10\n"
-      "  fanmill prune --keep 0 --owner alice";
+      "  fanmill prune --keep 0 --owner alice\n"
+      "  fanmill prune --caches";
   Option* batches = AddBatchNames(*prune, options->batches, {.range = true});
   prune->option_group = kGeneralOptions;
   AddOthersFlag(*prune, options->others);
@@ -172,6 +179,16 @@ void AddPrune(CommandSpec& app, CommandLine& line) {
       ->ValueName("NAME")
       ->Default("all owners, or with a ticket its name")
       ->Needs(prune->FindOption("--keep"));
+  prune->option_group = kFileOptions;
+  Option* caches = prune->AddFlag(
+      "--caches", options->caches,
+      "delete the unused copies of files and software on this machine and on all hosts");
+  caches->Excludes(batches)->Excludes(prune->FindOption("--keep"));
+  prune->option_group = kTimeOptions;
+  AddDuration(*prune, "--timeout", options->timeout, Seconds(1),
+              "with --caches: wait this long for a host")
+      ->Default("10m")
+      ->Needs(caches);
   prune->run = [&line, options] { return Prune(line.cluster, *options); };
 }
 

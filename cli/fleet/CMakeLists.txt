@@ -27,7 +27,7 @@ target_include_directories(fanmill_fleet PRIVATE ${PROJECT_BINARY_DIR})
 # The commands.
 add_library(fanmill_cli_fleet STATIC add.cc demo.cc down.cc drain.cc hosts/fleet_hosts.cc hosts/host_start.cc
   keygen.cc logs.cc outlast_outage.cc shutdown.cc jobs/allocate.cc jobs/fleet_jobs.cc jobs/job_options.cc jobs/jobs_view.cc
-  journal_place.cc remote_env.cc restart.cc supervisor/supervise.cc
+  journal_place.cc prune_caches.cc remote_env.cc restart.cc supervisor/supervise.cc
   supervisor/supervisor.cc temporary_cluster.cc up.cc up_address.cc up_notices.cc up_plan.cc
   supervisor/restart_hosts.cc up_access.cc up_environment.cc)
 target_link_libraries(fanmill_cli_fleet PUBLIC fanmill_cli_output fanmill_fleet nlohmann_json::nlohmann_json)

@@ -15,8 +15,10 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "lib/core/printable.h"
 #include "lib/os/file.h"
+#include "lib/os/name_service.h"
 #include "lib/os/process.h"
 
 namespace fanmill {
@@ -43,7 +45,7 @@ std::string Numeric(const sockaddr* address, socklen_t size) {
   return host;
 }
 
-// Returns the numeric forms of `host`, the best one first, or else sets the resolver's error.
+// Returns the numeric forms of `host`, or else sets the resolver's error.
 std::vector<std::string> Resolve(const std::string& host, int flags, int* error) {
   addrinfo hints = {};
   hints.ai_family = AF_UNSPEC;
@@ -57,6 +59,23 @@ std::vector<std::string> Resolve(const std::string& host, int flags, int* error)
   for (const addrinfo* each = list; each != nullptr; each = each->ai_next) {
     hosts.push_back(Numeric(each->ai_addr, each->ai_addrlen));
   }
+  return hosts;
+}
+
+// Each address has a line such as "10.0.0.1   STREAM head.local", and two for other sockets.
+std::vector<std::string> ResolveByGetent(const std::string& host) {
+  std::vector<std::string> hosts;
+  const std::vector<std::string> lines = absl::StrSplit(AskNameService("ahosts", host), '\n');
+  for (const std::string& line : lines) {
+    if (line.find(" STREAM") == std::string::npos) continue;
+    int error = 0;
+    const auto numeric = Resolve(line.substr(0, line.find(' ')), AI_NUMERICHOST, &error);
+    hosts.insert(hosts.end(), numeric.begin(), numeric.end());
+  }
+  return hosts;
+}
+
+std::vector<std::string> BestFirst(std::vector<std::string> hosts) {
   if (hosts.size() == 1) return hosts;
   // Daemons listen on 127.0.0.1 by default, and "localhost" is often ::1 first.
   std::ranges::stable_partition(
@@ -70,8 +89,9 @@ std::vector<std::string> Resolve(const std::string& host, int flags, int* error)
 absl::StatusOr<std::vector<std::string>> ResolveHosts(std::string_view host) {
   int error = 0;
   std::vector<std::string> hosts = Resolve(std::string(host), 0, &error);
-  if (!hosts.empty()) return hosts;
   const std::string why = error == EAI_SYSTEM ? ErrorText(errno) : gai_strerror(error);
+  if (hosts.empty()) hosts = ResolveByGetent(std::string(host));
+  if (!hosts.empty()) return BestFirst(std::move(hosts));
   return absl::UnavailableError(absl::StrCat("could not resolve the host \"",
                                              Printable(host, kShownBytesMax), "\": ", why,
                                              "; check the spelling, or use its IP address"));

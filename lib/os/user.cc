@@ -6,28 +6,50 @@
 #include <cstdlib>
 #include <vector>
 
-namespace fanmill {
+#include "absl/strings/str_split.h"
+#include "lib/os/name_service.h"
 
-std::string UserName(uid_t user) {
-  const passwd* const entry = getpwuid(user);
-  return entry == nullptr ? "user " + std::to_string(user) : entry->pw_name;
+namespace fanmill {
+namespace {
+
+struct UserEntry {
+  std::string name;  // empty: there is no such user
+  std::string home;
+};
+
+UserEntry UserByGetent(uid_t user) {
+  const std::vector<std::string> fields =
+      absl::StrSplit(AskNameService("passwd", std::to_string(user)), ':');
+  return fields.size() < 7 ? UserEntry() : UserEntry{fields[0], fields[5]};
 }
 
 // It uses getpwuid_r, because programs call the library from several threads.
-std::string LoginName() {
+UserEntry FindUser(uid_t user) {
   constexpr size_t kUserEntryBytesMax = 16 << 10;
   std::vector<char> buffer(kUserEntryBytesMax);
   passwd entry{};
   passwd* found = nullptr;
-  getpwuid_r(geteuid(), &entry, buffer.data(), buffer.size(), &found);
-  const char* const name = found != nullptr ? found->pw_name : std::getenv("USER");
+  getpwuid_r(user, &entry, buffer.data(), buffer.size(), &found);
+  if (found != nullptr) return {found->pw_name, found->pw_dir == nullptr ? "" : found->pw_dir};
+  if (user != geteuid()) return UserByGetent(user);
+  static const UserEntry own = UserByGetent(user);
+  return own;
+}
+
+}  // namespace
+
+std::string UserName(uid_t user) {
+  const std::string name = FindUser(user).name;
+  return name.empty() ? "user " + std::to_string(user) : name;
+}
+
+std::string LoginName() {
+  if (std::string known = FindUser(geteuid()).name; !known.empty()) return known;
+  const char* const name = std::getenv("USER");
   return name != nullptr && name[0] != '\0' ? name : std::to_string(geteuid());
 }
 
-std::string HomeInDatabase() {
-  const passwd* const entry = getpwuid(geteuid());
-  return entry == nullptr || entry->pw_dir == nullptr ? "" : entry->pw_dir;
-}
+std::string HomeInDatabase() { return FindUser(geteuid()).home; }
 
 std::string DefaultState() {
   if (const char* state = std::getenv("XDG_STATE_HOME"); state != nullptr && state[0] == '/') {

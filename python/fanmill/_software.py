@@ -1,6 +1,8 @@
 """The options software and container. `fanmill pack` checks and packs their values (R209)."""
 from __future__ import annotations
 
+import contextlib
+import fcntl
 import glob
 import os
 import re
@@ -8,6 +10,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import weakref
 from typing import Iterable, Iterator, Mapping, Union
 
 from . import fanmill_pb2 as pb
@@ -61,6 +64,9 @@ class Software:
                      for name, path in files.items() if isinstance(path, (str, os.PathLike))]
             lines += (f"env {os.fsencode(name).hex()}" for name in env)
             self._run("--sent-by", f"{keyword}=", stdin="\n".join(lines))
+            if self.folder and not self._lock_archives():
+                self.parcel, self.editables, self.sent_copies = Parcel(), [], []
+                self._run("--sent-by", f"{keyword}=", stdin="\n".join(lines))
 
     def origin_of(self, files: Mapping[str, object]) -> str:
         """Returns the folder in which the names of a sent editable package start, or ""."""
@@ -102,6 +108,16 @@ class Software:
                 folders[:] = [name for name in folders if name.isidentifier()
                               and not os.path.lexists(f"{folder}/{name}/bin/python")]
                 yield from (f"{folder}/{name}" for name in names if name.endswith((".py", ".so")))
+
+    def _lock_archives(self) -> bool:
+        """Protects them from `fanmill prune --caches`. Returns false if that came first."""
+        paths = {path for path, _, _ in self.parcel.pieces.values() if isinstance(path, str)}
+        for folder in {os.path.dirname(path) for path in paths}:
+            with contextlib.suppress(OSError):  # without locks, that command deletes no archive
+                lock = os.open(folder, os.O_RDONLY)
+                weakref.finalize(self, os.close, lock)
+                fcntl.flock(lock, fcntl.LOCK_SH)
+        return all(map(os.path.exists, paths))
 
     def _run(self, *flags: str, stdin: str = "") -> None:
         program = find_programs(f"the option {self.option}") + "/fanmill"

@@ -80,6 +80,22 @@ TEST_F(CheckupTest, NamesOnePortOfEachOfTheNextHostsInTheSameNetwork) {  // R212
   EXPECT_EQ(peers_of(1).size(), static_cast<size_t>(kTriedPeersMax));
 }
 
+TEST_F(CheckupTest, AsksTheWorkersToPruneUntilItEnds) {  // R277
+  JoinReporting(1);
+  pb::Envelope status = Command(pb::Command::STATUS);
+  status.mutable_command()->set_doctor(77);
+  status.mutable_command()->set_prunes_caches(true);
+  Give(9000, status);
+  EXPECT_TRUE(answer_.prunes_caches());
+  Examine(88);
+  Report(1);
+  EXPECT_EQ(heard_.prune(), 77u) << "the answer to the second doctor also serves the first";
+  Wait(control::Checkup::kEndsAfter);
+  Examine(99);
+  EXPECT_NE(Report(1), 0u);
+  EXPECT_EQ(heard_.prune(), 0u);
+}
+
 TEST_F(CheckupTest, EndsWhenNoDoctorAsks) {  // R136
   JoinReporting(1);
   Examine(77);

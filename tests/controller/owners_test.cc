@@ -55,6 +55,15 @@ TEST_F(OwnersTest, APersonStartsAndCancelsOnlyOwnBatches) {  // R232
   EXPECT_EQ(PhaseOf(1), "draining") << "it needs no ventilator";
 }
 
+TEST_F(OwnersTest, APersonCannotPruneTheCaches) {  // R277
+  pb::Envelope status = Command(pb::Command::STATUS);
+  status.mutable_command()->set_doctor(77);
+  status.mutable_command()->set_prunes_caches(true);
+  WithTicket("bob", status);
+  EXPECT_NE(Answer().error(), "");
+  EXPECT_EQ(Answer().checkup(), 0u);
+}
+
 TEST_F(OwnersTest, OnlyTheOwnerAddsTheWaitsOfTheSubmitter) {  // R275
   Assemble(1);
   Tell(OfAlice(1));

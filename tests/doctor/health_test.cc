@@ -44,9 +44,10 @@ class HealthReporterTest : public testing::Test, private HealthSource {
     Outbox outbox;
     reporter_.Handle(now_, PeerId{channel}, message, outbox);
   }
-  void Reply(uint64_t checkup) {
+  void Reply(uint64_t checkup, uint64_t prune = 0) {
     pb::Envelope envelope;
     envelope.mutable_heartbeat_reply()->set_checkup(checkup);
+    envelope.mutable_heartbeat_reply()->set_prune(prune);
     Give(Channel::kControl, Wire{std::make_shared<const pb::Envelope>(envelope), {}});
   }
   pb::Heartbeat Beat() {
@@ -64,11 +65,15 @@ class HealthReporterTest : public testing::Test, private HealthSource {
   Instant now_{Seconds(100)};
   bool is_measured_ = true;
   int measurements_ = 0;
+  int prunes_ = 0;
+  std::optional<pb::PrunedCache> pruned_;
   Beating node_;
   HealthReporter reporter_{node_, *this};
 
  private:
   void Begin(Instant) override { ++measurements_; }
+  void Prune() override { ++prunes_; }
+  std::optional<pb::PrunedCache> Pruned() override { return pruned_; }
   std::optional<pb::Health> Result(Instant) override {
     pb::Health health;
     health.set_version("7");
@@ -96,6 +101,20 @@ TEST_F(HealthReporterTest, AnswersACheckupOnceItIsMeasuredAndUntilItIsReceived) 
   Reply(0);
   EXPECT_EQ(Beat().health(), "");
   EXPECT_EQ(measurements_, 1);
+}
+
+TEST_F(HealthReporterTest, PrunesOnceForEachRequestAndAnswersAfterwards) {  // R277
+  Reply(5, 77);
+  Give(Channel::kSignal, Signal{});
+  EXPECT_EQ(Beat().checkup(), 0u);
+  Reply(6);
+  EXPECT_FALSE(Reported().has_cache()) << "a later doctor does not wait";
+  pruned_.emplace();
+  Reply(7, 77);
+  EXPECT_TRUE(Reported().has_cache());
+  EXPECT_EQ(prunes_, 1);
+  Reply(8, 88);
+  EXPECT_EQ(prunes_, 2);
 }
 
 TEST_F(HealthReporterTest, IsDeafOnlyIfTheControllerRepliesWithoutASignal) {  // R136

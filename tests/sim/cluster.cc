@@ -68,7 +68,7 @@ class Cluster {
     if (run_.plan.has_meddler) StartAfter(Duration{0}, Add(MeddlerSetup(run_.plan, checker_)));
     if (run_.plan.impostors) AddImpostors();
     if (run_.has_doctor) {
-      clients_.push_back(Add(DoctorSetup(kDoctorHost, kControllerHost)));
+      clients_.push_back(Add(DoctorSetup(kDoctorHost, kControllerHost, run_.doctor_prunes)));
       StartAfter(kDoctorComes, clients_.back());
     }
   }

@@ -28,6 +28,7 @@ struct Scenario {
   Faults faults;
   uint64_t seed = 0;
   bool has_doctor = false;  // it examines the cluster once, when the roles have started
+  bool doctor_prunes = false;
 
   // Everything from the seed: plan, faults, network. Every fourth seed has no faults at all.
   static Scenario FromSeed(uint64_t seed);

@@ -12,8 +12,9 @@ namespace fanmill::sim {
 std::unique_ptr<Node> WithHealth(std::unique_ptr<Node> node);
 
 // A doctor that examines the cluster once. When it ends, it counts "doctor_complete" if no reply is
-// missing, and "doctor_deaf" for each member that reports no signal.
-Process::Setup DoctorSetup(HostId host, HostId controller);
+// missing, and "doctor_deaf" for each member that reports no signal. If it `prunes` the caches,
+// it counts "doctor_pruned" for each member that has done so exactly once.
+Process::Setup DoctorSetup(HostId host, HostId controller, bool prunes);
 
 }  // namespace fanmill::sim
 

@@ -192,6 +192,14 @@ TEST(Cluster, ShowsADoctorEachMemberThatReceivesNoSignal) {  // R136
   EXPECT_EQ(Holds(run).coverage.Of("node.doctor_deaf"), 4u);
 }
 
+TEST(Cluster, LetsEachWorkerPruneItsCacheOnceAlsoWithoutSignals) {  // R277
+  Scenario run = Faulty(300, 30);
+  run.has_doctor = run.doctor_prunes = true;
+  EXPECT_EQ(Holds(run).coverage.Of("node.doctor_pruned"), 2u);
+  run.faults.signal_loss = 1'000'000;
+  EXPECT_EQ(Holds(run).coverage.Of("node.doctor_pruned"), 2u);
+}
+
 TEST(Cluster, StartsAHeldBatchOnlyWhenAsked) {
   Scenario run = Quiet(20);
   run.plan.batches[0].hold = true;

@@ -14,6 +14,7 @@
 #include "lib/os/process.h"
 #include "lib/software/environment.h"
 #include "lib/software/members.h"
+#include "lib/software/pack_cache.h"
 #include "lib/transfer/partial_file.h"
 #include "lib/transfer/pieces.h"
 
@@ -129,6 +130,7 @@ absl::StatusOr<std::string> UseTree(const std::string& key, const WorkFolder& pi
 std::vector<SealedTree> ListTrees(const std::string& cache) {
   std::vector<SealedTree> trees;
   for (const std::string& tree : PathsIn(TreesFolder(cache))) {
+    if (!IsCacheEntry(tree, 2 * kTreeKeyBytes)) continue;
     if (BaseName(tree).find('.') != std::string_view::npos) continue;
     const std::string seal = tree + kSealSuffix, text = ReadStart(seal, kSealLineBytesMax);
     if (text.empty()) EvictTree(seal);
@@ -140,7 +142,12 @@ std::vector<SealedTree> ListTrees(const std::string& cache) {
 
 bool EvictTree(const std::string& seal) {
   const std::string tree(absl::StripSuffix(seal, kSealSuffix));
-  const std::unique_ptr<PartialFile> lock = TryLockTree(tree);
+  std::unique_ptr<PartialFile> lock = TryLockTree(tree);
+  // On a full disk, no process gets the lock. The seal makes room for it.
+  if (lock == nullptr && (errno == ENOSPC || errno == EDQUOT) && Stamp::Of(seal).links == 1) {
+    unlink(seal.c_str());
+    lock = TryLockTree(tree);
+  }
   return lock != nullptr && RemoveUnlessPinned(tree);
 }
 

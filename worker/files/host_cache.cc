@@ -16,6 +16,7 @@
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/software/pack_cache.h"
 #include "lib/transfer/parcel.h"
 #include "lib/transfer/pieces.h"
 #include "worker/exec/executor.h"
@@ -273,7 +274,7 @@ void HostCache::Trim(bool deletes_all) {
   for (std::filesystem::directory_iterator next(folder_, error), end; !error && next != end;
        next.increment(error)) {
     struct stat status = {};
-    if (lstat(next->path().c_str(), &status) != 0) continue;
+    if (!IsCacheEntry(next->path()) || lstat(next->path().c_str(), &status) != 0) continue;
     const uint64_t weight = WeightOf(static_cast<uint64_t>(status.st_size), limit);
     bytes += weight;
     if (status.st_nlink > 1) continue;

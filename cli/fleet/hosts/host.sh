@@ -1,8 +1,8 @@
 # shellcheck shell=sh disable=SC2154
-# This script acts on another host for `fanmill up`, `add`, `logs`, `doctor`, `down` and `run`. They send it
+# This script acts on another host for `fanmill up`, `add`, `logs`, `doctor`, `prune`, `down` and `run`. They send it
 # over ssh, behind lines that set its variables, and read its answers: lines that begin with "@fanmill ". POSIX sh.
 #
-#   verb         client, start, relay, renew, why, look, log or stop
+#   verb         client, start, relay, renew, why, look, log, prune or stop
 #   dir          the user's folder for Fanmill's files; empty: they are in ~/.cache/fanmill
 #   folder       of the worker of this cluster on this host: CLUSTER/HOST
 #   patience     seconds from the first SIGTERM to the second; SIGKILL follows 3 s later
@@ -10,7 +10,7 @@
 #   env_bytes    for start and renew: the length of the file of --remote-env on stdin, behind any key.
 #                0 deletes the copy; without a length, it stays
 #
-# For start and relay:
+# For start, relay and prune:
 #   "$@"         the command line, to be run in the home. It has the paths of the default folder
 #   program      the folder of the program
 #   files        the names of the files in that folder
@@ -25,6 +25,7 @@
 #   addresses    for relay: it listens at the first one that is free
 #
 # The folder holds the files key, worker ("PID START BOOT"), begun ("CLUSTER CONTROLLER LOG_LINES") and log.
+# The file program has "PID PROGRAM".
 # With --remote-env, it also holds remote-env and remote-env.path. The program arrives in copy.PID.
 # A relay is treated as a worker. Hosts may share a home, and clusters may share hosts: they have only the
 # program in common.
@@ -236,21 +237,26 @@ ask_begun() {
     its_cluster=$cluster its_controller=$controller old_lines=0
 }
 
-# The process writes its own record before it becomes the worker, so that no worker lacks one.
-become_worker() {
+exec_in_home() {
   cd "$HOME" || cd /
-  umask "$mask"
   # The paths become absolute, because a setup may change the directory.
   for word; do
     shift
     case $word in .cache/fanmill/*) word=$base/${word#.cache/fanmill/} ;; esac
     set -- "$@" "$word"
   done
+  exec "$@"
+}
+
+# The process writes its own record before it becomes the worker, so that no worker lacks one.
+become_worker() {
+  umask "$mask"
   read -r stat </proc/self/stat
   self=${stat%% *}
   ask_start "$self"
+  echo "$self $program" >"$here/program"
   echo "$self $started $boot" >"$here/worker" || exit 1
-  if command -v setsid >/dev/null; then exec setsid "$@"; else exec "$@"; fi
+  if command -v setsid >/dev/null; then exec_in_home setsid "$@"; else exec_in_home "$@"; fi
 }
 
 # Prints the pid of a new worker, and deletes the folder after its end, unless `end_worker` has taken over. The log
@@ -353,6 +359,45 @@ look() {
   answer_with_text "looked $way $its_controller $pid" "$(end_of_log | tail -n 5)"
 }
 
+# Hosts may share a home, so only the records show which programs run. The jobs of a scheduler and the workers of
+# older versions name none. A start touches its program before it writes the record.
+may_be_used() { # PROGRAM
+  [ "$1" != "$program" ] || return 0
+  for key in "$base"/*/key; do [ ! -f "$key" ] || return 0; done
+  for record in "$base"/*/*/worker; do
+    [ -f "$record" ] || continue
+    read -r pid _ <"$record" && read -r its_pid its_program <"${record%/*}/program" || return 0
+    [ "$its_pid" = "$pid" ] && [ "$its_program" != "$1" ] || return 0
+  done
+  ! recent=$(find "$base/$1" -mmin -10) || [ -n "$recent" ]
+}
+
+# Sets `freed` and `kept`, in KiB.
+delete_old_programs() {
+  freed=0 kept=0
+  for old in "$base"/fanmill-worker-* "$base"/fanmill-relay-*; do
+    size=$(du -sk "$old") || continue
+    size=${size%%[!0-9]*}
+    if ! may_be_used "${old##*/}" && rm -rf "$old"; then freed=$((freed + size)); else kept=$((kept + size)); fi
+  done
+} 2>/dev/null
+
+# Answers "pruned FREED KEPT FOLDER" with the output of "$@", which may be empty, or "program FREED KEPT FOLDER".
+# It writes nothing if the host has the program, because the disk may be full.
+prune() {
+  delete_old_programs
+  if [ $# != 0 ] && ! has_program; then
+    check_machine
+    [ -n "$has_archive" ] || { answer "program $freed $kept $shown" && return; }
+    umask 077
+    attempt "cannot create a folder in $shown" mkdir -p "$here"
+    locate "$dir" || fail "$shown belongs to another user$advice"
+    take_program
+    rmdir "$here" 2>/dev/null
+  fi
+  answer_with_text "pruned $freed $kept $shown" "$(exec_in_home "$@" </dev/null 2>&1)"
+}
+
 end_of_log() { tail -c 1048576 "$here/log" 2>/dev/null; }
 
 boot=
@@ -383,6 +428,7 @@ case $verb in
   why) explain ;;
   look) look ;;
   log) answer_with_text log "$(end_of_log)" ;;
+  prune) prune "$@" ;;
   stop)
     end_worker
     delete_broken_copies
