@@ -139,6 +139,7 @@ std::vector<uint64_t> HeldChunks::OfBatch(uint32_t batch) const {
 uint64_t HeldChunks::Describe(bool with_tasks, absl::FunctionRef<void(pb::HeldChunk&)> add_sending,
                               google::protobuf::RepeatedPtrField<pb::HeldChunk>* held) const {
   size_t bytes = kReportRestBytesMax;
+  std::vector<size_t> sizes;
   uint64_t last = 0;
   for (const auto& [id, chunk] : chunks_) {
     if (chunk.forsaken) continue;
@@ -159,12 +160,20 @@ uint64_t HeldChunks::Describe(bool with_tasks, absl::FunctionRef<void(pb::HeldCh
       told.set_memory_bytes(chunk.source->chunk().memory_bytes());  // R167
       told.set_team(chunk.source->chunk().team());                  // R242
     }
-    bytes += told.ByteSizeLong() + 8;
-    if (bytes > kLeaseFrameBytesMax) return last;
+    bytes += sizes.emplace_back(told.ByteSizeLong() + 8);
+    if (bytes > kLeaseFrameBytesMax && !with_tasks) return last;
     held->Add(std::move(told));
     last = id;
   }
-  return 0;
+  if (bytes <= kLeaseFrameBytesMax) return 0;
+  // The tasks of an omitted chunk run again. A batch that forbids this has small chunks. R20, R151
+  while (bytes > kLeaseFrameBytesMax) {
+    const auto largest = std::max_element(sizes.rbegin(), sizes.rend()).base() - 1;
+    bytes -= *largest;
+    held->DeleteSubrange(static_cast<int>(largest - sizes.begin()), 1);
+    sizes.erase(largest);
+  }
+  return held->empty() ? 0 : held->rbegin()->chunk();
 }
 
 void HeldChunks::CheckInvariants() const {

@@ -99,8 +99,9 @@ class HeldChunks {
   const std::map<uint32_t, uint64_t>& waiting() const { return waiting_; }
   std::vector<uint64_t> OfBatch(uint32_t batch) const;
 
-  // For reports and hellos, from the lowest id on, as many as fit into a frame. Returns the last
-  // that did, or 0 when all did. A chunk is not finished while its returned files are on their way.
+  // Lists as many chunks as fit into a frame, and returns 0 if all do. A report has those up to the
+  // returned id, and a hello (`with_tasks`) lacks the largest ones.
+  // A chunk is not finished while its returned files are on their way.
   // `add_sending` gets each finished one, and may amend it.
   uint64_t Describe(bool with_tasks, absl::FunctionRef<void(pb::HeldChunk&)> add_sending,
                     google::protobuf::RepeatedPtrField<pb::HeldChunk>* held) const;

@@ -314,8 +314,7 @@ void Lane::SayHello(Instant now, Outbox& outbox) {  // R20
   hello.set_host(context_.options.host);
   hello.set_slots(context_.options.slots);
   for (const std::string& handler : context_.options.handlers) hello.add_handlers(handler);
-  const uint64_t named_through = results_.DescribeChunks(true, hello.mutable_held());
-  if (named_through != 0) context_.Count("held_cut");
+  if (results_.DescribeChunks(true, hello.mutable_held()) != 0) context_.Count("held_cut");
   hello.set_revision(kRevision);  // R153
   hello.set_spool_bytes(context_.options.spool_bytes);
   *hello.mutable_offer() = context_.options.resources.ToOffer();  // R164

@@ -42,5 +42,20 @@ TEST(HeldChunks, SayThroughWhichChunkAReportHadRoom) {  // R33
   EXPECT_EQ(report.held_size(), static_cast<int>(kChunks));
 }
 
+TEST(HeldChunks, NameTheSmallChunksInAHelloThatIsTooLarge) {  // R20, R151
+  HeldChunks held;
+  for (uint64_t id = 1; id <= 300; ++id) held.Add(ScatteredChunk(id), 5);
+  auto small = std::make_shared<pb::Envelope>();
+  small->mutable_tasks()->set_chunk(301);
+  small->mutable_tasks()->set_batch(2);
+  small->mutable_tasks()->mutable_tasks()->set_count(1);
+  held.Add(std::make_shared<const TaskSource>(small), 5);
+  const auto leave_as_is = [](pb::HeldChunk&) {};
+  pb::LeaseHello hello;
+  EXPECT_NE(held.Describe(true, leave_as_is, hello.mutable_held()), 0u);
+  EXPECT_LE(hello.ByteSizeLong(), kLeaseFrameBytesMax);
+  EXPECT_EQ(hello.held().rbegin()->chunk(), 301u);
+}
+
 }  // namespace
 }  // namespace fanmill::worker

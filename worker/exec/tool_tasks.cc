@@ -77,8 +77,9 @@ void ToolTasks::OnEnd(const ToolEnd& end, Instant now) {
   // Wrong output may belong to the task before, and so may a clean exit, or a death before the task
   // was read. A new process has no such excuse, so that each task ends after at most three
   // processes.
-  const bool has_excuse = end.has_answered && (end.cause == Cause::kFault || end.ending.code == 0 ||
-                                               !end.has_read_last);
+  const bool may_repeat =  // R151
+      !work_.spec->no_rerun() && (end.cause == Cause::kFault || end.ending.code == 0);
+  const bool has_excuse = end.has_answered && (may_repeat || !end.has_read_last);
   const bool has_one_task = sent_ <= next_ + 1;
   // A slow exit between two tasks is no timeout of the second one.
   const bool is_unread = has_one_task && end.has_answered && !end.has_read_last;
