@@ -1,6 +1,6 @@
 # Pure: what the ventilator decides. Links no socket, thread or file.
 add_library(ventilator_core STATIC
-            activity.cc dispatcher.cc facts.cc heartbeats.cc mill.cc output_reads.cc progress.cc
+            activity.cc callers.cc dispatcher.cc facts.cc heartbeats.cc mill.cc output_reads.cc progress.cc
             ready_hosts.cc round_trips.cc visitors.cc
             batch/back_off.cc batch/batch.cc batch/copies.cc batch/fresh_tasks.cc batch/gate.cc
             batch/host_record.cc batch/outcomes.cc batch/payload_blocks.cc batch/retries.cc

@@ -2,6 +2,7 @@
 
 #include "lib/core/limits.h"
 #include "lib/core/range_algebra.h"
+#include "ventilator/callers.h"
 #include "ventilator/intake/room.h"
 #include "ventilator/progress.h"
 
@@ -11,6 +12,7 @@ void Heartbeats::Fill(Instant now, pb::Heartbeat& heartbeat) {
   constexpr size_t kUnansweredMax = 16;
   const bool may_omit = mill_.member.controller_revision() >= kRevisionSharing;
   const Room room(mill_);
+  const auto stuck = FindStuckCallers(now, mill_, lanes_);
   RangeSet omitted = mill_.quiet;
   size_t bytes = 0;
   auto next = mill_.ActiveFrom(std::exchange(next_, 0));
@@ -24,6 +26,10 @@ void Heartbeats::Fill(Instant now, pb::Heartbeat& heartbeat) {
     }
     pb::BatchProgress& progress = *heartbeat.add_batches();
     progress = Progress(now, mill_, lanes_, room, *batch);
+    if (stuck.contains(id) && progress.wait_kind() == pb::WAIT_NONE) {  // R282
+      progress.set_waiting(stuck.at(id));
+      progress.set_wait_kind(pb::WAIT_OTHER);
+    }
     bytes += progress.ByteSizeLong();
     if (!may_omit || !IsCalm(*batch)) continue;
     mill_.calming.try_emplace(id, heartbeat.sequence());

@@ -268,6 +268,7 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   for (std::string& text : batch.hosts.Describe(now)) progress.add_set_aside(std::move(text));
   for (std::string& text : batch.items.Describe()) progress.add_set_aside(std::move(text));
   if (!progress.set_aside().empty()) progress.set_no_host_left(!batch.hosts.HasHostLeft());
+  progress.set_late_copies(LateCopiesText(batch.late_copies));
   return progress;
 }
 

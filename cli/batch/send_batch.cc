@@ -50,7 +50,7 @@ int ConcludeWait(uint32_t batch, Following& follow, OwnWaits& waits) {
   if (followed->ended) {
     follow.cluster().SetPatience(client::kLeavingPatience);  // the results are complete without it
     const absl::StatusOr<client::BatchStatus> status = follow.cluster().StatusOf(batch);
-    if (status.ok()) SaySetAside(status->progress);
+    if (status.ok()) SayIncidents(status->progress);
     if (status.ok()) waits.OnDelivered(follow.cluster(), batch, followed->backlog);
     return Conclude(batch, *followed);
   }

@@ -132,6 +132,7 @@ std::string NotesBelow(const client::BatchStatus& status, bool is_alone) {
     std::ranges::move(dashboard::HeldBackTexts(batch), std::back_inserter(reasons));
   }
   reasons.insert(reasons.end(), batch.set_aside().begin(), batch.set_aside().end());
+  if (!batch.late_copies().empty()) reasons.push_back(batch.late_copies());
   for (const std::string& reason : reasons) {
     absl::StrAppend(&notes, "        ", Printable(reason, kReasonShownMax), "\n");
   }

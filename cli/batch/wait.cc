@@ -85,7 +85,7 @@ class BatchWaiter {
     if (!status.ok()) return Complain(status.status());
     if (status->progress.only_phase()) return ConcludeByPhase(batch, status->verdict());
     if (status->ended()) {
-      SaySetAside(status->progress);
+      SayIncidents(status->progress);
       return Conclude(batch, OutcomeOf(cluster_, *status));
     }
     if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();

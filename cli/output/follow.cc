@@ -411,8 +411,9 @@ void SayFailures(const Failures& failures) {
   }
 }
 
-void SaySetAside(const pb::BatchProgress& batch) {
+void SayIncidents(const pb::BatchProgress& batch) {
   for (const std::string& host : batch.set_aside()) SayWaiting(batch.batch(), host);
+  if (!batch.late_copies().empty()) SayWaiting(batch.batch(), batch.late_copies());
 }
 
 int Conclude(uint32_t batch, const Followed& followed) {

@@ -112,8 +112,8 @@ std::optional<std::vector<FailureCause>> ReadCauses(client::Cluster& cluster, ui
 // The failures and the commands that run them again, on stderr.
 void SayFailures(const Failures& failures);
 
-// Names on stderr the hosts whose tasks went to others.
-void SaySetAside(const pb::BatchProgress& batch);
+// Names on stderr the hosts whose tasks went to others, and the tasks with a late copy.
+void SayIncidents(const pb::BatchProgress& batch);
 
 // The exit code of a batch that ended, and the words about it on stderr.
 int Conclude(uint32_t batch, const Followed& followed);

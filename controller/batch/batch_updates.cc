@@ -20,6 +20,7 @@ pb::BatchProgress Trimmed(pb::BatchProgress progress) {
     progress.mutable_halted()->set_why(Printable(progress.halted().why(), kTextBytesMax));
   }
   progress.set_scarce(Printable(progress.scarce(), kTextBytesMax));
+  progress.set_late_copies(Printable(progress.late_copies(), kReasonBytesMax));
   progress.set_waiting(Printable(progress.waiting(), kReasonBytesMax));
   for (std::string& text : *progress.mutable_set_aside()) {
     text = Printable(text, 2 * kTextBytesMax);

@@ -136,7 +136,7 @@ TEST(Copies, NoneStopsIfTheSilentWorkerStartedItsCopyLater) {  // R149
   EXPECT_EQ(two.rig.Counted("R149"), 0u);
 }
 
-TEST(Copies, KeepTheBatchOpenUntilTheLastOneHasEnded) {  // R148
+TEST(Copies, KeepTheBatchOpenUntilTheLastOneHasEnded) {  // R148, R281
   TwoCopies two;
   Rig& rig = two.rig;
   pb::KnownFacts known;  // the result of the first copy has arrived after all
@@ -152,6 +152,39 @@ TEST(Copies, KeepTheBatchOpenUntilTheLastOneHasEnded) {  // R148
             "all tasks have ended; waiting for a second copy of a task on worker w2 on ");
   ReportIdle(rig, 2);
   EXPECT_FALSE(KeepsOpen(rig, two.batch));
+  EXPECT_TRUE(rig.Progress(two.batch).late_copies().starts_with("task 1 ran twice"));
+}
+
+TEST(Copies, AreNotLateIfTheirOwnResultOvertakesAReport) {  // R281
+  TwoCopies two;
+  two.rig.AckWhole({two.second.chunk()});
+  ReportRunning(two.rig, 2, two.second, Seconds(1));
+  EXPECT_EQ(two.rig.Progress(two.batch).late_copies(), "");
+}
+
+TEST(Callers, AreStuckOnlyIfEachRunningTaskMayWaitForABatch) {  // R282
+  Rig rig;
+  rig.Tell();
+  const uint64_t first_lane = rig.Ready(1, 1);
+  rig.Ready(2, 1);
+  pb::Spec spec;
+  spec.set_handler("exec");
+  spec.set_caller(rig.Batch(2, "exec"));
+  const std::vector<pb::TaskChunk> chunks = rig.Chunks();
+  ASSERT_EQ(chunks.size(), 2u);
+  for (const pb::WaitKind kind : {pb::WAIT_NONE, pb::WAIT_OTHER}) {
+    const uint32_t inner = rig.Open(spec);
+    rig.Append(inner, 0, 1);
+    rig.Seal(inner, 1);
+    rig.StartBatch(inner);
+    EXPECT_EQ(rig.Progress(spec.caller()).wait_kind(), pb::WAIT_NONE);
+    for (int second = 0; second < 8; ++second) {
+      for (const pb::TaskChunk& chunk : chunks)
+        ReportRunning(rig, chunk.lane() == first_lane ? 1 : 2, chunk, Seconds(second));
+      rig.Pass(Seconds(1));
+    }
+    EXPECT_EQ(rig.Progress(spec.caller()).wait_kind(), kind);
+  }
 }
 
 TEST(Copies, DoNotKeepTheBatchOpenOnAWorkerThatIsStillSilent) {  // R148, R149

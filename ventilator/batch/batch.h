@@ -187,6 +187,7 @@ struct Batch {
   HostRecord hosts;
   ItemRecord items;
   Copies copies;
+  RangeSet late_copies;  // the numbers of the tasks that ran on after their result. R281
   TaskStates states;
   const std::unique_ptr<Gate> gate;  // null without Order.after_each
   Outcomes* outcomes = nullptr;      // receives the ends while another batch follows this one

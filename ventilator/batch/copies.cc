@@ -15,6 +15,24 @@ void Copies::Note(uint64_t task, uint64_t chunk, Instant at) {
   if (latest_.size() > kLatestMax) latest_.erase(latest_.begin());
 }
 
+void Copies::OnSent(uint64_t task, uint64_t chunk, Instant at) {
+  Note(task, chunk, at);
+  if (const auto latest = latest_.find(task); latest != latest_.end())
+    latest->second.unanswered = chunk;
+}
+
+void Copies::OnResult(uint64_t task, uint64_t chunk) {
+  OnBegun(task, chunk);
+  TakeUnanswered(task, chunk);
+}
+
+bool Copies::TakeUnanswered(uint64_t task, uint64_t chunk) {
+  const auto latest = latest_.find(task);
+  if (latest == latest_.end() || latest->second.unanswered != chunk) return false;
+  latest->second.unanswered = 0;
+  return true;
+}
+
 void Copies::OnBegun(uint64_t task, uint64_t chunk) {
   const auto latest = latest_.find(task);
   if (latest == latest_.end() || latest->second.noted.chunk != chunk) return;
@@ -41,6 +59,16 @@ bool Copies::OnRequest(uint64_t sequence) {
 
 void Copies::OnReply(uint64_t sequence) {
   if (first_request_ != 0 && sequence >= first_request_) is_kept_open_ = true;
+}
+
+std::string LateCopiesText(const RangeSet& numbers) {
+  if (numbers.empty()) return "";
+  const std::string more =
+      " and " + std::to_string(numbers.size() - 1) + " more (see fanmill logs ventilator)";
+  return "task " + std::to_string(numbers.ranges().begin()->first) +
+         (numbers.size() > 1 ? more : "") +
+         " ran twice after a lost contact. The first result counts even if the second run fails, "
+         "so check its files in shared folders";
 }
 
 }  // namespace fanmill::ventilator

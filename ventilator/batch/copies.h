@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
 
 #include "lib/core/instant.h"
 #include "lib/core/range_set.h"
@@ -27,6 +28,11 @@ class Copies {
   void Suspect(uint64_t begin, uint64_t end);
   // Notes an attempt that was handed out, or that a worker reports as running since `at`.
   void Note(uint64_t task, uint64_t chunk, Instant at);
+  // Notes a further attempt that was handed out, and its result.
+  void OnSent(uint64_t task, uint64_t chunk, Instant at);
+  void OnResult(uint64_t task, uint64_t chunk);
+  // Returns true, once, if this is the last copy that was sent, and it has had no result. R281
+  bool TakeUnanswered(uint64_t task, uint64_t chunk);
   // Notes that a process has had this attempt. An attempt that cannot start replaces no other.
   void OnBegun(uint64_t task, uint64_t chunk);
   // Returns the chunk of a begun copy that was handed out after this attempt had started, or 0.
@@ -50,6 +56,7 @@ class Copies {
   struct Latest {
     Copy noted;
     Copy begun;
+    uint64_t unanswered = 0;  // the chunk of the last copy that was sent, until its result
   };
 
   RangeSet suspects_;
@@ -58,6 +65,9 @@ class Copies {
   uint64_t first_request_ = 0;  // that keeps the batch open; 0: none was sent
   bool is_kept_open_ = false;
 };
+
+// Returns the warning about these tasks, which are given by their numbers. R281
+std::string LateCopiesText(const RangeSet& numbers);
 
 }  // namespace fanmill::ventilator
 

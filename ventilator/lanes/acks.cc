@@ -58,7 +58,7 @@ class TaskEnder {
       return FailIndex(lane, chunk, index, *failure);
     }
     Batch& batch = *mill_.Find(chunk.batch);
-    if (!batch.copies.suspects().empty()) batch.copies.OnBegun(task, chunk.id);
+    if (!batch.copies.suspects().empty()) batch.copies.OnResult(task, chunk.id);
     batch.EndOk(task, task + 1);
     chunk.gone.Add(index);
   }
@@ -66,7 +66,7 @@ class TaskEnder {
   void FailIndex(Lane& lane, Chunk& chunk, uint64_t index, const pb::AttemptFailure& failure) {
     if (chunk.gone.Contains(index)) return;
     Batch& batch = *mill_.Find(chunk.batch);
-    if (failure.status() != pb::NOT_STARTED) batch.copies.OnBegun(failure.task(), chunk.id);
+    if (failure.status() != pb::NOT_STARTED) batch.copies.OnResult(failure.task(), chunk.id);
     batch.troubles.JudgeKill(failure, chunk.memory_bytes, lane.offer.amounts.memory_bytes);
     if (!lane.counts_failed) batch.hosts.OnUncountedFailure();
     const Loss loss = batch.JudgeFailure(now_, lane.host, failure);

@@ -147,7 +147,7 @@ void Lanes::Send(Instant now, Lane& lane, Chunk chunk, pb::Envelope envelope, Ou
   lane.sent_through = chunk.id;
   chunk.sent = now;
   Copies& copies = mill_.Find(chunk.batch)->copies;
-  for (size_t i = 0; i < chunk.attempts.size(); ++i) copies.Note(chunk.tasks[i], chunk.id, now);
+  for (size_t i = 0; i < chunk.attempts.size(); ++i) copies.OnSent(chunk.tasks[i], chunk.id, now);
   envelope.mutable_tasks()->set_may_be_copy(!copies.suspects().empty() &&
                                             !chunk.IndexesOf(copies.suspects()).empty());
   AddChunk(lane, std::move(chunk));

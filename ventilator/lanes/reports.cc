@@ -103,6 +103,19 @@ void NoteBusy(Lane& lane, uint32_t batch) {
   if (at == lane.busy_with.end() || *at != batch) lane.busy_with.insert(at, batch);
 }
 
+// No part checks the end of a copy whose task already has its result. R281
+void NoteIfLateCopy(Instant now, Mill& mill, Batch& batch, const pb::RunningTask& task) {
+  if (task.has_not_begun() || !batch.states.IsTerminal(task.task()) ||
+      !batch.copies.TakeUnanswered(task.task(), task.chunk()))
+    return;
+  mill.Count("R281");
+  RangeSet late;
+  late.Add(batch.numbers.NumberOf(task.task()));
+  batch.late_copies.Add(batch.numbers.NumberOf(task.task()));
+  mill.notices.push_back("batch " + std::to_string(batch.id) + ": " + LateCopiesText(late));
+  mill.member.News(now);
+}
+
 // Returns the indexes that the worker has returned or could not start. An earlier ventilator may
 // have handed out their tasks again. R151
 RangeSet PassedOn(const Batch& batch, const Chunk& chunk, const pb::HeldChunk& held) {
@@ -250,7 +263,10 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
       if (copies.stage() != Copies::Stage::kNone) mill_.has_copies = true;
       const uint64_t later = copies.ReplacedBy(task.task(), task.chunk(), since);
       if (later == 0) {
-        if (!batch->states.cancels().Contains(task.task())) continue;
+        if (!batch->states.cancels().Contains(task.task())) {
+          NoteIfLateCopy(now, mill_, *batch, task);
+          continue;
+        }
         // `cancelled` in the reply reaches neither an older worker nor a chunk that was dropped.
         const bool is_named =
             lane.offer.revision >= kRevisionSteering && lane.chunks.contains(task.chunk());
