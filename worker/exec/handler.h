@@ -92,8 +92,7 @@ inline Duration TimeoutOf(const pb::Spec& spec) {
 }
 
 inline Duration GraceOf(const pb::Spec& spec) {
-  constexpr uint64_t kGraceMicrosMax = uint64_t{24} * 3600 * 1000 * 1000;
-  return Micros(static_cast<int64_t>(std::min(spec.grace_us(), kGraceMicrosMax)));
+  return Micros(static_cast<int64_t>(spec.grace_us()));
 }
 
 }  // namespace fanmill

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <charconv>
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,13 +27,28 @@ constexpr size_t kMemoryFileBytesMax = 4096;  // the numbers that count are in t
 // program has, their shared pages are not worth a walk through the page tables.
 constexpr uint64_t kNegligiblePart = 32;
 
-// Returns the first bytes of /proc/PID/NAME, or "" if the file cannot be read.
-std::string ReadMemoryFile(pid_t pid, const char* name) {
-  const std::string path = "/proc/" + std::to_string(pid) + "/" + name;
+std::string ReadStartOf(const std::string& path) {
   const FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
   char bytes[kMemoryFileBytesMax];
   const ssize_t size = file.get() < 0 ? -1 : read(file.get(), bytes, sizeof bytes);
   return size <= 0 ? "" : std::string(bytes, static_cast<size_t>(size));
+}
+
+// Returns the first bytes of /proc/PID/NAME, or "" if the file cannot be read. After a pthread_exit
+// of the main thread, only the files of the other threads show the memory.
+std::string ReadMemoryFile(pid_t pid, const char* name) {
+  const auto lacks_memory = [](const std::string& text) {
+    return text.empty() || text.starts_with("0 ") || text.find("\nState:\tZ") != text.npos;
+  };
+  const std::string folder = "/proc/" + std::to_string(pid) + "/";
+  std::string text = ReadStartOf(folder + name);
+  if (!lacks_memory(text) || !StatOf(pid).IsDead()) return text;
+  std::error_code error;
+  for (std::filesystem::directory_iterator thread(folder + "task", error), end;
+       !error && thread != end && lacks_memory(text); thread.increment(error)) {
+    text = ReadStartOf(thread->path() / name);
+  }
+  return text;
 }
 
 // Returns the number that follows the first `label` and any spaces.
