@@ -1,5 +1,7 @@
 #include "worker/files/batch_software.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <map>
 
@@ -116,6 +118,12 @@ absl::StatusOr<Activation> BatchSoftware::PrepareImage(const Errand& errand,
     const absl::StatusOr<std::vector<std::string>> paths = Fetch(errand, files);
     if (!paths.ok()) return paths.status();
     image = needed_.emplace_back(paths->front());
+  }
+  if (rlimit locks{}; !image.starts_with('/') && getrlimit(RLIMIT_LOCKS, &locks) == 0 &&
+                      locks.rlim_max != RLIM_INFINITY) {
+    supply_.on_notice(
+        "a stop may miss the containers of podman, because ulimit -Hx is limited on " + HostName() +
+        "; make it unlimited");
   }
   const std::string homes = pins_.Make().ok() ? pins_.path() + "/homes" : "";
   return PrepareContainer(

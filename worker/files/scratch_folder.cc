@@ -228,6 +228,7 @@ absl::Status ScratchFolder::Clear(const ReturnPatterns& patterns, bool has_succe
                          std::filesystem::is_empty(temporary(), error);
   if (!is_as_new) RemoveTree(temporary());
   NoteMappedWrites();
+  unreturned_.clear();
   std::vector<FoundFile> found;
   if (!Walk("", found)) {
     const std::string why = ErrorText(errno);
@@ -239,8 +240,30 @@ absl::Status ScratchFolder::Clear(const ReturnPatterns& patterns, bool has_succe
   std::ranges::sort(found, {}, &FoundFile::path);
   absl::Status taken =
       TakeReturned({path(), found, copies_, default_mode_}, patterns, has_succeeded, returned);
+  if (has_succeeded && returned.list.files().empty()) unreturned_ = FirstWritten(found, patterns);
   Restore(found);
   return taken;
+}
+
+// Skips hidden files, caches, and the files that the user has chosen to leave behind.
+std::string ScratchFolder::FirstWritten(const std::vector<FoundFile>& found,
+                                        const ReturnPatterns& patterns) const {
+  for (const FoundFile& file : found) {
+    if (!S_ISREG(file.stamp.mode) || file.stamp.size == 0) continue;
+    const auto copy = copies_.find(file.path);
+    if (copy != copies_.end() && file.stamp == copy->second.stamp) continue;
+    const auto matches = [&file](const PathPattern& pattern) {
+      return pattern.Matches(file.path) != PathPattern::Match::kNo;
+    };
+    if (("/" + file.path).find("/.") != std::string::npos || file.path.ends_with(".pyc") ||
+        std::ranges::any_of(patterns.excluded, matches) ||
+        std::ranges::any_of(patterns.after_failure, matches))
+      continue;
+    if (copy == copies_.end() ||
+        !copy->second.HasSentBytes(JoinPath(path(), file.path), file.stamp))
+      return file.path;
+  }
+  return "";
 }
 
 bool ScratchFolder::Walk(const std::string& folder, std::vector<FoundFile>& found) const {

@@ -40,6 +40,8 @@ class ScratchFolder {
   // Moves the files that the patterns match to `returned`, and deletes all else that a task has
   // written. An error names a file that cannot be returned.
   absl::Status Clear(const ReturnPatterns& patterns, bool has_succeeded, Returned& returned);
+  // Returns a file that the last task has written, if it has succeeded and returned none, or "".
+  const std::string& unreturned() const { return unreturned_; }
 
  private:
   absl::Status MakeRoot();
@@ -53,6 +55,8 @@ class ScratchFolder {
   std::optional<SentCopy> TakeSpare(const pb::FileEntry& entry, const std::string& to);
   absl::Status MakeFolder(std::string_view folder);
   bool Walk(const std::string& folder, std::vector<FoundFile>& found) const;
+  std::string FirstWritten(const std::vector<FoundFile>& found,
+                           const ReturnPatterns& patterns) const;
   void Restore(const std::vector<FoundFile>& found);
   void Reset();
   absl::Status Error() const;
@@ -63,6 +67,7 @@ class ScratchFolder {
   bool is_checked_ = false;  // The common copies were intact after the last task.
   mode_t default_mode_ = 0;  // of a new folder, by the umask
   SentCopies copies_;
+  std::string unreturned_;
   std::optional<MappedWrites> mapped_writes_;
   std::set<std::string> seen_contents_;                  // of a tool's large files of single tasks
   std::deque<std::pair<std::string, SentCopy>> spares_;  // with their paths, the oldest first

@@ -1,5 +1,6 @@
 #include "worker/files/staged_run.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "lib/transfer/file_fault.h"
 #include "worker/exec/tally.h"
 #include "worker/files/batch_software.h"
+#include "worker/software/container.h"
 #include "worker/tool/slot_codes.h"
 
 namespace fanmill {
@@ -254,7 +256,11 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
   const absl::StatusOr<std::string> warning = feed_.has_value() ? feed_->CheckUnchanged() : "";
   if (!warning.ok()) fault = warning.status();  // R197
   feed_.reset();
-  if (IsTool(work_.spec->handler())) return end;  // Its process goes on, and so does its folder.
+  if (IsTool(work_.spec->handler())) {  // Its process goes on, and so does its folder.
+    if (const std::string loss = TakeLossNotice(end.ran); !loss.empty())
+      tools_.supply.on_notice(loss);
+    return end;
+  }
   const TaskToRun& task = work_.tasks.front();
   const pb::Status status = end.ran.ok_count > 0 ? pb::OK : end.ran.outcomes.front().status;
   const bool has_run = status != pb::CANCELLED && status != pb::NOT_STARTED;
@@ -272,6 +278,8 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
   }
   if (status == pb::OK && !software_notice_.empty())
     AddNote("fanmill: " + software_notice_, OnlyOutcome(task, end.ran));
+  const std::string loss = status == pb::OK && fault.ok() ? TakeLossNotice(end.ran) : "";
+  if (!loss.empty()) AddNote("fanmill: " + loss, OnlyOutcome(task, end.ran));
   if (fault.ok() && end.returned == nullptr) {
     if (status == pb::OK) tools_.supply.OnSuccess(task);
     return end;
@@ -284,6 +292,28 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
   }
   AddNote(absl::StrCat("fanmill: ", fault.message()), outcome);
   return end;
+}
+
+// Names a likely result that is deleted, once for the batch. Returns "" otherwise.
+std::string StagedRun::TakeLossNotice(const TasksRan& ran) {
+  if (batch_->has_named_loss) return "";
+  // Without --return, the files of a task that prints are probably temporary.
+  const bool prints = std::ranges::any_of(ran.outcomes, [](const TaskOutcome& outcome) {
+    return !outcome.out.empty() || outcome.out_spill.handle != 0;
+  });
+  std::string notice;
+  if (work_.spec->files().scratch() && !folder_->unreturned().empty() &&
+      (!prints || !patterns_.after_success.empty())) {
+    notice = absl::StrCat("this task wrote ", PathText(folder_->unreturned()),
+                          ", but returned no file; to keep it, name it in ",
+                          work_.spec->group() != 0 ? "return" : "--return");
+  } else if (software_ != nullptr) {
+    const std::string file = FileInContainerHome(*software_, work_.slot + 1);
+    if (file.empty()) return "";
+    notice = absl::StrCat("a task wrote ", PathText("~/" + file),
+                          ", but a container's home is deleted; use the task's folder or a mount");
+  }
+  return notice.empty() || batch_->has_named_loss.exchange(true) ? "" : notice;
 }
 
 TasksRan StagedRun::Refusal(const absl::Status& why) const {

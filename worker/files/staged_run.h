@@ -31,6 +31,7 @@ struct BatchFiles {
   std::shared_ptr<const Furnishing> common;  // null: not found yet
   std::shared_ptr<BatchSoftware> software;
   std::atomic<bool> has_warned{false};      // of a part file with another size or time. R197
+  std::atomic<bool> has_named_loss{false};  // of a file that a task has written
   std::atomic<bool> has_upload_room{true};  // No task starts without it. R183
   std::condition_variable_any upload_ended;
   std::atomic<Instant> stalled_until{};  // An upload has long been waiting for space. R188
@@ -82,6 +83,7 @@ class StagedRun {
   absl::Status Furnish(const Errand& errand);
   absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand);
   absl::Status OpenFeed();
+  std::string TakeLossNotice(const TasksRan& ran);
   RunTasks WorkInPlace();
   TasksRan AwaitEnd(absl::FunctionRef<void(TasksRan)> pass_on);
   bool HasFolder() const {

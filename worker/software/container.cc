@@ -197,4 +197,21 @@ absl::StatusOr<Activation> PrepareContainer(const pb::Spec& spec, const std::str
   return activation;
 }
 
+std::string FileInContainerHome(const Activation& software, uint32_t slot) {
+  const std::string homes(FindVariable(software.env, "FANMILL_CONTAINER_HOMES").value_or(""));
+  if (homes.empty()) return "";
+  const std::string home = absl::StrCat(homes, "/", slot, "/");
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator next(home, error), end; !error && next != end;
+       next.increment(error)) {
+    if (next->path().filename().native().starts_with('.')) {
+      next.disable_recursion_pending();
+    } else if (!next->is_symlink(error) && next->is_regular_file(error) &&
+               next->file_size(error) > 0) {
+      return next->path().native().substr(home.size());
+    }
+  }
+  return "";
+}
+
 }  // namespace fanmill

@@ -23,6 +23,10 @@ absl::StatusOr<Activation> PrepareContainer(const pb::Spec& spec, const std::str
                                             const std::string& homes, UseImageTree use_tree,
                                             const TransferWatch& watch);
 
+// Returns a file in the temporary home of the slot, which counts from 1, or "". It skips hidden
+// names, which hold caches, and empty files, which may be mount points.
+std::string FileInContainerHome(const Activation& software, uint32_t slot);
+
 }  // namespace fanmill
 
 #endif  // FANMILL_WORKER_SOFTWARE_CONTAINER_H_
