@@ -59,6 +59,11 @@ std::vector<std::string> PossiblePrograms(const pb::Spec& spec) {
   return names;
 }
 
+bool BringsItsPath(const pb::Spec& spec) {
+  const auto is_path = [](const std::string& entry) { return entry.starts_with("PATH="); };
+  return spec.has_software() || std::ranges::any_of(spec.env(), is_path);
+}
+
 // Each of the following functions returns its notice, or "".
 
 // Tasks get the PATH of their worker, which may give another program than the caller's activated
@@ -66,9 +71,7 @@ std::vector<std::string> PossiblePrograms(const pb::Spec& spec) {
 std::string OtherProgram(const pb::Spec& spec, client::WorkerFacts& workers, OptionName name_of) {
   if (!HasLastingCluster() || name_of("--env").empty()) return "";
   const char* own_path = std::getenv("PATH");
-  const auto is_path = [](const std::string& entry) { return entry.starts_with("PATH="); };
-  if (own_path == nullptr || spec.has_software() || std::ranges::any_of(spec.env(), is_path))
-    return "";
+  if (own_path == nullptr || BringsItsPath(spec)) return "";
   std::map<std::string, std::string> folders;  // by the name of the program
   for (const std::string& name : PossiblePrograms(spec)) {
     const std::string folder = FolderOfProgram(name, own_path);
@@ -121,6 +124,19 @@ std::vector<Problem> NoticesFor(const pb::Spec& spec, client::WorkerFacts& worke
     if (!text.empty()) notices.push_back({rule.cause, text});
   }
   return notices;
+}
+
+std::optional<std::pair<std::string, std::string>> FindOtherProgram(const pb::Spec& spec,
+                                                                    const std::string& one,
+                                                                    const std::string& other) {
+  if (one == other || BringsItsPath(spec)) return std::nullopt;
+  for (const std::string& name : PossiblePrograms(spec)) {
+    const std::string first = FolderOfProgram(name, one);
+    const std::string second = FolderOfProgram(name, other);
+    if (first != second && !first.empty() && !second.empty())
+      return std::pair(JoinPath(first, name), JoinPath(second, name));
+  }
+  return std::nullopt;
 }
 
 }  // namespace fanmill::cli

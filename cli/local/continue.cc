@@ -110,8 +110,9 @@ absl::StatusOr<RunOrder> OrderOf(const ContinueOptions& options, const std::stri
   absl::StatusOr<RunFacts> facts = RunFacts::Read(kept->path());
   if (!facts.ok()) return facts.status();
   if (absl::Status noted = NotePrinted(*kept, *facts); !noted.ok()) return noted;
-  // Who typed no number may mean another one.
-  if (options.run == "last") Say(absl::StrCat("resuming ", DescribeRun(*number, *facts)));
+  // The user may mean another run, also with an old number from the shell's history.
+  if (options.run == "last" || isatty(STDERR_FILENO) != 0)
+    Say(absl::StrCat("resuming ", DescribeRun(*number, *facts)));
   absl::StatusOr<RunOptions> typed = RunOptions::FromWords(facts->words);
   if (!typed.ok()) return typed.status();
   const std::string file = options.file == "-" ? "-" : AbsolutePath(options.file);

@@ -21,6 +21,9 @@ struct FailedTask {
   std::string payload;
 };
 
+// The limit of a run whose failed tasks need another command line.
+inline constexpr char kCommandLimit[] = "--";
+
 // Returns the numbers of the tasks, for Spec.numbers.
 v1::Ranges PackNumbers(const std::vector<FailedTask>& tasks);
 

@@ -11,7 +11,9 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
 #include "cli/local/run_facts.h"
+#include "cli/local/run_progress.h"
 #include "lib/journal/disk.h"
 #include "lib/os/cleaner.h"
 #include "lib/os/clock.h"
@@ -213,7 +215,14 @@ void KeptRun::Prune(const std::string& state) {
   for (const uint64_t number : numbers) {
     if (left <= kKeptRunsMin) return;
     const std::string path = PathOf(state, number);
-    if ((left > kKeptRunsMax || IsOld(path)) && RemoveUnlessHeld(path)) --left;
+    if ((left <= kKeptRunsMax && !IsOld(path)) || StateDirectory::IsHeld(path)) continue;
+    const auto progress = ProgressFile::Open(path + "/" + ProgressName(1), false);
+    if (!RemoveUnlessHeld(path)) continue;
+    --left;
+    if (progress.ok() && progress->last().done > 0 && !progress->last().over()) {
+      Say(absl::StrCat("deleted the unfinished run ", number, ", because ", left,
+                       " other runs are stored; to keep a run, give it its own --state"));
+    }
   }
 }
 

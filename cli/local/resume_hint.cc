@@ -26,8 +26,7 @@ RunProgress ProgressOf(const RunOrder& order) {
 }
 
 // Returns options that double the limits that have stopped tasks, such as " --memory 200M".
-std::string HigherLimits(const RunOrder& order) {
-  const auto reached = FailedTasksFile::ReadLimits(order.kept_run().FailedOf(order.facts.round));
+std::string HigherLimits(const RunOrder& order, const std::set<std::string>& reached) {
   client::BatchTerms terms = order.options.batch.terms;
   std::erase_if(terms, [&reached](const auto& term) { return !reached.contains(term.first); });
   pb::Spec spec;
@@ -93,8 +92,10 @@ void SayHowToContinue(const RunOrder& order) {
   }
   const RunProgress shown = ProgressOf(order);
   if (shown.over()) {
+    const auto reached = FailedTasksFile::ReadLimits(order.kept_run().FailedOf(order.facts.round));
+    if (reached.contains(kCommandLimit)) return;  // A hint has named the cure.
     return Say("to run the failed tasks again: " +
-               HowToContinue(order, " --failed" + HigherLimits(order)));
+               HowToContinue(order, " --failed" + HigherLimits(order, reached)));
   }
   const RunOptions& options = order.options;
   const uint64_t printed = options.output.keep_order ? shown.turn : shown.ended();

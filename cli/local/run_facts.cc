@@ -126,6 +126,8 @@ absl::Status RunFacts::Write(const std::string& to) const {
   json["packed"] = packed;
   json["names"] = ToJson(names);
   json["env"] = ToJson(env);
+  json["search_path"] = ToJson(search_path);
+  json["variables"] = ToJson(variables);
   json["input_rules"] = static_cast<int>(rules);
   if (!list.empty()) json["list"] = ToJson(list);
   for (const auto& [name, values] : terms) json["terms"][name] = ToJson(values);
@@ -160,6 +162,8 @@ absl::StatusOr<RunFacts> RunFacts::Read(const std::string& from) {
     facts.packed = json.at("packed");
     facts.names = ListFromJson(json.at("names"));
     if (json.contains("env")) facts.env = ListFromJson(json.at("env"));
+    if (json.contains("search_path")) facts.search_path = FromJson(json.at("search_path"));
+    if (json.contains("variables")) facts.variables = ListFromJson(json.at("variables"));
     facts.rules = json.value("input_rules", InputRules::kFirst);
     if (json.contains("list")) facts.list = FromJson(json.at("list"));
     const Json terms = json.value("terms", Json::object());

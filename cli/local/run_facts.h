@@ -39,11 +39,13 @@ struct RunFacts {
   uint32_t round = 1;        // above 1: the tasks that failed in the round before, again
   bool packed = false;       // of its batch's spec, as the input made it
   std::vector<std::string> names;
-  std::vector<std::string> env;     // NAME=VALUE, as they were
-  std::string list;                 // -a of continue; empty: as in `words`
-  client::BatchTerms terms;         // of continue; they replace those in `words`
-  std::optional<FileFacts> file;    // -a
-  InputRules rules = kNewestRules;  // by which its input is read
+  std::vector<std::string> env;        // NAME=VALUE, as they were
+  std::string search_path;             // PATH at its start
+  std::vector<std::string> variables;  // names that were set then, and may matter
+  std::string list;                    // -a of continue; empty: as in `words`
+  client::BatchTerms terms;            // of continue; they replace those in `words`
+  std::optional<FileFacts> file;       // -a
+  InputRules rules = kNewestRules;     // by which its input is read
   // Where its parts printed to, the last one last. None: not known, as of older versions.
   std::vector<StdoutTarget> printed_to;
 

@@ -9,10 +9,12 @@
 #include "cli/base/progress.h"
 #include "cli/base/stdout.h"
 #include "cli/local/running.h"
+#include "cli/output/hints.h"
 #include "cli/page/html_report.h"
 #include "lib/client/await.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
+#include "lib/core/status_macros.h"
 #include "lib/report/timing_report.h"
 
 namespace fanmill::cli {
@@ -75,6 +77,10 @@ bool Running::HasWhatItWants() {
 // The reader may have seen the end before it was known here that there are no more tasks.
 absl::Status Running::OnEnd(const Followed& followed) {
   if (!followed.ended || !progress_.has_value()) return absl::OkStatus();
+  if (failed_.has_value() && std::ranges::any_of(followed.hints, NeedsNewBatch)) {
+    RETURN_IF_ERROR(failed_->AddLimit(kCommandLimit));
+    RETURN_IF_ERROR(failed_->Flush(false));
+  }
   RunProgress shown = progress_->last();
   shown.ok = followed.end.ok;
   shown.failed = followed.end.failed;
