@@ -308,6 +308,12 @@ absl::StatusOr<OpenedSource> OpenLists(const BatchOptions& options, std::vector<
     if (absl::Status named = TakeListNames(lists, options.name_of, opened.names); !named.ok())
       return named;
   }
+  for (size_t i = 1; i < lists.size(); ++i) {
+    const size_t before = lists[i - 1].values.size();
+    if (!lists[i].linked || lists[i].values.size() == before) continue;
+    Say(absl::StrCat(":::+ pairs lists of ", before, " and ", lists[i].values.size(),
+                     " values, so the rest of the longer one does not run"));
+  }
   opened.width = lists.size();
   opened.if_empty = "a " + options.name_of(":::") + " has no values";
   opened.source = std::make_unique<ListSource>(std::move(lists));

@@ -263,6 +263,8 @@ absl::StatusOr<EarlierOutputs> ReadEarlierOutputs(Cluster& cluster, const pb::Or
     ValueReader values(cluster, batch);
     const absl::StatusOr<pb::Spec> spec = values.ReadSpec();
     if (!UnlessDeleted(spec.status()).ok()) return spec.status();
+    if (!spec.ok() || (status->progress.results_dropped() && ReturnsFiles(*spec)))
+      outputs.unchecked = batch;
     if (!spec.ok()) {
       AddAwaited(status->progress.order(), status->progress.retry_of(), batches);
       continue;
@@ -273,6 +275,7 @@ absl::StatusOr<EarlierOutputs> ReadEarlierOutputs(Cluster& cluster, const pb::Or
     const bool goes_on = !spec->follows_no_returns() || (sends && status->phase != pb::DONE);
     AddAwaited(goes_on ? spec->order() : pb::Order(), spec->retry_of(), batches);
   }
+  if (batches.size() > most) outputs.unchecked = batches[most];
   outputs.has_returns = outputs.has_returns || batches.size() > most;
   return outputs;
 }

@@ -33,6 +33,7 @@ struct EarlierOutputs {
   std::set<uint32_t> may_return, may_write;
   std::map<uint32_t, std::string> folders;  // for the returned files, by batch
   uint32_t unfetched = 0;    // a batch whose returned files are not all here; 0: none
+  uint32_t unchecked = 0;    // a batch that is deleted or too far back; 0: none
   bool has_returns = false;  // One of the batches may have --return.
   bool has_fetch = false;    // The command of an unfinished one has --return-to.
 };

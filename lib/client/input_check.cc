@@ -88,6 +88,11 @@ std::string InputCheck::Notice(const pb::Spec& spec) const {
                         " has not ended. If it changes them, wait for it before you submit; if ",
                         "not, ", name_("--allow-stale"), " hides this notice");
   }
+  if (sends_ && outputs_.unchecked != 0) {
+    return absl::StrCat("the inputs may lack files that batch ", outputs_.unchecked,
+                        " has returned, because it is deleted or too far back for a check; ",
+                        name_("--allow-stale"), " hides this notice");
+  }
   if (outputs_.unfetched == 0 || outputs_.has_fetch || !UsesSharedFolder(spec)) return "";
   return absl::StrCat("the files that batch ", outputs_.unfetched,
                       " returns stay in the cluster. If this batch needs them, fetch them before ",

@@ -1,5 +1,7 @@
 #include "lib/remote/publisher.h"
 
+#include <utility>
+
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
@@ -69,7 +71,14 @@ absl::Status Publisher::PublishOne(const pb::FileEntry& file, uint64_t number,
   const std::lock_guard lock(mutex_);
   if (is_taken) on_conflict_(TwoTasksText(file.path(), writer.number, number, PathText(path)));
   if (is_edited) on_conflict_(EditedText(file.path(), number, PathText(path)));
-  if (!file.object().is_labelled()) labels_[path] = own;
+  if (file.object().is_labelled()) return absl::OkStatus();
+  const bool has_replaced = !is_relative && !*is_published && !file.has_sent();
+  if (has_replaced && !std::exchange(has_warned_, true)) {
+    on_notice_(absl::StrCat("task ", number, " has replaced ", PathText(path),
+                            ". The store keeps no metadata, so check that no other task had "
+                            "returned it"));
+  }
+  labels_[path] = own;
   return absl::OkStatus();
 }
 

@@ -44,6 +44,7 @@ class Publisher {
   const OnText on_notice_;
   std::mutex mutex_;
   std::map<std::string, ObjectLabel> labels_;  // for a store that keeps none
+  bool has_warned_ = false;
 };
 
 // Returns the entries that have a staged object.

@@ -40,6 +40,7 @@ class InputCheck:
         self._last_words: set[str] = set()  # of the previous task; they have passed
         self._unfetched = ""  # the reason for the returned files of the batch that was read last
         self._unfinished = 0
+        self._unchecked = 0  # a batch that is deleted or too far back
         self._has_fetch = b"--return-to" in b" ".join(spec.argv)
         if spec.HasField("order") and not spec.allow_stale:
             if connection.revision() >= REVISION_FILES:
@@ -63,6 +64,11 @@ class InputCheck:
                             "changes the file, wait for it first; if not, allow_stale=True hides "
                             "this warning", os.fsdecode(path), self._unfinished)
                 self._unfinished = 0
+            if self._unchecked:
+                log.warning("fanmill: the inputs may lack files that batch %d has returned, "
+                            "because it is deleted or too far back for a check; allow_stale=True "
+                            "hides this warning", self._unchecked)
+                self._unchecked = 0
 
     def check_values(self, first: int, values: list[bytes]) -> None:
         """Checks the files that these tasks name in the shared folder."""
@@ -102,6 +108,9 @@ class InputCheck:
             spec, has_ended = page.spec, any(state.phase in ENDS for state in status.states)
             returns = bool(spec.files.returned or spec.files.returned_failed)
             has_returns |= returns
+            is_dropped = any(each.results_dropped for each in status.batches)
+            if has_ended and not page.HasField("spec") or returns and is_dropped:
+                self._unchecked = batch
             ended = self._read_results(page) if returns else set()
             if not has_ended and spec.argv:
                 self._has_fetch |= b"--return-to" in page.SerializeToString()
@@ -111,6 +120,8 @@ class InputCheck:
             order = status.batches[0].order if status.batches else spec.order
             more = {*(_awaited(order) if goes_on else ()), spec.retry_of}
             batches.extend(more - {0, *batches})
+        if len(batches) > most:
+            self._unchecked = batches[most]
         self._spec.follows_no_returns = not has_returns and len(batches) <= most
 
     def _read_results(self, values: pb.ValuesReply) -> set[int]:

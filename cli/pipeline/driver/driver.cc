@@ -243,6 +243,10 @@ bool Driver::BeginRound() {
 
 void Driver::CheckHalt() {
   if (is_surveying_ || (halted_ && !halted_->why().empty())) return;
+  // A restarted driver knows the earlier successes at once, but the failures only from the sink.
+  const uint64_t unknown = context_.halt.on_ok() && !halted_ ? adopted_.size() + resumed_ : 0;
+  if (!fanmill::CheckHalt(context_.halt, graph_.ok_count(), graph_.failed_count() + unknown))
+    return;
   const std::optional<pb::Halted> due =
       fanmill::CheckHalt(context_.halt, graph_.ok_count(), graph_.failed_count());
   if (due) Halt(*due);
@@ -278,6 +282,7 @@ void Driver::Send(const Backlog::Entry& entry) {
 void Driver::Resume(NodeId id, const Digest& key, Flight& adopted) {
   FillFlight(project_, id, adopted);
   NoteSent(adopted);
+  ++resumed_;
   adopted.fate = adopted.ticket == TicketOf(project_, id, key) ? Flight::Fate::kWanted
                                                                : Flight::Fate::kUnwanted;
 }
@@ -304,6 +309,7 @@ void Driver::OnOutcome(const LiveBatch* batch, const std::shared_ptr<Flight>& fl
   flight->has_landed = true;
   const NodeId id = flight->node;
   if (id == kNoNode) return;
+  if (flight->is_adopted) --resumed_;
   backlog_.OnLanded(*flight);
   graph_.task(id).start = {};
   // A task fails when it is lost for the second time. Only the losses of this driver count.

@@ -115,6 +115,7 @@ class Driver {
   Instant check_software_at_{};
   std::string editables_notice_;
   StageHints hints_;
+  size_t resumed_ = 0;  // adopted tasks that are ready, and have no outcome yet
   size_t failed_batches_ = 0;
   bool has_news_ = true;  // since the last summary
   bool has_sent_ = false;

@@ -110,6 +110,20 @@ absl::Status CheckDepth(const std::string& text, const Definition& pipeline) {
   return absl::OkStatus();
 }
 
+// Unlike the standard, toml++ takes these characters for the indentation of a continued line.
+void NoteDroppedSpace(std::string_view text, Definition& pipeline) {
+  for (size_t at = 0; (at = text.find("\\\n", at)) != text.npos;) {
+    at = std::min(text.find_first_not_of(" \t\n", at + 1), text.size());
+    const std::string_view sign = text.substr(at, 3);
+    if (sign.starts_with("\u00a0") || (sign >= "\u2000" && sign <= "\u200b") || sign == "\u202f" ||
+        sign == "\u3000") {
+      return pipeline.Note(static_cast<uint32_t>(std::ranges::count(text.substr(0, at), '\n')) + 1,
+                           "within \"\"\", the special space at the start of this line is dropped; "
+                           "to keep it, write its code, such as \\u00a0");
+    }
+  }
+}
+
 }  // namespace
 
 absl::Status ReadToml(int fd, Definition& pipeline) {
@@ -124,9 +138,11 @@ absl::Status ReadToml(int fd, Definition& pipeline) {
   absl::Status status = cli::CheckIsText(text, pipeline.shown, false);
   if (status.ok()) status = CheckDepth(text, pipeline);
   if (!status.ok()) return status;
+  text = absl::StrReplaceAll(text, {{"\r\n", "\n"}});
+  NoteDroppedSpace(text, pipeline);
   toml::table top;
   try {
-    top = toml::parse(absl::StrReplaceAll(text, {{"\r\n", "\n"}}));
+    top = toml::parse(text);
   } catch (const toml::parse_error& error) {
     return pipeline.Fault(
         error.source().begin.line,

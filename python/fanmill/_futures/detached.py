@@ -5,6 +5,7 @@ import base64
 import contextlib
 import dataclasses
 import functools
+import itertools
 import math
 import re
 import sys
@@ -127,7 +128,8 @@ def attach(home: Home, number: int, timeout: float | None,
 def _ends_in_order(cluster: Cluster, number: int,
                    timeout: float | None) -> Iterator[Result | Cancelled]:
     """Yields the result of each task, or the cancellation that has left the task without one."""
-    repeated = functools.cache(lambda: _repeated(cluster, number, timeout))
+    readers: list[Iterator[Result]] = []
+    repeated = functools.cache(lambda: _repeated(cluster, number, timeout, readers))
     early: dict[int, Result] = {}
     turn = 0
     try:
@@ -144,18 +146,27 @@ def _ends_in_order(cluster: Cluster, number: int,
             yield found or error
         if not any(each.sealed and not each.only_phase for each in batches):
             raise  # the number of the calls is unknown
+    for reader in readers:
+        with contextlib.suppress(Error):
+            next(reader, None)
 
 
-def _repeated(cluster: Cluster, number: int, timeout: float | None) -> dict[int, Result]:
-    """Returns the newest result of each task that `fanmill retry` has run again (R158)."""
+def _repeated(cluster: Cluster, number: int, timeout: float | None,
+              readers: list[Iterator[Result]]) -> dict[int, Result]:
+    """Returns the newest result of each task that `fanmill retry` has run again (R158).
+
+    The results count as read only when the caller takes `readers` to their ends.
+    """
     family, results = {number}, {}
     for batch in sorted(_list_batches(cluster._connection), key=lambda each: each.batch):
         if batch.retry_of in family:
             family.add(batch.batch)
             if not batch.results_dropped and (spec := _spec_of(cluster._connection, batch.batch)):
                 numbers = numbers_in(spec.numbers)
+                readers.append(cluster.batch(batch.batch)._results(timeout, keeps=True))
+                count = batch.tasks if batch.sealed and not batch.only_phase else len(numbers)
                 with contextlib.suppress(Cancelled):
-                    for result in cluster.batch(batch.batch).results(timeout=timeout):
+                    for result in itertools.islice(readers[-1], count or None):
                         task = numbers[result.task] - 1 if numbers else result.task
                         results[task] = dataclasses.replace(result, task=task)
     return results
