@@ -50,8 +50,7 @@ struct Batch {
   bool has_files = false;
   bool are_files_delivered = false;  // since the start of this process
   uint64_t file_bytes = 0;
-  std::optional<Instant> files_read_at;     // by its owner or a worker
-  std::optional<Instant> files_fetched_at;  // by any sender
+  std::optional<Instant> files_read_at;  // by its owner or a worker
   // An upload of returned files waits until so many bytes are free. R188
   uint64_t upload_wants = 0;
   Instant upload_waits_until{};
@@ -93,8 +92,6 @@ inline std::string NoSuchBatch(uint32_t number) {
 
 class Batches {
  public:
-  explicit Batches(uint64_t batches_max) : batches_max_(batches_max) {}
-
   // Null when it is not known.
   Batch* Find(uint32_t number) {
     const auto found = batches_.find(number);
@@ -109,19 +106,17 @@ class Batches {
   bool IsTaken(uint32_t number, uint64_t stamp) const {
     return StampsDiffer(stamp, StampOf(number));
   }
-  // The batch, made when new. Null for number 0, or when there are too many.
+  // The batch, made when new. Returns null for a number that no batch can have.
   Batch* Make(uint32_t number) {
     if (Batch* found = Find(number)) return found;
-    if (number == 0 || IsOfStore(number) || full()) return nullptr;
+    if (number == 0 || IsOfStore(number)) return nullptr;
     return &batches_.emplace(number, Batch(number)).first->second;
   }
   void Erase(uint32_t number) { batches_.erase(number); }
-  bool full() const { return batches_.size() >= batches_max_; }
   const absl::btree_map<uint32_t, Batch>& all() const { return batches_; }
   absl::btree_map<uint32_t, Batch>& all() { return batches_; }
 
  private:
-  uint64_t batches_max_;
   absl::btree_map<uint32_t, Batch> batches_;
 };
 

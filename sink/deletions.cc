@@ -15,6 +15,18 @@ constexpr uint64_t kSweptReserves = 4;
 constexpr uint64_t kRangesPerReleasedRow = 8;
 // The controller keeps as many reports of ended batches.
 constexpr size_t kDroppedReportedMax = 1000;
+// The end of a small batch takes about a tenth of this, in its row and in each checkpoint.
+constexpr uint64_t kDiskBytesPerEnd = 4096;
+
+// Returns how many batches have to go. Many go at once, because a row then lists all others.
+uint64_t ExcessOf(uint64_t count, uint64_t most) {
+  return count > most ? count - most + most / 256 : 0;
+}
+
+// Stops at the batch, which is usually among the oldest.
+void RemoveFrom(std::deque<uint32_t>& order, uint32_t number) {
+  if (const auto at = std::ranges::find(order, number); at != order.end()) order.erase(at);
+}
 
 void ForgetRecord(uint64_t row, Outbox& outbox) {
   if (row != 0) outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, {row}});
@@ -25,19 +37,31 @@ void ForgetRecord(uint64_t row, Outbox& outbox) {
 void Deletions::Save(pb::LedgerCheckpoint& saved) const {
   saved.mutable_ended()->Add(ended_.begin(), ended_.end());
   saved.mutable_forgotten()->Add(forgotten_.begin(), forgotten_.end());
+  saved.set_known_row(known_row_);
 }
 
 void Deletions::Load(const pb::LedgerCheckpoint& saved) {
   ended_.insert(ended_.end(), saved.ended().begin(), saved.ended().end());
   forgotten_.insert(forgotten_.end(), saved.forgotten().begin(), saved.forgotten().end());
+  known_row_ = std::max(known_row_, saved.known_row());
 }
 
-void Deletions::OnForgotten(uint32_t number) {
-  std::erase(ended_, number);
-  std::erase(forgotten_, number);
-  if (const Batch* batch = batches_.Find(number); batch != nullptr && batch->forgotten()) {
-    forgotten_.push_back(number);
-  }
+void Deletions::OnKnown(uint64_t row, const pb::Ranges& known, Outbox& outbox) {
+  RangeSet kept;
+  // A later list has replaced this one if the checkpoint names it.
+  if (row < known_row_ || !RangeSet::Unpack(known, UINT32_MAX, &kept)) return;
+  if (row > known_row_) ForgetRecord(std::exchange(known_row_, row), outbox);
+  const auto is_erased = [&kept](uint32_t number) { return !kept.Contains(number); };
+  std::erase_if(ended_, is_erased);
+  std::erase_if(forgotten_, is_erased);
+  absl::erase_if(batches_.all(), [&](const auto& entry) { return is_erased(entry.first); });
+}
+
+void Deletions::Erase(uint32_t number) {
+  const Batch* const batch = batches_.Find(number);
+  if (batch == nullptr) return;
+  if (batch->fold.closed()) RemoveFrom(batch->forgotten() ? forgotten_ : ended_, number);
+  batches_.Erase(number);
 }
 
 void Deletions::OnReleased(const pb::ReleasedFact& released) {
@@ -58,6 +82,7 @@ void Deletions::Report(pb::Heartbeat& heartbeat) const {
 
 void Deletions::MakeRoom(uint64_t wanted, const Scene& scene) {
   if (room_.Lack(wanted) == 0) return;
+  has_lacked_room_ = true;
   const auto evict = [&](Need need) {
     Evict(need, scene, [&](uint64_t freed) { return freed >= room_.Lack(wanted); });
     return room_.Lack(wanted) == 0;
@@ -116,10 +141,10 @@ bool Deletions::DropEnded(uint64_t wanted, bool only_read_successes, const Scene
 
 absl::btree_set<uint32_t> Deletions::BeingRead(const Scene& scene) {
   absl::btree_set<uint32_t> numbers = reads_.BeingRead(scene);
-  if (store_.held().holds() == 0) return numbers;
-  for (const auto& [number, batch] : batches_.all()) {
-    const bool is_wanted = batch.has_files && !batch.are_files_delivered;
-    if (is_wanted && batch.files_fetched_at > scene.now - kReaderAsksWithin) numbers.insert(number);
+  for (const auto& [number, at] : store_.fetched_at()) {
+    const Batch* const batch = batches_.Find(number);
+    const bool is_wanted = batch != nullptr && batch->has_files && !batch->are_files_delivered;
+    if (is_wanted && at > scene.now - kReaderAsksWithin) numbers.insert(number);
   }
   return numbers;
 }
@@ -187,7 +212,7 @@ void Deletions::Drop(uint32_t number, const std::string& why, const Scene& scene
 }
 
 void Deletions::Forget(uint32_t number, const Scene& scene) {
-  std::erase(ended_, number);
+  RemoveFrom(ended_, number);
   Batch& batch = *batches_.Find(number);
   scene.Count("forgotten_batches");
   scene.Count("forgotten_bytes", batch.RowBytes());
@@ -218,22 +243,50 @@ void Deletions::WriteEnd(Batch& batch, const Scene& scene) {
   ForgetRecord(before, scene.outbox);
 }
 
-void Deletions::MakePlace(absl::FunctionRef<bool(uint32_t)> is_gone, const Scene& scene) {
-  auto gone = std::ranges::find_if(forgotten_, is_gone);
-  if (gone == forgotten_.end()) {
-    if (scene.now < readers_return_by_) return;
-    const absl::btree_set<uint32_t> being_read = BeingRead(scene);
-    const auto oldest = std::ranges::find_if(
-        ended_, [&](uint32_t number) { return is_gone(number) && !being_read.contains(number); });
-    if (oldest == ended_.end() || *oldest == ended_.back()) return;
-    Drop(*oldest, "the ledger has reached its maximum number of batches", scene);
-    gone = forgotten_.end() - 1;
+bool Deletions::MakePlace(const BegunBatches& begun, const Scene& scene) {
+  EraseOldest(ExcessOf(batches_.all().size() + 1, options_.batches_max), begun, scene);
+  return batches_.all().size() < options_.batches_max;
+}
+
+void Deletions::FitEndsToDisk(const BegunBatches& begun, const Scene& scene) {
+  if (!std::exchange(has_lacked_room_, false) || options_.disk_bytes == 0) return;
+  const uint64_t most = std::max(kDroppedReportedMax, options_.disk_bytes / kDiskBytesPerEnd);
+  EraseOldest(ExcessOf(ended_.size() + forgotten_.size(), most), begun, scene);
+}
+
+// Takes the batches without results first, and only those that the controller no longer lists.
+void Deletions::EraseOldest(uint64_t count, const BegunBatches& begun, const Scene& scene) {
+  std::vector<uint32_t> chosen;
+  const auto choose = [&](const std::deque<uint32_t>& order,
+                          const absl::btree_set<uint32_t>& spared) {
+    for (auto at = order.begin(); at != order.end() && chosen.size() < count; ++at) {
+      if (!spared.contains(*at) && begun.IsGone(*batches_.Find(*at))) chosen.push_back(*at);
+    }
+  };
+  choose(forgotten_, {});
+  if (chosen.size() < count && !ended_.empty() && scene.now >= readers_return_by_) {
+    absl::btree_set<uint32_t> spared = BeingRead(scene);
+    spared.insert(ended_.back());
+    choose(ended_, spared);
   }
-  scene.Count("ends_let_go");
-  const uint64_t row = batches_.Find(*gone)->forgotten_row;
-  scene.outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, {row}});
-  batches_.Erase(*gone);
-  forgotten_.erase(gone);
+  if (chosen.empty()) return;
+  std::vector<uint64_t> rows;
+  if (known_row_ != 0) rows.push_back(known_row_);
+  for (const uint32_t number : chosen) {
+    if (!batches_.Find(number)->forgotten())
+      Drop(number, "the ledger has reached its maximum number of batches", scene);
+    scene.Count("ends_let_go");
+    rows.push_back(batches_.Find(number)->forgotten_row);
+    Erase(number);
+  }
+  RangeSet known;
+  for (const auto& [number, batch] : batches_.all()) known.Add(number);
+  pb::LedgerRecord record;
+  record.set_ventilator_epoch(0);  // An older version ignores such a row.
+  *record.mutable_known() = known.Pack();
+  known_row_ = commit_.WriteRecord(0, std::move(record), scene.now, scene.outbox);
+  std::ranges::sort(rows);
+  scene.outbox.Send(PeerId{Channel::kJournal}, JournalForget{0, std::move(rows)});
 }
 
 void Deletions::KeepNewest(const Scene& scene) {

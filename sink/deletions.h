@@ -11,6 +11,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
 #include "lib/core/member.h"
+#include "sink/begun_batches.h"
 #include "sink/options.h"
 #include "sink/store.h"
 #include "sink/sweep.h"
@@ -39,7 +40,11 @@ class Deletions {
   void OnRestart(Instant now) { readers_return_by_ = now + options_.reads.check_every; }
   void OnEnded(uint32_t number) { ended_.push_back(number); }
   // Recovery has found the record of a deleted batch.
-  void OnForgotten(uint32_t number);
+  void OnForgotten(uint32_t number) { forgotten_.push_back(number); }
+  // Recovery has found the list of known batches. The checkpoint may still have others.
+  void OnKnown(uint64_t row, const pb::Ranges& known, Outbox& outbox);
+  // Removes the batch from the memory, but not from the journal.
+  void Erase(uint32_t number);
   // Recovery has found the record of deleted rows, which has counted the earlier discards. The
   // crash may have come before the deletion, so DeleteDiscarded repeats that.
   void OnReleased(const pb::ReleasedFact& released);
@@ -64,13 +69,16 @@ class Deletions {
   void DiscardParts(Batch& batch, uint64_t task, uint64_t chunk, uint32_t stream);
   void DeleteDiscarded(const Scene& scene);
 
-  // Erases the oldest ended batch that is gone, so that the ledger can take another one.
-  void MakePlace(absl::FunctionRef<bool(uint32_t)> is_gone, const Scene& scene);
+  // Returns true if the ledger can take another batch. It erases old ones for that.
+  bool MakePlace(const BegunBatches& begun, const Scene& scene);
+  // Erases old batches after a lack of room, because their ends alone could fill a small --disk.
+  void FitEndsToDisk(const BegunBatches& begun, const Scene& scene);
   void KeepNewest(const Scene& scene);
   void OnPrune(PeerId from, const Wire& wire, const Scene& scene);
   void ListStored(PeerId from, const pb::ReadRequest& request, Outbox& outbox) const;
 
  private:
+  void EraseOldest(uint64_t count, const BegunBatches& begun, const Scene& scene);
   bool DropEnded(uint64_t wanted, bool only_read_successes, const Scene& scene);
   absl::btree_set<uint32_t> BeingRead(const Scene& scene);
   void Release(SpentRows spent, bool is_for_space, const Scene& scene);
@@ -89,6 +97,8 @@ class Deletions {
   OutputSweep sweep_{batches_, reads_};
   std::vector<SpentRows> discarded_;
   Instant readers_return_by_{};
+  uint64_t known_row_ = 0;
+  bool has_lacked_room_ = false;
   std::deque<uint32_t> ended_;      // batches that may be forgotten, oldest end first
   std::deque<uint32_t> forgotten_;  // Only their ends are known; oldest first.
 };

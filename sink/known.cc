@@ -11,14 +11,13 @@ namespace fanmill {
 // The batch, made when new. Null when there is no place for it.
 Batch* Ledger::BatchFor(uint32_t number, Instant now, Outbox& outbox) {
   if (Batch* known = batches_.Find(number)) return known;
-  const auto is_gone = [this](uint32_t each) { return begun_.IsGone(*batches_.Find(each)); };
-  if (batches_.full()) deletions_.MakePlace(is_gone, SceneNow(now, outbox));
-  if (Batch* made = batches_.Make(number)) {
+  const bool has_place = deletions_.MakePlace(begun_, SceneNow(now, outbox));
+  if (Batch* made = has_place ? batches_.Make(number) : nullptr) {
     told_of_no_place_ = false;
     return made;
   }
   Count("stray_batch");
-  if (batches_.full() && !std::exchange(told_of_no_place_, true)) {
+  if (!has_place && !std::exchange(told_of_no_place_, true)) {
     notices_.push_back("the sink already has " + std::to_string(batches_.all().size()) +
                        " batches, the maximum, and cannot forget any of them yet; it accepts no "
                        "results of other batches until more of these have ended");

@@ -38,7 +38,6 @@ Ledger::Ledger(LedgerOptions options)
     : options_(std::move(options)),
       member_(MemberOptionsOf(options_)),
       ack_link_(options_.lease),
-      batches_(options_.batches_max),
       reads_(options_.reads) {}
 
 void Ledger::Start(Instant now, Outbox& outbox) { member_.Start(now, outbox); }
@@ -283,6 +282,7 @@ void Ledger::Tick(Instant now, Outbox& outbox) {
   if (phase_ == Phase::kRecovering) return;
   const size_t first = outbox.sent().size();
   deletions_.KeepNewest(SceneNow(now, outbox));
+  deletions_.FitEndsToDisk(begun_, SceneNow(now, outbox));
   reads_.Advance(SceneNow(now, outbox));
   conversations_.Divert(now, first, outbox);
   conversations_.Tick(now, outbox);

@@ -36,6 +36,8 @@ void Ledger::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
     }
     const std::optional<LedgerRow> parsed = ParseRow(row, now);
     if (parsed.has_value()) {
+      if (parsed->record != nullptr && parsed->record->has_known())
+        deletions_.OnKnown(row.sequence, parsed->record->known(), outbox);
       const bool forgotten = parsed->record != nullptr && parsed->record->has_forgotten();
       forgotten ? LoadForgotten(*parsed, now, outbox) : Apply(*parsed, now);
       continue;
@@ -94,12 +96,12 @@ Batch* Ledger::LoadFold(Instant now, const pb::FoldCheckpoint& saved) {
 // the journal may not have heard of it.
 void Ledger::LoadForgotten(const LedgerRow& row, Instant now, Outbox& outbox) {
   const pb::FoldCheckpoint& end = row.record->forgotten();
-  batches_.Erase(end.batch());
+  deletions_.Erase(end.batch());
   touched_.erase(end.batch());
   Batch* batch = LoadFold(now, end);
-  if (batch != nullptr) batch->forgotten_row = row.sequence;
-  deletions_.OnForgotten(end.batch());
   if (batch == nullptr) return Count("stray_batch");
+  batch->forgotten_row = row.sequence;
+  deletions_.OnForgotten(end.batch());
   outbox.Send(PeerId{Channel::kJournal}, JournalForget{end.batch()});
 }
 

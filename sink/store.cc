@@ -118,7 +118,10 @@ void Store::Ask(PeerId from, const Sender& sender, const pb::StoreRequest& reque
   reply.reply.set_request(request.request());
   Batch* const batch = batches_.Find(request.batch());
   if (!request.get().empty()) {
-    if (batch != nullptr) batch->files_fetched_at = scene.now;
+    if (batch != nullptr && fetched_at_.insert_or_assign(batch->fold.batch(), scene.now).second) {
+      std::erase_if(fetched_at_,
+                    [&](const auto& each) { return each.second <= scene.now - kReaderAsksWithin; });
+    }
     if (batch != nullptr && sender.Owns(*batch)) batch->files_read_at = scene.now;
     if (waiting_gets_.size() >= kWaitingRequestsMax) return;
     waiting_gets_.push_back({std::move(reply), request.get()});

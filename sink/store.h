@@ -27,6 +27,8 @@ class Store {
   // Reads the index of an earlier start. The store takes no request until it has all of it.
   void Load(uint64_t from, Outbox& outbox);
   bool is_loaded() const { return load_token_ == 0; }
+  // Returns the last request for the files of each batch. It may omit old ones.
+  const std::map<uint32_t, Instant>& fetched_at() const { return fetched_at_; }
   // Returns false if the rows are for another part.
   bool OnRows(const JournalRows& rows, const Scene& scene);
 
@@ -88,6 +90,7 @@ class Store {
   uint64_t damaged_ = 0;
   // After a search that has found too little, the next one with that need waits until this time.
   std::map<HeldPieces::Need, Instant> next_search_;
+  std::map<uint32_t, Instant> fetched_at_;
 };
 
 }  // namespace fanmill

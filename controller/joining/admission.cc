@@ -259,6 +259,8 @@ void Admission::OnHeartbeat(Instant now, PeerId from, const Wire& wire, Outbox& 
     RangeSet dropped;
     RangeSet::Unpack(heartbeat.dropped(), uint64_t{1} << 32, &dropped);
     for (const auto& [begin, end] : dropped.ranges()) state_.dropped.Add(begin, end);        // R68
+    constexpr size_t kDroppedRangesMax = 4096;  // Clients ask the sink about older batches.
+    while (state_.dropped.range_count() > kDroppedRangesMax) state_.dropped.TakeRun(UINT64_MAX);
     if (state_.view.HearOfLedger(heartbeat.ledger_through())) state_.ChangedForAll(outbox);  // R17
   }
   if (heartbeat.leaving() && !member->left) {

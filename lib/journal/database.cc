@@ -20,7 +20,7 @@ constexpr int kOthersPatienceMillis = 10'000;
 // SQLite empties the log into the file after the commit that fills a thousand pages, with 24 bytes
 // before each.
 constexpr uint64_t kLogBytes = 1100 * (kDatabasePageBytes + 24);
-// The log grows while a backup reads the file, and shrinks to this size afterwards.
+// Large commits exceed that size. A backup lets the log grow without a limit.
 constexpr uint64_t kKeptLogBytesMax = 64 << 20;
 constexpr uint64_t kScarceBytes = 64 << 20;  // a disk with no more than this has better uses for it
 
@@ -226,6 +226,22 @@ void Database::LayOutLog() {
   const std::string page(kDatabasePageBytes, '\0');
   for (uint64_t at = size; at < kLogBytes; at += page.size()) {
     if (!WriteAllAt(file.get(), page, at)) return;
+  }
+}
+
+void Database::FitLog() {
+  constexpr int kSmallCommitPages = 100;
+  constexpr uint32_t kSmallCommits = 1000;
+  const auto limit = [this](uint64_t bytes) {
+    Run(absl::StrCat("PRAGMA journal_size_limit=", bytes)).IgnoreError();
+  };
+  int pages = 0;
+  int unused = 0;
+  sqlite3_db_status(database_.get(), SQLITE_DBSTATUS_CACHE_WRITE, &pages, &unused, /*resetFlg=*/1);
+  if (pages > kSmallCommitPages) {
+    if (std::exchange(commits_until_shrink_, kSmallCommits) == 0) limit(kKeptLogBytesMax);
+  } else if (commits_until_shrink_ > 0 && --commits_until_shrink_ == 0) {
+    limit(kLogBytes);
   }
 }
 

@@ -61,6 +61,9 @@ class Database {
   // well.
   void LayOutLog();
 
+  // Call this after each commit. It lets the log shrink to that size while the commits are small.
+  void FitLog();
+
   // Writes all pages into a new file, as an open transaction sees them. The copy is not synced.
   absl::Status CopyTo(const std::string& file);
 
@@ -73,6 +76,7 @@ class Database {
                                            const std::string& advice);
 
   std::unique_ptr<sqlite3, int (*)(sqlite3*)> database_;
+  uint32_t commits_until_shrink_ = 1;
 };
 
 // kResourceExhausted: the disk or a quota is full, and what was to be written is not. kDataLoss:

@@ -184,6 +184,7 @@ absl::Status RowStore::Commit(uint64_t unfreed_max) {
       count ? statements_[kSetTotals].Bind(1, last_).Bind(2, bytes_).Run() : absl::OkStatus();
   if (committed.ok()) committed = database_.Run("COMMIT");
   if (!committed.ok()) return committed;
+  database_.FitLog();
   if (count) counted_ = last_;
   segments_.Settle(unfreed_max);
   if (last_ != last_before_) last_row_.Write(last_);

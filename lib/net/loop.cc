@@ -1,5 +1,6 @@
 #include "lib/net/loop.h"
 
+#include <malloc.h>
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
@@ -27,6 +28,8 @@ constexpr int kMessagesPerTurnMax = 256;
 // Sockets that are only sent on look at who came and went at least this often, to let go what
 // belonged to those. Whoever sends on one looks anyway.
 constexpr Duration kTouchEvery = Seconds(10);
+// The heap would otherwise keep the memory of its busiest moment for months.
+constexpr Duration kTrimEvery = Seconds(30);
 constexpr size_t kBadFrameReasonsMax = 64;
 constexpr Duration kOwnTicketPatience = Seconds(1);
 
@@ -50,6 +53,7 @@ void Loop::AddPeer(Channel channel, LocalPeer& peer) { peers_.push_back({channel
 
 int Loop::Run(Node& node) {
   node_ = &node;
+  trim_at_ = Now() + kTrimEvery;
   node.Start(Now(), outbox_);
   // The journal's first page goes before anything from outside.
   CollectPeers();
@@ -76,6 +80,10 @@ void Loop::Turn() {
 #endif
   Flush();
   TouchSendOnly(now);
+  if (now >= trim_at_) {
+    trim_at_ = now + kTrimEvery;
+    malloc_trim(0);
+  }
   TellNotices(*node_);
 }
 

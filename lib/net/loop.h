@@ -104,6 +104,7 @@ class Loop {
   std::vector<Line*> polled_lines_;
   std::vector<size_t> polled_peers_;
   bool lines_changed_ = true;
+  Instant trim_at_{};
   Instant touch_at_;
   QuickRepeats quick_repeats_;
   std::map<std::pair<Channel, std::string>, uint64_t> bad_frames_;  // by channel and reason
