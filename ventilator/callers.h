@@ -1,6 +1,6 @@
 // Finds the batches whose tasks may wait for ever, because they hold the room that the batches
 // which they have submitted need. A task may also submit without waiting, so this is only a
-// reason to print. R282
+// reason to print. R198
 #ifndef FANMILL_VENTILATOR_CALLERS_H_
 #define FANMILL_VENTILATOR_CALLERS_H_
 

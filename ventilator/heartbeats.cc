@@ -26,7 +26,7 @@ void Heartbeats::Fill(Instant now, pb::Heartbeat& heartbeat) {
     }
     pb::BatchProgress& progress = *heartbeat.add_batches();
     progress = Progress(now, mill_, lanes_, room, *batch);
-    if (stuck.contains(id) && progress.wait_kind() == pb::WAIT_NONE) {  // R282
+    if (stuck.contains(id) && progress.wait_kind() == pb::WAIT_NONE) {  // R198
       progress.set_waiting(stuck.at(id));
       progress.set_wait_kind(pb::WAIT_OTHER);
     }

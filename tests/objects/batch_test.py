@@ -38,6 +38,13 @@ class EachTest(rig.ClusterTest):
 
 
 class CommandTest(rig.ClusterTest):
+    @rig.fake_only
+    def test_a_store_without_metadata_gives_a_notice_for_a_replaced_product(self):
+        self.env["RCLONE_S3_FAKE_NO_LABELS"] = "1"
+        words = "run", *self.remote, "--return", "out/a", "--shell", "echo {} >out/a", ":::"
+        self.assertEqual(self.fanmill(*words, "one").stderr, "")
+        self.assertIn("has replaced 'out/a'", self.fanmill(*words, "another").stderr)
+
     def test_objects_keep_their_names_and_reach_no_local_folder(self):
         texts = self.sources("a", "sp ace+%20#?=&*", "é日本／", "-x", "q'\"", "a:b,c") | {"nil": ""}
         self.store.put("in/nil", "")

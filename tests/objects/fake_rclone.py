@@ -289,7 +289,8 @@ def call(method: str, given: dict[str, Any]) -> dict[str, Any]:
         return {}
     if method == "operations/copyfile":
         label = "".join(header["Value"]
-                        for header in given.get("_config", {}).get("UploadHeaders", []))
+                        for header in given.get("_config", {}).get("UploadHeaders", [])
+                        if not os.environ.get("RCLONE_S3_FAKE_NO_LABELS"))
         open_remote(given["dstFs"]).write(given["dstRemote"], remote.read(path), label)
     elif method == "operations/movefile":
         remote.move(path, given["dstRemote"])

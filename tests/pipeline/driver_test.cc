@@ -344,6 +344,20 @@ TEST_F(DriverTest, ReadsAFailureAgainAfterARestartInsteadOfRepeatingTheTask) {
   EXPECT_EQ(State(), Summary::FAILED);
 }
 
+TEST_F(DriverTest, CountsTheEarlierFailuresForAShareOfSuccessesAfterARestart) {
+  Write("pipeline.toml", std::string(kThreeStages) + "[[stage]]\nname = 'bad'\nrun = 'false'\n" +
+                             "[[stage]]\nname = 'slow'\nrun = 'true'\n");
+  order_.mutable_halt()->set_on_ok(true);
+  order_.mutable_halt()->set_percent(90);
+  BeginRun();
+  End("bad", Kind::kTaskFailed);
+  for (const char* id : {"first", "second", "lone"}) End(id);
+  Restart();
+  End("bad", Kind::kTaskFailed);
+  End("slow", Kind::kTaskFailed);
+  EXPECT_EQ(State(), Summary::FAILED);
+}
+
 TEST_F(DriverTest, StaysHaltedAfterARestart) {
   BeginRun();
   Settle();

@@ -13,6 +13,7 @@ import fanmill
 import numpy
 import rig
 from executor_rig import call
+from fanmill import fanmill_pb2 as pb
 from support import harness
 
 CALLS = 30
@@ -213,6 +214,23 @@ class Detach(ClientTest):
             self.command("retry", str(batch))
             batch += 1
         self.assertEqual(list(pool.attach("night", timeout=rig.LONG_S)), list(range(5)))
+
+    def test_a_retry_stays_unread_until_attach_has_reached_its_end(self):
+        pool, path = self.executor(), self.signals / "value"
+        batch = pool.detach(lambda _: path.read_text(), range(2), name="night")
+        rig.until(lambda: self.cluster.batch(batch).report().phase == "failed")
+        path.write_text("mended")
+        self.command("retry", str(batch))
+        rig.until(lambda: self.cluster.batch(batch + 1).report().phase == "done")
+
+        def is_read():
+            request = pb.ReadRequest(batch=batch + 1, only_ends=True)
+            return self.cluster._connection.ask("sink", "read", request).is_read
+
+        self.assertEqual(next(pool.attach("night")), "mended")
+        self.assertFalse(is_read())
+        self.assertEqual(self.attach("night"), ["mended"] * 2)
+        rig.until(is_read)
 
     def test_yields_the_finished_values_of_a_cancelled_batch(self):
         signals, pool = self.signals, self.executor()

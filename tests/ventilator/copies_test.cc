@@ -162,7 +162,7 @@ TEST(Copies, AreNotLateIfTheirOwnResultOvertakesAReport) {  // R281
   EXPECT_EQ(two.rig.Progress(two.batch).late_copies(), "");
 }
 
-TEST(Callers, AreStuckOnlyIfEachRunningTaskMayWaitForABatch) {  // R282
+TEST(Callers, AreStuckOnlyIfEachRunningTaskMayWaitForABatch) {  // R198
   Rig rig;
   rig.Tell();
   const uint64_t first_lane = rig.Ready(1, 1);

@@ -47,7 +47,7 @@ class OnACluster(WaysTest):
                    Case("touch in; echo 1 >.cache", files={"in": "1"}, options={"send": "in"}),
                    ways=["run"], also=is_quiet)
 
-    def test_a_task_that_waits_for_its_own_slot_is_named(self) -> None:  # R282
+    def test_a_task_that_waits_for_its_own_slot_is_named(self) -> None:  # R198
         running = self.start_way("submit", Case("fanmill exec echo inner"))
         self.until(lambda: "find no room, such as batch 2" in running.output())
         self.start_worker("node2", 1)
