@@ -84,8 +84,10 @@ if(FANMILL_BUILD_TESTS)
            --only one --only guide --runs 1 --peers --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   add_test(NAME pipelines_smoke COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/pipelines.py
            --tasks 20 --runs 1 --peers ninja --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  add_test(NAME ageing_smoke COMMAND ${PROJECT_SOURCE_DIR}/tests/run --build ${PROJECT_BINARY_DIR}
+           ${CMAKE_CURRENT_SOURCE_DIR}/ageing.py --minutes 0.05 --batches 100 --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   add_test(NAME scale_sim_smoke COMMAND scale_sim --workers 50 --tasks 5000)
   add_test(NAME tables_test COMMAND ${PROJECT_SOURCE_DIR}/tests/run ${CMAKE_CURRENT_SOURCE_DIR}/tables_test.py)
-  set_tests_properties(ring_bench_smoke compare_smoke pipelines_smoke PROPERTIES
+  set_tests_properties(ring_bench_smoke compare_smoke pipelines_smoke ageing_smoke PROPERTIES
                        RUN_SERIAL TRUE TIMEOUT 120 LABELS cluster)
 endif()

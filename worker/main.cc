@@ -139,7 +139,7 @@ class SessionWithFiles final : public WrappedNode {
   void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override {
     WrappedNode::Handle(now, from, message, outbox);
     const auto* wire = std::get_if<Wire>(&message);
-    if (wire != nullptr && wire->envelope->has_spec_reply()) {
+    if (wire != nullptr && wire->envelope->spec_reply().spec().has_files()) {
       link_.LearnStamp(wire->envelope->spec_reply().batch(), wire->envelope->stamp());
       // The handshake then runs beside the first task.
       if (ReturnsFiles(wire->envelope->spec_reply().spec())) link_.Open();

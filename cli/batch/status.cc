@@ -185,7 +185,9 @@ class BatchInquiry {
     if (!batch.results_dropped() && !batch.only_phase()) return;
     const absl::StatusOr<pb::ReadReply> reply = client::AskAboutResults(cluster_, batch.batch());
     if (absl::IsUnavailable(reply.status())) outlooks_.silent.insert(pb::SINK);
-    if (!reply.ok() || reply->error_kind() != pb::DELETED) return;
+    if (!reply.ok()) return;
+    // The sink has erased its oldest batches altogether. R68
+    if (reply->error_kind() != pb::DELETED && reply->error_kind() != pb::UNKNOWN_BATCH) return;
     batch.set_results_dropped(true);
     batch.set_pruned_by(reply->pruned_by());
   }

@@ -320,6 +320,22 @@ TEST_F(QueueTest, ListsBatchesInPages) {  // R174
   EXPECT_EQ(Answer().batches_next(), 0u);
 }
 
+TEST_F(QueueTest, ListsOnlyTheNewestEndedBatchesOnRequest) {  // R174
+  for (uint32_t batch = 1; batch <= 3; ++batch) Add(batch);
+  VentilatorBeats();
+  End(1, 0);
+  End(2, 0);
+  pb::Envelope status = Command(pb::Command::STATUS);
+  for (const uint32_t most : {0u, 1u, 2u, 3u}) {
+    status.mutable_command()->set_ended_max(most);
+    Give(9, status);
+    const uint32_t omitted = 2 - std::min(most, 2u);
+    EXPECT_EQ(Answer().ended_omitted(), omitted);
+    ASSERT_EQ(Answer().batches_size(), static_cast<int>(3 - omitted));
+    EXPECT_EQ(Answer().batches(0).batch(), omitted + 1);
+  }
+}
+
 TEST_F(QueueTest, FindsTheNewestBatchOfAnOwner) {  // R174
   for (uint32_t batch = 1; batch <= 6; ++batch) Add(batch, batch % 2 == 0 ? "alice" : "bob");
   VentilatorBeats();

@@ -60,6 +60,21 @@ TEST(DurableJournal, HasALogThatNeverGrowsAndThatACrashLeavesSound) {
   EXPECT_EQ(Talk(dir / "y.db").recovered.size(), 100u);
 }
 
+TEST(DurableJournal, ItsLogShrinksAfterALongRead) {
+  const TempDir dir;
+  Talk talk(dir / "x.db", "ledger", Durability::kOs);
+  uint64_t row = 0;
+  const auto log_bytes_after = [&](int commits) {
+    for (int i = 0; i < commits; ++i) talk.WriteSome(++row, 1);
+    return std::filesystem::file_size(dir / "x.db-wal");
+  };
+  absl::StatusOr<Database> reader = Database::OpenToRead(dir / "x.db", /*alone=*/false);
+  ASSERT_TRUE(reader->Run("BEGIN; SELECT count(*) FROM checkpoints").ok());
+  EXPECT_GT(log_bytes_after(2000), 7u << 20);
+  ASSERT_TRUE(reader->Run("COMMIT").ok());
+  EXPECT_LT(log_bytes_after(5), 5u << 20);
+}
+
 TEST(DurableJournal, WritesASmallRowAtOnceWhereItNeedsNoDisk) {
   const TempDir dir;
   constexpr uint64_t kRows = 200;

@@ -195,6 +195,7 @@ struct ClusterPlan {
   uint32_t line_width = 0;
   uint32_t started_per_owner_max = 0;
   uint32_t page_batches_max = 0;
+  uint64_t sink_batches_max = 100'000;
   void Forgetful();  // makes it so
   bool midway() const { return ending == Ending::kDrainMidway || ending == Ending::kKillMidway; }
 

@@ -83,6 +83,7 @@ Process::Setup SinkAt(HostId host, const std::string& name, uint64_t directory,
     if (plan.sink_memory > 0) options.memory_bytes = plan.sink_memory;
     options.disk_bytes = plan.sink_has_limit ? plan.sink_disk : 0;
     options.inflows = plan.inflows;
+    options.batches_max = plan.sink_batches_max;
     options.checkpoints = CheckpointsEvery(plan.checkpoint_rows);
     options.endpoints.set_results(Process::Endpoint(host, Channel::kResults));
     options.endpoints.set_facts(Process::Endpoint(host, Channel::kFacts));

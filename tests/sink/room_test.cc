@@ -221,6 +221,49 @@ TEST(Room, ForAFurtherBatchIsMadeByLettingGoOfTheOldestEndThatIsNotListed) {  //
   EXPECT_TRUE(rig.Summary(3).closed());
 }
 
+void RunAndUnlist(Rig& rig, uint32_t batch) {
+  RunBatch(rig, batch);
+  rig.state().set_batches_through(batch);
+  rig.Heartbeat();
+  rig.SayState();
+}
+
+TEST(Room, ARestartAtTheLimitKnowsTheSameBatches) {  // R68, R106
+  for (uint64_t rows = 1; rows < 40; ++rows) {
+    SCOPED_TRACE(rows);
+    LedgerOptions options;
+    options.batches_max = 3;
+    options.checkpoints.rows = rows;
+    Rig rig(options);
+    rig.Join();
+    for (uint32_t newest = 1; newest <= 12; ++newest) {
+      RunAndUnlist(rig, newest);
+      if (newest % 4 != 0) continue;
+      rig.Restart();
+      for (uint32_t batch = 1; batch <= newest; ++batch)
+        ASSERT_EQ(rig.Summary(batch).ok(), batch + 3 > newest ? 2u : 0u) << "batch " << batch;
+      for (int beat = 0; beat < 12; ++beat) rig.Heartbeat();  // Readers have time to return.
+    }
+    const auto has_no_batch = [](const JournalRow& row) {
+      return row.batch == 0 && !row.bytes.bytes.empty();
+    };
+    EXPECT_EQ(std::ranges::count_if(rig.rows(), has_no_batch), 2) << "an epoch, and one list";
+  }
+}
+
+TEST(Room, ASmallDiskKeepsFewerEndsOnceItIsFull) {  // R68
+  LedgerOptions options;
+  options.disk_bytes = 1 << 20;
+  Rig rig(options);
+  rig.Join();
+  for (uint32_t batch = 1; batch <= 1100; ++batch) RunAndUnlist(rig, batch);
+  EXPECT_TRUE(rig.Summary(1).known());
+  GiveRoom(rig, 0);
+  RunAndUnlist(rig, 1101);
+  EXPECT_THAT(rig.Count("ends_let_go"), AllOf(testing::Ge(100u), testing::Le(110u)));
+  EXPECT_EQ(rig.Summary(1101).ok(), 2u);
+}
+
 TEST(Room, ComesBackWhenTheControllerHasEndedThatBatchWithoutItsVentilator) {  // R69
   Rig rig(Limited());
   rig.Join();
