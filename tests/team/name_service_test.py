@@ -26,7 +26,8 @@ class NameServiceTest(FleetTest):
         (self.work / "getent").chmod(0o755)
 
     def test_a_worker_finds_its_door(self) -> None:
-        self.up("--door", f"{NAME}:{free_port()}", "n1")
+        # On a slow machine, `up` tries the door with bash, which does not know the name.
+        self.up("--door", f"{NAME}:{free_port()}", "n1", code=None)
         self.assertEqual(self.fanmill("exec", "echo", "here"), "here\n")
 
     def test_a_worker_finds_its_user(self) -> None:
