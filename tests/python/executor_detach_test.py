@@ -232,6 +232,16 @@ class Detach(ClientTest):
         self.assertEqual(self.attach("night"), ["mended"] * 2)
         rig.until(is_read)
 
+    def test_a_task_that_is_too_large_to_fail_prints_its_exception(self):
+        def fail(size):
+            import sys
+            sys.modules["fanmill._futures.tool.runner"]._FAILED_BYTES_MAX = 0
+            raise ValueError(bytes(size))
+
+        number = self.executor().detach(fail, [100_000], name="night")
+        result, = self.cluster.batch(number).results()
+        self.assertIn(b"this task counts as ok", result.stdout)
+
     def test_yields_the_finished_values_of_a_cancelled_batch(self):
         signals, pool = self.signals, self.executor()
         number = pool.detach(lambda n: work(signals, n) if n in (0, 4) else n, range(7),

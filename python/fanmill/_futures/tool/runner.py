@@ -210,6 +210,8 @@ class _Runner:
         if self.printer.is_live and len(data) <= _FAILED_BYTES_MAX:
             self.printer.send_hidden(Frame.ANSWER, data)
             raise Failed(f"{text}\n", RAISED_CODE)
+        os.write(2, f"{text}\nfanmill: this task counts as ok, because a failed one cannot keep "
+                    "such large results; attach() raises the exception\n".encode())
 
     def _run(self, pack: Pack) -> Answer:
         if pack.surroundings != self._surroundings:
