@@ -122,6 +122,7 @@ nav:
           - docs/reference/secrets.md
           - docs/reference/usage.md
           - docs/reference/backup.md
+          - docs/reference/lost-files.md
           - docs/reference/restart.md
           - docs/reference/services.md
           - docs/reference/storage.md
