@@ -59,6 +59,8 @@ async def restart(cluster, servers=SERVERS, copy=None):
     def restore(part):
         part.between = lambda: None
         shutil.rmtree(f"{cluster.folder}/state/{part.name}")
+        # The witness goes too, as with the whole disk. The server would otherwise refuse to start.
+        pathlib.Path(cluster.folder, "state/witness", part.name).unlink(missing_ok=True)
         shutil.copytree(f"{copy}/{part.name}", f"{cluster.folder}/state/{part.name}")
 
     starts = {cluster.parts[name]: cluster.parts[name].starts for name in servers}

@@ -111,7 +111,7 @@ TEST_F(RoleKilled, AVentilatorWithoutItsManifestEndsItsBatches) {
   RunningCommand following = cluster_.StartFanmill({"results", batch});
   LocalCluster::KillHard(cluster_.ventilator());
   LoseJournal("ventilator", "manifest.db");
-  cluster_.StartVentilator();
+  cluster_.StartVentilator({"--accept-loss"});
   ExpectForgotten(batch, "the ventilator has lost its tasks");
   const Finished followed = following.Wait();
   EXPECT_EQ(followed.exit_code, 3) << followed.err;
@@ -126,8 +126,8 @@ TEST_F(RoleKilled, ALedgerThatOutlivesTheOthersIsNotTakenForNewBatches) {
   LocalCluster::KillHard(cluster_.ventilator());
   LoseJournal("controller", "book.db");
   LoseJournal("ventilator", "manifest.db");
-  cluster_.StartController();
-  cluster_.StartVentilator();
+  cluster_.StartController({"--accept-loss"});
+  cluster_.StartVentilator({"--accept-loss"});
   EXPECT_TRUE(cluster_.AwaitReadyWorkers(2));
   EXPECT_EQ(cluster_.Fanmill({"submit", "--wait", "echo", "{}"}, "new\n").out, "new\n");
 }
@@ -139,7 +139,7 @@ TEST_F(RoleKilled, WhoeverReadsInALedgerThatIsLostIsToldSo) {
   ASSERT_TRUE(WaitUntil([&] { return !reading.Out().empty(); }));
   LocalCluster::KillHard(cluster_.sink());
   LoseJournal("sink", "ledger.db");
-  cluster_.StartSink();
+  cluster_.StartSink({"--accept-loss"});
   const Finished read = reading.Wait();
   EXPECT_EQ(read.exit_code, 5);
   EXPECT_THAT(read.err, HasSubstr("read the results from the start"));
@@ -152,7 +152,7 @@ TEST_F(RoleKilled, ASinkWithoutItsLedgerHasEverythingOfLiveBatchesDoneAgain) {
   const std::string batch = HalfDone();
   LocalCluster::KillHard(cluster_.sink());
   LoseJournal("sink", "ledger.db");
-  cluster_.StartSink();
+  cluster_.StartSink({"--accept-loss"});
   ExpectWhole(batch);
   const Finished before = cluster_.Fanmill({"results", "1"});
   EXPECT_EQ(before.exit_code, 5);

@@ -70,6 +70,7 @@ class DriverTest(driver_rig.Pipeline, ClusterTest):
         self.begin()
         for name in (*SERVERS, "node1"):
             self.kill(name)
+        shutil.rmtree(self.folder / "state/witness")
         for role in SERVERS:
             shutil.rmtree(self.folder / "state" / role)
             self.start_server(role)

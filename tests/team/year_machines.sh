@@ -1,10 +1,10 @@
 #!/bin/bash
 # Builds the machines of year_test.py, and runs COMMAND beside them as root.
-# Exits with 77 (skipped) without root, namespaces, sshd or nftables.
+# Exits with 77 (skipped) without root, namespaces, sshd, nftables or systemd-tmpfiles.
 #   year_machines.sh BUILD_DIR COMMAND...
 # shellcheck source=tests/team/machines.sh
 . "$(dirname "$0")/machines.sh"
-require ssh /usr/sbin/sshd
+require ssh /usr/sbin/sshd systemd-tmpfiles
 isolate "$@"
 install_fanmill "$1"
 

@@ -3,6 +3,7 @@
 Ada runs the servers behind one open port, and workers on two hosts. Ben and Dan share a desktop,
 and Cleo's laptop gets in only through `ssh -L`. Each client has a task that lasts the whole year,
 and a task for each event. A task waits for a lock that the test releases during that event.
+At last, all machines lose their power during a batch and a pipeline.
 """
 import collections
 import fcntl
@@ -18,14 +19,16 @@ import sys
 import unittest
 
 from support import harness
-from support.harness import BUILD, until
+from support.cleaner import clean
+from support.harness import BUILD, ROOT, until
 
 HERE = pathlib.Path(__file__).resolve().parent
 PATIENCE_S = 120
 STATE = ".local/state/fanmill"
 # All machines see this folder. It has the locks, and a line for each start of a task.
 YEAR = pathlib.Path("/run/year")
-EVENTS = ["join", "revoke", "backup", "restart", "move", "end"]
+EVENTS = ["join", "revoke", "clean", "backup", "restart", "move", "end"]
+TUNNEL = "ssh -fNL 7001:mill.test:7000 -o ExitOnForwardFailure=yes desk &>ssh.log"
 TASK = f"""#!/bin/sh
 echo "$1 $2" >>{YEAR}/starts
 exec flock -s {YEAR}/"$2" echo "$2"
@@ -64,6 +67,13 @@ def pipeline():
 
 def starts():
     return collections.Counter((YEAR / "starts").read_text().splitlines())
+
+
+def boot(machine: str, commands: str = "", has_network: bool = True) -> None:
+    subprocess.run(["bash", "-c", '. "$0"; boot_machine "$@"', HERE / "machines.sh", machine,
+                    commands], check=True)
+    if has_network:
+        subprocess.run(["ip", "link", "set", machine, "up"], check=True)
 
 
 class Login:
@@ -110,7 +120,8 @@ class Year(unittest.TestCase):
         for name, text in ("task", TASK), ("client.py", CLIENT), ("starts", ""):
             (YEAR / name).write_text(text)
             (YEAR / name).chmod(0o777)
-        self.locks = {name: self.enterContext(open(YEAR / name, "w")) for name in [*EVENTS, "year"]}
+        self.locks = {name: self.enterContext(open(YEAR / name, "w"))
+                      for name in [*EVENTS, "year", "cut"]}
         for lock in self.locks.values():
             fcntl.flock(lock, fcntl.LOCK_EX)
         self.ada, self.cleo = Login("ada", "first"), Login("cleo", "laptop")
@@ -119,8 +130,9 @@ class Year(unittest.TestCase):
         self.works = {}
 
     def test_no_task_runs_twice_and_the_backup_is_whole(self):  # R226 to R228, R238, R239
-        harness.run_steps(self.begin, self.join, self.revoke, self.backup, self.restart, self.move,
-                          self.end, self.restore, on_failure=self.print_logs)
+        harness.run_steps(self.begin, self.join, self.revoke, self.clean, self.backup, self.restart,
+                          self.move, self.end, self.power_cut, self.restore,
+                          on_failure=self.print_logs)
 
     def begin(self):
         self.give_name_to("first")
@@ -141,8 +153,7 @@ class Year(unittest.TestCase):
         self.cleo.run("cat >ticket", self.ada.run("fanmill invite cleo"))
         for login, port in (self.cleo, 7000), (self.ben, 21000):  # The firewall drops both.
             login.run(f"timeout 0.3 bash -c ': </dev/tcp/mill.test/{port}'", code=124)
-        self.cleo.run("ssh -fNL 7001:mill.test:7000 -o ExitOnForwardFailure=yes desk &>ssh.log;"
-                      "fanmill join ticket --door 127.0.0.1:7001")
+        self.cleo.run(f"{TUNNEL}; fanmill join ticket --door 127.0.0.1:7001")
         self.start_batch(self.cleo, "cleo-batch", EVENTS[1:])
         self.start_client(self.cleo, "cleo-python", EVENTS[1:])
         self.await_tasks("year", "revoke")
@@ -156,6 +167,15 @@ class Year(unittest.TestCase):
         self.assertIn("revoked", self.works.pop("dan-python").end(code=1))
         self.assertIn("revoked", self.dan.run("fanmill list", code=5))
         self.release("revoke")
+        self.await_tasks("clean")
+
+    def clean(self) -> None:
+        """Each machine has its own /tmp and /var/tmp. The state counts as temporary too."""
+        for machine in "first", "node1", "node2", "desk", "laptop":
+            folders = ["/tmp", "/var/tmp", *["/home/ada/.local"] * (machine == "first")]
+            clean(*map(pathlib.Path, folders),
+                  inside=["nsenter", "-t", str(Login("ada", machine).first_pid), "-m", "-n", "-p"])
+        self.release("clean")
         self.await_tasks("backup")
 
     def backup(self):
@@ -200,6 +220,53 @@ class Year(unittest.TestCase):
         self.assertEqual([task for task, count in starts().items() if count > 1], [])
         self.assertIn("revoked", self.dan.run("fanmill list", code=5))
         self.until(lambda: {"ben", "cleo", "dan"} <= set(self.ada.run("fanmill usage").split()))
+        self.ada.run("fanmill verify")
+
+    def power_cut(self) -> None:
+        """A host returns first, then the servers, then their network, and then the other host."""
+        batch = self.ben.run(f"fanmill submit --cwd / --max-running 1 {YEAR}/task late ::: "
+                             "join cut end").strip()
+        self.ada.run("cat >pipeline.toml; fanmill pipeline submit",
+                     f'[[stage]]\nname = "cut"\nreturn = "out"\n'
+                     f'run = "{YEAR}/task stage cut >out"\n')
+        self.until(lambda: {"late cut", "stage cut"} <= starts().keys()
+                   and json.loads(self.ada.run(f"fanmill status --json {batch}"))["ok"] == 1)
+        machines = "second", "node1", "node2", "desk", "laptop"
+        pids = [Login("ada", machine).first_pid for machine in machines]
+        for machine in machines:
+            subprocess.run(["ip", "link", "set", machine, "down"], check=True)
+        for pid in pids:
+            os.kill(pid, signal.SIGKILL)
+        self.until(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids))
+        self.release("cut")
+        clean(*(self.ada.home / STATE / name
+                for name in ("controller", "ventilator", "sink", "pipelines")))
+
+        bare_host = "mount -t tmpfs none /usr/local; /usr/sbin/sshd"
+        boot("node2", bare_host)
+        boot("second", has_network=False)
+        self.ada = Login("ada", "second")
+        line = re.findall(r"(?m)^@reboot (.*)", (ROOT / "docs/BOOT.md").read_text())[0]
+        log = self.ada.home / STATE / "log/boot.log"
+        cron = Work(self.ada, "cron", f"export FANMILL_STATE=~/{STATE}; {line}")
+        self.until(lambda: log.exists() and log.read_text())
+        subprocess.run(["ip", "link", "set", "second", "up"], check=True)
+        cron.end()
+        boot("node1", bare_host)
+        boot("desk", "/usr/sbin/sshd")
+        boot("laptop")
+        self.ben, self.dan = Login("ben", "desk"), Login("dan", "desk")
+        self.cleo = Login("cleo", "laptop")
+        self.cleo.run(TUNNEL)
+
+        self.assertEqual(self.ben.run(f"fanmill results -k {batch}"), "join\ncut\nend\n")
+        self.until((self.ada.home / "out").exists)  # No command has restarted the driver.
+        self.assertEqual(self.ada.run("fanmill pipeline wait >&2; cat out"), "cut\n")
+        self.assertEqual({task: count for task, count in starts().items() if count > 1},
+                         {"late cut": 2, "stage cut": 2})
+        self.assert_whole(self.cleo, "batch")
+        self.until(lambda: [host["state"] for host in json.loads(
+            self.ada.run("fanmill status --json"))["hosts"]] == ["ready"] * 2)
         self.ada.run("fanmill verify; fanmill down; fanmill verify")
 
     def restore(self):
