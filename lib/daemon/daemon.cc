@@ -263,8 +263,8 @@ absl::StatusOr<int> Daemon::Run(Node& node) {
       return written;
     }
   }
-  spdlog::info("event=started version={} state={} epoch={}", Version(), Quoted(state_.path()),
-               state_.epoch());
+  spdlog::info("event=started version={} state={} epoch={}", Version(), Quoted(state().path()),
+               state().epoch());
   for (const auto& [channel, address] : told_) {
     spdlog::info("event=listening channel={} endpoint={}", ChannelName(channel),
                  address.Endpoint());
