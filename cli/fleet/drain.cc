@@ -65,7 +65,11 @@ Members AllWorkersCalled(const Members& members, const std::vector<std::string>&
 Members LostWorkers(const Members& called, const Members& listed) {
   constexpr int kGoneListedMax = 1024;  // Above this, it also forgets workers that have just left.
   Members lost;
-  if (called.size() > kGoneListedMax) return lost;
+  if (called.size() > kGoneListedMax) {
+    if (listed.size() < called.size())
+      Say("the controller no longer lists all these workers; drain any that fanmill status shows");
+    return lost;
+  }
   for (pb::Member worker : called) {
     if (std::ranges::count(listed, worker.incarnation(), &pb::Member::incarnation) > 0) continue;
     worker.clear_silent_us();
