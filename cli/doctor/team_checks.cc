@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/count_text.h"
+#include "lib/net/file_room.h"
 #include "lib/net/knock.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
@@ -50,6 +51,10 @@ bool CheckTicket(const KeyPair& key, Duration patience, Findings& findings) {
   const absl::Status tried = TryTicket(key, patience);
   const std::string why(tried.message());
   if (absl::IsUnavailable(tried)) {
+    if (KnockWith(key.ticket.value_or(Ticket()), Seconds(1)).answer == Knock::Answer::kFull) {
+      findings.Add("port", {"files_limit", why, kFullCure});
+      return false;
+    }
     findings.Add(
         "port",
         {"port_unreachable", why,

@@ -63,6 +63,9 @@ SocketsOptions SocketsOf(const DaemonFlags& flags) {
 
 absl::Status FindClusterKey(CommonFlags& flags, bool is_controller) {
   absl::Status found = is_controller ? ReadKey(flags) : FindCluster(flags);
+  if (!found.ok()) {  // An unfinished restore has another cure than a finished one.
+    if (absl::Status whole = CheckNoBackup(OwnState()); !whole.ok()) return whole;
+  }
   if (!found.ok() || !flags.key.has_value() || !flags.key->ticket.has_value()) return found;
   return absl::InvalidArgumentError(flags.key_file +
                                     " is a ticket, which only workers and commands can use; pass "

@@ -30,6 +30,8 @@ namespace {
 constexpr std::string_view kGreetingStart("\xff\0\0\0\0\0\0\0\1\x7f\3", 11);
 constexpr size_t kMechanismAt = 12;
 constexpr size_t kMechanismBytes = 20;
+constexpr int kTicketRetries = 2;
+constexpr Duration kTicketRetryPatience = Millis(250);
 
 bool AwaitReady(int fd, int16_t events, Instant deadline) {
   std::vector<pollfd> wanted{{fd, events, 0}};
@@ -172,6 +174,13 @@ Knock KnockThrough(const Address& door, uint16_t port, Duration patience) {
   return {Knock::Answer::kClosed, "the door closed the connection"};
 }
 
+Knock KnockWith(const Ticket& ticket, Duration patience) {
+  const absl::StatusOr<Address> address = ParseAddress(ticket.address, kControlPort);
+  if (!address.ok()) return {Knock::Answer::kUnreachable, std::string(address.status().message())};
+  return ticket.has_door ? KnockThrough(*address, kPortOfController, patience)
+                         : KnockAt(*address, patience);
+}
+
 bool IsDoor(const Address& address, Duration patience) {
   return KnockAt(address, patience).answer == Knock::Answer::kForeign &&
          KnockThrough(address, kPortOfController, patience).answer == Knock::Answer::kZeromq;
@@ -186,12 +195,19 @@ absl::Status TryTicket(const KeyPair& key, Duration patience) {
   const absl::StatusOr<Address> address = ParseAddress(ticket.address, kControlPort);
   if (!address.ok()) return address.status();
   if (absl::Status room = CheckFreeFiles(kFilesOfContext); !room.ok()) return room;
-  const Admission admission = TryKey(*address, &key, patience);
+  Admission admission = TryKey(*address, &key, patience);
   if (admission == Admission::kAdmitted) return absl::OkStatus();
 
   patience = Distance(*address, &key).Stretch(patience);
-  const Knock knock = ticket.has_door ? KnockThrough(*address, kPortOfController, patience)
-                                      : KnockAt(*address, patience);
+  Knock knock = KnockWith(ticket, patience);
+  // A full cluster may have had room only for the knock.
+  for (int left = kTicketRetries;
+       left > 0 && admission == Admission::kNoHandshake && knock.answer == Knock::Answer::kZeromq;
+       --left) {
+    admission = TryKey(*address, &key, kTicketRetryPatience);
+    if (admission == Admission::kAdmitted) return absl::OkStatus();
+    knock = KnockWith(ticket, patience);
+  }
   if (knock.answer == Knock::Answer::kFull) {
     return absl::UnavailableError(absl::StrCat(
         "the cluster ", ticket.has_door ? "or its door " : "", "at ", ticket.address, " is full: ",

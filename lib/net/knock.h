@@ -35,6 +35,8 @@ struct Knock {
 Knock KnockAt(const Address& address, Duration patience);
 // Likewise for a port of the cluster behind the door at this address.
 Knock KnockThrough(const Address& door, uint16_t port, Duration patience);
+// Likewise for the controller that the ticket leads to.
+Knock KnockWith(const Ticket& ticket, Duration patience);
 // Returns true if a controller replies behind a door at this address.
 bool IsDoor(const Address& address, Duration patience);
 

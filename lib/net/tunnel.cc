@@ -41,6 +41,7 @@ bool Tunnel::Copy(Side& from, Side& to) {
 
 bool Tunnel::Write(Side& to, std::string_view bytes) {
   const ssize_t sent = send(to.fd.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+  if (sent < 0 && errno == EPIPE) return true;  // Its hangup ends the tunnel, after its last bytes.
   if (sent < 0 && errno != EAGAIN) return false;
   to.unsent = bytes.substr(std::max<ssize_t>(sent, 0));
   return true;

@@ -55,7 +55,7 @@ class OpenFilesTest(ClusterTest):
                    or self.parts[role].poll() is not None)
         self.assertIsNone(self.parts[role].poll(), self.logs())
 
-    def test_full_servers_finish_their_work_and_admit_a_waiting_client_later(self) -> None:
+    def test_full_servers_finish_their_work_and_admit_a_waiting_worker_later(self) -> None:
         self.start_cluster()
         self.submit("--shell", GATED, ":::", 100_000)
         self.until((self.folder / "began").exists)
@@ -105,7 +105,7 @@ class OpenFilesTest(ClusterTest):
         for number in range(30):
             self.start(f"wait{number}", "fanmill", "wait", "1")
         self.until(lambda: "its maximum; raise ulimit -n" in self.log("door"))
-        self.until(lambda: "is full" in self.fanmill("doctor", code=None).stdout)
+        self.until(lambda: "end some clients" in self.fanmill("doctor", code=None).stdout)
         for number in range(30):
             self.kill(f"wait{number}")
         self.until(lambda: self.fanmill("list", code=None).returncode == 0)
