@@ -53,6 +53,7 @@ nav:
           - docs/OPERATING.md
           - docs/SHARING.md
           - docs/TEAM.md
+          - docs/BOOT.md
           - docs/FROM-SLURM.md
           - docs/SEEING.md
       - Operate:

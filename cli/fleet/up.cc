@@ -1,5 +1,6 @@
 // fanmill up: starts what is missing of a cluster, on this machine and on other hosts.
 #include <algorithm>
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <string>
@@ -261,6 +262,8 @@ int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Request
   fleet::ClusterSettings& settings = requests.all.settings;
   if (plan.workers == 0 && !plan.scheduler.has_value() && earlier.empty())
     settings.variables.clear();
+  if (std::error_code error; !requests.typed.settings.worker.setup.empty())
+    settings.directory = std::filesystem::current_path(error).string();  // for a later worker
   fleet::LaunchHooks hooks = HooksOfCommand();
   hooks.environment = [&](const pb::CommandReply& status) {
     return ChooseEnvironment(record.state(), requests.state, status, requests.typed, settings);
