@@ -76,7 +76,8 @@ absl::Status WriteCleanCopy(const std::string& ledger, const std::string& copy) 
 }  // namespace
 
 absl::Status EraseDeletedResults(const std::string& ledger) {
-  const std::string copy = ledger + ".clean";
+  // SQLite would read a name that begins with "file:" as a URI.
+  const std::string copy = (ledger.starts_with('/') ? "" : "./") + ledger + ".clean";
   const FileDescriptor file(open(copy.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (file.get() < 0) return absl::UnavailableError(ErrorText(errno));
   absl::Status status = WriteCleanCopy(ledger, copy);

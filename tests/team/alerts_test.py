@@ -19,9 +19,8 @@ class Alerts(FleetTest):
         return dict(re.findall(r'(?m)^fanmill_(?:host_up\{host="|sink_)(\w+)\S* (\d+)$', text))
 
     def test_a_host_is_missing_until_it_is_drained(self) -> None:
-        self.up("--no-restart", "node1", "node2")
-        # The controller never learns of this host, as if it had forgotten it.
-        self.fanmill("add", "off1", code=5)
+        # The controller never learns of off1, as if it had forgotten that host.
+        self.up("--no-restart", "node1", "node2", "off1", code=None)
         self.page = urllib.parse.urlsplit(self.start("dashboard", "--port=0").stdout.readline())
         self.until(lambda: "free_bytes" in self.gauges())
         self.assertEqual(self.gauges().get("off1"), "0")

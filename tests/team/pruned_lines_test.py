@@ -55,6 +55,18 @@ class PrunedLines(TeamTest):
             self.start_server(role, state="restored")
         self.assert_only_the_token_is_gone()
 
+    def test_a_backup_lacks_the_rows_that_the_sink_has_yet_to_delete(self) -> None:
+        self.fail_with(TOKEN)
+        with contextlib.closing(sqlite3.connect(self.folder / "state/sink/ledger.db")) as ledger:
+            rows = ledger.execute("SELECT * FROM rows WHERE batch = 1").fetchall()
+            self.fanmill("prune", 1)
+            self.fanmill("exec", "true")
+            self.kill("sink")
+            with ledger:
+                ledger.executemany("REPLACE INTO rows VALUES(?, ?, ?, ?, ?)", rows)
+                ledger.execute("REPLACE INTO forgetting VALUES(1, ?, 0)", [max(rows)[0]])
+        self.assertEqual(self.backup_files_with(TOKEN.encode()), [])
+
     def test_prune_also_deletes_a_line_that_has_outlasted_its_results(self) -> None:
         self.kill("sink")
         self.start_server("sink", "--keep", "1")
