@@ -256,6 +256,9 @@ class Hosts(DoctorTest):
         ]
 
     def test_open_files(self):
+        # With so many files, the sink is near the limit but still admits the doctor.
+        opening = 'for _ in {1..500}; do exec {file}</dev/null; done; exec "$@"'
+        self.start_part("sink", before=["bash", "-c", opening, "-"])
         self.start_cluster()
         sink = self.parts["sink"].pid
         limit = int(len(os.listdir(f"/proc/{sink}/fd")) * 1.2)
