@@ -1,5 +1,6 @@
 #include "cli/output/in_order.h"
 
+#include "lib/os/stamp.h"
 #include "tests/cli/output/results.h"
 #include "tests/os/temp_dir.h"
 
@@ -30,6 +31,16 @@ TEST(InOrder, PassesTasksOnByTheirNumbers) {
   EXPECT_EQ(seen.Order(), "0. 1. 2. ");
   Take(order, Ended(3));
   EXPECT_EQ(seen.Order(), "0. 1. 2. 3. ");
+}
+
+TEST(InOrder, KeepsSavedOutputsFromTheSystemsCleaner) {
+  const TempDir dir;
+  Seen seen;
+  InOrder order(seen, dir / "");
+  Take(order, Ended(1, "text"));
+  const absl::StatusOr<std::string> folder = order.Save({});
+  ASSERT_TRUE(folder.ok()) << folder.status();
+  EXPECT_NE(Stamp::Of(*folder + "/2.out").mode & S_ISVTX, 0u);
 }
 
 TEST(InOrder, GoesOnBehindWhatPassedBefore) {
