@@ -43,7 +43,7 @@ class CachesTest(FilesTest):
         self.assertEqual((self.work / "out").read_bytes(), (self.work / "used").read_bytes())
 
     def test_workers_free_their_own_cache_and_spare_a_running_task(self) -> None:
-        self.cache = self.folder / "own cache"
+        self.cache = self.folder / "own"
         for name in "ab":
             self.start_host(name, "--cache", self.cache, host="one")
         self.wait("--send={}", "wc", ":::", "old")
