@@ -183,8 +183,10 @@ std::string MetricsText(const View& view, const HostsUp& hosts) {
     up.Add({{"part", RoleName(role)}}, has_controller && !view.outages.contains(role) ? 1 : 0);
   }
   if (!has_controller) return text;
-  Metric host_up(text, "fanmill_host_up", "gauge", "1 if this host of fanmill up has a worker.");
-  for (const auto& [name, is_up] : hosts) host_up.Add({{"host", name}}, is_up ? 1 : 0);
+  if (!hosts.empty()) {
+    Metric host_up(text, "fanmill_host_up", "gauge", "1 if this host of fanmill up has a worker.");
+    for (const auto& [name, is_up] : hosts) host_up.Add({{"host", name}}, is_up ? 1 : 0);
+  }
   Metric space(text, "fanmill_sink_free_bytes", "gauge",
                "The space that is left for results and files.");
   if (view.status.has_sink_free_bytes()) space.Add({}, view.status.sink_free_bytes());

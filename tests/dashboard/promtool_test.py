@@ -1,5 +1,6 @@
 """Prometheus accepts /metrics. Exits with 77 (skipped) without promtool."""
 import os
+import re
 import shutil
 import subprocess
 
@@ -18,9 +19,10 @@ class PromtoolTest(rig.DashboardTest):
         self.fanmill("submit", "--wait", "--handler", "noop", "--array", "1-5")
         self.submit(rig.HOSTILE + "\n")
         self.until(lambda _: "fanmill_slot_seconds_total{" in self.request("/metrics")[1])
+        self.until(lambda _: "\nfanmill_sink_free_bytes " in self.request("/metrics")[1])
         text = self.request("/metrics")[1]
         names = [line.split()[2] for line in text.splitlines() if line.startswith("# TYPE")]
-        self.assertEqual([name for name in names if f"\n{name}{{" not in text], [])
+        self.assertEqual([name for name in names if not re.search(f"\n{name}[{{ ]", text)], [])
         check = subprocess.run([PROMTOOL, "check", "metrics"], input=text, text=True,
                                capture_output=True, check=False)
         self.assertEqual((check.returncode, check.stdout + check.stderr), (0, ""), text)
