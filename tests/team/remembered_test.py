@@ -75,7 +75,7 @@ class Environment(FleetTest):
     def test_without_a_batch_only_the_directory_of_a_setup_stays(self) -> None:
         (self.work / "activate").touch()
         self.up("--setup", ". ./activate")
-        self.kill_servers()
+        self.fanmill("shutdown")
         self.work /= "elsewhere"
         self.work.mkdir()
         self.up(says="had another PATH, PYTHONPATH")
