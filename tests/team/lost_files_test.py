@@ -122,7 +122,8 @@ class WithAHomeOnNfs(Rig):
         self.assertTrue(re.search(r"/cluster-\w+$", self.journals))
 
     def test_neither_the_supervisor_nor_up_starts_empty(self) -> None:
-        shutil.rmtree(self.journals)
+        os.rename(self.journals, self.journals + ".gone")  # A server would create its lock again.
+        shutil.rmtree(self.journals + ".gone")
         self.await_status("book.db was deleted")
         self.fanmill("restart", code=5, says="fetch the results")
         os.kill(self.pids()["controller"], signal.SIGKILL)
