@@ -159,7 +159,7 @@ std::string Address::Endpoint() const {
 }
 
 std::string Address::ForPeople() const {
-  if (!tcp()) return Endpoint();
+  if (!path.empty()) return Endpoint();
   const bool v6 = host.find(':') != std::string::npos;
   return v6 ? absl::StrCat("[", host, "]:", port) : absl::StrCat(host, ":", port);
 }

@@ -6,6 +6,7 @@ import sys
 from support import harness
 from support.files import MIB, FilesTest, noise
 from support.harness import BUILD
+from support.proxy import UP
 
 # It waits between the packing of the software and its upload.
 PACKER = """
@@ -77,10 +78,12 @@ class CachesTest(FilesTest):
         self.assertEqual(list(self.cache.glob("*/*")), [])
 
     def test_archives_stay_until_their_client_has_sent_them(self) -> None:
-        with self.stalled("sink"):
-            self.start_command("submit", "submit", "--software=env", "true", ":::", 1)
-            self.until(lambda: list(self.cache.glob("packed/*-*[0-9]")))
-            self.assertRegex(self.prune(), r" 0 bytes +\S+ \S+ +\S+/packed\n")
+        self.write("env/share/large", noise(3 * MIB))
+        self.gate.shut(UP)
+        self.start_command("submit", "submit", "--software=env", "true", ":::", 1)
+        self.until(lambda: self.gate.holds)
+        self.assertRegex(self.prune(), r" 0 bytes +\d MiB +\S+/packed\n")
+        self.gate.open()
         self.assert_ends("submit")
         self.start("python", sys.executable, "-c", PACKER, cwd=self.work, stdin=subprocess.PIPE,
                    env={**self.env, "PYTHONPATH": f"{BUILD}/python"})
