@@ -207,6 +207,8 @@ void Session::OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbo
   if (member_.FarewellAnswered()) leaving_.Answered();
   switch (event) {
     case Member::Event::kNothing:
+      // An idle cluster sends no further state, and the batch would keep its folders.
+      if (holds_unlisted_batch_) ForgetBatches();
       return;
     case Member::Event::kWelcomed:
       Count("R10");
@@ -226,13 +228,17 @@ void Session::OnState(Instant now, Outbox& outbox) {
   if (results_.KnowSink(now, outbox)) lane_.Echo(outbox);  // R23: the next probe may come late.
   lane_.Know(now, state.ventilator_epoch(), state.ventilator().lease(), outbox);
   for (const pb::BatchState& batch : state.batches()) OnBatchState(now, batch, outbox);
-  tasks_.ForgetBatches();
-  loads_.ForgetBatches();
+  ForgetBatches();
   Obey(now, state.wish(), true, state.generation(), outbox);
   for (const pb::WorkerWish& wish : state.workers()) {
     if (wish.number() != member_.number()) continue;
     Obey(now, wish.wish(), false, wish.generation(), outbox);
   }
+}
+
+void Session::ForgetBatches() {
+  holds_unlisted_batch_ = tasks_.ForgetBatches();
+  loads_.ForgetBatches();
 }
 
 void Session::OnBatchState(Instant now, const pb::BatchState& state, Outbox& outbox) {

@@ -75,6 +75,7 @@ class Session final : public Node {
   // The controller's word, signals, a person's word, leaving.
   void OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox);
   void OnState(Instant now, Outbox& outbox);
+  void ForgetBatches();
   void OnBatchState(Instant now, const pb::BatchState& state, Outbox& outbox);
   void OnSignal(Instant now, const Signal& signal, Outbox& outbox);
   void OnStopAsked(Instant now, const StopAsked& asked, Outbox& outbox);
@@ -108,6 +109,7 @@ class Session final : public Node {
   std::map<uint32_t, std::string> stalls_;
   Instant contradicted_since_ = kNever;  // by the controller's state
   bool is_revoked_ = false;
+  bool holds_unlisted_batch_ = false;
   bool begins_again_ = false;
   Instant ticked_{};   // last
   Instant stepped_{};  // the last message or tick

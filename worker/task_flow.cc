@@ -397,7 +397,7 @@ void TaskFlow::KillBatch(Instant now, uint32_t batch, uint64_t generation, Outbo
   outbox.Send(PeerId{Channel::kExecutor}, StopTasks{batch, false});
 }
 
-void TaskFlow::ForgetBatches() {
+bool TaskFlow::ForgetBatches() {
   const RangeSet listed = ListedBatches(context_.member.state());
   RangeSet in_use = listed;
   for (const auto& [id, chunk] : held_.chunks()) {
@@ -408,6 +408,7 @@ void TaskFlow::ForgetBatches() {
     accounts_.Forget(batch);
     schedule_.ForgetBatch(batch);
   }
+  return in_use.size() > listed.size();
 }
 
 void TaskFlow::Changed(Instant now, HeldChunk& chunk) {

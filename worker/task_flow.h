@@ -54,8 +54,9 @@ class TaskFlow {
   void SetPaused(Instant now, RangeSet paused, Outbox& outbox);
   void Drop(Instant now, HeldChunk& chunk, Outbox& outbox);
   void KillBatch(Instant now, uint32_t batch, uint64_t generation, Outbox& outbox);
-  // Forgets the batches that are neither in the state nor in a held chunk.
-  void ForgetBatches();
+  // Forgets the batches that are neither in the state nor in a held chunk. Returns true if only
+  // a chunk keeps a batch.
+  bool ForgetBatches();
 
   Instant NextDeadline() const { return std::min(start_due_, take_back_due_); }
   const SlotSchedule& schedule() const { return schedule_; }

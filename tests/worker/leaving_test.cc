@@ -324,6 +324,18 @@ TEST_F(SessionLeaving, AsksForANewLaneWhenNobodyAnswersItAfterAPause) {  // R55
       << "it hears of the ventilator, but no answer";
 }
 
+TEST_F(SessionLeaving, ForgetsABatchWhoseLastChunkOutlastsTheLastState) {
+  stage_.state().clear_batches();
+  stage_.HearState();
+  EXPECT_TRUE(stage_.session.HasSpec(1));
+  stage_.HearVerdict(1, pb::DROP);
+  for (const uint32_t slot : {0u, 1u}) stage_.HearRan(slot, 1, slot, 1, Millis(1));
+  pb::Envelope reply = stage_.From(pb::CONTROLLER, 1);
+  reply.mutable_heartbeat_reply()->set_state_version(stage_.state().version());
+  stage_.Hear(Channel::kControl, reply);
+  EXPECT_FALSE(stage_.session.HasSpec(1));
+}
+
 TEST_F(SessionLeaving, GivesTheAccountOfAnEndedBatchUntilTheStateForgetsIt) {  // R95
   stage_.now += Millis(10);
   stage_.state().mutable_batches(0)->set_start_age_us(11000);
