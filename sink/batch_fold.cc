@@ -235,6 +235,7 @@ void BatchFold::ApplyClosed(const pb::BatchClosed& closed, Instant now) {
   TakeStamp(closed.stamp());
   closed_ = true;
   cancelled_ = closed.cancelled();
+  halted_ = closed.halted();
   cancelled_tasks_ = total - std::min(total, terminal());
   StartClock(now);
   ended_at_ = EndIfClosed(cancelled_, now);
@@ -294,6 +295,7 @@ pb::BatchClosed BatchFold::Closed() const {
   closed.set_batch(batch_);
   closed.set_stamp(stamp_);
   closed.set_cancelled(cancelled_);
+  closed.set_halted(halted_);
   closed.set_ok(ok_.count());
   closed.set_failed(failed_.count());
   closed.set_cancelled_tasks(cancelled_tasks_);
@@ -308,6 +310,7 @@ pb::BatchSummary BatchFold::Summary(Instant now) const {
   summary.set_opened(opened_);
   summary.set_closed(closed_);
   summary.set_cancelled(cancelled_);
+  summary.set_halted(halted_);
   summary.set_tasks(tasks_);
   summary.set_ok(ok_.count());
   summary.set_failed(failed_.count());

@@ -102,8 +102,10 @@ class BatchFold {
   uint64_t tasks() const { return tasks_; }  // when sealed
   bool closed() const { return closed_; }
   bool cancelled() const { return cancelled_; }  // when closed
-  bool IsComplete() const;                       // sealed, and each of its tasks has its end
-  pb::BatchClosed Closed() const;                // as it stands; final when closed()
+  // A batch that --halt has ended is cancelled too, but its results are still wanted. R68
+  bool IsGivenUp() const { return cancelled_ && !halted_; }
+  bool IsComplete() const;         // sealed, and each of its tasks has its end
+  pb::BatchClosed Closed() const;  // as it stands; final when closed()
   pb::BatchSummary Summary(Instant now) const;
   void AddEnds(pb::BatchSummary& summary) const;  // R244
   const DetailsFold& details() const { return details_; }
@@ -141,6 +143,7 @@ class BatchFold {
   bool sealed_ = false;
   bool closed_ = false;
   bool cancelled_ = false;
+  bool halted_ = false;
   uint64_t tasks_ = 0;            // when sealed
   uint64_t cancelled_tasks_ = 0;  // when closed
   SparseBitmap ok_;

@@ -66,6 +66,7 @@ void BatchFold::LoadHead(Instant now, const pb::FoldHead& head) {
   sealed_ = head.sealed();
   closed_ = summary.closed();
   cancelled_ = summary.cancelled();
+  halted_ = summary.halted();
   tasks_ = summary.tasks();
   cancelled_tasks_ = summary.cancelled_tasks();
   late_ = summary.late();

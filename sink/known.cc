@@ -42,7 +42,8 @@ void Ledger::CloseGone(Instant now, Outbox& outbox) {
     notices_.push_back("batch " + std::to_string(batch->fold.batch()) +
                        " has ended according to the controller, but the ventilator has not closed "
                        "it; the sink closes it");
-    Close(*batch, !batch->fold.IsComplete(), batch->fold.tasks(), now, outbox);
+    const Ending ending = batch->fold.IsComplete() ? Ending::kComplete : Ending::kCancelled;
+    Close(*batch, ending, batch->fold.tasks(), now, outbox);
   }
 }
 

@@ -94,7 +94,8 @@ class Ledger final : public Node {
   void Open(uint32_t number, uint64_t stamp, const std::string& owner, Instant now, Outbox& outbox);
   void WriteFacts(const pb::BatchFacts& facts, Instant now, Outbox& outbox);
   void Finalise(Batch& batch, const pb::AttemptFailure& failure, Instant now, Outbox& outbox);
-  void Close(Batch& batch, bool cancelled, uint64_t tasks, Instant now, Outbox& outbox);
+  enum class Ending { kComplete, kCancelled, kHalted };
+  void Close(Batch& batch, Ending ending, uint64_t tasks, Instant now, Outbox& outbox);
   void OnDurable(Instant now, uint64_t through, Outbox& outbox);
   void Apply(const LedgerRow& row, Instant now);
   void ApplyPart(Batch& batch, const LedgerRow& row);

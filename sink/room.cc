@@ -294,7 +294,7 @@ std::vector<uint32_t> SinkRoom::ToDelete(uint64_t wanted,
   std::vector<const Batch*> cancelled;  // unread, as the next
   std::vector<const Batch*> unread;
   for (const Batch* batch : ended) {
-    (batch->IsRead() ? order : batch->fold.cancelled() ? cancelled : unread).push_back(batch);
+    (batch->IsRead() ? order : batch->fold.IsGivenUp() ? cancelled : unread).push_back(batch);
   }
   std::ranges::stable_sort(order, std::ranges::greater(), &Batch::AllBytes);
   order.insert(order.end(), cancelled.begin(), cancelled.end());

@@ -109,7 +109,9 @@ void Ledger::WriteFacts(const pb::BatchFacts& facts, Instant now, Outbox& outbox
   }
   batch->keep_open = facts.keep_open();
   CloseIfComplete(*batch, now, outbox);
-  if (facts.cancelled()) Close(*batch, true, facts.tasks(), now, outbox);
+  if (facts.cancelled())
+    Close(*batch, facts.halted() ? Ending::kHalted : Ending::kCancelled, facts.tasks(), now,
+          outbox);
 }
 
 // R63: a row never contradicts an earlier one, even if that one is not durable yet. The ventilator
@@ -127,14 +129,16 @@ void Ledger::Finalise(Batch& batch, const pb::AttemptFailure& failure, Instant n
 }
 
 // R77. `tasks`: how many the batch has, as far as anybody knows.
-void Ledger::Close(Batch& batch, bool cancelled, uint64_t tasks, Instant now, Outbox& outbox) {
+void Ledger::Close(Batch& batch, Ending ending, uint64_t tasks, Instant now, Outbox& outbox) {
   if (batch.fold.closed() || std::exchange(batch.closing, true)) return;
+  const bool cancelled = ending != Ending::kComplete;
   Count("R77");
   pb::LedgerRecord record;
   record.set_owner(batch.owner);
   pb::BatchClosed& closed = *record.mutable_closed();
   closed = batch.fold.Closed();
   closed.set_cancelled(cancelled);
+  closed.set_halted(ending == Ending::kHalted);
   closed.set_cancelled_tasks(tasks - std::min(tasks, batch.fold.terminal()));
   if (options_.clock.HasDate()) {  // R91
     const Instant end = batch.fold.EndIfClosed(cancelled, now);
@@ -169,7 +173,7 @@ void Ledger::CloseComplete(Instant now, Outbox& outbox) {
 }
 
 void Ledger::CloseIfComplete(Batch& batch, Instant now, Outbox& outbox) {
-  if (batch.fold.IsComplete() && !batch.keep_open) Close(batch, false, 0, now, outbox);
+  if (batch.fold.IsComplete() && !batch.keep_open) Close(batch, Ending::kComplete, 0, now, outbox);
 }
 
 void Ledger::Apply(const LedgerRow& row, Instant now) {

@@ -125,6 +125,7 @@ void Facts::Fill(Instant now, Batch& batch, int64_t& budget, pb::BatchFacts& fac
   facts.set_sealed(batch.life.sealed() && (batch.life.started() || batch.life.cancelled()));
   if (facts.sealed() || batch.life.cancelled()) facts.set_tasks(batch.accepted());  // R77
   facts.set_cancelled(batch.life.cancelled());
+  facts.set_halted(batch.life.cancelled() && batch.life.halted());  // R68
   // A halt on success turns a failed batch into a success, so the controller needs it first. R156
   const bool awaits_halt = batch.spec.halt().on_ok() && !batch.halt.is_settled;
   facts.set_keep_open(batch.copies.OnRequest(sequence_ + 1) || awaits_halt);  // R148

@@ -120,9 +120,12 @@ class ListedBatches {
     const bool is_confined = choice.changes && cluster_.connection().HasTicket();
     uint64_t of_others = 0;
     uint64_t of_unknown = 0;
+    uint64_t missing = uint64_t{range.last} - range.first + 1;
     for (uint64_t number = range.first; number <= last; ++number) {
       const std::optional<client::BatchStatus> batch = Find(static_cast<uint32_t>(number));
-      if (!batch.has_value() || !applies(*batch)) continue;
+      if (!batch.has_value()) continue;
+      --missing;
+      if (!applies(*batch)) continue;
       const pb::BatchProgress& progress = batch->progress;
       const bool is_own =
           IsOwnBatch(cluster_, progress) || (progress.owner().empty() && !choice.changes);
@@ -142,6 +145,11 @@ class ListedBatches {
     if (last < range.first) {
       return absl::NotFoundError(
           absl::StrCat("there is no batch in ", text, "; to see all batches: fanmill list"));
+    }
+    if (missing > 0 &&
+        !choice.changes) {  // A restore may have lost them, and they may have failed.
+      Say(absl::StrCat("skipping ", CountText(missing, "number"), " in ", text,
+                       " without a batch"));
     }
     if (of_unknown > 0) {
       Say(absl::StrCat("skipping ", CountText(of_unknown, "old batch"), " in ", text,

@@ -2,6 +2,7 @@
 // template {} and one task whose values are the words, so no worker looks for placeholders in them.
 #include "cli/batch/exec.h"
 
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -150,6 +151,12 @@ void NoteSbatchLines(const std::string& script) {
       Printable(ShellQuote(script), PATH_MAX));
 }
 
+void NoteUnreadStdin() {
+  int bytes = 0;
+  if (isatty(STDIN_FILENO) != 0 || ioctl(STDIN_FILENO, FIONREAD, &bytes) != 0 || bytes == 0) return;
+  Say("the command did not get your stdin; add --stdin, or </dev/null to hide this notice");
+}
+
 int Exec(const CommandLine& line, const ExecOptions& options) {
   absl::StatusOr<std::string> payload = ExecPayload(line.command);
   if (!payload.ok()) return ExecFailed(payload.status());
@@ -167,7 +174,9 @@ int Exec(const CommandLine& line, const ExecOptions& options) {
   if (options.files.sends_stdin) RecordPipedFile(PathOfStdin(), *spec);
   if (options.files.script) payload = ExecPayload(words);
   if (!payload.ok()) return ExecFailed(payload.status());
-  return RunExec(line, *std::move(spec), *payload, *std::move(files), options);
+  const int code = RunExec(line, *std::move(spec), *payload, *std::move(files), options);
+  if (!options.files.sends_stdin) NoteUnreadStdin();  // A producer has had time to write by now.
+  return code;
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
 #include "cli/input/text_check.h"
 #include "lib/core/byte_order_mark.h"
 #include "lib/core/size_text.h"
@@ -33,6 +34,16 @@ constexpr int kInputPipeBytes = 1 << 20;  // the most that Linux allows by defau
 constexpr Duration kWaitForInputMax = Seconds(1);
 constexpr Duration kLookForSignalEvery = Millis(1);
 constexpr Duration kLookAtClockEvery = Millis(20);
+
+// Returns true if the text begins with a FASTQ read, and blocks may end after any of its lines.
+bool MayCutReads(const CutRules& rules, std::string_view text) {
+  constexpr uint64_t kLinesOfRead = 4;
+  if (rules.end != "\n" || !rules.start.empty() || !text.starts_with('@') ||
+      (rules.records != 0 && rules.records % kLinesOfRead == 0))
+    return false;
+  const size_t end_of_bases = text.find('\n', text.find('\n') + 1);
+  return end_of_bases != text.npos && text.substr(end_of_bases + 1).starts_with('+');
+}
 
 }  // namespace
 
@@ -173,6 +184,8 @@ absl::StatusOr<Got> BlockSource::CutText(RecordCutter& cutter, Instant deadline,
     if (absl::Status is = CheckIsText(text(), name_, ends_in_nul); !is.ok()) return is;
   }
   if (!got.ok()) return got;
+  if (offset_ == 0 && !leading_.has_value() && MayCutReads(cutter_.rules(), text()))
+    Say(name_ + " looks like FASTQ, and a block may end inside a read; add --recstart @");
   // The whole input would be one record, or the header.
   if (cutter.rules().end == "\n" && size > 0 && size == text().size() && !text().ends_with('\n') &&
       text().find('\r') < size - 1 && cutter.rules().start.empty()) {

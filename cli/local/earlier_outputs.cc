@@ -13,6 +13,7 @@
 #include "cli/local/reopened_batch.h"
 #include "cli/local/resume_hint.h"
 #include "cli/local/run_progress.h"
+#include "cli/local/run_state.h"
 #include "cli/output/result_directory.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
@@ -155,6 +156,23 @@ absl::Status PrintAllAgain(RunOrder& order, const std::string& emptied) {
   return absl::OkStatus();
 }
 
+// Another program may have appended to the file too, so its end is not cut off.
+void WarnOfRepeatedOutputs(const RunOrder& order) {
+  if (order.facts.printed_to.empty() || !order.options.PrintsToStdout() ||
+      !WasKilled(order.kept_run()))
+    return;
+  const StdoutTarget& last = order.facts.printed_to.back();
+  const StdoutTarget& next = order.stdout_target;
+  const bool has_grown = next.IsSameFile(last) && next.bytes > last.bytes;
+  if (has_grown && !order.options.direct()) {
+    Say(absl::StrCat("the run was killed while it printed, so bytes ", last.bytes + 1, " to ",
+                     next.bytes, " of ", next.name.empty() ? "stdout" : next.name,
+                     " hold outputs that it prints again; delete them afterwards"));
+  } else if (has_grown || (last.kind == StdoutTarget::Kind::kPassed && last.HasSome())) {
+    Say("the run was killed, so its last outputs may be printed again");
+  }
+}
+
 }  // namespace
 
 absl::Status NotePrinted(const KeptRun& kept, RunFacts& facts) {
@@ -171,6 +189,8 @@ absl::Status ResumeOutputs(RunOrder& order, bool all) {
   const std::string emptied = all ? "" : EmptiedBy(order);
   if (all || !emptied.empty()) {
     if (absl::Status again = PrintAllAgain(order, emptied); !again.ok()) return again;
+  } else {
+    WarnOfRepeatedOutputs(order);
   }
   if (printed_to.empty() || !order.stdout_target.Follows(printed_to.back())) {
     printed_to.push_back(order.stdout_target);

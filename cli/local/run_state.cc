@@ -26,6 +26,7 @@
 #include "lib/core/task_numbers.h"
 #include "lib/journal/disk.h"
 #include "lib/os/cleaner.h"
+#include "lib/os/clock.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
 #include "worker/exec/leftover_text.h"
@@ -38,6 +39,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr char kLeftFile[] = "left";
+constexpr Duration kWorthResuming = Seconds(10);
 constexpr size_t kPathShownBytesMax = 300;
 constexpr size_t kReasonShownBytesMax = 1000;
 constexpr size_t kTasksNamedMax = 10;
@@ -74,7 +76,7 @@ bool HasLostReader(const RunOrder& order, const RunProgress& shown) {
   return true;
 }
 
-int Leave(RunOrder& order, int code) {
+int Leave(RunOrder& order, int code, Duration lasted) {
   KeptRun& kept = *order.kept;
   const auto progress = ProgressFile::Open(kept.ProgressOf(order.facts.round), false);
   const RunProgress shown = progress.ok() ? progress->last() : RunProgress();
@@ -90,8 +92,8 @@ int Leave(RunOrder& order, int code) {
       code == kExitOk || never_read || never_right || (shown.over() && none_failed());
   const bool has_outputs =
       nothing_left && (HasLostReader(order, shown) || HasOutputsToPrint(order));
-  // Who reads no more wants no more; unless the run was worth resuming.
-  const bool unwanted = code == kGoneCode && !order.goes_on;
+  // A reader that has failed looks like `head`, so only a short run is deleted for it.
+  const bool unwanted = code == kGoneCode && !order.goes_on && lasted < kWorthResuming;
   if (!has_outputs && (nothing_left || unwanted || !kept.Begun())) {
     kept.Remove();
     return code;
@@ -227,8 +229,15 @@ int LeftWith(const std::string& path) {
   return left >> code ? code : -1;
 }
 
+bool WasKilled(const KeptRun& run) {
+  const int code = LeftWith(run.path());
+  return code < 0 || code == kGuardianDiedCode || code == kExitSignalBase + SIGKILL;
+}
+
 int RunKept(RunOrder order) {
   WarnOfSharedDisk(order);
+  if (order.kept.has_value() && order.goes_on) unlink(order.kept->File(kLeftFile).c_str());
+  const Instant began = Now();
   SlotTable table(order.worker.slots);
   const pid_t outermost = getpid();
   GuardianHooks hooks;
@@ -250,7 +259,7 @@ int RunKept(RunOrder order) {
   int code = RunGuarded(work, hooks);
   // Ctrl-C ends the reader too, and that may be noticed before the signal has come to the run.
   if (code == kGoneCode && StopSignal() != 0) code = kExitSignalBase + StopSignal();
-  return order.kept.has_value() ? Leave(order, code) : code;
+  return order.kept.has_value() ? Leave(order, code, Now() - began) : code;
 }
 
 }  // namespace fanmill::cli

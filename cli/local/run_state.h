@@ -24,6 +24,8 @@ std::string AbsolutePath(const std::string& path);
 std::string WhyStopped(int code);
 // The code with which the run in that directory was left; -1: it was killed.
 int LeftWith(const std::string& path);
+// Returns true if the last part of the run had no time to record how far it has printed.
+bool WasKilled(const KeptRun& run);
 
 }  // namespace fanmill::cli
 

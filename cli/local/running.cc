@@ -310,7 +310,7 @@ int Running::RunIn(EmbeddedCluster& cluster, RunInput& input, Output& output) {
   }
   auto writer = OpenBatch(**writer_side, input);
   if (!writer.ok()) return Unable(writer.status(), stopping_);
-  MarkOutput();
+  MarkOutput(0);
   std::optional<Progress> progress;
   const auto show = [&] {
     progress.emplace(StyleOf(options_), [this] { return tally_->Facts(); });
@@ -466,7 +466,6 @@ absl::Status Running::OnShown(std::optional<client::ReadPlace> place, const Outp
   shown.sealed = sealed_;
   shown.done = facts.done;
   shown.done_failed = facts.failed;
-  shown.stdout_bytes = StdoutTarget::BytesHere();
   if (place.has_value() && *place != shown.place) {
     shown.place = *place;
     shown.ok = facts.done - facts.failed;
@@ -474,7 +473,8 @@ absl::Status Running::OnShown(std::optional<client::ReadPlace> place, const Outp
   }
   // Before the progress is written, because a write that fails may still count. While neither the
   // place nor the turn moves, all outputs since the last mark are printed again.
-  if (place.has_value() || shown.turn != progress_->last().turn) MarkOutput();
+  if (place.has_value() || shown.turn != progress_->last().turn) MarkOutput(output.begun_bytes());
+  shown.stdout_bytes = marked_size_;
   if (shown == progress_->last()) return absl::OkStatus();
   shown.tasks = read_;
   absl::Status kept = failed_->Flush(options_.output.synced);

@@ -80,7 +80,7 @@ class Running {
   };
   int End(const Course& course, client::Cluster& control, Output& output);
   bool HasWhatItWants();  // --halt success=...
-  void MarkOutput();
+  void MarkOutput(uint64_t begun_bytes);
   void TakeBackOutput();
   absl::Status OnEnd(const Followed& followed);
   int Conclude(const Course& course);

@@ -58,9 +58,10 @@ int Running::End(const Course& course, client::Cluster& control, Output& output)
 }
 
 // The next part of the run prints again what this one prints from now on, unless the mark moves.
-void Running::MarkOutput() {
-  marked_size_ = StdoutTarget::BytesHere();
-  marked_bytes_ = StdoutBytes();
+// It also repeats the `begun_bytes` of a task whose output is not complete.
+void Running::MarkOutput(uint64_t begun_bytes) {
+  marked_size_ = std::max(StdoutTarget::BytesHere(), begun_bytes) - begun_bytes;
+  marked_bytes_ = StdoutBytes() - begun_bytes;
 }
 
 // If the disk of stdout's file is full, the last output there is torn. All outputs behind the mark

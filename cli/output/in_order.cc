@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "cli/base/stdout.h"
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
 #include "lib/core/range_algebra.h"
@@ -91,7 +92,7 @@ absl::Status InOrder::Take(const client::Result& result, const std::string* payl
   if (result.task < turn_) return absl::OkStatus();
   if (result.task == turn_ && (waiting_.empty() || waiting_.begin()->first != turn_)) {
     if (!result.part) GiveTurn(turn_ + 1);
-    return next_.Take(result, payload);
+    return Pass(result, payload);
   }
   absl::StatusOr<TextStore::Text> text = store_.Put(PackResult(result, payload));
   if (!text.ok()) return text.status();
@@ -118,7 +119,14 @@ absl::Status InOrder::Advance() {
   absl::StatusOr<std::string> packed = store_.Take(std::move(piece));
   if (!packed.ok()) return packed.status();
   const UnpackedResult unpacked = UnpackResult(*packed);
-  return next_.Take(unpacked.result, unpacked.payload.has_value() ? &*unpacked.payload : nullptr);
+  return Pass(unpacked.result, unpacked.payload.has_value() ? &*unpacked.payload : nullptr);
+}
+
+absl::Status InOrder::Pass(const client::Result& result, const std::string* payload) {
+  const uint64_t before = StdoutBytes();
+  absl::Status taken = next_.Take(result, payload);
+  begun_bytes_ = result.part ? begun_bytes_ + StdoutBytes() - before : 0;
+  return taken;
 }
 
 absl::Status InOrder::Flush(bool synced) {

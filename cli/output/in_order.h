@@ -40,6 +40,8 @@ class InOrder final : public Stage {
   bool HoldsBack() const { return !waiting_.empty(); }
   uint64_t held() const { return waiting_.size(); }  // outputs of so many tasks
   uint64_t turn() const { return turn_; }            // the task that may pass
+  // Returns how much of that task's output is already on stdout.
+  uint64_t begun_bytes() const { return begun_bytes_; }
 
   // Whether something that waited can pass now.
   bool Due() const;
@@ -64,6 +66,7 @@ class InOrder final : public Stage {
     size_t saved = 0;                     // pieces
   };
 
+  absl::Status Pass(const client::Result& result, const std::string* payload);
   void GiveTurn(uint64_t task);
   void LimitDisk();
   absl::Status SaveTask(const Waiting& waiting, const std::string& stem);
@@ -78,6 +81,7 @@ class InOrder final : public Stage {
   std::map<uint64_t, std::string> saved_;  // the paths without their endings, by task
   RangeSet only_;
   uint64_t turn_ = 0;  // the task that may pass
+  uint64_t begun_bytes_ = 0;
   bool over_ = false;
 };
 

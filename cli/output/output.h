@@ -60,6 +60,8 @@ class Output {
   absl::StatusOr<std::string> SaveHeld() { return order_->Save(words_); }
   // Tasks below it were printed, where the order is kept.
   uint64_t turn() const { return order_ == nullptr ? 0 : order_->turn(); }
+  // Returns how much of the next task's output is already on stdout, where the order is kept.
+  uint64_t begun_bytes() const { return order_ == nullptr ? 0 : order_->begun_bytes(); }
   // No more results come: what waits for its turn is due, whether or not those before it ended.
   void TakeNoMore();
   // All that, to its end.

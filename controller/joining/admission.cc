@@ -258,7 +258,7 @@ void Admission::OnHeartbeat(Instant now, PeerId from, const Wire& wire, Outbox& 
     if (heartbeat.has_free_bytes()) member->free_bytes = heartbeat.free_bytes();
     RangeSet dropped;
     RangeSet::Unpack(heartbeat.dropped(), uint64_t{1} << 32, &dropped);
-    for (const auto& [begin, end] : dropped.ranges()) state_.dropped.Add(begin, end);        // R68
+    for (const auto& [begin, end] : dropped.ranges()) state_.dropped.Add(begin, end);  // R68
     constexpr size_t kDroppedRangesMax = 4096;  // Clients ask the sink about older batches.
     while (state_.dropped.range_count() > kDroppedRangesMax) state_.dropped.TakeRun(UINT64_MAX);
     if (state_.view.HearOfLedger(heartbeat.ledger_through())) state_.ChangedForAll(outbox);  // R17

@@ -203,7 +203,7 @@ struct BatchReport {
 class ResultRange;
 
 // A closed batch continues when its last handle is destroyed. An open batch is cancelled then,
-// because it could never end.
+// because it could never end. If it has tasks, and no exception is the cause, stderr gets a notice.
 class Batch {
  public:
   // Moving copies, so that no handle is ever empty.

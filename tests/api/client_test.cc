@@ -264,6 +264,12 @@ TEST_F(Client, CancelsOnlyAnOpenBatchWithItsLastHandle) {
   EXPECT_THAT(values, ElementsAre("a"));
 }
 
+TEST_F(Client, NamesTheCancelOfAnOpenBatchWithTasks) {
+  testing::internal::CaptureStderr();
+  cluster.Open(echo).Add("a");
+  EXPECT_THAT(testing::internal::GetCapturedStderr(), HasSubstr("has not called Close"));
+}
+
 TEST_F(Client, SurvivesRestartsOfTheSinkAndTheVentilator) {
   Batch batch = cluster.Open(echo);
   batch.IncludeInputs();

@@ -194,6 +194,24 @@ TEST(Room, ComesBackWhenThatBatchIsCancelled) {  // R65 R68
   EXPECT_TRUE(rig.Summary(7).cancelled());
 }
 
+TEST(Room, IsNotTakenFromAHaltedBatch) {  // R68
+  Rig rig;
+  rig.Join();
+  GiveRoom(rig, kAll);
+  SayOks(rig, 7, 2, 10'000);
+  GiveRoom(rig, 0);
+  pb::BatchFacts halted = About(7);
+  halted.set_cancelled(true);
+  halted.set_halted(true);
+  rig.Say(Channel::kFacts, Facts(halted), 1);
+  rig.Sync();
+  rig.Sent();
+  SayOks(rig, 8, 2);
+  EXPECT_THAT(rig.Sent(), Not(Contains("forget 7")));
+  EXPECT_TRUE(rig.Summary(7).cancelled());
+  EXPECT_TRUE(rig.Summary(7).halted());
+}
+
 TEST(Room, ForAFurtherBatchIsMadeByLettingGoOfTheOldestEndThatIsNotListed) {  // R68, at the limit
   LedgerOptions options;
   options.batches_max = 3;

@@ -35,7 +35,19 @@ class OnACluster(WaysTest):
         self.check(Case("echo 1 >result", options={"return": "out/*"}, without=[*NO_FILES, "wait"],
                         stderr="wrote 'result', but returned no file"))
         self.check(Case("echo 2 >>in", files={"in": "1"}, options={"send": "in"},
-                        stderr="wrote 'in', but"), ways=["run", "submit"])
+                        stderr="wrote 'in', but"),
+                   Case("cp in model; echo done", files={"in": "1"}, options={"send": "in"},
+                        stderr="wrote 'model', but"), ways=["run", "submit"])
+
+    def test_exec_names_its_unread_stdin(self) -> None:
+        self.assertIn("add --stdin", self.fanmill("exec", "wc", "-l", stdin="a\n").stderr)
+        self.assertEqual(self.fanmill("exec", "--stdin", "wc", "-l", stdin="a\n").stderr, "")
+        self.assertEqual(self.fanmill("exec", "wc", "-l", stdin="").stderr, "")
+
+    def test_a_range_counts_its_missing_batches(self) -> None:
+        self.submit("true", ":::", "a")
+        self.assertIn("skipping 2 numbers in 1-3 without", self.fanmill("wait", "1-3").stderr)
+        self.assertNotIn("skipping", self.fanmill("wait", "1-1").stderr)
 
     def test_temporary_files_get_no_notice(self) -> None:
         def is_quiet(way: str, case: Case, result: Result) -> None:
@@ -91,6 +103,35 @@ class OnThisMachine(SandboxTest):
         self.assertIn("lists of 2 and 1 values",
                       self.fanmill("run", "true", ":::", "a", "b", ":::+", "x").stderr)
         self.assertEqual(self.fanmill("run", "true", ":::", "a", ":::+", "x").stderr, "")
+
+    def test_fastq_gets_a_notice_unless_its_reads_stay_whole(self) -> None:
+        def advice(*options: str) -> str:
+            return self.fanmill("run", "--pipe", *options, "wc", stdin="@r\nAC\n+\nII\n" * 9).stderr
+
+        for options in [], ["-n", "6"]:
+            self.assertIn("looks like FASTQ", advice(*options))
+        for options in ["--recstart", "@"], ["-n", "8"]:
+            self.assertEqual(advice(*options), "")
+
+    def test_a_long_run_outlasts_its_reader(self) -> None:
+        lister = ["sh", "-c", '"$@" | true', "sh"]
+        self.fanmill("run", "-j1", "--shell", "sleep {}; seq 99999", ":::", 0, 600, before=lister)
+        self.assertEqual(list((self.folder / "state/run").iterdir()), [])
+        done = self.fanmill("run", "-j1", "--shell", "sleep {}; echo {}", ":::", 10, 0,
+                            before=lister)
+        self.assertIn("to resume: fanmill continue", done.stderr)
+        self.assertEqual(self.fanmill("continue", "--all-output").stdout, "10\n0\n")
+
+    def test_continue_names_the_bytes_that_a_killed_run_has_not_recorded(self) -> None:
+        out = self.folder / "out"
+        into_file = ["sh", "-c", '"$@" >>out', "sh"]
+        task = "[ {} = a ] || [ -e again ] || { touch again; kill -9 $PPID; sleep 600; }; echo {}"
+        self.fanmill("run", "-j1", "--shell", task, ":::", "a", "b", before=into_file, code=137)
+        with out.open("a") as file:
+            file.write("torn")
+        size = out.stat().st_size
+        self.assertRegex(self.fanmill("continue", before=into_file).stderr,
+                         f"bytes [13] to {size} of out hold outputs that it prints again")
 
     def test_continue_is_no_advice_for_an_unsent_file(self) -> None:
         (self.folder / "in").touch()

@@ -259,9 +259,12 @@ std::string ScratchFolder::FirstWritten(const std::vector<FoundFile>& found,
         std::ranges::any_of(patterns.excluded, matches) ||
         std::ranges::any_of(patterns.after_failure, matches))
       continue;
-    if (copy == copies_.end() ||
-        !copy->second.HasSentBytes(JoinPath(path(), file.path), file.stamp))
-      return file.path;
+    if (copy == copies_.end()) return file.path;
+    SentCopy sent = copy->second;
+    if (!sent.IsHashed() && sent.stamp.size == file.stamp.size)  // Only its time may be new.
+      sent.Hash(sent.source_path, [](const TransferNews&) { return absl::OkStatus(); })
+          .IgnoreError();
+    if (!sent.HasSentBytes(JoinPath(path(), file.path), file.stamp)) return file.path;
   }
   return "";
 }

@@ -297,13 +297,15 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
 // Names a likely result that is deleted, once for the batch. Returns "" otherwise.
 std::string StagedRun::TakeLossNotice(const TasksRan& ran) {
   if (batch_->has_named_loss) return "";
-  // Without --return, the files of a task that prints are probably temporary.
+  // With only --scratch, the files of a task that prints are probably temporary.
   const bool prints = std::ranges::any_of(ran.outcomes, [](const TaskOutcome& outcome) {
     return !outcome.out.empty() || outcome.out_spill.handle != 0;
   });
   std::string notice;
-  if (work_.spec->files().scratch() && !folder_->unreturned().empty() &&
-      (!prints || !patterns_.after_success.empty())) {
+  const pb::Files& files = work_.spec->files();
+  const bool moves_files = files.common().size() > 0 || !files.common_paths().empty() ||
+                           !files.sent().empty() || !patterns_.after_success.empty();
+  if (files.scratch() && !folder_->unreturned().empty() && (!prints || moves_files)) {
     notice = absl::StrCat("this task wrote ", PathText(folder_->unreturned()),
                           ", but returned no file; to keep it, name it in ",
                           work_.spec->group() != 0 ? "return" : "--return");

@@ -1,5 +1,6 @@
 #include "cli/output/in_order.h"
 
+#include "cli/base/stdout.h"
 #include "lib/os/stamp.h"
 #include "tests/cli/output/results.h"
 #include "tests/os/temp_dir.h"
@@ -64,6 +65,24 @@ TEST(InOrder, LetsPartsOfTheTaskWhoseTurnItIsPassAtOnce) {
   Take(order, Part(0, "b"));
   Take(order, Ended(0));
   EXPECT_EQ(seen.Order(), "0 0 0. ");
+}
+
+TEST(InOrder, CountsThePrintedBytesOfAnUnfinishedTask) {
+  struct Printer final : Stage {
+    absl::Status Take(const client::Result& result, const std::string*) override {
+      return WriteStdout(result.text);
+    }
+    absl::Status Flush(bool) override { return absl::OkStatus(); }
+  } printer;
+  InOrder order(printer, "/nowhere");
+  Take(order, Part(1, "waits\n"));
+  Take(order, Part(0, "a\n"));
+  Take(order, Part(0, "b\n"));
+  EXPECT_EQ(order.begun_bytes(), 4u);
+  Take(order, Ended(0));
+  EXPECT_EQ(order.begun_bytes(), 0u);
+  AdvanceAll(order);
+  EXPECT_EQ(order.begun_bytes(), 6u);
 }
 
 TEST(InOrder, KeepsTheOrderWithinATaskOfWhichAPartHadToWait) {
