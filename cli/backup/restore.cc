@@ -63,7 +63,7 @@ absl::StatusOr<verify::BackupIndex> ReadIndex(const RestoreOptions& options) {
                                                  " is inside the backup; choose another --state"));
 }
 
-// Returns all paths that a restore may write.
+// Returns the paths of the stored data that a restore may write.
 std::vector<std::string> RestoredPaths(const std::string& state) {
   std::vector<std::string> paths;
   for (const backup::Journal& journal : backup::kJournals) {
@@ -73,7 +73,6 @@ std::vector<std::string> RestoredPaths(const std::string& state) {
   }
   for (const char* name : backup::kSmallFiles) paths.push_back(fs::path(state) / name);
   paths.push_back(state + kWitnessFolder);
-  paths.push_back(RestoredAddressFile(state));
   return paths;
 }
 
@@ -125,8 +124,8 @@ absl::Status PlaceRoles(const fleet::ClusterRecord& record, fleet::ClusterSettin
   if (fs::exists(fleet::LocalJournals(state, fleet::RecordedId(state)), ignored)) {
     unlink((state + "/id").c_str());
   }
-  if (!fleet::LocalJournals(state, "")
-           .empty()) {  // An interrupted restore may have left its links.
+  // An interrupted restore may have left its links.
+  if (!fleet::LocalJournals(state, "").empty()) {
     for (const backup::Journal& journal : backup::kJournals)
       unlink(journal.FolderIn(state).c_str());
   }
@@ -197,9 +196,10 @@ absl::Status WriteState(const RestoreOptions& options, const verify::BackupIndex
   if (!record.ok()) return record.status();
   if (absl::Status empty = CheckEmpty(state); !empty.ok()) return empty;
   const std::string marker = fs::path(state) / kRestoringFile;
-  absl::Status status = ReplaceFile(marker, "");
+  // From this first file on, a killed restore leaves a directory that leads to no cluster.
+  absl::Status status = ReplaceFile(RestoredAddressFile(state), "");
+  if (status.ok()) status = ReplaceFile(marker, "");
   if (status.ok()) status = RemoveRestored(state);
-  if (status.ok()) status = ReplaceFile(RestoredAddressFile(state), "");
   if (status.ok()) status = RestoreFiles(options, index, /*of_roles=*/false);
   if (status.ok()) status = AdaptToMachine(*record);
   if (status.ok()) status = RestoreFiles(options, index, /*of_roles=*/true);
@@ -207,6 +207,7 @@ absl::Status WriteState(const RestoreOptions& options, const verify::BackupIndex
   if (status.ok()) status = HideAddress(*record);
   if (status.ok()) status = AppendRestoreRows(state, skipped_through);
   if (!status.ok() && !RemoveRestored(state).ok()) return status;
+  if (!status.ok()) unlink(RestoredAddressFile(state).c_str());
   if (unlink(marker.c_str()) != 0) status.Update(verify::BackupFileError("delete", marker, errno));
   KeepTopIfTemporary(state);
   for (const backup::Journal& journal : backup::kJournals) KeepFolder(journal.FolderIn(state));

@@ -8,6 +8,7 @@
 #include "cli/doctor/ports.h"
 #include "cli/doctor/team_checks.h"
 #include "lib/net/own_cluster.h"
+#include "lib/net/restored.h"
 
 namespace fanmill::cli {
 namespace {
@@ -22,7 +23,8 @@ constexpr char kCopyKey[] =
 std::optional<Address> CheckAddress(ClusterOptions& options, Findings& findings) {
   constexpr char kPassAddress[] = "pass the controller's address with --controller HOST[:PORT]";
   if (const absl::Status found = FindCluster(options.controller, options.key); !found.ok()) {
-    findings.Add("address", {"no_own_cluster", std::string(found.message()), kPassAddress});
+    const char* const advice = IsRestored(OwnState()) ? "fanmill up" : kPassAddress;
+    findings.Add("address", {"no_own_cluster", std::string(found.message()), advice});
     return std::nullopt;
   }
   absl::StatusOr<Address> address = ParseAddress(options.controller, kControlPort);

@@ -39,6 +39,10 @@ void CheckDoor(const std::string& door, KeyPair key, Duration patience, Findings
     findings.Remark("door", "the door runs, but " + door +
                                 " does not lead to it from here. Behind a NAT, that is normal; "
                                 "otherwise check the name");
+  } else if (const Knock knock = KnockWith(key.ticket.value_or(Ticket()), patience);
+             knock.answer == Knock::Answer::kFull) {
+    findings.Add("door",
+                 {"files_limit", "the door " + door + " is full: " + knock.detail, kFullCure});
   } else {
     findings.Add("door", {"door_closed", "the door " + door + " does not lead to this cluster",
                           "read its log with fanmill logs door, and run fanmill up"});

@@ -22,6 +22,7 @@
 #include "cli/fleet/jobs/scheduler.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "lib/core/printable.h"
+#include "lib/net/restored.h"
 #include "lib/os/process.h"
 
 namespace fanmill::cli {
@@ -129,7 +130,7 @@ int PrintClusterLog(const ClusterLog& log) {
   if (log.name.empty()) return ListLogs(log.state);
   const std::vector<fleet::Host> hosts = fleet::RecordedReachedHosts(log.state);
   if (const fleet::Host* const host = fleet::FindHost(hosts, log.name)) {
-    return PrintHostLog(log, *host);
+    return IsRestored(log.state) ? Complain(RestoredError(log.state)) : PrintHostLog(log, *host);
   }
   if (const std::optional<std::string> file = FindLogFile(log)) return PrintLogFile(*file);
   const std::string name = Printable(log.name, kTypedBytesShown);

@@ -22,6 +22,7 @@
 #include "lib/core/status_macros.h"
 #include "lib/net/knock.h"
 #include "lib/net/own_cluster.h"
+#include "lib/net/restored.h"
 #include "lib/os/clock.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
@@ -109,6 +110,7 @@ class CachePruning {
 
 // This machine comes first, because its full disk may hold up the servers.
 int CachePruning::Run() {
+  if (options_.controller.empty() && IsRestored(state_)) return Complain(RestoredError(state_));
   PruneHere({});
   if (const auto [freed, kept] = PackCache().Clear(); freed + kept > 0)
     sizes_[{HostName(), DefaultCache() + "/packed"}] = {freed + kept, kept};

@@ -313,10 +313,10 @@ int Up(const UpOptions& options) {
     fleet::StopSupervisor(*record);
     fleet::StopPart(record->processes(), fleet::kDoorPart);
   }
-  absl::StatusOr<Requests> requests = WithRemembered(options, *typed);
-  if (!requests.ok()) return Complain(requests.status());
   if (absl::Status whole = CheckJournals(*record, options.accepts_loss); !whole.ok())
     return Complain(whole);
+  absl::StatusOr<Requests> requests = WithRemembered(options, *typed);
+  if (!requests.ok()) return Complain(requests.status());
   if (absl::Status own = fleet::ClaimMachine(options.state); !own.ok()) return Complain(own);
   if (requests->state != fleet::ClusterState::kRunning) {
     SayRemembered(options.state, requests->kept, requests->all);

@@ -86,7 +86,8 @@ const char* AdviceFor(int error, absl::StatusCode code) {
     case absl::StatusCode::kResourceExhausted:
       return "; free some space on that disk";
     case absl::StatusCode::kDataLoss:
-      return "; the file is damaged: move it away and start again (without its contents)";
+      return "; the file is damaged: restore a backup, or move it away and start again without its "
+             "contents (a cluster then needs --accept-loss)";
     default:
       return kCheckDisk;
   }

@@ -165,7 +165,7 @@ class BackupTest(ClusterTest):
         self.assert_refused(5, "is a copy", "up")
         self.assertFalse((self.state / "address").exists())
         for line in ("prune --keep 0", "cancel 1", "shutdown --now", "submit true ::: 1", "list",
-                     "invite bob", "drain worker-1", "join ticket"):
+                     "invite bob", "drain worker-1", "join ticket", "prune --caches"):
             self.assert_refused(5, "is a restored copy", *line.split())
         library = subprocess.run([sys.executable, "-c", "import fanmill; fanmill.connect()"],
                                  env={**self.env, "PYTHONPATH": str(BUILD / "python")},
@@ -291,6 +291,7 @@ class BackupTest(ClusterTest):
             with self.fault(self.state, file=file, call="write", do="tear"):
                 self.fanmill("restore", "copy", code=-signal.SIGKILL)
             self.assert_refused(2, "repeat fanmill restore", "up")
+            self.assert_refused(5, "is a restored copy", "prune", "--keep", 0)
         sink = self.start("sink", "fanmill-sink", "--listen", "127.0.0.1:0", "--state", self.state)
         self.assertEqual(sink.wait(PATIENCE_S), 2)
         self.fanmill("restore", "copy")

@@ -100,12 +100,15 @@ class OpenFilesTest(ClusterTest):
         (ticket := self.folder / "ticket").touch(0o600)
         ticket.write_text(self.fanmill("invite", "guest").stdout)
         self.submit("--hold", "true", ":::", 1)
+        own = ["env", f"FANMILL_CONTROLLER={self.head}", f"FANMILL_KEY={self.folder}/key"]
         del self.env["FANMILL_CONTROLLER"]
         self.env["FANMILL_KEY"] = str(ticket)
         for number in range(30):
             self.start(f"wait{number}", "fanmill", "wait", "1")
         self.until(lambda: "its maximum; raise ulimit -n" in self.log("door"))
         self.until(lambda: "end some clients" in self.fanmill("doctor", code=None).stdout)
+        self.until(lambda: f"the door {self.head}:{port} is full"
+                   in self.fanmill("doctor", before=own, code=None).stdout)
         for number in range(30):
             self.kill(f"wait{number}")
         self.until(lambda: self.fanmill("list", code=None).returncode == 0)
