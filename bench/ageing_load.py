@@ -16,7 +16,7 @@ from collections.abc import Callable
 import fanmill
 
 PATIENCE_S = 600
-CACHE_SIZE = "16M"
+CACHE_SIZE = "8M"  # Both workers fill it long before the sink reaches its limit of batches.
 PIPELINE = """
 [[stage]]
 name = "double"

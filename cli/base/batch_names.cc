@@ -116,6 +116,10 @@ class ListedBatches {
                         std::vector<NamedBatch>& found) {
     if (absl::Status read = Read(); !read.ok()) return read;
     const uint64_t last = std::min(range.last, batches_.empty() ? 0 : batches_.rbegin()->first);
+    if (choice.needs_last && (last < range.last || !Find(range.last).has_value())) {
+      return absl::NotFoundError(
+          absl::StrCat("there is no batch ", range.last, "; to see all batches: fanmill list"));
+    }
     const size_t before = found.size();
     const bool is_confined = choice.changes && cluster_.connection().HasTicket();
     uint64_t of_others = 0;

@@ -72,6 +72,7 @@ struct BatchChoice {
   bool others = false;      // a range includes the batches of other owners
   bool changes = false;     // prints a notice if a single number names the batch of another owner
   bool keeps_lost = false;  // a lost batch gets `is_lost`, and is no error
+  bool needs_last = false;  // a range is not cut at the newest batch, but its last one must exist
 };
 
 // Returns the batches in the order of the words. A range stands for those of its batches for which

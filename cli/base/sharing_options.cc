@@ -41,7 +41,8 @@ std::string WhyNoSingleBatch(const std::string& word) {
 
 absl::StatusOr<std::set<uint32_t>> FindEarlier(client::Cluster& cluster, const char* option,
                                                const std::vector<std::string>& lists) {
-  const auto found = FindBatches(cluster, BatchWords(lists), {.others = true},
+  // Other commands cut a range at the newest batch. Here, that would drop some of the inputs.
+  const auto found = FindBatches(cluster, BatchWords(lists), {.others = true, .needs_last = true},
                                  [](const client::BatchStatus& batch) { return true; });
   if (!found.ok()) {
     return absl::Status(found.status().code(),
@@ -49,13 +50,6 @@ absl::StatusOr<std::set<uint32_t>> FindEarlier(client::Cluster& cluster, const c
   }
   std::set<uint32_t> batches;
   for (const NamedBatch& each : *found) batches.insert(each.batch);
-  // Other commands cut a range at the newest batch. Here, that would drop some of the inputs.
-  for (const std::string& word : BatchWords(lists)) {
-    const BatchName name = ParseBatchName(word, {.range = true}).value_or(BatchName());
-    if (!name.is_range || batches.contains(name.last)) continue;
-    return absl::NotFoundError(absl::StrCat(option, ": there is no batch ", name.last,
-                                            "; to see all batches: fanmill list"));
-  }
   return batches;
 }
 

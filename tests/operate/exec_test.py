@@ -13,7 +13,7 @@ SLOW_TO_STOP = "trap 'sleep 0.3; exit' TERM; echo $$ >pid.new; mv pid.new pid; s
 
 class ExecTest(ClusterTest):
     def exec(self, *words, code=0):
-        return self.fanmill("exec", *words, code=code, stdin="not for the task")
+        return self.fanmill("exec", *words, code=code)
 
     def variables(self, *options):
         entries = self.exec(*options, "env", "-0").stdout.split("\0")[:-1]
@@ -39,6 +39,9 @@ class ExecTest(ClusterTest):
         self.assertEqual((done.stdout, done.stderr), (f"{self.folder.resolve()}\n", "oops"))
         self.assertEqual(self.exec("seq", 500000).stdout.split(),
                          [str(number) for number in range(1, 500001)])
+
+    def test_the_task_gets_no_stdin(self):
+        self.assertEqual(self.fanmill("exec", "cat", stdin="not for the task").stdout, "")
 
     def test_the_exit_code_tells_how_the_task_ended(self):
         for script, code in (("exit 255", 255), ("exit 130", 130), ("kill -INT $$", 130),

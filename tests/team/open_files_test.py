@@ -95,7 +95,7 @@ class OpenFilesTest(ClusterTest):
         self.start("door", *within(64), "fanmill-relay", "--door", "0", "--state", "state",
                    "--address-file", "port")
         self.until((self.folder / "port").exists)
-        port = (self.folder / "port").read_text().rpartition(":")[2]
+        port = int((self.folder / "port").read_text().rpartition(":")[2])
         (self.folder / "door").write_text(f"{self.head}:{port}")
         (ticket := self.folder / "ticket").touch(0o600)
         ticket.write_text(self.fanmill("invite", "guest").stdout)
@@ -103,14 +103,26 @@ class OpenFilesTest(ClusterTest):
         own = ["env", f"FANMILL_CONTROLLER={self.head}", f"FANMILL_KEY={self.folder}/key"]
         del self.env["FANMILL_CONTROLLER"]
         self.env["FANMILL_KEY"] = str(ticket)
-        for number in range(30):
-            self.start(f"wait{number}", "fanmill", "wait", "1")
-        self.until(lambda: "its maximum; raise ulimit -n" in self.log("door"))
-        self.until(lambda: "end some clients" in self.fanmill("doctor", code=None).stdout)
-        self.until(lambda: f"the door {self.head}:{port} is full"
-                   in self.fanmill("doctor", before=own, code=None).stdout)
-        for number in range(30):
-            self.kill(f"wait{number}")
+        waiters: list[str] = []
+
+        def start_waiter() -> None:
+            waiters.append(f"wait{len(waiters)}")
+            self.start(waiters[-1], "fanmill", "wait", "1")
+
+        def advice(*before: str) -> str:
+            start_waiter()  # Refused commands give up, and leave room.
+            with contextlib.ExitStack() as idle:
+                for _ in range(6):
+                    idle.enter_context(socket.create_connection((self.head, port)))
+                return self.fanmill("doctor", before=before, code=None).stdout
+
+        for _ in range(15):
+            start_waiter()
+        self.until(lambda: "end some clients" in advice())
+        self.until(lambda: f"the door {self.head}:{port} is full" in advice(*own))
+        self.assertIn("its maximum; raise ulimit -n", self.log("door"))
+        for name in waiters:
+            self.kill(name)
         self.until(lambda: self.fanmill("list", code=None).returncode == 0)
 
     def test_a_program_with_too_low_a_limit_refuses_to_start(self) -> None:

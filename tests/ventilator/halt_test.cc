@@ -32,17 +32,21 @@ TEST_F(HaltBatch, WantsTheCancelOnceTheHaltIsDurable) {  // R156
   EXPECT_EQ(Counted("R156"), 1u);
 }
 
-TEST_F(HaltBatch, IsNamedToTheSinkUnlikeAUsersCancel) {  // R68
+TEST_F(HaltBatch, IsNamedToTheSink) {  // R68
   const uint32_t batch = Submit(AtFirstFailure(true), 9);
   FailWhole(Chunks().at(0));
   Finalise(batch);
-  const uint32_t other = Submit(AtFirstFailure(true), 9);
   CancelBatch(batch);
-  CancelBatch(other);
   Pass(RigOptions().facts_soon);
   EXPECT_TRUE(FactsOf(batch).halted());
-  EXPECT_TRUE(FactsOf(other).cancelled());
-  EXPECT_FALSE(FactsOf(other).halted());
+}
+
+TEST_F(HaltBatch, IsNotNamedAfterAUsersCancel) {  // R68
+  const uint32_t batch = Submit(AtFirstFailure(true), 9);
+  CancelBatch(batch);
+  Pass(RigOptions().facts_soon);
+  EXPECT_TRUE(FactsOf(batch).cancelled());
+  EXPECT_FALSE(FactsOf(batch).halted());
 }
 
 TEST_F(HaltBatch, AwaitsTheSealOfAYoungBatch) {  // R156
