@@ -153,7 +153,7 @@ void AddPrune(CommandSpec& app, CommandLine& line) {
   CommandSpec* prune = app.AddSubcommand(
       "prune",
       "Delete the results of ended batches, or free the caches.\n\n"
-      "The reports of the batches stay available. fanmill-sink --keep N deletes old results "
+      "The reports of the batches stay available. fanmill up --keep N deletes old results "
       "automatically.\n\n"
       "The command names the other owners whose unread results it deletes. On a terminal, --keep "
       "asks first, unless you pass --others.\n\n"
@@ -183,7 +183,9 @@ void AddPrune(CommandSpec& app, CommandLine& line) {
   Option* caches = prune->AddFlag(
       "--caches", options->caches,
       "delete the unused copies of files and software on this machine and on all hosts");
-  caches->Excludes(batches)->Excludes(prune->FindOption("--keep"));
+  caches->Excludes(batches)
+      ->Excludes(prune->FindOption("--keep"))
+      ->Excludes(prune->FindOption("--owner"));
   prune->option_group = kTimeOptions;
   AddDuration(*prune, "--timeout", options->timeout, Seconds(1),
               "with --caches: wait this long for a host")

@@ -26,6 +26,7 @@
 #include "cli/fleet/up_notices.h"
 #include "cli/fleet/up_plan.h"
 #include "lib/core/limits.h"
+#include "lib/core/printable.h"
 #include "lib/core/sink_limits.h"
 #include "lib/daemon/flags.h"
 #include "lib/net/lanes.h"
@@ -332,7 +333,8 @@ void AddSinkOptions(CommandSpec& up, fleet::ClusterSettings& settings) {
       ->Check([](std::string& text) {
         if (text == fleet::kNoSinkLimit || ReadNumber(text, 1, kSinkBatchesMax))
           return std::string();
-        return absl::StrCat("expected a number from 1 to ", kSinkBatchesMax, ", or 'all'");
+        return absl::StrCat("'", Printable(text, kTypedBytesShown), "' is not a number from 1 to ",
+                            kSinkBatchesMax, ", or 'all'");
       })
       ->ValueName("N")
       ->Default(fleet::kNoSinkLimit);

@@ -99,7 +99,7 @@ class EditablesTest(FilesTest):
         self.write(f"{SITE}/lab.pth",
                    f'import site; site.addsitedir(__import__("os").fsdecode({extra!r})); '
                    f'site.addsitedir("{self.work.parent}/venv/site-packages")')
-        done = self.fanmill("exec", "--software=env", "--send=.", "load", "extra")
+        done = self.fanmill("exec", "--software=env", "--send=.", "--return=model", "load", "extra")
         self.assertEqual((done.stdout, done.stderr), ("1\n", ""))
 
 
