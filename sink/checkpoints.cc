@@ -41,8 +41,8 @@ std::vector<std::string> Checkpoints::Save(const LedgerScene& scene) const {
   CheckpointWriter writer(std::move(first), pace_.limits().piece_bytes);
   for (const auto& [number, batch] : scene.batches.all()) {
     if (batch.bytes == 0) continue;  // no row of it yet
-    const pb::FoldHead head = batch.Head(scene.now);
-    *writer.Fold(number, head.ByteSizeLong()).mutable_head() = head;
+    pb::FoldHead head = batch.Head(scene.now);
+    writer.Fold(number, head.ByteSizeLong()).mutable_head()->Swap(&head);
     batch.fold.Save(writer);
   }
   return writer.Take();

@@ -26,7 +26,7 @@ std::string ReadErrorText(pb::ReadError kind, uint32_t batch, const std::string&
   switch (kind) {
     case pb::DELETED:
       return "the results of batch " + number + " were deleted " +
-             (pruned_by.empty() ? "(disk space, or fanmill prune)"
+             (pruned_by.empty() ? "(disk space, --keep, or fanmill prune)"
                                 : "by " + pruned_by + " (fanmill prune)") +
              "; for its report: fanmill report " + number;
     case pb::RELEASED:

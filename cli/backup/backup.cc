@@ -65,15 +65,15 @@ std::vector<std::string> ContentsOf(const std::string& folder, std::error_code& 
   return names;
 }
 
-absl::Status CheckBackupPaths(const std::string& state, const fs::path& target) {
+absl::Status CheckBackupPaths(const std::string& state, const fs::path& target, bool has_loss) {
   if (absl::Status usable = CheckNoBackup(state); !usable.ok()) return usable;
   bool is_inside = backup::IsInside(target, state);
   for (const backup::Journal& journal : backup::kJournals) {
     is_inside |= backup::IsInside(target, journal.FolderIn(state));  // It may be a link.
     if (access(journal.FileIn(state).c_str(), F_OK) == 0 || errno == EACCES) continue;
     return absl::NotFoundError(absl::StrCat(
-        "there is no cluster to back up: ", journal.FileIn(state),
-        " is missing. Run this command on the machine of the servers, with their --state"));
+        "there is no cluster to back up: ", journal.FileIn(state), " is missing",
+        has_loss ? "" : ". Run this command on the machine of the servers, with their --state"));
   }
   const auto refuse = [&target](const char* why) {
     return absl::InvalidArgumentError(target.string() + why);
@@ -239,7 +239,7 @@ int BackUp(const BackupOptions& options) {
   fs::path target = options.target;
   if (!target.has_filename()) target = target.parent_path();
   const bool has_loss = CheckNoBackup(options.state).ok() && PrintLosses(options.state);
-  if (absl::Status usable = CheckBackupPaths(options.state, target); !usable.ok()) {
+  if (absl::Status usable = CheckBackupPaths(options.state, target, has_loss); !usable.ok()) {
     return Complain(usable);
   }
   umask(S_IRWXG | S_IRWXO);

@@ -150,8 +150,8 @@ class ListedBatches {
       return absl::NotFoundError(
           absl::StrCat("there is no batch in ", text, "; to see all batches: fanmill list"));
     }
-    if (missing > 0 &&
-        !choice.changes) {  // A restore may have lost them, and they may have failed.
+    // A restore may have lost these batches, and they may have failed.
+    if (missing > 0 && !choice.changes) {
       Say(absl::StrCat("skipping ", CountText(missing, "number"), " in ", text,
                        " without a batch"));
     }

@@ -176,9 +176,10 @@ int PrintTaskLog(client::Cluster& cluster, const ChosenTasks& task, bool follow)
     const pb::ReadReply reply =
         client::AskAboutResults(cluster, task.batch()).value_or(pb::ReadReply());
     const std::string by = client::ByOtherText(reply.pruned_by(), task.status.progress);
-    return Complain(absl::DataLossError(absl::StrCat(
-        "the results of batch ", task.batch(),
-        by.empty() ? " were deleted (disk space, or fanmill prune)" : " were pruned" + by)));
+    return Complain(absl::DataLossError(
+        absl::StrCat("the results of batch ", task.batch(),
+                     by.empty() ? " were deleted (disk space, --keep, or fanmill prune)"
+                                : " were pruned" + by)));
   }
   if (absl::Status listens = cluster.Listen(); !listens.ok()) return Complain(listens);
   const absl::StatusOr<int> code = TaskLog(cluster, task, follow).Print();

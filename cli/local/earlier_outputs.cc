@@ -167,7 +167,8 @@ void WarnOfRepeatedOutputs(const RunOrder& order) {
   if (has_grown && !order.options.direct()) {
     Say(absl::StrCat("the run was killed while it printed, so bytes ", last.bytes + 1, " to ",
                      next.bytes, " of ", next.name.empty() ? "stdout" : next.name,
-                     " hold outputs that it prints again; delete them afterwards"));
+                     " hold outputs that it prints again; delete them afterwards, except for what "
+                     "other programs have appended"));
   } else if (has_grown || (last.kind == StdoutTarget::Kind::kPassed && last.HasSome())) {
     Say("the run was killed, so its last outputs may be printed again");
   }

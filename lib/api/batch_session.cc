@@ -48,7 +48,8 @@ BatchSession::BatchSession(std::shared_ptr<Session> session, const pb::Spec& spe
 // If the cancel fails, `fanmill status` shows that the batch has lost its submitter. R112
 BatchSession::~BatchSession() {
   if (writer_ == nullptr) return;
-  if (added() > 0 && std::uncaught_exceptions() == 0)
+  // The caller's on_waiting may throw, so a destructor cannot use it.
+  if (added() > 0 && std::uncaught_exceptions() == 0 && !session_->is_quiet())
     PrintWaiting(id_, "cancelling it, because the program has not called Close or Cancel");
   DropWriter();
   CancelNew(session_->cluster(), id_).IgnoreError();

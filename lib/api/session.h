@@ -38,6 +38,7 @@ class Session {
   Cluster& cluster() { return *cluster_; }
   void RestorePatience() { cluster_->SetPatience(options_.patience); }  // A reader shortens it.
   void ReportWaiting(uint32_t batch, const std::string& reason) const;
+  bool is_quiet() const { return on_waiting_ == nullptr; }
   // Returns true if the cluster has a worker, and all its parts know files. The answer may be some
   // seconds old, so that short batches need no further request.
   bool AllPartsKnowFiles();

@@ -32,10 +32,11 @@ ValueCheck Bytes(uint64_t least, uint64_t most) {
     uint64_t bare = 0;
     const std::optional<uint64_t> bytes = absl::SimpleAtoi(text, &bare) ? bare : ParseSize(text);
     if (!bytes.has_value() || *bytes < least || *bytes > most) {
-      return absl::StrCat(
-          "'", Printable(text, kTypedBytesShown),
-          "' is not a size: write a number of bytes, or one with K, M, G or T, such as 64M, from ",
-          BytesText(least), " to ", BytesText(most));
+      return absl::StrCat("'", Printable(text, kTypedBytesShown), "' is ",
+                          bytes.has_value() ? "out of range: write a size"
+                                            : "not a size: write a number of bytes, or one with "
+                                              "K, M, G or T, such as 64M,",
+                          " from ", BytesText(least), " to ", BytesText(most));
     }
     text = absl::StrCat(*bytes);
     return std::string();

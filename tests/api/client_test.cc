@@ -268,6 +268,12 @@ TEST_F(Client, NamesTheCancelOfAnOpenBatchWithTasks) {
   testing::internal::CaptureStderr();
   cluster.Open(echo).Add("a");
   EXPECT_THAT(testing::internal::GetCapturedStderr(), HasSubstr("has not called Close"));
+
+  ClusterOptions quiet = options;
+  quiet.on_waiting = nullptr;
+  testing::internal::CaptureStderr();
+  Cluster(quiet).Open(echo).Add("a");
+  EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
 }
 
 TEST_F(Client, SurvivesRestartsOfTheSinkAndTheVentilator) {

@@ -217,7 +217,7 @@ TEST(BlockSource, RefusesOptionsThatDoNotGoTogether) {
       {{"--recend", "", "cat"}, "--recend needs --pipe"},
       {{"--header-prefix=#", "cat"}, "--header-prefix needs --pipe"},
       {{"--pipe", "--header-prefix", "", "cat"}, "--header-prefix is empty"},
-      {{"--pipe", "--block", "0", "cat"}, "'0' is not a size"},
+      {{"--pipe", "--block", "0", "cat"}, "'0' is out of range"},
       {{"--pipe", "--block", "1025M", "cat"}, "from 1 to 1G"},
       {{"--pipe", "--block", "1G", "-n1", "cat"}, "--block and -n both"},
       {{"--pipe", "--csv", "--recend", ";", "cat"}, "--csv sets the end of a record"},

@@ -388,7 +388,7 @@ TEST_F(Commands, ResultsThatWereDeletedAreSaidToBeOnce) {
   EXPECT_EQ(results.exit_code, 5);
   EXPECT_EQ(results.err, "fanmill: batch " + batch +
                              " has ended (done), but the results of batch " + batch +
-                             " were deleted (disk space, or fanmill prune); for its " +
+                             " were deleted (disk space, --keep, or fanmill prune); for its " +
                              "report: fanmill report " + batch + "\n");
 }
 

@@ -33,8 +33,9 @@ TEST(Results, ThatWereDroppedToMakeRoomAreSaidToBe) {
   }
   const Finished dropped = cluster.Fanmill({"results", "1"});
   EXPECT_EQ(dropped.exit_code, 5);
-  EXPECT_THAT(dropped.err,
-              HasSubstr("the results of batch 1 were deleted (disk space, or fanmill prune)"));
+  EXPECT_THAT(
+      dropped.err,
+      HasSubstr("the results of batch 1 were deleted (disk space, --keep, or fanmill prune)"));
   EXPECT_THAT(dropped.out, IsEmpty());
   EXPECT_EQ(cluster.Fanmill({"results", "3"}).out.size(), 6'000'000u);
 }

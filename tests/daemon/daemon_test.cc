@@ -193,8 +193,9 @@ TEST(Flags, ReadHowManyBytes) {
   EXPECT_EQ(read("1M"), "1048576");
   for (const char* text : {"0.5M", "512KB", "512kib", "512 K", "+512K"})
     EXPECT_EQ(read(text), "524288") << text;
-  for (const char* text :
-       {"", "K", "15", "2M", "-1", "20.5", "1KX", "17179869184T", "99999999999999999999"}) {
+  for (const std::string text : {"15", "2M"})
+    EXPECT_EQ(read(text), "'" + text + "' is out of range: write a size from 16 to 1M");
+  for (const char* text : {"", "K", "-1", "20.5", "1KX", "17179869184T", "99999999999999999999"}) {
     EXPECT_EQ(read(text), "'" + std::string(text) +
                               "' is not a size: write a number of bytes, or one with K, M, G or T, "
                               "such as 64M, from 16 to 1M");

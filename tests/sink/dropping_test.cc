@@ -367,8 +367,9 @@ TEST(Dropping, IsTheAnswerToAReadOfTheBatch) {  // R68
   Prune(rig, 2);
   const std::vector<pb::ReadReply> replies = ReadBatch(rig, 2);
   ASSERT_THAT(replies, SizeIs(1));
-  EXPECT_THAT(replies[0].error(),
-              HasSubstr("the results of batch 2 were deleted (disk space, or fanmill prune)"));
+  EXPECT_THAT(
+      replies[0].error(),
+      HasSubstr("the results of batch 2 were deleted (disk space, --keep, or fanmill prune)"));
   EXPECT_EQ(replies[0].rows_size(), 0);
   EXPECT_THAT(ReadBatch(rig, 1).at(0).error(), IsEmpty());
 }

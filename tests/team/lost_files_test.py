@@ -58,6 +58,12 @@ class InTheStateDirectory(Rig):
         self.up()
         self.assert_whole()
 
+    def test_a_fresh_start_after_a_reboot_names_the_loss(self) -> None:
+        self.kill_servers()
+        shutil.rmtree(self.state / "sink")
+        self.up("--fresh", code=5, says=WAY_ON)
+        self.assertNotIn("on the machine", self.start("backup", "copy").communicate()[1])
+
     def test_the_state_of_an_earlier_version_has_no_witness(self) -> None:
         self.fanmill("down")
         for name in "witness", "controller", "ventilator", "sink":

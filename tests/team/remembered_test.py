@@ -92,5 +92,15 @@ class Drain(FleetTest):
         self.assertEqual(self.rows("hosts"), hosts)
 
 
+class RestoredCopy(FleetTest):
+    def test_it_reads_no_log_on_the_hosts_of_its_original(self) -> None:
+        self.up("node2")
+        self.fanmill("backup", "copy")
+        original, self.state = self.state, self.work / "restored"
+        self.addCleanup(setattr, self, "state", original)
+        self.fanmill("restore", "copy")
+        self.fanmill("logs", "node2", code=5, says="is a restored copy")
+
+
 if __name__ == "__main__":
     harness.main()

@@ -257,8 +257,9 @@ TEST(VerifyBesideTheCluster, SaysWhatWasForgotten) {
   EXPECT_EQ(told.exit_code, 0) << told.out << told.err;
   EXPECT_THAT(
       told.out,
-      HasSubstr("batch 1: ended, but can no longer be proven because its results were deleted "
-                "(disk space, or fanmill prune); book.db reports 200 ok, 0 failed, 0 cancelled"));
+      HasSubstr(
+          "batch 1: ended, but can no longer be proven because its results were deleted "
+          "(disk space, --keep, or fanmill prune); book.db reports 200 ok, 0 failed, 0 cancelled"));
   EXPECT_THAT(told.out, HasSubstr("batch 2: proven: 200 tasks"));
   EXPECT_THAT(told.out, Not(HasSubstr("checked without manifest.db")));  // R135
   const Finished second = SecondOpinion(cluster, state, {"all"});

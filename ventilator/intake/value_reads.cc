@@ -43,7 +43,7 @@ void SetNoValues(const pb::ClusterState& state, pb::ValuesReply& reply) {
   reply.set_error_kind(pb::DELETED);
   reply.set_error("the input values of " + batch +
                   " are not stored: it ended under an older version of Fanmill, or they were "
-                  "deleted (disk space, or fanmill prune)");
+                  "deleted (disk space, --keep, or fanmill prune)");
 }
 
 }  // namespace

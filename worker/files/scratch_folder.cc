@@ -261,9 +261,7 @@ std::string ScratchFolder::FirstWritten(const std::vector<FoundFile>& found,
       continue;
     if (copy == copies_.end()) return file.path;
     SentCopy sent = copy->second;
-    if (!sent.IsHashed() && sent.stamp.size == file.stamp.size)  // Only its time may be new.
-      sent.Hash(sent.source_path, [](const TransferNews&) { return absl::OkStatus(); })
-          .IgnoreError();
+    if (sent.stamp.size == file.stamp.size) sent.HashFromSource();  // Only its time may be new.
     if (!sent.HasSentBytes(JoinPath(path(), file.path), file.stamp)) return file.path;
   }
   return "";

@@ -69,6 +69,12 @@ absl::Status SentCopy::Hash(const std::string& path, const TransferWatch& watch)
   return read;
 }
 
+bool SentCopy::HashFromSource() {
+  if (source_path.empty() || IsHashed()) return true;
+  const TransferWatch unwatched = [](const TransferNews&) { return absl::OkStatus(); };
+  return Stamp::Of(source_path) == source_stamp && Hash(source_path, unwatched).ok();
+}
+
 bool SentCopy::HasSentBytes(const std::string& path, const Stamp& now) const {
   if (IsProvenBy(now)) return true;
   if (entry.is_link()) return LinkTargetAt(path) == entry.content().name();
@@ -78,10 +84,7 @@ bool SentCopy::HasSentBytes(const std::string& path, const Stamp& now) const {
 
 bool SentCopy::KeepsData(const std::string& path, const Stamp& now) {
   if (!now.HasDataOf(stamp)) return false;
-  if (now != stamp && !source_path.empty() && !IsHashed()) {  // A task may have restored the time.
-    const TransferWatch unwatched = [](const TransferNews&) { return absl::OkStatus(); };
-    if (Stamp::Of(source_path) != source_stamp || !Hash(source_path, unwatched).ok()) return false;
-  }
+  if (now != stamp && !HashFromSource()) return false;  // A task may have restored the time.
   if (!HasSentBytes(path, now)) return false;
   stamp = now;
   return true;

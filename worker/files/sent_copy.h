@@ -18,6 +18,8 @@ struct SentCopy {
                      const TransferWatch& watch);
   // Only a copy of a live file lacks its hash. REQUIRES: no task has changed it.
   absl::Status Hash(const std::string& path, const TransferWatch& watch);
+  // Takes a lacking hash from the live file. Returns false if that file has changed.
+  bool HashFromSource();
   bool IsHashed() const { return IsValid(entry.content()); }
 
   bool IsProvenBy(const Stamp& now) const { return now == stamp && !stamp.is_young; }
