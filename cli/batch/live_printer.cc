@@ -100,7 +100,8 @@ absl::StatusOr<pb::OutputReply> LivePrinter::AskWorker() {
 absl::Status LivePrinter::PrintReply(const pb::OutputReply& live) {
   if (chunk_ != 0 && chunk_ != live.chunk()) {
     Say(absl::StrCat(name_, " has started again (attempt ", live.attempt(), " on ",
-                     Printable(live.host(), kTypedBytesShown), ")"));
+                     Printable(live.host(), kTypedBytesShown),
+                     "); the output of the earlier attempt may be incomplete"));
     out_ = err_ = {};
   }
   chunk_ = live.chunk();

@@ -62,6 +62,12 @@ absl::StatusOr<std::optional<Result>> BatchFollower::Next(Duration timeout) {
 
 absl::StatusOr<std::optional<BatchEnd>> BatchFollower::CheckEnd() {
   if (unread_.has_value() && unread_->empty()) end_ = EndOfChosen(false);
+  BeginRun(run_.second);
+  if (has_repeated_) {  // R110: The sink misses this if it has restarted again after the loss.
+    return absl::DataLossError(absl::StrCat(
+        "the sink has lost results of batch ", batch_,
+        " that were already read, and their tasks ran again; read the results from the start"));
+  }
   if (end_.has_value() || !caught_up()) return end_;
   if (absl::IsNotFound(reply_)) {
     absl::Status exists = OnUnknownToSink();
@@ -112,14 +118,18 @@ void BatchFollower::OnResult(const Result& result) {
   if (result.part && result.status == pb::LOST) torn_ = result.task;
   if (result.part) return;
   if (torn_ != result.task) {
-    if (result.task != run_.second) {
-      if (run_.first < run_.second) intact_.Add(run_.first, run_.second);
-      run_.first = result.task;
-    }
-    run_.second = result.task + 1;
+    if (result.task != run_.second) BeginRun(result.task);
+    ++run_.second;
   }
   if (!result.ok()) ++failed_;
   if (unread_.has_value()) unread_->Remove(result.task);
+}
+
+void BatchFollower::BeginRun(uint64_t task) {
+  const uint64_t expected = intact_.size() + run_.second - run_.first;
+  if (run_.first < run_.second) intact_.Add(run_.first, run_.second);
+  has_repeated_ |= intact_.size() < expected;
+  run_ = {task, task};
 }
 
 // The sink does not know a batch that has not started, or whose results it has deleted or lost.

@@ -34,7 +34,8 @@ class BatchFollower {
   // cluster was shut down.
   absl::StatusOr<std::optional<Result>> Next(Duration timeout);
   // Returns the end of the batch if no more results will arrive. Call it each time that Next has
-  // returned nothing. kNotFound: there is no such batch. kDataLoss: its results are gone.
+  // returned nothing. kNotFound: there is no such batch. kDataLoss: its results are gone,
+  // or one came twice.
   absl::StatusOr<std::optional<BatchEnd>> CheckEnd();
 
   // After Next has returned nothing: true if the sink has no more now, false if it is silent.
@@ -48,6 +49,7 @@ class BatchFollower {
  private:
   absl::Status OnSilence();
   void OnResult(const Result& result);
+  void BeginRun(uint64_t task);
   absl::Status OnUnknownToSink();
   std::optional<BatchEnd> OnStill();
   void AskController();
@@ -73,6 +75,7 @@ class BatchFollower {
   uint64_t failed_ = 0;                // results
   RangeSet intact_;                    // tasks whose results have no damage
   std::pair<uint64_t, uint64_t> run_;  // the latest of them, which the set still lacks
+  bool has_repeated_ = false;          // A task had two results.
   std::optional<uint64_t> torn_;       // the last task with a damaged part of its output
 };
 

@@ -137,6 +137,29 @@ class Servers(Rig):
 
 
 class Clients(Rig):
+    async def test_a_reader_that_misses_a_loss_and_a_restart_reports_repeated_results(self):
+        script = "touch began; until [ -e go-{} ]; do sleep 0.02; done; echo result-{}"
+        await self.fanmill("submit", "--shell", script, ":::", "a", "b", "c", "last")
+        await self.exists("began")
+        without_results = await copy_state(self.cluster)
+        reader = await self.start(f"{BIN}/fanmill", "results", "1")
+        (self.folder / "go-a").touch()
+        self.assertEqual(await reader.stdout.readline(), b"result-a\n")
+        reader.send_signal(signal.SIGSTOP)
+        (self.folder / "go-a").unlink()
+        await restart(self.cluster, ["sink"], without_results)
+        other = await self.start(f"{BIN}/fanmill", "results", "1")
+        for value in "bca":
+            (self.folder / f"go-{value}").touch()
+            await asyncio.wait_for(other.stdout.readuntil(f"result-{value}".encode()), PATIENCE_S)
+        other.kill()
+        await other.wait()
+        await restart(self.cluster, ["sink"])
+        (self.folder / "go-last").touch()
+        reader.send_signal(signal.SIGCONT)
+        self.assertIn("that were already read", await self.rest_of(reader))
+        self.assertEqual(reader.returncode, 5)
+
     async def test_a_submitter_adds_no_task_to_another_batch(self):
         old = await self.start(f"{BIN}/fanmill", "submit", "touch")
         old.stdin.write(b"old-1\n")

@@ -156,6 +156,12 @@ class PrivateTest(FilesTest):
             for path in folders:
                 path.chmod(0o755)
 
+    def test_a_returned_folder_without_permissions_stays_private(self):
+        for _ in self.ways():
+            self.shell("--return d", "mkdir -p d/closed; chmod 0 d/closed; : {}", 1)
+            self.assertEqual((self.work / "d/closed").stat().st_mode & 0o077, 0)
+            (self.work / "d/closed").rmdir()
+
     def test_a_returned_folder_equals_that_of_the_task_also_in_a_second_run(self):  # R185
         script = ("mkdir -p d/empty; chmod 700 d; cd d; echo {} | tee z key > a; chmod 600 key; "
                   'touch -d @5 z; touch -d @6 a; ln -sf a last; ln -sf "$PWD/z" whole; '

@@ -147,6 +147,15 @@ class QueryTest(SlurmTest):
                          list(indexes))
         self.assertEqual(self.ask(f"squeue -hj {job}_2 -o %3j%j"), [f"é {name[:-1]}\\n"])
 
+    def test_a_notice_names_the_exit_codes_that_a_prune_has_deleted(self):
+        job = self.sbatch("-a1-600", "-o", "/dev/null",
+                          "--wrap", "exit $((2 + SLURM_ARRAY_TASK_ID % 2))")
+        self.until(lambda: not self.queue())
+        words = "as-slurm", "sacct", "-nPj", job, "-o", "exitcode"
+        self.assertEqual(set(self.fanmill(*words).stdout.split()), {"2:0", "3:0"})
+        self.fanmill("prune", 1)
+        self.assertIn("appear as 1", self.fanmill(*words).stderr)
+
     def test_ends_outlast_a_retry_a_prune_later_batches_and_a_restart(self):
         job = self.sbatch("-J", "old-job", "-a0-2", "--wrap", "exit $SLURM_ARRAY_TASK_ID")
         self.sbatch("--wrap", "kill -USR1 $$")

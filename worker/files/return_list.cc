@@ -134,6 +134,7 @@ class ReturnList {
 
   // Returns 0 for a public mode that only this host's umask has chosen, so the user's applies.
   mode_t ChosenMode(mode_t mode) const {
+    if ((mode & ACCESSPERMS) == 0) return S_IRUSR;  // It has to stay private.
     const mode_t usual = folder_.default_mode & ((mode & S_IXUSR) != 0 ? 0777 : 0666);
     return (mode & ACCESSPERMS) == usual && (mode & S_IROTH) != 0 ? 0 : mode & ACCESSPERMS;
   }

@@ -6,6 +6,7 @@
 #include <span>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
 #include "lib/client/result_reader.h"
 #include "lib/core/limits.h"
 #include "lib/os/clock.h"
@@ -91,6 +92,15 @@ absl::Status CheckEndsAreKnown(client::Cluster& cluster, const Job& job) {
                    " were deleted with its results; select other jobs with -j or --name"));
 }
 
+// The record has the exit codes of only the first failures.
+void WarnOfDeletedCodes(client::Cluster& cluster, const Job& job) {
+  if (std::ranges::all_of(job.elements, &Element::HasEnded) ||
+      !absl::IsNotFound(client::ReadEnds(cluster, job.record.batch()).status()))
+    return;
+  cli::Say(absl::StrCat("the exit codes of the later failures of job ", job.id,
+                        " were deleted with its results, and appear as 1"));
+}
+
 absl::Status FillEnded(client::Cluster& cluster, const Selection& selection, Job& job) {
   if (absl::Status known = CheckEndsAreKnown(cluster, job); !known.ok()) return known;
   const pb::JobRecord& record = job.record;
@@ -106,6 +116,8 @@ absl::Status FillEnded(client::Cluster& cluster, const Selection& selection, Job
     });
   }
   const pb::Status failure = record.phase() == pb::BATCH_CANCELLED ? pb::CANCELLED : pb::FAILED;
+  if (job.IsArray() && record.phase() != pb::DONE && failure == pb::FAILED)
+    WarnOfDeletedCodes(cluster, job);
   RangeSet wanted;
   for (Element& element : job.elements) {
     if (selection.wants_runs || !element.HasEnded()) wanted.Add(element.task);
