@@ -54,7 +54,7 @@ std::string Line(const Proof& proof, uint64_t findings) {
     case Verdict::kForgotten:
       return absl::StrCat(
           "ended, but can no longer be proven because its results were deleted (disk ",
-          "space, or fanmill prune); book.db reports ", Ends(proof));
+          "space, --keep, or fanmill prune); book.db reports ", Ends(proof));
     case Verdict::kWrong:
       return absl::StrCat("WRONG: ", CountText(findings, "problem"), " (",
                           CountText(proof.counts.tasks, "task"), ", ", Ends(proof), ")");

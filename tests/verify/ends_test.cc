@@ -27,7 +27,7 @@ TEST_F(EndsTest, OfABatchThatTheLedgerForgotTheReportIsLeft) {
   journals_.Forget(File::kLedger, 1);
   const char* left =
       "batch 1: ended, but can no longer be proven because its results were deleted (disk space, "
-      "or fanmill prune); book.db reports 9 ok, 1 failed, 0 cancelled";
+      "--keep, or fanmill prune); book.db reports 9 ok, 1 failed, 0 cancelled";
   ExpectLine(left);
   journals_.Frame(1, Journals::Results(1, {3}));  // a restarted sink knows nothing of it, and takes
   journals_.Close(Journals::Closed(1, 1, 0, 0, true));  // what comes late for a batch of its own
