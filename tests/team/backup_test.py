@@ -167,7 +167,7 @@ class BackupTest(ClusterTest):
         for line in ("prune --keep 0", "cancel 1", "shutdown --now", "submit true ::: 1", "list",
                      "invite bob", "drain worker-1", "join ticket", "prune --caches"):
             self.assert_refused(5, "is a restored copy", *line.split())
-        self.assertIn("fanmill up", self.fanmill("doctor", code=None).stdout)
+        self.assertIn("To fix: fanmill up", self.fanmill("doctor", code=None).stdout)
         library = subprocess.run([sys.executable, "-c", "import fanmill; fanmill.connect()"],
                                  env={**self.env, "PYTHONPATH": str(BUILD / "python")},
                                  capture_output=True, text=True, timeout=PATIENCE_S)
