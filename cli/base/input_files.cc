@@ -18,7 +18,11 @@ namespace {
 
 using Paths = std::vector<std::string>;
 
-constexpr char kRemoteForm[] = "give its folder a name, as in --remote in=s3://BUCKET/PREFIX ";
+std::string CureForUrl(const pb::Spec& spec, const std::string& url, const char* example) {
+  const std::string path = PathOfUrl(spec.files().remote(), url);
+  if (!path.empty()) return absl::StrCat("write ", PathText(path), " instead");
+  return absl::StrCat("give its folder a name, as in --remote in=s3://BUCKET/PREFIX ", example);
+}
 
 bool IsRemotePath(const pb::Spec& spec, std::string_view path) {
   return spec.files().has_remote() &&
@@ -106,8 +110,8 @@ absl::StatusOr<pb::FileList> InputLister::List(const Paths& paths, const Transfe
   Paths remote;
   for (const std::string& path : paths) {
     if (LooksLikeUrl(path) && access(JoinPath(spec_.cwd(), path).c_str(), F_OK) != 0)
-      return absl::InvalidArgumentError(
-          absl::StrCat("--send takes no URL; ", kRemoteForm, "--send in/FILE"));
+      return absl::InvalidArgumentError("--send takes no URL; " +
+                                        CureForUrl(spec_, path, "--send in/FILE"));
     (IsRemotePath(spec_, path) ? remote : local).push_back(path);
   }
   absl::StatusOr<pb::FileList> list = ListFiles(spec_, local);
@@ -143,8 +147,8 @@ absl::Status InputLister::Foresee(const Paths& paths, const TransferWatch& watch
 absl::StatusOr<Paths> MatchesOfEach(const pb::Spec& spec, const std::string& glob,
                                     const Paths& excluded) {
   if (LooksLikeUrl(glob))
-    return absl::InvalidArgumentError(
-        absl::StrCat("--each takes no URL; ", kRemoteForm, "--each 'in/*'"));
+    return absl::InvalidArgumentError("--each takes no URL; " +
+                                      CureForUrl(spec, glob, "--each 'in/*'"));
   const RemoteFolder* const remote = RemoteFolderOfPattern(spec.files().remote(), glob);
   if (remote != nullptr) {
     RETURN_IF_ERROR(IndexOfObjects(spec.files().remote())

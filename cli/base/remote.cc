@@ -139,7 +139,10 @@ absl::Status OpenRemotes(const std::string& directory, pb::Remotes& remotes) {
   }
   const auto session = OwnRclone().Connect(WatchRemoteWork);
   if (!session.ok()) return session.status();
-  remotes.set_endpoint((*session)->Endpoint(remotes.endpoint()));
+  // The hosts would send the requests for a public bucket to the endpoint of the profile too.
+  const bool are_all_private = std::ranges::none_of(
+      remotes.folders(), [](const RemoteFolder& each) { return IsPublic(each) && !IsOnWeb(each); });
+  remotes.set_endpoint((*session)->Endpoint(remotes.endpoint(), are_all_private));
   remotes.set_region((*session)->Region(remotes.region()));
   if (remotes.token() == 0) remotes.set_token(RandomId());
   if (remotes.endpoint().find_first_of("@?") == std::string::npos) return absl::OkStatus();

@@ -260,14 +260,6 @@ absl::Status FitWorker(const Project& project, cli::LocalWorker& worker, LocalSi
   return absl::OkStatus();
 }
 
-// A run with nothing to do writes nothing to a store.
-absl::Status CheckTargetsOfWork(Project& project) {
-  if (!project.record.folder().has_remote()) return absl::OkStatus();
-  project.Preview(
-      [](NodeId, const Decision& decision) { return decision.action == Decision::Action::kReuse; });
-  return project.graph.has_ready() ? project.CheckTargets() : project.record.folder().fault();
-}
-
 absl::Status StartCluster(const LocalRun& run, const cli::LocalWorker& worker, SlotTable& table,
                           LocalSite& site) {
   EmbeddedOptions options;
@@ -317,7 +309,7 @@ int DriveHere(const LocalRun& run, cli::LocalWorker& worker, SlotTable& table,
   const auto project = Project::Load(run.order, run.order.file(), run.shown);
   absl::Status status = project.ok() ? (*project)->graph.FirstFault() : project.status();
   if (status.ok()) status = FitWorker(**project, worker, site);
-  if (status.ok()) status = CheckTargetsOfWork(**project);
+  if (status.ok()) status = (*project)->CheckTargets();
   if (status.ok()) status = (*project)->record.log().Open(DEFFILEMODE);
   run.folder.KeepReport();
   if (status.ok()) status = run.folder.WriteSummary(head);

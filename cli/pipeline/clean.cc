@@ -1,5 +1,6 @@
 // fanmill pipeline clean: deletes the leftovers that still have the bytes of their tasks.
 #include <algorithm>
+#include <memory>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -15,26 +16,45 @@
 namespace fanmill::pipeline {
 namespace {
 
-Words LeftoversOf(Project& project) {
-  project.Preview([](NodeId, const Decision&) { return true; });
-  return FindLeftovers(project).products;
+absl::StatusOr<std::unique_ptr<Project>> LoadWithoutFault(const rows::Order& order,
+                                                          const std::string& shown) {
+  auto project = Project::Load(order, order.file(), shown);
+  if (absl::Status fault = project.ok() ? (*project)->graph.FirstFault() : project.status();
+      !fault.ok())
+    return fault;
+  return project;
 }
 
-// A forgotten --set must not cost the results of the last run.
-void SpareLastRun(const Request& request, Words& leftovers) {
+// A file that always needs a --set would otherwise allow only a clean that spares no other setting.
+absl::StatusOr<std::unique_ptr<Project>> LoadForClean(const Request& request) {
+  auto project = LoadWithoutFault(request.order, request.shown);
   const rows::Order last = request.folder.ReadSummary().value_or(rows::Summary()).asked();
-  if (!request.order.assignments().empty() || last.assignments().empty()) return;
+  if (!absl::IsInvalidArgument(project.status()) || !request.order.assignments().empty() ||
+      last.assignments().empty())
+    return project;
   rows::Order order = request.order;
   *order.mutable_assignments() = last.assignments();
-  const auto project = Project::Load(order, order.file(), request.shown);
-  Words then = project.ok() ? LeftoversOf(**project) : Words();
-  if (project.ok() && !(*project)->record.folder().fault().ok()) then.clear();
-  const size_t spared = std::erase_if(
-      leftovers, [&](const std::string& path) { return !std::ranges::binary_search(then, path); });
-  if (spared == 0) return;
-  cli::Say(absl::StrCat("spared ", CountText(spared, "file"), ", because the last run had --set ",
-                        PathText(last.assignments(0)),
-                        "; to choose the parameters, give clean a --set too"));
+  auto as_last_run = LoadWithoutFault(order, request.shown);
+  return as_last_run.ok() ? std::move(as_last_run) : std::move(project);
+}
+
+// With a --set of its own, clean keeps only that setting.
+Words ChooseFiles(const Request& request, Project& project) {
+  project.Preview([](NodeId, const Decision&) { return true; });
+  Leftovers found = FindLeftovers(project);
+  const Words& others = found.of_other_settings;
+  if (others.empty() || !project.record.folder().fault().ok()) return found.products;
+  const std::string which =
+      absl::StrCat(CountText(others.size(), "product"), " of other parameter values, such as ",
+                   PathText(others[0]));
+  if (request.order.assignments().empty()) {
+    cli::Say("spared " + which);
+    return found.products;
+  }
+  cli::Say("with --set, the leftovers include " + which);
+  found.products.insert(found.products.end(), others.begin(), others.end());
+  std::ranges::sort(found.products);
+  return found.products;
 }
 
 }  // namespace
@@ -45,13 +65,12 @@ int Clean(const Request& request) {
     return cli::Complain(opened.status());
   const absl::StatusOr<FileDescriptor> lock =
       request.is_dry_run ? FileDescriptor() : LockProject(file);
-  const auto loaded = lock.ok() ? Project::Load(request.order, file, request.shown) : lock.status();
-  absl::Status status = loaded.ok() ? (*loaded)->graph.FirstFault() : loaded.status();
+  const auto loaded = lock.ok() ? LoadForClean(request) : lock.status();
+  absl::Status status = loaded.status();
   if (!status.ok()) return cli::Complain(status);
   Project& project = **loaded;
   if (!request.is_dry_run) DeleteDeadDrafts(project.record);
-  Words leftovers = LeftoversOf(project);
-  SpareLastRun(request, leftovers);
+  const Words leftovers = ChooseFiles(request, project);
   if (status = project.record.folder().fault(); !status.ok()) return cli::Complain(status);
   int code = cli::kExitOk;
   uint64_t files = 0;
@@ -76,7 +95,7 @@ int Clean(const Request& request) {
   }
   if (const int printed = cli::PrintOut(text); printed != cli::kExitOk) return printed;
   for (uint32_t stage = 0; stage < project.pipeline.stages.size(); ++stage) {
-    if (project.graph.IsExpanded(stage) || project.record.RecordedTasks(stage) == 0) continue;
+    if (project.graph.IsComplete(stage) || project.record.RecordedTasks(stage) == 0) continue;
     cli::Say(absl::StrCat("spared the stage '", project.pipeline.stages[stage].name,
                           "', because its values are unknown; run the pipeline first"));
   }

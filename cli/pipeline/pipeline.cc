@@ -231,7 +231,7 @@ void AddCommands(CommandSpec& app, cli::CommandLine& line) {
   command
       .AddOption("--accept", typed->accepted,
                  "record the existing products of this stage as its results, and run only the "
-                 "tasks that lack one")
+                 "tasks that lack one, or whose own inputs or variables have changed")
       ->ValueName("STAGE");
   command.AddFlag("--keep-temporary", typed->keeps_temporary,
                   "delete no product of a stage with temporary = true");

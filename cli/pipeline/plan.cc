@@ -159,6 +159,7 @@ std::string ReasonText(const Step& step, bool has_others) {
   const std::string detail =
       Printable(step.reason.detail, kDetailBytesMax) + (has_others ? " and others" : "");
   if (word == "always") return "always, because it returns no file";
+  if (word == "copy") return "made by another copy of the project";
   if (word == "command") return "command changed";
   if (word == "software")
     return step.reason.detail.empty() ? "software removed" : "software changed: " + detail;
@@ -268,7 +269,8 @@ int Plan(const Request& request) {
   if (const Words& paths = leftovers.products; !paths.empty()) {
     cli::Say(absl::StrCat("ignoring ", CountText(paths.size(), "leftover"), " that no task returns",
                           paths.size() == 1 ? ": " : ", such as ", PathText(paths[0]),
-                          "; fanmill pipeline clean deletes leftovers"));
+                          request.order.assignments().empty() ? "; " : "; after the run, ",
+                          "fanmill pipeline clean deletes leftovers"));
   }
   for (const std::string& notice : NoticesOf(project, leftovers)) cli::Say(notice);
   if (request.dot) return cli::PrintOut(PlanDot(project.graph));

@@ -83,6 +83,7 @@ absl::Status EndAtOnce(Project& project, const rows::Order& order, rows::Summary
   if (absl::Status opened = project.record.log().Open(DEFFILEMODE); !opened.ok()) return opened;
   DeleteDeadDrafts(project.record);
   Sweeper(project, order.keeps_temporary()).Finish();
+  project.copies.Share();
   AddNotices(project, summary);
   summary.set_state(rows::Summary::DONE);
   return project.record.Tidy();

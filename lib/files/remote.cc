@@ -131,6 +131,14 @@ std::string UrlOf(const RemoteFolder& folder, std::string_view path) {
   return folder.url() + std::string(path.substr(folder.path().size()));
 }
 
+std::string PathOfUrl(const pb::Remotes& remotes, std::string_view url) {
+  for (const RemoteFolder& folder : remotes.folders()) {
+    if (IsWithin(url, folder.url()))
+      return folder.path() + std::string(url.substr(folder.url().size()));
+  }
+  return "";
+}
+
 absl::Status CheckTakesProducts(const pb::Remotes& remotes, const RemoteFolder& folder) {
   const auto refusal = [&](const std::string& why) {
     return WrongRemote(absl::StrCat("cannot return files to the remote folder ",
@@ -166,8 +174,10 @@ absl::Status CheckObjectName(std::string_view path) {
 absl::Status CheckProductPath(const pb::Remotes& remotes, const std::string& path) {
   const RemoteFolder& folder = *RemoteFolderOf(remotes, path);
   const std::vector<std::string> parts = PartsOfPath(path.substr(folder.path().size()));
-  if (parts.empty() ||
-      std::ranges::count(parts, kStagingFolder) + std::ranges::count(parts, kReplacedFolder) > 0)
+  const auto is_own = [](const std::string& part) {
+    return part == kStagingFolder || part == kReplacedFolder || part == kSharedFolder;
+  };
+  if (parts.empty() || std::ranges::any_of(parts, is_own))
     return WrongRemote(
         absl::StrCat("cannot return ", PathText(path),
                      ": the remote folder needs that name itself; choose another one"));

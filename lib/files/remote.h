@@ -14,9 +14,10 @@ namespace fanmill {
 
 using RemoteFolder = pb::Remotes::Folder;
 
-// Fanmill keeps these two folders at the top of a remote one. No glob sees them.
+// Fanmill keeps these folders at the top of a remote one. No glob sees them.
 inline constexpr char kStagingFolder[] = ".fanmill";
 inline constexpr char kReplacedFolder[] = ".fanmill-replaced";
+inline constexpr char kSharedFolder[] = ".fanmill-successes";
 
 struct RemoteUrl {
   enum class Kind { kS3, kPublicS3, kWeb, kRclone };
@@ -44,6 +45,8 @@ inline bool IsPublic(const RemoteFolder& folder) {
 }
 // REQUIRES: the path lies in the folder.
 std::string UrlOf(const RemoteFolder& folder, std::string_view path);
+// Returns the path that has this URL, or "" if it lies in no remote folder.
+std::string PathOfUrl(const pb::Remotes& remotes, std::string_view url);
 
 // Fails if the folder is read-only, or if another one has some of its objects too.
 absl::Status CheckTakesProducts(const pb::Remotes& remotes, const RemoteFolder& folder);

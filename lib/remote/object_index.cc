@@ -211,7 +211,8 @@ void ObjectIndex::Add(const std::string& path, const ObjectFacts& facts) {
       entry = {.kind = EntryKind::kFolder, .fault = FaultOfTwins(entry.size)};
   };
   const std::vector<std::string> parts = absl::StrSplit(path.substr(top.path().size() + 1), '/');
-  if (std::ranges::count(parts, kStagingFolder) > 0) return;
+  if (std::ranges::count(parts, kStagingFolder) + std::ranges::count(parts, kSharedFolder) > 0)
+    return;
   Node* node = &At(top.path());
   for (const std::string& part : parts) {
     make_folder(node->entry);

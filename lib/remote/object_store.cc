@@ -38,7 +38,8 @@ std::string RootOf(const RemoteUrl& url, const pb::Remotes& remotes,
   if (url.kind == RemoteUrl::Kind::kRclone) return url.root;
   if (url.kind == RemoteUrl::Kind::kWeb)
     return absl::StrCat(":http", Setting("url", url.root + "/"), ":");
-  const std::string endpoint = session.Endpoint(remotes.endpoint());
+  const std::string endpoint =
+      session.Endpoint(remotes.endpoint(), url.kind == RemoteUrl::Kind::kS3);
   const char* const provider = session.variables.contains("RCLONE_S3_PROVIDER") ? ""
                                : endpoint.empty()                               ? "AWS"
                                                                                 : "Other";
@@ -83,12 +84,22 @@ const char* CureFor(const std::string& refusal) {
 }
 
 absl::Status FinalError(const StoreError& error, const RemoteFolder& folder,
-                        const std::string& path, bool writes, bool lists) {
+                        const std::string& path, bool writes, bool lists,
+                        const std::string& endpoint) {
   using enum StoreError::Kind;
   const std::string start = writes ? "cannot write to " : "cannot read ";
   const std::string of_store = absl::StrCat(start, folder.url(), ": ");
   const std::string of_object =
       absl::StrCat(start, PathText(UrlOf(folder, path)), ": ", error.cause);
+  if (IsPublic(folder) && !endpoint.empty() &&
+      (error.kind == kNoFolder || error.kind == kRefused)) {
+    return FileError(
+        FileFault::kStore,
+        absl::StrCat(of_store, error.kind == kNoFolder ? "the bucket does not exist" : error.cause,
+                     " at your endpoint ", endpoint,
+                     "; for a public bucket on another server, define a remote with "
+                     "rclone config, and write rclone:NAME:BUCKET/PREFIX"));
+  }
   switch (error.kind) {
     case kNoObject:
       return lists ? FileError(FileFault::kStore, of_object) : absl::NotFoundError(of_object);
@@ -98,8 +109,11 @@ absl::Status FinalError(const StoreError& error, const RemoteFolder& folder,
           of_store +
               "the bucket does not exist; check its name and AWS_ENDPOINT_URL, or create it");
     case kBadObject:
-      return absl::InvalidArgumentError(of_object +
-                                        (writes ? "" : "; if it is archived, restore it"));
+      return absl::InvalidArgumentError(
+          absl::StrContains(error.cause, "InvalidObjectState") ||
+                  absl::StrContains(error.cause, "restore first")
+              ? absl::StrCat(PathText(UrlOf(folder, path)), " is archived; restore it")
+              : of_object);
     case kOtherRegion:
       return FileError(FileFault::kStore,
                        of_store + "the bucket lies in another region; set AWS_REGION");
@@ -136,6 +150,8 @@ struct ObjectStore::Request {
 struct ObjectStore::Answer {
   RcloneReply reply;
   std::optional<StoreError> error = {};
+  std::string endpoint = {};     // of a request to S3 without a key; empty: that of AWS
+  bool has_new_session = false;  // The next request may get a renewed key.
 };
 
 absl::StatusOr<ObjectFacts> ObjectStore::Stat(const std::string& path,
@@ -160,10 +176,15 @@ absl::Status ObjectStore::Download(const std::string& path, const std::string& l
 }
 
 absl::Status ObjectStore::Upload(const std::string& local, const std::string& path,
-                                 const ObjectLabel& label, const TransferWatch& watch) const {
+                                 const ObjectLabel& label, const TransferWatch& watch,
+                                 const std::string& media_type) const {
+  const auto header = [](const char* name, const std::string& value) {
+    return absl::StrCat(R"({"Key":")", name, R"(","Value":)", JsonString(value), "}");
+  };
   return Call({"copyfile", local, path,
-               absl::StrCat(R"("_config":{"UploadHeaders":[{"Key":"X-Amz-Meta-Fanmill","Value":")",
-                            label.Text(), R"("}]})")},
+               absl::StrCat(
+                   R"("_config":{"UploadHeaders":[)", header("X-Amz-Meta-Fanmill", label.Text()),
+                   media_type.empty() ? "" : "," + header("Content-Type", media_type), "]}")},
               watch)
       .status();
 }
@@ -246,7 +267,8 @@ absl::StatusOr<RcloneReply> ObjectStore::Call(const Request& request,
       rclone_.OnAnswer(folder->url(), request.writes(), NewestTimeIn(answer->reply));
     if (!error) return std::move(answer->reply);
     // The first of several parallel requests finds the region for the others.
-    if ((error->kind == kDamaged || error->kind == kOtherRegion) && ++tries < kQuickTriesMax)
+    if ((error->kind == kDamaged || error->kind == kOtherRegion || answer->has_new_session) &&
+        ++tries < kQuickTriesMax)
       continue;
     const bool keeps_work = patience_ == Patience::kKeepsWork;
     const Rclone::Contact contact = rclone_.ContactWith(folder->url());
@@ -256,7 +278,7 @@ absl::StatusOr<RcloneReply> ObjectStore::Call(const Request& request,
         (is_refusal && keeps_work && contact.has_written && request.method != "movefile");
     if (!is_outage)
       return FinalError(*error, *folder, request.remote_path(), request.writes(),
-                        request.method == "list");
+                        request.method == "list", answer->endpoint);
     if (absl::Status waited = outage.OnFailure(error->cause); !waited.ok()) return waited;
   }
 }
@@ -341,6 +363,10 @@ absl::StatusOr<ObjectStore::Answer> ObjectStore::CallOnce(const RemoteFolder& fo
   Answer answer{*std::move(reply)};
   if (!answer.reply.error.empty())
     answer.error = StoreError::Of((*session)->WithoutSecrets(answer.reply.error));
+  answer.has_new_session =
+      answer.error && answer.error->is_about_key && rclone_.OnRefusedKey(**session);
+  if (url->kind == RemoteUrl::Kind::kPublicS3)
+    answer.endpoint = (*session)->Endpoint(remotes_.endpoint(), false);
   const size_t above = is_list ? JoinPath(key_of(request.path), "x").size() - 1 : 0;
   for (ObjectFacts& object : answer.reply.objects) object.path.erase(0, above);
   return answer;

@@ -38,8 +38,9 @@ class ObjectStore {
   // `local` is an absolute path.
   absl::Status Download(const std::string& path, const std::string& local,
                         const TransferWatch& watch) const;
+  // Without a media type, rclone takes that of the path.
   absl::Status Upload(const std::string& local, const std::string& path, const ObjectLabel& label,
-                      const TransferWatch& watch) const;
+                      const TransferWatch& watch, const std::string& media_type = "") const;
   // REQUIRES: both paths lie in one remote folder.
   absl::Status Move(const std::string& from, const std::string& to,
                     const TransferWatch& watch) const;

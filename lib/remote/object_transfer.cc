@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/os/process.h"
+#include "lib/remote/media_type.h"
 #include "lib/transfer/file_fault.h"
 #include "lib/transfer/parcel.h"
 #include "lib/transfer/pieces.h"
@@ -15,11 +16,10 @@ absl::Status FetchObject(const ObjectStore& store, const pb::FileEntry& file,
                          const std::string& local, const TransferWatch& watch) {
   const pb::Content& content = file.object().content();
   const auto changed = [&file](absl::string_view how) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        PathText(file.path()), " has changed since the batch was submitted (", how, ")"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(PathText(file.path()), " ", kHasChanged, " (", how, ")"));
   };
   absl::Status fetched = store.Download(file.path(), local, watch);
-  if (absl::IsInvalidArgument(fetched)) return changed(fetched.message());
   if (!fetched.ok() && !absl::IsNotFound(fetched) && FaultOf(fetched) != FileFault::kObject)
     return fetched;
   if (fetched.ok() && !content.name().empty()) {
@@ -58,7 +58,8 @@ absl::Status StageObject(const ObjectStore& store, uint32_t batch, uint64_t numb
   const std::string staged =
       JoinPath(StagingOf(remotes, *RemoteFolderOf(remotes, file.path()), batch), object.staged());
   status = store.Upload(local, staged,
-                        {remotes.token(), batch, number, LabelOfContent(object.content())}, watch);
+                        {remotes.token(), batch, number, LabelOfContent(object.content())}, watch,
+                        MediaTypeOf(file.path()));
   if (!Stamp::Of(local).HasDataOf(before)) {
     return absl::InvalidArgumentError(
         absl::StrCat("cannot return ", PathText(file.path()),

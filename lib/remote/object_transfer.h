@@ -11,6 +11,7 @@
 namespace fanmill {
 
 inline constexpr char kHasOtherBytes[] = "it has other bytes";
+inline constexpr char kHasChanged[] = "has changed since the batch was submitted";
 
 // Downloads the object to a new file. kInvalidArgument: it no longer has the entry's bytes.
 absl::Status FetchObject(const ObjectStore& store, const pb::FileEntry& file,

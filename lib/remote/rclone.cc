@@ -18,6 +18,7 @@ namespace {
 
 constexpr Duration kReportOutageAfter = Seconds(1);
 constexpr Duration kOutageIsOverAfter = Seconds(300);  // without a further request
+constexpr Duration kRenewKeyEvery = Seconds(3);
 constexpr size_t kSecretBytesMin = 6;
 
 std::string FirstOf(const Rclone::Session& session, std::initializer_list<const char*> names,
@@ -78,13 +79,14 @@ Duration RemotePatience() {
   return patience;
 }
 
-std::string Rclone::Session::Endpoint(const std::string& otherwise) const {
+std::string Rclone::Session::Endpoint(const std::string& otherwise, bool has_key) const {
   return FirstOf(*this, {"RCLONE_S3_ENDPOINT", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"},
-                 otherwise);
+                 otherwise.empty() && has_key ? profile.endpoint : otherwise);
 }
 
 std::string Rclone::Session::Region(const std::string& otherwise) const {
-  return FirstOf(*this, {"RCLONE_S3_REGION", "AWS_REGION", "AWS_DEFAULT_REGION"}, otherwise);
+  return FirstOf(*this, {"RCLONE_S3_REGION", "AWS_REGION", "AWS_DEFAULT_REGION"},
+                 otherwise.empty() ? profile.region : otherwise);
 }
 
 // A server may quote a key in its error.
@@ -125,6 +127,8 @@ absl::StatusOr<std::shared_ptr<const Rclone::Session>> Rclone::Connect(const Tra
   if (!process.ok()) return process.status();
   next.process = *std::move(process);
   next.number = ++sessions_;
+  next.profile = ReadAwsProfile(next.variables);
+  next.started = Now();
   return session_ = std::make_shared<const Session>(std::move(next));
 }
 
@@ -150,6 +154,12 @@ absl::Status Rclone::ReadVariables(const std::string& path, Session& session) co
   return absl::OkStatus();
 }
 
+bool Rclone::OnRefusedKey(const Session& session) {
+  const std::lock_guard lock(mutex_);
+  if (session_.get() == &session && Now() - session.started >= kRenewKeyEvery) session_.reset();
+  return session_.get() != &session;
+}
+
 void Rclone::UseTool(const std::string& name, const std::string& path) {
   const std::lock_guard lock(mutex_);
   tools_[name] = path;
@@ -159,7 +169,8 @@ void Rclone::UseTool(const std::string& name, const std::string& path) {
 void Rclone::OnAnswer(const std::string& url, bool has_written, int64_t newest_time_s) {
   const std::lock_guard lock(mutex_);
   Contact& contact = contacts_[url];
-  if (contact.is_reported) options_.on_notice(absl::StrCat("the store of ", url, " answers again"));
+  if (!contact.reported.empty())
+    options_.on_notice(absl::StrCat("the store of ", url, " answers again"));
   contact = {.has_answered = true,
              .has_written = contact.has_written || has_written,
              .clock_start = std::min(contact.clock_start, Now() - Seconds(newest_time_s))};
@@ -176,6 +187,14 @@ bool Rclone::HasOutage() {
                              [](const auto& each) { return each.second.failing_since != kNever; });
 }
 
+std::string Rclone::LastingOutage() {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [url, contact] : contacts_) {
+    if (!contact.reported.empty()) return contact.reported;
+  }
+  return "";
+}
+
 bool Rclone::OnOutage(const std::string& url, const std::string& why) {
   const std::lock_guard lock(mutex_);
   Contact& contact = contacts_[url];
@@ -184,7 +203,7 @@ bool Rclone::OnOutage(const std::string& url, const std::string& why) {
     contact.failing_since = now;
   contact.failing_since = std::min(contact.failing_since, now);
   const Duration lasted = now - contact.failing_since;
-  if (lasted >= kReportOutageAfter && !std::exchange(contact.is_reported, true))
+  if (lasted >= kReportOutageAfter && std::exchange(contact.reported, why).empty())
     options_.on_notice(why + "; trying again");
   return lasted < (contact.has_answered ? RemotePatience() : options_.first_patience);
 }

@@ -1,5 +1,6 @@
 // Rclone: the rclone of one worker or client, with its variables. It starts the program at the
-// first use, after a crash, and after a change of the file of --remote-env. Thread-safe.
+// first use, after a crash, after a refused key, and after a change of the file of --remote-env.
+// Thread-safe.
 #ifndef FANMILL_LIB_REMOTE_RCLONE_H_
 #define FANMILL_LIB_REMOTE_RCLONE_H_
 
@@ -14,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "lib/os/stamp.h"
 #include "lib/os/variable_values.h"
+#include "lib/remote/aws_profile.h"
 #include "lib/remote/rclone_process.h"
 
 namespace fanmill {
@@ -41,21 +43,24 @@ class Rclone {
   };
   // One start of the program. A request that has begun ends with it, also after a newer start.
   struct Session {
-    // These two return `otherwise` if the variables have no value.
-    std::string Endpoint(const std::string& otherwise) const;
+    // These two prefer the variables, then `otherwise`, and then the AWS profile. A request without
+    // a key has no profile.
+    std::string Endpoint(const std::string& otherwise, bool has_key = true) const;
     std::string Region(const std::string& otherwise) const;
     std::string WithoutSecrets(std::string text) const;
 
     VariableValues variables;
     std::shared_ptr<RcloneProcess> process;
     uint64_t number = 0;
+    AwsProfile profile = {};
+    Instant started{};
   };
 
   // The requests so far have shown these facts about a store.
   struct Contact {
     bool has_answered = false;
     bool has_written = false;
-    bool is_reported = false;
+    std::string reported = {};  // the cause of its outage
     Instant failing_since = kNever;
     Instant last_failure{};
     Instant clock_start{};  // Its clock showed 1970 at this instant, or earlier.
@@ -65,6 +70,9 @@ class Rclone {
 
   // FileFault::kStore: the program or the file is unusable.
   absl::StatusOr<std::shared_ptr<const Session>> Connect(const TransferWatch& watch);
+  // rclone reads a profile's keys only once, so the next request gets a new session, unless this
+  // one is young. Returns true if it will.
+  bool OnRefusedKey(const Session& session);
   // Uses the file at `path` as the tool with this name, from the next request on.
   void UseTool(const std::string& name, const std::string& path);
 
@@ -72,6 +80,8 @@ class Rclone {
   void OnAnswer(const std::string& url, bool has_written, int64_t newest_time_s);
   Contact ContactWith(const std::string& url);
   bool HasOutage();
+  // Returns the cause of a reported outage, or "".
+  std::string LastingOutage();
   // Returns false if the outage has lasted too long.
   bool OnOutage(const std::string& url, const std::string& why);
 

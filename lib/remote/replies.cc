@@ -125,7 +125,11 @@ StoreError StoreError::Of(const std::string& text) {
   // The key in a quoted URL may have any words.
   const size_t url = std::min(text.find("\"http"), text.size());
   const size_t end = std::min(text.find('"', url + 1), text.size());
-  return {KindOfError(text.substr(0, url) + text.substr(end)), Printable(cause, kCauseBytesMax)};
+  const std::string words = text.substr(0, url) + text.substr(end);
+  const Kind kind = KindOfError(words);
+  return {kind, Printable(cause, kCauseBytesMax),
+          kind == Kind::kBadKey || absl::StrContains(words, "ExpiredToken") ||
+              absl::StrContains(words, "TokenRefreshRequired")};
 }
 
 std::string JsonString(const std::string& text) {

@@ -54,7 +54,8 @@ struct StoreError {
   static StoreError Of(const std::string& text);
 
   Kind kind;
-  std::string cause;  // short, and without the ids of requests
+  std::string cause;          // short, and without the ids of requests
+  bool is_about_key = false;  // Renewed credentials may end it.
 };
 
 std::string JsonString(const std::string& text);

@@ -154,8 +154,11 @@ class VersionTest(rig.ClusterTest):
         self.fanmill("wait", 1, code=1)
         good, *others = self.results("results", "--return-to=.", 1, code=1)
         self.assertEqual((good["status"], self.take_runs()), ("ok", "a"))
-        for task, name in zip(others, "bcd", strict=True):
-            self.assertIn(f"'in/{name}' has changed since the batch was submitted", task["stderr"])
+        for task, name in zip(others[:2], "bc", strict=True):
+            self.assertRegex(task["stderr"],
+                             f"'in/{name}' has changed since the batch was submitted.*--resend")
+        self.assertEqual([task["stderr"] for task in others[2:]],
+                         [f"'{self.store.url('in/d')}' is archived; restore it"])
         archive.end()
         self.sources("c")
         self.fanmill("retry", "--wait", 1, code=1)

@@ -81,7 +81,10 @@ class Comparison:
                 for path, data in self.tree(self.local / folder).items()}
 
     def assert_same_files(self):
-        local = self.texts("out") | self.texts(".fanmill/replaced/out", ".fanmill-replaced/")
+        aside = self.texts(".fanmill/replaced/out", ".fanmill-replaced/")
+        # In a store, the first replaced file has a number too.
+        local = self.texts("out") | {path if path.rpartition(".")[2].isdigit() else path + ".1":
+                                     text for path, text in aside.items()}
         remote = self.store.tree("out")
         self.assertEqual(sorted(remote), sorted(local), self.history)
         self.assertEqual([path for path in local if remote[path] != local[path]], [], self.history)

@@ -34,7 +34,8 @@ class DriverTest(rig.ClusterTest):
                     step, stage("make", f"yes {step} | head -300 > out/a", None, "out/a"), MERGE):
                 break
             self.assertEqual(self.take_runs(), "make merge", self.last)
-            self.assertEqual(self.store.keys(), ["out/a"], self.last)
+            self.assertEqual(set(self.store.keys()) - set(self.store.records()), {"out/a"},
+                             self.last)
             self.assertEqual(self.store.tree("out"), {"a": long(step)}, self.last)
             self.assertEqual((self.work / "result").read_text(), long(step), self.last)
         self.assertGreater(step, 4)
@@ -50,7 +51,7 @@ class DriverTest(rig.ClusterTest):
             self.assertEqual(objects.pop(str(step)), "new\n", self.last)
             # A kill within the move may leave a second copy.
             self.assertIn(objects.pop(f".fanmill-replaced/{step}.2", None), (None, "own\n"))
-            self.assertEqual(objects, {f".fanmill-replaced/{step}": "own\n"}, self.last)
+            self.assertEqual(objects, {f".fanmill-replaced/{step}.1": "own\n"}, self.last)
         self.assertGreater(step, 8)
 
     def test_a_long_outage_stops_it_and_wait_resumes_it(self):

@@ -12,6 +12,7 @@ Name this file in FANMILL_RCLONE, and set AWS_ENDPOINT_URL=file://FOLDER. That f
 A script reaches the objects with: fake_rclone.py put|get|list|delete FOLDER/BUCKET [KEY]
 """
 import contextlib
+import functools
 import json
 import os
 import re
@@ -49,6 +50,7 @@ class Object(NamedTuple):
     data: bytes
     time: float
     label: str = ""
+    media_type: str = ""
 
 
 class Bucket:
@@ -74,14 +76,27 @@ class Bucket:
     def get(self, key: str) -> bytes | None:
         return (found := self.find(key)) and found.data
 
-    def put(self, key: str, data: bytes, label: str = "", at: float = 0) -> None:
+    def put(self, key: str, data: bytes, label: str = "", at: float = 0,
+            media_type: str = "") -> None:
         with open(f"{self.folder}/{os.urandom(8).hex()}", "wb") as file:
-            file.write(json.dumps([at or time.time(), label]).encode() + b"\n" + data)
+            file.write(json.dumps([at or time.time(), label, media_type]).encode() + b"\n" + data)
         os.replace(file.name, self.path(key))
 
     def delete(self, key: str) -> None:
         with contextlib.suppress(FileNotFoundError):
             os.remove(self.path(key))
+
+
+@functools.cache
+def own_key() -> tuple[str, str]:
+    """Like the real program, it reads the keys of the default profile only once."""
+    if os.environ.get("AWS_ACCESS_KEY_ID"):
+        return os.environ["AWS_ACCESS_KEY_ID"], os.environ.get("AWS_SECRET_ACCESS_KEY", "")
+    path = os.environ.get("HOME", "") + "/.aws/credentials"
+    with contextlib.suppress(OSError), open(path) as file:
+        lines = dict(re.findall(r"(\w+) = (\S+)", file.read()))
+        return lines.get("aws_access_key_id", ""), lines.get("aws_secret_access_key", "")
+    return "", ""
 
 
 def item(path: str, size: int, seconds: float, is_folder: bool = False) -> dict[str, Any]:
@@ -122,15 +137,15 @@ class S3:
                 return "AccessDenied"
         elif os.path.exists(f"{self.top}/keys"):
             with open(f"{self.top}/keys") as lines:
-                secret = dict(map(str.split, lines)).get(os.environ["AWS_ACCESS_KEY_ID"])
-            if secret != os.environ.get("AWS_SECRET_ACCESS_KEY", ""):
+                secret = dict(map(str.split, lines)).get(own_key()[0])
+            if secret != own_key()[1]:
                 return "SignatureDoesNotMatch" if secret else "InvalidAccessKeyId"
         return "" if os.path.isdir(self.bucket.folder) else "NoSuchBucket"
 
     @contextlib.contextmanager
     def request(self, verb: str, path: str):
         """Yields the gate's choice, unless the request fails before it has an effect."""
-        if self.signs and not os.environ.get("AWS_ACCESS_KEY_ID"):
+        if self.signs and not own_key()[0]:
             raise Failure(f"operation error S3: {OPERATIONS[verb]}, get identity: get credentials: "
                           "failed to refresh cached credentials, no EC2 IMDS role found")
         if not os.path.isdir(self.top):
@@ -189,16 +204,18 @@ class S3:
             raise Failure(f"corrupted on transfer: sizes differ src {size} vs dst {len(data)}")
         return data
 
-    def write(self, path: str, data: bytes, label: str) -> None:
+    def write(self, path: str, data: bytes, headers: dict[str, str]) -> None:
         with self.request("put", path):
-            self.bucket.put(self.prefix + path, data, label)
+            self.bucket.put(self.prefix + path, data, headers.get("X-Amz-Meta-Fanmill", ""),
+                            media_type=headers.get("Content-Type", ""))
         self.stat(path)
 
     def move(self, source: str, target: str) -> None:
         self.stat(source)
         with self.request("copy", target):
             found = self.existing("copy", source)
-            self.bucket.put(self.prefix + target, found.data, found.label)
+            self.bucket.put(self.prefix + target, found.data, found.label,
+                            media_type=found.media_type)
         self.stat(target)
         self.delete(source)
 
@@ -247,7 +264,7 @@ class Local:
         with open(os.path.join(self.root, path), "rb") as file:
             return file.read()
 
-    def write(self, path: str, data: bytes, label: str) -> None:
+    def write(self, path: str, data: bytes, headers: dict[str, str]) -> None:
         with open(os.path.join(self.root, path), "wb") as file:
             file.write(data)
 
@@ -288,10 +305,10 @@ def call(method: str, given: dict[str, Any]) -> dict[str, Any]:
     if os.environ.get("RCLONE_DRY_RUN"):
         return {}
     if method == "operations/copyfile":
-        label = "".join(header["Value"]
-                        for header in given.get("_config", {}).get("UploadHeaders", [])
-                        if not os.environ.get("RCLONE_S3_FAKE_NO_LABELS"))
-        open_remote(given["dstFs"]).write(given["dstRemote"], remote.read(path), label)
+        headers = {header["Key"]: header["Value"]
+                   for header in given.get("_config", {}).get("UploadHeaders", [])
+                   if not os.environ.get("RCLONE_S3_FAKE_NO_LABELS")}
+        open_remote(given["dstFs"]).write(given["dstRemote"], remote.read(path), headers)
     elif method == "operations/movefile":
         remote.move(path, given["dstRemote"])
     elif method == "operations/deletefile":

@@ -39,11 +39,11 @@ class Cases:
     def test_an_object_that_no_task_has_written_is_set_aside(self):
         self.store.put("out/a", "first")
         self.begin()
-        self.assertIn(self.store.url("out/.fanmill-replaced/a"), self.stderr)
+        self.assertIn(self.store.url("out/.fanmill-replaced/a.1"), self.stderr)
         self.store.put("out/a", "second")
         self.assertEqual(self.pipeline(), "map:a")
         self.assertEqual(self.take_products(), {
-            "a": long("a"), "b": long("b"), ".fanmill-replaced/a": "first",
+            "a": long("a"), "b": long("b"), ".fanmill-replaced/a.1": "first",
             ".fanmill-replaced/a.2": "second"})
 
     def test_a_failed_listing_repeats_nothing_and_shrinks_no_merge(self):

@@ -41,7 +41,8 @@ class RunTest(Cases, rig.LocalTest):
         (self.folder / "disk/b").write_text("own")
         self.assertEqual(self.pipeline(), "map:a map:b merge")
         self.assert_merged("cb")
-        self.assertEqual(sorted(self.tree(self.folder / "disk")), [".fanmill-replaced/b", "a", "b"])
+        names = [name for name in self.tree(self.folder / "disk") if "-successes/" not in name]
+        self.assertEqual(sorted(names), [".fanmill-replaced/b.1", "a", "b"])
 
     def test_the_next_run_completes_a_killed_one(self):
         for name, pattern in zip("abc", (rig.UPLOAD, r"copy out/\w", r"delete out/\.fanmill/\d")):

@@ -40,6 +40,7 @@ class RealBucket:
 
     def __init__(self, name: str):
         self.name = name
+        self.headers: dict[str, str] = {}  # of the last reply
 
     def send(self, method: str, key: str = "", body: bytes = b"", **fields: str) -> bytes | None:
         path = urllib.parse.quote(f"/{self.name}/{key}" if key else f"/{self.name}")
@@ -55,7 +56,8 @@ class RealBucket:
             signature = hmac.digest(signature, part.encode(), "sha256")
         headers["authorization"] = (f"AWS4-HMAC-SHA256 Credential={KEY_ID}/{scope}, SignedHeaders="
                                     f"{';'.join(headers)}, Signature={signature.hex()}")
-        status, _, reply = exchange(method, f"{path}?{query}", body, headers)
+        status, fields, reply = exchange(method, f"{path}?{query}", body, headers)
+        self.headers = dict(fields)
         assert status < 300 or (status, method) == (404, "GET"), reply
         return None if status == 404 else reply
 
@@ -250,6 +252,16 @@ class Store(contextlib.ExitStack):
 
     def staged(self) -> list[str]:
         return [key for key in self.keys() if re.search(r"/\.fanmill/\d", key)]
+
+    def media_type(self, key: str) -> str:
+        if not SERVER:
+            return self.bucket.find(self.prefix + key).media_type
+        self.bucket.get(self.prefix + key)
+        return self.bucket.headers["Content-Type"]
+
+    def records(self) -> list[str]:
+        """Returns the keys of the successes that pipelines have shared."""
+        return [key for key in self.keys() if "/.fanmill-successes/" in key]
 
     def tree(self, folder: str) -> dict[str, str]:
         """Returns the text of each object below the folder, except in its staging folder."""

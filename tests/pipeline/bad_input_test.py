@@ -29,7 +29,7 @@ FAULTS = [
     (stage("a", after="b") + stage("b"), 4, "cannot wait for 'b'"),
     (stage("a", "echo {#}", values=[1]), 3, "{#}"),
     (stage("a", send="{}"), 4, "has no values"),
-    (stage("a", each="in", values=[1]), 5, "both 'each' and 'values'"),
+    (stage("a", each="in", array="1-2"), 5, "both 'each' and 'array'"),
     (stage("a", "echo ran") + stage("b", send="gone"), 7, "'gone' does not exist"),
     (stage("a", "echo ran", returns="*.{}.o", values=[1, 2]) + stage("b", send="x"), 9, "'x'"),
     (stage("a", each="*.txt"), 4, "'*.txt' matches no file"),

@@ -106,11 +106,13 @@ class GoalTest(PipelineTest):
 
 
 class ParameterTest(PipelineTest):
-    def test_a_plain_clean_spares_the_products_of_the_last_parameters(self):
+    def test_a_plain_clean_spares_the_products_of_other_parameters(self):
         self.begin("[params]\nN = 1\n" + stage("a", ":>o/{}", None, "o/{}", array="1-${N}"))
         for number in "32":
             self.pipeline("run", "--set", f"N={number}")
-        self.assertEqual(self.pipeline("clean"), "o/3\n")
+        self.assertEqual(self.pipeline("clean"), "")
+        self.assertIn("spared 2 products of other parameter values", self.stderr)
+        self.assertEqual(self.pipeline("clean", "--set", "N=2"), "o/3\n")
         self.assertEqual(self.pipeline("clean", "--set", "N=1"), "o/2\n")
 
     def test_the_command_to_resume_has_the_options(self):
@@ -145,7 +147,7 @@ class AcceptTest(PipelineTest):
         text = (stage("a", "echo 1 >x", None, "x", temporary=True)
                 + stage("b", "false", "x", "d"))
         self.begin(text, "mkdir d; touch d/f")
-        self.assert_runs(1, "--accept", "b")
+        self.assert_runs(1, "--accept", "d")
         self.rewrite(text.replace("echo", ": ; echo"))
         self.assert_runs(0, "--accept", "a")
         self.shell("rm d/f")

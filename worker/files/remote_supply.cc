@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
@@ -159,8 +160,8 @@ absl::StatusOr<RemoteSupply::Files> RemoteSupply::WithObjects(const Errand& erra
     return is_new.status();
   };
   status = RunParts(objects.size(), timer.Watch(), locate, kObjectsAtOnceMax);
-  if (absl::IsInvalidArgument(status) && errand.spec.files().remote().has_tools() &&
-      errand.spec.group() == 0)
+  if (absl::StrContains(status.message(), kHasChanged) &&
+      errand.spec.files().remote().has_tools() && errand.spec.group() == 0)
     return absl::InvalidArgumentError(
         absl::StrCat(status.message(), "; fanmill retry --resend takes the new version"));
   if (!status.ok()) return status;

@@ -28,6 +28,12 @@ uint64_t TaskOf(pid_t pid) {
   return task;
 }
 
+// The rclone of this process serves the remote folders, and its socket has a folder of Fanmill.
+bool IsOwnRclone(const Leftover& process) {
+  return !process.argv.empty() && process.argv.back().starts_with("--rc-addr=unix://") &&
+         process.argv.back().find("/fanmill-remote-") != std::string::npos;
+}
+
 }  // namespace
 
 std::vector<Leftover> FindLeftovers(pid_t group) {
@@ -37,6 +43,7 @@ std::vector<Leftover> FindLeftovers(pid_t group) {
     if (group != 0 && getpgid(kin.pid) != group) return;
     if (IsPodmanPause(kin.pid) || IsContainerMonitor(kin.pid)) return;
     Leftover leftover{TaskOf(kin.pid), ArgumentsOf(kin.pid)};
+    if (IsOwnRclone(leftover)) return;
     // Last, because a process that ends meanwhile may have shown only a part of this.
     const ProcessStat stat = StatOf(kin.pid);
     if (leftover.argv.empty() || stat.is_ending || stat.IsDead() || WasKilled(kin.pid)) return;

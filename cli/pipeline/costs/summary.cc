@@ -29,6 +29,7 @@ void CountTask(const Graph& graph, NodeId id, Duration began, rows::StageSummary
   if (state == kFailed) stage.set_failed(stage.failed() + 1);
   if (state == kSkipped) stage.set_skipped(stage.skipped() + 1);
   const TaskNode& task = graph.task(id);
+  if (task.is_accepted) stage.set_accepted(stage.accepted() + 1);
   if (task.end == Duration{0}) return;
   const int64_t start = (task.start - began).count();
   stage.set_start_us(stage.end_us() == 0 ? start : std::min(stage.start_us(), start));

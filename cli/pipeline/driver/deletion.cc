@@ -5,20 +5,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
+#include "cli/pipeline/graph/folder_rest.h"
 #include "lib/os/process.h"
 #include "lib/transfer/file_fault.h"
 #include "lib/transfer/listing.h"
 
 namespace fanmill::pipeline {
 namespace {
-
-// Returns the literal one of the patterns that has the path, or "".
-std::string LiteralAbove(const Words& patterns, const std::string& path) {
-  for (const std::string& pattern : patterns) {
-    if (!IsOpen(pattern) && IsWithin(path, WithoutEscapes(pattern))) return WithoutEscapes(pattern);
-  }
-  return "";
-}
 
 bool IsInReturnedFolder(const Project& project, const std::string& path) {
   return project.record.StageOfFile(std::string(FolderOf(path)) + "/") != Record::kSource;
@@ -60,16 +53,11 @@ absl::StatusOr<bool> DeleteProduct(Project& project, const std::string& path,
 }
 
 void DeleteRestOfFolders(Project& project, NodeId task, const FileSet& products) {
-  rows::Success last;
-  if (std::ranges::none_of(products, &FileAt::is_folder) ||
-      !project.record.FindById(project.graph.task(task).id, last))
-    return;
-  const Words patterns = ReturnsOf(project.pipeline, project.graph.task(task));
-  for (const rows::Hashed& old : last.products()) {
-    if (project.graph.tree().OwnerOf(old.name())) continue;
-    const std::string top = LiteralAbove(patterns, old.name());
-    if (!top.empty())
-      DeleteProduct(project, old.name(), top).IgnoreError();  // It stays a leftover.
+  for (const std::string& path :
+       FindRestOfFolders(project.graph, project.record, task, products).own) {
+    const Words patterns = ReturnsOf(project.pipeline, project.graph.task(task));
+    DeleteProduct(project, path, LiteralAbove(patterns, path))
+        .IgnoreError();  // It stays a leftover.
   }
 }
 

@@ -15,7 +15,7 @@ namespace fanmill::pipeline {
 absl::StatusOr<bool> DeleteProduct(Project& project, const std::string& path,
                                    const std::string& top);
 
-// Deletes the files of the task's last success that its new literal folders lack.
+// Deletes the files of the task's successes that its new literal folders lack.
 // REQUIRES: the graph has admitted the new products, and the record lacks the new success.
 void DeleteRestOfFolders(Project& project, NodeId task, const FileSet& products);
 

@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "cli/base/remote.h"
 #include "cli/pipeline/costs/forecast.h"
 #include "cli/pipeline/costs/summary.h"
 #include "cli/pipeline/driver/in_place.h"
@@ -412,6 +413,13 @@ rows::Summary Driver::Summarise() {
     GuessStarts(graph_, {project_.pipeline, summary.slots(), summary.workers()}, DriverTime());
   pipeline::Summarise(graph_, *costs_, DriverTime(), summary);
   if (site_.IsCluster()) batches_.Describe(summary);
+  // A cluster reports this for its batches.
+  if (!site_.IsCluster() && book_.files().has_remote()) {
+    const std::string outage = cli::OwnRclone().LastingOutage();
+    for (rows::StageSummary& stage : *summary.mutable_stages()) {
+      if (stage.sent() > 0) stage.set_obstacle(outage);
+    }
+  }
   book_.Describe(summary);
   site_.silences.Describe(summary);
   if (head_.has_own_link()) {
@@ -431,9 +439,12 @@ rows::Summary Driver::Finish() {
     std::ranges::copy(project_.versions.FindChanged(), std::back_inserter(changed_));
     std::ranges::copy(project_.software.FindChanged(false), std::back_inserter(changed_));
   }
+  if (is_whole && !halted_) graph_.FailBlockedGoal();
+  project_.copies.Share();
   rows::Summary summary = Summarise();
   AddNotices(project_, summary);
   if (is_whole) OnError(project_.record.Tidy());
+  if (!is_whole) project_.record.log().Flush().IgnoreError();  // No success depends on these rows.
   if (!editables_notice_.empty()) summary.add_notices(editables_notice_);
   for (const std::string& line : hints_.Lines()) summary.add_notices(line);
   changed_.resize(std::min(changed_.size(), kPathsInSummaryMax));

@@ -40,6 +40,7 @@ absl::Status ObjectDelivery::Publish(uint32_t batch, const pb::FileList& list,
     return product.status();
   };
   absl::Status status = RunParts(files.size(), watch, publish, kRequestsAtOnceMax);
+  if (status.ok() && !flight.has_failed) status = ClearRestOfFolders(flight, watch);
   if (status.ok() && !flight.has_failed)
     flight.products.insert(flight.products.end(), published.begin(), published.end());
   return status;
@@ -96,14 +97,15 @@ absl::StatusOr<FileAt> ObjectDelivery::PublishOne(const Arrival& arrival) {
   return book_.NotePublished(arrival.task, arrival.path, arrival.file, *present, arrival.kind);
 }
 
-// An old product with the same bytes stays, and so keeps its version.
+// An object with the same bytes stays, and so keeps its version, which other copies may know.
 absl::StatusOr<bool> ObjectDelivery::MakeRoom(const Arrival& arrival, const StagedProduct& product,
                                               const ObjectFacts& present) {
-  if (IsWritten(arrival, arrival.path, present)) return product.Equals(present);
+  if (product.Equals(present)) return true;
+  if (IsWritten(arrival, arrival.path, present)) return false;
   absl::StatusOr<bool> is_published = product.IsPublishedAs(present);
-  if (is_published.value_or(true) || product.Equals(present)) return is_published;
+  if (is_published.value_or(true)) return is_published;
   absl::Status status = product.CheckExists();
-  if (status.ok()) status = SetAside(arrival.path, arrival.watch);
+  if (status.ok()) status = SetAside(arrival.path, present, arrival.watch);
   if (!status.ok()) return status;
   return false;
 }
@@ -133,24 +135,41 @@ absl::Status ObjectDelivery::ClearOtherKinds(const Arrival& arrival) {
     if (!present.ok() && !absl::IsNotFound(present.status())) return present.status();
     if (present.ok())
       status = IsWritten(arrival, path, *present) ? store_.Delete(path, arrival.watch)
-                                                  : SetAside(path, arrival.watch);
+                                                  : SetAside(path, *present, arrival.watch);
     if (status.ok()) files.index().Set(path, std::nullopt);
   }
   return status;
 }
 
-absl::Status ObjectDelivery::SetAside(const std::string& path, const TransferWatch& watch) {
+// A label shows that another copy's version of the folder had the object. The user's files stay.
+absl::Status ObjectDelivery::ClearRestOfFolders(const Flight& flight, const TransferWatch& watch) {
+  const Words paths = book_.FindUnknownObjects(flight.node, flight.products);
+  const auto clear = [&](size_t i, const TransferWatch& own) {
+    const PathLock lock(paths[i]);
+    const absl::StatusOr<ObjectFacts> present = store_.Stat(paths[i], own);
+    if (present.ok() ? present->label.content == 0 : !absl::IsNotFound(present.status()))
+      return present.status();
+    absl::Status status = present.ok() ? SetAside(paths[i], *present, own) : absl::OkStatus();
+    if (status.ok()) book_.files().index().Set(paths[i], std::nullopt);
+    return status;
+  };
+  return RunParts(paths.size(), watch, clear, kRequestsAtOnceMax);
+}
+
+// The number hides the ending, by which other programs may select all objects below the prefix.
+absl::Status ObjectDelivery::SetAside(const std::string& path, const ObjectFacts& present,
+                                      const TransferWatch& watch) {
   const RemoteFolder& folder = *RemoteFolderOf(store_.remotes(), path);
   const std::string wanted =
       absl::StrCat(folder.path(), "/", kReplacedFolder, path.substr(folder.path().size()));
   for (int number = 1;; ++number) {
-    const std::string aside = number == 1 ? wanted : absl::StrCat(wanted, ".", number);
+    const std::string aside = absl::StrCat(wanted, ".", number);
     const PathLock lock(aside);
     absl::Status status = store_.Stat(aside, watch).status();
     if (status.ok()) continue;
     if (absl::IsNotFound(status)) status = store_.Move(path, aside, watch);
     if (!status.ok() && !absl::IsNotFound(status)) return status;  // The first reply may be lost.
-    book_.NoteSetAside(UrlOf(folder, aside));
+    book_.NoteSetAside(UrlOf(folder, aside), present.label.content != 0);
     return absl::OkStatus();
   }
 }

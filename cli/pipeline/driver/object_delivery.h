@@ -46,7 +46,9 @@ class ObjectDelivery {
   absl::StatusOr<bool> MakeRoom(const Arrival& arrival, const StagedProduct& product,
                                 const ObjectFacts& present);
   absl::Status ClearOtherKinds(const Arrival& arrival);
-  absl::Status SetAside(const std::string& path, const TransferWatch& watch);
+  absl::Status ClearRestOfFolders(const Flight& flight, const TransferWatch& watch);
+  absl::Status SetAside(const std::string& path, const ObjectFacts& present,
+                        const TransferWatch& watch);
   bool IsWritten(const Arrival& arrival, const std::string& path, const ObjectFacts& present);
 
   const ObjectStore store_;

@@ -4,6 +4,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "cli/pipeline/graph/folder_rest.h"
+#include "lib/core/count_text.h"
 #include "lib/remote/object_transfer.h"
 #include "lib/transfer/listing.h"
 
@@ -60,8 +62,14 @@ void ProductBook::NoteWritten(NodeId task, const FileSet& files, Record::Kind ki
     const bool is_own_link = !link.empty() && (is_in_place || link == written.link);
     const auto note = [&](const std::string& path) {
       Record::File& file = project_.record.files()[path];
-      file.written = is_own_link ? MarkOfLink(link) : MarkOf(written.version.digest, link);
+      const uint64_t mark = is_own_link ? MarkOfLink(link) : MarkOf(written.version.digest, link);
+      const bool is_same =
+          written.is_kept || file.written == mark || file.version.digest == written.version.digest;
+      file.written = mark;
       file.stage = static_cast<int16_t>(project_.graph.dag()[task].stage);
+      if (file.change != Record::Change::kNewBytes)
+        file.change = is_same ? Record::Change::kSameBytes : Record::Change::kNewBytes;
+      if (!is_same) file.claim = project_.record.claims().With(Claims::kNone, file.stage);
       if (file.kind != rows::File::LOG) file.kind = kind;
       project_.versions.Set(path, written.version, !are_synced);
     };
@@ -75,10 +83,11 @@ FileAt ProductBook::NotePublished(NodeId task, const std::string& path,
                                   Record::Kind kind) {
   const std::lock_guard lock(mutex_);
   files().index().Set(path, facts);
-  project_.record.objects().Set(path, product);
   FileAt published{path,
                    {files().StampOfObject(path, facts.size, facts.time_s),
                     FileDigest(product.object().content(), product.is_executable())}};
+  project_.record.objects().Set(path, published.version.digest, product);
+  project_.record.files()[path].is_fresh = facts.label.content != 0 && kind == rows::File::PRODUCT;
   NoteWritten(task, {published}, kind, true);
   if (!last_published_ || last_published_->version.stamp.changed_s < facts.time_s)
     last_published_ = published;
@@ -101,10 +110,23 @@ void ProductBook::NoteFailure(NodeId task, const std::string& cause) {
 void ProductBook::FinishObjects() {
   const std::lock_guard lock(mutex_);
   for (const std::string& path : edited_objects_) project_.versions.Set(path, {}, false);
-  files().Refresh();
   if (last_published_)
     files().index().store().AwaitSettled(last_published_->path,
                                          last_published_->version.stamp.changed_s);
+  files().Refresh();
+  project_.record.ForeseeObjects(true);
+}
+
+// The requests come first, so that they do not block the other threads.
+Words ProductBook::FindUnknownObjects(NodeId task, const FileSet& products) {
+  Words folders;
+  for (const FileAt& product : products) {
+    if (product.is_folder()) folders.push_back(WithEscapes(product.path) + "*");
+  }
+  if (folders.empty()) return {};
+  files().Foresee(folders, ObjectIndex::Reach::kContents);
+  const std::lock_guard lock(mutex_);
+  return FindRestOfFolders(project_.graph, project_.record, task, products).unknown;
 }
 
 pb::FileEntry ProductBook::EntryOf(const FileAt& object) {
@@ -139,8 +161,9 @@ absl::Status ProductBook::CheckRemoval(NodeId task, const std::string& path,
       "; choose another path"));
 }
 
-void ProductBook::NoteSetAside(const std::string& new_path) {
+void ProductBook::NoteSetAside(const std::string& new_path, bool has_label) {
   const std::lock_guard lock(mutex_);
+  if (has_label) ++labelled_aside_;
   set_aside_.push_back(new_path);
 }
 
@@ -150,6 +173,12 @@ void ProductBook::Describe(rows::Summary& summary) {
   summary.set_set_aside_count(summary.set_aside_count() + set_aside_.size());
   for (size_t i = 0; i < set_aside_.size() && summary.set_aside_size() < kPathsMax; ++i)
     summary.add_set_aside(set_aside_[i]);
+  if (labelled_aside_ > 0) {
+    summary.add_notices(
+        absl::StrCat("another copy of the project or another setting had written ",
+                     CountText(labelled_aside_, "replaced object"),
+                     "; to keep the products of both, give each its own paths or its own prefix"));
+  }
   if (!suffixed_.empty())
     summary.add_notices(
         "some files of failed tasks have a suffix because their names were taken, such as " +

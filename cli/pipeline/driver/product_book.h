@@ -37,16 +37,18 @@ class ProductBook {
   // An edit in the second of a publication keeps the version, and only a host notices it. This
   // finds such an object in the cause of a failure.
   void NoteFailure(NodeId task, const std::string& cause);
-  // Forgets the bytes of those objects, asks the stores again, and waits until a further edit would
-  // change the version.
+  // Forgets the bytes of those objects, waits until a further edit would change a version, and asks
+  // the stores again.
   void FinishObjects();
+  // Returns the objects in the task's literal folders that no task of this copy has written.
+  Words FindUnknownObjects(NodeId task, const FileSet& products);
   // Returns the entry with which a task gets the object, when no other bytes can get its version.
   pb::FileEntry EntryOf(const FileAt& object);
   Record::File Look(const std::string& path);
   // Fails if the task must not remove the file, because it is an input or belongs to another task.
   absl::Status CheckRemoval(NodeId task, const std::string& path, const std::string& product);
 
-  void NoteSetAside(const std::string& new_path);
+  void NoteSetAside(const std::string& new_path, bool has_label = false);
   // Adds the files that were set aside or have got a suffix.
   void Describe(rows::Summary& summary);
 
@@ -56,6 +58,7 @@ class ProductBook {
   std::unordered_map<std::string, std::string> failed_;  // the id of the task, by the path
   std::string suffixed_;                                 // the first such path
   Words set_aside_;
+  uint64_t labelled_aside_ = 0;
   Words edited_objects_;
   std::optional<FileAt> last_published_;
 };

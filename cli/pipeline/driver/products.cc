@@ -134,6 +134,7 @@ absl::Status Delivery::WriteOne(NodeId task, const pb::FileEntry& file, const Tr
   ASSIGN_OR_RETURN(const std::optional<FileVersion> same, replacer.MakeRoom(next));
   if (same && (file.mode() == 0 || file.mode() == (same->stamp.mode & ACCESSPERMS))) {
     next.version = *same;
+    next.is_kept = true;
     const auto on_kept = [=](const absl::Status& synced) {
       synced.ok() ? on_written(next) : on_written(synced);
     };

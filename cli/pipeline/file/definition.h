@@ -34,6 +34,9 @@ inline constexpr char kTooManyEdges[] =
 // A submitted task without a scratch folder does not start if the file in this variable exists.
 inline constexpr char kFenceVariable[] = "FANMILL_FENCE";
 
+// With `header`, this name stands for the file of `each` among a task's values.
+inline constexpr char kNameOfEach[] = "each";
+
 using Words = std::vector<std::string>;
 
 // The part that the tasks of one batch share.
@@ -91,6 +94,7 @@ struct Stage {
   uint32_t LineOf(const std::string& key) const {
     return lines.contains(key) ? lines.at(key) : line;
   }
+  bool has_lists() const { return !options.command.empty(); }  // of the key `values`
 
   std::string name;
   uint32_t line = 0;
@@ -99,6 +103,7 @@ struct Stage {
   std::string guessed_program;  // the last of its inputs in `ties`, or empty
   std::string table_copy;       // of a remote arg-file, while the stage is expanded
   bool has_values = false;
+  std::set<std::string> parameters;       // the names of those that can change its products
   Ties ties;                              // with their placeholders
   cli::BatchOptions options;              // It has the other sources of values.
   std::map<std::string, uint32_t> lines;  // of its keys
@@ -121,7 +126,8 @@ struct Definition {
   Words environment;   // NAME=VALUE
   Words assignments;   // of --set: NAME=VALUE
 
-  Words notices;  // a line for each likely mistake in the file or its tables
+  Words parameters;  // NAME=VALUE, sorted
+  Words notices;     // a line for each likely mistake in the file or its tables
   std::set<std::string> used_variables;
   std::set<std::string> secrets;  // the names, of all stages
   pb::Remotes remotes;

@@ -38,7 +38,7 @@ std::vector<KeyRule> OwnKeyRules() {
       {"allow-empty", kFlag},
       // These two replace the term's rule, because each task may have a time of its own.
       {"expect", kScalar, kOnlyPlain},
-      {"expect", kScalar, kOnlyToml | kOption | kPlaceholders},
+      {"expect", kScalar, kOnlyToml | kOption | kPlaceholders | kKeepsResults},
       {"each", kText, kGivesValues},
       {"values", kValues, kGivesValues},
       {"arg-file", kText, kGivesValues | kOption},
@@ -57,6 +57,7 @@ KeyRule RuleOfTerm(const client::Term& term) {
   if (term.value_name.empty()) rule.takes = Takes::kFlag;
   if (term.is_list) rule.takes = Takes::kTexts;
   if (term.is_path) rule.traits |= KeyRule::kPath;
+  if (term.in_stage == client::Term::InStage::kKeepsResults) rule.traits |= KeyRule::kKeepsResults;
   return rule;
 }
 

@@ -16,14 +16,15 @@ struct KeyRule {
   enum Trait : uint32_t {
     kOnlyToml = 1 << 0,
     kOnlyPlain = 1 << 1,
-    kOption = 1 << 2,        // It stands for the option of `submit` with its name.
-    kNoDefault = 1 << 3,     // [defaults] refuses it.
-    kPath = 1 << 4,          // It may lie outside the pipeline's folder, and start with ~.
-    kPattern = 1 << 5,       // It names files, with escapes.
-    kPlaceholders = 1 << 6,  // Each task fills in its values.
-    kNeverSkipped = 1 << 7,  // An entry still counts if a parameter makes it empty.
-    kSource = 1 << 8,        // It supplies the stage's values.
-    kTableFormat = 1 << 9,   // It describes the arg-file.
+    kOption = 1 << 2,         // It stands for the option of `submit` with its name.
+    kNoDefault = 1 << 3,      // [defaults] refuses it.
+    kPath = 1 << 4,           // It may lie outside the pipeline's folder, and start with ~.
+    kPattern = 1 << 5,        // It names files, with escapes.
+    kPlaceholders = 1 << 6,   // Each task fills in its values.
+    kNeverSkipped = 1 << 7,   // An entry still counts if a parameter makes it empty.
+    kSource = 1 << 8,         // It supplies the stage's values.
+    kTableFormat = 1 << 9,    // It describes the arg-file.
+    kKeepsResults = 1 << 10,  // Its value cannot change a product.
   };
 
   bool Has(Trait trait) const { return (traits & trait) != 0; }

@@ -67,13 +67,15 @@ absl::Status Parameters::Assign(uint32_t line) {
           absl::StrCat("--set ", PathText(entry), ": this parameter must be true or false"));
     parameter.entry = entry;
   }
+  for (const auto& [name, parameter] : all_) pipeline_.parameters.push_back(parameter.entry);
   return absl::OkStatus();
 }
 
-const std::string* Parameters::Use(const std::string& name) {
+const std::string* Parameters::Use(const std::string& name, bool shapes_products) {
   const auto known = all_.find(name);
   if (known == all_.end()) return nullptr;
   known->second.is_used = true;
+  if (shapes_products) shaping_.insert(name);
   return &known->second.entry;
 }
 
@@ -124,7 +126,7 @@ absl::Status Parameters::FillWord(Key& key, std::string& word) {
     const size_t begin = at + (has_brace ? 2 : 1);
     const std::string name =
         word.substr(begin, word.find_first_not_of(kNameCharacters, begin) - begin);
-    const std::string* const entry = Use(name);
+    const std::string* const entry = Use(name, !key.Has(KeyRule::kKeepsResults));
     if (entry != nullptr && has_brace && word[begin + name.size()] == '}') {
       if (key.name == "env" && word.find('=') > at)
         return pipeline_.Fault(

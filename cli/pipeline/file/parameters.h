@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "cli/pipeline/file/key_rules.h"
@@ -22,7 +23,9 @@ class Parameters {
   absl::Status Assign(uint32_t line);
 
   // Returns NAME=VALUE, or nullptr if there is no such parameter.
-  const std::string* Use(const std::string& name);
+  const std::string* Use(const std::string& name, bool shapes_products = true);
+  // Returns the parameters whose uses since the last call can change products.
+  std::set<std::string> TakeShaping() { return std::exchange(shaping_, {}); }
   // Replaces each ${NAME} in the key's words. An optional word goes if that leaves it empty.
   absl::Status Fill(Key& key);
   // Adds a notice for each parameter that has no effect.
@@ -42,6 +45,7 @@ class Parameters {
 
   Definition& pipeline_;
   std::map<std::string, Parameter> all_;
+  std::set<std::string> shaping_;
 };
 
 // Returns an error if bash might run a part of the value in NAME=VALUE. `arithmetic` has the

@@ -49,6 +49,23 @@ bool LooksLikeComment(std::string_view payload, bool is_packed) {
   return values && values->front().starts_with('#');
 }
 
+// Returns the combinations of the files and the rows, but at most `room` + 1.
+std::deque<ValueRow> WithFiles(std::span<const std::string> files, const std::deque<ValueRow>& rows,
+                               bool are_packed, size_t room) {
+  std::deque<ValueRow> all;
+  for (const std::string& file : files) {
+    for (const ValueRow& row : rows) {
+      if (all.size() > room) return all;
+      std::string& payload = all.emplace_back(ValueRow{are_packed ? "" : file, row.cost}).payload;
+      if (!are_packed) continue;
+      auto values = UnpackValues(row.payload).value_or(std::vector<std::string_view>(1));
+      values.front() = file;
+      for (const std::string_view value : values) PackValue(value, payload);
+    }
+  }
+  return all;
+}
+
 // Completes the spec, and returns at most `room` + 1 rows.
 absl::StatusOr<std::deque<ValueRow>> ReadRows(Definition& pipeline, uint32_t index,
                                               std::span<const std::string> matches, size_t room,
@@ -66,7 +83,12 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(Definition& pipeline, uint32_t ind
   }
   RunWithValues(stage.run, pipeline.settings[index].shell, spec);
   cli::BatchOptions options = stage.options;
-  if (!stage.each.empty()) options.command = {"0"};  // The source then only checks the script.
+  // The source gets one stand-in for the files of `each`, and each file then takes its place.
+  if (!stage.each.empty()) {
+    if (stage.has_lists()) options.command.insert(options.command.begin(), ":::");
+    options.command.insert(options.command.begin(), "0");
+    if (options.header) options.command.insert(options.command.begin(), kNameOfEach);
+  }
   if (!options.command.empty()) options.command.insert(options.command.begin(), ":::");
   options.command.insert(options.command.begin(), "sh");
   if (!options.file.empty()) options.file = std::filesystem::path(spec.cwd()) / options.file;
@@ -83,9 +105,8 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(Definition& pipeline, uint32_t ind
   files.clear_sent();
   files.mutable_returned_failed()->RemoveLast();
   if (!source.ok()) return source.status();
-  for (const std::string& match : matches) rows.push_back({match, std::nullopt});
   bool seeks_comment = !options.file.empty() && !options.jsonl;
-  for (cli::TaskSource::Task next; stage.each.empty() && rows.size() <= room;) {
+  for (cli::TaskSource::Task next; rows.size() <= room;) {
     const absl::StatusOr<cli::Got> got = source->Next(Seconds(1), next);
     if (!got.ok()) return got.status();
     if (*got == cli::Got::kEnd) break;
@@ -97,7 +118,7 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(Definition& pipeline, uint32_t ind
                          " starts with #, but it counts as a row, because an arg-file has no "
                          "comments; to leave it out, delete it");
   }
-  return rows;
+  return stage.each.empty() ? std::move(rows) : WithFiles(matches, rows, spec.packed(), room);
 }
 
 // These files may be missing, so nothing else would show a misspelt name.

@@ -1,6 +1,7 @@
 #include "cli/pipeline/file/stages.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -95,6 +96,8 @@ absl::Status TakePrograms(const Keys& keys, Definition& pipeline) {
 absl::Status CheckValueKeys(const Keys& keys, Stage& stage) {
   Words sources = KeysWith(KeyRule::kSource);
   std::erase_if(sources, [&keys](const std::string& name) { return keys.List(name).empty(); });
+  if (sources.size() > 1 && sources[0] == "each" && sources[1] == "values")
+    sources.erase(sources.begin() + 1);
   if (sources.size() > 1) {
     return keys.Fault(sources[1],
                       absl::StrCat("the stage '", stage.name, "' has both '", sources[0], "' and '",
@@ -216,6 +219,7 @@ absl::Status AddStages(const KeyTable& params, const KeyTable& remote, const Key
   if (status.ok()) status = ReadRemotes(remote, parameters, pipeline);
   if (status.ok()) status = ReadDefaults(defaults, pipeline, common);
   if (!status.ok()) return status;
+  const std::set<std::string> common_parameters = parameters.TakeShaping();
   uint32_t pipe_line = 0;
   bool names_shell = false;
   for (const KeyTable& table : stages) {
@@ -223,6 +227,8 @@ absl::Status AddStages(const KeyTable& params, const KeyTable& remote, const Key
     status = ReadKeys(table, common, pipeline, keys);
     if (status.ok()) status = AddStage(keys, table.line, pipeline);
     if (!status.ok()) return status;
+    pipeline.stages.back().parameters = parameters.TakeShaping();
+    pipeline.stages.back().parameters.insert(common_parameters.begin(), common_parameters.end());
     if (keys.List("shell").empty() && !pipeline.settings.back().shell.empty() &&
         !absl::StrContains(keys.Text("run"), "pipefail") &&
         absl::StrContains(common.Text("shell"), "pipefail")) {

@@ -28,12 +28,30 @@ void Dag::End(NodeId id, Vertex::State state) {
   }
 }
 
+void Dag::DropUnwantedParents(NodeId id) {
+  Vertex& node = nodes_[id];
+  Vertex::Ids kept;
+  for (const NodeId parent : node.parents) {
+    if (nodes_[parent].is_wanted || !nodes_[parent].is_open()) {
+      kept.push_back(parent);
+      continue;
+    }
+    nodes_[parent].children.erase(std::ranges::find(nodes_[parent].children, id));
+    if (--node.missing == 0) released_.push_back(id);
+  }
+  node.parents = std::move(kept);
+}
+
 void Dag::Skip(std::vector<NodeId> ids) {
   while (!ids.empty()) {
     const NodeId id = ids.back();
     ids.pop_back();
     Vertex& node = nodes_[id];
     if (!node.is_open()) continue;
+    if (node.is_tolerant) {
+      if (--node.missing == 0) released_.push_back(id);
+      continue;
+    }
     node.state = Vertex::State::kSkipped;
     skipped_.push_back(id);
     ids.insert(ids.end(), node.children.begin(), node.children.end());

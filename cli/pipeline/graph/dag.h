@@ -21,19 +21,22 @@ struct Vertex {
   };
   enum class State : uint8_t { kWaiting, kSent, kReused, kDone, kFailed, kSkipped };
 
+  using Ids = absl::InlinedVector<NodeId, 4>;
+
   bool is_task() const { return type == Type::kTask; }
   bool is_open() const { return state <= State::kSent; }
   bool has_succeeded() const { return state == State::kReused || state == State::kDone; }
 
   Type type;
   State state = State::kWaiting;
-  bool is_wanted = true;  // --until needs it
+  bool is_wanted = true;     // --until needs it
+  bool is_tolerant = false;  // It waits only for the end of its parents, and not for their success.
   uint32_t stage = 0;
   uint32_t index = 0;    // of its task or its files
   uint32_t missing = 0;  // its parents that have not succeeded
   Duration rank{0};
-  absl::InlinedVector<NodeId, 4> parents = {};
-  absl::InlinedVector<NodeId, 4> children = {};
+  Ids parents = {};
+  Ids children = {};
 };
 
 class Dag {
@@ -41,8 +44,10 @@ class Dag {
   NodeId Add(Vertex node);
   // The child is skipped if the parent cannot succeed any more.
   void Connect(NodeId parent, NodeId child);
-  // A failure skips all descendants.
+  // A failure skips all descendants, down to the tolerant ones.
   void End(NodeId id, Vertex::State state);
+  // Removes the edges from the node's open parents that are not wanted.
+  void DropUnwantedParents(NodeId id);
 
   // These return the nodes that have lost their last missing parent, and the skipped ones.
   std::vector<NodeId> TakeReleased() { return std::exchange(released_, {}); }

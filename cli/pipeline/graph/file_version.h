@@ -29,6 +29,7 @@ struct FileAt {
   std::string path;
   FileVersion version = {};
   std::string link = {};  // the target of a product that is a link, which has no version either
+  bool is_kept = false;   // A task has returned the bytes that the file had already.
 };
 
 using FileSet = std::vector<FileAt>;

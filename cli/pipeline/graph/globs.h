@@ -28,6 +28,13 @@ inline bool IsOpen(std::string_view pattern) {
 // Returns false only if no path can match both patterns, or lie below a match of each.
 bool MayOverlap(const Words& parts, const Words& other_parts);
 
+// Returns true if the placeholder, such as "1/.", stands for the file of `each` or a part of it.
+bool NamesFileOfEach(const Stage& stage, std::string_view inside);
+// Returns globs for the values that the stage's `each` may find among the matches of the patterns.
+Words ValuesAmong(const Stage& stage, const Words& patterns);
+// Returns globs for all that the stage may return for such values.
+Words ProductsOfValues(const Stage& stage, const Words& values);
+
 // A path of a stage, for all values that its placeholders may get.
 class StageGlob {
  public:

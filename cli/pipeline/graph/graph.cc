@@ -28,7 +28,8 @@ Graph::Graph(Definition& pipeline, Record& record)
     : pipeline_(pipeline),
       record_(record),
       tree_(pipeline, record),
-      inputs_(pipeline, record, tree_, dag_, std::bind_front(&Graph::NameOf, this)),
+      inputs_(pipeline, record, tree_, dag_, std::bind_front(&Graph::NameOf, this),
+              [this](NodeId id) { return ReturnsOf(pipeline_, task(id)); }),
       counts_(pipeline.settings.size()),
       has_temporary_(std::ranges::any_of(pipeline.settings, &Settings::is_temporary)) {}
 
@@ -135,6 +136,7 @@ absl::Status Graph::Expand(uint32_t stage) {
     for (const NodeId end : after) dag_.Connect(end, id);
   }
   for (const NodeId end : after) dag_.Connect(end, EndOf(stage));  // The stage may have no task.
+  inputs_.AddMissingTasks(stage);
   return absl::OkStatus();
 }
 
@@ -272,6 +274,14 @@ void Graph::Fail(NodeId id, const std::string& cause, const std::string& log) {
   dag_[id].is_task() ? End(id, State::kFailed) : dag_.End(id, State::kFailed);
 }
 
+void Graph::FailBlockedGoal() {
+  for (NodeId id = 0; find_needed_ && failures_.empty() && id < dag_.size(); ++id) {
+    const Vertex& node = dag_[id];
+    if (node.is_task() && node.is_wanted && !node.has_succeeded())
+      Fail(id, "it needs a task that --until has left out; name that one too, or drop --until");
+  }
+}
+
 // A new task is released when its stage's values are done, and new files need a first look.
 void Graph::Settle() {
   for (bool moves = true; moves;) {
@@ -282,6 +292,9 @@ void Graph::Settle() {
     const std::vector<NodeId> released = dag_.TakeReleased();
     for (const NodeId id : released) Advance(id);
     moves = !released.empty();
+    if (moves || !find_needed_ || judged_ == dag_.size()) continue;
+    DropUnneeded();
+    moves = true;
   }
   const std::vector<NodeId> skipped = dag_.TakeSkipped();
   if (!has_counts_) return CountUnsent();
@@ -301,24 +314,32 @@ void Graph::Advance(NodeId id) {
   Fail(id, std::string(expanded.message()));
 }
 
-// A stage with unknown values is wanted whole, with all stages that it may need.
-void Graph::KeepOnly(std::vector<NodeId> wanted) {
-  for (NodeId id = 0; id < dag_.size(); ++id) dag_[id].is_wanted = false;
-  while (!wanted.empty()) {
-    Vertex& node = dag_[wanted.back()];
-    wanted.pop_back();
-    if (std::exchange(node.is_wanted, true)) continue;
-    wanted.insert(wanted.end(), node.parents.begin(), node.parents.end());
-    if (node.type != Type::kValues || !node.is_open()) continue;
-    wanted.push_back(EndOf(node.stage));
-    for (const uint32_t above : inputs_.GuessParents(node.stage)) wanted.push_back(EndOf(above));
-  }
-  std::erase_if(ready_, [this](const auto& entry) { return !dag_[entry.second].is_wanted; });
+void Graph::KeepOnly(std::function<std::vector<bool>()> find_needed) {
+  find_needed_ = std::move(find_needed);
+  DropUnneeded();
   std::erase_if(failures_, [this](const rows::Failure& failure) {
     return !dag_[ValuesOf(*pipeline_.FindStage(failure.id()))].is_wanted;
   });
   failed_count_ = failures_.size();
-  CountUnsent();
+  Settle();
+}
+
+void Graph::DropUnneeded() {
+  // An input that still waits for others lacks its edges from the new tasks.
+  for (NodeId id = 0; id < dag_.size(); ++id) {
+    const Vertex& node = dag_[id];
+    if (node.type == Type::kFiles && node.is_open() && node.is_wanted && node.missing > 0)
+      inputs_.Advance(id);
+  }
+  const std::vector<bool> needed = find_needed_();
+  for (; judged_ < dag_.size(); ++judged_) dag_[judged_].is_wanted = needed[judged_];
+  for (NodeId id = 0; id < dag_.size(); ++id) {
+    const Vertex& node = dag_[id];
+    if (node.is_tolerant && node.is_open() && node.is_wanted) dag_.DropUnwantedParents(id);
+  }
+  std::erase_if(ready_, [this](const auto& entry) { return !dag_[entry.second].is_wanted; });
+  std::ranges::make_heap(ready_, std::greater());
+  has_counts_ = false;
 }
 
 void Graph::CountUnsent() {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -28,6 +29,7 @@ struct TaskNode : Task {
   Duration run{0};
   uint64_t identity = 0;  // of its execution, for `after`
   bool has_returns = false;
+  bool is_accepted = false;  // by this run
   bool is_declared = false;  // `cost` is from `expect`; otherwise it changes during the run
 };
 
@@ -38,8 +40,9 @@ class Graph {
 
   // An error ends the graph's use.
   absl::Status Begin();
-  // From now on, only these nodes and their ancestors are wanted. REQUIRES: no task has failed.
-  void KeepOnly(std::vector<NodeId> wanted);
+  // From now on, only the nodes that `find_needed` flags are wanted. After each expansion, it
+  // decides about the new ones. REQUIRES: no task has failed.
+  void KeepOnly(std::function<std::vector<bool>()> find_needed);
   // Returns the first fault of a wanted input or stage. Such a fault only fails its tasks.
   absl::Status FirstFault() const;
 
@@ -61,6 +64,9 @@ class Graph {
   void Mark(NodeId task, const std::string& path, Record::Kind kind);
   void End(NodeId task, Vertex::State state);
   void Fail(NodeId id, const std::string& cause, const std::string& log = "");
+  // A link that a task returns may lead a goal to a task that KeepOnly has dropped. Call it when no
+  // further task can run.
+  void FailBlockedGoal();
   std::vector<NodeId> TakeSucceeded() { return dag_.TakeSucceeded(); }
 
   const Definition& pipeline() const { return pipeline_; }
@@ -74,6 +80,10 @@ class Graph {
   std::string LogOf(NodeId id) const { return logs_.contains(id) ? logs_.at(id) : ""; }
   bool has_temporary() const { return has_temporary_; }
   bool IsExpanded(uint32_t stage) const { return dag_[ValuesOf(stage)].has_succeeded(); }
+  // Returns true if it is expanded, and lacks no value.
+  bool IsComplete(uint32_t stage) const {
+    return IsExpanded(stage) && inputs_.MissingOf(stage) == nullptr;
+  }
   // These count the tasks with the settings: all, and those that may still be sent.
   uint32_t TasksWith(uint32_t settings) const { return counts_[settings].all; }
   uint32_t UnsentWith(uint32_t settings) const { return counts_[settings].unsent; }
@@ -95,6 +105,7 @@ class Graph {
   absl::Status AddLog(NodeId id, const std::string& path);
   absl::Status Claim(NodeId id, const FileAt& file, const std::string& name);
   void Settle();
+  void DropUnneeded();
   void Advance(NodeId id);
   void CountUnsent();
   absl::Status CheckCycle() const;
@@ -111,7 +122,9 @@ class Graph {
   std::vector<Counts> counts_;
   const bool has_temporary_;
   std::unordered_map<NodeId, std::string> logs_;
-  NodeId advanced_ = 0;  // The nodes from here on are new.
+  NodeId advanced_ = 0;                             // The nodes from here on are new.
+  std::function<std::vector<bool>()> find_needed_;  // empty: all nodes are wanted
+  NodeId judged_ = 0;                               // It has not seen the nodes from here on.
   bool has_counts_ = false;
   NodeId ranked_ = 0;  // the number of nodes at the last Rank
   std::vector<NodeId> depth_first_;

@@ -4,6 +4,7 @@
 #include <bitset>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "lib/core/limits.h"
 
@@ -42,6 +43,7 @@ NodeId Inputs::NodeOf(Input input) {
     if (known.settings == input.settings && known.use == input.use) return next->second;
   }
   const NodeId id = dag_.Add({.type = Vertex::Type::kFiles,
+                              .is_tolerant = input.use == Input::Use::kEach,
                               .stage = pipeline_.settings[input.settings].stage,
                               .index = static_cast<uint32_t>(inputs_.size())});
   by_pattern_.emplace(inputs_.emplace_back(std::move(input)).pattern, id);
@@ -64,6 +66,27 @@ void Inputs::AddOpen(NodeId task, const std::string& pattern) {
   dag_.Connect(task, node);
 }
 
+void Inputs::AddMissingTasks(uint32_t stage) {
+  if (!missing_.contains(stage)) return;
+  const NodeId node = dag_.Add({.type = Vertex::Type::kEnd,
+                                .state = Vertex::State::kSkipped,
+                                .is_wanted = false,
+                                .stage = stage});
+  dag_.Connect(node, EndOf(stage));
+  for (const std::string& glob : ProductsOfValues(pipeline_.stages[stage], missing_[stage].globs)) {
+    open_.emplace(LiteralStart(glob), OpenReturn{node, {glob}, true});
+    if (const auto real = tree_.folders().RealPattern(glob))
+      open_.emplace(LiteralStart(*real), OpenReturn{node, {*real}, true});
+  }
+}
+
+Words Inputs::GlobsOf(uint32_t stage) const {
+  Words globs;
+  for (const StageGlob& glob : tree_.ReturnsOf(stage))
+    globs.push_back(absl::StrJoin(glob.parts(), "/"));
+  return globs;
+}
+
 void Inputs::Advance(NodeId id) {
   Input& input = inputs_[dag_[id].index];
   const FileTree::Query query = QueryOf(input);
@@ -71,6 +94,7 @@ void Inputs::Advance(NodeId id) {
   std::vector<NodeId> parents = std::move(found.deciding);
   FindOpen(query.pattern, query.stage, parents);
   for (const std::string& pattern : found.behind_links) FindOpen(pattern, query.stage, parents);
+  if (!found.behind_links.empty()) behind_links_[id] = std::move(found.behind_links);
   for (const NodeId producer : found.producers) {
     // The names of promised files are enough for `each`.
     if (input.use != Input::Use::kEach || dag_[producer].has_succeeded())
@@ -78,6 +102,7 @@ void Inputs::Advance(NodeId id) {
   }
   std::ranges::sort(parents);
   parents.erase(std::unique(parents.begin(), parents.end()), parents.end());
+  MissingValues missing = dag_[id].is_tolerant ? TakeMissing(id, parents) : MissingValues();
   auto known = dag_[id].parents;
   std::ranges::sort(known);
   const bool has_room = dag_.edges() + parents.size() <= kEdgesMax + 4 * kTasksMax;
@@ -86,13 +111,14 @@ void Inputs::Advance(NodeId id) {
     for (const NodeId parent : parents) {
       if (!std::ranges::binary_search(known, parent)) dag_.Connect(parent, id);
     }
-    if (dag_[id].missing > 0) {
-      if (!found.behind_links.empty()) behind_links_[id] = std::move(found.behind_links);
-      return;
-    }
+    if (dag_[id].missing > 0) return;
   }
+  // Without a product beside them, the old files of the failed tasks could pass for sources.
+  if (missing.has_failure && !missing.globs.empty() && found.producers.empty())
+    return dag_.End(id, Vertex::State::kSkipped);
   if (AdoptAsSource(input, found)) found = tree_.Find(query);
-  input.fault.Update(FaultOf(input, found));
+  if (missing.globs.empty() || !found.error.empty()) input.fault.Update(FaultOf(input, found));
+  if (!missing.globs.empty()) missing_[dag_[id].stage] = std::move(missing);
   if (query.is_in_place) input.fault.Update(CheckInPlace(found.omitted));
   if (!found.temporaries.empty()) temporaries_[id] = std::move(found.temporaries);
   tree_.Accept(found);
@@ -148,8 +174,9 @@ void Inputs::FindOpen(const std::string& pattern, uint32_t stages, std::vector<N
   const auto look = [&](auto next) {
     const Vertex& node = dag_[next->second.node];
     if (node.has_succeeded()) return open_.erase(next);
-    if (node.stage < stages && ((!node.is_task() && overlapping[node.stage]) ||
-                                std::ranges::any_of(next->second.patterns, overlaps)))
+    if (node.stage < stages &&
+        ((!node.is_task() && !next->second.is_missing && overlapping[node.stage]) ||
+         std::ranges::any_of(next->second.patterns, overlaps)))
       nodes.push_back(next->second.node);
     return ++next;
   };
@@ -161,6 +188,42 @@ void Inputs::FindOpen(const std::string& pattern, uint32_t stages, std::vector<N
   }
   for (auto next = open_.lower_bound(start); next != open_.end() && next->first.starts_with(start);)
     next = look(next);
+}
+
+// Removes the parents that will not succeed. A group stands for its tasks here, because the first
+// failure ends it.
+MissingValues Inputs::TakeMissing(NodeId each, std::vector<NodeId>& parents) const {
+  std::set<NodeId> all;
+  for (const NodeId parent : std::exchange(parents, {})) {
+    const Vertex& node = dag_[parent];
+    if (node.type == Vertex::Type::kEnd && !node.parents.empty()) {
+      all.insert(node.parents.begin(), node.parents.end());
+    } else {
+      all.insert(parent);
+    }
+  }
+  const Stage& stage = pipeline_.stages[dag_[each].stage];
+  MissingValues missing;
+  for (const NodeId parent : all) {
+    const Vertex& node = dag_[parent];
+    if (node.has_succeeded() || (node.is_open() && (node.is_wanted || !dag_[each].is_wanted))) {
+      parents.push_back(parent);
+      continue;
+    }
+    const MissingValues* const above =
+        node.type == Vertex::Type::kEnd ? MissingOf(node.stage) : nullptr;
+    const Words products = node.is_task() ? returns_of_(parent)
+                           : above != nullptr
+                               ? ProductsOfValues(pipeline_.stages[node.stage], above->globs)
+                               : GlobsOf(node.stage);
+    // A link may give the products another name.
+    const Words values = tree_.folders().has_links() || !BehindLinks(each).empty()
+                             ? Words{stage.each}
+                             : ValuesAmong(stage, products);
+    missing.globs.insert(missing.globs.end(), values.begin(), values.end());
+    missing.has_failure |= above != nullptr ? above->has_failure : !node.is_open();
+  }
+  return missing;
 }
 
 // The user has put a file in the place of an old product, and names it.
@@ -198,8 +261,12 @@ absl::Status Inputs::FaultOf(const Input& input, const FileTree::Found& found) c
              (IsOpen(input.pattern) || input.use == Input::Use::kEach)) {
     return absl::OkStatus();
   } else if (why.empty() && LooksLikeUrl(absl::StrReplaceAll(path, {{":/", "://"}}))) {
-    why =
-        R"(a path cannot be a URL; give its folder a name under [remote], as in reads = "s3://BUCKET/PREFIX")";
+    const std::string own =
+        PathOfUrl(pipeline_.remotes, absl::StrReplaceAll(path, {{":/", "://"}}));
+    why = "a path cannot be a URL; " +
+          (own.empty()
+               ? R"(give its folder a name under [remote], as in reads = "s3://BUCKET/PREFIX")"
+               : absl::StrCat("write ", PathText(own), " instead"));
   } else if (why.empty() && MayNameLogs(pipeline_, input)) {
     why = shown +
           " has no files besides logs, which are never inputs; to read such a file, let its script "
@@ -235,6 +302,12 @@ absl::Status Inputs::CheckInPlace(const FileTree::Omitted& omitted) const {
   for (const auto& [path, stage] : omitted) {
     const Record::File* const file = record_.FindFile(path);
     if (file != nullptr && file->kind == rows::File::LOG) continue;
+    if (record_.IsWritten(path) && record_.claims().HasOther(file->claim, file->stage)) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "with scratch = false, the task would read ", PathText(path),
+          ", a product of other parameter values; give each setting a folder of its own, as in "
+          "out/${NAME}/"));
+    }
     return absl::FailedPreconditionError(absl::StrCat(
         "with scratch = false, the task would read ",
         record_.IsWritten(path)

@@ -1,23 +1,29 @@
 #include "cli/pipeline/graph/leftovers.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <unordered_set>
 
 namespace fanmill::pipeline {
 namespace {
 
-// A task that has not succeeded may return the files of its last success again.
+// A task that has not succeeded may return the files of its last success again. If that is of
+// another setting, the same holds for the files of the present one.
 std::unordered_set<std::string> PendingProducts(const Project& project) {
   const Graph& graph = project.graph;
+  const Record& record = project.record;
   std::unordered_set<std::string> paths;
-  rows::Success last;
   for (NodeId id = 0; id < graph.dag().size(); ++id) {
     const Vertex& node = graph.dag()[id];
-    if (!node.is_task() || node.has_succeeded() ||
-        !project.record.FindById(graph.task(id).id, last))
-      continue;
-    for (const rows::Hashed& product : last.products()) paths.insert(product.name());
+    if (!node.is_task() || node.has_succeeded()) continue;
+    std::optional<bool> is_last_of_others;
+    record.successes().ForEachOf(graph.task(id).id, [&](const rows::Success& success) {
+      const bool is_of_others = record.IsOfOtherSettings(success);
+      if (is_last_of_others && (is_of_others || !*is_last_of_others)) return;
+      for (const rows::Hashed& product : success.products()) paths.insert(product.name());
+      if (!is_last_of_others) is_last_of_others = is_of_others || success.key().empty();
+    });
   }
   return paths;
 }
@@ -46,7 +52,7 @@ bool HasWrittenBytes(Project& project, const std::string& path) {
 Leftovers FindLeftovers(Project& project) {
   Graph& graph = project.graph;
   FileTree& tree = graph.tree();
-  Leftovers found{{}, tree.omitted()};
+  Leftovers found{{}, {}, tree.omitted()};
   std::set<std::string> old;
   for (const auto& [path, file] : project.record.files()) {
     if (file.stage == Record::kSource || (file.is_claimed && found.others.empty()) ||
@@ -62,7 +68,7 @@ Leftovers FindLeftovers(Project& project) {
     const Record::File& file = *project.record.FindFile(path);
     if (tree.OwnerOf(path)) continue;
     const bool may_return = pending.contains(path) ||
-                            (file.stage >= 0 && !graph.IsExpanded(file.stage)) ||
+                            (file.stage >= 0 && !graph.IsComplete(file.stage)) ||
                             IsInPendingFolder(graph, path);
     if ((may_return && !found.others.contains(path)) || !HasWrittenBytes(project, path)) continue;
     found.others.erase(path);
@@ -76,7 +82,11 @@ Leftovers FindLeftovers(Project& project) {
   for (const std::string& path : products) {
     const std::string real = tree.folders().RealPath(path).value_or(path);
     found.others.erase(real);
-    if (real_paths.insert(real).second) found.products.push_back(path);
+    project.record.Disclaim(path);
+    const Record::File& file = *project.record.FindFile(path);
+    const bool has_other = project.record.claims().HasOther(file.claim, file.stage);
+    if (real_paths.insert(real).second)
+      (has_other ? found.of_other_settings : found.products).push_back(path);
   }
   std::erase_if(found.others, [&](const auto& other) {
     return tree.OwnerOf(other.first) || !S_ISREG(project.record.folder().StampOf(other.first).mode);

@@ -7,7 +7,8 @@
 namespace fanmill::pipeline {
 
 struct Leftovers {
-  Words products;  // They still have the bytes that a task has written. Sorted.
+  Words products;           // They still have the bytes that a task has written. Sorted.
+  Words of_other_settings;  // the same, but other values of the parameters may return them
   FileTree::Omitted others;
 };
 

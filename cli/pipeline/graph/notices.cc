@@ -16,12 +16,17 @@ void AddAboutValues(const Definition& pipeline, Words& notices) {
   for (const Stage& stage : pipeline.stages) {
     const Words words = stage.ties.Inputs();
     const auto has_value = [](const std::string& word) { return !InBraces(word).empty(); };
+    const auto is_file = [&](std::string_view inside) {
+      return NamesFileOfEach(stage, inside) || WithoutPart(inside).empty();
+    };
     const auto has_each = [&](const std::string& word) {
-      return has_value(word) || MayOverlap(PartsOfPath(word), PartsOfPath(stage.each));
+      return std::ranges::any_of(InBraces(word), is_file) ||
+             MayOverlap(PartsOfPath(word), PartsOfPath(stage.each));
     };
     if (!stage.each.empty() && std::ranges::none_of(words, has_each)) {
       notices.push_back(absl::StrCat("the files of 'each' are no inputs of the stage '", stage.name,
-                                     "'; if it reads them, add send = \"{}\""));
+                                     "'; if it reads them, add send = \"",
+                                     stage.has_lists() ? "{1}" : "{}", "\""));
     }
     if (stage.has_values && !has_value(stage.run) && std::ranges::none_of(words, has_value) &&
         std::ranges::none_of(stage.ties.returned, has_value)) {
@@ -56,6 +61,21 @@ void AddAboutLogs(const Graph& graph, Words& notices) {
   }
 }
 
+// A task in place leaves its other files in the folder.
+bool HasReturnedNothing(const Project& project, uint32_t stage) {
+  const Graph& graph = project.graph;
+  if (project.reuse.HasReturnedFile(stage)) return false;
+  bool has_success = false;
+  for (const NodeId id : graph.dag()[EndOf(stage)].parents) {
+    const Vertex& node = graph.dag()[id];
+    if (!node.is_task() || !node.is_wanted || !graph.task(id).has_returns) continue;
+    const Settings& settings = graph.SettingsOf(id);
+    if (node.is_open() || settings.allows_empty || !settings.has_scratch()) return false;
+    has_success |= node.has_succeeded();
+  }
+  return has_success;
+}
+
 void AddAboutStages(const Project& project, Words& notices) {
   const Graph& graph = project.graph;
   for (uint32_t stage = 0; stage < project.pipeline.stages.size(); ++stage) {
@@ -65,6 +85,42 @@ void AddAboutStages(const Project& project, Words& notices) {
           absl::StrCat("the whole stage '", project.pipeline.stages[stage].name,
                        "' did not start, because its values depend on a failed task"));
     }
+    if (const MissingValues* missing = graph.inputs().MissingOf(stage);
+        values.is_wanted && missing != nullptr && missing->has_failure) {
+      notices.push_back(absl::StrCat("the stage '", project.pipeline.stages[stage].name,
+                                     "' lacks the tasks whose values depend on a failed task"));
+    }
+    if (HasReturnedNothing(project, stage)) {
+      notices.push_back(absl::StrCat(
+          "no task of the stage '", project.pipeline.stages[stage].name,
+          "' has returned a file, and all else that they wrote is deleted; check that 'return' "
+          "names the files of 'run', or add allow-empty = true"));
+    }
+  }
+}
+
+void AddAboutRemotes(const Graph& graph, Words& notices) {
+  const Definition& pipeline = graph.pipeline();
+  for (uint32_t stage = 0; stage < pipeline.stages.size(); ++stage) {
+    if (!graph.IsExpanded(stage) && pipeline.stages[stage].each.empty()) return;
+  }
+  for (const RemoteFolder& folder : pipeline.remotes.folders()) {
+    if (graph.remote().IsUsed(folder.path())) continue;
+    notices.push_back(absl::StrCat("no stage names a path in the remote folder ",
+                                   PathText(folder.path()), ", so nothing goes to or comes from ",
+                                   folder.url(), "; check the folder's name"));
+  }
+}
+
+void AddAboutAccepting(const Project& project, Words& notices) {
+  const Graph& graph = project.graph;
+  if (const auto& stale = project.reuse.not_accepted(); !stale.empty()) {
+    const auto& [task, reason] = *stale.begin();
+    notices.push_back(absl::StrCat(
+        "--accept leaves out ", CountText(stale.size(), "task"), " with stale products, ",
+        stale.size() == 1 ? "" : "such as ", PathText(graph.task(task).id), ", because its ",
+        std::string(reason.word), " ", PathText(reason.detail),
+        " has changed; to accept such a task anyway, name it or its product"));
   }
   std::set<uint32_t> named;
   for (NodeId id = 0; !project.wishes.accepted.empty() && id < graph.dag().size(); ++id) {
@@ -86,8 +142,7 @@ void AddAboutStages(const Project& project, Words& notices) {
 
 Words NoticesOf(Project& project, const Leftovers& leftovers) {
   Words notices = project.pipeline.notices;
-  if (!leftovers.products.empty() && !project.pipeline.assignments.empty())
-    notices.emplace_back("to delete these leftovers, give clean the same --set");
+  notices.insert(notices.end(), project.copies.notices().begin(), project.copies.notices().end());
   size_t shown = 0;
   for (const auto& [path, stage] : leftovers.others) {
     if (shown++ == kLeftOutShownMax) {
@@ -106,6 +161,8 @@ Words NoticesOf(Project& project, const Leftovers& leftovers) {
   }
   AddAboutValues(project.pipeline, notices);
   AddAboutStages(project, notices);
+  AddAboutRemotes(project.graph, notices);
+  AddAboutAccepting(project, notices);
   AddAboutLogs(project.graph, notices);
   return notices;
 }

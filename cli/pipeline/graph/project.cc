@@ -8,8 +8,12 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "cli/base/command.h"
 #include "cli/base/remote.h"
+#include "cli/pipeline/graph/goals.h"
+#include "lib/core/status_macros.h"
 #include "lib/os/process.h"
+#include "lib/transfer/file_fault.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -165,7 +169,8 @@ absl::Status Project::ReadSoftware(bool activates) {
 
 void Project::KeepGoals() {
   if (wishes.until.HasLateTask(graph)) Preview(TakeAll);
-  if (!wishes.until.empty()) graph.KeepOnly(wishes.until.Nodes(graph));
+  if (!wishes.until.empty())
+    graph.KeepOnly([this] { return FindNeeded(graph, wishes.until.Nodes(graph)); });
 }
 
 void Project::Preview(absl::FunctionRef<bool(NodeId, const Decision&)> take) {
@@ -196,9 +201,39 @@ bool Project::NeedsRound() {
   return remade.size() > before;
 }
 
-absl::Status Project::CheckTargets() const {
-  const absl::Status fault = record.folder().fault();
-  return fault.ok() ? cli::CheckRemoteTargets(pipeline.remotes, graph.remote().targets()) : fault;
+absl::Status Project::CheckTargets() {
+  if (!record.folder().has_remote()) return absl::OkStatus();
+  std::set<std::string> certain;
+  Preview([&](NodeId id, const Decision& decision) {
+    if (decision.action == Decision::Action::kRun)
+      certain = graph.remote().TargetsOf(graph.task(id).settings);
+    return certain.empty();
+  });
+  std::set<std::string> possible;
+  for (uint32_t index = 0; index < pipeline.settings.size(); ++index) {
+    const uint32_t stage = pipeline.settings[index].stage;
+    const Vertex& values = graph.dag()[ValuesOf(stage)];
+    if (!values.is_wanted || (!values.is_open() && graph.UnsentWith(index) == 0)) continue;
+    for (const std::string& folder : graph.remote().TargetsOf(index)) {
+      const bool is_first_run = record.RecordedTasks(stage) == 0 && !copies.MayHaveAny(folder);
+      (is_first_run ? certain : possible).insert(folder);
+    }
+  }
+  RETURN_IF_ERROR(record.folder().fault());
+  const auto check = [this](const std::string& folder) {
+    return cli::CheckRemoteTargets(pipeline.remotes, {WithEscapes(folder)});
+  };
+  for (const std::string& folder : certain) RETURN_IF_ERROR(check(folder));
+  for (const std::string& folder : possible) {
+    absl::Status checked = check(folder);
+    if (FaultOf(checked) != FileFault::kStore) {
+      RETURN_IF_ERROR(checked);
+      continue;
+    }
+    cli::Say(absl::StrCat(checked.message(), ". The run goes on, because it may only have to read ",
+                          PathText(folder)));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Project::BeginRound() {
@@ -211,9 +246,10 @@ absl::Status Project::BeginRound() {
   }
   versions.Reset();
   software.ForgetGraph();
+  copies.OnNewRound();
   Renew(graph, pipeline, record);
   Renew(temporaries, graph, record, wishes.until);
-  Renew(reuse, graph, record, versions, software, temporaries, wishes, remade);
+  Renew(reuse, graph, record, versions, software, temporaries, copies, wishes, remade);
   ReadTables();
   absl::Status begun = graph.Begin();
   if (begun.ok()) KeepGoals();

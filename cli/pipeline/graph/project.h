@@ -42,8 +42,9 @@ class Project {
   bool NeedsRound();
   // Replaces the graph and the two members behind it, in their places. All NodeIds become void.
   absl::Status BeginRound();
-  // Tries a write in each remote folder that gets products.
-  absl::Status CheckTargets() const;
+  // Tries a write in each remote folder whose tasks may run. If they may also be reusable, a
+  // refusal gives only a notice.
+  absl::Status CheckTargets();
   // Returns how often this process has needed a round for the product.
   int RoundsFor(const std::string& path) const {
     return rounds_.contains(path) ? rounds_.at(path) : 0;
@@ -58,7 +59,8 @@ class Project {
   SoftwareVersions software;
   Graph graph{pipeline, record};
   Temporaries temporaries{graph, record, wishes.until};
-  Reuse reuse{graph, record, versions, software, temporaries, wishes, remade};
+  Copies copies{graph, record, versions};
+  Reuse reuse{graph, record, versions, software, temporaries, copies, wishes, remade};
 
  private:
   absl::Status Select(const rows::Order& order, bool is_driver);

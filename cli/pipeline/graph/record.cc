@@ -15,11 +15,16 @@ namespace {
 constexpr float kLoadFactor = 0.5;
 constexpr uint64_t kRowsPerWrite = 1000;
 constexpr int kStampNumbers = 7;
-constexpr int64_t kUnixUsMax = 10'000'000'000'000'000;
 
-std::string SuccessRow(const rows::Success& success) {
+std::string SettingRow(const rows::Setting& setting) {
   rows::RecordRow row;
-  row.set_success(success.SerializeAsString());
+  *row.mutable_setting() = setting;
+  return row.SerializeAsString();
+}
+
+std::string SharedRow(uint64_t mark) {
+  rows::RecordRow row;
+  row.set_shared(mark);
   return row.SerializeAsString();
 }
 
@@ -31,7 +36,8 @@ std::string HistoryRow(const std::string& history) {
 
 // Returns the row's bytes with only its listing, so that Tidy copies no outdated fact with it.
 std::string ListingRow(const rows::RecordRow& row, std::string_view bytes) {
-  if (row.files().empty() && row.success().empty() && row.history().empty())
+  if (row.files().empty() && row.success().empty() && row.history().empty() && !row.has_setting() &&
+      row.shared() == 0)
     return std::string(bytes);
   rows::RecordRow alone;
   *alone.mutable_listing() = row.listing();
@@ -39,9 +45,8 @@ std::string ListingRow(const rows::RecordRow& row, std::string_view bytes) {
 }
 
 bool IsPlausible(const rows::Success& success) {
-  const auto is_time = [](int64_t us) { return us >= 0 && us <= kUnixUsMax; };
-  return is_time(success.ready_unix_us()) && is_time(success.start_unix_us()) &&
-         is_time(success.end_unix_us()) && is_time(success.run_us());
+  return IsRecordedTime(success.ready_unix_us()) && IsRecordedTime(success.start_unix_us()) &&
+         IsRecordedTime(success.end_unix_us()) && IsRecordedTime(success.run_us());
 }
 
 // Returns true if the path has a file with other bytes than the product. It reads no file that
@@ -67,33 +72,37 @@ bool Record::File::IsWrittenAt(const std::string& path) const {
 }
 
 Record::Record(std::string path, std::string folder)
-    : folder_(std::move(folder)), boot_(BootId() | 1), log_(std::move(path)) {}
+    : folder_(std::move(folder)),
+      boot_(BootId() | 1),
+      log_(std::make_unique<RowLog>(std::move(path))) {}
 
 absl::Status Record::Read() {
   // In a sparse table, most look-ups touch only one entry.
   files_.max_load_factor(kLoadFactor);
-  by_id_.max_load_factor(kLoadFactor);
   rows::RecordRow row;
   rows::Success success;
-  absl::Status read = log_.Read([&](std::string_view bytes) {
+  absl::Status read = log_->Read([&](std::string_view bytes) {
     if (!row.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
     for (const rows::File& file : row.files()) Take(file);
     if (!row.success().empty() && success.ParseFromString(row.success()) && IsPlausible(success)) {
-      Take(success, row.success());
+      successes_.Take(success, row.success(), IndexOf(success.stage()));
       if (lacks_marks_) TakeMarks(success);
     }
     if (row.has_listing()) listings_[row.listing().digest()] = ListingRow(row, bytes);
+    if (row.has_setting()) claims_.Take(row.setting());
+    if (row.shared() != 0) shared_mark_ = row.shared();
     if (row.history().empty()) return;
     history_ = row.history();
-    ++histories_;
+    successes_.OnHistory();
   });
-  read_bytes_ = log_.size();
+  read_bytes_ = log_->size();
   return read;
 }
 
 void Record::SetStages(const Definition& pipeline) {
   folder_.SetRemotes(pipeline.remotes);
   ForeseeObjects(true);
+  if (const auto setting = claims_.SetPresent(pipeline)) log_->Add(SettingRow(*setting));
   std::vector<int16_t> present(std::exchange(stages_, {}).size(), kOfRemovedStage);
   const auto recorded = std::exchange(indexes_, {});
   for (const Stage& stage : pipeline.stages) {
@@ -113,8 +122,8 @@ void Record::SetStages(const Definition& pipeline) {
       file.stage = kSource;  // The user has replaced it.
   }
   recorded_tasks_.resize(stages_.size());
-  for (auto& [id, entry] : by_id_) {
-    if (entry.stage >= 0) entry.stage = present[entry.stage];
+  successes_.Renumber(present);
+  for (const auto& [id, entry] : successes_.last()) {
     if (entry.stage >= 0 && entry.has_run && recorded_tasks_[entry.stage] < kTasksMax)
       ++recorded_tasks_[entry.stage];
   }
@@ -126,8 +135,8 @@ void Record::SetStages(const Definition& pipeline) {
 void Record::FindReplacedWithoutStamp() {
   std::unordered_map<File*, bool> is_original;
   rows::Success success;
-  for (const auto& [id, entry] : by_id_) {
-    if (entry.stage != kOfRemovedStage || !Load(entry, success)) continue;
+  for (const auto& [id, entry] : successes_.last()) {
+    if (entry.stage != kOfRemovedStage || !successes_.Load(entry, success)) continue;
     for (const rows::Hashed& product : success.products()) {
       if (StageOfFile(product.name()) != kOfRemovedStage) continue;
       File& file = files_[product.name()];
@@ -152,15 +161,15 @@ absl::Status Record::Tidy() {
            (S_ISDIR(mode) && !file.first.ends_with('/') && file.second.kind == rows::File::PRODUCT);
   };
   const bool has_forgotten = std::erase_if(files_, is_gone) > 0;
-  absl::Status flushed = log_.Flush();
+  absl::Status flushed = log_->Flush();
   flushed.Update(folder_.fault());
-  if (!flushed.ok() || (!has_forgotten && (log_.size() == read_bytes_ || read_bytes_ == 0)))
+  if (!flushed.ok() || (!has_forgotten && (log_->size() == read_bytes_ || read_bytes_ == 0)))
     return flushed;
   uint64_t live = history_.size();
   ListLiveRows([&live](std::string_view row) { live += row.size(); });
-  if (!has_forgotten && live > log_.size() / 2) return absl::OkStatus();
+  if (!has_forgotten && live > log_->size() / 2) return absl::OkStatus();
   // The old file stays valid if the disk has no room for the new one.
-  RowLog fresh(log_.path() + ".new");
+  RowLog fresh(log_->path() + ".new");
   bool is_written = fresh.Open(DEFFILEMODE).ok();
   uint64_t rows = 0;
   ListLiveRows([&](std::string_view row) {
@@ -169,26 +178,51 @@ absl::Status Record::Tidy() {
   });
   if (is_written) fresh.Add(HistoryRow(HistoryBefore(0).SerializeAsString()));
   if (!is_written || !fresh.Flush().ok() || !fresh.Sync().ok() ||
-      rename(fresh.path().c_str(), log_.path().c_str()) != 0)
+      rename(fresh.path().c_str(), log_->path().c_str()) != 0)
     unlink(fresh.path().c_str());
   return absl::OkStatus();
 }
 
 void Record::ListLiveRows(absl::FunctionRef<void(std::string_view)> take) const {
-  for (const auto& [path, file] : files_) take(RowOf(path, file));
+  std::set<Claims::Id> claims;
+  for (const auto& [path, file] : files_) {
+    take(RowOf(path, file));
+    claims.insert(file.claim);
+  }
+  for (const rows::Setting& setting : claims_.SettingsIn(claims)) take(SettingRow(setting));
+  if (shared_mark_ != 0) take(SharedRow(shared_mark_));
   std::unordered_set<std::string> listed;
-  rows::Success success;
-  for (const auto& [id, entry] : by_id_) {
-    if (!Load(entry, success)) continue;
-    if (!entry.is_present &&
-        (success.products().empty() || !files_.contains(success.products().rbegin()->name())))
-      continue;
+  const auto take_success = [&](const rows::Success& success) {
     take(SuccessRow(success));
     for (const rows::Hashed& input : success.inputs()) {
       if (listings_.contains(input.digest()) && listed.insert(input.digest()).second)
         take(listings_.at(input.digest()));
     }
+  };
+  // The last row of a task is its last success.
+  successes_.ForEachEarlier([&](const rows::Success& earlier) {
+    if (MayBeIntact(earlier)) take_success(earlier);
+  });
+  rows::Success success;
+  for (const auto& [id, entry] : successes_.last()) {
+    if (successes_.Load(entry, success) &&
+        (entry.is_present ||
+         (!success.products().empty() && files_.contains(success.products().rbegin()->name()))))
+      take_success(success);
   }
+}
+
+// A file without a stamp has no known digest.
+bool Record::MayBeIntact(const rows::Success& success) const {
+  const auto may_be_intact = [this](const rows::Hashed& product) {
+    const File* const file = FindFile(product.name());
+    if (file == nullptr) return product.name().ends_with('/');
+    return !product.link().empty() || product.name().ends_with('/') ||
+           file->version.stamp.mode == 0 || file->version.digest.view() == product.digest();
+  };
+  const auto is_known = [this](const rows::Hashed& each) { return files_.contains(each.name()); };
+  return std::ranges::all_of(success.products(), may_be_intact) &&
+         std::ranges::any_of(success.products(), is_known);
 }
 
 const Record::File* Record::FindFile(const std::string& path) const {
@@ -218,12 +252,14 @@ void Record::ForeseeObjects(bool wants_products) const {
                   wants_products ? ObjectIndex::Reach::kFolders : ObjectIndex::Reach::kMatches);
 }
 
-void Record::SaveFile(const std::string& path) { log_.Add(RowOf(path, files_[path])); }
+void Record::SaveFile(const std::string& path) { log_->Add(RowOf(path, files_[path])); }
 
 void Record::MarkProduct(const std::string& path, uint32_t stage, Kind kind) {
   File& file = files_[path];
   file.is_claimed = true;
-  if (file.stage == int64_t{stage} && file.kind == kind) return;
+  const Claims::Id claim = claims_.With(file.claim, static_cast<int>(stage));
+  if (file.stage == int64_t{stage} && file.kind == kind && file.claim == claim) return;
+  file.claim = claim;
   file.stage = static_cast<int16_t>(stage);
   file.kind = kind;
   if (IsTemporary(file)) temporary_folders_.emplace(FolderOf(path));
@@ -239,59 +275,38 @@ void Record::DropMark(const std::string& path) {
   if (std::exchange(files_[path].written, 0) != 0) SaveFile(path);
 }
 
-bool Record::FindById(const std::string& id, rows::Success& success) const {
-  const auto entry = by_id_.find(id);
-  return entry != by_id_.end() && Load(entry->second, success);
+void Record::Disclaim(const std::string& path) {
+  File& file = files_[path];
+  const Claims::Id claim = claims_.Without(file.claim, file.stage);
+  if (std::exchange(file.claim, claim) != claim) SaveFile(path);
 }
 
-bool Record::FindByKey(const std::string& key, rows::Success& success) const {
-  const auto entry = by_key_.find(std::hash<std::string>()(key));
-  return entry != by_key_.end() && Load(*entry->second, success) && success.key() == key;
-}
-
-bool Record::IsNew(const Task& task) {
-  if (by_id_.contains(task.id)) return false;
-  const std::hash<std::string_view> hash;
-  if (rows::Success success; commands_.empty()) {
-    for (const auto& [key, entry] : by_key_) {
-      if (Load(*entry, success)) commands_.insert(hash(success.command()));
-    }
-  }
-  return !commands_.contains(hash(task.command.view()));
-}
-
-void Record::Add(const rows::Success& success) {
-  if (rows::Success old; FindById(success.id(), old) && old.command() != success.command()) {
-    const Entry*& by_key = by_key_[std::hash<std::string>()(old.key())];
-    if (Entry& last = by_id_[old.id()]; by_key == &last)
-      by_key = &replaced_.emplace_back(std::move(last));
-  }
-  Take(success, Store(success)).is_present = true;
+bool Record::IsOfOtherSettings(const rows::Success& success) const {
+  return std::ranges::any_of(success.products(), [this](const rows::Hashed& product) {
+    const File* const file = FindFile(product.name());
+    return file != nullptr && claims_.HasOnlyOthers(file->claim, file->stage);
+  });
 }
 
 void Record::Void(uint32_t stage, uint64_t run) {
-  for (const auto& [id, entry] : by_id_) {
-    if (entry.stage == int64_t{stage}) Void(id, run);
+  rows::Success success;
+  for (const auto& [id, entry] : successes_.last()) {
+    if (entry.stage == int64_t{stage} && successes_.Load(entry, success) &&
+        !IsOfOtherSettings(success))
+      successes_.Void(id, run);
   }
 }
 
-void Record::Void(const std::string& id, uint64_t run) {
-  rows::Success success;
-  if (!FindById(id, success) || success.run() == run || success.key().empty()) return;
-  success.clear_key();
-  by_id_[id].success = Store(success);
-}
-
-void Record::NotePresent(const std::string& id) {
-  if (const auto entry = by_id_.find(id); entry != by_id_.end()) entry->second.is_present = true;
+void Record::SetSharedMark(uint64_t mark) {
+  if (std::exchange(shared_mark_, mark) != mark) log_->Add(SharedRow(mark));
 }
 
 rows::History Record::SaveHistory(uint64_t run) {
   if (History stored(history_); stored.before_run() == run) return stored.Take(stages_);
   rows::History history = HistoryBefore(run);
   history_ = history.SerializeAsString();
-  ++histories_;
-  log_.Add(HistoryRow(history_));
+  successes_.OnHistory();
+  log_->Add(HistoryRow(history_));
   return history;
 }
 
@@ -299,9 +314,9 @@ rows::History Record::SaveHistory(uint64_t run) {
 rows::History Record::HistoryBefore(uint64_t run) const {
   History history(history_);
   rows::Success success;
-  for (const auto& [id, entry] : by_id_) {
-    if (entry.histories == histories_ && Load(entry, success) && success.run_us() != 0 &&
-        (run == 0 || success.run() != run))
+  for (const auto& [id, entry] : successes_.last()) {
+    if (successes_.IsAfterHistory(entry) && successes_.Load(entry, success) &&
+        success.run_us() != 0 && (run == 0 || success.run() != run))
       history.Add(success);
   }
   rows::History row = history.Take(stages_);
@@ -330,19 +345,23 @@ void Record::AddListing(const Digest& digest, std::span<const std::string> paths
     file.set_digest((path.ends_with('/') ? Digest() : files_[path].version.digest).text());
     row.AppendToString(&entry->second);
   }
-  log_.Add(entry->second);
+  log_->Add(entry->second);
 }
 
 void Record::Take(const rows::File& row) {
   File& file = files_[row.path()];
-  file = {.version = {},
-          .written = row.has_written() ? row.written() : file.written,
-          .kind = row.kind(),
-          .stage = IndexOf(row.stage()),
-          .is_unsynced = row.boot() != 0,
-          .lacks_mark = !row.has_written() && !row.stage().empty()};
+  file = File{.version = {},
+              .written = row.has_written() ? row.written() : file.written,
+              .claim = row.has_claim() || row.stage().empty() ? claims_.Take(row.claim())
+                                                              : Claims::kUnknown,
+              .kind = row.kind(),
+              .stage = IndexOf(row.stage()),
+              .is_unsynced = row.boot() != 0,
+              .lacks_mark = !row.has_written() && !row.stage().empty(),
+              .is_fresh = row.is_fresh()};
   lacks_marks_ |= file.lacks_mark;
-  if (row.has_object()) objects_.Set(row.path(), row.object());
+  if (row.has_object())
+    objects_.Set(row.path(), Digest::From(row.digest()), row.object(), row.label());
   if (file.lacks_mark && file.written == 0 && !row.digest().empty())
     file.written = MarkOf(Digest::From(row.digest()));
   if (row.stamp_size() != kStampNumbers || (file.is_unsynced && row.boot() != boot_)) return;
@@ -366,27 +385,6 @@ void Record::TakeMarks(const rows::Success& success) {
   }
 }
 
-Record::Entry& Record::Take(const rows::Success& success, Stored stored) {
-  Entry& entry = by_id_[success.id()];
-  entry = {std::move(stored), histories_, IndexOf(success.stage()), false,
-           success.run() != 0 || success.run_us() != 0};
-  by_key_[std::hash<std::string>()(success.key())] = &entry;
-  return entry;
-}
-
-Record::Stored Record::Store(const rows::Success& success) {
-  if (const auto place = log_.Add(SuccessRow(success))) return *place;
-  return success.SerializeAsString();
-}
-
-bool Record::Load(const Entry& entry, rows::Success& success) const {
-  if (const auto* bytes = std::get_if<std::string>(&entry.success))
-    return success.ParseFromString(*bytes);
-  rows::RecordRow row;
-  return row.ParseFromString(log_.RowAt(std::get<RowLog::Place>(entry.success))) &&
-         !row.success().empty() && success.ParseFromString(row.success());
-}
-
 std::string Record::RowOf(const std::string& path, const File& file) const {
   rows::RecordRow whole;
   rows::File& row = *whole.add_files();
@@ -395,13 +393,14 @@ std::string Record::RowOf(const std::string& path, const File& file) const {
     row.set_stage(file.stage >= 0 ? stages_[file.stage] : "?");
     row.set_written(file.written);
     row.set_kind(file.kind);
+    if (file.claim != Claims::kUnknown) *row.mutable_claim() = claims_.RowOf(file.claim);
   }
   const Stamp& stamp = file.version.stamp;
   if (stamp.is_young || stamp.mode == 0) return whole.SerializeAsString();
   row.set_digest(file.version.digest.text());
   row.set_boot(file.is_unsynced ? boot_ : 0);
-  if (auto object = objects_.Find(path, file.version.digest))
-    *row.mutable_object() = *std::move(object);
+  objects_.AddTo(row);
+  row.set_is_fresh(file.is_fresh);
   const auto add = [&row](auto... numbers) { (row.add_stamp(static_cast<int64_t>(numbers)), ...); };
   add(stamp.inode, stamp.size, stamp.modified_ns, stamp.changed_s, stamp.changed_ns, stamp.links,
       stamp.mode);

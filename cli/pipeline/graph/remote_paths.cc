@@ -20,7 +20,10 @@ absl::Status RemotePaths::AddStage(uint32_t index) {
   }
   Ties ties = stage.ties;
   ties.sent.push_back(stage.each);
-  return Check(pipeline_.settings[index], stage.line, ties);
+  if (const RemoteFolder* folder =
+          RemoteFolderOf(pipeline_.remotes, CleanPath(stage.options.file).value_or("")))
+    used_.insert(folder->path());
+  return Check(index, stage.line, ties);
 }
 
 absl::Status RemotePaths::AddTask(const NewTask& made) {
@@ -30,7 +33,7 @@ absl::Status RemotePaths::AddTask(const NewTask& made) {
   if (!ties.log.empty()) products_.push_back(WithEscapes(ties.log));
   for (const Words* words : {&ties.sent, &ties.watched})
     inputs_.insert(inputs_.end(), words->begin(), words->end());
-  return Check(pipeline_.settings[made.task.settings], made.task.line, ties);
+  return Check(made.task.settings, made.task.line, ties);
 }
 
 void RemotePaths::Foresee() {
@@ -53,7 +56,8 @@ absl::Status RemotePaths::FetchTable(const std::string& path, const std::string&
       [&] { return FetchObject(folder.index().store(), entry, to, cli::WatchRemoteWork); });
 }
 
-absl::Status RemotePaths::Check(const Settings& settings, uint32_t line, const Ties& ties) {
+absl::Status RemotePaths::Check(uint32_t index, uint32_t line, const Ties& ties) {
+  const Settings& settings = pipeline_.settings[index];
   const Words log = {WithEscapes(ties.log)};
   for (const Words* words :
        {&ties.sent, &ties.watched, &ties.returned, &ties.returned_failed, &log}) {
@@ -61,6 +65,7 @@ absl::Status RemotePaths::Check(const Settings& settings, uint32_t line, const T
     for (const std::string& word : *words) {
       const RemoteFolder* const folder = RemoteFolderOfPattern(pipeline_.remotes, word);
       if (folder == nullptr) continue;
+      used_.insert(folder->path());
       std::string why;
       if (!settings.has_scratch()) {
         why = PathText(word) +
@@ -70,7 +75,7 @@ absl::Status RemotePaths::Check(const Settings& settings, uint32_t line, const T
         why = PathText(word) + " has a wildcard, but a web server has no listings; name each file";
       } else if (!is_input) {
         absl::Status fits = CheckObjectName(word);
-        if (targets_.insert(WithEscapes(folder->path())).second)
+        if (targets_[index].insert(folder->path()).second)
           fits.Update(CheckTakesProducts(pipeline_.remotes, *folder));
         why = std::string(fits.message());
       }

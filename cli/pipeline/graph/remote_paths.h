@@ -4,6 +4,7 @@
 #define FANMILL_CLI_PIPELINE_GRAPH_REMOTE_PATHS_H_
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 
@@ -24,18 +25,23 @@ class RemotePaths {
   // Downloads a remote arg-file.
   absl::Status FetchTable(const std::string& path, const std::string& to);
 
-  // Returns a pattern for each remote folder that gets products.
-  Words targets() const { return {targets_.begin(), targets_.end()}; }
+  // Returns the remote folders that get files from the tasks with these settings.
+  std::set<std::string> TargetsOf(uint32_t settings) const {
+    return targets_.contains(settings) ? targets_.at(settings) : std::set<std::string>();
+  }
+  // Returns true if a path of a known stage or task lies in the remote folder.
+  bool IsUsed(const std::string& folder) const { return used_.contains(folder); }
 
  private:
-  absl::Status Check(const Settings& settings, uint32_t line, const Ties& ties);
+  absl::Status Check(uint32_t index, uint32_t line, const Ties& ties);
 
   const Definition& pipeline_;
   Record& record_;
   Words products_;
   Words values_;
   Words inputs_;
-  std::set<std::string> targets_;
+  std::map<uint32_t, std::set<std::string>> targets_;
+  std::set<std::string> used_;
 };
 
 }  // namespace fanmill::pipeline

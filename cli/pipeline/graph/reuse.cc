@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/pipeline/graph/folder_rest.h"
 #include "cli/pipeline/graph/software_versions.h"
 #include "cli/pipeline/graph/success.h"
 #include "lib/transfer/listing.h"
@@ -26,11 +27,18 @@ void Reuse::VoidForced() {
     if (dag[EndOf(stage)].is_wanted) record_.Void(stage, wishes_.run);
   }
   for (const auto& [id, stage] : wishes_.forced.tasks) {
-    if (dag[EndOf(stage)].is_wanted) record_.Void(id, wishes_.run);
+    if (dag[EndOf(stage)].is_wanted) record_.successes().Void(id, wishes_.run);
   }
   for (NodeId id = 0; !wishes_.forced.empty() && id < dag.size(); ++id) {
-    if (dag[id].is_task() && dag[id].is_wanted && wishes_.forced.Has(graph_, id))
-      record_.Void(graph_.task(id).id, wishes_.run);
+    if (!dag[id].is_task() || !dag[id].is_wanted || !wishes_.forced.Has(graph_, id)) continue;
+    record_.successes().Void(graph_.task(id).id, wishes_.run);
+    // A success without a key also keeps those of other copies away.
+    if (rows::Success none;
+        record_.folder().has_remote() && !record_.FindById(graph_.task(id).id, none)) {
+      none.set_id(graph_.task(id).id);
+      none.set_stage(graph_.pipeline().stages[dag[id].stage].name);
+      record_.Add(none);
+    }
   }
 }
 
@@ -45,7 +53,8 @@ Decision Reuse::Decide(NodeId id) {
 }
 
 Decision Reuse::DecideWithoutKey(NodeId id) {
-  const bool runs = record_.IsNew(graph_.task(id)) && !wishes_.accepted.Has(graph_, id) &&
+  const bool runs = record_.successes().IsNew(graph_.task(id)) &&
+                    !wishes_.accepted.Has(graph_, id) && !copies_.MayHave(id) &&
                     std::ranges::all_of(graph_.dag()[id].parents,
                                         [this](NodeId parent) { return IsReadable(parent); });
   return runs ? Decision{Decision::Action::kRun, Foresee(id)} : Decide(id);
@@ -65,24 +74,31 @@ bool Reuse::IsReadable(NodeId input) {
 }
 
 Decision Reuse::CheckSuccess(NodeId id) {
-  const auto run = [this](Reason reason) {
-    return Decision{Decision::Action::kRun, std::move(reason), Digest::From(now_.key())};
-  };
-  const bool is_known = record_.FindById(now_.id(), last_);
+  const bool is_known = record_.successes().FindFor(graph_.task(id), last_);
   if (is_known && last_.key() != now_.key()) Upgrade(id, last_);
   const bool is_same = is_known && last_.key() == now_.key();
-  if (RunsAnyway(id) && !(is_same && last_.run() == wishes_.run)) return run(Foresee(id));
-  if (is_known && last_.key().empty()) return run({"forced"});
-  // The task may have had another name.
-  if (rows::Success other; !is_same) {
-    if (!record_.FindByKey(now_.key(), other) || other.run() == wishes_.run)
-      return run(is_known ? Compare(id, last_, now_) : Reason{"new"});
-    last_ = std::move(other);
-  }
+  if (RunsAnyway(id) && !(is_same && last_.run() == wishes_.run)) return RunFor(Foresee(id));
+  if (is_known && last_.key().empty()) return RunFor({"forced"});
+  // The task may have had another name, or other parameters in between.
+  rows::Success other;
+  const bool has_other =
+      !is_same && record_.successes().FindByKey(now_.key(), other) && other.run() != wishes_.run;
+  if (has_other) last_ = std::move(other);
+  const Decision own = is_same || has_other
+                           ? TakeOwn(id)
+                           : RunFor(is_known ? Compare(id, last_, now_) : Reason{"new"});
+  if (own.action != Decision::Action::kRun || RunsAnyway(id)) return own;
+  return TakeShared(id, is_known).value_or(own);
+}
+
+// Reuses the success in `last_` if its products are intact.
+Decision Reuse::TakeOwn(NodeId id) {
   FileSet products;
   const absl::StatusOr<std::optional<Reason>> changed = CheckProducts(id, products);
   if (!changed.ok()) return Undecided(changed.status());
-  if (changed->has_value()) return run(**changed);
+  if (changed->has_value()) return RunFor(**changed);
+  const std::string rest = last_.run() == wishes_.run ? "" : FindRest(id, products);
+  if (!rest.empty()) return RunFor({"output", rest});
   if (const absl::Status admitted = graph_.Admit(id, products, rows::File::PRODUCT); !admitted.ok())
     return Undecided(admitted);
   if (last_.id() != now_.id() || last_.stage() != now_.stage()) {
@@ -94,10 +110,35 @@ Decision Reuse::CheckSuccess(NodeId id) {
   return {Decision::Action::kReuse};
 }
 
+std::optional<Decision> Reuse::TakeShared(NodeId id, bool is_known) {
+  const std::optional<rows::SharedSuccess> shared = copies_.Find(id, now_.key(), remade_);
+  if (!shared) return std::nullopt;
+  FileSet products;
+  for (const auto& product : shared->products()) products.push_back({product.path()});
+  if (!FindRest(id, products).empty() || !record_.folder().fault().ok() ||
+      !graph_.Admit(id, products, rows::File::PRODUCT).ok())
+    return std::nullopt;
+  const bool is_foreign = copies_.Adopt(id, *shared, now_) || !is_known;
+  record_.Add(now_);
+  End(id, now_);
+  return Decision{Decision::Action::kReuse, {is_foreign ? "copy" : ""}};
+}
+
+// Returns a file that another version of the task's folders has added, or "".
+std::string Reuse::FindRest(NodeId id, const FileSet& products) {
+  const FolderRest rest = FindRestOfFolders(graph_, record_, id, products);
+  if (!rest.own.empty()) return rest.own.front();
+  ObjectLabels& labels = versions_.labels();
+  labels.Foresee(rest.unknown);
+  const auto labelled = std::ranges::find_if(
+      rest.unknown, [&](const std::string& path) { return labels.Of(path) != 0; });
+  return labelled == rest.unknown.end() ? "" : *labelled;
+}
+
 // Returns nothing if the task lacks a product. The files get no mark, because no task has written
 // them.
 std::optional<Decision> Reuse::Accept(NodeId id) {
-  if (!record_.FindById(now_.id(), last_)) last_.Clear();
+  if (!record_.successes().FindFor(graph_.task(id), last_)) last_.Clear();
   if (last_.run() == wishes_.run) return std::nullopt;
   const ProjectFolder& folder = record_.folder();
   FileSet products;
@@ -123,6 +164,9 @@ std::optional<Decision> Reuse::Accept(NodeId id) {
     return graph_.tree().OwnerOf(file.path).value_or(id) != id || file.path == graph_.LogOf(id);
   });
   if (std::ranges::all_of(products, &FileAt::is_folder)) return std::nullopt;
+  if (!wishes_.accepted.tasks.contains(now_.id())) {
+    if (auto stale = accept_rule_.Check(id, now_, products)) return RunFor(*std::move(stale));
+  }
   absl::Status status = folder.fault();
   for (FileAt& product : products) {
     const absl::StatusOr<FileVersion> version =
@@ -137,6 +181,7 @@ std::optional<Decision> Reuse::Accept(NodeId id) {
   now_.set_identity(last_.id().empty() ? wishes_.run : IdentityOf(last_));
   now_.set_run_us(last_.run_us());
   now_.set_sample(last_.sample());
+  now_.set_accepted_by(wishes_.run);
   record_.Add(now_);
   End(id, now_);
   return Decision{Decision::Action::kReuse, {"accepted"}};
@@ -149,7 +194,7 @@ Decision Reuse::Undecided(const absl::Status& why) const {
 
 std::string Reuse::HashOldProducts(NodeId id) {
   awaited_.clear();
-  if (!record_.FindById(graph_.task(id).id, last_)) return "";
+  if (!record_.successes().FindFor(graph_.task(id), last_)) return "";
   for (const rows::Hashed& product : last_.products()) {
     if (!product.name().ends_with('/') && record_.StageOfFile(product.name()) != Record::kSource)
       VersionOf(product.name()).IgnoreError();
@@ -160,7 +205,7 @@ std::string Reuse::HashOldProducts(NodeId id) {
 Reason Reuse::Foresee(NodeId id) {
   const Dag& dag = graph_.dag();
   if (RunsAnyway(id)) return {wishes_.forced.Has(graph_, id) ? "forced" : "always"};
-  if (!record_.FindById(graph_.task(id).id, last_)) return {"new"};
+  if (!record_.successes().FindFor(graph_.task(id), last_)) return {"new"};
   if (last_.command() != graph_.task(id).command.view()) return {"command"};
   if (HasOtherSoftware(last_, graph_.SettingsOf(id)) && !HasFirstFormat(id, last_))
     return {"software", graph_.SettingsOf(id).software};
@@ -181,7 +226,7 @@ void Reuse::Succeed(NodeId id, const FileSet& products, const rows::Sample& samp
   AddProducts(products, now_);
   // A task that makes the same temporary products again does not repeat those that come `after` it.
   if (graph_.SettingsOf(id).is_temporary && graph_.task(id).has_returns &&
-      record_.FindById(now_.id(), last_) && last_.key() == now_.key() &&
+      record_.successes().FindFor(graph_.task(id), last_) && last_.key() == now_.key() &&
       !FirstDifference(last_.products(), now_.products()))
     now_.set_identity(IdentityOf(last_));
   const TaskNode& task = graph_.task(id);
@@ -205,7 +250,12 @@ void Reuse::End(NodeId id, const rows::Success& success) {
     task.run = Micros(success.run_us());
     task.end = Micros(success.end_unix_us());
   }
-  for (const rows::Hashed& product : success.products()) remade_.erase(product.name());
+  task.is_accepted = success.accepted_by() == wishes_.run;
+  for (const rows::Hashed& product : success.products()) {
+    remade_.erase(product.name());
+    if (!product.name().ends_with('/')) has_returned_.set(graph_.dag()[id].stage);
+  }
+  copies_.OnSuccess(id, success);
   graph_.End(id, has_run ? Vertex::State::kDone : Vertex::State::kReused);
   temporaries_.OnSuccess(id, success);
 }

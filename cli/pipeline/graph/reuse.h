@@ -2,6 +2,7 @@
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_REUSE_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_REUSE_H_
 
+#include <bitset>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -14,6 +15,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "cli/pipeline/graph/accept_rule.h"
+#include "cli/pipeline/graph/copies.h"
+#include "cli/pipeline/graph/decision.h"
 #include "cli/pipeline/graph/graph.h"
 #include "cli/pipeline/graph/software_versions.h"
 #include "cli/pipeline/graph/temporaries.h"
@@ -21,39 +25,19 @@
 
 namespace fanmill::pipeline {
 
-struct Reason {
-  // new, command, variable, software, input, output, after, always, forced, temporary or accepted
-  std::string_view word;
-  std::string detail = {};
-};
-
-// The next step for a ready task.
-struct Decision {
-  enum class Action : uint8_t {
-    kReuse,      // Its success holds, and the graph has ended it.
-    kRun,        // It has to run for the `reason`, with the `key`.
-    kAwaitHash,  // Decide again when the large file at `path` is hashed.
-    kFail,       // It cannot run because of the `fault`.
-  };
-
-  Action action;
-  Reason reason = {};
-  Digest key = {};
-  std::string path = {};
-  absl::Status fault = {};
-};
-
 class Reuse {
  public:
   // The arguments outlive it. A success of the same run holds even for a forced task. The deleted
   // products in `remade` do not count as present, until their tasks succeed.
   Reuse(Graph& graph, Record& record, Versions& versions, SoftwareVersions& software,
-        Temporaries& temporaries, const Wishes& wishes, std::set<std::string>& remade)
+        Temporaries& temporaries, Copies& copies, const Wishes& wishes,
+        std::set<std::string>& remade)
       : graph_(graph),
         record_(record),
         versions_(versions),
         software_(software),
         temporaries_(temporaries),
+        copies_(copies),
         wishes_(wishes),
         remade_(remade) {}
 
@@ -74,10 +58,20 @@ class Reuse {
   bool RunsAnyway(NodeId task) const {
     return !graph_.task(task).has_returns || wishes_.forced.Has(graph_, task);
   }
+  // Returns true if a success of the stage has a file among its products.
+  bool HasReturnedFile(uint32_t stage) const { return has_returned_[stage]; }
+  // Returns the tasks that --accept has left out, although they have their products.
+  const std::map<NodeId, Reason>& not_accepted() const { return accept_rule_.refused(); }
 
  private:
   bool IsReadable(NodeId input);
   Decision CheckSuccess(NodeId id);
+  Decision TakeOwn(NodeId id);
+  std::optional<Decision> TakeShared(NodeId id, bool is_known);
+  std::string FindRest(NodeId id, const FileSet& products);
+  Decision RunFor(Reason reason) const {
+    return {Decision::Action::kRun, std::move(reason), Digest::From(now_.key())};
+  }
   std::optional<Decision> Accept(NodeId id);
   Decision Undecided(const absl::Status& why) const;
   absl::StatusOr<FileVersion> VersionOf(const std::string& path);
@@ -97,8 +91,11 @@ class Reuse {
   Versions& versions_;
   SoftwareVersions& software_;
   Temporaries& temporaries_;
+  Copies& copies_;
   const Wishes& wishes_;
   std::set<std::string>& remade_;
+  AcceptRule accept_rule_{graph_, record_};
+  std::bitset<kStagesMax> has_returned_;
   std::string awaited_;  // the last file for which VersionOf has returned kUnavailable
   rows::Success now_;    // These two keep their memory from task to task.
   rows::Success last_;

@@ -51,22 +51,13 @@ absl::Status DiskError(const std::string& path, int error) {
 absl::Status RowLog::Read(absl::FunctionRef<void(std::string_view)> take) {
   const absl::StatusOr<std::string> bytes = ReadWholeFile(path_);
   if (!bytes.ok()) return absl::IsNotFound(bytes.status()) ? absl::OkStatus() : bytes.status();
-  std::string_view rest = *bytes;
-  if (!rest.starts_with(kHead)) {
-    const size_t number = kHead.size() - 2;
-    const size_t end = rest.find_first_not_of("0123456789", number);
-    if (!rest.starts_with(kHead.substr(0, number)) || end == rest.npos || rest[end] != '\n')
-      return absl::OkStatus();
+  const std::string_view all = *bytes;
+  if (HasOtherNumber(all, kHead)) {
     return absl::FailedPreconditionError(PathText(path_) +
                                          " is from a newer version of Fanmill; use that version, "
                                          "or delete the file to run all tasks again");
   }
-  rest.remove_prefix(kHead.size());
-  for (std::string_view row = FirstRowOf(rest); !row.empty(); row = FirstRowOf(rest)) {
-    take(row);
-    rest.remove_prefix(kFrameBytes + row.size());
-  }
-  size_ = bytes->size() - rest.size();
+  if (all.starts_with(kHead)) size_ = all.size() - Split(all.substr(kHead.size()), take).size();
   return absl::OkStatus();
 }
 
@@ -108,6 +99,22 @@ void RowLog::Frame(std::string_view row, std::string& to) {
     for (int shift = 0; shift < 32; shift += 8) to += static_cast<char>(number >> shift);
   }
   to += row;
+}
+
+std::string_view RowLog::Split(std::string_view bytes,
+                               absl::FunctionRef<void(std::string_view)> take) {
+  for (std::string_view row = FirstRowOf(bytes); !row.empty(); row = FirstRowOf(bytes)) {
+    take(row);
+    bytes.remove_prefix(kFrameBytes + row.size());
+  }
+  return bytes;
+}
+
+bool RowLog::HasOtherNumber(std::string_view bytes, std::string_view head) {
+  const size_t number = head.rfind(' ') + 1;
+  const size_t end = bytes.find_first_not_of("0123456789", number);
+  return !bytes.starts_with(head) && bytes.starts_with(head.substr(0, number)) &&
+         end != bytes.npos && bytes[end] == '\n';
 }
 
 }  // namespace fanmill::pipeline

@@ -22,6 +22,9 @@ absl::StatusOr<std::string> ReadWholeFile(const std::string& path);
 // Returns an error with FileFault::kTarget.
 absl::Status DiskError(const std::string& path, int error);
 
+// Returns true if a row may have this time or duration. Sums of such numbers do not overflow.
+inline bool IsRecordedTime(int64_t us) { return us >= 0 && us <= 10'000'000'000'000'000; }
+
 class RowLog {
  public:
   static constexpr std::string_view kHead = "fanmill rows 1\n";
@@ -46,6 +49,11 @@ class RowLog {
   absl::Status Sync() const;  // It may run beside the other methods.
 
   static void Frame(std::string_view row, std::string& to);
+  // Passes each intact row, and returns the bytes behind the last one.
+  static std::string_view Split(std::string_view bytes,
+                                absl::FunctionRef<void(std::string_view)> take);
+  // Returns true if the first line is `head`, but with another number at its end.
+  static bool HasOtherNumber(std::string_view bytes, std::string_view head);
   const std::string& path() const { return path_; }
   uint64_t size() const { return size_; }
 

@@ -16,13 +16,13 @@ absl::StatusOr<FileVersion> Versions::Of(const std::string& path) {
   if (file.is_current) return file.version;
   if (requested_.contains(path)) return requested_[path];
   const Stamp now = StampOf(path);
-  file.is_current = now == file.version.stamp && !file.version.stamp.is_young;
+  file.is_current = now == file.version.stamp && !file.version.stamp.is_young && !file.is_fresh;
   if (file.is_current) return file.version;
   if (request_ && now.size >= kLargeFileBytes && !record_.folder().IsRemote(path)) {
     request_(path);
     return requested_[path] = absl::UnavailableError("the file is being hashed");
   }
-  absl::StatusOr<FileVersion> version = record_.folder().ReadVersion(path);
+  absl::StatusOr<FileVersion> version = Read(path, file);
   if (version.ok()) Set(path, *version, false);
   return version;
 }
@@ -56,25 +56,66 @@ void Versions::SetDeleted(const std::string& path, Digest digest) {
 void Versions::Reset() {
   for (auto& [path, file] : record_.files())
     file.was_intact = file.is_current = file.is_claimed = file.is_deleted = false;
+  ForgetLabels();
 }
 
 Words Versions::FindChanged() {
+  ForgetLabels();
   Words changed;
   for (auto& [path, file] : record_.files()) {
-    const bool is_source = file.stage < 0;
-
-    if (!file.is_current ||
-        (!file.version.stamp.is_young && (!is_source || StampOf(path) == file.version.stamp)))
-      continue;
-    if (!is_source && file.version.stamp.size >= kLargeFileBytes) continue;
-    const FileVersion now = record_.folder().ReadVersion(path).value_or(FileVersion());
+    if (!file.is_current || !MayHaveChanged(path, file)) continue;
+    const FileVersion now = Read(path, file).value_or(FileVersion());
     if (!record_.folder().fault().ok()) break;
-    if (is_source && now.digest != file.version.digest) changed.push_back(path);
+    if ((file.stage < 0 || record_.folder().IsRemote(path)) && now.digest != file.version.digest)
+      changed.push_back(path);
     if (now.stamp.mode != 0 && now.stamp.is_young && file.version.stamp.is_young) continue;
     Set(path, now, file.is_unsynced);
   }
   std::ranges::sort(changed);
   return changed;
+}
+
+// A product in a remote folder keeps its digest as long as its label names the same bytes.
+absl::StatusOr<FileVersion> Versions::Read(const std::string& path, Record::File& file) {
+  absl::StatusOr<FileVersion> version = record_.folder().ReadVersion(path);
+  if (!version.ok()) return version;
+  if (NeedsLabel(path, file)) {
+    if (Words paths; !std::exchange(has_foreseen_labels_, true)) {
+      for (const auto& [name, other] : record_.files()) {
+        if (NeedsLabel(name, other)) paths.push_back(name);
+      }
+      labels_.Foresee(std::move(paths));
+    }
+    if (labels_.Of(path) == record_.objects().LabelOf(path, file.version.digest))
+      version->digest = file.version.digest;
+    if (const absl::Status fault = record_.folder().fault(); !fault.ok())
+      return absl::InvalidArgumentError(fault.message());
+  }
+  file.is_fresh = false;
+  return version;
+}
+
+bool Versions::NeedsLabel(const std::string& path, const Record::File& file) const {
+  if (file.stage == Record::kSource || !record_.folder().IsRemote(path)) return false;
+  const Stamp now = StampOf(path);
+  return S_ISREG(now.mode) && now.size == file.version.stamp.size &&
+         (file.is_fresh || now != file.version.stamp) &&
+         record_.objects().LabelOf(path, file.version.digest) != 0;
+}
+
+// Another copy of the project may replace a remote product, and may delete a temporary one.
+bool Versions::MayHaveChanged(const std::string& path, const Record::File& file) const {
+  const Stamp& known = file.version.stamp;
+  if (file.stage < 0) return known.is_young || StampOf(path) != known;
+  if (!record_.folder().IsRemote(path)) return known.is_young && known.size < kLargeFileBytes;
+  if (!file.is_claimed || file.is_deleted || file.kind != rows::File::PRODUCT) return false;
+  const Stamp now = StampOf(path);
+  return now.mode == 0 ? !record_.IsTemporary(file) : file.is_fresh || now != known;
+}
+
+void Versions::ForgetLabels() {
+  labels_.Forget();
+  has_foreseen_labels_ = false;
 }
 
 Stamp Versions::StampOf(const std::string& path) const {

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "cli/pipeline/graph/object_labels.h"
 #include "cli/pipeline/graph/record.h"
 
 namespace fanmill::pipeline {
@@ -39,15 +40,22 @@ class Versions {
   // Forgets all that the last graph has checked and claimed.
   void Reset();
 
-  // Returns the sources that no longer have their versions. It also reads the young files again,
-  // which spares the next run that work.
+  // Returns the sources and the remote products that no longer have their versions. It also reads
+  // the young files again, which spares the next run that work.
   Words FindChanged();
+  ObjectLabels& labels() { return labels_; }
 
  private:
+  absl::StatusOr<FileVersion> Read(const std::string& path, Record::File& file);
+  bool NeedsLabel(const std::string& path, const Record::File& file) const;
+  bool MayHaveChanged(const std::string& path, const Record::File& file) const;
+  void ForgetLabels();
   Stamp StampOf(const std::string& path) const;
 
   const FileDescriptor opened_;
   Record& record_;
+  ObjectLabels labels_{record_.folder()};
+  bool has_foreseen_labels_ = false;
   bool has_task_ended_ = false;
   std::function<void(const std::string&)> request_;
   std::map<std::string, absl::Status> requested_;

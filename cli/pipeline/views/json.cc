@@ -30,12 +30,14 @@ Json CommonFields(const Summary& summary) {
                       {"obstacle", OrNull(!stage.obstacle().empty(), stage.obstacle())},
                       {"start_s", OrNull(stage.end_us() > 0, ToSeconds(stage.start_us()))},
                       {"end_s", OrNull(stage.end_us() > 0, ToSeconds(stage.end_us()))},
-                      {"work_s", ToSeconds(stage.work_us())}});
+                      {"work_s", ToSeconds(stage.work_us())},
+                      {"accepted", stage.accepted()}});
   }
   return {{"state", StateName(summary)},
           {"elapsed_s", ToSeconds(summary.elapsed_us())},
           {"expected_s", OrNull(summary.has_expected_us(), ToSeconds(summary.expected_us()))},
-          {"stages", stages}};
+          {"stages", stages},
+          {"set", summary.asked().assignments()}};
 }
 
 Json CostFields(const StageSummary& stage) {

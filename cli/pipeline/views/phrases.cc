@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "cli/page/words.h"
+#include "lib/command/shell_quote.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 
@@ -24,6 +25,7 @@ StageSummary SumOfStages(const Summary& summary, const std::vector<int>& omitted
     const StageSummary& stage = summary.stages(i);
     if (stage.has_tasks()) sum.set_tasks(sum.tasks() + stage.tasks());
     sum.set_reused(sum.reused() + stage.reused());
+    sum.set_accepted(sum.accepted() + stage.accepted());
     sum.set_ok(sum.ok() + stage.ok());
     sum.set_failed(sum.failed() + stage.failed());
     sum.set_skipped(sum.skipped() + stage.skipped());
@@ -76,7 +78,8 @@ std::string CountsText(const Summary& summary, const StageSummary& stage) {
       {stage.failed(), " failed"},
       {stage.sent(), " sent"},
       {stage.ok(), " ok"},
-      {stage.reused(), " reused"},
+      {ReusedOnly(stage), " reused"},
+      {stage.accepted(), " accepted"},
       {stage.skipped(), " skipped"},
       {stage.waiting(), summary.state() == Summary::CANCELLED ? " cancelled" : " waiting"}};
   Texts parts;
@@ -85,6 +88,13 @@ std::string CountsText(const Summary& summary, const StageSummary& stage) {
   }
   if (parts.empty()) return stage.has_tasks() ? "no tasks" : "values unknown";
   return absl::StrJoin(parts, ", ");
+}
+
+std::string SettingText(const Summary& summary) {
+  Texts words;
+  for (const std::string& entry : summary.asked().assignments())
+    words.insert(words.end(), {"--set", entry});
+  return words.empty() ? "" : "with " + Printable(ShellQuote(words), kTextBytesShown);
 }
 
 std::string ListText(const Texts& names, uint64_t count) {

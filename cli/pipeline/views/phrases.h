@@ -47,6 +47,11 @@ inline double TasksRun(const StageSummary& stage) {
   return std::max(static_cast<double>(stage.ok() + stage.failed()), 1.0);
 }
 
+// Returns the number of reused tasks without the accepted ones.
+inline uint64_t ReusedOnly(const StageSummary& stage) {
+  return stage.reused() - std::min(stage.reused(), stage.accepted());
+}
+
 // An unknown state counts as stopped.
 Summary::State StateOf(const Summary& summary);
 const char* StateName(const Summary& summary);
@@ -56,6 +61,8 @@ std::string ElapsedText(const Summary& summary);  // "elapsed 4.00 s, expected 3
 std::string ExpectedNote(const Summary& summary);
 // Returns a text such as "1 failed, 3 ok, 2 reused".
 std::string CountsText(const Summary& summary, const StageSummary& stage);
+// Returns a text such as "with --set N=1", or "" for a run without that option.
+std::string SettingText(const Summary& summary);
 // Lists the first of `count` names: "a, b and 7 more".
 std::string ListText(const Texts& names, uint64_t count);
 // Returns a line for each of the first causes, for the skipped tasks, and for changed files.

@@ -298,6 +298,7 @@ std::string ReportText(const Summary& last, const Summary* earlier) {
   const std::vector<Finding> findings = FindingsOf(summary);
   Texts lines = {absl::StrCat(StateName(summary), ": ", CountsText(summary, SumOfStages(summary))),
                  "elapsed " + TimeText(ToSeconds(summary.elapsed_us())) + BoundText(summary)};
+  if (!SettingText(summary).empty()) lines.insert(lines.begin() + 1, SettingText(summary));
   if (summary.expected_us() > 0) {
     lines.push_back("expected " + TimeText(ToSeconds(summary.expected_us())) +
                     ExpectedNote(summary));
@@ -357,6 +358,8 @@ std::string ReportHtml(const Summary& last, const Summary* earlier) {
            UserText(summary.file(), kTextBytesShown),
            page::Date(std::max<int64_t>(summary.began_unix_us(), 0))),
       {sign, Fill("The pipeline {} {}", verb, elapsed)}, kPipelineCss);
+  if (!SettingText(summary).empty())
+    top += Fill("<p><bdi dir=ltr>It ran {}.</bdi></p>", Phrase(SettingText(summary)));
   if (earlier != nullptr)
     top += Fill("<p class=earlier>{}</p>", Phrase(EarlierText(last, *earlier)));
   if (HasTimes(summary))

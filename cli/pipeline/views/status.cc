@@ -84,9 +84,11 @@ std::string StatusText(const Summary& summary) {
                       Printable(stage.obstacle(), kTextBytesShown))});
   }
   const std::string failures = JoinLines(FailureLines(summary));
+  const std::string setting = SettingText(summary);
   return absl::StrCat(
       Printable(summary.file(), kTextBytesShown), ": ", StateText(summary), ResumeText(summary),
-      "\n", summary.state() == Summary::RUNNING ? ClockRow(summary) : ElapsedText(summary), "\n\n",
+      "\n", setting, setting.empty() ? "" : "\n",
+      summary.state() == Summary::RUNNING ? ClockRow(summary) : ElapsedText(summary), "\n\n",
       JoinLines(AlignColumns(rows)), failures.empty() ? "" : "\n", failures);
 }
 
@@ -135,14 +137,15 @@ std::vector<std::string> ClosingLines(const Summary& summary) {
   for (const std::string& notice : summary.notices())
     lines.push_back(Printable(notice, kTextBytesShown));
   const StageSummary sum = SumOfStages(summary);
-  lines.push_back(
-      absl::StrCat(StateText(summary), ": ", CountText(sum.ok() + sum.failed(), "task"), " run",
-                   sum.failed() > 0 ? absl::StrCat(" (", sum.failed(), " failed)") : "", ", ",
-                   sum.reused(), " reused; ", ElapsedText(summary),
-                   sum.reused() == 0 ? ""
-                                     : "; reuse cannot see programs outside `software` or files "
-                                       "outside `send` (use `watch` or --force STAGE)",
-                   ResumeText(summary)));
+  lines.push_back(absl::StrCat(
+      StateText(summary), ": ", CountText(sum.ok() + sum.failed(), "task"), " run",
+      sum.failed() > 0 ? absl::StrCat(" (", sum.failed(), " failed)") : "", ", ", ReusedOnly(sum),
+      " reused", sum.accepted() > 0 ? absl::StrCat(", ", sum.accepted(), " accepted") : "", "; ",
+      ElapsedText(summary),
+      sum.reused() == 0 ? ""
+                        : "; reuse cannot see programs outside `software` or files "
+                          "outside `send` (use `watch` or --force STAGE)",
+      ResumeText(summary)));
   return lines;
 }
 

@@ -1,0 +1,57 @@
+// SharedRecord: the successes in one remote folder. A writer merges all records that it has read
+// into one new object, and then deletes them. So copies need no lock, and few objects remain.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_SHARED_RECORD_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_SHARED_RECORD_H_
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "cli/pipeline/file/definition.h"
+#include "cli/pipeline/graph/shared_format.h"
+#include "lib/remote/object_store.h"
+
+namespace fanmill::pipeline {
+
+class SharedRecord {
+ public:
+  using Success = rows::SharedSuccess;
+
+  explicit SharedRecord(RemoteFolder folder) : folder_(std::move(folder)) {}
+
+  // Reads the objects that it has not seen yet. An unusable one only adds a notice.
+  absl::Status Read(const ObjectStore& store, Words& notices);
+  bool empty() const { return by_place_.empty(); }
+  std::vector<Success> Find(const std::string& key) const;
+  void ForEach(absl::FunctionRef<void(const Success&)> visit) const;
+
+  // Adds a success whose products are intact, unless a later one has the same bytes.
+  void Put(const Success& success);
+  // Stores the successes if any is new, or if many objects have them. It leaves out the dead ones.
+  absl::Status Write(const ObjectStore& store, absl::FunctionRef<bool(const Success&)> is_dead);
+
+ private:
+  // Returns false if an object has gone since the listing.
+  absl::StatusOr<bool> ReadListed(const ObjectStore& store, std::vector<ObjectFacts> objects,
+                                  Words& notices);
+  absl::Status Merge(const std::string& local);
+  void Set(const Success& success, std::string row);
+  std::string PathOf(const std::string& name) const;
+
+  const RemoteFolder folder_;
+  std::set<std::string> seen_;  // the names of the objects
+  Words outdated_;              // Write deletes these, which are merged or damaged.
+  // Each serialised success has its end beside it.
+  std::unordered_map<uint64_t, std::pair<int64_t, std::string>> by_place_;
+  std::unordered_multimap<size_t, uint64_t> places_;  // by a hash of the key
+  bool has_news_ = false;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_SHARED_RECORD_H_
