@@ -2,6 +2,7 @@
 """Runs seeded pipelines through edits and kills, and compares them with runs in a clean folder.
 
 A seed repeats the pipeline, the edits and the faults, but real processes vary in their timing.
+The seeds from 2000000000 on draw several settings and two copies of the project instead.
 """
 import argparse
 import concurrent.futures
@@ -14,15 +15,21 @@ import tempfile
 import time
 import traceback
 
+import copies_story
 import pipeline_story
 import stories
 import team_pipeline
 
 
+def kind_of(seed):
+    if seed >= copies_story.FIRST_SEED:
+        return copies_story.Story
+    return pipeline_story.Story if seed < stories.FIRST_TEAM_SEED else team_pipeline.Story
+
+
 def passes(seed, options):
     home = pathlib.Path(tempfile.mkdtemp(prefix=f"fanmill-pipeline-{seed}-"))
-    kind = pipeline_story.Story if seed < stories.FIRST_TEAM_SEED else team_pipeline.Story
-    story = kind(seed, home, options)
+    story = kind_of(seed)(seed, home, options)
     start = time.monotonic()
     try:
         story.play()
