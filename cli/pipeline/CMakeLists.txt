@@ -14,7 +14,8 @@ add_library(fanmill_pipeline_graph STATIC graph/dag.cc graph/file_tree.cc graph/
             graph/object_contents.cc graph/object_deleter.cc graph/project_folder.cc graph/remote_paths.cc
             graph/selection.cc graph/success.cc graph/temporaries.cc graph/tree_walk.cc
             graph/accept_rule.cc graph/claims.cc graph/copies.cc graph/folder_rest.cc graph/goals.cc
-            graph/object_labels.cc graph/shared_format.cc graph/shared_record.cc graph/successes.cc)
+            graph/object_labels.cc graph/parked_rows.cc graph/shared_format.cc graph/shared_record.cc
+            graph/successes.cc)
 target_link_libraries(fanmill_pipeline_graph PUBLIC fanmill_cli_output fanmill_pipeline_toml fanmill_pipeline_proto)
 
 add_subdirectory(costs)

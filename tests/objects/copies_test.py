@@ -136,7 +136,7 @@ class RunTest(copy_cases.Cases, rig.LocalTest):
         self.assertEqual(self.pipeline(self.clone()), "map:b")
 
     def test_a_failure_to_share_is_a_notice_and_the_next_run_mends_it(self):
-        refusal = self.store.fail(r"put out/\.fanmill/record", "AccessDenied")
+        refusal = self.store.fail(r"put out/\.fanmill-successes/", "AccessDenied")
         self.begin(MAP)
         self.assertIn("other copies cannot reuse this run", self.stderr)
         refusal.end()

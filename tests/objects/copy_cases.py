@@ -90,6 +90,22 @@ class Cases:
             self.assertEqual(self.pipeline(*words), runs)
             self.assertNotIn("replaced", self.stderr)
         self.assertNotIn("copy", self.fanmill("pipeline", "plan").stdout)
+        self.sources("b")
+        self.assertEqual(self.pipeline(*trial), "map:b")
+        self.define(PARAMS, MAP.replace("cat", "cat --"))
+        self.assertEqual(self.pipeline("--accept", "map"), "map:b")
+        self.assertNotIn("replaced", self.stderr)
+
+    def test_a_run_fails_if_another_copy_adds_a_part_to_its_folder(self):
+        self.define(PARAMS, PARTS, stage("last", ": > out/last", None, "out/last", after="parts"))
+        upload = self.store.hold("copy out/last")
+        self.start_command("first", "pipeline", *self.verb)
+        self.await_request(upload)
+        self.fanmill("pipeline", "run", self.clone(), "--set", "N=3", "--until", "parts")
+        upload.end()
+        self.assertIn("out/t/3.csv changed during the run", self.assert_ends("first", 1))
+        self.pipeline()
+        self.assertNotIn("t/3.csv", self.store.tree("out"))
 
     def test_an_equal_product_stays_without_any_shared_success(self):
         self.begin(MAP)

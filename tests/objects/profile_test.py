@@ -94,7 +94,7 @@ class MessageTest(rig.LocalTest):
         self.parts["run"].send_signal(signal.SIGINT)
         self.until(lambda: "finishing" in self.log("run"))
         (self.folder / "go").touch()
-        self.assertNotIn("left running", self.assert_ends("run", 128 + signal.SIGINT))
+        self.assertNotIn("left running", self.assert_ends("run", -signal.SIGINT))
         self.write("copy/pipeline.toml", (self.work / "pipeline.toml").read_text())
         self.take_runs()
         self.assertEqual(self.pipeline("copy/pipeline.toml"), "wait")

@@ -79,11 +79,17 @@ class UntilTest(PipelineTest):
                 self.assertIn(f", {count} reused", self.stderr)
 
     def test_a_goal_gets_the_other_inputs_of_late_tasks(self):
-        for other, count in ("p/*/aa", 6), ("meta/{//}", 8):
+        for other, count in ("p/*/aa", 6), ("meta/{//}", 7):
             self.begin(stage("m", ":>meta/p/{/}", None, "meta/p/{/}", each="in/*")
                        + NESTED.replace('send = "{}"\nreturn = "w', f'send = ["{{}}", "{other}"]\n'
                                         'return = "w'), SOURCES)
             self.assert_runs(count, "--until", "out/a")
+
+    def test_a_goal_waits_for_all_tasks_that_share_the_start_of_a_pattern(self):
+        self.begin(stage("s", "mkdir -p p/1/{/}; cp {} p/1/{/}/x", "{}", "p/*/{/}", each="in/*")
+                   + stage("w", "cp {}/x w/{/}", "{}", "w/{/}", each="p/*/*/") + join("w/{/}"),
+                   SOURCES)
+        self.assert_runs(4, "--until", "out/a")
 
     def test_a_late_stage_as_the_goal_gets_all_its_values(self):
         self.begin(NESTED, SOURCES)

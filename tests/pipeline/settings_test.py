@@ -60,9 +60,9 @@ class SettingTest(PipelineTest):
         self.assert_runs(3, "--set", "CPUS=2", "-j2")
         self.assert_runs(3, *TRIAL)
         self.shell("rm real/a small/c")
-        for words in (), TRIAL:
+        for words, names in ((), "out/real/a"), (TRIAL, "out/real/a, out/small/c"):
             self.assert_runs(1, *words)
-            self.assertIn("ignored 1 leftover file", self.stderr)
+            self.assertIn(f"returns: {names}; fanmill pipeline clean deletes", self.stderr)
         self.assertEqual(self.pipeline("clean"), "out/real/a\nout/small/c\n")
         self.assert_runs(0, *TRIAL)
 

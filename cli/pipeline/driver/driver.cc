@@ -146,6 +146,10 @@ bool Driver::Turn() {
   OnError(recorded);
   if (recorded.ok() && !is_surveying_) sweeper_.Sweep();
   if (!unchecked_.empty()) return true;
+  // A leaving worker kills rclone, which the end of the run still needs.
+  if (!MaySend() && !site_.IsCluster() && book_.files().has_remote() &&
+      site_.phase < Site::Phase::kLastRead)
+    return true;
   if (!why_stopped_.ok()) return !batches_.empty();
   if (graph_.has_ready() || backlog_.has_flights() || (!awaiting_.empty() && MaySend()))
     return true;
@@ -437,6 +441,7 @@ rows::Summary Driver::Finish() {
   if (is_whole && has_sent_) {
     book_.FinishObjects();
     std::ranges::copy(project_.versions.FindChanged(), std::back_inserter(changed_));
+    std::ranges::copy(project_.reuse.FindAddedObjects(), std::back_inserter(changed_));
     std::ranges::copy(project_.software.FindChanged(false), std::back_inserter(changed_));
   }
   if (is_whole && !halted_) graph_.FailBlockedGoal();

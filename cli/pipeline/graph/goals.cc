@@ -40,9 +40,7 @@ class NeedSearch {
       if (!graph_.IsExpanded(stage) && MayServe(stage, graph_.inputs().GlobsOf(stage)))
         Add({ValuesOf(stage)});
       for (const NodeId id : dag_[EndOf(stage)].parents) {
-        if (dag_[id].is_task() && !needed_[id] &&
-            MayServe(stage, ReturnsOf(graph_.pipeline(), graph_.task(id))))
-          Add({id});
+        if (dag_[id].is_task() && !needed_[id] && MayServe(stage, ProductsOf(id))) Add({id});
       }
     }
     return std::move(needed_);
@@ -85,6 +83,17 @@ class NeedSearch {
     for (const NodeId parent : dag_[EndOf(stage)].parents) ids.push_back(parent);
     for (const std::string& name : graph_.pipeline().stages[stage].ties.after)
       ids.push_back(EndOf(*graph_.pipeline().FindStage(name)));
+  }
+
+  // A reader waits for all tasks of a group, so each of them stands for the whole stage.
+  Words ProductsOf(NodeId task) const {
+    const uint32_t stage = dag_[task].stage;
+    const bool is_in_group = std::ranges::any_of(dag_[task].children, [&](NodeId child) {
+      return dag_[child].type == Vertex::Type::kEnd && dag_[child].stage == stage &&
+             child != EndOf(stage);
+    });
+    return is_in_group ? graph_.inputs().GlobsOf(stage)
+                       : ReturnsOf(graph_.pipeline(), graph_.task(task));
   }
 
   // Follows the products through the stages with unknown values.

@@ -92,7 +92,12 @@ void Inputs::Advance(NodeId id) {
   const FileTree::Query query = QueryOf(input);
   FileTree::Found found = tree_.Find(query);
   std::vector<NodeId> parents = std::move(found.deciding);
-  FindOpen(query.pattern, query.stage, parents);
+  // No other task can return a file that exists as a product, so their failures do not matter.
+  const bool is_one_product =
+      parents.empty() && found.producers.size() == 1 && found.paths.size() == 1 &&
+      !HasWildcard(query.pattern) && found.paths[0] == WithoutEscapes(query.pattern) &&
+      input.use != Input::Use::kEach && dag_[found.producers[0]].has_succeeded();
+  if (!is_one_product) FindOpen(query.pattern, query.stage, parents);
   for (const std::string& pattern : found.behind_links) FindOpen(pattern, query.stage, parents);
   if (!found.behind_links.empty()) behind_links_[id] = std::move(found.behind_links);
   for (const NodeId producer : found.producers) {

@@ -37,11 +37,9 @@ absl::Status UnknownName(const Definition& pipeline, const char* option, const s
 // A flight of an earlier driver with other URLs must not count, so the digests cover them.
 absl::Status AddRemotes(const rows::Order& order, Definition& pipeline) {
   pb::Remotes& remotes = pipeline.remotes;
-  absl::Status status =
-      cli::AddRemoteOptions({order.remotes().begin(), order.remotes().end()}, remotes);
-  if (!status.ok() || remotes.folders().empty()) return status;
+  if (remotes.folders().empty()) return absl::OkStatus();
   remotes.set_token(order.run());
-  status = cli::OpenRemotes(pipeline.folder, remotes);
+  absl::Status status = cli::OpenRemotes(pipeline.folder, remotes);
   for (Settings& settings : pipeline.settings) {
     if (!settings.has_scratch()) continue;
     *settings.spec.mutable_files()->mutable_remote() = remotes;
@@ -103,8 +101,14 @@ absl::StatusOr<std::unique_ptr<Project>> Project::Load(const rows::Order& order,
   pipeline.environment.assign(order.variables().begin(), order.variables().end());
   pipeline.assignments.assign(order.assignments().begin(), order.assignments().end());
   Record record(PathOfOwnFile(order.file(), ".record"), pipeline.folder);
-  std::future<absl::Status> recorded = std::async(&Record::Read, &record);
+  std::promise<pb::Remotes> remotes;
+  std::future<absl::Status> recorded = std::async([&record, known = remotes.get_future().share()] {
+    return record.Read([&known]() -> const pb::Remotes& { return known.get(); });
+  });
   absl::Status status = (pipeline.is_plain() ? ReadPlain : ReadToml)(file->get(), pipeline);
+  status.Update(
+      cli::AddRemoteOptions({order.remotes().begin(), order.remotes().end()}, pipeline.remotes));
+  remotes.set_value(pipeline.remotes);
   status.Update(recorded.get());
   if (status.ok()) status = CheckSecretsStaySecret(pipeline);
   if (status.ok()) status = AddRemotes(order, pipeline);

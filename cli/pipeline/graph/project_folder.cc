@@ -8,6 +8,10 @@
 
 namespace fanmill::pipeline {
 
+uint64_t InodeOfObject(const RemoteFolder& folder, const std::string& path) {
+  return MarkOf(Digest::Of({UrlOf(folder, path)}));
+}
+
 void ProjectFolder::SetRemotes(const pb::Remotes& remotes) {
   if (remotes.folders().empty()) return;
   index_ = &cli::IndexOfObjects(remotes);
@@ -107,7 +111,7 @@ void ProjectFolder::Refresh() const {
 
 Stamp ProjectFolder::StampOfObject(const std::string& path, uint64_t size, int64_t time_s) const {
   Stamp stamp;
-  stamp.inode = MarkOf(Digest::Of({UrlOf(*RemoteFolderOf(index_->store().remotes(), path), path)}));
+  stamp.inode = InodeOfObject(*RemoteOf(path), path);
   stamp.size = size;
   stamp.changed_s = time_s;
   stamp.mode = S_IFREG;

@@ -22,6 +22,9 @@
 
 namespace fanmill::pipeline {
 
+// Returns the number that stands for the object's URL in its stamp.
+uint64_t InodeOfObject(const RemoteFolder& folder, const std::string& path);
+
 class ProjectFolder {
  public:
   explicit ProjectFolder(std::string path) : path_(std::move(path)) {}
@@ -30,6 +33,10 @@ class ProjectFolder {
   const std::string& path() const { return path_; }
   bool has_remote() const { return index_ != nullptr; }
   bool IsRemote(std::string_view path) const { return source_.IsRemote(path); }
+  // Returns null for a local path.
+  const RemoteFolder* RemoteOf(std::string_view path) const {
+    return has_remote() ? RemoteFolderOf(index_->store().remotes(), path) : nullptr;
+  }
   // Such a folder need not exist on the disk.
   bool IsAboveRemote(std::string_view path) const { return source_.IsAboveRemote(path); }
   absl::Status fault() const;

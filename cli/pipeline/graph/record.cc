@@ -76,15 +76,22 @@ Record::Record(std::string path, std::string folder)
       boot_(BootId() | 1),
       log_(std::make_unique<RowLog>(std::move(path))) {}
 
-absl::Status Record::Read() {
+absl::Status Record::Read(const ParkedRows::Remotes& remotes) {
   // In a sparse table, most look-ups touch only one entry.
   files_.max_load_factor(kLoadFactor);
   rows::RecordRow row;
   rows::Success success;
   absl::Status read = log_->Read([&](std::string_view bytes) {
     if (!row.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
-    for (const rows::File& file : row.files()) Take(file);
-    if (!row.success().empty() && success.ParseFromString(row.success()) && IsPlausible(success)) {
+    for (const rows::File& file : row.files()) {
+      if (parked_.Park(file, remotes)) {
+        parked_claims_.insert(claims_.Take(file.claim()));
+      } else {
+        Take(file);
+      }
+    }
+    if (!row.success().empty() && success.ParseFromString(row.success()) && IsPlausible(success) &&
+        !parked_.Park(success, remotes)) {
       successes_.Take(success, row.success(), IndexOf(success.stage()));
       if (lacks_marks_) TakeMarks(success);
     }
@@ -94,6 +101,7 @@ absl::Status Record::Read() {
     if (row.history().empty()) return;
     history_ = row.history();
     successes_.OnHistory();
+    parked_.OnHistory();
   });
   read_bytes_ = log_->size();
   return read;
@@ -184,7 +192,8 @@ absl::Status Record::Tidy() {
 }
 
 void Record::ListLiveRows(absl::FunctionRef<void(std::string_view)> take) const {
-  std::set<Claims::Id> claims;
+  parked_.List(take);
+  std::set<Claims::Id> claims = parked_claims_;
   for (const auto& [path, file] : files_) {
     take(RowOf(path, file));
     claims.insert(file.claim);
@@ -193,7 +202,7 @@ void Record::ListLiveRows(absl::FunctionRef<void(std::string_view)> take) const 
   if (shared_mark_ != 0) take(SharedRow(shared_mark_));
   std::unordered_set<std::string> listed;
   const auto take_success = [&](const rows::Success& success) {
-    take(SuccessRow(success));
+    take(folder_.has_remote() ? SuccessRow(WithUrls(success)) : SuccessRow(success));
     for (const rows::Hashed& input : success.inputs()) {
       if (listings_.contains(input.digest()) && listed.insert(input.digest()).second)
         take(listings_.at(input.digest()));
@@ -288,6 +297,26 @@ bool Record::IsOfOtherSettings(const rows::Success& success) const {
   });
 }
 
+void Record::Add(const rows::Success& success) {
+  const int16_t stage = IndexOf(success.stage());
+  folder_.has_remote() ? successes_.Add(WithUrls(success), stage) : successes_.Add(success, stage);
+}
+
+void Record::AddUrl(const std::string& path, rows::Success& success) const {
+  const RemoteFolder* const folder = folder_.RemoteOf(path);
+  if (folder == nullptr ||
+      std::ranges::count(success.urls(), folder->path(), &rows::Url::folder) > 0)
+    return;
+  rows::Url& url = *success.add_urls();
+  url.set_folder(folder->path());
+  url.set_mark(MarkOfUrl(folder));
+}
+
+rows::Success Record::WithUrls(rows::Success success) const {
+  for (const rows::Hashed& product : success.products()) AddUrl(product.name(), success);
+  return success;
+}
+
 void Record::Void(uint32_t stage, uint64_t run) {
   rows::Success success;
   for (const auto& [id, entry] : successes_.last()) {
@@ -306,6 +335,7 @@ rows::History Record::SaveHistory(uint64_t run) {
   rows::History history = HistoryBefore(run);
   history_ = history.SerializeAsString();
   successes_.OnHistory();
+  parked_.OnHistory();
   log_->Add(HistoryRow(history_));
   return history;
 }
@@ -313,11 +343,13 @@ rows::History Record::SaveHistory(uint64_t run) {
 // An accepted task may have no run time.
 rows::History Record::HistoryBefore(uint64_t run) const {
   History history(history_);
+  const auto add = [&](const rows::Success& success) {
+    if (success.run_us() != 0 && (run == 0 || success.run() != run)) history.Add(success);
+  };
+  parked_.ForEachRecent(add);
   rows::Success success;
   for (const auto& [id, entry] : successes_.last()) {
-    if (successes_.IsAfterHistory(entry) && successes_.Load(entry, success) &&
-        success.run_us() != 0 && (run == 0 || success.run() != run))
-      history.Add(success);
+    if (successes_.IsAfterHistory(entry) && successes_.Load(entry, success)) add(success);
   }
   rows::History row = history.Take(stages_);
   row.set_before_run(run);
@@ -389,6 +421,7 @@ std::string Record::RowOf(const std::string& path, const File& file) const {
   rows::RecordRow whole;
   rows::File& row = *whole.add_files();
   row.set_path(path);
+  row.set_url(MarkOfUrl(folder_.RemoteOf(path)));
   if (file.stage != kSource) {
     row.set_stage(file.stage >= 0 ? stages_[file.stage] : "?");
     row.set_written(file.written);

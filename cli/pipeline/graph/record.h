@@ -17,6 +17,7 @@
 #include "cli/pipeline/graph/claims.h"
 #include "cli/pipeline/graph/file_version.h"
 #include "cli/pipeline/graph/object_contents.h"
+#include "cli/pipeline/graph/parked_rows.h"
 #include "cli/pipeline/graph/project_folder.h"
 #include "cli/pipeline/graph/row_log.h"
 #include "cli/pipeline/graph/successes.h"
@@ -58,8 +59,9 @@ class Record {
   // Its paths are relative to the folder.
   Record(std::string path, std::string folder);
 
-  // Call these two first. Read needs no definition, so it can run while that is being read.
-  absl::Status Read();
+  // Call these two first. Read needs only the remote folders, so it can run while the definition is
+  // being read.
+  absl::Status Read(const ParkedRows::Remotes& remotes = pb::Remotes::default_instance);
   void SetStages(const Definition& pipeline);
   // The changes reach the disk through it. Without Open, they stay in memory.
   RowLog& log() { return *log_; }
@@ -100,7 +102,9 @@ class Record {
   bool FindById(const std::string& id, rows::Success& success) const {
     return successes_.FindById(id, success);
   }
-  void Add(const rows::Success& success) { successes_.Add(success, IndexOf(success.stage())); }
+  void Add(const rows::Success& success);
+  // Ties the success to the present URL of the path, if that is remote.
+  void AddUrl(const std::string& path, rows::Success& success) const;
   // Voids the stage's successes, except those that only other settings return.
   void Void(uint32_t stage, uint64_t run);
   // Lets Tidy keep the task's success.
@@ -124,6 +128,7 @@ class Record {
   void ListLiveRows(absl::FunctionRef<void(std::string_view)> take) const;
   void Take(const rows::File& row);
   void TakeMarks(const rows::Success& success);
+  rows::Success WithUrls(rows::Success success) const;
   bool MayBeIntact(const rows::Success& success) const;
   std::string RowOf(const std::string& path, const File& file) const;
   int16_t IndexOf(const std::string& stage);
@@ -137,6 +142,8 @@ class Record {
   std::unordered_map<std::string, File> files_;
   ObjectContents objects_;
   Claims claims_;
+  ParkedRows parked_;
+  std::set<Claims::Id> parked_claims_;
   Successes successes_{*log_};
   std::unordered_map<std::string, std::string> listings_;  // their whole rows
   std::vector<uint64_t> recorded_tasks_;

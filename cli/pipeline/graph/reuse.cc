@@ -37,6 +37,8 @@ void Reuse::VoidForced() {
         record_.folder().has_remote() && !record_.FindById(graph_.task(id).id, none)) {
       none.set_id(graph_.task(id).id);
       none.set_stage(graph_.pipeline().stages[dag[id].stage].name);
+      for (const std::string& pattern : ReturnsOf(graph_.pipeline(), graph_.task(id)))
+        record_.AddUrl(LiteralStart(pattern), none);
       record_.Add(none);
     }
   }
@@ -133,6 +135,18 @@ std::string Reuse::FindRest(NodeId id, const FileSet& products) {
   const auto labelled = std::ranges::find_if(
       rest.unknown, [&](const std::string& path) { return labels.Of(path) != 0; });
   return labelled == rest.unknown.end() ? "" : *labelled;
+}
+
+Words Reuse::FindAddedObjects() {
+  Words added;
+  for (const auto& [id, key] : with_remote_folders_) {
+    if (!record_.successes().FindByKey(key.text(), last_)) continue;
+    FileSet products;
+    for (const rows::Hashed& product : last_.products()) products.push_back({product.name()});
+    std::string rest = FindRest(id, products);
+    if (record_.folder().IsRemote(rest)) added.push_back(std::move(rest));
+  }
+  return added;
 }
 
 // Returns nothing if the task lacks a product. The files get no mark, because no task has written
@@ -251,10 +265,14 @@ void Reuse::End(NodeId id, const rows::Success& success) {
     task.end = Micros(success.end_unix_us());
   }
   task.is_accepted = success.accepted_by() == wishes_.run;
+  bool has_remote_folder = false;
   for (const rows::Hashed& product : success.products()) {
     remade_.erase(product.name());
-    if (!product.name().ends_with('/')) has_returned_.set(graph_.dag()[id].stage);
+    const bool is_folder = product.name().ends_with('/');
+    if (!is_folder) has_returned_.set(graph_.dag()[id].stage);
+    has_remote_folder |= is_folder && record_.folder().IsRemote(product.name());
   }
+  if (has_remote_folder) with_remote_folders_.emplace_back(id, Digest::From(success.key()));
   copies_.OnSuccess(id, success);
   graph_.End(id, has_run ? Vertex::State::kDone : Vertex::State::kReused);
   temporaries_.OnSuccess(id, success);

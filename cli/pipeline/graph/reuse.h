@@ -12,6 +12,7 @@
 #include <string_view>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -58,6 +59,8 @@ class Reuse {
   bool RunsAnyway(NodeId task) const {
     return !graph_.task(task).has_returns || wishes_.forced.Has(graph_, task);
   }
+  // Returns objects that another copy has added to the returned folders of finished tasks.
+  Words FindAddedObjects();
   // Returns true if a success of the stage has a file among its products.
   bool HasReturnedFile(uint32_t stage) const { return has_returned_[stage]; }
   // Returns the tasks that --accept has left out, although they have their products.
@@ -96,6 +99,7 @@ class Reuse {
   std::set<std::string>& remade_;
   AcceptRule accept_rule_{graph_, record_};
   std::bitset<kStagesMax> has_returned_;
+  std::vector<std::pair<NodeId, Digest>> with_remote_folders_;  // and the keys of these tasks
   std::string awaited_;  // the last file for which VersionOf has returned kUnavailable
   rows::Success now_;    // These two keep their memory from task to task.
   rows::Success last_;

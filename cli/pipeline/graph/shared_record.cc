@@ -154,13 +154,10 @@ absl::Status SharedRecord::Write(const ObjectStore& store,
     if (success.ParseFromString(*row) && !is_dead(success)) RowLog::Frame(*row, bytes);
     if (bytes.size() > kSharedBytesMax) bytes.resize(before);
   }
-  // Some stores show an upload before it is complete.
   const TemporaryFolder local;
   const std::string name = absl::StrCat("record-", absl::Hex(RandomId()));
-  const std::string staged = absl::StrCat(folder_.path(), "/", kStagingFolder, "/", name);
   RETURN_IF_ERROR(ReplaceFile(local / name, bytes, false));
-  RETURN_IF_ERROR(store.Upload(local / name, staged, {}, cli::WatchRemoteWork));
-  RETURN_IF_ERROR(store.Move(staged, PathOf(name), cli::WatchRemoteWork));
+  RETURN_IF_ERROR(store.Upload(local / name, PathOf(name), {}, cli::WatchRemoteWork));
   const auto remove = [&](size_t i, const TransferWatch& watch) {
     return store.Delete(PathOf(outdated_[i]), watch);
   };
