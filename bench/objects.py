@@ -4,7 +4,8 @@
   hosts      a pipeline on 4 and on 12 hosts, against one
   submitter  the same on 12 hosts, with a submitter at a quarter of the speed
   traffic    the bytes that reach the sink and the submitter with 12 hosts
-  many       10,000 objects against 1,000, the driver's memory, and a second run without changes
+  many       10,000 objects against 1,000, the driver's memory, a second run without changes,
+             and a new clone
   large      one object of 1 GB, against `rclone copyto`; the median of three runs
 
 The pipeline splits 12 sources of 2.4 MB into 144 pieces, maps each, and merges one piece of each
@@ -210,7 +211,16 @@ def many(args: Options) -> None:
             check_products(prefix, sources, 1)
             before = store_requests()
             figures.append(seconds(f"{FANMILL} pipeline submit --wait"))
-            return figures, store_requests() - before
+            requests = store_requests() - before
+            os.mkdir("clone")
+            shutil.copy("pipeline.toml", "clone")
+            figures.append(seconds(f"{FANMILL} pipeline submit --wait clone/pipeline.toml"))
+            stage, = json.loads(
+                output(f"{FANMILL} pipeline status --json clone/pipeline.toml"))["stages"]
+            assert stage["reused"] == count, "the clone has run tasks"
+            print("objects.py: the requests of the clone:",
+                  dict(store_requests() - before - requests), file=sys.stderr)
+            return figures, requests
 
     few = max(1, round(1000 * args.scale))
     (small, _), (big, requests) = turn(few), turn(10 * few)
@@ -222,6 +232,7 @@ def many(args: Options) -> None:
     rows.show(files.HEADER, "the requests of that second run", str(requests.total()),
               "one for each folder and 1,000 objects", str(pages), requests.total() / pages)
     rows.show(files.HEADER, "its downloads", str(requests["GetObject"]))
+    show("a new clone, which runs no task", "s", big[3], "that second run", big[2])
     print("objects.py: the requests of the second run:", dict(requests), file=sys.stderr)
 
 
