@@ -1,5 +1,7 @@
 """Copies of a project share their successes through the store. The sanitizers run this file too."""
+import json
 import os
+import pathlib
 
 import copy_cases
 import rig
@@ -147,6 +149,19 @@ class RunTest(copy_cases.Cases, rig.LocalTest):
         self.store.fail(r"\w+ out/.fanmill-successes/")
         with self.impatient():
             self.assertEqual(self.pipeline(self.clone(), code=5), "")
+
+    @rig.fake_only
+    def test_a_record_and_a_bucket_of_the_last_format_repeat_nothing(self):
+        old = pathlib.Path(__file__).parent / "format_2"
+        self.write("pipeline.toml", (old / "pipeline.toml").read_text())
+        self.write(".fanmill/pipeline.toml.record", (old / "record").read_bytes())
+        for key, text, label, time in json.loads((old / "objects.json").read_text()):
+            self.store.bucket.put(key, text.encode(), label, time)
+        self.assertEqual(self.pipeline("--set", "OUT=trial"), "map:a map:b")
+        self.assertEqual(self.pipeline(), "")
+        self.assertEqual(self.fanmill("pipeline", "clean").stdout, "")
+        self.assertEqual(self.pipeline("--set", "DAY=02"), "")
+        self.assertEqual(self.pipeline(self.clone()), "")
 
     def test_no_input_has_the_records(self):
         self.begin(MAP)

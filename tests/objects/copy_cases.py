@@ -55,11 +55,31 @@ class Cases:
         self.begin(MAP, MERGE)
         copy = self.clone()
         self.assertEqual(self.pipeline(copy, "--set", "WORD=y"), "map:a map:b merge")
-        self.assertIn("another copy of the project or another setting had written 2", self.stderr)
+        self.assertIn("2 replaced objects came from another copy", self.stderr)
         self.assertEqual(self.pipeline("--set", "WORD=y"), "merge")
         self.assertEqual(self.pipeline(), "map:a map:b merge")
         self.assertEqual(self.store.tree("out")["a"], long("a") + "x\n")
         self.assertEqual(len(self.store.records()), 1)
+
+    def test_the_products_of_the_setting_of_another_copy_are_no_inputs(self):
+        self.store.put("out/n/mine", "mine\n")
+        self.begin(stage("make", "echo $WORD > out/n/$WORD", None, "out/n/${WORD}"),
+                   stage("merge", "cat out/n/* > result", "out/n/*", "result"))
+        self.assertEqual(self.pipeline(self.clone(), "--set", "WORD=y"), "make merge")
+        self.assertEqual((self.work / "copy/result").read_text(), "mine\ny\n")
+        for _ in range(2):
+            self.assertEqual(self.pipeline(), "")
+            self.assertNotIn("left out", self.stderr)
+        self.assertEqual(self.pipeline("--set", "WORD=y"), "merge")
+
+    def test_a_clone_accepts_no_product_of_other_inputs_or_variables(self):
+        self.begin(MAP)
+        self.sources("b")
+        self.define(PARAMS, MAP.replace("cat", "cat --"))
+        self.assertEqual(self.pipeline(self.clone(), "--accept", "map"), "map:b")
+        self.assertEqual(self.pipeline(self.clone()), "")
+        self.assertEqual(self.pipeline(self.clone(), "--set", "WORD=y"), "map:a map:b")
+        self.assertEqual(self.pipeline("--accept", "map"), "map:a map:b")
 
     def test_a_folder_has_no_part_of_another_copy(self):
         self.begin(PARTS)

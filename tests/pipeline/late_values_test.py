@@ -37,7 +37,7 @@ class FailureTest(PipelineTest):
                            + stage("next", "touch next", None, "next", after="w"),
                            SOURCES + "; :>in/c")
                 self.pipeline("run", code=1)
-                self.assertIn("the stage 'w' lacks the tasks whose values depend", self.stderr)
+                self.assertIn("the stage 'w' is incomplete, because some of its", self.stderr)
                 self.assertIn("3 tasks did not start", self.stderr)
                 self.assertEqual(self.words("ls out; cat out/*"), "a b 1 2 3 1 2 3")
                 self.shell("echo 4 >in/c")

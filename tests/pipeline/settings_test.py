@@ -93,6 +93,20 @@ class SettingTest(PipelineTest):
             self.assert_runs(1, "--set", f"N={number}", "--set", f"TOP_DIR={top}")
             self.assertEqual(self.words(f"ls {top}"), names)
 
+    def test_a_folder_spares_that_of_another_setting_within_it(self):
+        self.begin('[params]\nO = "res"\n' + stage("n", "mkdir -p $O; :>$O/x", None, "${O}"))
+        for words, count in (("--set", "O=res/trial"), 1), ((), 1), ((), 0):
+            self.assert_runs(count, *words)
+        self.assert_runs(0, "--set", "O=res/trial")
+
+    def test_a_new_name_of_a_parameter_makes_no_leftovers(self):
+        text = DAYS + stage("n", ":>out/$DAY", None, "out/${DAY}")
+        self.begin(text)
+        self.assert_runs(1, "--set", "DAY=02")
+        self.rewrite(text.replace("DAY", "DATE"))
+        self.assert_runs(1)
+        self.assertEqual(self.pipeline("clean"), "")
+
     def test_a_task_in_place_gets_no_advice_to_clean_another_setting(self):
         self.begin(DAYS + stage("n", ":>out/$DAY", None, "out/${DAY}")
                    + stage("sum", "cat out/*", "out/*", scratch=False))
@@ -136,7 +150,7 @@ class StaleTest(PipelineTest):
             self.shell("echo 3 >in/b")
             self.assert_runs(count, "--accept", goal, "--accept", "sum")
             self.assertEqual(self.words("cat all"), result)
-            self.assertEqual("'n:in/b', because its input 'in/b' has changed" in self.stderr,
+            self.assertEqual("'n:in/b' has to run, because its input 'in/b'" in self.stderr,
                              goal == "n")
 
     def test_the_script_the_name_and_a_shared_source_are_forgiven(self):
@@ -167,6 +181,15 @@ class StaleTest(PipelineTest):
             self.assert_runs(1, *TRIAL)
             self.assert_runs(1, "--accept", "n")
             self.assertEqual(self.words("cat out"), "1")
+
+    def test_a_changed_row_and_a_new_sample_of_a_merge_are_not_accepted(self):
+        self.begin(stage("n", "echo {2} >out/{1}", None, "out/{1}", arg_file="s", csv=True)
+                   + stage("sum", "cat in/* >all", "in/*", "all"),
+                   "printf 'a,1\\nb,2\\n' >s; mkdir in; echo 1 >in/a")
+        self.assert_runs(3)
+        self.shell("sed -i s/2/9/ s; echo 5 >in/b")
+        self.assert_runs(2, "--accept", "n", "--accept", "sum")
+        self.assertEqual(self.words("cat out/b all"), "9 1 5")
 
     def test_the_old_product_of_a_task_that_fails_on_new_data_is_not_accepted(self):
         self.begin_finished(stage("n", "test -s {} && cat {} >out/{/}", "{}", "out/{/}",

@@ -174,10 +174,9 @@ void ProductBook::Describe(rows::Summary& summary) {
   for (size_t i = 0; i < set_aside_.size() && summary.set_aside_size() < kPathsMax; ++i)
     summary.add_set_aside(set_aside_[i]);
   if (labelled_aside_ > 0) {
-    summary.add_notices(
-        absl::StrCat("another copy of the project or another setting had written ",
-                     CountText(labelled_aside_, "replaced object"),
-                     "; to keep the products of both, give each its own paths or its own prefix"));
+    summary.add_notices(absl::StrCat(CountText(labelled_aside_, "replaced object"),
+                                     " came from another copy of the project; to keep the products "
+                                     "of both, give each copy or setting its own paths"));
   }
   if (!suffixed_.empty())
     summary.add_notices(

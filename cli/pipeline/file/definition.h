@@ -103,9 +103,10 @@ struct Stage {
   std::string guessed_program;  // the last of its inputs in `ties`, or empty
   std::string table_copy;       // of a remote arg-file, while the stage is expanded
   bool has_values = false;
-  std::set<std::string> parameters;       // the names of those that can change its products
-  Ties ties;                              // with their placeholders
-  cli::BatchOptions options;              // It has the other sources of values.
+  std::set<std::string> parameters;  // the names of those that can change its products
+  Ties ties;                         // with their placeholders
+  Words returned_by_others;          // the words of `return` that have parameters, with {} for each
+  cli::BatchOptions options;         // It has the other sources of values.
   std::map<std::string, uint32_t> lines;  // of its keys
 };
 

@@ -174,6 +174,19 @@ absl::Status AddStage(const Keys& keys, uint32_t line, Definition& pipeline) {
   return TakePrograms(keys, pipeline);
 }
 
+Words ReturnsWithParameters(const KeyTable& table) {
+  Words words;
+  for (const Key& key : table.keys) {
+    for (std::string word : key.name == "return" ? key.words : Words()) {
+      if (!absl::StrContains(word, "${")) continue;
+      for (size_t at = 0; (at = word.find("${", at)) != word.npos; ++at)
+        word.replace(at, word.find('}', at) - at, "{");
+      words.push_back(std::move(word));
+    }
+  }
+  return words;
+}
+
 absl::Status CheckAfter(const Definition& pipeline) {
   for (size_t index = 0; index < pipeline.stages.size(); ++index) {
     const Stage& stage = pipeline.stages[index];
@@ -227,6 +240,7 @@ absl::Status AddStages(const KeyTable& params, const KeyTable& remote, const Key
     status = ReadKeys(table, common, pipeline, keys);
     if (status.ok()) status = AddStage(keys, table.line, pipeline);
     if (!status.ok()) return status;
+    pipeline.stages.back().returned_by_others = ReturnsWithParameters(table);
     pipeline.stages.back().parameters = parameters.TakeShaping();
     pipeline.stages.back().parameters.insert(common_parameters.begin(), common_parameters.end());
     if (keys.List("shell").empty() && !pipeline.settings.back().shell.empty() &&

@@ -31,6 +31,8 @@ std::optional<Reason> AcceptRule::Check(NodeId task, const rows::Success& now,
     reason = FindNewerInput(task, products);
   } else if (const auto pair = FirstDifference(last.variables(), now.variables())) {
     reason = {"variable", pair->second.name()};
+  } else if (!graph_.pipeline().is_plain() && ValuesIn(last.id()) != ValuesIn(now.id())) {
+    reason = {"command"};
   } else {
     reason = CompareInputs(task, last, now);
   }
@@ -40,6 +42,23 @@ std::optional<Reason> AcceptRule::Check(NodeId task, const rows::Success& now,
   for (const std::string& name : parameters) {
     if (!reason && file != nullptr && record_.claims().HasOnlyOthers(file->claim, {name}))
       reason = {"variable", name};
+  }
+  if (reason) refused_.insert_or_assign(task, *reason);
+  return reason;
+}
+
+std::optional<Reason> AcceptRule::Check(NodeId task, const rows::Success& now,
+                                        const rows::SharedSuccess& maker) {
+  std::optional<Reason> reason;
+  if (maker.values() != MarkOfValues(graph_.pipeline(), now)) reason = {"command"};
+  const std::set<uint64_t> known(maker.inputs().begin(), maker.inputs().end());
+  const std::vector<NodeId> inputs = InputsOf(task);
+  auto digest = now.inputs().end() - std::ssize(inputs);
+  for (const NodeId input : inputs) {
+    const bool is_same = known.contains(MarkOf(Digest::From((digest++)->digest())));
+    if (!reason && !is_same &&
+        !(IsShared(input) && graph_.dag()[input].parents.empty() && !IsMerged(input)))
+      reason = {"input", WithoutEscapes(graph_.inputs()[input].pattern)};
   }
   if (reason) refused_.insert_or_assign(task, *reason);
   return reason;
@@ -84,11 +103,10 @@ std::optional<Reason> AcceptRule::CompareInputs(NodeId task, const rows::Success
     old_by_name[input.name()] = &input;
     old_digests.insert(input.digest());
   }
-  // The inputs of a success have the order of the task's parents, behind any software.
-  int index = graph_.SettingsOf(task).spec.has_software() ? 1 : 0;
-  for (const NodeId parent : graph_.dag()[task].parents) {
-    if (graph_.dag()[parent].type != Vertex::Type::kFiles) continue;
-    const rows::Hashed& input = now.inputs(index++);
+  const std::vector<NodeId> inputs = InputsOf(task);
+  auto next = now.inputs().end() - std::ssize(inputs);
+  for (const NodeId parent : inputs) {
+    const rows::Hashed& input = *next++;
     if (old_digests.contains(input.digest())) continue;
     const rows::Hashed* const old = old_by_name[input.name()];
     const std::string changed =
@@ -110,7 +128,7 @@ std::string AcceptRule::ChangedFile(NodeId input, const rows::Hashed& last,
     return is_forgiven ? "" : files.pattern;
   }
   const auto [known, is_new] = changed_files_.try_emplace({input, last.digest()});
-  if (!is_new || (is_shared && graph_.dag()[input].parents.empty())) return known->second;
+  if (!is_new) return known->second;
   std::map<std::string, std::pair<std::string, std::string>> digests;
   const rows::Listing before = record_.FindListing(last.digest());
   const rows::Listing after = record_.FindListing(now.digest());
@@ -118,9 +136,12 @@ std::string AcceptRule::ChangedFile(NodeId input, const rows::Hashed& last,
   for (const rows::Hashed& file : after.files()) digests[file.name()].second = file.digest();
   for (const auto& [path, both] : digests) {
     const Record::File* const file = record_.FindFile(path);
-    const bool is_source = file != nullptr && file->stage < 0;
-    if (both.first != both.second && !path.ends_with('/') && !(is_shared && is_source) &&
-        (both.first != Digest().view() || both.second.empty()))
+    const bool is_source = file != nullptr ? file->stage < 0 : graph_.dag()[input].parents.empty();
+    const bool is_other_sample =
+        IsMerged(input) && !last.digest().empty() && (both.first.empty() || both.second.empty());
+    const bool is_forgiven = (is_shared && is_source && !is_other_sample) ||
+                             (both.first == Digest().view() && !both.second.empty());
+    if (both.first != both.second && !path.ends_with('/') && !is_forgiven)
       return known->second = path;
   }
   return "";
@@ -147,10 +168,24 @@ bool AcceptRule::IsShared(NodeId input) {
   });
 }
 
+// A stage with one task gathers its samples by a glob.
+bool AcceptRule::IsMerged(NodeId input) const {
+  return !graph_.pipeline().stages[graph_.dag()[input].stage].has_values &&
+         HasWildcard(graph_.inputs()[input].pattern);
+}
+
+// The inputs of a success have this order too, behind any software.
+std::vector<NodeId> AcceptRule::InputsOf(NodeId task) const {
+  std::vector<NodeId> inputs;
+  for (const NodeId parent : graph_.dag()[task].parents) {
+    if (graph_.dag()[parent].type == Vertex::Type::kFiles) inputs.push_back(parent);
+  }
+  return inputs;
+}
+
 // Without a record, the products are stale if a task has written an input after their arrival.
 std::optional<Reason> AcceptRule::FindNewerInput(NodeId task, const FileSet& products) {
-  for (const NodeId parent : graph_.dag()[task].parents) {
-    if (graph_.dag()[parent].type != Vertex::Type::kFiles) continue;
+  for (const NodeId parent : InputsOf(task)) {
     const Newest& newest = NewestOf(parent);
     const auto is_older = [&](const FileAt& product) {
       const Stamp stamp = product.is_file() ? record_.folder().StampOf(product.path) : Stamp();

@@ -9,6 +9,7 @@
 #include <string>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "cli/pipeline/graph/decision.h"
 #include "cli/pipeline/graph/graph.h"
@@ -22,6 +23,9 @@ class AcceptRule {
 
   // Returns the reason why the task has to run. `now` has its present inputs and variables.
   std::optional<Reason> Check(NodeId task, const rows::Success& now, const FileSet& products);
+  // Does the same for the products of another copy, whose success has only hashes.
+  std::optional<Reason> Check(NodeId task, const rows::Success& now,
+                              const rows::SharedSuccess& maker);
   const std::map<NodeId, Reason>& refused() const { return refused_; }
 
  private:
@@ -37,6 +41,8 @@ class AcceptRule {
                                       const rows::Success& now);
   std::string ChangedFile(NodeId input, const rows::Hashed& last, const rows::Hashed& now);
   bool IsShared(NodeId input);
+  bool IsMerged(NodeId input) const;
+  std::vector<NodeId> InputsOf(NodeId task) const;
   std::optional<Reason> FindNewerInput(NodeId task, const FileSet& products);
   const Newest& NewestOf(NodeId input);
 

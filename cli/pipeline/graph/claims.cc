@@ -50,7 +50,8 @@ Claims::Id Claims::With(Id claim, int stage) {
   const auto [known, is_new] = with_.try_emplace({claim, stage}, claim);
   // An older setting may agree only because it lacks a parameter.
   const auto stands_for_present = [&](uint64_t setting) {
-    return Agrees(setting, names) && std::ranges::all_of(names, [&](const std::string& name) {
+    return settings_.contains(setting) && Agrees(setting, names) &&
+           std::ranges::all_of(names, [&](const std::string& name) {
              return settings_.at(setting).contains(name);
            });
   };
@@ -115,12 +116,16 @@ const std::set<std::string>& Claims::NamesFor(int stage) const {
   return stage >= 0 && stage < std::ssize(names_) ? names_[stage] : names_.back();
 }
 
+// If each setting has a parameter that the other lacks, it may have got a new name.
 bool Claims::Agrees(uint64_t setting, const std::set<std::string>& names) const {
-  const auto values = settings_.find(setting);
-  return values != settings_.end() && std::ranges::all_of(names, [&](const std::string& name) {
-           const auto value = values->second.find(name);
-           return value == values->second.end() || value->second == settings_.at(present_).at(name);
-         });
+  if (!settings_.contains(setting)) return names.empty();
+  const Values& values = settings_.at(setting);
+  const Values& present = settings_.at(present_);
+  const bool has_old_name = std::ranges::any_of(
+      values, [&](const auto& value) { return !present.contains(value.first); });
+  return std::ranges::all_of(names, [&](const std::string& name) {
+    return values.contains(name) ? values.at(name) == present.at(name) : !has_old_name;
+  });
 }
 
 }  // namespace fanmill::pipeline

@@ -54,18 +54,30 @@ std::optional<rows::SharedSuccess> Copies::Find(NodeId task, const std::string& 
   const RemoteFolder* const folder = FolderFor(task);
   if (folder == nullptr) return std::nullopt;
   const auto is_intact = [&](const SharedProduct& product) {
-    if (!IsFile(product)) return true;  // An empty folder exists only in the record.
-    if (graph_.SettingsOf(task).is_temporary && !folder_.Has(product.path()))
-      return !remade.contains(product.path());
-    const Match match = Compare(product);
-    return match == Match::kYes ||
-           (match == Match::kByLabel && versions_.labels().Of(product.path()) == product.label());
+    const bool is_deleted =
+        IsFile(product) && graph_.SettingsOf(task).is_temporary && !folder_.Has(product.path());
+    return is_deleted ? !remade.contains(product.path()) : IsIntact(product);
   };
   for (rows::SharedSuccess& shared : RecordIn(*folder).Find(key)) {
     if (FitsReturns(task, shared) && std::ranges::all_of(shared.products(), is_intact) &&
         folder_.fault().ok())
       return std::move(shared);
   }
+  return std::nullopt;
+}
+
+std::optional<rows::SharedSuccess> Copies::FindMaker(NodeId task, const FileSet& products) {
+  const RemoteFolder* const folder = FolderFor(task);
+  const auto is_own = [this](const FileAt& file) {
+    return file.is_folder() || record_.IsWritten(file.path);
+  };
+  if (folder == nullptr || std::ranges::all_of(products, is_own)) return std::nullopt;
+  rows::SharedSuccess paths;
+  for (const FileAt& product : products) paths.add_products()->set_path(product.path);
+  std::optional<rows::SharedSuccess> shared = RecordIn(*folder).FindAt(PlaceOf(paths, "", {}));
+  if (shared && FitsReturns(task, *shared) &&
+      std::ranges::all_of(shared->products(), std::bind_front(&Copies::IsIntact, this)))
+    return shared;
   return std::nullopt;
 }
 
@@ -234,6 +246,13 @@ Copies::Match Copies::Compare(const SharedProduct& product) const {
   return product.label() == 0 ? Match::kNo : Match::kByLabel;
 }
 
+bool Copies::IsIntact(const SharedProduct& product) {
+  if (!IsFile(product)) return true;  // An empty folder exists only in the record.
+  const Match match = Compare(product);
+  return match == Match::kYes ||
+         (match == Match::kByLabel && versions_.labels().Of(product.path()) == product.label());
+}
+
 // Returns nothing if a product has changed, or if no task has written it.
 std::optional<rows::SharedSuccess> Copies::Describe(NodeId task,
                                                     const rows::Success& success) const {
@@ -267,6 +286,9 @@ std::optional<rows::SharedSuccess> Copies::Describe(NodeId task,
   shared.set_sample(success.sample());
   shared.set_maker(success.maker() != 0 ? success.maker() : maker_);
   shared.set_is_temporary(graph_.SettingsOf(task).is_temporary);
+  shared.set_values(MarkOfValues(graph_.pipeline(), success));
+  for (const rows::Hashed& input : success.inputs())
+    shared.add_inputs(MarkOf(Digest::From(input.digest())));
   return shared;
 }
 

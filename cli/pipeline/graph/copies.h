@@ -29,6 +29,8 @@ class Copies {
   // intact, unless it is in `remade`.
   std::optional<rows::SharedSuccess> Find(NodeId task, const std::string& key,
                                           const std::set<std::string>& remade);
+  // Returns the success that has made these objects, unless this copy knows them as its own.
+  std::optional<rows::SharedSuccess> FindMaker(NodeId task, const FileSet& products);
   // Gives the products their versions, and completes the task's own success. Returns true if
   // another folder has made them. REQUIRES: the graph has admitted them.
   bool Adopt(NodeId task, const rows::SharedSuccess& shared, rows::Success& success);
@@ -49,6 +51,7 @@ class Copies {
   bool FitsReturns(NodeId task, const rows::SharedSuccess& shared) const;
   enum class Match { kNo, kByLabel, kYes };
   Match Compare(const rows::SharedSuccess::Product& product) const;
+  bool IsIntact(const rows::SharedSuccess::Product& product);
   std::optional<rows::SharedSuccess> Describe(NodeId task, const rows::Success& success) const;
   bool IsDead(const RemoteFolder& folder, const rows::SharedSuccess& shared) const;
   uint64_t MarkFor(const rows::Success& success) const;

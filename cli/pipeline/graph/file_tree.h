@@ -63,7 +63,8 @@ class FileTree {
     Words hidden;  // A stage that is not above has returned these, but the user may have replaced
                    // them.
     TemporaryNames temporaries;
-    std::string orphan;  // a source that may be an old product
+    Words unknown_objects;  // the remote sources that no task names, and no run has read
+    std::string orphan;     // a source that may be an old product
     std::string error;
     NodeId later_producer = kNoNode;  // It returns the path in `error`.
   };

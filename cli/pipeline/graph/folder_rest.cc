@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <string_view>
 
 #include "lib/transfer/listing.h"
 
@@ -27,10 +28,16 @@ FolderRest FindRestOfFolders(Graph& graph, const Record& record, NodeId task,
            !graph.tree().OwnerOf(path);
   };
   record.successes().ForEachOf(graph.task(task).id, [&](const rows::Success& success) {
+    const bool is_of_others = record.IsOfOtherSettings(success);
+    std::set<std::string_view> folders;
     for (const rows::Hashed& old : success.products()) {
-      if (!seen.contains(old.name()) && !LiteralAbove(patterns, old.name()).empty() &&
-          record.IsWritten(old.name()) && is_rest(old.name()))
-        rest.own.push_back(old.name());
+      if (is_of_others && old.name().ends_with('/')) folders.insert(old.name());
+    }
+    for (const rows::Hashed& old : success.products()) {
+      const std::string top = seen.contains(old.name()) ? "" : LiteralAbove(patterns, old.name());
+      // Another setting may have a folder of its own within this one.
+      if (top.empty() || (is_of_others && !folders.contains(top + "/"))) continue;
+      if (record.IsWritten(old.name()) && is_rest(old.name())) rest.own.push_back(old.name());
     }
   });
   FileSet listed;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "cli/pipeline/graph/object_labels.h"
 #include "lib/core/limits.h"
 
 namespace fanmill::pipeline {
@@ -121,7 +122,7 @@ void Inputs::Advance(NodeId id) {
   // Without a product beside them, the old files of the failed tasks could pass for sources.
   if (missing.has_failure && !missing.globs.empty() && found.producers.empty())
     return dag_.End(id, Vertex::State::kSkipped);
-  if (AdoptAsSource(input, found)) found = tree_.Find(query);
+  if (AdoptAsSource(input, found) || AdoptAsProducts(query.stage, found)) found = tree_.Find(query);
   if (missing.globs.empty() || !found.error.empty()) input.fault.Update(FaultOf(input, found));
   if (!missing.globs.empty()) missing_[dag_[id].stage] = std::move(missing);
   if (query.is_in_place) input.fault.Update(CheckInPlace(found.omitted));
@@ -244,6 +245,28 @@ bool Inputs::AdoptAsSource(const Input& input, const FileTree::Found& found) {
   return true;
 }
 
+// Another copy of the project has made these objects if they have labels, and other parameters
+// would give a stage above their paths.
+bool Inputs::AdoptAsProducts(uint32_t stages, const FileTree::Found& found) {
+  if (found.unknown_objects.empty() || pipeline_.is_plain()) return false;
+  std::map<std::string, uint32_t> makers;
+  for (uint32_t stage = 0; stage < stages; ++stage) {
+    for (const std::string& word : pipeline_.stages[stage].returned_by_others) {
+      const StageGlob glob(pipeline_.stages[stage], word);
+      for (const std::string& path : found.unknown_objects) {
+        if (glob.Fits(path)) makers.emplace(path, stage);
+      }
+    }
+  }
+  Words paths;
+  for (const auto& [path, stage] : makers) paths.push_back(path);
+  ObjectLabels labels(record_.folder());
+  labels.Foresee(std::move(paths));
+  std::erase_if(makers, [&](const auto& maker) { return labels.Of(maker.first) == 0; });
+  for (const auto& [path, stage] : makers) record_.MarkOfOtherCopy(path, stage);
+  return !makers.empty();
+}
+
 absl::Status Inputs::FaultOf(const Input& input, const FileTree::Found& found) const {
   const bool is_too_large = input.use == Input::Use::kSend && found.paths.size() > kFilesPerListMax;
   if (found.error.empty() && !found.paths.empty() && !is_too_large) return absl::OkStatus();
@@ -276,6 +299,9 @@ absl::Status Inputs::FaultOf(const Input& input, const FileTree::Found& found) c
     why = shown +
           " has no files besides logs, which are never inputs; to read such a file, let its script "
           "write it, and name it in 'return'";
+  } else if (why.empty() && found.omitted.contains(path) && record_.MayBeOfOtherSettings(path)) {
+    why = absl::StrCat(shown, " is a product of other parameter values, which ", producers,
+                       " returns now. To use it as a source, copy it to another name");
   } else if (why.empty() && !found.omitted.empty()) {
     const auto& [first, stage] = *found.omitted.begin();
     why = first == path || record_.IsWritten(first)
@@ -307,11 +333,12 @@ absl::Status Inputs::CheckInPlace(const FileTree::Omitted& omitted) const {
   for (const auto& [path, stage] : omitted) {
     const Record::File* const file = record_.FindFile(path);
     if (file != nullptr && file->kind == rows::File::LOG) continue;
-    if (record_.IsWritten(path) && record_.claims().HasOther(file->claim, file->stage)) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          "with scratch = false, the task would read ", PathText(path),
-          ", a product of other parameter values; give each setting a folder of its own, as in "
-          "out/${NAME}/"));
+    if (record_.IsWritten(path) && record_.MayBeOfOtherSettings(path)) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("with scratch = false, the task would read ", PathText(path),
+                       ", a product of other parameter values; delete it, or give each setting a "
+                       "folder of its own, as in "
+                       "out/${NAME}/"));
     }
     return absl::FailedPreconditionError(absl::StrCat(
         "with scratch = false, the task would read ",

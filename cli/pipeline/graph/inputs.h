@@ -107,6 +107,7 @@ class Inputs {
   void FindOpen(const std::string& pattern, uint32_t stages, std::vector<NodeId>& nodes);
   MissingValues TakeMissing(NodeId each, std::vector<NodeId>& parents) const;
   bool AdoptAsSource(const Input& input, const FileTree::Found& found);
+  bool AdoptAsProducts(uint32_t stages, const FileTree::Found& found);
   absl::Status FaultOf(const Input& input, const FileTree::Found& found) const;
   absl::Status CheckInPlace(const FileTree::Omitted& omitted) const;
 

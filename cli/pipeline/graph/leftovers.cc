@@ -83,13 +83,16 @@ Leftovers FindLeftovers(Project& project) {
     const std::string real = tree.folders().RealPath(path).value_or(path);
     found.others.erase(real);
     project.record.Disclaim(path);
-    const Record::File& file = *project.record.FindFile(path);
-    const bool has_other = project.record.claims().HasOther(file.claim, file.stage);
+    const bool has_other = project.record.MayBeOfOtherSettings(path);
     if (real_paths.insert(real).second)
       (has_other ? found.of_other_settings : found.products).push_back(path);
   }
   std::erase_if(found.others, [&](const auto& other) {
-    return tree.OwnerOf(other.first) || !S_ISREG(project.record.folder().StampOf(other.first).mode);
+    const bool is_of_other_copy = project.record.folder().IsRemote(other.first) &&
+                                  project.record.MayBeOfOtherSettings(other.first) &&
+                                  project.record.FindFile(other.first)->written == 0;
+    return is_of_other_copy || tree.OwnerOf(other.first) ||
+           !S_ISREG(project.record.folder().StampOf(other.first).mode);
   });
   return found;
 }

@@ -87,14 +87,15 @@ void AddAboutStages(const Project& project, Words& notices) {
     }
     if (const MissingValues* missing = graph.inputs().MissingOf(stage);
         values.is_wanted && missing != nullptr && missing->has_failure) {
-      notices.push_back(absl::StrCat("the stage '", project.pipeline.stages[stage].name,
-                                     "' lacks the tasks whose values depend on a failed task"));
+      notices.push_back(
+          absl::StrCat("the stage '", project.pipeline.stages[stage].name,
+                       "' is incomplete, because some of its values depend on a failed task"));
     }
     if (HasReturnedNothing(project, stage)) {
-      notices.push_back(absl::StrCat(
-          "no task of the stage '", project.pipeline.stages[stage].name,
-          "' has returned a file, and all else that they wrote is deleted; check that 'return' "
-          "names the files of 'run', or add allow-empty = true"));
+      notices.push_back(
+          absl::StrCat("no task of the stage '", project.pipeline.stages[stage].name,
+                       "' has returned a file, and their private folders are deleted; check that "
+                       "'return' names the files of 'run', or add allow-empty = true"));
     }
   }
 }
@@ -117,10 +118,13 @@ void AddAboutAccepting(const Project& project, Words& notices) {
   if (const auto& stale = project.reuse.not_accepted(); !stale.empty()) {
     const auto& [task, reason] = *stale.begin();
     notices.push_back(absl::StrCat(
-        "--accept leaves out ", CountText(stale.size(), "task"), " with stale products, ",
-        stale.size() == 1 ? "" : "such as ", PathText(graph.task(task).id), ", because its ",
-        std::string(reason.word), " ", PathText(reason.detail),
-        " has changed; to accept such a task anyway, name it or its product"));
+        "--accept does not take the stale products of ", CountText(stale.size(), "task"),
+        stale.size() == 1 ? ": " : ". For example, ", PathText(graph.task(task).id),
+        " has to run, because ",
+        reason.detail.empty() ? "its values or variables differ"
+                              : absl::StrCat("its ", std::string(reason.word), " ",
+                                             PathText(reason.detail), " is new, changed or gone"),
+        ". To accept such a task anyway, name it or its product"));
   }
   std::set<uint32_t> named;
   for (NodeId id = 0; !project.wishes.accepted.empty() && id < graph.dag().size(); ++id) {

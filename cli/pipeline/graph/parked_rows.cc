@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/pipeline/graph/project_folder.h"
+#include "lib/journal/crc32c.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -14,7 +15,7 @@ constexpr ptrdiff_t kParkedUrlsMax = 16;
 }  // namespace
 
 uint64_t MarkOfUrl(const RemoteFolder* folder) {
-  return folder == nullptr ? 0 : MarkOf(Digest::Of({folder->url()}));
+  return folder == nullptr ? 0 : uint64_t{folder->url().size()} << 32 | Crc32c(folder->url());
 }
 
 // The row of an older version has no URL, but the stamp of a published object covers it.

@@ -280,6 +280,13 @@ void Record::MarkSource(const std::string& path) {
   SaveFile(path);
 }
 
+void Record::MarkOfOtherCopy(const std::string& path, uint32_t stage) {
+  File& file = files_[path];
+  file.stage = static_cast<int16_t>(stage);
+  file.claim = Claims::kUnknown;
+  SaveFile(path);
+}
+
 void Record::DropMark(const std::string& path) {
   if (std::exchange(files_[path].written, 0) != 0) SaveFile(path);
 }
@@ -295,6 +302,11 @@ bool Record::IsOfOtherSettings(const rows::Success& success) const {
     const File* const file = FindFile(product.name());
     return file != nullptr && claims_.HasOnlyOthers(file->claim, file->stage);
   });
+}
+
+bool Record::MayBeOfOtherSettings(const std::string& path) const {
+  const File* const file = FindFile(path);
+  return file != nullptr && file->stage != kSource && claims_.HasOther(file->claim, file->stage);
 }
 
 void Record::Add(const rows::Success& success) {

@@ -83,11 +83,14 @@ class Record {
   // Call it before the product appears, so that no later run takes it for a source.
   void MarkProduct(const std::string& path, uint32_t stage, Kind kind);
   void MarkSource(const std::string& path);
+  void MarkOfOtherCopy(const std::string& path, uint32_t stage);
   void DropMark(const std::string& path);
   // Records that the present setting does not return the product any more.
   void Disclaim(const std::string& path);
   // Returns true if only other settings are known to return one of its products.
   bool IsOfOtherSettings(const rows::Success& success) const;
+  // Returns true if any other setting may return the product.
+  bool MayBeOfOtherSettings(const std::string& path) const;
   Claims& claims() { return claims_; }
   const Claims& claims() const { return claims_; }
   // Returns true if a temporary product has been in this folder, which may thus be empty.

@@ -178,8 +178,11 @@ std::optional<Decision> Reuse::Accept(NodeId id) {
     return graph_.tree().OwnerOf(file.path).value_or(id) != id || file.path == graph_.LogOf(id);
   });
   if (std::ranges::all_of(products, &FileAt::is_folder)) return std::nullopt;
+  const std::optional<rows::SharedSuccess> maker = copies_.FindMaker(id, products);
   if (!wishes_.accepted.tasks.contains(now_.id())) {
-    if (auto stale = accept_rule_.Check(id, now_, products)) return RunFor(*std::move(stale));
+    auto stale =
+        maker ? accept_rule_.Check(id, now_, *maker) : accept_rule_.Check(id, now_, products);
+    if (stale) return RunFor(*std::move(stale));
   }
   absl::Status status = folder.fault();
   for (FileAt& product : products) {
@@ -191,10 +194,15 @@ std::optional<Decision> Reuse::Accept(NodeId id) {
   }
   if (status.ok()) status = graph_.Admit(id, products, rows::File::PRODUCT);
   if (!status.ok()) return Undecided(status);
-  AddProducts(products, now_);
-  now_.set_identity(last_.id().empty() ? wishes_.run : IdentityOf(last_));
-  now_.set_run_us(last_.run_us());
-  now_.set_sample(last_.sample());
+  if (maker) {
+    copies_.Adopt(id, *maker, now_);
+    now_.clear_end_unix_us();  // This success is the later one.
+  } else {
+    AddProducts(products, now_);
+    now_.set_identity(last_.id().empty() ? wishes_.run : IdentityOf(last_));
+    now_.set_run_us(last_.run_us());
+    now_.set_sample(last_.sample());
+  }
   now_.set_accepted_by(wishes_.run);
   record_.Add(now_);
   End(id, now_);

@@ -117,6 +117,14 @@ std::vector<SharedRecord::Success> SharedRecord::Find(const std::string& key) co
   return found;
 }
 
+std::optional<SharedRecord::Success> SharedRecord::FindAt(uint64_t place) const {
+  const auto entry = by_place_.find(place);
+  Success success;
+  if (entry == by_place_.end() || !success.ParseFromString(entry->second.second))
+    return std::nullopt;
+  return success;
+}
+
 void SharedRecord::ForEach(absl::FunctionRef<void(const Success&)> visit) const {
   Success success;
   for (const auto& [place, entry] : by_place_) {
@@ -126,9 +134,9 @@ void SharedRecord::ForEach(absl::FunctionRef<void(const Success&)> visit) const 
 
 // The clocks of two copies may differ, so a success gets a later end than the one that it replaces.
 void SharedRecord::Put(const Success& success) {
-  Success known;
-  if (const auto entry = by_place_.find(success.place()); entry != by_place_.end()) {
-    known.ParseFromString(entry->second.second);
+  const std::optional<Success> found = FindAt(success.place());
+  const Success& known = found ? *found : Success::default_instance();
+  if (found) {
     const bool is_same = known.key() == success.key() && known.identity() == success.identity();
     if (std::ranges::equal(known.products(), success.products(), HaveEqualBytes) &&
         (is_same ? std::ranges::equal(known.products(), success.products(), HaveEqualVersions)

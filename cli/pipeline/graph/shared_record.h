@@ -4,6 +4,7 @@
 #define FANMILL_CLI_PIPELINE_GRAPH_SHARED_RECORD_H_
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -28,6 +29,7 @@ class SharedRecord {
   absl::Status Read(const ObjectStore& store, Words& notices);
   bool empty() const { return by_place_.empty(); }
   std::vector<Success> Find(const std::string& key) const;
+  std::optional<Success> FindAt(uint64_t place) const;
   void ForEach(absl::FunctionRef<void(const Success&)> visit) const;
 
   // Adds a success whose products are intact, unless a later one has the same bytes.

@@ -57,6 +57,13 @@ void AddProducts(const FileSet& products, rows::Success& success) {
   }
 }
 
+uint64_t MarkOfValues(const Definition& pipeline, const rows::Success& success) {
+  const std::string values = pipeline.is_plain() ? "" : ValuesIn(success.id());
+  std::vector<std::string_view> parts = {values};
+  for (const rows::Hashed& variable : success.variables()) parts.emplace_back(variable.digest());
+  return MarkOf(Digest::Of(parts));
+}
+
 uint64_t IdentityOf(const rows::Success& success) {
   return success.identity() != 0 ? success.identity() : success.run() + success.ready_unix_us();
 }

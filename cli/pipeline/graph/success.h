@@ -2,6 +2,7 @@
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_SUCCESS_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_SUCCESS_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -24,6 +25,12 @@ void SetKey(rows::Success& success);
 std::optional<std::pair<rows::Hashed, rows::Hashed>> FirstDifference(const HashedList& last,
                                                                      const HashedList& now);
 bool HasOtherSoftware(const rows::Success& last, const Settings& settings);
+// Returns the part of a TOML task's id that has its values.
+inline std::string ValuesIn(const std::string& id) {
+  return id.substr(std::min(id.find(':'), id.size()));
+}
+// Returns a hash of the task's variables, and in a TOML file also of its values.
+uint64_t MarkOfValues(const Definition& pipeline, const rows::Success& success);
 // Returns the number by which `after` knows this execution of the task.
 uint64_t IdentityOf(const rows::Success& success);
 

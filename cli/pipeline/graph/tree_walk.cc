@@ -34,6 +34,8 @@ class FileTree::Walk {
         Emit(place);
         if (place.entry->type == Type::kFile) {
           found_.sources.push_back(place.entry);
+          if (!place.is_named && folder_.IsRemote(place.real) && !IsKnownSource(place))
+            found_.unknown_objects.push_back(place.real);
           if (MayBeOldProduct(place)) found_.orphan = place.path;
           if (place.links > 0 && !is_outside) found_.sources.push_back(&tree_.At(place.path));
         } else if (place.entry->type != Type::kFolder) {
