@@ -77,6 +77,26 @@ class SettingTest(PipelineTest):
             self.assert_runs(0, *words)
             self.assertEqual(self.pipeline("clean"), deleted)
 
+    def test_a_product_stays_while_another_pipeline_returns_it(self):
+        self.begin(stage("n", ":>out/{}", None, "out/{}", values=["a", "b"]), "cp p.toml q.toml")
+        for self.file in "p.toml", "q.toml":
+            self.assert_runs(2)
+        for self.file, deleted in ("p.toml", ""), ("q.toml", "out/b\n"):
+            self.assert_runs(0)
+            self.rewrite(stage("n", ":>out/{}", None, "out/{}", values=["a"]))
+            self.assert_runs(0)
+            self.assertEqual("leftover" in self.stderr, bool(deleted))
+            self.assertEqual(self.pipeline("clean"), deleted)
+
+    def test_the_record_of_a_renamed_pipeline_spares_no_leftover(self):
+        self.begin(MAP, "mkdir in; :>in/a; :>in/b")
+        self.assert_runs(2)
+        self.shell("mv p.toml q.toml")
+        self.file = "q.toml"
+        self.assert_runs(2)
+        self.shell("rm in/b")
+        self.assertEqual(self.pipeline("clean"), "out/b\n")
+
     def test_a_file_that_needs_a_value_has_a_plain_clean_too(self):
         self.begin('[params]\nDAY = ""\n' + stage("n", ":>$DAY", None, "${DAY}"))
         for day in "ab":

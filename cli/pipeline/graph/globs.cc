@@ -47,9 +47,9 @@ std::string GlobOfPlaceholder(const Stage& stage, std::string_view inside, std::
 std::string GlobOfValues(const Stage& stage, std::string_view inside, const std::string& values) {
   if (!NamesFileOfEach(stage, inside)) return GlobOfPlaceholder(stage, inside, values);
   const std::string_view part = inside.substr(WithoutPart(inside).size());
-  const std::string name = PartOf(values, Placeholder::Part::kLast);
+  std::string name = PartOf(values, Placeholder::Part::kLast);
   const std::string start = name.substr(0, name.find_first_of("*?[\\"));
-  const std::string stem = start.substr(0, start.rfind('.')) + "*";
+  std::string stem = start.substr(0, start.rfind('.')) + "*";
   if (const size_t any = values.find("/**"); any != std::string::npos)
     return part == "/" || part == "/." ? "*" : values.substr(0, any) + kAnyPath;
   if (values.starts_with("**")) return GlobOfPlaceholder(stage, inside, values);

@@ -1,6 +1,7 @@
 #include "cli/pipeline/graph/leftovers.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <optional>
 #include <set>
 #include <unordered_set>
@@ -47,6 +48,28 @@ bool HasWrittenBytes(Project& project, const std::string& path) {
   return project.record.IsWritten(path);
 }
 
+// Takes out the paths that another pipeline of the folder returns with the same bytes.
+void SpareOtherPipelines(Project& project, std::set<std::string>& paths) {
+  namespace fs = std::filesystem;
+  const fs::path own = project.record.log().path();
+  const auto remotes = [&]() -> const pb::Remotes& { return project.pipeline.remotes; };
+  std::error_code error;
+  for (fs::directory_iterator next(own.parent_path(), error), end;
+       !error && next != end && !paths.empty(); next.increment(error)) {
+    const fs::path& path = next->path();
+    if (path == own || path.extension() != own.extension() ||
+        !project.record.folder().Has(path.stem()))
+      continue;
+    Record other(path, project.pipeline.folder);
+    if (!other.Read(remotes).ok()) continue;
+    std::erase_if(paths, [&](const std::string& product) {
+      const Record::File* const file = other.FindFile(product);
+      return file != nullptr && file->claim != Claims::kNone &&
+             file->written == project.record.FindFile(product)->written;
+    });
+  }
+}
+
 }  // namespace
 
 Leftovers FindLeftovers(Project& project) {
@@ -78,11 +101,14 @@ Leftovers FindLeftovers(Project& project) {
   for (const std::string& path : pending) {
     if (const auto real = tree.folders().RealPath(path)) products.erase(*real);
   }
+  for (const std::string& path : products) {
+    found.others.erase(tree.folders().RealPath(path).value_or(path));
+    project.record.Disclaim(path);
+  }
+  SpareOtherPipelines(project, products);
   std::set<std::string> real_paths;
   for (const std::string& path : products) {
     const std::string real = tree.folders().RealPath(path).value_or(path);
-    found.others.erase(real);
-    project.record.Disclaim(path);
     const bool has_other = project.record.MayBeOfOtherSettings(path);
     if (real_paths.insert(real).second)
       (has_other ? found.of_other_settings : found.products).push_back(path);

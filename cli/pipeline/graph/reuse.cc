@@ -86,9 +86,8 @@ Decision Reuse::CheckSuccess(NodeId id) {
   const bool has_other =
       !is_same && record_.successes().FindByKey(now_.key(), other) && other.run() != wishes_.run;
   if (has_other) last_ = std::move(other);
-  const Decision own = is_same || has_other
-                           ? TakeOwn(id)
-                           : RunFor(is_known ? Compare(id, last_, now_) : Reason{"new"});
+  Decision own = is_same || has_other ? TakeOwn(id)
+                                      : RunFor(is_known ? Compare(id, last_, now_) : Reason{"new"});
   if (own.action != Decision::Action::kRun || RunsAnyway(id)) return own;
   return TakeShared(id, is_known).value_or(own);
 }

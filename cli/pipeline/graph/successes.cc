@@ -133,9 +133,9 @@ Successes::Entry& Successes::Put(const rows::Success& success, Stored stored, in
   if (rows::Success old; last.paths != 0 && last.paths != paths && Load(last, old) &&
                          (success.key().empty() || !DiffersOnlyInBytes(old, success))) {
     Entry& kept = earlier_[{success.id(), last.paths}];
-    kept = std::move(last);
     if (const Entry*& by_key = by_key_[HashOf(old.key())]; by_key == &last || by_key == nullptr)
       by_key = &kept;
+    kept = std::move(last);
   }
   // The replaced entry keeps its place in the memory, because its old key may still lead there.
   if (const auto replaced =
