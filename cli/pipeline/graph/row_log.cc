@@ -15,7 +15,7 @@
 namespace fanmill::pipeline {
 namespace {
 
-constexpr size_t kFrameBytes = 8;
+constexpr size_t kFrameBytes = RowLog::kFrameBytes;
 
 uint32_t NumberAt(std::string_view bytes) {
   uint32_t number = 0;
@@ -52,12 +52,12 @@ absl::Status RowLog::Read(absl::FunctionRef<void(std::string_view)> take) {
   const absl::StatusOr<std::string> bytes = ReadWholeFile(path_);
   if (!bytes.ok()) return absl::IsNotFound(bytes.status()) ? absl::OkStatus() : bytes.status();
   const std::string_view all = *bytes;
-  if (HasOtherNumber(all, kHead)) {
+  if (HasOtherNumber(all, head_)) {
     return absl::FailedPreconditionError(PathText(path_) +
                                          " is from a newer version of Fanmill; use that version, "
                                          "or delete the file to run all tasks again");
   }
-  if (all.starts_with(kHead)) size_ = all.size() - Split(all.substr(kHead.size()), take).size();
+  if (all.starts_with(head_)) size_ = all.size() - Split(all.substr(head_.size()), take).size();
   return absl::OkStatus();
 }
 
@@ -67,7 +67,7 @@ absl::Status RowLog::Open(mode_t mode) {
   if (file_.get() < 0 ||
       (Stamp::Of(file_.get()).size != size_ && ftruncate(file_.get(), size_) != 0))
     return DiskError(path_, errno);
-  if (size_ == 0) waiting_.insert(0, kHead);
+  if (size_ == 0) waiting_.insert(0, head_);
   return Flush();
 }
 

@@ -28,6 +28,7 @@ inline bool IsRecordedTime(int64_t us) { return us >= 0 && us <= 10'000'000'000'
 class RowLog {
  public:
   static constexpr std::string_view kHead = "fanmill rows 1\n";
+  static constexpr size_t kFrameBytes = 8;
 
   // Where a row stands in the file, with its size and its checksum.
   struct Place {
@@ -35,7 +36,9 @@ class RowLog {
     uint64_t bytes;
   };
 
-  explicit RowLog(std::string path) : path_(std::move(path)) {}
+  // The head is a constant.
+  explicit RowLog(std::string path, std::string_view head = kHead)
+      : path_(std::move(path)), head_(head) {}
 
   // Call it first. A missing file has no rows, and a newer format is an error.
   absl::Status Read(absl::FunctionRef<void(std::string_view)> take);
@@ -59,6 +62,7 @@ class RowLog {
 
  private:
   const std::string path_;
+  const std::string_view head_;
   FileDescriptor file_;
   uint64_t size_ = 0;
   std::string waiting_;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <map>
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/remote.h"
@@ -21,6 +20,7 @@ constexpr int kListingsMax = 5;
 constexpr size_t kRecordsReadMax = 1000;
 constexpr size_t kRecordsUnmergedMax = 4;
 constexpr size_t kRecordsAtOnceMax = 8;
+constexpr uint64_t kBytesPerWrite = 64 << 10;
 
 using Product = rows::SharedSuccess::Product;
 
@@ -101,8 +101,9 @@ absl::Status SharedRecord::Merge(const std::string& local) {
   for (const std::string_view row : found) {
     success.ParseFromArray(row.data(), static_cast<int>(row.size()));
     const auto known = by_place_.find(success.place());
-    if (known == by_place_.end() || known->second.first < success.end_unix_us())
-      Set(success, std::string(row));
+    if (known != by_place_.end() && known->second.first >= success.end_unix_us()) continue;
+    by_place_[success.place()] = {success.end_unix_us(), std::string(row)};
+    places_.emplace(std::hash<std::string>()(success.key()), success.place());
   }
   return absl::OkStatus();
 }
@@ -146,25 +147,16 @@ void SharedRecord::Put(const Success& success) {
   Success later = success;
   if (IsRecordedTime(known.end_unix_us() + 1))
     later.set_end_unix_us(std::max(success.end_unix_us(), known.end_unix_us() + 1));
-  Set(later, later.SerializeAsString());
+  by_place_[later.place()] = {later.end_unix_us(), later.SerializeAsString()};
   has_news_ = true;
 }
 
 absl::Status SharedRecord::Write(const ObjectStore& store,
                                  absl::FunctionRef<bool(const Success&)> is_dead) {
   if (!has_news_ && outdated_.size() <= kRecordsUnmergedMax) return absl::OkStatus();
-  std::multimap<int64_t, const std::string*, std::greater<>> newest_first;
-  for (const auto& [place, entry] : by_place_) newest_first.emplace(entry.first, &entry.second);
-  std::string bytes(kSharedHead);
-  Success success;
-  for (const auto& [end, row] : newest_first) {
-    const size_t before = bytes.size();
-    if (success.ParseFromString(*row) && !is_dead(success)) RowLog::Frame(*row, bytes);
-    if (bytes.size() > kSharedBytesMax) bytes.resize(before);
-  }
   const TemporaryFolder local;
   const std::string name = absl::StrCat("record-", absl::Hex(RandomId()));
-  RETURN_IF_ERROR(ReplaceFile(local / name, bytes, false));
+  RETURN_IF_ERROR(SaveTo(local / name, is_dead));
   RETURN_IF_ERROR(store.Upload(local / name, PathOf(name), {}, cli::WatchRemoteWork));
   const auto remove = [&](size_t i, const TransferWatch& watch) {
     return store.Delete(PathOf(outdated_[i]), watch);
@@ -174,9 +166,25 @@ absl::Status SharedRecord::Write(const ObjectStore& store,
   return absl::OkStatus();
 }
 
-void SharedRecord::Set(const Success& success, std::string row) {
-  by_place_[success.place()] = {success.end_unix_us(), std::move(row)};
-  places_.emplace(std::hash<std::string>()(success.key()), success.place());
+// The newest successes come first, so the limit drops the oldest.
+absl::Status SharedRecord::SaveTo(const std::string& local,
+                                  absl::FunctionRef<bool(const Success&)> is_dead) const {
+  std::vector<const Row*> rows;
+  for (const auto& [place, row] : by_place_) rows.push_back(&row);
+  std::ranges::sort(rows, std::greater(), &Row::first);
+  RowLog log(local, kSharedHead);
+  RETURN_IF_ERROR(log.Open(S_IRUSR | S_IWUSR));
+  uint64_t bytes = log.size();
+  Success success;
+  for (const Row* const row : rows) {
+    const uint64_t end = bytes + RowLog::kFrameBytes + row->second.size();
+    if (end > kSharedBytesMax || !success.ParseFromString(row->second) || is_dead(success))
+      continue;
+    log.Add(row->second);
+    bytes = end;
+    if (bytes - log.size() >= kBytesPerWrite) RETURN_IF_ERROR(log.Flush());
+  }
+  return log.Flush();
 }
 
 // Older versions hide only the inner one of these two folders from the inputs of their tasks.

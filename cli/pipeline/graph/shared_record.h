@@ -28,6 +28,7 @@ class SharedRecord {
   // Reads the objects that it has not seen yet. An unusable one only adds a notice.
   absl::Status Read(const ObjectStore& store, Words& notices);
   bool empty() const { return by_place_.empty(); }
+  // It finds only the successes that Read has seen.
   std::vector<Success> Find(const std::string& key) const;
   std::optional<Success> FindAt(uint64_t place) const;
   void ForEach(absl::FunctionRef<void(const Success&)> visit) const;
@@ -38,18 +39,20 @@ class SharedRecord {
   absl::Status Write(const ObjectStore& store, absl::FunctionRef<bool(const Success&)> is_dead);
 
  private:
+  using Row = std::pair<int64_t, std::string>;  // the end of a success, and its bytes
+
   // Returns false if an object has gone since the listing.
   absl::StatusOr<bool> ReadListed(const ObjectStore& store, std::vector<ObjectFacts> objects,
                                   Words& notices);
   absl::Status Merge(const std::string& local);
-  void Set(const Success& success, std::string row);
+  absl::Status SaveTo(const std::string& local,
+                      absl::FunctionRef<bool(const Success&)> is_dead) const;
   std::string PathOf(const std::string& name) const;
 
   const RemoteFolder folder_;
   std::set<std::string> seen_;  // the names of the objects
   Words outdated_;              // Write deletes these, which are merged or damaged.
-  // Each serialised success has its end beside it.
-  std::unordered_map<uint64_t, std::pair<int64_t, std::string>> by_place_;
+  std::unordered_map<uint64_t, Row> by_place_;
   std::unordered_multimap<size_t, uint64_t> places_;  // by a hash of the key
   bool has_news_ = false;
 };

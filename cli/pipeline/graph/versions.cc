@@ -71,6 +71,7 @@ Words Versions::FindChanged() {
     if (now.stamp.mode != 0 && now.stamp.is_young && file.version.stamp.is_young) continue;
     Set(path, now, file.is_unsynced);
   }
+  ForgetLabels();
   std::ranges::sort(changed);
   return changed;
 }
