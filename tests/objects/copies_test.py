@@ -49,7 +49,8 @@ class RunTest(copy_cases.Cases, rig.LocalTest):
         self.replace_records(b"")
         path = self.store.bucket.path(self.store.prefix + self.store.records()[0])
         os.truncate(path, os.path.getsize(path) + (256 << 20) + 1)
-        self.assertIn("larger than the limit", self.fanmill("pipeline", "plan", self.clone()).stderr)
+        plan = self.fanmill("pipeline", "plan", self.clone())
+        self.assertIn("larger than the limit", plan.stderr)
         self.assertEqual(self.store.seen("get out"), [])
 
     def test_many_records_become_one(self):

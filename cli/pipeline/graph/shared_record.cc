@@ -170,6 +170,7 @@ absl::Status SharedRecord::Write(const ObjectStore& store,
 absl::Status SharedRecord::SaveTo(const std::string& local,
                                   absl::FunctionRef<bool(const Success&)> is_dead) const {
   std::vector<const Row*> rows;
+  rows.reserve(by_place_.size());
   for (const auto& [place, row] : by_place_) rows.push_back(&row);
   std::ranges::sort(rows, std::greater(), &Row::first);
   RowLog log(local, kSharedHead);
