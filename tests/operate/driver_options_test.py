@@ -125,7 +125,7 @@ class OptionsTest(Case):
         (self.work / "second").mkdir()
         (self.work / "second/a").write_text("mine")
         self.hold("first:a")
-        self.pipeline("submit", "--accept", "second", "--set", "X=x y", "--until", "x y")
+        self.pipeline("submit", "--accept", "second/a", "--set", "X=x y", "--until", "x y")
         self.until(self.runs)
         self.kill_driver()
         self.release()

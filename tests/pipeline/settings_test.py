@@ -86,6 +86,8 @@ class SettingTest(PipelineTest):
             self.rewrite(stage("n", ":>out/{}", None, "out/{}", values=["a"]))
             self.assert_runs(0)
             self.assertEqual("leftover" in self.stderr, bool(deleted))
+            self.assert_runs(0)
+            self.assertNotIn("left out", self.stderr)
             self.assertEqual(self.pipeline("clean"), deleted)
 
     def test_the_record_of_a_renamed_pipeline_spares_no_leftover(self):

@@ -48,7 +48,8 @@ bool HasWrittenBytes(Project& project, const std::string& path) {
   return project.record.IsWritten(path);
 }
 
-// Takes out the paths that another pipeline of the folder returns with the same bytes.
+// Takes out the paths to which another pipeline of the folder has written the same bytes. This one
+// gives up its mark, so the last pipeline that stops returning a file has it as a leftover.
 void SpareOtherPipelines(Project& project, std::set<std::string>& paths) {
   namespace fs = std::filesystem;
   const fs::path own = project.record.log().path();
@@ -64,8 +65,11 @@ void SpareOtherPipelines(Project& project, std::set<std::string>& paths) {
     if (!other.Read(remotes).ok()) continue;
     std::erase_if(paths, [&](const std::string& product) {
       const Record::File* const file = other.FindFile(product);
-      return file != nullptr && file->claim != Claims::kNone &&
-             file->written == project.record.FindFile(product)->written;
+      if (file == nullptr || file->stage == Record::kSource ||
+          file->written != project.record.FindFile(product)->written)
+        return false;
+      if (!project.record.MayBeOfOtherSettings(product)) project.record.DropMark(product);
+      return true;
     });
   }
 }

@@ -36,8 +36,7 @@ Json CommonFields(const Summary& summary) {
   return {{"state", StateName(summary)},
           {"elapsed_s", ToSeconds(summary.elapsed_us())},
           {"expected_s", OrNull(summary.has_expected_us(), ToSeconds(summary.expected_us()))},
-          {"stages", stages},
-          {"set", summary.asked().assignments()}};
+          {"stages", stages}};
 }
 
 Json CostFields(const StageSummary& stage) {
@@ -109,6 +108,7 @@ Json ReportFields(const Summary& summary) {
   Json& advice = json["advice"] = Json::array();
   for (const auto& [stage, key, line, text] : AdviceFor(summary))
     advice.push_back({{"stage", stage->name()}, {"key", key}, {"line", line}, {"text", text}});
+  json["set"] = summary.asked().assignments();
   return json;
 }
 
@@ -131,6 +131,7 @@ std::string StatusJson(const Summary& summary) {
                         {"cause", failure.cause()},
                         {"log", OrNull(!failure.log().empty(), failure.log())}});
   }
+  json["set"] = summary.asked().assignments();
   return JsonLine(json);
 }
 
