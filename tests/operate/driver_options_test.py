@@ -23,7 +23,8 @@ class Case(driver_rig.Pipeline, ClusterTest):
                                       FAULT_DIR=str(self.work / path), FAULT_CALL=call,
                                       FAULT_DO="kill"):
             self.pipeline("submit", *words)
-        self.until(lambda: not self.drivers())
+        # A killed process loses its command line before its lock, so drivers() ends too early.
+        self.until(lambda: self.status()["state"] != "running")
         self.assertEqual(self.status()["state"], "stopped")
 
 
@@ -93,6 +94,7 @@ class OptionsTest(Case):
             self.pipeline("submit", "--force", "first")
             self.until(lambda: len(self.runs()) == 2 * run)
             if run == 2:
+                self.await_seal()
                 self.kill_driver()
             self.release()
             self.await_quiet()

@@ -62,6 +62,10 @@ class Pipeline:
                              (self.work / name).read_text())
         self.await_quiet()
 
+    def await_seal(self):
+        """A task may start before the seal, and without a driver an open batch never ends."""
+        self.until(lambda: all(batch["sealed"] for batch in self.objects("list", "--json")))
+
     def await_quiet(self):
         self.until(lambda: all(batch["ended"] for batch in self.objects("list", "--json")))
         self.until(lambda: not self.drivers())

@@ -136,7 +136,8 @@ class DriverTest(driver_rig.Pipeline, ClusterTest):
         stage = {"name": "a", "return": "x", "scratch": False, "retries": 1}
         self.write({**stage, "run": "echo old >x; until [ -e go ]; do sleep 0.02; done; false"})
         self.pipeline("submit")
-        self.until((self.work / "x").exists)
+        self.until(lambda: (self.work / "x").exists() and (self.work / "x").read_text())
+        self.await_seal()
         self.kill_driver()
         self.write({**stage, "run": "echo new >x"})
         self.kill("controller")
