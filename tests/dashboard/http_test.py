@@ -9,6 +9,7 @@ import time
 
 import rig
 from support import harness
+from support.dashboard import repeat_if_late
 from support.harness import BUILD, PATIENCE_S
 
 
@@ -23,7 +24,7 @@ class HttpTest(rig.DashboardTest):
         self.assertEqual(causes, [("exit code 3", "bad input", 2)])
         state = self.until(lambda state: any(slot and slot[-1][2] == "overdue"
                                              for slot in state["workers"][0]["bars"]))
-        self.assertIn('fanmill_slots{worker="node1",state="busy"} 1\n', self.request("/metrics")[1])
+        self.assertIn('fanmill_slots{worker="node1",state="busy"} 1\n', self.metrics())
 
         self.kill("worker")
         self.until(lambda state: any(event["subject"] == "node1" and "died" in event["text"]
@@ -33,28 +34,30 @@ class HttpTest(rig.DashboardTest):
 
     def test_serves_data_only_for_the_key_in_a_header(self):
         self.start_dashboard()
-        key = {"Authorization": "Bearer " + self.key}
-        page, text = self.request("/", headers={})
+        secret = self.dashboard.key
+        key = {"Authorization": "Bearer " + secret}
+        page, text = self.dashboard.request("/", headers={})
         self.assertEqual(page.status, 200)
-        self.assertNotIn(self.key, text)
+        self.assertNotIn(secret, text)
         self.assertIn("frame-ancestors 'none'", page.getheader("Content-Security-Policy"))
         self.assertFalse([name for name, _ in page.getheaders()
                           if name.startswith(("Access-Control", "Set-Cookie"))])
         for status, path, method, headers, body in [
                 (200, "/state", "GET", key | {"Host": "localhost:9000"}, None),
                 (401, "/state", "GET", {}, None),
-                (401, "/metrics?key=" + self.key, "GET", {"Cookie": "key=" + self.key}, None),
-                (404, f"/{self.key}/state", "GET", {}, None),
+                (401, "/metrics?key=" + secret, "GET", {"Cookie": "key=" + secret}, None),
+                (404, f"/{secret}/state", "GET", {}, None),
                 (401, "/state", "HEAD", {}, None),
                 (405, "/state", "POST", key, None),
                 (421, "/state", "GET", key | {"Host": "example.org"}, None),
                 (413, "/state", "GET", key | {"Content-Length": "1000000"}, None)]:
-            self.assertEqual(self.request(path, method, headers, body)[0].status, status, path)
+            reply, _ = self.dashboard.request(path, method, headers, body)
+            self.assertEqual(reply.status, status, path)
 
         listeners = [line.split()[1] for name in ("tcp", "tcp6")
                      if (table := pathlib.Path("/proc/net", name)).exists()
                      for line in table.read_text().splitlines() if line.split()[3] == "0A"]
-        self.assertIn(f"0100007F:{self.port:04X}", listeners)
+        self.assertIn(f"0100007F:{self.dashboard.port:04X}", listeners)
         self.parts["dashboard"].send_signal(signal.SIGTERM)
         self.assertEqual(self.parts["dashboard"].wait(PATIENCE_S), 128 + signal.SIGTERM)
 
@@ -73,14 +76,22 @@ class HttpTest(rig.DashboardTest):
         self.assertEqual(head[2], b"")
 
     def reply_to(self, headers):
-        with socket.create_connection(("127.0.0.1", self.port), PATIENCE_S) as connection:
-            connection.sendall(headers.encode() + b"\r\n\r\n")
-            return b"".join(iter(lambda: connection.recv(1 << 16), b""))
+        def exchange():
+            with self.connect() as connection:
+                connection.sendall(headers.encode() + b"\r\n\r\n")
+                reply = b"".join(iter(lambda: connection.recv(1 << 16), b""))
+            if not reply:
+                raise ConnectionResetError("the dashboard sent no reply")
+            return reply
+
+        return repeat_if_late(exchange)
+
+    def connect(self):
+        return socket.create_connection(("127.0.0.1", self.dashboard.port), PATIENCE_S)
 
     def test_ends_slow_connections_and_then_serves_others(self):
         self.start_dashboard()
-        slow = [self.enterContext(socket.create_connection(("127.0.0.1", self.port)))
-                for _ in range(64)]
+        slow = [self.enterContext(self.connect()) for _ in range(64)]
         give_up = time.monotonic() + PATIENCE_S
         while slow:
             self.assertLess(time.monotonic(), give_up)
@@ -89,14 +100,14 @@ class HttpTest(rig.DashboardTest):
                     connection.send(b"G")
             ended = select.select(slow, [], [], 0.5)[0]
             slow = [connection for connection in slow if connection not in ended]
-        self.assertEqual(self.request("/state")[0].status, 200)
+        self.assertEqual(self.dashboard.request("/state")[0].status, 200)
 
     def test_keeps_its_key_only_in_a_private_file(self):
         file = self.folder / "page.key"
         keys = []
         for options in ([], ["--page-key", file], ["--page-key", file]):
             self.start_dashboard(*options)
-            keys.append(self.key)
+            keys.append(self.dashboard.key)
             self.kill("dashboard")
         self.assertNotEqual(keys[0], keys[1])
         self.assertEqual(keys[1:], 2 * [file.read_text().strip()])

@@ -19,7 +19,7 @@ class OutageTest(rig.DashboardTest):
             self.kill(role)
             state = self.until(lambda state: missing(state) == [role])
             self.assertEqual(state["batches"][0]["ok"], 17)
-            self.assertIn(f'fanmill_up{{part="{role}"}} 0\n', self.request("/metrics")[1])
+            self.assertIn(f'fanmill_up{{part="{role}"}} 0\n', self.metrics())
             self.start_server(role)
             self.until(lambda state: not missing(state) and
                        any("eta" in batch for batch in state["batches"]))
@@ -36,7 +36,7 @@ class OutageTest(rig.DashboardTest):
 
     def test_the_space_of_the_sink_follows_its_results(self):  # R65
         def free_mib():
-            found = re.search(r"(?m)^fanmill_sink_free_bytes (\d+)$", self.request("/metrics")[1])
+            found = re.search(r"(?m)^fanmill_sink_free_bytes (\d+)$", self.metrics())
             return int(found[1]) >> 20 if found else -1
 
         self.start_cluster()

@@ -18,9 +18,9 @@ class PromtoolTest(rig.DashboardTest):
         self.until(lambda state: not state["outages"])
         self.fanmill("submit", "--wait", "--handler", "noop", "--array", "1-5")
         self.submit(rig.HOSTILE + "\n")
-        self.until(lambda _: "fanmill_slot_seconds_total{" in self.request("/metrics")[1])
-        self.until(lambda _: "\nfanmill_sink_free_bytes " in self.request("/metrics")[1])
-        text = self.request("/metrics")[1]
+        self.until(lambda _: "fanmill_slot_seconds_total{" in self.metrics())
+        self.until(lambda _: "\nfanmill_sink_free_bytes " in self.metrics())
+        text = self.metrics()
         names = [line.split()[2] for line in text.splitlines() if line.startswith("# TYPE")]
         self.assertEqual([name for name in names if not re.search(f"\n{name}[{{ ]", text)], [])
         check = subprocess.run([PROMTOOL, "check", "metrics"], input=text, text=True,

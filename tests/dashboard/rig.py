@@ -1,11 +1,9 @@
 """A real cluster with a key, and `fanmill dashboard` beside it."""
-import http.client
-import json
 import select
 import subprocess
-import urllib.parse
 
 from support.cluster import SERVERS, ClusterTest
+from support.dashboard import Dashboard
 from support.harness import PATIENCE_S, until
 
 HOSTILE = "</script><img src=x onerror=document.title=1>\"'\\\u202e" + "W" * 150
@@ -28,8 +26,7 @@ class DashboardTest(ClusterTest):
         self.assertTrue(select.select([out], [], [], PATIENCE_S)[0], self.logs())
         self.address = out.readline().decode().strip()
         self.assertRegex(self.address, r"^http://127\.0\.0\.1:\d+/#[0-9a-f]{32}$", self.logs())
-        parts = urllib.parse.urlsplit(self.address)
-        self.port, self.key = parts.port, parts.fragment
+        self.dashboard = Dashboard(self.address)
 
     def submit(self, name="photos", line="bad input"):
         """Submits 20 tasks of SCRIPT, and returns the state when only task 1 is left."""
@@ -40,21 +37,10 @@ class DashboardTest(ClusterTest):
                           any(batch["ok"] == 17 and batch["failed"] == 2 and "eta" in batch
                               for batch in state["batches"]))
 
-    def request(self, path, method="GET", headers=None, body=None):
-        """Returns the reply and its text. Without other headers, the request has the key."""
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE_S)
-        try:
-            key = {"Authorization": "Bearer " + self.key}
-            connection.request(method, path, body, key if headers is None else headers)
-            reply = connection.getresponse()
-            return reply, reply.read().decode()
-        finally:
-            connection.close()
+    def metrics(self):
+        return self.dashboard.get("/metrics")
 
     def until(self, condition):
         """Returns the first state that meets the condition."""
-        def text():
-            return self.request("/state")[1]
-
-        return until(lambda: condition(state := json.loads(text())) and state,
-                     lambda: text() + self.logs())
+        return until(lambda: condition(state := self.dashboard.state()) and state,
+                     lambda: self.dashboard.get("/state") + self.logs())

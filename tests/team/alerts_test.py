@@ -1,27 +1,22 @@
 """/metrics shows a missing host and the sink's space."""
-import http.client
 import os
 import re
 import signal
-import urllib.parse
 
-from fleet_rig import PATIENCE, FleetTest
+from fleet_rig import FleetTest
 from support import harness
+from support.dashboard import Dashboard
 
 
 class Alerts(FleetTest):
     def gauges(self) -> dict[str, str]:
-        connection = http.client.HTTPConnection(self.page.netloc, timeout=PATIENCE)
-        connection.request("GET", "/metrics",
-                           headers={"Authorization": f"Bearer {self.page.fragment}"})
-        text = connection.getresponse().read().decode()
-        connection.close()
+        text = self.dashboard.get("/metrics")
         return dict(re.findall(r'(?m)^fanmill_(?:host_up\{host="|sink_)(\w+)\S* (\d+)$', text))
 
     def test_a_host_is_missing_until_it_is_drained(self) -> None:
         # The controller never learns of off1, as if it had forgotten that host.
         self.up("--no-restart", "node1", "node2", "off1", code=None)
-        self.page = urllib.parse.urlsplit(self.start("dashboard", "--port=0").stdout.readline())
+        self.dashboard = Dashboard(self.start("dashboard", "--port=0").stdout.readline())
         self.until(lambda: "free_bytes" in self.gauges())
         self.assertEqual(self.gauges().get("off1"), "0")
         os.kill(self.workers()["node2"], signal.SIGKILL)

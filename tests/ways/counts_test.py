@@ -1,6 +1,4 @@
 """All views give the same account of a batch, however it has ended. R234"""
-import contextlib
-import http.client
 import json
 import os
 import re
@@ -8,6 +6,7 @@ import sys
 
 from support import harness
 from support.cluster import ClusterTest
+from support.dashboard import Dashboard
 
 # The first call takes the only slot until the executor has withdrawn the others. With an argument,
 # that call then ends its process, which fails its task.
@@ -36,8 +35,8 @@ class Counts(ClusterTest):
         super().setUp()
         self.env["PYTHONPATH"] = str(harness.BUILD / "python")
         self.start("dashboard", "fanmill", "dashboard", "--port", "0")
-        address = self.until(lambda: re.search(r"http://(.+)/#(\w{32})", self.log("dashboard")))
-        self.dashboard, self.page_key = address.groups()
+        address = self.until(lambda: re.search(r"http://.+/#\w{32}", self.log("dashboard")))
+        self.dashboard = Dashboard(address[0])
 
     def test_all_views_agree_on_batches_of_commands(self):
         # A value is the exit code of its task, and "w" waits for the halt.
@@ -58,7 +57,7 @@ class Counts(ClusterTest):
         self.assertRegex(self.progress_line(), r"(?<!\d)0 done(?!.*failed)")
         ok, withdrawn = self.finish()
         self.assert_views(1, 0, "succeeded", ok, 0, 0, withdrawn)
-        self.assertNotIn("kind of failure", self.get("/state"))
+        self.assertNotIn("kind of failure", self.dashboard.get("/state"))
 
     def test_withdrawn_tasks_do_not_hide_a_failure(self):
         self.withdraw("crash")
@@ -139,20 +138,15 @@ class Counts(ClusterTest):
         yield "verify", proofs["batches"][0], ("tasks", *ENDS, "withdrawn")
         self.start(f"python{batch}", sys.executable, "-c", REPORTING.format(batch)).wait()
         yield "Python", json.loads(self.log(f"python{batch}")), (*ENDS, "withdrawn")
-        [shown] = self.until(lambda: [each for each in json.loads(self.get("/state"))["batches"]
+        [shown] = self.until(lambda: [each for each in self.dashboard.state()["batches"]
                                       if each["batch"] == batch and each["ended"]])
         yield "dashboard", shown, ("tasks", "ok", "failed")
         if "started" in shown:
-            attempts = json.loads(self.get("/state"))["failed_attempts"]
+            attempts = self.dashboard.state()["failed_attempts"]
             yield "failed attempts", {"failed": attempts - status["retried"]}, ["failed"]
         metrics = re.findall(rf'tasks_total{{batch="{batch}",status="(\w+)"}} (\d+)',
-                             self.get("/metrics"))
+                             self.dashboard.get("/metrics"))
         yield "metrics", {end: int(count) for end, count in metrics}, ENDS
-
-    def get(self, path):
-        with contextlib.closing(http.client.HTTPConnection(self.dashboard)) as connection:
-            connection.request("GET", path, headers={"Authorization": f"Bearer {self.page_key}"})
-            return connection.getresponse().read().decode()
 
     def progress_line(self):
         screen, terminal = (self.enterContext(open(end, "r+b", 0)) for end in os.openpty())
