@@ -12,7 +12,7 @@ REQUEST_TIME_S = 1
 
 
 def repeat_if_late(exchange):
-    """Returns the first true result of the function. Only a late exchange may lose its connection."""
+    """Returns the first true result of the function. Only a late call may lose its connection."""
     def attempt():
         began = time.monotonic()
         try:
