@@ -239,6 +239,8 @@ check "down names the hosts that it cannot reach" code_of 6 fanmill down --now
 check "and only these" says 'may still be running on: h3\.'
 check "the others have stopped" test "$(fanmill_on 1) $(fanmill_on 2) $(fanmill_on 4)" = "0 0 0"
 ip -n "$id-sw" link set p3 up
+# An ARP query from the outage may have sent its last probe, and would fail the next connection.
+ip -n "$id-h0" neighbour flush all
 check "the next down reaches h3" code_of 0 fanmill down
 check "nothing is left" test "$(left)" = 0
 check "nor a key" test -z "$(find "$work"/disks/home* -name key)"

@@ -20,6 +20,7 @@ open_gate
 check "the pipeline ends without the laptop and its first driver" within 120 is_merged
 check "the running task was not repeated" prints 1 runs_of held
 lid up
+check "the laptop is back" within 30 on_laptop :
 check "the laptop gets the result" on_laptop "$(block sh 2)"
 on_laptop "$(block sh 1 | tail -n 2) --wait"
 check "a second copy keeps the record" prints 1 runs_of held

@@ -69,11 +69,21 @@ def starts():
     return collections.Counter((YEAR / "starts").read_text().splitlines())
 
 
+def plug_in(machine: str) -> None:
+    """Connects a machine after its boot, and drops the ARP queries of its former sockets.
+
+    The namespace keeps those sockets. A new connection would join a query that has sent its last
+    probe, and fail with "No route to host".
+    """
+    subprocess.run(["ip", "link", "set", machine, "up"], check=True)
+    subprocess.run(["ip", "-n", machine, "neighbour", "flush", "all"], check=True)
+
+
 def boot(machine: str, commands: str = "", has_network: bool = True) -> None:
     subprocess.run(["bash", "-c", '. "$0"; boot_machine "$@"', HERE / "machines.sh", machine,
                     commands], check=True)
     if has_network:
-        subprocess.run(["ip", "link", "set", machine, "up"], check=True)
+        plug_in(machine)
 
 
 class Login:
@@ -250,7 +260,7 @@ class Year(unittest.TestCase):
         log = self.ada.home / STATE / "log/boot.log"
         cron = Work(self.ada, "cron", f"export FANMILL_STATE=~/{STATE}; {line}")
         self.until(lambda: log.exists() and log.read_text())
-        subprocess.run(["ip", "link", "set", "second", "up"], check=True)
+        plug_in("second")
         cron.end()
         boot("node1", bare_host)
         boot("desk", "/usr/sbin/sshd")
