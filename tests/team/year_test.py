@@ -312,8 +312,8 @@ class Year(unittest.TestCase):
 
     def number_of(self, name):
         def found():
-            rows = map(str.split, self.ada.run("fanmill list").splitlines())
-            return [row[0] for row in rows if name in row and row[0].isdigit()]
+            rows = map(json.loads, self.ada.run("fanmill list --json").splitlines())
+            return [row["batch"] for row in rows if row["name"] == name]
         return self.until(found)[0]
 
     def server_pids(self):
