@@ -203,7 +203,12 @@ class Year(unittest.TestCase):
         self.await_tasks("move")
 
     def move(self):
-        """The machine loses its power, so no peer sees the end of a connection."""
+        """The machine loses its power, so no peer sees the end of a connection.
+
+        A quick call of Python may then run again, because it can start before it is durable (R113).
+        """
+        durable = set(starts())
+        self.ada.run("fanmill submit --cwd / true")  # Its reply follows all earlier commits.
         old, self.ada = self.ada, Login("ada", "second")
         subprocess.run(["ip", "link", "set", old.machine, "down"], check=True)
         os.kill(old.first_pid, signal.SIGKILL)
@@ -218,6 +223,7 @@ class Year(unittest.TestCase):
         self.assertEqual(re.findall(r"(?m)^exit (\d+)", said),
                          ["6"] if "its worker drains" in said else [], said)
         self.await_tasks("end")
+        self.calls_at_cut = {task for task in starts().keys() - durable if task[-1].isdigit()}
 
     def end(self):
         self.release("end", "year")
@@ -227,7 +233,7 @@ class Year(unittest.TestCase):
             "cleo-batch": ["year", *EVENTS[1:]], "cleo-python": [*EVENTS[1:], "year"],
             "pipeline": ["seed", *EVENTS, "seed", "year"]})
         self.assert_whole(self.ada, "dan-batch")
-        self.assertEqual([task for task, count in starts().items() if count > 1], [])
+        self.assertEqual(self.repeated(), {})
         self.assertIn("revoked", self.dan.run("fanmill list", code=5))
         self.until(lambda: {"ben", "cleo", "dan"} <= set(self.ada.run("fanmill usage").split()))
         self.ada.run("fanmill verify")
@@ -272,8 +278,7 @@ class Year(unittest.TestCase):
         self.assertEqual(self.ben.run(f"fanmill results -k {batch}"), "join\ncut\nend\n")
         self.until((self.ada.home / "out").exists)  # No command has restarted the driver.
         self.assertEqual(self.ada.run("fanmill pipeline wait >&2; cat out"), "cut\n")
-        self.assertEqual({task: count for task, count in starts().items() if count > 1},
-                         {"late cut": 2, "stage cut": 2})
+        self.assertEqual(self.repeated(), {"late cut": 2, "stage cut": 2})
         self.assert_whole(self.cleo, "batch")
         self.until(lambda: [host["state"] for host in json.loads(
             self.ada.run("fanmill status --json"))["hosts"]] == ["ready"] * 2)
@@ -305,6 +310,10 @@ class Year(unittest.TestCase):
     def await_tasks(self, *events):
         self.until(lambda: {f"{work} {event}" for work in self.works for event in events}
                    <= starts().keys())
+
+    def repeated(self):
+        return {task: count for task, count in starts().items()
+                if count > (2 if task in self.calls_at_cut else 1)}
 
     def assert_whole(self, login, name):
         self.assertEqual(login.run(f"fanmill results -k {self.number_of(name)}").split(),
