@@ -62,11 +62,14 @@ class Rig(unittest.IsolatedAsyncioTestCase):
     async def exists(self, name):
         await until((self.folder / name).exists)
 
+    async def status_has(self, field):
+        async with asyncio.timeout(PATIENCE_S):
+            while not json.loads(await self.fanmill("status", "1", "--json"))[field]:
+                await asyncio.sleep(0.02)
+
     async def sealed(self):
         """Waits for the seal of batch 1. Its submitter then keeps no task to send again."""
-        async with asyncio.timeout(PATIENCE_S):
-            while not json.loads(await self.fanmill("status", "1", "--json"))["sealed"]:
-                await asyncio.sleep(0.02)
+        await self.status_has("sealed")
 
 
 class Workers(Rig):
@@ -146,6 +149,7 @@ class Clients(Rig):
         (self.folder / "go-a").touch()
         self.assertEqual(await reader.stdout.readline(), b"result-a\n")
         reader.send_signal(signal.SIGSTOP)
+        await self.status_has("ok")  # Before the sink's ack, the worker would resend the result.
         (self.folder / "go-a").unlink()
         await restart(self.cluster, ["sink"], without_results)
         other = await self.start(f"{BIN}/fanmill", "results", "1")
