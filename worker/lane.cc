@@ -289,6 +289,7 @@ void Lane::Tick(Instant now, Outbox& outbox) {
   }
   // After a new connection, the ventilator cannot ask before the worker has sent something. R254
   if (granted_ && now > reported_ + 2 * lease_ && now + lease_ < silent_since_) ReportSoon();
+  if (now >= ReminderDue()) ReportSoon();
   if ((granted_ && !paused_) || now < word_due_) return;
   word_due_ = now + hello_wait_;
   if (granted_) return ReportSoon();
@@ -296,9 +297,14 @@ void Lane::Tick(Instant now, Outbox& outbox) {
   SayHello(now, outbox);
 }
 
+Instant Lane::ReminderDue() const {
+  const Instant due = silent_since_ + lease_ / 4;
+  return granted_ && reported_ < due ? due : kNever;
+}
+
 Instant Lane::NextDeadline() const {
   if (endpoint_.empty()) return kNever;
-  Instant due = silent_since_ + lease_;
+  Instant due = std::min(silent_since_ + lease_, ReminderDue());
   if (granted_ && !ready_) due = std::min(due, lane_heard_ + lease_);
   if (paused_) due = std::min(due, paused_until_);
   if (!granted_ || paused_) due = std::min(due, word_due_);

@@ -69,6 +69,8 @@ class Lane {
   void Lose(Instant now);
   void SayHello(Instant now, Outbox& outbox);
   void Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe = 0);
+  // Returns when to report to a late ventilator, which may not know a new connection yet. R20
+  Instant ReminderDue() const;
   void Hint(Instant now, uint64_t state_version);
   void ConnectLease(Outbox& outbox) const;
   bool IsOfLane(uint64_t epoch) const { return granted_ && epoch == epoch_; }

@@ -137,6 +137,9 @@ class Cluster {
         return network_.CutResults(incident.host, until);
       case Incident::kPause:
         return by_host_.at(incident.host)->PauseFor(incident.lasts);
+      case Incident::kSever:
+        coverage_.Count("fault.severed_all");
+        return network_.SeverAll(incident.host);
     }
   }
 

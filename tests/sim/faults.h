@@ -14,7 +14,7 @@ using HostId = uint32_t;  // one simulated process, over all its restarts
 
 // A fault at a fixed time.
 struct Incident {
-  enum Kind : uint8_t { kCrash, kCut, kCutResults, kPause };
+  enum Kind : uint8_t { kCrash, kCut, kCutResults, kPause, kSever };
 
   Kind kind = kCrash;
   HostId host = 0;

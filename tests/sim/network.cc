@@ -120,6 +120,12 @@ void Network::CloseSocket(uint64_t socket) {
   sockets_.erase(socket);
 }
 
+void Network::SeverAll(HostId host) {
+  for (const auto& [id, socket] : sockets_) {
+    if (socket.host == host && socket.link != 0) Sever(socket.link, /*forever=*/false);
+  }
+}
+
 void Network::CloseAll(HostId host) {
   std::vector<BoundKey> keys;
   for (const auto& [key, bound] : bound_) {

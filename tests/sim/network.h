@@ -52,6 +52,8 @@ class Network {
   void CutOff(HostId host, Instant until) { cut_off_[host] = until; }
   // Does the same only to its connections for results, including later ones.
   void CutResults(HostId host, Instant until) { results_cut_[host] = until; }
+  // Ends the host's own connections, as a restart of the door does. Its sockets connect again.
+  void SeverAll(HostId host);
 
   void AddLink(const LinkPlan& plan);  // which outlives the network
   // `link` counts the calls of AddLink. REQUIRES: the host binds no socket.

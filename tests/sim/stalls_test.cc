@@ -1,4 +1,4 @@
-// A stalled server only delays a batch.
+// A stalled server or a restarted door only delays a batch.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -44,6 +44,26 @@ TEST(Stall, OfTheVentilatorLosesNoTask) {  // R276
 TEST(Stall, OfTheSinkLosesNoTask) { LosesNoTaskInAStallOf(kSinkHost); }
 
 TEST(Stall, OfTheControllerLosesNoTask) { LosesNoTaskInAStallOf(kControllerHost); }
+
+TEST(Stall, OfTheDoorLosesNoRunningTask) {  // R20
+  Scenario run;
+  run.plan.workers.emplace_back().slots = 2;
+  BatchPlan& batch = run.plan.batches.emplace_back();
+  batch.tasks = 2;
+  batch.run_min = batch.run_max = Seconds(30);
+  batch.no_rerun = true;
+  for (run.seed = 1; run.seed <= 40; ++run.seed) {
+    SCOPED_TRACE(run.seed);
+    run.faults = {};
+    run.faults.Add({Incident::kSever, kFirstWorkerHost,
+                    Seconds(4) + Millis(110) * static_cast<int64_t>(run.seed)});
+    const Outcome outcome = Simulate(run);
+    for (const std::string& failure : outcome.failures) ADD_FAILURE() << failure;
+    EXPECT_EQ(outcome.coverage.Of("fault.severed_all"), 1u);
+    EXPECT_EQ(outcome.coverage.Of("node.R50"), 0u);
+    EXPECT_EQ(outcome.coverage.Of("seen.lost_without_rerun"), 0u);
+  }
+}
 
 }  // namespace
 }  // namespace fanmill::sim
