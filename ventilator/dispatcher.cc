@@ -298,6 +298,7 @@ void Dispatcher::OnIntake(Instant now, PeerId from, const Wire& wire, Outbox& ou
     case pb::Envelope::kOpenBatch:
       return intake_.OnOpen(now, from, ventilator::WithTrueOwner(wire), outbox);
     case pb::Envelope::kAppend:
+      if (is_stopping_) return;  // The client repeats it for the next ventilator. R113
       return intake_.OnAppend(now, from, envelope.append(), outbox);
     case pb::Envelope::kSeal:
       return intake_.OnSeal(now, from, envelope.seal(), outbox);
@@ -371,12 +372,15 @@ void Dispatcher::RestartWithAllRows(Outbox& outbox) {  // R111
 }
 
 void Dispatcher::OnStopAsked() {
+  if (std::exchange(is_stopping_, true)) {  // A second request does not wait for the disk. R113
+    done_ = true;
+    return;
+  }
   const auto live = std::ranges::count_if(
       mill_.batches, [](const auto& entry) { return entry.second->life.live(); });
   mill_.notices.push_back(
       "the ventilator is stopping. Workers finish the tasks that they hold; unfinished batches (" +
       std::to_string(live) + ") wait until it is restarted with the same --state");
-  done_ = true;
 }
 
 // What every step ends with.
@@ -400,6 +404,7 @@ void Dispatcher::Settle(Instant now, size_t first, Outbox& outbox) {
   intake_.WriteBlames(outbox);
   facts_.NoteNews(now);
   conversations_.Divert(now, first, outbox);
+  if (is_stopping_ && !intake_.IsWritingTasks()) done_ = true;  // R113
   due_ = std::max(now, NextDeadline());  // what is overdue already is so for a pause noted
 }
 

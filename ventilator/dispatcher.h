@@ -114,6 +114,7 @@ class Dispatcher final : public Node {
   Conversations conversations_{mill_.member.identity(), ~mill_.options.seed};
 
   bool is_refused_ = false;
+  bool is_stopping_ = false;
   bool done_ = false;
   bool lost_row_ = false;           // of the manifest, between two readings
   Instant leave_at_ = kNever;       // at the latest. R102

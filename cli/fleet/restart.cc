@@ -159,7 +159,9 @@ class ClusterRestart {
   // A stop signal lets the new process start, so that the cluster stays whole.
   absl::Status Replace(const std::string& name) {
     if (SignalSeen() != 0) return absl::CancelledError("interrupted");
-    fleet::StopPart(record_.processes(), name);
+    // The ventilator first stores its tasks, which would otherwise run again. R113
+    const Duration to_store = name == "ventilator" ? patience_ : Duration{0};
+    fleet::StopPart(record_.processes(), name, std::max(to_store, fleet::kStopPatience));
     fleet::RecordedProcess started;
     fleet::StartHooks hooks;
     hooks.log = [this](const std::string& each) { return record_.LogOf(each); };

@@ -46,10 +46,10 @@ class FleetTest(unittest.TestCase):
                 "FANMILL_STATE": str(self.state), "MOCK_HOMES": str(self.work),
                 "MOCK_CLIENT": "127.0.0.1"}
 
-    def start(self, *words):
+    def start(self, *words, stdin=subprocess.DEVNULL):
         process = self.enterContext(subprocess.Popen(
             [self.bin / "fanmill", *words], env=self.environment(), cwd=self.work, text=True,
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+            stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
         self.addCleanup(process.kill)
         return process
 

@@ -97,6 +97,33 @@ class RestartTest(FleetTest):
         self.until(lambda: not old & self.tickets())
         self.assertEqual(self.fanmill("submit", "--wait", "echo", ":::", "a"), "a\n")
 
+    def test_a_slow_disk_repeats_no_task(self):  # R113
+        slow, starts = self.work / "slow", self.work / "starts"
+        usual = self.environment()
+        self.environment = lambda: {
+            **usual, "LD_PRELOAD": str(BIN / "libdiskfault.so"), "FAULT_WHILE": str(slow),
+            "FAULT_DIR": str(self.state / "ventilator"), "FAULT_CALL": "fsync",
+            "FAULT_DO": "slow:7000"}
+        self.fanmill("up", "--port", "0", "--slots", "1")
+        client = self.start("submit", "--wait", "--shell", "echo {} >>starts",
+                            stdin=subprocess.PIPE)
+
+        def add(value):
+            print(value, file=client.stdin, flush=True)
+            self.until(lambda: starts.exists() and value in starts.read_text())
+
+        add("first")
+        self.fanmill("submit", "--wait", "true", ":::", "1")  # It follows all earlier commits.
+        slow.touch()
+        add("second")
+        self.until(lambda: "diskfault" in (self.state / "log/ventilator.log").read_text())
+        slow.unlink()
+        add("third")
+        self.fanmill("restart")
+        errors = client.communicate(timeout=PATIENCE)[1]
+        self.assertEqual(client.returncode, 0, errors)
+        self.assertEqual(starts.read_text().split(), ["first", "second", "third"])
+
     def test_a_refusal_stops_nothing(self):
         self.fanmill("restart", code=5, says="no cluster")
         self.up()

@@ -143,6 +143,32 @@ TEST(Intake, HandsATaskOutBeforeItIsDurable) {  // R113
   EXPECT_TRUE(rig.Chunks().empty());
 }
 
+TEST(Intake, StoresItsTasksBeforeAStopAndTakesNoMore) {  // R113
+  Rig rig;
+  const uint32_t batch = AppendOneUnwritten(rig);
+  EXPECT_EQ(Rig::Tasks(rig.Chunks()), std::vector<uint64_t>{1});
+  rig.Handle(PeerId{Channel::kPerson}, StopAsked{1});
+  rig.Append(batch, 2, 1);
+  EXPECT_TRUE(rig.Chunks().empty());
+  rig.Pass(Seconds(60));
+  EXPECT_FALSE(rig.dispatcher->Done());
+  rig.MakeDurable();
+  EXPECT_EQ(Answer(rig).tasks(), 2u);
+  EXPECT_TRUE(rig.dispatcher->Done());
+}
+
+TEST(Intake, StopsWithoutItsTasksOnAFullDiskOrAfterASecondSignal) {  // R113
+  for (const bool is_full : {false, true}) {
+    Rig rig;
+    AppendOneUnwritten(rig);
+    rig.Handle(PeerId{Channel::kPerson}, StopAsked{1});
+    EXPECT_FALSE(rig.dispatcher->Done());
+    is_full ? rig.Handle(PeerId{Channel::kJournal}, JournalRoom{0})
+            : rig.Handle(PeerId{Channel::kPerson}, StopAsked{2});
+    EXPECT_TRUE(rig.dispatcher->Done());
+  }
+}
+
 TEST(Intake, HandsOutOnlyWhatIsDurableWhereValuesMayChange) {  // R113
   DispatcherOptions options = RigOptions();
   options.values_may_change = true;

@@ -334,6 +334,11 @@ bool Intake::IsPending(uint32_t batch, Record::FactCase fact) const {
   });
 }
 
+bool Intake::IsWritingTasks() const {
+  return WillBeWritten() &&
+         std::ranges::find(pending_, Record::kAppended, &Pending::fact) != pending_.end();
+}
+
 void Intake::OnDurable(Instant now, const JournalDurable& durable, Outbox& outbox) {
   durable_ = std::max(durable_, std::min(durable.through, sequence_));
   while (!pending_.empty() && pending_.front().sequence <= durable_) {

@@ -43,6 +43,8 @@ class Intake {
   // Writes a row that needs no reply. Returns its sequence, to be compared with durable().
   uint64_t WriteRow(pb::ManifestRecord record, Outbox& outbox);
   uint64_t durable() const { return durable_; }
+  // Returns true if accepted tasks are not durable yet, and the disk has room for them.
+  bool IsWritingTasks() const;
   uint32_t batches_through() const;        // the highest batch id that has been given
   uint64_t StampOf(uint32_t batch) const;  // 0 if the token is unknown or deleted. R80, R213
   void WriteBlames(Outbox& outbox);        // so that a restart does not forget them. R54

@@ -21,7 +21,6 @@ namespace fanmill::fleet {
 namespace {
 
 constexpr Duration kLookEvery = Millis(10);
-constexpr Duration kStopPatience = Seconds(5);
 constexpr Duration kCleanupPatience = Seconds(15);  // for the children of a killed process
 
 // Returns the processes that still run when `patience` has passed.
@@ -45,12 +44,12 @@ std::vector<RecordedProcess> ChildrenOfProcesses(const std::vector<RecordedProce
   return children;
 }
 
-void StopAndAwait(const std::vector<RecordedProcess>& processes,
-                  std::initializer_list<int> signals) {
+void StopAndAwait(const std::vector<RecordedProcess>& processes, std::initializer_list<int> signals,
+                  Duration patience = kStopPatience) {
   for (const RecordedProcess& process : processes) {
     for (const int signal : signals) process.Signal(signal);
   }
-  AwaitEnds(processes, kStopPatience);
+  AwaitEnds(processes, patience);
 }
 
 // A process that is ending no longer serves, but its successor cannot start yet.
@@ -96,10 +95,10 @@ std::vector<RecordedProcess> AwaitEnds(const std::vector<RecordedProcess>& proce
   return killed;
 }
 
-void StopPart(std::vector<RecordedProcess> processes, const std::string& name) {
+void StopPart(std::vector<RecordedProcess> processes, const std::string& name, Duration patience) {
   std::erase_if(processes,
                 [&name](const RecordedProcess& process) { return process.name != name; });
-  StopAndAwait(processes, {SIGTERM});
+  StopAndAwait(processes, {SIGTERM}, patience);
 }
 
 absl::Status AwaitShutdown(const ClusterRecord& record, const LaunchHooks& hooks,

@@ -73,8 +73,11 @@ class Launch {
   bool is_ready_ = false;
 };
 
-// Ends the process with this name, by force if it does not obey within a few seconds.
-void StopPart(std::vector<RecordedProcess> processes, const std::string& name);
+inline constexpr Duration kStopPatience = Seconds(5);
+
+// Ends the process with this name, by force if it does not obey in time.
+void StopPart(std::vector<RecordedProcess> processes, const std::string& name,
+              Duration patience = kStopPatience);
 
 // If the cluster on record or one of its processes is ending, waits until it has ended.
 absl::Status AwaitShutdown(const ClusterRecord& record, const LaunchHooks& hooks,
