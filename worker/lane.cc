@@ -299,7 +299,8 @@ void Lane::Tick(Instant now, Outbox& outbox) {
 
 Instant Lane::ReminderDue() const {
   const Instant due = silent_since_ + lease_ / 4;
-  return granted_ && reported_ < due ? due : kNever;
+  const bool has_flows = context_.member.state().ventilator().has_flows();
+  return granted_ && has_flows && reported_ < due ? due : kNever;
 }
 
 Instant Lane::NextDeadline() const {

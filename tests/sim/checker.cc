@@ -103,12 +103,13 @@ void Checker::OnDied(uint64_t incarnation) {
 
 void Checker::OnReadToEnd(uint32_t batch) { read_.insert(batch); }
 
-// R68: unread results go only if the batch was cancelled or the operator has set a limit. If
-// journals are lost, clients prune what they could not read.
+// R68: unread results go only if the batch was cancelled, the operator has set a limit, or the sink
+// has too many batches. If journals are lost, clients prune what they could not read.
 void Checker::OnDropped(uint32_t batch) {
   dropped_.insert(batch);
   coverage_.Count("seen.dropped_results");
   if (read_.contains(batch) || plan_.sink_has_limit || plan_.forgetful) return;
+  if (MayBeErased(batch)) return;
   const auto plan = plan_of_.find(batch);
   if (plan != plan_of_.end() && seen_[plan->second].cancel_asked) return;
   Fail("the results of batch " + std::to_string(batch) +

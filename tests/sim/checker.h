@@ -45,6 +45,10 @@ class Checker {
   void OnReportDurable(uint32_t batch) { reports_.insert(batch); }
   // Returns true if the final report was in a book that is lost. No other role stores it. R97
   bool IsReportLost(uint32_t batch) const { return lost_reports_.contains(batch); }
+  // Returns true if the sink has dropped the batch, and has more batches than it may know. R68
+  bool MayBeErased(uint32_t batch) const {
+    return dropped_.contains(batch) && plan_of_.size() > plan_.sink_batches_max;
+  }
   void OnBookLost();
   void OnManifestRead(uint32_t batch);  // by the ventilator
 

@@ -408,7 +408,8 @@ void Client::OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox) {
   if (reply.request() != request_ || reply.batch() != batch_ || read_again_) return;
   const bool has_more = reply.rows_size() > 0 || (plan_.is_frugal && reply.more());
   ++request_;
-  if (reply.error().find("deleted (disk space") != std::string::npos) {  // R68
+  const bool is_erased = reply.error_kind() == pb::UNKNOWN_BATCH && checker_.MayBeErased(batch_);
+  if (is_erased || reply.error().find("deleted (disk space") != std::string::npos) {  // R68
     const bool reads = request_ > 2 && (!closed_ || cursor_ > 0);
     checker_.OnForgotten(plan_.index, reads);
     closed_ = sealed_ = read_again_ = true;

@@ -317,9 +317,20 @@ TEST(SessionJoining, MakesTheLeaseSocketAnewAfterALeaseOfSilence) {  // R20
   for (const std::string& line : lines) {
     if (line.find("lease") != line.npos || line.find("Lease") != line.npos) lease.push_back(line);
   }
-  EXPECT_EQ(lease, (Lines{"LeaseReport sequence=0 held=0 running=0",
-                          "Connect channel=lease to=\"tcp://v:21004\"",
+  EXPECT_EQ(lease, (Lines{"Connect channel=lease to=\"tcp://v:21004\"",
                           "LeaseHello number=4 slots=2 held=0"}));
+}
+
+TEST(SessionJoining, RemindsALateVentilatorOnce) {  // R20
+  Stage stage;
+  stage.state().mutable_ventilator()->set_has_flows(true);
+  stage.Join();
+  const auto reports_within = [&](Duration time) {
+    return std::ranges::count(stage.Wait(time), "LeaseReport sequence=0 held=0 running=0");
+  };
+  EXPECT_EQ(reports_within(Millis(1200)), 0);
+  EXPECT_EQ(reports_within(Millis(100)), 1);
+  EXPECT_EQ(reports_within(Seconds(3)), 0);
 }
 
 TEST(SessionJoining, IsPatientWithAVentilatorThatSaidWhenItAsksAgain) {  // R20
