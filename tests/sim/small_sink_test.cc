@@ -68,7 +68,7 @@ class SmallSink : public testing::TestWithParam<Harm> {
 TEST_P(SmallSink, LosesNoNewBatchWhenItErasesOldOnes) {  // R68
   plan_.sink_batches_max = 4;
   for (int i = 0; i < 12; ++i) AddBatch(20, 10).opens = Seconds(3) * i;
-  EXPECT_GT(RunSeeds(8).Of("node.ends_let_go"), 0u);
+  EXPECT_GT(RunSeeds(40).Of("node.ends_let_go"), 0u);
 }
 
 TEST_P(SmallSink, PassesEachSmallOutputOnce) {  // R189
