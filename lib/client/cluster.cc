@@ -72,16 +72,14 @@ absl::StatusOr<BatchStatus> Cluster::StatusOf(uint32_t batch) {
   if (progress.sealed() && !progress.cancelled() && !progress.only_phase()) {
     connection_->known().LearnSeal(batch, {progress.tasks()});
   }
-  if (progress.wait_kind() == v1::WAIT_SUBMITTER_GONE) {
-    if (absl::Status sealed = RepeatSeal(batch); !sealed.ok()) return sealed;
-  }
+  if (absl::Status sealed = RepeatSeal(batch, progress.wait_kind()); !sealed.ok()) return sealed;
   return BatchesOf(*reply).front();
 }
 
 // An older manifest may lack a seal that this client has seen. The batch would never end. R215
-absl::Status Cluster::RepeatSeal(uint32_t batch) {
+absl::Status Cluster::RepeatSeal(uint32_t batch, v1::WaitKind wait) {
   const std::optional<KnownBatches::Seal> seal = connection_->known().SealOf(batch);
-  if (!seal.has_value()) return absl::OkStatus();
+  if (!seal.has_value() || !LacksSeal(wait, Now() - seal->known_since)) return absl::OkStatus();
   v1::Envelope request;
   request.mutable_seal()->set_batch(batch);
   request.mutable_seal()->set_tasks(seal->tasks);

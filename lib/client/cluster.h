@@ -78,7 +78,7 @@ class Cluster {
 
  private:
   explicit Cluster(std::unique_ptr<Connection> connection);
-  absl::Status RepeatSeal(uint32_t batch);
+  absl::Status RepeatSeal(uint32_t batch, v1::WaitKind wait);
   std::unique_ptr<Connection> connection_;
 };
 

@@ -60,7 +60,7 @@ void KnownBatches::LearnSeal(uint32_t batch, Seal seal) {
   const std::lock_guard lock(mutex_);
   if (stamps_.Of(batch) == 0) return;  // A repeated seal could then reach another batch.
   Seal& known = sealed_.try_emplace(batch, seal).first->second;
-  known = {std::min(known.tasks, seal.tasks), known.is_own || seal.is_own};
+  known = {std::min(known.tasks, seal.tasks), known.is_own || seal.is_own, known.known_since};
   if (sealed_.size() > BatchStamps::kBatchesMax) sealed_.erase(sealed_.begin());
 }
 

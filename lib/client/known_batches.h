@@ -14,6 +14,7 @@
 #include "lib/core/peer.h"
 #include "lib/core/range_set.h"
 #include "lib/core/stamp.h"
+#include "lib/os/clock.h"
 
 namespace fanmill::client {
 
@@ -36,6 +37,7 @@ class KnownBatches {
   struct Seal {
     uint64_t tasks = 0;   // at most
     bool is_own = false;  // This client has sent it.
+    Instant known_since = Now();
   };
   void LearnSeal(uint32_t batch, Seal seal);
   std::optional<Seal> SealOf(uint32_t batch) const;

@@ -8,6 +8,7 @@
 #include <map>
 #include <string>
 
+#include "lib/core/instant.h"
 #include "lib/core/wire.h"
 
 namespace fanmill {
@@ -27,6 +28,12 @@ std::string LostBatchText(uint32_t batch);
 
 // Returns the reply to a request that has another stamp than the server's batch. R215
 pb::Envelope LostBatchReply(const Identity& server, uint32_t batch, uint64_t stamp_of_request);
+
+// Returns true if a batch waits for more tasks, although the client has known its seal for
+// `sealed_for`. A status may be older than a new seal. R215
+constexpr bool LacksSeal(pb::WaitKind wait, Duration sealed_for) {
+  return wait == pb::WAIT_SUBMITTER_GONE || (wait == pb::WAIT_SUBMITTER && sealed_for > Seconds(5));
+}
 
 // The first stamp that a process has seen for each of the batches with the highest numbers.
 class BatchStamps {

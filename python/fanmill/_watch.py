@@ -18,6 +18,7 @@ log = logging.getLogger("fanmill")
 ENDS = (pb.DONE, pb.BATCH_FAILED, pb.BATCH_CANCELLED)
 # The text of these waits changes whenever another batch starts or ends.
 _WARNED_ONCE = {pb.WAIT_TURN, pb.WAIT_EARLIER_BATCH}
+_LACKS_SEAL = {pb.WAIT_SUBMITTER, pb.WAIT_SUBMITTER_GONE}
 _STILL_S = 2.0
 _PATIENCE_S = 1.0
 
@@ -122,8 +123,7 @@ class Watch:
     def _has_lost_tasks(self, status: pb.CommandReply) -> bool:
         """Repeats a seal that an older manifest lacks. If that fails, its sender cancels (R215)."""
         tasks, is_own = self._connection.known.sealed.get(self.batch, (None, False))
-        if tasks is None or all(each.wait_kind != pb.WAIT_SUBMITTER_GONE
-                                for each in status.batches):
+        if tasks is None or all(each.wait_kind not in _LACKS_SEAL for each in status.batches):
             return False
         with self._connection.link("ventilator") as link:
             list(link.receive())  # a reply from before the seal may still wait there

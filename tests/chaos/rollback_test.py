@@ -255,6 +255,11 @@ class Clients(Rig):
 class Seals(Rig):
     """The copy has the first task of a batch, but not its seal."""
 
+    READER = """if True:
+        batch = fanmill.connect(patience=60).batch(1)
+        print(batch.id)
+        list(batch.results())"""
+
     async def begin(self, *options):
         submitter = await self.start(f"{BIN}/fanmill", "submit", *options, "--shell",
                                      "touch {}; until [ -e go ]; do sleep 0.05; done; echo got {}")
@@ -297,10 +302,33 @@ class Seals(Rig):
 
     async def test_python_does_not_wait_for_lost_tasks(self):
         await self.submit(b"b\n")
-        await self.check_lost(await self.python("""if True:
-            batch = fanmill.connect(patience=60).batch(1)
-            print(batch.id)
-            list(batch.results())"""), 1)
+        await self.check_lost(await self.python(self.READER), 1)
+
+    async def check_lost_after_a_late_append(self, client, code):
+        """A flow may repeat an append. The ventilator can then reach a submitter."""
+        client.send_signal(signal.SIGSTOP)
+        await self.restore()
+        submitter = await self.python("""if True:
+            from fanmill import fanmill_pb2 as pb
+            with fanmill.connect(patience=60)._connection.link("ventilator") as link:
+                request = pb.Envelope(append=pb.AppendTasks(batch=1, first=2))
+                input(f"{link.ask(request, lambda each: True, 60).appended.tasks}\\n")""")
+        async with asyncio.timeout(PATIENCE_S):
+            while json.loads(await self.fanmill("status", "1", "--json"))[
+                    "waiting_kind"] != "submitter":
+                await asyncio.sleep(0.02)
+        client.send_signal(signal.SIGCONT)
+        self.assertIn(LOST, await self.rest_of(client))
+        self.assertEqual(client.returncode, code)
+        await self.rest_of(submitter)
+
+    async def test_a_late_append_does_not_hide_lost_tasks(self):
+        await self.submit(b"b\n")
+        await self.check_lost_after_a_late_append(await self.follow("results"), 5)
+
+    async def test_a_late_append_does_not_hide_lost_tasks_from_python(self):
+        await self.submit(b"b\n")
+        await self.check_lost_after_a_late_append(await self.python(self.READER), 1)
 
     async def test_a_wait_succeeds_if_only_the_seal_is_lost(self):
         await self.submit(b"")

@@ -5,6 +5,7 @@
 
 #include "lib/core/names.h"
 #include "lib/core/retry_on.h"
+#include "lib/core/stamp.h"
 
 namespace fanmill::sim {
 namespace {
@@ -67,7 +68,10 @@ void Client::Ask(Instant now, Outbox& outbox) {
   if (pruning_) return Prune(now, outbox);
   MindSilence(now, Channel::kControl, controller_, outbox);
   if (intake_.empty() || facts_.empty()) return Command(pb::Command::ENDPOINTS, outbox);
-  if (!sealed_) MindSilence(now, Channel::kIntake, intake_, outbox);
+  if (!sealed_) {
+    unsealed_at_ = now;
+    MindSilence(now, Channel::kIntake, intake_, outbox);
+  }
   AskIntake(outbox);
   if (batch_ == 0) return;
   AskController(now, outbox);
@@ -321,8 +325,8 @@ void Client::OnCommandReply(Instant now, const pb::CommandReply& reply, Outbox& 
     Reconnect(now, Channel::kFacts, facts_, outbox);
     return AskIntake(outbox);
   }
-  for (const pb::BatchProgress& batch : reply.batches()) {                                   // R152
-    if (plan_.may_be_lost && batch.wait_kind() == pb::WAIT_SUBMITTER_GONE) sealed_ = false;  // R215
+  for (const pb::BatchProgress& batch : reply.batches()) {  // R152
+    if (plan_.may_be_lost && LacksSeal(batch.wait_kind(), now - unsealed_at_)) sealed_ = false;
     if (batch.waiting().empty() == (batch.wait_kind() == pb::WAIT_NONE)) continue;
     checker_.Fail("the kind does not fit the reason for waiting: " + batch.waiting());
   }

@@ -90,6 +90,7 @@ class Client final : public Node {
   bool awaits_intake_ = false;  // A frugal client has sent its spec or tasks.
   Instant began_{};
   Instant next_{};
+  Instant unsealed_at_{};  // the last question before the seal
   Instant closed_at_{};
   Instant ended_at_ = kNever;       // the controller said so; of a batch that may be lost
   Instant nobodys_since_ = kNever;  // the controller knows nothing of it; likewise
