@@ -108,12 +108,9 @@ void Checker::OnReadToEnd(uint32_t batch) { read_.insert(batch); }
 void Checker::OnDropped(uint32_t batch) {
   dropped_.insert(batch);
   coverage_.Count("seen.dropped_results");
-  if (read_.contains(batch) || plan_.sink_has_limit || plan_.forgetful) return;
-  if (MayBeErased(batch)) return;
+  if (plan_.sink_has_limit || plan_.forgetful || MayBeErased(batch)) return;
   const auto plan = plan_of_.find(batch);
-  if (plan != plan_of_.end() && seen_[plan->second].cancel_asked) return;
-  Fail("the results of batch " + std::to_string(batch) +
-       " were dropped before any client had read them");
+  if (plan == plan_of_.end() || !seen_[plan->second].cancel_asked) dropped_unread_.insert(batch);
 }
 
 // ---- Controller and clients --------------------------------------------------------------------
@@ -409,6 +406,12 @@ void Checker::OnReport(uint32_t plan_index, const v1::BatchReport& report) {
 // ---- The end -----------------------------------------------------------------------------------
 
 void Checker::CheckEnd() {
+  // The last reply counts once it is sent, but a reply in slices shows only at its arrival. R68
+  for (const uint32_t batch : dropped_unread_) {
+    if (read_.contains(batch)) continue;
+    Fail("the results of batch " + std::to_string(batch) +
+         " were dropped before any client had read them");
+  }
   for (const BatchPlan& plan : plan_.batches) {
     const auto seen = seen_.find(plan.index);
     if (seen != seen_.end() && seen->second.lost) continue;

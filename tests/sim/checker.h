@@ -163,6 +163,7 @@ class Checker {
   std::set<uint32_t> reports_;
   std::set<uint32_t> lost_reports_;
   std::set<uint32_t> dropped_;
+  std::set<uint32_t> dropped_unread_;
   std::set<uint32_t> sought_after_drop_;                  // in the manifest
   std::set<uint32_t> read_;                               // to the end, by any client
   std::set<std::pair<uint64_t, uint32_t>> receipts_;      // incarnation, batch (0: all)

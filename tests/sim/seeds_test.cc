@@ -85,6 +85,16 @@ TEST(Seeds, AWorkerThatIsCutOffBeforeAPauseIsDurableMayStartTasks) {  // R154, R
   EXPECT_GT(outcome.coverage.Of("seen.start_while_cut_off"), 0u);
 }
 
+TEST(Seeds, ALateAppendDoesNotHideALostSeal) {  // R215
+  EXPECT_EQ(Simulate(Scenario::FromSeed(2410796189)).failures, std::vector<std::string>());
+}
+
+TEST(Seeds, ABatchCountsAsReadWhileTheSlicesOfItsLastReplyTravel) {  // R68
+  const Outcome outcome = Simulate(Scenario::FromSeed(910795487));
+  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  EXPECT_GT(outcome.coverage.Of("seen.dropped_results"), 0u);
+}
+
 TEST(Seeds, ABatchWaitsForACopyThatOnlyAHelloHasNamed) {  // R148
   PassesSeed(3403534557);
 }

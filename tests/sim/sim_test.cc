@@ -423,10 +423,10 @@ TEST_F(Checks, FailABatchThatNeverEnds) {
 
 TEST_F(Checks, FailDroppedResultsThatNoClientHasRead) {
   checker_.OnReadToEnd(1);
-  checker_.OnDropped(1);
-  EXPECT_EQ(Failure(), "");
-  checker_.OnDropped(2);
-  EXPECT_EQ(Failure(), "the results of batch 2 were dropped before any client had read them");
+  for (const uint32_t batch : {1, 2, 3}) checker_.OnDropped(batch);
+  checker_.OnReadToEnd(2);  // The last reply was on its way.
+  checker_.CheckEnd();
+  EXPECT_EQ(Failure(), "the results of batch 3 were dropped before any client had read them");
 }
 
 TEST_F(Checks, FailResultsThatAreDroppedWhileAClientReadsThem) {
