@@ -38,6 +38,17 @@ class Cases:
         self.assertEqual((self.pipeline(), self.pipeline(copy)), ("", ""))
         self.assertEqual(self.store.seen(r".*\.fanmill"), [])
 
+    def test_temporary_products_with_varying_bytes_are_not_made_in_turns(self):
+        self.begin(stage("one", "date +%N > out/one", None, "out/one", temporary=True),
+                   stage("two", "cp out/one out/two", "out/one", "out/two", temporary=True),
+                   stage("last", "cp out/two out/last", "out/two", "out/last"))
+        copy = self.clone()
+        self.assertEqual(self.pipeline(copy, "--force", "one"), "last one two")
+        self.assertEqual((self.pipeline(), self.pipeline(copy)), ("", ""))
+        self.assertEqual(self.pipeline(copy, "--force", "one"), "last one two")
+        self.assertEqual(self.pipeline("--force", "last"), "last one two")
+        self.assertFalse({"one", "two"} & set(self.store.tree("out")))
+
     def test_a_key_that_only_reads_reuses_and_runs_the_local_stages(self):
         self.begin(stage("word", "echo x > word", None, "word"),
                    MAP.replace('send = "{}"', 'send = ["{}", "word"]'), MERGE)

@@ -53,12 +53,18 @@ std::optional<rows::SharedSuccess> Copies::Find(NodeId task, const std::string& 
                                                 const std::set<std::string>& remade) {
   const RemoteFolder* const folder = FolderFor(task);
   if (folder == nullptr) return std::nullopt;
-  const auto is_intact = [&](const SharedProduct& product) {
-    const bool is_deleted =
-        IsFile(product) && graph_.SettingsOf(task).is_temporary && !folder_.Has(product.path());
-    return is_deleted ? !remade.contains(product.path()) : IsIntact(product);
+  const auto has_other_bytes = [this](const SharedProduct& product) {
+    const Record::File* const known = record_.FindFile(product.path());
+    const Digest digest = known != nullptr ? known->version.digest : Digest();
+    return digest != Digest() && digest.view() != product.digest();
   };
   for (rows::SharedSuccess& shared : RecordIn(*folder).Find(key)) {
+    const bool may_spare_readers = std::ranges::any_of(shared.products(), has_other_bytes);
+    const auto is_intact = [&](const SharedProduct& product) {
+      const bool is_deleted =
+          IsFile(product) && graph_.SettingsOf(task).is_temporary && !folder_.Has(product.path());
+      return is_deleted ? may_spare_readers || !remade.contains(product.path()) : IsIntact(product);
+    };
     if (FitsReturns(task, shared) && std::ranges::all_of(shared.products(), is_intact) &&
         folder_.fault().ok())
       return std::move(shared);

@@ -26,7 +26,8 @@ class Copies {
   bool MayHave(NodeId task);
   bool MayHaveAny(const std::string& remote_folder);
   // Returns a success with the key whose products are intact. A missing temporary product counts as
-  // intact, unless it is in `remade`.
+  // intact, unless it is in `remade`. A success with other bytes than this copy knows counts even
+  // then, because its maker may have run the readers too.
   std::optional<rows::SharedSuccess> Find(NodeId task, const std::string& key,
                                           const std::set<std::string>& remade);
   // Returns the success that has made these objects, unless this copy knows them as its own.

@@ -55,7 +55,7 @@ absl::StatusOr<bool> SharedRecord::ReadListed(const ObjectStore& store,
   const auto ignore = [&](const std::string& name, const absl::Status& why) {
     notices.push_back(
         absl::StrCat("ignored the successes in ", PathText(UrlOf(folder_, PathOf(name))),
-                     ", because ", why.message(), "; their tasks run again",
+                     ", because ", why.message(), "; their tasks may run again",
                      absl::IsResourceExhausted(why)    ? ". To end this notice, delete that object"
                      : absl::IsFailedPrecondition(why) ? ". To reuse them, upgrade Fanmill"
                                                        : ""));
