@@ -3,6 +3,7 @@
 #ifndef FANMILL_CLI_PIPELINE_FILE_DEFINITION_H_
 #define FANMILL_CLI_PIPELINE_FILE_DEFINITION_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -95,6 +96,9 @@ struct Stage {
     return lines.contains(key) ? lines.at(key) : line;
   }
   bool has_lists() const { return !options.command.empty(); }  // of the key `values`
+  bool has_combinations() const {
+    return has_lists() && (!each.empty() || std::ranges::count(options.command, ":::") > 0);
+  }
 
   std::string name;
   uint32_t line = 0;

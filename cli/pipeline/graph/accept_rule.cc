@@ -161,7 +161,9 @@ bool AcceptRule::IsShared(NodeId input) {
   }
   const std::string& pattern = graph_.inputs()[input].pattern;
   const size_t tasks = readers->second[""];
-  if (tasks > 1 || !stage.has_values) return readers->second[pattern] >= tasks;
+  // A single value, such as the only file of `each`, is no shared source of its combinations.
+  if ((tasks > 1 && !stage.has_combinations()) || !stage.has_values)
+    return readers->second[pattern] >= tasks;
   return std::ranges::any_of(stage.ties.Inputs(), [&](std::string word) {
     return InBraces(word).empty() && CleanPattern(graph_.pipeline().folder, true, word).ok() &&
            word == pattern;
