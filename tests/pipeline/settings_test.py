@@ -129,6 +129,21 @@ class SettingTest(PipelineTest):
         self.assert_runs(1)
         self.assertEqual(self.pipeline("clean"), "")
 
+    def test_the_first_trial_of_a_new_parameter_makes_no_leftovers(self):
+        text = stage("n", "cp {} out/{}; : $DAY", "{}", "out/{}", each="real/*")
+        for params in "[params]\n", DAYS:
+            self.begin(params + text, SOURCES)
+            self.assert_runs(2)
+            self.rewrite(f'{params}DATA = "real"\n' + text.replace("real", "${DATA}"))
+            for count in 2, 0:
+                self.assert_runs(count, *TRIAL)
+                self.assertNotIn("leftover", self.stderr)
+            self.shell("rm real/a")
+            self.pipeline("run")
+            self.assert_runs(0, *TRIAL)
+            self.assertIn("returns: out/real/a; fanmill pipeline clean", self.stderr)
+            self.assertEqual(self.pipeline("clean"), "out/real/a\n")
+
     def test_a_task_in_place_gets_no_advice_to_clean_another_setting(self):
         self.begin(DAYS + stage("n", ":>out/$DAY", None, "out/${DAY}")
                    + stage("sum", "cat out/*", "out/*", scratch=False))
@@ -174,6 +189,15 @@ class StaleTest(PipelineTest):
             self.assertEqual(self.words("cat all"), result)
             self.assertEqual("'n:in/b' has to run, because its input 'in/b'" in self.stderr,
                              goal == "n")
+
+    def test_the_only_file_of_all_combinations_is_no_shared_source(self):
+        for keys in {"each": "in/a", "values": [1, 2]}, {"values": [["in/a"], [1, 2]]}:
+            self.begin_finished(stage("n", "cat {1} >out/{2}", ["{1}", "tool"], "out/{2}", **keys))
+            self.shell("echo new >tool")
+            self.assert_runs(0, "--accept", "n")
+            self.shell("echo 3 >in/a")
+            self.assert_runs(2, "--accept", "n")
+            self.assertEqual(self.words("cat out/*"), "3 3")
 
     def test_the_script_the_name_and_a_shared_source_are_forgiven(self):
         text = MAP.replace('send = "{}"', 'send = ["{}", "tool"]') + stage(

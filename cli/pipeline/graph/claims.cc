@@ -18,8 +18,8 @@ void Claims::Take(const rows::Setting& setting) {
 }
 
 Claims::Id Claims::Take(const rows::Claim& claim) {
-  return claim.settings().empty() ? kNone
-                                  : IdOf({claim.settings().begin(), claim.settings().end()});
+  if (claim.settings().empty()) return claim.is_given_up() ? kNone : kWithoutParameters;
+  return IdOf({claim.settings().begin(), claim.settings().end()});
 }
 
 std::optional<rows::Setting> Claims::SetPresent(const Definition& pipeline) {
@@ -37,6 +37,8 @@ std::optional<rows::Setting> Claims::SetPresent(const Definition& pipeline) {
     names.insert(value.name());
   }
   names_.push_back(names);
+  for (const std::string& entry : pipeline.assignments)
+    assigned_.insert(entry.substr(0, entry.find('=')));
   present_ = MarkOf(Digest::Of({pipeline.parameters.begin(), pipeline.parameters.end()}));
   setting.set_id(present_);
   const bool is_new = !names.empty() && !settings_.contains(present_);
@@ -46,7 +48,7 @@ std::optional<rows::Setting> Claims::SetPresent(const Definition& pipeline) {
 
 Claims::Id Claims::With(Id claim, int stage) {
   const std::set<std::string>& names = NamesFor(stage);
-  if (names.empty()) return claim;
+  if (names.empty()) return claim == kNone ? kWithoutParameters : claim;
   const auto [known, is_new] = with_.try_emplace({claim, stage}, claim);
   // An older setting may agree only because it lacks a parameter.
   const auto stands_for_present = [&](uint64_t setting) {
@@ -64,6 +66,7 @@ Claims::Id Claims::With(Id claim, int stage) {
 }
 
 Claims::Id Claims::Without(Id claim, int stage) {
+  if (claim == kWithoutParameters) return HasAssigned(NamesFor(stage)) ? claim : kNone;
   List list = lists_[claim];
   const auto agrees = [&](uint64_t setting) { return Agrees(setting, NamesFor(stage)); };
   return std::erase_if(list, agrees) == 0 ? claim : IdOf(list);
@@ -72,6 +75,7 @@ Claims::Id Claims::Without(Id claim, int stage) {
 bool Claims::HasOther(Id claim, int stage) const {
   const std::set<std::string>& names = NamesFor(stage);
   const auto agrees = [&](uint64_t setting) { return Agrees(setting, names); };
+  if (claim == kWithoutParameters) return HasAssigned(names);
   return !names.empty() && (claim == kUnknown || !std::ranges::all_of(lists_[claim], agrees));
 }
 
@@ -87,6 +91,7 @@ bool Claims::HasOnlyOthers(Id claim, const std::set<std::string>& names) const {
 rows::Claim Claims::RowOf(Id claim) const {
   rows::Claim row;
   row.mutable_settings()->Assign(lists_[claim].begin(), lists_[claim].end());
+  row.set_is_given_up(claim == kNone);
   return row;
 }
 
@@ -116,6 +121,10 @@ const std::set<std::string>& Claims::NamesFor(int stage) const {
   return stage >= 0 && stage < std::ssize(names_) ? names_[stage] : names_.back();
 }
 
+bool Claims::HasAssigned(const std::set<std::string>& names) const {
+  return std::ranges::any_of(assigned_, [&](const auto& name) { return names.contains(name); });
+}
+
 // If each setting has a parameter that the other lacks, it may have got a new name.
 bool Claims::Agrees(uint64_t setting, const std::set<std::string>& names) const {
   if (!settings_.contains(setting)) return names.empty();
@@ -124,7 +133,8 @@ bool Claims::Agrees(uint64_t setting, const std::set<std::string>& names) const 
   const bool has_old_name = std::ranges::any_of(
       values, [&](const auto& value) { return !present.contains(value.first); });
   return std::ranges::all_of(names, [&](const std::string& name) {
-    return values.contains(name) ? values.at(name) == present.at(name) : !has_old_name;
+    if (values.contains(name)) return values.at(name) == present.at(name);
+    return !has_old_name && !assigned_.contains(name);
   });
 }
 

@@ -1,5 +1,6 @@
 // Claims: the settings that return each product. A setting is the values of all parameters in one
 // run. Two settings agree for a stage unless a parameter that both have can change its products.
+// A setting from before a parameter counts as having the file's value, and not that of a --set.
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_CLAIMS_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_CLAIMS_H_
 
@@ -24,6 +25,7 @@ class Claims {
   using Id = uint32_t;  // of a list of settings
   static constexpr Id kNone = 0;
   static constexpr Id kUnknown = 1;  // An older version has recorded the product.
+  static constexpr Id kWithoutParameters = 2;
 
   void Take(const rows::Setting& setting);
   Id Take(const rows::Claim& claim);
@@ -49,13 +51,15 @@ class Claims {
 
   Id IdOf(const List& list);
   const std::set<std::string>& NamesFor(int stage) const;
+  bool HasAssigned(const std::set<std::string>& names) const;
   bool Agrees(uint64_t setting, const std::set<std::string>& names) const;
 
   std::map<uint64_t, Values> settings_;
   uint64_t present_ = 0;
+  std::set<std::string> assigned_;  // by --set
   // The parameters of each stage and of those above it. The last entry has all.
   std::vector<std::set<std::string>> names_ = {{}};
-  std::vector<List> lists_ = {{}, {}};
+  std::vector<List> lists_ = {{}, {}, {}};
   std::map<List, Id> ids_ = {{{}, kNone}};
   std::map<std::pair<Id, int>, Id> with_;
 };
