@@ -190,7 +190,7 @@ class Story:
         self.pipeline("submit")
         self.await_tasks(self.has_no_driver)
         self.fanmill("down", *self.dice.choice([[], ["--now"]]))
-        until(self.has_no_driver)
+        self.await_stop_of_driver()
         self.edit(1)
         if self.dice.random() < 0.3:
             self.run()
@@ -242,6 +242,9 @@ class Story:
 
     def has_no_driver(self):
         return not self.find_processes("drive")
+
+    def await_stop_of_driver(self):
+        until(self.has_no_driver)
 
     def kill(self, name):
         for pid in self.find_processes(name):

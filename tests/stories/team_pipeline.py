@@ -1,7 +1,9 @@
 """Adds a ticket, a secret, a shared GPU, pinning, a bucket, restarts and backups to a pipeline."""
 import contextlib
+import os
 import random
 import shutil
+import signal
 import socket
 import subprocess
 
@@ -97,6 +99,18 @@ class Story(pipeline_story.Story):
         if self.has_ticket:
             (self.home / "ticket").write_text(self.fanmill("invite", "guest"))
             self.fanmill("join", str(self.home / "ticket"))
+
+    def await_stop_of_driver(self):
+        """A guest's driver that has missed the signal waits, as it does in an outage."""
+        def is_waiting():
+            logs = self.home.glob("guest/pipelines/*/log")
+            return any("(the pipeline waits)" in log.read_text() for log in logs)
+
+        until(lambda: self.status()["state"] != "running" or is_waiting())
+        if (status := self.status())["state"] == "running":
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(status["pid"], signal.SIGKILL)
+        super().await_stop_of_driver()
 
     def disturb(self, codes):
         if self.dice.random() < 0.5:
