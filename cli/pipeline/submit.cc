@@ -118,6 +118,8 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
     status = is_done ? (*project)->record.folder().fault() : (*project)->CheckTargets();
     for (std::string& entry : cli::RemoteVariables()) order.add_remote_variables(std::move(entry));
   }
+  // A driver may have been killed between its last summary and the deletion of its files.
+  if (HasEnded(folder.ReadSummary().value_or(rows::Summary()))) folder.Remove("text");
   if (status.ok() && folder.Has("batches") && !folder.Has("text"))
     status = CancelLogged(**cluster, folder);
   if (!status.ok()) return status;

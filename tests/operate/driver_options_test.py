@@ -17,7 +17,7 @@ class Case(driver_rig.Pipeline, ClusterTest):
     def names(self, folder):
         return sorted(path.name for path in self.work.glob(f"{folder}/*"))
 
-    def submit_until_killed(self, call, path, *words):
+    def submit_until_killed(self, call, path, *words, state="stopped"):
         """The driver gets SIGKILL in place of its first such call for the path."""
         with unittest.mock.patch.dict(self.env, LD_PRELOAD=f"{BUILD}/bin/libdiskfault.so",
                                       FAULT_DIR=str(self.work / path), FAULT_CALL=call,
@@ -25,7 +25,18 @@ class Case(driver_rig.Pipeline, ClusterTest):
             self.pipeline("submit", *words)
         # A killed process loses its command line before its lock, so drivers() ends too early.
         self.until(lambda: self.status()["state"] != "running")
-        self.assertEqual(self.status()["state"], "stopped")
+        self.assertEqual(self.status()["state"], state)
+
+
+class EndTest(Case):
+    def test_a_kill_after_the_last_summary_lets_the_next_run_repeat_the_failure(self):
+        self.write({"name": "bad", "run": f"echo bad >>{self.folder}/runs; false"})
+        self.pipeline("submit", "--wait", code=1)
+        folder, = self.folder.glob("**/pipelines/*")
+        self.submit_until_killed("unlink", folder / "batches", state="failed")
+        self.assertTrue((folder / "batches").exists())
+        self.pipeline("submit", "--wait", code=1)
+        self.assertEqual(self.runs(), ["bad"] * 3)
 
 
 class TemporaryTest(Case):
