@@ -62,9 +62,9 @@ class Rig(unittest.IsolatedAsyncioTestCase):
     async def exists(self, name):
         await until((self.folder / name).exists)
 
-    async def status_has(self, field):
+    async def status_has(self, field, fits=bool):
         async with asyncio.timeout(PATIENCE_S):
-            while not json.loads(await self.fanmill("status", "1", "--json"))[field]:
+            while not fits(json.loads(await self.fanmill("status", "1", "--json"))[field]):
                 await asyncio.sleep(0.02)
 
     async def sealed(self):
@@ -313,10 +313,7 @@ class Seals(Rig):
             with fanmill.connect(patience=60)._connection.link("ventilator") as link:
                 request = pb.Envelope(append=pb.AppendTasks(batch=1, first=2))
                 input(f"{link.ask(request, lambda each: True, 60).appended.tasks}\\n")""")
-        async with asyncio.timeout(PATIENCE_S):
-            while json.loads(await self.fanmill("status", "1", "--json"))[
-                    "waiting_kind"] != "submitter":
-                await asyncio.sleep(0.02)
+        await self.status_has("waiting_kind", lambda kind: kind == "submitter")
         client.send_signal(signal.SIGCONT)
         self.assertIn(LOST, await self.rest_of(client))
         self.assertEqual(client.returncode, code)
