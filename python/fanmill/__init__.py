@@ -71,7 +71,7 @@ def local(slots: "int | None" = None) -> "Cluster":
     """
     _check_client("local")
     from ._local import start
-    return start(slots)
+    return start(slots)[0]
 
 
 def _check_version() -> None:

@@ -1,15 +1,17 @@
 """The process that owns the cluster of fanmill.local(): _keeper.py PROGRAMS [WORKER_OPTION...]
 
-Its stdin is a socket to the client. The keeper sends the controller's endpoint there. It stops the
-cluster and deletes the folder when the socket closes, so even a killed client leaves nothing.
+Its stdin is a socket to the client. The keeper sends the controller's endpoint and its folder
+there. It stops the cluster and deletes its files when the socket closes, so even a killed client
+leaves nothing.
 
-The command lines are those of `fanmill up`, but every socket is in the private folder. `fanmill up`
+The command lines are those of `fanmill up`, but every socket is in a private folder. `fanmill up`
 opens TCP ports, which other users could reach in a cluster without a key. A test compares the two.
 """
 from __future__ import annotations
 
 import contextlib
 import fcntl
+import gc
 import os
 import re
 import select
@@ -59,34 +61,42 @@ def _relay_log(source: int) -> None:
                     os.write(2, line)
 
 
-def _parent_of_sockets() -> str | None:
-    for folder in tempfile.gettempdir(), "/tmp", "/var/tmp", "/dev/shm":
-        if len(os.fsencode(folder)) <= _PARENT_BYTES_MAX and os.access(folder, os.W_OK | os.X_OK):
-            return folder
-    return None
+def _private_folder(cleanup: contextlib.ExitStack, parent: str) -> str:
+    folder = cleanup.enter_context(  # mode 0700
+        tempfile.TemporaryDirectory(prefix="fanmill-", dir=parent))
+    with contextlib.suppress(OSError):  # systemd-tmpfiles skips a locked folder
+        fcntl.flock(os.open(folder, os.O_RDONLY), fcntl.LOCK_SH)
+    return folder
+
+
+def _folder_of_sockets(cleanup: contextlib.ExitStack, folder: str) -> str:
+    if len(os.fsencode(os.path.dirname(folder))) > _PARENT_BYTES_MAX:
+        for parent in "/tmp", "/var/tmp", "/dev/shm":
+            if os.access(parent, os.W_OK | os.X_OK):
+                return _private_folder(cleanup, parent)
+    return folder
 
 
 def main(programs: str, *worker_options: str) -> None:
+    gc.freeze()  # The client waits for the exit, which is quicker without a collection.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     os.environ.pop("FANMILL_KEY", None)  # it belongs to another cluster
     with contextlib.ExitStack() as cleanup:
-        folder = cleanup.enter_context(  # mode 0700
-            tempfile.TemporaryDirectory(prefix="fanmill-", dir=_parent_of_sockets()))
-        with contextlib.suppress(OSError):  # systemd-tmpfiles skips a locked folder
-            fcntl.flock(os.open(folder, os.O_RDONLY), fcntl.LOCK_SH)
+        folder = _private_folder(cleanup, tempfile.gettempdir())
+        sockets = _folder_of_sockets(cleanup, folder)
         os.mkdir(f"{folder}/state", 0o700)
         open(f"{folder}/state/temporary", "x").close()  # The cleaner may delete what a kill leaves.
         parts = _Parts(programs, cleanup)
-        endpoint = f"ipc://{folder}/controller"
+        endpoint = f"ipc://{sockets}/controller"
         for role in ("controller", "sink", "ventilator"):
-            parts.start(role, "--listen", f"ipc://{folder}/{role}", "--state", f"{folder}/state",
+            parts.start(role, "--listen", f"ipc://{sockets}/{role}", "--state", f"{folder}/state",
                         "--durability", "os", "--log-level", "error",
                         *([] if role == "controller" else ["--controller", endpoint]))
-            while not os.path.exists(f"{folder}/controller"):  # an early connect costs 100 ms
+            while not os.path.exists(f"{sockets}/controller"):  # an early connect costs 100 ms
                 parts.watch(0.002)
         parts.start("worker", "--controller", endpoint, "--drain-timeout", "0", "--name", "local",
                     "--log-level", "info", *worker_options)
-        os.write(0, endpoint.encode())
+        os.write(0, os.fsencode(f"{endpoint}\0{folder}"))
         while True:
             parts.watch(0.2)
 

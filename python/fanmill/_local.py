@@ -20,7 +20,8 @@ _SLOTS_MAX = 4096
 _PATIENCE_S = 30.0  # the keeper reports a death, so silence only means a busy machine
 
 
-def start(slots: int | None, *worker_options: str) -> Cluster:
+def start(slots: int | None, *worker_options: str) -> tuple[Cluster, str]:
+    """Returns the cluster, and a folder in TMPDIR that ends with it."""
     if slots is not None and slots not in range(1, _SLOTS_MAX + 1):
         raise ValueError(f"slots must be from 1 to {_SLOTS_MAX}, not {slots!r}")
     command = [sys.executable, "-I", "-S", f"{PACKAGE}/_keeper.py", find_programs(),
@@ -31,7 +32,7 @@ def start(slots: int | None, *worker_options: str) -> Cluster:
     ours.setblocking(True)
     with theirs:  # in its own session, because the cluster has to outlive a Ctrl-C
         keeper = subprocess.Popen(command, stdin=theirs.fileno(), start_new_session=True)
-    pid, endpoint = os.getpid(), ""
+    pid, endpoint, folder = os.getpid(), "", ""
 
     def has_ended() -> bool:
         if ours.fileno() < 0:
@@ -48,15 +49,14 @@ def start(slots: int | None, *worker_options: str) -> Cluster:
                 if keeper.wait() < 0:  # a killed keeper leaves its cluster behind
                     with contextlib.suppress(OSError):
                         os.killpg(keeper.pid, signal.SIGTERM)
-                    if endpoint:
-                        folder = os.path.dirname(endpoint.removeprefix("ipc://"))
-                        shutil.rmtree(folder, ignore_errors=True)
+                    for each in {folder, os.path.dirname(endpoint.removeprefix("ipc://"))} - {""}:
+                        shutil.rmtree(each, ignore_errors=True)
 
     try:
-        endpoint = ours.recv(4096).decode()
+        endpoint, _, folder = os.fsdecode(ours.recv(8192)).partition("\0")
         if not endpoint:
             raise Unavailable("the local cluster did not start; the reason is on stderr")
-        return Cluster(Connection(Access(endpoint), _PATIENCE_S, has_ended), stop)
+        return Cluster(Connection(Access(endpoint), _PATIENCE_S, has_ended), stop), folder
     except BaseException:
         stop()
         raise

@@ -6,7 +6,6 @@ import os
 from typing import Any
 
 import zmq
-from zmq.utils.monitor import parse_monitor_message
 
 from ._dialer import Dialer, dialer_for
 from ._discovery import Access
@@ -56,6 +55,7 @@ class Sockets:
         """Tries a handshake, and raises Error if the peer refuses the ticket (R227)."""
         if not (ticket := self._access.ticket):
             return
+        from zmq.utils.monitor import parse_monitor_message  # It imports asyncio, which is slow.
         # A monitor blocks ZeroMQ if its reader closes first, so only this brief socket has one.
         with self._new_socket(zmq.DEALER) as socket, socket.get_monitor_socket(
                 zmq.EVENT_HANDSHAKE_FAILED_AUTH | zmq.EVENT_HANDSHAKE_SUCCEEDED

@@ -15,6 +15,7 @@ import math
 import multiprocessing
 import os
 import threading
+import time
 import weakref
 from typing import Any, Callable, Iterable
 
@@ -27,6 +28,8 @@ from fanmill._futures.values import settings
 
 _SHARED_BYTES_MIN = 1 << 20
 _BATCH_BYTES_AIM = 4 << 20  # of the arrays that only one batch uses
+_QUICK_S = 0.01
+_QUICK_BATCH_ITEMS = 16
 _ABORTED = ("the call was cancelled, because its executor was shut down, or because another call "
             "of Parallel in the same parallel_backend() has failed or was dropped")
 
@@ -92,11 +95,14 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
             future.add_done_callback(callback)
         if self._given and self._limit == math.inf:
             future.add_done_callback(self._use_new_places)
+        future.add_done_callback(self._join_last_batches)
         gate.submit(func, future)
         return future
 
     def compute_batch_size(self) -> int:
         size: int = super().compute_batch_size()
+        if self._gate and self._gate.is_quick():  # joblib would only double it after each answer
+            self._effective_batch_size = size = max(size, _QUICK_BATCH_ITEMS)
         if self._gate and (each := self._gate.bytes_per_item):
             self._effective_batch_size = size = max(1, min(size, _BATCH_BYTES_AIM // each))
         return size
@@ -114,6 +120,7 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
 
     def stop_call(self) -> None:
         if self._gate:
+            self._gate.quick_answers, self._gate.has_joined = 0, False
             self._gate.release_arrays()  # the caller may change them before the next call
 
     def terminate(self) -> None:
@@ -137,6 +144,25 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
                and getattr(self.parallel, "_original_iterator", None) is not None):
             self._dispatched_for += 1
             self.parallel.dispatch_next()
+
+    def _join_last_batches(self, future: concurrent.futures.Future[Any]) -> None:
+        """joblib cuts its last items into ten batches for each job, even if the calls are quick."""
+        gate, parallel = self._gate, self.parallel
+        if not gate or gate.has_joined or not gate.is_quick() or parallel.batch_size != "auto":
+            return
+        with parallel._lock:
+            ready = parallel._ready_batches
+            if ready.qsize() < self._size:
+                return
+            gate.has_joined = True
+            batches = collections.deque(ready.get() for _ in range(ready.qsize()))
+            while batches:
+                first = batches.popleft()
+                for _ in range(min(len(batches), max(2, len(batches) // self._size))):
+                    if len(first) + len(batches[0]) <= self._effective_batch_size:
+                        first.items += batches.popleft().items
+                        first._size = len(first.items)
+                ready.put(first)
 
     def _take_private(self) -> fanmill.Executor:
         """Each user has an executor of its own, so that an abort ends only its own calls."""
@@ -172,6 +198,8 @@ class _Gate:
     def __init__(self, executor: fanmill.Executor, limit: float) -> None:
         self.executor = executor
         self.bytes_per_item = 0  # of the arrays that the last batch was the first to use
+        self.quick_answers = 0  # in a row; each has come almost at once
+        self.has_joined = False  # the last batches of this call
         self._new_bytes = 0
         self._limit = limit
         self._lock = threading.Lock()
@@ -203,9 +231,15 @@ class _Gate:
     def places(self) -> int:
         return self.executor._pump.places
 
+    def is_quick(self) -> bool:
+        """One quick answer proves nothing, because a slow call may simply have failed."""
+        return self.quick_answers > 1
+
     def _send_due(self) -> None:
         # The executor would pack two batches for each place, and one could delay the other.
-        width = min(self._limit, max(2, 2 * self.places() - 1))
+        width = max(2, 2 * self.places() - 1)
+        if self._limit < self.places() or not self.executor._home.is_private:  # that may grow
+            width = min(width, self._limit)
         while True:
             with self._lock:
                 if self._is_aborted or not self._waiting or self._under_way >= width:
@@ -225,9 +259,11 @@ class _Gate:
                 sent = concurrent.futures.Future()
                 sent.set_exception(error)
             self._sent.add(sent)
-            sent.add_done_callback(functools.partial(self._on_done, future))
+            sent.add_done_callback(functools.partial(self._on_done, future, time.monotonic()))
 
-    def _on_done(self, future: _Future, sent: concurrent.futures.Future[Any]) -> None:
+    def _on_done(self, future: _Future, sent_at: float,
+                 sent: concurrent.futures.Future[Any]) -> None:
+        self.quick_answers = (self.quick_answers + 1) * (time.monotonic() < sent_at + _QUICK_S)
         self._sent.discard(sent)
         with self._lock:
             self._under_way -= 1

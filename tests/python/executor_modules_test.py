@@ -264,9 +264,9 @@ class Assignments(executor_rig.PrivateTest):
         pool.shutdown()
         self.assert_warns_once_of("tables.LIST")
 
-    def test_warns_of_a_large_value_that_a_loop_changes_for_one_map(self):
+    def test_warns_of_a_value_that_a_loop_changes_for_one_map(self):
         tables = self.module("tables", """
-            LIST = [0] * 300_000
+            LIST = [0] * 10_000
             def first(): return LIST[0]""")
         pool, alias = self.executor(1), tables.LIST
         for alias[0] in *[0] * 5, 1, 0:
@@ -288,14 +288,17 @@ class Assignments(executor_rig.PrivateTest):
         pool.shutdown()
         self.assertEqual(self.warned(), [])
 
-    def test_warns_of_a_value_that_is_too_large_for_the_check(self):
+    def test_warns_of_a_value_above_the_limits_only_if_the_import_gives_a_small_one(self):
         tables = self.module("tables", """
             import numpy
-            HUGE = numpy.broadcast_to(1, 1 << 32)
-            def size(): return HUGE.size""")
+            HUGE, MODEL = numpy.broadcast_to(1, 1 << 32), None
+            def size(): return HUGE.size, len(MODEL or ())""")
         pool = self.executor(1)
-        self.assertEqual([call(pool, tables.size) for _ in range(2)], [1 << 32] * 2)
-        self.assert_warns_once_of("tables.HUGE is too large")
+        self.assertEqual([call(pool, tables.size) for _ in range(2)], [(1 << 32, 0)] * 2)
+        self.assertEqual(self.warned(), [])
+        tables.MODEL = [range(n) for n in range(20_000)]
+        call(pool, tables.size)
+        self.assert_warns_once_of("tables.MODEL has another value")
 
     def test_warns_of_a_change_inside_an_object_of_a_library(self):
         made = {"deque": ("collections.deque([1])", "value.append(2)"),

@@ -209,7 +209,8 @@ class Copies(PoolTest):
         copy = copies.Copy(loader, pack)
         with unittest.mock.patch.object(copies, "mark_of", lambda *_: time.sleep(0.2)):
             copy.caller()
-            self.assertTrue(copy.is_intact(call_seconds=1.0) and copy.needs_single_calls)
+            copy.check(call_seconds=1.0)
+        self.assertTrue(not copy.has_changed and copy.needs_single_calls)
 
     def test_only_a_write_to_a_captured_value_calls_for_single_checks(self):
         def label(row, table):

@@ -45,9 +45,9 @@ class Packs(unittest.TestCase):
         self.schedule.add(calls(100))
         self.assertEqual(self.sizes(2, 1.0), [[1, 1], [1, 1]])
 
-    def test_grows_quick_packs_by_eight_until_they_take_ten_milliseconds(self):
+    def test_grows_quick_packs_by_eight_until_they_take_forty_milliseconds(self):
         self.schedule.add(calls(60_000))
-        self.assertEqual(self.sizes(4, 0.0001 - 1e-9), [[1] * 2, [8] * 6, [64] * 6, [100] * 6])
+        self.assertEqual(self.sizes(4, 0.0001 - 1e-9), [[1] * 2, [8] * 6, [64] * 6, [400] * 6])
 
     def test_limits_the_bytes_of_packs_and_of_answers(self):
         self.schedule.add(calls(1000, item_bytes=128 << 10))
@@ -60,6 +60,19 @@ class Packs(unittest.TestCase):
             self.sizes(1, 1e-6)
         self.schedule.add(calls(2))
         self.assertEqual(self.send(), [1, 1])
+
+    def test_splits_a_short_map_evenly(self):
+        for count, expected in (32, None), (32, [16, 16]), (33, [17, 16]):
+            self.schedule.add(calls(count))
+            sizes = self.sizes(9, 0.0001)
+            if expected:
+                self.assertEqual(sizes[:2], [expected, []])
+
+    def test_shrinks_the_last_packs_of_a_longer_map(self):
+        self.schedule.add(calls(1000))
+        self.sizes(20, 0.001 - 1e-9)
+        self.schedule.add(calls(120))
+        self.assertEqual(self.send(), [40, 40, 20, 10, 5, 5])
 
     def test_starts_again_with_single_calls_after_a_slow_one(self):
         self.schedule.add(calls(60_000))
@@ -86,7 +99,7 @@ class Packs(unittest.TestCase):
         self.schedule.add(calls(60_000))
         self.sizes(6, 0.0001)
         self.schedule.take().pace.learn(1, 0.002, 9)
-        self.assertIn(self.go_ahead()[0], range(90, 101))
+        self.assertIn(self.go_ahead()[0], range(360, 401))
 
     def test_drops_a_cancelled_map_at_once(self):
         self.schedule.add(whole := calls(60_000))

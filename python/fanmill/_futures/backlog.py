@@ -46,8 +46,8 @@ class Backlog:
         if self.is_closing:
             raise RuntimeError("cannot schedule new futures after shutdown")
 
-    def add(self, calls: Calls, is_held: bool = False) -> None:
-        """Held calls wait until release()."""
+    def add(self, calls: Calls, is_held: bool = False, wakes: bool = True) -> None:
+        """Held calls wait until release(). Without `wakes`, the pump may find the calls late."""
         try:
             with self._lock:
                 if self.is_closing:
@@ -58,7 +58,8 @@ class Backlog:
                     self._held.add(calls)
                 else:
                     self._schedule.add(calls)
-                    self._wake()
+                    if wakes:
+                        self._wake()
         except BaseException:  # in Python 3.14, Ctrl-C at the start of `with` keeps the lock
             with contextlib.suppress(RuntimeError):
                 self._lock.release()
@@ -92,6 +93,10 @@ class Backlog:
     def on_cancelled_map(self) -> None:
         with self._lock:
             self.wants_recall = True
+            self._wake()
+
+    def wake(self) -> None:
+        with self._lock:
             self._wake()
 
     def _wake(self) -> None:

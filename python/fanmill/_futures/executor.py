@@ -14,15 +14,17 @@ from .._cluster import Cluster
 from .._errors import Error
 from .._progress import Progress
 from .._terms import need_texts
-from . import detached
 from .home import Home
-from .intake import Intake
 from .launch import Launch, Sent
 from .places import kill_tools
 from .pump import Pump
 from .receivers import Future
 from .report import CallReport
 from .shapes import Shapes
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from .intake import Intake
 
 T = TypeVar("T")
 
@@ -99,6 +101,7 @@ class _Calls(concurrent.futures.Executor):
         _check_count("chunksize", chunksize, 1)
         if not isinstance(name, str) or not (name.isprintable() and 0 < len(name.encode()) < 256):
             raise ValueError(f"name must be a line of 1 to 255 bytes for attach(), not {name!r}")
+        from . import detached
         executor = self._executor
         return detached.detach(executor._shared_home("detach"), self._intake,
                                _batch_options({**self._options, "name": name}), fn, iterables,
@@ -158,7 +161,9 @@ class Executor(_Calls):
         self._progress = Progress(name) if progress else None
         self._home = home = Home(cluster, max_workers, launch)
         self._pump = pump = Pump(home, _batch_options(self._options))
-        self.batch = pump.open()
+        # The modules for the calls load while the cluster starts.
+        self.batch = pump.open(meanwhile=lambda: importlib.import_module(".detached", __package__))
+        from .intake import Intake
         self._shapes = Shapes(home, pump, _batch_options(self._options))
         self._intake = Intake(home, self._progress)
         weakref.finalize(self, _release, pump, self._pid).atexit = False
@@ -189,6 +194,7 @@ class Executor(_Calls):
         home = self._shared_home("attach")
         if not isinstance(name, str) and (type(name) is bool or not hasattr(name, "__index__")):
             raise TypeError(f"attach() takes the name or the number from detach(), not {name!r}")
+        from . import detached
         return detached.attach(home, detached.find(home, name), timeout, return_exceptions)
 
     def stop(self, future: concurrent.futures.Future[Any]) -> bool:

@@ -8,6 +8,7 @@ import tempfile
 from typing import Any
 
 from .._cluster import Cluster
+from .differences import Differences
 from .launch import Launch
 from .notices import Notices
 from .places import needs_of, start_private
@@ -22,8 +23,10 @@ class Home:
         self.is_private = shared is None
         self.most = most
         self.launch = launch
+        self.busy_at = 0.0  # the last time at which any batch had calls
         self.counts = Counts()
-        self.notices = Notices(launch.software.option)
+        self._differences = Differences()
+        self.notices = Notices(launch.software.option, self._differences)
         self._cluster = shared
 
     def open(self, cleanup: contextlib.ExitStack, options: dict[str, Any]) -> Cluster:
@@ -38,11 +41,12 @@ class Home:
                 cleanup.callback(os.close, hold)
                 fcntl.flock(hold, fcntl.LOCK_SH)
         else:
-            cluster = cleanup.enter_context(start_private(self.most, needs_of(options)))
-            folder = tempfile.mkdtemp(dir=os.path.dirname(cluster.address.removeprefix("ipc://")))
+            cluster, parent = start_private(self.most, needs_of(options))
+            cleanup.enter_context(cluster)
+            folder = tempfile.mkdtemp(dir=parent)
             self._cluster = cluster
         self.folder = BlobFolder(folder)
-        self.observer = self.launch.write_setup(self.folder)
+        self.observer = self.launch.write_setup(self.folder, self._differences)
         return cluster
 
     def connect(self) -> Cluster:

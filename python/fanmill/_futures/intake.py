@@ -18,6 +18,8 @@ from .receivers import Future, MapResults
 from .schedule import Calls
 from .values.snapshots import BLOB_BYTES_MIN, NUMBERS, ClientFreezer, Found, Shared, explain
 
+_GATHER_S = 0.001
+
 
 class Intake:
     """`progress` is the bar for all calls."""
@@ -69,7 +71,15 @@ class Intake:
             if parents:
                 self.dependents.add(calls, pump.backlog, parents)
             else:
-                pump.backlog.add(calls)
+                pump.backlog.add(calls, wakes=time.monotonic() > gathers_until)
+
+        def read_to(end: float) -> int:
+            """The pump would make small packs of the first items, so it sleeps for a moment."""
+            nonlocal gathers_until
+            gathers_until, before = time.monotonic() + _GATHER_S, reader.count
+            if reader.read_to(end) > before:
+                pump.backlog.wake()
+            return reader.count
 
         def end(used: int) -> None:
             results.is_cancelled = True
@@ -78,20 +88,21 @@ class Intake:
                 pump.backlog.on_cancelled_map()
 
         deadline = None if timeout is None else time.monotonic() + timeout
-        results = MapResults()
+        results, gathers_until = MapResults(), 0.0
         reader = self.reader(function, iterables, results, bar, send)
         pump.backlog.add_reader(reader)
         try:
-            reader.read_to(buffersize or math.inf)
+            read_to(buffersize or math.inf)
         except BaseException:
             end(0)
             raise
-        return results.read(lambda used: reader.read_to(used + (buffersize or 0)), deadline, end)
+        return results.read(lambda used: read_to(used + (buffersize or 0)), deadline, end)
 
     def reader(self, function: Any, iterables: tuple[Iterable[Any], ...], results: MapResults,
                bar: Progress | None, send: Send) -> ItemReader:
         is_one = len(iterables) == 1
         job = self._jobs.for_map(function, Style.ONE if is_one else Style.MANY, results, bar)
+        self._folder.last_function = job.function
         return ItemReader(iterables[0] if is_one else zip(*iterables), job, self._freezer,
                           self._with_tokens, self._observer, send)
 

@@ -26,6 +26,7 @@ class LateImports:
     def __init__(self) -> None:
         self.may_miss_some = False  # the code computes the name or the folder of a module
         self._seen: set[str] = set()
+        self._unimported: set[str] = set()
         self._functions: list[CodeType] = []  # of the yielded code; the search has not used them
 
     def of(self, code: CodeType) -> Iterator[ModuleType | CodeType]:
@@ -38,10 +39,17 @@ class LateImports:
                 if is_users(sys.modules.get(name)):
                     yield sys.modules[name]
                 elif (spec := _spec_of(name)) and spec.origin and is_users_file(name, spec.origin):
+                    self._unimported.add(name)
                     self._packages[spec.origin] = spec.parent
                     top, *functions = _compiled(spec.origin, stamp_of(spec.origin))
                     self._functions += functions
                     yield top
+
+    def take_imported(self) -> list[ModuleType]:
+        """Returns the modules of the yielded code that the program has imported since."""
+        names = self._unimported & sys.modules.keys()
+        self._unimported -= names
+        return [sys.modules[name] for name in sorted(names)]
 
     def take_functions(self, names: Container[str] | None) -> Iterator[CodeType]:
         """Yields those functions of the yielded code that have one of the names. None: all."""

@@ -23,13 +23,17 @@ from .._secrets import secret_names
 from .._software import PACKAGE, Path, Software, package_files
 from .._spec import Tool, _module_path
 from .._terms import Paths, Texts, mounted_paths
+from .differences import Differences
 from .ignored import IgnoreFile
 from .messages import EARLY_VARIABLE, SETUP_FILE, Setup
-from .surroundings import Observer
 from .values import settings
 from .values.blobs import Blob, BlobFolder
 from .values.sent_project import ORIGIN_VARIABLE
 from .values.snapshots import ClientFreezer, Found, throw
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from .surroundings import Observer
 
 Sent = Union[types.ModuleType, str, "os.PathLike[str]"]
 
@@ -88,8 +92,9 @@ class Launch:
             self._variables[ORIGIN_VARIABLE] = origin
         self._env = env or {}
 
-    def write_setup(self, blobs: BlobFolder) -> Observer:
+    def write_setup(self, blobs: BlobFolder, differences: Differences) -> Observer:
         """Takes the snapshot of the initializer. Returns the observer for the calls."""
+        from .surroundings import Observer  # The Executor imports it while the cluster starts.
         self._folder = folder = blobs.path
         own_variables = [*self._env, *self._secrets, *self._variables, *_THREAD_VARIABLES,
                          "CUDA_VISIBLE_DEVICES"]
@@ -100,7 +105,7 @@ class Launch:
                 os.symlink(package, f"{folder}/{HOME}/{os.path.basename(package)}")
         observer = Observer(blobs, bool(self._cwd), own_variables if self.shares_folder else None,
                             [*_watched(self._sent), *self.software.editable_modules()],
-                            self.software)
+                            self.software, differences)
         freezer = ClientFreezer(blobs.add_lasting, blobs, self.shares_folder)
         snapshot = freezer.freeze(self._initializer, self._found) if self._initializer else None
         self._initializer = None

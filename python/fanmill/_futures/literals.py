@@ -15,7 +15,7 @@ import re
 import sys
 import warnings
 from types import FunctionType
-from typing import Any, Iterable, Iterator
+from typing import Any, Callable, Container, Iterable, Iterator, Sequence
 
 from .values import plain
 from .values.modules import Key, is_users, stamp_of, value_of
@@ -36,49 +36,67 @@ _MAIN_GUARD = "__name__ == '__main__'"
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 
 
-class Choice:
-    """`values` are the variables that some calls use, and `functions` is their code in modules."""
+class OwnVariables:
+    """The variables that each process sets itself, because it runs these functions.
 
-    def __init__(self, values: dict[Key, Any], functions: Iterable[FunctionType],
-                 own: Iterable[Key]) -> None:
-        self.assignments: plain.Assignments = {}
-        self.stranded: list[Key] = []  # these were assigned, but cannot travel
-        self._source_of = functools.cache(_source_of)
-        found = {key: (*literal, plain.dump(value)) for key, value in values.items()
-                 if (literal := self._literal_of(key))}
-        unfit = {key for key in found if found[key][2] is None}
-        self.own = {*own, *self._set_up_by(functions, unfit)}  # each process sets these itself
-        self.watched = [key for key in found if found[key][2]]  # a change must not go unnoticed
-        for key, (origin, first, present) in found.items():
-            is_own = _short(key) in self.own or origin[1] in self._source_of(origin[0]).flags
-            if present and present != first and not is_own:
-                self.assignments[key] = origin, (
-                    plain.for_this_host(present) if first is _STOPWATCH else present)
-            elif present != first and "." not in key[1] and plain.is_atom(first):
-                self.stranded.append(key)
+    `unfit` are the variables of the functions whose present values cannot travel.
+    """
 
-    def _literal_of(self, key: Key) -> tuple[Key, bytes] | None:
-        """Follows `from config import LIMIT` to the variable that has the literal."""
-        for _ in range(_ALIASES_MAX):
-            found = self._source_of(key[0]).variables.get(key[1])
-            if not isinstance(found, tuple):
-                return (key, found) if found else None
-            key = found
-        return None
+    def __init__(self, functions: Iterable[FunctionType], unfit: Iterable[Key]) -> None:
+        self._unfit = unfit
+        self._functions: dict[str, set[str]] = collections.defaultdict(set)
+        for each in functions:
+            self._functions[each.__globals__["__name__"]].add(each.__code__.co_name)
+        self._names_in = functools.cache(self._find_names)
 
-    def _set_up_by(self, functions: Iterable[FunctionType], unfit: set[Key]) -> Iterator[Key]:
+    def __contains__(self, key: Any) -> bool:
+        return _short(key)[1] in self._names_in(key[0])
+
+    def stranded(self) -> Iterator[Key]:
+        """Yields the variables to which the program has assigned a value that cannot travel."""
+        source_of = functools.cache(_source_of)
+        for key in sorted(self._unfit):
+            if "." not in key[1] and (literal := _literal_of(key, source_of)) and (
+                    plain.is_atom(literal[1])):
+                yield key
+
+    def _find_names(self, module: str) -> set[str]:
         """A flag such as `_loaded = True` would keep a process from loading its own model."""
-        unfit = set(map(_short, unfit))
-        for function in functions:
-            module, name = function.__globals__["__name__"], function.__code__.co_name
-            source = self._source_of(module)
-            changed = {(module, each) for each in source.changed_by[name]}
-            yield from changed if changed & unfit else (
-                (module, each) for each in source.assigned_by[name])
+        source_of = functools.cache(_source_of)
+        source, names = source_of(module), set()
+        changed = {name: source.changed_by[name] for name in self._functions.get(module, ())}
+        candidates = set().union(*changed.values())
+        unfit = {_short(key)[1] for key in self._unfit if key[0] == module
+                 and _short(key)[1] in candidates and _literal_of(key, source_of)}
+        for name, each in changed.items():
+            names |= each if each & unfit else source.assigned_by[name]
+        return names
+
+
+class Choice:
+    """`values` are the plain variables that some calls use. Those in one of `own` do not travel."""
+
+    def __init__(self, values: dict[Key, Any], own: Sequence[Container[Key]]) -> None:
+        self.assignments: plain.Assignments = {}
+        self.watched: list[Key] = []  # a change must not go unnoticed
+        source_of = functools.cache(_source_of)
+        outline_of = functools.cache(functools.partial(_source_of, is_outline=True))
+        for key, value in values.items():
+            if (literal := _literal_of(key, outline_of)) and (present := plain.dump(value)):
+                self.watched.append(key)
+                if present == literal[1] or not (literal := _literal_of(key, source_of)):
+                    continue
+                origin, first = literal
+                if origin[1] not in source_of(origin[0]).flags and not any(
+                        key in each for each in own):
+                    self.assignments[key] = origin, (
+                        plain.for_this_host(present) if first is _STOPWATCH else present)
 
 
 class _Source:
-    def __init__(self, text: bytes = b"", package: str = "") -> None:
+    """An outline skips the functions, which saves most of the time. It may have more literals."""
+
+    def __init__(self, text: bytes = b"", package: str = "", is_outline: bool = False) -> None:
         self.variables: dict[str, bytes | Key | None] = {}  # a literal, an alias, or anything else
         # These have the names of variables by the name of a function.
         self.assigned_by: dict[str, set[str]] = collections.defaultdict(set)
@@ -86,7 +104,7 @@ class _Source:
         self.flags: set[str] = set()  # each records that this process has run a setup
         self._package = package
         tree = _tree_of(text) if text else ast.Module([], [])
-        for node in ast.walk(tree):
+        for node in () if is_outline else ast.walk(tree):
             if isinstance(node, _FUNCTIONS):
                 self._add_function(node)
         self._add_block(tree.body, "")
@@ -174,18 +192,28 @@ def options_of(module: str) -> Iterator[str]:
                 yield path
 
 
-def _source_of(name: str) -> _Source:
+def _literal_of(key: Key, source_of: Callable[[str], _Source]) -> tuple[Key, bytes] | None:
+    """Follows `from config import LIMIT` to the variable that has the literal."""
+    for _ in range(_ALIASES_MAX):
+        found = source_of(key[0]).variables.get(key[1])
+        if not isinstance(found, tuple):
+            return (key, found) if found else None
+        key = found
+    return None
+
+
+def _source_of(name: str, is_outline: bool = False) -> _Source:
     if not is_users(sys.modules.get(name)):
         return _Source()
     spec: Any = sys.modules[name].__spec__
-    return _parse(spec.origin, spec.parent, stamp_of(spec.origin))
+    return _parse(spec.origin, spec.parent, stamp_of(spec.origin), is_outline)
 
 
-@functools.lru_cache(maxsize=1024)
-def _parse(path: str, package: str, stamp: object) -> _Source:
+@functools.lru_cache(maxsize=4096)
+def _parse(path: str, package: str, stamp: object, is_outline: bool) -> _Source:
     with contextlib.suppress(Exception), open(path, "rb") as file:  # an edit may have broken it
         if len(text := file.read(_SOURCE_BYTES_MAX)) < _SOURCE_BYTES_MAX:
-            return _Source(text, package)
+            return _Source(text, package, is_outline)
     return _Source()
 
 

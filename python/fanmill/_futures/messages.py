@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from .values.generators import Draw
 from .values.local_files import Place
-from .values.modules import Version
+from .values.modules import Key, Version
 from .values.plain import Assignments
 from .values.settings import Settings
 from .values.snapshots import Snapshot
@@ -110,6 +110,7 @@ class Answer(NamedTuple):
     packages: dict[str, Version] = {}  # those that the process has imported since its last answer
     is_broken: bool = False  # the error is that of the initializer
     written: str = ""  # a file that a call has written into the sent project
+    differing: list[Key] = []  # the used variables that have another value in the program
 
 
 class Stall(NamedTuple):

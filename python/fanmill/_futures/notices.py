@@ -8,6 +8,7 @@ from typing import Iterator
 
 from .._cures import python_cure
 from .._warnings import place_of_caller, warn_at
+from .differences import Differences, of_import
 from .messages import Answer
 from .values import filters, generators
 from .values.modules import is_users_file, version_of
@@ -19,7 +20,8 @@ _log = logging.getLogger("fanmill")
 class Notices:
     """Gives each warning of the answers of one executor once, or as an error each time."""
 
-    def __init__(self, option: str) -> None:
+    def __init__(self, option: str, differences: Differences) -> None:
+        self._differences = differences
         self._has_software = bool(option)
         self._cure = python_cure(option)
         self._given: set[str] = set()
@@ -40,6 +42,8 @@ class Notices:
             if text not in self._given or filters.is_error(text, RuntimeWarning, *self._place[1:]):
                 warn_at(text, self._place)
                 self._given.add(text)
+        if answer.differing:
+            self._differences.warn(answer.differing, of_import, self._place)
         if answer.written and not self._has_written:
             self._has_written = True
             _log.warning("a call has written %r in its copy of the sent files on %s, and such "

@@ -24,7 +24,7 @@ def needs_of(options: dict[str, Any]) -> pb.Needs:
     return spec.needs
 
 
-def start_private(places: int | None, needs: pb.Needs) -> Cluster:
+def start_private(places: int | None, needs: pb.Needs) -> tuple[Cluster, str]:
     """Its worker offers the GPUs that this process may use, because any call may ask for one."""
     has_list = {"CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES"} & os.environ.keys()
     must_search = not has_list and (any(item.name == "gpu" for item in needs.items) or _has_gpus())

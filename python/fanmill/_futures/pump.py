@@ -9,7 +9,7 @@ import os
 import sys
 import threading
 import time
-from typing import Any
+from typing import Any, Callable
 
 from .. import fanmill_pb2 as pb
 from .._cluster import Cluster
@@ -37,6 +37,7 @@ _COUNT_PLACES_S = 1.0
 _COUNT_PLACES_ROUND_TRIPS = 40  # on a long link
 _COUNT_DELAY_S = 4.0  # the flows stand still during a count
 _NUDGE_S = 0.05
+_KEEP_FUNCTION_S = 5.0
 _TOOLS_EXIT_S = 12.0  # R207
 
 
@@ -61,10 +62,11 @@ class Pump(threading.Thread):
         self._connection: Connection | None = None
         self._last_report: CallReport | None = None
 
-    def open(self) -> int:
+    def open(self, meanwhile: Callable[[], object] = int) -> int:
         """Starts the thread, and returns the number of the batch."""
         self.start()
         try:
+            meanwhile()
             return self.opened.result()
         except BaseException:
             self.kill()
@@ -200,6 +202,10 @@ class Pump(threading.Thread):
             self._live.step()
             if (now := time.monotonic()) > nudge_at:
                 nudge_at = now + _NUDGE_S
+                if backlog.is_busy():
+                    self.home.busy_at = now
+                elif self.first is self and now > self.home.busy_at + _KEEP_FUNCTION_S:
+                    self.home.folder.last_function = None
                 for reader in backlog.open_readers():
                     reader.send_if_blocked()
                     del reader
@@ -217,6 +223,7 @@ class Pump(threading.Thread):
         if result.status == "cancelled" and self.steering:
             with self.steering.lock:  # another thread may be withdrawing the task
                 pass
+        self.home.busy_at = time.monotonic()
         if pack := self.backlog.start(result.task):
             output = self._live.finish(pack, result)
             is_recalled = result.status == "cancelled" and pack.is_recalled

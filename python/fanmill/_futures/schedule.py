@@ -5,13 +5,16 @@ import collections
 import contextvars
 import dataclasses
 import itertools
+import math
 from typing import Any, Iterator, Protocol
 
 from .._progress import Progress
 from .messages import Style
 from .values.snapshots import Found, Snapshot
 
-_PACK_AIM_S = 0.01
+_PACK_AIM_S = 0.04
+_PACK_MIN_S = 0.005  # to split a shorter pack costs more than an idle slot
+_MEMORY_S = 0.2  # of the answers on which a steady pace rests
 _PACK_BYTES_AIM = 512 << 10
 _PACK_CALLS_MAX = 1 << 16
 _GROWTH_MAX = 8
@@ -64,6 +67,7 @@ class Pace:
     """The knowledge about the speed of some calls."""
 
     calls: int = 1  # in a pack
+    calls_min: int = 1  # in a pack, unless a place would stay idle
     is_quick: bool = False
     # In a pack that goes ahead; 0: unknown. It rests on many answers, because it sizes many packs.
     steady_calls: int = 0
@@ -75,11 +79,12 @@ class Pace:
         aim = max(_PACK_AIM_S, _PACK_PER_CHECK * check_seconds)
         most = max(self.calls, _GROWTH_MAX * count)
         self.calls = min(_fitting(count, seconds, answer_bytes, aim), most)
-        self.is_quick = seconds < _QUICK_S
+        self.is_quick = seconds < _QUICK_S * count
         calls, time, size = self._sums
-        kept = min(1.0, _QUICK_S / max(time, 1e-9))
+        kept = min(1.0, _MEMORY_S / max(time, 1e-9))
         self._sums = calls, time, size = (kept * calls + count, kept * time + seconds,
                                           kept * size + answer_bytes)
+        self.calls_min = _fitting(calls, time, size, _PACK_MIN_S)
         if (fitting := _fitting(calls, time, size, aim)) <= _GROWTH_MAX * calls:
             self.steady_calls = fitting
 
@@ -191,9 +196,7 @@ class Schedule:
             most += len(self.ahead) * first.is_claimed
         if len(self.sent) + len(self.ahead) >= most:
             return None
-        # As many calls as there are places may wait for each other, so they get a pack each.
-        count = max(1, min(size, _PACK_BYTES_AIM // first.item_bytes,
-                           self.waiting_calls // self.places))
+        count = max(1, min(size, _PACK_BYTES_AIM // first.item_bytes, self._share(pace)))
         pack = first.part(0, count, pace)
         pace.blind_packs += blind_max is not None and size == 1 and not pace.steady_calls
         del first.items[:count]
@@ -235,6 +238,13 @@ class Schedule:
         self.sent, self._waiting, self.waiting_calls = {}, collections.deque(), 0
         self.ahead.clear()
         return dropped
+
+    def _share(self, pace: Pace) -> int:
+        """Returns the most calls for the next pack. The last packs shrink, to end together."""
+        if self.waiting_calls <= self.places:  # they may wait for each other
+            return 1
+        even = math.ceil(self.waiting_calls / max(1, self.places - len(self.sent)))
+        return max(self.waiting_calls // self.places, min(even, pace.calls_min))
 
     def _pace_of(self, kind: Any) -> Pace:
         if kind not in self._paces:

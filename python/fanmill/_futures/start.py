@@ -3,6 +3,7 @@
 Without FOLDER, the package and the values arrive as files of the batch. Any Python 3 can run this
 file, so that another version can report itself.
 """
+import gc
 import os
 import sys
 
@@ -19,7 +20,10 @@ def main(version: str, folder: str = "") -> None:
     if not getattr(sys.flags, "safe_path", False):
         del sys.path[0]
     sys.path.insert(0, home)
+    gc.disable()
     from fanmill._futures.tool import runner
+    gc.freeze()  # No collection reads these modules, not even the one at the exit.
+    gc.enable()
     sys.path.remove(home)
     runner.main(folder or home, is_private=bool(folder))
 

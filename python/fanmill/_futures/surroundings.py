@@ -19,9 +19,12 @@ from typing import Any, Container, Iterable, Iterator
 
 from .._software import Software
 from .._spec import _module_path
-from .._warnings import warn_caller
+from .._warnings import place_of_caller, warn_caller
+from .differences import Differences, of_late_change, of_stranded
+from .literals import OwnVariables
 from .messages import Surroundings, source_file
-from .reach import Reach, Variable
+from .reach import Reach
+from .search import Search, Variable
 from .values import blobs, settings
 from .values.blobs import BlobFolder
 from .values.fingerprints import COMPILER
@@ -29,6 +32,7 @@ from .values.local_files import place_of
 from .values.modules import Budget, Key, is_users, stamp_of
 
 _REACHES_MAX = 128
+_CUT_REACHES_MAX = 8
 _QUICK_MODULES = 64
 _PATH_BYTES_MAX = 4096
 _LEVEL_PROBE = "fanmill"
@@ -49,7 +53,8 @@ class Observer:
     """
 
     def __init__(self, folder: BlobFolder, has_own_cwd: bool, own_variables: Iterable[str] | None,
-                 sent: Iterable[str], software: Software) -> None:
+                 sent: Iterable[str], software: Software, differences: Differences) -> None:
+        self._differences = differences
         self._software = software
         self._lock = threading.RLock()
         self._folder = folder
@@ -64,8 +69,8 @@ class Observer:
         self._reaches: dict[tuple[int, ...], Reach] = {}
         self._retired: collections.deque[Reach] = collections.deque(maxlen=_REACHES_MAX)
         self._large: dict[Key, Variable] = {}
-        self._warned: set[Key] = set()
-        self._of_initializer: set[Key] = set()
+        self._cut: dict[tuple[int, ...], Reach] = {}  # their searches are too slow to repeat
+        self._of_initializer: OwnVariables | None = None
         self._first_argv = list(sys.argv)
         self._budgets = Budget(), Budget()
         self._due = self._pause = self._asked_at = 0.0
@@ -73,11 +78,11 @@ class Observer:
 
     def for_initializer(self, code: dict[int, Any], values: settings.Settings) -> bytes:
         """A process may start after an edit, so these surroundings name no versions."""
-        choice = Reach(code.values(), self._large).choice
-        self._of_initializer = choice.own
+        reach = Reach(Search(code.values(), self._large))
+        self._of_initializer = reach.own
         return pickle.dumps(tuple(self._state._replace(
             files={}, settings=values, argv=list(map(str, self._first_argv)),
-            assignments=choice.assignments)))
+            assignments=reach.choice.assignments)))
 
     def for_calls(self, code: dict[int, Any], values: settings.Settings | None = None) -> bytes:
         """Returns the message for calls that use this code. Equal messages are mostly identical.
@@ -104,16 +109,15 @@ class Observer:
         return message[2]
 
     def before_map(self, code: dict[int, Any], is_detached: bool) -> None:
-        """Checks all contents, whatever the budgets allow, because a map needs only one check."""
+        """Checks more contents than the budgets allow, because a map needs only one check."""
         with self._lock:
-            begun = time.monotonic()
             reach = self._reaches.get(key := tuple(code))
             reach = self._check(key, code, not self._seems_current() or bool(
                 reach and not reach.seems_current()), 0.0)
-            if sum(each.has_changed() for _, each in reach.unchecked(begun)):
+            if not reach.has_same_contents(reads_all=is_detached):
                 reach = self._check(key, code, True, 0.0)
-            for each in reach.choice.stranded if is_detached else ():  # attach() would be too late
-                self._warn(each, "has a new value that cannot travel")
+            if is_detached:  # attach() would be too late
+                self._differences.warn([*reach.own.stranded()], of_stranded, place_of_caller())
 
     def check_last_calls(self) -> None:
         """Warns of a change that the calls since the last full check may have missed."""
@@ -123,8 +127,8 @@ class Observer:
                     if each.has_changed()]
             self._retired.clear()
             self._large.clear()
-            for key in keys:
-                self._warn(key, "has changed in the program, perhaps before the last calls")
+            self._cut.clear()
+            self._differences.warn([*dict.fromkeys(keys)], of_late_change, place_of_caller())
 
     def sources(self, known: Container[int] = ()) -> dict[int, bytes]:
         """Returns the files of the user's modules by their checksum, if the program runs those."""
@@ -174,8 +178,9 @@ class Observer:
             self._retire()
             files = self._state.files
             self._read()
-            if files != self._state.files:
+            if not files.items() <= self._state.files.items():
                 self._large.clear()
+                self._cut.clear()
         self._due = min(each.due for each in self._budgets)
         self._pause = min(each.pause for each in self._budgets)
         return self._add_reach(key, code) if is_stale or not reach else reach
@@ -183,22 +188,16 @@ class Observer:
     def _add_reach(self, key: tuple[int, ...], code: dict[int, Any]) -> Reach:
         if len(self._reaches) >= _REACHES_MAX:
             self._retire()
-        reach = Reach(code.values(), self._large, self._of_initializer)
-        for each in reach.unread:
-            self._warn(each, "is too large to check for changes, or a thread is changing it")
-        self._reaches[key] = reach
+        last = self._cut.pop(key, None)
+        reach = self._reaches[key] = last and last.renewed() or Reach(
+            Search(code.values(), self._large), self._of_initializer)
+        if reach.search.is_cut():
+            self._cut = {**dict([*self._cut.items()][1 - _CUT_REACHES_MAX:]), key: reach}
         return reach
 
     def _retire(self) -> None:
         self._retired += (each for each in self._reaches.values() if each.unchecked(each.used_at))
         self._reaches.clear()
-
-    def _warn(self, key: Key, finding: str) -> None:
-        if key not in self._warned:
-            warn_caller(f"{'.'.join(key)} {finding}. The calls see the value that the import of "
-                        f"{key[0]} gives. If they need a later value, pass it as an argument, or "
-                        f"call cloudpickle.register_pickle_by_value({key[0]})")
-            self._warned.add(key)
 
     def _read(self) -> None:
         self._module_count = len(sys.modules)

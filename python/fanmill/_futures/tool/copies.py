@@ -25,10 +25,9 @@ _SLOW = ("a map is slow, because its function writes to a large value that it ha
 
 
 class Copy:
-    """The function of a job in this process."""
+    """The function of a job in this process, and of further jobs with an equal snapshot."""
 
     def __init__(self, loader: Loader, pack: Pack) -> None:
-        self.key = key_of(pack)
         self.check_seconds = 0.0
         self._loader = loader
         self._pack = pack._replace(items=[])
@@ -44,6 +43,14 @@ class Copy:
         self._mark: object = None
         self._load_seconds = self._lost_seconds = 0.0
 
+    def serves(self, pack: Pack) -> bool:
+        """A later job can use an unchanged copy, unless a future gives it a value."""
+        own = self._pack
+        return pack.classes == own.classes and (pack.job == own.job or not (
+            self.has_changed or own.parents or pack.parents
+        ) and (pack.function, pack.style, pack.is_constant) == (
+            own.function, own.style, own.is_constant))
+
     def caller(self) -> Callable[[Any], Any]:
         """Returns a function that takes an item."""
         if self._call is None:
@@ -53,10 +60,10 @@ class Copy:
             self._call = _caller(self._loaded[1], self._pack.style)
         return self._call
 
-    def is_intact(self, call_seconds: float) -> bool:
-        """Returns False if a call may have changed the copy. The next call then gets a new one."""
+    def check(self, call_seconds: float) -> None:
+        """Gives the next call a new copy if a call may have changed this one."""
         if not self.can_change or self._call is None:
-            return True
+            return
         if self.needs_single_calls:
             self._count_loss(self._load_seconds if self.has_changed else self.check_seconds,
                              call_seconds - self._load_seconds * self.has_changed)
@@ -66,11 +73,10 @@ class Copy:
             self.look = witness.sees_change if witness.needs_looks else None
             self.needs_single_calls = witness.has_seen_writes or (
                 call_seconds > _CALL_PER_CHECK * self.check_seconds)
-            return True
+            return
         self.has_changed = self.needs_single_calls = True
         self._call = self.look = self._witness = None
         self.check_seconds = 0.0
-        return False
 
     def _count_loss(self, seconds: float, call_seconds: float) -> None:
         if seconds > max(_LOSS_MIN_S, _CALL_PER_CHECK * call_seconds) and self._lost_seconds >= 0:
@@ -102,11 +108,6 @@ class Copy:
         seconds = max(time.thread_time() - begun, _CHECK_MIN_S)
         self.check_seconds = min(seconds, self.check_seconds or seconds)
         return mark
-
-
-def key_of(pack: Pack) -> object:
-    """Returns a value that is equal for the packs that can use the same copy."""
-    return pack.job, pack.classes
 
 
 def _caller(function: Any, style: int) -> Callable[[Any], Any]:

@@ -17,7 +17,7 @@ from ..._errors import Error
 from ..._finders import later_spec
 from ..messages import Surroundings, source_file
 from ..values import blobs, generators, settings
-from ..values.fingerprints import BRIEF, COMPILER, FULL, fingerprint
+from ..values.fingerprints import BYTES_MAX, COMPILER, fingerprint
 from ..values.modules import (MISSING, Budget, Key, Version, is_users, is_users_file, stamp_of,
                               value_of, version_of)
 from ..values.parts import has_state, is_code
@@ -26,6 +26,8 @@ from .assigned import Assigned
 from .own_settings import OwnSettings
 
 _INNER_GENERATORS_MAX = 8  # of one variable; each answer reads their states
+_UNUSED_PARTS_MAX = 50_000  # of all variables that no call uses at their import
+_UNUSED_BYTES_MAX = 64 << 20  # of one such variable
 _CACHE_LAG_S = 2.0  # a cache file records the time of its source only in seconds
 
 
@@ -46,7 +48,7 @@ class Imports:
                  assigned: Assigned, own_seeds: seeds.Seeds) -> None:
         self._settings, self._assigned, self._seeds = own_settings, assigned, own_seeds
         self._is_initializing = False
-        self._warnings: list[str] = []
+        self._differing_keys: list[Key] = []
         self._folder, self._origins = folder, origins
         # An environment or an image may have an old copy of a module that the program reads from
         # its source folder.
@@ -57,6 +59,7 @@ class Imports:
         self._unchecked: dict[Key, int | None] = {}
         self._has_clients_compiler = True
         self._has_news = False
+        self._unused_parts = 0
         self._budget = Budget()
         self._packages = {name.partition(".")[0] for name in sys.modules}
         self._module_count = len(sys.modules)
@@ -85,7 +88,7 @@ class Imports:
         self._differing = [name for name, each in self._imports.items()
                            if self._expected.get(name, each.checksum) != each.checksum]
         self._unchecked, self._has_news = dict(surroundings.fingerprints), True
-        self._warnings = []
+        self._differing_keys = []
         self._has_clients_compiler = surroundings.compiler == COMPILER
 
     def is_stale(self) -> bool:
@@ -102,13 +105,13 @@ class Imports:
         for name in self._differing:
             raise _refusal(self._imports[name].path)
 
-    def warnings(self) -> list[str]:
+    def differing_variables(self) -> list[Key]:
         """Compares the variables that the calls use with those of the client."""
         if self._has_news and not self._differing:
             self._has_news = False
-            self._warnings += (_warning(*key) for key in list(self._unchecked)
-                               if key[0] in self._imports and self._differs(key))
-        return self._warnings
+            self._differing_keys += (key for key in list(self._unchecked)
+                                     if key[0] in self._imports and self._differs(key))
+        return self._differing_keys
 
     @contextlib.contextmanager
     def initializing(self) -> Iterator[None]:
@@ -116,9 +119,6 @@ class Imports:
         yield
         self._is_initializing = False
         self._assigned.after_initializer()
-
-    def is_used(self, module: str, path: str) -> bool:
-        return (module, path) in self._unchecked
 
     def take_packages(self) -> dict[str, Version]:
         """Returns the installed packages that this process has imported since the last call."""
@@ -130,9 +130,8 @@ class Imports:
         return {name: version for name in new - sys.stdlib_module_names
                 if not is_users(sys.modules.get(name)) and any(version := version_of(name))}
 
-    def on_import(self, name: str, path: str, source: bytes,
-                  stamp: object) -> tuple[_Import, bytes]:
-        """Returns the record of the module, and the source to run."""
+    def on_import(self, name: str, path: str, source: bytes, stamp: object) -> bytes:
+        """Returns the source to run."""
         checksum = zlib.crc32(source)
         if (expected := self._expected.get(name, checksum)) != checksum:
             try:
@@ -141,10 +140,17 @@ class Imports:
                 raise _refusal(path) from None
         self._has_news = True
         self._imports[name] = _Import(path, expected, stamp, {})
-        return self._imports[name], source
+        return source
 
-    def watch(self, key: Key, value: Any, inner_generators: Sequence[Any]) -> None:
+    def watch(self, key: Key, value: Any, module: ModuleType) -> None:
         """Begins to watch a variable, after the import of its module."""
+        inner_generators: list[Any] = []
+        is_used = key in self._unchecked
+        if is_used or self._unused_parts < _UNUSED_PARTS_MAX:  # a later call may use it
+            found = fingerprint(value, module, BYTES_MAX if is_used else _UNUSED_BYTES_MAX)
+            self._imports[key[0]].fingerprints[key[1]] = found.checksum
+            self._unused_parts += found.parts * (not is_used)
+            inner_generators = found.generators
         self._assigned.on_variable(key, value)
         name = ".".join(key)
         if generators.is_generator(type(value)):
@@ -196,7 +202,7 @@ class _Loader(importlib.machinery.SourceFileLoader):
 
     def exec_module(self, module: ModuleType) -> None:
         stamp, found = stamp_of(self.path), self.get_data(self.path)
-        record, source = self._imports.on_import(self.name, self.path, found, stamp)
+        source = self._imports.on_import(self.name, self.path, found, stamp)
         code = None
         with contextlib.suppress(OSError, KeyError, AttributeError, TypeError):
             cache = vars(module)["__spec__"].cached
@@ -206,10 +212,8 @@ class _Loader(importlib.machinery.SourceFileLoader):
         with self._imports.running(self.name):
             exec(code or compile(source, self.path, "exec", dont_inherit=True), vars(module))
         for path, value in _variables_of(module):
-            limits = FULL if self._imports.is_used(self.name, path) else BRIEF
             with contextlib.suppress(Exception):  # an odd value must not fail the import
-                record.fingerprints[path], _, _, inner = fingerprint(value, module, limits)
-                self._imports.watch((self.name, path), value, inner)
+                self._imports.watch((self.name, path), value, module)
 
 
 def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
@@ -221,14 +225,6 @@ def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
                             if inner[:2] != "__" and has_state(each)]
             elif name[:2] != "__" and has_state(value):
                 yield name, value
-
-
-def _warning(name: str, path: str) -> str:
-    return (f"{name}.{path} has another value in the calls than in the program, because each "
-            f"process gets it from its own import of {name}. After an edit of the file, reload the "
-            "module. To use the program's value, pass it as an argument, or call "
-            f"cloudpickle.register_pickle_by_value({name}). To accept each process's own value, "
-            f'call warnings.filterwarnings("ignore", "{name}.{path} has")')
 
 
 def _refusal(path: str) -> Error:

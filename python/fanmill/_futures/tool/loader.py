@@ -12,13 +12,14 @@ from typing import Any, Iterator, NamedTuple
 
 from ..._cures import CURES, own_option
 from ..values import blobs, classes, generators, snapshots
-from ..values.snapshots import ATOMS, Snapshot, collect_globals, thaw
+from ..values.snapshots import ATOMS, BLOB_BYTES_MIN, Snapshot, collect_globals, thaw
 from .marks import mark_of
 from .own_settings import OwnSettings
 from .seeds import Seeds
 
 _DEFINITIONS = (types.FunctionType, types.ModuleType, type, *ATOMS)
 _GARBAGE_BYTES_MAX = 16 << 20
+_SMALL_MAPPINGS_MAX = 32
 _MISSING = object()
 
 
@@ -89,7 +90,9 @@ class Loader:
         return self.content_of(name)
 
     def content_of(self, name: str) -> Any:
-        content = blobs.read(self.folder, name)
+        # The kernel reports the writes to a mapped file, which saves a checksum after each pack.
+        maps_any = self.mapped is not None and len(self.mapped) < _SMALL_MAPPINGS_MAX
+        content = blobs.read(self.folder, name, BLOB_BYTES_MIN if maps_any else blobs.MAPPED_BYTES)
         self._read_bytes += len(content)
         if self.mapped is not None and isinstance(content, mmap.mmap):
             self.mapped.append(content)

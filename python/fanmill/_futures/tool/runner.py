@@ -17,12 +17,12 @@ from ..._errors import Failed
 from ..._tool import Parts, answer_tasks, take_pipes
 from ..messages import (ANSWER_LINE, EARLY_VARIABLE, INLINE_BYTES_MAX, RAISED_CODE, SETUP_FILE,
                         Answer, Frame, Pack, Setup, Style, Surroundings)
-from ..values import blobs, buffers, local_files
+from ..values import blobs, buffers, local_files, script
 from ..values.errors import freeze_error
 from ..values.filters import ToolFilters
 from ..values.snapshots import ATOMS, Freezer, Snapshot, Store, explain
 from .assigned import Assigned
-from .copies import Copy, key_of
+from .copies import Copy
 from .imports import Imports
 from .loader import Loader
 from .lost_files import LostFiles
@@ -31,7 +31,7 @@ from .process import Process
 from .seeds import Seeds
 from .stalls import StallWatch
 
-_PACK_STOP_S = 0.03  # the client sends the remaining calls again, so that other slots get them
+_PACK_STOP_S = 0.1  # the client sends the remaining calls again, so that other slots get them
 _CHECKS_PER_STOP = 30
 _TRACEBACK_BYTES_MAX = 8 << 10
 _FAILED_BYTES_MAX = 256 << 20  # of an answer that travels as output, whose limit is 1 GiB
@@ -79,7 +79,7 @@ class _Calls:
 
     def _copy_for(self, pack: Pack) -> Copy:
         self._loader.parents = pack.parents or {}
-        if self._copy is None or self._copy.key != key_of(pack):
+        if self._copy is None or not self._copy.serves(pack):
             self._copy = Copy(self._loader, pack)
         return self._copy
 
@@ -97,25 +97,15 @@ class _Calls:
         stop = begun + seconds
         is_watched = len(pack.items) > 1 and self._printer.is_live and stop < math.inf
         if is_watched:
-            self._stalls.begin(answer, stop, copy.needs_single_calls or not copy.can_change)
+            self._stalls.begin(answer, stop)
         load = self._loader.load if pack.style < Style.KEYWORDS else self._loader.load_alone
         self._call_each(call, pack.items[first:first + 1 if copy.needs_single_calls else None],
                         load, answer, stop, copy.look)
         if is_watched:
             self._stalls.end()
         seconds = time.monotonic() - begun
-        if not copy.is_intact(seconds / (len(answer.values) - first)):
-            self._drop_calls(answer, first + 1)  # only the first has certainly seen the right copy
+        copy.check(seconds / (len(answer.values) - first))
         return seconds
-
-    def _drop_calls(self, answer: Answer, begin: int) -> None:
-        while answer.snapshots and answer.snapshots[-1] >= begin:
-            for part in answer.values[answer.snapshots.pop()]:
-                if type(part) is str:
-                    blobs.delete(f"{self._loader.folder}/{part}")
-        for at in range(begin, len(answer.values)):
-            answer.errors.pop(at, None)
-        del answer.values[begin:]
 
     def _call_each(self, call: Callable[[Any], Any], items: list[Any],
                    load: Callable[[Snapshot], Any], answer: Answer, stop: float,
@@ -188,13 +178,13 @@ class _Runner:
         else:
             answer = self._run(pack)
             self._loader.after_pack(len(message))
-        warnings = [*self._imports.warnings(), *self._process.warnings, *self._assigned.warnings,
+        warnings = [*self._process.warnings, *self._assigned.warnings,
                     *self._process.settings.refusals.values(), *set(self._loader.warnings)]
         self._loader.warnings.clear()
         chunks, large = buffers.dump((
             *answer[:5], self.printer.take(), warnings, list(self._seeds.take_draws()),
             self._imports.take_packages(), answer.is_broken,
-            self._lost_files.take(pack.job, answer.seconds)))
+            self._lost_files.take(pack.job, answer.seconds), self._imports.differing_variables()))
         if answer.errors and pack.retries is not None:
             self._fail(answer, b"".join(chunks))
         if self._store and sum(map(len, chunks)) > INLINE_BYTES_MAX:
@@ -240,6 +230,7 @@ class _Runner:
 def main(folder: str, is_private: bool) -> None:
     pipes = take_pipes()
     local_files.is_tool = True
+    script.replace_main()
     setup = Setup(*pickle.loads(blobs.read(folder, SETUP_FILE)))
     if setup.version != __version__:
         sys.exit(f"Fanmill {__version__} was installed after the program had loaded "

@@ -19,11 +19,11 @@ class StallWatch:
         self._lock = threading.Lock()
         self._is_wanted = threading.Event()
         self._has_thread = False
-        self._watched: tuple[Answer, float, bool] | None = None
+        self._watched: tuple[Answer, float] | None = None
 
-    def begin(self, answer: Answer, stop: float, is_final: bool) -> None:
-        """The runner starts no call after `stop`. `is_final`: it will keep the values so far."""
-        self._watched = answer, stop, is_final
+    def begin(self, answer: Answer, stop: float) -> None:
+        """The runner starts no call after `stop`."""
+        self._watched = answer, stop
         if not self._is_wanted.is_set():
             self._is_wanted.set()
         if not self._has_thread:
@@ -43,14 +43,14 @@ class StallWatch:
                     self._is_wanted.set()
                     if time.monotonic() > watched[1] + _LOOK_S:
                         self._watched = None
-                        self._report(watched[0], watched[2])
+                        self._report(watched[0])
 
-    def _report(self, answer: Answer, is_final: bool) -> None:
+    def _report(self, answer: Answer) -> None:
         values = answer.values[:]
         at = len(values)
         before = Answer(values, [each for each in answer.snapshots[:] if each < at],
                         {each: error for each, error in answer.errors.copy().items() if each < at})
-        data = pickle.dumps(tuple(Stall(at, tuple(before) if is_final else None)), 5)
+        data = pickle.dumps(tuple(Stall(at, tuple(before))), 5)
         if len(data) > INLINE_BYTES_MAX:
             data = pickle.dumps(tuple(Stall(at, None)))
         self._printer.send_hidden(Frame.STALL, data)

@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import contextlib
-import hashlib
 import mmap
 import os
 import threading
@@ -12,8 +11,10 @@ from typing import Any, Union
 Buffer = Union[bytes, bytearray, memoryview]
 
 KEPT = "-kept"  # ends the name of a file that a tool loads only once
+MAPPED_BYTES = 8 << 20  # a smaller file is read, because each mapping keeps a file descriptor
 
-_MAPPED_BYTES_MIN = 8 << 20  # each mapping keeps a file descriptor
+_SAMPLE_BYTES = 1024
+_COMPARED_BYTES = 256 << 10  # at a time, so that they stay in the processor's cache
 
 
 class Blob:
@@ -31,6 +32,17 @@ class Blob:
     def __reduce__(self) -> tuple[Any, ...]:
         return str, (self.name,)
 
+    def has(self, data: memoryview) -> bool:
+        """Returns True if the file has these bytes. REQUIRES: it has as many."""
+        part = bytearray(min(_COMPARED_BYTES, len(data)))  # Only this type compares quickly.
+        with contextlib.suppress(OSError), open(self.path, "rb") as file:
+            for at in range(0, len(data), _COMPARED_BYTES):
+                del part[file.readinto(part):]
+                if part != data[at:at + _COMPARED_BYTES]:
+                    return False
+            return True
+        return False
+
 
 class BlobFolder:
     """Gives equal bytes the same blob. Any thread may use it."""
@@ -38,17 +50,26 @@ class BlobFolder:
     def __init__(self, path: str) -> None:
         self.path = path
         self.kept: set[str] = set()  # the names of the living blobs from add_kept()
-        self._blobs: weakref.WeakValueDictionary[bytes, Blob] = weakref.WeakValueDictionary()
+        self.last_function: object = None  # this snapshot keeps its blobs for the next map
+        self._blobs: weakref.WeakValueDictionary[object, Blob] = weakref.WeakValueDictionary()
         self._lasting: list[Blob] = []
         self._lock = threading.Lock()
 
     def add(self, data: Buffer) -> Blob:
-        digest = hashlib.sha256(data).digest()
+        """Compares the bytes with two blobs of the same size and sample. A third needs a hash."""
+        view = memoryview(data)
+        sample = len(view), bytes(view[::len(view) // _SAMPLE_BYTES | 1])
         with self._lock:
-            blob = self._blobs.get(digest)
-            if blob is None:
-                blob = self._blobs[digest] = Blob(self, data)
-        return blob
+            key: object = None
+            for place in (sample, 1), (sample, 0):
+                if not (blob := self._blobs.get(place)):
+                    key = place
+                elif blob.has(view):
+                    return blob
+            if not key:
+                import hashlib  # A tool starts faster without it.
+                key = hashlib.sha256(view).digest()
+            return self._blobs.get(key) or self._blobs.setdefault(key, Blob(self, data))
 
     def add_shared(self, data: Buffer) -> Blob:
         return Blob(self, data, is_shared=True)
@@ -78,11 +99,11 @@ def write(folder: str, data: Buffer, suffix: str = "") -> str:
     return name
 
 
-def read(folder: str, name: str) -> bytearray | mmap.mmap:
+def read(folder: str, name: str, mapped_bytes: int = MAPPED_BYTES) -> bytearray | mmap.mmap:
     """Returns a buffer that the caller may change. The file stays as it is."""
     with open(f"{folder}/{name}", "rb") as file:
         size = os.fstat(file.fileno()).st_size
-        if size >= _MAPPED_BYTES_MIN:
+        if size >= mapped_bytes:
             return mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_COPY)
         data = bytearray(size)
         file.readinto(data)

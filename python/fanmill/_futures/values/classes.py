@@ -7,6 +7,8 @@ import pickle
 import weakref
 from typing import Any, Callable, Iterator
 
+from . import script
+
 _classes: weakref.WeakValueDictionary[bytes, type] = weakref.WeakValueDictionary()
 _tokens: weakref.WeakKeyDictionary[type, bytes] = weakref.WeakKeyDictionary()
 # The attributes that a class has by itself, such as its slots. No snapshot contains them.
@@ -88,3 +90,4 @@ def _fill(cls: type, recipe: tuple[Callable[[type, Any], object], Any]) -> None:
         with contextlib.suppress(AttributeError, TypeError):
             type.__delattr__(cls, name)
     fill(cls, state)
+    script.add(cls)

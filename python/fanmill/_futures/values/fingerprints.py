@@ -18,15 +18,11 @@ from .sent_project import with_original_paths
 
 # Equal source gives equal code only to equal compilers.
 COMPILER = f"{sys.version_info[:3]} {sys.flags.optimize}"
+TOO_LARGE = -2  # the checksum of each value above the limits
+BYTES_MAX = 4 << 30
 
-
-class Limits(NamedTuple):
-    parts: int  # a large container of plain data is one part, and so is an array
-    bytes: int
-
-
-FULL, BRIEF = Limits(500_000, 4 << 30), Limits(10_000, 64 << 20)
-
+_PARTS_MAX = 10_000  # a large container of plain data is one part, and so is an array
+_MEMBERS_PER_PART, _BYTES_PER_PART = 16, 4096  # these take as long to read
 _SINGLY_MAX = 3000  # parts of a value that the reader takes singly, although they are plain
 _DEPTH_MAX = 30  # of the recursion; deeper parts wait in a list
 _MEMBER_BYTES_MAX = 1024  # on average, in a container that counts as one part
@@ -40,23 +36,31 @@ _SETTINGS = (*_ATOMS, str, bytes, *_CONTAINERS)
 
 
 class Fingerprint(NamedTuple):
-    checksum: int | None  # None: the reader could not finish
+    checksum: int | None  # None: the reader has failed
     is_whole: bool  # False: it has a part that belongs to its process, such as a lock
     code: list[Any]  # its functions, classes and modules
     generators: list[Any]
+    parts: int
+    work: int  # its parts, and as many more as its arrays and large containers are worth
 
 
-def fingerprint(value: Any, module: ModuleType, limits: Limits = FULL) -> Fingerprint:
-    reader = _Reader(module, limits)
+def fingerprint(value: Any, module: ModuleType, bytes_max: int = BYTES_MAX) -> Fingerprint:
+    reader = _Reader(module, bytes_max)
+    checksum: int | None = None
     try:
-        return Fingerprint(reader.checksum(value), reader.is_whole, reader.code, reader.generators)
-    except Exception:  # it is too large, or another thread changes it
-        return Fingerprint(None, False, reader.code, reader.generators)
+        checksum = reader.checksum(value)
+    except _TooLarge:
+        checksum = TOO_LARGE
+    except Exception:  # another thread changes it
+        pass
+    work = reader.parts + reader.members // _MEMBERS_PER_PART + reader.size // _BYTES_PER_PART
+    return Fingerprint(checksum, reader.is_whole, reader.code, reader.generators, reader.parts,
+                       work)
 
 
 def plain_checksum(value: Any) -> int | None:
     """Reads atoms in built-in containers quickly, but only for a comparison in this process."""
-    found = _PlainPickler(FULL.bytes).run(value)
+    found = _PlainPickler(BYTES_MAX).run(value)
     return found and found[0]
 
 
@@ -129,11 +133,12 @@ class _Reader:
     Only single parts are independent of the order of their inner sets.
     """
 
-    def __init__(self, module: ModuleType, limits: Limits) -> None:
+    def __init__(self, module: ModuleType, bytes_max: int) -> None:
         self.is_whole = True
         self.code: list[Any] = []
         self.generators: list[Any] = []
-        self._parts_left, self._bytes_left = limits
+        self.parts = self.members = self.size = 0
+        self._bytes_max = bytes_max
         self._texts: dict[int, tuple[str, Any]] = {}  # by id; the entry keeps the id in use
         self._deep: list[Any] = []
         self._depth = 0
@@ -152,8 +157,8 @@ class _Reader:
 
     def _text(self, value: Any, singly: int) -> str:
         kind = type(value)
-        self._parts_left -= 1
-        if self._parts_left < 0:
+        self.parts += 1
+        if self.parts > _PARTS_MAX:
             raise _TooLarge
         if kind in _ATOMS:
             return hex(value) if kind is int else repr(value)
@@ -249,6 +254,7 @@ class _Reader:
         if not (found := pickler.run(members)):
             return None
         self._spend(found[1])
+        self.members += len(members)
         slices = ((at, members[at:at + _SLICE_COUNT])
                   for at in range(0, len(members), _SLICE_COUNT))
         return sum(map(zlib.crc32, map(marshal.dumps, slices if is_ordered else members,
@@ -277,8 +283,8 @@ class _Reader:
         return f"{len(data)}:{zlib.crc32(data)}"
 
     def _spend(self, size: int) -> None:
-        self._bytes_left -= size
-        if self._bytes_left < 0:
+        self.size += size
+        if self.size > self._bytes_max:
             raise _TooLarge
 
 

@@ -18,7 +18,7 @@ from typing import Any, Callable, Iterator
 
 import cloudpickle
 
-from . import classes, generators, local_files, lossy
+from . import classes, generators, local_files, lossy, script
 from .blobs import Blob, BlobFolder, Buffer
 from .modules import NAMED, home_of, is_users
 
@@ -222,6 +222,8 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
             return self._reduce_code(value, kind)
         if kind.__name__ in _SPECIAL_NAMES or issubclass(kind, _SPECIAL):
             return self._freezer.reduce_special(value, self._found)
+        if kind.__module__ == "dataclasses" and (name := _marker_name(value)):
+            return getattr, (sys.modules["dataclasses"], name)
         reducer = _REDUCERS.get(kind)
         return reducer(value) if reducer else NotImplemented
 
@@ -248,7 +250,9 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
         self._note(value.__code__, True)
         self.globals_ref.setdefault(
             id(names), Recipe(_make_globals, names.get("__name__"), names.get("__package__")))
-        return super().reducer_override(value)
+        reduced = super().reducer_override(value)
+        is_of_script = value.__module__ == "__main__" and value.__qualname__.isidentifier()
+        return script.with_name(reduced) if is_of_script else reduced
 
     def _note(self, code: Any, is_wanted: bool) -> None:
         if is_wanted and self._found is not _UNUSED:
@@ -293,6 +297,12 @@ def throw(error: BaseException) -> None:
 def _is_by_value(module: str) -> bool:
     return any(module == name or module.startswith(name + ".")
                for name in cloudpickle.list_registry_pickle_by_value())
+
+
+def _marker_name(value: Any) -> str | None:
+    """The module dataclasses compares its markers by identity, such as MISSING."""
+    return next((name for name, each in vars(sys.modules["dataclasses"]).items() if each is value),
+                None)
 
 
 def _is_copy(reduced: Any) -> bool:

@@ -1,0 +1,113 @@
+"""Loops of small maps: an unchanged function travels and loads once, and a changed one again."""
+import concurrent.futures
+import os
+import unittest.mock
+
+import executor_rig
+import numpy
+import rig
+from executor_rig import call, needs, values
+from fanmill._futures import pump
+from fanmill._futures.values.blobs import BlobFolder
+from support import harness
+
+MB = 1 << 20
+
+
+class Logged:
+    """Adds a line to a file when a process loads it."""
+
+    def __init__(self, path):
+        self.path, self.table = path, numpy.zeros(MB // 2)
+
+    def __setstate__(self, state):
+        vars(self).update(state)
+        with open(self.path, "a") as file:
+            print("loaded", file=file)
+
+    def read(self, at):
+        return self.table[at]
+
+    def add(self, at):
+        self.table[at] += 1
+        return self.table[at]
+
+
+class Blobs(rig.Test):
+    def test_only_equal_bytes_share_a_file(self):
+        folder, kept = BlobFolder(str(self.folder)), {}
+        for at in [0, 1, 2, MB // 2 + 1, MB + 6] * 2:
+            data = bytearray(MB + 7)
+            data[at] = 1
+            blob = folder.add(data)
+            self.assertIs(kept.setdefault(at, blob), blob)
+            self.assertEqual((self.folder / blob.name).read_bytes(), data)
+        self.assertEqual(len(os.listdir(self.folder)), 5)
+
+
+class Loops:
+    def setUp(self):
+        super().setUp()
+        self.pool, self.logged = self.executor(1), Logged(self.signals / "loads")
+
+    def test_loads_the_function_again_only_after_a_change(self):
+        self.enterContext(unittest.mock.patch.object(pump, "_KEEP_FUNCTION_S", rig.LONG_S))
+        for self.logged.table[7] in 1, 1, 1, 2, 2, 1:
+            self.assertEqual(values(self.pool, self.logged.read, [7]), [self.logged.table[7]])
+        self.assertIn(len(self.logged.path.read_text().split()), self.loads)
+
+    def test_a_write_of_a_call_does_not_reach_the_next_map(self):
+        for _ in range(3):
+            self.assertEqual(values(self.pool, self.logged.add, [7, 7]), [1, 1])
+
+    def test_an_equal_function_gets_the_value_of_each_future(self):
+        def read(_):
+            return future
+        for number in range(20):
+            future = None  # The next one then often has the same id.
+            future = concurrent.futures.Future()
+            future.set_result(number)
+            self.assertEqual(values(self.pool, read, [0]), [number])
+
+    def test_an_equal_function_serves_another_number_of_arguments(self):
+        self.assertEqual(values(self.pool, max, [(1, 2)]), [2])
+        self.assertEqual(values(self.pool, max, [(1, 2)], [(3, 4)]), [(3, 4)])
+
+    def test_frees_the_last_function_when_it_is_idle(self):
+        self.enterContext(unittest.mock.patch.object(pump, "_KEEP_FUNCTION_S", 0.1))
+        values(self.pool, self.logged.read, [7])
+        rig.until(lambda: executor_rig.bytes_in(self.pool._home.folder.path) < MB)
+        self.assertEqual(call(self.pool, self.logged.read, 7), 0)
+
+
+class Private(Loops, executor_rig.PrivateTest):
+    loads = [3]
+
+    @needs("joblib")
+    def test_joblib_gives_the_values_in_order_from_joined_batches(self):
+        import fanmill.joblib
+        import joblib
+        self.enterContext(unittest.mock.patch.object(fanmill.joblib, "_QUICK_S", rig.LONG_S))
+        for count in *range(1, 70, 3), 500:
+            before = self.pool.report().ok if count == 31 else 0
+            with joblib.parallel_backend("fanmill", executor=self.pool):
+                self.assertEqual(joblib.Parallel(2)(map(joblib.delayed(abs), range(count))),
+                                 list(range(count)))
+            if before:
+                self.assertLess(self.pool.report().ok - before, 16)
+
+
+class Shared(Loops, executor_rig.SharedTest):
+    loads = range(3, 6)  # Either slot may take a map.
+
+    def test_sends_an_unchanged_function_once(self):
+        self.enterContext(unittest.mock.patch.object(pump, "_KEEP_FUNCTION_S", rig.LONG_S))
+        from fanmill._futures import uploads
+        with unittest.mock.patch.object(uploads, "reference_to", wraps=uploads.reference_to) as spy:
+            for _ in range(5):
+                values(self.pool, self.logged.read, range(32))
+        self.assertEqual(spy.call_count, 1)
+
+
+if __name__ == "__main__":
+    harness.main()
