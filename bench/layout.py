@@ -101,6 +101,8 @@ TABLES = {
     "functions": [Command("PYTHONPATH=build/python bench/functions.py",
                           "PYTHONPATH=build/python bench/functions.py --scale 0.01",
                           150, without("results of", executor_first))],
+    "small-maps": [Command("PYTHONPATH=build/python bench/small_maps.py",
+                           "PYTHONPATH=build/python bench/small_maps.py --scale 0.01", 70)],
     "results": [Command("PYTHONPATH=build/python bench/functions.py --row results",
                         "PYTHONPATH=build/python bench/functions.py --row results --scale 0.01",
                         40)],

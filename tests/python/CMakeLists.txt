@@ -3,3 +3,4 @@ add_python_tests(SANITIZED executor executor_cluster files EXCEPT executor_libra
 
 add_python_test(functions_smoke ${PROJECT_SOURCE_DIR}/bench/functions.py --scale 0.01
                 --only noop --only call --only cancel --only crash --only executor)
+add_python_test(small_maps_smoke ${PROJECT_SOURCE_DIR}/bench/small_maps.py --scale 0.01)
