@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cli/fleet/launch/child_process.h"
 #include "cli/fleet/launch/log_lines.h"
@@ -39,10 +40,14 @@ HostView ViewOfHost(const std::string& name, const WorkersByName& workers,
 Problem ProblemOfHost(const HostView& host, bool is_supervised) {
   const std::string name = ShellQuote(std::string_view(host.name));
   const bool returns = is_supervised && host.state != "left";
+  // These words come from check_machine in host.sh. No further attempt can succeed.
+  const std::string cure =
+      absl::StrContains(host.reason, "its processor is ")
+          ? "build Fanmill on that host, make a ticket here with fanmill invite NAME --worker, and "
+            "run fanmill-worker --key FILE there"
+          : absl::StrCat(returns ? "wait for the next attempt, or run " : "", "fanmill add ", name);
   return {"host_missing", absl::StrCat("host ", host.name, ": ", host.reason),
-          absl::StrCat(returns ? "wait for the next attempt, or run " : "", "fanmill add ", name,
-                       ". To remove the host: fanmill drain ", name),
-          host.name};
+          absl::StrCat(cure, ". To remove the host: fanmill drain ", name), host.name};
 }
 
 Problem ProblemOfPart(const std::string& state, const std::string& name, bool is_supervised) {

@@ -11,6 +11,7 @@ SSH = """#!/bin/sh
 HOME=$HOME/$1
 shift
 [ ! -e "$HOME/off" ] || { echo "ssh: connect to host port 22: No route to host" >&2; exit 255; }
+PATH=$HOME/bin:$PATH
 mkdir -p "$HOME" && SSH_CLIENT="127.0.0.1 40000 22" exec sh -c "$*"
 """
 
@@ -24,15 +25,28 @@ class Fleet(DoctorTest):
     def run_doctor(self, *words):
         return self.run_fanmill("doctor", *PATIENT, *words)
 
-    def test_a_host_that_is_gone_and_a_controller_that_has_ended(self):
-        ssh, state = self.folder / "login", self.folder / "state"
+    def up(self, *words):
+        ssh = self.folder / "login"
         ssh.write_text(SSH)
         ssh.chmod(0o755)
-        self.env["FANMILL_STATE"] = str(state)
+        self.env["FANMILL_STATE"] = str(self.folder / "state")
         self.addCleanup(self.run_fanmill, "down", "--now")
-        up = self.run_fanmill(
-            "up", "--ssh", ssh, "--address", self.head, "--port", "0", "--no-restart", "n1"
-        )
+        return self.run_fanmill("up", "--ssh", ssh, "--address", self.head, "--port", "0", *words)
+
+    def test_a_host_with_another_processor_needs_a_build_of_its_own(self):
+        uname = self.folder / "n2/bin/uname"
+        uname.parent.mkdir(parents=True)
+        uname.write_text('#!/bin/sh\n[ "$1" = -m ] && echo z80 || exec /bin/uname "$@"\n')
+        uname.chmod(0o755)
+        self.assertIn("its processor is z80", self.up("n1", "n2").stderr)
+        for done in self.run_fanmill("status"), self.run_doctor(), self.run_doctor("n2"):
+            text = " ".join(done.stdout.split())
+            self.assertRegex(text, "z80.* build Fanmill on that host.* invite NAME --worker")
+            self.assertNotIn("next attempt", text)
+
+    def test_a_host_that_is_gone_and_a_controller_that_has_ended(self):
+        state = self.folder / "state"
+        up = self.up("--no-restart", "n1")
         self.assertEqual(up.returncode, 0, up.stderr)
         healthy = self.run_doctor("n1")
         self.assertEqual(healthy.returncode, 0, healthy.stdout)
