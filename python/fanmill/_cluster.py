@@ -221,7 +221,7 @@ class Cluster:
         request = pb.OpenBatch(spec=batch_spec(work, codec, software=software, **options))
         request.spec.owner = self._connection.owner
         request.secret_values.extend(secret_values(request.spec.secrets))
-        own = function_files(work, software) if callable(work) and software.option else None
+        own = function_files(work, software) if callable(work) and software.is_apart else None
 
         def made() -> Iterator[Any]:
             batch = Batch(self._connection, submission.batch, submission.codec, self._open_notice)
@@ -238,7 +238,7 @@ class Cluster:
         if software.message.HasField("files"):
             check.check_files({"software": software.folder or os.fsdecode(software.message.image)})
         submission = _Submission(request, source, codec, ahead, common, check, software,
-                                 CURES[software.option] if callable(work) else "")
+                                 CURES[software.cure] if callable(work) else "")
         return submission
 
     def _values(self, submission: _Submission, timeout: float | None,

@@ -1,6 +1,6 @@
 """Carries the connections of ZeroMQ through a cluster's door (R228).
 
-ZeroMQ connects to an abstract socket of this process. One thread accepts there and calls the door,
+ZeroMQ connects to a local socket of this process. One thread accepts there and calls the door,
 which may block. Another thread copies the bytes of all connections. No thread starts later, because
 Python 3.12 refuses that at exit, when unfinished batches still have to be cancelled.
 """
@@ -8,17 +8,15 @@ from __future__ import annotations
 
 import collections
 import contextlib
-import os
-import select
 import socket
-import struct
-import sys
 import threading
 import time
 import weakref
 
+from . import _system
 from ._address import resolve_all, split
 from ._errors import Unavailable
+from ._system import NO_SIGPIPE, READABLE, WRITABLE, poll
 
 _PEERS = ("controller", "signals", "ventilator", "sink")
 _CALL = b"FANMILL\1"
@@ -29,10 +27,6 @@ _FAR_S = 0.005
 _TRUSTED_ROUND_TRIPS = 24
 _PAUSE_S = 0.1  # Without free descriptors, a listener stays readable.
 _BUFFER_BYTES = 1 << 20
-_TCP_USER_TIMEOUT = 18  # A Python that was built with old headers lacks this name.
-# The timeouts are those of lib/net/sockets.h.
-_TCP_OPTIONS = {socket.TCP_NODELAY: 1, _TCP_USER_TIMEOUT: 10_000, socket.TCP_KEEPIDLE: 5,
-                socket.TCP_KEEPINTVL: 1}
 
 _dialers: weakref.WeakValueDictionary[tuple[str, bytes], Dialer] = weakref.WeakValueDictionary()
 _open_sockets: set[socket.socket] = set()
@@ -53,18 +47,15 @@ class Dialer:
     """Its threads and sockets end when its last user drops it. Any thread may use it."""
 
     def __init__(self, door: str) -> None:
-        self._name = f"fanmill-dialer-{os.urandom(8).hex()}"
         with contextlib.ExitStack() as undo:
             def keep(new: socket.socket) -> socket.socket:
                 undo.callback(_close, new)
                 return _adopt(new)
 
-            listeners = {peer: keep(socket.socket(socket.AF_UNIX)) for peer in _PEERS}
-            for peer, listener in listeners.items():
-                listener.bind(f"\0{self._name}-{peer}")
-                listener.listen(socket.SOMAXCONN)
-            stop, stopped = map(keep, socket.socketpair())
-            copier = _Copier(*map(keep, socket.socketpair()))
+            listeners = {peer: keep(_system.new_listener()) for peer in _PEERS}
+            self._endpoints = {peer: _system.listen(each) for peer, each in listeners.items()}
+            stop, stopped = map(keep, _system.socket_pair())
+            copier = _Copier(*map(keep, _system.socket_pair()))
             self._caller = _Caller(door, listeners, stopped, copier)
             for run in copier.run, self._caller.run:
                 threading.Thread(target=run, name="fanmill-dialer", daemon=True).start()
@@ -74,7 +65,7 @@ class Dialer:
     def reach(self, peer: str, endpoint: str) -> str:
         """Returns the endpoint that leads to the peer, which has announced `endpoint`."""
         self._caller.ports[peer] = 0 if peer == "controller" else split(endpoint)[1]
-        return f"ipc://@{self._name}-{peer}"
+        return self._endpoints[peer]
 
     def failure(self) -> str:
         """Returns why the last call did not reach the door, or "" if it did."""
@@ -100,13 +91,13 @@ class _Caller:
     def run(self) -> None:
         sockets = [self._stopped, *self._listeners.values()]
         try:
-            while self._stopped not in (ready := _poll(dict.fromkeys(sockets, select.POLLIN))):
+            while self._stopped not in (ready := poll(dict.fromkeys(sockets, READABLE))):
                 for peer in (peer for peer, each in self._listeners.items() if each in ready):
                     try:
                         self._accept(peer)
                     except OSError as error:  # ZeroMQ connects again.
                         self.failure = error.strerror or str(error)
-                        _poll({self._stopped: select.POLLIN}, _PAUSE_S)
+                        poll({self._stopped: READABLE}, _PAUSE_S)
         finally:
             self._copier.stop()
             _close(*sockets)
@@ -115,10 +106,8 @@ class _Caller:
         own = _adopt(self._listeners[peer].accept()[0])
         with contextlib.ExitStack() as undo:
             undo.callback(_close, own)
-            pid, _, _ = struct.unpack("3i", own.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED,
-                                                           struct.calcsize("3i")))
-            # Every user can find an abstract socket. ZeroMQ may have hung up during a slow call.
-            if pid == os.getpid() and not _poll({own: select.POLLHUP}, 0):
+            # Every user can find the listener. ZeroMQ may have hung up during a slow call.
+            if _system.admit(own):
                 own.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, _BUFFER_BYTES)
                 self._copier.add(own, self._call(), door_call(self.ports[peer]))
                 self.failure = ""
@@ -139,10 +128,12 @@ class _Caller:
         addresses = sorted(self._addresses, key=lambda each: each != self._reached)
         for address in addresses:
             try:
+                began = time.perf_counter()
                 door = _connect(address, _CALL_PATIENCE_S if address == addresses[-1]
                                 else _NEXT_ADDRESS_AFTER_S)
                 self._reached = address
-                if (round_trip := _round_trip_of(door)) > _FAR_S:
+                round_trip = _system.round_trip_of(door, time.perf_counter() - began)
+                if round_trip > _FAR_S:
                     self._trusted_until = time.monotonic() + _TRUSTED_ROUND_TRIPS * round_trip
                 return door
             except OSError as error:
@@ -164,7 +155,7 @@ class _Copier:
         """Another thread calls this method and stop()."""
         self._new.append((own, door, call))
         with contextlib.suppress(BlockingIOError):
-            self._wake.send(b"\0", socket.MSG_NOSIGNAL)
+            self._wake.send(b"\0", NO_SIGPIPE)
 
     def stop(self) -> None:
         _close(self._wake)
@@ -178,10 +169,10 @@ class _Copier:
 
     def _step(self) -> bool:
         """Returns False after stop()."""
-        wanted = {each: select.POLLIN * (partner not in self._unsent)
-                  | select.POLLOUT * (each in self._unsent)
+        wanted = {each: READABLE * (partner not in self._unsent)
+                  | WRITABLE * (each in self._unsent)
                   for each, partner in self._partners.items()}
-        ready = _poll({**wanted, self._woken: select.POLLIN})
+        ready = poll({**wanted, self._woken: READABLE})
         for each, events in ready.items():
             if each in self._partners and not self._copy(each, events):
                 for ended in each, self._partners[each]:
@@ -199,16 +190,16 @@ class _Copier:
         """Returns False if the connection has ended."""
         partner = self._partners[ready]
         try:
-            if events & select.POLLIN:
+            if events & READABLE:
                 if not (size := ready.recv_into(self._buffer)):
                     return False
                 if rest := _send(partner, self._buffer[:size]):
                     self._unsent[partner] = memoryview(bytes(rest))
-            if events & select.POLLOUT and (rest := _send(ready, self._unsent.pop(ready))):
+            if events & WRITABLE and (rest := _send(ready, self._unsent.pop(ready))):
                 self._unsent[ready] = rest
         except OSError as error:
             return isinstance(error, BlockingIOError)
-        return bool(events & (select.POLLIN | select.POLLOUT))
+        return bool(events & (READABLE | WRITABLE))
 
 
 def _connect(address: tuple[str, int], patience: float) -> socket.socket:
@@ -216,9 +207,7 @@ def _connect(address: tuple[str, int], patience: float) -> socket.socket:
     family, _, _, _, target = socket.getaddrinfo(*address, type=socket.SOCK_STREAM)[0]
     door = _adopt(socket.socket(family))
     try:
-        door.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        for option, value in _TCP_OPTIONS.items():
-            door.setsockopt(socket.IPPROTO_TCP, option, value)
+        _system.set_tcp_options(door)
         door.settimeout(patience)
         with contextlib.suppress(BlockingIOError):
             door.connect(target)
@@ -229,26 +218,12 @@ def _connect(address: tuple[str, int], patience: float) -> socket.socket:
     return door
 
 
-def _round_trip_of(door: socket.socket) -> float:
-    """Returns tcpi_rtt of the kernel's struct tcp_info, in seconds."""
-    fields = door.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 72)
-    return int.from_bytes(fields[68:], sys.byteorder) / 1e6
-
-
 def _send(destination: socket.socket, data: memoryview) -> memoryview:
     """Returns the bytes that did not fit."""
     try:
-        return data[destination.send(data, socket.MSG_NOSIGNAL):]
+        return data[destination.send(data, NO_SIGPIPE):]
     except BlockingIOError:
         return data
-
-
-def _poll(wanted: dict[socket.socket, int], seconds: float = -1) -> dict[socket.socket, int]:
-    poller = select.poll()
-    for each, events in wanted.items():
-        poller.register(each, events)
-    ready = dict(poller.poll(1000 * seconds))
-    return {each: ready[each.fileno()] for each in wanted if each.fileno() in ready}
 
 
 def _adopt(new: socket.socket) -> socket.socket:
@@ -270,4 +245,4 @@ def _on_fork() -> None:
         _open_sockets.pop().close()
 
 
-os.register_at_fork(after_in_child=_on_fork)
+_system.after_fork(_on_fork)

@@ -6,7 +6,6 @@ import contextlib
 import dataclasses
 import errno
 import os
-import pwd
 import re
 import shlex
 import socket
@@ -15,6 +14,7 @@ import struct
 
 import zmq
 
+from . import _system
 from ._address import is_local, resolve
 from ._errors import Error
 from ._ticket import Ticket, looks_like_ticket, parse_ticket, refuse_pasted_ticket
@@ -37,10 +37,7 @@ class Access:
         """Returns the ticket's name or the login name. Without both: $USER, or else the uid."""
         if self.ticket:
             return self.ticket.name
-        try:
-            name = pwd.getpwuid(os.geteuid()).pw_name
-        except KeyError:
-            name = os.environ.get("USER") or str(os.geteuid())
+        name = _system.login_name()
         return name.encode(errors="replace")[:_OWNER_BYTES_MAX].decode(errors="ignore")
 
     def check(self, endpoint: str) -> None:
@@ -59,6 +56,9 @@ def find_cluster(controller: str | None, key: str | os.PathLike[str] | None,
         refuse_pasted_ticket(os.fsdecode(argument))
     if key_file and not address:
         address = _address_in(key_file)
+    if not (address or key_file or _system.IS_LINUX):
+        raise Error(f"no cluster runs on {_system.NAME}, so connect() needs a ticket: pass "
+                    "key=FILE, or set FANMILL_KEY to that file")
     if not address:
         own_address, own_key = _read_record()
         address, key_file = own_address or "127.0.0.1", key_file or own_key
@@ -88,6 +88,8 @@ def _state_directories() -> list[str]:
 
 def _read_record() -> tuple[str, str]:
     """Returns the address and the key file of `fanmill up` or `join`. Either may be empty."""
+    if not _system.IS_LINUX:
+        return "", ""
     states = _state_directories()
     for state in states:
         if (os.path.exists(f"{state}/restored_address")
@@ -150,7 +152,7 @@ def _check_listener(endpoint: str) -> None:
 def _load_key(path: str) -> tuple[tuple[bytes, bytes], Ticket | None]:
     refusal = f"cannot use the key file {path!r}"
     try:
-        file = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+        file = os.open(path, _system.KEY_FILE_FLAGS)
     except OSError as error:
         link = "it is a symbolic link; use the path of the file itself"
         why = link if error.errno == errno.ELOOP else error.strerror
@@ -159,10 +161,11 @@ def _load_key(path: str) -> tuple[tuple[bytes, bytes], Ticket | None]:
         status = os.fstat(file)
         if not stat.S_ISREG(status.st_mode):
             raise Error(f"{refusal}: it is not a regular file")
-        if status.st_uid != os.geteuid():
+        has_modes = not _system.IS_WINDOWS
+        if has_modes and status.st_uid != os.geteuid():
             raise Error(f"{refusal}: it belongs to {_user(status.st_uid)}; make a copy that "
                         "belongs to you")
-        if status.st_mode & 0o077:
+        if has_modes and status.st_mode & 0o077:
             raise Error(f"{refusal}: other users can access it; run chmod 600 {shlex.quote(path)}")
         text = os.read(file, _KEY_FILE_BYTES_MAX).removeprefix(codecs.BOM_UTF8)
     finally:
@@ -179,7 +182,4 @@ def _load_key(path: str) -> tuple[tuple[bytes, bytes], Ticket | None]:
 
 
 def _user(uid: int) -> str:
-    try:
-        return pwd.getpwuid(uid).pw_name
-    except KeyError:
-        return f"user {uid}"
+    return _system.user_name(uid) or f"user {uid}"

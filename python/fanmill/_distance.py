@@ -11,6 +11,7 @@ from ._address import resolve_all
 from ._dialer import door_call
 from ._discovery import Access
 from ._errors import Unavailable
+from ._system import NO_SIGPIPE
 
 _ROUND_TRIPS_PER_WAIT = 12
 _KNOCK_AFTER_S = 0.6
@@ -65,7 +66,7 @@ class Distance:
             # This early estimate is too low if TCP's handshake ends at a tunnel.
             self._round_trip = min(most, max(self._round_trip, time.monotonic() - began))
             if self._access.ticket and self._access.ticket.has_door:
-                way.sendall(door_call(0), socket.MSG_NOSIGNAL)
+                way.sendall(door_call(0), NO_SIGPIPE)
             if way.recv(64):
                 self._round_trip = min(most, (time.monotonic() - began) / 2)
                 return True

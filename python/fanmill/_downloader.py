@@ -13,6 +13,7 @@ from ._parcel import INLINE_BYTES_MAX
 from ._pieces import NAME_BYTES, PIECE_BYTES, matches_name, split_names
 from ._store_link import AHEAD_BYTES_MAX, NAMES_MAX, StoreLink
 from ._store_wire import Request
+from ._system import IS_LINUX
 from ._window import NEAR_BYTES_MAX
 from ._zstd import decompressor
 
@@ -130,7 +131,7 @@ class Downloader:
 
 def _new_buffer(size: int) -> memoryview:
     """Asks for huge pages, because the faults of small pages take longer than the hash."""
-    if size < _MAPPED_BYTES_MIN:
+    if size < _MAPPED_BYTES_MIN or not IS_LINUX:
         return memoryview(bytearray(size))
     memory = mmap.mmap(-1, size + -size % _HUGE_PAGE_BYTES, mmap.MAP_PRIVATE)
     with contextlib.suppress(AttributeError, OSError):

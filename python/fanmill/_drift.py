@@ -13,13 +13,13 @@ import numbers
 import os
 import reprlib
 import sys
-import time
 from importlib.machinery import SourceFileLoader
 from types import CodeType, FunctionType, MethodType
 from typing import Any, Iterator
 
 from ._errors import Error
 from ._function import FILE_VARIABLE, fingerprint
+from ._system import is_recent
 from ._warnings import warn_at
 
 _GUARDS = ("__name__ == '__main__'", "'__main__' == __name__")
@@ -38,7 +38,7 @@ def pin_file(function: Any) -> dict[str, str]:
         text = file.read()
     codes, reads = _reach(function, vars(module))
     # An import hook or a decorator may rewrite code, so only a recent file is compared.
-    if type(module.__loader__) is SourceFileLoader and os.path.getctime(path) > _process_start():
+    if type(module.__loader__) is SourceFileLoader and is_recent(path):
         if not set(map(_shape, codes)) <= _shapes(text):
             raise Error(f"{path} has changed since this program imported it, so the tasks would "
                         "run other code: start the program again, or reload the module")
@@ -101,12 +101,6 @@ def _shapes(text: bytes) -> set[object]:
         return set(map(_shape, _nested(compile(text, "", "exec", dont_inherit=True))))
     except (SyntaxError, ValueError):
         return set()
-
-
-def _process_start() -> float:
-    with open("/proc/self/stat", "rb") as file:
-        ticks = int(file.read().rpartition(b")")[2].split()[19])
-    return time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) + ticks / os.sysconf("SC_CLK_TCK")
 
 
 @functools.lru_cache(32)

@@ -41,7 +41,7 @@ def locate(function: Any) -> tuple[str, str]:
 def load(source: str, name: str, draws: DrawWatch, sent: str = "") -> Any:
     """Returns the function that locate() has named, or exits with the reason.
 
-    `sent` is the folder of the batch's files, if the batch has an environment or an image.
+    `sent` is the folder of the batch's files, if the tool runs apart from the program's files.
     """
     global _loading
     _loading = source
@@ -71,6 +71,11 @@ def fingerprint(path: str, text: bytes) -> str:
     return f"{binascii.crc32(text):08x}:{path}"
 
 
+def with_lf(source: bytes) -> bytes:
+    """Python reads both kinds of line ends alike, so they do not make another version."""
+    return source.replace(b"\r\n", b"\n")
+
+
 def refuse_while_loading(call: str) -> None:
     """Keeps a script without a guard from starting more work in each of its tools."""
     if _loading:
@@ -92,7 +97,8 @@ class _CopyCheck:
         if not spec or not os.path.isfile(path := spec.origin or "") or path.startswith(self._sent):
             return
         original = self._expected[name].partition(":")[2]
-        if path != original and fingerprint(original, _read(path, "")) != self._expected[name]:
+        if path != original and self._expected[name] != fingerprint(
+                original, with_lf(_read(path, ""))):
             # A program may ignore an ImportError.
             raise RuntimeError(f"{path} is another version of {name} than the program has. Install "
                                "your package again in the environment or the image; pip install -e "

@@ -15,6 +15,7 @@ from ._connection import Connection
 from ._discovery import Access
 from ._errors import Unavailable
 from ._software import PACKAGE, find_programs
+from ._system import require_linux
 
 _SLOTS_MAX = 4096
 _PATIENCE_S = 30.0  # the keeper reports a death, so silence only means a busy machine
@@ -22,6 +23,7 @@ _PATIENCE_S = 30.0  # the keeper reports a death, so silence only means a busy m
 
 def start(slots: int | None, *worker_options: str) -> tuple[Cluster, str]:
     """Returns the cluster, and a folder in TMPDIR that ends with it."""
+    require_linux("a private cluster")
     if slots is not None and slots not in range(1, _SLOTS_MAX + 1):
         raise ValueError(f"slots must be from 1 to {_SLOTS_MAX}, not {slots!r}")
     command = [sys.executable, "-I", "-S", f"{PACKAGE}/_keeper.py", find_programs(),

@@ -15,6 +15,7 @@ from ._errors import Error
 from ._pieces import (PIECE_BYTES, OwnFile, Source, matches_name, name_pieces, open_source,
                       read_piece, split_names)
 from ._store_wire import Request
+from ._system import sent_name
 from ._zstd import compress
 
 INLINE_BYTES_MAX = 256
@@ -88,8 +89,8 @@ class Parcel:
         if not isinstance(files, Mapping) or len(files) > _FILES_MAX:
             raise TypeError(f"files must map at most {_FILES_MAX} names to bytes or paths")
         listed = pb.FileList()
-        for name in sorted(files, key=os.fsencode):
-            path, data = os.fsencode(name), files[name]
+        for name in sorted(files, key=_path_for):
+            path, data = _path_for(name), files[name]
             if {b"", b".", b".."} & set(path.split(b"/")) or b"\0" in path:
                 raise ValueError(f"invalid file name {name!r} (expected a relative path without "
                                  "'.' and '..')")
@@ -134,6 +135,10 @@ class Parcel:
                     if len(piece) != size or may_change and not matches_name(piece, name):
                         raise Error(f"{source!r} has changed while it was being sent; send a copy")
                     yield name, piece
+
+
+def _path_for(name: str) -> bytes:
+    return os.fsencode(sent_name(name))
 
 
 def _source_of(data: Data) -> Source:

@@ -4,7 +4,6 @@ from __future__ import annotations
 import collections
 import dataclasses
 import re
-import signal
 from typing import Any, Callable, Iterable, Iterator
 
 from . import _draws
@@ -12,10 +11,11 @@ from . import fanmill_pb2 as pb
 from ._downloader import Download
 from ._errors import Error, TaskFailed, printable
 from ._store import Lost, Store
+from ._system import SIGNALS
 from ._warnings import warn_caller
 
 _STATUS_NAMES = {number: name.lower() for name, number in pb.Status.items()}
-_SIGNAL_NAMES = {each.value: f" ({each.name})" for each in signal.Signals}
+_SIGNAL_NAMES = {number: f" ({name})" for name, number in reversed(SIGNALS.items())}
 _LACKS = {"failed": rb"\n(ModuleNotFound|Import)Error: .*\n$",
           "not_started": rb"No module named|ImportError|not found|option: -P|needs this file"}
 _ERROR_BYTES_MAX = 64 << 10

@@ -37,7 +37,7 @@ def secret_names(secrets: str | Iterable[str] | None, env: Iterable[str]) -> lis
 
 
 def secret_values(names: Iterable[bytes]) -> list[bytes]:
-    values = [os.environb[name] for name in names]
+    values = [os.fsencode(os.environ[name.decode()]) for name in names]
     if len(values) > _SECRETS_MAX or sum(map(len, values)) > _BYTES_MAX:
         raise ValueError(f"a batch can have at most {_SECRETS_MAX} secrets of {_BYTES_MAX >> 10} "
                          "KiB in all; put more into a file on the hosts")

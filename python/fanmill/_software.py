@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import glob
 import os
 import re
@@ -13,6 +12,7 @@ import tempfile
 import weakref
 from typing import Iterable, Iterator, Mapping, Union
 
+from . import _system
 from . import fanmill_pb2 as pb
 from ._cures import OPTION_VARIABLE
 from ._errors import Error, Unavailable, printable
@@ -22,6 +22,7 @@ Path = Union[str, "os.PathLike[str]"]
 
 PACKAGE = os.path.dirname(os.path.abspath(__file__))
 _WRONG_USAGE = 2
+_IMAGE_NAME = r"(?a)(?!.*\.sif\Z)(\w+://)?\w[\w.@+-]*(:\w[\w.-]*)?(/[\w.@:+-]+)*"
 _INSTALLED = r"/(site-packages|dist-packages|lib(64)?/python3[.\dt]*)(/|$)|__path_hook__$"
 
 
@@ -36,6 +37,7 @@ class Software:
         self.option = ""
         value: object = container
         if software is not None and software is not False:
+            _system.require_linux("the option software")
             if container is not None:
                 raise ValueError("software excludes container; drop one of them")
             if software is True and sys.prefix == sys.base_prefix and not os.path.isdir(
@@ -52,7 +54,9 @@ class Software:
             self._value = os.path.expanduser(value)
             self._run("--check")
         self.folder = os.fsdecode(self.message.folder)
-        self.variables = {OPTION_VARIABLE: self.option} if self.option else {}
+        self.cure = _system.cure_key(self.option)
+        self.is_apart = bool(self.cure)  # the tasks lack the program's interpreter and packages
+        self.variables = {OPTION_VARIABLE: self.cure} if self.cure else {}
 
     def pack(self, keyword: str, files: Mapping[str, object], env: Iterable[str]) -> None:
         """Takes the snapshot that travels. Without this call, the workers use the original.
@@ -97,6 +101,8 @@ class Software:
 
     def search_path(self) -> list[str]:
         """Returns the program's sys.path, without the folders that this software replaces."""
+        if not _system.IS_LINUX:
+            return []
         folders = [os.path.abspath(folder) for folder in sys.path]
         return [each for each in folders if not self.option or not (
             re.search(_INSTALLED, each) or os.path.realpath(each) in self.editables)]
@@ -111,6 +117,7 @@ class Software:
 
     def _lock_archives(self) -> bool:
         """Protects them from `fanmill prune --caches`. Returns false if that came first."""
+        import fcntl  # Windows lacks it.
         paths = {path for path, _, _ in self.parcel.pieces.values() if isinstance(path, str)}
         for folder in {os.path.dirname(path) for path in paths}:
             with contextlib.suppress(OSError):  # without locks, that command deletes no archive
@@ -120,7 +127,15 @@ class Software:
         return all(map(os.path.exists, paths))
 
     def _run(self, *flags: str, stdin: str = "") -> None:
-        program = find_programs(f"the option {self.option}") + "/fanmill"
+        is_image = self.option == "container"
+        try:
+            program = find_programs("an image in a file or a folder" if is_image
+                                    else "the option software") + "/fanmill"
+        except Unavailable:
+            if not (is_image and re.fullmatch(_IMAGE_NAME, self._value)):
+                raise
+            self.message.image = self._value.encode()  # The hosts look the name up.
+            return
         with tempfile.TemporaryFile("w+") as output:  # with a pipe, the program shows no progress
             done = subprocess.run([program, "pack", *flags, "--", self.option, self._value],
                                   input=stdin.encode(), stdout=output)
@@ -153,11 +168,13 @@ def package_files() -> dict[str, str]:
 
 def find_programs(user: str = "fanmill.local()") -> str:
     """Returns the folder of the programs: of the same build or installation, or from PATH."""
+    _system.require_linux(user)
     parent = os.path.dirname(PACKAGE)
     # A build has python/ beside bin/, and `pip install --target` has the package itself there.
     folders = [re.sub(r"/python$|/lib(64)?/python[^/]*/(site|dist)-packages$", "", parent) + "/bin"]
     worker = shutil.which("fanmill-worker", path=":".join(folders + os.get_exec_path()))
     if worker is None:
         raise Unavailable(f"{user} needs the program fanmill-worker: install the package fanmill, "
-                          "or add the folder of its programs to PATH")
+                          "or add the folder of its programs to PATH. The wheel *-none-any.whl has "
+                          "no programs; it needs a cluster from fanmill.connect()")
     return os.path.dirname(os.path.realpath(worker))

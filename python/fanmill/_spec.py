@@ -15,11 +15,12 @@ from . import fanmill_pb2 as pb
 from ._batch import require_files
 from ._connection import Connection
 from ._drift import pin_file
-from ._function import HOME, MODULES_FILE, fingerprint, locate
+from ._function import HOME, MODULES_FILE, fingerprint, locate, with_lf
 from ._futures.values.modules import is_users
 from ._parcel import Data, Files, Parcel
 from ._secrets import secret_names
 from ._software import Software, package_files
+from ._system import IS_LINUX, host_path, sent_name, sent_word
 from ._terms import OWN_HANDLERS, Paths, Texts, add_terms, mounted_paths
 
 _SPEC_BYTES_MAX = 1 << 20
@@ -32,7 +33,7 @@ _START_SENT = (f"import os, sys; sys.path.insert(0, os.environ['FANMILL_FILES'] 
 
 class _Program:
     def __init__(self, program: str | os.PathLike[str], *arguments: str | os.PathLike[str]) -> None:
-        self.argv = [os.fsencode(word) for word in (program, *arguments)]
+        self.argv = [os.fsencode(sent_word(word)) for word in (program, *arguments)]
 
 
 class Tool(_Program):
@@ -73,7 +74,9 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
         return spec
     if callable(work):
         source, function = locate(work)
-        if software.option:
+        if software.is_apart:
+            if os.path.isabs(source):  # The tool expects a / before a drive too.
+                source = "/" + sent_name(source).removeprefix("/")
             own = {"FANMILL_PATH": _module_path(software), "FANMILL_TOOL_NAME": "Python"}
             start = [python or "python3", "-c", _START_SENT]
         else:
@@ -92,7 +95,7 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
         spec.software.mounts.extend(map(os.fsencode, mounts))
         spec.env.extend(software.sent_copies)
     spec.argv.extend(work.argv)
-    spec.cwd = os.fsencode(os.path.abspath(cwd))
+    spec.cwd = os.fsencode(host_path("cwd", "/" if cwd == "." and not IS_LINUX else cwd))
     spec.env.extend(os.fsencode(f"{key}={value}") for key, value in (env or {}).items()
                     if os.fsencode(f"{key}") not in spec.secrets)
     if spec.ByteSize() > _SPEC_BYTES_MAX:
@@ -102,7 +105,7 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
 
 
 def function_files(function: Any, software: Software) -> dict[str, Data]:
-    """Returns the files that the tool of a function needs beside its environment or image."""
+    """Returns the files that the tool of a function needs apart from the program's machine."""
     paths = dict(itertools.islice(_modules_in(_module_path(software).split(":")), _MODULES_MAX))
     for name, module in list(sys.modules.items()):
         if is_users(module) and (spec := module.__spec__) and spec.name == name and spec.origin:
@@ -110,7 +113,7 @@ def function_files(function: Any, software: Software) -> dict[str, Data]:
     modules = {}
     for name, path in paths.items():
         with contextlib.suppress(OSError), open(path, "rb") as file:
-            modules[name] = fingerprint(path, file.read())
+            modules[name] = fingerprint(path, with_lf(file.read()))
     files: dict[str, Data] = {MODULES_FILE: json.dumps(modules).encode(), **package_files()}
     if os.path.isabs(source := locate(function)[0]):
         files[f"function/{os.path.basename(source)}"] = source
@@ -154,6 +157,8 @@ def _arguments_for(function: Callable[..., Any]) -> list[str]:
 
 def _module_path(software: Software) -> str:
     """Returns the folders of sys.path, without those that the interpreter adds by itself."""
+    if not IS_LINUX:
+        return ""
     library = re.escape(os.path.join(sys.base_prefix, sys.platlibdir, "python"))
     standard = re.compile(library + r"3\.?\d+t?(\.zip|/lib-dynload)?")
     sites = set(site.getsitepackages())

@@ -17,6 +17,7 @@ from ._inputs import Block
 from ._named_words import Task
 from ._parcel import Files, Parcel
 from ._store import ALL_TASKS, Lost, Store
+from ._system import IS_LINUX
 from ._watch import ENDS, Watch, log
 
 _INDIRECT_BATCHES_MAX = 256
@@ -49,7 +50,7 @@ class InputCheck:
         if may_lack_files:
             log.warning("fanmill: a file that this batch needs may be out of date: %s",
                         self._unfetched)
-        self._checks_words = may_lack_files and not spec.hold
+        self._checks_words = may_lack_files and not spec.hold and IS_LINUX
 
     def check_files(self, files: Files) -> None:
         for path in files.values():
@@ -111,10 +112,12 @@ class InputCheck:
             is_dropped = any(each.results_dropped for each in status.batches)
             if has_ended and not page.HasField("spec") or returns and is_dropped:
                 self._unchecked = batch
-            ended = self._read_results(page) if returns else set()
+            if returns and not IS_LINUX:  # The paths of all batches belong to other machines.
+                self._unfetched = _why_returned(page)
+            ended = self._read_results(page) if returns and IS_LINUX else set()
             if not has_ended and spec.argv:
                 self._has_fetch |= b"--return-to" in page.SerializeToString()
-                if returns or (self._sends and not spec.files.scratch):
+                if IS_LINUX and (returns or (self._sends and not spec.files.scratch)):
                     self._read_tasks(page, ended)
             goes_on = not spec.follows_no_returns or (self._sends and not has_ended)
             order = status.batches[0].order if status.batches else spec.order

@@ -10,7 +10,6 @@ import math
 import operator
 import os
 import re
-import signal
 from typing import Any, Iterable, Mapping, SupportsIndex, Union
 
 from . import fanmill_pb2 as pb
@@ -18,6 +17,7 @@ from ._batch import Batch
 from ._connection import Connection
 from ._errors import Error
 from ._offers import item_text
+from ._system import IS_LINUX, SIGNALS, host_path
 
 _REVISION_STEERING = 1
 _REVISION = 2
@@ -121,14 +121,17 @@ def mounted_paths(mount: Paths | None, has_container: bool) -> list[str]:
         raise TypeError(f"mount must be a path or a list of paths, not {mount!r}")
     paths = []
     for each in [mount] if isinstance(mount, (str, bytes, os.PathLike)) else mount or ():
-        word = os.path.expanduser(os.fsdecode(each))
-        path = os.path.realpath(word) if ".." in word.split("/") else os.path.abspath(word)
+        if IS_LINUX:
+            word = os.path.expanduser(os.fsdecode(each))
+            path = os.path.realpath(word) if ".." in word.split("/") else os.path.abspath(word)
+        else:
+            word = path = host_path("mount", each)
         is_missing = not os.path.exists(word)
         if not has_container:
             raise ValueError("mount needs the option container")
         if not path.strip("/") or re.search(r"[\0-\x1f\x7f]", path) or (is_missing and ":" in word):
             raise ValueError(f"cannot mount {word!r} (expected one path below /, such as /data)")
-        if is_missing and not os.path.isabs(word):
+        if is_missing and not word.startswith("/"):
             raise ValueError(f"mount {word!r} does not exist; correct it, or give its absolute "
                              "path on the hosts")
         paths.append(path)
@@ -189,7 +192,7 @@ def _add_retries(spec: pb.Spec, on: object, delay: object) -> None:
 
 def _add_retry_on(spec: pb.Spec, words: list[str]) -> None:  # R107
     names = {f"signal:{number}": number for number in range(1, _SIGNAL_MAX + 1)}
-    for name, number in signal.Signals.__members__.items():
+    for name, number in SIGNALS.items():
         names[f"signal:{name}"] = names[f"signal:{name[3:]}"] = number
     codes: set[int] = set()
     for word in words:

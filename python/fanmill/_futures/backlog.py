@@ -3,13 +3,13 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
-import os
 import threading
 import time
 import weakref
 from typing import Any, Iterable
 
 from .._errors import Cancelled
+from .._system import pipes
 from .answers import Ends, failure_of
 from .report import Counts
 from .schedule import Calls, Schedule
@@ -29,7 +29,7 @@ class Backlog:
         self.counts = counts
         self.is_closing = False
         self.wants_recall = False
-        self.wake_fd, self._alarm_fd = os.pipe()  # it has a byte after a change
+        self.wake_fd, self._alarm_fd = pipes.pipe()  # it has a byte after a change
         self._lock = threading.RLock()  # a finalizer may close the executor at any moment
         self._schedule = Schedule()
         self._held: set[Calls] = set()  # these wait for the futures among their arguments
@@ -102,19 +102,19 @@ class Backlog:
     def _wake(self) -> None:
         if not self._is_awake:
             self._is_awake = True
-            os.write(self._alarm_fd, b".")
+            pipes.write(self._alarm_fd, b".")
 
     def on_awake(self) -> None:
         """REQUIRES: wake_fd is readable."""
-        os.read(self.wake_fd, 64)
+        pipes.read(self.wake_fd, 64)
         self._is_awake = False
 
     def on_end(self) -> None:
         """Closes the pipe now, because each future keeps this object alive."""
         with self._lock:
             self._is_awake = True
-            os.close(self.wake_fd)
-            os.close(self._alarm_fd)
+            pipes.close(self.wake_fd)
+            pipes.close(self._alarm_fd)
 
     def add_reader(self, reader: ItemReader) -> None:
         with self._lock:

@@ -13,6 +13,7 @@ from typing import Any, Callable, Iterable, Iterator, TypeVar, cast
 from .._cluster import Cluster
 from .._errors import Error
 from .._progress import Progress
+from .._system import after_fork
 from .._terms import need_texts
 from .home import Home
 from .launch import Launch, Sent
@@ -46,7 +47,7 @@ def _on_fork() -> None:
     _forks += 1
 
 
-os.register_at_fork(after_in_child=_on_fork)
+after_fork(_on_fork)
 
 
 class _Calls(concurrent.futures.Executor):

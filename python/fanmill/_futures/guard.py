@@ -18,9 +18,11 @@ def start(connection: Connection, batch: int, folder: str) -> Callable[[], None]
     """Returns the function that ends the guard. An empty `folder` means none."""
     import pickle
     import subprocess
+
+    from .._system import DETACHED
     process = subprocess.Popen([sys.executable, "-I", "-S", __file__, *sys.path], bufsize=0,
                                stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
-                               stderr=subprocess.DEVNULL, start_new_session=True)
+                               stderr=subprocess.DEVNULL, **DETACHED)
     assert process.stdin
     stamp = connection.known.stamp_of(batch)
     process.stdin.write(pickle.dumps((connection.access, batch, stamp, folder)))

@@ -2,16 +2,14 @@
 from __future__ import annotations
 
 import codecs
-import ctypes
 import os
 
+from .._system import glob_matcher, relative_name
 from .._watch import log
 
 _NAME = ".fanmillignore"
 _BYTES_MAX = 256 << 10
 _NAMED_MAX = 10
-
-_fnmatch = ctypes.PyDLL(None).fnmatch  # that of Python knows no backslash and no [[:digit:]]
 
 
 class IgnoreFile:
@@ -36,8 +34,8 @@ class IgnoreFile:
         """`path` lies in the folder `sent`. Outside of the current directory, that is its root."""
         if not self._globs:
             return False
-        if (name := os.path.relpath(path)).startswith("../"):
-            name = os.path.relpath(path, os.path.dirname(sent))
+        if (name := relative_name(path)).startswith("../"):
+            name = relative_name(path, os.path.dirname(sent))
         names = os.fsencode(name).split(b"/")
         if is_matched := any(_matches(parts, names) and (not is_folder or os.path.isdir(path))
                              for parts, is_folder in self._globs):
@@ -66,8 +64,9 @@ def _lines(is_strict: bool) -> list[bytes]:
 
 
 def _matches(parts: list[bytes], names: list[bytes]) -> bool:
+    is_match = glob_matcher()
     counts = {0}  # of the names that the parts so far can match
     for part in parts:
         counts = (set(range(min(counts), len(names) + 1)) if counts and part == b"**" else
-                  {at + 1 for at in counts if at < len(names) and not _fnmatch(part, names[at], 0)})
+                  {at + 1 for at in counts if at < len(names) and is_match(part, names[at])})
     return len(names) in counts

@@ -22,6 +22,7 @@ from .._parcel import Data, EmptyFolder
 from .._secrets import secret_names
 from .._software import PACKAGE, Path, Software, package_files
 from .._spec import Tool, _module_path
+from .._system import host_path, relative_name
 from .._terms import Paths, Texts, mounted_paths
 from .differences import Differences
 from .ignored import IgnoreFile
@@ -39,8 +40,8 @@ Sent = Union[types.ModuleType, str, "os.PathLike[str]"]
 
 _START = "_futures/start.py"
 _VERSION = "%d.%d" % sys.version_info[:2]
-_PYTHONS = {"": [sys.executable, f"python{_VERSION}", "python3"], "software": ["python3"],
-            "container": [f"python{_VERSION}", "python3"]}
+_USUAL_PYTHONS = [f"python{_VERSION}", "python3"]
+_PYTHONS = {"": [sys.executable, *_USUAL_PYTHONS], "software": ["python3"]}
 _THREAD_VARIABLES = ["POLARS_MAX_THREADS", "LOKY_MAX_CPU_COUNT", *(
     f"{library}_NUM_THREADS"
     for library in ("OMP", "OPENBLAS", "MKL", "BLIS", "NUMBA", "NUMEXPR", "RAYON"))]
@@ -71,7 +72,7 @@ class Launch:
         self._initializer = initializer
         self._calls_max = calls_max or 0
         self._python = python
-        self._cwd = cwd and os.path.abspath(cwd)
+        self._cwd = cwd and host_path("cwd", cwd)
         self._sent = _files_to_send(send, IgnoreFile(fanmillignore))
         # A container sees the directory in which it starts.
         self._first_cwd = self._cwd or (os.getcwd() if is_private and container else "/")
@@ -130,9 +131,10 @@ class Launch:
             tool = Tool(os.path.expanduser(self._python or sys.executable), f"{PACKAGE}/{_START}",
                         _VERSION, self._folder)
         else:
-            pythons = [self._python] if self._python else _PYTHONS[software.option]
+            pythons = ([self._python] if self._python
+                       else _PYTHONS.get(software.cure, _USUAL_PYTHONS))
             tool = Tool("/bin/sh", "-c", _FIRST_PYTHON, "fanmill-executor",
-                        f"The calls need Python {_VERSION}. {python_cure(software.option)}",
+                        f"The calls need Python {_VERSION}. {python_cure(software.cure)}",
                         *pythons)
             own = [file for file in _files_of(_path_of(cloudpickle)) if file[0].endswith(".py")]
             files.update((f"{HOME}/{name}", path)
@@ -197,9 +199,9 @@ def _files_of(path: str, ignored: IgnoreFile | None = None) -> Iterator[tuple[st
                 each[:] = [name for name in each
                            if not ignored.leaves_out(f"{folder}/{name}", path)]
         for file in (f"{folder}/{name}" for name in names):
-            yield os.path.relpath(file, os.path.dirname(path)), file
+            yield relative_name(file, os.path.dirname(path)), file
         if not folders and not names:
-            yield os.path.relpath(folder, os.path.dirname(path)), EmptyFolder()
+            yield relative_name(folder, os.path.dirname(path)), EmptyFolder()
 
 
 def _is_left_out(folder: str) -> bool:

@@ -7,6 +7,7 @@ import logging
 from typing import Iterator
 
 from .._cures import python_cure
+from .._system import cure_key
 from .._warnings import place_of_caller, warn_at
 from .differences import Differences, of_import
 from .messages import Answer
@@ -23,7 +24,7 @@ class Notices:
     def __init__(self, option: str, differences: Differences) -> None:
         self._differences = differences
         self._has_software = bool(option)
-        self._cure = python_cure(option)
+        self._cure = python_cure(cure_key(option))
         self._given: set[str] = set()
         self._draws: dict[generators.Draw, object] = {}  # the first copy that has made each
         self._of_hosts: dict[str, list[str]] = {}  # a process reports its packages only once

@@ -18,6 +18,7 @@ from .._connection import (REVISION_CALLS, REVISION_SUMS, Connection, ask_about,
 from .._errors import Cancelled, Error, Unavailable, printable
 from .._reader import Cursor
 from .._result import Result, ResultDecoder
+from .._system import Condition, Event
 from .._watch import Watch
 from .._writer import Writer
 from . import guard
@@ -49,7 +50,8 @@ class Pump(threading.Thread):
         self._needs = needs_of(options)
         self.backlog = Backlog(home.counts)
         self.opened = concurrent.futures.Future[int]()  # it receives the number of the batch
-        self.ended = threading.Event()  # before Python 3.13, join() does not wait after a Ctrl-C
+        setattr(self.opened, "_condition", Condition())
+        self.ended = Event()  # before Python 3.13, join() does not wait after a Ctrl-C
         self.places = home.most or 1
         self.first = first or self
         self.others: list[Pump] = []

@@ -7,6 +7,7 @@ import threading
 import time
 from typing import Any, Callable, Iterator
 
+from .._system import Condition, Waiters
 from .._watch import log
 from .schedule import Calls
 
@@ -23,7 +24,7 @@ class _Condition(type(threading.RLock())):  # type: ignore[misc]
     _made: threading.Condition | None = None
 
     def wait(self, timeout: float | None = None) -> bool:
-        self._made = self._made or threading.Condition(self)
+        self._made = self._made or Condition(self)
         return self._made.wait(timeout)
 
     def notify_all(self) -> None:
@@ -42,7 +43,7 @@ class Future(concurrent.futures.Future[Any]):
         self._condition = _Condition()
         self._state = "PENDING"
         self._result = self._exception = None
-        self._waiters: list[Any] = []
+        self._waiters: list[Any] = Waiters()
         self._done_callbacks: list[Any] = []
         self.pump = pump
 
@@ -93,7 +94,7 @@ class MapResults:
 
     def __init__(self) -> None:
         self.is_cancelled = False
-        self._changed = threading.Condition()
+        self._changed = Condition()
         self._parts: dict[int, tuple[list[Any], dict[int, BaseException]]] = {}  # by position
 
     def claim(self, calls: Calls, is_ahead: bool = False) -> None:

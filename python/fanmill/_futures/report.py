@@ -56,8 +56,8 @@ def make_report(connection: Connection, batch: int, counts: Counts, withdrawn: i
 def _make_page(connection: Connection, batch: int) -> str:
     access = connection.access
     with tempfile.TemporaryDirectory() as folder:
-        command = [f"{find_programs()}/fanmill", "report", str(batch), "--html", f"{folder}/page",
-                   "--controller", access.endpoint]
+        command = [f"{find_programs('the report page')}/fanmill", "report", str(batch),
+                   "--html", f"{folder}/page", "--controller", access.endpoint]
         if access.key:
             with open(os.open(f"{folder}/key", os.O_WRONLY | os.O_CREAT, 0o600), "wb") as file:
                 file.write(access.ticket.text if access.ticket else b"%b %b\n" % access.key)

@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import collections
 import contextlib
-import ctypes
 import logging
 import os
 import pickle
@@ -17,8 +16,10 @@ import zlib
 from types import CodeType, FunctionType
 from typing import Any, Container, Iterable, Iterator
 
+from .._function import with_lf
 from .._software import Software
 from .._spec import _module_path
+from .._system import cwd_reader
 from .._warnings import place_of_caller, warn_caller
 from .differences import Differences, of_late_change, of_stranded
 from .literals import OwnVariables
@@ -34,14 +35,9 @@ from .values.modules import Budget, Key, is_users, stamp_of
 _REACHES_MAX = 128
 _CUT_REACHES_MAX = 8
 _QUICK_MODULES = 64
-_PATH_BYTES_MAX = 4096
 _LEVEL_PROBE = "fanmill"
 
-_getcwd = ctypes.PyDLL(None).getcwd
-_getcwd.restype = ctypes.c_char_p
-_cwd_buffer = (  # converted once, because that takes as long as the call
-    ctypes.byref(ctypes.create_string_buffer(_PATH_BYTES_MAX)),
-    ctypes.c_size_t.from_param(_PATH_BYTES_MAX))
+_getcwd = cwd_reader()
 # The checksum of each module of the user, behind the objects that a reload replaces.
 _versions: dict[str, tuple[list[object], int]] = {}
 
@@ -137,7 +133,7 @@ class Observer:
             path = getattr(sys.modules.get(name), "__file__", "")
             if checksum not in known:
                 with contextlib.suppress(OSError), open(path, "rb") as file:
-                    if zlib.crc32(source := file.read()) == checksum:
+                    if zlib.crc32(source := with_lf(file.read())) == checksum:
                         sources[checksum] = source
         return sources
 
@@ -159,7 +155,7 @@ class Observer:
             if modules.get(name) is not module or module.__spec__ is not spec:
                 return False
         return (len(modules) == self._module_count and sys.path == self._path
-                and _getcwd(*_cwd_buffer) == self._cwd and sys.argv == self._argv
+                and _getcwd() == self._cwd and sys.argv == self._argv
                 and self._environment == self._variables and self._folder.kept == self._state.kept
                 and _level_cache().get(_LEVEL_PROBE) is self._probe)
 
@@ -209,7 +205,7 @@ class Observer:
         self._probe = _level_cache().setdefault(_LEVEL_PROBE, object())
         self._path, self._variables = list(sys.path), dict(self._environment)
         self._argv = sys.argv[:]
-        self._cwd = _getcwd(*_cwd_buffer)
+        self._cwd = _getcwd()
         cwd = "" if self._has_own_cwd else os.fsdecode(self._cwd or b"")
         changed = {name for name, _ in self._variables.items() ^ self._first_variables.items()}
         self._state = Surroundings(
@@ -254,7 +250,7 @@ def _checksums_of(names: list[str]) -> dict[str, int]:
         marks: list[object] = [spec, reloads.get(name), *_codes_of(vars(module), name, depth=1)]
         if not known or list(map(id, known[0])) != list(map(id, marks)):
             with contextlib.suppress(OSError), open(spec.origin, "rb") as file:
-                known = _versions[name] = marks, zlib.crc32(file.read())
+                known = _versions[name] = marks, zlib.crc32(with_lf(file.read()))
         if known:
             checksums[name] = known[1]
     return checksums

@@ -15,6 +15,7 @@ from typing import Any, Iterator, NamedTuple, Sequence
 from ..._cures import own_option
 from ..._errors import Error
 from ..._finders import later_spec
+from ..._function import with_lf
 from ..messages import Surroundings, source_file
 from ..values import blobs, generators, settings
 from ..values.fingerprints import BYTES_MAX, COMPILER, fingerprint
@@ -84,7 +85,8 @@ class Imports:
         for name in self._expected.keys() - self._imports.keys() if self._checks_installed else ():
             path = getattr(sys.modules.get(name), "__file__", None) or ""
             with contextlib.suppress(OSError), open(path, "rb") as file:  # an earlier import
-                self._imports[name] = _Import(path, zlib.crc32(file.read()), stamp_of(path), {})
+                checksum = zlib.crc32(with_lf(file.read()))
+                self._imports[name] = _Import(path, checksum, stamp_of(path), {})
         self._differing = [name for name, each in self._imports.items()
                            if self._expected.get(name, each.checksum) != each.checksum]
         self._unchecked, self._has_news = dict(surroundings.fingerprints), True
@@ -132,7 +134,7 @@ class Imports:
 
     def on_import(self, name: str, path: str, source: bytes, stamp: object) -> bytes:
         """Returns the source to run."""
-        checksum = zlib.crc32(source)
+        checksum = zlib.crc32(with_lf(source))
         if (expected := self._expected.get(name, checksum)) != checksum:
             try:
                 source = bytes(blobs.read(self._folder, source_file(expected)))
@@ -228,7 +230,8 @@ def _variables_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
 
 
 def _refusal(path: str) -> Error:
+    by_itself = "; with software=True, a new Executor sends editable packages by itself"
     return Error(f"{path} on {os.uname().nodename} is another version of the module than the "
                  "program had at the call. After an edit, reload the module. For other hosts, make "
-                 "a new Executor with the module in send=[...]; with software=True, a new "
-                 "Executor sends editable packages by itself")
+                 "a new Executor with the module in send=[...]"
+                 + by_itself * (not own_option().endswith("laptop")))

@@ -17,7 +17,7 @@ from .parts import (Attributes, Unreadable, arrays_of, attributes_of, has_settin
 from .sent_project import with_original_paths
 
 # Equal source gives equal code only to equal compilers.
-COMPILER = f"{sys.version_info[:3]} {sys.flags.optimize}"
+COMPILER = f"{sys.version_info[:3]} {sys.flags.optimize} {os.name}"
 TOO_LARGE = -2  # the checksum of each value above the limits
 BYTES_MAX = 4 << 30
 
@@ -290,3 +290,8 @@ class _Reader:
 
 def _checksum_of(texts: list[str]) -> int:
     return zlib.crc32(",".join(texts).encode(errors="replace"))
+
+
+if sys.platform == "win32":
+    from ..._system import reading_as_hosts
+    _Reader = reading_as_hosts(_Reader)

@@ -70,7 +70,8 @@ def reduce_partd(store: Any) -> Any:
 def _machine() -> str:
     with contextlib.suppress(OSError), open("/proc/sys/kernel/random/boot_id") as file:
         return file.read()
-    return os.uname().nodename
+    import socket
+    return socket.gethostname()
 
 
 def _find_mapping(address: int) -> _Mapping:

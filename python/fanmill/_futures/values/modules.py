@@ -19,7 +19,8 @@ Key = tuple[str, str]  # the name of a module, and the path of a variable in it
 MISSING = object()
 NAMED = (FunctionType, BuiltinFunctionType, type, type(functools.cache(int)))
 
-_STDLIB = sysconfig.get_path("stdlib") + "/"
+_STDLIB = os.path.normcase(sysconfig.get_path("stdlib") + "/")
+_PACKAGES = os.path.normcase("-packages/")
 _OWN = ("fanmill", "cloudpickle", "__main__", "__mp_main__")
 _BUDGET_SHARE = 0.01
 _BUDGET_BURST_S = 1.0
@@ -58,7 +59,8 @@ def is_users_file(name: str, path: str) -> bool:
 
 
 def is_installed(path: str) -> bool:
-    return "-packages/" in path or path.startswith(_STDLIB)
+    path = os.path.normcase(path)
+    return _PACKAGES in path or path.startswith(_STDLIB)
 
 
 def is_loaded(module: Any) -> bool:

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import io
 import pickle
+import sys
 from typing import Any
 
 from .local_files import place_of
@@ -66,3 +67,8 @@ class _Pickler(pickle.Pickler):
         if is_number or package in _PACKAGES or f"{package}.{kind.__name__}" in _KINDS:
             return NotImplemented
         raise ValueError("the value is not plain")
+
+
+if sys.platform == "win32":
+    from ..._system import pickling_for_hosts
+    _Pickler = pickling_for_hosts(_Pickler)

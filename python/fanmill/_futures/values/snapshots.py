@@ -266,12 +266,18 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
         return True
 
 
+_loads = pickle.loads
+if sys.platform == "win32":
+    from ..._system import load_from_hosts as _loads, pickling_for_hosts
+    _Pickler = pickling_for_hosts(_Pickler)
+
+
 def thaw(snapshot: Snapshot, read: Callable[[str], Any]) -> Any:
     """`read` returns the content of a file."""
     if len(snapshot) == 1 and type(snapshot[0]) is bytes:
-        return pickle.loads(snapshot[0])
+        return _loads(snapshot[0])
     data, *buffers = [read(part) if type(part) is str else part for part in snapshot]
-    return pickle.loads(data, buffers=buffers)
+    return _loads(data, buffers=buffers)
 
 
 @contextlib.contextmanager
