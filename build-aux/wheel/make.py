@@ -70,19 +70,20 @@ symbol versions of glibc than Debian's files do; see build-aux/wheel/ in the sou
         run("gcc", "-print-file-name=libzstd.so.1").strip())
 
 
-def write_metadata(info: Path, version: str, tag: str) -> None:
+def write_metadata(info: Path, version: str, tag: str, *further_packages: str) -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     licences = info / "licenses"
     fields = ["Metadata-Version: 2.4", f"Name: {project['name']}", f"Version: {version}",
               f"Summary: {project['description']}",
               f"Requires-Python: {project['requires-python']}",
-              *(f"Requires-Dist: {package}" for package in project["dependencies"]),
+              *(f"Requires-Dist: {each}" for each in [*project["dependencies"], *further_packages]),
               *(f"License-File: {path.relative_to(licences)}" for path in files_below(licences)),
               "Description-Content-Type: text/markdown", "",
               (ROOT / project["readme"]).read_text("utf-8")]
     (info / "METADATA").write_text("\n".join(fields), "utf-8")
+    is_pure = "true" if tag.endswith("-any") else "false"
     (info / "WHEEL").write_text(
-        f"Wheel-Version: 1.0\nGenerator: fanmill\nRoot-Is-Purelib: false\nTag: {tag}\n")
+        f"Wheel-Version: 1.0\nGenerator: fanmill\nRoot-Is-Purelib: {is_pure}\nTag: {tag}\n")
 
 
 def files_below(folder: Path) -> list[Path]:

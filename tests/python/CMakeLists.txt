@@ -1,5 +1,6 @@
 # The Python package against real clusters. `.ci/run --full` has the libraries for executor_libraries_test.py.
-add_python_tests(SANITIZED executor executor_cluster files EXCEPT executor_libraries)
+# It also runs windows_test.py, through wine.sh.
+add_python_tests(SANITIZED executor executor_cluster files EXCEPT executor_libraries windows)
 
 add_python_test(functions_smoke ${PROJECT_SOURCE_DIR}/bench/functions.py --scale 0.01
                 --only noop --only call --only cancel --only crash --only executor)
