@@ -22,7 +22,7 @@ Path = Union[str, "os.PathLike[str]"]
 
 PACKAGE = os.path.dirname(os.path.abspath(__file__))
 _WRONG_USAGE = 2
-_IMAGE_NAME = r"(?a)(?!.*\.sif\Z)(\w+://)?\w[\w.@+-]*(:\w[\w.-]*)?(/[\w.@:+-]+)*"
+_IMAGE_NAME = r"(?a)(\w+://|(?!.*\.sif\Z))\w[\w.@+-]*(:\w[\w.-]*)?(/[\w.@:+-]+)*"
 _INSTALLED = r"/(site-packages|dist-packages|lib(64)?/python3[.\dt]*)(/|$)|__path_hook__$"
 
 

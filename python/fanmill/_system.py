@@ -139,6 +139,8 @@ _CREATE_NEW_PROCESS_GROUP, _CREATE_NO_WINDOW = 0x200, 0x8000000
 # With these options of Popen, the child outlives a Ctrl-C and the end of the terminal.
 DETACHED: dict[str, Any] = ({"creationflags": _CREATE_NEW_PROCESS_GROUP | _CREATE_NO_WINDOW}
                             if IS_WINDOWS else {"start_new_session": True})
+# On Windows, the python.exe of a venv only starts the real one, which might outlive a kill.
+PYTHON: str = getattr(sys, "_base_executable") if IS_WINDOWS else sys.executable
 
 # The numbers that the hosts give their signals.
 SIGNALS: dict[str, int] = (

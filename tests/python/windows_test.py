@@ -62,6 +62,23 @@ class Windows(portable_cases.Cases, rig.Test):
             raises(ValueError, "absolute path on the hosts", cluster.submit, SHELL, [], cwd="C:/")
         """)
 
+    def test_the_calls_warn_of_their_own_directory_and_of_a_path_in_a_text(self):
+        self.write("config.py", """
+            import os
+            OUT = os.path.join("a", "b")
+            def out():
+                return OUT
+        """)
+        self.run_client("""
+            import config
+            with warnings.catch_warnings(record=True, action="always") as caught:
+                with fanmill.Executor(cluster=connect(), send=[config]) as pool:
+                    equal(pool.submit(config.out).result(), "a/b")
+            texts = str([each.message for each in caught])
+            check.assertIn("do not share the program's directory", texts)
+            check.assertIn("config.OUT has another value", texts)
+        """)
+
     def test_a_folder_of_another_drive_travels(self):
         self.write(".fanmillignore", "*.pem\n")
         self.run_client(r"""

@@ -19,8 +19,8 @@ def start(connection: Connection, batch: int, folder: str) -> Callable[[], None]
     import pickle
     import subprocess
 
-    from .._system import DETACHED
-    process = subprocess.Popen([sys.executable, "-I", "-S", __file__, *sys.path], bufsize=0,
+    from .._system import DETACHED, PYTHON
+    process = subprocess.Popen([PYTHON, "-I", "-S", __file__, *sys.path], bufsize=0,
                                stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
                                stderr=subprocess.DEVNULL, **DETACHED)
     assert process.stdin
