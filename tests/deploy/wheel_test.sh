@@ -25,7 +25,7 @@ quietly micromamba create -q -y --no-pyc -p "$root/python" --relocate-prefix /py
   python pip cloudpickle protobuf pyzmq sysroot_linux-64=2.28 "$@"
 mv "$root"/python/*-conda-linux-gnu/sysroot/lib64 "$root"
 chmod a+rX "$root/python"
-install -m 644 "$wheel" "$root"
+install -m 644 "$wheel" "${wheel%-manylinux*}-any.whl" "$root"
 install "$here/wheel_user.sh" "$here/user_checks.sh" "$here/first_jobs.sh" "$root"
 cp -R --no-preserve=mode "$here/../../README.md" "$here/../../docs" "$root"
 enter --offline "$root" timeout 300 su - alice -c /wheel_user.sh </dev/null

@@ -8,8 +8,9 @@ set -eu
 venv="$HOME/alice's venv"
 check "the system has glibc 2.28" "version 2.28" /lib64/libc.so.6
 /python/bin/python -m venv --without-pip --system-site-packages "$venv"
-check "pip installs the wheel" "Successfully installed fanmill" \
-  "$venv/bin/python" -m pip install --no-index /fanmill-*.whl
+check "pip prefers the full wheel, and installs it" "Successfully installed fanmill" \
+  "$venv/bin/python" -m pip install --no-index --find-links / fanmill
+[ -x "$venv/bin/fanmill" ] || fail "pip has taken the wheel without programs"
 
 cat >client.py <<'END'
 import sys
