@@ -66,6 +66,7 @@ nav:
       - Program:
           - docs/PYTHON.md
           - docs/PYTHON-BATCHES.md
+          - docs/WINDOWS-MACOS.md
           - docs/CPP.md
           - docs/TOOLS.md
   - Reference:
@@ -134,6 +135,7 @@ nav:
           - docs/reference/executor-cluster.md
           - docs/reference/python-batches.md
           - docs/reference/python-functions.md
+          - docs/reference/windows-macos.md
           - docs/reference/cpp.md
           - docs/reference/tools.md
   - Internals:
