@@ -162,7 +162,7 @@ def main() -> None:
     # The peers fork, so they start before the threads of the executors.
     with (multiprocessing.Pool(SLOTS) as processes,
           concurrent.futures.ProcessPoolExecutor(SLOTS) as pool):
-        pool.submit(abs, 0).result()
+        pool.submit(os.getpid).result()
         with (functions.ring(args.bin) as cluster, fanmill.Executor(SLOTS) as private,
               fanmill.Executor(cluster=cluster) as durable):
             measure(args, {"private": private.map, "durable": durable.map, POOL: pool.map,

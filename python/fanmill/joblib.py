@@ -237,7 +237,7 @@ class _Gate:
 
     def _send_due(self) -> None:
         # The executor would pack two batches for each place, and one could delay the other.
-        width = max(2, 2 * self.places() - 1)
+        width: float = max(2, 2 * self.places() - 1)
         if self._limit < self.places() or not self.executor._home.is_private:  # that may grow
             width = min(width, self._limit)
         while True:

@@ -83,6 +83,17 @@ class Loops:
 class Private(Loops, executor_rig.PrivateTest):
     loads = [3]
 
+    def test_a_function_brings_a_submodule_that_the_program_imports_between_two_maps(self):
+        self.write("lab/__init__.py", "")
+        self.write("lab/late.py", "N = 7")
+        lab = __import__("lab")
+
+        def read(is_late):
+            return is_late and lab.late.N
+        self.assertEqual(values(self.pool, read, [False]), [False])
+        __import__("lab.late")
+        self.assertEqual(values(self.pool, read, [True]), [7])
+
     @needs("joblib")
     def test_joblib_gives_the_values_in_order_from_joined_batches(self):
         import fanmill.joblib

@@ -16,9 +16,12 @@ from .messages import Style
 from .pump import Pump
 from .receivers import Future, MapResults
 from .schedule import Calls
+from .values import submodules
 from .values.snapshots import BLOB_BYTES_MIN, NUMBERS, ClientFreezer, Found, Shared, explain
 
 _GATHER_S = 0.001
+
+submodules.add_cache()
 
 
 class Intake:
@@ -66,6 +69,8 @@ class Intake:
             timeout: float | None, buffersize: int | None, bar: Progress | None,
             check: Callable[[], None]) -> Iterator[Any]:
         """It calls `check` before it adds calls."""
+        gathers_until = 0.0
+
         def send(calls: Calls, parents: list[Parent]) -> None:
             check()
             if parents:
@@ -88,7 +93,7 @@ class Intake:
                 pump.backlog.on_cancelled_map()
 
         deadline = None if timeout is None else time.monotonic() + timeout
-        results, gathers_until = MapResults(), 0.0
+        results = MapResults()
         reader = self.reader(function, iterables, results, bar, send)
         pump.backlog.add_reader(reader)
         try:

@@ -16,6 +16,7 @@ from .values.modules import home_of
 from .values.snapshots import Found, Freezer
 
 _KINDS_MAX = 256
+_FUNCTION_FILE_BYTES_MIN = 24 << 10  # a file travels once, and a pickle with each pack
 
 
 class Jobs:
@@ -30,7 +31,7 @@ class Jobs:
     def for_map(self, function: Any, style: Style, receiver: Receiver,
                 progress: Progress | None) -> Job:
         is_constant, found = captures_of(function)[1], Found()
-        snapshot = self._freezer.freeze(function, found)
+        snapshot = self._freezer.freeze(function, found, _FUNCTION_FILE_BYTES_MIN)
         check_parents(found.futures.values())
         return Job(snapshot, found, style, kind_of(function), receiver, progress, is_constant)
 

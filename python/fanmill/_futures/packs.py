@@ -90,17 +90,20 @@ class PrivatePacks(Packs):
         self._files: dict[int, str] = {}  # the packs that are files, by task
 
     def take(self, most: int, under_way: int) -> list[bytes]:
-        calls = self._backlog.take(self.taken)
-        self.has_more = calls is not None and self._backlog.has_waiting()
-        if calls is None:
-            self.is_over = self._backlog.is_over()
-            return []
-        value = pack_bytes(calls)
-        if len(value) > INLINE_BYTES_MAX:
-            self._files[self.taken] = blobs.write(self._folder, value)
-            value = pickle.dumps(self._files[self.taken])
-        self.taken += 1
-        return [label_of(calls) + value]
+        """Small packs share an append, which saves the ventilator a commit for each."""
+        values: list[bytes] = []
+        while len(values) < _APPEND_TASKS_MAX and (calls := self._backlog.take(self.taken)):
+            value = pack_bytes(calls)
+            if is_large := len(value) > INLINE_BYTES_MAX:
+                self._files[self.taken] = blobs.write(self._folder, value)
+                value = pickle.dumps(self._files[self.taken])
+            self.taken += 1
+            values.append(label_of(calls) + value)
+            if is_large or sum(map(len, values)) > APPEND_BYTES_AIM:
+                break
+        self.has_more = bool(values) and self._backlog.has_waiting()
+        self.is_over = not values and self._backlog.is_over()
+        return values
 
     def on_result(self, task: int) -> None:
         if task in self._files:

@@ -38,7 +38,7 @@ class Blob:
         with contextlib.suppress(OSError), open(self.path, "rb") as file:
             for at in range(0, len(data), _COMPARED_BYTES):
                 del part[file.readinto(part):]
-                if part != data[at:at + _COMPARED_BYTES]:
+                if part != data[at:at + _COMPARED_BYTES]:  # type: ignore[comparison-overlap]
                     return False
             return True
         return False

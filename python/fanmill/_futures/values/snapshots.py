@@ -34,6 +34,8 @@ _CachedFunction = type(functools.cache(int))
 _dump = pickle.Pickler.dump  # that of cloudpickle would add a tenth to the time of a small value
 _REDUCERS = cloudpickle.CloudPickler.dispatch_table.maps[0]
 _SPECIAL_NAMES = {"ndarray", "memmap", "File", *generators.NAMES, *lossy.NAMES}
+# The pickle of each array or number names some of these, and their look-up would double its time.
+_of_numpy: dict[int, Any] = {}
 _new_globals: list[list[dict[str, Any]]] = []  # a list for each collect_globals() that is open
 
 # Returns the value of a future, by its key. A tool sets this.
@@ -217,6 +219,8 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
             self.globals_ref.clear()
 
     def reducer_override(self, value: Any) -> Any:
+        if id(value) in _of_numpy:
+            return NotImplemented
         kind = type(value)
         if issubclass(kind, _CODE):
             return self._reduce_code(value, kind)
@@ -241,6 +245,8 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
             return _REDUCERS[ModuleType](value) if is_plain else NotImplemented
         if (home := home_of(value)) and not _is_by_value(home.__name__):
             self._note(value, is_users(home))
+            if home.__name__.partition(".")[0] == "numpy" and not is_users(home):
+                _of_numpy[id(value)] = value
             return NotImplemented
         if issubclass(kind, type):
             return self._freezer.reduce_class(value, super().reducer_override, self._found)
