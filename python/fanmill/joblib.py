@@ -9,8 +9,11 @@ from __future__ import annotations
 
 import collections
 import concurrent.futures
+import contextlib
 import contextvars
+import copy
 import functools
+import itertools
 import math
 import multiprocessing
 import os
@@ -30,6 +33,8 @@ _SHARED_BYTES_MIN = 1 << 20
 _BATCH_BYTES_AIM = 4 << 20  # of the arrays that only one batch uses
 _QUICK_S = 0.01
 _QUICK_BATCH_ITEMS = 16
+_JOINED_MIN = 5
+_SPLIT_AFTER_S = 0.05
 _ABORTED = ("the call was cancelled, because its executor was shut down, or because another call "
             "of Parallel in the same parallel_backend() has failed or was dropped")
 
@@ -95,14 +100,15 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
             future.add_done_callback(callback)
         if self._given and self._limit == math.inf:
             future.add_done_callback(self._use_new_places)
-        future.add_done_callback(self._join_last_batches)
+        future.add_done_callback(lambda _: self._join_last_batches(gate, parallel))
         gate.submit(func, future)
         return future
 
     def compute_batch_size(self) -> int:
         size: int = super().compute_batch_size()
-        if self._gate and self._gate.is_quick():  # joblib would only double it after each answer
+        if self._gate and self._gate.is_quick:  # joblib would only double it after each answer
             self._effective_batch_size = size = max(size, _QUICK_BATCH_ITEMS)
+            self._gate.may_split = True
         if self._gate and (each := self._gate.bytes_per_item):
             self._effective_batch_size = size = max(1, min(size, _BATCH_BYTES_AIM // each))
         return size
@@ -120,7 +126,7 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
 
     def stop_call(self) -> None:
         if self._gate:
-            self._gate.quick_answers, self._gate.has_joined = 0, False
+            self._gate.is_quick = self._gate.has_joined = self._gate.may_split = False
             self._gate.release_arrays()  # the caller may change them before the next call
 
     def terminate(self) -> None:
@@ -145,10 +151,9 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
             self._dispatched_for += 1
             self.parallel.dispatch_next()
 
-    def _join_last_batches(self, future: concurrent.futures.Future[Any]) -> None:
+    def _join_last_batches(self, gate: _Gate, parallel: Any) -> None:
         """joblib cuts its last items into ten batches for each job, even if the calls are quick."""
-        gate, parallel = self._gate, self.parallel
-        if not gate or gate.has_joined or not gate.is_quick() or parallel.batch_size != "auto":
+        if gate.has_joined or not gate.is_quick or parallel.batch_size != "auto":
             return
         with parallel._lock:
             ready = parallel._ready_batches
@@ -158,7 +163,7 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
             batches = collections.deque(ready.get() for _ in range(ready.qsize()))
             while batches:
                 first = batches.popleft()
-                for _ in range(min(len(batches), max(2, len(batches) // self._size))):
+                for _ in range(min(len(batches), max(_JOINED_MIN, len(batches) // self._size))):
                     if len(first) + len(batches[0]) <= self._effective_batch_size:
                         first.items += batches.popleft().items
                         first._size = len(first.items)
@@ -198,7 +203,8 @@ class _Gate:
     def __init__(self, executor: fanmill.Executor, limit: float) -> None:
         self.executor = executor
         self.bytes_per_item = 0  # of the arrays that the last batch was the first to use
-        self.quick_answers = 0  # in a row; each has come almost at once
+        self.is_quick = False  # the last answer has come almost at once
+        self.may_split = False  # the size of the batches rests on such an answer
         self.has_joined = False  # the last batches of this call
         self._new_bytes = 0
         self._limit = limit
@@ -231,10 +237,6 @@ class _Gate:
     def places(self) -> int:
         return self.executor._pump.places
 
-    def is_quick(self) -> bool:
-        """One quick answer proves nothing, because a slow call may simply have failed."""
-        return self.quick_answers > 1
-
     def _send_due(self) -> None:
         # The executor would pack two batches for each place, and one could delay the other.
         width: float = max(2, 2 * self.places() - 1)
@@ -254,25 +256,46 @@ class _Gate:
                 self.bytes_per_item = self._new_bytes // len(batch.items)
                 context = contextvars.copy_context()
                 context.run(settings.pinned.set, future.settings)
-                sent = context.run(lambda: self.executor.submit(_run, batch))
+                may_split = self.may_split and len(batch) <= _QUICK_BATCH_ITEMS
+                sent = context.run(lambda: self.executor.submit(_run, batch, may_split))
             except Exception as error:  # for example, the executor is shut down
                 sent = concurrent.futures.Future()
                 sent.set_exception(error)
             self._sent.add(sent)
-            sent.add_done_callback(functools.partial(self._on_done, future, time.monotonic()))
+            sent.add_done_callback(
+                functools.partial(self._on_done, batch, future, time.monotonic()))
 
-    def _on_done(self, future: _Future, sent_at: float,
+    def _on_done(self, batch: Any, future: _Future, sent_at: float,
                  sent: concurrent.futures.Future[Any]) -> None:
-        self.quick_answers = (self.quick_answers + 1) * (time.monotonic() < sent_at + _QUICK_S)
+        self.is_quick = time.monotonic() < sent_at + _QUICK_S
         self._sent.discard(sent)
         with self._lock:
             self._under_way -= 1
         error = RuntimeError(_ABORTED) if self._is_aborted or sent.cancelled() else sent.exception()
-        if error is None:
+        if error is not None:
+            future.set_exception(error)
+        elif len(sent.result()) < len(batch):
+            self._split(batch, future, sent.result())
+        else:
             self._send_due()
             future.set_result(sent.result())
-        else:
-            future.set_exception(error)
+
+    def _split(self, batch: Any, future: _Future, values: list[Any]) -> None:
+        """Sends the remaining items of a batch singly, because they may be slow."""
+        def on_part(part: concurrent.futures.Future[Any]) -> None:
+            with contextlib.suppress(concurrent.futures.InvalidStateError):  # another has failed
+                if error := part.exception():
+                    future.set_exception(error)
+                elif all(each.done() and not each.exception() for each in parts):
+                    future.set_result(values + [each.result()[0] for each in parts])
+
+        items = batch.items[len(values):]
+        parts = [_Future() for _ in items]
+        for item, part in zip(items, parts):
+            single = copy.copy(batch)
+            single.items, single._size, part.settings = [item], 1, future.settings
+            part.add_done_callback(on_part)
+            self.submit(single, part)
 
     def _share(self, value: Any) -> Any:
         """Takes one snapshot of a large array for all batches, as loky does."""
@@ -290,8 +313,12 @@ class _Gate:
         return known[1]
 
 
-def _run(batch: Callable[[], Any]) -> Any:
+def _run(batch: Any, may_split: bool) -> Any:
     """A worker imports this module for this function, so that a nested call finds the backend."""
+    if may_split:
+        end = time.monotonic() + _SPLIT_AFTER_S
+        batch.items = itertools.chain(batch.items[:1], itertools.takewhile(
+            lambda _: time.monotonic() < end, batch.items[1:]))
     # joblib 1.2 expects the KeyboardInterrupt of a call as another exception.
     wrap = getattr(joblib._parallel_backends, "SafeFunction", None)
     return wrap(batch)() if wrap else batch()

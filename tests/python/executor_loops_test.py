@@ -1,6 +1,7 @@
 """Loops of small maps: an unchanged function travels and loads once, and a changed one again."""
 import concurrent.futures
 import os
+import time
 import unittest.mock
 
 import executor_rig
@@ -106,6 +107,31 @@ class Private(Loops, executor_rig.PrivateTest):
                                  list(range(count)))
             if before:
                 self.assertLess(self.pool.report().ok - before, 16)
+
+    @needs("joblib")
+    def test_joblib_spreads_the_slow_items_behind_quick_ones(self):
+        import fanmill.joblib
+        import joblib
+
+        def work(item, failing):
+            with open(rows, "a") as file:
+                print(item, file=file)
+            if item == 6:  # Its batch stops here.
+                time.sleep(2 * stop)
+            if item in (7, 8):  # These two end only in different processes.
+                (signals / f"{item}").touch()
+                while not (signals / f"{15 - item}").exists():
+                    time.sleep(0.01)
+            return item // (item != failing)
+
+        def run(failing):
+            return joblib.Parallel(2)(joblib.delayed(work)(item, failing) for item in range(60))
+        signals, rows, stop = self.signals, self.signals / "rows", fanmill.joblib._SPLIT_AFTER_S
+        self.enterContext(unittest.mock.patch.object(fanmill.joblib, "_QUICK_S", rig.LONG_S))
+        with joblib.parallel_backend("fanmill", executor=self.executor(2)):
+            self.assertEqual(run(None), list(range(60)))
+            self.assertEqual(sorted(map(int, rows.read_text().split())), list(range(60)))
+            self.assertRaises(ZeroDivisionError, run, 9)
 
 
 class Shared(Loops, executor_rig.SharedTest):

@@ -162,8 +162,7 @@ class Executor(_Calls):
         self._progress = Progress(name) if progress else None
         self._home = home = Home(cluster, max_workers, launch)
         self._pump = pump = Pump(home, _batch_options(self._options))
-        # The modules for the calls load while the cluster starts.
-        self.batch = pump.open(meanwhile=lambda: importlib.import_module(".detached", __package__))
+        self.batch = pump.open(meanwhile=_import_for_calls)
         from .intake import Intake
         self._shapes = Shapes(home, pump, _batch_options(self._options))
         self._intake = Intake(home, self._progress)
@@ -293,6 +292,12 @@ class _Places(int):
 
     def __reduce__(self) -> tuple[Any, ...]:
         return int, (int(self),)
+
+
+def _import_for_calls() -> None:
+    """The start of a cluster does not need these modules, so they load in the meantime."""
+    for name in ".intake", "multiprocessing":
+        importlib.import_module(name, __package__)
 
 
 def _batch_options(options: dict[str, Any]) -> dict[str, Any]:

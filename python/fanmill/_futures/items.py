@@ -73,7 +73,7 @@ class ItemReader:
             if before is not None:
                 self._check_settings(before)
             fits = int(most * _BLOCK_AIM_S / max(time.monotonic() - begun, 1e-9))
-            self._block = max(1, min(fits, 4 * most, _BLOCK_ITEMS_MAX))
+            self._block = max(1, min(fits, 16 * most, _BLOCK_ITEMS_MAX))
             self._begun = math.inf
             self._flush()
             if self.count < goal:

@@ -6,7 +6,6 @@ Python, and cannot have another version of either package.
 from __future__ import annotations
 
 import importlib.util
-import multiprocessing
 import os
 import pickle
 import sys
@@ -94,8 +93,13 @@ class Launch:
         self._env = env or {}
 
     def write_setup(self, blobs: BlobFolder, differences: Differences) -> Observer:
-        """Takes the snapshot of the initializer. Returns the observer for the calls."""
-        from .surroundings import Observer  # The Executor imports it while the cluster starts.
+        """Takes the snapshot of the initializer. Returns the observer for the calls.
+
+        The Executor imports the modules for that while the cluster starts.
+        """
+        import multiprocessing
+
+        from .surroundings import Observer
         self._folder = folder = blobs.path
         own_variables = [*self._env, *self._secrets, *self._variables, *_THREAD_VARIABLES,
                          "CUDA_VISIBLE_DEVICES"]
