@@ -1,5 +1,6 @@
 """Loops of small maps: an unchanged function travels and loads once, and a changed one again."""
 import concurrent.futures
+import functools
 import os
 import time
 import unittest.mock
@@ -15,16 +16,38 @@ from support import harness
 MB = 1 << 20
 
 
-class Logged:
-    """Adds a line to a file when a process loads it."""
+class Table:
+    """Arrives as the text of its file."""
 
     def __init__(self, path):
-        self.path, self.table = path, numpy.zeros(MB // 2)
+        self.path = path
 
-    def __setstate__(self, state):
-        vars(self).update(state)
-        with open(self.path, "a") as file:
-            print("loaded", file=file)
+    def __reduce__(self):
+        return self.path.read_text, ()
+
+
+class Lazy(Table):
+    """Leaves its cache out of its pickle."""
+
+    __reduce__ = object.__reduce__
+
+    def __getstate__(self):
+        return {"path": self.path}
+
+    def read(self, _):
+        return vars(self).setdefault("cache", self.path.read_text())
+
+
+class Logged:
+    """Adds a line to the file `made` for each new object, in any process."""
+
+    def __new__(cls):
+        with open("made", "a") as file:
+            print("made", file=file)
+        return super().__new__(cls)
+
+    def __init__(self):
+        self.table = numpy.zeros(MB // 2)
 
     def read(self, at):
         return self.table[at]
@@ -49,13 +72,21 @@ class Blobs(rig.Test):
 class Loops:
     def setUp(self):
         super().setUp()
-        self.pool, self.logged = self.executor(1), Logged(self.signals / "loads")
+        self.pool, self.logged = self.executor(1), Logged()
 
     def test_loads_the_function_again_only_after_a_change(self):
         self.enterContext(unittest.mock.patch.object(pump, "_KEEP_FUNCTION_S", rig.LONG_S))
         for self.logged.table[7] in 1, 1, 1, 2, 2, 1:
             self.assertEqual(values(self.pool, self.logged.read, [7]), [self.logged.table[7]])
-        self.assertIn(len(self.logged.path.read_text().split()), self.loads)
+        self.assertIn(len((self.home / "made").read_text().split()) - 1, self.loads)
+
+    def test_a_value_with_a_hidden_state_has_the_new_content_of_its_file(self):
+        path = self.home / "table"
+        table, cached = Table(path), functools.cache(lambda: path.read_text())
+        for function in lambda _: table, lambda _: cached(), Lazy(path).read:
+            for text in "ab":
+                path.write_text(text)
+                self.assertEqual(values(self.pool, function, [0]), [text])
 
     def test_a_write_of_a_call_does_not_reach_the_next_map(self):
         for _ in range(3):

@@ -2,6 +2,7 @@
 import collections
 import dataclasses
 import functools
+import importlib
 import multiprocessing
 import os
 import pickle
@@ -27,6 +28,11 @@ def halve(number):
     return number / 2
 
 
+@functools.cache
+def twice(number):
+    return 2 * number
+
+
 class Script(executor_rig.PrivateTest):
     def test_a_dataclass_has_its_fields(self):
         def look():
@@ -42,6 +48,9 @@ class Script(executor_rig.PrivateTest):
         pool = self.executor(1)
         for data, fit in call(pool, save), *values(pool, lambda _: save(), range(50)):
             self.assertEqual((pickle.loads(data), fit), ([Fit(1), halve], Fit(1)))
+
+    def test_a_call_saves_a_cached_function_of_the_script(self):
+        self.assertEqual(call(self.executor(1), lambda: pickle.dumps(twice)), pickle.dumps(twice))
 
     def test_a_call_names_the_cure_for_a_class_that_it_has_not_taken_along(self):
         error = self.executor(1).submit(pickle.loads, pickle.dumps(Fit(1))).exception(rig.LONG_S)
@@ -136,6 +145,18 @@ class LargePackage(executor_rig.PrivateTest):
                 self.assertEqual(call(pool, self.first.run), self.first.run())
                 last.OPTIONS["rate"] = number
                 self.assertEqual(call(pool, self.first.run), (number,) * 4)
+
+    def test_follows_a_far_class_through_a_reload_and_warns_of_a_later_far_change(self):
+        warnings.filterwarnings("ignore", ".*PID")
+        pool = self.executor(1)
+        call(pool, self.first.run)
+        importlib.reload(self.last)
+        call(pool, self.first.run)
+        self.last.Rule.k = 6
+        self.assertEqual((call(pool, self.first.run), self.warned()), ((1, 1, 6, 1), []))
+        self.last.LIMIT = len
+        call(pool, self.first.run)
+        self.assertTrue(self.warned("big.m60.LIMIT"))
 
     def test_finds_an_assignment_in_a_module_that_the_program_imports_later(self):
         self.write("late.py", "N = 1")

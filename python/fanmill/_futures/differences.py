@@ -21,6 +21,12 @@ def of_import(key: Key) -> str:
             f'call warnings.filterwarnings("ignore", "{name} has")')
 
 
+def of_old_cache(changed: dict[Key, Key], cache: Key) -> str:
+    return (f"the program has changed {'.'.join(changed[cache])}, but {'.'.join(cache)} still has "
+            "what earlier calls have stored there. Make a new executor for each value, or pass the "
+            "value as an argument")
+
+
 def of_late_change(key: Key) -> str:
     return _of_program(key, "has changed in the program, perhaps before the last calls")
 
@@ -50,7 +56,7 @@ class Differences:
         new = errors or [key for key in keys if self._is_new(key) and not filters.is_accepted(
             wording(key), RuntimeWarning, *place[1:])]
         if new:
-            warn_at(wording(new[0]) + _of_others(new), place)
+            warn_at(_text_for(new, wording), place)
         self._given.update(keys)
         self._crowded.update(map(_package_of, new[_NAMED_MAX:]))
 
@@ -58,13 +64,16 @@ class Differences:
         return key not in self._given and _package_of(key) not in self._crowded
 
 
-def _of_others(keys: list[Key]) -> str:
-    names, counted = ", ".join(map(".".join, keys[1:_NAMED_MAX])), keys[_NAMED_MAX:]
-    if not counted:
-        return names and f". The same holds for {names}"
-    packages = sorted(set(map(_package_of, counted)))
-    return (f". The same holds for {names} and {len(counted)} more. No further warning follows for "
-            f'{", ".join(packages)}, and a filter for "{packages[0]}" accepts a whole package')
+def _text_for(keys: list[Key], wording: Wording) -> str:
+    text, names = wording(keys[0]), ", ".join(map(".".join, keys[1:_NAMED_MAX]))
+    if names:
+        text += f". The same holds for {names}"
+    if packages := sorted(set(map(_package_of, keys[_NAMED_MAX:]))):
+        text += (f" and {len(keys) - _NAMED_MAX} more. No further warning follows for "
+                 + ", ".join(packages))
+        if wording is of_import:
+            text += f', and a filter for "{packages[0]}" accepts a whole package'
+    return text
 
 
 def _package_of(key: Key) -> str:

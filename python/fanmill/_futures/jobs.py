@@ -30,7 +30,7 @@ class Jobs:
 
     def for_map(self, function: Any, style: Style, receiver: Receiver,
                 progress: Progress | None) -> Job:
-        is_constant, found = captures_of(function)[1], Found()
+        is_constant, found = captures_of(function)[1], Found(is_data=True)
         snapshot = self._freezer.freeze(function, found, _FUNCTION_FILE_BYTES_MIN)
         check_parents(found.futures.values())
         return Job(snapshot, found, style, kind_of(function), receiver, progress, is_constant)

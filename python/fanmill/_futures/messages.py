@@ -91,6 +91,7 @@ class Pack(NamedTuple):
     style: int
     items: list[Any]  # a tuple among them is a snapshot
     retries: int | None  # None: a client repeats the failed and the remaining calls
+    is_data: bool = False  # the snapshot has the whole state of the function
 
 
 class Answer(NamedTuple):
@@ -111,6 +112,7 @@ class Answer(NamedTuple):
     is_broken: bool = False  # the error is that of the initializer
     written: str = ""  # a file that a call has written into the sent project
     differing: list[Key] = []  # the used variables that have another value in the program
+    old_caches: dict[Key, Key] = {}  # each with a variable that has changed since calls filled it
 
 
 class Stall(NamedTuple):

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import importlib.util
 import logging
 from typing import Iterator
@@ -9,7 +10,7 @@ from typing import Iterator
 from .._cures import python_cure
 from .._system import cure_key
 from .._warnings import place_of_caller, warn_at
-from .differences import Differences, of_import
+from .differences import Differences, of_import, of_old_cache
 from .messages import Answer
 from .values import filters, generators
 from .values.modules import is_users_file, version_of
@@ -45,6 +46,8 @@ class Notices:
                 self._given.add(text)
         if answer.differing:
             self._differences.warn(answer.differing, of_import, self._place)
+        if caches := answer.old_caches:
+            self._differences.warn([*caches], functools.partial(of_old_cache, caches), self._place)
         if answer.written and not self._has_written:
             self._has_written = True
             _log.warning("a call has written %r in its copy of the sent files on %s, and such "

@@ -36,7 +36,7 @@ def pack_bytes(calls: Calls, retries: int | None = None) -> bytes:
     job = calls.job
     return pickle.dumps(tuple(Pack(job.number, job.function, job.is_constant, calls.classes,
                                    calls.parents, calls.surroundings, int(job.style), calls.items,
-                                   retries)), 5)
+                                   retries, job.found.is_data)), 5)
 
 
 def move_function_to_file(job: Job, folder: BlobFolder) -> None:

@@ -103,8 +103,8 @@ class Reach:
         return True
 
     def renewed(self) -> Reach | None:
-        """Returns the present state without a new search, unless a function has new code."""
-        if not _are_unchanged(self._codes):
+        """Returns the present state without a new search, unless some code is new."""
+        if not (_are_unchanged(self._codes) and self.search.has_same_owners()):
             return None
         for each in self._quick:
             each.has_changed()

@@ -115,6 +115,11 @@ class Search:
         """Returns True if the code reaches more variables than the search reads."""
         return min(self._code_left, self._data_left) <= 0
 
+    def has_same_owners(self) -> bool:
+        """Returns False if a new class or module has taken the name of one, as after a reload."""
+        return all(home_of(each) if isinstance(each, type)
+                   else sys.modules.get(each.__name__) is each for each in self.owners)
+
     def renew(self) -> None:
         """Follows the assignments and the known changes, far faster than a new large search."""
         changed = [key for key, each in self.variables.items() if each.is_outdated]
@@ -123,7 +128,8 @@ class Search:
         for key in set(changed):
             owner, name, _ = self.bindings.pop(key)
             self.plain.pop(key, None)
-            self._watch(owner, name, must_read=bool(self.variables.pop(key, None)))
+            self.variables.pop(key, None)
+            self._watch(owner, name, must_read=True)
         self._queue += self._imports.take_imported()
         self._run()
         self._watch_options()

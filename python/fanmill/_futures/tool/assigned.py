@@ -25,7 +25,7 @@ class Assigned:
 
     def __init__(self, first: plain.Assignments) -> None:
         self.applied: dict[Key, _Applied] = {}
-        self.warnings: list[str] = []
+        self.old_caches: dict[Key, Key] = {}  # each used one, with a variable that is newer
         self._wanted = dict(first)
         self._caches: set[Key] = set()  # variables that calls may fill
         self._outdated: set[tuple[Key, Key]] = set()  # a changed variable, and an older cache
@@ -49,7 +49,7 @@ class Assigned:
         if has_run and changed:
             filled = set(filter(self._is_filled, self._caches - self._of_initializer))
             self._outdated.update(itertools.product(changed - filled, filled - changed))
-        self.warnings = [_warning(*pair) for pair in self._outdated if used >= set(pair)]
+        self.old_caches = {pair[1]: pair[0] for pair in sorted(self._outdated) if used >= set(pair)}
         self._wanted.update(new)
         self.apply()
 
@@ -111,9 +111,3 @@ def _is_empty(value: Any) -> bool:
     if type(value) is _CACHED:
         return not value.cache_info().currsize
     return value is None or issubclass(type(value), (dict, list, set)) and not value
-
-
-def _warning(changed: Key, cache: Key) -> str:
-    return (f"the program has changed {'.'.join(changed)}, but {'.'.join(cache)} still has what "
-            "earlier calls have stored there. Make a new executor for each value, or pass the "
-            "value as an argument")

@@ -44,12 +44,13 @@ class Copy:
         self._load_seconds = self._lost_seconds = 0.0
 
     def serves(self, pack: Pack) -> bool:
-        """A later job can use an unchanged copy, unless a future gives it a value."""
+        """A later job can use the copy if a new load would certainly give an equal one."""
         own = self._pack
-        return pack.classes == own.classes and (pack.job == own.job or not (
-            self.has_changed or own.parents or pack.parents
-        ) and (pack.function, pack.style, pack.is_constant) == (
-            own.function, own.style, own.is_constant))
+        if pack.job == own.job:
+            return pack.classes == own.classes
+        return pack.is_data and not (self.has_changed or pack.classes or own.classes) and (
+            pack.function, pack.style, pack.is_constant) == (
+            own.function, own.style, own.is_constant)
 
     def caller(self) -> Callable[[Any], Any]:
         """Returns a function that takes an item."""

@@ -178,13 +178,14 @@ class _Runner:
         else:
             answer = self._run(pack)
             self._loader.after_pack(len(message))
-        warnings = [*self._process.warnings, *self._assigned.warnings,
-                    *self._process.settings.refusals.values(), *set(self._loader.warnings)]
+        warnings = [*self._process.warnings, *self._process.settings.refusals.values(),
+                    *set(self._loader.warnings)]
         self._loader.warnings.clear()
         chunks, large = buffers.dump((
             *answer[:5], self.printer.take(), warnings, list(self._seeds.take_draws()),
             self._imports.take_packages(), answer.is_broken,
-            self._lost_files.take(pack.job, answer.seconds), self._imports.differing_variables()))
+            self._lost_files.take(pack.job, answer.seconds), self._imports.differing_variables(),
+            self._assigned.old_caches))
         if answer.errors and pack.retries is not None:
             self._fail(answer, b"".join(chunks))
         if self._store and sum(map(len, chunks)) > INLINE_BYTES_MAX:

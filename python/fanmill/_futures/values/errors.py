@@ -32,9 +32,10 @@ def freeze_error(error: BaseException, freezer: Freezer) -> tuple[Snapshot, str]
     if isinstance(error, ImportError) and error.name and (cure := CURES[own_option()]) not in str(
             [error.args, vars(error)]):
         explain(error, f"The call needs the program's version of {error.name}. {cure}.")
-    if type(error) in (AttributeError, pickle.PicklingError) and "__main__" in str(error):
-        explain(error, "A call has only those classes and functions of the script that it uses, "
-                       "and its child processes have none. Define this one in an imported module.")
+    if type(error) is pickle.PicklingError and "__main__" in str(error) or (
+            type(error) is AttributeError and "module '__main__'" in str(error)):
+        explain(error, "A call has only copies of the script's classes and functions, which pickle "
+                       "cannot always find by name. Define this one in an imported module.")
     frames = error.__traceback__
     while frames and frames.tb_frame.f_globals.get("__package__") == _TOOL:
         frames = frames.tb_next

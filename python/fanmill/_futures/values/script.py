@@ -11,12 +11,13 @@ _newest: weakref.WeakValueDictionary[str, Any] = weakref.WeakValueDictionary()
 
 def replace_main() -> None:
     """Gives a tool a module __main__ that has only the definitions from snapshots."""
-    sys.modules["__main__"] = main = ModuleType("__main__")
-    vars(main)["__getattr__"] = _find
+    main = ModuleType("__main__")
+    vars(main).update(__getattr__=_find, __file__=sys.modules["__main__"].__file__)
+    sys.modules["__main__"] = main
 
 
 def add(definition: Any) -> None:
-    if definition.__module__ == "__main__":
+    if getattr(definition, "__module__", "") == "__main__" and hasattr(definition, "__qualname__"):
         _newest[definition.__qualname__] = definition
 
 

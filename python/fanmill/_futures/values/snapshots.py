@@ -55,9 +55,11 @@ class Recipe:
 class Found:
     """The objects that some snapshots refer to, each by its id."""
 
-    __slots__ = "code", "classes", "futures"
+    __slots__ = "code", "classes", "futures", "is_data"
 
-    def __init__(self) -> None:
+    def __init__(self, is_data: bool = False) -> None:
+        # It ends with the first object that may hide a state, or may read a file when it loads.
+        self.is_data = is_data
         # Code that travels by value, and the user's modules, functions and classes that do not.
         self.code: dict[int, Any] = {}
         self.classes: dict[int, type] = {}  # these travel by value
@@ -191,6 +193,8 @@ class ClientFreezer(Freezer):
 _UNUSED = Found()  # a tool's Freezer adds nothing that it needs
 _SPECIAL = (Shared, concurrent.futures.Future, random.Random)
 _CODE = (*NAMED, ModuleType, MethodType)
+_DATA = (Recipe, functools.partial, range, slice, complex)
+_PICKLE_METHODS = ("__reduce__", "__reduce_ex__", "__getstate__", "__setstate__")
 
 
 class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
@@ -224,6 +228,8 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
         kind = type(value)
         if issubclass(kind, _CODE):
             return self._reduce_code(value, kind)
+        if self._found.is_data:
+            self._found.is_data = _is_data(kind)
         if kind.__name__ in _SPECIAL_NAMES or issubclass(kind, _SPECIAL):
             return self._freezer.reduce_special(value, self._found)
         if kind.__module__ == "dataclasses" and (name := _marker_name(value)):
@@ -251,6 +257,7 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
         if issubclass(kind, type):
             return self._freezer.reduce_class(value, super().reducer_override, self._found)
         if kind is _CachedFunction:
+            self._found.is_data = False
             return _make_cached, (value.cache_parameters(), value.__wrapped__)
         names = value.__globals__
         self._note(value.__code__, True)
@@ -311,6 +318,15 @@ def _is_by_value(module: str) -> bool:
                for name in cloudpickle.list_registry_pickle_by_value())
 
 
+def _is_data(kind: Any) -> bool:
+    """Returns True if the pickle of such an object has all its state, and loads only that."""
+    module = str(kind.__module__)
+    if kind in _DATA or module.startswith("pathlib") or module in ("numpy", "numpy.dtypes"):
+        return True
+    return not (issubclass(kind, _SPECIAL) or kind in copyreg.dispatch_table) and all(
+        getattr(kind, name, None) is getattr(object, name, None) for name in _PICKLE_METHODS)
+
+
 def _marker_name(value: Any) -> str | None:
     """The module dataclasses compares its markers by identity, such as MISSING."""
     return next((name for name, each in vars(sys.modules["dataclasses"]).items() if each is value),
@@ -343,4 +359,5 @@ def _make_globals(name: str | None, package: str | None) -> dict[str, Any]:
 
 
 def _make_cached(parameters: dict[str, Any], function: Callable[..., Any]) -> Any:
-    return functools.lru_cache(**parameters)(function)
+    script.add(cached := functools.lru_cache(**parameters)(function))
+    return cached
