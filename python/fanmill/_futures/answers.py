@@ -20,6 +20,7 @@ from .values.snapshots import Snapshot, explain, thaw
 
 _FRAME_WITHOUT_LINE = re.compile(r'^  File "(.*)", line (\d+), in .*\n(?!    )', re.MULTILINE)
 _NOT_RUN = ("not_started", "cancelled")
+_FILE_BYTES_PER_BYTE = 16  # a pack may return so much more in files than in its message
 
 
 class Ends(NamedTuple):
@@ -96,8 +97,8 @@ class AnswerReader:
             if answer.output:
                 Output(pack.job).add(answer.output, is_last=True)
             if answer.values and pack.pace:
-                pack.pace.learn(len(answer.values), answer.seconds, len(result.value),
-                                answer.check_seconds)
+                size = len(result.value) + answer.file_bytes // _FILE_BYTES_PER_BYTE
+                pack.pace.learn(len(answer.values), answer.seconds, size, answer.check_seconds)
             yield from self.read_part(pack, answer, result.host)
             return
         check_initializer(result, output, self._starts_early)

@@ -113,6 +113,7 @@ class Answer(NamedTuple):
     written: str = ""  # a file that a call has written into the sent project
     differing: list[Key] = []  # the used variables that have another value in the program
     old_caches: dict[Key, Key] = {}  # each with a variable that has changed since calls filled it
+    file_bytes: int = 0  # of the results that a private cluster passes as files
 
 
 class Stall(NamedTuple):

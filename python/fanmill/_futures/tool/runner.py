@@ -147,9 +147,10 @@ class _Runner:
         self._loader = Loader(folder)
         self._lost_files = LostFiles()
         self._is_private = is_private
-        self._store = functools.partial(blobs.write, folder) if is_private else None
+        self._file_bytes = 0
         self._calls = _Calls(self._loader, self._imports, self.printer,
-                             self._process.settings.filters, self._store or buffers.keep)
+                             self._process.settings.filters,
+                             self._store if is_private else buffers.keep)
         self._initializer = setup.initializer
         self._breakage: tuple[Snapshot, str] | None = None
         self._calls_left = setup.calls_max or sys.maxsize
@@ -185,12 +186,17 @@ class _Runner:
             *answer[:5], self.printer.take(), warnings, list(self._seeds.take_draws()),
             self._imports.take_packages(), answer.is_broken,
             self._lost_files.take(pack.job, answer.seconds), self._imports.differing_variables(),
-            self._assigned.old_caches))
+            self._assigned.old_caches, self._file_bytes))
+        self._file_bytes = 0
         if answer.errors and pack.retries is not None:
             self._fail(answer, b"".join(chunks))
-        if self._store and sum(map(len, chunks)) > INLINE_BYTES_MAX:
-            return pickle.dumps(self._store(b"".join(chunks)))
+        if self._is_private and sum(map(len, chunks)) > INLINE_BYTES_MAX:
+            return pickle.dumps(blobs.write(self._loader.folder, b"".join(chunks)))
         return Parts(buffers.join(chunks, large)) if large or len(chunks) > 1 else chunks[0]
+
+    def _store(self, data: blobs.Buffer) -> str:
+        self._file_bytes += len(data)
+        return blobs.write(self._loader.folder, data)
 
     def _fail(self, answer: Answer, data: bytes) -> None:
         """Without a client, only a failed task shows the exception in `fanmill status`."""
