@@ -115,6 +115,14 @@ class Loops:
 class Private(Loops, executor_rig.PrivateTest):
     loads = [3]
 
+    def test_doubles_keep_their_types_and_bits(self):
+        def described(value):
+            return type(value), value.dtype.str, value.dtype.metadata, value.tobytes()
+        odd = numpy.frombuffer(bytes.fromhex("0100000000f0ff7f" "0000000000000080"), float)
+        items = [*odd, odd, odd.astype(">f8"), numpy.zeros(1, numpy.dtype(float, metadata={1: 2}))]
+        self.assertEqual([*map(described, values(self.pool, lambda each: each, items))],
+                         [*map(described, items)])
+
     def test_a_function_brings_a_submodule_that_the_program_imports_between_two_maps(self):
         self.write("lab/__init__.py", "")
         self.write("lab/late.py", "N = 7")

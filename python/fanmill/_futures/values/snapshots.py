@@ -33,6 +33,7 @@ _REUSED_BYTES_MAX = 2048  # the memo of a pickler does not shrink, and each use 
 _CachedFunction = type(functools.cache(int))
 _dump = pickle.Pickler.dump  # that of cloudpickle would add a tenth to the time of a small value
 _REDUCERS = cloudpickle.CloudPickler.dispatch_table.maps[0]
+_DOUBLE_NAMES = {"float64", "dtype[float64]", "Float64DType"}
 _SPECIAL_NAMES = {"ndarray", "memmap", "File", *generators.NAMES, *lossy.NAMES}
 # The pickle of each array or number names some of these, and their look-up would double its time.
 _of_numpy: dict[int, Any] = {}
@@ -230,6 +231,8 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
             return self._reduce_code(value, kind)
         if self._found.is_data:
             self._found.is_data = _is_data(kind)
+        if kind.__name__ in _DOUBLE_NAMES and kind.__module__.partition(".")[0] == "numpy":
+            return _reduce_double(value)
         if kind.__name__ in _SPECIAL_NAMES or issubclass(kind, _SPECIAL):
             return self._freezer.reduce_special(value, self._found)
         if kind.__module__ == "dataclasses" and (name := _marker_name(value)):
@@ -316,6 +319,13 @@ def throw(error: BaseException) -> None:
 def _is_by_value(module: str) -> bool:
     return any(module == name or module.startswith(name + ".")
                for name in cloudpickle.list_registry_pickle_by_value())
+
+
+def _reduce_double(value: Any) -> Any:
+    """NumPy's own pickle describes the type in full, for each number and each small array."""
+    if isinstance(value, float):
+        return type(value), (float(value),)
+    return (sys.modules["numpy"].dtype, (value.str,)) if value.isbuiltin == 1 else NotImplemented
 
 
 def _is_data(kind: Any) -> bool:
