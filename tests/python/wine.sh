@@ -1,13 +1,13 @@
 #!/bin/bash
-# Installs the wheel without programs into a Python for Windows, and runs windows_test.py with it: under Wine, and
+# Installs the wheel without programs into a Python for Windows, and runs a test file with it: under Wine, and
 # without a route to the outside. Exits with 77 (skipped) where that is not possible.
-#   wine.sh BUILD_DIR [-k TEST]
+#   wine.sh BUILD_DIR tests/python/windows_test.py [-k TEST]
 root=$(cd "$(dirname "$0")/../.." && pwd)
-[ $# -ge 1 ] || { sed -n '2,/^root/s/^# //p' "$0" >&2 && exit 2; }
+[ $# -ge 2 ] || { sed -n '2,/^root/s/^# //p' "$0" >&2 && exit 2; }
 # shellcheck source=tests/schedulers/isolate.sh
 . "$root/tests/schedulers/isolate.sh"
 require wine wineserver
-build=$(realpath "$1")
+build=$(realpath "$1") test=$(realpath "$2")
 version=3.13
 tools=$root/build-tools/wine-$version
 
@@ -44,4 +44,4 @@ cp -r /usr/lib/python3/dist-packages/protobuf-*-info "$venv/Lib/site-packages"
 
 # The workers find python3.13 there. Their python3 stays that of Debian.
 PATH=$PATH:$tools/linux-64/bin TEST_WINDOWS_PYTHON=$venv/Scripts/python.exe \
-  timeout 1800 "$root/tests/run" --build "$build" "$root/tests/python/windows_test.py" "${@:2}" </dev/null
+  timeout 1800 "$root/tests/run" --build "$build" "$test" "${@:3}" </dev/null
