@@ -343,6 +343,13 @@ class Hosts(executor_rig.HostsTest):
         pool.detach(config.read, range(4), name="night")
         self.assertTrue(self.warned("config.LIMIT", "cannot travel"))
 
+    def test_detach_warns_of_a_plain_value_that_each_process_sets_itself(self):
+        config = self.module("config", CONFIG)
+        config.LIMIT = 2
+        self.executor(send=[config], cwd="/").detach(
+            lambda n: config.set_limit(config.LIMIT + n), [3], name="night")
+        self.assertTrue(self.warned("config.LIMIT", "cannot travel"))
+
 
 if __name__ == "__main__":
     harness.main()

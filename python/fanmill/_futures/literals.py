@@ -52,10 +52,10 @@ class OwnVariables:
     def __contains__(self, key: Any) -> bool:
         return _short(key)[1] in self._names_in(key[0])
 
-    def stranded(self) -> Iterator[Key]:
-        """Yields the variables to which the program has assigned a value that cannot travel."""
+    def stranded(self, withheld: Iterable[Key]) -> Iterator[Key]:
+        """Yields the variables whose assigned value is unfit, or that a Choice has withheld."""
         source_of = functools.cache(_source_of)
-        for key in sorted(self._unfit):
+        for key in sorted([*self._unfit, *withheld]):
             if "." not in key[1] and (literal := _literal_of(key, source_of)) and (
                     plain.is_atom(literal[1])):
                 yield key
@@ -79,6 +79,7 @@ class Choice:
     def __init__(self, values: dict[Key, Any], own: Sequence[Container[Key]]) -> None:
         self.assignments: plain.Assignments = {}
         self.watched: list[Key] = []  # a change must not go unnoticed
+        self.withheld: list[Key] = []  # these were assigned, but each process sets them itself
         source_of = functools.cache(_source_of)
         outline_of = functools.cache(functools.partial(_source_of, is_outline=True))
         for key, value in values.items():
@@ -87,8 +88,9 @@ class Choice:
                 if present == literal[1] or not (literal := _literal_of(key, source_of)):
                     continue
                 origin, first = literal
-                if origin[1] not in source_of(origin[0]).flags and not any(
-                        key in each for each in own):
+                if origin[1] in source_of(origin[0]).flags or any(key in each for each in own):
+                    self.withheld.append(key)
+                else:
                     self.assignments[key] = origin, (
                         plain.for_this_host(present) if first is _STOPWATCH else present)
 

@@ -113,7 +113,8 @@ class Observer:
             if not reach.has_same_contents(reads_all=is_detached):
                 reach = self._check(key, code, True, 0.0)
             if is_detached:  # attach() would be too late
-                self._differences.warn([*reach.own.stranded()], of_stranded, place_of_caller())
+                stranded = list(reach.own.stranded(reach.choice.withheld))
+                self._differences.warn(stranded, of_stranded, place_of_caller())
 
     def check_last_calls(self) -> None:
         """Warns of a change that the calls since the last full check may have missed."""
