@@ -99,7 +99,7 @@ std::optional<std::string> VariableWithSoftware(const std::string& entry,
 }
 
 bool IsSetByWorker(std::string_view entry, const v1::Needs& needs) {
-  if (entry.starts_with("OMP_NUM_THREADS=")) return needs.cpus() != 0;
+  if (entry.starts_with("OMP_NUM_THREADS=")) return needs.cpus() != 0 || needs.pin();
   return !needs.items().empty() && IsGpuVariable(entry);
 }
 

@@ -38,6 +38,12 @@ void AddCallerSecrets(pb::Spec& spec) {
   }
 }
 
+// The new task does not hold these GPUs. An empty list hides all GPUs, and stays.
+bool NamesGpusOfCallingTask(const std::string& entry) {
+  return IsGpuVariable(entry) && !entry.ends_with('=') &&
+         !OwnVariable("FANMILL_RESOURCE_GPU").empty();
+}
+
 }  // namespace
 
 void AddCallerVariables(bool has_remote, pb::Spec& spec) {
@@ -46,6 +52,7 @@ void AddCallerVariables(bool has_remote, pb::Spec& spec) {
   const std::vector<std::string> all = ProcessVariables();
   for (const std::string& entry : all) {
     if (SetsSecret(entry, spec)) continue;
+    if (NamesGpusOfCallingTask(entry)) continue;
     if (IsRemoteSecret(entry) && (has_remote || IsInRemoteEnv(entry))) continue;
     std::optional<std::string> sent = VariableForTask(entry);
     if (sent.has_value()) sent = VariableWithSoftware(*sent, spec.software(), all);

@@ -13,6 +13,7 @@
 #include "cli/base/exit_code.h"
 #include "cli/base/stdout.h"
 #include "cli/fleet/jobs/search_path.h"
+#include "cli/slurm/base/calling_job.h"
 #include "cli/slurm/base/links.h"
 #include "cli/slurm/query/commands.h"
 #include "cli/slurm/sbatch/sbatch.h"
@@ -80,18 +81,20 @@ absl::StatusOr<int> Answer(const CommandRow& command, Words words,
 
 int RunCommand(const CommandRow& command, Words words, const cli::ClusterOptions& cluster,
                bool hides_notices) {
-  const std::string srun_of_job = OwnVariable("FANMILL_SLURM_SRUN");
-  if (&command == FindCommand("srun") && !srun_of_job.empty()) {
-    words.insert(words.begin(), srun_of_job);
+  if (const std::string script = ScriptOfJobFor(command, words); !script.empty()) {
+    words.insert(words.begin(), script);
     return cli::Complain(Execute(words));
   }
+  const bool acts = Acts(command, words);
   const FileDescriptor errors(dup(STDERR_FILENO));
   if (hides_notices) dup2(FileDescriptor(open("/dev/null", O_WRONLY)).get(), STDERR_FILENO);
   const absl::StatusOr<int> code = Answer(command, std::move(words), cluster);
   if (code.ok()) return *code;
-  WriteAll(errors.get(),
-           absl::StrCat(command.name, ": error: ",
-                        Printable(std::string(code.status().message()), kErrorBytesMax), "\n"));
+  const std::string line = absl::StrCat(
+      command.name, ": error: ", Printable(std::string(code.status().message()), kErrorBytesMax),
+      "\n");
+  WriteAll(errors.get(), line);
+  if (acts && absl::IsUnimplemented(code.status())) FailCallingJob(line);
   return kExitOfSlurmError;
 }
 

@@ -68,7 +68,7 @@ check_tasks() {
     --env PYTHONNOUSERSITE= --env OMPI_MCA_hwloc_base_binding_policy=core \
     --shell 'ls "$TMPDIR"/{} >/dev/null && echo $TMPDIR $OMP_NUM_THREADS $PYTHONNOUSERSITE $OMPI_MCA_hwloc_base_binding_policy' ::: task
   check "$1: --pin and a share" prints '1 0.5' "${run[@]}" --pin --offer seat=a --need seat=1/2 \
-    --shell 'echo $(nproc) $FANMILL_SHARE_SEAT # {}' ::: 1
+    --shell 'echo $(env -u OMP_NUM_THREADS nproc) $FANMILL_SHARE_SEAT # {}' ::: 1
   check "$1: a missing file leads to --mount" exits 1 'folders with --mount' "${run[@]}" cat ::: /absent
   check "$1: a missing mount" exits '[1-9]+' 'cannot mount /absent: No such' "${run[@]}" --mount /absent true ::: 1
   check "$1: the exit code" exits 1 'code 7' "${run[@]}" --shell 'exit {}' ::: 7

@@ -57,7 +57,7 @@ class LocalPinTest(ClusterTest):
 
     def test_a_stage_is_pinned(self):  # R243
         (self.folder / "pipeline.toml").write_text(
-            '[[stage]]\nname = "a"\nrun = "nproc > a"\nreturn = "a"\npin = true\n')
+            '[[stage]]\nname = "a"\nrun = "env -i nproc > a"\nreturn = "a"\npin = true\n')
         self.fanmill("pipeline", "run")
         self.assertEqual((self.folder / "a").read_text(), "1\n")
 

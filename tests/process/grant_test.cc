@@ -37,6 +37,12 @@ TEST(GrantTest, OnlyTheBatchOverridesTheCpus) {  // R165
             "FANMILL_CPUS=4 OMP_NUM_THREADS=2\n");
 }
 
+TEST(GrantTest, APinnedTaskHasOneThreadUnlessTheBatchSetsAnotherCount) {  // R165
+  const Grant pinned{.items = {}, .pinned = {0}};
+  EXPECT_EQ(GrantVariables({"OMP_NUM_THREADS=9"}, {}, pinned), "OMP_NUM_THREADS=1\n");
+  EXPECT_EQ(GrantVariables({}, {"OMP_NUM_THREADS=2"}, pinned), "OMP_NUM_THREADS=2\n");
+}
+
 TEST(GrantTest, TheItemsWinOverAllOtherVariables) {  // R165
   const Grant grant{.items = {{"gpu", {"1", "3"}}, {"my_licence", {"a"}}}};
   const Variables caller = {"CUDA_VISIBLE_DEVICES=7", "ROCR_VISIBLE_DEVICES=7"};
@@ -54,9 +60,9 @@ TEST(GrantTest, OnlyASharedItemHasAFraction) {  // R242
 
 TEST(GrantTest, ATaskRunsAlthoughItsCpusAreGone) {  // R243
   Rig rig;
-  const std::string unpinned = rig.RunOne(ScriptSpec("nproc")).out;
+  const std::string unpinned = rig.RunOne(ScriptSpec("env -u OMP_NUM_THREADS nproc")).out;
   rig.grant = std::make_shared<const Grant>(Grant{.items = {}, .pinned = {60'000}});
-  EXPECT_EQ(rig.RunOne(ScriptSpec("nproc")).out, unpinned);
+  EXPECT_EQ(rig.RunOne(ScriptSpec("env -u OMP_NUM_THREADS nproc")).out, unpinned);
 }
 
 TEST(GrantTest, ASlotKeepsItsItemsUntilAllProcessesOfATimedOutTaskAreGone) {  // R165

@@ -4,7 +4,7 @@ import re
 import shutil
 import socket
 
-from rig import SlurmTest
+from rig import JobTest
 from support import harness
 from support.harness import BUILD, ROOT
 
@@ -17,26 +17,6 @@ for rank in $(seq 0 $((count - 1))); do OMPI_COMM_WORLD_RANK=$rank "$@" || exit;
 # It prints the rank, and the libraries that would refuse to start.
 ECHO_MPI = """/bin/sh -c 'echo "$OMPI_COMM_WORLD_RANK ${MPIR_CVAR_NOLOCAL:+mpich} \
 ${OMPI_MCA_pml:+ompi}"'"""
-
-
-class JobTest(SlurmTest):
-    slots = 4
-
-    def read(self, name):
-        return (self.folder / name).read_text()
-
-    def write(self, name, text):
-        (self.folder / name).write_text(text)
-        (self.folder / name).chmod(0o755)
-
-    def output(self, body, *options, code=0, shell="/bin/sh"):
-        """Runs a script to its end, and returns what it has printed."""
-        job = self.sbatch("-W", *options, stdin=f"#!{shell}\n{body}\n", code=code)
-        return self.read(f"slurm-{job}.out")
-
-    def variables(self, *options):
-        return dict(entry.split("=", 1)
-                    for entry in self.output("env -0", *options).split("\0")[:-1])
 
 
 class Sbatch(JobTest):
@@ -54,7 +34,7 @@ class Sbatch(JobTest):
         done = self.slurm("sbatch", "-n2", "-c3", "--mem-per-cpu=1G", "--gres=gpu:a100:2", "-t1:01",
                           "-a1-9%2", "-w", "n[1-2]", "-xn3", "-C(a|b)&c", "--no-requeue", "-pbig",
                           "--wrap=true")
-        self.assertRegex(done.stderr, r"GPU type a100 is ignored.*\n.*no .*worker")
+        self.assertRegex(done.stderr, r"GPU type a100 is ignored.*\n.*one host.*\n.*no .*worker")
         status = " ".join(self.fanmill("status", 1).stdout.split())
         for setting in ("--timeout 2m", "--expect 2m", "--no-rerun", "--cpus 6", "--memory 6G",
                         "--need gpu=2", "--max-running 2", "--on n1,n2 --on a,b --on c",
@@ -87,6 +67,8 @@ class Sbatch(JobTest):
             self.assertRegex(self.fanmill("results", "last", code=1).stderr,
                              f"cannot .* {option[2:]} on")
         self.assertFalse((self.folder / "ran").exists())
+        self.sbatch("-W", "-ologs/new/out", "--wrap=echo a")
+        self.assertEqual(self.read("logs/new/out"), "a\n")
 
     def test_a_job_has_no_variable_of_another_job(self):
         self.env.update(SLURM_JOB_ID="7", SLURM_STEP_ID="1", SLURMD_DEBUG="2")
@@ -100,6 +82,30 @@ class Sbatch(JobTest):
                                ('ALL,A="x,y"', ['"x,y"', "2"])):
             found = self.variables("--export", export)
             self.assertEqual([found.get("A"), found.get("B")], values)
+
+    def test_a_job_has_the_callers_own_slurm_variables_and_folders(self):
+        self.env.update(SLURM_TMPDIR="/big", XDG_CACHE_HOME="/cache", XDG_RUNTIME_DIR="/run/1")
+        show = "echo $SLURM_TMPDIR $XDG_CACHE_HOME $XDG_RUNTIME_DIR $SLURM_NTASKS"
+        self.assertEqual(self.output(f"{show}; sbatch -QW -oinner --wrap='{show}'; cat inner",
+                                     "-n2"), "/big /cache 2\n/big /cache\n")
+
+    def test_a_job_does_not_pass_its_gpus_on(self):
+        self.start_worker("gpus", 1, "--offer", "gpu=3")
+        show = "'echo ${CUDA_VISIBLE_DEVICES-none}'"
+        body = f"sh -c {show}; sbatch -QW -oinner --wrap={show}; cat inner; fanmill exec sh -c {show}"
+        self.assertEqual(self.output(body, "-G1"), "3\nnone\nnone\n")
+
+    def test_a_notice_names_each_ignored_option_that_can_change_a_result(self):
+        first = self.sbatch("--wrap=true")
+        for options in (["--licenses=lic:1"], ["--get-user-env"], ["--ntasks-per-core=2"],
+                        ["--ntasks-per-socket=2"], ["--nodelist=a,b"],
+                        ["--kill-on-invalid-dep=no", f"-dafterok:{first}"]):
+            self.assertIn(options[0].partition("=")[0],
+                          self.slurm("sbatch", *options, "--wrap=true").stderr)
+        quiet = ("--tmp=1G", "--time-min=1", "--oversubscribe", "-n2", "--ntasks-per-core=1")
+        self.assertEqual(self.slurm("sbatch", *quiet, "--wrap=true").stderr, "")
+        self.env["SBATCH_CONTAINER"] = "bundle"
+        self.assertIn("SBATCH_CONTAINER", self.slurm("sbatch", "--wrap=true").stderr)
 
     def test_a_job_has_the_umask_and_the_functions_of_its_caller(self):
         self.write("job", "#!/bin/bash\numask; cd; g() { cd; }; export -f g; srun -D / bash -c g\n")
@@ -159,7 +165,9 @@ class Sbatch(JobTest):
                        "--array=1-99999999", "--nodes=2", "--ntasks=0", "--gres=fpga", "--hold=1",
                        "--gpus=0.5", "--dependency=singleton", "--dependency=afterok:1_2",
                        "--dependency=afterok:5", "--dependency=afterok:", "--open-mode=x",
-                       "--constraint=a&b|c", "--nodelist=n[2", "--wrap=true"):
+                       "--constraint=a&b|c", "--nodelist=n[2", "--wrap=true",
+                       "--signal=NONE", "--signal=0", "--signal=X:USR1", "--signal=USR1@-1",
+                       "--signal=USR1@", "--ntasks-per-gpu=2"):
             self.assert_refused(1, option.partition("=")[0], "as-slurm", "sbatch", option, "job")
         for cause, text in (("empty", ""), ("#!", "true\n"), ("DOS", "#!/bin/sh\r\n"),
                             ("byte order", "\ufeff#!/bin/sh\n"), ("NUL", "#!/bin/sh\n\0"),

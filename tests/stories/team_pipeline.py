@@ -23,7 +23,7 @@ CHAIN = (("upload", "in/a", "bucket/raw"), ("convert", "bucket/raw in/b", "bucke
 TERMS = (({"secret": "TOKEN"}, "$(printenv FANMILL_SECRETS TOKEN | tr a-z A-Z)",
           f"TOKEN {TOKEN.upper()}"),
          ({"need": "gpu=1/4"}, "$(printenv FANMILL_SHARE_GPU CUDA_VISIBLE_DEVICES)", "0.25 7"),
-         ({"pin": True}, "$(nproc)", "1"))
+         ({"pin": True}, "$(env -u OMP_NUM_THREADS nproc)", "1"))
 
 
 def free_port():

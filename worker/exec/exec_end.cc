@@ -28,7 +28,9 @@ void ExecLoop::OnEnded(uint32_t slot_number) {
       slot.phase == Phase::kTrailing && slot.rest.is_empty ? slot.rest.since : Now();
   timers_.Set(slot_number, kNever);
   watch_output_.Set(slot_number, kNever);
+  job_looks_.Set(slot_number, kNever);
   slot.ReleaseHolder();
+  if (slot.job.has_value() && PausesForRequeue(slot_number)) return;
   tools_.table.slot(slot_number).Set({});
   if (AwaitsReader(slot_number)) return;
   TaskOutcome outcome = slot.TakeOutcome(tools_, ended);

@@ -51,6 +51,7 @@ ExecLoop::ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders)
           [this](uint32_t slot, int fd, uint32_t events) { Watch(slot, fd, kTool, events); }),
       timers_(tools.table.slots()),
       watch_output_(tools.table.slots()),
+      job_looks_(tools.table.slots()),
       stops_(tools.on_leftovers ? std::bind_front(&ExecLoop::ReportLeftovers, this)
                                 : TaskStops::OnLeftovers()),
       usage_(tools.table.slots(), memory_watch_) {
@@ -80,6 +81,7 @@ void ExecLoop::Run() {
     if (shared_term_.NextDeadline() <= now) shared_term_.NoteSignals();
     while (const auto slot = timers_.TakeDue(now)) OnTimer(*slot);
     while (const auto slot = watch_output_.TakeDue(now)) WatchOutput(*slot);
+    while (const auto slot = job_looks_.TakeDue(now)) LookAtJob(*slot);
     tool_slots_.AdvanceDue(now);
     StopGrantHolders();
     GoOnWithStops();
@@ -92,7 +94,7 @@ void ExecLoop::Run() {
 int ExecLoop::WaitMillis() const {
   const Instant next = std::min({timers_.Next(), watch_output_.Next(), tool_slots_.NextDeadline(),
                                  reap_at_, stops_.NextDeadline(), tell_at_, usage_.NextDeadline(),
-                                 shared_term_.NextDeadline()});
+                                 shared_term_.NextDeadline(), job_looks_.Next()});
   if (next == kNever) return -1;
   const Duration wait = std::clamp(next - Now(), Duration(0), Seconds(3600));
   return static_cast<int>((wait.count() + 999) / 1000);
@@ -236,7 +238,11 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
   tools_.load.NoteAttempt();
   slot.child = spawned.child;
   slot.phase = Phase::kRunning;
-  slot.was_stopped = slot.used_too_much = false;
+  slot.was_stopped = slot.used_too_much = slot.owes_term = false;
+  if (!MarksOf(slot.work).empty()) {
+    slot.job.emplace(slot.work);
+    job_looks_.Set(slot_number, JobAttempt::NextLook(slot.began));
+  }
   slot.holder = holders_.Add(slot_number, slot.child, slot.work.grant, GrantHolder::kCommand);
   usage_.Begin(slot_number, slot.child.pid, slot.began);
   Watch(slot_number, slot.child.pidfd, kProcess);
@@ -308,6 +314,7 @@ void ExecLoop::OnTimer(uint32_t slot_number) {
     case Phase::kWaiting:
       return TryAgain(slot_number);
     case Phase::kRunning:
+      slot.LogStop(JobAttempt::Stop::kTimeLimit);
       slot.phase = Phase::kTimedOut;
       return StopChild(slot_number, false);
     case Phase::kTrailing:

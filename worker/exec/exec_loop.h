@@ -13,7 +13,8 @@
 // that has ended, until it is clear whether it received a SIGTERM together with its worker.
 //
 // A Slurm job stays kTimedOut or kStopping after the end of its script, until its process group is
-// empty or the grace is over. Its steps may still be saving their state.
+// empty or the grace is over. Its steps may still be saving their state. A job that requeues itself
+// is stopped as by StopAttempt, and stays kTimedOut for a further pause (exec_job.cc).
 //
 // StopAttempt acts like a timeout, but the task ends as CANCELLED. So does too much memory, without
 // a grace, and the task ends with signal 9. After all three, a slot with a grant is kSweeping until
@@ -146,6 +147,10 @@ class ExecLoop {
   void TellStopped(const TaskStops::SweptBatch& swept);
   void SendHeldAnswer(uint32_t slot_number);
 
+  void LookAtJob(uint32_t slot_number);
+  void StopJobForMemory(uint32_t slot_number);
+  bool PausesForRequeue(uint32_t slot_number);
+
   void OnPause(Pause& pause);
   bool IsResumed();
   void SkipSuspension(Instant now);
@@ -168,6 +173,7 @@ class ExecLoop {
   ToolSlots tool_slots_;
   SlotTimers timers_;
   SlotTimers watch_output_;  // when to begin, if the task still runs
+  SlotTimers job_looks_;
   TaskStops stops_;
   std::map<uint32_t, std::shared_ptr<CommandMaker>> makers_;
   UsualTimes usual_times_;

@@ -53,6 +53,7 @@ void ExecLoop::CountNot(Duration pause) {
   }
   shared_term_.Postpone(pause);
   timers_.Postpone(pause);
+  job_looks_.Postpone(pause);
   tool_slots_.Postpone(pause);
   stops_.ExtendDeadlines(pause);
 }

@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "lib/os/clock.h"
 #include "worker/exec/exec_loop.h"
-#include "worker/exec/grant.h"
 #include "worker/exec/leftover_text.h"
 
 namespace fanmill {
@@ -40,11 +39,9 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
   const bool trails = spares_rest && IsLeftOf(ending->group);
   const Instant now = Now();
   slot.rest = {*ending, now, ""};
-  // The task may have ended by itself just before the kill. R166
-  if (slot.used_too_much && ending->signaled && ending->code == SIGKILL) {
-    slot.rest.text = MemoryNote(*slot.work.grant);
-    slot.rest.note = pb::OVER_MEMORY;
-  }
+  // The task may have ended by itself just before the kill. A job's script outlives it. R166
+  const bool was_killed = ending->signaled && ending->code == SIGKILL;
+  if (slot.used_too_much && (was_killed || slot.job.has_value())) slot.EndOverMemory();
   slot.ReleaseHolder();
   if (trails) {  // The id of a group names no other process while the group has members.
     slot.holder = holders_.Add(slot_number, {.pid = ending->group, .group = ending->group},
@@ -61,11 +58,9 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
 
 void ExecLoop::KillRestForMemory(uint32_t slot_number) {  // R166
   Slot& slot = slots_[slot_number];
+  slot.LogStop(JobAttempt::Stop::kMemory);
   slot.KillRest();
-  slot.rest.text = MemoryNote(*slot.work.grant);
-  slot.rest.note = pb::OVER_MEMORY;
-  slot.rest.first.signaled = true;
-  slot.rest.first.code = SIGKILL;
+  slot.EndOverMemory();
   OnEnded(slot_number);
 }
 

@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/notes.h"
 #include "lib/core/outcome_code.h"
 #include "lib/core/retry_on.h"
 #include "lib/details/error_line.h"
+#include "worker/exec/grant.h"
 
 namespace fanmill {
 namespace {
@@ -58,6 +60,18 @@ void TakeOutput(const HandlerTools& tools, ExecSlot& slot, TaskOutcome& outcome)
   outcome.err_spill = tools.spills.Keep(std::move(output.err), outcome.err);
 }
 
+// Few scripts check the exit code of each command, and a bare `wait` returns 0. R282
+void FailIfRefused(const JobAttempt& job, TaskOutcome& outcome) {
+  const std::optional<std::string> refusal =
+      outcome.status == pb::OK ? job.Refusal() : std::nullopt;
+  if (!refusal.has_value()) return;
+  outcome.status = pb::FAILED;
+  outcome.code = 1;
+  outcome.note = pb::NO_NOTE;
+  outcome.err_tail.clear();
+  AddNote("fanmill: the job has failed, because a command in it was refused: " + *refusal, outcome);
+}
+
 }  // namespace
 
 SharedTerm::Attempt ExecSlot::Attempt() const {
@@ -81,6 +95,17 @@ bool ExecSlot::AwaitsSweep() const {
   if (work.grant == nullptr) return false;
   const bool has_left_steps = work.spec->has_job() && rest.note == pb::LEFT_PROCESSES;
   return phase == Phase::kTimedOut || has_left_steps || !work.grant->items.empty();
+}
+
+void ExecSlot::LogStop(JobAttempt::Stop cause) {
+  if (job.has_value()) job->LogStop(cause);
+}
+
+void ExecSlot::EndOverMemory() {
+  rest.text = MemoryNote(*work.grant);
+  rest.note = pb::OVER_MEMORY;
+  rest.first.signaled = true;
+  rest.first.code = SIGKILL;
 }
 
 void ExecSlot::KillRest() const {
@@ -120,6 +145,7 @@ TaskOutcome ExecSlot::TakeOutcome(const HandlerTools& tools, Instant ended) {
   } else {
     outcome.err = rest.text;
   }
+  if (job.has_value()) FailIfRefused(*job, outcome);
   return outcome;
 }
 
@@ -129,6 +155,7 @@ void ExecSlot::BecomeIdle() {
   next = 0;
   tally.reset();
   maker.reset();
+  job.reset();
   rest = {};
 }
 

@@ -11,6 +11,7 @@
 #include "worker/exec/exec_command.h"
 #include "worker/exec/grant_holders.h"
 #include "worker/exec/handler.h"
+#include "worker/exec/job_attempt.h"
 #include "worker/exec/shared_term.h"
 #include "worker/exec/tally.h"
 #include "worker/exec/usage_meter.h"
@@ -57,6 +58,8 @@ struct ExecSlot {
   // Returns true if the slot keeps its grant until a sweep has ended. R165
   bool AwaitsSweep() const;
 
+  void LogStop(JobAttempt::Stop cause);  // It does nothing unless the task is a job.
+  void EndOverMemory();
   void KillRest() const;
   void ReleaseHolder();
   // The attempt's group has had its signals. The sweep ends the processes that left the group.
@@ -74,7 +77,9 @@ struct ExecSlot {
   bool wrote_much = false;           // the task before did
   bool was_stopped = false;          // by StopAttempt, or by a SIGTERM to the whole worker
   bool used_too_much = false;        // It was killed because of its memory.
+  bool owes_term = false;            // The job's script has not yet had its SIGTERM for that.
   Child child;
+  std::optional<JobAttempt> job;
   std::unique_ptr<GrantHolder> holder;  // while the task runs, if it has memory or items
   Rest rest;
   AttemptUsage usage;  // of the attempt, once its first process has ended

@@ -54,6 +54,7 @@ void ExecLoop::StopSlot(uint32_t slot_number, bool now) {
       Hold(slot_number, NeverBegun(slot.task()));
       break;
     case Phase::kRunning:
+      slot.LogStop(JobAttempt::Stop::kCancel);
       slot.phase = Phase::kStopping;
       StopChild(slot_number, now);
       break;
@@ -100,6 +101,10 @@ void ExecLoop::StopGrantHolders() {  // R165, R166
     if (slot.phase == Phase::kRunning) {
       slot.phase = Phase::kTimedOut;
       slot.used_too_much = true;
+      if (slot.job.has_value()) {
+        StopJobForMemory(*slot_number);
+        continue;
+      }
     }
     StopChild(*slot_number, true);
   }

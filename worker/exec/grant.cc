@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "lib/core/handlers.h"
 #include "lib/core/size_text.h"
+#include "worker/exec/job_attempt.h"
 #include "worker/process/activation.h"
 #include "worker/process/gpus.h"
 
@@ -23,11 +24,10 @@ void SetDefault(const pb::Spec& spec, const std::string& name, const std::string
 }
 
 void DescribeCpus(const pb::Spec& spec, const Grant& grant, Variables& task) {
-  if (grant.cpus != 0) {
-    for (const char* name : {"FANMILL_CPUS", "OMP_NUM_THREADS"})
-      SetDefault(spec, name, std::to_string(grant.cpus), task);
-  }
+  if (grant.cpus != 0) SetDefault(spec, "FANMILL_CPUS", std::to_string(grant.cpus), task);
   const int64_t cpus = grant.pinned.empty() ? grant.cpus : std::ssize(grant.pinned);
+  if (cpus != 0)
+    SetDefault(spec, "OMP_NUM_THREADS", std::to_string(grant.cpus != 0 ? grant.cpus : cpus), task);
   // Each mpirun would bind its ranks to the host's first cores, even outside its affinity mask.
   static const int64_t cpus_of_host = sysconf(_SC_NPROCESSORS_ONLN);
   if (cpus == 0 || cpus >= cpus_of_host) return;
@@ -55,6 +55,8 @@ Command WithTaskVariables(Command command, const RunTasks& work,
                                    : SetDefault(*work.spec, name, value, command.env);
     }
   }
+  if (const std::string marks = MarksOf(work); !marks.empty())
+    SetVariable(command.env, "FANMILL_JOB_MARKS", marks);
   if (work.grant == nullptr) return command;
   DescribeCpus(*work.spec, *work.grant, command.env);
   command.cpus = work.grant->pinned;

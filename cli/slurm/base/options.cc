@@ -35,12 +35,10 @@ absl::Status RefusedOption(const CommandRow& command, const std::string& word) {
   }
   const std::string shown = Printable(typed, kTypedBytesShown);
   if (meant.size() > 1) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(shown, " is ambiguous; write one of ", absl::StrJoin(meant, ", ")));
+    return Refusal(absl::StrCat(shown, " is ambiguous; write one of ", absl::StrJoin(meant, ", ")));
   }
-  return absl::InvalidArgumentError(absl::StrCat("Fanmill does not support the option ", shown,
-                                                 "; remove it, or see: fanmill as-slurm ",
-                                                 command.name, " --help"));
+  return Refusal(absl::StrCat("Fanmill does not support the option ", shown,
+                              "; remove it, or see: fanmill as-slurm ", command.name, " --help"));
 }
 
 // The options of a command in the form that getopt_long takes.
@@ -162,8 +160,8 @@ const char* Options::LaterOf(const char* one, const char* other) const {
 
 absl::Status InvalidValue(const std::string& name, const std::string& value,
                           const std::string& expected) {
-  return absl::InvalidArgumentError(absl::StrCat(
-      "invalid --", name, " '", Printable(value, kTypedBytesShown), "' (expected ", expected, ")"));
+  return Refusal(absl::StrCat("invalid --", name, " '", Printable(value, kTypedBytesShown),
+                              "' (expected ", expected, ")"));
 }
 
 }  // namespace fanmill::slurm

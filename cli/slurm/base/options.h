@@ -67,7 +67,10 @@ class Options {
   Words operands_;
 };
 
-// Returns "invalid --NAME 'VALUE' (expected EXPECTED)".
+// Returns the error for a request that a real Slurm may accept. Inside a job, it fails that job.
+inline absl::Status Refusal(const std::string& text) { return absl::UnimplementedError(text); }
+
+// Returns the refusal "invalid --NAME 'VALUE' (expected EXPECTED)".
 absl::Status InvalidValue(const std::string& name, const std::string& value,
                           const std::string& expected);
 

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# The srun of a job. It contacts no server. sbatch puts streams.sh and srun_*.sh before this text.
+# The srun of a job. It contacts no server. sbatch puts refusal.sh, streams.sh and srun_*.sh before this text.
 # For several tasks, mpiexec or this script starts it again as: srun --task STEP PID +WORD...
 # The + keeps mpiexec from reading a word as its own option.
 # shellcheck disable=SC2154,SC2034  # the other parts of srun set and read the variables
@@ -7,17 +7,12 @@
 # The worker deletes this folder after the job.
 fm_steps=${0%/*}/../step-$SLURM_JOB_ID
 
-fm_fail() {
-  printf 'srun: error: %s\n' "$1" >&2
-  exit "${2:-1}"
-}
-
 # Sets fm_step to a number that no other srun of the job has.
 fm_claim_step() {
   { read -r fm_step <"$fm_steps"; } 2>/dev/null || fm_step=0
   set -C
   until { true >"$fm_steps.$fm_step"; } 2>/dev/null; do
-    [ -e "$fm_steps.$fm_step" ] || fm_fail "cannot write to ${0%/*/*}; free some space there"
+    [ -e "$fm_steps.$fm_step" ] || fm_refuse "cannot write to ${0%/*/*}; free some space there"
     fm_step=$((fm_step + 1))
   done
   set +C
@@ -48,6 +43,32 @@ fm_signal_tasks() {
   fm_was_signalled=1
   [ "$1" != TERM ] || true >"$fm_own.stopped"
   while read -r fm_group fm_pid; do kill "-$1" "-$fm_group" || kill "-$1" "$fm_pid"; done <"$fm_own.tasks"
+} 2>/dev/null
+
+# fm_watch: stops the tasks after --time and --wait, and kills those that have outlasted a SIGTERM by 30 s.
+fm_watch() {
+  trap 'kill $!; exit' TERM
+  fm_age=0 fm_since_exit=0 fm_since_term=0
+  while kill -0 $$ 2>/dev/null; do
+    sleep 1 &
+    wait $!
+    fm_age=$((fm_age + 1))
+    [ ! -s "$fm_own" ] || fm_since_exit=$((fm_since_exit + 1))
+    [ ! -e "$fm_own.stopped" ] || fm_since_term=$((fm_since_term + 1))
+    if [ "$fm_age" = "$fm_limit" ]; then
+      echo "srun: error: *** STEP $SLURM_JOB_ID.$fm_step ON $SLURMD_NODENAME CANCELLED DUE TO TIME LIMIT ***" >&2
+      fm_signal_tasks TERM
+    fi
+    if [ "$fm_since_term" -gt 30 ] || { [ "$fm_wait" != 0 ] && [ "$fm_since_exit" -gt "$fm_wait" ]; }; then
+      fm_kill_tasks
+    fi
+  done
+}
+
+# The parent of each task survives, and records the exit code.
+fm_kill_tasks() {
+  while read -r fm_group fm_pid; do kill -KILL "$fm_pid"; done <"$fm_own.tasks"
+  fm_signal_tasks TERM
 } 2>/dev/null
 
 fm_pass_signals_on() {
@@ -102,7 +123,7 @@ fm_conclude() {
     fm_ended=$((fm_ended + 1))
   done <"$fm_own"
   [ ! -e "$fm_own.reading" ] || kill "$fm_copier" 2>/dev/null
-  [ ! -e "$fm_own.misread" ] || fm_fail "stdin was cut at 1 GiB or by a full disk; name a file with --input"
+  [ ! -e "$fm_own.misread" ] || fm_refuse "stdin was cut at 1 GiB or by a full disk; name a file with --input"
   rm -f "$fm_own".*
   exit $((fm_highest > 0 || fm_ended == fm_tasks ? fm_highest : fm_code))
 }
@@ -115,6 +136,7 @@ if [ "$1" = --task ]; then
   unset FANMILL_SLURM_TASK_PATH
   for fm_word; do set -- "$@" "${fm_word#+}" && shift; done
   fm_read_options "$@"
+  fm_tasks=$SLURM_STEP_NUM_TASKS
   shift $((fm_used + 1))
   fm_find_program
   fm_run_task "$@"
@@ -122,31 +144,38 @@ if [ "$1" = --task ]; then
 fi
 
 fm_read_options "$@"
-for fm_word; do [ "$fm_word" != : ] || fm_fail "Fanmill does not support steps that are joined by ':'; use mpiexec"; done
-[ "$fm_tasks" -le "${SLURM_CPUS_ON_NODE:-1}" ] ||
-  fm_fail "$fm_tasks tasks need more CPUs than the job has; request them with: sbatch --ntasks $fm_tasks"
-[ -z "$fm_folder" ] || CDPATH='' cd -- "$fm_folder" 2>/dev/null || fm_fail "--chdir: cannot enter $fm_folder"
+for fm_word; do [ "$fm_word" != : ] || fm_refuse "Fanmill does not support steps that are joined by ':'; use mpiexec"; done
+fm_name_ignored_settings
+[ -z "$fm_folder" ] || CDPATH='' cd -- "$fm_folder" 2>/dev/null || fm_refuse "--chdir: cannot enter $fm_folder"
 fm_find_program
 fm_claim_step
+fm_get_resources
 fm_own=$fm_steps.$fm_step fm_ranks=''
+# Without this setting, Open MPI 4 would see the step's id, and expect Slurm's launcher.
+export SLURM_STEP_ID="$fm_step" SLURM_STEPID="$fm_step" OMPI_MCA_schizo="${OMPI_MCA_schizo:-^slurm}"
 export SLURM_NTASKS="$fm_tasks" SLURM_NPROCS="$fm_tasks" SLURM_STEP_NUM_TASKS="$fm_tasks" SLURM_STEP_NUM_NODES=1 \
   SLURM_STEP_NODELIST="$SLURMD_NODENAME" SLURM_TASKS_PER_NODE="$fm_tasks" SLURM_STEP_TASKS_PER_NODE="$fm_tasks" \
-  SLURM_TASK_PID=$$ SLURM_PROCID="$fm_tasks" SLURM_GTIDS=''
+  SLURM_PROCID="$fm_tasks" SLURM_GTIDS=''
 while [ "$SLURM_PROCID" -gt 0 ]; do
   SLURM_PROCID=$((SLURM_PROCID - 1))
   fm_ranks="$SLURM_PROCID $fm_ranks" SLURM_GTIDS=$SLURM_PROCID${SLURM_GTIDS:+,$SLURM_GTIDS}
   fm_create_files
 done
 
-if [ "$fm_tasks" = 1 ] && [ -z "$fm_has_label" ]; then
+if [ "$fm_tasks" = 1 ] && [ -z "$fm_has_label" ] && [ "$fm_limit" = 0 ]; then
   shift $((fm_used + 1))
-  fm_choose_gpus
   fm_redirect
-  exec "$fm_program" "$@"
+  fm_exec_task "$@"
 fi
 fm_pass_signals_on
 fm_share_input
 fm_share_output
 fm_start_tasks "$@"
+fm_watcher=''
+if [ "$fm_limit$fm_wait$fm_kills_all" != 000 ]; then
+  fm_watch >/dev/null &
+  fm_watcher=$!
+fi
 fm_await "$fm_children"
+[ -z "$fm_watcher" ] || kill "$fm_watcher" 2>/dev/null
 fm_conclude

@@ -15,26 +15,41 @@ fm_explain_lone_rank() {
     echo "srun: if MPI_Init has failed, put the mpiexec of the program's MPI library first in PATH" >&2
 }
 
-# With --gpus-per-task, each task sees only its own GPUs.
-fm_choose_gpus() {
-  fm_count=${SLURM_GPUS_PER_TASK##*:}
-  case $fm_count in '' | 0* | *[!0-9]*) return ;; esac
-  fm_fields=$((SLURM_PROCID * fm_count + 1))-$((SLURM_PROCID * fm_count + fm_count))
-  fm_gpus=$(echo "$FANMILL_RESOURCE_GPU," | cut -d, -f "$fm_fields")
-  [ -n "$fm_gpus" ] || fm_fail "--gpus-per-task: the job has no GPU for task $SLURM_PROCID; request more with sbatch"
-  for fm_name in CUDA_VISIBLE_DEVICES HIP_VISIBLE_DEVICES ROCR_VISIBLE_DEVICES GPU_DEVICE_ORDINAL ZE_AFFINITY_MASK; do
-    eval "fm_value=\$$fm_name"
-    [ "$fm_value" != "$FANMILL_RESOURCE_GPU" ] || export "$fm_name=${fm_gpus%,}"
+# Without ALL in --export, a task gets only the named variables, and those of the job and of MPI.
+fm_unset_unexported() {
+  case $fm_kept in *,[aA][lL][lL],*) return ;; esac
+  set -f
+  for fm_word in $(export -p); do
+    case ${fm_word%%=*} in
+      *[!A-Za-z0-9_]* | [0-9]* | '' | fm_* | SLURM* | FANMILL_* | TMPDIR | PMI* | OMPI_* | PRTE_* | HYDRA_* | MPIR_*) ;;
+      *_VISIBLE_DEVICES | CUDA_DEVICE_ORDER | GPU_DEVICE_ORDINAL | ZE_AFFINITY_MASK) ;;
+      OMP_NUM_THREADS) [ "$OMP_NUM_THREADS" = "$FANMILL_SLURM_THREADS" ] || fm_unset_unless_kept OMP_NUM_THREADS ;;
+      *) fm_unset_unless_kept "${fm_word%%=*}" ;;
+    esac
   done
+}
+
+fm_unset_unless_kept() {
+  case $fm_kept in *,"$1",*) ;; *) unset -v "$1" 2>/dev/null ;; esac
+}
+
+# fm_exec_task ARGUMENT...: the worker reads the mark to find the tasks for `sbatch --signal`. R282
+fm_exec_task() {
+  fm_stat self
+  export SLURM_TASK_PID="$fm_pid"
+  [ -z "$FANMILL_JOB_MARKS" ] || echo "$fm_pid $fm_began" >>"$FANMILL_JOB_MARKS.tasks"
+  fm_bind_gpus
+  fm_unset_unexported
+  exec "$fm_program" "$@"
 }
 
 # fm_become_task ARGUMENT...: runs in a subshell, where $$ is still the parent.
 fm_become_task() {
   trap - INT QUIT TERM USR1 USR2
-  read -r SLURM_TASK_PID _ </proc/self/stat
-  echo "$$ $SLURM_TASK_PID" >>"$fm_own.tasks"
+  fm_stat self
+  echo "$$ $fm_pid" >>"$fm_own.tasks"
   [ ! -e "$fm_own.stopped" ] || exit 143
-  exec "$fm_program" "$@"
+  fm_exec_task "$@"
 }
 
 # fm_run_task ARGUMENT...: the exit code goes into a file, because mpiexec would stop the other tasks.
@@ -44,7 +59,6 @@ fm_run_task() {
   fm_pipe=$fm_own.$SLURM_PROCID
   trap '' TERM USR1 USR2
   [ "$fm_tasks" = 1 ] || fm_forbid_lone_ranks
-  fm_choose_gpus
   fm_open_input
   if [ -p "$fm_pipe.out" ]; then
     # The first opening keeps the second from blocking if the reader has died.

@@ -24,7 +24,15 @@ read -r HOSTNAME </proc/sys/kernel/hostname
 export HOSTNAME SLURMD_NODENAME="$HOSTNAME" SLURM_JOB_NODELIST="$HOSTNAME" SLURM_NODELIST="$HOSTNAME"
 export SLURM_JOB_ID="$3" SLURM_JOBID="$3" SLURM_TASK_PID=$$
 [ -z "$SLURM_ARRAY_TASK_COUNT" ] || export SLURM_ARRAY_TASK_ID="$1" SLURM_ARRAY_JOB_ID="$2"
-[ -z "$SLURM_GPUS_ON_NODE" ] || export SLURM_JOB_GPUS="$FANMILL_RESOURCE_GPU"
+[ "${FANMILL_ATTEMPT:-1}" = 1 ] || export SLURM_RESTART_COUNT=$((FANMILL_ATTEMPT - 1))
+if [ -n "$SLURM_GPUS_ON_NODE" ]; then
+  # A step narrows the lists that the worker has set.
+  export SLURM_JOB_GPUS="$FANMILL_RESOURCE_GPU" FANMILL_SLURM_GPU_LISTS=''
+  for fm_name in CUDA_VISIBLE_DEVICES HIP_VISIBLE_DEVICES ROCR_VISIBLE_DEVICES GPU_DEVICE_ORDINAL ZE_AFFINITY_MASK; do
+    eval "fm_value=\$$fm_name"
+    [ "$fm_value" != "$SLURM_JOB_GPUS" ] || FANMILL_SLURM_GPU_LISTS="$FANMILL_SLURM_GPU_LISTS $fm_name"
+  done
+fi
 [ -w "$fm_tmpdir" ] || fm_tmpdir=${TMPDIR:-/tmp}
 export TMPDIR="$fm_tmpdir"
 # The mpiexec of MPICH would call srun, and hangs if a new PATH has only that of a real Slurm.
@@ -46,5 +54,14 @@ export FANMILL_SLURM_PATH FANMILL_SLURM_SRUN PATH="$FANMILL_SLURM_PATH:$PATH"
 
 fm_create_files
 fm_redirect
+if [ "$FANMILL_JOB_MARKS" = "$FANMILL_FILES/mark" ]; then
+  # The worker writes the cause of a stop into the last file that fm_redirect has opened.
+  [ "${fm_path#/}" != "$fm_path" ] || fm_path=$PWD/$fm_path
+  printf 'JOB %s ON %s\n%s' "$SLURM_JOB_ID" "$HOSTNAME" "$fm_path" >"$FANMILL_JOB_MARKS.log"
+  [ -z "$fm_has_trap" ] || true >"$FANMILL_JOB_MARKS.trap"
+else
+  unset FANMILL_JOB_MARKS
+  [ -z "$fm_has_signal" ] || echo "fanmill: --signal is ignored, because the worker on $HOSTNAME is too old; upgrade it" >&2
+fi
 [ -x "$fm_interpreter" ] || fm_fail "$HOSTNAME lacks $fm_interpreter, which the first line of the script names" 2
 fm_exec

@@ -39,17 +39,16 @@ fm_expand() {
   fm_path=$fm_path$fm_rest
 }
 
-# fm_create PATTERN: creates the file, and empties it unless fm_mode is a.
-# submitit creates the folder only after sbatch has returned, because Slurm starts a job seconds later.
+# fm_create PATTERN: creates the file and its folder, and empties the file unless fm_mode is a.
 fm_create() {
   fm_expand "$1"
   case $fm_path in
     /dev/stdout | /dev/stderr) return ;;
-    ?*/*) for _ in 1 2 3; do [ -e "${fm_path%/*}" ] || sleep 1; done ;;
+    ?*/*) [ -e "${fm_path%/*}" ] || mkdir -p -- "${fm_path%/*}" 2>/dev/null ;;
   esac
   if [ "$fm_mode" = a ]; then true >>"$fm_path"; else true >"$fm_path"; fi 2>/dev/null && return
   fm_why=$({ true >>"$fm_path"; } 2>&1)
-  fm_fail "cannot open the output $fm_path on $SLURMD_NODENAME: ${fm_why##*: }; create its folder, or change --output and --error"
+  fm_fail "cannot open the output $fm_path on $SLURMD_NODENAME: ${fm_why##*: }; change --output and --error"
 }
 
 # Checks fm_input, and creates fm_output and fm_error. An empty pattern names no file.

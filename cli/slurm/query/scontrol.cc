@@ -105,8 +105,7 @@ absl::Status ReleaseJobs(const Call& call, const Words& lists) {
   const absl::StatusOr<std::vector<Job>> jobs = ReadJobs(**cluster, selection);
   if (!jobs.ok()) return jobs.status();
   if (!std::ranges::all_of(*jobs, &Job::is_whole)) {
-    return absl::InvalidArgumentError(
-        "release does not support single elements; pass the id of the whole array");
+    return Refusal("release does not support single elements; pass the id of the whole array");
   }
   for (const Job& job : *jobs) {
     if (job.record.wait_kind() != pb::WAIT_HELD) continue;
@@ -124,6 +123,8 @@ absl::Status Scontrol(const Call& call) {
   const Words& words = call.options.operands();
   if (!words.empty() && IsWord(words[0], "release", 3))
     return ReleaseJobs(call, {words.begin() + 1, words.end()});
+  if (!words.empty() && words[0] == "requeue")
+    return Refusal("requeue works only inside a job, and for its own id; submit the job again");
   if (words.size() >= 2 && IsWord(words[0], "show", 3)) {
     Words values(words.begin() + 2, words.end());
     const size_t equals = words[1].find('=');
@@ -133,7 +134,7 @@ absl::Status Scontrol(const Call& call) {
     if (IsWord(entity, "config", 1)) return ShowConfig();
     if (IsWord(entity, "hostnames", 5)) return ShowHostNames(std::move(values));
   }
-  return UnknownVerb(words, "show job, show config, show hostnames or release");
+  return UnknownVerb(words, "show job, show config, show hostnames, release or requeue");
 }
 
 }  // namespace fanmill::slurm

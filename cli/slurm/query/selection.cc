@@ -44,7 +44,7 @@ bool IsWord(const std::string& typed, const char* word, size_t least) {
 
 absl::Status UnknownVerb(const std::vector<std::string>& words, const char* supported) {
   const std::string typed = Printable(absl::StrJoin(words, " "), kTypedBytesShown);
-  return absl::InvalidArgumentError(
+  return Refusal(
       absl::StrCat(words.empty() ? "a command is missing" : "'" + typed + "' is not supported",
                    "; use ", supported));
 }

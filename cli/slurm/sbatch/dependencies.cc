@@ -60,7 +60,7 @@ absl::Status Follow(const Job& earlier, After kind, Request& job) {
              std::ranges::includes(earlier.elements, job.array.indexes, {}, &Element::index)) {
     order.set_after_each(batch);
   } else {
-    return absl::InvalidArgumentError(
+    return Refusal(
         "--dependency: aftercorr can name one array, which must have each index of this one; use "
         "afterok");
   }

@@ -4,7 +4,9 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <string_view>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
@@ -25,7 +27,30 @@ std::string Assignment(const std::string& name, const std::string& value) {
   return absl::StrCat(name, "=", ShellQuote(value), "\n");
 }
 
-std::string SrunText() {
+// Returns true if the script assigns a value to OMP_NUM_THREADS, which may equal the default.
+bool SetsThreads(std::string_view script) {
+  constexpr std::string_view kStart = "OMP_NUM_THREADS=";
+  for (size_t at = 0; (at = script.find(kStart, at)) != script.npos;) {
+    at += kStart.size();
+    if (!script.substr(at).starts_with("$OMP_") && !script.substr(at).starts_with("${OMP_"))
+      return true;
+  }
+  return false;
+}
+
+// Returns the function that applies srun's input variables. A flag is off if its variable is 0.
+std::string SrunVariablesText(const CommandRow& srun) {
+  std::string text = "fm_read_variables() {\n";
+  for (const OptionRow& row : OptionsOf(srun)) {
+    if (row.variable == nullptr) continue;
+    const char* const off = row.argument == Argument::kRequired ? "''" : "''|0|[nN][oO]";
+    absl::StrAppend(&text, "case $", row.variable, " in ", off, ") ;; *) fm_name=", row.name,
+                    "; fm_apply \"$", row.variable, "\" ;; esac\n");
+  }
+  return text + "}\n";
+}
+
+std::string SrunText(const Request& job) {
   const CommandRow& srun = *FindCommand("srun");
   std::string table;
   for (const OptionRow& row : OptionsOf(srun)) {
@@ -34,8 +59,15 @@ std::string SrunText() {
   }
   return absl::StrCat("#!/bin/sh\n", Assignment("fm_table", table),
                       Assignment("fm_help", HelpOf(srun)), Assignment("fm_version", kVersionLine),
-                      kStreamsScript, kSrunOptionsScript, kSrunStreamsScript, kSrunTaskScript,
-                      kSrunScript);
+                      Assignment("fm_job_gres", absl::StrCat(job.resources.gres_gpus)),
+                      Assignment("fm_keeps_threads", SetsThreads(job.script.text) ? "1" : ""),
+                      SrunVariablesText(srun), kRefusalScript, kStreamsScript, kSrunOptionsScript,
+                      kSrunResourcesScript, kSrunStreamsScript, kSrunTaskScript, kSrunScript);
+}
+
+std::string StandInText(const Request& job) {
+  return absl::StrCat("#!/bin/sh\n", Assignment("fm_no_requeue", job.spec.no_rerun() ? "1" : ""),
+                      kRefusalScript, kStandInScript);
 }
 
 // The job gets the caller's umask, and the caller's limits as far as its host allows.
@@ -63,13 +95,15 @@ std::string SettingsText(const Request& job, const Variables& variables) {
   if (output.empty()) output = job.array.indexes.empty() ? "slurm-%j.out" : "slurm-%A_%a.out";
   const bool names_tmpdir = std::ranges::any_of(
       job.spec.env(), [](const std::string& entry) { return entry.starts_with("TMPDIR="); });
-  return absl::StrCat(text, Assignment("fm_input", job.options.Last("input").value_or("")),
-                      Assignment("fm_output", output),
-                      Assignment("fm_error", job.options.Last("error").value_or("")),
-                      "fm_mode=$SLURM_OPEN_MODE\n",
-                      Assignment("fm_tmpdir", names_tmpdir ? "" : OwnVariable("TMPDIR")),
-                      Assignment("fm_links", LinksFolder()),
-                      Assignment("fm_interpreter", InterpreterOf(job.script.text)));
+  return absl::StrCat(
+      text, Assignment("fm_input", job.options.Last("input").value_or("")),
+      Assignment("fm_output", output),
+      Assignment("fm_error", job.options.Last("error").value_or("")), "fm_mode=$SLURM_OPEN_MODE\n",
+      Assignment("fm_tmpdir", names_tmpdir ? "" : OwnVariable("TMPDIR")),
+      Assignment("fm_links", LinksFolder()),
+      Assignment("fm_has_trap", absl::StrContains(job.script.text, "trap") ? "1" : ""),
+      Assignment("fm_has_signal", job.spec.job().signal() != 0 ? "1" : ""),
+      Assignment("fm_interpreter", InterpreterOf(job.script.text)));
 }
 
 std::string ClusterText(const cli::ClusterOptions& cluster) {
@@ -98,9 +132,9 @@ Parcel PackJob(Request& job, const Variables& variables, const cli::ClusterOptio
   std::map<std::string, pb::Content> files = {
       {"slurm_script", parcel.AddBytes(job.script.text)},
       {"start", parcel.AddBytes(StartText(job, variables, cluster))},
-      {"job.as-slurm/srun", parcel.AddBytes(SrunText())},
+      {"job.as-slurm/srun", parcel.AddBytes(SrunText(job))},
       {"bash.as-slurm/srun", parcel.AddBytes(kSrunInBash)}};
-  const pb::Content stand_in = parcel.AddBytes(kMissingScript);
+  const pb::Content stand_in = parcel.AddBytes(StandInText(job));
   for (const CommandRow& command : AllCommands())
     files.emplace(absl::StrCat("job.as-slurm/", command.name), stand_in);
   pb::FileList list;

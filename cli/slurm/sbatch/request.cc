@@ -4,16 +4,20 @@
 #include <filesystem>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "cli/fleet/jobs/slurm_options.h"
 #include "cli/slurm/base/host_names.h"
 #include "cli/slurm/sbatch/directives.h"
+#include "cli/slurm/sbatch/notices.h"
 #include "lib/client/batch_terms.h"
 #include "lib/client/batch_writer.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/core/signal_name.h"
 
 namespace fanmill::slurm {
 namespace {
@@ -45,6 +49,41 @@ absl::Status AddTime(Request& job, BatchTerms& terms) {
   const auto minutes = static_cast<uint32_t>((*time + Seconds(59)) / Seconds(60));
   job.spec.mutable_job()->set_limit_minutes(minutes);
   if (minutes > 0) terms["--timeout"] = terms["--expect"] = {absl::StrCat(minutes, "m")};
+  return absl::OkStatus();
+}
+
+// Returns 0 if the text is no name or number of a signal.
+uint32_t SignalOf(const std::string& text) {
+  uint32_t number = 0;
+  if (absl::SimpleAtoi(text, &number)) return number <= kSignalNumberMax ? number : 0;
+  for (number = kSignalNumberMax; number > 0; --number) {
+    const char* const name = SignalName(static_cast<int>(number));
+    if (name != nullptr && absl::StripPrefix(text, "SIG") == name) break;
+  }
+  return number;
+}
+
+// Reads [B:]SIGNAL[@SECONDS]. Slurm's flag R concerns reservations. REQUIRES: AddTime has run.
+absl::Status AddSignal(Request& job, BatchTerms&) {
+  const std::optional<std::string> typed = job.options.Last("signal");
+  if (!typed.has_value()) return absl::OkStatus();
+  const std::string text = absl::AsciiStrToUpper(*typed);
+  const size_t colon = text.find(':');
+  const std::string flags = colon == std::string::npos ? "" : text.substr(0, colon);
+  const Words parts = absl::StrSplit(text.substr(colon + 1), absl::MaxSplits('@', 1));
+  const uint32_t signal = SignalOf(parts[0]);
+  uint32_t ahead_s = 60;
+  if (signal == 0 || flags.find_first_not_of("BR") != std::string::npos ||
+      (parts.size() == 2 && (!absl::SimpleAtoi(parts[1], &ahead_s) || ahead_s > UINT16_MAX))) {
+    return InvalidValue("signal", *typed, "[B:]SIGNAL[@SECONDS], such as B:USR1@120");
+  }
+  pb::SlurmJob& record = *job.spec.mutable_job();
+  const uint32_t limit_s = 60 * record.limit_minutes();
+  if (limit_s == 0) return absl::OkStatus();
+  record.set_signal(signal);
+  // With @0, the signal still precedes the SIGTERM of the limit.
+  record.set_signal_after_s(ahead_s < limit_s ? limit_s - std::max(ahead_s, 1U) : limit_s / 2);
+  record.set_signals_script(flags.find('B') != std::string::npos);
   return absl::OkStatus();
 }
 
@@ -139,20 +178,13 @@ absl::StatusOr<Request> ReadRequest(const Options& typed, const Script& script,
   if (!resources.ok()) return resources.status();
   job.resources = *resources;
   BatchTerms terms = TermsOf(job.resources);
-  for (const auto add : {AddTime, AddArray, AddHosts, AddConstraint, AddExecution}) {
+  for (const auto add : {AddTime, AddSignal, AddArray, AddHosts, AddConstraint, AddExecution}) {
     if (absl::Status added = add(job, terms); !added.ok()) return added;
   }
   if (absl::Status written = client::WriteTerms(terms, job.spec, SlurmNameOf); !written.ok())
     return written;
 
-  if (!resources->gpu_type.empty()) {
-    job.notices.push_back(
-        absl::StrCat("the GPU type ", Printable(resources->gpu_type, kTypedBytesShown),
-                     " is ignored; to choose hosts, tag their workers and use --constraint"));
-  }
-  if (directives->has_foreign && !job.options.Has("ignore-pbs")) {
-    job.notices.emplace_back("the #PBS and #BSUB lines are ignored; write them as #SBATCH lines");
-  }
+  job.notices = NoticesFor(job, directives->has_foreign);
   return job;
 }
 

@@ -22,21 +22,31 @@ class ResourceReader {
   absl::StatusOr<Resources> Read(uint32_t least_cpus) {
     const uint64_t per_node =
         Count(options_.LaterOf("ntasks-per-node", "tasks-per-node"), "NTASKS_PER_NODE");
-    const uint64_t named_tasks = options_.Has("ntasks") ? Count("ntasks") : per_node;
+    const uint64_t gres = Gres();
+    const uint64_t named_gpus =
+        std::max({gres, Gpus("gpus", "GPUS"), Gpus("gpus-per-node", "GPUS_PER_NODE")});
+    const uint64_t gpus_per_task = Gpus("gpus-per-task", "GPUS_PER_TASK");
+    const uint64_t per_gpu = Count("ntasks-per-gpu", "NTASKS_PER_GPU");
+    uint64_t named_tasks = options_.Has("ntasks") ? Count("ntasks") : per_node;
+    if (named_tasks == 0)
+      named_tasks = gpus_per_task != 0 ? named_gpus / gpus_per_task : named_gpus * per_gpu;
     Describe("NTASKS", named_tasks);
     Describe("NPROCS", named_tasks);
     const uint64_t tasks = std::max<uint64_t>(named_tasks, 1);
     CheckOneHost(tasks, per_node);
 
-    job_.gpus = std::max({Gres(), Gpus("gpus", "GPUS"), Gpus("gpus-per-node", "GPUS_PER_NODE"),
-                          Gpus("gpus-per-task", "GPUS_PER_TASK") * tasks});
+    job_.gpus = std::max(named_gpus, gpus_per_task * tasks);
+    job_.gres_gpus = gres;
+    if (per_gpu != 0) DivideTasksAmongGpus(named_tasks, per_gpu, per_node + gpus_per_task != 0);
     Describe("GPUS_ON_NODE", job_.gpus);
 
     const uint64_t named_cpus = Count("cpus-per-task", "CPUS_PER_TASK");
     const uint64_t each = std::max<uint64_t>(named_cpus, 1);
-    job_.cpus = std::max({std::max(tasks, per_node) * each, Count("mincpus"),
+    const bool overcommits = options_.Has("overcommit");
+    Describe("OVERCOMMIT", overcommits ? 1 : 0);
+    job_.cpus = std::max({(overcommits ? 1 : std::max(tasks, per_node)) * each, Count("mincpus"),
                           Count("cpus-per-gpu", "CPUS_PER_GPU") * job_.gpus, uint64_t{least_cpus}});
-    job_.threads = named_cpus != 0 ? named_cpus : job_.cpus / tasks;
+    job_.threads = named_cpus != 0 ? named_cpus : std::max<uint64_t>(job_.cpus / tasks, 1);
     Describe("CPUS_ON_NODE", job_.cpus);
     Describe("JOB_CPUS_PER_NODE", job_.cpus);
     Describe("TASKS_PER_NODE", named_tasks != 0 ? named_tasks : job_.cpus / each);
@@ -47,6 +57,15 @@ class ResourceReader {
   }
 
  private:
+  void DivideTasksAmongGpus(uint64_t tasks, uint64_t per_gpu, bool has_rival) {
+    if (job_.gpus == 0) job_.gpus = tasks / per_gpu;
+    if (has_rival) {
+      Refuse("ntasks-per-gpu", "neither --gpus-per-task nor --ntasks-per-node beside it");
+    } else if (tasks == 0 || tasks != job_.gpus * per_gpu) {
+      Refuse("ntasks-per-gpu", "--gpus beside it, or an --ntasks that gives each GPU so many");
+    }
+  }
+
   void CheckOneHost(uint64_t tasks, uint64_t per_node) {
     const std::string nodes = options_.Last("nodes").value_or("1");
     const Words ends = absl::StrSplit(nodes, absl::MaxSplits('-', 1));

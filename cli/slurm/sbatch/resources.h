@@ -15,6 +15,7 @@ struct Resources {
   uint64_t threads = 1;     // of each task
   uint64_t memory_mib = 0;  // 0: no limit
   uint64_t gpus = 0;
+  uint64_t gres_gpus = 0;  // by --gres
   std::string gpu_type;
   Variables variables;  // They describe all this to the job.
 };

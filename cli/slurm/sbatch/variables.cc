@@ -32,6 +32,20 @@ bool IsOfSlurm(const std::string& name) {
   return name.starts_with("SLURM_") || name.starts_with("SLURMD_");
 }
 
+// Returns true if the variable describes the job that calls sbatch. A real Slurm sets too many
+// names to list them.
+bool DescribesCallingJob(const std::string& name) {
+  constexpr const char* kSetByFanmill[] = {
+      "ARRAY_",    "CLUSTER_NAME", "CONF",     "CPUS_",         "EXPORT_ENV", "GPUS",    "GTIDS",
+      "JOB",       "LOCALID",      "MEM_PER_", "NNODES",        "NODE",       "NPROCS",  "NTASKS",
+      "OPEN_MODE", "OVERCOMMIT",   "PROCID",   "RESTART_COUNT", "STEP",       "SUBMIT_", "TASK"};
+  if (!IsOfSlurm(name) || OwnVariable("SLURM_JOB_ID").empty()) return false;
+  if (OwnVariable("FANMILL_SLURM_PATH").empty() || name.starts_with("SLURMD_")) return true;
+  return std::ranges::any_of(kSetByFanmill, [&name](const char* start) {
+    return name.starts_with(absl::StrCat("SLURM_", start));
+  });
+}
+
 // A comma within quotes does not split. As in Slurm, the quotes stay.
 Words ExportedItems(const std::string& list) {
   Words items(1);
@@ -59,9 +73,15 @@ Variables CallerVariables(pb::Spec& spec) {
   *spec.mutable_secrets() = all.secrets();
   Variables variables;
   for (const std::string& entry : all.env()) {
-    if (IsOfSlurm(entry) || entry == "OMP_NUM_THREADS=" + OwnVariable(kDefaultThreads)) continue;
+    if (DescribesCallingJob(entry) || entry == "OMP_NUM_THREADS=" + OwnVariable(kDefaultThreads))
+      continue;
     variables.insert(NameAndValue(entry));
-    if (cli::IsWeakVariable(entry)) spec.add_weak_env(entry);
+    if (cli::IsWeakVariable(entry) && !IsOfSlurm(entry)) spec.add_weak_env(entry);
+  }
+  // The hosts of a job share the caller's folders.
+  for (const char* kind : {"CACHE", "CONFIG", "DATA", "STATE"}) {
+    const std::string name = absl::StrCat("XDG_", kind, "_HOME");
+    if (const char* value = std::getenv(name.c_str())) variables[name] = value;
   }
   return variables;
 }

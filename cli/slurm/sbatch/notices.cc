@@ -1,0 +1,45 @@
+#include "cli/slurm/sbatch/notices.h"
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "cli/slurm/base/host_names.h"
+#include "lib/core/printable.h"
+#include "lib/os/variables_file.h"
+
+namespace fanmill::slurm {
+
+Words NoticesFor(const Request& job, bool has_foreign) {
+  const Options& options = job.options;
+  Words notices;
+  const auto add = [&notices](bool applies, const auto&... parts) {
+    if (applies) notices.push_back(absl::StrCat(parts...));
+  };
+  add(!job.resources.gpu_type.empty(), "the GPU type ",
+      Printable(job.resources.gpu_type, kTypedBytesShown),
+      " is ignored; to choose hosts, tag their workers and use --constraint");
+  add(has_foreign && !options.Has("ignore-pbs"),
+      "the #PBS and #BSUB lines are ignored; write them as #SBATCH lines");
+  add(options.Has("licenses"),
+      "--licenses is ignored, so any number of such jobs may run at once; to limit them, use an "
+      "array with %N");
+  add(options.Has("dependency") &&
+          absl::EqualsIgnoreCase(options.Last("kill-on-invalid-dep").value_or(""), "no"),
+      "--kill-on-invalid-dep=no is ignored: the job is cancelled if its dependency fails, and jobs "
+      "with afterany on it then start");
+  add(options.Has("get-user-env"),
+      "--get-user-env is ignored; to read your login files, start the script with #!/bin/bash -l");
+  for (const char* name : {"ntasks-per-core", "ntasks-per-socket"}) {
+    add(options.Has(name) && !job.resources.variables.contains("SLURM_NTASKS"), "--", name,
+        " is ignored; give the number of tasks with --ntasks");
+  }
+  const absl::StatusOr<Words> hosts = HostNamesIn(options.Last("nodelist").value_or(""));
+  add(hosts.ok() && hosts->size() > 1 && options.Last("nodes") != "1",
+      "the job runs on only one host of --nodelist; add -N 1 if you mean that");
+  for (const char* name : {"SBATCH_BATCH", "SBATCH_CONTAINER", "SBATCH_GPU_BIND"}) {
+    add(!OwnVariable(name).empty(), name,
+        " is ignored, because Fanmill lacks its option; unset it");
+  }
+  return notices;
+}
+
+}  // namespace fanmill::slurm

@@ -1,0 +1,50 @@
+// The rules of the ExecLoop for Slurm jobs. R282
+#include <signal.h>
+
+#include "lib/os/clock.h"
+#include "worker/exec/exec_loop.h"
+
+namespace fanmill {
+
+void ExecLoop::LookAtJob(uint32_t slot_number) {
+  Slot& slot = slots_[slot_number];
+  if (slot.child.pid < 0) return;
+  if (slot.phase == Phase::kTimedOut && slot.owes_term) {
+    slot.owes_term = false;
+    return SignalGroup(slot.child, SIGTERM);
+  }
+  if (slot.phase != Phase::kRunning) return;
+  if (slot.job->WantsRequeue()) {
+    slot.job->LogStop(JobAttempt::Stop::kRequeue);
+    slot.phase = Phase::kTimedOut;
+    return StopChild(slot_number, false);
+  }
+  const Instant now = Now();
+  slot.job->Warn(slot.child.pid, now - slot.began);
+  job_looks_.Set(slot_number, JobAttempt::NextLook(now));
+}
+
+void ExecLoop::StopJobForMemory(uint32_t slot_number) {
+  Slot& slot = slots_[slot_number];
+  slot.LogStop(JobAttempt::Stop::kMemory);
+  slot.owes_term = !slot.job->StopForMemory(slot.child.pid);
+  const Instant term = After(Now(), slot.owes_term ? JobAttempt::kTrapPatience : Duration{0});
+  job_looks_.Set(slot_number, term);
+  timers_.Set(slot_number, After(term, JobAttempt::kMemoryGrace));
+  slot.killed_after = Duration{0};  // No process outlives the script.
+}
+
+// Returns true if the slot pauses before it returns a job that has requeued itself. A cancel wins
+// over the mark.
+bool ExecLoop::PausesForRequeue(uint32_t slot_number) {
+  Slot& slot = slots_[slot_number];
+  if (slot.phase == Phase::kStopping || slot.was_stopped || !slot.job->WantsRequeue()) return false;
+  slot.job->LogStop(JobAttempt::Stop::kRequeue);
+  slot.phase = Phase::kTimedOut;
+  slot.was_stopped = true;
+  slot.killed_after = Duration{0};
+  timers_.Set(slot_number, After(Now(), JobAttempt::kRequeuePause));
+  return true;
+}
+
+}  // namespace fanmill

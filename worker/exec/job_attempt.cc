@@ -1,0 +1,158 @@
+#include "worker/exec/job_attempt.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/stat.h>
+
+#include <array>
+#include <ctime>
+#include <future>
+#include <map>
+#include <sstream>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "lib/os/file.h"
+#include "lib/os/held_process.h"
+#include "lib/os/kin.h"
+#include "lib/os/process_stat.h"
+#include "worker/process/variables.h"
+
+namespace fanmill {
+namespace {
+
+constexpr Duration kLookEvery = Millis(250);
+constexpr Duration kLogPatience = Millis(200);
+constexpr size_t kTextBytesMax = 8 << 10;
+constexpr size_t kTaskListBytesMax = 64 << 20;
+
+std::optional<std::string> ReadMark(const std::string& path, size_t bytes_max) {
+  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  if (file.get() < 0) return std::nullopt;
+  return ReadToEnd(file.get(), bytes_max).value_or("");
+}
+
+// A name such as /dev/stderr would mean the worker's own stream.
+void AppendToFile(const std::string& path, const std::string& text) {
+  if (path.starts_with("/dev/std") || path.starts_with("/dev/fd/") || path.starts_with("/proc/"))
+    return;
+  const FileDescriptor file(open(path.c_str(), O_WRONLY | O_APPEND | O_NONBLOCK | O_CLOEXEC));
+  struct stat status = {};
+  if (fstat(file.get(), &status) == 0 && S_ISREG(status.st_mode)) WriteAll(file.get(), text);
+}
+
+// The file may lie on a server that hangs, which must not stop the worker's other tasks.
+void AppendOrGoOn(const std::string& path, const std::string& text) {
+  std::packaged_task<void()> append([path, text] { AppendToFile(path, text); });
+  const std::future<void> done = append.get_future();
+  try {
+    std::thread(std::move(append)).detach();
+  } catch (const std::system_error&) {
+    return;
+  }
+  // ThreadSanitizer knows timed waits only with the system's clock.
+  done.wait_until(std::chrono::system_clock::now() + kLogPatience);
+}
+
+std::string LocalTime() {
+  const time_t now = time(nullptr);
+  tm local = {};
+  localtime_r(&now, &local);
+  std::array<char, 32> text = {};
+  return {text.data(), std::strftime(text.data(), text.size(), "%FT%T", &local)};
+}
+
+// Scripts search for these words, which are Slurm's.
+const char* CauseText(JobAttempt::Stop cause) {
+  switch (cause) {
+    case JobAttempt::Stop::kTimeLimit:
+      return " DUE TO TIME LIMIT";
+    case JobAttempt::Stop::kRequeue:
+      return " DUE TO JOB REQUEUE";
+    case JobAttempt::Stop::kMemory:
+      return " DUE TO MEMORY LIMIT (out of memory; raise --mem)";
+    case JobAttempt::Stop::kCancel:
+      break;
+  }
+  return "";
+}
+
+}  // namespace
+
+std::string MarksOf(const RunTasks& work) {
+  if (!work.spec->has_job() || work.workplace == nullptr) return "";
+  const std::optional<std::string> folder = FindVariable(work.workplace->env, "FANMILL_FILES");
+  return folder.has_value() ? *folder + "/mark" : "";
+}
+
+JobAttempt::JobAttempt(const RunTasks& work)
+    : marks_(MarksOf(work)),
+      signal_(static_cast<int>(work.spec->job().signal())),
+      signal_after_(Seconds(work.spec->job().signal_after_s())),
+      signals_script_(work.spec->job().signals_script()) {}
+
+Instant JobAttempt::NextLook(Instant now) { return Together(now + kLookEvery, kLookEvery); }
+
+void JobAttempt::Warn(pid_t script, Duration age) {
+  if (signal_ == 0 || age < signal_after_) return;
+  if (signals_script_) {
+    kill(script, signal_);
+  } else {
+    SignalSteps();
+  }
+  signal_ = 0;
+}
+
+// As in Slurm, the descendants of a task get the signal too. A step inside a step gets it once.
+void JobAttempt::SignalSteps() const {
+  std::istringstream tasks(ReadMark(marks_ + ".tasks", kTaskListBytesMax).value_or(""));
+  std::map<pid_t, uint64_t> starts;
+  pid_t task = 0;
+  for (uint64_t began = 0; tasks >> task >> began;) {
+    if (!HeldProcess::IfBegan(task, began).has_value()) continue;
+    starts[task] = began;
+    WalkKin(task, [&starts](const Kin& kin) { starts[kin.pid] = StatOf(kin.pid).began; });
+  }
+  for (const auto& [pid, began] : starts) {
+    if (const auto process = HeldProcess::IfBegan(pid, began)) process->Signal(signal_);
+  }
+}
+
+bool JobAttempt::HasMark(const char* name) const {
+  return access((marks_ + name).c_str(), F_OK) == 0;
+}
+
+bool JobAttempt::WantsRequeue() const { return HasMark(".requeue"); }
+
+std::optional<std::string> JobAttempt::Refusal() const {
+  const std::optional<std::string> errors = ReadMark(marks_ + ".refused", kTextBytesMax);
+  if (!errors.has_value()) return std::nullopt;
+  return errors->substr(0, std::min(errors->find('\n'), kTextBytesMax));
+}
+
+void JobAttempt::LogStop(Stop cause) {
+  if (std::exchange(has_logged_, true)) return;
+  const std::pair<std::string, std::string> job_and_path = absl::StrSplit(
+      ReadMark(marks_ + ".log", kTextBytesMax).value_or(""), absl::MaxSplits('\n', 1));
+  if (job_and_path.second.empty()) return;
+  AppendOrGoOn(job_and_path.second,
+               absl::StrCat("fanmill: error: *** ", job_and_path.first, " CANCELLED AT ",
+                            LocalTime(), CauseText(cause), " ***\n"));
+}
+
+// The script stands still meanwhile, so that it neither runs its next command nor loses the
+// processes of its trap. dash runs no trap for EXIT after a signal that it does not catch.
+bool JobAttempt::StopForMemory(pid_t script) const {
+  const bool would_skip_trap =
+      HasMark(".trap") && !IsInSignalSet(script, "SigCgt:", SIGTERM).value_or(true);
+  kill(script, SIGSTOP);
+  WalkKin(script, [](const Kin& kin) { SignalKin(kin, SIGKILL); });
+  if (!would_skip_trap) kill(script, SIGTERM);
+  kill(script, SIGCONT);
+  return !would_skip_trap;
+}
+
+}  // namespace fanmill

@@ -1,0 +1,59 @@
+// JobAttempt: what the worker does for one attempt of a Slurm job, beyond running its script. The
+// job's commands contact no server for this. They leave *marks*, which are files in the attempt's
+// folder. R282
+#pragma once
+
+#include <sys/types.h>
+
+#include <optional>
+#include <string>
+
+#include "lib/core/instant.h"
+#include "lib/core/local.h"
+
+namespace fanmill {
+
+// Returns the start of the marks' paths, or "" if the tasks are no jobs.
+std::string MarksOf(const RunTasks& work);
+
+class JobAttempt {
+ public:
+  enum class Stop { kCancel, kTimeLimit, kRequeue, kMemory };
+
+  // The attempt's first process has this time between SIGTERM and SIGKILL after too much memory.
+  static constexpr Duration kMemoryGrace = Seconds(2);
+  // A script has this time to reach its trap by itself, before that SIGTERM.
+  static constexpr Duration kTrapPatience = Seconds(1);
+  // A job that requeues itself at once starts no more often than this.
+  static constexpr Duration kRequeuePause = Seconds(1);
+
+  // REQUIRES: MarksOf(work) is not empty.
+  explicit JobAttempt(const RunTasks& work);
+
+  // Returns the time to call Warn and WantsRequeue again. It is the same for all attempts.
+  static Instant NextLook(Instant now);
+
+  // Sends the signal of `sbatch --signal` if it is due, but only once.
+  void Warn(pid_t script, Duration age);
+  bool WantsRequeue() const;
+  // Returns the error of a command that Fanmill has refused, or nullopt if there was none.
+  std::optional<std::string> Refusal() const;
+
+  // Appends a line to the job's error file. Only the first call counts.
+  void LogStop(Stop cause);
+  // Kills all descendants of the script, and then sends it SIGTERM. Returns false if it has left
+  // that signal to the caller, because the signal would keep a trap from running.
+  bool StopForMemory(pid_t script) const;
+
+ private:
+  void SignalSteps() const;
+  bool HasMark(const char* name) const;
+
+  std::string marks_;
+  int signal_;  // 0: none is due any more
+  Duration signal_after_;
+  bool signals_script_;
+  bool has_logged_ = false;
+};
+
+}  // namespace fanmill
