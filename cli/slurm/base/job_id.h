@@ -9,7 +9,6 @@
 
 namespace fanmill::slurm {
 
-inline constexpr uint32_t kFirstElementId = 1U << 31;
 inline constexpr uint32_t kArraySizeMax = 4'000'001;  // All indexes are below it.
 
 class JobIds {
@@ -21,19 +20,41 @@ class JobIds {
 
   // Returns nullopt if no batch of this cluster can have the id.
   std::optional<uint32_t> BatchOf(uint64_t id) const {
-    if (id <= base_ || id >= kFirstElementId) return std::nullopt;
+    if (id <= base_ || id > base_ + kJobIdsMax || id >= kFirstLongId) return std::nullopt;
     return static_cast<uint32_t>(id - base_);
   }
 
-  // Returns the element's own SLURM_JOB_ID. Steps of the golden ratio keep successive arrays far
-  // apart.
-  uint32_t ElementId(uint32_t batch, uint32_t index) const {
-    constexpr uint64_t kSpan = 1'836'311'903;  // These two are Fibonacci numbers.
-    constexpr uint64_t kStep = 1'134'903'170;
-    return kFirstElementId + static_cast<uint32_t>(IdOf(batch) * kStep % kSpan) + index;
+  // Returns the element's own SLURM_JOB_ID. Short ids lie on both sides of the ids of jobs, and the
+  // last element has the id of its array, as in Slurm.
+  uint32_t ElementId(uint32_t batch, uint32_t index, uint32_t last_index, bool is_short) const {
+    const uint32_t place = FirstPlace(batch) + index;
+    if (!is_short) return kFirstLongId + place;
+    if (index == last_index) return IdOf(batch);
+    return 1 + place + (place < base_ ? 0 : kJobIdsMax);
+  }
+
+  // Returns the only index in the batch that can have this id.
+  // REQUIRES: BatchOf(id) is nullopt.
+  std::optional<uint32_t> IndexOf(uint64_t id, uint32_t batch) const {
+    const uint64_t place =
+        id >= kFirstLongId ? id - kFirstLongId : id - 1 - (id <= base_ ? 0 : kJobIdsMax);
+    const uint64_t index = place - FirstPlace(batch);
+    return index < kArraySizeMax ? std::optional(static_cast<uint32_t>(index)) : std::nullopt;
   }
 
  private:
+  static constexpr uint32_t kFirstLongId = 1U << 31;
+  // It is twice the batch numbers that restores may use up (cli/backup/skipped_numbers.h).
+  static constexpr uint32_t kJobIdsMax = 300'000'000;
+  static constexpr uint64_t kSpan = 1'836'311'903;  // These two are Fibonacci numbers.
+  static constexpr uint64_t kStep = 1'134'903'170;
+  static_assert(kSpan + kArraySizeMax + kJobIdsMax < kFirstLongId);
+
+  // Steps of the golden ratio keep successive arrays far apart.
+  uint32_t FirstPlace(uint32_t batch) const {
+    return static_cast<uint32_t>(IdOf(batch) * kStep % kSpan);
+  }
+
   uint32_t base_;
 };
 

@@ -42,10 +42,10 @@ pb::JobsRequest RequestFor(const Selection& selection, const JobIds& ids) {
   pb::JobsRequest request;
   RangeSet batches;
   for (const JobName& name : selection.ids) {
-    if (name.id >= kFirstElementId) {
-      request.set_adds_arrays(true);
-    } else if (const std::optional<uint32_t> batch = ids.BatchOf(name.id)) {
+    if (const std::optional<uint32_t> batch = ids.BatchOf(name.id)) {
       batches.Add(*batch);
+    } else {
+      request.set_adds_arrays(true);
     }
   }
   if (!selection.ids.empty()) *request.mutable_batches() = batches.Pack();
@@ -62,14 +62,22 @@ std::vector<uint32_t> IndexesOf(const pb::JobRecord& record) {
   return array.ok() ? std::move(array->indexes) : std::vector<uint32_t>{0};
 }
 
+uint32_t RawIdOf(const pb::JobRecord& record, const std::vector<uint32_t>& indexes, uint32_t index,
+                 const JobIds& ids) {
+  if (record.job().array().empty()) return ids.IdOf(record.batch());
+  return ids.ElementId(record.batch(), index, indexes.back(), record.job().has_short_ids());
+}
+
 // Elements of two arrays may have the same id. It then means the newer one.
 JobName ResolveElementId(uint64_t id, const Records& records, const JobIds& ids) {
   for (auto record = records.rbegin(); record != records.rend(); ++record) {
-    const uint64_t index = id - ids.ElementId(record->batch(), 0);
-    if (index >= kArraySizeMax || record->job().array().empty()) continue;
-    if (!std::ranges::binary_search(IndexesOf(*record), index)) continue;
+    const std::optional<uint32_t> index = ids.IndexOf(id, record->batch());
+    if (!index.has_value()) continue;
+    const std::vector<uint32_t> all = IndexesOf(*record);
+    if (!std::ranges::binary_search(all, *index) || RawIdOf(*record, all, *index, ids) != id)
+      continue;
     RangeSet indexes;
-    indexes.Add(index);
+    indexes.Add(*index);
     return {ids.IdOf(record->batch()), indexes};
   }
   return {};
@@ -84,7 +92,7 @@ std::map<uint64_t, Choice> ChoicesById(const Selection& selection, const Records
                                        const JobIds& ids) {
   std::map<uint64_t, Choice> choices;
   for (const JobName& typed : selection.ids) {
-    const bool is_raw = typed.id >= kFirstElementId && !typed.indexes.has_value();
+    const bool is_raw = !ids.BatchOf(typed.id).has_value() && !typed.indexes.has_value();
     const JobName name = is_raw ? ResolveElementId(typed.id, records, ids) : typed;
     Choice& choice = choices[name.id];
     choice.is_whole = choice.is_whole || !name.indexes.has_value();
@@ -102,7 +110,7 @@ void AddElements(const RangeSet& chosen, const JobIds& ids, Job& job) {
     Element& element = job.elements.emplace_back();
     element.task = task;
     element.index = indexes[task];
-    element.raw_id = job.IsArray() ? ids.ElementId(job.record.batch(), element.index) : job.id;
+    element.raw_id = RawIdOf(job.record, indexes, element.index, ids);
   }
 }
 

@@ -16,7 +16,6 @@
 #include "lib/os/user.h"
 
 namespace fanmill::slurm {
-namespace {
 
 std::optional<JobName> ParseJobName(const std::string& text) {
   const size_t mark = text.find('_');
@@ -35,8 +34,6 @@ std::optional<JobName> ParseJobName(const std::string& text) {
   for (const uint32_t index : array->indexes) indexes.Add(index);
   return name;
 }
-
-}  // namespace
 
 bool IsWord(const std::string& typed, const char* word, size_t least) {
   return typed.size() >= least && absl::StartsWithIgnoreCase(word, typed);

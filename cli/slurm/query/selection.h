@@ -1,6 +1,7 @@
 // Reads the words of a query: its verbs, and the ids and users with which it selects jobs.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,7 +18,9 @@ absl::Status UnexpectedOperand(const std::string& operand);
 // Splits each list at its commas, and drops empty items.
 std::vector<std::string> SplitLists(const std::vector<std::string>& lists);
 
-// Parses lists of ID, ID_INDEX, ID_[INDEXES] and ID_*. A suffix such as .batch is an error, unless
+// Parses ID, ID_INDEX, ID_[INDEXES] or ID_*.
+std::optional<JobName> ParseJobName(const std::string& text);
+// Parses lists of such names. A suffix such as .batch is an error, unless
 // `ignores_steps` is set.
 absl::StatusOr<std::vector<JobName>> ParseJobNames(const std::vector<std::string>& lists,
                                                    bool ignores_steps = false);

@@ -103,6 +103,7 @@ absl::StatusOr<Parcel> Prepare(client::Cluster& cluster, const Call& call, Reque
     if (!wider.ok()) return wider.status();
     job = *std::move(wider);
   }
+  job.spec.mutable_job()->set_has_short_ids(true);
   const Variables variables = AddVariables(job);
   status = AddDependencies(cluster, job);
   if (status.ok()) status = cli::RefuseLargeVariables(job.spec, "--export with the needed names");
@@ -123,8 +124,8 @@ absl::Status AddElements(client::BatchWriter& writer, const Array& array) {
   };
   if (array.indexes.empty()) return add(0, id);
   for (const uint32_t index : array.indexes) {
-    if (absl::Status added = add(index, ids.ElementId(writer.batch(), index)); !added.ok())
-      return added;
+    RETURN_IF_ERROR(
+        add(index, ids.ElementId(writer.batch(), index, array.indexes.back(), /*is_short=*/true)));
   }
   return absl::OkStatus();
 }
