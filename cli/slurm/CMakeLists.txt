@@ -1,6 +1,6 @@
 # fanmill as-slurm: a client that answers a fixed part of Slurm's commands.
 add_library(fanmill_slurm_base STATIC base/array.cc base/calling_job.cc base/host_names.cc base/links.cc
-            base/option_table.cc base/options.cc)
+            base/notice_detour.cc base/option_table.cc base/options.cc)
 target_link_libraries(fanmill_slurm_base PUBLIC fanmill_cli_input fanmill_fleet)
 add_subdirectory(query)
 
@@ -11,8 +11,9 @@ foreach(name refusal srun srun_options srun_resources srun_streams srun_task sta
 endforeach()
 configure_file(sbatch/job_scripts.h.in sbatch/job_scripts.h @ONLY)
 
-add_library(fanmill_slurm STATIC as_slurm.cc sbatch/dependencies.cc sbatch/directives.cc sbatch/job_files.cc
-            sbatch/notices.cc sbatch/request.cc sbatch/resources.cc sbatch/sbatch.cc sbatch/variables.cc)
+add_library(fanmill_slurm STATIC as_slurm.cc outside_job.cc sbatch/dependencies.cc sbatch/directives.cc
+            sbatch/job_files.cc sbatch/notices.cc sbatch/request.cc sbatch/resources.cc sbatch/sbatch.cc
+            sbatch/variables.cc)
 target_include_directories(fanmill_slurm PRIVATE ${PROJECT_BINARY_DIR})
 target_link_libraries(fanmill_slurm PUBLIC fanmill_cli_batch fanmill_slurm_base fanmill_slurm_query)
 fanmill_cold(fanmill_slurm fanmill_slurm_base)

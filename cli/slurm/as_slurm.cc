@@ -15,6 +15,8 @@
 #include "cli/fleet/jobs/search_path.h"
 #include "cli/slurm/base/calling_job.h"
 #include "cli/slurm/base/links.h"
+#include "cli/slurm/base/notice_detour.h"
+#include "cli/slurm/outside_job.h"
 #include "cli/slurm/query/commands.h"
 #include "cli/slurm/sbatch/sbatch.h"
 #include "lib/core/printable.h"
@@ -28,7 +30,8 @@ namespace {
 
 constexpr char kAboutAsSlurm[] =
     "Run Slurm scripts and engines on a cluster.\n\n"
-    "COMMAND finds Fanmill's sbatch, srun, squeue, sacct, scancel, sinfo, scontrol and sacctmgr "
+    "COMMAND finds Fanmill's sbatch, srun, squeue, sacct, scancel, sinfo, scontrol, sacctmgr and "
+    "sshare "
     "first in its PATH. "
     "Each job runs on one host, which must see the job's folder. Each of these commands lists its "
     "options with --help.";
@@ -60,35 +63,35 @@ absl::Status Execute(const Words& words) {
 }
 
 absl::StatusOr<int> Answer(const CommandRow& command, Words words,
-                           const cli::ClusterOptions& cluster) {
+                           const cli::ClusterOptions& cluster, bool is_captured) {
   const std::string name = command.name;
-  absl::StatusOr<Options> options = Options::Parse(command, std::move(words));
+  if (name == "salloc") return Salloc(std::move(words));
+  absl::StatusOr<Options> options = Options::Parse(command, words);
   if (options.ok() && options->Has("help")) return cli::PrintOut(HelpOf(command));
   if (options.ok() && options->Has("version")) return cli::PrintOut(kVersionLine);
-  if (name == "srun")
-    return absl::FailedPreconditionError(
-        "srun works only in a job of sbatch; to run one command, use fanmill exec");
+  if (name == "srun") return SrunAlone(std::move(words), cluster, is_captured);
   if (!options.ok()) return options.status();
 
-  const Call call{*std::move(options), cluster};
+  if (is_captured && AreStreamsMerged())
+    dup2(FileDescriptor(open("/dev/null", O_WRONLY)).get(), STDERR_FILENO);
+  const Call call{*std::move(options), cluster, is_captured};
   if (name == "sbatch") return Sbatch(call);
   const std::map<std::string, absl::Status (*)(const Call&)> others = {
-      {"squeue", Squeue}, {"sacct", Sacct},       {"scancel", Scancel},
-      {"sinfo", Sinfo},   {"scontrol", Scontrol}, {"sacctmgr", Sacctmgr}};
+      {"squeue", Squeue},     {"sacct", Sacct},       {"scancel", Scancel}, {"sinfo", Sinfo},
+      {"scontrol", Scontrol}, {"sacctmgr", Sacctmgr}, {"sshare", Sshare}};
   if (absl::Status done = others.at(name)(call); !done.ok()) return done;
   return 0;
 }
 
 int RunCommand(const CommandRow& command, Words words, const cli::ClusterOptions& cluster,
-               bool hides_notices) {
+               bool is_captured) {
   if (const std::string script = ScriptOfJobFor(command, words); !script.empty()) {
     words.insert(words.begin(), script);
     return cli::Complain(Execute(words));
   }
   const bool acts = Acts(command, words);
-  const FileDescriptor errors(dup(STDERR_FILENO));
-  if (hides_notices) dup2(FileDescriptor(open("/dev/null", O_WRONLY)).get(), STDERR_FILENO);
-  const absl::StatusOr<int> code = Answer(command, std::move(words), cluster);
+  const FileDescriptor errors(fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0));
+  const absl::StatusOr<int> code = Answer(command, std::move(words), cluster, is_captured);
   if (code.ok()) return *code;
   const std::string line = absl::StrCat(
       command.name, ": error: ", Printable(std::string(code.status().message()), kErrorBytesMax),
@@ -113,6 +116,7 @@ int AsSlurm(const cli::CommandLine& line) {
   }
   const std::string path = fleet::WithoutAsSlurm(OwnVariable("PATH"));
   SetOwnVariable(absl::StrCat("PATH=", LinksFolder(), ":", path.empty() ? "/usr/bin:/bin" : path));
+  OfferStderr();
   cli::Complain(Execute(words));
   return kExitNotStarted;
 }
@@ -133,7 +137,7 @@ std::optional<int> RunIfLink(std::span<char*> argv) {
   const CommandRow* command = FindCommand(program.substr(program.rfind('/') + 1));
   if (command == nullptr) return std::nullopt;
   return RunCommand(*command, {argv.begin() + 1, argv.end()}, ClusterOfVariables(),
-                    AreStreamsMerged());
+                    IsStderrCaptured());
 }
 
 void HideLinksFrom(const std::string& subcommand) {

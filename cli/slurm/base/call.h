@@ -10,6 +10,7 @@ namespace fanmill::slurm {
 struct Call {
   Options options;
   cli::ClusterOptions cluster;
+  bool is_captured = false;  // An engine reads stderr.
 };
 
 }  // namespace fanmill::slurm

@@ -23,7 +23,7 @@ std::string ScriptOfJobFor(const CommandRow& command, const Words& words) {
 
 bool Acts(const CommandRow& command, const Words& words) {
   const std::string_view name = command.name;
-  if (name != "scontrol") return name == "sbatch" || name == "scancel";
+  if (name != "scontrol") return name == "sbatch" || name == "scancel" || name == "salloc";
   const auto verb = std::ranges::find_if(words, [](auto& word) { return !word.starts_with('-'); });
   if (verb == words.end()) return false;
   const auto starts = [&verb](const char* query) {

@@ -120,6 +120,7 @@ constexpr OptionRow kSrunIgnored[] = {
 };
 
 constexpr OptionRow kSqueue[] = {
+    {"Format", 'O', kRequired},
     {"format", 'o', kRequired},
     {"jobs", 'j', kOptional},
     {"long", 'l'},
@@ -139,23 +140,24 @@ constexpr OptionRow kSqueueIgnored[] = {
 };
 
 constexpr OptionRow kSacct[] = {
-    {"allusers", 'a'},        {"brief", 'b'},           {"format", 'o', kRequired},
-    {"helpformat", 'e'},      {"jobs", 'j', kRequired}, {"name", 0, kRequired},
-    {"noheader", 'n'},        {"parsable", 'p'},        {"parsable2", 'P'},
-    {"user", 'u', kRequired},
+    {"allusers", 'a'},           {"brief", 'b'},
+    {"format", 'o', kRequired},  {"helpformat", 'e'},
+    {"jobs", 'j', kRequired},    {"name", 0, kRequired},
+    {"noheader", 'n'},           {"parsable", 'p'},
+    {"parsable2", 'P'},          {"user", 'u', kRequired},
+    {"endtime", 'E', kRequired}, {"starttime", 'S', kRequired},
 };
 constexpr OptionRow kSacctIgnored[] = {
     {"allocations", 'X'},
     {"clusters", 'M', kRequired},
-    {"endtime", 'E', kRequired},
-    {"starttime", 'S', kRequired},
 };
 
 constexpr OptionRow kScancel[] = {
     {"jobname", 0, kRequired},
     {"me"},
-    {"name", 'n', kRequired},
-    {"user", 'u', kRequired},
+    {"name", 'n', kRequired, "SCANCEL_NAME"},
+    {"state", 't', kRequired, "SCANCEL_STATE"},
+    {"user", 'u', kRequired, "SCANCEL_USER"},
 };
 constexpr OptionRow kScancelIgnored[] = {
     {"clusters", 'M', kRequired},
@@ -184,6 +186,19 @@ constexpr OptionRow kSacctmgrIgnored[] = {
     {"parsable2", 'P'},
 };
 
+constexpr OptionRow kSshareIgnored[] = {
+    {"Users", 'U'},
+    {"accounts", 'A', kRequired},
+    {"all", 'a'},
+    {"clusters", 'M', kRequired},
+    {"format", 'o', kRequired},
+    {"long", 'l'},
+    {"noheader", 'n'},
+    {"parsable", 'p'},
+    {"parsable2", 'P'},
+    {"users", 'u', kRequired},
+};
+
 constexpr CommandRow kCommands[] = {
     {"sbatch", "[SCRIPT [ARGS...]]", kSbatch, kSbatchIgnored},
     {"srun", "COMMAND [ARGS...]", kSrun, kSrunIgnored},
@@ -194,6 +209,8 @@ constexpr CommandRow kCommands[] = {
     {"scontrol", "show job|config|hostnames [...] | release ID | requeue ID", kScontrol,
      kScontrolIgnored},
     {"sacctmgr", "list user", {}, kSacctmgrIgnored},
+    {"sshare", "", {}, kSshareIgnored},
+    {"salloc", "", {}, {}},
 };
 
 }  // namespace

@@ -38,14 +38,14 @@ absl::Status RefusedOption(const CommandRow& command, const std::string& word) {
     return Refusal(absl::StrCat(shown, " is ambiguous; write one of ", absl::StrJoin(meant, ", ")));
   }
   return Refusal(absl::StrCat("Fanmill does not support the option ", shown,
-                              "; remove it, or see: fanmill as-slurm ", command.name, " --help"));
+                              "; see: fanmill as-slurm ", command.name, " --help"));
 }
 
 // The options of a command in the form that getopt_long takes.
 struct GetoptTable {
   explicit GetoptTable(const CommandRow& command) {
-    const bool runs_program = &command == FindCommand("sbatch") || &command == FindCommand("srun");
-    letters = runs_program ? "+:" : ":";
+    const std::string_view name = command.name;
+    letters = name == "sbatch" || name == "srun" ? "+:" : ":";
     for (const OptionRow& row : OptionsOf(command)) {
       static_assert(static_cast<int>(Argument::kOptional) == optional_argument);
       const int colons = static_cast<int>(row.argument);

@@ -79,10 +79,11 @@ std::string Row::Submitted() const {
 
 std::string Row::Start(const char* unknown) const { return DateText(element->start, unknown); }
 
-std::string Row::End() const {
-  if (element->HasEnded() && element->start > Duration{0})
-    return DateText(element->start + element->elapsed);
-  return DateText(Micros(static_cast<int64_t>(job->record.ended_unix_us())));
+std::string Row::End() const { return DateText(EndTime()); }
+
+Duration Row::EndTime() const {
+  if (element->HasEnded() && element->start > Duration{0}) return element->start + element->elapsed;
+  return Micros(static_cast<int64_t>(job->record.ended_unix_us()));
 }
 
 std::vector<Row> RowsOf(const std::vector<Job>& jobs) {

@@ -29,6 +29,7 @@ struct Row {
   std::string Submitted() const;
   std::string Start(const char* unknown) const;
   std::string End() const;
+  Duration EndTime() const;  // since 1970; 0: unknown
 };
 
 // The rows point into the jobs.

@@ -13,6 +13,7 @@ absl::Status Scancel(const Call& call);
 absl::Status Sinfo(const Call& call);
 absl::Status Scontrol(const Call& call);
 absl::Status Sacctmgr(const Call& call);
+absl::Status Sshare(const Call& call);
 
 }  // namespace fanmill::slurm
 

@@ -4,7 +4,10 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::slurm {
@@ -40,14 +43,7 @@ absl::StatusOr<LineFormat> LineFormat::Parse(const std::string& text, const std:
       continue;
     }
     const size_t begin = at++;
-    Field& field = format.fields_.emplace_back();
-    field.prefix = std::exchange(format.suffix_, {});
-    field.is_right = text[at] == '.';
-    if (field.is_right) ++at;
-    for (; absl::ascii_isdigit(static_cast<unsigned char>(text[at])); ++at) {
-      field.width =
-          std::min(field.width * 10 + static_cast<size_t>(text[at] - '0'), kColumnWidthMax);
-    }
+    Field& field = format.AddField(text, at);
     field.letter = text[at];
     field.position = letters.find(field.letter);
     if (field.position == std::string::npos)
@@ -55,6 +51,41 @@ absl::StatusOr<LineFormat> LineFormat::Parse(const std::string& text, const std:
     field.is_cut = field.width > 0 && uncut.find(field.letter) == std::string::npos;
   }
   return format;
+}
+
+absl::StatusOr<LineFormat> LineFormat::ParseLong(const std::string& text,
+                                                 const std::vector<std::string>& names,
+                                                 const std::string& letters,
+                                                 const std::string& uncut) {
+  LineFormat format;
+  for (const absl::string_view item : absl::StrSplit(text, ',', absl::SkipEmpty())) {
+    const std::string name(item.substr(0, item.find(':')));
+    const auto found = std::ranges::find_if(
+        names, [&name](const std::string& each) { return absl::EqualsIgnoreCase(each, name); });
+    if (found == names.end()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("--Format: the field '", Printable(name, kTypedBytesShown),
+                       "' is not supported; use one of ", absl::StrJoin(names, ", ")));
+    }
+    const std::string shape(name == item ? "20" : item.substr(name.size() + 1));
+    size_t at = 0;
+    Field& field = format.AddField(shape, at);
+    field.position = static_cast<size_t>(found - names.begin());
+    field.letter = letters[field.position];
+    field.is_cut = field.width > 0 && uncut.find(field.letter) == std::string::npos;
+    format.suffix_ = shape.substr(at);
+  }
+  return format;
+}
+
+LineFormat::Field& LineFormat::AddField(const std::string& text, size_t& at) {
+  Field& field = fields_.emplace_back();
+  field.prefix = std::exchange(suffix_, {});
+  field.is_right = text[at] == '.';
+  if (field.is_right) ++at;
+  for (; absl::ascii_isdigit(static_cast<unsigned char>(text[at])); ++at)
+    field.width = std::min(field.width * 10 + static_cast<size_t>(text[at] - '0'), kColumnWidthMax);
+  return field;
 }
 
 bool LineFormat::HasAny(const std::string& letters) const {

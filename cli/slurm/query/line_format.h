@@ -21,6 +21,11 @@ class LineFormat {
   // `letters` has the valid fields. Those in `uncut` may exceed their widths.
   static absl::StatusOr<LineFormat> Parse(const std::string& text, const std::string& letters,
                                           const std::string& uncut);
+  // Parses the value of --Format, whose fields are NAME[:[.][WIDTH][SUFFIX]]. `names` has the name
+  // for each letter.
+  static absl::StatusOr<LineFormat> ParseLong(const std::string& text,
+                                              const std::vector<std::string>& names,
+                                              const std::string& letters, const std::string& uncut);
 
   bool HasAny(const std::string& letters) const;
   // `cell` receives the position of a field in the `letters` of Parse.
@@ -35,6 +40,9 @@ class LineFormat {
     bool is_right = false;
     bool is_cut = false;
   };
+
+  // Adds a field with the [.][WIDTH] at `at`, and moves `at` past it.
+  Field& AddField(const std::string& text, size_t& at);
 
   std::vector<Field> fields_;
   std::string suffix_;

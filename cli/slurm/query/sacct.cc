@@ -1,6 +1,9 @@
 // sacct lists jobs with their ends.
 #include <algorithm>
 #include <cstdlib>
+#include <ctime>
+#include <limits>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,9 +14,11 @@
 #include "cli/slurm/query/cells.h"
 #include "cli/slurm/query/commands.h"
 #include "cli/slurm/query/line_format.h"
+#include "cli/slurm/query/past_time.h"
 #include "cli/slurm/query/selection.h"
 #include "lib/client/batch_writer.h"
 #include "lib/core/printable.h"
+#include "lib/core/status_macros.h"
 
 namespace fanmill::slurm {
 namespace {
@@ -170,6 +175,34 @@ std::string ColumnNames() {
   return text;
 }
 
+struct TimeWindow {
+  time_t start = 0;
+  time_t end = std::numeric_limits<time_t>::max();
+
+  bool Admits(Row row) const {
+    const time_t submitted = static_cast<time_t>(row.job->record.submitted_unix_us() / 1'000'000);
+    const time_t ended = row.EndTime() / Seconds(1);
+    return submitted <= end && (ended == 0 || ended >= start);
+  }
+};
+
+absl::StatusOr<TimeWindow> TimeWindowOf(const Options& options) {
+  const time_t now = time(nullptr);
+  TimeWindow window;
+  for (const auto& [name, bound] :
+       {std::pair("starttime", &window.start), std::pair("endtime", &window.end)}) {
+    const std::optional<std::string> text = options.Last(name);
+    if (!text.has_value()) continue;
+    const std::optional<time_t> read = ParsePastTime(*text, now);
+    if (!read.has_value())
+      return InvalidValue(name, *text, "a time such as 2026-01-31T14:30, 0131, 14:30 or now-2days");
+    *bound = *read;
+  }
+  // The submitter's clock may be ahead, and an engine would take a missing job for an ended one.
+  if (window.end >= now) window.end = TimeWindow().end;
+  return window;
+}
+
 Selection AccountedJobs(client::Cluster& cluster, const Options& options,
                         const std::vector<JobName>& ids) {
   Selection selection;
@@ -193,14 +226,18 @@ absl::Status Sacct(const Call& call) {
   if (!columns.ok()) return columns.status();
   const auto ids = ParseJobNames(options.All("jobs"), /*ignores_steps=*/true);
   if (!ids.ok()) return ids.status();
+  ASSIGN_OR_RETURN(const TimeWindow window, TimeWindowOf(options));
   const auto cluster = cli::Connect(call.cluster);
   if (!cluster.ok()) return cluster.status();
 
   Selection selection = AccountedJobs(**cluster, options, *ids);
-  selection.wants_runs = std::ranges::any_of(*columns, &Column::needs_run);
+  selection.wants_runs =
+      options.Has("starttime") || std::ranges::any_of(*columns, &Column::needs_run);
   const absl::StatusOr<std::vector<Job>> jobs = ReadJobs(**cluster, selection);
   if (!jobs.ok()) return jobs.status();
-  const std::vector<Row> rows = RowsOf(*jobs);
+  std::vector<Row> rows = RowsOf(*jobs);
+  std::erase_if(rows, [&window](Row row) { return !window.Admits(row); });
+  if (!rows.empty()) WarnOfIgnoredFilters(call, selection);
   WidenIds(rows, *columns);
   const AccountTable table(options, *columns);
   std::string text = options.Has("noheader") ? "" : table.Header();
@@ -216,6 +253,12 @@ absl::Status Sacctmgr(const Call& call) {
     return absl::OkStatus();
   }
   return UnknownVerb(words, "list user");
+}
+
+// There are no shares either.
+absl::Status Sshare(const Call& call) {
+  const std::vector<std::string>& words = call.options.operands();
+  return words.empty() ? absl::OkStatus() : UnexpectedOperand(words.front());
 }
 
 }  // namespace fanmill::slurm

@@ -6,7 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "cli/slurm/query/cells.h"
 #include "cli/slurm/query/commands.h"
 #include "cli/slurm/query/selection.h"
 #include "lib/client/batch_writer.h"
@@ -72,10 +74,28 @@ absl::Status CancelJobs(client::Cluster& cluster, std::vector<Job> jobs) {
   return refusal;
 }
 
+// REQUIRES: the state is in capitals.
+void KeepState(const std::string& state, std::vector<Job>& jobs) {
+  for (Job& job : jobs) {
+    const size_t spared = std::erase_if(job.elements, [&](const Element& element) {
+      const Row row{&job, &element};
+      return row.State() != state && row.ShortState() != state;
+    });
+    job.is_whole = job.is_whole && spared == 0;
+  }
+  std::erase_if(jobs, [](const Job& job) { return job.elements.empty(); });
+}
+
 }  // namespace
 
 absl::Status Scancel(const Call& call) {
-  const Options& options = call.options;
+  Options options = Options::FromVariables(*FindCommand("scancel"));
+  options.Append(call.options);
+  const std::string state = absl::AsciiStrToUpper(options.Last("state").value_or(""));
+  if (options.Has("state") &&
+      std::ranges::count(SplitLists({"PENDING,PD,RUNNING,R,SUSPENDED,S"}), state) == 0) {
+    return InvalidValue("state", state, "PENDING, RUNNING or SUSPENDED");
+  }
   const absl::StatusOr<std::vector<JobName>> ids = ParseJobNames(options.operands());
   if (!ids.ok()) return ids.status();
   const std::optional<std::string> name = options.Last(options.LaterOf("name", "jobname"));
@@ -83,7 +103,8 @@ absl::Status Scancel(const Call& call) {
   // An empty variable in a script must not widen the selection.
   const bool has_empty =
       (ids->empty() && !options.operands().empty()) || (users.empty() && options.Has("user"));
-  if (has_empty || (ids->empty() && users.empty() && !name.has_value() && !options.Has("me"))) {
+  const bool has_filter = name.has_value() || options.Has("me") || !state.empty();
+  if (has_empty || (ids->empty() && users.empty() && !has_filter)) {
     return absl::InvalidArgumentError(
         "No job identification provided; pass a job id, --name NAME, --user USER or --me");
   }
@@ -99,6 +120,8 @@ absl::Status Scancel(const Call& call) {
   selection.ended_within = Duration{0};
   absl::StatusOr<std::vector<Job>> jobs = ReadJobs(**cluster, selection);
   if (!jobs.ok()) return jobs.status();
+  if (!state.empty()) KeepState(state, *jobs);
+  if (!jobs->empty()) WarnOfIgnoredFilters(call, selection);
   return CancelJobs(**cluster, *std::move(jobs));
 }
 

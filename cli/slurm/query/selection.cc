@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "cli/slurm/base/array.h"
+#include "cli/slurm/query/cells.h"
 #include "lib/client/batch_writer.h"
 #include "lib/core/printable.h"
 #include "lib/os/user.h"
@@ -93,6 +95,19 @@ std::vector<std::string> OwnersFor(client::Cluster& cluster,
     if (owners.back() == UserName(geteuid())) owners.push_back(client::OwnName(cluster));
   }
   return owners;
+}
+
+void WarnOfIgnoredFilters(const Call& call, const Selection& selection) {
+  if (call.is_captured || !selection.ids.empty()) return;
+  for (const char* option : {"partitions", "clusters"}) {
+    const Words names = SplitLists(call.options.All(option));
+    const auto is_ours = [](const std::string& name) {
+      return name == kPartition || name == "all";
+    };
+    if (names.empty() || std::ranges::any_of(names, is_ours)) continue;
+    cli::Say(absl::StrCat("--", option, " is ignored, so this command includes the jobs of all ",
+                          option, "; select jobs by their ids or names"));
+  }
 }
 
 }  // namespace fanmill::slurm

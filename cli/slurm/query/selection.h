@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cli/slurm/base/call.h"
 #include "cli/slurm/query/jobs.h"
 
 namespace fanmill::slurm {
@@ -28,5 +29,9 @@ absl::StatusOr<std::vector<JobName>> ParseJobNames(const std::vector<std::string
 // Returns the owners for lists of login names or user ids. The caller's login name also stands for
 // the owner of the caller's jobs, which differs with a ticket.
 std::vector<std::string> OwnersFor(client::Cluster& cluster, const std::vector<std::string>& lists);
+
+// Prints a notice if -p or -M would leave jobs out on Slurm. An engine gets none, because it
+// searches the list for its own ids.
+void WarnOfIgnoredFilters(const Call& call, const Selection& selection);
 
 }  // namespace fanmill::slurm

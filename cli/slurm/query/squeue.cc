@@ -1,5 +1,6 @@
 // squeue lists the unfinished jobs.
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -44,41 +45,52 @@ std::string TimeLeft(Row row) {
 
 struct QueueField {
   char letter;
+  const char* name;  // for --Format
   const char* title;
   std::string (*cell)(Row);
 };
 
 constexpr QueueField kQueueFields[] = {
-    {'i', "JOBID", [](Row row) { return row.Id(); }},
-    {'A', "JOBID", [](Row row) { return row.RawId(); }},
-    {'F', "ARRAY_JOB_ID", [](Row row) { return absl::StrCat(row.job->id); }},
-    {'K', "ARRAY_TASK_ID",
+    {'i', "JobArrayID", "JOBID", [](Row row) { return row.Id(); }},
+    {'A', "JobID", "JOBID", [](Row row) { return row.RawId(); }},
+    {'F', "ArrayJobID", "ARRAY_JOB_ID", [](Row row) { return absl::StrCat(row.job->id); }},
+    {'K', "ArrayTaskID", "ARRAY_TASK_ID",
      [](Row row) { return row.job->IsArray() ? absl::StrCat(row.element->index) : "N/A"; }},
-    {'t', "ST", [](Row row) { return row.ShortState(); }},
-    {'T', "STATE", [](Row row) { return row.State(); }},
-    {'j', "NAME", [](Row row) { return row.Name(); }},
-    {'u', "USER", [](Row row) { return row.User(); }},
-    {'P', "PARTITION", [](Row) { return std::string(kPartition); }},
-    {'r', "REASON", [](Row row) { return row.Reason(); }},
-    {'R', "NODELIST(REASON)", HostOrReason},
-    {'B', "EXEC_HOST", [](Row row) { return row.Host("n/a"); }},
-    {'N', "NODELIST", [](Row row) { return row.Host(""); }},
-    {'D', "NODES", [](Row) { return std::string("1"); }},
-    {'C', "CPUS", [](Row row) { return row.Cpus(); }},
-    {'m', "MIN_MEMORY", [](Row row) { return row.Memory(); }},
-    {'l', "TIME_LIMIT", [](Row row) { return row.Limit(true); }},
-    {'L', "TIME_LEFT", TimeLeft},
-    {'M', "TIME", [](Row row) { return SpanText(row.element->elapsed, true); }},
-    {'S', "START_TIME", [](Row row) { return row.Start("N/A"); }},
-    {'V', "SUBMIT_TIME", [](Row row) { return row.Submitted(); }},
+    {'t', "StateCompact", "ST", [](Row row) { return row.ShortState(); }},
+    {'T', "State", "STATE", [](Row row) { return row.State(); }},
+    {'j', "Name", "NAME", [](Row row) { return row.Name(); }},
+    {'u', "UserName", "USER", [](Row row) { return row.User(); }},
+    {'P', "Partition", "PARTITION", [](Row) { return std::string(kPartition); }},
+    {'r', "Reason", "REASON", [](Row row) { return row.Reason(); }},
+    {'R', "ReasonList", "NODELIST(REASON)", HostOrReason},
+    {'B', "BatchHost", "EXEC_HOST", [](Row row) { return row.Host("n/a"); }},
+    {'N', "NodeList", "NODELIST", [](Row row) { return row.Host(""); }},
+    {'D', "NumNodes", "NODES", [](Row) { return std::string("1"); }},
+    {'C', "NumCPUs", "CPUS", [](Row row) { return row.Cpus(); }},
+    {'m', "MinMemory", "MIN_MEMORY", [](Row row) { return row.Memory(); }},
+    {'l', "TimeLimit", "TIME_LIMIT", [](Row row) { return row.Limit(true); }},
+    {'L', "TimeLeft", "TIME_LEFT", TimeLeft},
+    {'M', "TimeUsed", "TIME", [](Row row) { return SpanText(row.element->elapsed, true); }},
+    {'S', "StartTime", "START_TIME", [](Row row) { return row.Start("N/A"); }},
+    {'V', "SubmitTime", "SUBMIT_TIME", [](Row row) { return row.Submitted(); }},
 };
 
 // Our ids are longer than those of most sites, and a script would not find a cut one.
 absl::StatusOr<LineFormat> QueueFormatOf(const Options& options) {
+  constexpr char kUncut[] = "iAFM";
   std::string letters;
-  for (const QueueField& field : kQueueFields) letters += field.letter;
+  std::vector<std::string> names;
+  for (const QueueField& field : kQueueFields) {
+    letters += field.letter;
+    names.emplace_back(field.name);
+  }
+  if (const std::optional<std::string> text = options.Last("Format")) {
+    if (options.Has("format"))
+      return absl::InvalidArgumentError("--Format and --format exclude each other; keep one");
+    return LineFormat::ParseLong(*text, names, letters, kUncut);
+  }
   const char* const preset = options.Has("long") ? kLongQueueFormat : kQueueFormat;
-  return LineFormat::Parse(options.Last("format").value_or(preset), letters, "iAFM");
+  return LineFormat::Parse(options.Last("format").value_or(preset), letters, kUncut);
 }
 
 struct StateFilter {
@@ -167,6 +179,7 @@ absl::Status Squeue(const Call& call) {
   }
   std::vector<Row> rows = RowsOf(*jobs);
   std::erase_if(rows, [&states](Row row) { return !states->Admits(row); });
+  if (!rows.empty()) WarnOfIgnoredFilters(call, selection);
   return PrintQueue(options, *format, std::move(rows));
 }
 

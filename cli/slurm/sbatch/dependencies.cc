@@ -93,14 +93,15 @@ absl::Status FollowJob(const Job& earlier, After kind, Request& job) {
 // A batch can only wait for whole batches.
 absl::Status FollowElements(const Job& earlier, After kind, Request& job) {
   if (kind == After::kCorresponding) {
-    return absl::InvalidArgumentError(
+    return Refusal(
         absl::StrCat("--dependency: aftercorr needs a whole array; use aftercorr:", earlier.id));
   }
   const auto is_met = [kind](const Element& element) {
     return kind == After::kAny ? element.HasEnded() : element.state == JobState::kCompleted;
   };
   if (std::ranges::all_of(earlier.elements, is_met)) return absl::OkStatus();
-  if (kind == After::kOk && std::ranges::count(job.spec.order().after(), earlier.record.batch()) == 0) {
+  if (kind == After::kOk &&
+      std::ranges::count(job.spec.order().after(), earlier.record.batch()) == 0) {
     job.notices.push_back(absl::StrCat("--dependency: this job waits for all elements of array ",
                                        earlier.id, ", and is cancelled if any of them fails"));
   }
@@ -114,7 +115,8 @@ absl::Status AddDependencies(client::Cluster& cluster, Request& job) {
       ParseDependencies(job.options.Last("dependency").value_or(""));
   if (!all.ok() || all->empty()) return all.status();
   Selection selection;
-  for (const auto& each : *all) selection.ids.push_back(ParseJobName(each.first).value_or(JobName()));
+  for (const auto& each : *all)
+    selection.ids.push_back(ParseJobName(each.first).value_or(JobName()));
   const absl::StatusOr<std::vector<Job>> jobs = ReadJobs(cluster, selection);
   if (!jobs.ok()) return jobs.status();
   auto name = selection.ids.begin();

@@ -6,15 +6,18 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/exec_variables.h"
 #include "cli/batch/submission.h"
+#include "cli/doctor/ready_offers.h"
 #include "cli/fleet/jobs/demand.h"
 #include "cli/fleet/jobs/jobs_view.h"
 #include "cli/output/follow.h"
+#include "cli/slurm/base/notice_detour.h"
 #include "cli/slurm/query/jobs.h"
 #include "cli/slurm/sbatch/dependencies.h"
 #include "cli/slurm/sbatch/directives.h"
@@ -150,6 +153,14 @@ std::string WhyTooLongForFleet(const Call& call, const Request& job) {
       usable / Seconds(60), ", or run ", plan->kind.Up(), " again with a longer --time");
 }
 
+void PrintWhyNoWorkerSuits(client::Cluster& cluster, const pb::Spec& spec) {
+  const absl::StatusOr<pb::CommandReply> status = cluster.BriefStatus();
+  if (!status.ok()) return;
+  pb::BatchProgress batch;
+  *batch.mutable_needs() = spec.needs();
+  cli::SayWaiting(0, cli::ReadyOffers(*status).WhyNoneSuits(batch));
+}
+
 absl::Status PrintJobId(const Options& options, uint32_t id) {
   if (options.Has("quiet")) return absl::OkStatus();
   return cli::WriteAndFlushStdout(
@@ -198,10 +209,13 @@ absl::StatusOr<int> Sbatch(const Call& call) {
   client::Cluster& cluster = submission.cluster();
   absl::StatusOr<Parcel> files = Prepare(cluster, call, *job);
   if (!files.ok()) return files.status();
+  std::optional<NoticeDetour> detour(call.is_captured);
   for (const std::string& notice : job->notices) cli::Say(notice);
   const std::string too_long = WhyTooLongForFleet(call, *job);
   if (!too_long.empty()) cli::Say(too_long);
   if (job->options.Has("test-only")) {
+    if (too_long.empty()) PrintWhyNoWorkerSuits(cluster, job->spec);
+    detour.reset();
     std::fprintf(stderr, "sbatch: the job is valid, and needs %s; nothing was submitted\n",
                  AmountsText(NeedsOf(job->spec).amounts).c_str());
     return 0;
@@ -214,9 +228,12 @@ absl::StatusOr<int> Sbatch(const Call& call) {
                       }));
   const uint32_t batch = submission.batch();
   if (client::AwaitKnown(cluster, batch).ok() && too_long.empty()) submission.PrintObstacle();
+  // The reader of that stream must not have to wait for the job.
+  detour.reset();
   RETURN_IF_ERROR(PrintJobId(job->options, IdsIn(cluster).IdOf(batch)));
   if (!job->options.Has("wait")) return 0;
   ASSIGN_OR_RETURN(const int code, AwaitJob(cluster, batch));
+  detour.emplace(call.is_captured);
   if (code != 0) PrintHints(submission);
   return code;
 }
