@@ -5,6 +5,7 @@ import shlex
 import signal
 import socket
 import subprocess
+import time
 
 from rig import SlurmTest
 from support import harness
@@ -73,7 +74,10 @@ class QueryTest(SlurmTest):
                 (f"scancel --signal=USR1 {job}", "--signal"), ("scontrol", "missing"),
                 (f"scontrol requeue {job}", "requeue"), (f"scontrol release {job}_1", "elements"),
                 ("scontrol release 7", "Invalid job id"), ("scontrol show job 7", "Invalid job id"),
-                ("sacctmgr add user", "add user")]:
+                ("squeue -O JobID,Bad", "'Bad'"), ("squeue -O JobID -o %i", "--Format"),
+                ("scancel -t '' --me", "--state"), ("scancel -t PD,R --me", "--state"),
+                ("sacct -S soon", "--starttime"), ("sacct -E now-1year", "--endtime"),
+                ("sacct -S ''", "--starttime"), ("sacctmgr add user", "add user")]:
             self.assert_refused(1, word, "as-slurm", *shlex.split(line))
         for line in ("scancel 7", "scancel -n ''", f"scancel -n x {job}", f"scancel {job}_3",
                      "scancel -u another", "squeue -hj 7,8", "sacct -nj 7", "squeue -hu another"):
@@ -98,7 +102,8 @@ class QueryTest(SlurmTest):
         held = self.sbatch("-H", "--job-name", "uuid", "--export=ALL", "--comment", "rule_a",
                            "--ntasks=1", "--cpus-per-task=1", "--wrap=true")
         self.until(lambda: good not in self.queue())
-        self.assertEqual(self.ask(f"squeue --noheader -o '%i %t' -t all -p short -u {USER}"),
+        line = f"squeue --noheader -o '%i %t' -t all -p short -u {USER}"
+        self.assertEqual(self.ask(f'sh -c "{line} 2>&1 | cat"'),
                          [f"{good} CD", f"{bad} F", f"{held} PD"])
         self.assertEqual(self.ask("squeue --format=%i|%T --states=all --noheader --name uuid"),
                          [f"{held}|PENDING"])
@@ -111,6 +116,66 @@ class QueryTest(SlurmTest):
         self.assertEqual(self.ask("sinfo -o %P"), ["PARTITION", "fanmill*"])
         self.assertIn("MinJobAge               = 300 sec", self.ask("scontrol show config"))
         self.assertEqual(self.ask(f"sacctmgr -n -s list user {USER} format=account%256"), [])
+        self.assertEqual(self.ask("sshare -U --format Account%256 --noheader"), [])
+
+    def test_snakemake_9_finds_the_id_of_an_array_among_the_raw_ids(self):
+        job = self.sbatch("-W", "--job-name", "uuid", "--array=1-3", "--wrap=true")
+        self.assertIn(f"{job}|COMPLETED", self.ask(
+            "sacct -X --parsable2 --clusters all --noheader --format=JobIdRaw,State "
+            "--starttime 2020-01-01T00:00 --endtime now --name uuid"))
+
+    def test_the_lines_of_psij(self):
+        (self.folder / "run").write_text(
+            '#!/bin/bash\n#SBATCH --job-name="a"\n#SBATCH --nodes=1\n#SBATCH --ntasks=1\n'
+            "#SBATCH --ntasks-per-node=1\n#SBATCH --time=0:10:0\n#SBATCH -e /dev/null\n"
+            "#SBATCH -o /dev/null\n#SBATCH --export=ALL\nscontrol show hostnames >hosts; exit 3\n")
+        bad = self.sbatch("-W", "run", code=3)
+        held = self.sbatch("-H", "run")
+        self.assertEqual(self.ask("squeue -O JobArrayID,StateCompact,Reason -t all --me"), [
+            "".join(f"{cell:<20}" for cell in row) for row in (
+                ("JOBID", "ST", "REASON"), (bad, "F", "NonZeroExitCode"),
+                (held, "PD", "JobHeldUser"))])
+        self.assertEqual(self.ask("squeue -h --Format 'jobid:2|,STATE:.9,name:|,reason:3'"),
+                         [f"{held}|  PENDINGa|Job"])
+        self.ask(f"scancel -Q {held}")
+        self.assertCountEqual(self.ask("squeue --me -o %i -h -r -t all"), [str(bad), str(held)])
+
+    def test_a_cancel_by_state_spares_the_other_jobs_and_elements(self):
+        job = self.sbatch("-a1-4", "--wrap=touch up$SLURM_ARRAY_TASK_ID; exec sleep inf")
+        self.await_files("up1", "up2")
+        self.sbatch("-H", "--wrap=true")
+        self.ask("scancel -t suspended")
+        self.assertEqual(len(self.queue()), 5)
+        self.ask(f"scancel -t PENDING -u {USER}")
+        self.until(lambda: self.queue() == {f"{job}_1": "R", f"{job}_2": "R"})
+        held = self.sbatch("-H", "--wrap=true")
+        self.ask(f"env SCANCEL_STATE=r scancel {job} {held}")
+        self.until(lambda: self.queue() == {str(held): "PD"})
+
+    def test_sacct_lists_the_jobs_of_a_time_window(self):
+        self.env["TZ"] = "UTC"
+        self.sbatch("-W", "-Jended", "-a1", "--wrap=true")
+        self.sbatch("-H", "-Jheld", "--wrap=true")
+        past, future = (time.gmtime(time.time() + days * 86400) for days in (-2, 2))
+
+        def names(options):
+            return self.ask(f"sacct -nPo jobname {options}")
+
+        for form in ("%F", "%FT%R", "%FT%T", "'%F %T'", "%m%d%y", "%m/%d/%y-%I:%M%p", "%m.%d.%y"):
+            self.assertEqual(names(time.strftime(f"-S {form}", future)), ["held"])
+            self.assertEqual(names(time.strftime(f"-S 1970-01-01 -E {form}", past)), [])
+        for start in (time.strftime("%m%d", past), "now-1hour", "now-600", "NOW-2weeks"):
+            self.assertEqual(names(f"-S {start} -E now"), ["ended", "held"])
+        for start in ("now+1days", "today", "noon", "midnight", "23:59:59"):
+            self.assertIn("held", names(f"-S {start}"))
+        self.assertEqual(names("-E now-10minutes"), [])
+
+    def test_a_script_gets_a_notice_if_an_ignored_filter_widens_its_selection(self):
+        job = self.sbatch("-H", "--wrap=true")
+        for line in (f"squeue -p gpu -j {job}", "squeue -p fanmill", "sacct -M all"):
+            self.ask(line)
+        for line in ("squeue -p gpu", "squeue -M far", "sacct -M far", "scancel -M far --me"):
+            self.assertIn("is ignored", self.slurm("sh", "-c", line).stderr)
 
     def test_a_cancel_ends_a_row_only_with_its_last_process(self):
         job = self.sbatch("-a", "3,5,7,9", "--wrap", STUBBORN)
