@@ -1,12 +1,12 @@
 #!/bin/bash
 # Installs real workflow engines, and runs their cases under `fanmill as-slurm`, in a network without a way out.
-# A PART is snakemake, submitit, dask, parsl or batchtools on two ssh hosts, or nested: Snakemake on `up --slurm`.
+# A PART is snakemake, submitit, lightning, dask, parsl or batchtools on two ssh hosts, or nested: Snakemake on `up --slurm`.
 # .ci/run installs the packages of Debian. Exits with 77 (skipped) without them, root, namespaces or micromamba.
 #   real.sh BUILD_DIR [PART...]
 # shellcheck source=tests/schedulers/isolate.sh
 . "$(dirname "$0")/../../schedulers/isolate.sh"
 [ $# -ge 1 ] || { sed -n '2,5s/^# //p' "$0" >&2 && exit 2; }
-[ $# -ge 2 ] || set -- "$1" snakemake submitit dask parsl batchtools nested
+[ $# -ge 2 ] || set -- "$1" snakemake submitit lightning dask parsl batchtools nested
 require Rscript ssh /usr/sbin/sshd slurmctld slurmd sbatch
 [ -d /usr/lib/R/site-library/future.batchtools ] || skip "r-cran-future.batchtools is not installed"
 
@@ -14,11 +14,11 @@ require Rscript ssh /usr/sbin/sshd slurmctld slurmd sbatch
 tools=$(realpath -m "$here/../../build-tools/engines")
 mkdir -p "$tools/work"
 [ -d "$tools/debian" ] || debs "$tools/debian" snakemake python3-smart-open
-if [ ! -d "$tools/conda" ]; then
+if [ ! -d "$tools/conda/lib/python3.12/site-packages/lightning" ]; then
   require micromamba
-  rm -rf "$tools/conda.new"
+  rm -rf "$tools/conda" "$tools/conda.new"
   micromamba create -qy -p "$tools/conda.new" --relocate-prefix /srv/conda -c conda-forge --override-channels \
-    python=3.12 submitit=1.5 dask-jobqueue=0.9 distributed=2026.8 parsl=2026.4
+    python=3.12 submitit=1.5 dask-jobqueue=0.9 distributed=2026.8 parsl=2026.4 lightning=2.6 pytorch-cpu nomkl
   mv "$tools/conda.new" "$tools/conda"
 fi
 

@@ -1,5 +1,6 @@
 """The AutoExecutor of submitit finds Slurm's commands, and uses them."""
 import os
+import signal
 import subprocess
 import tempfile
 
@@ -16,6 +17,23 @@ def ranks():
     job = submitit.JobEnvironment()
     print("this is task", job.global_rank)
     return job.global_rank, job.local_rank, job.num_tasks, job.hostnames == [job.hostname]
+
+
+class Resumable:
+    """It waits for the warning of the time limit so many times, and then returns."""
+
+    def __init__(self, stops):
+        self.stops = stops
+        self.saved = 0
+
+    def __call__(self):
+        while self.saved < self.stops:
+            signal.pause()
+        return self.saved, os.environ["SLURM_RESTART_COUNT"]
+
+    def checkpoint(self):
+        self.saved += 1
+        return submitit.helpers.DelayedSubmission(self)
 
 
 class SubmititTest(lab.EngineTest):
@@ -78,6 +96,15 @@ class SubmititTest(lab.EngineTest):
         self.assertEqual(spared.result(), "right")
         self.assert_ends(waiting.job_id, "CANCELLED")
         self.assertFalse(os.path.exists("wrong"))
+
+    def test_elements_continue_from_their_checkpoints_until_max_num_timeout(self):
+        # Hydra's launcher uses the executor in this way.
+        executor = submitit.AutoExecutor("logs", slurm_max_num_timeout=2)
+        executor.update_parameters(timeout_min=1, slurm_signal_delay_s=50)
+        patient, endless = executor.submit_array([Resumable(2), Resumable(3)])
+        self.assertEqual(patient.result(), (2, "2"))
+        self.assertRaisesRegex(FailedJobError, "timed-out too many times", endless.result)
+        self.assert_ends(patient.job_id, "COMPLETED", 0)
 
     def test_a_second_cluster_does_not_get_the_results_of_the_first(self):
         # submitit names a result's file by the job's id. Each job is batch 1 of its cluster.
