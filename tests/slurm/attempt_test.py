@@ -26,7 +26,7 @@ class Requeue(AttemptTest):
             [ "$SLURM_RESTART_COUNT" = 1 ] && exit 3
             exec sleep 600""")
         self.assertEqual(self.output("cat result", f"-dafterok:{job}"), "all\n")
-        stop = rf"fanmill: error: \*\*\* JOB {job} ON \S+ CANCELLED AT \S+ DUE TO JOB REQUEUE \*\*\*"
+        stop = rf"fanmill: error: \*+ JOB {job} ON \S+ CANCELLED AT \S+ DUE TO JOB REQUEUE \*+"
         self.assertRegex(self.read("log"), f"^{job} first\n{stop}\n{job} 1\n{stop}\n{job} 2\n$")
         self.assertEqual(self.state(job), "COMPLETED|0:0")
 
@@ -38,7 +38,8 @@ class Requeue(AttemptTest):
         self.assertEqual([self.read(f"runs{index}").count("run") for index in (1, 2, 3)], [1, 2, 1])
 
     def test_an_endless_job_pauses_between_its_attempts_until_a_cancel(self):
-        job = self.sbatch("--wrap", "trap '' TERM; date +%s.%N >>runs; scontrol requeue $SLURM_JOB_ID")
+        job = self.sbatch("--wrap", "trap '' TERM; "
+                          "date +%s.%N >>runs; scontrol requeue $SLURM_JOB_ID")
         self.await_lines("runs", 3)
         self.slurm("scancel", job)
         self.until(lambda: self.state(job) == "CANCELLED|0:0")
@@ -55,7 +56,8 @@ class Requeue(AttemptTest):
         self.assertRegex(self.read(f"slurm-{job}.out"), r"CANCELLED AT \S+ \*\*\*\n")
 
     def test_other_requeues_are_refused(self):
-        self.assertIn("--no-requeue", self.output("! scontrol requeue $SLURM_JOB_ID", "--no-requeue"))
+        self.assertIn("--no-requeue",
+                      self.output("! scontrol requeue $SLURM_JOB_ID", "--no-requeue"))
         self.assertIn("only itself", self.output("scontrol requeue 1; true", code=1))
         self.assert_refused(1, "inside a job", "as-slurm", "scontrol", "requeue", "1")
 
@@ -72,7 +74,7 @@ class Requeue(AttemptTest):
 
 class Warnings(AttemptTest):
     def warned(self, signal, body):
-        """Returns the traps that have run. A slow machine sets them too late, and gets more time."""
+        """Returns the traps that have run. If they were set too late, it tries again."""
         for delay in (1, 5, 25):
             self.write("task", "#!/bin/sh\ntrap 'touch got$SLURM_PROCID; exit 0' USR1\n"
                        f"sleep {2 * delay + 5} & wait; exit 1\n")

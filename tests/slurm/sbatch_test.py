@@ -92,7 +92,7 @@ class Sbatch(JobTest):
     def test_a_job_does_not_pass_its_gpus_on(self):
         self.start_worker("gpus", 1, "--offer", "gpu=3")
         show = "'echo ${CUDA_VISIBLE_DEVICES-none}'"
-        body = f"sh -c {show}; sbatch -QW -oinner --wrap={show}; cat inner; fanmill exec sh -c {show}"
+        body = f"sh -c {show}; sbatch -QW -oin --wrap={show}; cat in; fanmill exec sh -c {show}"
         self.assertEqual(self.output(body, "-G1"), "3\nnone\nnone\n")
 
     def test_a_notice_names_each_ignored_option_that_can_change_a_result(self):

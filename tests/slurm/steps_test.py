@@ -40,8 +40,8 @@ class Steps(JobTest):
         self.assertEqual(self.output(body, "-G1"), "next\n")
 
     def test_a_small_step_passes_a_large_one(self):
-        self.output("mkfifo up go; srun -n1 -c1 sh -c ': >up; cat go' & cat up; srun -n1 -c2 true & "
-                    "srun -n1 -c1 sh -c ': >go'; wait", "-c2")
+        self.output("mkfifo up go; srun -n1 -c1 sh -c ': >up; cat go' & cat up; "
+                    "srun -n1 -c2 true & srun -n1 -c1 sh -c ': >go'; wait", "-c2")
 
     def test_the_count_of_tasks_follows_from_gpus_or_cpus(self):
         show = "sh -c 'echo $SLURM_PROCID:$CUDA_VISIBLE_DEVICES'"
@@ -58,13 +58,20 @@ class Steps(JobTest):
         show = "printenv OMP_NUM_THREADS"
         self.assertEqual(self.output(f"srun -n1 -c4 {show}; srun -n1 {show}", "-n4"), "4\n1\n")
         self.assertEqual(self.output(f"srun -n2 {show}", "--exclusive"), "2\n2\n")
-        self.assertEqual(self.output(f"export OMP_NUM_THREADS=1; srun -n1 -c4 {show}", "-n4"), "1\n")
+        self.assertEqual(self.output(f"OMP_NUM_THREADS=1 srun -n1 -c4 {show}", "-n4"), "1\n")
 
     def test_export_selects_the_variables(self):
         show = "sh -c 'echo ${A-no} ${B-no} $SLURM_STEP_ID'"
         body = (f"export A=1 B=2; srun --export=A {show}; srun --export=B=3 {show}\n"
-                f"SLURM_EXPORT_ENV=NONE srun {show}; SLURM_EXPORT_ENV=NONE srun --export=ALL {show}")
+                f"SLURM_EXPORT_ENV=NONE srun {show}\n"
+                f"SLURM_EXPORT_ENV=NONE srun --export=ALL {show}")
         self.assertEqual(self.output(body), "1 no 0\nno 3 1\nno no 2\n1 2 3\n")
+
+    def test_open_mpi_4_sees_no_step_id_unless_the_job_names_it(self):
+        self.write("orted", "")
+        self.env["PATH"] += f":{self.folder}"
+        self.assertEqual(self.output("srun env | grep -c '^SLURM_STEP_*ID=0'"), "1\n")
+        self.assertEqual(self.output("srun printenv SLURM_STEP_ID"), "0\n")
 
     def test_the_end_of_one_task_can_stop_the_others(self):
         tasks = "sh -c '[ $SLURM_PROCID = 0 ] || exec sleep 600; exit $0'"

@@ -37,6 +37,16 @@ fm_find_program() {
   fm_program=$fm_file
 }
 
+# fm_spare_open_mpi WORD...: without its mpiexec, Open MPI 4 takes SLURM_STEP_ID for a sign of Slurm's launcher, and fails.
+# No setting prevents that. The variable stays if the job's script, the program or its first argument names it.
+fm_spare_open_mpi() {
+  { [ "$fm_tasks" = 1 ] && fm_search orted "$PATH"; } || return 0
+  shift $((fm_used + 1))
+  for fm_file in "$FANMILL_FILES/slurm_script" "$fm_program" "$1"; do
+    [ ! -f "$fm_file" ] || head -c 4194304 -- "$fm_file"
+  done 2>/dev/null | grep -q SLURM_STEP_ID || unset SLURM_STEP_ID
+}
+
 # fm_signal_tasks SIGNAL: a task that starts later obeys the file `stopped` instead.
 # shellcheck disable=SC2317  # the traps call it
 fm_signal_tasks() {
@@ -151,8 +161,8 @@ fm_find_program
 fm_claim_step
 fm_get_resources
 fm_own=$fm_steps.$fm_step fm_ranks=''
-# Without this setting, Open MPI 4 would see the step's id, and expect Slurm's launcher.
-export SLURM_STEP_ID="$fm_step" SLURM_STEPID="$fm_step" OMPI_MCA_schizo="${OMPI_MCA_schizo:-^slurm}"
+export SLURM_STEP_ID="$fm_step" SLURM_STEPID="$fm_step"
+fm_spare_open_mpi "$@"
 export SLURM_NTASKS="$fm_tasks" SLURM_NPROCS="$fm_tasks" SLURM_STEP_NUM_TASKS="$fm_tasks" SLURM_STEP_NUM_NODES=1 \
   SLURM_STEP_NODELIST="$SLURMD_NODENAME" SLURM_TASKS_PER_NODE="$fm_tasks" SLURM_STEP_TASKS_PER_NODE="$fm_tasks" \
   SLURM_PROCID="$fm_tasks" SLURM_GTIDS=''

@@ -106,7 +106,7 @@ fm_get_resources() {
   while fm_choose_free $((fm_job_gpus + 1)) ''; do fm_job_gpus=$((fm_job_gpus + 1)); done
   fm_choose_free "${fm_gpu_count:-0}" '' ||
     fm_fail "the step needs more GPUs ($fm_gpu_count) than its job has ($fm_job_gpus); request them with sbatch --gpus"
-  if [ -n "$fm_is_exact${fm_gpu_count#0}" ] && [ -z "$fm_overlaps$SLURM_STEP_ID" ]; then fm_await_room; fi
+  if [ -n "$fm_is_exact${fm_gpu_count#0}" ] && [ -z "$fm_overlaps$SLURM_STEPID" ]; then fm_await_room; fi
   fm_describe_resources
 }
 
