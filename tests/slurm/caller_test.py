@@ -37,7 +37,7 @@ class Notices(SlurmTest):
         self.slurm("scancel", int(done.stdout))
 
     def test_sbatch_submits_although_the_stream_has_no_reader(self):
-        script = f"trap '' PIPE; while echo >&2; do :; done; trap - PIPE; {TOO_LARGE} 2>&1 | cat >id"
+        script = f"(trap '' PIPE; while echo >&2; do :; done); {TOO_LARGE} 2>&1 | cat >id; exit"
         self.fanmill("as-slurm", "bash", "-c", script, before=("sh", "-c", '"$@" 2>&1 | :', "sh"))
         self.assertIn("Submitted", (self.folder / "id").read_text())
 

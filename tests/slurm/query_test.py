@@ -124,13 +124,13 @@ class QueryTest(SlurmTest):
             "sacct -X --parsable2 --clusters all --noheader --format=JobIdRaw,State "
             "--starttime 2020-01-01T00:00 --endtime now --name uuid"))
 
-    def test_the_gpu_jobs_of_snakemake_9_run_their_step_once(self):
+    def test_the_gpu_jobs_of_snakemake_9(self):
         self.start_worker("gpus", 2, "--offer", "gpu=5")
-        for job, step in (("--ntasks-per-gpu=1 --cpus-per-gpu=2", "--cpus-per-gpu=2"),
-                          ("--ntasks-per-gpu=2 --cpus-per-task=1", "--cpus-per-task=1")):
-            self.sbatch("-Woout", "--export=ALL", "-A", "lab", "--gpus=1", *job.split(),
-                        f"--wrap=srun -n1 --cpu-bind=q {step} printenv CUDA_VISIBLE_DEVICES")
-            self.assertEqual((self.folder / "out").read_text(), "5\n")
+        # On Slurm too, --ntasks-per-gpu wins over the -n1 of the step.
+        for tasks, cpus in ((1, "--cpus-per-gpu=2"), (2, "--cpus-per-task=1")):
+            self.sbatch("-Woout", "-A", "lab", "--gpus=1", f"--ntasks-per-gpu={tasks}", cpus,
+                        f"--wrap=srun -n1 --cpu-bind=q {cpus} printenv CUDA_VISIBLE_DEVICES")
+            self.assertEqual((self.folder / "out").read_text(), "5\n" * tasks)
 
     def test_the_lines_of_psij(self):
         (self.folder / "run").write_text(
