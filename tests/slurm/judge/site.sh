@@ -4,6 +4,7 @@ set -euo pipefail
 : "${W:?only slurm.sh may run this script}" "${SLURM_CONF:?}"
 
 # The node gets two pretended GPUs and a feature. Jobs start at once, and their ids stand out from other numbers.
+# A requeued job waits until its credential has expired.
 sed -i 's/^NodeName=.*/& Gres=gpu:2 Features=fast/; /^MaxJobCount=/d' "$SLURM_CONF"
 echo 'Name=gpu File=/dev/zero,/dev/full' >"$W/gres.conf"
 cat >>"$SLURM_CONF" <<END
@@ -11,6 +12,7 @@ GresTypes=gpu
 FirstJobId=7700000
 SchedulerParameters=batch_sched_delay=0,sched_interval=1
 DependencyParameters=kill_invalid_depend
+AuthInfo=cred_expire=10
 END
 
 mkdir /run/mpi
