@@ -229,6 +229,7 @@ void AddHeldOfJobs(Instant now, const Lanes& lanes, std::map<uint32_t, JobTasks>
       active.set_task(task.task);
       active.set_age_us(AgeUs(now, task));
       active.set_host(lane.host);
+      active.set_attempt(task.attempt);
       bytes += active.ByteSizeLong();
     }
   }

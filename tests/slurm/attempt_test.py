@@ -37,6 +37,27 @@ class Requeue(AttemptTest):
               srun scontrol requeue ${SLURM_ARRAY_JOB_ID}_2""")
         self.assertEqual([self.read(f"runs{index}").count("run") for index in (1, 2, 3)], [1, 2, 1])
 
+    def test_a_requeued_element_lets_the_others_run(self):
+        self.sbatch("-W", "-a1-2%1", "--wrap", "touch ran$SLURM_ARRAY_TASK_ID; "
+                    "[ -e ran2 ] || scontrol requeue $SLURM_JOB_ID")
+
+    def test_scontrol_shows_the_restarts(self):
+        self.sbatch("-W", "--wrap", "scontrol show job $SLURM_JOB_ID | grep -o 'Restarts=.' >>seen"
+                    '; [ -n "$SLURM_RESTART_COUNT" ] || scontrol requeue $SLURM_JOB_ID')
+        self.assertEqual(self.read("seen"), "Restarts=0\nRestarts=1\n")
+
+    def test_a_running_job_keeps_its_count_through_a_restart_of_the_ventilator(self):
+        job = self.sbatch("--wrap", """
+            echo ${SLURM_RESTART_COUNT-0} >>runs
+            [ "$SLURM_RESTART_COUNT" != 1 ] || until [ -e go ]; do sleep 0.1; done
+            [ "$SLURM_RESTART_COUNT" = 2 ] || scontrol requeue $SLURM_JOB_ID""")
+        self.await_lines("runs", 2)
+        self.restart("ventilator")
+        self.assertEqual(self.state(job), "RUNNING|0:0")
+        self.write("go", "")
+        self.until(lambda: self.state(job) == "COMPLETED|0:0")
+        self.assertEqual(self.read("runs"), "0\n1\n2\n")
+
     def test_an_endless_job_pauses_between_its_attempts_until_a_cancel(self):
         job = self.sbatch("--wrap", "trap '' TERM; "
                           "date +%s.%N >>runs; scontrol requeue $SLURM_JOB_ID")

@@ -52,6 +52,23 @@ class JobEnds : public testing::Test, public Rig {
   std::vector<pb::TaskChunk> held_;
 };
 
+TEST_F(JobEnds, ASlurmJobThatRequeuesItselfWaitsForASecondEachTime) {  // R282
+  Tell();
+  pb::Spec spec = SpecWith({.memory_bytes = kGiB});
+  spec.mutable_job();
+  StartBatchWith(*this, 1, spec);
+  StartJob(1);
+  for (uint32_t attempt = 2; attempt < 10; ++attempt) {
+    StopTask(/*drains=*/false);
+    Pass(Millis(900));
+    EXPECT_TRUE(Chunks().empty());
+    Pass(Millis(700));
+    held_ = Chunks();
+    ASSERT_EQ(held_.size(), 1u);
+    EXPECT_EQ(held_[0].attempt(0), attempt);
+  }
+}
+
 TEST_F(JobEnds, DoubleTheMemoryUntilTheTaskIsLost) {  // R218
   Submit(1, 4);
   EXPECT_EQ(SizesOfKilledJobs(true), (std::vector<uint64_t>{1, 2, 4, 4, 4, 4}));

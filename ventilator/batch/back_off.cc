@@ -5,9 +5,20 @@
 #include "lib/core/check.h"
 
 namespace fanmill::ventilator {
+namespace {
+
+// A job that requeues itself without end starts no more often than this. R282
+constexpr Duration kJobDelay = Seconds(1);
+
+Duration FirstDelayOf(const pb::Spec& spec) {
+  const Duration delay(static_cast<int64_t>(spec.retry_delay_us()));
+  return spec.has_job() ? std::max(delay, kJobDelay) : delay;
+}
+
+}  // namespace
 
 BackOff::BackOff(const pb::Spec& spec, uint64_t seed)
-    : first_(static_cast<int64_t>(spec.retry_delay_us())),
+    : first_(FirstDelayOf(spec)),
       most_(std::max(first_, Duration(static_cast<int64_t>(spec.retry_delay_max_us())))),
       random_(seed) {}
 

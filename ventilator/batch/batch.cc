@@ -297,7 +297,9 @@ bool Batch::Lose(Instant now, uint64_t task, uint32_t attempt, Loss loss,
   if (loss == Loss::kBlamed) troubles.Blame(task, death);  // R53
   if (loss == Loss::kSilent) troubles.LoseSilently(task);  // R50
   if (MayLeaveCopy(loss)) copies.Suspect(task, task + 1);  // R148
-  if (loss == Loss::kStopped) {
+  if (loss == Loss::kStopped && spec.has_job() && !spec.no_rerun()) {
+    waiting.PlaceFailed(now, task);  // Other elements can pass it during its delay. R282
+  } else if (loss == Loss::kStopped) {
     waiting.PlaceStarted(task, "it was stopped with its worker");
   } else if (MayLeaveCopy(loss)) {
     waiting.PlaceStarted(

@@ -254,7 +254,9 @@ void Lanes::LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Los
   chunk.gone.Add(index);
   Batch* batch = mill_.Find(chunk.batch);
   const uint64_t task = chunk.tasks[index];
-  const uint32_t attempt = mill_.IsOwnChunk(chunk.id) ? chunk.attempt(index) : 0;
+  // A job reads its number of restarts from its attempt, so that count spans the epochs. R282
+  const bool counts = mill_.IsOwnChunk(chunk.id) || batch->spec.has_job();
+  const uint32_t attempt = counts ? chunk.attempt(index) : 0;
   if (batch == nullptr) return;
   if (lane.is_job) NoteEndOfJob(now, lane, chunk, task, loss);
   if (!batch->Lose(now, task, attempt, loss, lane.death)) return;

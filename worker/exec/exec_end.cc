@@ -30,7 +30,10 @@ void ExecLoop::OnEnded(uint32_t slot_number) {
   watch_output_.Set(slot_number, kNever);
   job_looks_.Set(slot_number, kNever);
   slot.ReleaseHolder();
-  if (slot.job.has_value() && PausesForRequeue(slot_number)) return;
+  if (slot.job.has_value() && slot.job->WantsRequeue()) {  // R282
+    slot.job->LogStop(JobAttempt::Stop::kRequeue);
+    slot.was_stopped = true;
+  }
   tools_.table.slot(slot_number).Set({});
   if (AwaitsReader(slot_number)) return;
   TaskOutcome outcome = slot.TakeOutcome(tools_, ended);

@@ -34,17 +34,4 @@ void ExecLoop::StopJobForMemory(uint32_t slot_number) {
   slot.killed_after = Duration{0};  // No process outlives the script.
 }
 
-// Returns true if the slot pauses before it returns a job that has requeued itself. A cancel wins
-// over the mark.
-bool ExecLoop::PausesForRequeue(uint32_t slot_number) {
-  Slot& slot = slots_[slot_number];
-  if (slot.phase == Phase::kStopping || slot.was_stopped || !slot.job->WantsRequeue()) return false;
-  slot.job->LogStop(JobAttempt::Stop::kRequeue);
-  slot.phase = Phase::kTimedOut;
-  slot.was_stopped = true;
-  slot.killed_after = Duration{0};
-  timers_.Set(slot_number, After(Now(), JobAttempt::kRequeuePause));
-  return true;
-}
-
 }  // namespace fanmill

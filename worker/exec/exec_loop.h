@@ -14,7 +14,7 @@
 //
 // A Slurm job stays kTimedOut or kStopping after the end of its script, until its process group is
 // empty or the grace is over. Its steps may still be saving their state. A job that requeues itself
-// is stopped as by StopAttempt, and stays kTimedOut for a further pause (exec_job.cc).
+// is stopped as by StopAttempt (exec_job.cc).
 //
 // StopAttempt acts like a timeout, but the task ends as CANCELLED. So does too much memory, without
 // a grace, and the task ends with signal 9. After all three, a slot with a grant is kSweeping until
@@ -149,7 +149,6 @@ class ExecLoop {
 
   void LookAtJob(uint32_t slot_number);
   void StopJobForMemory(uint32_t slot_number);
-  bool PausesForRequeue(uint32_t slot_number);
 
   void OnPause(Pause& pause);
   bool IsResumed();

@@ -24,8 +24,6 @@ class JobAttempt {
   static constexpr Duration kMemoryGrace = Seconds(2);
   // A script has this time to reach its trap by itself, before that SIGTERM.
   static constexpr Duration kTrapPatience = Seconds(1);
-  // A job that requeues itself at once starts no more often than this.
-  static constexpr Duration kRequeuePause = Seconds(1);
 
   // REQUIRES: MarksOf(work) is not empty.
   explicit JobAttempt(const RunTasks& work);

@@ -132,6 +132,7 @@ void ApplyNews(const JobNews& news, Job& job) {
   for (const pb::ActiveTask* task : news.tasks) {
     for (Element& element : ElementsOf(job, task->task(), task->task() + 1)) {
       element.host = task->host();
+      element.attempt = task->attempt();
       element.elapsed = FromUs(task->age_us());
       element.start = Now().time_since_epoch() + UnixOffset() - element.elapsed;
     }

@@ -42,6 +42,7 @@ struct Element {
   Duration start{0};  // since 1970
   Duration elapsed{0};
   uint64_t peak_bytes = 0;
+  uint32_t attempt = 0;  // of a running element
 
   bool HasEnded() const { return state >= JobState::kCompleted; }
 };

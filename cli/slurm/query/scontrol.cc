@@ -36,10 +36,12 @@ std::string JobText(Row row, const Words& paths, bool is_one_line) {
   const std::string array = row.job->IsArray() ? absl::StrCat(" ArrayJobId=", row.job->id,
                                                               " ArrayTaskId=", row.element->index)
                                                : "";
+  const uint32_t attempt = row.element->attempt;
+  const std::string restarts = attempt == 0 ? "" : absl::StrCat("Restarts=", attempt - 1, " ");
   Words lines = {
       absl::StrCat("JobId=", row.RawId(), array, " JobName=", row.Name()),
       absl::StrCat("JobState=", row.State(), " Reason=", row.Reason()),
-      absl::StrCat("BatchFlag=1 ExitCode=", row.ExitCode()),
+      absl::StrCat(restarts, "BatchFlag=1 ExitCode=", row.ExitCode()),
       absl::StrCat("RunTime=", SpanText(row.element->elapsed, false),
                    " TimeLimit=", row.Limit(false)),
       absl::StrCat("SubmitTime=", row.Submitted()),

@@ -67,6 +67,7 @@ std::string SrunText(const Request& job) {
 
 std::string StandInText(const Request& job) {
   return absl::StrCat("#!/bin/sh\n", Assignment("fm_no_requeue", job.spec.no_rerun() ? "1" : ""),
+                      Assignment("fm_has_old_servers", job.has_old_servers ? "1" : ""),
                       kRefusalScript, kStandInScript);
 }
 

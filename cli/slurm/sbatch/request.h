@@ -24,6 +24,7 @@ struct Request {
   Array array = {};    // It is empty for a single job.
   pb::Spec spec = {};  // It lacks the command, the variables, the files and the order.
   Words notices = {};
+  bool has_old_servers = false;  // They would not delay a job that requeues itself. R282
 };
 
 // The job gets at least `least_cpus`.

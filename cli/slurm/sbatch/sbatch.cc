@@ -107,6 +107,7 @@ absl::StatusOr<Parcel> Prepare(client::Cluster& cluster, const Call& call, Reque
     job = *std::move(wider);
   }
   job.spec.mutable_job()->set_has_short_ids(true);
+  job.has_old_servers = !cluster.Require(kRevisionFlows, "scontrol requeue").ok();
   const Variables variables = AddVariables(job);
   status = AddDependencies(cluster, job);
   if (status.ok()) status = cli::RefuseLargeVariables(job.spec, "--export with the needed names");
