@@ -52,7 +52,7 @@ class Sbatch(JobTest):
                           "$SLURM_ARRAY_TASK_MAX >&2; exit $SLURM_ARRAY_TASK_ID", code=7)
         for index in (1, 4, 7):
             own = int(self.read(f"$(x) %j_{job}_00{index}%.%z"))
-            self.assertIn(own, range(2**31, 2**32))
+            self.assertIn(own, range(1, 2**31))
             self.assertEqual(self.read(f"{own}.err"), f"{index}/7\n")
 
     def test_the_job_opens_its_files_in_its_folder(self):

@@ -42,8 +42,8 @@ fm_find_program() {
 fm_spare_open_mpi() {
   { [ "$fm_tasks" = 1 ] && fm_search orted "$PATH"; } || return 0
   shift $((fm_used + 1))
-  for fm_file in "$FANMILL_FILES/slurm_script" "$fm_program" "$1"; do
-    [ ! -f "$fm_file" ] || head -c 4194304 -- "$fm_file"
+  for fm_text in "$FANMILL_FILES/slurm_script" "$fm_program" "$1"; do
+    [ ! -f "$fm_text" ] || head -c 4194304 -- "$fm_text"
   done 2>/dev/null | grep -q SLURM_STEP_ID || unset SLURM_STEP_ID
 }
 
