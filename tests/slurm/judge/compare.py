@@ -33,8 +33,8 @@ KNOWN_DIFFERENCES = {
     "Fanmill reports a stop under its own name, where Slurm's daemon does":
         r"fanmill: error: \*\*\* JOB ID ON head CANCELLED AT \S+"
         r"( DUE TO (TIME LIMIT|JOB REQUEUE))? \*\*\*",
-    "Only Fanmill's sbatch names an option that it ignores":
-        r"fanmill: --[a-z-]+ is ignored; .*",
+    "Only Fanmill's sbatch names an ignored option, or a predecessor that has already failed":
+        r"fanmill: (--[a-z-]+ is ignored; .*|batch \w+ was cancelled, because batch \w+ failed)",
     "The cluster, its partition and its configuration have other names":
         r"SLURM_(CLUSTER_NAME|JOB_PARTITION|CONF)=.*",
     "Only Slurm sets the variables of its own machinery":
@@ -62,7 +62,7 @@ outcome() { await has_ended "$1"; state "$1"; }
 """
 LIMIT_S = 280  # for one script, with its time in the queue; squeue forgets a job after 300 s
 SCRIPTS_AT_ONCE = 8  # on each system
-REJECTION = r"no job, code \d+|srun: (error: Unable to create step|fatal:).*"
+REJECTION = r"no job, code \d+|srun: (error: (Unable to create step|Invalid generic)|fatal:).*"
 
 Result = collections.namedtuple("Result", "lines all_lines")
 
@@ -178,7 +178,7 @@ def find_verdict(script, theirs, ours):
             return "FAILED", [f"It has not ended in {LIMIT_S} s.", *differences(theirs, ours)]
         if matching(REJECTION, theirs):
             verdict = "rejected by both" if theirs.lines == ours.lines else "rejected by Slurm"
-            return verdict, matching(r"(sbatch|srun): (error|fatal).*", theirs)[:2]
+            return verdict, matching(f"sbatch: error: .*|{REJECTION}", theirs)[:1]
     if theirs.lines == ours.lines:
         return "equal", []
     errors = refusals(script, ours)

@@ -31,6 +31,7 @@ class Job:
     cpus: int = 1  # Slurm grants at least so many.
     gpus: int = 0
     binds_gpus: bool = False  # Each task has its own GPUs, also in a step.
+    tasks_per_gpu: int = 1  # Slurm rejects a step with fewer tasks.
     cpus_follow_gpus: bool = False
     indexes: list = dataclasses.field(default_factory=list)
     before: list = dataclasses.field(default_factory=list)  # The caller runs these before sbatch,
@@ -112,7 +113,7 @@ def draw_resources(dice, job):
 def draw_tasks_with_gpus(dice, job):
     job.binds_gpus = True
     if dice.chance(35):
-        each = dice.one(1, 2)
+        each = job.tasks_per_gpu = dice.one(1, 2)
         job.tasks = job.gpus * each
         job.options += [f"ntasks-per-gpu={each}",
                         dice.one(f"gpus={job.gpus}", f"gres=gpu:{job.gpus}", f"ntasks={job.tasks}")]

@@ -129,12 +129,12 @@ def failing_step(dice, job, name):
 
 
 def background_steps(dice, job, name):
-    """Steps with one task each compete for the job's CPUs and GPUs."""
+    """Small steps compete for the job's CPUs and GPUs."""
     count = dice.randint(2, 4)
     options = dice.maybe(80, "exclusive", "exclusive", "exact", "overlap")
     cpus = 1
     if not job.cpus_follow_gpus and dice.chance(35):
-        cpus = dice.randint(1, min(2, job.cpus))
+        cpus = dice.randint(1, min(2, max(1, job.cpus // job.tasks_per_gpu)))
         options.append(f"cpus-per-task={cpus}")
     has_own_gpu = job.gpus and not job.binds_gpus and dice.chance(70)
     if has_own_gpu:
@@ -147,15 +147,18 @@ def background_steps(dice, job, name):
         cpus, together = 0, 1  # Slurm runs such steps in turn, and Fanmill at once by design.
     elif {"exclusive", "exact", f"cpus-per-task={cpus}"}.isdisjoint(options):
         together = 1  # The step may take all CPUs.
+    elif "gpus-per-node=2" in job.options:
+        together = 1  # The step inherits that option, and takes both GPUs.
     elif job.gpus:
         together = min(count, job.cpus // cpus, job.gpus) if has_own_gpu else 1
     else:
         together = min(count, job.cpus // cpus)
+    options.append(f"ntasks={job.tasks_per_gpu}")
     function = f'occupy {cpus} "$SLURM_CPUS_ON_NODE" {together}'
     return [
         "mkdir -p .held; : >.steps; : >.out; : >.err",
         f"for _ in $(seq {count}); do",
-        f"  {srun(dice, ['ntasks=1', *options], function)} >>.out 2>>.err &",
+        f"  {srun(dice, options, function)} >>.out 2>>.err &",
         "done",
         f"wait; conclude {name} $?",
         'echo "$(wc -l <.steps) tasks have run in $(sort -u .steps | wc -l) steps"',
