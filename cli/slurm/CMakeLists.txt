@@ -5,7 +5,7 @@ target_link_libraries(fanmill_slurm_base PUBLIC fanmill_cli_input fanmill_fleet)
 add_subdirectory(query)
 
 # These scripts travel with each job.
-foreach(name refusal srun srun_options srun_resources srun_streams srun_task stand_in start streams)
+foreach(name refusal srun srun_options srun_resources srun_signals srun_streams srun_task stand_in start streams)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS job/${name}.sh)
   file(READ job/${name}.sh ${name}_script)
 endforeach()

@@ -72,7 +72,7 @@ absl::StatusOr<int> Answer(const CommandRow& command, Words words,
   if (name == "srun") return SrunAlone(std::move(words), cluster, is_captured);
   if (!options.ok()) return options.status();
 
-  if (is_captured && AreStreamsMerged())
+  if (is_captured && AreStreamsMerged() && !options->Has("test-only"))
     dup2(FileDescriptor(open("/dev/null", O_WRONLY)).get(), STDERR_FILENO);
   const Call call{*std::move(options), cluster, is_captured};
   if (name == "sbatch") return Sbatch(call);

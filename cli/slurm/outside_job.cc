@@ -70,7 +70,7 @@ absl::StatusOr<Options> OptionsOfLoneTask(Words words) {
 }
 
 absl::StatusOr<Words> ExecOptionsFor(const Options& options) {
-  ASSIGN_OR_RETURN(Resources resources, ReadResources(options, 1));
+  ASSIGN_OR_RETURN(Resources resources, ReadResources(options, {}));
   Words words = {"--ungroup", "--no-rerun", absl::StrCat("--cpus=", resources.cpus)};
   if (resources.memory_mib != 0)
     words.push_back(absl::StrCat("--memory=", resources.memory_mib, "M"));

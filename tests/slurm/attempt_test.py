@@ -117,6 +117,32 @@ class Warnings(AttemptTest):
                                      "srun task & wait $!"), ["got-script"])
 
 
+class Steps(AttemptTest):
+    def setUp(self):
+        super().setUp()
+        self.write("task", "#!/bin/sh\ntrap 'echo $SLURM_PROCID >>saved; exit 0' $1\n"
+                   "echo >>up; while :; do sleep 0.1; done\n")
+
+    def saved(self, signal, tasks, then):
+        """Returns the number of tasks that have had the signal."""
+        self.write("saved", "")
+        self.output(f': >up; srun task {signal} & until [ "$(wc -l <up)" = {tasks} ]; '
+                    f"do sleep 0.1; done; {then}", f"-n{tasks}", shell="/bin/bash")
+        return len(self.read("saved").split())
+
+    def test_steps_that_outlive_the_script_can_save_their_state(self):
+        self.assertEqual([self.saved("TERM", tasks, "exit") for tasks in (1, 2)], [1, 2])
+
+    def test_a_job_can_signal_its_own_steps(self):
+        for signal, tasks in (("USR1", 1), ("USR1", 2), ("INT", 1), ("INT", 2)):
+            self.assertEqual(self.saved(signal, tasks, f"scancel -s {signal} $SLURM_JOB_ID; wait"),
+                             tasks)
+
+    def test_a_job_can_signal_its_own_script(self):
+        self.output("trap 'exit 4' USR2; scancel -bs usr2 $SLURM_JOB_ID; "
+                    "while :; do sleep 0.1; done", code=4)
+
+
 class Refusal(AttemptTest):
     def test_a_refused_command_fails_its_job(self):
         for command, cause in (("srun --pty true & wait", "--pty"),
@@ -124,6 +150,8 @@ class Refusal(AttemptTest):
                                ("sbatch --begin=now --wrap=true", "--begin"),
                                ("sbatch -dsingleton --wrap=true", "--dependency"),
                                ("scancel --signal=USR1 1", "--signal"),
+                               ("scancel $SLURM_JOB_ID.0", "step"),
+                               ("sbcast --send-libs a b", "--send-libs"),
                                ("scontrol update JobId=1 TimeLimit=5", "update")):
             job = self.sbatch("-W", "--wrap", f"exec 2>/dev/null; {command}; true", code=1)
             self.assertEqual(self.state(job), "FAILED|1:0")
@@ -131,8 +159,9 @@ class Refusal(AttemptTest):
 
     def test_a_refused_query_or_an_error_that_slurm_shares_does_not(self):
         output = self.output("squeue --json; scontrol show node; scancel; sbatch missing; "
-                             "srun -n2 true; srun missing; true")
-        self.assertEqual(len(re.findall("error:", output)), 6)
+                             "srun -n2 true; srun missing; scontrol write batch_script 1; "
+                             "sbatch --test-only --begin=now; srun --mpi=list; true")
+        self.assertEqual(len(re.findall("error:", output)), 9)
 
 
 class Memory(AttemptTest):

@@ -104,8 +104,10 @@ class Sbatch(JobTest):
                           self.slurm("sbatch", *options, "--wrap=true").stderr)
         quiet = ("--tmp=1G", "--time-min=1", "--oversubscribe", "-n2", "--ntasks-per-core=1")
         self.assertEqual(self.slurm("sbatch", *quiet, "--wrap=true").stderr, "")
-        self.env["SBATCH_CONTAINER"] = "bundle"
-        self.assertIn("SBATCH_CONTAINER", self.slurm("sbatch", "--wrap=true").stderr)
+        self.env.update(SBATCH_CONTAINER="bundle", CUDA_VISIBLE_DEVICES="1")
+        self.assertRegex(self.slurm("sbatch", "--wrap=true").stderr,
+                         "CUDA_VISIBLE_DEVICES is ignored.*\n.*SBATCH_CONTAINER is ignored")
+        self.assertNotIn("CUDA_VISIBLE_DEVICES", self.variables())
 
     def test_a_job_has_the_umask_and_the_functions_of_its_caller(self):
         self.write("job", "#!/bin/bash\numask; cd; g() { cd; }; export -f g; srun -D / bash -c g\n")
@@ -253,7 +255,7 @@ class Srun(JobTest):
 
     def test_the_tasks_of_a_background_step_end_with_the_job(self):
         pids = self.output("mkfifo up0 up1; srun sh -c 'echo $$ >up$SLURM_PROCID; "
-                           "exec tail -f /dev/null' & cat up0 up1", "-n2").split()
+                           "exec tail -f /dev/null' 2>/dev/null & cat up0 up1", "-n2").split()
         self.assertEqual([os.path.exists(f"/proc/{pid}/exe") for pid in pids], [False, False])
 
     def test_a_script_that_resets_its_path_can_kill_a_step(self):

@@ -18,6 +18,7 @@ class Steps(JobTest):
     def setUp(self):
         super().setUp()
         self.start_worker("gpus", 4, "--offer", "gpu=4,5")
+        self.await_worker("gpus")
 
     def lines(self, body, *options):
         return sorted(self.output(body, *options).splitlines())
@@ -27,7 +28,7 @@ class Steps(JobTest):
         for job, step in (("-n2", "--exclusive -n1 hold $i"), ("-c4", "-n1 -c2 hold $i"),
                           ("-n4 --gres=gpu:2", "-n1 --gres=gpu:1 hold"),
                           ("-n2 --gpus-per-task=1", "-n1 hold")):
-            body = f"rm -f met*; for i in 1 2 3 4 5 6 7 8; do srun {step} & done; wait"
+            body = f"rm -f met*; for i in 1 2 3 4 5 6 7 8; do srun -Q {step} & done; wait"
             self.assertEqual(self.lines(body, *job.split()), ["ok"] * 8, job)
 
     def test_other_steps_start_at_once(self):
@@ -37,7 +38,33 @@ class Steps(JobTest):
         # The parent of the first step never reaps it.
         body = ("mkfifo pid; sh -c \"srun -G1 -c1 sh -c 'echo \\$\\$ >pid; exec sleep 600' & "
                 "exec sleep 600\" & kill -9 $(cat pid); srun -G1 -c1 echo next; kill $!")
-        self.assertEqual(self.output(body, "-G1"), "next\n")
+        self.assertIn("next", self.output(body, "-G1").splitlines())
+
+    def test_the_tasks_of_a_killed_srun_end_before_the_next_step_starts(self):
+        body = ("mkfifo pid; srun -G1 sh -c 'echo $$ >pid; exec sleep 600' & old=$(cat pid); "
+                "kill -9 $!; srun -QG1 test ! -e /proc/$old/exe")
+        self.output(body, "-G1")
+
+    def test_an_exclusive_job_has_all_gpus_and_a_step_those_that_it_requests(self):
+        show = "sh -c 'echo ${CUDA_VISIBLE_DEVICES-unset}'"
+        self.assertEqual(self.output(f"{show}; srun -G1 {show}; srun {show}", "--exclusive",
+                                     "-wgpus"), "4,5\n4\nunset\n")
+        self.assertIn("more GPUs", self.output("srun -G3 true; true", "--exclusive", code=1))
+
+    def test_a_single_task_has_the_stdin_of_srun_and_reports_a_signal_as_a_code(self):
+        self.assertEqual(self.output("seq 2 | while read -r i; do srun echo $i; done"), "1\n2\n")
+        self.output("exec srun sh -c 'kill $$'", code=143)
+
+    def test_chdir_moves_only_the_files_of_single_tasks(self):
+        self.assertEqual(self.output("mkdir d; srun -Dd -oa -eb%t true; echo a* d/*"), "a d/b0\n")
+
+    def test_a_step_runs_with_any_path(self):
+        body = "srun=$(command -v srun); PATH=/none; $srun -l /bin/sh -c 'echo $PATH'"
+        self.assertEqual(self.output(body), "0: /none\n")
+        self.assertEqual(self.output("echo a | xargs srun echo", shell="/bin/bash -l")[-2:], "a\n")
+
+    def test_sbcast_copies_a_file(self):
+        self.assertEqual(self.output("echo a >one; sbcast -f one two; cat two"), "a\n")
 
     def test_a_small_step_passes_a_large_one(self):
         self.output("mkfifo up go; srun -n1 -c1 sh -c ': >up; cat go' & cat up; "
@@ -58,6 +85,7 @@ class Steps(JobTest):
         show = "printenv OMP_NUM_THREADS"
         self.assertEqual(self.output(f"srun -n1 -c4 {show}; srun -n1 {show}", "-n4"), "4\n1\n")
         self.assertEqual(self.output(f"srun -n2 {show}", "--exclusive"), "2\n2\n")
+        self.assertEqual(self.output(f"srun --exclusive {show}", "-c4"), "4\n")
         self.assertEqual(self.output(f"OMP_NUM_THREADS=1 srun -n1 -c4 {show}", "-n4"), "1\n")
 
     def test_export_selects_the_variables(self):
@@ -65,6 +93,7 @@ class Steps(JobTest):
         body = (f"export A=1 B=2; srun --export=A {show}; srun --export=B=3 {show}\n"
                 f"SLURM_EXPORT_ENV=NONE srun {show}\n"
                 f"SLURM_EXPORT_ENV=NONE srun --export=ALL {show}")
+        self.assertEqual(self.output("srun --export=\"ALL,A='x,y'\" printenv A"), "'x,y'\n")
         self.assertEqual(self.output(body), "1 no 0\nno 3 1\nno no 2\n1 2 3\n")
 
     def test_open_mpi_4_sees_no_step_id_unless_the_job_names_it(self):

@@ -20,7 +20,7 @@ void ExecLoop::LookAtJob(uint32_t slot_number) {
     return StopChild(slot_number, false);
   }
   const Instant now = Now();
-  slot.job->Warn(slot.child.pid, now - slot.began);
+  slot.job->SendSignals(slot.child.pid, now - slot.began);
   job_looks_.Set(slot_number, JobAttempt::NextLook(now));
 }
 

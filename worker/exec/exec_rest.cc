@@ -17,6 +17,7 @@ namespace {
 // Nobody tells when the last of them ends, and most do at once.
 constexpr Duration kLookAgainMin = Millis(1);
 constexpr Duration kLookAgainMax = Millis(50);
+constexpr Duration kLookForStepsEvery = Millis(250);
 
 std::string NoteOf(const std::vector<Leftover>& killed) {
   return absl::StrCat(
@@ -76,6 +77,10 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
       can_write ? std::clamp(trailed, kLookAgainMin, kLookAgainMax) : kLookAgainMax;
   if (now < end && IsLeftOf(group)) {
     return timers_.Set(slot_number, std::min(After(now, wait), end));
+  }
+  if (slot.job.has_value() && IsLeftOf(group) &&
+      slot.job->AwaitsSteps(group, trailed, GraceOf(*slot.work.spec))) {  // R282
+    return timers_.Set(slot_number, After(now, kLookForStepsEvery));
   }
   if (AwaitsStop(slot, now)) {
     return timers_.Set(slot_number, shared_term_.NextLook(slot.Attempt(), now));

@@ -89,11 +89,12 @@ Duration ExecSlot::PatienceForRest() const {
   return work.spec->has_job() ? std::min(grace, Seconds(1)) : grace;
 }
 
-// No process of the attempt may use its grant beside the next task. The tasks of a killed srun are
+// No process of the attempt may use its grant beside the next task. The processes of steps are
 // outside the job's process group.
 bool ExecSlot::AwaitsSweep() const {
   if (work.grant == nullptr) return false;
-  const bool has_left_steps = work.spec->has_job() && rest.note == pb::LEFT_PROCESSES;
+  const bool has_left_steps =
+      job.has_value() && (rest.note == pb::LEFT_PROCESSES || job->HasStartedSteps());
   return phase == Phase::kTimedOut || has_left_steps || !work.grant->items.empty();
 }
 

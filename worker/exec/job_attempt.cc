@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <array>
 #include <ctime>
 #include <future>
@@ -25,9 +26,11 @@ namespace fanmill {
 namespace {
 
 constexpr Duration kLookEvery = Millis(250);
+// srun has this time to copy the last lines of its tasks.
+constexpr Duration kOutputPatience = Seconds(1);
 constexpr Duration kLogPatience = Millis(200);
 constexpr size_t kTextBytesMax = 8 << 10;
-constexpr size_t kTaskListBytesMax = 64 << 20;
+constexpr size_t kListBytesMax = 64 << 20;
 
 std::optional<std::string> ReadMark(const std::string& path, size_t bytes_max) {
   const FileDescriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
@@ -96,19 +99,31 @@ JobAttempt::JobAttempt(const RunTasks& work)
 
 Instant JobAttempt::NextLook(Instant now) { return Together(now + kLookEvery, kLookEvery); }
 
-void JobAttempt::Warn(pid_t script, Duration age) {
-  if (signal_ == 0 || age < signal_after_) return;
-  if (signals_script_) {
-    kill(script, signal_);
-  } else {
-    SignalSteps();
-  }
-  signal_ = 0;
+void JobAttempt::SendSignals(pid_t script, Duration age) {
+  const auto send = [&](int signal, bool to_steps, bool to_script) {
+    if (to_steps) SignalSteps(signal);
+    if (to_script) kill(script, signal);
+  };
+  if (signal_ != 0 && age >= signal_after_)
+    send(std::exchange(signal_, 0), !signals_script_, signals_script_);
+  const std::string all = ReadMark(marks_ + ".signal", kListBytesMax).value_or("");
+  if (all.size() <= signal_bytes_read_) return;
+  std::istringstream requests(all.substr(std::exchange(signal_bytes_read_, all.size())));
+  int signal = 0;
+  for (bool to_steps = false, to_script = false; requests >> signal >> to_steps >> to_script;)
+    send(signal, to_steps, to_script);
 }
 
-// As in Slurm, the descendants of a task get the signal too. A step inside a step gets it once.
-void JobAttempt::SignalSteps() const {
-  std::istringstream tasks(ReadMark(marks_ + ".tasks", kTaskListBytesMax).value_or(""));
+bool JobAttempt::AwaitsSteps(pid_t group, Duration since_end, Duration grace) {
+  if (!ProcessesOfSteps().empty()) {
+    if (steps_end_ == Duration{0}) kill(-group, SIGTERM);
+    steps_end_ = since_end + kOutputPatience;
+  }
+  return since_end < std::min(steps_end_, grace);
+}
+
+std::map<pid_t, uint64_t> JobAttempt::ProcessesOfSteps() const {
+  std::istringstream tasks(ReadMark(marks_ + ".tasks", kListBytesMax).value_or(""));
   std::map<pid_t, uint64_t> starts;
   pid_t task = 0;
   for (uint64_t began = 0; tasks >> task >> began;) {
@@ -116,8 +131,13 @@ void JobAttempt::SignalSteps() const {
     starts[task] = began;
     WalkKin(task, [&starts](const Kin& kin) { starts[kin.pid] = StatOf(kin.pid).began; });
   }
-  for (const auto& [pid, began] : starts) {
-    if (const auto process = HeldProcess::IfBegan(pid, began)) process->Signal(signal_);
+  return starts;
+}
+
+// As in Slurm, the descendants of a task get the signal too. A step inside a step gets it once.
+void JobAttempt::SignalSteps(int signal) const {
+  for (const auto& [pid, began] : ProcessesOfSteps()) {
+    if (const auto process = HeldProcess::IfBegan(pid, began)) process->Signal(signal);
   }
 }
 

@@ -5,6 +5,8 @@
 
 #include <sys/types.h>
 
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -28,11 +30,15 @@ class JobAttempt {
   // REQUIRES: MarksOf(work) is not empty.
   explicit JobAttempt(const RunTasks& work);
 
-  // Returns the time to call Warn and WantsRequeue again. It is the same for all attempts.
+  // Returns the time to call SendSignals and WantsRequeue again. It is the same for all attempts.
   static Instant NextLook(Instant now);
 
-  // Sends the signal of `sbatch --signal` if it is due, but only once.
-  void Warn(pid_t script, Duration age);
+  // Sends the signal of `sbatch --signal` if it is due, and those of `scancel --signal`, each once.
+  void SendSignals(pid_t script, Duration age);
+  bool HasStartedSteps() const { return HasMark(".tasks"); }
+  // Returns true while steps that have outlived the script may save their state. The first such
+  // call sends SIGTERM to the job's process group, and each srun passes it on.
+  bool AwaitsSteps(pid_t group, Duration since_end, Duration grace);
   bool WantsRequeue() const;
   // Returns the error of a command that Fanmill has refused, or nullopt if there was none.
   std::optional<std::string> Refusal() const;
@@ -44,13 +50,17 @@ class JobAttempt {
   bool StopForMemory(pid_t script) const;
 
  private:
-  void SignalSteps() const;
+  // Returns the living processes of the steps, with their start times.
+  std::map<pid_t, uint64_t> ProcessesOfSteps() const;
+  void SignalSteps(int signal) const;
   bool HasMark(const char* name) const;
 
   std::string marks_;
   int signal_;  // 0: none is due any more
   Duration signal_after_;
   bool signals_script_;
+  size_t signal_bytes_read_ = 0;  // of that mark
+  Duration steps_end_{0};         // since the script's end; 0: no step has had its SIGTERM
   bool has_logged_ = false;
 };
 

@@ -16,4 +16,7 @@ bool Acts(const CommandRow& command, const Words& words);
 // Leaves the mark that keeps the job from ending as COMPLETED. It does nothing outside a job. R282
 void FailCallingJob(const std::string& error_line);
 
+// Answers `scancel --signal`. The worker sends the signal. R282
+absl::Status SignalCallingJob(const Options& options);
+
 }  // namespace fanmill::slurm

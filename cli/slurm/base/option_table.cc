@@ -99,10 +99,12 @@ constexpr OptionRow kSrun[] = {
     {"output", 'o', kRequired, "SLURM_STDOUTMODE"},
     {"overcommit", 'O', kNone, "SLURM_OVERCOMMIT"},
     {"overlap", 0, kNone, "SLURM_OVERLAP"},
+    {"quiet", 'Q'},
     {"time", 't', kRequired, "SLURM_TIMELIMIT"},
     {"wait", 'W', kRequired, "SLURM_WAIT"},
 };
 constexpr OptionRow kSrunIgnored[] = {
+    {"account", 'A', kRequired},
     {"cpu-bind", 0, kRequired},
     {"cpu_bind", 0, kRequired},
     {"cpus-per-gpu", 0, kRequired},
@@ -114,7 +116,10 @@ constexpr OptionRow kSrunIgnored[] = {
     {"mem-per-gpu", 0, kRequired},
     {"mpi", 0, kRequired},
     {"nodelist", 'w', kRequired},
-    {"quiet", 'Q'},
+    {"oversubscribe", 's'},
+    {"partition", 'p', kRequired},
+    {"qos", 'q', kRequired},
+    {"threads-per-core", 0, kRequired},
     {"unbuffered", 'u'},
     {"verbose", 'v'},
 };
@@ -153,9 +158,12 @@ constexpr OptionRow kSacctIgnored[] = {
 };
 
 constexpr OptionRow kScancel[] = {
+    {"batch", 'b'},
+    {"full", 'f'},
     {"jobname", 0, kRequired},
     {"me"},
     {"name", 'n', kRequired, "SCANCEL_NAME"},
+    {"signal", 's', kRequired},
     {"state", 't', kRequired, "SCANCEL_STATE"},
     {"user", 'u', kRequired, "SCANCEL_USER"},
 };

@@ -5,10 +5,15 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/core/signal_name.h"
 #include "lib/os/subprocess.h"
 
 namespace fanmill::slurm {
@@ -156,6 +161,17 @@ const char* Options::LaterOf(const char* one, const char* other) const {
     if (name == other) later = other;
   }
   return later;
+}
+
+uint32_t SignalOf(const std::string& typed) {
+  uint32_t number = 0;
+  if (absl::SimpleAtoi(typed, &number)) return number <= kSignalNumberMax ? number : 0;
+  const std::string text = absl::AsciiStrToUpper(typed);
+  for (number = kSignalNumberMax; number > 0; --number) {
+    const char* const name = SignalName(static_cast<int>(number));
+    if (name != nullptr && absl::StripPrefix(text, "SIG") == name) break;
+  }
+  return number;
 }
 
 absl::Status InvalidValue(const std::string& name, const std::string& value,

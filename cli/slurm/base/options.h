@@ -67,6 +67,9 @@ class Options {
   Words operands_;
 };
 
+// Reads a name such as USR1 or SIGUSR1, or a number. Returns 0 if the text is neither.
+uint32_t SignalOf(const std::string& typed);
+
 // Returns the error for a request that a real Slurm may accept. Inside a job, it fails that job.
 inline absl::Status Refusal(const std::string& text) { return absl::UnimplementedError(text); }
 

@@ -13,7 +13,8 @@ fm_find() {
     esac
   done
   case $fm_found in
-    '') fm_refuse "Fanmill does not support the option $1; see: fanmill as-slurm srun --help" ;;
+    '') [ "$1" != --usage ] || fm_fail "--usage is not supported; use --help"
+      fm_refuse "Fanmill does not support the option $1; see: fanmill as-slurm srun --help" ;;
     ?*' '*) fm_refuse "$1 is ambiguous; write its full name" ;;
   esac
   fm_found=${fm_found# }
@@ -71,6 +72,11 @@ fm_export() {
   fm_rest=$fm_exported, fm_kept=,
   while [ -n "$fm_rest" ]; do
     fm_word=${fm_rest%%,*} fm_rest=${fm_rest#*,}
+    # A comma within quotes does not split. As in Slurm, the quotes stay.
+    while [ -n "$fm_rest" ]; do
+      case ${fm_word#*=} in \'*\' | \"*\") break ;; [\'\"]*) ;; *) break ;; esac
+      fm_word=$fm_word,${fm_rest%%,*} fm_rest=${fm_rest#*,}
+    done
     case $fm_word in ?*=*) export "${fm_word?}" ;; esac
     fm_kept=$fm_kept${fm_word%%=*},
   done
@@ -82,7 +88,7 @@ fm_apply() {
     ntasks) fm_check_count "$1" && fm_tasks=$1 ;;
     ntasks-per-node) fm_check_count "$1" && fm_tasks_per_node=$1 ;;
     ntasks-per-gpu) fm_check_count "$1" && fm_tasks_per_gpu=$1 ;;
-    cpus-per-task) fm_check_count "$1" && fm_cpus_per_task=$1 fm_is_exact=1 ;;
+    cpus-per-task) fm_check_count "$1" && fm_cpus_per_task=$1 ;;
     exact | exclusive) fm_is_exact=1 ;;
     overlap | external-launcher) fm_overlaps=1 ;;
     overcommit) export SLURM_OVERCOMMIT=1 && fm_overcommits=1 ;;
@@ -93,13 +99,14 @@ fm_apply() {
     nodes) [ "${1%-*}" = 1 ] || fm_refuse "--nodes $1: a job has one host; use --nodes 1" ;;
     nodelist) fm_hosts=$1 ;;
     jobid) [ "$1" = "$SLURM_JOB_ID" ] || fm_refuse "--jobid $1: a step can run only in its own job; omit the option" ;;
-    mpi) [ "$1" != list ] || fm_refuse "--mpi=list: srun has no plugins, and uses the mpiexec in PATH" ;;
+    mpi) [ "$1" != list ] || fm_fail "--mpi=list: srun has no plugins, and uses the mpiexec in PATH" ;;
     time) fm_read_time "$1" ;;
     wait) fm_wait=$1 && { [ "$1" = 0 ] || fm_check_count "$1"; } ;;
     chdir) fm_folder=$1 ;;
     input) fm_input=$1 ;;
-    output) fm_output=$1 ;;
-    error) fm_error=$1 ;;
+    output) fm_output=$1 && { [ "$1" != all ] || fm_output=''; } ;;
+    error) fm_error=$1 && { [ "$1" != all ] || fm_error=''; } ;;
+    quiet) fm_is_quiet=1 ;;
     open-mode) fm_mode=${1%"${1#?}"} ;;
     label) fm_has_label=1 ;;
     kill-on-bad-exit) fm_kills_all=${1:-1} ;;
@@ -113,11 +120,17 @@ fm_apply() {
 # Sets the defaults, which Slurm's input variables may change. sbatch writes fm_read_variables from the table.
 fm_read_defaults() {
   fm_tasks='' fm_tasks_per_node='' fm_tasks_per_gpu='' fm_cpus_per_task='' fm_is_exact='' fm_overlaps='' fm_overcommits=''
-  fm_gres='' fm_gpus_per_step='' fm_gpus_per_node='' fm_gpus_per_task='' fm_hosts='' fm_limit=0 fm_wait=0 fm_kills_all=0
+  fm_gres='' fm_gpus_per_step='' fm_gpus_per_node='' fm_gpus_per_task='' fm_hosts='' fm_is_quiet='' fm_limit=0 fm_wait=0 fm_kills_all=0
   fm_mode='' fm_folder=$SLURM_REMOTE_CWD fm_input='' fm_output='' fm_error='' fm_has_label='' fm_exported=ALL
   [ -z "$SLURM_STEP_GRES" ] || fm_read_gres "$SLURM_STEP_GRES"
   fm_read_variables
   fm_exported=${SRUN_EXPORT_ENV:-$fm_exported}
+}
+
+# fm_check_task_stream NAME VALUE: for Slurm, the number of a task means that only this task's stream appears.
+fm_check_task_stream() {
+  case $2 in '' | *[!0-9]* | ??????*) return ;; esac
+  [ "$2" -ge "$fm_tasks" ] || fm_refuse "--$1 $2 would select a task; name a file, such as ./$2"
 }
 
 fm_name_ignored_settings() {

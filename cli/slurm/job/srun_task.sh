@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Runs one of several tasks of srun. It opens no further descriptor, because mpiexec may have passed any number.
+# Runs one task of srun. One of several opens no further descriptor, because mpiexec may have passed any number.
 # shellcheck disable=SC2154  # the other parts of srun set the variables
 
 # Without its own mpiexec, each copy of an MPI program would be rank 0 of 1, and report no error.
@@ -18,6 +18,7 @@ fm_explain_lone_rank() {
 # Without ALL in --export, a task gets only the named variables, and those of the job and of MPI.
 fm_unset_unexported() {
   case $fm_kept in *,[aA][lL][lL],*) return ;; esac
+  case $fm_kept in *,TMPDIR,*) ;; *) export TMPDIR=/tmp ;; esac
   set -f
   for fm_word in $(export -p); do
     case ${fm_word%%=*} in
@@ -33,23 +34,41 @@ fm_unset_unless_kept() {
   case $fm_kept in *,"$1",*) ;; *) unset -v "$1" 2>/dev/null ;; esac
 }
 
-# fm_exec_task ARGUMENT...: the worker reads the mark to find the tasks for `sbatch --signal`. R282
-fm_exec_task() {
-  fm_stat self
-  export SLURM_TASK_PID="$fm_pid"
-  [ -z "$FANMILL_JOB_MARKS" ] || echo "$fm_pid $fm_began" >>"$FANMILL_JOB_MARKS.tasks"
-  fm_bind_gpus
-  fm_unset_unexported
-  exec "$fm_program" "$@"
+# A shell cannot undo the & that has made srun ignore SIGINT. Succeeds if env has to do that, and can.
+fm_needs_default_signals() {
+  case $fm_program in *=*) return 1 ;; esac
+  while read -r fm_name fm_value; do [ "$fm_name" != SigIgn: ] || break; done </proc/self/status
+  case $fm_value in *[0189]) return 1 ;; esac
+  fm_search env "$PATH" && "$fm_file" --default-signal "$fm_file" >/dev/null 2>&1
 }
 
-# fm_become_task ARGUMENT...: runs in a subshell, where $$ is still the parent.
+# fm_become_task GROUP ARGUMENT...: runs in a subshell. Without a GROUP, the task leads its own process group.
+# The worker reads the mark to find the tasks. R282
 fm_become_task() {
-  trap - INT QUIT TERM USR1 USR2
+  trap - HUP INT QUIT TERM USR1 USR2
+  fm_group=$1
+  shift
+  set -- "$fm_program" "$@"
+  ! fm_needs_default_signals || set -- "$fm_file" --default-signal "$@"
+  [ -n "$fm_group" ] || ! fm_search setsid "$PATH" || set -- "$fm_file" "$@"
   fm_stat self
-  echo "$$ $fm_pid" >>"$fm_own.tasks"
+  echo "${fm_group:-$fm_pid} $fm_pid" >>"$fm_own.tasks"
+  [ -z "$FANMILL_JOB_MARKS" ] || echo "$fm_pid $fm_began" >>"$FANMILL_JOB_MARKS.tasks"
   [ ! -e "$fm_own.stopped" ] || exit 143
-  fm_exec_task "$@"
+  export SLURM_TASK_PID="$fm_pid" PATH="$FANMILL_SLURM_TASK_PATH"
+  unset FANMILL_SLURM_TASK_PATH FANMILL_SLURM_CALLER_FOLDER
+  fm_bind_gpus
+  fm_unset_unexported
+  exec "$@"
+}
+
+# fm_run_only_task ARGUMENT...: this task has the streams of srun itself.
+fm_run_only_task() {
+  trap '' HUP TERM USR1 USR2
+  fm_redirect
+  { fm_become_task '' "$@" <&3 3<&- & } 3<&0
+  wait $! 2>/dev/null
+  echo "0 $?" >>"$fm_own"
 }
 
 # fm_run_task ARGUMENT...: the exit code goes into a file, because mpiexec would stop the other tasks.
@@ -67,7 +86,7 @@ fm_run_task() {
   else
     fm_redirect
   fi
-  (fm_become_task "$@") <"$fm_in" &
+  fm_become_task $$ "$@" <"$fm_in" &
   wait $! 2>/dev/null
   fm_code=$?
   [ -z "$fm_feeder" ] || kill -KILL "$fm_feeder" 2>/dev/null

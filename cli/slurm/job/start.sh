@@ -52,6 +52,11 @@ if [ -x /bin/bash ]; then
 fi
 export FANMILL_SLURM_PATH FANMILL_SLURM_SRUN PATH="$FANMILL_SLURM_PATH:$PATH"
 
+# A login shell reads this file after the profile that resets its PATH.
+if [ -n "$fm_is_login_shell" ]; then
+  export FANMILL_SLURM_BASH_ENV="$BASH_ENV" BASH_ENV="$FANMILL_FILES/after-login"
+fi
+
 fm_create_files
 fm_redirect
 if [ "$FANMILL_JOB_MARKS" = "$FANMILL_FILES/mark" ]; then

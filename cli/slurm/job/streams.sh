@@ -9,8 +9,15 @@ fm_pad() {
   fm_path=$fm_path$1
 }
 
-# fm_expand PATTERN: sets fm_path. A backslash switches all replacements off.
+# fm_expand PATTERN: sets fm_path. As in Slurm, srun --chdir moves only the files of single tasks or hosts.
 fm_expand() {
+  fm_base=$FANMILL_SLURM_CALLER_FOLDER
+  fm_replace "$1"
+  case $fm_path in /*) ;; *) fm_path=${fm_base:+$fm_base/}$fm_path ;; esac
+}
+
+# fm_replace PATTERN: a backslash switches all replacements off.
+fm_replace() {
   fm_path='' fm_rest=$1
   case $1 in
     [nN][oO][nN][eE]) fm_path=/dev/null && return ;;
@@ -20,6 +27,7 @@ fm_expand() {
     fm_path=$fm_path${fm_rest%%\%*} fm_rest=${fm_rest#*%}
     fm_width=${fm_rest%%[!0-9]*}
     fm_rest=${fm_rest#"$fm_width"}
+    case $fm_rest in [tnN]*) fm_base='' ;; esac
     case $fm_rest in
       j*) fm_pad "$SLURM_JOB_ID" ;;
       J*) fm_pad "$SLURM_JOB_ID" && fm_path=$fm_path${fm_step:+.$fm_step} ;;

@@ -8,11 +8,13 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "cli/slurm/base/calling_job.h"
 #include "cli/slurm/query/cells.h"
 #include "cli/slurm/query/commands.h"
 #include "cli/slurm/query/selection.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/connection.h"
+#include "lib/core/printable.h"
 
 namespace fanmill::slurm {
 namespace {
@@ -91,6 +93,14 @@ void KeepState(const std::string& state, std::vector<Job>& jobs) {
 absl::Status Scancel(const Call& call) {
   Options options = Options::FromVariables(*FindCommand("scancel"));
   options.Append(call.options);
+  if (options.Has("signal")) return SignalCallingJob(options);
+  if (options.Has("batch") || options.Has("full"))
+    return Refusal("--batch and --full need --signal; omit them to cancel a job");
+  for (const std::string& id : options.operands()) {
+    if (id.find('.') == std::string::npos) continue;
+    return Refusal(absl::StrCat("Fanmill cannot cancel the single step ",
+                                Printable(id, kTypedBytesShown), "; kill its srun instead"));
+  }
   const std::string state = absl::AsciiStrToUpper(options.Last("state").value_or(""));
   if (options.Has("state") &&
       std::ranges::count(SplitLists({"PENDING,PD,RUNNING,R,SUSPENDED,S"}), state) == 0) {

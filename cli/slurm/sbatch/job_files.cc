@@ -23,6 +23,12 @@ namespace {
 // With -p, bash passes exported functions on, but neither runs them nor reads $BASH_ENV.
 constexpr char kSrunInBash[] = "#!/bin/bash -p\nset +p\n. \"${0%/*}/../job.as-slurm/srun\"\n";
 
+constexpr char kAfterLogin[] = R"(PATH=$FANMILL_SLURM_PATH:$PATH
+[[ $BASH_ENV != */after-login ]] || BASH_ENV=$FANMILL_SLURM_BASH_ENV
+[[ $BASH_ENV ]] || unset BASH_ENV
+[[ ! -r ${BASH_ENV-} ]] || . "$BASH_ENV"
+)";
+
 std::string Assignment(const std::string& name, const std::string& value) {
   return absl::StrCat(name, "=", ShellQuote(value), "\n");
 }
@@ -60,9 +66,12 @@ std::string SrunText(const Request& job) {
   return absl::StrCat("#!/bin/sh\n", Assignment("fm_table", table),
                       Assignment("fm_help", HelpOf(srun)), Assignment("fm_version", kVersionLine),
                       Assignment("fm_job_gres", absl::StrCat(job.resources.gres_gpus)),
+                      Assignment("fm_asked_gpus", absl::StrCat(job.resources.asked_gpus)),
+                      Assignment("fm_is_exclusive", IsExclusive(job.options) ? "yes" : ""),
                       Assignment("fm_keeps_threads", SetsThreads(job.script.text) ? "1" : ""),
                       SrunVariablesText(srun), kRefusalScript, kStreamsScript, kSrunOptionsScript,
-                      kSrunResourcesScript, kSrunStreamsScript, kSrunTaskScript, kSrunScript);
+                      kSrunResourcesScript, kSrunSignalsScript, kSrunStreamsScript, kSrunTaskScript,
+                      kSrunScript);
 }
 
 std::string StandInText(const Request& job) {
@@ -100,9 +109,11 @@ std::string SettingsText(const Request& job, const Variables& variables) {
       text, Assignment("fm_input", job.options.Last("input").value_or("")),
       Assignment("fm_output", output),
       Assignment("fm_error", job.options.Last("error").value_or("")), "fm_mode=$SLURM_OPEN_MODE\n",
-      Assignment("fm_tmpdir", names_tmpdir ? "" : OwnVariable("TMPDIR")),
+      Assignment("fm_tmpdir",
+                 names_tmpdir || !ExportsAll(job.options) ? "" : OwnVariable("TMPDIR")),
       Assignment("fm_links", LinksFolder()),
       Assignment("fm_has_trap", absl::StrContains(job.script.text, "trap") ? "1" : ""),
+      Assignment("fm_is_login_shell", IsLoginShell(job.script.text) ? "1" : ""),
       Assignment("fm_has_signal", job.spec.job().signal() != 0 ? "1" : ""),
       Assignment("fm_interpreter", InterpreterOf(job.script.text)));
 }
@@ -135,7 +146,9 @@ Parcel PackJob(Request& job, const Variables& variables, const cli::ClusterOptio
       {"start", parcel.AddBytes(StartText(job, variables, cluster))},
       {"job.as-slurm/srun", parcel.AddBytes(SrunText(job))},
       {"bash.as-slurm/srun", parcel.AddBytes(kSrunInBash)}};
+  if (IsLoginShell(job.script.text)) files["after-login"] = parcel.AddBytes(kAfterLogin);
   const pb::Content stand_in = parcel.AddBytes(StandInText(job));
+  files["job.as-slurm/sbcast"] = stand_in;
   for (const CommandRow& command : AllCommands())
     files.emplace(absl::StrCat("job.as-slurm/", command.name), stand_in);
   pb::FileList list;

@@ -3,6 +3,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cli/slurm/base/host_names.h"
+#include "lib/core/gpu_names.h"
 #include "lib/core/printable.h"
 #include "lib/os/variables_file.h"
 
@@ -35,6 +36,11 @@ Words NoticesFor(const Request& job, bool has_foreign) {
   const absl::StatusOr<Words> hosts = HostNamesIn(options.Last("nodelist").value_or(""));
   add(hosts.ok() && hosts->size() > 1 && options.Last("nodes") != "1",
       "the job runs on only one host of --nodelist; add -N 1 if you mean that");
+  const bool is_in_task = !OwnVariable("FANMILL_RESOURCE_GPU").empty();
+  for (const char* name : kGpuVariables) {
+    add(!OwnVariable(name).empty() && job.resources.gpus == 0 && !is_in_task, name,
+        " is ignored, because the job holds no GPU; request one with --gpus");
+  }
   for (const char* name : {"SBATCH_BATCH", "SBATCH_CONTAINER", "SBATCH_GPU_BIND"}) {
     add(!OwnVariable(name).empty(), name,
         " is ignored, because Fanmill lacks its option; unset it");

@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
 #include "cli/fleet/jobs/slurm_options.h"
 #include "cli/slurm/base/host_names.h"
 #include "cli/slurm/sbatch/directives.h"
@@ -17,7 +16,6 @@
 #include "lib/client/batch_writer.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
-#include "lib/core/signal_name.h"
 
 namespace fanmill::slurm {
 namespace {
@@ -50,17 +48,6 @@ absl::Status AddTime(Request& job, BatchTerms& terms) {
   job.spec.mutable_job()->set_limit_minutes(minutes);
   if (minutes > 0) terms["--timeout"] = terms["--expect"] = {absl::StrCat(minutes, "m")};
   return absl::OkStatus();
-}
-
-// Returns 0 if the text is no name or number of a signal.
-uint32_t SignalOf(const std::string& text) {
-  uint32_t number = 0;
-  if (absl::SimpleAtoi(text, &number)) return number <= kSignalNumberMax ? number : 0;
-  for (number = kSignalNumberMax; number > 0; --number) {
-    const char* const name = SignalName(static_cast<int>(number));
-    if (name != nullptr && absl::StripPrefix(text, "SIG") == name) break;
-  }
-  return number;
 }
 
 // Reads [B:]SIGNAL[@SECONDS]. Slurm's flag R concerns reservations. REQUIRES: AddTime has run.
@@ -166,15 +153,14 @@ BatchTerms TermsOf(const Resources& resources) {
 
 }  // namespace
 
-absl::StatusOr<Request> ReadRequest(const Options& typed, const Script& script,
-                                    uint32_t least_cpus) {
+absl::StatusOr<Request> ReadRequest(const Options& typed, const Script& script, WorkerSize least) {
   const absl::StatusOr<Directives> directives = ReadDirectives(script.text);
   if (!directives.ok()) return directives.status();
   Request job{.options = directives->options, .script = script, .spec = client::NewSpec("exec")};
   job.options.Append(Options::FromVariables(*FindCommand("sbatch")));
   job.options.Append(typed);
 
-  const absl::StatusOr<Resources> resources = ReadResources(job.options, least_cpus);
+  const absl::StatusOr<Resources> resources = ReadResources(job.options, least);
   if (!resources.ok()) return resources.status();
   job.resources = *resources;
   BatchTerms terms = TermsOf(job.resources);

@@ -27,9 +27,9 @@ struct Request {
   bool has_old_servers = false;  // They would not delay a job that requeues itself. R282
 };
 
-// The job gets at least `least_cpus`.
+// The job gets at least `least`.
 absl::StatusOr<Request> ReadRequest(const Options& typed, const Script& script,
-                                    uint32_t least_cpus = 1);
+                                    WorkerSize least = {});
 
 }  // namespace fanmill::slurm
 

@@ -19,7 +19,7 @@ class ResourceReader {
  public:
   explicit ResourceReader(const Options& options) : options_(options) {}
 
-  absl::StatusOr<Resources> Read(uint32_t least_cpus) {
+  absl::StatusOr<Resources> Read(WorkerSize least) {
     const uint64_t per_node =
         Count(options_.LaterOf("ntasks-per-node", "tasks-per-node"), "NTASKS_PER_NODE");
     const uint64_t gres = Gres();
@@ -38,20 +38,21 @@ class ResourceReader {
     job_.gpus = std::max(named_gpus, gpus_per_task * tasks);
     job_.gres_gpus = gres;
     if (per_gpu != 0) DivideTasksAmongGpus(named_tasks, per_gpu, per_node + gpus_per_task != 0);
-    Describe("GPUS_ON_NODE", job_.gpus);
 
     const uint64_t named_cpus = Count("cpus-per-task", "CPUS_PER_TASK");
     const uint64_t each = std::max<uint64_t>(named_cpus, 1);
     const bool overcommits = options_.Has("overcommit");
     Describe("OVERCOMMIT", overcommits ? 1 : 0);
     job_.cpus = std::max({(overcommits ? 1 : std::max(tasks, per_node)) * each, Count("mincpus"),
-                          Count("cpus-per-gpu", "CPUS_PER_GPU") * job_.gpus, uint64_t{least_cpus}});
+                          Count("cpus-per-gpu", "CPUS_PER_GPU") * job_.gpus, uint64_t{least.cpus}});
     job_.threads = named_cpus != 0 ? named_cpus : std::max<uint64_t>(job_.cpus / tasks, 1);
     Describe("CPUS_ON_NODE", job_.cpus);
     Describe("JOB_CPUS_PER_NODE", job_.cpus);
     Describe("TASKS_PER_NODE", named_tasks != 0 ? named_tasks : job_.cpus / each);
 
     ReadMemory();
+    job_.asked_gpus = std::exchange(job_.gpus, std::max<uint64_t>(job_.gpus, least.gpus));
+    Describe("GPUS_ON_NODE", job_.gpus);
     if (!status_.ok()) return status_;
     return job_;
   }
@@ -166,8 +167,14 @@ class ResourceReader {
 
 }  // namespace
 
-absl::StatusOr<Resources> ReadResources(const Options& options, uint32_t least_cpus) {
-  return ResourceReader(options).Read(least_cpus);
+// With "user" or "mcs", the owner's jobs still share a host.
+bool IsExclusive(const Options& options) {
+  const std::optional<std::string> value = options.Last("exclusive");
+  return value == "" || value == "exclusive";
+}
+
+absl::StatusOr<Resources> ReadResources(const Options& options, WorkerSize least) {
+  return ResourceReader(options).Read(least);
 }
 
 }  // namespace fanmill::slurm

@@ -15,13 +15,21 @@ struct Resources {
   uint64_t threads = 1;     // of each task
   uint64_t memory_mib = 0;  // 0: no limit
   uint64_t gpus = 0;
-  uint64_t gres_gpus = 0;  // by --gres
+  uint64_t asked_gpus = 0;  // An exclusive job may get more.
+  uint64_t gres_gpus = 0;   // by --gres
   std::string gpu_type;
   Variables variables;  // They describe all this to the job.
 };
 
-// The job gets at least `least_cpus`.
-absl::StatusOr<Resources> ReadResources(const Options& options, uint32_t least_cpus);
+// The size of a worker, all of which an exclusive job gets.
+struct WorkerSize {
+  uint32_t cpus = 1;
+  uint32_t gpus = 0;
+};
+
+bool IsExclusive(const Options& options);
+
+absl::StatusOr<Resources> ReadResources(const Options& options, WorkerSize least);
 
 }  // namespace fanmill::slurm
 

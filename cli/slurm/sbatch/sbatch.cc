@@ -26,6 +26,7 @@
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
 #include "lib/command/values.h"
+#include "lib/core/gpu_names.h"
 #include "lib/core/printable.h"
 #include "lib/core/status_macros.h"
 #include "lib/core/suits.h"
@@ -73,24 +74,21 @@ absl::StatusOr<Script> ReadScript(const Options& typed) {
   return script;
 }
 
-// With "user" or "mcs", the owner's jobs still share a host.
-bool IsExclusive(const Options& options) {
-  const std::optional<std::string> value = options.Last("exclusive");
-  return value == "" || value == "exclusive";
-}
-
-// Returns the slots of the smallest ready worker that suits the job, or 1 if there is none.
-absl::StatusOr<uint32_t> SlotsOfSmallestWorker(client::Cluster& cluster, const pb::Spec& spec) {
+// Returns the fewest slots and GPUs among the ready workers that suit the job.
+absl::StatusOr<WorkerSize> SmallestWorker(client::Cluster& cluster, const pb::Spec& spec) {
   const absl::StatusOr<pb::CommandReply> status = cluster.BriefStatus();
   if (!status.ok()) return status.status();
   Needs needs = NeedsOf(spec);
   needs.handler.clear();  // A status lacks the handlers.
-  uint32_t slots = UINT32_MAX;
+  std::optional<WorkerSize> least;
   for (const pb::Member& member : status->members()) {
-    if (client::IsReadyWorker(member) && Suits(OfferOf(member), needs))
-      slots = std::min(slots, member.slots());
+    Offer offer = OfferOf(member);
+    if (!client::IsReadyWorker(member) || !Suits(offer, needs)) continue;
+    const WorkerSize size = {member.slots(), offer.amounts.items[kGpuResource]};
+    least = {std::min(least.value_or(size).cpus, size.cpus),
+             std::min(least.value_or(size).gpus, size.gpus)};
   }
-  return slots == UINT32_MAX ? 1 : slots;
+  return least.value_or(WorkerSize());
 }
 
 // Completes the spec, and returns the files.
@@ -100,9 +98,9 @@ absl::StatusOr<Parcel> Prepare(client::Cluster& cluster, const Call& call, Reque
   if (status.ok()) status = cluster.Require(kRevisionShares, "sbatch");
   if (!status.ok()) return status;
   if (IsExclusive(job.options)) {
-    const absl::StatusOr<uint32_t> slots = SlotsOfSmallestWorker(cluster, job.spec);
+    const absl::StatusOr<WorkerSize> size = SmallestWorker(cluster, job.spec);
     absl::StatusOr<Request> wider =
-        slots.ok() ? ReadRequest(call.options, job.script, *slots) : slots.status();
+        size.ok() ? ReadRequest(call.options, job.script, *size) : size.status();
     if (!wider.ok()) return wider.status();
     job = *std::move(wider);
   }

@@ -10,11 +10,12 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "cli/base/caller_variables.h"
 #include "cli/batch/exec_variables.h"
 #include "cli/fleet/jobs/search_path.h"
+#include "lib/core/gpu_names.h"
 #include "lib/core/secrets.h"
 #include "lib/os/process.h"
+#include "lib/os/subprocess.h"
 #include "lib/os/user.h"
 #include "lib/os/variables_file.h"
 
@@ -36,9 +37,10 @@ bool IsOfSlurm(const std::string& name) {
 // names to list them.
 bool DescribesCallingJob(const std::string& name) {
   constexpr const char* kSetByFanmill[] = {
-      "ARRAY_",    "CLUSTER_NAME", "CONF",     "CPUS_",         "EXPORT_ENV", "GPUS",    "GTIDS",
-      "JOB",       "LOCALID",      "MEM_PER_", "NNODES",        "NODE",       "NPROCS",  "NTASKS",
-      "OPEN_MODE", "OVERCOMMIT",   "PROCID",   "RESTART_COUNT", "STEP",       "SUBMIT_", "TASK"};
+      "ARRAY_", "CLUSTER_NAME",  "CONF",     "CPUS_",   "EXPORT_ENV", "GPUS",
+      "GTIDS",  "HINT",          "THREADS_", "JOB",     "LOCALID",    "MEM_PER_",
+      "NNODES", "NODE",          "NPROCS",   "NTASKS",  "OPEN_MODE",  "OVERCOMMIT",
+      "PROCID", "RESTART_COUNT", "STEP",     "SUBMIT_", "TASK"};
   if (!IsOfSlurm(name) || OwnVariable("SLURM_JOB_ID").empty()) return false;
   if (OwnVariable("FANMILL_SLURM_PATH").empty() || name.starts_with("SLURMD_")) return true;
   return std::ranges::any_of(kSetByFanmill, [&name](const char* start) {
@@ -75,8 +77,8 @@ Variables CallerVariables(pb::Spec& spec) {
   for (const std::string& entry : all.env()) {
     if (DescribesCallingJob(entry) || entry == "OMP_NUM_THREADS=" + OwnVariable(kDefaultThreads))
       continue;
+    if (IsGpuVariable(entry) && !entry.ends_with('=')) continue;  // The job does not hold them.
     variables.insert(NameAndValue(entry));
-    if (cli::IsWeakVariable(entry) && !IsOfSlurm(entry)) spec.add_weak_env(entry);
   }
   // The hosts of a job share the caller's folders.
   for (const char* kind : {"CACHE", "CONFIG", "DATA", "STATE"}) {
@@ -88,9 +90,12 @@ Variables CallerVariables(pb::Spec& spec) {
 
 Variables ExportedVariables(Request& job) {
   const Words items = ExportedItems(job.options.Last("export").value_or("ALL"));
-  const auto is_all = [](const std::string& item) { return absl::EqualsIgnoreCase(item, "ALL"); };
-  Variables variables =
-      std::ranges::any_of(items, is_all) ? CallerVariables(job.spec) : Variables();
+  Variables variables;
+  if (ExportsAll(job.options)) variables = CallerVariables(job.spec);
+  // As in Slurm, these travel in any case.
+  for (const std::string& entry : ProcessVariables()) {
+    if (IsOfSlurm(entry) && !DescribesCallingJob(entry)) variables.insert(NameAndValue(entry));
+  }
   for (const std::string& item : items) {
     const auto [name, value] = NameAndValue(item);
     if (name.empty() || SetsSecret(name + "=", job.spec)) continue;
@@ -106,11 +111,9 @@ Variables ExportedVariables(Request& job) {
 // A login shell resets PATH on many systems.
 bool MayResetPath(const std::string& script) {
   const std::string first = script.substr(0, script.find('\n'));
-  const size_t shell = first.find("bash");
-  if (shell == std::string::npos) return false;
+  if (!absl::StrContains(first, "bash")) return false;
   const Words lines = absl::StrSplit(script, '\n');
-  return first.find('l', shell) != std::string::npos ||
-         std::ranges::any_of(lines, [](const std::string& line) {
+  return IsLoginShell(script) || std::ranges::any_of(lines, [](const std::string& line) {
            return absl::StrContains(line, "/etc/profile") ||
                   (absl::StrContains(" " + line, " PATH=") && absl::StrContains(line, "/bin") &&
                    line.find("PATH") == line.rfind("PATH"));
@@ -131,16 +134,17 @@ fi
     variables[absl::StrCat("BASH_FUNC_", command.name, "%%")] = kBody;
 }
 
-Variables ArrayVariables(const std::vector<uint32_t>& indexes) {
+Variables ArrayVariables(const Array& array) {
+  const std::vector<uint32_t>& indexes = array.indexes;
   if (indexes.empty()) return {};
-  // Slurm sees a step only among three or more evenly spaced indexes.
-  const uint32_t step = indexes.size() > 2 ? indexes[1] - indexes[0] : 1;
-  const auto is_uneven = [step](uint32_t one, uint32_t next) { return next - one != step; };
-  const bool is_even = std::ranges::adjacent_find(indexes, is_uneven) == indexes.end();
+  // Slurm takes the first step that the list names.
+  const size_t colon = array.text.find(':');
+  const auto step =
+      colon == std::string::npos ? 1 : std::strtol(&array.text[colon + 1], nullptr, 10);
   return {{"SLURM_ARRAY_TASK_COUNT", absl::StrCat(indexes.size())},
           {"SLURM_ARRAY_TASK_MIN", absl::StrCat(indexes.front())},
           {"SLURM_ARRAY_TASK_MAX", absl::StrCat(indexes.back())},
-          {"SLURM_ARRAY_TASK_STEP", absl::StrCat(is_even ? step : 1)}};
+          {"SLURM_ARRAY_TASK_STEP", absl::StrCat(step)}};
 }
 
 Variables SlurmVariables(const Request& job) {
@@ -165,6 +169,10 @@ Variables SlurmVariables(const Request& job) {
   const Variables copied = {{"account", "SLURM_JOB_ACCOUNT"},
                             {"dependency", "SLURM_JOB_DEPENDENCY"},
                             {"export", "SLURM_EXPORT_ENV"},
+                            {"hint", "SLURM_HINT"},
+                            {"ntasks-per-core", "SLURM_NTASKS_PER_CORE"},
+                            {"ntasks-per-socket", "SLURM_NTASKS_PER_SOCKET"},
+                            {"threads-per-core", "SLURM_THREADS_PER_CORE"},
                             {"partition", "SLURM_JOB_PARTITION"},
                             {"qos", "SLURM_JOB_QOS"}};
   for (const auto& [option, name] : copied) {
@@ -175,7 +183,7 @@ Variables SlurmVariables(const Request& job) {
   if (const auto mode = job.options.Last("open-mode"))
     variables["SLURM_OPEN_MODE"] = absl::AsciiStrToLower(mode->substr(0, 1));
   variables.merge(Variables(job.resources.variables));
-  variables.merge(ArrayVariables(job.array.indexes));
+  variables.merge(ArrayVariables(job.array));
   return variables;
 }
 
@@ -201,6 +209,17 @@ Variables AddVariables(Request& job) {
     }
   }
   return own;
+}
+
+bool ExportsAll(const Options& options) {
+  const auto is_all = [](const std::string& item) { return absl::EqualsIgnoreCase(item, "ALL"); };
+  return std::ranges::any_of(ExportedItems(options.Last("export").value_or("ALL")), is_all);
+}
+
+bool IsLoginShell(const std::string& script) {
+  const std::string first = script.substr(0, script.find('\n'));
+  const size_t shell = first.find("bash");
+  return shell != std::string::npos && first.find('l', shell) != std::string::npos;
 }
 
 bool IsPlainVariable(const std::string& entry) {

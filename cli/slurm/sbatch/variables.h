@@ -10,6 +10,10 @@ namespace fanmill::slurm {
 // sets itself, after it has removed the SLURM_* of its worker.
 Variables AddVariables(Request& job);
 
+bool ExportsAll(const Options& options);
+// Returns true if the first line starts bash with -l or --login.
+bool IsLoginShell(const std::string& script);
+
 // Returns false if a shell other than bash would drop the entry, such as an exported function.
 bool IsPlainVariable(const std::string& entry);
 

@@ -12,7 +12,8 @@ whose names start with a dot do not count. A script may have these comments:
 
 The comparison replaces job ids and the folder's path, and drops the lines of KNOWN_DIFFERENCES.
 A drawn script also passes if Fanmill names one of its options in an error and the job does not
-complete, or if Slurm rejects one of its requests.
+complete. It proves nothing, and counts apart, if Slurm rejects one of its requests, or grants fewer
+CPUs or GPUs than its manual promises.
 """
 import argparse
 import collections
@@ -35,6 +36,8 @@ KNOWN_DIFFERENCES = {
         r"( DUE TO (TIME LIMIT|JOB REQUEUE))? \*\*\*",
     "Only Fanmill's sbatch names an ignored option, or a predecessor that has already failed":
         r"fanmill: (--[a-z-]+ is ignored; .*|batch \w+ was cancelled, because batch \w+ failed)",
+    "Only Fanmill's sbatch names a list of GPUs that the job does not get":
+        r"fanmill: CUDA_VISIBLE_DEVICES is ignored, because .*",
     "The cluster, its partition and its configuration have other names":
         r"SLURM_(CLUSTER_NAME|JOB_PARTITION|CONF)=.*",
     "Only Slurm sets the variables of its own machinery":
@@ -51,6 +54,8 @@ KNOWN_DIFFERENCES = {
         r"OMP_NUM_THREADS=[1-8]",
     "Only Slurm reports the exit code of a trap after a cancel or a time limit":
         r"code of the trap: .*",
+    "Only Slurm's scontrol names the signal that has ended a cancelled element":
+        r"signal of the element: ExitCode=0:(0|15)",
 }
 # The lines of "Run:" may call these functions, and jobs in bash may call the first.
 FUNCTIONS = """
@@ -63,6 +68,7 @@ outcome() { await has_ended "$1"; state "$1"; }
 LIMIT_S = 280  # for one script, with its time in the queue; squeue forgets a job after 300 s
 SCRIPTS_AT_ONCE = 8  # on each system
 REJECTION = r"no job, code \d+|srun: (error: (Unable to create step|Invalid generic)|fatal:).*"
+SHORTAGE = r"the job has only \d+ CPUs and \d+ GPUs"
 
 Result = collections.namedtuple("Result", "lines all_lines")
 
@@ -179,6 +185,8 @@ def find_verdict(script, theirs, ours):
         if matching(REJECTION, theirs):
             verdict = "rejected by both" if theirs.lines == ours.lines else "rejected by Slurm"
             return verdict, matching(f"sbatch: error: .*|{REJECTION}", theirs)[:1]
+        if matching(SHORTAGE, theirs) and not matching(SHORTAGE, ours):
+            return "shorted by Slurm", matching(SHORTAGE, theirs)[:1]
     if theirs.lines == ours.lines:
         return "equal", []
     errors = refusals(script, ours)

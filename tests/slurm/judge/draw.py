@@ -29,6 +29,7 @@ class Job:
     options: list = dataclasses.field(default_factory=list)
     tasks: int = 1
     cpus: int = 1  # Slurm grants at least so many.
+    promised_cpus: int = 1  # by the manual; Slurm 22.05 sometimes grants fewer
     gpus: int = 0
     binds_gpus: bool = False  # Each task has its own GPUs, also in a step.
     tasks_per_gpu: int = 1  # Slurm rejects a step with fewer tasks.
@@ -59,7 +60,9 @@ def draw(seed):
     job.options += dice.maybe(20, *RARE["sbatch"])
     body = ['echo "$SLURM_JOB_NAME starts in $PWD and reads $(wc -l) lines"; echo warning >&2',
             'mkdir -p "$work/sub" && cd "$work" && : >.gpus && seq 5 >in && seq 6 >sub/in',
-            "[ -p .never ] || mkfifo .never", "variables >variables", *job.reads]
+            "[ -p .never ] || mkfifo .never", "variables >variables", *job.reads,
+            f"((SLURM_CPUS_ON_NODE >= {job.promised_cpus} && SLURM_GPUS_ON_NODE >= {job.gpus})) ||",
+            '  echo "the job has only $SLURM_CPUS_ON_NODE CPUs and ${SLURM_GPUS_ON_NODE:-0} GPUs"']
     if job.indexes:
         body.append('echo "$SLURM_JOB_ID $SLURM_ARRAY_JOB_ID" >.ids')
     body += dice.maybe(10, "PATH=/run/mpi/mpich/bin:$PATH")
@@ -98,6 +101,7 @@ def draw_resources(dice, job):
         each = dice.randint(-(-job.tasks // job.gpus), 4)
         job.options.append(f"cpus-per-gpu={each}")
         job.cpus_follow_gpus = True
+        job.promised_cpus = each * job.gpus
     elif dice.chance(35):
         each = dice.randint(1, max(2, 4 // job.tasks))
         job.options.append(f"cpus-per-task={each}")
@@ -106,6 +110,8 @@ def draw_resources(dice, job):
     if extra:
         job.cpus = {"overcommit": 1, "exclusive": 8}.get(extra[0], job.cpus)
     job.options += extra
+    least = [int(option[-1]) for option in extra if option.startswith("mincpus")]
+    job.promised_cpus = max(job.promised_cpus, job.cpus, *least)
     per_gpu = ["mem-per-gpu=300M"] if job.gpus else []
     job.options += dice.maybe(30, "mem=500", "mem=1G", "mem=0", "mem-per-cpu=200M", *per_gpu)
 
@@ -187,8 +193,10 @@ def caller(dice, job, options):
                      f"--wrap 'cat {files}')")
         followers = states("follower", "next", indexes)
     lines += job.after
-    trap = " | sed 's/ ExitCode/\\ncode of the trap: ExitCode/'" if job.has_trap else ""
-    lines += [line + trap for line in states("job", "id", job.indexes)] + followers
+    label = "code of the trap" if job.has_trap else "signal of the element"
+    is_apart = job.has_trap or (job.is_stopped and job.indexes)
+    split = f" | sed 's/ ExitCode/\\n{label}: ExitCode/'" if is_apart else ""
+    lines += [line + split for line in states("job", "id", job.indexes)] + followers
     if job.indexes:
         lines.append(
             "cat work*/.ids 2>/dev/null | awk '{ n += !seen[$1]++ && $1 < 2^31 } END "
