@@ -147,6 +147,7 @@ class Refusal(AttemptTest):
     def test_a_refused_command_fails_its_job(self):
         for command, cause in (("srun --pty true & wait", "--pty"),
                                ("srun -N2 true", "--nodes"),
+                               ("srun -c2 true", "more CPUs"),
                                ("sbatch --begin=now --wrap=true", "--begin"),
                                ("sbatch -dsingleton --wrap=true", "--dependency"),
                                ("scancel --signal=USR1 1", "--signal"),
@@ -159,9 +160,9 @@ class Refusal(AttemptTest):
 
     def test_a_refused_query_or_an_error_that_slurm_shares_does_not(self):
         output = self.output("squeue --json; scontrol show node; scancel; sbatch missing; "
-                             "srun -n2 true; srun missing; scontrol write batch_script 1; "
+                             "srun missing; scontrol write batch_script 1; "
                              "sbatch --test-only --begin=now; srun --mpi=list; true")
-        self.assertEqual(len(re.findall("error:", output)), 9)
+        self.assertEqual(len(re.findall("error:", output)), 8)
 
 
 class Memory(AttemptTest):

@@ -110,6 +110,7 @@ fm_apply() {
     open-mode) fm_mode=${1%"${1#?}"} ;;
     label) fm_has_label=1 ;;
     kill-on-bad-exit) fm_kills_all=${1:-1} ;;
+    threads-per-core) export SLURM_THREADS_PER_CORE="$1" ;;
     job-name) export SLURM_JOB_NAME="$1" ;;
     export) fm_exported=$1 ;;
     help) printf %s "$fm_help" && exit ;;

@@ -110,12 +110,7 @@ fm_describe_resources() {
   [ "$fm_gpu_count$fm_is_exclusive" != 0yes ] || unset $FANMILL_SLURM_GPU_LISTS # All GPUs of the worker are the job's.
 }
 
-# fm_lack TEXT: on Slurm, an exclusive job may get a larger host.
-fm_lack() {
-  [ -z "$fm_is_exclusive" ] || fm_refuse "$1"
-  fm_fail "$1"
-}
-
+# A step that exceeds its job is a refusal, because many sites give each job a whole host.
 # A step inside a step starts at once, because it would otherwise wait for the resources of its own caller.
 fm_get_resources() {
   fm_job_cpus=${SLURM_JOB_CPUS_PER_NODE:-1} fm_all_gpus=${SLURM_STEP_GPUS:-$SLURM_JOB_GPUS}
@@ -124,13 +119,13 @@ fm_get_resources() {
   [ -z "$fm_overcommits" ] || fm_cpus=$((fm_tasks < fm_job_cpus ? fm_tasks : fm_job_cpus))
   [ -n "$fm_overcommits" ] || fm_is_exact=$fm_is_exact$fm_cpus_per_task
   [ "$fm_cpus" -le "$fm_job_cpus" ] ||
-    fm_lack "the step needs more CPUs ($fm_cpus) than its job has ($fm_job_cpus); request them with sbatch, or add --overcommit"
+    fm_refuse "the step needs more CPUs ($fm_cpus) than its job has ($fm_job_cpus); request them with sbatch, or add --overcommit"
   fm_job_gpus=0
   while fm_choose_free $((fm_job_gpus + 1)) ''; do fm_job_gpus=$((fm_job_gpus + 1)); done
   # An exclusive job has further GPUs, which a step gets only on request.
   [ -z "$SLURM_STEPID" ] || fm_asked_gpus=$fm_job_gpus
   fm_choose_free "${fm_gpu_count:-$fm_asked_gpus}" '' ||
-    fm_lack "the step needs more GPUs ($fm_gpu_count) than its job has ($fm_job_gpus); request them with sbatch --gpus"
+    fm_refuse "the step needs more GPUs ($fm_gpu_count) than its job has ($fm_job_gpus); request them with sbatch --gpus"
   if [ -n "$fm_is_exact${fm_gpu_count#0}" ] && [ -z "$fm_overlaps$SLURM_STEPID" ]; then fm_await_room; fi
   fm_describe_resources
 }
