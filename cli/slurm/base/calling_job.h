@@ -1,4 +1,4 @@
-// What a command does differently if a job calls it.
+// Connects a command to the job that has called it.
 #pragma once
 
 #include <string>
