@@ -55,8 +55,9 @@ class Steps(JobTest):
         self.assertEqual(self.output("seq 2 | while read -r i; do srun echo $i; done"), "1\n2\n")
         self.output("exec srun sh -c 'kill $$'", code=143)
 
-    def test_chdir_moves_only_the_files_of_single_tasks(self):
-        self.assertEqual(self.output("mkdir d; srun -Dd -oa -eb%t true; echo a* d/*"), "a d/b0\n")
+    def test_the_folder_and_the_name_affect_only_the_files_of_single_tasks(self):
+        body = "mkdir d; srun -Dd -Jstep -o%x -e%x%t true; echo job* d/*"
+        self.assertEqual(self.output(body, "-Jjob"), "job d/step0\n")
 
     def test_a_step_runs_with_any_path(self):
         body = "srun=$(command -v srun); PATH=/none; $srun -l /bin/sh -c 'echo $PATH'"

@@ -111,7 +111,8 @@ fm_apply() {
     label) fm_has_label=1 ;;
     kill-on-bad-exit) fm_kills_all=${1:-1} ;;
     threads-per-core) export SLURM_THREADS_PER_CORE="$1" ;;
-    job-name) export SLURM_JOB_NAME="$1" ;;
+    hint) [ "$1" = multithread ] || export SLURM_THREADS_PER_CORE=1 ;;
+    job-name) fm_step_name=$1 ;;
     export) fm_exported=$1 ;;
     help) printf %s "$fm_help" && exit ;;
     version) printf %s "$fm_version" && exit ;;
@@ -123,6 +124,7 @@ fm_read_defaults() {
   fm_tasks='' fm_tasks_per_node='' fm_tasks_per_gpu='' fm_cpus_per_task='' fm_is_exact='' fm_overlaps='' fm_overcommits=''
   fm_gres='' fm_gpus_per_step='' fm_gpus_per_node='' fm_gpus_per_task='' fm_hosts='' fm_is_quiet='' fm_limit=0 fm_wait=0 fm_kills_all=0
   fm_mode='' fm_folder=$SLURM_REMOTE_CWD fm_input='' fm_output='' fm_error='' fm_has_label='' fm_exported=ALL
+  fm_step_name=''
   [ -z "$SLURM_STEP_GRES" ] || fm_read_gres "$SLURM_STEP_GRES"
   fm_read_variables
   fm_exported=${SRUN_EXPORT_ENV:-$fm_exported}

@@ -55,7 +55,7 @@ fm_become_task() {
   echo "${fm_group:-$fm_pid} $fm_pid" >>"$fm_own.tasks"
   [ -z "$FANMILL_JOB_MARKS" ] || echo "$fm_pid $fm_began" >>"$FANMILL_JOB_MARKS.tasks"
   [ ! -e "$fm_own.stopped" ] || exit 143
-  export SLURM_TASK_PID="$fm_pid" PATH="$FANMILL_SLURM_TASK_PATH"
+  export SLURM_TASK_PID="$fm_pid" PATH="$FANMILL_SLURM_TASK_PATH" SLURM_JOB_NAME="${fm_step_name:-$SLURM_JOB_NAME}"
   unset FANMILL_SLURM_TASK_PATH FANMILL_SLURM_CALLER_FOLDER
   fm_bind_gpus
   fm_unset_unexported

@@ -9,10 +9,14 @@ fm_pad() {
   fm_path=$fm_path$1
 }
 
-# fm_expand PATTERN: sets fm_path. As in Slurm, srun --chdir moves only the files of single tasks or hosts.
+# fm_expand PATTERN: sets fm_path. As in Slurm, --chdir and --job-name of srun affect only the files of single tasks or hosts.
 fm_expand() {
-  fm_base=$FANMILL_SLURM_CALLER_FOLDER
+  fm_base=$FANMILL_SLURM_CALLER_FOLDER fm_job_name=$SLURM_JOB_NAME fm_is_per_task=''
   fm_replace "$1"
+  if [ -n "$fm_is_per_task" ]; then
+    fm_base='' fm_job_name=${fm_step_name:-$SLURM_JOB_NAME}
+    fm_replace "$1"
+  fi
   case $fm_path in /*) ;; *) fm_path=${fm_base:+$fm_base/}$fm_path ;; esac
 }
 
@@ -27,7 +31,7 @@ fm_replace() {
     fm_path=$fm_path${fm_rest%%\%*} fm_rest=${fm_rest#*%}
     fm_width=${fm_rest%%[!0-9]*}
     fm_rest=${fm_rest#"$fm_width"}
-    case $fm_rest in [tnN]*) fm_base='' ;; esac
+    case $fm_rest in [tnN]*) fm_is_per_task=1 ;; esac
     case $fm_rest in
       j*) fm_pad "$SLURM_JOB_ID" ;;
       J*) fm_pad "$SLURM_JOB_ID" && fm_path=$fm_path${fm_step:+.$fm_step} ;;
@@ -36,7 +40,7 @@ fm_replace() {
       t*) fm_pad "$SLURM_PROCID" ;;
       n*) fm_pad 0 ;;
       s*) if [ -n "$fm_step" ]; then fm_pad "$fm_step"; else fm_path=${fm_path}batch; fi ;;
-      x*) fm_path=$fm_path$SLURM_JOB_NAME ;;
+      x*) fm_path=$fm_path$fm_job_name ;;
       u*) fm_path=$fm_path$SLURM_JOB_USER ;;
       N*) fm_path=$fm_path${SLURMD_NODENAME%%.*} ;;
       %*) fm_path=$fm_path% ;;

@@ -180,6 +180,8 @@ Variables SlurmVariables(const Request& job) {
     if (!value.empty() && !(option == "export" && absl::EqualsIgnoreCase(value, "ALL")))
       variables[name] = value;
   }
+  if (job.options.Last("hint").value_or("multithread") != "multithread")
+    variables.emplace("SLURM_THREADS_PER_CORE", "1");
   if (const auto mode = job.options.Last("open-mode"))
     variables["SLURM_OPEN_MODE"] = absl::AsciiStrToLower(mode->substr(0, 1));
   variables.merge(Variables(job.resources.variables));
