@@ -76,6 +76,7 @@ constexpr OptionRow kSbatchIgnored[] = {
 
 constexpr OptionRow kSrun[] = {
     {"chdir", 'D', kRequired, "SLURM_WORKING_DIR"},
+    {"cpus-per-gpu", 0, kRequired, "SLURM_CPUS_PER_GPU"},
     {"cpus-per-task", 'c', kRequired, "SRUN_CPUS_PER_TASK"},
     {"error", 'e', kRequired, "SLURM_STDERRMODE"},
     {"exact", 0, kNone, "SLURM_EXACT"},
@@ -107,7 +108,6 @@ constexpr OptionRow kSrunIgnored[] = {
     {"account", 'A', kRequired},
     {"cpu-bind", 0, kRequired},
     {"cpu_bind", 0, kRequired},
-    {"cpus-per-gpu", 0, kRequired},
     {"distribution", 'm', kRequired},
     {"gres-flags", 0, kRequired},
     {"hint", 0, kRequired},

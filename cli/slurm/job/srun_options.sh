@@ -89,6 +89,7 @@ fm_apply() {
     ntasks-per-node) fm_check_count "$1" && fm_tasks_per_node=$1 ;;
     ntasks-per-gpu) fm_check_count "$1" && fm_tasks_per_gpu=$1 ;;
     cpus-per-task) fm_check_count "$1" && fm_cpus_per_task=$1 ;;
+    cpus-per-gpu) fm_check_count "$1" && fm_cpus_per_gpu=$1 ;;
     exact | exclusive) fm_is_exact=1 ;;
     overlap | external-launcher) fm_overlaps=1 ;;
     overcommit) export SLURM_OVERCOMMIT=1 && fm_overcommits=1 ;;
@@ -124,7 +125,7 @@ fm_read_defaults() {
   fm_tasks='' fm_tasks_per_node='' fm_tasks_per_gpu='' fm_cpus_per_task='' fm_is_exact='' fm_overlaps='' fm_overcommits=''
   fm_gres='' fm_gpus_per_step='' fm_gpus_per_node='' fm_gpus_per_task='' fm_hosts='' fm_is_quiet='' fm_limit=0 fm_wait=0 fm_kills_all=0
   fm_mode='' fm_folder=$SLURM_REMOTE_CWD fm_input='' fm_output='' fm_error='' fm_has_label='' fm_exported=ALL
-  fm_step_name=''
+  fm_step_name='' fm_cpus_per_gpu=''
   [ -z "$SLURM_STEP_GRES" ] || fm_read_gres "$SLURM_STEP_GRES"
   fm_read_variables
   fm_exported=${SRUN_EXPORT_ENV:-$fm_exported}

@@ -115,7 +115,8 @@ fm_describe_resources() {
 fm_get_resources() {
   fm_job_cpus=${SLURM_JOB_CPUS_PER_NODE:-1} fm_all_gpus=${SLURM_STEP_GPUS:-$SLURM_JOB_GPUS}
   fm_count_tasks
-  fm_cpus=$((fm_tasks * ${fm_cpus_per_task:-1}))
+  fm_count=$((${fm_gpus_per_task:-0} * ${fm_cpus_per_gpu:-0}))
+  fm_cpus=$((fm_tasks * ${fm_cpus_per_task:-$((fm_count > 0 ? fm_count : 1))}))
   [ -z "$fm_overcommits" ] || fm_cpus=$((fm_tasks < fm_job_cpus ? fm_tasks : fm_job_cpus))
   [ -n "$fm_overcommits" ] || fm_is_exact=$fm_is_exact$fm_cpus_per_task
   [ "$fm_cpus" -le "$fm_job_cpus" ] ||

@@ -147,8 +147,8 @@ def background_steps(dice, job, name):
         cpus, together = 0, 1  # Slurm runs such steps in turn, and Fanmill at once by design.
     elif {"exclusive", "exact", f"cpus-per-task={cpus}"}.isdisjoint(options):
         together = 1  # The step may take all CPUs.
-    elif "gpus-per-node=2" in job.options:
-        together = 1  # The step inherits that option, and takes both GPUs.
+    elif "gpus-per-node=2" in job.options or ("gpus=2" in job.options and "gpus=1" not in options):
+        together = 1  # On Slurm, the step inherits that option, and holds both GPUs.
     elif job.gpus:
         together = min(count, job.cpus // cpus, job.gpus) if has_own_gpu else 1
     else:
