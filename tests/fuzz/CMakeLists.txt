@@ -77,9 +77,10 @@ fuzz_target(recovery 10000 fanmill_verify controller_core sink_core ventilator_c
 fuzz_target(remote 10000 fanmill_files absl::time nlohmann_json::nlohmann_json)
 target_sources(remote_fuzz PRIVATE ../../lib/remote/replies.cc)
 # Only the parsers get the engine's counters, because it reads all of them for each input.
-fuzz_target(sbatch 5000 $<1:fanmill_slurm_base>)
+fuzz_target(sbatch 5000 $<1:fanmill_slurm_base> absl::time)
 target_sources(sbatch_fuzz PRIVATE ../../cli/slurm/sbatch/directives.cc ../../cli/slurm/sbatch/request.cc
-               ../../cli/slurm/sbatch/resources.cc)
+               ../../cli/slurm/sbatch/notices.cc ../../cli/slurm/sbatch/resources.cc
+               ../../cli/slurm/query/line_format.cc ../../cli/slurm/query/past_time.cc)
 fuzz_target(script_answer 5000 fanmill_core absl::strings)
 target_sources(script_answer_fuzz PRIVATE ../../cli/fleet/jobs/job_report.cc ../../cli/fleet/jobs/job_shape.cc
                ../../cli/fleet/jobs/script_answer.cc)

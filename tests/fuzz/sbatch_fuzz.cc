@@ -1,7 +1,9 @@
 // Job scripts: an accepted one gives a valid batch, and lines after the first command change
-// nothing.
+// nothing. The times and formats of the queries read the same input.
 #include <algorithm>
 
+#include "cli/slurm/query/line_format.h"
+#include "cli/slurm/query/past_time.h"
 #include "cli/slurm/sbatch/request.h"
 #include "lib/core/check.h"
 #include "lib/core/needs.h"
@@ -16,11 +18,18 @@ std::vector<std::string> Samples() {
       "\"%x\\\"\"\ntrue\n",
       "#!/bin/sh\n#SBATCH -a 1-9:2,4%3 --gres=gpu:a100:2 -N1-2 --ntasks-per-node 2 "
       "--mem-per-cpu=9\n",
-      "#!/bin/sh\n#SBATCH -Hw n[01-03],b -xd -C (a|b)&c --gpus-per-task=1 --open-mode=append\n"};
+      "#!/bin/sh\n#SBATCH -Hw n[01-03],b -xd -C (a|b)&c --gpus-per-task=1 --open-mode=append\n",
+      "#!/bin/sh\n#SBATCH -t9 --signal=B:USR1@90 -G2 --ntasks-per-gpu=2 -O -L a\n",
+      "01/31/26-2:30PM",
+      "now-2days",
+      "Name:.9;,State"};
 }
 
 bool Holds(std::string_view input) {
   const std::string text(input);
+  const auto format = slurm::LineFormat::ParseLong(text, {"Name", "State"}, "jT", "");
+  if (format.ok()) FANMILL_CHECK(format->Line([](size_t) { return "cell"; }).ends_with('\n'));
+  if (slurm::ParsePastTime(text, 1'800'000'000).has_value() || format.ok()) return true;
   // A range with millions of indexes would take all the time.
   const auto is_digit = [](char next, char) { return next >= '0' && next <= '9'; };
   if (!std::ranges::search_n(text, 5, '0', is_digit).empty() &&
