@@ -13,16 +13,15 @@
 namespace fanmill::fuzz {
 
 std::vector<std::string> Samples() {
-  return {
-      "#!/bin/sh\n#SBATCH -J 'a b' --time=1-2:3 -c2 # why\n\n#SBATCH --mem 1GB -o "
-      "\"%x\\\"\"\ntrue\n",
-      "#!/bin/sh\n#SBATCH -a 1-9:2,4%3 --gres=gpu:a100:2 -N1-2 --ntasks-per-node 2 "
-      "--mem-per-cpu=9\n",
-      "#!/bin/sh\n#SBATCH -Hw n[01-03],b -xd -C (a|b)&c --gpus-per-task=1 --open-mode=append\n",
-      "#!/bin/sh\n#SBATCH -t9 --signal=B:USR1@90 -G2 --ntasks-per-gpu=2 -O -L a\n",
-      "01/31/26-2:30PM",
-      "now-2days",
-      "Name:.9;,State"};
+  return {("#!/bin/sh\n#SBATCH -J 'a b' --time=1-2:3 -c2 # why\n\n#SBATCH --mem 1GB -o "
+           "\"%x\\\"\"\ntrue\n"),
+          ("#!/bin/sh\n#SBATCH -a 1-9:2,4%3 --gres=gpu:a100:2 -N1-2 --ntasks-per-node 2 "
+           "--mem-per-cpu=9\n"),
+          "#!/bin/sh\n#SBATCH -Hw n[01-03],b -xd -C (a|b)&c --gpus-per-task=1 --open-mode=append\n",
+          "#!/bin/sh\n#SBATCH -t9 --signal=B:USR1@90 -G2 --ntasks-per-gpu=2 -O -L a\n",
+          "01/31/26-2:30PM",
+          "now-2days",
+          "Name:.9;,State"};
 }
 
 bool Holds(std::string_view input) {
