@@ -112,6 +112,7 @@ nav:
           - docs/reference/hosts.md
           - docs/reference/schedulers.md
           - docs/reference/slurm.md
+          - docs/reference/slurm-steps.md
           - docs/reference/slurm-queries.md
           - docs/reference/scheduler-scripts.md
           - docs/reference/kubernetes.md
