@@ -7,6 +7,7 @@ import os
 import pathlib
 import sys
 import time
+import traceback
 import unittest
 from typing import Any, Callable, NoReturn
 
@@ -50,6 +51,7 @@ def run_steps(*steps: Callable[[], None], on_failure: Callable[[], None]) -> Non
         try:
             step()
         except BaseException:
+            traceback.print_exc(file=sys.stdout)  # An excerpt of the output starts with the cause.
             on_failure()
             raise
         print(f"{step.__name__} took {time.monotonic() - began:.1f} s", flush=True)
