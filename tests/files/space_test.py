@@ -33,6 +33,16 @@ with fanmill.connect() as cluster:
         assert executor.submit(len, executor.share(items[0] + items[1])).result() == 6 << 20
         assert [len(call.result()) for call in calls] == [3 << 20] * 8
 """
+# The values of these futures are too small for files of their own, so they make the call large.
+GATHERER = """
+import fanmill, random
+def total(*values):
+    return sum(map(len, values))
+with fanmill.connect() as cluster, fanmill.Executor(cluster=cluster) as executor:
+    parts = [executor.submit(random.Random(n).randbytes, 200 << 10) for n in range(45)]
+    print(executor.submit(total, *parts).exception())
+    print(executor.submit(total, *parts[:15]).result() >> 10)
+"""
 SUBMITTER = """
 import fanmill, os, sys
 tool = fanmill.Tool(sys.executable, "-c", "import fanmill; fanmill.serve(bytes)")
@@ -280,6 +290,10 @@ class SmallSinkTest(FilesTest):
         self.start("program", "/usr/bin/python3", "-c", PROGRAM, cwd=self.work)
         self.assert_ends("program")
         self.verify()
+
+    def test_a_call_that_cannot_fit_fails_alone(self):
+        self.start("program", "/usr/bin/python3", "-c", GATHERER, cwd=self.work)
+        self.assertRegex(self.assert_ends("program"), r"(?m)^the files need .*\n3000$")
 
     def test_a_python_submit_behind_its_own_results_fails_with_the_cure(self):
         self.start("program", "/usr/bin/python3", "-c", SUBMITTER, cwd=self.work)

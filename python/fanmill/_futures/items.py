@@ -105,7 +105,7 @@ class ItemReader:
         unsent = self._unsent
         for item in items:
             if (kind := type(item)) in NUMBERS or (
-                    kind is str or kind is bytes) and len(item) <= self._item_bytes:
+                    kind is str or kind is bytes) and len(item) <= self._item_bytes < BLOB_BYTES_MIN:
                 unsent.append(item)
             else:
                 self._add(item)

@@ -122,6 +122,7 @@ class SharedPacks(Packs):
         self._answered_at = time.monotonic()
         self._weights: dict[int, int] = {}  # by task
         self._weight = 0
+        self._files: dict[int, Blob] = {}  # the packs that are files, by task
 
     def begin(self, store: Store, link: Link) -> None:
         self._store = store
@@ -152,6 +153,7 @@ class SharedPacks(Packs):
         self._weight -= self._weights.pop(task, 0)
         self._answered_at = time.monotonic()
         self._uploads.on_result(task)
+        self._files.pop(task, None)
 
     def free_space(self) -> None:
         self._uploads.flush()
@@ -181,8 +183,13 @@ class SharedPacks(Packs):
         self._unsent = calls
         if time.monotonic() < self._ask_for_room_at:
             return None
-        value, files = label_of(calls) + pack_bytes(calls), set(blobs_of(calls))
-        if files or len(value) > VALUE_BYTES_MAX:
+        label, pack, files = label_of(calls), pack_bytes(calls), set(blobs_of(calls))
+        if len(label) + len(pack) > VALUE_BYTES_MAX:  # As a file, it can wait for space.
+            file = self._files[self.taken] = self._folder.add(pack)
+            files.add(file)
+            pack = pickle.dumps(file.name)
+        value = label + pack
+        if files:
             overlaps = self._uploads.may_overlap(files)
             if not overlaps and not self._store.uploader.is_idle():
                 return None
@@ -190,6 +197,7 @@ class SharedPacks(Packs):
                 references = self._uploads.try_send(self.taken, files, overlaps)
             except NoRoom as error:
                 self._unsent = None
+                self._files.pop(self.taken, None)
                 self._backlog.start(self.taken)
                 self._backlog.settle(self.taken, [
                     calls if len(calls.items) > 1 else failure_of(calls, Error(str(error)))])
