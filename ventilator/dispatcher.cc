@@ -91,7 +91,7 @@ void Dispatcher::OnWhole(Instant now, PeerId from, const Wire& wire, Outbox& out
     return outbox.Send(from, LostBatchReply(mill_.member.identity(), batch, envelope.stamp()));
   }
   if (of_sink && envelope.has_refused()) return OnRefused("the sink", envelope.refused().reason());
-  if (from.channel == Channel::kLease) return OnLease(now, from, envelope, outbox);
+  if (from.channel == Channel::kLease) return OnLease(now, from, wire, outbox);
   if (from.channel == Channel::kIntake) return OnIntake(now, from, wire, outbox);
   if (from.channel == Channel::kAcks && envelope.has_ack()) {
     return OnAck(now, envelope.ack(), outbox);
@@ -239,14 +239,15 @@ void Dispatcher::ForgetOldest(Outbox& outbox) {
 
 // ---- workers, clients, the sink -----------------------------------------------------------------
 
-void Dispatcher::OnLease(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
+void Dispatcher::OnLease(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
+  const pb::Envelope& envelope = *wire.envelope;
   const uint64_t incarnation = envelope.epoch();
   switch (envelope.body_case()) {
     case pb::Envelope::kLeaseHello:
       if (envelope.lease_hello().visitor())
         return visitors_.OnHello(now, from, incarnation, outbox);
       if (!facts_.AllAnswered()) return mill_.Count("R56");  // the worker asks again
-      opening_.OnHello(now, from, incarnation, envelope.lease_hello(), outbox);
+      opening_.OnHello(now, from, wire, outbox);
       return WakeResting(now);
     case pb::Envelope::kLeaseReport:
       if (!facts_.AllAnswered()) return mill_.Count("R56");

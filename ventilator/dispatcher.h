@@ -69,7 +69,7 @@ class Dispatcher final : public Node {
   void OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnControl(Instant now, const pb::Envelope& envelope, Outbox& outbox);
   void OnWhole(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
-  void OnLease(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox);
+  void OnLease(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnIntake(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnAck(Instant now, const pb::Ack& ack, Outbox& outbox);
   void OnRecovered(Instant now, const JournalRecovered& page, Outbox& outbox);

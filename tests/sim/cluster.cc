@@ -40,7 +40,7 @@ class Cluster {
         links_(scheduler_, run_.plan, run_.faults, checker_, coverage_),
         network_(scheduler_, random_, run_.faults, coverage_,
                  [this](HostId host, PeerId from, Message message) {
-                   AddTicket(message);
+                   AddTicket(run_.plan, message);
                    const auto found = by_host_.find(host);
                    if (found != by_host_.end()) found->second->Arrive(from, message);
                  }),

@@ -18,7 +18,8 @@ std::string CopyText(std::pair<uint32_t, uint64_t> task) {
 
 void CopyChecker::OnStart(Place place, uint32_t batch, uint64_t task) {
   running_[place] = {{batch, task}, scheduler_.now()};
-  last_start_[{batch, task}] = place;
+  if (!last_start_.insert_or_assign({batch, task}, place).second)
+    coverage_.Count("seen.started_again");
   cut_short_.erase({batch, task});
 }
 

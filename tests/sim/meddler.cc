@@ -142,9 +142,12 @@ void DrawTeam(ClusterPlan& plan, Random& random) {
   }
 }
 
-void AddTicket(Message& message) {
+void AddTicket(const ClusterPlan& plan, Message& message) {
   auto* const wire = std::get_if<Wire>(&message);
-  if (wire == nullptr || !wire->envelope->sender().starts_with("person")) return;
+  if (wire == nullptr) return;
+  if (plan.workers_have_tickets && wire->envelope->role() == pb::WORKER)
+    wire->bearer = std::make_shared<const Bearer>(Bearer{"fleet", KeyRole::kWorker});
+  if (!wire->envelope->sender().starts_with("person")) return;
   wire->bearer = std::make_shared<const Bearer>(Bearer{wire->envelope->sender(), KeyRole::kPerson});
 }
 

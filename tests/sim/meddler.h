@@ -15,7 +15,8 @@ inline constexpr uint64_t kFirstTeamSeed = 3'000'000'000;
 
 void DrawTeam(ClusterPlan& plan, Random& random);
 // Gives a ticket to each sender whose name starts with "person", as the event loop does by the key.
-void AddTicket(Message& message);
+// The workers get one if the plan wants that.
+void AddTicket(const ClusterPlan& plan, Message& message);
 Process::Setup MeddlerSetup(const ClusterPlan& plan, Checker& checker);
 
 }  // namespace fanmill::sim

@@ -182,14 +182,15 @@ struct ClusterPlan {
   uint64_t sink_disk = 0;         // bytes that the ledger has room for; 0: no end of them
   bool sink_stays_small = false;  // Otherwise a full disk grows after a while.
   bool sink_has_limit = false;    // as --disk sets it: unread results make room too
-  uint64_t intake_bytes = 0;      // as sink_memory
-  uint64_t heartbeat_bytes = 0;   // for the batches in each of the ventilator's; 0: as shipped
-  uint64_t spool_bytes = 0;       // of each worker; 0: as shipped
-  uint64_t checkpoint_rows = 1;   // a checkpoint is due after so many rows
-  bool forgetful = false;         // ventilator's and sink's journals do not survive a crash
-  bool loses_book = false;        // the controller's journal does not
-  bool impostors = false;         // a second ventilator and a second sink try to join
-  bool is_pipeline = false;       // All batches have one group, and no other options.
+  bool workers_have_tickets = false;
+  uint64_t intake_bytes = 0;     // as sink_memory
+  uint64_t heartbeat_bytes = 0;  // for the batches in each of the ventilator's; 0: as shipped
+  uint64_t spool_bytes = 0;      // of each worker; 0: as shipped
+  uint64_t checkpoint_rows = 1;  // a checkpoint is due after so many rows
+  bool forgetful = false;        // ventilator's and sink's journals do not survive a crash
+  bool loses_book = false;       // the controller's journal does not
+  bool impostors = false;        // a second ventilator and a second sink try to join
+  bool is_pipeline = false;      // All batches have one group, and no other options.
   bool has_meddler = false;
   // These three are limits of the controller; 0: as shipped.
   uint32_t line_width = 0;

@@ -65,5 +65,35 @@ TEST(Stall, OfTheDoorLosesNoRunningTask) {  // R20
   }
 }
 
+// Returns the number of tasks that have started twice.
+uint64_t CopiesAfterRestartsOfTheDoor(bool workers_have_tickets) {
+  Scenario run;
+  run.plan.workers_have_tickets = workers_have_tickets;
+  run.plan.workers.resize(3);
+  for (WorkerPlan& worker : run.plan.workers) worker.slots = 2;
+  BatchPlan& batch = run.plan.batches.emplace_back();
+  batch.tasks = 400;
+  batch.run_min = Millis(20);
+  batch.run_max = Millis(400);
+  uint64_t copies = 0;
+  for (run.seed = 1; run.seed <= 40; ++run.seed) {
+    SCOPED_TRACE(run.seed);
+    run.faults = {};
+    for (HostId worker = 0; worker < 3; ++worker) {
+      run.faults.Add({Incident::kSever, kFirstWorkerHost + worker,
+                      Seconds(4) + Millis(110) * static_cast<int64_t>(run.seed)});
+    }
+    const Outcome outcome = Simulate(run);
+    for (const std::string& failure : outcome.failures) ADD_FAILURE() << failure;
+    copies += outcome.coverage.Of("seen.started_again");
+  }
+  return copies;
+}
+
+TEST(Stall, OfTheDoorRepeatsNoTask) {  // R51
+  EXPECT_EQ(CopiesAfterRestartsOfTheDoor(/*workers_have_tickets=*/true), 0u);
+  EXPECT_GT(CopiesAfterRestartsOfTheDoor(/*workers_have_tickets=*/false), 0u);
+}
+
 }  // namespace
 }  // namespace fanmill::sim

@@ -87,7 +87,8 @@ struct Lane {
   uint32_t number = 0;
   std::string name, host;
   uint32_t slots = 0;
-  bool is_job = false;  // R218
+  bool is_job = false;      // R218
+  bool has_ticket = false;  // R51
   Offer offer;
   Instant ends = kNever;     // Its tasks are stopped then. R168
   uint64_t spool_bytes = 0;  // 0: the worker did not say
@@ -160,6 +161,11 @@ struct Lane {
 
   BatchWindows windows;  // It is large, so it stands last.
 
+  // Returns the time at which R51 takes its waiting tasks. A worker with a ticket may use the door,
+  // and a restart of the door ends its connection too.
+  Instant StripDue(Duration patience) const {
+    return stripped || has_ticket ? kNever : After(unreachable, patience);
+  }
   bool IsFed() const { return ready && !draining && !spool_full && unreachable == kNever; }
   // Returns null unless results of the batch wait in the worker's spool.
   const pb::Backlog* BacklogOf(uint32_t batch) const;

@@ -322,10 +322,9 @@ void Lanes::Changed(Instant now, Lane& lane) {
 }
 
 Instant Lanes::DeadlineOf(const Lane& lane) const {
-  return std::min(
-      {lane.ping_due, lane.LeaseEnd(mill_.options.lease),
-       lane.endpoint.empty() ? kNever : lane.probe_due,
-       lane.stripped ? kNever : After(lane.unreachable, mill_.options.unreachable_after)});
+  return std::min({lane.ping_due, lane.LeaseEnd(mill_.options.lease),
+                   lane.endpoint.empty() ? kNever : lane.probe_due,
+                   lane.StripDue(mill_.options.unreachable_after)});
 }
 
 // Only what is due sooner is noted: a lane that is woken too early is asked when it is due.

@@ -209,9 +209,7 @@ void Leases::LeaseTick(Instant now, const std::vector<uint64_t>& due, Outbox& ou
       if (lane.unreachable != kNever) lane.unreachable = now;
     }
     if (now >= lane.LeaseEnd(mill_.options.lease)) silent.push_back(token);
-    if (!lane.stripped && now >= After(lane.unreachable, mill_.options.unreachable_after)) {
-      Strip(now, lane);
-    }
+    if (now >= lane.StripDue(mill_.options.unreachable_after)) Strip(now, lane);
   }
   if (silent.empty()) return;
   GiveGraceIfManyVanish(now);

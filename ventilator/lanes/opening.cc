@@ -18,8 +18,9 @@ bool IsLateHello(const pb::LeaseHello& hello, const Lane& lane) {
 
 }  // namespace
 
-void Opening::OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::LeaseHello& hello,
-                      Outbox& outbox) {
+void Opening::OnHello(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
+  const uint64_t incarnation = wire.envelope->epoch();
+  const pb::LeaseHello& hello = wire.envelope->lease_hello();
   if (hello.slots() == 0 || hello.slots() > kSlotsPerWorkerMax || incarnation == 0 ||
       std::ranges::find(dead_, incarnation) != dead_.end()) {
     return mill_.Count("bad_hello");
@@ -35,6 +36,7 @@ void Opening::OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::
     lane = nullptr;
   }
   if (lane == nullptr) lane = &NewLane(incarnation, outbox);
+  lane->has_ticket = wire.bearer != nullptr;
   Introduce(now, from, hello, *lane);
   lane->grant.clear_verdicts();
   for (const pb::HeldChunk& held : hello.held()) {

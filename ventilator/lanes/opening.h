@@ -19,8 +19,7 @@ class Opening {
   Opening(Mill& mill, Lanes& lanes, const Leases& leases, Reports& reports)
       : mill_(mill), lanes_(lanes), leases_(leases), reports_(reports) {}
 
-  void OnHello(Instant now, PeerId from, uint64_t incarnation, const pb::LeaseHello& hello,
-               Outbox& outbox);
+  void OnHello(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnOpened(Instant now, const LaneOpened& opened, Outbox& outbox);
   void OnFailed(Instant now, const LaneFailed& failed);
   void OnEcho(Instant now, const pb::ProbeEcho& echo, Outbox& outbox);
