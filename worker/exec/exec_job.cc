@@ -9,10 +9,8 @@ namespace fanmill {
 void ExecLoop::LookAtJob(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   if (slot.child.pid < 0) return;
-  if (slot.phase == Phase::kTimedOut && slot.owes_term) {
-    slot.owes_term = false;
+  if (slot.phase == Phase::kTimedOut && slot.job.has_value() && slot.job->TakeOwedTerm())
     return SignalGroup(slot.child, SIGTERM);
-  }
   if (slot.phase != Phase::kRunning) return;
   if (slot.job->WantsRequeue()) {
     slot.job->LogStop(JobAttempt::Stop::kRequeue);
@@ -27,8 +25,8 @@ void ExecLoop::LookAtJob(uint32_t slot_number) {
 void ExecLoop::StopJobForMemory(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   slot.LogStop(JobAttempt::Stop::kMemory);
-  slot.owes_term = !slot.job->StopForMemory(slot.child.pid);
-  const Instant term = After(Now(), slot.owes_term ? JobAttempt::kTrapPatience : Duration{0});
+  const Duration delay = slot.job->StopForMemory(slot.child.pid);
+  const Instant term = After(Now(), delay);
   job_looks_.Set(slot_number, term);
   timers_.Set(slot_number, After(term, JobAttempt::kMemoryGrace));
   slot.killed_after = Duration{0};  // No process outlives the script.

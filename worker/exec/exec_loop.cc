@@ -238,7 +238,7 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
   tools_.load.NoteAttempt();
   slot.child = spawned.child;
   slot.phase = Phase::kRunning;
-  slot.was_stopped = slot.used_too_much = slot.owes_term = false;
+  slot.was_stopped = slot.used_too_much = false;
   if (!MarksOf(slot.work).empty()) {
     slot.job.emplace(slot.work);
     job_looks_.Set(slot_number, JobAttempt::NextLook(slot.began));

@@ -77,7 +77,6 @@ struct ExecSlot {
   bool wrote_much = false;           // the task before did
   bool was_stopped = false;          // by StopAttempt, or by a SIGTERM to the whole worker
   bool used_too_much = false;        // It was killed because of its memory.
-  bool owes_term = false;            // The job's script has not yet had its SIGTERM for that.
   Child child;
   std::optional<JobAttempt> job;
   std::unique_ptr<GrantHolder> holder;  // while the task runs, if it has memory or items

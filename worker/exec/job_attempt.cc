@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <array>
 #include <ctime>
 #include <future>
 #include <map>
@@ -19,6 +18,7 @@
 #include "lib/os/file.h"
 #include "lib/os/held_process.h"
 #include "lib/os/kin.h"
+#include "lib/os/local_time.h"
 #include "lib/os/process_stat.h"
 #include "worker/process/variables.h"
 
@@ -28,6 +28,8 @@ namespace {
 constexpr Duration kLookEvery = Millis(250);
 // srun has this time to copy the last lines of its tasks.
 constexpr Duration kOutputPatience = Seconds(1);
+// A script has this time to reach its trap by itself, before its SIGTERM.
+constexpr Duration kTrapPatience = Seconds(1);
 constexpr Duration kLogPatience = Millis(200);
 constexpr size_t kTextBytesMax = 8 << 10;
 constexpr size_t kListBytesMax = 64 << 20;
@@ -58,14 +60,6 @@ void AppendOrGoOn(const std::string& path, const std::string& text) {
   }
   // ThreadSanitizer knows timed waits only with the system's clock.
   done.wait_until(std::chrono::system_clock::now() + kLogPatience);
-}
-
-std::string LocalTime() {
-  const time_t now = time(nullptr);
-  tm local = {};
-  localtime_r(&now, &local);
-  std::array<char, 32> text = {};
-  return {text.data(), std::strftime(text.data(), text.size(), "%FT%T", &local)};
 }
 
 // Scripts search for these words, which are Slurm's.
@@ -160,19 +154,18 @@ void JobAttempt::LogStop(Stop cause) {
   if (job_and_path.second.empty()) return;
   AppendOrGoOn(job_and_path.second,
                absl::StrCat("fanmill: error: *** ", job_and_path.first, " CANCELLED AT ",
-                            LocalTime(), CauseText(cause), " ***\n"));
+                            LocalTimeText(time(nullptr)), CauseText(cause), " ***\n"));
 }
 
 // The script stands still meanwhile, so that it neither runs its next command nor loses the
 // processes of its trap. dash runs no trap for EXIT after a signal that it does not catch.
-bool JobAttempt::StopForMemory(pid_t script) const {
-  const bool would_skip_trap =
-      HasMark(".trap") && !IsInSignalSet(script, "SigCgt:", SIGTERM).value_or(true);
+Duration JobAttempt::StopForMemory(pid_t script) {
+  owes_term_ = HasMark(".trap") && !IsInSignalSet(script, "SigCgt:", SIGTERM).value_or(true);
   kill(script, SIGSTOP);
   WalkKin(script, [](const Kin& kin) { SignalKin(kin, SIGKILL); });
-  if (!would_skip_trap) kill(script, SIGTERM);
+  if (!owes_term_) kill(script, SIGTERM);
   kill(script, SIGCONT);
-  return !would_skip_trap;
+  return owes_term_ ? kTrapPatience : Duration{0};
 }
 
 }  // namespace fanmill

@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "lib/core/instant.h"
 #include "lib/core/local.h"
@@ -24,8 +25,6 @@ class JobAttempt {
 
   // The attempt's first process has this time between SIGTERM and SIGKILL after too much memory.
   static constexpr Duration kMemoryGrace = Seconds(2);
-  // A script has this time to reach its trap by itself, before that SIGTERM.
-  static constexpr Duration kTrapPatience = Seconds(1);
 
   // REQUIRES: MarksOf(work) is not empty.
   explicit JobAttempt(const RunTasks& work);
@@ -45,9 +44,11 @@ class JobAttempt {
 
   // Appends a line to the job's error file. Only the first call counts.
   void LogStop(Stop cause);
-  // Kills all descendants of the script, and then sends it SIGTERM. Returns false if it has left
-  // that signal to the caller, because the signal would keep a trap from running.
-  bool StopForMemory(pid_t script) const;
+  // Kills all descendants of the script, and then sends it SIGTERM. If that signal would keep a
+  // trap from running, it returns the time after which the caller has to send it, and otherwise 0.
+  Duration StopForMemory(pid_t script);
+  // Returns true once if StopForMemory has left the SIGTERM to the caller.
+  bool TakeOwedTerm() { return std::exchange(owes_term_, false); }
 
  private:
   // Returns the living processes of the steps, with their start times.
@@ -62,6 +63,7 @@ class JobAttempt {
   size_t signal_bytes_read_ = 0;  // of that mark
   Duration steps_end_{0};         // since the script's end; 0: no step has had its SIGTERM
   bool has_logged_ = false;
+  bool owes_term_ = false;
 };
 
 }  // namespace fanmill

@@ -1,12 +1,12 @@
 #include "cli/slurm/query/cells.h"
 
-#include <array>
 #include <ctime>
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/stdout.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/os/local_time.h"
 
 namespace fanmill::slurm {
 namespace {
@@ -29,10 +29,8 @@ const StateWords& WordsOf(JobState state) { return kStateWords[static_cast<size_
 
 std::string DateText(Duration since_1970, const char* unknown = "Unknown") {
   const time_t seconds = since_1970 / Seconds(1);
-  tm local = {};
-  if (seconds <= 0 || localtime_r(&seconds, &local) == nullptr) return unknown;
-  std::array<char, 32> text = {};
-  return {text.data(), std::strftime(text.data(), text.size(), "%FT%T", &local)};
+  const std::string text = seconds > 0 ? LocalTimeText(seconds) : "";
+  return text.empty() ? unknown : text;
 }
 
 }  // namespace

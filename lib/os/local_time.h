@@ -1,0 +1,18 @@
+// Formats a time in this machine's time zone.
+#pragma once
+
+#include <array>
+#include <ctime>
+#include <string>
+
+namespace fanmill {
+
+// Returns a text such as "2027-01-04T19:30:00", or "" if the calendar lacks that time.
+inline std::string LocalTimeText(time_t since_1970) {
+  tm local = {};
+  if (localtime_r(&since_1970, &local) == nullptr) return "";
+  std::array<char, 32> text = {};
+  return {text.data(), std::strftime(text.data(), text.size(), "%FT%T", &local)};
+}
+
+}  // namespace fanmill
