@@ -89,15 +89,14 @@ int RunCommand(const CommandRow& command, Words words, const cli::ClusterOptions
     words.insert(words.begin(), script);
     return cli::Complain(Execute(words));
   }
-  const bool acts = Acts(command, words);
   const FileDescriptor errors(fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0));
-  const absl::StatusOr<int> code = Answer(command, std::move(words), cluster, is_captured);
+  const absl::StatusOr<int> code = Answer(command, words, cluster, is_captured);
   if (code.ok()) return *code;
   const std::string line = absl::StrCat(
       command.name, ": error: ", Printable(std::string(code.status().message()), kErrorBytesMax),
       "\n");
   WriteAll(errors.get(), line);
-  if (acts && absl::IsUnimplemented(code.status())) FailCallingJob(line);
+  if (absl::IsUnimplemented(code.status()) && Acts(command, words)) FailCallingJob(line);
   return kExitOfSlurmError;
 }
 

@@ -165,6 +165,7 @@ class Refusal(AttemptTest):
         self.assertEqual(len(re.findall("error:", output)), 8)
 
 
+                               ("sbatch --begin=now job.sh --test-only", "--begin"),
 class Memory(AttemptTest):
     def exceed(self, body, shell):
         output = self.output(body, "--mem=50M", code=253, shell=shell)

@@ -25,6 +25,17 @@ bool AppendToMark(const char* suffix, const std::string& line) {
   return WriteAll(file.get(), line);
 }
 
+// Returns true for --test-only and --usage, unless they may be arguments of a job's script.
+bool OnlyAsks(const CommandRow& command, const Words& words) {
+  if (const auto options = Options::Parse(command, words); options.ok())
+    return options->Has("test-only");
+  for (const std::string& word : words) {
+    if (word == "--test-only" || word == "--usage") return true;
+    if (!word.starts_with('-')) break;
+  }
+  return false;
+}
+
 }  // namespace
 
 std::string ScriptOfJobFor(const CommandRow& command, const Words& words) {
@@ -37,8 +48,7 @@ std::string ScriptOfJobFor(const CommandRow& command, const Words& words) {
 
 bool Acts(const CommandRow& command, const Words& words) {
   const std::string_view name = command.name;
-  if (std::ranges::count(words, "--test-only") + std::ranges::count(words, "--usage") > 0)
-    return false;
+  if (OnlyAsks(command, words)) return false;
   if (name != "scontrol") return name == "sbatch" || name == "scancel" || name == "salloc";
   const auto verb = std::ranges::find_if(words, [](auto& word) { return !word.starts_with('-'); });
   if (verb == words.end()) return false;
