@@ -402,7 +402,7 @@ void Dispatcher::Settle(Instant now, size_t first, Outbox& outbox) {
     }
     reports_.CheckCopies(now, workers_may_return_, outbox);
   }
-  intake_.WriteBlames(outbox);
+  intake_.WriteLosses(outbox);
   facts_.NoteNews(now);
   conversations_.Divert(now, first, outbox);
   if (is_stopping_ && !intake_.IsWritingTasks()) done_ = true;  // R113

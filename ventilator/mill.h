@@ -59,7 +59,7 @@ struct Mill {
   bool has_copies = false;                 // some batch may have copies of its tasks. R148
   bool has_halts = false;                  // some batch may have a condition of --halt. R156
   RangeSet stopped;                        // the batches that are paused or halted. R155
-  std::vector<pb::ManifestRecord> blames;  // to be written. R54
+  std::vector<pb::ManifestRecord> losses;  // The Intake has yet to write these. R54, R282
   Instant larger_job_due = kNever;         // No wait for a larger job ends before this. R218
   // Tasks that are still to be done may be without their bytes: nothing is handed out. Refill
   bool lacks_bytes = true;

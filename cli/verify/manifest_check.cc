@@ -1,5 +1,6 @@
 #include "cli/verify/manifest_check.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -50,10 +51,11 @@ const ManifestBatch* ManifestCheck::Find(uint32_t batch) const {
 }
 
 void ManifestCheck::Take(const Row& row, Findings& findings) {
-  if (row.batch > newest_) {  // Batches are opened in the order of their numbers.
-    newest_ = row.batch;
-    const bool is_readable = WhyUnreadable(row, record_) == nullptr;
-    dropped_values_ |= is_readable && record_.opened().spec().drops_values();
+  const bool opens = row.batch > newest_;  // Batches are opened in the order of their numbers.
+  newest_ = std::max(newest_, row.batch);
+  if ((opens || jobs_.contains(row.batch)) && WhyUnreadable(row, record_) == nullptr) {
+    if (record_.opened().spec().has_job()) jobs_.insert(row.batch);
+    deleted_rows_ |= record_.opened().spec().drops_values() || record_.restarted().attempt() > 1;
   }
   if (!wanted_.Has(row.batch) && row.batch != 0) return;
   if (const char* why = WhyUnreadable(row, record_)) {

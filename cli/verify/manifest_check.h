@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "cli/verify/findings.h"
 #include "cli/verify/row.h"
@@ -36,8 +37,8 @@ class ManifestCheck {
   const ManifestBatch* Find(uint32_t batch) const;
   // Whether the file has so many tokens of ended batches that older ones may be deleted. R80
   bool forgot_tokens() const { return tokens_ >= kTokensKept; }
-  // Returns true if any batch, also an unwanted one, may have deleted rows while it ran. R203
-  bool dropped_values() const { return dropped_values_; }
+  // Returns true if any batch, also an unwanted one, may have deleted rows while it ran.
+  bool deleted_rows() const { return deleted_rows_; }  // R203, R282
 
  private:
   static constexpr uint64_t kTokensKept = 256;
@@ -50,7 +51,8 @@ class ManifestCheck {
   const Wanted& wanted_;
   std::map<uint32_t, ManifestBatch> batches_;
   uint64_t tokens_ = 0;
-  bool dropped_values_ = false;
+  bool deleted_rows_ = false;
+  std::set<uint32_t> jobs_;    // the batches of Slurm jobs
   uint32_t newest_ = 0;        // the highest batch that has had a row
   pb::ManifestRecord record_;  // the row that is looked at
 };

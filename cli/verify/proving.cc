@@ -70,11 +70,12 @@ Evidence Proving::Of(uint32_t batch) const {
 
 // The rows of a batch go after its end, all at once: from the ledger to make room (R68), which then
 // says so, and then from the manifest (R135). The book says so too when it lets go of old members
-// and reports. A batch that drops its values loses rows while it runs (R203).
+// and reports. A running batch loses rows if it drops its values (R203), or if a job restarts
+// (R282).
 void Proving::JudgeGaps() {
   bool ledger_forgot = ledger_.forgot() || book_.forgot_batches() || has_files_;
   bool manifest_forgot =
-      book_.forgot_batches() || manifest_.forgot_tokens() || manifest_.dropped_values();
+      book_.forgot_batches() || manifest_.forgot_tokens() || manifest_.deleted_rows();
   for (const auto& [batch, told] : book_.batches()) {
     if (told.report_row == 0) continue;
     const bool is_left = ledger_rows_.batches().contains(batch);

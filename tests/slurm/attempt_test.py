@@ -58,6 +58,22 @@ class Requeue(AttemptTest):
         self.until(lambda: self.state(job) == "COMPLETED|0:0")
         self.assertEqual(self.read("runs"), "0\n1\n2\n")
 
+    def test_a_waiting_job_keeps_its_count_through_a_restart_of_the_ventilator(self):
+        job = self.sbatch("--wrap", """
+            echo ${SLURM_RESTART_COUNT-0} >>runs
+            [ "$SLURM_RESTART_COUNT" != 2 ] || until [ -e go ]; do sleep 0.1; done
+            [ "$SLURM_RESTART_COUNT" = 3 ] || scontrol requeue $SLURM_JOB_ID""")
+        self.await_lines("runs", 3)
+        self.fanmill("pause", 1)
+        self.write("go", "")
+        self.until(lambda: self.state(job) == "PENDING|0:0")
+        self.sbatch("-W", "--wrap=true")  # Its rows follow all earlier ones.
+        self.restart("ventilator")
+        self.fanmill("resume", 1)
+        self.until(lambda: self.state(job) == "COMPLETED|0:0")
+        self.assertEqual(self.read("runs"), "0\n1\n2\n3\n")
+        self.fanmill("verify", "--state", self.folder / "state")
+
     def test_an_endless_job_pauses_between_its_attempts_until_a_cancel(self):
         job = self.sbatch("--wrap", "trap '' TERM; "
                           "date +%s.%N >>runs; scontrol requeue $SLURM_JOB_ID")
@@ -149,6 +165,7 @@ class Refusal(AttemptTest):
                                ("srun -N2 true", "--nodes"),
                                ("srun -c2 true", "more CPUs"),
                                ("sbatch --begin=now --wrap=true", "--begin"),
+                               ("sbatch --begin=now job.sh --test-only", "--begin"),
                                ("sbatch -dsingleton --wrap=true", "--dependency"),
                                ("scancel --signal=USR1 1", "--signal"),
                                ("scancel $SLURM_JOB_ID.0", "step"),
@@ -165,7 +182,6 @@ class Refusal(AttemptTest):
         self.assertEqual(len(re.findall("error:", output)), 8)
 
 
-                               ("sbatch --begin=now job.sh --test-only", "--begin"),
 class Memory(AttemptTest):
     def exceed(self, body, shell):
         output = self.output(body, "--mem=50M", code=253, shell=shell)

@@ -69,6 +69,42 @@ TEST_F(JobEnds, ASlurmJobThatRequeuesItselfWaitsForASecondEachTime) {  // R282
   }
 }
 
+TEST_F(JobEnds, ASlurmJobKeepsItsCountOfRestartsInOneRow) {  // R282
+  Tell();
+  pb::Spec spec = SpecWith({.memory_bytes = kGiB});
+  spec.mutable_job();
+  StartBatchWith(*this, 1, spec);
+  StartJob(1);
+  const size_t rows_before = journal.size();
+  for (int restart = 0; restart < 5; ++restart) {
+    StopTask(/*drains=*/false);
+    Pass(Millis(1600));
+    held_ = Chunks();
+  }
+  StopTask(/*drains=*/false);
+  std::vector<JournalRow> rows = journal;
+  for (const Outgoing& outgoing : sent) {
+    const auto* forget = std::get_if<JournalForget>(&outgoing.message);
+    if (forget == nullptr) continue;
+    for (const uint64_t row : forget->rows) rows[row - 1] = {row, 0, false, {}};
+  }
+  EXPECT_EQ(std::ranges::count(rows, 1u, &JournalRow::batch), rows_before + 1);
+
+  DispatcherOptions options = RigOptions();
+  options.epoch = kEpoch + 1;
+  options.workers_are_new = true;
+  Rig next(options, rows);
+  next.state = state;
+  next.Tell();
+  pb::KnownFacts known;
+  known.set_batch(1);
+  known.set_answered_through(1);
+  next.Facts(known);
+  JoinWorker(next, 2, shape_);
+  next.Pass(Seconds(1));
+  EXPECT_EQ(next.Chunks().at(0).attempt(0), 7u);
+}
+
 TEST_F(JobEnds, DoubleTheMemoryUntilTheTaskIsLost) {  // R218
   Submit(1, 4);
   EXPECT_EQ(SizesOfKilledJobs(true), (std::vector<uint64_t>{1, 2, 4, 4, 4, 4}));

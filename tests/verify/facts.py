@@ -176,7 +176,7 @@ class Facts:
         batch.in_manifest = True
         self.forgot["ledger.db"] |= record.opened.spec.HasField("files")  # R180
         batch.drops_values |= record.opened.spec.drops_values
-        self.forgot["manifest.db"] |= batch.drops_values
+        self.forgot["manifest.db"] |= batch.drops_values or record.restarted.attempt > 1  # R282
         over = batch.sealed is not None or batch.closed_there is not None
         if fact == "appended":
             if over:

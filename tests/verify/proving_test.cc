@@ -76,6 +76,20 @@ TEST_F(ProvingTest, DeletedTokensExplainAGapInTheManifest) {  // R80
   EXPECT_TRUE(journals_.Prove().findings.empty());
 }
 
+TEST_F(ProvingTest, OnlyASecondRestartOfAJobExplainsAGapInTheManifest) {  // R282
+  pb::ManifestRecord record;
+  record.set_batch(1);
+  record.mutable_opened()->mutable_spec()->mutable_job();
+  Replace(File::kManifest, 1, record);
+  ++journals_.last[File::kManifest];
+  record.mutable_restarted()->set_attempt(1);
+  journals_.Write(File::kManifest, 1, record.SerializeAsString());
+  EXPECT_FALSE(journals_.Prove().findings.empty());
+  record.mutable_restarted()->set_attempt(2);
+  journals_.Write(File::kManifest, 1, record.SerializeAsString());
+  EXPECT_TRUE(journals_.Prove().findings.empty());
+}
+
 TEST_F(ProvingTest, TheValuesOfAnOldBatchMayOutlastItsResults) {  // R135
   journals_.Open(9);
   journals_.CloseInManifest(Journals::Closed(9, 0, 0));

@@ -178,6 +178,7 @@ struct Batch {
   RangeSet valueless;           // These tasks have lost their ends, and cannot run again. R203
   uint64_t frontier_row = 0;    // the newest Frontier in the manifest; 0: there is none
   uint64_t frontier_asked = 0;  // This frontier is written, but may not be durable yet.
+  std::map<uint64_t, uint64_t> restart_rows;  // the newest RestartedJob of each task. R282
   BatchLife life;
   InputWait input;
   HaltState halt;

@@ -407,8 +407,14 @@ void Intake::WriteClosed(const pb::BatchClosed& closed, Outbox& outbox) {
   Write(std::move(record), 0, {}, outbox);
 }
 
-void Intake::WriteBlames(Outbox& outbox) {
-  for (Record& record : std::exchange(mill_.blames, {})) Write(std::move(record), 0, {}, outbox);
+void Intake::WriteLosses(Outbox& outbox) {
+  for (const Record& record : std::exchange(mill_.losses, {})) {
+    const uint64_t row = WriteRow(record, outbox);
+    Batch* batch = mill_.Find(record.batch());
+    if (batch == nullptr || !record.has_restarted()) continue;
+    const uint64_t older = std::exchange(batch->restart_rows[record.restarted().task()], row);
+    if (older != 0) stored_.DeleteRows(*batch, {older}, outbox);
+  }
 }
 
 void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {

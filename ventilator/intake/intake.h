@@ -47,7 +47,7 @@ class Intake {
   bool IsWritingTasks() const;
   uint32_t batches_through() const;        // the highest batch id that has been given
   uint64_t StampOf(uint32_t batch) const;  // 0 if the token is unknown or deleted. R80, R213
-  void WriteBlames(Outbox& outbox);        // so that a restart does not forget them. R54
+  void WriteLosses(Outbox& outbox);        // so that a restart does not forget them. R54, R282
   // Returns 0 if the token is unknown or deleted.
   uint32_t BatchOfToken(const pb::OpenBatch& open) const;
   // The batch ended, and others know how: only its token and its values stay. R80, R135

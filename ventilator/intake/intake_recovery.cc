@@ -99,6 +99,9 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
       return mill_.Close(*batch, record.closed());
     case Record::kBlamed:
       return batch->troubles.Blame(record.blamed().task(), record.blamed().death());
+    case Record::kRestarted:
+      batch->restart_rows[record.restarted().task()] = row;
+      return batch->troubles.Used(record.restarted().task(), record.restarted().attempt());
     case Record::kSteered:
       if (!RecoverSteered(record.steered(), *batch)) break;
       return;

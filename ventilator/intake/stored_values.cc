@@ -22,7 +22,8 @@ void StoredValues::OnRow(uint32_t batch, uint64_t row, uint64_t bytes) {
     Rows& rows = unsettled_.try_emplace(batch, Rows{row, 0}).first->second;
     rows.bytes += bytes + kJournalRowBytes;
     const Batch* known = mill_.Find(batch);
-    if (known != nullptr && known->blocks.drops()) rows.bytes_of[row] = bytes + kJournalRowBytes;
+    if (known != nullptr && (known->blocks.drops() || known->spec.has_job()))
+      rows.bytes_of[row] = bytes + kJournalRowBytes;
   }
 }
 

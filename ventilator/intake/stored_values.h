@@ -29,7 +29,7 @@ class StoredValues {
   void OnResultsDeleted(const pb::Ranges& batches, const EarlierBatches& earlier, Outbox& outbox);
   // Deletes the values of ended tasks, in each batch that has at least so many bytes of them. R203
   void DeleteSpent(uint64_t bytes_min, Outbox& outbox);
-  // Deletes rows of a live batch. REQUIRES: batch.blocks.drops().
+  // Deletes rows of a live batch. REQUIRES: batch.blocks.drops(), or its tasks are Slurm jobs.
   void DeleteRows(const Batch& batch, std::vector<uint64_t> rows, Outbox& outbox);
   // Has no deadline of its own: the heartbeats cause enough ticks.
   void Tick(Instant now, Outbox& outbox);
@@ -48,7 +48,7 @@ class StoredValues {
   struct Rows {
     uint64_t first = 0;
     uint64_t bytes = 0;
-    std::map<uint64_t, uint64_t> bytes_of = {};  // by row, if the batch drops its values
+    std::map<uint64_t, uint64_t> bytes_of = {};  // by row, if the batch may delete rows
   };
 
   void AddSettled(uint32_t batch, uint64_t bytes);

@@ -253,20 +253,26 @@ void Lanes::LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Los
   if (chunk.gone.Contains(index)) return;
   chunk.gone.Add(index);
   Batch* batch = mill_.Find(chunk.batch);
+  if (batch == nullptr) return;
   const uint64_t task = chunk.tasks[index];
   // A job reads its number of restarts from its attempt, so that count spans the epochs. R282
   const bool counts = mill_.IsOwnChunk(chunk.id) || batch->spec.has_job();
   const uint32_t attempt = counts ? chunk.attempt(index) : 0;
-  if (batch == nullptr) return;
   if (lane.is_job) NoteEndOfJob(now, lane, chunk, task, loss);
   if (!batch->Lose(now, task, attempt, loss, lane.death)) return;
   mill_.feed_all = true;
   if (batch->waiting.AwaitsEnds()) mill_.facts_news = true;
   if (loss == Loss::kBlamed) {
-    pb::ManifestRecord& record = mill_.blames.emplace_back();
+    pb::ManifestRecord& record = mill_.losses.emplace_back();
     record.set_batch(chunk.batch);
     record.mutable_blamed()->set_task(task);
     record.mutable_blamed()->set_death(lane.death);
+  }
+  if (batch->spec.has_job() && (loss == Loss::kStopped || MayLeaveCopy(loss))) {  // R282
+    pb::ManifestRecord& record = mill_.losses.emplace_back();
+    record.set_batch(chunk.batch);
+    record.mutable_restarted()->set_task(task);
+    record.mutable_restarted()->set_attempt(batch->troubles.NextAttempt(task) - 1);
   }
   NoteLoss(*batch, task, loss);
 }
