@@ -226,7 +226,7 @@ void Admission::MakeRoomForUpload(uint32_t number, const pb::Unsent& unsent, pb:
       unsent.is_exact() ||
       unsent.bytes() <= std::max<uint64_t>(room_.ReserveBytes(), 2 * kPieceBytesMax);
   if (unsent.kind() != pb::Hold::RETURNED) {  // R180
-    const uint64_t most = room_.InputBytesMax();
+    const uint64_t most = room_.InputBytesMax(unsent);
     const auto inputs = [&] { return store_.held().input_bytes() + unsent.bytes(); };
     // The cache shrinks by an eighth more, so that not each piece needs a search.
     if (const uint64_t aim = std::min(most, kCachedInputBytesMax); inputs() > aim) {

@@ -19,6 +19,7 @@ constexpr uint64_t kUsualSpaceBytesMin = 8 << 20;
 constexpr uint64_t kInputsStayAfterUs = 30'000'000;
 // Another process has so long to start reading the results for which an upload waits.
 constexpr uint64_t kUnreadStayAfterUs = 10'000'000;
+constexpr uint64_t kInputMarginParts = 64;
 constexpr Duration kCountInputsPause = Millis(500);
 constexpr uint64_t kIndexBytesPerPauseUs = 4;
 
@@ -199,6 +200,13 @@ bool SinkRoom::TakesRow(uint64_t bytes) {  // R65
   return false;
 }
 
+// Files that have just fitted would otherwise leave no room for their list. R188
+uint64_t SinkRoom::InputBytesMax(const pb::Unsent& unsent) const {
+  const uint64_t margin = InputBytesMax() / kInputMarginParts;
+  const bool is_small = unsent.kind() == pb::Hold::OF_TASK && unsent.bytes() <= margin;
+  return InputBytesMax() + (is_small ? margin : 0);
+}
+
 // Finished work waits for the space that other files have taken from the sink.
 uint64_t SinkRoom::ReturnedBytesMax() const {
   const uint64_t now = journal_room_ == 0 ? std::min(SpaceBytes(), space_max_) : SpaceBytes();
@@ -210,7 +218,7 @@ uint64_t SinkRoom::ReturnedBytesMax() const {
 bool SinkRoom::RefusesForGood(Instant now, uint32_t batch, const pb::Unsent& unsent,
                               pb::StoreReply& reply) {  // R188
   const bool is_input = unsent.kind() != pb::Hold::RETURNED;
-  const uint64_t most = is_input ? InputBytesMax() : ReturnedBytesMax();
+  const uint64_t most = is_input ? InputBytesMax(unsent) : ReturnedBytesMax();
   if (!unsent.is_exact() || unsent.bytes() + held_.input_bytes() <= most) return false;
   CountInputs(now);
   const HeldPieces::Inputs& inputs = inputs_[batch];

@@ -74,6 +74,8 @@ class SinkRoom {
   bool TakesRow(uint64_t bytes);
   bool HasMemoryFor(uint64_t bytes) const { return FreeBytes() >= bytes; }
   uint64_t InputBytesMax() const { return SpaceBytes() / 2; }
+  // Returns that limit for this upload. A task's small upload may exceed it a little.
+  uint64_t InputBytesMax(const pb::Unsent& unsent) const;
   // Returns true, and sets the reply's `no_room` and `shortage`, if waiting cannot help.
   bool RefusesForGood(Instant now, uint32_t batch, const pb::Unsent& unsent, pb::StoreReply& reply);
   // Replaces the reply's refusal if only the sender could end its wait, by reading results.

@@ -411,6 +411,16 @@ TEST_F(StoreTest, RefusesInputsForGoodOnlyIfNoEndOfATaskCanHelp) {  // R188
   EXPECT_THAT(Put(2, "d", rest).no_room(), testing::EndsWith("fanmill cancel 1"));
 }
 
+TEST_F(StoreTest, LeavesRoomForTheListOfFilesThatJustFit) {  // R188
+  Keep(1, pb::Hold::COMMON, "abcd");
+  GiveRoom(rig_, 4 * kBytes);
+  Hold(1, pb::Hold::COMMON, "e", 1);
+  Hold(1, pb::Hold::OF_TASK, "f");
+  EXPECT_EQ(Put(1, "e", Rest(pb::Hold::COMMON, 1, 500)).shortage(), pb::StoreReply::TOO_LARGE);
+  EXPECT_EQ(Put(1, "f", Rest(pb::Hold::OF_TASK, 0, 1000)).shortage(), pb::StoreReply::TOO_LARGE);
+  EXPECT_EQ(Put(1, "f", Rest(pb::Hold::OF_TASK, 0, 500)).no_room(), "");
+}
+
 TEST_F(StoreTest, DropsTheHoldsOfOneKindAndTask) {  // R205
   Keep(1, pb::Hold::COMMON, "a");
   Keep(1, pb::Hold::COMMON, "b", 7);
