@@ -100,6 +100,13 @@ pb::Content Parcel::AddBytes(std::string bytes, bool is_summed) {
   return Add(std::move(item));
 }
 
+pb::Content Parcel::AddUsualBytes(std::string bytes) {
+  const size_t first = items_.size();
+  pb::Content content = AddBytes(std::move(bytes));
+  for (size_t i = first; i < items_.size(); ++i) items_[i].is_usual = true;
+  return content;
+}
+
 absl::Status Parcel::AddFile(const std::string& path, const TransferWatch& watch,
                              pb::FileEntry& entry) {
   for (int tries = 0; tries < 2; ++tries) {

@@ -27,10 +27,13 @@ class Parcel {
     // The CRC32C of each piece, which shows a later change of the file; empty: the names do.
     std::vector<uint32_t> sums = {};
     std::shared_ptr<const void> lock = {};  // protects a file in a cache from deletion
+    bool is_usual = false;                  // The store probably has it.
   };
 
   // With `is_summed`, equal bytes get different names, and older readers reject them. R225
   pb::Content AddBytes(std::string bytes, bool is_summed = false);
+  // Adds bytes that many batches send. They travel only after the store has reported them missing.
+  pb::Content AddUsualBytes(std::string bytes);
   // Hashes the regular file, and sets the entry's content, mode and time. A file that
   // changes meanwhile is read once more. kInvalidArgument: it is unreadable, too large or changing.
   absl::Status AddFile(const std::string& path, const TransferWatch& watch, pb::FileEntry& entry);

@@ -4,6 +4,7 @@
 #include <nettle/version.h>
 #include <zstd.h>
 
+#include <array>
 #include <memory>
 #include <utility>
 
@@ -32,10 +33,12 @@ bool MatchesName(std::string_view bytes, std::string_view name) {  // R176, R225
 std::string_view Compress(std::string_view bytes) {
   thread_local const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
                                                                                   ZSTD_freeCCtx);
-  thread_local std::string packed(ZSTD_compressBound(kPieceBytesMax), '\0');
-  const size_t size =
-      ZSTD_compressCCtx(context.get(), packed.data(), packed.size(), bytes.data(), bytes.size(), 1);
-  return ZSTD_isError(size) == 0 ? std::string_view(packed).substr(0, size) : bytes;
+  // The buffer is not filled, so a small upload touches only a few of its pages.
+  using Buffer = std::array<char, ZSTD_COMPRESSBOUND(kPieceBytesMax)>;
+  thread_local const auto packed = std::make_unique_for_overwrite<Buffer>();
+  const size_t size = ZSTD_compressCCtx(context.get(), packed->data(), packed->size(), bytes.data(),
+                                        bytes.size(), 1);
+  return ZSTD_isError(size) == 0 ? std::string_view(packed->data(), size) : bytes;
 }
 
 // Returns true if a sample from all parts of a large piece cannot be compressed.

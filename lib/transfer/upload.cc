@@ -143,8 +143,9 @@ class Uploader {
     Ask(group);
     std::unordered_set<std::string_view> names;
     for (Place& place : group.places) {
+      const bool is_new = place.plain() > 0 && !place.item->is_usual;
       // A piece that cannot be read is an error only if the store lacks it.
-      if (place.plain() > 0 && names.insert(place.name()).second && Fill(place).ok()) continue;
+      if (is_new && names.insert(place.name()).second && Fill(place).ok()) continue;
       RETURN_IF_ERROR(watch_({.skipped = place.plain()}));
     }
     group.was_asked = true;

@@ -7,6 +7,7 @@
 #include <deque>
 #include <future>
 #include <map>
+#include <set>
 #include <zmq.hpp>
 
 #include "lib/transfer/upload.h"
@@ -74,6 +75,10 @@ class StoreLinkTest : public testing::Test {
       parcels_.emplace_back().AddBytes(std::string(bytes, letter));
       shipments_.push_back({pb::Hold::OF_TASK, shipments_.size(), &parcels_.back()});
     }
+    StartUpload();
+  }
+
+  void StartUpload() {
     Connect();
     upload_ = std::async(std::launch::async, [this] {
       return Upload(link_, 1, shipments_, watch_, [this](size_t stored) {
@@ -175,6 +180,21 @@ TEST_F(StoreLinkTest, UploadsASmallFileInOneRoundTrip) {  // R178
   for (const pb::StoreRequest& request : {Next(), Next(), Next()}) Answer(request);
   EXPECT_EQ(FinishUpload(), 0);
   EXPECT_EQ(pieces_.size(), 1u);
+}
+
+TEST_F(StoreLinkTest, UploadsUsualBytesOnlyIfTheSinkLacksThem) {  // R178
+  Parcel& parcel = parcels_.emplace_back();
+  parcel.AddUsualBytes(std::string(20'000, 'a'));
+  parcel.AddBytes(std::string(1000, 'b'));
+  shipments_.push_back({pb::Hold::COMMON, 0, &parcel});
+  StartUpload();
+  FinishUpload();
+  EXPECT_EQ(pieces_.size(), 2u);
+  StartUpload();
+  FinishUpload();
+  std::multiset<int> arrivals;
+  for (const auto& [name, count] : pieces_) arrivals.insert(count);
+  EXPECT_EQ(arrivals, (std::multiset{1, 2}));
 }
 
 TEST_F(StoreLinkTest, UploadsALargerFileInTwoRoundTrips) {  // R178

@@ -144,10 +144,10 @@ Parcel PackJob(Request& job, const Variables& variables, const cli::ClusterOptio
   std::map<std::string, pb::Content> files = {
       {"slurm_script", parcel.AddBytes(job.script.text)},
       {"start", parcel.AddBytes(StartText(job, variables, cluster))},
-      {"job.as-slurm/srun", parcel.AddBytes(SrunText(job))},
+      {"job.as-slurm/srun", parcel.AddUsualBytes(SrunText(job))},
       {"bash.as-slurm/srun", parcel.AddBytes(kSrunInBash)}};
   if (IsLoginShell(job.script.text)) files["after-login"] = parcel.AddBytes(kAfterLogin);
-  const pb::Content stand_in = parcel.AddBytes(StandInText(job));
+  const pb::Content stand_in = parcel.AddUsualBytes(StandInText(job));
   files["job.as-slurm/sbcast"] = stand_in;
   for (const CommandRow& command : AllCommands())
     files.emplace(absl::StrCat("job.as-slurm/", command.name), stand_in);
