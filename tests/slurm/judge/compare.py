@@ -34,8 +34,9 @@ KNOWN_DIFFERENCES = {
     "Fanmill reports a stop under its own name, where Slurm's daemon does":
         r"fanmill: error: \*\*\* JOB ID ON head CANCELLED AT \S+"
         r"( DUE TO (TIME LIMIT|JOB REQUEUE))? \*\*\*",
-    "Only Fanmill's sbatch names an ignored option, or a predecessor that has already failed":
-        r"fanmill: (--[a-z-]+ is ignored; .*|batch \w+ was cancelled, because batch \w+ failed)",
+    "Only Fanmill's sbatch names an ignored option, or a predecessor that cannot succeed any more":
+        r"fanmill: (--[a-z-]+ is ignored; .*"
+        r"|batch \w+ was cancelled, because batch \w+ (failed|was cancelled))",
     "Only Fanmill's sbatch names a list of GPUs that the job does not get":
         r"fanmill: CUDA_VISIBLE_DEVICES is ignored, because .*",
     "The cluster, its partition and its configuration have other names":
