@@ -165,7 +165,7 @@ class Refusal(AttemptTest):
                                ("srun -N2 true", "--nodes"),
                                ("srun -c2 true", "more CPUs"),
                                ("sbatch --begin=now --wrap=true", "--begin"),
-                               ("sbatch --begin=now job.sh --test-only", "--begin"),
+                               ("sbatch --begin=now /bin/sh --test-only", "--begin"),
                                ("sbatch -dsingleton --wrap=true", "--dependency"),
                                ("scancel --signal=USR1 1", "--signal"),
                                ("scancel $SLURM_JOB_ID.0", "step"),
@@ -178,7 +178,7 @@ class Refusal(AttemptTest):
     def test_a_refused_query_or_an_error_that_slurm_shares_does_not(self):
         output = self.output("squeue --json; scontrol show node; scancel; sbatch missing; "
                              "srun missing; scontrol write batch_script 1; "
-                             "sbatch --test-only --begin=now; srun --mpi=list; true")
+                             "sbatch -p a --test-only --begin=now; srun --mpi=list; true")
         self.assertEqual(len(re.findall("error:", output)), 8)
 
 

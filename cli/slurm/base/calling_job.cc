@@ -7,6 +7,7 @@
 #include <csignal>
 #include <filesystem>
 #include <string_view>
+#include <system_error>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -25,13 +26,12 @@ bool AppendToMark(const char* suffix, const std::string& line) {
   return WriteAll(file.get(), line);
 }
 
-// Returns true for --test-only and --usage, unless they may be arguments of a job's script.
-bool OnlyAsks(const CommandRow& command, const Words& words) {
-  if (const auto options = Options::Parse(command, words); options.ok())
-    return options->Has("test-only");
+// Returns true for --test-only and --usage, unless they follow a file, which may be a job's script.
+bool OnlyAsks(const Words& words) {
+  std::error_code ignored;
   for (const std::string& word : words) {
     if (word == "--test-only" || word == "--usage") return true;
-    if (!word.starts_with('-')) break;
+    if (std::filesystem::is_regular_file(word, ignored)) break;
   }
   return false;
 }
@@ -48,7 +48,7 @@ std::string ScriptOfJobFor(const CommandRow& command, const Words& words) {
 
 bool Acts(const CommandRow& command, const Words& words) {
   const std::string_view name = command.name;
-  if (OnlyAsks(command, words)) return false;
+  if (OnlyAsks(words)) return false;
   if (name != "scontrol") return name == "sbatch" || name == "scancel" || name == "salloc";
   const auto verb = std::ranges::find_if(words, [](auto& word) { return !word.starts_with('-'); });
   if (verb == words.end()) return false;

@@ -104,8 +104,8 @@ class ItemReader:
                 return
         unsent = self._unsent
         for item in items:
-            if (kind := type(item)) in NUMBERS or (
-                    kind is str or kind is bytes) and len(item) <= self._item_bytes < BLOB_BYTES_MIN:
+            if (kind := type(item)) in NUMBERS or (kind is str or kind is bytes) and (
+                    len(item) <= self._item_bytes < BLOB_BYTES_MIN):
                 unsent.append(item)
             else:
                 self._add(item)
