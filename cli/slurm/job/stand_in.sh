@@ -10,7 +10,10 @@ fm_requeue() {
     *) fm_refuse "a job can requeue only itself; use: scontrol requeue \$SLURM_JOB_ID" ;;
   esac
   [ -z "$fm_no_requeue" ] || fm_fail "job $SLURM_JOB_ID was submitted with --no-requeue; submit it with --requeue"
-  [ -n "$FANMILL_JOB_MARKS" ] || fm_fail "the worker on $SLURMD_NODENAME is too old to requeue a job; upgrade it"
+  if [ -z "$FANMILL_JOB_MARKS" ]; then  # The unfinished job must not count as COMPLETED.
+    (fm_fail "the worker on $SLURMD_NODENAME is too old to requeue a job; upgrade it")
+    kill -s KILL 0
+  fi
   [ -z "$fm_has_old_servers" ] || fm_refuse "the cluster is too old to requeue a job; upgrade its servers"
   true >"$FANMILL_JOB_MARKS.requeue" || fm_refuse "cannot write to ${FANMILL_JOB_MARKS%/*}; free some space there"
 }
