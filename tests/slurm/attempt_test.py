@@ -99,10 +99,12 @@ class Requeue(AttemptTest):
         self.assert_refused(1, "inside a job", "as-slurm", "scontrol", "requeue", "1")
 
     def test_a_requeue_fails_its_job_on_a_worker_without_marks(self):
-        job = self.sbatch("--wrap", "FANMILL_JOB_MARKS= scontrol requeue $SLURM_JOB_ID; : >done")
-        self.until(lambda: self.state(job).startswith("FAILED"))
-        self.assertIn("too old", self.read(f"slurm-{job}.out"))
-        self.assertFalse((self.folder / "done").exists())
+        for step in "", "srun":
+            job = self.sbatch("--wrap", "export FANMILL_JOB_MARKS= FANMILL_SLURM_GROUP=$$; "
+                              f"{step} scontrol requeue $SLURM_JOB_ID; : >done")
+            self.until(lambda: self.state(job).startswith("FAILED"))
+            self.assertIn("too old", self.read(f"slurm-{job}.out"))
+            self.assertFalse((self.folder / "done").exists())
 
     def test_the_death_of_a_worker_counts_as_a_restart(self):
         self.start_worker("doomed", 1, "--tag", "own")

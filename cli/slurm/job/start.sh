@@ -66,6 +66,7 @@ if [ "$FANMILL_JOB_MARKS" = "$FANMILL_FILES/mark" ]; then
   [ -z "$fm_has_trap" ] || true >"$FANMILL_JOB_MARKS.trap"
 else
   unset FANMILL_JOB_MARKS
+  export FANMILL_SLURM_GROUP=$$
   [ -z "$fm_has_signal" ] || echo "fanmill: --signal is ignored, because the worker on $HOSTNAME is too old; upgrade it" >&2
 fi
 [ -x "$fm_interpreter" ] || fm_fail "$HOSTNAME lacks $fm_interpreter, which the first line of the script names" 2
