@@ -99,9 +99,9 @@ class Requeue(AttemptTest):
         self.assert_refused(1, "inside a job", "as-slurm", "scontrol", "requeue", "1")
 
     def test_a_requeue_fails_its_job_on_a_worker_without_marks(self):
-        for step in "", "srun":
+        for prefix in "", "srun", "FANMILL_SLURM_GROUP=":
             job = self.sbatch("--wrap", "export FANMILL_JOB_MARKS= FANMILL_SLURM_GROUP=$$; "
-                              f"{step} scontrol requeue $SLURM_JOB_ID; : >done")
+                              f"{prefix} scontrol requeue $SLURM_JOB_ID; : >done")
             self.until(lambda: self.state(job).startswith("FAILED"))
             self.assertIn("too old", self.read(f"slurm-{job}.out"))
             self.assertFalse((self.folder / "done").exists())
