@@ -39,9 +39,9 @@ TEST(GrantTest, OnlyTheBatchOverridesTheCpus) {  // R165
 
 TEST(GrantTest, APinnedTaskHasOneThreadUnlessTheBatchSetsAnotherCount) {  // R165
   const Grant pinned{.items = {}, .pinned = {0}};
-  EXPECT_NE(GrantVariables({"OMP_NUM_THREADS=9"}, {}, pinned).find("OMP_NUM_THREADS=1"),
+  EXPECT_NE(GrantVariables({"OMP_NUM_THREADS=9"}, {}, pinned).find("OMP_NUM_THREADS=1\n"),
             std::string::npos);
-  EXPECT_NE(GrantVariables({}, {"OMP_NUM_THREADS=2"}, pinned).find("OMP_NUM_THREADS=2"),
+  EXPECT_NE(GrantVariables({}, {"OMP_NUM_THREADS=2"}, pinned).find("OMP_NUM_THREADS=2\n"),
             std::string::npos);
 }
 
