@@ -179,6 +179,7 @@ void AddSharing(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   if (batch.spec.has_order()) *progress.mutable_order() = batch.spec.order();
   if (batch.spec.has_conditions() && !batch.life.started())  // R278
     *progress.mutable_conditions()->mutable_after_any() = batch.spec.conditions().after_any();
+  if (batch.spec.has_gang()) *progress.mutable_gang() = batch.spec.gang();
   progress.set_group(batch.spec.group());
   progress.set_priority(batch.spec.priority());
   progress.set_max_running(batch.spec.max_running());

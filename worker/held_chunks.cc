@@ -159,6 +159,7 @@ uint64_t HeldChunks::Describe(bool with_tasks, absl::FunctionRef<void(pb::HeldCh
       *told.mutable_attempt() = chunk.source->chunk().attempt();
       told.set_memory_bytes(chunk.source->chunk().memory_bytes());  // R167
       told.set_team(chunk.source->chunk().team());                  // R242
+      told.set_port(chunk.source->chunk().place().port());          // R284
     }
     bytes += sizes.emplace_back(told.ByteSizeLong() + 8);
     if (bytes > kLeaseFrameBytesMax && !with_tasks) return last;

@@ -42,6 +42,7 @@ struct HeldChunk {
   uint32_t waiting() const { return waiting_end - next; }
   bool begun() const { return next > 0; }
   bool finished() const { return unfinished.empty(); }
+  bool IsPart() const { return source->chunk().has_place(); }  // of a gang. R284
 
   // Takes up to `count` of the first that wait: [begin, end), all first attempts or all further
   // ones. REQUIRES: something waits.

@@ -200,6 +200,7 @@ void Lane::TakeIdleCauses(Instant now, const pb::LeaseReply& reply, Outbox& outb
   accounts_.SetIdleCauses(now, reply.idle());
   if (RangeSet halted; RangeSet::Unpack(reply.halted(), UINT32_MAX, &halted)) {
     accounts_.SetHalted(now, halted);
+    if (!halted.empty() || !reply.prepared().empty()) tasks_.SteerParts(reply, halted, outbox);
   }
   if (RangeSet paused; RangeSet::Unpack(reply.paused(), UINT32_MAX, &paused)) {
     tasks_.SetPaused(now, std::move(paused), outbox);
@@ -327,6 +328,8 @@ void Lane::SayHello(Instant now, Outbox& outbox) {  // R20
   *hello.mutable_offer() = context_.options.resources.ToOffer();  // R164
   hello.set_time_left_us(TimeLeftUs(now, context_.options.stopped_at));
   hello.set_is_job(context_.options.is_job);
+  // R283: The other hosts may have no route into the network behind a relay.
+  if (!context_.member.state().relay_has_flows()) hello.set_address(context_.options.address);
   hello.set_round(round_);
   hello.set_newest_chunk(newest_chunk_);
   outbox.Send(PeerId{Channel::kLease}, std::move(envelope));

@@ -23,6 +23,7 @@ struct SessionOptions {
   uint32_t slots = 1;
   std::vector<std::string> handlers;
   std::string search_path;           // its PATH. R195
+  std::string address;               // as in LeaseHello. R283
   pb::FilePort file_port;            // R212
   Resources resources;               // R164
   Instant stopped_at = kNever;       // The worker's tasks are killed at this time. R168

@@ -132,7 +132,8 @@ void TaskFlow::Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbo
   run.owner = chunk.source;
   run.grant = start.grant;
   if (run.grant != nullptr && tasks.size() == 1) chunk.items = FormatItems(run.grant->items);
-  run.reports_begin = chunk.source->chunk().may_be_copy() &&
+  if (chunk.IsPart()) run.place = &chunk.source->chunk().place();
+  run.reports_begin = (chunk.source->chunk().may_be_copy() || chunk.IsPart()) &&
                       (HasCommand(run.spec->handler()) || IsTool(run.spec->handler()));
   schedule_.SetAwaitsBegin(start.slot, run.reports_begin);
   accounts_.Hand(now, start.slot, run.batch, start.bite.retry, start.cpus, run.spec->owner());
@@ -181,7 +182,8 @@ bool TaskFlow::GiveBackStalled(Instant now) {
 
 bool TaskFlow::OnBegan(uint32_t slot) {  // R149
   schedule_.SetAwaitsBegin(slot, false);
-  return schedule_.InSlot(slot)->retry;
+  const Bite& bite = *schedule_.InSlot(slot);
+  return bite.retry || held_.Find(bite.chunk)->IsPart();
 }
 
 bool TaskFlow::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
@@ -375,6 +377,20 @@ void TaskFlow::SetPaused(Instant now, RangeSet paused, Outbox& outbox) {  // R15
   }
   accounts_.SetPaused(now, paused);
   schedule_.set_paused(std::move(paused));
+}
+
+void TaskFlow::SteerParts(const pb::LeaseReply& reply, const RangeSet& halted, Outbox& outbox) {
+  for (uint32_t slot = 0; slot < schedule_.slots(); ++slot) {
+    const Bite* const bite = schedule_.InSlot(slot);
+    if (bite == nullptr || !held_.Find(bite->chunk)->IsPart()) continue;
+    if (halted.Contains(bite->batch)) {
+      context_.Count("R286");
+      outbox.Send(PeerId{Channel::kExecutor},
+                  StopAttempt{slot, bite->chunk, bite->next, /*is_of_failed_gang=*/true});
+    } else if (!bite->awaits_begin && std::ranges::count(reply.prepared(), bite->batch) > 0) {
+      outbox.Send(PeerId{Channel::kExecutor}, StartPart{slot, bite->chunk});
+    }
+  }
 }
 
 void TaskFlow::Drop(Instant now, HeldChunk& chunk, Outbox& outbox) {  // R40

@@ -36,7 +36,7 @@ class TaskFlow {
   // Returns true if tasks were stopped before they ended.
   bool OnRan(Instant now, const TasksRan& ran, Outbox& outbox);
   void OnUploaded(Instant now, const Uploaded& uploaded, Outbox& outbox);
-  // Returns true if the ventilator needs a report at once, to stop an earlier copy.
+  // Returns true if the ventilator needs a report at once, to stop an earlier copy or to start a gang.
   bool OnBegan(uint32_t slot);
 
   void OnRecall(Instant now, const pb::Recall& recall, Outbox& outbox);
@@ -52,6 +52,8 @@ class TaskFlow {
   bool Cancel(Instant now, const Cancelled& cancelled, Outbox& outbox);
   // No further task of these batches starts. All other batches may go on.
   void SetPaused(Instant now, RangeSet paused, Outbox& outbox);
+  // Starts the parts of the prepared gangs, and stops those of the halted ones. R285, R286
+  void SteerParts(const pb::LeaseReply& reply, const RangeSet& halted, Outbox& outbox);
   void Drop(Instant now, HeldChunk& chunk, Outbox& outbox);
   void KillBatch(Instant now, uint32_t batch, uint64_t generation, Outbox& outbox);
   // Forgets the batches that are neither in the state nor in a held chunk. Returns true if only

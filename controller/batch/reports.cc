@@ -60,6 +60,7 @@ void CopyTerms(const From& from, To& to) {
   if (from.has_needs()) *to.mutable_needs() = from.needs();
   if (from.has_order()) *to.mutable_order() = from.order();
   if (from.has_job()) *to.mutable_job() = from.job();
+  if (from.has_gang()) *to.mutable_gang() = from.gang();
   to.set_priority(from.priority());
   to.set_group(from.group());
   to.set_stamp(from.stamp());

@@ -387,6 +387,7 @@ std::string Describe(const Message& message) {
           },
           [](const Uploaded& m) { return Line("Uploaded").Number("bytes", m.bytes).Take(); },
           [](const StopAttempt& m) { return Line("StopAttempt").Number("slot", m.slot).Take(); },
+          [](const StartPart& m) { return Line("StartPart").Number("slot", m.slot).Take(); },
           [](const ClearSlot& m) {
             return Line("ClearSlot").Number("slot", m.slot).Number("stop", m.stop.size()).Take();
           },

@@ -23,7 +23,8 @@ inline constexpr uint32_t kRevisionRemote = 9;     // R222 and R223
 inline constexpr uint32_t kRevisionTeam = 10;      // R226 to R239
 inline constexpr uint32_t kRevisionShares = 11;    // R240 to R245
 inline constexpr uint32_t kRevisionFlows = 12;     // R246 to R254
-inline constexpr uint32_t kRevision = kRevisionFlows;
+inline constexpr uint32_t kRevisionGangs = 13;     // R283 to R287
+inline constexpr uint32_t kRevision = kRevisionGangs;
 
 // Frames. One frame is one message; larger ones are refused before they are parsed.
 inline constexpr size_t kControlFrameBytesMax = 4 << 20;
@@ -99,6 +100,12 @@ inline constexpr size_t kTagsMax = 256;             // of a worker, or in all of
 inline constexpr size_t kTagsBytesMax = 4096;       // likewise, in sum
 inline constexpr int32_t kPriorityMax = 1'000'000;  // and its negative
 inline constexpr size_t kEarlierBatchesMax = 1024;  // in all of an Order
+
+// Gangs. Each running one has two neighbouring ports. R283, R284
+inline constexpr uint32_t kPartsMax = 64;
+inline constexpr uint32_t kFirstGangPort = 29600;
+inline constexpr uint32_t kRunningGangsMax = 200;
+inline constexpr size_t kGangKeyBytes = 32;
 
 // The texts of a SlurmJob. They do not count for kProgressBytesMax. R244
 inline constexpr size_t kJobNameBytesMax = 1024;

@@ -220,10 +220,17 @@ struct RunTasks {
   std::shared_ptr<const Grant> grant = {};          // null: the batch has no needs
   std::shared_ptr<const Workplace> workplace = {};  // The session leaves it null.
   bool reports_begin = false;
+  const pb::GangPlace* place = nullptr;  // null: the batch is no gang. `owner` keeps it alive.
 };
-// Executor -> session, for `reports_begin`: a process has a task of the slot. R149
+// Executor -> session, for `reports_begin`: a process has a task of the slot (R149). The part of a
+// gang is only prepared then: it has its files and its program, and waits for StartPart (R285).
 struct TasksBegan {
   uint32_t slot;
+};
+// Session -> executor: start the prepared part of this chunk, if it still waits in the slot. R285
+struct StartPart {
+  uint32_t slot;
+  uint64_t chunk;
 };
 // Session -> executor: these tasks wait for a slot, so their files may be fetched now. R181
 struct FetchAhead {
@@ -316,6 +323,7 @@ struct StopAttempt {
   uint32_t slot;
   uint64_t chunk;
   uint32_t index;
+  bool is_of_failed_gang = false;  // A started part is SIGNALLED then, and keeps its output. R286
 };
 // Session -> executor: the slot starts no further task of its RunTasks, and answers each of them at
 // once with the status CANCELLED. If `stop` has the index of the task that runs, that task is

@@ -31,7 +31,8 @@ using Message = std::variant<Wire, Signal, OpenLane, LaneOpened, LaneFailed, Clo
                              JournalRows, JournalRoom, JournalForget, JournalReadAll, RunTasks,
                              TasksRan, StopTasks, StopAttempt, ClearSlot, PeekOutput, OutputPeeked,
                              DrainSlots, TasksStopped, ReadOutput, OutputRead, OutputDone,
-                             FetchAhead, Uploaded, TasksBegan, JournalSecrets, LoadMeasured>;
+                             FetchAhead, Uploaded, TasksBegan, JournalSecrets, LoadMeasured,
+                             StartPart>;
 
 struct Outgoing {
   PeerId to;

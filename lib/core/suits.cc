@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/core/count_text.h"
+#include "lib/core/gang.h"
 #include "lib/core/limits.h"
 #include "lib/core/needs.h"
 #include "lib/core/printable.h"
@@ -46,6 +47,13 @@ Needs NeedsIn(const std::string& handler, uint32_t revision, const v1::Needs& wa
   }
   needs.not_on.assign(wanted.not_on().begin(), wanted.not_on().end());
   return needs;
+}
+
+Reach ReachOf(std::string_view address) {
+  if (address.empty()) return Reach::kNone;
+  const bool is_loopback =
+      address.starts_with("127.") || address.starts_with("::ffff:127.") || address == "::1";
+  return is_loopback ? Reach::kOwnHost : Reach::kOtherHosts;
 }
 
 uint32_t CountOf(const Amounts& amounts, const std::string& name) {
@@ -92,7 +100,10 @@ Offer OfferOf(const v1::Hello& hello) {
 }
 
 Offer OfferOf(const v1::LeaseHello& hello) {
-  return OfferIn(hello, {hello.handlers().begin(), hello.handlers().end()}, hello.revision());
+  Offer offer =
+      OfferIn(hello, {hello.handlers().begin(), hello.handlers().end()}, hello.revision());
+  offer.reach = ReachOf(hello.address());
+  return offer;
 }
 
 Offer OfferOf(const v1::Member& worker) {
@@ -101,6 +112,11 @@ Offer OfferOf(const v1::Member& worker) {
 }
 
 Needs NeedsOf(const v1::Spec& spec) {
+  if (spec.has_gang()) {  // R283
+    Needs needs = NeedsIn(spec.handler(), kRevisionGangs, spec.needs());
+    needs.reach = spec.gang().parts() > 1 ? Reach::kOtherHosts : Reach::kOwnHost;
+    return needs;
+  }
   if (!spec.secrets().empty()) return NeedsIn(spec.handler(), kRevisionTeam, spec.needs());  // R237
   if (spec.files().has_remote()) return NeedsIn(spec.handler(), kRevisionRemote, spec.needs());
   if (!spec.software().mounts().empty())
@@ -126,6 +142,7 @@ Suitability Suits(const Offer& offer, const Needs& needs) {
   }
   if (!HasTags(offer, needs)) return {Lack::kTags};
   if (offer.revision < needs.revision) return {Lack::kRevision};
+  if (offer.reach < needs.reach) return {Lack::kReach};
   return {Scarce(offer.amounts, needs.amounts).empty() ? Lack::kNothing : Lack::kAmounts};
 }
 
@@ -154,6 +171,7 @@ void Mismatch::Add(const Offer& offer, std::string_view name) {
   has_suiting_ = has_suiting_ || lack == Lack::kNothing;
   has_old_ = has_old_ || lack == Lack::kRevision;
   has_other_tags_ = has_other_tags_ || lack == Lack::kTags;
+  has_unreachable_ = has_unreachable_ || lack == Lack::kReach;
   if (lack != Lack::kAmounts) return;
   const auto part = [](uint64_t has, uint64_t needed) {
     return has >= needed ? 1 : static_cast<double>(has) / static_cast<double>(needed);
@@ -176,6 +194,7 @@ std::string Mismatch::Text() const {
                         Printable(closest_name_, 64), ", has ",
                         PartsText(closest_, needs_.amounts));
   }
+  if (has_unreachable_) return kNoAddressText;
   if (has_old_) return "the workers are too old for this batch; update them";
   return has_other_tags_ ? "no worker matches " + TagsText(needs_) : "";
 }

@@ -29,12 +29,16 @@ struct Amounts {
   auto operator<=>(const Amounts&) const = default;
 };
 
+// The hosts that can connect to a worker's address. R283
+enum class Reach : uint8_t { kNone, kOwnHost, kOtherHosts };
+
 // The abilities of a worker.
 struct Offer {
   std::vector<std::string> handlers;
   uint32_t revision = 0;  // R153
   Amounts amounts = {};
   std::set<std::string> tags = {};  // They include the worker's name and its host.
+  Reach reach = Reach::kNone;       // Only the ventilator knows it.
 
   auto operator<=>(const Offer&) const = default;
 };
@@ -46,6 +50,7 @@ struct Needs {
   Amounts amounts = {};  // for the first attempt of each task
   std::vector<std::vector<std::string>> on = {};
   std::vector<std::string> not_on = {};
+  Reach reach = Reach::kNone;
 
   auto operator<=>(const Needs&) const = default;
 };
@@ -59,7 +64,7 @@ Needs NeedsOf(const v1::BatchProgress& progress);
 
 // Converts to true if the worker suits the batch. Otherwise `lack` is the reason.
 struct Suitability {
-  enum class Lack { kNothing, kHandler, kRevision, kTags, kAmounts } lack = Lack::kNothing;
+  enum class Lack { kNothing, kHandler, kRevision, kTags, kReach, kAmounts } lack = Lack::kNothing;
 
   explicit operator bool() const { return lack == Lack::kNothing; }
 };
@@ -90,6 +95,7 @@ class Mismatch {
   bool has_suiting_ = false;
   bool has_old_ = false;
   bool has_other_tags_ = false;
+  bool has_unreachable_ = false;
   double closest_part_ = -1;  // The closest worker has this part of the needs. Below 0: none has.
   Amounts closest_;
   std::string closest_name_;

@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "lib/core/gang.h"
 #include "lib/core/limits.h"
 #include "lib/core/needs.h"
 #include "lib/core/range_set.h"
@@ -61,6 +62,7 @@ const char* WhyInvalidTerms(const Batch& batch) {
   if (batch.priority() < -kPriorityMax || batch.priority() > kPriorityMax)
     return "invalid priority";
   if (batch.job().ByteSizeLong() > kJobBytesMax) return "job too large";
+  if (batch.gang().parts() > kPartsMax) return "too many parts";
   const char* why = WhyInvalid(batch.needs());
   return why != nullptr ? why : WhyInvalid(batch.order());
 }
@@ -230,6 +232,7 @@ const char* WhyInvalid(const v1::Verdict& verdict) {
 
 const char* WhyInvalid(const v1::LeaseHello& hello) {
   if (!IsName(hello.name()) || !IsName(hello.host())) return "name too long";
+  if (!IsAddressText(hello.address())) return "invalid address";
   if (hello.slots() == 0 || hello.slots() > kSlotsPerWorkerMax) return "invalid number of slots";
   if (!AreHandlers(hello.handlers())) return "too many handlers, or a handler name too long";
   for (const v1::HeldChunk& held : hello.held()) {

@@ -2,6 +2,7 @@
 #include <limits>
 #include <vector>
 
+#include "lib/core/gang.h"
 #include "lib/core/limits.h"
 #include "lib/core/range_set.h"
 #include "lib/core/task_set.h"
@@ -139,6 +140,8 @@ const char* WhyInvalid(const v1::TaskChunk& chunk) {
     return "payload sizes do not match the payloads";
   }
   if (chunk.payloads().size() > kChunkPayloadBytesMax) return "payloads too large";
+  if (chunk.has_place() && (count != 1 || !IsPlaceOf(chunk.place(), chunk.tasks().first())))
+    return "invalid place of a gang";
   if (!chunk.has_range()) return nullptr;
   if (!chunk.payload_size().empty()) return "both payloads and a range";
   return HasValues(chunk.range(), chunk.tasks()) ? nullptr : "value range exceeds 64 bits";

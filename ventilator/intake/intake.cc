@@ -5,6 +5,7 @@
 
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
+#include "lib/core/gang.h"
 #include "lib/core/limits.h"
 #include "lib/core/secrets.h"
 #include "ventilator/intake/room.h"
@@ -72,7 +73,7 @@ std::string RefusalOf(const pb::Spec& spec, size_t bytes_max) {
     return "a task that may not run again cannot get more memory; drop --no-rerun, or give "
            "--memory one size";
   }
-  return {};
+  return spec.has_gang() ? WhyNoGang(spec) : "";
 }
 
 // Returns a retry in the family of the new batch that its submitter has missed, or 0. R190

@@ -33,6 +33,7 @@ class ExecHandler final : public Handler {
   }
   void Stop(const StopTasks& stop) override { orders_.Put(stop); }
   void StopOne(const StopAttempt& stop) override { orders_.Put(stop); }
+  void Start(const StartPart& start) override { orders_.Put(start); }
   void Clear(const ClearSlot& clear) override { orders_.Put(clear); }
   bool Peek(const PeekOutput& peek) override {
     orders_.Put(peek);

@@ -131,6 +131,9 @@ void ExecLoop::TakeOrders() {
 
 void ExecLoop::OnOrder(Order& order) {
   if (auto* work = std::get_if<RunTasks>(&order)) OnRun(*work);
+  if (auto* start = std::get_if<StartPart>(&order)) {
+    if (slots_[start->slot].ReleasePart(start->chunk)) TryAgain(start->slot);
+  }
   if (auto* stop = std::get_if<StopTasks>(&order)) OnStop(*stop);
   if (auto* stop = std::get_if<StopAttempt>(&order)) OnStopAttempt(*stop);
   if (auto* clear = std::get_if<ClearSlot>(&order)) {
@@ -193,6 +196,11 @@ void ExecLoop::Advance(uint32_t slot_number) {
       slot.tries = 0;
       return;
     }
+    if (start == Start::kAwaitsPartners) {
+      slot.phase = Phase::kWaiting;
+      if (std::exchange(slot.work.reports_begin, false)) tools_.answers.Put(TasksBegan{slot_number});
+      return;
+    }
     if (start == Start::kNotNow && ++slot.tries < kTriesMax) {
       slot.phase = Phase::kWaiting;
       timers_.Set(slot_number, After(slot.began, kTryAgainAfter));
@@ -222,6 +230,7 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
   slot.maker->MoveTo(slot.work.workplace.get());
   *failure = slot.maker->Make(task, slot_number);
   if (failure->error != 0) return Start::kFailed;
+  if (slot.AwaitsPartners()) return Start::kAwaitsPartners;
   *failure = {EMFILE, OpenOutput(slot, task)};
   if (!failure->text.empty()) return Start::kNotNow;
   SlotEntry entry{SlotState::kStarting, slot.work.batch, task.task, task.chunk, task.attempt, 0};
@@ -254,7 +263,7 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
 
 Spawned ExecLoop::SpawnTask(Slot& slot) {
   std::optional<Command> granted;
-  if (slot.work.grant || slot.work.workplace)
+  if (slot.work.grant || slot.work.workplace || slot.work.place != nullptr)
     granted = WithGrant(slot.maker->command(), slot.work, tools_.environment);
   const Command& command = granted.has_value() ? *granted : slot.maker->command();
   if (!slot.capture) {

@@ -20,6 +20,8 @@
 // a grace, and the task ends with signal 9. After all three, a slot with a grant is kSweeping until
 // the attempt's processes are gone. Such a slot is kWaiting while an idle tool has its resources.
 //
+// The part of a gang is kWaiting until StartPart. If its gang fails, it is stopped as by a timeout.
+//
 // ClearSlot stops one task as StopTasks does. The slot is then kSweeping until the processes of
 // that attempt are killed, and is answered like one that was kStopped.
 //
@@ -73,8 +75,8 @@ class ExecLoop {
     std::shared_ptr<std::promise<void>> stands;  // kept when all stands still
   };
   struct Resume {};
-  using Order = std::variant<RunTasks, StopTasks, StopAttempt, ClearSlot, PeekOutput, DrainSlots,
-                             Quit, Pause, Resume>;
+  using Order = std::variant<RunTasks, StartPart, StopTasks, StopAttempt, ClearSlot, PeekOutput,
+                             DrainSlots, Quit, Pause, Resume>;
 
   ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders);
   ~ExecLoop();
@@ -107,7 +109,7 @@ class ExecLoop {
   // Starts the tasks in hand until one runs, waits, or none is left.
   void Advance(uint32_t slot_number);
   void TryAgain(uint32_t slot_number);  // of a slot that waits to start its next task
-  enum class Start { kRuns, kFailed, kNotNow };
+  enum class Start { kRuns, kFailed, kNotNow, kAwaitsPartners };
   Start StartTask(uint32_t slot_number, SpawnFailure* failure);
   TaskOutcome NotStartedFor(const TaskToRun& task, const SpawnFailure& failure) const;
   std::string OpenOutput(Slot& slot, const TaskToRun& task);

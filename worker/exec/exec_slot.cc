@@ -48,7 +48,8 @@ void TakeOutput(const HandlerTools& tools, ExecSlot& slot, TaskOutcome& outcome)
     return err.Read(err.size() - size, size).value_or("");
   };
   if (outcome.note == pb::LEFT_PROCESSES) outcome.err_tail += tail() + loss;
-  if (outcome.note == pb::OVER_MEMORY || (outcome.note == pb::LEFT_PROCESSES && loss.empty())) {
+  if (outcome.note == pb::OVER_MEMORY || outcome.note == pb::STOPPED_PART ||
+      (outcome.note == pb::LEFT_PROCESSES && loss.empty())) {
     output.err.AddLastLine(loss + slot.rest.text, tools.output_bytes_max, tools.spill_dir);
   } else {
     output.err.AddNote(slot.rest.text + loss, tools.output_bytes_max);
@@ -76,6 +77,12 @@ void FailIfRefused(const JobAttempt& job, TaskOutcome& outcome) {
 
 SharedTerm::Attempt ExecSlot::Attempt() const {
   return {work.batch, task().task, task().attempt, began, rest.since, rest.first};
+}
+
+bool ExecSlot::ReleasePart(uint64_t chunk) {
+  if (phase != Phase::kWaiting || !AwaitsPartners() || task().chunk != chunk) return false;
+  part = Part::kReleased;
+  return true;
 }
 
 // The steps of a stopped job may still be saving their state.
@@ -131,6 +138,11 @@ TaskOutcome ExecSlot::TakeOutcome(const HandlerTools& tools, Instant ended) {
   outcome.peak_kib = usage.peak_kib;
   if (phase == Phase::kStopping || was_stopped) {
     outcome.status = pb::CANCELLED;
+  } else if (part == Part::kStopped) {
+    outcome.status = pb::SIGNALLED;
+    if (!ending.signaled) outcome.code = SIGTERM;
+    rest.note = pb::STOPPED_PART;
+    rest.text = "fanmill: stopped, because another part has failed\n";
   } else if (phase == Phase::kTimedOut && !used_too_much) {
     outcome.status = pb::TIMED_OUT;
   } else if (ending.signaled) {
@@ -152,6 +164,7 @@ TaskOutcome ExecSlot::TakeOutcome(const HandlerTools& tools, Instant ended) {
 
 void ExecSlot::BecomeIdle() {
   phase = Phase::kIdle;
+  part = Part::kHeld;
   work = {};
   next = 0;
   tally.reset();

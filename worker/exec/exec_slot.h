@@ -33,6 +33,7 @@ struct ExecSlot {
     kStopped,
     kSweeping
   };
+  enum class Part { kHeld, kReleased, kStopped };  // if the task belongs to a gang. R285, R286
   // kTrailing: what the first process left running in its group.
   struct Rest {
     Ending first{};    // how the first process ended,
@@ -50,6 +51,9 @@ struct ExecSlot {
            phase == Phase::kTimedOut || phase == Phase::kStopping;
   }
   SharedTerm::Attempt Attempt() const;
+  bool AwaitsPartners() const { return work.place != nullptr && part == Part::kHeld; }
+  // Returns true if the part of this chunk has waited here, and may start now.
+  bool ReleasePart(uint64_t chunk);
 
   // These three decide on the processes that outlive the first one. A Slurm job has its own rule in
   // each. R244
@@ -69,6 +73,7 @@ struct ExecSlot {
   void BecomeIdle();
 
   Phase phase = Phase::kIdle;
+  Part part = Part::kHeld;
   RunTasks work;
   size_t next = 0;  // the task in hand
   std::shared_ptr<CommandMaker> maker;

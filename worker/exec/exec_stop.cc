@@ -78,12 +78,18 @@ void ExecLoop::StopSlot(uint32_t slot_number, bool now) {
 void ExecLoop::OnStopAttempt(const StopAttempt& stop) {  // R149
   tool_slots_.StopOne(stop);
   Slot& slot = slots_[stop.slot];
-  if (slot.phase != Phase::kRunning) return;
+  const bool is_waiting_part = slot.phase == Phase::kWaiting && slot.work.place != nullptr;
+  if (slot.phase != Phase::kRunning && !is_waiting_part) return;
   const TaskToRun& task = slot.task();
   if (task.chunk != stop.chunk || task.index != stop.index) return;
-  spdlog::warn("event=copy_stopped batch={} task={} reason=\"the task was started again\"",
-               slot.work.batch, task.number);
-  slot.was_stopped = true;
+  if (is_waiting_part) return OnClear({stop.slot});
+  if (stop.is_of_failed_gang) {  // R286
+    slot.part = Slot::Part::kStopped;
+  } else {
+    spdlog::warn("event=copy_stopped batch={} task={} reason=\"the task was started again\"",
+                 slot.work.batch, task.number);
+    slot.was_stopped = true;
+  }
   slot.phase = Phase::kTimedOut;
   StopChild(stop.slot, MayBeRescheduled(tools_.suspension, Now()));
 }

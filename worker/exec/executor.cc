@@ -84,6 +84,9 @@ bool Executor::Deliver(Message message) {
                  [this](StopAttempt& stop) {
                    for (auto& [name, handler] : handlers_) handler->StopOne(stop);
                  },
+                 [this](StartPart& start) {
+                   for (auto& [name, handler] : handlers_) handler->Start(start);
+                 },
                  [this](ClearSlot& clear) {
                    for (auto& [name, handler] : handlers_) handler->Clear(clear);
                  },

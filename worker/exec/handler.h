@@ -72,6 +72,8 @@ class Handler {
   virtual void Stop(const StopTasks& stop) = 0;
   // Does nothing by default: a task that is no process has no effects, and may run to its end.
   virtual void StopOne(const StopAttempt& stop) {}
+  // Does nothing by default, because only `exec` runs the parts of gangs.
+  virtual void Start(const StartPart& start) {}
   // Does nothing if the handler has no task in the slot.
   virtual void Clear(const ClearSlot& clear) = 0;
   // Returns true if the handler will reply with OutputPeeked.
