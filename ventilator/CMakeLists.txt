@@ -14,6 +14,7 @@ add_library(ventilator_core STATIC
             schedule/bids.cc schedule/chunk_maker.cc schedule/feeder.cc schedule/idle_causes.cc
             schedule/loans.cc schedule/overdue.cc schedule/recalls.cc schedule/tool_turns.cc
             schedule/closing.cc schedule/distance.cc schedule/groups.cc schedule/turn_text.cc schedule/turns.cc
+            schedule/gangs.cc schedule/waiting_list.cc
             steering/holders.cc steering/steering.cc)
 target_link_libraries(ventilator_core PUBLIC fanmill_command fanmill_core absl::btree
                       absl::flat_hash_map absl::inlined_vector)

@@ -31,6 +31,7 @@ std::string BackingOff(Instant now, const BackOff& tasks) {
 
 // All that there is of it has ended, and more may come.
 bool IsHungry(const Batch& batch) {
+  if (batch.IsGang()) return batch.life.started() && !batch.life.sealed();
   return batch.life.started() && !batch.life.sealed() && batch.Left() == 0 && !batch.HasWork() &&
          batch.states.held() == 0 && batch.waiting.resting() == 0 &&
          batch.waiting.back_off().empty();
@@ -75,13 +76,27 @@ Reason WhyOpen(const Lanes& lanes, const Batch& batch) {
 
 Reason WhyStopped(const Batch& batch) {
   if (batch.life.lacks_secrets()) return {pb::WAIT_ENDING, kLostSecrets};  // R237
-  if (batch.halt.reason.has_value()) {                                     // R156
+  if (batch.IsGang() && batch.life.halted())                               // R286
+    return {pb::WAIT_ENDING, "a part has failed; stopping the other parts"};
+  if (batch.halt.reason.has_value()) {  // R156
     return {pb::WAIT_ENDING, "--halt: " + batch.halt.reason->why() +
                                  (batch.spec.halt().now() ? "; stopping the running tasks"
                                                           : "; waiting for the running tasks")};
   }
   return {pb::WAIT_PAUSED,
           "paused; to resume: fanmill resume " + std::to_string(batch.id)};  // R155
+}
+
+Reason WhyGangWaits(const Mill& mill, const Batch& gang) {  // R287
+  const GangWait& wait = gang.gang.wait;
+  const uint32_t parts = gang.spec.gang().parts();
+  if (wait.suiting_hosts < parts) return {pb::WAIT_NO_WORKER, FewHostsText(mill, gang)};
+  if (wait.lacks_ports) return {pb::WAIT_TURN, "all ports for gangs are in use"};
+  if (wait.hosts_with_room == parts) return {};
+  const std::string behind =
+      wait.behind == 0 ? "" : "; batch " + std::to_string(wait.behind) + " gathers its hosts first";
+  return {pb::WAIT_TURN, "has room on " + std::to_string(wait.hosts_with_room) + " of " +
+                             CountText(parts, "host") + behind};
 }
 
 // Why none of its tasks is handed out or ends. Why it does not start is the controller's to say.
@@ -109,7 +124,9 @@ Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   if (batch.states.held() > 0) return WhySilent(lanes, batch);
   if (batch.copies.stage() == Copies::Stage::kChecking) return WhyOpen(lanes, batch);
   if (mill.IsShuttingDown()) return {pb::WAIT_SHUTDOWN, kShuttingDown};
-  if (batch.HasWork() || batch.AwaitsFrontier()) {
+  if (batch.IsGang() && HasTasksToStart(batch)) {
+    if (batch.life.sealed()) return WhyGangWaits(mill, batch);
+  } else if (batch.HasWork() || batch.AwaitsFrontier()) {
     std::string why = NoWorkerText(now, mill, batch);
     if (!why.empty()) return {pb::WAIT_NO_WORKER, std::move(why)};
   }
@@ -119,7 +136,7 @@ Reason WhyStill(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
             "waiting for workers to reconnect after the ventilator's restart; they may hold " +
                 CountText(batch.waiting.resting(), "task")};
   }
-  if (HasTasksToStart(batch)) {  // R162
+  if (HasTasksToStart(batch) && !batch.IsGang()) {  // R162
     std::string why = TurnText(lanes, batch);
     const RangeSet& again = batch.waiting.again();
     if (!why.empty() && !again.empty() &&
@@ -179,7 +196,6 @@ void AddSharing(Instant now, const Mill& mill, const Lanes& lanes, const Batch& 
   if (batch.spec.has_order()) *progress.mutable_order() = batch.spec.order();
   if (batch.spec.has_conditions() && !batch.life.started())  // R278
     *progress.mutable_conditions()->mutable_after_any() = batch.spec.conditions().after_any();
-  if (batch.spec.has_gang()) *progress.mutable_gang() = batch.spec.gang();
   progress.set_group(batch.spec.group());
   progress.set_priority(batch.spec.priority());
   progress.set_max_running(batch.spec.max_running());
@@ -208,6 +224,17 @@ void AddJob(Instant now, const Mill& mill, const Batch& batch, pb::BatchProgress
   if (now < batch.opened + 2 * mill.options.lease) return;
   progress.set_wants_cancel(true);
   progress.set_cancel_reason("sbatch ended before it had submitted the whole job");
+}
+
+// A gang cannot run without one of its parts. R286
+void AddGang(const Batch& gang, pb::BatchProgress& progress) {
+  *progress.mutable_gang() = gang.spec.gang();
+  if (!gang.life.live() || gang.life.halted()) return;
+  const bool is_short = gang.life.sealed() && gang.accepted() < gang.spec.gang().parts();
+  if (!is_short && gang.states.cancels().empty()) return;
+  progress.set_wants_cancel(true);
+  progress.set_cancel_reason(is_short ? "it has fewer tasks than parts"
+                                      : "one of its parts was cancelled");
 }
 
 }  // namespace
@@ -247,6 +274,7 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   if (progress.wants_cancel() && batch.life.lacks_secrets())
     progress.set_cancel_reason(kLostSecrets);
   if (IsJob(batch)) AddJob(now, mill, batch, progress);
+  if (batch.IsGang()) AddGang(batch, progress);
   progress.set_cancelled_tasks(batch.states.cancelled());
   progress.set_withdrawn(batch.withdrawn.size());  // R234
   progress.set_ended_through(batch.states.ended_through());

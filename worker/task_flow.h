@@ -36,7 +36,8 @@ class TaskFlow {
   // Returns true if tasks were stopped before they ended.
   bool OnRan(Instant now, const TasksRan& ran, Outbox& outbox);
   void OnUploaded(Instant now, const Uploaded& uploaded, Outbox& outbox);
-  // Returns true if the ventilator needs a report at once, to stop an earlier copy or to start a gang.
+  // Returns true if the ventilator needs a report at once, to stop an earlier copy or to start a
+  // gang.
   bool OnBegan(uint32_t slot);
 
   void OnRecall(Instant now, const pb::Recall& recall, Outbox& outbox);

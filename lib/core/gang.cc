@@ -26,7 +26,8 @@ std::string WhyNoGang(const v1::Spec& spec) {
     return "a gang cannot have two memory sizes, or a share of an item";
   }
   if (spec.max_running() != 0 || spec.order().after_each() != 0 || spec.group() != 0)
-    return "the parts of a gang start together, so it cannot have max_running, after_each or a group";
+    return "the parts of a gang start together, so it cannot have max_running, after_each or a "
+           "group";
   return "";
 }
 

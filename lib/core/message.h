@@ -25,14 +25,14 @@ struct Wire {
   std::shared_ptr<const Bearer> bearer = {};  // of the sender's ticket; null: it has none. R226
 };
 
-using Message = std::variant<Wire, Signal, OpenLane, LaneOpened, LaneFailed, CloseLane, Connect,
-                             Disconnect, Undeliverable, BadFrame, StopAsked, JournalWrite,
-                             JournalDurable, JournalCheckpoint, JournalRecovered, JournalRead,
-                             JournalRows, JournalRoom, JournalForget, JournalReadAll, RunTasks,
-                             TasksRan, StopTasks, StopAttempt, ClearSlot, PeekOutput, OutputPeeked,
-                             DrainSlots, TasksStopped, ReadOutput, OutputRead, OutputDone,
-                             FetchAhead, Uploaded, TasksBegan, JournalSecrets, LoadMeasured,
-                             StartPart>;
+using Message =
+    std::variant<Wire, Signal, OpenLane, LaneOpened, LaneFailed, CloseLane, Connect, Disconnect,
+                 Undeliverable, BadFrame, StopAsked, JournalWrite, JournalDurable,
+                 JournalCheckpoint, JournalRecovered, JournalRead, JournalRows, JournalRoom,
+                 JournalForget, JournalReadAll, RunTasks, TasksRan, StopTasks, StopAttempt,
+                 ClearSlot, PeekOutput, OutputPeeked, DrainSlots, TasksStopped, ReadOutput,
+                 OutputRead, OutputDone, FetchAhead, Uploaded, TasksBegan, JournalSecrets,
+                 LoadMeasured, StartPart>;
 
 struct Outgoing {
   PeerId to;

@@ -21,6 +21,7 @@ void ForgetEnded(Batch& batch, uint64_t task) {
 }
 
 uint64_t TasksMax(const pb::Spec& spec) {
+  if (spec.has_gang()) return spec.gang().parts();
   RangeSet listed;
   RangeSet::Unpack(spec.numbers(), UINT64_MAX, &listed);
   return listed.empty() ? kTasksPerBatchMax : listed.size();
@@ -282,7 +283,8 @@ Loss Batch::JudgeFailure(Instant now, const std::string& host, const pb::Attempt
     hosts.OnFailure(host, failure);
     return Loss::kFailed;
   }
-  const bool may_move = !spec.no_rerun() || !IsOutputLost(failure.host_error());  // R151
+  const bool may_move =  // R151, R286
+      !spec.no_rerun() || (!IsOutputLost(failure.host_error()) && !IsGang());
   if (may_move && hosts.OnNotStarted(now, host, failure.cause(), tried)) {
     return Loss::kElsewhere;  // R114
   }

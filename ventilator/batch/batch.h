@@ -26,6 +26,7 @@
 #include "lib/core/limits.h"
 #include "lib/core/task_numbers.h"
 #include "ventilator/batch/copies.h"
+#include "ventilator/batch/gang_state.h"
 #include "ventilator/batch/gate.h"
 #include "ventilator/batch/input_wait.h"
 #include "ventilator/batch/item_record.h"
@@ -95,6 +96,21 @@ struct Batch {
   bool HasNumbers() const { return !spec.numbers().step().empty(); }  // R158
   uint64_t accepted() const { return blocks.size(); }
   bool HasAllEnds() const { return life.sealed() && states.ended_through() >= accepted(); }
+
+  // ---- gangs ----------------------------------------------------------------------------------
+  bool IsGang() const { return spec.has_gang(); }
+  // Returns true if the parts may start, because each one is prepared or has run. R285
+  bool IsPrepared() const {
+    const uint32_t parts = spec.gang().parts();
+    return IsGang() &&
+           (states.ok() > 0 || (gang.prepared.count() == parts && states.held() == parts));
+  }
+  // Returns true if the workers must start no further task. A pause comes too late for a gang whose
+  // parts are handed out. R155, R286
+  bool RecallsTasks() const {
+    const bool goes_on = IsGang() && fresh.next() > 0 && !life.halted() && !life.lacks_secrets();
+    return life.IsStopped() && !goes_on;
+  }
 
   // ---- handing out ----------------------------------------------------------------------------
   // Returns true if a task could be handed out now.
@@ -182,6 +198,7 @@ struct Batch {
   BatchLife life;
   InputWait input;
   HaltState halt;
+  GangState gang;
   ServedPauses pauses;
   PayloadBlocks blocks;
   Troubles troubles;

@@ -40,7 +40,7 @@ Troubles::Troubles(const pb::Spec& spec, uint64_t epoch)
 
 // "its worker died 3 times while running it: signal 9"
 std::string Troubles::Trouble::Cause() const {
-  if (given_up != nullptr) return std::string(given_up) + ", and --no-rerun forbids a second start";
+  if (!given_up.empty()) return given_up;
   std::string text;
   if (!deaths.empty()) {
     text = "its worker died " + Times(deaths.size()) + " while running it: " + deaths.front();
@@ -186,7 +186,7 @@ std::optional<pb::AttemptFailure> Troubles::Verdict(uint32_t batch, uint64_t tas
   if (found == of_.end()) return std::nullopt;
   const Trouble& trouble = found->second;
   const bool has_failed = IsSpent(trouble);
-  if (trouble.blames() >= kBlamesMax || (trouble.given_up != nullptr && !has_failed)) {  // R54
+  if (trouble.blames() >= kBlamesMax || (!trouble.given_up.empty() && !has_failed)) {  // R54
     pb::AttemptFailure lost;
     lost.set_batch(batch);
     lost.set_task(task);

@@ -33,8 +33,10 @@ class Troubles {
   // The task was running when its worker died of `cause`, as its guardian said. R53
   void Blame(uint64_t task, const std::string& cause) { of_[task].deaths.push_back(cause); }
   void LoseSilently(uint64_t task) { ++of_[task].silent; }  // ... fell silent. R50
-  // The task may have started, and must not start again. `cause` is a literal. R151
-  void GiveUp(uint64_t task, const char* cause) { of_[task].given_up = cause; }
+  // The task must not start again. The first cause counts. R151, R286
+  void GiveUp(uint64_t task, std::string cause) {
+    if (std::string& first = of_[task].given_up; first.empty()) first = std::move(cause);
+  }
 
   // The hosts that its next attempt should avoid. R115
   TriedHosts& Tried(uint64_t task) { return of_[task].tried; }
@@ -88,7 +90,7 @@ class Troubles {
     uint32_t silent = 0;
     uint32_t excused = kSilentLossesMax;  // So many silent losses are no blames.
     bool hopeless = false;
-    const char* given_up = nullptr;
+    std::string given_up;                               // the cause; empty: it may run again
     std::vector<std::pair<uint64_t, uint32_t>> failed;  // (epoch, attempt)
     std::vector<std::pair<uint64_t, uint32_t>> kills;   // likewise; each has raised the memory
     uint64_t wanted_bytes = 0;                          // 0: the first size

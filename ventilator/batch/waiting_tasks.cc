@@ -12,6 +12,7 @@ WaitingTasks::WaitingTasks(uint32_t batch, const pb::Spec& spec, uint64_t seed, 
                            Troubles& troubles, HostRecord& hosts)
     : batch_(batch),
       no_rerun_(spec.no_rerun()),
+      is_gang_(spec.has_gang()),
       states_(states),
       troubles_(troubles),
       hosts_(hosts),
@@ -38,7 +39,8 @@ void WaitingTasks::Resize(uint64_t task) {
 }
 
 void WaitingTasks::PlaceStarted(uint64_t task, const char* cause) {
-  if (no_rerun_) troubles_.GiveUp(task, cause);
+  const char* const rule = is_gang_ ? "" : ", and --no-rerun forbids a second start";
+  if (no_rerun_) troubles_.GiveUp(task, std::string(cause) + rule);
   Place(task);
 }
 

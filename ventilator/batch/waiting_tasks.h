@@ -101,6 +101,7 @@ class WaitingTasks {
 
   const uint32_t batch_;
   const bool no_rerun_;
+  const bool is_gang_;
   TaskStates& states_;
   Troubles& troubles_;
   HostRecord& hosts_;

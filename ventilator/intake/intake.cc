@@ -210,8 +210,9 @@ void Intake::OnAppend(Instant now, PeerId from, const pb::AppendTasks& append, O
     return Answer(from, append.batch(), {}, outbox);
   }
   if (append.first() + append.count() > batch->tasks_max) {
-    const std::string limit =
-        batch->HasNumbers() ? "the batch has numbers for only " : "a batch can have at most ";
+    const std::string limit = batch->IsGang()       ? "the gang has only "
+                              : batch->HasNumbers() ? "the batch has numbers for only "
+                                                    : "a batch can have at most ";
     return Answer(
         from, append.batch(),
         limit + CountText(batch->tasks_max, "task") + "; submit the rest as another batch", outbox);
@@ -225,6 +226,7 @@ void Intake::OnAppend(Instant now, PeerId from, const pb::AppendTasks& append, O
   Record record;
   record.set_batch(append.batch());
   *record.mutable_appended() = CutOverlap(append, known);
+  if (batch->IsGang()) record.mutable_appended()->clear_cost_us();  // Its parts keep their order.
   batch->blocks.Append(record.appended(), sequence_ + 1);
   batch->input.OnTasks(now);
   mill_.feed_all |= batch->life.started();  // R113
@@ -424,10 +426,13 @@ void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {
     uint64_t& asked = batch->frontier_asked;
     asked = std::max(asked, batch->fresh.allowed());
     uint64_t wanted = asked;
-    if (mill_.IsShuttingDown() || batch->life.IsStopped()) {
+    const bool gathers = batch->IsGang() && idle_slots(*batch) == 0;  // R284
+    if (mill_.IsShuttingDown() || batch->life.IsStopped() || gathers) {
       if (asked == batch->fresh.allowed() && batch->Rewind()) wanted = batch->fresh.allowed();
     } else if (asked >= batch->accepted()) {
       continue;
+    } else if (batch->IsGang()) {
+      wanted = batch->accepted();
     } else if (!batch->spec.no_rerun()) {
       wanted = FrontierAhead(*batch, asked);
     } else if (!batch->HasWork()) {

@@ -86,6 +86,7 @@ struct Lane {
   PeerId lease;  // where its worker speaks from
   uint32_t number = 0;
   std::string name, host;
+  std::string address;  // as in LeaseHello
   uint32_t slots = 0;
   bool is_job = false;      // R218
   bool has_ticket = false;  // R51

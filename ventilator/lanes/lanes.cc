@@ -16,6 +16,21 @@ bool MovesPayload(const Lane& lane) {
          (lane.has_result_flow && std::ranges::any_of(lane.windows.all(), has_files));
 }
 
+// A part never moves to another lane. R286
+void EndPart(const Lane& lane, uint64_t part, Loss loss, Batch& gang) {
+  if (loss == Loss::kFailed || !gang.life.live() || !gang.states.IsHeld(part)) return;
+  if (loss == Loss::kReturned && gang.life.halted()) {
+    RangeSet unstarted;
+    unstarted.Add(part);
+    return gang.states.Cancel(unstarted);
+  }
+  const std::string worker = WorkerText(lane);
+  gang.troubles.GiveUp(part, loss == Loss::kReturned  ? worker + " gave it back before its start"
+                             : loss == Loss::kStopped ? "it was stopped with " + worker
+                             : !lane.death.empty()    ? worker + " died: " + lane.death
+                                                      : "the contact with " + worker + " was lost");
+}
+
 }  // namespace
 
 Lane& Lanes::Add(uint64_t token, uint64_t incarnation) {
@@ -259,6 +274,7 @@ void Lanes::LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Los
   const bool counts = mill_.IsOwnChunk(chunk.id) || batch->spec.has_job();
   const uint32_t attempt = counts ? chunk.attempt(index) : 0;
   if (lane.is_job) NoteEndOfJob(now, lane, chunk, task, loss);
+  if (batch->IsGang()) EndPart(lane, task, loss, *batch);
   if (!batch->Lose(now, task, attempt, loss, lane.death)) return;
   mill_.feed_all = true;
   if (batch->waiting.AwaitsEnds()) mill_.facts_news = true;

@@ -45,6 +45,9 @@ pb::Envelope Leases::BeginReply(const Lane& lane) const {
   reply.set_ready(lane.ready);
   reply.set_pause(lane.pause);
   AddCancelled(lane, reply);
+  for (const BatchWindows::Window& window : lane.windows.all()) {
+    if (window.shares->batch->IsPrepared()) reply.add_prepared(window.batch);  // R285
+  }
   reply.set_state_version(mill_.member.state().version());
   return envelope;
 }

@@ -94,6 +94,7 @@ void Opening::Introduce(Instant now, PeerId from, const pb::LeaseHello& hello, L
   lane.number = hello.number();
   lane.name = hello.name();
   lane.host = hello.host();
+  lane.address = hello.address();
   lane.slots = hello.slots();
   lane.is_job = hello.is_job();
   lane.offer = OfferOf(hello);

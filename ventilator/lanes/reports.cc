@@ -174,6 +174,7 @@ Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks
     }
     chunk.bytes = kResultBytesReckoned * chunk.tasks.size();
   }
+  if (held.port() != 0) batch->gang.port = held.port();  // R284
   if (lanes_.AllTerminal(chunk)) return Row::kDropDone;
   const bool needs_care = batch->spec.no_rerun() && !mill_.IsOwnChunk(chunk.id);
   AdoptTasks(*batch, chunk, known, needs_care ? PassedOn(*batch, chunk, held) : RangeSet());
@@ -229,6 +230,8 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   }
   if (kept > 0) mill_.Count(RuleOf(Row::kKeep), kept);
   JudgeUnreported(now, *lane, report);
+  const auto is_gang = [](const auto& window) { return window.shares->batch->IsGang(); };
+  if (std::ranges::any_of(lane->windows.all(), is_gang)) NotePrepared(report, outbox);
   const bool has_orders = reply.verdicts_size() != 0 || reply.stop_size() != 0;
   if (lane->unfinished != unfinished || has_orders) lanes_.Changed(now, *lane);
   lanes_.MarkHungry(*lane);
@@ -277,6 +280,22 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
     }
     mill_.Count("R149");
     *reply.add_stop() = task;
+  }
+}
+
+// The last prepared part lets all parts start. R285
+void Reports::NotePrepared(const pb::LeaseReport& report, Outbox& outbox) {
+  for (const pb::RunningTask& task : report.running()) {
+    Batch* const batch = mill_.BatchOf(task);
+    if (batch == nullptr || !batch->IsGang() || batch->IsPrepared()) continue;
+    if (task.has_not_begun() || task.task() >= batch->accepted()) continue;
+    batch->gang.prepared.set(task.task());
+    if (!batch->IsPrepared()) continue;
+    mill_.Count("R285");
+    for (const uint64_t token : lanes_.LanesOf(batch->id)) {
+      const Lane& lane = *lanes_.ByToken(token);
+      outbox.Send(lane.lease, leases_.Reply(lane));
+    }
   }
 }
 

@@ -40,6 +40,7 @@ class Reports {
 
  private:
   void TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report, pb::LeaseReply& reply);
+  void NotePrepared(const pb::LeaseReport& report, Outbox& outbox);
   void HandOver(Lane& lane, const pb::RunningTask& earlier, uint64_t later);
   Row JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held);
   void TakeReturned(Instant now, Lane& lane, Chunk& chunk, const pb::HeldChunk& held);

@@ -73,6 +73,7 @@ struct OwnerShares : Sharer {
   // This batch has taken a turn because it was overdue, and has at most that one task.
   const BatchShares* overdue = nullptr;
   Instant overdue_changed{};
+  uint64_t last_gang = 0;  // It rises with each gang that commits in the cluster. R287
 
   void OnRan(Instant now, Duration task);
   void SetOverdue(Instant now, const BatchShares* batch);

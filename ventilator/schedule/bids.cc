@@ -267,7 +267,8 @@ Bid::Lack LaneRoom::Judge(Instant now, Bid& bid) const {
   const bool has_cpus = batch.spec.no_rerun() ? cpus_ >= bid.cpus
                         : bid.is_single       ? sure_places_ + kRoundingError >= bid.cpus
                                               : !HasOnlyCrumbs();
-  return has_cpus ? Bid::Lack::kNothing : lacking(Bid::Lack::kCpus, kScarceCpus);
+  if (!has_cpus) return lacking(Bid::Lack::kCpus, kScarceCpus);
+  return batch.IsGang() ? lacking(Bid::Lack::kPartners, "") : Bid::Lack::kNothing;
 }
 
 uint64_t LaneRoom::PlacesFor(Instant now, const Bid& bid) const {
@@ -296,11 +297,24 @@ bool LaneRoom::LeavesRoom(const Bid& bid, const Bid& other) const {
 // not idle while it waits for a GPU.
 bool LaneRoom::Blocks(const Bid& first, const Bid& other) const {
   if (Outranks(other, first)) return false;
+  if (first.lack == Bid::Lack::kPartners) return !FitsBeside(first, other);
   const bool uses_idle_item = first.items().empty() && !other.items().empty();
   if (uses_idle_item && !Outranks(first, other) && LeavesRoom(other, first)) return false;
   if (first.lack == Bid::Lack::kItems) return TakesItemsOf(first, other);
   if (first.lack == Bid::Lack::kMemory) return other.memory_bytes > 0 || TakesItemsOf(first, other);
   return true;
+}
+
+// A part may wait long for its partners, so the lane keeps only the room that it needs. R287
+bool LaneRoom::FitsBeside(const Bid& part, const Bid& other) const {
+  const auto are_left = [&](const auto& items) {
+    const auto kept = part.items().find(items.first);
+    return kept == part.items().end() || other.Joins(items.first) ||
+           kept->second + items.second <= FreeItems(items.first);
+  };
+  return other.HasRoom() && part.cpus + other.cpus <= cpus_ &&
+         part.memory_bytes + other.memory_bytes <= memory_bytes_ &&
+         std::ranges::all_of(other.items(), are_left);
 }
 
 bool Outranks(const Bid& a, const Bid& b) {

@@ -30,8 +30,8 @@ uint64_t ReservationsMax(Instant now, const BatchShares& shares, uint64_t tasks)
 
 // A bid is valid as long as the LaneRoom that has made it.
 struct Bid {
-  // A task gathers its resources in this order.
-  enum class Lack : uint8_t { kItems, kMemory, kCpus, kNothing };
+  // A task gathers its resources in this order. The part of a gang always lacks its partners.
+  enum class Lack : uint8_t { kItems, kMemory, kCpus, kPartners, kNothing };
 
   Bid(BatchShares& bidder, const NextTask& first) : shares(&bidder), next{first.task, first.from} {}
 
@@ -56,6 +56,7 @@ struct Bid {
   bool needs_share() const { return batch().needs.amounts.shares > 1; }
   bool Joins(const std::string& name) const { return team != nullptr && team->resource == name; }
   bool fits() const { return lack == Lack::kNothing; }
+  bool HasRoom() const { return lack >= Lack::kPartners; }
 };
 static_assert(std::is_trivially_copyable_v<Bid>, "each auction copies the bids of all batches");
 
@@ -92,6 +93,7 @@ class LaneRoom {
  private:
   std::optional<Bid> FirstBid(Instant now, BatchShares& shares, const uint64_t* free_memory,
                               std::string_view* unfit) const;
+  bool FitsBeside(const Bid& part, const Bid& other) const;
   Bid::Lack Judge(Instant now, Bid& bid) const;
   ItemLabels BarredFor(Instant now, Batch& batch, uint64_t task) const;
   const ItemLabels* IdleBarredFor(Instant now, Batch& batch, uint64_t task) const;

@@ -66,7 +66,7 @@ struct NextTask {
 
 // Returns true if each chunk of the batch is one task, and none goes in advance. R163, R164
 inline bool GoesOneByOne(const Batch& batch) {
-  return batch.spec.max_running() != 0 || NeedsGrant(batch.spec.needs());
+  return batch.spec.max_running() != 0 || NeedsGrant(batch.spec.needs()) || batch.IsGang();
 }
 inline bool GetsNoneInAdvance(const Batch& batch, const Lane& lane) {
   return GoesOneByOne(batch) || batch.spec.no_rerun() ||
@@ -76,6 +76,10 @@ inline bool GetsNoneInAdvance(const Batch& batch, const Lane& lane) {
 inline bool HasTime(Instant now, const Lane& lane, const Batch& batch, uint64_t task) {
   return lane.ends == kNever ||
          Micros(static_cast<int64_t>(batch.costs.TimeWantedNs(task) / 1000)) <= lane.ends - now;
+}
+// Returns true if the lane could run a part of the gang once it has room. R283
+inline bool MayRunPart(Instant now, const Lane& lane, const Batch& gang) {
+  return lane.is_counted && Suits(lane.offer, gang.needs) && HasTime(now, lane, gang, 0);
 }
 bool SpoolHasRoom(const Lane& lane);  // R24, R41
 // Returns how many further tasks of the batch the lane's host and link allow. R116, R251

@@ -66,11 +66,12 @@ bool Feeder::Feed(Instant now, Outbox& outbox) {
     for (Lane* lane : fed_) FeedFull(now, *lane, outbox);
   }
   const auto is_new = [](const BatchShares* shares) { return shares->is_new; };
-  if (std::ranges::any_of(waiting_, is_new)) all_lanes_.Want();
+  if (std::ranges::any_of(waiting_.all(), is_new)) all_lanes_.Want();
   const bool feeds_all = now >= all_lanes_.due();
   if (feeds_all) FeedAll(now, outbox);
   ReleaseUnwanted(now, outbox);
-  causes_.Update(now, waiting_, fed_, feeds_all || has_unlisted_, outbox);
+  if (now >= gangs_.due()) StartGangs(now, outbox);
+  causes_.Update(now, waiting_.all(), fed_, feeds_all || waiting_.has_shrunk(), outbox);
   recalls_.RecallForIdle(now, outbox);
   waits_due_ = kNever;
   for (const auto& [id, batch] : mill_.active) {
@@ -106,9 +107,8 @@ void Feeder::EndWaits(Instant now, Batch& batch, Outbox& outbox) {
 }
 
 void Feeder::ListWaiting(Instant now, Outbox& outbox) {
-  const uint64_t previous = lists_++;
-  has_unlisted_ = false;
-  owners_.clear();
+  waiting_.Begin();
+  gangs_.BeginList();
   // A batch that shares a limit has to see the resting tasks of the others. R163
   for (const auto& [id, batch] : mill_.active) {
     if (batch->spec.max_running() != 0 && batch->life.IsRunning()) lanes_.shares().Of(*batch);
@@ -118,36 +118,9 @@ void Feeder::ListWaiting(Instant now, Outbox& outbox) {
     if (!HasTasksToStart(*batch)) continue;
     BatchShares& shares = lanes_.shares().Of(*batch);
     if (RoomUnderLimit(*batch, &shares) == 0) continue;  // R163
-    OwnerShares& owner = *shares.owner;
-    if (owner.listed != lists_) {
-      if (std::exchange(owner.listed, lists_) != previous) owner.CatchUp(now);
-      owner.waiting.clear();
-      owners_.push_back(&owner);
-    }
-    if (owner.waiting.empty() || batch->spec.priority() > owner.highest_priority) {
-      owner.highest_priority = batch->spec.priority();
-      owner.highest_batch = id;
-    }
-    owner.waiting.push_back(&shares);
-    shares.is_new = std::exchange(shares.listed, lists_) != previous;
-    if (!shares.is_new) continue;
-    shares.CatchUp(now);
-    shares.waits_since = now;
+    if (!batch->IsGang() || gangs_.Enlist(shares)) waiting_.Add(now, shares);
   }
-  waiting_.clear();
-  lanes_.shares().cluster().members = std::max<size_t>(owners_.size(), 1);
-  for (OwnerShares* owner : owners_) {
-    owner->members = owner->waiting.size();
-    waiting_.insert(waiting_.end(), owner->waiting.begin(), owner->waiting.end());
-  }
-}
-
-void Feeder::Unlist(BatchShares& shares) {
-  if (HasTasksToStart(*shares.batch)) mill_.Count("R163");
-  shares.listed = 0;
-  shares.scarce.clear();
-  std::erase(waiting_, &shares);
-  has_unlisted_ = true;
+  waiting_.Finish(lanes_.shares().cluster());
 }
 
 // ---- lanes --------------------------------------------------------------------------------------
@@ -155,11 +128,12 @@ void Feeder::Unlist(BatchShares& shares) {
 // Idle slots come first. Shares take the free items of all lanes before they join teams. R240
 void Feeder::FeedAll(Instant now, Outbox& outbox) {
   looks_ = 0;
-  if (std::ranges::any_of(waiting_, NeedsShare)) FeedRounds(now, Round::kItemsToShare, outbox);
+  if (std::ranges::any_of(waiting_.all(), NeedsShare))
+    FeedRounds(now, Round::kItemsToShare, outbox);
   const auto is_remote = [](const auto* shares) {
     return shares->batch->spec.files().has_remote();
   };
-  if (std::ranges::any_of(waiting_, is_remote)) FeedLeastBusy(now, outbox);
+  if (std::ranges::any_of(waiting_.all(), is_remote)) FeedLeastBusy(now, outbox);
   FeedRounds(now, Round::kIdleSlots, outbox);
   while (FeedRounds(now, Round::kAll, outbox)) {
   }
@@ -184,7 +158,7 @@ bool Feeder::FeedRounds(Instant now, Round round, Outbox& outbox) {
   const auto feed = [&](Lane& lane) {
     const uint64_t looks = looks_++;
     if (round != Round::kAll && !lane.IsIdle()) return false;
-    if (round == Round::kItemsToShare && !HasItemToShare(lane, waiting_)) return false;
+    if (round == Round::kItemsToShare && !HasItemToShare(lane, waiting_.all())) return false;
     const bool is_fed = FeedOnce(now, lane, outbox);
     if (is_fed) looks_ = looks;
     return is_fed;
@@ -211,7 +185,7 @@ bool Feeder::FeedOnce(Instant now, Lane& lane, Outbox& outbox) {
     if (!lane.IsFed()) lanes_.shares().ReleaseAll(lane);
     return false;
   }
-  BatchShares& first = *waiting_.front();
+  BatchShares& first = *waiting_.all().front();
   Batch& batch = *first.batch;
   if (waiting_.size() > 1 || !lane.reservations.empty() || GetsNoneInAdvance(batch, lane) ||
       batch.waiting.HasLonely() || batch.spec.group() != 0) {
@@ -253,6 +227,10 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
     std::erase_if(bids_, [&](const Bid& other) {
       return other.shares == first.shares || room.Blocks(first, other);
     });
+    if (first.lack != Bid::Lack::kPartners) return;
+    // A larger chunk would fill the room of the part. R287
+    for (Bid& other : bids_) other.is_single |= !Outranks(other, first);
+    for (Bid& other : kept_) other.is_single |= !Outranks(other, first);
   };
   for (auto bid = kept_.begin(); bid != kept_.end() && !served.has_value(); ++bid) {
     if (IsBehindOlder(room, kept_, *bid)) continue;
@@ -289,7 +267,7 @@ bool Feeder::Lend(Instant now, Lane& lane, Outbox& outbox) {
   RenewReservations(now, lane, room);
   if (room.HasOnlyCrumbs()) return false;
   looks_ += kLooksOfBid * waiting_.size();
-  if (!MayLend(now, lane, waiting_)) return false;
+  if (!MayLend(now, lane, waiting_.all())) return false;
   std::vector<Bid> lenders;
   for (const Bid& bid : kept_) {
     if (!IsBehindOlder(room, kept_, bid)) lenders.push_back(bid);
@@ -297,7 +275,7 @@ bool Feeder::Lend(Instant now, Lane& lane, Outbox& outbox) {
   const auto loan_for = [&](const Bid& bid) {
     std::optional<Loan> loan;
     for (const Bid& wide : lenders) {
-      if (room.Blocks(wide, bid)) loan = std::max(loan, {JudgeLoan(now, lane, wide, bid)});
+      if (room.Blocks(wide, bid)) loan = std::max(loan, {JudgeLoan(now, lanes_, lane, wide, bid)});
     }
     return loan.value_or(Loan::kRefused);  // A bid that needs no loan has lost the auction.
   };
@@ -327,14 +305,15 @@ void Feeder::RenewReservations(Instant now, Lane& lane, LaneRoom& room) {
   for (size_t index = 0; index < lane.reservations.size();) {
     const Reservation& reservation = lane.reservations[index];
     BatchShares& shares = *reservation.shares;
-    const std::optional<Bid> bid = shares.listed == lists_ ? room.BidOf(now, shares) : std::nullopt;
-    const bool keeps_frontier = bid.has_value() && bid->fits() && !shares.batch->HasWork() &&
-                                reservation.awaited > 0 &&
-                                reservation.awaited <= room.PlacesFor(now, *bid);
-    if (keeps_frontier) {
+    const std::optional<Bid> bid = waiting_.Has(shares) ? room.BidOf(now, shares) : std::nullopt;
+    const bool is_gang = shares.batch->IsGang();
+    const bool awaits = reservation.awaited > 0 && (is_gang || !shares.batch->HasWork());
+    if (awaits && bid.has_value() && bid->HasRoom() &&
+        reservation.awaited <= room.PlacesFor(now, *bid)) {
       room.SetAside(*bid, reservation.awaited);
-    } else if (!bid.has_value() || (reservation.awaited > 0 && !shares.batch->HasWork()) ||
-               (!bid->fits() && shares.reserved.size() > LanesWanted(now, shares))) {
+    } else if (awaits || !bid.has_value() ||
+               (is_gang ? !gangs_.MayReserve(now, lane, *bid)
+                        : !bid->fits() && shares.reserved.size() > LanesWanted(now, shares))) {
       lanes_.shares().Release(lane, shares);
       continue;
     } else {
@@ -347,14 +326,20 @@ void Feeder::RenewReservations(Instant now, Lane& lane, LaneRoom& room) {
 
 void Feeder::CollectBids(Instant now, const Lane& lane, const LaneRoom& room) {
   bids_.clear();
-  for (BatchShares* shares : waiting_) {
+  for (BatchShares* shares : waiting_.all()) {
     if (lane.IsReservedFor(*shares)) continue;
     // The frontier is about to move for all its tasks.
     if (shares->awaited > 0 && !shares->batch->HasWork() &&
         shares->awaited >= StartableNow(*shares)) {
       continue;
     }
-    if (const std::optional<Bid> bid = room.BidOf(now, *shares)) bids_.push_back(*bid);
+    std::optional<Bid> bid = room.BidOf(now, *shares);
+    if (!bid.has_value()) continue;
+    if (shares->batch->IsGang()) {  // Only its first lane needs a turn. R287
+      if (!gangs_.MayReserve(now, lane, *bid)) continue;
+      bid->insists = !shares->reserved.empty();
+    }
+    bids_.push_back(*bid);
   }
 }
 
@@ -380,7 +365,7 @@ void Feeder::DropHarmless(Instant now, const LaneRoom& room) {
   takers_.clear();
   harmless_.clear();
   for (Bid& bid : bids_) {
-    bid.competes = bid.fits() || bid.insists;
+    bid.competes = bid.HasRoom() || bid.insists;
     if (bid.competes) {
       takers_.push_back(&bid);
     } else if (bid.shares->reserved.size() < LanesWanted(now, *bid.shares)) {
@@ -411,7 +396,7 @@ void Feeder::ReleaseUnwanted(Instant now, Outbox& outbox) {
     const BatchShares* shares = lanes_.shares().Find(*id);
     if (shares == nullptr || shares->reserved.empty()) {
       id = reserving_.erase(id);
-    } else if (shares->listed == lists_) {
+    } else if (waiting_.Has(*shares)) {
       ++id;
     } else {
       Lane& lane = lanes_.all().at(*shares->reserved.begin());
@@ -424,6 +409,21 @@ void Feeder::ReleaseUnwanted(Instant now, Outbox& outbox) {
 }
 
 // ---- chunks -------------------------------------------------------------------------------------
+
+void Feeder::StartGangs(Instant now, Outbox& outbox) {  // R284
+  const Gangs::Decisions decisions = gangs_.Review(now, waiting_.all());
+  if (decisions.has_changed_room || !decisions.starts.empty()) all_lanes_.Want();
+  for (const Gangs::Start& start : decisions.starts) {
+    for (uint64_t part = 0; part < start.lanes.size(); ++part) {
+      Lane& lane = *start.lanes[part];
+      pb::TaskChunk tasks;
+      *tasks.mutable_place() = start.place;
+      MadeChunk made = MakeChunkOf(now, *start.gang->batch, lane, {part}, tasks);
+      lanes_.shares().Release(lane, *start.gang);
+      Send(now, lane, *start.gang, std::move(made), tasks, outbox);
+    }
+  }
+}
 
 bool Feeder::Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid, Outbox& outbox) {
   BatchShares& shares = *bid.shares;
@@ -478,7 +478,11 @@ bool Feeder::Send(Instant now, Lane& lane, BatchShares& shares, MadeChunk made,
   lane.windows.Find(batch.id)->tasks_per_place = made.tasks_per_place;
   lanes_.shares().Recount(now, lane);
   for (BatchShares* each : *shares.limited) {
-    if (!HasTasksToStart(*each->batch) || RoomUnderLimit(*each->batch, each) == 0) Unlist(*each);
+    if (HasTasksToStart(*each->batch)) {
+      if (RoomUnderLimit(*each->batch, each) > 0) continue;
+      mill_.Count("R163");
+    }
+    waiting_.Remove(*each);
   }
   return true;
 }

@@ -2,6 +2,7 @@
 // bids for the free room of a lane (bids.h), and turns.h chooses among the bids. A batch that does
 // not suit a lane blocks no other (R94). If the winner does not fit, and other tasks would take the
 // room that it needs, the lane keeps that room for it (R162), and lends it meanwhile (loans.h).
+// No auction starts a gang: gangs.h does that with the room that is kept or left over.
 #ifndef FANMILL_VENTILATOR_SCHEDULE_FEEDER_H_
 #define FANMILL_VENTILATOR_SCHEDULE_FEEDER_H_
 
@@ -12,11 +13,13 @@
 
 #include "ventilator/lanes/leases.h"
 #include "ventilator/mill.h"
+#include "ventilator/schedule/gangs.h"
 #include "ventilator/schedule/idle_causes.h"
 #include "ventilator/schedule/overdue.h"
 #include "ventilator/schedule/pacer.h"
 #include "ventilator/schedule/recalls.h"
 #include "ventilator/schedule/turns.h"
+#include "ventilator/schedule/waiting_list.h"
 
 namespace fanmill::ventilator {
 
@@ -31,7 +34,7 @@ class Feeder {
   // Returns the time at which Feed is due although nothing happens: a pass over all lanes came too
   // soon after another one, a back-off ends, or a host may get a task that it did not get before.
   Instant NextDeadline() const {
-    return std::min({recalls_.due(), causes_.due(), all_lanes_.due(), waits_due_});
+    return std::min({recalls_.due(), causes_.due(), all_lanes_.due(), gangs_.due(), waits_due_});
   }
   // Returns the number of the batch's tasks that have their room, and wait only for the frontier.
   uint64_t IdleSlots(const Batch& batch);
@@ -41,7 +44,6 @@ class Feeder {
 
   void EndWaits(Instant now, Batch& batch, Outbox& outbox);
   void ListWaiting(Instant now, Outbox& outbox);
-  void Unlist(BatchShares& shares);
   void FeedAll(Instant now, Outbox& outbox);
   void FeedLeastBusy(Instant now, Outbox& outbox);
   bool FeedRounds(Instant now, Round round, Outbox& outbox);
@@ -55,6 +57,7 @@ class Feeder {
   void DropHarmless(Instant now, const LaneRoom& room);
   void Reserve(Instant now, Lane& lane, const Bid& bid, uint64_t awaited);
   void ReleaseUnwanted(Instant now, Outbox& outbox);
+  void StartGangs(Instant now, Outbox& outbox);
   bool Serve(Instant now, Lane& lane, const LaneRoom& room, const Bid& bid, Outbox& outbox);
   bool Send(Instant now, Lane& lane, BatchShares& shares, MadeChunk made, pb::TaskChunk& tasks,
             Outbox& outbox);
@@ -63,14 +66,12 @@ class Feeder {
   Lanes& lanes_;
   Recalls recalls_;
   IdleCauses causes_;
+  Gangs gangs_{mill_, lanes_};
   Turns turns_;
   Overdue overdue_;
   Pacer all_lanes_{Millis(5)};
 
-  std::vector<BatchShares*> waiting_;    // The batches of each owner stand together.
-  std::vector<OwnerShares*> owners_;     // of these
-  uint64_t lists_ = 1;                   // the number of that list
-  bool has_unlisted_ = false;            // A batch has left that list in this Feed.
+  WaitingList waiting_;
   std::vector<Lane*> fed_;               // These lanes had news in this Feed.
   std::set<uint32_t> reserving_;         // These batches may have reservations.
   std::vector<Bid> kept_, bids_;         // for one lane: with a reservation there, and without

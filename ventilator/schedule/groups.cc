@@ -89,7 +89,8 @@ bool NeedsFreeSlot(const Batch& batch, uint64_t task, const Lane& lane) {
 
 pb::Envelope AnswerEstimates(Mill& mill, const pb::Estimates& estimates) {
   Batch* const batch = mill.Find(estimates.batch());
-  if (batch != nullptr && batch->life.live() && batch->blocks.SetEstimates(Estimates(estimates))) {
+  if (batch != nullptr && batch->life.live() && !batch->IsGang() &&
+      batch->blocks.SetEstimates(Estimates(estimates))) {
     batch->fresh.OnNewRanks();
     mill.Activate(*batch);  // The controller has to hear the new mean.
     mill.feed_all = true;

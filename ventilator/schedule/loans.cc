@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <string_view>
 
 #include "absl/functional/function_ref.h"
 
@@ -27,13 +28,15 @@ const Batch& BatchOfChunk(const Lane& lane, const Chunk& chunk) {
               ->shares->batch;
 }
 
+using ChunkFilter = absl::FunctionRef<bool(const Lane&, const Chunk&)>;
+
 // Returns true if the chunks for which `counts` is true leave no room for `wide` by themselves.
-bool IsKeptOut(const Lane& lane, const Bid& wide, absl::FunctionRef<bool(const Chunk&)> counts) {
+bool IsKeptOut(const Lane& lane, const Bid& wide, ChunkFilter counts) {
   Amounts all{wide.cpus, wide.memory_bytes, wide.items()};
   std::set<uint64_t> teams;  // Their items are counted.
   if (wide.team != nullptr) teams.insert(wide.team->number);
   for (const auto& [id, chunk] : lane.chunks) {
-    if (!counts(chunk)) continue;
+    if (!counts(lane, chunk)) continue;
     const Amounts& task = BatchOfChunk(lane, chunk).needs.amounts;
     all.cpus += chunk.unfinished * task.cpus;
     all.memory_bytes += chunk.unfinished * chunk.memory_bytes;
@@ -49,6 +52,18 @@ bool IsKeptOut(const Lane& lane, const Bid& wide, absl::FunctionRef<bool(const C
   return !Scarce(lane.offer.amounts, all).empty();
 }
 
+// Returns true if these chunks leave too few hosts for the gang of the part.
+bool LacksHosts(Instant now, const Lanes& lanes, Bid part, ChunkFilter counts) {
+  part.lack = Bid::Lack::kPartners;
+  std::set<std::string_view> hosts;
+  for (const auto& [token, lane] : lanes.all()) {
+    if (!MayRunPart(now, lane, part.batch()) || IsKeptOut(lane, part, counts)) continue;
+    hosts.insert(lane.host);
+    if (hosts.size() == part.batch().spec.gang().parts()) return false;
+  }
+  return true;
+}
+
 // Returns true if a task on the lane may wait for the batch. A borrower whose own caller has ended
 // does not count, because tasks that each submit their successor would keep the lane for ever.
 bool HasCallerOn(const Lane& lane, const Batch& batch, Instant reserved) {
@@ -62,37 +77,51 @@ bool HasCallerOn(const Lane& lane, const Batch& batch, Instant reserved) {
          HasCallerOn(lane, caller, reserved);
 }
 
-Duration TimeWaited(Instant now, const Reservation& reservation) {
-  return now - std::min(reservation.since, reservation.shares->waits_since);
+// A batch reserves nothing against a gang that does not gather, so its wait counts instead.
+Instant ReservedSince(const Lane& lane, const BatchShares& batch) {
+  if (batch.batch->IsGang() && !batch.reserved.empty()) return batch.reserved_since;
+  const auto own = std::ranges::find(lane.reservations, &batch, &Reservation::shares);
+  return own == lane.reservations.end() ? batch.waits_since : own->since;
+}
+
+Duration TimeWaited(Instant now, const BatchShares& batch, Instant reserved) {
+  return now - std::min(reserved, batch.waits_since);
 }
 
 }  // namespace
 
 bool MayLend(Instant now, const Lane& lane, const std::vector<BatchShares*>& waiting) {
   const auto is_old = [now](const Reservation& reservation) {
-    return TimeWaited(now, reservation) / kRunsPerWait >= kLoanMin;
+    return TimeWaited(now, *reservation.shares, reservation.since) / kRunsPerWait >= kLoanMin;
   };
   const auto has_caller = [](const BatchShares* each) { return each->batch->spec.caller() != 0; };
   return std::ranges::any_of(lane.reservations, is_old) || std::ranges::any_of(waiting, has_caller);
 }
 
-Loan JudgeLoan(Instant now, const Lane& lane, const Bid& wide, const Bid& bid) {
-  const Reservation& reservation =
-      *std::ranges::find(lane.reservations, wide.shares, &Reservation::shares);
-  const Instant reserved = reservation.since;
-  const auto is_no_other_callee = [&](const Chunk& chunk) {
-    return chunk.batch == bid.batch().spec.caller() || BatchOfChunk(lane, chunk).spec.caller() == 0;
+Loan JudgeLoan(Instant now, const Lanes& lanes, const Lane& lane, const Bid& wide, const Bid& bid) {
+  const bool is_gang = wide.batch().IsGang();
+  const Instant reserved = ReservedSince(lane, *wide.shares);
+  const auto is_held_up = [&](ChunkFilter counts) {
+    return IsKeptOut(lane, wide, counts) || (is_gang && LacksHosts(now, lanes, wide, counts));
   };
-  if (HasCallerOn(lane, bid.batch(), reserved) && IsKeptOut(lane, wide, is_no_other_callee))
-    return Loan::kGranted;
-  const Duration waited = TimeWaited(now, reservation);
+  const uint32_t caller = bid.batch().spec.caller();
+  const auto is_no_other_callee = [caller](const Lane& holder, const Chunk& chunk) {
+    return chunk.batch == caller || BatchOfChunk(holder, chunk).spec.caller() == 0;
+  };
+  const auto has_caller = [&](uint64_t token) {
+    return HasCallerOn(*lanes.ByToken(token), bid.batch(), reserved);
+  };
+  const bool is_called =
+      is_gang ? std::ranges::any_of(lanes.LanesOf(caller), has_caller) : has_caller(lane.token);
+  if (is_called && is_held_up(is_no_other_callee)) return Loan::kGranted;
+  const Duration waited = TimeWaited(now, *wide.shares, reserved);
   // Only the tasks from the first half of the reservation justify a loan. So borrowers that run
   // longer than expected cannot justify each other for ever.
   const Instant half = reserved + (now - reserved) / 2;
   const auto is_short = [&](Duration run) {
     if (run > waited / kRunsPerWait) return false;
     const Instant latest = std::min(half, now - run * kRunsPerWait);
-    return IsKeptOut(lane, wide, [latest](const Chunk& chunk) { return chunk.sent <= latest; });
+    return is_held_up([latest](const Lane&, const Chunk& chunk) { return chunk.sent <= latest; });
   };
   if (is_short(RunTimeOf(bid))) return Loan::kGranted;
   const bool is_untried = bid.batch().costs.CostNs(bid.next.task) == 0 && bid.shares->tasks == 0;

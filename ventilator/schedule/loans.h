@@ -1,11 +1,13 @@
 // A lane that keeps room for a wide task lends that room while long tasks keep the wide one from
-// starting anyway. This file decides which tasks may borrow it. R198
+// starting anyway. This file decides which tasks may borrow it. The tasks on all other hosts
+// count too if the wide task is the part of a gang. R198, R287
 #ifndef FANMILL_VENTILATOR_SCHEDULE_LOANS_H_
 #define FANMILL_VENTILATOR_SCHEDULE_LOANS_H_
 
 #include <cstdint>
 #include <vector>
 
+#include "ventilator/lanes/lanes.h"
 #include "ventilator/schedule/bids.h"
 
 namespace fanmill::ventilator {
@@ -17,8 +19,8 @@ enum class Loan : uint8_t {
   kRefused,
 };
 
-// Decides whether `bid` may use the room of `wide`. REQUIRES: `wide` has reserved the lane.
-Loan JudgeLoan(Instant now, const Lane& lane, const Bid& wide, const Bid& bid);
+// Decides whether `bid` may use the room that `wide` waits for on the lane.
+Loan JudgeLoan(Instant now, const Lanes& lanes, const Lane& lane, const Bid& wide, const Bid& bid);
 
 // Returns false if JudgeLoan would refuse each bid of these batches. It costs less than their bids.
 bool MayLend(Instant now, const Lane& lane, const std::vector<BatchShares*>& waiting);

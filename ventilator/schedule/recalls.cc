@@ -23,9 +23,8 @@ uint64_t LastTask(const Chunk& chunk) {
 
 }  // namespace
 
-bool TakesMore(const Mill& mill, const Lane& lane) {
+bool TakesMoreSoon(const Mill& mill, const Lane& lane) {
   if (!lane.IsFed() || mill.sink_room == 0 || mill.IsLeaving(lane.number)) return false;
-  if (lane.HasUnsent()) return false;  // R251
   if (lane.chunks.size() != 1) return true;
   const Chunk& only = lane.chunks.begin()->second;
   const Batch* batch = mill.Find(only.batch);

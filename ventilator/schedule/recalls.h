@@ -13,7 +13,11 @@
 namespace fanmill::ventilator {
 
 // Returns true if the lane may get another chunk. R23, R54, R65
-bool TakesMore(const Mill& mill, const Lane& lane);
+bool TakesMoreSoon(const Mill& mill, const Lane& lane);
+// Does the same, but returns false while earlier chunks wait for the lane's link. R251
+inline bool TakesMore(const Mill& mill, const Lane& lane) {
+  return TakesMoreSoon(mill, lane) && !lane.HasUnsent();
+}
 
 class Recalls {
  public:

@@ -6,6 +6,7 @@
 
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
+#include "lib/core/gang.h"
 #include "lib/core/needs.h"
 #include "lib/core/printable.h"
 #include "lib/core/size_text.h"
@@ -137,6 +138,23 @@ std::string NoWorkerText(Instant now, const Mill& mill, const Batch& batch) {
   needs.amounts.memory_bytes = batch.MemoryWanted();  // R167
   const std::string& mismatch = ready.WhyNone(needs);
   return mismatch.empty() ? "" : "a task has to run again with more memory, but " + mismatch;
+}
+
+std::string FewHostsText(const Mill& mill, const Batch& gang) {
+  const uint32_t hosts = gang.gang.wait.suiting_hosts;
+  const std::string counts = "needs " + CountText(gang.spec.gang().parts(), "host") + ", and " +
+                             (hosts == 0 ? "none" : std::to_string(hosts)) +
+                             (hosts > 1 ? " suit it" : " suits it");
+  Needs anywhere = gang.needs;
+  anywhere.reach = Reach::kNone;
+  const size_t with_address = mill.ready_hosts.Of(gang.needs).size();
+  if (mill.ready_hosts.Of(anywhere).size() > with_address) return counts + "; " + kNoAddressText;
+  anywhere.revision = 0;
+  if (mill.ready_hosts.Of(anywhere).size() > with_address)
+    return counts + "; other workers are too old for it";
+  if (with_address > hosts) return counts + "; other workers have too little time left";
+  const std::string& why = mill.ready_hosts.WhyNone(gang.needs);
+  return why.empty() ? counts : counts + ": " + why;
 }
 
 std::string TurnText(const Lanes& lanes, const Batch& batch) {

@@ -16,6 +16,8 @@ Duration TimeWanted(const Batch& batch);
 std::string NoWorkerText(Instant now, const Mill& mill, const Batch& batch);
 // Returns the reason if the batch has tasks for the workers and gets no room.
 std::string TurnText(const Lanes& lanes, const Batch& batch);
+// Returns "needs 3 hosts, and 2 suit it", with the reason if further hosts nearly do. R283
+std::string FewHostsText(const Mill& mill, const Batch& gang);
 
 }  // namespace fanmill::ventilator
 

@@ -327,7 +327,7 @@ void Steering::HaltIfDue(Instant now, Batch& batch, Outbox& outbox) {
 // ---- workers ------------------------------------------------------------------------------------
 
 void Steering::ListStopped(const Batch& batch, Outbox& outbox) {
-  const bool is_stopped = batch.life.IsStopped() && !batch.life.closed();
+  const bool is_stopped = batch.RecallsTasks() && !batch.life.closed();
   if (mill_.stopped.Contains(batch.id) == is_stopped) return;
   if (is_stopped) {
     mill_.stopped.Add(batch.id);
@@ -340,7 +340,7 @@ void Steering::ListStopped(const Batch& batch, Outbox& outbox) {
 void Steering::AskHolders(Instant now, const Batch& batch, Outbox& outbox) {
   const bool has_copies = batch.copies.stage() != Copies::Stage::kNone;
   for (auto& [token, lane] : lanes_.all()) {
-    const bool is_concerned = batch.life.IsStopped()
+    const bool is_concerned = batch.RecallsTasks()
                                   ? lane.windows.Unfinished(batch.id) > 0
                                   : HoldsAny(lane, batch.id, batch.states.cancels().tasks());
     if (!is_concerned && !has_copies) continue;
@@ -364,7 +364,7 @@ void Steering::OnReport(uint64_t incarnation, const pb::LeaseReport& report, Out
 // An older worker cannot return single tasks, so it returns all that have not started.
 void Steering::RecallIfNeeded(const Lane& lane, const Batch& batch, Outbox& outbox) const {
   const Cancels& cancels = batch.states.cancels();
-  const bool is_needed = batch.life.IsStopped()
+  const bool is_needed = batch.RecallsTasks()
                              ? lane.Unstarted(batch.id) > 0 || !batch.copies.suspects().empty()
                              : lane.offer.revision < kRevisionSteering && !cancels.empty() &&
                                    HoldsAnyUnstarted(lane, batch.id, cancels.tasks());

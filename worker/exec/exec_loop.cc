@@ -198,7 +198,8 @@ void ExecLoop::Advance(uint32_t slot_number) {
     }
     if (start == Start::kAwaitsPartners) {
       slot.phase = Phase::kWaiting;
-      if (std::exchange(slot.work.reports_begin, false)) tools_.answers.Put(TasksBegan{slot_number});
+      if (std::exchange(slot.work.reports_begin, false))
+        tools_.answers.Put(TasksBegan{slot_number});
       return;
     }
     if (start == Start::kNotNow && ++slot.tries < kTriesMax) {
