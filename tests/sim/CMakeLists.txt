@@ -3,7 +3,7 @@ add_library(fanmill_simulator STATIC checker.cc checker_details.cc checker_order
             cluster.cc copy_checker.cc disk.cc doctor.cc executor.cc faults.cc files.cc
             grant_checker.cc lister.cc network.cc plan.cc prober.cc process.cc roles.cc rollbacks.cc
             group_checker.cc meddler.cc operators.cc sharing_plan.cc spread.cc steering.cc
-            bottleneck.cc link_checker.cc link_plan.cc process_watch.cc)
+            bottleneck.cc link_checker.cc link_plan.cc process_watch.cc gang_checker.cc gang_plan.cc)
 target_link_libraries(fanmill_simulator PUBLIC controller_core ventilator_core worker_core sink_core
                       fanmill_doctor fanmill_health_reporter fanmill_report)
 set_target_properties(fanmill_simulator PROPERTIES FANMILL_HEAT hot)
@@ -19,8 +19,8 @@ if(FANMILL_SANITIZE STREQUAL "thread")
   return()
 endif()
 
-add_executable(sim_test links_test.cc live_output_test.cc seeds_test.cc sharing_test.cc sim_test.cc
-               small_sink_test.cc spread_test.cc stalls_test.cc)
+add_executable(sim_test gang_test.cc links_test.cc live_output_test.cc seeds_test.cc sharing_test.cc
+               sim_test.cc small_sink_test.cc spread_test.cc stalls_test.cc)
 target_link_libraries(sim_test PRIVATE fanmill_simulator GTest::gtest_main)
 # The tests with the label `long` repeat the code of the others with more seeds. Under ASan, only
 # .ci/run --full runs them.
@@ -43,7 +43,9 @@ if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
   add_pure_test(sim_rollback_seeds fanmill-sim --seeds 20 --from 2000000000 --threads 1)
   add_pure_test(sim_share_seeds fanmill-sim --seeds 10 --from 4000000000 --threads 1)
   add_pure_test(sim_link_seeds fanmill-sim --seeds 8 --from 5000000000 --threads 1)
-  set_tests_properties(sim_rollback_seeds sim_share_seeds sim_link_seeds PROPERTIES TIMEOUT 1400)
+  add_pure_test(sim_gang_seeds fanmill-sim --seeds 10 --from 6000000000 --threads 1)
+  set_tests_properties(sim_rollback_seeds sim_share_seeds sim_link_seeds sim_gang_seeds
+                       PROPERTIES TIMEOUT 1400)
 else()
   add_pure_test(sim_seeds fanmill-sim --seeds 2000 --require ${CMAKE_CURRENT_SOURCE_DIR}/required.txt)
   set_tests_properties(sim_seeds PROPERTIES TIMEOUT 400 PROCESSORS 2 COST 100)
@@ -57,6 +59,8 @@ else()
                 --require ${CMAKE_CURRENT_SOURCE_DIR}/required_shares.txt)
   add_pure_test(sim_link_seeds fanmill-sim --seeds 120 --from 5000000000
                 --require ${CMAKE_CURRENT_SOURCE_DIR}/required_links.txt)
+  add_pure_test(sim_gang_seeds fanmill-sim --seeds 300 --from 6000000000
+                --require ${CMAKE_CURRENT_SOURCE_DIR}/required_gangs.txt)
   set_tests_properties(sim_group_seeds sim_rollback_seeds sim_team_seeds sim_share_seeds
-                       sim_link_seeds PROPERTIES TIMEOUT 400 PROCESSORS 2)
+                       sim_link_seeds sim_gang_seeds PROPERTIES TIMEOUT 400 PROCESSORS 2)
 endif()

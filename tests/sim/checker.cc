@@ -232,9 +232,10 @@ void Checker::CheckRow(uint32_t plan_index, const Seen& seen, const v1::Terminal
           {row.task(), row.host(), row.slot(), static_cast<int64_t>(row.start_unix_us())})) {
     Fail(Text(plan_index, task + " had no attempt with this host, slot and start"));  // R133
   }
-  if (row.status() == v1::CANCELLED && seen.cancels_asked.Contains(row.task())) {
+  if (row.status() == v1::CANCELLED && seen.cancels_asked.Contains(row.task()))
     return coverage_.Count("seen.cancelled_task");
-  }
+  if (plan.parts > 0 && IsEndOfFailedGang(seen, row))
+    return coverage_.Count("seen.end_of_failed_gang");
   if (row.status() == v1::CANCELLED && plan.after_each.has_value()) return;  // CheckAfterEach
   if (row.status() == v1::NOT_STARTED) return CheckNotStartedRow(plan_index, seen, row.task());
   if (row.status() == v1::LOST && plan.no_rerun) return coverage_.Count("seen.lost_without_rerun");
@@ -246,9 +247,8 @@ void Checker::CheckRow(uint32_t plan_index, const Seen& seen, const v1::Terminal
     return coverage_.Count("seen.output_too_large");
   }
   const auto starts = seen.starts.find(row.task());
-  if (starts == seen.starts.end()) {
+  if (starts == seen.starts.end())
     return Fail(Text(plan_index, task + " has a result but never ran"));
-  }
   switch (row.status()) {
     case v1::OK:
       return CheckOkRow(plan_index, seen, row);

@@ -78,6 +78,7 @@ class Checker {
   // ---- what the user who steers a batch asks and is told: steering.cc --------------------------
   std::optional<uint32_t> BatchOf(uint32_t plan_index) { return seen_[plan_index].batch; }
   bool HasClosed(uint32_t plan_index) { return seen_[plan_index].closed.has_value(); }
+  bool HasStartedTask(uint32_t plan_index) { return !seen_[plan_index].starts.empty(); }
   bool WasCancelAsked(uint32_t batch, uint64_t task);
   void OnSteerAsked(uint32_t plan_index, const SteerStep& step);  // for the first time
   void OnLeaseReply(uint64_t incarnation);                        // it has reached the worker
@@ -148,6 +149,7 @@ class Checker {
   uint64_t WithdrawnAtMost(uint32_t plan_index);
   void CheckHalted(uint32_t plan_index, const v1::BatchReport& report);
   void CheckRow(uint32_t plan_index, const Seen& seen, const v1::TerminalRow& row);
+  static bool IsEndOfFailedGang(const Seen& seen, const v1::TerminalRow& row);  // gang_checker.cc
   void CheckNotStartedRow(uint32_t plan_index, const Seen& seen, uint64_t task);
   void CheckOkRow(uint32_t plan_index, const Seen& seen, const v1::TerminalRow& row);
   void SkipUsed(uint32_t plan_index, uint64_t next_task);

@@ -136,7 +136,8 @@ void Checker::CheckAfter(const BatchPlan& plan, const Seen& seen) {
   if (!seen.report.has_value() || plan.after.empty()) return;
   if (!seen.report->cancel_reason().empty()) {
     coverage_.Count("seen.cancelled_after_failure");
-    if (is_free) Fail(text + " was cancelled: " + seen.report->cancel_reason());
+    if (is_free && (plan.parts == 0 || seen.cancels_asked.empty()))  // R286
+      Fail(text + " was cancelled: " + seen.report->cancel_reason());
   } else if (is_blocked && !plan.cancel_after.has_value() && !plan_.loses_book) {
     Fail(text + " was cancelled without a reason");
   }

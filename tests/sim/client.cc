@@ -141,6 +141,8 @@ void Client::AskIntake(Outbox& outbox) {
   spec.set_start_timeout_us(5'000'000);
   spec.set_hold(plan_.hold);
   if (plan_.MayHalt()) *spec.mutable_halt() = plan_.halt;
+  if (plan_.parts > 0) spec.mutable_gang()->set_parts(plan_.parts);
+  if (plan_.caller.has_value()) spec.set_caller(*checker_.BatchOf(*plan_.caller));
   spec.set_owner(plan_.owner);
   spec.set_group(plan_.group);
   spec.set_costs_only_rank(plan_.group != 0);
@@ -159,7 +161,7 @@ void Client::AskIntake(Outbox& outbox) {
 
 // Returns nothing until each earlier batch has its number.
 std::optional<pb::Order> Client::KnownOrder() {
-  bool is_known = true;
+  bool is_known = !plan_.caller.has_value() || checker_.HasStartedTask(*plan_.caller);
   const auto batch_of = [&](uint32_t plan_index) {
     is_known = is_known && checker_.BatchOf(plan_index).has_value();
     return checker_.BatchOf(plan_index).value_or(0);

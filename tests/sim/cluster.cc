@@ -9,6 +9,7 @@
 #include "tests/sim/checker.h"
 #include "tests/sim/client.h"
 #include "tests/sim/doctor.h"
+#include "tests/sim/gang_plan.h"
 #include "tests/sim/link_plan.h"
 #include "tests/sim/meddler.h"
 #include "tests/sim/network.h"
@@ -36,6 +37,7 @@ class Cluster {
         checker_(run_.plan, coverage_),
         copies_(scheduler_, checker_, coverage_),
         grants_(scheduler_, run_.plan, checker_, coverage_),
+        gangs_(scheduler_, run_.plan, checker_, coverage_),
         files_(checker_, coverage_),
         links_(scheduler_, run_.plan, run_.faults, checker_, coverage_),
         network_(scheduler_, random_, run_.faults, coverage_,
@@ -44,8 +46,8 @@ class Cluster {
                    const auto found = by_host_.find(host);
                    if (found != by_host_.end()) found->second->Arrive(from, message);
                  }),
-        world_{scheduler_, random_, run_.faults, run_.plan, coverage_, checker_,  copies_,
-               grants_,    files_,  links_,      network_,  bodies_,   transcript} {
+        world_{scheduler_, random_, run_.faults, run_.plan, coverage_, checker_, copies_,
+               grants_,    gangs_,  files_,      links_,    network_,  bodies_,  transcript} {
     for (const LinkPlan& link : run_.plan.links) network_.AddLink(link);
     for (const Incident& incident : run_.faults.incidents)
       scheduler_.In(incident.at, [this, &incident] { Inflict(incident); });
@@ -244,7 +246,10 @@ class Cluster {
       if (impostor->left()) coverage_.Count("seen.impostor_refused");
     }
     Traffic traffic = links_.CheckEnd(network_.CarriedBytes());
-    if (!run_.faults.any()) checker_.CheckFaultFree(counters["redelivered"]);
+    if (!run_.faults.any()) {
+      checker_.CheckFaultFree(counters["redelivered"]);
+      gangs_.CheckFaultFree();
+    }
     if (run_.has_doctor && !run_.faults.any() && !run_.plan.midway() &&
         (counters["doctor_complete"] == 0 || counters["doctor_deaf"] != 0)) {
       checker_.Fail("without a fault, the doctor misses a reply or a signal");  // R136 R137 R138
@@ -260,6 +265,7 @@ class Cluster {
   Checker checker_;
   CopyChecker copies_;
   GrantChecker grants_;
+  GangChecker gangs_;
   FileChecker files_;
   LinkChecker links_;
   Network network_;
@@ -282,9 +288,22 @@ void ChooseFlows(uint64_t seed, ClusterPlan& plan) {
   if (kind == 3) plan.ventilator_flows = plan.sink_flows = Flows::kEverySecondStart;
 }
 
+// Removes the faults that the plan has drawn although the run has none of their kind.
+Scenario WithoutNeedlessFaults(Scenario run) {
+  if (!run.faults.leavers) {
+    for (WorkerPlan& worker : run.plan.workers) worker.limits.reset();
+  }
+  if (!run.faults.any()) {
+    for (BatchPlan& plan : run.plan.batches) plan.poison = 0;
+    run.plan.sink_memory = 0;  // a sink without room drops results
+  }
+  return run;
+}
+
 }  // namespace
 
 Scenario Scenario::FromSeed(uint64_t seed) {
+  if (seed >= kFirstGangSeed) return WithoutNeedlessFaults(DrawGangs(seed));
   if (seed >= kFirstLinkSeed) return DrawLinks(seed);
   Random random(seed);
   Scenario run;
@@ -306,14 +325,7 @@ Scenario Scenario::FromSeed(uint64_t seed) {
       std::ranges::any_of(run.plan.batches, &BatchPlan::IsLong)) {
     run.faults.until += Seconds(12);
   }
-  if (!run.faults.leavers) {
-    for (WorkerPlan& worker : run.plan.workers) worker.limits.reset();
-  }
-  if (!run.faults.any()) {
-    for (BatchPlan& plan : run.plan.batches) plan.poison = 0;
-    run.plan.sink_memory = 0;  // a sink without room drops results
-  }
-  return run;
+  return WithoutNeedlessFaults(std::move(run));
 }
 
 Outcome Simulate(const Scenario& run, std::vector<std::string>* transcript) {

@@ -28,17 +28,26 @@ TaskOutcome OutcomeFor(const TaskToRun& task) {
   return outcome;
 }
 
+TaskOutcome StoppedPart(const TaskToRun& task) {  // R286
+  TaskOutcome outcome = OutcomeFor(task);
+  outcome.status = v1::SIGNALLED;
+  outcome.code = SIGTERM;
+  outcome.note = v1::STOPPED_PART;
+  return outcome;
+}
+
 }  // namespace
 
 Executor::Executor(Scheduler& scheduler, Random& random, const ClusterPlan& plan, Checker& checker,
-                   CopyChecker& copies, GrantChecker& grants, FileChecker& files,
-                   uint64_t incarnation, Seams seams)
+                   CopyChecker& copies, GrantChecker& grants, GangChecker& gangs,
+                   FileChecker& files, uint64_t incarnation, Seams seams)
     : scheduler_(scheduler),
       random_(random),
       plan_(plan),
       checker_(checker),
       copies_(copies),
       grants_(grants),
+      gangs_(gangs),
       files_(files),
       incarnation_(incarnation),
       seams_(std::move(seams)) {}
@@ -54,6 +63,7 @@ void Executor::Deliver(const Message& message) {
                    StopRunning(stop);
                    TellStopped(stop.batch);
                  },
+                 [&](const StartPart& start) { Start(start); },
                  [&](const StopAttempt& stop) { StopCopy(stop); },
                  [&](const DrainSlots&) {
                    for (const auto& [slot_number, slot] : slots_) Clear({slot_number});
@@ -83,6 +93,10 @@ void Executor::Run(const RunTasks& run) {
   slot.work = run;
   slot.next = 0;
   slot.busy = true;
+  slot.is_held = run.place != nullptr;
+  slot.is_of_failed_gang = false;
+  if (slot.is_held)
+    gangs_.OnHanded(incarnation_, seams_.machine, PlanOf(*run.spec), run.tasks[0].task, *run.place);
   Begin(run.slot);
 }
 
@@ -95,7 +109,7 @@ void Executor::Begin(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   const BatchPlan& plan = PlanOf(*slot.work.spec);
   slot.began = seams_.local_now();
-  const uint64_t turn = ++slot.turn;
+  ++slot.turn;
   Duration run{0};
   const size_t end = RunningEnd(slot);
   for (size_t i = slot.next; i < end; ++i) {
@@ -109,7 +123,8 @@ void Executor::Begin(uint32_t slot_number) {
       checker_.OnTaskStarts(incarnation_, slot.work.batch, plan.index, task.task);
       checker_.OnMachineWorks(seams_.machine, plan.index);
       if (!plan.plain) copies_.OnStart({incarnation_, slot_number}, slot.work.batch, task.task);
-      if (std::exchange(slot.work.reports_begin, false)) seams_.reply(TasksBegan{slot_number});
+      if (!slot.is_held && std::exchange(slot.work.reports_begin, false))
+        seams_.reply(TasksBegan{slot_number});
       run += plan.Run(task.task);
     } else {
       checker_.OnNotStarted(seams_.machine, plan.index, task.task);
@@ -118,12 +133,42 @@ void Executor::Begin(uint32_t slot_number) {
   checker_.OnRuns(incarnation_, slot.work.batch, static_cast<int>(end - slot.next));
   grants_.OnStart({incarnation_, slot_number}, plan, slot.work.tasks[slot.next].task,
                   slot.work.grant);
-  scheduler_.In(run, [this, alive = alive_, slot_number, turn] {
-    if (!*alive) return;
-    const Slot& slot = slots_[slot_number];
-    if (!slot.busy || slot.turn != turn) return;
-    PlanOf(*slot.work.spec).plain ? EndPlainSpan(slot_number) : AwaitReader(slot_number);
+  if (!slot.is_held || !plan.CanStartOn(seams_.machine))
+    return After(run, slot_number, plan.plain ? &Executor::EndPlainSpan : &Executor::AwaitOthers);
+  const uint64_t fetch_us = random_.Uniform(1 + static_cast<uint64_t>(plan.fetch_max.count()));
+  After(Micros(static_cast<int64_t>(fetch_us)), slot_number, &Executor::Prepared);
+}
+
+// Takes the step, unless something else has happened in the slot by then.
+void Executor::After(Duration delay, uint32_t slot_number, void (Executor::*step)(uint32_t)) {
+  scheduler_.In(delay, [this, alive = alive_, slot_number, step, turn = slots_[slot_number].turn] {
+    if (*alive && slots_[slot_number].busy && slots_[slot_number].turn == turn)
+      (this->*step)(slot_number);
   });
+}
+
+void Executor::Prepared(uint32_t slot_number) {  // R285
+  const RunTasks& work = slots_[slot_number].work;
+  gangs_.OnPrepared(PlanOf(*work.spec), work.tasks[0].task);
+  seams_.reply(TasksBegan{slot_number});
+}
+
+void Executor::Start(const StartPart& start) {
+  Slot& slot = slots_[start.slot];
+  if (!slot.busy || !slot.is_held || slot.stopping || slot.work.tasks[0].chunk != start.chunk)
+    return;
+  const BatchPlan& plan = PlanOf(*slot.work.spec);
+  slot.is_held = false;
+  slot.began = seams_.local_now();
+  gangs_.OnStart(plan, slot.work.tasks[0].task);
+  After(plan.Run(slot.work.tasks[0].task), start.slot, &Executor::AwaitOthers);
+}
+
+void Executor::AwaitOthers(uint32_t slot_number) {
+  const Slot& slot = slots_[slot_number];
+  if (slot.is_held || !gangs_.Waits(PlanOf(*slot.work.spec), slot.work.tasks[slot.next].task))
+    return AwaitReader(slot_number);
+  After(Millis(200), slot_number, &Executor::AwaitOthers);
 }
 
 // R157
@@ -140,7 +185,7 @@ void Executor::Release(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   slot.is_unread = false;
   ++slot.turn;
-  slot.stopping ? Stopped(slot_number) : End(slot_number);
+  slot.stopping && !slot.is_of_failed_gang ? Stopped(slot_number) : End(slot_number);
 }
 
 void Executor::EndPlainSpan(uint32_t slot_number) {
@@ -224,16 +269,20 @@ void Executor::End(uint32_t slot_number) {
   const BatchPlan& plan = PlanOf(*slot.work.spec);
   const TaskToRun& task = slot.work.tasks[slot.next];
   const bool started = plan.CanStartOn(seams_.machine);
-  if (started && plan.FateOf(task.task) == Fate::kPoison) return seams_.poison(false);
+  slot.stopping = false;
+  if (started && !slot.is_of_failed_gang && plan.FateOf(task.task) == Fate::kPoison)
+    return seams_.poison(false);
   if (plan.greed_kills_job && plan.MemoryUsed(task.task) > slot.work.grant->memory_bytes)
     return seams_.poison(true);
   checker_.OnRuns(incarnation_, slot.work.batch, -1);
   copies_.OnEnd({incarnation_, slot_number});
   grants_.OnEnd({incarnation_, slot_number});
   TasksRan ran = RanIn(slot_number, slot.began, seams_.local_now());
-  ran.outcomes.push_back(OutcomeOf(plan, task, slot.work.grant.get()));
+  ran.outcomes.push_back(slot.is_of_failed_gang ? StoppedPart(task)
+                                                : OutcomeOf(plan, task, slot.work.grant.get()));
   ran.outcomes.back().began = slot.began;
   const v1::Status status = ran.outcomes.back().status;
+  if (plan.parts > 0) gangs_.OnEnd(plan, task.task, status == v1::OK);
   if (plan.has_files && (status == v1::OK || status == v1::FAILED))  // R184
     StartUpload(slot, ran.outcomes.back());
   checker_.OnTaskEnds(plan.index, task.task, seams_.machine, slot_number, slot.began);
@@ -287,12 +336,14 @@ void Executor::StopCopy(const StopAttempt& stop) {
   const TaskToRun& task = slot.work.tasks[slot.next];
   if (plan.plain || !plan.CanStartOn(seams_.machine)) return;
   if (task.chunk != stop.chunk || task.index != stop.index) return;
-  copies_.OnStoppedAsCopy({incarnation_, stop.slot});
+  if (!stop.is_of_failed_gang) copies_.OnStoppedAsCopy({incarnation_, stop.slot});
   StopSlot(stop.slot, false);
+  slots_[stop.slot].is_of_failed_gang = stop.is_of_failed_gang && !slot.is_held;
 }
 
 void Executor::StopSlot(uint32_t slot_number, bool now) {
   Slot& slot = slots_[slot_number];
+  slot.is_of_failed_gang = false;
   if (slot.stopping && !now) return;
   slot.stopping = true;
   const uint64_t turn = ++slot.turn;
@@ -319,6 +370,8 @@ void Executor::Stopped(uint32_t slot_number) {
   checker_.OnRuns(incarnation_, slot.work.batch, -static_cast<int>(RunningEnd(slot) - slot.next));
   copies_.OnEnd({incarnation_, slot_number});
   grants_.OnEnd({incarnation_, slot_number});
+  if (slot.work.place != nullptr)
+    gangs_.OnEnd(PlanOf(*slot.work.spec), slot.work.tasks[0].task, false);
   slot.busy = slot.stopping = false;
   TasksRan ran = RanIn(slot_number, slot.began, seams_.local_now());
   ran.idle = true;
@@ -335,7 +388,8 @@ void Executor::Clear(const ClearSlot& clear) {
     GiveBack(slot, RunningEnd(slot), ran);
     seams_.reply(std::move(ran));
   }
-  if (clear.stop.Contains(slot.work.tasks[slot.next].index)) StopSlot(clear.slot, false);
+  if (slot.is_held || clear.stop.Contains(slot.work.tasks[slot.next].index))
+    StopSlot(clear.slot, false);
 }
 
 void Executor::Peek(const PeekOutput& peek) {
@@ -358,7 +412,7 @@ void Executor::Peek(const PeekOutput& peek) {
 
 // All from `first` on.
 void Executor::GiveBack(Slot& slot, size_t first, TasksRan& ran) const {
-  const size_t begun = RunningEnd(slot);
+  const size_t begun = slot.is_held ? 0 : RunningEnd(slot);
   for (size_t i = first; i < slot.work.tasks.size(); ++i) {
     TaskOutcome outcome = OutcomeFor(slot.work.tasks[i]);
     outcome.status = v1::CANCELLED;

@@ -13,6 +13,7 @@
 #include "tests/sim/checker.h"
 #include "tests/sim/copy_checker.h"
 #include "tests/sim/files.h"
+#include "tests/sim/gang_checker.h"
 #include "tests/sim/grant_checker.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/scheduler.h"
@@ -28,11 +29,12 @@ class Executor {
     std::function<void(bool kills_job)> poison;  // the worker dies of what runs
   };
   Executor(Scheduler& scheduler, Random& random, const ClusterPlan& plan, Checker& checker,
-           CopyChecker& copies, GrantChecker& grants, FileChecker& files, uint64_t incarnation,
-           Seams seams);
+           CopyChecker& copies, GrantChecker& grants, GangChecker& gangs, FileChecker& files,
+           uint64_t incarnation, Seams seams);
   ~Executor() {
     *alive_ = false;
     grants_.OnGone(incarnation_);
+    gangs_.OnGone(incarnation_);
   }
 
   void Deliver(const Message& message);
@@ -51,11 +53,17 @@ class Executor {
     bool busy = false;
     bool stopping = false;
     bool is_unread = false;  // Its attempt has ended, and waits for the reader.
+    bool is_held = false;    // It has a part, which has not started.
+    bool is_of_failed_gang = false;
   };
   const BatchPlan& PlanOf(const v1::Spec& spec) const;
   size_t RunningEnd(const Slot& slot) const;
   void Run(const RunTasks& run);
   void Begin(uint32_t slot);
+  void After(Duration delay, uint32_t slot, void (Executor::*step)(uint32_t));
+  void Prepared(uint32_t slot);
+  void Start(const StartPart& start);
+  void AwaitOthers(uint32_t slot);
   void AwaitReader(uint32_t slot);
   void Release(uint32_t slot);
   void End(uint32_t slot);
@@ -78,6 +86,7 @@ class Executor {
   Checker& checker_;
   CopyChecker& copies_;
   GrantChecker& grants_;
+  GangChecker& gangs_;
   FileChecker& files_;
   uint64_t incarnation_;
   Seams seams_;

@@ -60,6 +60,7 @@ LinkChecker::LinkChecker(Scheduler& scheduler, const ClusterPlan& plan, const Fa
   int64_t slots = 0;
   for (const WorkerPlan& worker : plan.workers) slots += worker.slots;
   Duration work{};
+  int gangs = 0;
   for (const BatchPlan& batch : plan.batches) {
     const uint64_t arguments = batch.tasks * batch.argument_bytes;
     uint64_t results = batch.tasks * batch.value_bytes;
@@ -72,6 +73,7 @@ LinkChecker::LinkChecker(Scheduler& scheduler, const ClusterPlan& plan, const Fa
     needed_bytes_[Channel::kLease] += batch.spec_bytes * plan.workers.size();
     needed_bytes_[Channel::kResults] += results;
     needed_bytes_[Channel::kFacts] += results;
+    if (batch.parts > 0) ++gangs;
     if (!batch.link.has_value()) continue;
     AddTransfer(arguments + batch.spec_bytes, plan.links[*batch.link].MeanRate().up);
     AddTransfer(results, plan.links[*batch.link].MeanRate().down);
@@ -83,6 +85,7 @@ LinkChecker::LinkChecker(Scheduler& scheduler, const ClusterPlan& plan, const Fa
     allowed_ += kRoundTripsOfABatch * (2 * link.delay + link.queue);
     allowed_ += link.changes_every * (std::ssize(link.rates) - 1);
   }
+  allowed_ *= 1 + gangs;  // All other work may stand still while a gang waits for one host. R287
   CountPlan();
   Instant began = faults.any() ? faults.until + kRecoveryTakes : Instant{};
   for (const BatchPlan& batch : plan.batches) began = std::max(began, Instant{} + batch.opens);

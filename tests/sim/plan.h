@@ -22,6 +22,7 @@ namespace fanmill::sim {
 
 inline std::string WorkerNameOf(uint32_t index) { return "worker-" + std::to_string(index); }
 inline std::string HostNameOf(uint32_t machine) { return "machine-" + std::to_string(machine); }
+inline std::string AddressOf(uint32_t machine) { return "10.0.0." + std::to_string(machine); }
 
 enum class Fate : uint8_t { kOk, kFails, kFlaky, kPoison };
 
@@ -113,7 +114,11 @@ struct BatchPlan {
   std::vector<uint32_t> after;
   std::vector<uint32_t> after_any;
   std::optional<uint32_t> after_each;
-  uint64_t partner_offset = 0;  // Task number n follows the number n + partner_offset.
+  std::optional<uint32_t> caller;            // The tasks of that plan wait for this batch. R198
+  uint32_t parts = 0;                        // 0: it is no gang
+  Duration fetch_max{0};                     // A part takes up to this long for its files.
+  Duration starts_within = Duration::max();  // after `opens`
+  uint64_t partner_offset = 0;               // Task number n follows the number n + partner_offset.
 
   std::string name() const { return "plan-" + std::to_string(index); }
   const char* handler() const { return plain ? "noop" : is_tool ? "model" : "exec"; }
@@ -170,6 +175,7 @@ enum class Ending : uint8_t {
 
 struct ClusterPlan {
   std::vector<WorkerPlan> workers;
+  uint32_t lasting_workers = 1;  // The first ones never die for good.
   std::vector<BatchPlan> batches;
   std::vector<Rollback> rollbacks;  // With these, `forgetful` journals do survive other crashes.
   std::vector<LinkPlan> links;

@@ -138,7 +138,7 @@ void Process::Start() {
     world_.grants.OnWorker(epoch_, setup_.worker);
     executor_ = std::make_unique<Executor>(
         world_.scheduler, world_.random, world_.plan, world_.checker, world_.copies, world_.grants,
-        world_.files, epoch_,
+        world_.gangs, world_.files, epoch_,
         Executor::Seams{
             world_.plan.workers[setup_.worker].machine,
             [this, executor](Message reply) { Local(Micros(5), executor, std::move(reply)); },

@@ -20,6 +20,7 @@
 #include "tests/sim/disk.h"
 #include "tests/sim/executor.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/gang_checker.h"
 #include "tests/sim/grant_checker.h"
 #include "tests/sim/group_checker.h"
 #include "tests/sim/link_checker.h"
@@ -42,6 +43,7 @@ struct World {
   Checker& checker;
   CopyChecker& copies;
   GrantChecker& grants;
+  GangChecker& gangs;
   FileChecker& files;
   LinkChecker& links;
   Network& network;

@@ -137,7 +137,7 @@ Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults
   const std::string name = WorkerNameOf(index);
   Process::Setup setup{kFirstWorkerHost + index, name, pb::WORKER};
   setup.may_crash = faults.crash_workers;
-  setup.comes_back = index == 0 || !faults.deaths_for_good;
+  setup.comes_back = index < plan.lasting_workers || !faults.deaths_for_good;
   setup.worker = index;
   const bool has_tool = std::ranges::any_of(plan.batches, &BatchPlan::is_tool);
   setup.make = [=, spool_bytes = plan.spool_bytes, limits = worker.limits](
@@ -147,6 +147,7 @@ Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults
     options.departure = std::exchange(limits, std::nullopt).value_or(options.departure);
     options.incarnation = epoch;
     options.host = HostNameOf(worker.machine);
+    options.address = AddressOf(worker.machine);
     options.resources = worker.resources;
     options.slots = worker.slots;
     options.is_job = worker.has_job_id;
