@@ -68,6 +68,36 @@ TEST(TaskChunkDecoding, TakesPayloadsUpToTheLimitAndNoMore) {
   EXPECT_FALSE(with_payload(kTaskPayloadBytesMax + 1));
 }
 
+TEST(TaskChunkDecoding, NeedsAWholePlaceThatHasItsPart) {  // R284
+  const auto with = [](uint32_t parts, const std::function<void(v1::GangPlace&)>& change) {
+    return TakesTasks([&](v1::TaskChunk& chunk) {
+      v1::TaskChunk part;
+      part.set_chunk(chunk.chunk());
+      part.set_lane(chunk.lane());
+      part.set_batch(chunk.batch());
+      part.mutable_tasks()->set_first(1);
+      part.mutable_tasks()->set_count(1);
+      v1::GangPlace& place = *part.mutable_place();
+      for (uint32_t i = 0; i < parts; ++i) {
+        place.add_hosts("h");
+        place.add_addresses("fd00::1");
+      }
+      place.set_port(kFirstGangPort);
+      place.set_key(std::string(kGangKeyBytes, 'k'));
+      change(place);
+      chunk = part;
+    });
+  };
+  EXPECT_TRUE(with(kPartsMax, [](auto&) {}));
+  EXPECT_FALSE(with(kPartsMax + 1, [](auto&) {}));
+  EXPECT_FALSE(with(1, [](auto&) {}));
+  EXPECT_FALSE(with(2, [](auto& place) { place.add_hosts("h"); }));
+  EXPECT_FALSE(with(2, [](auto& place) { place.set_addresses(0, "1.2.3.4 slots=9"); }));
+  EXPECT_FALSE(with(2, [](auto& place) { place.set_addresses(0, ""); }));
+  EXPECT_FALSE(with(2, [](auto& place) { place.set_port(65535); }));
+  EXPECT_FALSE(with(2, [](auto& place) { place.clear_key(); }));
+}
+
 TEST(TaskChunkDecoding, CountsAttemptsFromOne) {
   EXPECT_FALSE(TakesTasks([](auto& chunk) { chunk.set_attempt(1, 0); }));
 }

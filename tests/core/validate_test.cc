@@ -41,6 +41,15 @@ TEST(LeaseDecoding, NeedsHeldChunksWhoseIndexesExist) {
   EXPECT_FALSE(with([](auto& held) { held.set_chunk(0); }));
 }
 
+TEST(LeaseDecoding, TakesOnlyANumericAddress) {  // R283
+  const auto with = [](const std::string& address) {
+    return Takes(v1::Envelope::kLeaseHello,
+                 [&](v1::Envelope& e) { e.mutable_lease_hello()->set_address(address); });
+  };
+  EXPECT_TRUE(with("") && with("10.0.0.7") && with("fd00::7"));
+  EXPECT_FALSE(with("10.0.0.7; id") || with(std::string(46, '1')));
+}
+
 TEST(LeaseDecoding, BoundsAReportsIndexesByTheLargestChunk) {
   const auto with_step = [](uint64_t length) {
     return Takes(v1::Envelope::kLeaseReport, [length](v1::Envelope& e) {

@@ -137,6 +137,7 @@ class Rig {
   std::shared_ptr<const Grant> grant;  // for the next calls of Run
   uint32_t next_index = 0;
   int busy = 0;                           // slots that have not said idle
+  int begun = 0;                          // TasksBegan
   std::vector<TasksRan> told;             // as they came
   std::map<uint32_t, TaskOutcome> ended;  // by index, whatever the form they were told in
   std::vector<OutputRead> parts;
@@ -153,6 +154,7 @@ class Rig {
       if (auto* live = std::get_if<OutputPeeked>(&message)) peeked = std::move(live->reply);
       if (auto* ran = std::get_if<TasksRan>(&message)) OnRan(std::move(*ran));
       if (auto* load = std::get_if<LoadMeasured>(&message)) loads.push_back(std::move(*load));
+      if (std::holds_alternative<TasksBegan>(message)) ++begun;
       if (auto* quiet = std::get_if<TasksStopped>(&message)) stopped.push_back(quiet->batch);
     }
   }

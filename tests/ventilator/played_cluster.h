@@ -7,10 +7,12 @@
 #include <csignal>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "lib/core/duration_text.h"
+#include "lib/core/gang.h"
 #include "tests/ventilator/rig.h"
 
 namespace fanmill {
@@ -27,6 +29,7 @@ struct WorkerShape {
   uint32_t licences = 0;
   bool is_job = false;
   uint32_t revision = kRevision;
+  std::optional<std::string> address = {};
 };
 
 struct BatchTerms {
@@ -46,6 +49,7 @@ struct BatchTerms {
   uint64_t group = 0;
   uint32_t shares = 0;  // of its one GPU
   bool varies = false;  // Its tasks take from 75 % to 125 % of the cost.
+  uint32_t parts = 0;   // of a gang
 };
 
 template <class Terms, class Message>
@@ -75,6 +79,7 @@ inline pb::Spec SpecWith(const BatchTerms& terms) {
   AddItemsOf(terms, needs);
   if (terms.shares != 0) needs.mutable_items(0)->set_shares(terms.shares);
   if (!terms.on.empty()) needs.add_on()->add_any(terms.on);
+  if (terms.parts != 0) MakeGang(terms.parts, false, spec);
   return spec;
 }
 
@@ -91,6 +96,7 @@ inline void JoinWorker(Rig& rig, uint64_t worker, const WorkerShape& shape,
     hello.add_handlers("exec");
     hello.add_handlers("tool");
     hello.set_time_left_us(static_cast<uint64_t>(shape.time_left.count()));
+    hello.set_address(shape.address.value_or(""));
     hello.set_is_job(shape.is_job);
     pb::Offer& offer = *hello.mutable_offer();
     offer.set_memory_bytes(shape.memory_bytes);

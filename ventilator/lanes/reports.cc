@@ -206,6 +206,8 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   lanes_.CheckEnd(now, *lane);
   lane->spool_full = report.spool_room_bytes() == 0;
   TakeResultFlow(now, mill_, report, *lane, lanes_);
+  const auto is_gang = [](const auto& window) { return window.shares->batch->IsGang(); };
+  if (std::ranges::any_of(lane->windows.all(), is_gang)) NotePrepared(report, outbox);
   const uint64_t unfinished = lane->unfinished;
   pb::Envelope envelope = leases_.BeginReply(*lane);
   pb::LeaseReply& reply = *envelope.mutable_lease_reply();
@@ -230,8 +232,6 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   }
   if (kept > 0) mill_.Count(RuleOf(Row::kKeep), kept);
   JudgeUnreported(now, *lane, report);
-  const auto is_gang = [](const auto& window) { return window.shares->batch->IsGang(); };
-  if (std::ranges::any_of(lane->windows.all(), is_gang)) NotePrepared(report, outbox);
   const bool has_orders = reply.verdicts_size() != 0 || reply.stop_size() != 0;
   if (lane->unfinished != unfinished || has_orders) lanes_.Changed(now, *lane);
   lanes_.MarkHungry(*lane);

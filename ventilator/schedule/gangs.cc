@@ -15,6 +15,7 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr uint64_t kLooksOfGang = 8;  // Sorting one gang, or judging one bid, costs so many looks.
+constexpr Duration kPriceOfReview = Millis(1);  // A waiting gang must not slow down short tasks.
 
 uint32_t PartsOf(const BatchShares& gang) { return gang.batch->spec.gang().parts(); }
 
@@ -72,7 +73,7 @@ Gangs::Decisions Gangs::Review(Instant now, const std::vector<BatchShares*>& wai
   looks_ = mill_.active.size();
   ReviewCommitted(now, decisions);
   ReviewWaiting(now, waiting, decisions);
-  pacer_.OnPass(now, PriceOfLooks(looks_));
+  pacer_.OnPass(now, kPriceOfReview + PriceOfLooks(looks_));
   return decisions;
 }
 
@@ -111,10 +112,10 @@ void Gangs::ReviewWaiting(Instant now, const std::vector<BatchShares*>& waiting,
       Survey survey = SurveyLanes(now, *gang, waiting);
       if (survey.with_room.size() >= PartsOf(*gang) && !wait.lacks_ports) {
         survey.with_room.resize(PartsOf(*gang));
-        decisions.has_changed_room |= !gang->reserved.empty();
         Commit(now, *gang, survey.with_room);
-        waits.erase(known);
-        continue;
+        if (first == 0) gathering_ = 0;
+        decisions.has_changed_room = true;
+        return;  // The turns have changed, and the next auctions bring another review.
       }
       wait.suiting_hosts = survey.suiting_hosts;
       wait.hosts_with_room = static_cast<uint32_t>(survey.with_room.size());
