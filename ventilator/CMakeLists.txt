@@ -11,10 +11,9 @@ add_library(ventilator_core STATIC
             lanes/acks.cc lanes/lane.cc lanes/lanes.cc lanes/leases.cc lanes/opening.cc
             lanes/links.cc lanes/loss_log.cc lanes/reports.cc lanes/shares.cc lanes/teams.cc
             order/copy_check.cc order/earlier_batches.cc order/followers.cc
-            schedule/bids.cc schedule/chunk_maker.cc schedule/feeder.cc schedule/idle_causes.cc
+            schedule/bids.cc schedule/chunk_maker.cc schedule/feeder.cc schedule/gangs.cc schedule/idle_causes.cc
             schedule/loans.cc schedule/overdue.cc schedule/recalls.cc schedule/tool_turns.cc
             schedule/closing.cc schedule/distance.cc schedule/groups.cc schedule/turn_text.cc schedule/turns.cc
-            schedule/gangs.cc schedule/waiting_list.cc
             steering/holders.cc steering/steering.cc)
 target_link_libraries(ventilator_core PUBLIC fanmill_command fanmill_core absl::btree
                       absl::flat_hash_map absl::inlined_vector)

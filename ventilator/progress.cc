@@ -89,7 +89,7 @@ Reason WhyStopped(const Batch& batch) {
 
 Reason WhyGangWaits(const Mill& mill, const Batch& gang) {  // R287
   const GangWait& wait = gang.gang.wait;
-  const uint32_t parts = gang.spec.gang().parts();
+  const uint32_t parts = gang.gang.parts;
   if (wait.suiting_hosts < parts) return {pb::WAIT_NO_WORKER, FewHostsText(mill, gang)};
   if (wait.lacks_ports) return {pb::WAIT_TURN, "all ports for gangs are in use"};
   if (wait.hosts_with_room == parts) return {};
@@ -230,7 +230,7 @@ void AddJob(Instant now, const Mill& mill, const Batch& batch, pb::BatchProgress
 void AddGang(const Batch& gang, pb::BatchProgress& progress) {
   *progress.mutable_gang() = gang.spec.gang();
   if (!gang.life.live() || gang.life.halted()) return;
-  const bool is_short = gang.life.sealed() && gang.accepted() < gang.spec.gang().parts();
+  const bool is_short = gang.life.sealed() && gang.accepted() < gang.gang.parts;
   if (!is_short && gang.states.cancels().empty()) return;
   progress.set_wants_cancel(true);
   progress.set_cancel_reason(is_short ? "it has fewer tasks than parts"

@@ -98,12 +98,11 @@ struct Batch {
   bool HasAllEnds() const { return life.sealed() && states.ended_through() >= accepted(); }
 
   // ---- gangs ----------------------------------------------------------------------------------
-  bool IsGang() const { return spec.has_gang(); }
+  bool IsGang() const { return gang.parts != 0; }
   // Returns true if the parts may start, because each one is prepared or has run. R285
   bool IsPrepared() const {
-    const uint32_t parts = spec.gang().parts();
-    return IsGang() &&
-           (states.ok() > 0 || (gang.prepared.count() == parts && states.held() == parts));
+    return IsGang() && (states.ok() > 0 ||
+                        (gang.prepared.count() == gang.parts && states.held() == gang.parts));
   }
   // Returns true if the workers must start no further task. A pause comes too late for a gang whose
   // parts are handed out. R155, R286
@@ -198,7 +197,7 @@ struct Batch {
   BatchLife life;
   InputWait input;
   HaltState halt;
-  GangState gang;
+  GangState gang{spec.gang().parts()};
   ServedPauses pauses;
   PayloadBlocks blocks;
   Troubles troubles;

@@ -21,9 +21,10 @@ struct GangWait {
 };
 
 struct GangState {
-  uint32_t port = 0;  // as in GangPlace; 0: no worker is known to have a part
-  std::bitset<kPartsMax> prepared;
-  GangWait wait;
+  const uint32_t parts;  // 0: the batch is no gang
+  uint32_t port = 0;     // as in GangPlace; 0: no worker is known to have a part
+  std::bitset<kPartsMax> prepared = {};
+  GangWait wait = {};
 };
 
 }  // namespace fanmill::ventilator

@@ -421,13 +421,14 @@ void Intake::WriteLosses(Outbox& outbox) {
 }
 
 void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {
+  const bool is_shutting_down = mill_.IsShuttingDown();
   for (const auto& [id, batch] : mill_.active) {
     if (!batch->life.IsRunning() || batch->gate != nullptr) continue;  // R170
     uint64_t& asked = batch->frontier_asked;
     asked = std::max(asked, batch->fresh.allowed());
     uint64_t wanted = asked;
     const bool gathers = batch->IsGang() && idle_slots(*batch) == 0;  // R284
-    if (mill_.IsShuttingDown() || batch->life.IsStopped() || gathers) {
+    if (is_shutting_down || batch->life.IsStopped() || gathers) {
       if (asked == batch->fresh.allowed() && batch->Rewind()) wanted = batch->fresh.allowed();
     } else if (asked >= batch->accepted()) {
       continue;

@@ -17,11 +17,11 @@ namespace {
 constexpr uint64_t kLooksOfGang = 8;  // Sorting one gang, or judging one bid, costs so many looks.
 constexpr Duration kPriceOfReview = Millis(1);  // A waiting gang must not slow down short tasks.
 
-uint32_t PartsOf(const BatchShares& gang) { return gang.batch->spec.gang().parts(); }
+uint32_t PartsOf(const BatchShares& gang) { return gang.batch->gang.parts; }
 
 bool IsReadyToStart(const Batch& gang) {
   return HasTasksToStart(gang) && gang.life.sealed() && gang.fresh.next() == 0 &&
-         gang.accepted() == gang.spec.gang().parts() && gang.states.cancels().empty();
+         gang.accepted() == gang.gang.parts && gang.states.cancels().empty();
 }
 
 // Gangs of the same kind find the same room, unless one of them has reserved some.

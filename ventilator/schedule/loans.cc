@@ -59,7 +59,7 @@ bool LacksHosts(Instant now, const Lanes& lanes, Bid part, ChunkFilter counts) {
   for (const auto& [token, lane] : lanes.all()) {
     if (!MayRunPart(now, lane, part.batch()) || IsKeptOut(lane, part, counts)) continue;
     hosts.insert(lane.host);
-    if (hosts.size() == part.batch().spec.gang().parts()) return false;
+    if (hosts.size() == part.batch().gang.parts) return false;
   }
   return true;
 }

@@ -142,7 +142,7 @@ std::string NoWorkerText(Instant now, const Mill& mill, const Batch& batch) {
 
 std::string FewHostsText(const Mill& mill, const Batch& gang) {
   const uint32_t hosts = gang.gang.wait.suiting_hosts;
-  const std::string counts = "needs " + CountText(gang.spec.gang().parts(), "host") + ", and " +
+  const std::string counts = "needs " + CountText(gang.gang.parts, "host") + ", and " +
                              (hosts == 0 ? "none" : std::to_string(hosts)) +
                              (hosts > 1 ? " suit it" : " suits it");
   Needs anywhere = gang.needs;
