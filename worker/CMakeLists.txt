@@ -1,6 +1,7 @@
 add_subdirectory(process)
 add_subdirectory(tool)
 add_subdirectory(software)
+add_subdirectory(gang)
 add_subdirectory(exec)
 add_subdirectory(peers)
 add_subdirectory(files)
@@ -13,6 +14,6 @@ target_link_libraries(worker_core PUBLIC fanmill_core PRIVATE fanmill_details)
 
 add_executable(fanmill-worker main.cc death_report.cc find_controller.cc handler_flags.cc offer_flags.cc
   prune_cache.cc worker_flags.cc)
-target_link_libraries(fanmill-worker PRIVATE worker_core worker_files fanmill_daemon fanmill_version guarded_accept)
+target_link_libraries(fanmill-worker PRIVATE worker_core worker_files worker_gang fanmill_daemon fanmill_version guarded_accept)
 fanmill_man_pages(fanmill-worker)
 fanmill_cold(fanmill-worker)

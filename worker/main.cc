@@ -44,6 +44,7 @@
 #include "worker/files/remote_supply.h"
 #include "worker/files/store_supply.h"
 #include "worker/find_controller.h"
+#include "worker/gang/part_main.h"
 #include "worker/peers/peers.h"
 #include "worker/process/cpu_watch.h"
 #include "worker/process/guardian.h"
@@ -303,6 +304,7 @@ sigset_t JobSignalsOf(const WorkerFlags& flags) {
 }
 
 int Main(int argc, char** argv) {
+  if (const std::optional<int> code = RunPartMode(argc, argv)) return *code;
   WorkerFlags flags;
   flags.common.program = "fanmill-worker";
   prctl(PR_SET_NAME, "fanmill-worker");  // else ps and top show the loader that started it

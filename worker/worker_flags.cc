@@ -15,6 +15,7 @@
 #include "lib/os/user.h"
 #include "lib/os/variables_file.h"
 #include "lib/remote/rclone.h"
+#include "worker/gang/own_address.h"
 #include "worker/process/spawn.h"
 #include "worker/process/usable_cpus.h"
 
@@ -154,6 +155,7 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
   options.user = Printable(LoginName(), kTypedBytesShown);
   options.pid = flags.pid;
   options.controller = controller.Endpoint();
+  options.address = AddressForGangs(controller, flags.common.key_file);
   options.slots = flags.slots;
   const char* search_path = std::getenv("PATH");
   options.search_path = search_path != nullptr ? search_path : kDefaultSearchPath;

@@ -5,7 +5,7 @@ target_link_libraries(fanmill_address PUBLIC fanmill_os PkgConfig::fanmill_zmq a
 # The network around the pure nodes: the loop, sockets, keys, and the network inside one process.
 set_source_files_properties(pace.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # for <linux/tcp.h>
 add_library(fanmill_net STATIC client_sockets.cc dialer.cc distance.cc file_room.cc flow_line.cc hub.cc knock.cc known_tickets.cc
-            lanes.cc line.cc listener.cc loop.cc own_cluster.cc pace.cc sockets.cc tcp.cc trace.cc tunnel.cc zap.cc)
+            lanes.cc line.cc listener.cc loop.cc mesh.cc own_cluster.cc pace.cc sockets.cc tcp.cc trace.cc tunnel.cc zap.cc)
 target_link_libraries(fanmill_net PUBLIC fanmill_address fanmill_spdlog)
 if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
   target_compile_definitions(fanmill_net PRIVATE FANMILL_CHECK_INVARIANTS)

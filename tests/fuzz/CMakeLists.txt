@@ -68,6 +68,8 @@ target_sources(kept_run_fuzz PRIVATE ../../cli/local/failed_tasks.cc ../../cli/l
                ../../cli/local/run_progress.cc ../../cli/output/text_file.cc)
 fuzz_target(load 10000 worker_process)
 fuzz_target(offer 10000 fanmill_core worker_process)
+fuzz_target(part_message 10000 fanmill_core)
+target_sources(part_message_fuzz PRIVATE ../../worker/gang/part_message.cc)
 fuzz_target(pipeline_plain 3000 fanmill_pipeline_graph)
 fuzz_target(pipeline_record 500 fanmill_pipeline_costs)
 fuzz_target(pipeline_shared 10000 fanmill_pipeline_graph)

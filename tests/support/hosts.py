@@ -101,6 +101,13 @@ class HostsTest(ClusterTest):
         self.start(name, *self.on(name), *program, "--name", name, "--slots", str(slots),
                    "--cache", self.folder / "disk" / name, *options)
 
+    def worker_ticket(self, before=()):
+        """Returns the file of a new ticket for workers."""
+        path = self.folder / "lab.ticket"
+        path.touch(0o600)
+        path.write_text(self.fanmill("invite", "lab", "--worker", before=before).stdout)
+        return path
+
     def fanmill(self, *words, code=0, stdin="", before=()):
         return super().fanmill(*words, code=code, stdin=stdin, before=before,
                                cwd=getattr(self, "work", None))

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -10,6 +11,7 @@
 #include "lib/core/handlers.h"
 #include "lib/core/size_text.h"
 #include "worker/exec/job_attempt.h"
+#include "worker/gang/part_command.h"
 #include "worker/process/activation.h"
 #include "worker/process/gpus.h"
 
@@ -23,17 +25,20 @@ void SetDefault(const pb::Spec& spec, const std::string& name, const std::string
     SetVariable(task, name, value);
 }
 
+// Each mpirun would bind its ranks to the host's first cores, even outside its affinity mask.
+void UnbindRanks(Variables& task) {
+  for (const char* name : kMpiBindingVariables) {
+    if (!FindVariable(task, name).has_value()) SetVariable(task, name, "none");
+  }
+}
+
 void DescribeCpus(const pb::Spec& spec, const Grant& grant, Variables& task) {
   if (grant.cpus != 0) SetDefault(spec, "FANMILL_CPUS", std::to_string(grant.cpus), task);
   const int64_t cpus = grant.pinned.empty() ? grant.cpus : std::ssize(grant.pinned);
   if (cpus != 0)
     SetDefault(spec, "OMP_NUM_THREADS", std::to_string(grant.cpus != 0 ? grant.cpus : cpus), task);
-  // Each mpirun would bind its ranks to the host's first cores, even outside its affinity mask.
   static const int64_t cpus_of_host = sysconf(_SC_NPROCESSORS_ONLN);
-  if (cpus == 0 || cpus >= cpus_of_host) return;
-  for (const char* name : kMpiBindingVariables) {
-    if (!FindVariable(task, name).has_value()) SetVariable(task, name, "none");
-  }
+  if (cpus != 0 && cpus < cpus_of_host) UnbindRanks(task);
 }
 
 // The fraction is rounded down, so that the shares of one item never add up to more than 1. R242
@@ -73,10 +78,34 @@ Command WithTaskVariables(Command command, const RunTasks& work,
   return command;
 }
 
+Command AsPart(Command command, const RunTasks& work,
+               const Variables& worker_environment) {  // R284
+  GangPart part{*work.place, static_cast<uint32_t>(work.tasks.front().task)};
+  const Variables entries = VariablesOfPart(part.place, part.number, command.env);
+  for (const std::string& entry : entries) {
+    EraseVariable(command.env, entry.substr(0, entry.find('=')));
+    command.env.push_back(entry);
+  }
+  if (work.spec->gang().mpi()) {
+    part.mpi_slots = std::max(work.spec->needs().cpus(), 1u);
+    SetDefault(*work.spec, "OMP_NUM_THREADS", "1", command.env);
+    if (work.spec->needs().cpus() == 0) UnbindRanks(command.env);
+  }
+  if (NeedsContainer(work)) {
+    Activation software = *work.workplace->software;
+    software.batch_env.insert(software.batch_env.end(), entries.begin(), entries.end());
+    command = InContainer(std::move(command), software, worker_environment);
+  }
+  if (part.count() == 1 && part.mpi_slots == 0) return command;
+  part.command = std::move(command);
+  return WrapPart(std::move(part), worker_environment);
+}
+
 }  // namespace
 
 Command WithGrant(Command command, const RunTasks& work, const Variables& worker_environment) {
   command = WithTaskVariables(std::move(command), work, worker_environment);
+  if (work.place != nullptr) return AsPart(std::move(command), work, worker_environment);
   if (!NeedsContainer(work)) return command;
   return InContainer(std::move(command), *work.workplace->software, worker_environment);
 }

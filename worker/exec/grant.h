@@ -22,7 +22,7 @@ inline bool IsSameGrant(const std::shared_ptr<const Grant>& a,
 
 // Returns the command with the workplace and the grant of `work`, if it has them. The batch's own
 // variables win over TMPDIR, PWD and those for CPUs, but not over those for files, memory and
-// items.
+// items. The part of a gang also gets its variables, and meets the other parts first.
 Command WithGrant(Command command, const RunTasks& work, const Variables& worker_environment);
 // Returns true if WithGrant also wraps the command in a container. R209
 bool NeedsContainer(const RunTasks& work);

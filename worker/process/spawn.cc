@@ -445,6 +445,19 @@ Spawned Spawn(const Command& command, int stdout_fd, int stderr_fd, uint64_t cha
   return by_shell ? Spawn(ByShell(command), stdout_fd, stderr_fd, changed) : spawned;
 }
 
+void BecomeCommand(const Command& command) {
+  sigset_t none;
+  sigemptyset(&none);
+  pthread_sigmask(SIG_SETMASK, &none, nullptr);
+  if (command.file_limit.has_value()) setrlimit(RLIMIT_NOFILE, &*command.file_limit);
+  execve(PathOf(command).c_str(), Pointers(command.argv).data(), Pointers(command.env).data());
+  const int error = errno;
+  if (error == ENOEXEC && IsForShell(command.program)) BecomeCommand(ByShell(command));
+  WriteAll(STDERR_FILENO,
+           "fanmill: cannot run " + command.program + ": " + ExecReason(command, error) + "\n");
+  _exit(error == ENOENT ? 127 : 126);
+}
+
 // A child that has left its first group leads one of its own. The first one may be gone, and its id
 // may name another group by now.
 pid_t GroupOf(const Child& child) {

@@ -83,6 +83,10 @@ uint64_t ChangedSignals();
 Spawned Spawn(const Command& command, int stdout_fd, int stderr_fd,
               uint64_t changed = ChangedSignals());
 
+// Replaces this process by the program, with its arguments, variables and limit of files, and with
+// no blocked signal. If that fails, it prints the reason and exits as a shell would.
+[[noreturn]] void BecomeCommand(const Command& command);
+
 // Sends the signal to the child's whole process group: the one it was started in, or the one it has
 // led since it called setsid. Only before Reap has returned its ending.
 void SignalGroup(const Child& child, int signal);
