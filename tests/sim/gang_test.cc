@@ -94,6 +94,20 @@ TEST(Gang, ACalleeBorrowsTheOnlyHostThatSuitsIt) {  // R198, R287
   }
 }
 
+TEST(Gang, ACalleeGathersBesideAStreamWhileAnotherGangWaitsForItsCaller) {  // R287
+  ClusterPlan plan = EqualHosts(3, 4);
+  AddTasks(plan, 1, Millis(10));
+  AddTasks(plan, 1'000, Millis(700)).run_max = Seconds(1);
+  BatchPlan& wide = AddGang(plan, 3, Seconds(1));
+  wide.needs.set_cpus(4);
+  wide.opens += Seconds(1);
+  BatchPlan& callee = AddGang(plan, 3, Seconds(1));
+  callee.caller = 0;
+  callee.opens += Seconds(10);
+  callee.starts_within = Seconds(5);
+  EXPECT_GE(Holds(plan).Of("node.gang_gathers_as_callee"), kSeeds);
+}
+
 TEST(Gang, AGangOnOtherHostsNeedNotWaitForTheOneThatGathers) {  // R287
   ClusterPlan plan = EqualHosts(4, 1);
   for (WorkerPlan& worker : plan.workers) worker.resources.tags = {worker.machine < 2 ? "a" : "b"};

@@ -130,6 +130,31 @@ TEST_F(GangStages, APartThatComesBackIsLostAndNeverMoves) {  // R286
   EXPECT_EQ(facts.finalise(0).cause(), "worker w2 on h2 gave it back before its start");
 }
 
+// The lost task might wait for a batch of its own, which the parts would keep out.
+TEST_F(GangStages, AWorkerThatStillRunsALostTaskGetsNoPart) {  // R283
+  rig_.Join(1);
+  rig_.Submit(SpecWith({.no_rerun = true}), 1);
+  const pb::TaskChunk task = rig_.Chunks().at(0);
+  const auto report_lost_task = [&] {
+    rig_.Report(1, [&](pb::LeaseReport& report) {
+      report.set_lane_through(task.chunk());
+      pb::RunningTask& running = *report.add_running();
+      running.set_chunk(task.chunk());
+      running.set_batch(task.batch());
+    });
+  };
+  rig_.Report(1, [&](pb::LeaseReport& report) { report.set_lane_through(task.chunk()); });
+  const uint32_t early = rig_.SubmitGang(1);
+  ASSERT_EQ(rig_.Chunks().size(), 1U);
+  report_lost_task();
+  EXPECT_EQ(rig_.Sent(pb::Envelope::kRecall).at(0).recall().batch(), early);
+  rig_.SubmitGang(1);
+  EXPECT_TRUE(rig_.Chunks().empty());
+  rig_.Report(1, [](pb::LeaseReport&) {});
+  rig_.Pass(Millis(20));
+  EXPECT_EQ(rig_.Chunks().size(), 1U);
+}
+
 TEST_F(GangStages, EachRunningGangHasItsOwnPortsUpToTheLimit) {  // R284
   rig_.Join(1, {.slots = 2 * kRunningGangsMax});
   rig_.worker_answers = true;

@@ -144,6 +144,7 @@ struct Lane {
   std::vector<Running> running;  // as last reported
   // The batches whose tasks wait or run there, as last reported, in ascending order.
   std::vector<uint32_t> busy_with;
+  bool runs_lost_task = false;  // That report has a lost attempt that is not being stopped. R283
   uint64_t awaited_report = 0;  // `busy_with` is too old without this report; 0: it is not. R148
   Instant changed{};            // when Lanes::Changed was last said of it
 

@@ -30,9 +30,15 @@ uint64_t LanesWanted(Instant now, const BatchShares& shares) {
 // A task that gathers items keeps no CPU and no memory back.
 double SlotsKept(const Bid& bid) { return bid.lack == Bid::Lack::kItems ? 0 : bid.slots; }
 
+// Two gangs reserve the same room, because the second one will borrow it from the first. R287
+bool KeepsRoomFrom(const LaneRoom& room, const Bid& first, const Bid& other) {
+  return room.Blocks(first, other) && !(first.batch().IsGang() && other.batch().IsGang());
+}
+
 // A reservation behind an older one keeps no room yet. REQUIRES: `bid` is an element of `kept`.
 bool IsBehindOlder(const LaneRoom& room, const std::vector<Bid>& kept, const Bid& bid) {
-  return std::any_of(kept.data(), &bid, [&](const Bid& older) { return room.Blocks(older, bid); });
+  return std::any_of(kept.data(), &bid,
+                     [&](const Bid& older) { return KeepsRoomFrom(room, older, bid); });
 }
 
 bool NeedsShare(const BatchShares* shares) { return shares->batch->needs.amounts.shares > 1; }
@@ -225,7 +231,7 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
   const auto keep_room = [&](const Bid& first) {
     if (room.has_teams() && CloseTeams(now, lane, room, first, bids_)) mill_.Count("R241");
     std::erase_if(bids_, [&](const Bid& other) {
-      return other.shares == first.shares || room.Blocks(first, other);
+      return other.shares == first.shares || KeepsRoomFrom(room, first, other);
     });
     if (first.lack != Bid::Lack::kPartners) return;
     // A larger chunk would fill the room of the part. R287

@@ -43,13 +43,13 @@ uint32_t TakePort(uint32_t batch, std::set<uint32_t>& free) {
 
 bool Gangs::Enlist(const BatchShares& gang) {
   pacer_.Want();
-  return gang.batch->id == gathering_ || committed_.contains(gang.batch->id);
+  return Gathers(gang.batch->id) || committed_.contains(gang.batch->id);
 }
 
 // Further lanes help if the first ones stay busy. A second lane of a host is such a further one.
 bool Gangs::MayReserve(Instant now, const Lane& lane, const Bid& bid) const {
   BatchShares& gang = *bid.shares;
-  if (gang.batch->id != gathering_) return false;
+  if (!Gathers(gang.batch->id)) return false;
   std::set<std::string_view> hosts;
   uint64_t others = 0;
   for (const uint64_t token : gang.reserved) {
@@ -104,6 +104,7 @@ void Gangs::ReviewWaiting(Instant now, const std::vector<BatchShares*>& waiting,
   const size_t ports = gangs.empty() ? 0 : FreePorts().size();
   std::map<decltype(KindOf(*gangs[0])), GangWait> waits;
   uint32_t first = 0;
+  uint32_t callee = 0;
   for (BatchShares* gang : gangs) {
     const auto [known, is_new_kind] = waits.try_emplace(KindOf(*gang));
     GangWait& wait = known->second;
@@ -114,6 +115,7 @@ void Gangs::ReviewWaiting(Instant now, const std::vector<BatchShares*>& waiting,
         survey.with_room.resize(PartsOf(*gang));
         Commit(now, *gang, survey.with_room);
         if (first == 0) gathering_ = 0;
+        if (first == 0 || callee_ == gang->batch->id) callee_ = 0;
         decisions.has_changed_room = true;
         return;  // The turns have changed, and the next auctions bring another review.
       }
@@ -121,14 +123,21 @@ void Gangs::ReviewWaiting(Instant now, const std::vector<BatchShares*>& waiting,
       wait.hosts_with_room = static_cast<uint32_t>(survey.with_room.size());
     }
     wait.behind = first;
-    if (first == 0 && !wait.lacks_ports && wait.suiting_hosts >= PartsOf(*gang))
+    const bool may_gather = !wait.lacks_ports && wait.suiting_hosts >= PartsOf(*gang);
+    if (may_gather && first == 0) {
       first = gang->batch->id;
+    } else if (may_gather && callee == 0 && is_new_kind &&
+               MayAwaitCaller(now, lanes_, *lanes_.shares().Find(first), *gang->batch)) {
+      callee = gang->batch->id;
+    }
     // A user who has just submitted the gang should see the reason at once.
     if (std::exchange(gang->batch->gang.wait, wait).suiting_hosts != wait.suiting_hosts)
       mill_.member.News(now);
   }
-  if (std::exchange(gathering_, first) == first) return;
-  if (first != 0) mill_.Count("R287");
+  if (gathering_ == first && callee_ == callee) return;
+  if (first != 0) mill_.Count(callee != 0 ? "gang_gathers_as_callee" : "R287");
+  gathering_ = first;
+  callee_ = callee;
   decisions.has_changed_room = true;
 }
 
@@ -213,7 +222,7 @@ bool Gangs::HasRoom(Instant now, const Lane& lane, BatchShares& gang,
 }
 
 void Gangs::Commit(Instant now, BatchShares& gang, const std::vector<Lane*>& lanes) {
-  if (gang.batch->id != gathering_) mill_.Count("gang_needs_no_gathering");
+  if (!Gathers(gang.batch->id)) mill_.Count("gang_needs_no_gathering");
   ReleaseAll(gang);
   const Amounts& part = gang.batch->needs.amounts;
   for (Lane* lane : lanes)

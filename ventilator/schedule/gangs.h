@@ -1,7 +1,8 @@
 // Gangs: decides when and where the parts of each gang start. A gang passes three stages:
 //
 //   1. It gathers: it bids for lanes, and keeps their room until it has enough. Only one gang does
-//      that at a time, because two could each keep a part of the hosts. R287
+//      that at a time, because two could each keep a part of the hosts. A second one may gather
+//      while the first waits for its caller, and then goes first. R287
 //   2. It commits as soon as enough hosts have room, and the frontier moves past all parts (R151).
 //      Any gang may do that with room that no other batch waits for, or that it may borrow.
 //   3. It starts when the frontier is durable. If a lane has lost its room by then, no part starts,
@@ -54,6 +55,7 @@ class Gangs {
     std::vector<Lane*> with_room;  // one of each host, the best first
   };
 
+  bool Gathers(uint32_t batch) const { return batch == gathering_ || batch == callee_; }
   void ReviewCommitted(Instant now, Decisions& decisions);
   void ReviewWaiting(Instant now, const std::vector<BatchShares*>& waiting, Decisions& decisions);
   std::vector<BatchShares*> InOrderOfTurns(const std::vector<BatchShares*>& waiting);
@@ -70,6 +72,7 @@ class Gangs {
   Pacer pacer_{Millis(5)};
   Random random_{mill_.options.seed + 1};
   uint32_t gathering_ = 0;        // a batch; 0: none
+  uint32_t callee_ = 0;           // It gathers too, because that batch waits for its caller.
   std::set<uint32_t> committed_;  // batches
   uint64_t commits_ = 0;
   uint64_t looks_ = 0;  // in the current review

@@ -52,9 +52,11 @@ bool IsKeptOut(const Lane& lane, const Bid& wide, ChunkFilter counts) {
   return !Scarce(lane.offer.amounts, all).empty();
 }
 
-// Returns true if these chunks leave too few hosts for the gang of the part.
-bool LacksHosts(Instant now, const Lanes& lanes, Bid part, ChunkFilter counts) {
-  part.lack = Bid::Lack::kPartners;
+// Returns true if these chunks leave too few hosts for the gang.
+bool LacksHosts(Instant now, const Lanes& lanes, BatchShares& gang, ChunkFilter counts) {
+  Bid part(gang, {});
+  part.cpus = gang.batch->needs.amounts.cpus;
+  part.memory_bytes = gang.batch->needs.amounts.memory_bytes;
   std::set<std::string_view> hosts;
   for (const auto& [token, lane] : lanes.all()) {
     if (!MayRunPart(now, lane, part.batch()) || IsKeptOut(lane, part, counts)) continue;
@@ -77,9 +79,20 @@ bool HasCallerOn(const Lane& lane, const Batch& batch, Instant reserved) {
          HasCallerOn(lane, caller, reserved);
 }
 
+// Callees must not justify each other's loans.
+auto IsNoOtherCallee(const Batch& callee) {
+  return [caller = callee.spec.caller()](const Lane& lane, const Chunk& chunk) {
+    return chunk.batch == caller || BatchOfChunk(lane, chunk).spec.caller() == 0;
+  };
+}
+
+Instant GatheringSince(const BatchShares& gang) {
+  return gang.reserved.empty() ? gang.waits_since : gang.reserved_since;
+}
+
 // A batch reserves nothing against a gang that does not gather, so its wait counts instead.
 Instant ReservedSince(const Lane& lane, const BatchShares& batch) {
-  if (batch.batch->IsGang() && !batch.reserved.empty()) return batch.reserved_since;
+  if (batch.batch->IsGang()) return GatheringSince(batch);
   const auto own = std::ranges::find(lane.reservations, &batch, &Reservation::shares);
   return own == lane.reservations.end() ? batch.waits_since : own->since;
 }
@@ -98,22 +111,21 @@ bool MayLend(Instant now, const Lane& lane, const std::vector<BatchShares*>& wai
   return std::ranges::any_of(lane.reservations, is_old) || std::ranges::any_of(waiting, has_caller);
 }
 
+bool MayAwaitCaller(Instant now, const Lanes& lanes, BatchShares& gang, const Batch& callee) {
+  const auto has_caller = [&](uint64_t lane) {
+    return HasCallerOn(*lanes.ByToken(lane), callee, GatheringSince(gang));
+  };
+  return std::ranges::any_of(lanes.LanesOf(callee.spec.caller()), has_caller) &&
+         LacksHosts(now, lanes, gang, IsNoOtherCallee(callee));
+}
+
 Loan JudgeLoan(Instant now, const Lanes& lanes, const Lane& lane, const Bid& wide, const Bid& bid) {
   const bool is_gang = wide.batch().IsGang();
   const Instant reserved = ReservedSince(lane, *wide.shares);
-  const auto is_held_up = [&](ChunkFilter counts) {
-    return IsKeptOut(lane, wide, counts) || (is_gang && LacksHosts(now, lanes, wide, counts));
-  };
-  const uint32_t caller = bid.batch().spec.caller();
-  const auto is_no_other_callee = [caller](const Lane& holder, const Chunk& chunk) {
-    return chunk.batch == caller || BatchOfChunk(holder, chunk).spec.caller() == 0;
-  };
-  const auto has_caller = [&](uint64_t token) {
-    return HasCallerOn(*lanes.ByToken(token), bid.batch(), reserved);
-  };
-  const bool is_called =
-      is_gang ? std::ranges::any_of(lanes.LanesOf(caller), has_caller) : has_caller(lane.token);
-  if (is_called && is_held_up(is_no_other_callee)) return Loan::kGranted;
+  if (HasCallerOn(lane, bid.batch(), reserved) &&
+      IsKeptOut(lane, wide, IsNoOtherCallee(bid.batch())))
+    return Loan::kGranted;
+  if (is_gang && MayAwaitCaller(now, lanes, *wide.shares, bid.batch())) return Loan::kGranted;
   const Duration waited = TimeWaited(now, *wide.shares, reserved);
   // Only the tasks from the first half of the reservation justify a loan. So borrowers that run
   // longer than expected cannot justify each other for ever.
@@ -121,7 +133,9 @@ Loan JudgeLoan(Instant now, const Lanes& lanes, const Lane& lane, const Bid& wid
   const auto is_short = [&](Duration run) {
     if (run > waited / kRunsPerWait) return false;
     const Instant latest = std::min(half, now - run * kRunsPerWait);
-    return is_held_up([latest](const Lane&, const Chunk& chunk) { return chunk.sent <= latest; });
+    const auto is_old = [latest](const Lane&, const Chunk& chunk) { return chunk.sent <= latest; };
+    return IsKeptOut(lane, wide, is_old) ||
+           (is_gang && LacksHosts(now, lanes, *wide.shares, is_old));
   };
   if (is_short(RunTimeOf(bid))) return Loan::kGranted;
   const bool is_untried = bid.batch().costs.CostNs(bid.next.task) == 0 && bid.shares->tasks == 0;

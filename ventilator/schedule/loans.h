@@ -22,6 +22,10 @@ enum class Loan : uint8_t {
 // Decides whether `bid` may use the room that `wide` waits for on the lane.
 Loan JudgeLoan(Instant now, const Lanes& lanes, const Lane& lane, const Bid& wide, const Bid& bid);
 
+// Returns true if the gang may be waiting for the task that has submitted `callee`. That batch may
+// then borrow its room at once.
+bool MayAwaitCaller(Instant now, const Lanes& lanes, BatchShares& gang, const Batch& callee);
+
 // Returns false if JudgeLoan would refuse each bid of these batches. It costs less than their bids.
 bool MayLend(Instant now, const Lane& lane, const std::vector<BatchShares*>& waiting);
 
