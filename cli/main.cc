@@ -60,6 +60,8 @@ bool IsCancelLink(std::string_view program) {
 std::string CureForOption(const CommandSpec& command, const std::string& option) {
   if (command.name == "retry" && (option.starts_with("--send") || option.starts_with("--return")))
     return "a retry keeps the paths of its batch. To change them, use fanmill submit again";
+  if (command.name == "retry" && (option.starts_with("--nodes") || option == "--mpi"))
+    return "a retry keeps the parts of its batch. To change them, use fanmill exec --nodes N again";
   return command.FindOption(kCommandName) != nullptr ? InsteadOf(option) : "";
 }
 

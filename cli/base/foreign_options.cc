@@ -125,6 +125,8 @@ constexpr struct {
     {"--sqlmaster --sqlworker --sqlandworker --sql",
      "--output jsonl prints results that a database can load"},
     // Other machines.
+    {"--nodes --mpi",
+     "each task runs on one host; fanmill exec --nodes N COMMAND starts one command on N hosts"},
     {"-S --hosts --sshlogin --sshloginfile --slf --ssh --sshdelay -M --controlmaster",
      "use fanmill run --hosts node1,node2 or --hosts ./FILE; or start a cluster with fanmill up "
      "node1 node2, then use fanmill submit --wait"},

@@ -78,6 +78,13 @@ void SharingOptions::AddTo(CommandSpec& app) {
       "use the input files as they are now, even if an earlier batch returns or writes them");
 }
 
+absl::Status SharingOptions::CheckFor(const pb::Spec& spec) const {
+  if (!spec.has_gang() || after_each.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "--after-each does not work with --nodes, because all parts start together; use --after "
+      "BATCH");
+}
+
 absl::Status SharingOptions::Resolve(client::Cluster& cluster, pb::Spec& spec) const {
   spec.clear_order();
   spec.clear_follows_no_returns();

@@ -20,6 +20,8 @@ struct SharingOptions {
   void AddTo(CommandSpec& app);
 
   bool HasOrder() const { return !after.empty() || !after_any.empty() || !after_each.empty(); }
+  // Returns an error if the batch cannot have this order.
+  absl::Status CheckFor(const pb::Spec& spec) const;
   // Replaces the spec's order. It lists the cluster's batches only for `last` or a range.
   absl::Status Resolve(client::Cluster& cluster, pb::Spec& spec) const;
 };

@@ -40,7 +40,9 @@ absl::StatusOr<EarlierBatch> ReadEarlierBatch(client::Cluster& cluster, uint32_t
   absl::StatusOr<client::TaskEnds> ends = client::ReadEnds(cluster, batch);
   const bool is_cancelled =
       status->is_cancelled() || (ends.ok() && ends->end.value_or(client::BatchEnd()).cancelled);
-  if (is_cancelled && !status->ended()) {
+  // The other parts of a failed gang are about to stop.
+  const bool is_failed_gang = status->progress.has_gang() && ends.ok() && !ends->failed.empty();
+  if ((is_cancelled || is_failed_gang) && !status->ended()) {
     status = AwaitStop(cluster, batch);
     if (!status.ok()) return status.status();
     ends = client::ReadEnds(cluster, batch);

@@ -1,5 +1,6 @@
 // fanmill exec: runs one command on a cluster, and behaves like that command. The batch has the
 // template {} and one task whose values are the words, so no worker looks for placeholders in them.
+// With --nodes, it has such a task for each part.
 #include "cli/batch/exec.h"
 
 #include <sys/ioctl.h>
@@ -33,6 +34,7 @@
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/command/values.h"
+#include "lib/core/gang.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/os/process.h"
@@ -50,6 +52,9 @@ constexpr char kAboutExec[] =
     "worker's own Slurm job and GPUs replace those of the caller. With --software or --container, "
     "it lacks the variables that select other software, and an image keeps its own values. The "
     "output appears when it has ended, or at once with -u.\n\n"
+    "With --nodes, COMMAND starts on several hosts at once, and all parts stop if one fails. Each "
+    "part gets the resources and the files, and --return takes those of part 0. The output of part "
+    "0 appears at once, and that of the others at the end.\n\n"
     "Ctrl-C, SIGTERM and SIGHUP cancel the task, and wait until it has stopped. Options for "
     "Fanmill come before COMMAND.";
 
@@ -57,6 +62,8 @@ constexpr char kExecFooter[] =
     "  fanmill exec --timeout 1h ./merge results.csv\n"
     "  fanmill exec --detach --after 12 --memory 32G ./merge results.csv\n"
     "  fanmill exec --send data.csv --return model.bin ./fit.py data.csv\n"
+    "  fanmill exec --nodes 2 --need gpu=4 torchrun --nproc_per_node 4 train.py\n"
+    "  fanmill exec --nodes 3 --cpus 16 --mpi mpirun ./simulate\n"
     "  make -j40 SHELL=fanmill .SHELLFLAGS='exec sh -c'\n"
     "  make -j40 CC='fanmill exec cc'\n"
     "  snakemake -j40 --cluster-sync 'fanmill exec --script'\n\n"
@@ -99,7 +106,15 @@ absl::StatusOr<pb::Spec> ExecSpec(const ExecOptions& options,
   spec.add_argv("{}");
   spec.set_packed(true);
   spec.set_name(ExecBatchName(words));
+  if (options.mpi && options.nodes == 0)
+    return absl::InvalidArgumentError("--mpi needs the number of hosts; add --nodes N");
+  if (options.nodes != 0) MakeGang(options.nodes, options.mpi, spec);
   if (absl::Status written = options.batch.WriteSettings(spec); !written.ok()) return written;
+  if (absl::Status fits = options.batch.sharing.CheckFor(spec); !fits.ok()) return fits;
+  if (spec.has_gang() && options.files.sends_stdin) {
+    return absl::InvalidArgumentError(
+        "--stdin does not work with --nodes; write the input to a file, and use --send FILE");
+  }
   if (!options.clean_env) AddCallerVariables(!options.batch.files.remote.empty(), spec);
   if (spec.timeout_percent() != 0) {
     return absl::InvalidArgumentError(
@@ -199,6 +214,14 @@ void AddExec(CommandSpec& app, CommandLine& line) {
                 "send only the variables of --env and --secret; every owner of the cluster's key "
                 "can read the "
                 "variables that are sent");
+  exec->AddOption("--nodes", options->nodes,
+                  "start the command on N hosts together; each part finds its number in "
+                  "FANMILL_NODE, and part 0 at FANMILL_HEAD and FANMILL_PORT")
+      ->Range(1, kPartsMax)
+      ->ValueName("N");
+  exec->AddFlag("--mpi", options->mpi,
+                "with --nodes, run the command only as part 0, and let its mpirun start ranks on "
+                "all N hosts");
   options->batch.AddSettingsTo(*exec);
   options->batch.AddClusterOptionsTo(*exec);
   options->batch.files.AddTo(*exec);

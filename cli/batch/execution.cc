@@ -19,6 +19,7 @@
 #include "cli/batch/exec.h"
 #include "cli/batch/exec_files.h"
 #include "cli/batch/file_sender.h"
+#include "cli/batch/gang_parts.h"
 #include "cli/batch/live_printer.h"
 #include "cli/batch/submission.h"
 #include "cli/fleet/jobs/jobs_view.h"
@@ -49,10 +50,7 @@ constexpr Duration kExecFirstWait = Millis(50);
 constexpr Duration kExecWaitSlice = Millis(400);
 constexpr Duration kExecQuietWait = Seconds(2);  // A shorter wait in the queue needs no line.
 
-// Returns the exit code for the end of the task, and explains an end that is not the command's own.
 int ExecCodeOf(const client::Result& result) {
-  const std::string why =
-      Printable(result.err.substr(0, result.err.find_last_not_of('\n') + 1), kExecReasonBytesMax);
   switch (result.status) {
     case pb::OK:
       return kExitOk;
@@ -61,17 +59,28 @@ int ExecCodeOf(const client::Result& result) {
     case pb::SIGNALLED:
       return kExitSignalBase + result.code;
     case pb::TIMED_OUT:
-      Say("the command was stopped, because it ran longer than --timeout");
       return kExitExecTimedOut;
     case pb::NOT_STARTED:
-      Say(why);
       return kExitExecNotStarted;
     case pb::CANCELLED:
-      Say(why.empty() ? "the command was cancelled" : "the command was cancelled: " + why);
       return kExitExecCancelled;
     default:
-      Say("the command was lost: " + why);
       return kExitExecFailed;
+  }
+}
+
+// Explains an end that is not the command's own.
+void ExplainExecEnd(const client::Result& result) {
+  const std::string why =
+      Printable(result.err.substr(0, result.err.find_last_not_of('\n') + 1), kExecReasonBytesMax);
+  if (result.status == pb::TIMED_OUT) {
+    Say("the command was stopped, because it ran longer than --timeout");
+  } else if (result.status == pb::NOT_STARTED) {
+    Say(why);
+  } else if (result.status == pb::CANCELLED) {
+    Say(why.empty() ? "the command was cancelled" : "the command was cancelled: " + why);
+  } else if (!result.ok() && result.status != pb::FAILED && result.status != pb::SIGNALLED) {
+    Say("the command was lost: " + why);
   }
 }
 
@@ -82,19 +91,22 @@ std::string NameInExec(const std::string& option) { return option == "--ok-exit"
 class Execution {
  public:
   Execution(ClusterOptions options, pb::Spec spec)
-      : options_(std::move(options)), spec_(std::move(spec)), notices_(options_.controller) {}
+      : options_(std::move(options)), spec_(std::move(spec)), notices_(options_.controller) {
+    if (spec_.has_gang()) gang_.emplace(spec_.gang().parts());
+  }
 
   // Returns the exit code.
   int Run(const std::string& payload, const ExecOptions& wanted, ExecFiles files) {
     const bool detach = wanted.detach;
     absl::Status sent =
         detach ? absl::OkStatus() : returned_.WriteTo(wanted.files.return_to, spec_);
-    if (sent.ok()) sent = Submit(payload, std::move(files), wanted.is_live);
+    if (sent.ok()) sent = Submit(payload, std::move(files), wanted.IsLive());
     if (sent.ok() && detach) sent = PrintNumber(wanted.is_stamped);
     const absl::StatusOr<int> code = !sent.ok() ? sent : detach ? absl::StatusOr<int>(0) : Wait();
     if (code.ok()) return *code;
     const int failed = ExecFailed(code.status());
-    if (batch() != 0 && !result_.has_value()) Stop();
+    if (batch() != 0 && (gang_ || !result_.has_value())) Stop();
+    if (gang_) gang_->PrintOutputs().IgnoreError();  // of the parts that had ended
     return failed;
   }
 
@@ -102,15 +114,17 @@ class Execution {
   absl::Status Submit(const std::string& payload, ExecFiles files, bool is_live) {
     RETURN_IF_ERROR(submission_.Connect(options_));
     RETURN_IF_ERROR(cluster().ConnectServers());
-    if (is_live) RETURN_IF_ERROR(cluster().Require(kRevisionSteering, "fanmill exec -u"));
-    RETURN_IF_ERROR(
-        submission_.Send({spec_, std::move(files.software), std::move(files.common), payload},
-                         [&](client::BatchWriter&, FileSender& sender) {
-                           return sender.Add({.payload = payload, .block = std::move(files.block)});
-                         }));
+    if (is_live && !gang_) RETURN_IF_ERROR(cluster().Require(kRevisionSteering, "fanmill exec -u"));
+    const auto add = [&](client::BatchWriter&, FileSender& sender) {
+      for (uint32_t part = 1; part < spec_.gang().parts(); ++part)
+        RETURN_IF_ERROR(sender.Add({.payload = payload}));
+      return sender.Add({.payload = payload, .block = std::move(files.block)});
+    };
+    RETURN_IF_ERROR(submission_.Send(
+        {spec_, std::move(files.software), std::move(files.common), payload}, add));
     cluster().connection().OnSilence(nullptr);  // The reader reports an outage itself.
     spec_ = WithOwnCommand(std::move(spec_), payload);
-    if (is_live) live_.emplace(cluster(), batch(), 0, "the command");
+    if (is_live) live_.emplace(cluster(), batch(), 0, gang_ ? "part 0" : "the command");
     return absl::OkStatus();
   }
 
@@ -130,19 +144,20 @@ class Execution {
     if (!followed.ok()) return followed.status();
     if (followed->reader_gone) return NobodyReads();
     if (!followed->ended) return absl::CancelledError("interrupted");
+    if (gang_) RETURN_IF_ERROR(gang_->PrintOutputs());
+    if (gang_) result_ = gang_->End();
     if (result_.has_value() && followed->missing == 0) {
       submission_.waits().OnDelivered(cluster(), batch(), followed->backlog);
-      const int code =
-          returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;
+      gang_ ? gang_->PrintFailures() : ExplainExecEnd(*result_);
       for (const Problem& hint : followed->hints) Say(hint.text);
-      return code;
+      return returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;
     }
-    if (result_.has_value() || !followed->end.cancelled) {
+    if (gang_ ? followed->missing > 0 : result_.has_value() || !followed->end.cancelled) {
       return ExecFailed(absl::DataLossError(client::ExplainEnd(batch(), {.ok = 1}, 1, {}).text +
                                             "; run the command again"));
     }
     client::BatchStatus status;
-    if (spec_.has_order()) status = cluster().StatusOf(batch()).value_or(status);
+    if (spec_.has_order() || gang_) status = cluster().StatusOf(batch()).value_or(status);
     Say("the command " +
         client::CancelText(status.progress, absl::StrCat(" (batch ", batch(), ")")));
     Stop();
@@ -161,6 +176,9 @@ class Execution {
     watch.first_wait = watch.wait = live.NextPause();
     watch.stop = [&] { return !is_printed.ok(); };
     watch.on_result = [&](const client::Result& result) {
+      if (absl::Status kept = gang_ ? gang_->Add(result) : absl::OkStatus(); !kept.ok())
+        is_printed = kept;
+      if (result.task != 0) return;
       if (!result.part) result_ = result;
       if (is_printed.value_or(false)) is_printed = live.PrintStored(result);
     };
@@ -173,7 +191,9 @@ class Execution {
     absl::StatusOr<Followed> followed = FollowResults(cluster(), batch(), unprinted, watch);
     if (!is_printed.ok()) return is_printed.status();
     if (*is_printed || !followed.ok() || !followed->ended) return followed;
-    return FollowStored({.spec = &spec_, .name_of = NameInExec});
+    Watch again{.spec = &spec_, .name_of = NameInExec};
+    if (gang_) again.only_tasks.emplace().Add(0);
+    return FollowStored(again);
   }
 
   absl::Status PrintLive(LivePrinter& live) {
@@ -253,8 +273,9 @@ class Execution {
   const ClusterOptions options_;
   pb::Spec spec_;
   Submission submission_;
-  std::optional<client::Result> result_;
-  std::optional<LivePrinter> live_;  // with -u
+  std::optional<client::Result> result_;  // of the first task; at the end of a gang, its End()
+  std::optional<LivePrinter> live_;       // of the first task
+  std::optional<GangParts> gang_;
   ReturnedFiles returned_;
   JobNotices notices_;
 };
@@ -263,7 +284,7 @@ class Execution {
 
 int RunExec(const CommandLine& line, pb::Spec spec, const std::string& payload, ExecFiles files,
             const ExecOptions& options) {
-  if (options.is_live) spec.add_env(kLiveOutputEntry);
+  if (options.IsLive()) spec.add_env(kLiveOutputEntry);
   WatchSignals();
   // The process ends next, so it does not wait for the threads of its sockets.
   static auto* const execution = new Execution(line.cluster, std::move(spec));

@@ -2,6 +2,7 @@
 #ifndef FANMILL_CLI_BATCH_EXECUTION_H_
 #define FANMILL_CLI_BATCH_EXECUTION_H_
 
+#include <cstdint>
 #include <string>
 
 #include "absl/status/status.h"
@@ -14,10 +15,15 @@ namespace fanmill::cli {
 struct ExecOptions {
   BatchOptions batch;
   ExecFileOptions files;
+  uint32_t nodes = 0;  // 0: the command is one ordinary task
+  bool mpi = false;
   bool clean_env = false;
   bool detach = false;
   bool is_stamped = false;
   bool is_live = false;
+
+  // Returns true if the output of the first task appears as it arrives.
+  bool IsLive() const { return is_live || (nodes != 0 && !detach); }
 };
 
 // Returns the exit code. REQUIRES: the process calls it only once.

@@ -62,10 +62,7 @@ absl::StatusOr<bool> LivePrinter::PrintStored(client::Result result) {
   absl::Status printed = printer_.Take(result, nullptr);
   printed.Update(FlushStdout());
   if (!printed.ok()) return printed;
-  if (!result.part && result.dropped > 0) {
-    Say(absl::StrCat(name_, ": ", result.dropped, " bytes of its output were dropped: ",
-                     "the output limit was exceeded, or the disk is full"));
-  }
+  if (!result.part && result.dropped > 0) Say(DroppedText(name_, result.dropped));
   return true;
 }
 

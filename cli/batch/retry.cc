@@ -55,7 +55,8 @@ constexpr char kAboutRetry[] =
     "the number of that batch, or with --wait its outputs. BATCH.TASKS repeats these tasks, "
     "however they ended. Otherwise it leaves out the tasks that another retry has mended or will "
     "run. The new batch has the files, the order and the options of the old one, except --hold and "
-    "those that you give here. The old batch may still be running.";
+    "those that you give here. The old batch may still be running. A command of fanmill exec "
+    "--nodes runs again with all its parts.";
 
 constexpr char kRetryExamples[] =
     "  fanmill retry 12\n"
@@ -79,6 +80,29 @@ struct RetryOptions {
   WaitOptions waiting;
 };
 
+// Returns all parts of a gang, or none if it has succeeded.
+absl::StatusOr<RangeSet> ChooseParts(const EarlierBatch& earlier, const RangeSet& named,
+                                     bool insists) {
+  const uint32_t parts = earlier.spec.gang().parts();
+  const auto refuse = [&earlier](const auto&... why) {
+    return absl::InvalidArgumentError(absl::StrCat("batch ", earlier.batch, why...));
+  };
+  if (!earlier.status.ended() && !earlier.ends.end.has_value())
+    return refuse(" has not ended; wait for it, or cancel it first");
+  if (earlier.status.progress.tasks() < parts)
+    return refuse(" was stopped before it had all its parts; use fanmill exec --nodes again");
+  if (named.size() < parts) {
+    return refuse(" has --nodes, so its parts run only together; to repeat all: fanmill retry ",
+                  earlier.batch);
+  }
+  return insists || earlier.ends.ok.size() < parts ? named : RangeSet();
+}
+
+// Returns true if the user wants the named tasks again, however they have ended.
+bool Insists(const NamedBatch& named, const RetryOptions& options) {
+  return named.numbers.has_value() && !options.failed && !options.cancelled;
+}
+
 // Returns the positions of the tasks to repeat.
 absl::StatusOr<RangeSet> ChooseTasks(const EarlierBatch& earlier, const NamedBatch& named,
                                      const RetryOptions& options) {
@@ -91,6 +115,7 @@ absl::StatusOr<RangeSet> ChooseTasks(const EarlierBatch& earlier, const NamedBat
   } else if (earlier.status.progress.tasks() > 0) {
     chosen.Add(0, earlier.status.progress.tasks());
   }
+  if (earlier.spec.has_gang()) return ChooseParts(earlier, chosen, Insists(named, options));
   if (options.cancelled && ends.end.has_value()) return Subtract(chosen, ends.ok);
   if (options.cancelled || options.failed || !named.numbers.has_value()) {
     return Intersect(ends.failed, chosen);
@@ -338,8 +363,8 @@ int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options
   if (!prepared.ok()) return Complain(prepared);
   client::ValueReader values(cluster, earlier.batch);
   if (options.settings.dry_run) return PrintRetryCommands(earlier, chosen, values);
-  const bool has_new_cost = options.settings.terms.contains("--expect");
-  const auto costs = has_new_cost ? RetryCosts() : RetryCosts::Read(cluster, earlier, chosen);
+  const bool has_one_cost = options.settings.terms.contains("--expect") || spec.has_gang();
+  const auto costs = has_one_cost ? RetryCosts() : RetryCosts::Read(cluster, earlier, chosen);
   if (!costs.ok()) return Complain(costs.status());
   NewTasks tasks;
   tasks.are_at_hand = !options.resend;
@@ -348,7 +373,7 @@ int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options
     const auto add = [&](uint64_t task, const std::string& payload) {
       if (interrupted()) return absl::CancelledError("interrupted");
       if (in_flight != nullptr) in_flight->Add(sender.added(), payload);
-      const auto cost = has_new_cost ? std::nullopt : costs->Of(task, values.CostOf(task));
+      const auto cost = has_one_cost ? std::nullopt : costs->Of(task, values.CostOf(task));
       if (!spec.has_files()) return writer.Add(payload, cost);
       return sender.AddAgain({payload, cost, earlier.numbers.NumberOf(task)},
                              values.AttachmentOf(task), options.resend);
@@ -368,6 +393,7 @@ absl::StatusOr<pb::Spec> SpecOfRetry(client::Cluster& cluster, const RetryOption
   pb::Spec spec = earlier.spec;
   spec.set_retry_of(earlier.batch);
   absl::Status made = ReplaceSettings(options.settings, spec);
+  if (made.ok()) made = options.settings.sharing.CheckFor(spec);
   if (made.ok()) made = options.settings.sharing.Resolve(cluster, spec);
   if (made.ok()) made = client::RequireTerms(cluster, spec);  // before any notice
   if (!made.ok()) return made;
@@ -395,11 +421,13 @@ int RetryUnmended(const ClusterOptions& cluster_options, const RetryOptions& opt
   const absl::StatusOr<client::Family> family = ReadSettledFamily(cluster, named.batch);
   if (!family.ok()) return Complain(family.status());
   for (const auto& [id, each] : family->batches) relatives.known.push_back(id);
-  const bool insists = named.numbers.has_value() && !options.failed && !options.cancelled;
+  const bool insists = Insists(named, options);
   if (insists) relatives.known.clear();
   const RangeSet wanted =
       Subtract(earlier->numbers.NumbersOf(*chosen), insists ? RangeSet() : family->withdrawn);
-  const RangeSet numbers = insists ? wanted : family->Unmended(wanted);  // R190
+  RangeSet numbers = insists ? wanted : family->Unmended(wanted);  // R190
+  // The family takes a gang for an ordinary batch if the controller has kept only its phase.
+  if (earlier->spec.has_gang() && !numbers.empty()) numbers = wanted;
   if (const absl::Status known = CheckWithdrawn(*family, named.batch); !insists && !known.ok())
     return Complain(known);
   const absl::StatusOr<pb::Spec> spec = SpecOfRetry(cluster, options, *earlier);

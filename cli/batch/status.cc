@@ -199,8 +199,13 @@ class BatchInquiry {
     absl::StatusOr<pb::Spec> spec = reader.ReadSpec();
     if (absl::IsUnavailable(spec.status())) outlooks_.silent.insert(pb::VENTILATOR);
     if (!spec.ok()) return {};
-    // The one task of `fanmill exec` has the command as its values.
-    if (batch_.tasks() == 1 && spec->packed() && absl::StrJoin(spec->argv(), " ") == "{}") {
+    if (spec->has_gang()) {  // The user has not given these limits.
+      spec->clear_halt();
+      spec->clear_no_rerun();
+    }
+    // Each task of `fanmill exec` has the command as its values.
+    if ((batch_.tasks() == 1 || spec->has_gang()) && spec->packed() &&
+        absl::StrJoin(spec->argv(), " ") == "{}") {
       const std::string payload = reader.Of(0).value_or("");
       spec->clear_argv();
       for (const std::string_view word :

@@ -48,6 +48,8 @@ void AddSharing(const client::BatchStatus& status, Json& json) {
   json["needs"] = OfNeeds(batch.needs());
   json["priority"] = batch.priority();
   if (batch.group() != 0) json["group"] = absl::StrFormat("%016x", batch.group());
+  if (batch.has_gang())
+    json["gang"] = {{"nodes", batch.gang().parts()}, {"mpi", batch.gang().mpi()}};
   json["max_running"] = NumberOrNull(batch.max_running());
   json["after"] = batch.order().after();
   json["after_any"] = batch.order().after_any();
@@ -99,7 +101,7 @@ Json OfBatch(const client::BatchStatus& status, const Outlooks& outlooks) {
                {"submitted_unix_s", submitted > 0 ? Json(InSeconds(submitted)) : Json()},
                {"retry_of", batch.retry_of() > 0 ? Json(batch.retry_of()) : Json()},
                {"paused", batch.paused() && !status.ended()},
-               {"halted", batch.halted().why()}};
+               {"halted", client::IsHaltedByOption(batch) ? batch.halted().why() : ""}};
   AddOutlook(batch, outlooks.Of(batch.batch()), json);
   AddSharing(status, json);
   if (const auto found = outlooks.findings.find(batch.batch()); found != outlooks.findings.end())

@@ -89,7 +89,8 @@ void Submission::PrintObstacle() {
     Say(absl::StrCat("returned files get their names, also in a remote folder, only with: ",
                      "fanmill results --return-to . ", batch()));
   }
-  const bool is_selective = spec().has_needs() || IsWorkersTool(spec().handler());
+  const bool is_selective =
+      spec().has_needs() || spec().has_gang() || IsWorkersTool(spec().handler());
   if (!is_selective && !spec().has_order()) return;
   const absl::StatusOr<pb::CommandReply> reply = cluster_->Status(batch());
   if (!reply.ok() || reply->batches().empty()) return;

@@ -122,7 +122,10 @@ std::string NotesBelow(const client::BatchStatus& status, bool is_alone) {
   if (status.is_cancelled() && !cancelled_by.empty()) reasons.push_back("cancelled" + cancelled_by);
   const std::string pruned_by = client::ByOtherText(batch.pruned_by(), batch);
   if (!pruned_by.empty()) reasons.push_back("its results were pruned" + pruned_by);
-  if (batch.has_halted()) reasons.push_back("stopped by --halt, because " + batch.halted().why());
+  if (batch.has_halted()) {
+    reasons.push_back(batch.has_gang() ? "a part has failed, which stops all others"
+                                       : "stopped by --halt, because " + batch.halted().why());
+  }
   if (!batch.cancel_reason().empty()) {
     reasons.push_back(dashboard::CancelledBecause(batch.cancel_reason()));
   }

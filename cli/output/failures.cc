@@ -166,6 +166,7 @@ bool Failures::Wants(const client::Result& result) const {
 }
 
 std::string FailureText(const client::Result& result, OptionName name_of) {
+  if (result.note == pb::STOPPED_PART) return "stopped, because another part has failed";
   const bool guesses = result.note != pb::OVER_MEMORY;
   return CauseText(WhyFailed(StatusName(result.status), result.code, guesses, name_of("--timeout")),
                    result.status, result.attempt, OwnError(result), name_of);

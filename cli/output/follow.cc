@@ -247,7 +247,7 @@ class Follower {
     // The ventilator states a cause only if it has cancelled the task by itself.
     if (failed && result.status == pb::CANCELLED && !result.err.empty())
       followed.has_skipped = true;
-    if (failed && followed.failures.Wants(result)) {
+    if (failed && result.note != pb::STOPPED_PART && followed.failures.Wants(result)) {
       followed.failures.Add(result, output_.CommandOf(result), output_.NumberOf(result.task),
                             output_.HostOf(result));
       hints_.Add(result, output_.PayloadOf(result.task).value_or(std::nullopt));
@@ -324,6 +324,8 @@ void AskAboutRetries(client::Cluster& cluster, uint32_t batch, Followed& followe
 }
 
 void SayHowToRetry(uint32_t batch, const BatchCounts& counts, const Followed& followed) {
+  if (followed.progress.has_gang())
+    return Advise(absl::StrCat("to run all parts again: fanmill retry ", batch));
   const uint32_t earlier = followed.progress.order().after_each();
   if (followed.has_skipped && earlier != 0) {  // `retry` would refuse before that.
     Advise(absl::StrCat("to run the cancelled tasks, retry those of batch ", earlier,
@@ -433,7 +435,12 @@ int Conclude(uint32_t batch, const Followed& followed) {
                  : problem.advice + retry);
     return kExitUnable;
   }
-  if (counts.failed > 0) {
+  const bool is_failed_gang =
+      followed.progress.has_gang() && status.verdict() == client::Verdict::kFailed;
+  if (is_failed_gang) {
+    SayAbout(batch, "a part has failed, which stops all others");
+    SayFailures(followed.failures);
+  } else if (counts.failed > 0 && !followed.progress.has_gang()) {
     SayAbout(batch,
              absl::StrCat(counts.failed, " of ", CountText(counts.tasks, "task"), " failed"));
     SayFailures(followed.failures);
@@ -451,7 +458,7 @@ int Conclude(uint32_t batch, const Followed& followed) {
   for (const Problem& hint : followed.hints) Say(hint.text);
   // As in `fanmill run`, only a terminal shows a halt that is a success.
   const bool is_success = status.verdict() == client::Verdict::kSucceeded;
-  if (!problem.cause.empty() && (!is_success || CanRedraw())) Say(problem.text);
+  if (!problem.cause.empty() && !is_failed_gang && (!is_success || CanRedraw())) Say(problem.text);
   if (is_success) return kExitOk;
   if (!followed.retried.empty()) Say(followed.retried);
   if (counts.failed > 0 && followed.can_retry &&

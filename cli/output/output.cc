@@ -63,9 +63,7 @@ absl::Status Output::Take(const client::Result& result) {
   if (result.part) return absl::OkStatus();
   if (words_.payloads != nullptr) words_.payloads->Forget(result.task);
   if (result.dropped > 0 && tells_of_dropped_) {
-    Say(absl::StrCat(
-        "task ", words_.NumberOf(result.task), ": ", result.dropped,
-        " bytes of its output were dropped: the output limit was exceeded, or the disk is full"));
+    Say(DroppedText(absl::StrCat("task ", words_.NumberOf(result.task)), result.dropped));
   }
   return absl::OkStatus();
 }

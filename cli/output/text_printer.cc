@@ -25,6 +25,11 @@ std::string AsLine(const std::string& text) { return text.ends_with('\n') ? text
 
 }  // namespace
 
+std::string DroppedText(const std::string& task_name, uint64_t bytes) {
+  return absl::StrCat(task_name, ": ", bytes, " bytes of its output were dropped: ",
+                      "the output limit was exceeded, or the disk is full");
+}
+
 absl::Status TextPrinter::Take(const client::Result& result, const std::string* payload) {
   // That is Fanmill's word and no output; it stands among the failures, once for each cause.
   if (result.status == pb::NOT_STARTED || result.status == pb::LOST ||

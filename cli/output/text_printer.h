@@ -12,6 +12,9 @@
 
 namespace fanmill::cli {
 
+// Returns the notice that a task has lost so many bytes of its output.
+std::string DroppedText(const std::string& task_name, uint64_t bytes);
+
 class TextPrinter final : public Stage {
  public:
   // `words` outlives it. With `tag` lines begin with the values, a space between them, and a tab;

@@ -67,9 +67,10 @@ void AddSpecAndValues(client::Cluster& cluster, uint32_t batch, page::PageFacts&
       reader.Forget(task);
     }
   }
-  // The one task of `fanmill exec` has the command as its values.
-  if (facts.command == "{}" && facts.report.summary().tasks() == 1 && facts.values.contains(0)) {
-    facts.command = facts.values[0];
+  // Each task of `fanmill exec` has the command as its values.
+  const bool has_one_command = facts.report.summary().tasks() == 1 || facts.report.has_gang();
+  if (facts.command == "{}" && has_one_command && !facts.values.empty()) {
+    facts.command = facts.values.begin()->second;
   }
 }
 

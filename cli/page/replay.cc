@@ -231,7 +231,7 @@ bool Applies(const BatchView& batch, Change change) {
 }  // namespace
 
 bool CanAdvise(const BatchView& batch) {
-  return batch.ran_to_end && batch.timing.tasks > 1 && batch.elapsed_s > 0;
+  return batch.ran_to_end && batch.timing.tasks > 1 && !batch.timing.is_gang && batch.elapsed_s > 0;
 }
 
 bool WasStarved(const BatchView& batch) {

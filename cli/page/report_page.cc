@@ -27,6 +27,9 @@ Verdict VerdictOf(const BatchView& batch) {
                               : Fill("Still running: {} of {} ended{}",
                                      Count(timing.ok + timing.failed), tasks, elapsed(" in"))};
   }
+  if (timing.is_gang && batch.facts.report.has_halted()) {
+    return {kSignBad, Fill("A part has failed{}", elapsed(". The batch took"))};
+  }
   if (!batch.ran_to_end) {
     const char* how = !timing.halted.empty() ? "Halted" : timing.ended ? "Cancelled" : "Stopped";
     return {kSignStopped,
@@ -52,7 +55,7 @@ Html Lead(const BatchView& batch) {
   if (!timing.ended) return "The page has only the tasks that have ended, and no idle times.";
   Html lead;
   if (const double best_s = InSeconds(timing.lower_bound_us.value_or(0));
-      batch.ran_to_end && best_s > 0) {
+      batch.ran_to_end && !timing.is_gang && best_s > 0) {
     lead = batch.elapsed_s < 1.002 * best_s
                ? "No other order of the tasks would have been faster on these slots. "
                : Fill("The best possible time on these slots is {}. The batch took {} longer. ",

@@ -15,6 +15,7 @@
 #include "cli/slurm/base/host_names.h"
 #include "cli/slurm/base/notice_detour.h"
 #include "cli/slurm/sbatch/request.h"
+#include "cli/slurm/sbatch/resources.h"
 #include "lib/core/status_macros.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
@@ -59,10 +60,10 @@ absl::StatusOr<Options> OptionsOfLoneTask(Words words) {
   }
   Options options = Options::FromVariables(kSrunAloneCommand);
   options.Append(*typed);
-  for (const char* name : {"ntasks", "nodes"}) {
-    if (const std::string count = options.Last(name).value_or("1"); count != "1")
-      return InvalidValue(name, count, "1 outside a job; sbatch starts several tasks");
-  }
+  if (const std::string count = options.Last("nodes").value_or("1"); count != "1")
+    return InvalidValue("nodes", count, absl::StrCat("1, because ", kOneHostText));
+  if (const std::string count = options.Last("ntasks").value_or("1"); count != "1")
+    return InvalidValue("ntasks", count, "1 outside a job; sbatch starts several tasks");
   if (options.operands().empty()) return absl::InvalidArgumentError("COMMAND is missing");
   if (std::ranges::count(options.operands(), ":") > 0)
     return absl::InvalidArgumentError("Fanmill does not support ':' between several commands");

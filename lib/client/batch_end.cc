@@ -18,6 +18,7 @@ std::string ByOtherText(const std::string& sender, const pb::BatchProgress& prog
 std::string CancelText(const pb::BatchProgress& progress, const std::string& when) {
   constexpr size_t kWhyBytesMax = 400;
   const bool is_halted = progress.has_halted();
+  if (is_halted && progress.has_gang()) return "was stopped" + when + ", because a part has failed";
   const std::string& why = is_halted ? progress.halted().why() : progress.cancel_reason();
   return absl::StrCat(is_halted ? "was stopped by --halt"
                                 : "was cancelled" + ByOtherText(progress.cancelled_by(), progress),
@@ -51,7 +52,7 @@ Problem ExplainEnd(uint32_t batch, const BatchEnd& end, uint64_t missing,
                          " are lost: data on the sink's disk is damaged (see the sink's log)"),
             "run those tasks again, or restore the sink's state from a backup"};
   }
-  if (!end.cancelled && !progress.has_halted()) return {};
+  if (!end.cancelled && !IsHaltedByOption(progress)) return {};
   const std::string ended = progress.has_halted()
                                 ? absl::StrCat(counts.ok, " ok, ", counts.failed, " failed")
                                 : CountText(counts.ok, "task") + " done";

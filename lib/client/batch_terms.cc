@@ -21,8 +21,33 @@
 namespace fanmill::client {
 namespace {
 
+// Returns why a term contradicts the gang, or "".
+std::string WhyTermSplitsGang(const pb::Spec& spec) {
+  const auto refuse = [](const std::string& option, const char* why) {
+    return absl::StrCat(option, " does not work with --nodes, because ", why);
+  };
+  if (spec.retries() > 0) {
+    return refuse("--retries", "a part never runs again alone; after a failure, use fanmill retry");
+  }
+  if (spec.needs().memory_max_bytes() > spec.needs().memory_bytes()) {
+    return refuse("--memory with two sizes", "a part never runs again alone; give it one size");
+  }
+  if (const pb::Amount* share = FindShare(spec.needs())) {
+    return refuse("--need " + TypedAmount(*share), "a part holds whole items; give a whole number");
+  }
+  if (spec.max_running() != 0) return refuse("--max-running", "all parts run at once; remove it");
+  if (spec.gang().mpi() && !spec.software().image().empty()) {
+    return "--mpi does not work with --container, because the ranks would start outside the image; "
+           "use --software DIR";
+  }
+  const pb::Halt& halt = spec.halt();
+  if (halt.count() == 1 && !halt.now() && !halt.on_ok()) return "";
+  return refuse("--halt", "all parts stop at the first failure; remove it");
+}
+
 // Returns why terms that are valid by themselves do not fit together, or "".
 std::string WhyTermsConflict(const pb::Spec& spec, OptionName name) {
+  if (std::string why = spec.has_gang() ? WhyTermSplitsGang(spec) : ""; !why.empty()) return why;
   const pb::Needs& needs = spec.needs();
   const auto shown = [name](const char* option, const std::string& value) {
     return absl::StrCat(name(option), " '", Printable(value, kTypedBytesShown), "'");
@@ -119,6 +144,10 @@ std::string SharingOptionsText(const pb::BatchProgress& batch) {
   spec.set_max_running(batch.max_running());
   std::string text =
       TypedTerms(spec, [](const Term& term) { return term.line == Term::Line::kOptions; });
+  if (batch.has_gang()) {
+    text = absl::StrCat("--nodes ", batch.gang().parts(), batch.gang().mpi() ? " --mpi" : "",
+                        text.empty() ? "" : " ", text);
+  }
   for (const auto& [option, batches] : OptionsOfOrder(batch.order())) {
     if (batches.empty()) continue;
     absl::StrAppend(&text, text.empty() ? "" : " ", option, " ", absl::StrJoin(batches, ","));
@@ -143,6 +172,7 @@ absl::Status RequireTerms(Cluster& cluster, const pb::Spec& spec, OptionName nam
   const auto require = [&](uint32_t revision, const std::string& what) {
     if (knows.ok()) knows = cluster.Require(revision, what);
   };
+  if (spec.has_gang()) require(kRevisionGangs, "--nodes");
   for (const Term& term : AllTerms()) {
     if (term.revision != 0 && !TypedTerm(term, spec).empty())
       require(term.revision, name(term.name));

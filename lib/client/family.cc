@@ -108,6 +108,11 @@ absl::StatusOr<Relative> ReadRelative(Cluster& cluster, const BatchStatus& statu
   if (!status.ended() && !status.is_cancelled() && !progress.has_halted() && !ends.end) {
     relative.open = Subtract(Subtract(relative.tasks, relative.ok), relative.failed);
   }
+  if (progress.has_gang() && status.phase != pb::DONE) {  // Its parts succeed or fail together.
+    relative.ok.Clear();
+    if (!relative.open.empty()) relative.open = relative.tasks;
+    if (relative.open.empty()) relative.failed = relative.tasks;
+  }
   return relative;
 }
 

@@ -32,6 +32,7 @@ std::string Obstacle(const pb::CommandReply& status, const pb::Member& worker, p
 Verdict BatchStatus::verdict() const {
   if (!ended()) return Verdict::kUnfinished;
   if (progress.halted().on_ok()) return Verdict::kSucceeded;
+  if (progress.has_halted() && progress.has_gang()) return Verdict::kFailed;
   if (progress.has_halted() || is_cancelled()) return Verdict::kStopped;
   return has_failures() ? Verdict::kFailed : Verdict::kSucceeded;
 }

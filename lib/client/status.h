@@ -48,6 +48,10 @@ inline std::string FirstWaiting(const pb::CommandReply& reply) {
 
 // Returns true if the batch waits for Cluster::Start.
 inline bool IsHeld(const pb::BatchProgress& batch) { return batch.hold() && !batch.started(); }
+// Returns true if the user's --halt has stopped the batch. A gang halts without that option.
+inline bool IsHaltedByOption(const pb::BatchProgress& batch) {
+  return batch.has_halted() && !batch.has_gang();
+}
 inline uint64_t EndedOf(const pb::BatchProgress& batch) {
   return batch.ok() + batch.failed() + batch.cancelled_tasks();
 }

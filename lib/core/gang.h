@@ -14,6 +14,9 @@ namespace fanmill {
 inline constexpr char kNoAddressText[] =
     "a worker that connects through a relay, a tunnel or a loopback address cannot run a part";
 
+// The worker ends the stderr of a stopped part with this line. R286
+inline constexpr char kStoppedPartLine[] = "fanmill: stopped, because another part has failed";
+
 // Turns the batch into a gang. It starts no task twice, and halts at the first failure.
 void MakeGang(uint32_t parts, bool mpi, v1::Spec& spec);
 

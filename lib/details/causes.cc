@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "lib/core/gang.h"
 #include "lib/core/names.h"
 #include "lib/core/signal_name.h"
 #include "lib/details/limits.h"
@@ -111,6 +112,9 @@ std::vector<FailureCause> CausesOf(const pb::BatchDetails& details, uint64_t wit
     AddToCause(*parsed.group, causes[index]);
   }
   DropWithdrawn(withdrawn, causes);
+  std::erase_if(causes, [](const FailureCause& cause) {
+    return cause.status == pb::SIGNALLED && cause.line == kStoppedPartLine;
+  });
   for (FailureCause& cause : causes) SortByFailures(cause.hosts);
   SortByFailures(causes);
   return causes;

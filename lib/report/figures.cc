@@ -100,6 +100,7 @@ std::string Short(uint64_t us) {
 
 std::string CauseHint(const TimingReport& report, Cause cause) {
   if (cause == Cause::kOtherBatch) return OwnersHint(report);
+  if (report.is_gang) return cause == Cause::kReserved ? "the parts waited for each other" : "";
   if (cause == Cause::kUnfit) return ScarceHint(ScarcestOf(report));
   if (cause == Cause::kLimited && report.max_running != 0) {
     return absl::StrCat("raise --max-running above ", report.max_running);

@@ -155,6 +155,10 @@ class IdleJudge {
     Add(words_.KnownCause(Known(Cause::kSoftware) > Known(Cause::kFiles) ? Cause::kSoftware
                                                                          : Cause::kFiles),
         Take(files_s_));
+    if (facts_.is_gang) {  // More slots would not shorten it.
+      const double taken_s = others_s_ + Known(Cause::kReserved) + Known(Cause::kUnfit);
+      return Add(words_.Gathering(), Take(taken_s + gaps_s_));
+    }
     for (const Cause cause : {Cause::kLimited, Cause::kUnfit})  // Slow tasks have their part of it.
       Add(words_.KnownCause(cause), Take(Known(cause)) * (1 - slow_.share));
     Add(words_.KnownCause(Cause::kOtherBatch), Take(others_s_));
@@ -183,7 +187,7 @@ class IdleJudge {
         Take(delay_s_, {&gaps_s_, &end_s_}));
     // Tasks of the usual length leave a tail in any order.
     const double tail_s = facts_.tail_s - slow_.tail_s;
-    if (facts_.longest_task_s > 0 && tail_s > 1.5 * facts_.median_task_s)
+    if (!facts_.is_gang && facts_.longest_task_s > 0 && tail_s > 1.5 * facts_.median_task_s)
       Add(words_.Tail(), Take(tail_s));
   }
 

@@ -206,6 +206,11 @@ Loss IdleWords::KnownCause(Cause cause) const {
   }
 }
 
+Loss IdleWords::Gathering() const {
+  return {"resources", "workers", "The parts waited until enough hosts had room at the same time",
+          "Submit when these hosts are free"};
+}
+
 Loss IdleWords::NoWorker() const {
   return {"workers", "workers", "For a while, the batch had no worker",
           "Start new workers before the old ones leave"};

@@ -29,6 +29,7 @@ class IdleWords {
 
   // REQUIRES: TimeFacts::known_s can have the cause.
   Loss KnownCause(Cause cause) const;
+  Loss Gathering() const;
   Loss NoWorker() const;
   Loss StartDelay() const;
   Loss Overhead(double each_s) const;

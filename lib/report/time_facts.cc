@@ -336,6 +336,7 @@ TimeFacts TotalsOf(const pb::BatchReport& report, const TimingReport& timing,
         Percent(timing.lost_us[static_cast<size_t>(Cause::kWaiting)], timing.capacity_us) / 100;
   facts.scarce = ScarcestOf(timing);
   if (!timing.other_owners.empty()) facts.other_owner = timing.other_owners.front().name;
+  facts.is_gang = timing.is_gang;
   facts.max_running = timing.max_running;
   facts.after_each = timing.after_each;
   return facts;

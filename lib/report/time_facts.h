@@ -46,6 +46,7 @@ struct TimeFacts {
 
   Way way = Way::kSubmit;
   bool has_ended = true;
+  bool is_gang = false;
   double elapsed_s = 0;
   double best_s = 0;  // with the run times as they were
   double slots = 0;   // that the tasks may fill, on average; those of silent workers count too

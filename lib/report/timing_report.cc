@@ -278,7 +278,8 @@ TimingReport SumTimes(const pb::BatchReport& report) {
   timing.name = report.name();
   timing.owner = report.owner();
   timing.retry_of = report.retry_of();
-  timing.halted = report.halted().why();
+  timing.is_gang = report.has_gang();
+  if (!timing.is_gang) timing.halted = report.halted().why();
   timing.cancel_reason = report.cancel_reason();
   timing.needs = report.needs();
   timing.cpus = CpusOf(report.needs());

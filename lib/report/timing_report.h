@@ -128,6 +128,7 @@ struct TimingReport {
 
   pb::Needs needs;
   uint32_t cpus = 1;            // the slots of each task
+  bool is_gang = false;         // The tasks are the parts of one command.
   uint32_t max_running = 0;     // 0: no limit
   uint32_t after_each = 0;      // the earlier batch; 0: none
   uint64_t memory_retries = 0;  // attempts with more memory. R167

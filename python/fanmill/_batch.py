@@ -126,7 +126,8 @@ class Batch:
                       summary.failed - withdrawn,
                       summary.cancelled_tasks, summary.elapsed_us / 1e6, summary.run_us / 1e6,
                       used / capacity if report.complete and capacity else None, workers,
-                      printable(report.halted.why), printable(report.cancel_reason),
+                      "" if report.gang.parts else printable(report.halted.why),
+                      printable(report.cancel_reason),
                       report.memory_retries, idle, printable(scarce),
                       report.expected_us / 1e6 or None, withdrawn)
 

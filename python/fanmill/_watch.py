@@ -76,6 +76,8 @@ class Watch:
         """Returns the error for a cancelled batch. It names the reason (R156, R169)."""
         with contextlib.suppress(Error):
             status = self._connection.command(pb.Command.STATUS, self.batch, _PATIENCE_S)
+            if any(progress.halted.why and progress.gang.parts for progress in status.batches):
+                return Cancelled(f"batch {self.batch} was stopped, because a part has failed")
             if why := "".join(progress.halted.why for progress in status.batches):
                 return Cancelled(f"batch {self.batch} was stopped by --halt ({printable(why)})")
             if why := "".join(progress.cancel_reason for progress in status.batches):

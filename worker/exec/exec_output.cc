@@ -131,6 +131,7 @@ void ExecLoop::OnPeek(const PeekOutput& peek) {
 // Returns true if the ended attempt now waits for the reader of its live output. R157
 bool ExecLoop::AwaitsReader(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
+  if (slot.work.place != nullptr && slot.task().task != 0) return false;  // It has no reader.
   const auto& entries = slot.work.spec->env();
   if (entries.empty() || *entries.rbegin() != kLiveOutputEntry || !slot.capture ||
       slot.rest.before_unread.has_value() || stops_.SweepOf(0) != nullptr)

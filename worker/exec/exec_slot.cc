@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/gang.h"
 #include "lib/core/notes.h"
 #include "lib/core/outcome_code.h"
 #include "lib/core/retry_on.h"
@@ -142,7 +143,7 @@ TaskOutcome ExecSlot::TakeOutcome(const HandlerTools& tools, Instant ended) {
     outcome.status = pb::SIGNALLED;
     if (!ending.signaled) outcome.code = SIGTERM;
     rest.note = pb::STOPPED_PART;
-    rest.text = "fanmill: stopped, because another part has failed\n";
+    rest.text = std::string(kStoppedPartLine) + "\n";
   } else if (phase == Phase::kTimedOut && !used_too_much) {
     outcome.status = pb::TIMED_OUT;
   } else if (ending.signaled) {

@@ -173,6 +173,7 @@ absl::StatusOr<RemoteSupply::Files> RemoteSupply::WithObjects(const Errand& erra
 
 // A host that cannot write the products must leave the task to another one. R114
 absl::Status RemoteSupply::CheckTargets(const Errand& errand, const TaskToRun& task) {
+  if (errand.spec.has_gang() && task.task != 0) return absl::OkStatus();  // It returns no files.
   const pb::Remotes& remotes = errand.spec.files().remote();
   for (const std::string& pattern :
        ExpandPaths(errand.spec.files().returned(), RecipeOf(errand.spec), task.payload, task.number,

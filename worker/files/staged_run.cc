@@ -265,7 +265,7 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
   const pb::Status status = end.ran.ok_count > 0 ? pb::OK : end.ran.outcomes.front().status;
   const bool has_run = status != pb::CANCELLED && status != pb::NOT_STARTED;
   if (HasFolder()) {
-    if (!has_run) patterns_ = {};
+    if (!has_run || !MayReturn()) patterns_ = {};
     auto returned = std::make_shared<Returned>(tools_.root);
     returned->task = task.task;
     returned->number = task.number;
@@ -296,7 +296,7 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
 
 // Names a likely result that is deleted, once for the batch. Returns "" otherwise.
 std::string StagedRun::TakeLossNotice(const TasksRan& ran) {
-  if (batch_->has_named_loss) return "";
+  if (batch_->has_named_loss || !MayReturn()) return "";
   // With only --scratch, the files of a task that prints are probably temporary.
   const bool prints = std::ranges::any_of(ran.outcomes, [](const TaskOutcome& outcome) {
     return !outcome.out.empty() || outcome.out_spill.handle != 0;

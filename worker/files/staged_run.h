@@ -86,6 +86,8 @@ class StagedRun {
   std::string TakeLossNotice(const TasksRan& ran);
   RunTasks WorkInPlace();
   TasksRan AwaitEnd(absl::FunctionRef<void(TasksRan)> pass_on);
+  // Only part 0 of a gang returns files. R283
+  bool MayReturn() const { return work_.place == nullptr || work_.tasks.front().task == 0; }
   bool HasFolder() const {
     return work_.spec->files().scratch() || work_.spec->files().has_common();
   }

@@ -293,11 +293,15 @@ std::optional<Problem> DemandCounter::WhyTooLong(const pb::BatchProgress& batch,
 
 std::optional<Problem> WhyNoJobSuits(const SchedulerKind& kind, const pb::BatchProgress& batch,
                                      const std::set<std::string>& tags) {
+  const std::string start = absl::StrCat("batch ", batch.batch(), " gets no jobs: ");
+  if (batch.has_gang()) {
+    return kind.ProblemOf("gang", start + "with --nodes, its parts have to start together",
+                          "start workers on enough hosts yourself: fanmill add HOST...");
+  }
   const Needs needs = NeedsOf(batch);
   const Offer job{{needs.handler}, needs.revision, JobShape::Of(needs.amounts).ToAmounts(), tags};
   const Suitability suitability = Suits(job, needs);
   if (suitability) return std::nullopt;
-  const std::string start = absl::StrCat("batch ", batch.batch(), " gets no jobs: ");
   if (suitability.lack == Suitability::Lack::kTags) {
     return kind.ProblemOf("needs", start + "jobs do not match its --on or --not-on",
                           "add a worker that matches, or pass --tag to " + kind.Up());

@@ -49,7 +49,8 @@ std::string WaitingInFleet(const std::string& controller, const pb::BatchProgres
   const std::string& waiting = batch.waiting();
   if (client::WaitKindOf(batch) != pb::WAIT_NO_WORKER) return waiting;
   if (const auto plan = JobPlanOf(controller)) {
-    return waiting + "; workers run as " + plan->kind.Title() + " jobs";
+    return waiting + "; workers run as " + plan->kind.Title() + " jobs" +
+           (batch.has_gang() ? ", but Fanmill requests none for a command with --nodes" : "");
   }
   const std::string state = OwnState();
   if (fleet::RecordedHosts(state).empty() || !fleet::IsRecordedController(state, controller)) {

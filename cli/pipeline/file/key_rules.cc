@@ -124,6 +124,11 @@ Words KeysWith(KeyRule::Trait trait) {
 absl::Status CheckKey(const Definition& pipeline, Key& key) {
   const KeyRule* const rule = key.rule;
   if (rule == nullptr) {
+    if (key.name == "nodes" || key.name == "mpi") {
+      return pipeline.Fault(key.line, "unknown key '" + key.name +
+                                          "': each task of a stage runs on one host; fanmill exec "
+                                          "--nodes N COMMAND starts one command on N hosts");
+    }
     for (const auto& [foreign, own] : kForeignKeys) {
       if (key.name == foreign)
         return pipeline.Fault(

@@ -97,7 +97,7 @@ fm_apply() {
     gpus) fm_read_gpus "$1" && fm_gpus_per_step=$fm_count ;;
     gpus-per-node) fm_read_gpus "$1" && fm_gpus_per_node=$fm_count ;;
     gpus-per-task) fm_read_gpus "$1" && fm_gpus_per_task=$fm_count ;;
-    nodes) [ "${1%-*}" = 1 ] || fm_refuse "--nodes $1: a job has one host; use --nodes 1" ;;
+    nodes) [ "${1%-*}" = 1 ] || fm_refuse "--nodes $1: a job has one host; use --nodes 1, or fanmill exec --nodes N COMMAND" ;;
     nodelist) fm_hosts=$1 ;;
     jobid) [ "$1" = "$SLURM_JOB_ID" ] || fm_refuse "--jobid $1: a step can run only in its own job; omit the option" ;;
     mpi) [ "$1" != list ] || fm_fail "--mpi=list: srun has no plugins, and uses the mpiexec in PATH" ;;

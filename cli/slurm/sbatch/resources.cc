@@ -74,10 +74,10 @@ class ResourceReader {
     uint32_t most = 0;
     if (!absl::SimpleAtoi(ends[0], &least) || !absl::SimpleAtoi(ends.back(), &most) || least != 1 ||
         most == 0) {
-      Refuse("nodes", "-N 1, because a job of Fanmill runs on one host");
+      Refuse("nodes", absl::StrCat("-N 1, because ", kOneHostText));
     }
     if (per_node != 0 && tasks > per_node) {
-      Refuse("ntasks", "at most --ntasks-per-node, because a job of Fanmill runs on one host");
+      Refuse("ntasks", absl::StrCat("at most --ntasks-per-node, because ", kOneHostText));
     }
   }
 

@@ -10,6 +10,9 @@
 
 namespace fanmill::slurm {
 
+inline constexpr char kOneHostText[] =
+    "a job of Fanmill runs on one host; for several hosts, use fanmill exec --nodes N COMMAND";
+
 struct Resources {
   uint64_t cpus = 1;
   uint64_t threads = 1;     // of each task
