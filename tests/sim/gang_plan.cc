@@ -90,6 +90,8 @@ ClusterPlan DrawContest(Random& random) {
     BatchPlan& callee = OneIn(random, 2) ? AddGang(plan, DrawFrom(1, hosts, random), Millis(100))
                                          : AddTasks(plan, 3, Millis(100));
     callee.caller = caller;
+    // A drain of the caller's worker would wait for a callee that needs this worker.
+    for (WorkerPlan& worker : plan.workers) worker.leaves.reset();
     if (callee.parts == 0)
       callee.needs.add_on()->add_any(HostNameOf(DrawFrom(0, hosts - 1, random)));
   }

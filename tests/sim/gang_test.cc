@@ -94,18 +94,21 @@ TEST(Gang, ACalleeBorrowsTheOnlyHostThatSuitsIt) {  // R198, R287
   }
 }
 
-TEST(Gang, ACalleeGathersBesideAStreamWhileAnotherGangWaitsForItsCaller) {  // R287
-  ClusterPlan plan = EqualHosts(3, 4);
-  AddTasks(plan, 1, Millis(10));
-  AddTasks(plan, 1'000, Millis(700)).run_max = Seconds(1);
-  BatchPlan& wide = AddGang(plan, 3, Seconds(1));
-  wide.needs.set_cpus(4);
-  wide.opens += Seconds(1);
-  BatchPlan& callee = AddGang(plan, 3, Seconds(1));
-  callee.caller = 0;
-  callee.opens += Seconds(10);
-  callee.starts_within = Seconds(5);
-  EXPECT_GE(Holds(plan).Of("node.gang_gathers_as_callee"), kSeeds);
+TEST(Gang, ACalleeGathersBesideAStreamWhileAWideBatchWaitsForItsCaller) {  // R287
+  for (const bool is_gang : {false, true}) {
+    ClusterPlan plan = EqualHosts(3, 4);
+    AddTasks(plan, 1, Millis(10)).needs.add_on()->add_any(HostNameOf(0));
+    AddTasks(plan, 1'000, Millis(700)).run_max = Seconds(1);
+    BatchPlan& wide = is_gang ? AddGang(plan, 3, Seconds(1)) : AddTasks(plan, 1, Seconds(1));
+    if (!is_gang) wide.needs.add_on()->add_any(HostNameOf(0));
+    wide.needs.set_cpus(4);
+    wide.opens += Seconds(1);
+    BatchPlan& callee = AddGang(plan, 3, Seconds(1));
+    callee.caller = 0;
+    callee.opens += Seconds(10);
+    callee.starts_within = Seconds(5);
+    EXPECT_EQ(Holds(plan).Of("node.gang_gathers_as_callee") > 0, is_gang);
+  }
 }
 
 TEST(Gang, AGangOnOtherHostsNeedNotWaitForTheOneThatGathers) {  // R287

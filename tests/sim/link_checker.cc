@@ -216,6 +216,9 @@ Traffic LinkChecker::CheckEnd(uint64_t carried_bytes) {
     needed_bytes_[Channel::kLane] += moves.tasks * moves.argument_bytes;
   for (const auto& [channel, bytes] : sent_bytes_) {
     if (bytes <= needed_bytes_[channel]) continue;
+    // R248: At four times its limit, the sink discards the slices of the flows without a turn.
+    if (channel == Channel::kResults && traffic_.sink_bytes_max >= 4 * plan_.inflows.bytes)
+      continue;
     checker_.Fail("without a fault, payload was sent twice on the " +
                   std::string(ChannelName(channel)) + " channel: " + std::to_string(bytes) +
                   " bytes instead of " + std::to_string(needed_bytes_[channel]));

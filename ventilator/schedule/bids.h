@@ -81,6 +81,7 @@ class LaneRoom {
   uint64_t FreeItems(const std::string& name) const;
   // Returns the number of further free items that the bid waits for.
   uint64_t MissingItems(const Bid& bid, const std::string& name) const;
+  const Lane& lane() const { return lane_; }
   bool has_teams() const { return !lane_.teams.empty(); }
   // Returns true if the bid waits for items, and the lane has none to keep for it.
   bool HasNothingFor(const Bid& bid) const;

@@ -30,17 +30,6 @@ uint64_t LanesWanted(Instant now, const BatchShares& shares) {
 // A task that gathers items keeps no CPU and no memory back.
 double SlotsKept(const Bid& bid) { return bid.lack == Bid::Lack::kItems ? 0 : bid.slots; }
 
-// Two gangs reserve the same room, because the second one will borrow it from the first. R287
-bool KeepsRoomFrom(const LaneRoom& room, const Bid& first, const Bid& other) {
-  return room.Blocks(first, other) && !(first.batch().IsGang() && other.batch().IsGang());
-}
-
-// A reservation behind an older one keeps no room yet. REQUIRES: `bid` is an element of `kept`.
-bool IsBehindOlder(const LaneRoom& room, const std::vector<Bid>& kept, const Bid& bid) {
-  return std::any_of(kept.data(), &bid,
-                     [&](const Bid& older) { return KeepsRoomFrom(room, older, bid); });
-}
-
 bool NeedsShare(const BatchShares* shares) { return shares->batch->needs.amounts.shares > 1; }
 
 bool HasItemToShare(const Lane& lane, const std::vector<BatchShares*>& waiting) {
@@ -231,7 +220,7 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
   const auto keep_room = [&](const Bid& first) {
     if (room.has_teams() && CloseTeams(now, lane, room, first, bids_)) mill_.Count("R241");
     std::erase_if(bids_, [&](const Bid& other) {
-      return other.shares == first.shares || KeepsRoomFrom(room, first, other);
+      return other.shares == first.shares || KeepsRoomFrom(now, lanes_, room, first, other);
     });
     if (first.lack != Bid::Lack::kPartners) return;
     // A larger chunk would fill the room of the part. R287
@@ -239,7 +228,7 @@ bool Feeder::HoldAuction(Instant now, Lane& lane, Outbox& outbox) {
     for (Bid& other : kept_) other.is_single |= !Outranks(other, first);
   };
   for (auto bid = kept_.begin(); bid != kept_.end() && !served.has_value(); ++bid) {
-    if (IsBehindOlder(room, kept_, *bid)) continue;
+    if (IsBehindOlder(now, lanes_, room, kept_, *bid)) continue;
     keep_room(*bid);
     if (bid->fits()) served = *bid;
   }
@@ -276,7 +265,7 @@ bool Feeder::Lend(Instant now, Lane& lane, Outbox& outbox) {
   if (!MayLend(now, lane, waiting_.all())) return false;
   std::vector<Bid> lenders;
   for (const Bid& bid : kept_) {
-    if (!IsBehindOlder(room, kept_, bid)) lenders.push_back(bid);
+    if (!IsBehindOlder(now, lanes_, room, kept_, bid)) lenders.push_back(bid);
   }
   const auto loan_for = [&](const Bid& bid) {
     std::optional<Loan> loan;
