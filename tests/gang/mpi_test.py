@@ -72,7 +72,7 @@ class MpiTest(hosts.HostsTest):
     def test_a_cancel_gives_all_lines_their_grace_and_leaves_no_rank(self):
         save = f'trap "sleep 0.2; touch {self.folder}/saved-$FANMILL_NODE" TERM;'
         command = self.start_ranks("--grace", f"{PATIENCE_S}s", before=save)
-        self.fanmill("cancel", 1)
+        self.start_command("cancel", "cancel", 1)
         self.until(lambda: len(list(self.folder.glob("saved-[12]"))) == 2)
         for pid in self.processes(*RANK):
             os.kill(pid, signal.SIGKILL)

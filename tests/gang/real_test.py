@@ -71,7 +71,13 @@ class LibrariesTest(RealTest):
                                  sorted(["0", "1", "2", *self.hosts] * 2))
 
     def test_hosts_may_lack_the_library_and_the_program(self):
-        for name in self.hosts:
+        self.check_travel(bare=self.hosts)
+
+    def test_one_host_may_have_the_library(self):
+        self.check_travel(bare=("h2", "h3"))
+
+    def check_travel(self, bare):
+        for name in bare:
             self.run_on(name, f"mount -t tmpfs none {TOOLS}")
         for library in LIBRARIES:
             with self.subTest(library):
@@ -149,6 +155,25 @@ class DoorTest(RealTest):
         self.until(lambda: not self.ranks())
 
 
+class LauncherTest(hosts.HostsTest):
+    hosts = ("h1", "h2")
+
+    def mpi(self, script):
+        other = 'other=$(sed -n "2s/:.*//p" "$HYDRA_HOST_FILE"); '
+        return self.fanmill("exec", "--nodes", 2, "--mpi", "sh", "-c", other + script).stdout
+
+    def test_the_exit_code_and_the_end_outlast_a_cut_link(self):
+        """Each cut is longer than a connection waits for an acknowledgement."""
+        cut = ('nft "add table ip t; add chain ip t c { type filter hook input priority 0; }; '
+               'add rule ip t c ip saddr $FANMILL_HEAD drop"; sleep 15; nft flush ruleset')
+        self.assertEqual(self.mpi(f""""$HYDRA_LAUNCHER_EXEC" $other 'echo once; {cut}; exit 7'
+            echo $?; "$HYDRA_LAUNCHER_EXEC" $other '(sleep 1; {cut}) &'; sleep 3"""), "7\nonce\n")
+
+    def test_an_agent_runs_more_lines_than_it_remembers(self):
+        self.assertEqual(self.mpi('seq 1100 | xargs -P4 -n1 "$HYDRA_LAUNCHER_EXEC" $other echo')
+                         .count("\n"), 1100)
+
+
 class UnreachableTest(hosts.HostsTest):
     """The cases run side by side, each on its own hosts, because each takes most of a minute."""
     hosts = tuple(f"{case}{number}" for case in ("drop", "reject", "nat") for number in (1, 2, 3))
@@ -158,8 +183,8 @@ class UnreachableTest(hosts.HostsTest):
                  "nat": ("nat", "redirect")}
         commands = {}
         for case, (kind, verdict) in rules.items():
-            self.run_on(f"{case}2", f"""
-                nft 'add table ip t; add chain ip t c {{ type {kind} hook output priority 0; }}
+            self.run_on(f"{case}2", f"""nft 'add table ip t
+                add chain ip t c {{ type {kind} hook output priority 0; }}
                 add rule ip t c ip daddr {self.addresses[case + "3"]} ip protocol tcp {verdict}'""")
             on = ",".join(f"{case}{number}" for number in (1, 2, 3))
             commands[case] = self.start_command(case, "exec", "--nodes", 3, "--on", on, "echo", "ran")
