@@ -95,6 +95,7 @@ nav:
           - docs/reference/dashboard.md
           - docs/reference/retry.md
           - docs/reference/resources.md
+          - docs/reference/mpi.md
           - docs/reference/order.md
           - docs/reference/pipelines.md
           - docs/reference/pipeline-settings.md
