@@ -134,6 +134,8 @@ class Execution {
         cluster(), [this] { return client::AwaitKnown(cluster(), batch()); }, true);
     if (!known.ok()) return known;
     submission_.PrintObstacle();
+    if (const auto plan = gang_ ? JobPlanOf(options_.controller) : std::nullopt)
+      Say("Fanmill requests no " + plan->kind.Title() + " jobs for a command with --nodes");
     return WriteAndFlushStdout(NameOfNewBatch(cluster(), batch(), is_stamped) + "\n");
   }
 

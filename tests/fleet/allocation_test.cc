@@ -200,6 +200,13 @@ TEST_F(AllocationTest, NamesABatchWhoseTasksAreLongerThanAJob) {
   EXPECT_THAT(Causes(), ElementsAre("slurm_job_too_short"));
 }
 
+TEST_F(AllocationTest, RequestsNoJobForAGang) {
+  AddBatch(2, kMinute).mutable_gang()->set_parts(2);
+  EXPECT_EQ(LookAtQueue().submit, 0u);
+  EXPECT_THAT(Summary(), HasSubstr("batch 1 gets no jobs: with --nodes"));
+  EXPECT_THAT(Causes(), ElementsAre("slurm_gang"));
+}
+
 TEST_F(AllocationTest, RequestsAJobThatIsAMinuteLongerThanItsTask) {
   AddBatch(1, 239 * kMinute);
   EXPECT_EQ(LookAtQueue().submit, 1u);
