@@ -82,6 +82,10 @@ std::string HowToAddWorkers(const FleetFacts& facts) {
 Problem LackOfWorkers(const FleetFacts& facts, const BatchStatus& status) {
   const pb::BatchProgress& batch = status.progress;
   const std::string cancel = absl::StrCat(", or drop the batch: fanmill cancel ", batch.batch());
+  if (batch.has_gang()) {
+    return {"too_few_workers", WhyBatchWaits(batch),
+            "start suitable workers on more hosts, as with fanmill add HOST" + cancel};
+  }
   const uint64_t needed = WorkersNeeded(status);
   if (CountReady(facts) >= needed) {
     return {"no_worker", WhyBatchWaits(batch),

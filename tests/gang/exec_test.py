@@ -155,6 +155,7 @@ class ExecTest(hosts.HostsTest):
     def test_too_few_hosts_are_counted(self):
         self.start_command("exec", "exec", "--nodes", 4, "true")
         self.until(lambda: "needs 4 hosts, and 3 suit it" in self.log("exec"))
+        self.until(lambda: "on more hosts" in self.fanmill("doctor", code=None).stdout)
 
     def test_only_part_0_returns_files(self):
         (self.work / "data").write_text("sent\n")
@@ -163,7 +164,7 @@ class ExecTest(hosts.HostsTest):
         self.env["TOKEN"] = "secret"
         words = ("exec", "--nodes", 3, "--clean-env", "--secret", "TOKEN", "--send", "data",
                  "--return", "out/model", "--script")
-        self.assertNotIn("part", self.fanmill(*words, "script").stderr)
+        self.assertNotIn("output of", self.fanmill(*words, "script").stderr)
         self.fanmill(*words, "--detach", "--after", 1, "script")
         self.fanmill("results", "--return-to", "later", 2)
         self.gang("echo $FANMILL_NODE > log; " + ONE_FAILS, "--return-failed", "log", code=3)
