@@ -52,6 +52,7 @@ nav:
           - docs/SOFTWARE.md
           - docs/OPERATING.md
           - docs/SHARING.md
+          - docs/SEVERAL-HOSTS.md
           - docs/TEAM.md
           - docs/BOOT.md
           - docs/FROM-SLURM.md
@@ -89,6 +90,8 @@ nav:
       - Batches and pipelines:
           - docs/reference/batches.md
           - docs/reference/exec.md
+          - docs/reference/several-hosts.md
+          - docs/reference/mpi.md
           - docs/reference/operating.md
           - docs/reference/report.md
           - docs/reference/findings.md

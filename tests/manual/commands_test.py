@@ -35,6 +35,8 @@ BUILD = pathlib.Path(sys.argv[1]).resolve()
 # These variables stand in for an installed C++ library.
 LIBRARY = {"CPATH": DOCS.parent / "include", "LIBRARY_PATH": BUILD / "build-aux/library",
            "PKG_CONFIG_PATH": BUILD / "build-aux/library"}
+# The hosts of a gang need an address that is no loopback one. Only networks.sh creates it.
+OWN_ADDRESS = "10.99.0.1"
 SILENCE_MAX_S = 60
 GUIDE_WORDS_MAX = 899
 REMARKS_MAX = 3
@@ -81,7 +83,9 @@ def in_terminal(script, folder, environment):
     """Returns all that the script prints."""
     screen, terminal = pty.openpty()
     printed = b""
-    with subprocess.Popen(["bash", "-c", script], cwd=folder, env=environment, stdin=terminal,
+    networks = [HERE / "networks.sh"] if environment["MOCK_CLIENT"] == OWN_ADDRESS else []
+    command = [*networks, "bash", "-c", script]
+    with subprocess.Popen(command, cwd=folder, env=environment, stdin=terminal,
                           stdout=terminal, stderr=terminal, start_new_session=True) as shell:
         os.close(terminal)
         with open(screen, "rb", buffering=0) as file, contextlib.suppress(OSError):  # EIO: the end
@@ -178,11 +182,15 @@ class Guide(Page):
     def test_works(self):
         self.assertNotIn("not-run", self.text)
         can_hide = subprocess.run(["unshare", "-mu", "true"], capture_output=True).returncode == 0
+        has_gangs = os.environ["GUIDE"] == "SEVERAL-HOSTS.md"
+        if has_gangs and not can_hide:
+            self.skipTest("namespaces cannot be made here")
         if not can_hide:
             harness.report_skip("namespaces cannot be made here")
         with tempfile.TemporaryDirectory() as store:
             os.mkdir(f"{store}/lab")
             self.assert_works(self.text, MOCK_HIDES="own" if can_hide else "",
+                              MOCK_CLIENT=OWN_ADDRESS if has_gangs else "127.0.0.1",
                               FANMILL_RCLONE=str(HERE.parent / "objects/fake_rclone.py"),
                               AWS_ENDPOINT_URL=f"file://{store}", AWS_ACCESS_KEY_ID="reader",
                               AWS_SECRET_ACCESS_KEY="of the manual", **LIBRARY)

@@ -13,7 +13,7 @@ case ${0##*/} in
     set -- "$here/../deploy/ssh-mock.sh" "${@: -2}"
     [ -n "$MOCK_HIDES" ] || exec "$@"
     # shellcheck disable=SC2016  # the inner shell expands the variables
-    exec unshare -mu sh -c 'hostname "$1" && mount -t tmpfs none "$MOCK_HOMES/$MOCK_HIDES" && exec "$0" "$@"' "$@"
+    exec ${MOCK_NETWORKS:+nsenter "--net=$MOCK_NETWORKS/$2"} unshare -mu sh -c 'hostname "$1" && mount -t tmpfs none "$MOCK_HOMES/$MOCK_HIDES" && exec "$0" "$@"' "$@"
     ;;
   podman)
     [ "$1" = run ] || exec echo image
