@@ -150,6 +150,7 @@ class Process {
   std::string control_endpoint_;  // for the guardian, as the next
   std::string lease_endpoint_;
   std::map<std::string, uint64_t> counters_before_;
+  std::map<std::pair<uint64_t, uint64_t>, std::string> sent_slices_;  // by flow and track
   std::unique_ptr<GroupChecker> groups_;  // Only a ventilator of a plan with groups has one.
 };
 

@@ -54,8 +54,16 @@ void Process::WatchSteering(const Outgoing& outgoing) {
 
 void Process::WatchReads(const Outgoing& outgoing) {
   const auto* wire = std::get_if<Wire>(&outgoing.message);
-  if (wire == nullptr || !wire->envelope->has_read_reply()) return;
-  const pb::ReadReply& reply = wire->envelope->read_reply();
+  if (wire == nullptr || setup_.role != pb::SINK) return;
+  pb::Envelope joined;
+  if (const pb::Slice& slice = wire->envelope->slice(); !slice.bytes().empty()) {
+    // R68: The reply counts as read once it is sent, even if its slices are lost.
+    std::string& bytes = sent_slices_[{slice.flow(), slice.track()}];
+    bytes.resize(slice.offset());
+    bytes += slice.bytes();
+    if (bytes.size() < slice.size() || !joined.ParseFromString(bytes)) return;
+  }
+  const pb::ReadReply& reply = (joined.has_read_reply() ? joined : *wire->envelope).read_reply();
   if (reply.has_closed() && reply.request() != kStrangersRequest)
     world_.checker.OnReadToEnd(reply.batch());
 }

@@ -110,5 +110,9 @@ TEST(Seeds, TheFollowersOfABatchStartIfItsLastSuccessHaltsIt) {  // R156, R169
   EXPECT_GT(outcome.coverage.Of("seen.start_after"), 0u);
 }
 
+TEST(Seeds, ACalledGangRunsBesideALostCopyOfItsCaller) {  // R283
+  EXPECT_EQ(Simulate(Scenario::FromSeed(6794490270)).failures, std::vector<std::string>());
+}
+
 }  // namespace
 }  // namespace fanmill::sim

@@ -128,6 +128,7 @@ void Checker::OnSteered(uint32_t plan_index, const SteerStep& step) {
   Seen& seen = seen_[plan_index];
   coverage_.Count("seen.complete_" + pb::SteerBatch_Action_Name(step.action));
   if (step.action == pb::SteerBatch::PAUSE) seen.paused = true;
+  if (plan_.batches[plan_index].parts > 0) return;  // R286: Only receipts confirm its cancel.
   for (const auto& [begin, end] : step.tasks.ranges()) seen.cancels_complete.Add(begin, end);
 }
 

@@ -131,8 +131,8 @@ TEST_F(GangStages, APartThatComesBackIsLostAndNeverMoves) {  // R286
 }
 
 // The lost task might wait for a batch of its own, which the parts would keep out.
-TEST_F(GangStages, AWorkerThatStillRunsALostTaskGetsNoPart) {  // R283
-  rig_.Join(1);
+TEST_F(GangStages, AWorkerThatIsFullOfLostTasksGetsNoPart) {  // R283
+  rig_.Join(1, {.slots = 1});
   rig_.Submit(SpecWith({.no_rerun = true}), 1);
   const pb::TaskChunk task = rig_.Chunks().at(0);
   const auto report_lost_task = [&] {
@@ -148,6 +148,7 @@ TEST_F(GangStages, AWorkerThatStillRunsALostTaskGetsNoPart) {  // R283
   ASSERT_EQ(rig_.Chunks().size(), 1U);
   report_lost_task();
   EXPECT_EQ(rig_.Sent(pb::Envelope::kRecall).at(0).recall().batch(), early);
+  rig_.CancelBatch(early);
   rig_.SubmitGang(1);
   EXPECT_TRUE(rig_.Chunks().empty());
   rig_.Report(1, [](pb::LeaseReport&) {});

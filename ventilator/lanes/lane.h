@@ -80,6 +80,13 @@ struct PackedCause {
   absl::InlinedVector<uint64_t, 8> steps;  // as in pb::Ranges
 };
 
+inline Amounts operator+(Amounts sum, const Amounts& task) {
+  sum.cpus += task.cpus;
+  sum.memory_bytes += task.memory_bytes;
+  for (const auto& [name, count] : task.items) sum.items[name] += count;
+  return sum;
+}
+
 struct Lane {
   uint64_t token = 0;
   uint64_t incarnation = 0;
@@ -144,7 +151,9 @@ struct Lane {
   std::vector<Running> running;  // as last reported
   // The batches whose tasks wait or run there, as last reported, in ascending order.
   std::vector<uint32_t> busy_with;
-  bool runs_lost_task = false;  // That report has a lost attempt that is not being stopped. R283
+  // The needs of the lost attempts in that report that are not being stopped. Only gangs count
+  // them.
+  Amounts lost{0};
   uint64_t awaited_report = 0;  // `busy_with` is too old without this report; 0: it is not. R148
   Instant changed{};            // when Lanes::Changed was last said of it
 
@@ -185,6 +194,10 @@ struct Lane {
   bool IsBusyWith(uint32_t batch) const { return std::ranges::binary_search(busy_with, batch); }
   bool IsReservedFor(const BatchShares& batch) const {
     return std::ranges::count(reservations, &batch, &Reservation::shares) > 0;
+  }
+  // Returns true if the lost attempts alone leave no room for the task. R283
+  bool IsFullOfLost(const Amounts& task) const {
+    return lost.cpus > 0 && !Scarce(offer.amounts, lost + task).empty();
   }
   bool IsOverdue() const { return patience != Duration{0}; }
   // Returns true if the worker is reachable and may run a task of the batch. R148

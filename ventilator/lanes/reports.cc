@@ -119,13 +119,15 @@ void NoteIfLateCopy(Instant now, Mill& mill, Batch& batch, const pb::RunningTask
 // Returns true if the attempt counts as a part of the lane's load.
 bool IsCounted(const Lane& lane, const pb::RunningTask& task) {
   const auto chunk = lane.chunks.find(task.chunk());
-  return chunk != lane.chunks.end() && !chunk->second.gone.Contains(task.index());
+  return chunk != lane.chunks.end() &&
+         (chunk->second.late || !chunk->second.gone.Contains(task.index()));
 }
 
 // A lost task may keep a part from its slot for ever, while the other parts keep their hosts. R286
 void RecallParts(const Lane& lane, const Leases& leases, Outbox& outbox) {
   for (const BatchWindows::Window& window : lane.windows.all()) {
-    if (window.shares->batch->IsGang() && lane.Unstarted(window.batch) > 0)
+    const Batch& batch = *window.shares->batch;
+    if (batch.IsGang() && lane.IsFullOfLost(batch.needs.amounts) && lane.Unstarted(batch.id) > 0)
       leases.Recall(lane, window.batch, 1, outbox);
   }
 }
@@ -246,7 +248,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
   }
   if (kept > 0) mill_.Count(RuleOf(Row::kKeep), kept);
   JudgeUnreported(now, *lane, report);
-  if (lane->runs_lost_task && report.sequence() != 0) RecallParts(*lane, leases_, outbox);
+  if (lane->lost.cpus > 0 && report.sequence() != 0) RecallParts(*lane, leases_, outbox);
   const bool has_orders = reply.verdicts_size() != 0 || reply.stop_size() != 0;
   if (lane->unfinished != unfinished || has_orders) lanes_.Changed(now, *lane);
   lanes_.MarkHungry(*lane);
@@ -262,7 +264,7 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
                           pb::LeaseReply& reply) {
   lane.running.clear();
   lane.busy_with.clear();
-  lane.runs_lost_task = false;
+  if (lane.lost.cpus > 0) lane.lost = {0};
   if (report.sequence() >= lane.awaited_report) lane.awaited_report = 0;
   for (const pb::RunningTask& task : report.running()) {
     const Instant since = now - Micros(static_cast<int64_t>(task.age_us()));
@@ -284,8 +286,8 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
       if (later == 0) {
         if (!batch->states.cancels().Contains(task.task())) {
           NoteIfLateCopy(now, mill_, *batch, task);
-          lane.runs_lost_task |= batch->life.live() && copies.suspects().Contains(task.task()) &&
-                                 !IsCounted(lane, task);
+          if (copies.suspects().Contains(task.task()) && !IsCounted(lane, task))
+            lane.lost = std::move(lane.lost) + batch->needs.amounts;
           continue;
         }
         // `cancelled` in the reply reaches neither an older worker nor a chunk that was dropped.

@@ -268,7 +268,9 @@ Bid::Lack LaneRoom::Judge(Instant now, Bid& bid) const {
                         : bid.is_single       ? sure_places_ + kRoundingError >= bid.cpus
                                               : !HasOnlyCrumbs();
   if (!has_cpus) return lacking(Bid::Lack::kCpus, kScarceCpus);
-  return batch.IsGang() ? lacking(Bid::Lack::kPartners, "") : Bid::Lack::kNothing;
+  if (!batch.IsGang()) return Bid::Lack::kNothing;
+  return HasFree(batch.needs.amounts) ? lacking(Bid::Lack::kPartners, "")
+                                      : lacking(Bid::Lack::kCpus, kScarceCpus);
 }
 
 uint64_t LaneRoom::PlacesFor(Instant now, const Bid& bid) const {
@@ -307,14 +309,19 @@ bool LaneRoom::Blocks(const Bid& first, const Bid& other) const {
 
 // A part may wait long for its partners, so the lane keeps only the room that it needs. R287
 bool LaneRoom::FitsBeside(const Bid& part, const Bid& other) const {
-  const auto are_left = [&](const auto& items) {
-    const auto kept = part.items().find(items.first);
-    return kept == part.items().end() || other.Joins(items.first) ||
-           kept->second + items.second <= FreeItems(items.first);
+  Amounts task{other.cpus, other.memory_bytes, other.items()};
+  if (other.team != nullptr) task.items.erase(other.team->resource);
+  return other.HasRoom() && HasFree(std::move(task) + part.batch().needs.amounts);
+}
+
+// A part that waited on its worker behind a lost attempt would keep all its hosts idle. R283
+bool LaneRoom::HasFree(const Amounts& tasks) const {
+  const Amounts all = lane_.lost + tasks;
+  const auto are_free = [&](const auto& needed) {
+    return all.items.at(needed.first) <= FreeItems(needed.first);
   };
-  return other.HasRoom() && part.cpus + other.cpus <= cpus_ &&
-         part.memory_bytes + other.memory_bytes <= memory_bytes_ &&
-         std::ranges::all_of(other.items(), are_left);
+  return all.cpus <= cpus_ && (tasks.memory_bytes == 0 || all.memory_bytes <= memory_bytes_) &&
+         std::ranges::all_of(tasks.items, are_free);
 }
 
 bool Outranks(const Bid& a, const Bid& b) {

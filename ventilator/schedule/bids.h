@@ -94,6 +94,7 @@ class LaneRoom {
  private:
   std::optional<Bid> FirstBid(Instant now, BatchShares& shares, const uint64_t* free_memory,
                               std::string_view* unfit) const;
+  bool HasFree(const Amounts& tasks) const;
   bool FitsBeside(const Bid& part, const Bid& other) const;
   Bid::Lack Judge(Instant now, Bid& bid) const;
   ItemLabels BarredFor(Instant now, Batch& batch, uint64_t task) const;

@@ -79,8 +79,8 @@ inline bool HasTime(Instant now, const Lane& lane, const Batch& batch, uint64_t 
 }
 // Returns true if the lane could run a part of the gang once it has room. R283
 inline bool MayRunPart(Instant now, const Lane& lane, const Batch& gang) {
-  return lane.is_counted && !lane.runs_lost_task && Suits(lane.offer, gang.needs) &&
-         HasTime(now, lane, gang, 0);
+  return lane.is_counted && !lane.IsFullOfLost(gang.needs.amounts) &&
+         Suits(lane.offer, gang.needs) && HasTime(now, lane, gang, 0);
 }
 bool SpoolHasRoom(const Lane& lane);  // R24, R41
 // Returns how many further tasks of the batch the lane's host and link allow. R116, R251

@@ -33,6 +33,7 @@ using ChunkFilter = absl::FunctionRef<bool(const Lane&, const Chunk&)>;
 // Returns true if the chunks for which `counts` is true leave no room for `wide` by themselves.
 bool IsKeptOut(const Lane& lane, const Bid& wide, ChunkFilter counts) {
   Amounts all{wide.cpus, wide.memory_bytes, wide.items()};
+  if (wide.batch().IsGang()) all = std::move(all) + lane.lost;
   std::set<uint64_t> teams;  // Their items are counted.
   if (wide.team != nullptr) teams.insert(wide.team->number);
   for (const auto& [id, chunk] : lane.chunks) {
