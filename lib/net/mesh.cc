@@ -51,8 +51,9 @@ absl::Status Mesh::Listen(OpenPort port) {
 
 absl::Status Mesh::Connect(uint32_t peer, const Address& address) {
   auto socket = sockets_->Connect(kMeshChannel, address);
-  if (socket.ok()) lines_.try_emplace(peer, kMeshChannel, false, *std::move(socket));
-  return socket.status();
+  if (!socket.ok()) return socket.status();
+  lines_.try_emplace(peer, kMeshChannel, false, *std::move(socket));
+  return absl::OkStatus();
 }
 
 void Mesh::Send(uint32_t peer, const std::string& bytes) {

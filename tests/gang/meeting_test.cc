@@ -58,7 +58,8 @@ TEST(Meeting, LetsAllPartsGoOnAndFreesItsPorts) {
 }
 
 TEST(Meeting, WorksWithTheMostParts) {
-  if (RaiseFileLimit() < 4 * kPartsMax * kPartsMax) GTEST_SKIP() << "ulimit -Hn is too low";
+  if (RaiseFileLimit() < uint64_t{4} * kPartsMax * kPartsMax)
+    GTEST_SKIP() << "ulimit -Hn is too low";
   EXPECT_THAT(Meet(std::vector(kPartsMax, PlaceFor(kPartsMax)), kLongPatience), Each(""));
 }
 

@@ -1,4 +1,5 @@
 """The agents and the launcher of --mpi, with a shell in the place of mpirun. R284, R286"""
+import contextlib
 import os
 import signal
 
@@ -75,7 +76,8 @@ class MpiTest(hosts.HostsTest):
         self.start_command("cancel", "cancel", 1)
         self.until(lambda: len(list(self.folder.glob("saved-[12]"))) == 2)
         for pid in self.processes(*RANK):
-            os.kill(pid, signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
         self.assert_all_gone(command)
 
     def test_no_rank_outlives_a_cancel(self):

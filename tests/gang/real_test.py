@@ -54,8 +54,7 @@ class RealTest(hosts.HostsTest):
         return command
 
     def ranks(self):
-        return [pid for pid in self.processes(*RANK)
-                if pathlib.Path(f"/proc/{pid}/comm").read_text() == "sleep\n"]
+        return self.processes(*RANK)
 
 
 class LibrariesTest(RealTest):
@@ -192,7 +191,7 @@ class UnreachableTest(hosts.HostsTest):
                 self.start("other", *self.on("nat2"), sys.executable, "-c", "import socket, time; "
                            "s = [socket.create_server(('127.0.0.1', port)) "
                            "for port in range(29601, 29621, 2)]; time.sleep(1000)")
-        causes = {"drop": ": connection timed out. A firewall", "nat": ". Another machine",
+        causes = {"drop": ": connection timed out. A firewall", "nat": ". That address may",
                   "reject": ": connection refused. A firewall"}
         for case, command in commands.items():
             self.assertEqual(command.wait(PATIENCE_S), 125, self.logs())

@@ -118,11 +118,11 @@ class HostsTest(ClusterTest):
 
     @staticmethod
     def processes(*words):
-        """Returns the ids of the processes, on all hosts, whose command ends with these words."""
+        """Returns the ids of the processes, on all hosts, whose command has just these words."""
         pids = []
         for pid in filter(str.isdigit, os.listdir("/proc")):
             with contextlib.suppress(OSError):
                 line = pathlib.Path(f"/proc/{pid}/cmdline").read_text(errors="ignore")
-                if tuple(line.split("\0")[-len(words) - 1:-1]) == words:
+                if tuple(line.split("\0")[:-1]) == words:
                     pids.append(int(pid))
         return pids

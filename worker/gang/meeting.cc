@@ -53,7 +53,7 @@ absl::Status Meeting::Attend() {
   if (const auto absent = AwaitAll(PartMessage::Kind::kHello, began_ + patience_ * 10 / 9)) {
     return absl::UnavailableError(
         NoWayText(*absent, own_) +
-        ". Another machine or program may answer it at that address, as behind a NAT or in a "
+        ". That address may lead it to another machine or program, as behind a NAT or in a "
         "container; connect the workers through a network that the hosts share, or choose other "
         "hosts with --on");
   }
