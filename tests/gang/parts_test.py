@@ -106,7 +106,7 @@ class OwnClusterTest(hosts.HostsTest):
         self.addCleanup(self.fanmill, "down", "--now", before=self.on("h1"))
 
     def heads(self, nodes=2):
-        return self.fanmill("exec", "--cwd", "/", "--nodes", nodes, "sh", "-c", "echo $FANMILL_HEAD",
+        return self.fanmill("exec", "--cwd", "/", "--nodes", nodes, "printenv", "FANMILL_HEAD",
                             before=self.on("h1")).stdout.split()
 
     def join(self, address):

@@ -23,7 +23,8 @@ dist.destroy_process_group()
 
 
 def sums(ranks):
-    return [f"rank {rank} of {ranks}, sum {sum(range(ranks))}, task (null)" for rank in range(ranks)]
+    return [f"rank {rank} of {ranks}, sum {sum(range(ranks))}, task (null)"
+            for rank in range(ranks)]
 
 
 class RealTest(hosts.HostsTest):
@@ -186,7 +187,8 @@ class UnreachableTest(hosts.HostsTest):
                 add chain ip t c {{ type {kind} hook output priority 0; }}
                 add rule ip t c ip daddr {self.addresses[case + "3"]} ip protocol tcp {verdict}'""")
             on = ",".join(f"{case}{number}" for number in (1, 2, 3))
-            commands[case] = self.start_command(case, "exec", "--nodes", 3, "--on", on, "echo", "ran")
+            commands[case] = self.start_command(case, "exec", "--nodes", 3, "--on", on,
+                                                "echo", "ran")
             if case == "nat":
                 self.start("other", *self.on("nat2"), sys.executable, "-c", "import socket, time; "
                            "s = [socket.create_server(('127.0.0.1', port)) "
