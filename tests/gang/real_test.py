@@ -17,7 +17,7 @@ import torch.distributed as dist
 dist.init_process_group("gloo")
 model = torch.nn.parallel.DistributedDataParallel(torch.nn.Linear(1, 1, bias=False))
 model(torch.tensor([[float(dist.get_rank())]])).sum().backward()
-print("gradient", model.module.weight.grad.item(), flush=True)
+print(f"gradient {model.module.weight.grad.item()}")
 dist.destroy_process_group()
 """
 
