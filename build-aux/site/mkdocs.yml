@@ -90,14 +90,13 @@ nav:
       - Batches and pipelines:
           - docs/reference/batches.md
           - docs/reference/exec.md
-          - docs/reference/several-hosts.md
-          - docs/reference/mpi.md
           - docs/reference/operating.md
           - docs/reference/report.md
           - docs/reference/findings.md
           - docs/reference/dashboard.md
           - docs/reference/retry.md
           - docs/reference/resources.md
+          - docs/reference/several-hosts.md
           - docs/reference/mpi.md
           - docs/reference/order.md
           - docs/reference/pipelines.md

@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/output/follow.h"
 #include "lib/client/await.h"
@@ -65,6 +66,23 @@ absl::StatusOr<EarlierBatch> ReadEarlierBatch(client::Cluster& cluster, uint32_t
   status->progress.set_only_phase(false);
   return EarlierBatch{batch, *std::move(status), *std::move(ends), *spec,
                       TaskNumbers(spec->numbers())};
+}
+
+absl::StatusOr<RangeSet> ChooseParts(const EarlierBatch& earlier, const RangeSet& named,
+                                     bool insists) {
+  const uint32_t parts = earlier.spec.gang().parts();
+  const auto refuse = [&earlier](const auto&... why) {
+    return absl::InvalidArgumentError(absl::StrCat("batch ", earlier.batch, why...));
+  };
+  if (!earlier.status.ended() && !earlier.ends.end.has_value())
+    return refuse(" has not ended; wait for it, or cancel it first");
+  if (earlier.status.progress.tasks() < parts)
+    return refuse(" was stopped before it had all its parts; use fanmill exec --nodes again");
+  if (named.size() < parts) {
+    return refuse(" has --nodes, so its parts run only together; to repeat all: fanmill retry ",
+                  earlier.batch);
+  }
+  return insists || earlier.ends.ok.size() < parts ? named : RangeSet();
 }
 
 absl::Status ForEachPayload(const RangeSet& tasks, client::ValueReader& values,

@@ -26,6 +26,11 @@ absl::StatusOr<client::BatchStatus> AwaitStop(client::Cluster& cluster, uint32_t
 absl::StatusOr<client::Family> ReadSettledFamily(client::Cluster& cluster, uint32_t batch);
 absl::StatusOr<EarlierBatch> ReadEarlierBatch(client::Cluster& cluster, uint32_t batch);
 
+// Returns the positions of all parts of a gang, which `named` must cover. Returns none if the gang
+// has succeeded, unless the user `insists`.
+absl::StatusOr<RangeSet> ChooseParts(const EarlierBatch& earlier, const RangeSet& named,
+                                     bool insists);
+
 // Calls `take` with the position and the payload of each task, and stops at its first error.
 absl::Status ForEachPayload(const RangeSet& tasks, client::ValueReader& values,
                             absl::FunctionRef<absl::Status(uint64_t, const std::string&)> take);

@@ -80,24 +80,6 @@ struct RetryOptions {
   WaitOptions waiting;
 };
 
-// Returns all parts of a gang, or none if it has succeeded.
-absl::StatusOr<RangeSet> ChooseParts(const EarlierBatch& earlier, const RangeSet& named,
-                                     bool insists) {
-  const uint32_t parts = earlier.spec.gang().parts();
-  const auto refuse = [&earlier](const auto&... why) {
-    return absl::InvalidArgumentError(absl::StrCat("batch ", earlier.batch, why...));
-  };
-  if (!earlier.status.ended() && !earlier.ends.end.has_value())
-    return refuse(" has not ended; wait for it, or cancel it first");
-  if (earlier.status.progress.tasks() < parts)
-    return refuse(" was stopped before it had all its parts; use fanmill exec --nodes again");
-  if (named.size() < parts) {
-    return refuse(" has --nodes, so its parts run only together; to repeat all: fanmill retry ",
-                  earlier.batch);
-  }
-  return insists || earlier.ends.ok.size() < parts ? named : RangeSet();
-}
-
 // Returns true if the user wants the named tasks again, however they have ended.
 bool Insists(const NamedBatch& named, const RetryOptions& options) {
   return named.numbers.has_value() && !options.failed && !options.cancelled;

@@ -196,7 +196,8 @@ class RemoteTest(hosts.HostsTest):
     def test_only_part_0_uploads(self):
         self.fanmill("exec", "--nodes", 2, "--remote", "out=s3://lab/out", "--return", "out/*",
                      "sh", "-c", "echo > out/model$FANMILL_NODE")
-        keys = subprocess.check_output([self.env["FANMILL_RCLONE"], "list", self.folder / "store/lab"])
+        keys = subprocess.check_output([self.env["FANMILL_RCLONE"], "list", "store/lab"],
+                                       cwd=self.folder)
         self.assertEqual(keys.split(), [b"out/model0"])
 
 
