@@ -4,4 +4,4 @@ target_link_libraries(meeting_test PRIVATE worker_gang GTest::gmock GTest::gtest
 # real.sh runs the slow test.
 add_test(NAME meeting_test COMMAND meeting_test --gtest_filter=-*MostParts)
 
-add_python_tests(EXCEPT real)
+add_python_tests()

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Installs MPICH, Open MPI 4 and 5 and PyTorch from conda-forge, and runs real_test.py with them.
+# Installs MPICH, Open MPI 4 and 5 and PyTorch from conda-forge, and runs real_cases.py with them.
 # Exits with 77 (skipped) without root, namespaces, nftables or micromamba.
 #   real.sh BUILD_DIR [ARGUMENT...]   the arguments go to unittest
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -23,4 +23,4 @@ create openmpi4 mpiexec 'openmpi=4.1.*=h*'
 create torch torchrun python=3.12 pytorch-cpu nomkl numpy
 
 [ $# != 1 ] || "$1/bin/meeting_test" --gtest_filter="*MostParts"
-exec "$root/tests/run" --build "$1" "$root/tests/gang/real_test.py" "${@:2}"
+exec "$root/tests/run" --build "$1" "$root/tests/gang/real_cases.py" "${@:2}"
