@@ -201,7 +201,9 @@ TEST_F(AllocationTest, NamesABatchWhoseTasksAreLongerThanAJob) {
 }
 
 TEST_F(AllocationTest, RequestsNoJobForAGang) {
-  AddBatch(2, kMinute).mutable_gang()->set_parts(2);
+  pb::BatchProgress& batch = AddBatch(2, kMinute);
+  batch.mutable_gang()->set_parts(2);
+  batch.set_wait_kind(pb::WAIT_NO_WORKER);
   EXPECT_EQ(LookAtQueue().submit, 0u);
   EXPECT_THAT(Summary(), HasSubstr("batch 1 gets no jobs: with --nodes"));
   EXPECT_THAT(Causes(), ElementsAre("slurm_gang"));
