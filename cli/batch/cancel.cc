@@ -81,6 +81,7 @@ absl::StatusOr<std::vector<Cancellation>> PlanCancel(client::Cluster& cluster,
     const absl::Status able = cluster.Require(kRevisionSteering, "fanmill cancel BATCH.TASKS");
     absl::StatusOr<ChosenTasks> tasks = able.ok() ? ChooseTasks(cluster, named) : able;
     if (!tasks.ok()) return tasks.status();
+    if (tasks->status.progress.has_gang()) continue;  // It cannot lose a part, so all of it stops.
     cancellation.steering.emplace(cluster, named.batch, pb::SteerBatch::CANCEL_TASKS,
                                   tasks->positions);
     cancellation.tasks = *std::move(tasks);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -44,6 +45,24 @@ bool NamesGpusOfCallingTask(const std::string& entry) {
          !OwnVariable("FANMILL_RESOURCE_GPU").empty();
 }
 
+// These would connect the new task to the gang of the calling part.
+bool DescribesCallingPart(const std::string& entry) {
+  constexpr std::string_view kPrefixes[] = {"PET_NODE_RANK=",
+                                            "PET_NNODES=",
+                                            "PET_MASTER_",
+                                            "HYDRA_LAUNCHER",
+                                            "HYDRA_HOST_FILE=",
+                                            "HYDRA_ENV=none",
+                                            "OMPI_MCA_plm_",
+                                            "OMPI_MCA_orte_",
+                                            "PRTE_MCA_plm_",
+                                            "PRTE_MCA_prte_default_hostfile=",
+                                            "PRTE_MCA_prte_leave_session_attached="};
+  if (OwnVariable("FANMILL_NODES").empty()) return false;
+  return entry.ends_with("_SOCKET_IFNAME=" + OwnVariable("FANMILL_INTERFACE")) ||
+         std::ranges::any_of(kPrefixes, [&](auto prefix) { return entry.starts_with(prefix); });
+}
+
 }  // namespace
 
 void AddCallerVariables(bool has_remote, pb::Spec& spec) {
@@ -52,7 +71,7 @@ void AddCallerVariables(bool has_remote, pb::Spec& spec) {
   const std::vector<std::string> all = ProcessVariables();
   for (const std::string& entry : all) {
     if (SetsSecret(entry, spec)) continue;
-    if (NamesGpusOfCallingTask(entry)) continue;
+    if (NamesGpusOfCallingTask(entry) || DescribesCallingPart(entry)) continue;
     if (IsRemoteSecret(entry) && (has_remote || IsInRemoteEnv(entry))) continue;
     std::optional<std::string> sent = VariableForTask(entry);
     if (sent.has_value()) sent = VariableWithSoftware(*sent, spec.software(), all);

@@ -172,9 +172,8 @@ const char* WhyInvalid(const v1::Hello& hello, v1::Role role) {
 const char* WhyInvalid(const v1::Welcome& welcome) {
   if (welcome.cluster() == 0) return "missing cluster id";
   if (!IsName(welcome.signal())) return "endpoint too long";
-  if (welcome.heartbeat_us() == 0 || welcome.heartbeat_us() > kDurationMax) {
+  if (welcome.heartbeat_us() == 0 || welcome.heartbeat_us() > kDurationMax)
     return "invalid heartbeat interval";
-  }
   return WhyInvalid(welcome.state());
 }
 
@@ -259,9 +258,7 @@ const char* WhyInvalid(const v1::RunningTask& running) {
 }
 
 const char* WhyInvalid(const v1::LeaseReport& report) {
-  if (report.running_size() > static_cast<int>(kSlotsPerWorkerMax)) {
-    return "too many running tasks";
-  }
+  if (report.running_size() > static_cast<int>(kSlotsPerWorkerMax)) return "too many running tasks";
   if (const char* why = WhyAnyInvalid(report.running())) return why;
   return WhyAnyInvalid(report.held());
 }

@@ -2,6 +2,7 @@
 import signal
 import subprocess
 import sys
+from pathlib import Path
 
 from support import harness, hosts
 from support.harness import BUILD, PATIENCE_S, ROOT
@@ -151,6 +152,18 @@ class ExecTest(hosts.HostsTest):
         self.run_on(host, "ip link set eth0 down")
         self.assertEqual(command.wait(PATIENCE_S), 125)
         self.assertRegex(self.log("exec"), f"part 1 .*failed: .*{host}.*may still run there")
+
+    def test_a_failed_part_leaves_no_process_in_another_session(self):
+        self.gang('''[ $FANMILL_NODE = 0 ] || exit 0
+            setsid sh -c 'echo $$ > "$HOME/pid"; exec sleep 600' >/dev/null 2>&1 &
+            until [ -s "$HOME/pid" ]; do sleep 0.02; done; exit 3''', code=3)
+        stat = Path("/proc", (self.folder / "pid").read_text().strip(), "stat")
+        self.assertFalse(stat.exists() and " Z " not in stat.read_text())
+
+    def test_a_part_does_not_pass_its_variables_on(self):
+        inner = "sh -c 'echo ${PET_NNODES-none} ${GLOO_SOCKET_IFNAME-none} ${HYDRA_ENV-none}'"
+        done = self.gang(f"fanmill exec {inner}", "--mpi", nodes=2)
+        self.assertEqual(done.stdout, "none none none\n")
 
     def test_too_few_hosts_are_counted(self):
         self.start_command("exec", "exec", "--nodes", 4, "true")

@@ -100,6 +100,7 @@ Duration ExecSlot::PatienceForRest() const {
 // No process of the attempt may use its grant beside the next task. The processes of steps are
 // outside the job's process group.
 bool ExecSlot::AwaitsSweep() const {
+  if (work.place != nullptr) return true;  // Ranks and launchers have groups of their own. R286
   if (work.grant == nullptr) return false;
   const bool has_left_steps =
       job.has_value() && (rest.note == pb::LEFT_PROCESSES || job->HasStartedSteps());

@@ -89,7 +89,7 @@ Command AsPart(Command command, const RunTasks& work,
   if (work.spec->gang().mpi()) {
     part.mpi_slots = std::max(work.spec->needs().cpus(), 1u);
     SetDefault(*work.spec, "OMP_NUM_THREADS", "1", command.env);
-    if (work.spec->needs().cpus() == 0) UnbindRanks(command.env);
+    UnbindRanks(command.env);  // Open MPI refuses to bind more ranks than a host has whole cores.
   }
   if (NeedsContainer(work)) {
     Activation software = *work.workplace->software;

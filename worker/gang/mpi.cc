@@ -68,7 +68,8 @@ absl::Status DirectMpirun(GangPart& part) {
       {"OMPI_MCA_plm_rsh_no_tree_spawn", "1"},
       {"OMPI_MCA_orte_default_hostfile", *open_mpi_hosts},
       {"OMPI_MCA_orte_leave_session_attached", "1"},
-      {"PRTE_MCA_plm_ssh_agent", *launcher},
+      // It searches PATH for the agent's bare name when it asks for the shell.
+      {"PRTE_MCA_plm_ssh_agent", "/bin/sh " + *launcher},
       {"PRTE_MCA_plm_ssh_assume_same_shell", "0"},
       {"PRTE_MCA_plm_ssh_no_tree_spawn", "1"},
       {"PRTE_MCA_prte_default_hostfile", *open_mpi_hosts},
