@@ -127,7 +127,7 @@ class ExecTest(hosts.HostsTest):
         command = self.begin(script)
         self.fanmill("cancel", "2.2")
         self.assertEqual(command.wait(PATIENCE_S), 143)
-        self.assertIn("one of its parts was cancelled", self.log("exec"))
+        self.assertIn("the command was cancelled", self.log("exec"))
         self.assertEqual(self.processes("sleep", "601"), [])
         self.fanmill("wait", 2, code=3)
         (self.folder / "mended").touch()

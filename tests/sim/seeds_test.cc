@@ -114,5 +114,9 @@ TEST(Seeds, ACalledGangRunsBesideALostCopyOfItsCaller) {  // R283
   EXPECT_EQ(Simulate(Scenario::FromSeed(6794490270)).failures, std::vector<std::string>());
 }
 
+TEST(Seeds, ACalleeBorrowsAlthoughTheGangOfItsOwnerHasReservedAllHosts) {  // R198
+  EXPECT_EQ(Simulate(Scenario::FromSeed(6038036688)).failures, std::vector<std::string>());
+}
+
 }  // namespace
 }  // namespace fanmill::sim

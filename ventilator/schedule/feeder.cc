@@ -1,5 +1,6 @@
 #include "ventilator/schedule/feeder.h"
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -285,6 +286,11 @@ bool Feeder::Lend(Instant now, Lane& lane, Outbox& outbox) {
   std::erase_if(bids_,
                 [&](const Bid& bid) { return !bid.fits() || loan_for(bid) == Loan::kRefused; });
   if (bids_.empty()) return false;
+  // The reservation may wait for a callee, and must not outweigh it in their owner's share.
+  const auto is_idle_callee = [](const Bid& bid) {
+    return bid.batch().spec.caller() != 0 && bid.shares->tasks == 0;
+  };
+  if (std::ranges::any_of(bids_, is_idle_callee)) std::erase_if(bids_, std::not_fn(is_idle_callee));
   DropLowerRanks(now, {}, bids_);
   const Bid winner = turns_.Choose(now, lane, room, bids_);
   const bool is_trial = loan_for(winner) == Loan::kOnTrial && winner.batch().HasWork();
