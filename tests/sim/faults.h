@@ -22,6 +22,8 @@ struct Incident {
   Duration lasts{};  // of a cut or a pause
 };
 
+constexpr uint32_t kReusedLanePorts = 8;  // The range has so many, with Faults::reuse_ports.
+
 // Chances are in millionths, per message, per write or per step as named.
 struct Faults {
   Instant until{};                   // none after this

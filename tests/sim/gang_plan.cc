@@ -108,7 +108,9 @@ Scenario DrawBehindLinks(uint64_t seed, Random& random) {
   ClusterPlan& plan = run.plan;
   plan.lasting_workers = static_cast<uint32_t>(plan.workers.size());
   for (uint32_t left = DrawFrom(1, 3, random); left > 0; --left) {
-    BatchPlan& gang = AddGang(plan, DrawFrom(1, plan.workers.size(), random), Millis(500));
+    uint32_t parts = DrawFrom(1, plan.workers.size(), random);
+    if (run.faults.reuse_ports) parts = std::min(parts, kReusedLanePorts);  // Each needs a lane.
+    BatchPlan& gang = AddGang(plan, parts, Millis(500));
     gang.opens = kLoadOpens + Millis(DrawFrom(0, 10'000, random));
     gang.is_frugal = true;
   }

@@ -71,7 +71,7 @@ Duration Network::Handshake(HostId host) const {
 
 std::string Network::FreeLaneEndpoint(HostId host) {
   // A small range that is used again at once brings ghosts and new lanes together.
-  const uint32_t range = faults_.reuse_ports ? 8 : 1'000'000;
+  const uint32_t range = faults_.reuse_ports ? kReusedLanePorts : 1'000'000;
   for (uint32_t tries = 0; tries < range; ++tries) {
     const std::string endpoint =
         "sim://" + std::to_string(host) + "/lane/" + std::to_string(next_port_++ % range);

@@ -77,6 +77,7 @@ class HostRecord {
   std::vector<std::string> TakeSetAside() { return std::exchange(newly_set_aside_, {}); }
   // A sentence for each host that was set aside for the first time, once the reason is known.
   std::vector<std::string> TakeNotices() { return std::exchange(notices_, {}); }
+  bool HasNotices() const { return !notices_.empty(); }
   // A sentence for each host that is set aside.
   std::vector<std::string> Describe(Instant now) const;
   bool HasHostLeft() const;

@@ -427,8 +427,8 @@ void Intake::MoveFrontiers(const IdleSlots& idle_slots, Outbox& outbox) {
     uint64_t& asked = batch->frontier_asked;
     asked = std::max(asked, batch->fresh.allowed());
     uint64_t wanted = asked;
-    const bool gathers = batch->IsGang() && idle_slots(*batch) == 0;  // R284
-    if (is_shutting_down || batch->life.IsStopped() || gathers) {
+    if (is_shutting_down || batch->life.IsStopped() ||
+        (batch->IsGang() && idle_slots(*batch) == 0)) {  // It gathers. R284
       if (asked == batch->fresh.allowed() && batch->Rewind()) wanted = batch->fresh.allowed();
     } else if (asked >= batch->accepted()) {
       continue;

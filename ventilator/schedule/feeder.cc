@@ -69,7 +69,7 @@ bool Feeder::Feed(Instant now, Outbox& outbox) {
   if (now >= gangs_.due()) StartGangs(now, outbox);
   causes_.Update(now, waiting_.all(), fed_, feeds_all || waiting_.has_shrunk(), outbox);
   recalls_.RecallForIdle(now, outbox);
-  waits_due_ = kNever;
+  waits_due_ = gangs_.due();
   for (const auto& [id, batch] : mill_.active) {
     waits_due_ = std::min({waits_due_, batch->waiting.back_off().due(), batch->hosts.due()});
     batch->MeasureInput(now);
@@ -91,8 +91,9 @@ void Feeder::EndWaits(Instant now, Batch& batch, Outbox& outbox) {
     for (const uint64_t task : batch.troubles.Raised()) batch.waiting.Resize(task);
     mill_.feed_all = true;
   }
-  for (const std::string& notice : batch.hosts.TakeNotices()) {
-    mill_.notices.push_back("batch " + std::to_string(batch.id) + ": " + notice);
+  if (batch.hosts.HasNotices()) {
+    for (const std::string& notice : batch.hosts.TakeNotices())
+      mill_.notices.push_back("batch " + std::to_string(batch.id) + ": " + notice);
     mill_.member.News(now);  // `fanmill status` shows it
   }
   if (!batch.hosts.Advance(now)) return;

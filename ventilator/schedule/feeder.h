@@ -34,7 +34,7 @@ class Feeder {
   // Returns the time at which Feed is due although nothing happens: a pass over all lanes came too
   // soon after another one, a back-off ends, or a host may get a task that it did not get before.
   Instant NextDeadline() const {
-    return std::min({recalls_.due(), causes_.due(), all_lanes_.due(), gangs_.due(), waits_due_});
+    return std::min({recalls_.due(), causes_.due(), all_lanes_.due(), waits_due_});
   }
   // Returns the number of the batch's tasks that have their room, and wait only for the frontier.
   uint64_t IdleSlots(const Batch& batch);
@@ -79,7 +79,7 @@ class Feeder {
   bool has_rivals_ = false;              // That lane had several bids.
   uint64_t looks_ = 0;                   // that brought no chunk, in the current pass
   uint64_t chunks_ = FirstCountOf(mill_.options.epoch, kChunkCounterBits);  // of the last id
-  Instant waits_due_ = kNever;  // the first of all batches. R108, R115, R116
+  Instant waits_due_ = kNever;  // the first of all batches. R108, R115, R116, R284
 };
 
 }  // namespace fanmill::ventilator
