@@ -43,6 +43,14 @@ TEST_F(PauseBatch, RecallsUnstartedTasksAndHandsOutNoneUntilResume) {  // R155
   EXPECT_EQ(Pause(batch).error(), "batch 1 has already ended");
 }
 
+TEST_F(PauseBatch, IsNotCompletedByACancel) {  // R155
+  Ready(1, 1);
+  const uint32_t batch = Submit(ExecSpec(), 1);
+  EXPECT_FALSE(Pause(batch).complete());
+  CancelBatch(batch);
+  EXPECT_EQ(Pause(batch).error(), "batch 1 was already cancelled");
+}
+
 TEST_F(PauseBatch, IgnoresAnOlderResumeThatArrivesAgain) {  // R155
   const uint32_t batch = Submit(ExecSpec(), 4);
   Pause(batch);

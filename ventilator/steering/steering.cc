@@ -236,8 +236,10 @@ pb::Steered Steering::JudgePause(Instant now, const Batch& batch, const pb::Stee
   pb::Steered reply;
   if (!batch.life.live()) {
     // The last tasks may end between a request and its repetition.
-    const bool is_repeat = pause ? batch.life.paused() : batch.life.resumed();
-    if (!is_repeat) return NotLive(batch);
+    // After a cancel, a worker that has not heard of it may still start a task.
+    const bool is_done =
+        pause ? batch.life.paused() && !batch.life.cancelled() : batch.life.resumed();
+    if (!is_done) return NotLive(batch);
     reply.set_complete(true);
   } else if (batch.life.halted() && !pause) {
     return Refuse(BatchText(batch.id) + " was stopped by --halt and cannot be resumed");
