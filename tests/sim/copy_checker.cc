@@ -17,16 +17,25 @@ std::string CopyText(std::pair<uint32_t, uint64_t> task) {
 }  // namespace
 
 void CopyChecker::OnStart(Place place, uint32_t batch, uint64_t task) {
-  running_[place] = {{batch, task}, scheduler_.now()};
-  if (!last_start_.insert_or_assign({batch, task}, place).second)
-    coverage_.Count("seen.started_again");
+  const Instant now = scheduler_.now();
+  const auto [last, is_first] = last_start_.try_emplace({batch, task});
+  if (!is_first) coverage_.Count("seen.started_again");
+  running_[place] = {{batch, task}, now, is_first ? Duration::max() : now - last->second.at};
+  last->second = {place, now};
   cut_short_.erase({batch, task});
 }
 
 void CopyChecker::OnStoppedAsCopy(Place place) {
-  const Task task = running_.at(place).task;
+  const auto& [task, started, delay] = running_.at(place);
   coverage_.Count(closed_.contains(task.first) ? "seen.copy_stopped_late" : "seen.copy_stopped");
-  if (last_start_.at(task) == place) cut_short_.insert(task);
+  if (last_start_.at(task).place == place && delay >= Duration{0}) cut_short_.insert(task);
+}
+
+// The ventilator knows the start of an attempt only from its age by the worker's clock. R149
+void CopyChecker::OnClockLeap(uint64_t incarnation, Duration leap) {
+  for (auto& [place, copy] : running_) {
+    if (place.first == incarnation) copy.delay -= leap;
+  }
 }
 
 void CopyChecker::OnDied(uint64_t incarnation) {

@@ -25,6 +25,7 @@ class CopyChecker {
   void OnEnd(Place place) { running_.erase(place); }
   void OnStoppedAsCopy(Place place);
   void OnDied(uint64_t incarnation);
+  void OnClockLeap(uint64_t incarnation, Duration leap);
   // The ventilator has received a report of this worker.
   void OnReport(uint64_t incarnation);
   void OnClosed(uint32_t batch, bool cancelled);
@@ -36,6 +37,11 @@ class CopyChecker {
   struct Copy {
     Task task;
     Instant started;
+    Duration delay;  // of its start after that of the copy before, as its reported age shows it
+  };
+  struct Start {
+    Place place;
+    Instant at;
   };
   struct Contact {
     Instant since;  // without a long gap
@@ -46,7 +52,7 @@ class CopyChecker {
   Checker& checker_;
   Coverage& coverage_;
   std::map<Place, Copy> running_;
-  std::map<Task, Place> last_start_;
+  std::map<Task, Start> last_start_;
   std::set<Task> cut_short_;  // their last copy was stopped
   std::map<uint64_t, Contact> contacts_;
   std::set<uint32_t> closed_;

@@ -66,6 +66,7 @@ void Process::MaybeJump() {
   const auto jump = static_cast<int64_t>(world_.random.Uniform(8'000'000));
   if (noting()) Note("its clock leaps " + std::to_string(jump) + " us");
   clock_base_us_ += jump;
+  world_.copies.OnClockLeap(epoch_, Micros(jump));
 }
 
 void Process::MaybePause() {

@@ -37,6 +37,10 @@ TEST(Seeds, ALateCopyThatCannotStartStopsNoOther) {  // R149
   PassesSeed(3759447921);
 }
 
+TEST(Seeds, ALeapOfTheClockMakesACopySeemOlder) {  // R149
+  EXPECT_GT(PassesSeed(6452959743).coverage.Of("seen.copy_stopped"), 0u);
+}
+
 TEST(Seeds, ABatchReachesItsEndAgainAfterTheBookIsLost) {  // R97
   const Outcome outcome = PassesSeed(1163028769);
   EXPECT_GT(outcome.coverage.Of("seen.end_lost"), 0u);
