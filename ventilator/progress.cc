@@ -93,8 +93,12 @@ Reason WhyGangWaits(const Mill& mill, const Batch& gang) {  // R287
   if (wait.suiting_hosts < parts) return {pb::WAIT_NO_WORKER, FewHostsText(mill, gang)};
   if (wait.lacks_ports) return {pb::WAIT_TURN, "all ports for gangs are in use"};
   if (wait.hosts_with_room == parts) return {};
-  const std::string behind =
-      wait.behind == 0 ? "" : "; batch " + std::to_string(wait.behind) + " gathers its hosts first";
+  std::string behind;
+  if (wait.behind != 0) {
+    behind = "; batch " + std::to_string(wait.behind) + " gathers its hosts first";
+    if (gang.costs.CostNs(0) == 0 && gang.spec.timeout_us() == 0)
+      behind += ", and only a command with a short --expect or --timeout may pass it";
+  }
   return {pb::WAIT_TURN, "has room on " + std::to_string(wait.hosts_with_room) + " of " +
                              CountText(parts, "host") + behind};
 }

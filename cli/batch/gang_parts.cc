@@ -1,7 +1,9 @@
 #include "cli/batch/gang_parts.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
@@ -9,6 +11,7 @@
 #include "cli/output/worker_hosts.h"
 #include "lib/core/gang.h"
 #include "lib/core/status_macros.h"
+#include "lib/details/error_line.h"
 
 namespace fanmill::cli {
 namespace {
@@ -26,6 +29,18 @@ bool HasOwnOutput(const client::Result& result) {
          (!result.err.empty() && result.err != absl::StrCat(kStoppedPartLine, "\n"));
 }
 
+// The part's output stands right above this text. So a quote of Fanmill's own long message helps as
+// little as one of the dashes that end a message of Open MPI.
+std::string WhyPartFailed(client::Result result) {
+  const std::string_view line = LastErrorLine(result.err);
+  if (result.status == pb::FAILED &&
+      (line.starts_with("fanmill: ") || std::ranges::none_of(line, absl::ascii_isalnum))) {
+    result.err.clear();
+    result.error_line.clear();
+  }
+  return FailureText(result);
+}
+
 }  // namespace
 
 absl::Status GangParts::Add(const client::Result& result) {
@@ -37,7 +52,7 @@ absl::Status GangParts::Add(const client::Result& result) {
       if (!first_failure_.has_value()) first_failure_ = result;
       const bool is_silent =
           result.status == pb::LOST && absl::StartsWith(result.err, kSilentCause);
-      failure_lines_.push_back(absl::StrCat(NameOf(result.task), " failed: ", FailureText(result),
+      failure_lines_.push_back(absl::StrCat(NameOf(result.task), " failed: ", WhyPartFailed(result),
                                             is_silent ? ". The part may still run there" : ""));
     }
   }

@@ -107,9 +107,9 @@ std::string NotesBelow(const client::BatchStatus& status, bool is_alone) {
   if (batch.lost() > 0) {
     absl::StrAppend(&notes, "        ", batch.lost(),
                     batch.lost() == 1 ? " failed task was" : " failed tasks were",
-                    " given up because the workers died or stopped responding; details: "
-                    "fanmill results ",
-                    batch.batch(), " --json\n");
+                    " given up because the workers ", batch.has_gang() ? "left, died" : "died",
+                    " or stopped responding; details: fanmill results ", batch.batch(),
+                    " --json\n");
   }
   std::vector<std::string> reasons;
   if (const std::string options = OptionsLine(batch); !options.empty() && !status.ended()) {

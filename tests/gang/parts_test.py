@@ -46,14 +46,23 @@ class PartsTest(hosts.HostsTest):
                       self.fanmill("exec", "--nodes", 2, script, code=127).stderr)
 
     def test_a_busy_port_fails_the_command_at_once(self):
-        port = int(self.lines("sh", "-c", "echo $FANMILL_PORT")[0]) + 3
-        listen = (f"import socket, time; s = socket.create_server(('', {port})); "
-                  "print(flush=True); time.sleep(1000)")
-        other = self.start("other", *self.on("h2"), "python3", "-c", listen, stdout=subprocess.PIPE)
-        other.stdout.readline()
-        self.assertRegex(self.fanmill("exec", "--nodes", 2, "true", code=125).stderr,
-                         rf"h2 \(part .\) cannot listen on {self.addresses['h2']}:{port}: address "
-                         "already in use; ")
+        # The next gang has FANMILL_PORT + 2 for its command, and meets one port above that.
+        for host, step in (("h1", 2), ("h2", 3)):
+            port = int(self.lines("sh", "-c", "echo $FANMILL_PORT")[0]) + step
+            listen = (f"import socket, time; s = socket.create_server(('', {port})); "
+                      "print(flush=True); time.sleep(1000)")
+            other = self.start(f"other-{host}", *self.on(host), "python3", "-c", listen,
+                               stdout=subprocess.PIPE)
+            other.stdout.readline()
+            stderr = self.fanmill("exec", "--nodes", 2, "true", code=125).stderr
+            self.assertRegex(stderr, rf"{host} \(part .\) cannot listen on {self.addresses[host]}:"
+                                     f"{port}: address already in use; ")
+            self.assertEqual(stderr.count("cannot listen"), 1, stderr)
+
+    def test_a_last_line_without_words_is_not_quoted(self):
+        script = r"[ $FANMILL_NODE = 0 ] || { printf 'no slots\n-----\n\0' >&2; exit 9; }"
+        stderr = self.fanmill("exec", "--nodes", 2, "sh", "-c", script, code=9).stderr
+        self.assertIn("fanmill: part 1 on h2 failed: exit code 9\n", stderr)
 
 
 class WorkersTest(hosts.HostsTest):

@@ -58,6 +58,20 @@ TEST_F(GangStages, SendsEachPartToAnotherHostWithTheSamePlace) {  // R284
   EXPECT_EQ(place.port(), kFirstGangPort + 2 * batch);
 }
 
+TEST_F(GangStages, TwoNamesWithOneAddressAreOneHost) {  // R283
+  rig_.Join(1);
+  rig_.Join(2, {.address = "10.0.0.1"});
+  const uint32_t batch = rig_.SubmitGang(2);
+  EXPECT_EQ(rig_.Progress(batch).waiting(),
+            "needs 2 hosts, and 1 suits it; workers with the same host name or the same address "
+            "count as one host");
+  rig_.Join(3);
+  rig_.Pass(Millis(20));
+  const std::vector<pb::TaskChunk> parts = rig_.Chunks();
+  ASSERT_EQ(parts.size(), 2U);
+  EXPECT_EQ(parts[0].place().addresses(1), "10.0.0.3");
+}
+
 TEST_F(GangStages, NamesTheReasonWhyTooFewHostsSuit) {  // R283
   rig_.Join(1);
   const uint32_t batch = rig_.SubmitGang(2);
@@ -119,6 +133,7 @@ TEST_F(GangStages, APartThatComesBackIsLostAndNeverMoves) {  // R286
   const uint32_t batch = rig_.SubmitGang(2);
   const std::vector<pb::TaskChunk> parts = rig_.Chunks();
   rig_.Report(2, [&](pb::LeaseReport& report) {
+    report.set_draining(true);
     report.add_held()->set_chunk(parts[1].chunk());
     *report.mutable_held(0)->mutable_returned() = RangeOf(0, 1);
   });
@@ -127,7 +142,8 @@ TEST_F(GangStages, APartThatComesBackIsLostAndNeverMoves) {  // R286
   const pb::BatchFacts facts = rig_.FactsOf(batch);
   ASSERT_EQ(facts.finalise_size(), 1);
   EXPECT_EQ(facts.finalise(0).status(), pb::LOST);
-  EXPECT_EQ(facts.finalise(0).cause(), "worker w2 on h2 gave it back before its start");
+  EXPECT_EQ(facts.finalise(0).cause(),
+            "worker w2 on h2 began to drain before the start; to start again: fanmill retry 1");
 }
 
 // The lost task might wait for a batch of its own, which the parts would keep out.
@@ -249,6 +265,20 @@ TEST_F(GangTurns, AWaitingPartKeepsOnlyItsOwnRoom) {  // R287
   EXPECT_EQ(rig().Progress(gang.id).waiting(), "has room on 1 of 2 hosts");
   PlaySeconds(52);
   EXPECT_EQ(gang.ended, 2U);
+}
+
+TEST_F(GangTurns, OnlyAShortGangPassesOneThatGathers) {  // R287
+  AddHosts(2, {.slots = 1});
+  AddHosts(1, {.slots = 1, .tag = "busy"});
+  Submit(1, Seconds(100), {.on = "busy"});
+  Submit(3, Seconds(1), {.parts = 3});
+  const Played& unknown = Submit(2, Seconds(1), {.parts = 2});
+  const Played& brief = Submit(2, Seconds(1), {.expected = Seconds(1), .parts = 2});
+  PlaySeconds(20);
+  EXPECT_EQ(brief.ended, 2U);
+  EXPECT_EQ(rig().Progress(unknown.id).waiting(),
+            "has room on 0 of 2 hosts; batch 2 gathers its hosts first, and only a command with a "
+            "short --expect or --timeout may pass it");
 }
 
 TEST_F(GangTurns, OwnersTakeTurnsAndEachOneGoesByPriorityAndAge) {  // R287

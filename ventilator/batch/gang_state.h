@@ -16,6 +16,7 @@ struct GangWait {
   uint32_t hosts_with_room = 0;
   uint32_t behind = 0;  // This other gang gathers now.
   bool lacks_ports = false;
+  bool has_twins = false;  // Suiting workers share a host name or an address, but not both.
 
   bool operator==(const GangWait&) const = default;
 };

@@ -25,7 +25,10 @@ void EndPart(const Lane& lane, uint64_t part, Loss loss, Batch& gang) {
     return gang.states.Cancel(unstarted);
   }
   const std::string worker = WorkerText(lane);
-  gang.troubles.GiveUp(part, loss == Loss::kReturned  ? worker + " gave it back before its start"
+  const std::string returned = (lane.draining ? " began to drain" : " gave it back") +
+                               std::string(" before the start; to start again: fanmill retry ") +
+                               std::to_string(gang.id);
+  gang.troubles.GiveUp(part, loss == Loss::kReturned  ? worker + returned
                              : loss == Loss::kStopped ? "it was stopped with " + worker
                              : !lane.death.empty()    ? worker + " died: " + lane.death
                                                       : "the contact with " + worker + " was lost");

@@ -50,22 +50,23 @@ bool Gangs::Enlist(const BatchShares& gang) {
 bool Gangs::MayReserve(Instant now, const Lane& lane, const Bid& bid) const {
   BatchShares& gang = *bid.shares;
   if (!Gathers(gang.batch->id)) return false;
+  HostsOfParts names;
+  const std::string_view host = names.Of(lane);
   std::set<std::string_view> hosts;
   uint64_t others = 0;
   for (const uint64_t token : gang.reserved) {
     if (token == lane.token) continue;
     const Lane& other = *lanes_.ByToken(token);
-    hosts.insert(other.host);
+    hosts.insert(names.Of(other));
     ++others;
-    if (other.host != lane.host) continue;
+    if (names.Of(other) != host) continue;
     const LaneRoom room(other);
     if (const auto there = room.BidOf(now, gang); there.has_value() && there->HasRoom())
       return false;
   }
   const uint64_t wanted = ReservationsMax(now, gang, PartsOf(gang));
-  return bid.HasRoom() ||
-         (hosts.contains(lane.host) ? others - hosts.size() + PartsOf(gang) < wanted
-                                    : hosts.size() < wanted);
+  return bid.HasRoom() || (hosts.contains(host) ? others - hosts.size() + PartsOf(gang) < wanted
+                                                : hosts.size() < wanted);
 }
 
 Gangs::Decisions Gangs::Review(Instant now, const std::vector<BatchShares*>& waiting) {
@@ -120,6 +121,7 @@ void Gangs::ReviewWaiting(Instant now, const std::vector<BatchShares*>& waiting,
         return;  // The turns have changed, and the next auctions bring another review.
       }
       wait.suiting_hosts = survey.suiting_hosts;
+      wait.has_twins = survey.has_twins;
       wait.hosts_with_room = static_cast<uint32_t>(survey.with_room.size());
     }
     wait.behind = first;
@@ -169,18 +171,19 @@ std::vector<BatchShares*> Gangs::InOrderOfTurns(const std::vector<BatchShares*>&
 
 Gangs::Survey Gangs::SurveyLanes(Instant now, BatchShares& gang,
                                  const std::vector<BatchShares*>& waiting) {
+  HostsOfParts names;
   std::map<std::string_view, Lane*> by_host;  // null: no lane there has room
   const auto rank = [&gang](const Lane* lane) {
     return std::pair(!lane->IsReservedFor(gang), lane->cpus);
   };
   for (auto& [token, lane] : lanes_.all()) {
     if (!MayRunPart(now, lane, *gang.batch)) continue;
-    Lane*& best = by_host[lane.host];
+    Lane*& best = by_host[names.Of(lane)];
     const bool is_better = best == nullptr || rank(&lane) < rank(best);
     if (is_better && HasRoom(now, lane, gang, waiting)) best = &lane;
   }
   looks_ += lanes_.all().size();
-  Survey survey{static_cast<uint32_t>(by_host.size()), {}};
+  Survey survey{static_cast<uint32_t>(by_host.size()), names.HasTwins(by_host.size()), {}};
   for (const auto& [host, lane] : by_host) {
     if (lane != nullptr) survey.with_room.push_back(lane);
   }

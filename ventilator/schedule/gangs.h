@@ -52,6 +52,7 @@ class Gangs {
  private:
   struct Survey {
     uint32_t suiting_hosts = 0;
+    bool has_twins = false;        // See GangWait.
     std::vector<Lane*> with_room;  // one of each host, the best first
   };
 

@@ -58,10 +58,12 @@ bool LacksHosts(Instant now, const Lanes& lanes, BatchShares& gang, ChunkFilter 
   Bid part(gang, {});
   part.cpus = gang.batch->needs.amounts.cpus;
   part.memory_bytes = gang.batch->needs.amounts.memory_bytes;
+  HostsOfParts names;
   std::set<std::string_view> hosts;
   for (const auto& [token, lane] : lanes.all()) {
-    if (!MayRunPart(now, lane, part.batch()) || IsKeptOut(lane, part, counts)) continue;
-    hosts.insert(lane.host);
+    if (!MayRunPart(now, lane, part.batch())) continue;
+    const std::string_view host = names.Of(lane);
+    if (!IsKeptOut(lane, part, counts)) hosts.insert(host);
     if (hosts.size() == part.batch().gang.parts) return false;
   }
   return true;

@@ -152,6 +152,8 @@ std::string FewHostsText(const Mill& mill, const Batch& gang) {
   anywhere.revision = 0;
   if (mill.ready_hosts.Of(anywhere).size() > with_address)
     return counts + "; other workers are too old for it";
+  if (gang.gang.wait.has_twins)
+    return counts + "; workers with the same host name or the same address count as one host";
   if (with_address > hosts)
     return counts + "; other workers have too little time left, or still run a lost task";
   const std::string& why = mill.ready_hosts.WhyNone(gang.needs);

@@ -67,10 +67,18 @@ absl::Status Meeting::Attend() {
 }
 
 absl::Status Meeting::Listen() {
-  const Address address = AddressOf(own_);
+  Address address = AddressOf(own_);
   std::optional<OpenPort> port = ListenWithin(address.host, {address.port, address.port});
-  if (port.has_value()) return mesh_.Listen(*std::move(port));
-  const int error = errno;
+  // The command may need FANMILL_PORT, and would name neither the host nor the cure.
+  if (port.has_value() && own_ == 0) {
+    address.port = static_cast<uint16_t>(place_.port());
+    if (!ListenWithin(address.host, {address.port, address.port}).has_value())
+      return CannotListen(address, errno);
+  }
+  return port.has_value() ? mesh_.Listen(*std::move(port)) : CannotListen(address, errno);
+}
+
+absl::Status Meeting::CannotListen(const Address& address, int error) const {
   return absl::UnavailableError(absl::StrCat(
       NameOf(own_), " cannot listen on ", address.ForPeople(), ": ", ErrorText(error),
       error == EADDRINUSE ? "; end the program that has this port, or run the command again, which "

@@ -46,6 +46,7 @@ class Meeting {
  private:
   Meeting(v1::GangPlace place, uint32_t own, Duration patience, Mesh mesh);
   absl::Status Listen();
+  absl::Status CannotListen(const Address& address, int error) const;
   // Returns a part that has sent no message of this kind by the deadline, or nullopt.
   std::optional<uint32_t> AwaitAll(PartMessage::Kind kind, Instant deadline);
   std::optional<Arrival> ReceiveNew(Instant deadline, int other_fd);
