@@ -43,11 +43,13 @@ void ShowUnfinished(const std::vector<client::BatchStatus>& batches, const std::
     const uint64_t ended = client::EndedOf(batch);
     if (ended >= batch.tasks() || phase == pb::DRAINING) continue;
     if (++unfinished > kUnfinishedShown) continue;
+    // The counts may be older than the start of a gang's parts.
+    const char* const exception =
+        batch.has_gang() ? ", unless the shutdown has stopped one of its parts" : "";
     Say(absl::StrCat("batch ", batch.batch(), OfOtherOwner(batch, caller), " has ",
                      CountText(batch.tasks() - ended, "task"),
-                     " left and continues when the cluster starts again. To drop it then: fanmill "
-                     "cancel ",
-                     batch.batch()));
+                     " left and continues when the cluster starts again", exception,
+                     ". To drop it then: fanmill cancel ", batch.batch()));
   }
   if (unfinished <= kUnfinishedShown) return;
   Say(absl::StrCat("further batches that continue then: ", unfinished - kUnfinishedShown));

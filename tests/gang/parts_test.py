@@ -126,6 +126,20 @@ class OwnClusterTest(hosts.HostsTest):
         self.up()
         self.assertEqual(self.heads(nodes=1), ["127.0.0.1"])
 
+    def test_only_a_waiting_gang_outlasts_a_shutdown(self):
+        self.up()
+        self.fanmill("exec", "--detach", "--nodes", 2, "true", before=self.on("h1"))
+        self.fanmill("exec", "--detach", "--nodes", 1, "sh", "-c", 'touch "$HOME/ran"; sleep 600',
+                     before=self.on("h1"))
+        self.until((self.folder / "ran").exists)
+        stderr = self.fanmill("down", "--now", before=self.on("h1")).stderr
+        self.assertRegex(stderr, "batch 1 has 2 tasks left and continues .*, unless the shutdown")
+        self.fanmill("up", before=self.on("h1"))
+        self.assertIn("fanmill retry 2", self.fanmill("wait", 2, code=1,
+                                                      before=self.on("h1")).stderr)
+        self.until(lambda: "needs 2 hosts" in self.fanmill("status", 1,
+                                                           before=self.on("h1")).stdout)
+
     def test_the_servers_machine_takes_part_beside_a_host_of_the_door(self):
         self.up("--door", f"{self.addresses['h1']}:7000", "--workers", 1)
         self.join(f"{self.addresses['h1']}:7000")
