@@ -291,6 +291,7 @@ TEST_F(GangTurns, OwnersTakeTurnsAndEachOneGoesByPriorityAndAge) {  // R287
   PlaySeconds(8);
   std::ranges::sort(gangs, {}, [](const Played* gang) { return gang->starts.at(0); });
   std::vector<uint32_t> order;
+  order.reserve(gangs.size());
   for (const Played* gang : gangs) order.push_back(gang->id);
   EXPECT_EQ(order, (std::vector<uint32_t>{4, 5, 2, 6, 3}));
 }
