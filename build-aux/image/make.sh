@@ -23,6 +23,8 @@ add_fanmill() {
     printf '%s\000' "/$prefix/lib/${loader##*/}" | dd of="$prefix/bin/$program" bs=1 seek="$offset" conv=notrunc status=none
   done <$prefix/libexec/offsets
   rm -r $prefix/libexec $prefix/install $prefix/INSTALL.md
+  # Each node pulls the image, and a pod needs no manual.
+  (cd $prefix/share && rm -r man doc/fanmill/docs doc/fanmill/*.md doc/fanmill/proto/*.md)
 }
 
 # The programs that tasks bring look for glibc at its usual paths.
