@@ -3,7 +3,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(fanmill LANGUAGES CXX)
 # Not in project(), which would also give it to a parent project that has no version.
-set(PROJECT_VERSION 0.2.0)
+set(PROJECT_VERSION 0.3.0)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

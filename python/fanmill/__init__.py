@@ -19,7 +19,7 @@ from ._errors import (Cancelled, Error, Failed, RemoteTraceback, TaskFailed, Tim
 from ._function import refuse_while_loading  # noqa: E402
 from ._tool import serve  # noqa: E402
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 
 __all__ = ["connect", "local", "serve", "Batch", "Cluster", "Command", "Executor", "Item",
            "Reference", "Report", "Result", "Tool", "Cancelled", "Error", "Failed",
