@@ -1,4 +1,4 @@
-"""Decides which commands measure each table of docs/PERFORMANCE.md, and which of their rows and
+"""Decides which commands measure each table of docs/performance/, and which of their rows and
 columns the page shows. tables.py runs the commands, and replaces DIR by an empty folder."""
 import dataclasses
 import re

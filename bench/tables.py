@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Runs the benchmarks, and prints the tables of docs/PERFORMANCE.md. A whole run takes about an
-hour on two cores, and needs an idle machine.
+"""Runs the benchmarks, and prints the tables of docs/PERFORMANCE.md and docs/performance/. A whole
+run takes about 80 minutes on two cores, and needs an idle machine.
 
-The results file keeps the whole output of each benchmark. --only measures some tables again and
-keeps the others. If a benchmark fails, its table shows that, the others still run, and the exit
-code is 1. layout.py lists the benchmarks.
+The results file gets the whole output after each table. A whole run starts that file empty. --only
+measures some tables and keeps the others, so it can finish an interrupted run. If a benchmark
+fails, its table shows that, the others still run, and the exit code is 1. layout.py lists the
+benchmarks, and headlines.py the figures of the overview.
 """
 import argparse
 import json
@@ -19,6 +20,7 @@ import tempfile
 import time
 from typing import Any
 
+import headlines
 import layout
 import machine
 import ring
@@ -29,6 +31,7 @@ HARDWARE = ("processor", "memory", "system")  # A table that differs in these na
 STOP_GRACE_S = 60  # a script may have to stop a thousand workers
 
 Record = dict[str, Any]
+Pages = dict[pathlib.Path, str]
 
 
 def log(text: str) -> None:
@@ -131,20 +134,41 @@ def render_table(name: str, results: Record) -> str:
     return "\n\n".join([*map(rows.text, grids), f"Method: {commands}", *notes])
 
 
+def render_headlines(texts: dict[str, str], results: Record) -> str:
+    parts = [rows.text(headlines.grid({name: rows.parse(text) for name, text in texts.items()}))]
+    sources = [results["tables"].get(line.table) for line in headlines.HEADLINES]
+    if any(table and (table["quick"] or not table["idle"]) for table in sources):
+        parts.append("**Some of these figures come from `--quick` or from a busy machine.**")
+    return "\n\n".join(parts)
+
+
 def render(results: Record) -> dict[str, str]:
     """Returns the text for each pair of markers."""
     hardware = "\n".join(f"- {name.capitalize()}: {value}"
                          for name, value in results["machine"].items())
-    return {"machine": hardware} | {name: render_table(name, results) for name in layout.TABLES}
+    texts = {name: render_table(name, results) for name in layout.TABLES}
+    return {"headlines": render_headlines(texts, results), "machine": hardware} | texts
 
 
-def replace(page: str, texts: dict[str, str]) -> str:
+def read_pages() -> Pages:
+    docs = pathlib.Path(ring.ROOT, "docs")
+    paths = [docs / "PERFORMANCE.md", *sorted(docs.glob("performance/*.md"))]
+    return {path: path.read_text() for path in paths}
+
+
+def replace(pages: Pages, texts: dict[str, str]) -> Pages:
+    """Returns the pages with each text between its markers."""
+    pages = dict(pages)
     for name, text in texts.items():
-        found = re.search(f"(?s)<!--{name}-->(.*)<!--/{name}-->", page)
-        if not found:
-            sys.exit(f"tables.py: the page lacks the markers <!--{name}--> and <!--/{name}-->")
-        page = f"{page[:found.start(1)]}\n\n{text}\n\n{page[found.end(1):]}"
-    return page
+        places = [(path, found) for path, page in pages.items()
+                  if (found := re.search(f"(?s)<!--{name}-->(.*)<!--/{name}-->", page))]
+        if not places:
+            sys.exit(f"tables.py: no page has the markers <!--{name}--> and <!--/{name}-->; "
+                     "add them, and run this again with --recorded --write")
+        for path, found in places:
+            pages[path] = f"{found.string[:found.start(1)]}\n\n{text}\n\n" \
+                          f"{found.string[found.end(1):]}"
+    return pages
 
 
 def main() -> None:
@@ -157,7 +181,7 @@ def main() -> None:
     choice.add_argument("--recorded", action="store_true",
                         help="measure nothing, and format the results file again")
     parser.add_argument("--write", action="store_true",
-                        help="also replace the tables in docs/PERFORMANCE.md")
+                        help="also replace the tables in the pages that have their markers")
     parser.add_argument("--quick", action="store_true",
                         help="use tiny sizes, to check that the benchmarks run")
     parser.add_argument("--force", action="store_true", help="run even if the machine is not idle")
@@ -177,8 +201,8 @@ def main() -> None:
     texts = render(results)
     print("\n\n".join(f"## {name}\n\n{texts[name]}" for name in args.only or texts))
     if args.write:
-        page = root / "docs/PERFORMANCE.md"
-        page.write_text(replace(page.read_text(), texts))
+        for path, page in replace(read_pages(), texts).items():
+            path.write_text(page)
     if any(record["problem"] for name in args.only or results["tables"]
            for record in results["tables"][name]["runs"]):
         sys.exit(1)

@@ -3,6 +3,7 @@ import json
 import pathlib
 import unittest
 
+import headlines
 import layout
 import ring
 import rows
@@ -19,24 +20,52 @@ def rendered(name: str, output: str, problem: str = "", **facts: str) -> str:
     return tables.render_table(name, {"machine": {"program": "1"}, "tables": {name: table}})
 
 
+def recorded() -> tables.Record:
+    results: tables.Record = json.loads((ROOT / "bench/tables.json").read_text())
+    return results
+
+
 def run_script(script: str, rows_max: int | None = None) -> tables.Record:
     command = layout.Command(f"sh -c '{script}'", "", 20, rows_max=rows_max)
     return tables.run(command, False, "bin")
 
 
 class Tables(unittest.TestCase):
-    def test_the_recorded_run_fills_every_table_of_the_page(self) -> None:
-        texts = tables.render(json.loads((ROOT / "bench/tables.json").read_text()))
-        page = tables.replace((ROOT / "docs/PERFORMANCE.md").read_text(), texts)
-        for name in layout.TABLES:
-            with self.subTest(name):
-                self.assertIn("|---|", texts[name])
-                self.assertIn(f"<!--{name}-->\n\n{texts[name]}\n\n<!--/{name}-->", page)
+    def test_the_recorded_run_fills_every_table_and_headline(self) -> None:
+        texts = tables.render(recorded())
+        self.assertEqual([name for name in layout.TABLES if "|---|" not in texts[name]], [])
+        self.assertNotIn(headlines.MISSING, texts["headlines"])
+
+    def test_the_pages_show_the_recorded_run(self) -> None:
+        pages = tables.read_pages()
+        fresh = tables.replace(pages, tables.render(recorded()))
+        self.assertEqual([path.name for path in pages if pages[path] != fresh[path]], [],
+                         "run bench/tables.py --recorded --write")
+
+    def test_a_table_without_markers_is_an_error(self) -> None:
+        with self.assertRaisesRegex(SystemExit, "no page has the markers <!--relay-->"):
+            tables.replace({ROOT: "<!--relay-->"}, {"relay": ""})
+
+    def test_a_headline_takes_the_figure_of_the_first_fitting_row(self) -> None:
+        grids = [[["", "MB"], ["x", "1"]],
+                 [["", "s"], ["x, far", "2"], ["x", "3 (0.5)"], ["x", "4"], ["y", "failed"]]]
+        self.assertEqual(headlines.fill("{x /|s} s, {x|MB} MB", grids), "3 s, 1 MB")
+        for text in "{y|s}", "{z|s}", "{x|ms}":
+            self.assertEqual(headlines.fill(text, grids), headlines.MISSING)
+
+    def test_the_headlines_show_a_missing_table_and_a_busy_machine(self) -> None:
+        results = recorded()
+        del results["tables"]["slurm"]
+        results["tables"]["peers"]["idle"] = False
+        text = tables.render(results)["headlines"]
+        self.assertEqual(text.count(headlines.MISSING), 2)
+        self.assertIn("a busy machine", text)
 
     def test_a_table_without_results_replaces_its_old_figures(self) -> None:
         text = tables.render_table("relay", {"tables": {}})
-        self.assertEqual(tables.replace("a <!--relay-->| 7 |<!--/relay--> b", {"relay": text}),
-                         "a <!--relay-->\n\n**Not measured.**\n\n<!--/relay--> b")
+        pages = {ROOT / "x": "| 7 |", ROOT / "y": "a <!--relay-->| 7 |<!--/relay--> b"}
+        self.assertEqual(list(tables.replace(pages, {"relay": text}).values()),
+                         ["| 7 |", "a <!--relay-->\n\n**Not measured.**\n\n<!--/relay--> b"])
 
     def test_a_failed_benchmark_shows_its_earlier_rows_and_the_failure(self) -> None:
         record = run_script('printf "| a | b |\\n|---|---|\\n| x | 1 |\\n| y"; exit 3')

@@ -82,7 +82,16 @@ nav:
           - docs/reference/limits.md
           - docs/reference/versions.md
           - docs/FROM-PARALLEL.md
-          - docs/PERFORMANCE.md
+      - Performance:
+          - Overview: docs/PERFORMANCE.md
+          - docs/performance/tasks.md
+          - docs/performance/python.md
+          - docs/performance/files.md
+          - docs/performance/links.md
+          - docs/performance/pipelines.md
+          - docs/performance/fleets.md
+          - docs/performance/reports.md
+          - docs/performance/operation.md
       - Runs:
           - docs/reference/run.md
           - docs/reference/continue.md

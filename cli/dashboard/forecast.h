@@ -2,7 +2,7 @@
 // times like those so far, and returns the middle and the outer ends of these plays.
 //
 // It does not foresee workers that join or die, or batches that start later.
-// docs/PERFORMANCE.md has the measured accuracy.
+// docs/performance/reports.md has the measured accuracy.
 #ifndef FANMILL_CLI_DASHBOARD_FORECAST_H_
 #define FANMILL_CLI_DASHBOARD_FORECAST_H_
 

@@ -75,6 +75,8 @@ class Manual(unittest.TestCase):
         links = links_in(read("docs/README.md") + read("docs/REFERENCE.md"))
         linked = {f"docs/{link.partition('#')[0]}" for link in links}
         self.assertEqual((pages_in("docs") | pages_in("docs/reference")) - linked, set())
+        linked = {f"docs/{link}" for link in links_in(read("docs/PERFORMANCE.md"))}
+        self.assertEqual(pages_in("docs/performance") - linked, set())
 
     def test_every_guide_of_the_contents_has_its_test(self):
         table = read("docs/README.md").partition("\n## Guides\n")[2].partition("\n## ")[0]

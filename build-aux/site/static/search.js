@@ -23,7 +23,7 @@ window.Worker = class extends Worker {
 // The short titles of the reference would outrank the guides. Each page is a list of hits, with the best one first.
 function preferGuides(pages) {
   for (const hit of pages.flat()) {
-    if (/reference\/|PERFORMANCE|INSTALL/.test(hit.location)) hit.score *= 0.7;
+    if (/reference\/|performance\/|PERFORMANCE|INSTALL/.test(hit.location)) hit.score *= 0.7;
   }
   pages.sort((a, b) => b[0].score - a[0].score);
 }
