@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Runs the benchmarks, and prints the tables of docs/PERFORMANCE.md and docs/performance/. A whole
-run takes about 80 minutes on two cores, and needs an idle machine.
+run takes about 75 minutes on two cores, and needs an idle machine.
 
 The results file gets the whole output after each table. A whole run starts that file empty. --only
 measures some tables and keeps the others, so it can finish an interrupted run. If a benchmark
