@@ -1,4 +1,7 @@
 // The stages of a gang, message by message, and its turns among other batches. R283 to R287
+#include <algorithm>
+#include <array>
+
 #include "lib/core/gang.h"
 #include "tests/ventilator/played_cluster.h"
 #include "tests/ventilator/steering_rig.h"
@@ -70,6 +73,31 @@ TEST_F(GangStages, TwoNamesWithOneAddressAreOneHost) {  // R283
   const std::vector<pb::TaskChunk> parts = rig_.Chunks();
   ASSERT_EQ(parts.size(), 2U);
   EXPECT_EQ(parts[0].place().addresses(1), "10.0.0.3");
+}
+
+// Worker 3 has the name of worker 2, and the address of the busy worker 1.
+TEST(GangHosts, AWorkerThatConnectsTwoHostsMakesThemOne) {  // R283
+  std::array<uint64_t, 3> order = {1, 2, 3};
+  do {
+    SCOPED_TRACE(testing::PrintToString(order));
+    GangRig rig;
+    rig.Tell();
+    rig.hosts[3] = "h2";
+    for (const uint64_t worker : order)
+      rig.Join(worker, {.slots = 1, .address = worker == 2 ? "10.0.0.2" : "10.0.0.1"});
+    rig.Submit(SpecWith({.on = "w1"}), 1);
+    ASSERT_EQ(rig.Chunks().size(), 1U);
+    const uint32_t batch = rig.SubmitGang(2);
+    for (const pb::TaskChunk& part : rig.Chunks())
+      ADD_FAILURE() << "a part runs on "
+                    << part.place().hosts(static_cast<int>(part.tasks().first()));
+    EXPECT_TRUE(rig.Progress(batch).waiting().ends_with("count as one host"));
+    rig.Join(4);
+    rig.Pass(Millis(20));
+    const std::vector<pb::TaskChunk> parts = rig.Chunks();
+    ASSERT_EQ(parts.size(), 2U);
+    EXPECT_EQ(parts[0].place().hosts(0) + " " + parts[0].place().hosts(1), "h2 h4");
+  } while (std::ranges::next_permutation(order).found);
 }
 
 TEST_F(GangStages, NamesTheReasonWhyTooFewHostsSuit) {  // R283

@@ -5,6 +5,10 @@
 
 #include <bitset>
 #include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
 
 #include "lib/core/limits.h"
 
@@ -21,11 +25,29 @@ struct GangWait {
   bool operator==(const GangWait&) const = default;
 };
 
+// Gives one name to the hosts that share an address, as a container does with its machine. R283
+class HostsOfParts {
+ public:
+  void Merge(std::string_view a, std::string_view b) {
+    if (Of(a) != Of(b)) merged_into_.emplace(Of(b), Of(a));
+  }
+  std::string_view Of(std::string_view host) const {
+    for (auto at = merged_into_.find(host); at != merged_into_.end(); at = merged_into_.find(host))
+      host = at->second;
+    return host;
+  }
+  bool has_merged() const { return !merged_into_.empty(); }
+
+ private:
+  std::map<std::string, std::string, std::less<>> merged_into_;
+};
+
 struct GangState {
   const uint32_t parts;  // 0: the batch is no gang
   uint32_t port = 0;     // as in GangPlace; 0: no worker is known to have a part
   std::bitset<kPartsMax> prepared = {};
   GangWait wait = {};
+  HostsOfParts hosts = {};  // of the suiting workers, as the scheduler last found them
 };
 
 }  // namespace fanmill::ventilator

@@ -7,7 +7,6 @@
 #ifndef FANMILL_VENTILATOR_SCHEDULE_CHUNK_MAKER_H_
 #define FANMILL_VENTILATOR_SCHEDULE_CHUNK_MAKER_H_
 
-#include <map>
 #include <optional>
 #include <string_view>
 
@@ -83,21 +82,6 @@ inline bool MayRunPart(Instant now, const Lane& lane, const Batch& gang) {
   return lane.is_counted && !lane.IsFullOfLost(gang.needs.amounts) &&
          Suits(lane.offer, gang.needs) && HasTime(now, lane, gang, 0);
 }
-// Gives one name to the lanes that share a name or an address, as a container does with its host.
-class HostsOfParts {
- public:
-  std::string_view Of(const Lane& lane) {
-    const std::string_view host = by_address_.try_emplace(lane.address, lane.host).first->second;
-    has_renamed_ = has_renamed_ || host != lane.host;
-    return host;
-  }
-  // Returns true if one of the `hosts` that Of has named stands for several names or addresses.
-  bool HasTwins(size_t hosts) const { return has_renamed_ || by_address_.size() > hosts; }
-
- private:
-  std::map<std::string_view, std::string_view> by_address_;
-  bool has_renamed_ = false;
-};
 bool SpoolHasRoom(const Lane& lane);  // R24, R41
 // Returns how many further tasks of the batch the lane's host and link allow. R116, R251
 uint64_t TasksAllowed(Instant now, const Lane& lane, const Batch& batch);

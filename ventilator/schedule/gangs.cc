@@ -50,16 +50,16 @@ bool Gangs::Enlist(const BatchShares& gang) {
 bool Gangs::MayReserve(Instant now, const Lane& lane, const Bid& bid) const {
   BatchShares& gang = *bid.shares;
   if (!Gathers(gang.batch->id)) return false;
-  HostsOfParts names;
-  const std::string_view host = names.Of(lane);
+  const HostsOfParts& names = gang.batch->gang.hosts;
+  const std::string_view host = names.Of(lane.host);
   std::set<std::string_view> hosts;
   uint64_t others = 0;
   for (const uint64_t token : gang.reserved) {
     if (token == lane.token) continue;
     const Lane& other = *lanes_.ByToken(token);
-    hosts.insert(names.Of(other));
+    hosts.insert(names.Of(other.host));
     ++others;
-    if (names.Of(other) != host) continue;
+    if (names.Of(other.host) != host) continue;
     const LaneRoom room(other);
     if (const auto there = room.BidOf(now, gang); there.has_value() && there->HasRoom())
       return false;
@@ -171,19 +171,28 @@ std::vector<BatchShares*> Gangs::InOrderOfTurns(const std::vector<BatchShares*>&
 
 Gangs::Survey Gangs::SurveyLanes(Instant now, BatchShares& gang,
                                  const std::vector<BatchShares*>& waiting) {
-  HostsOfParts names;
+  // A later lane may connect two hosts, so all merges come before the choice.
+  HostsOfParts& names = gang.batch->gang.hosts = {};
+  std::map<std::string_view, std::string_view> by_address;
+  std::vector<Lane*> suiting;
+  for (auto& [token, lane] : lanes_.all()) {
+    if (!MayRunPart(now, lane, *gang.batch)) continue;
+    suiting.push_back(&lane);
+    names.Merge(by_address.try_emplace(lane.address, lane.host).first->second, lane.host);
+  }
+
   std::map<std::string_view, Lane*> by_host;  // null: no lane there has room
   const auto rank = [&gang](const Lane* lane) {
     return std::pair(!lane->IsReservedFor(gang), lane->cpus);
   };
-  for (auto& [token, lane] : lanes_.all()) {
-    if (!MayRunPart(now, lane, *gang.batch)) continue;
-    Lane*& best = by_host[names.Of(lane)];
-    const bool is_better = best == nullptr || rank(&lane) < rank(best);
-    if (is_better && HasRoom(now, lane, gang, waiting)) best = &lane;
+  for (Lane* lane : suiting) {
+    Lane*& best = by_host[names.Of(lane->host)];
+    const bool is_better = best == nullptr || rank(lane) < rank(best);
+    if (is_better && HasRoom(now, *lane, gang, waiting)) best = lane;
   }
   looks_ += lanes_.all().size();
-  Survey survey{static_cast<uint32_t>(by_host.size()), names.HasTwins(by_host.size()), {}};
+  const bool has_twins = names.has_merged() || by_address.size() > by_host.size();
+  Survey survey{static_cast<uint32_t>(by_host.size()), has_twins, {}};
   for (const auto& [host, lane] : by_host) {
     if (lane != nullptr) survey.with_room.push_back(lane);
   }

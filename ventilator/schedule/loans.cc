@@ -58,12 +58,10 @@ bool LacksHosts(Instant now, const Lanes& lanes, BatchShares& gang, ChunkFilter 
   Bid part(gang, {});
   part.cpus = gang.batch->needs.amounts.cpus;
   part.memory_bytes = gang.batch->needs.amounts.memory_bytes;
-  HostsOfParts names;
   std::set<std::string_view> hosts;
   for (const auto& [token, lane] : lanes.all()) {
     if (!MayRunPart(now, lane, part.batch())) continue;
-    const std::string_view host = names.Of(lane);
-    if (!IsKeptOut(lane, part, counts)) hosts.insert(host);
+    if (!IsKeptOut(lane, part, counts)) hosts.insert(gang.batch->gang.hosts.Of(lane.host));
     if (hosts.size() == part.batch().gang.parts) return false;
   }
   return true;
