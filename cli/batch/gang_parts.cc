@@ -16,8 +16,6 @@
 namespace fanmill::cli {
 namespace {
 
-constexpr char kSilentCause[] = "the contact with ";  // the ventilator's words for a silent worker
-
 // The stderr of a part that has not run is Fanmill's own text, and so is the line about a stop.
 bool HasOwnOutput(const client::Result& result) {
   if (result.part) return true;
@@ -51,7 +49,7 @@ absl::Status GangParts::Add(const client::Result& result) {
     } else if (result.note != pb::STOPPED_PART && result.status != pb::CANCELLED) {
       if (!first_failure_.has_value()) first_failure_ = result;
       const bool is_silent =
-          result.status == pb::LOST && absl::StartsWith(result.err, kSilentCause);
+          result.status == pb::LOST && absl::StartsWith(result.err, kSilentPartCause);
       failure_lines_.push_back(absl::StrCat(NameOf(result.task), " failed: ", WhyPartFailed(result),
                                             is_silent ? ". The part may still run there" : ""));
     }

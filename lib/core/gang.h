@@ -17,6 +17,9 @@ inline constexpr char kNoAddressText[] =
 // The worker ends the stderr of a stopped part with this line. R286
 inline constexpr char kStoppedPartLine[] = "fanmill: stopped, because another part has failed";
 
+// The ventilator begins the cause with these words if a part is lost with a silent worker. R286
+inline constexpr char kSilentPartCause[] = "the contact with ";
+
 // Turns the batch into a gang. It starts no task twice, and halts at the first failure.
 void MakeGang(uint32_t parts, bool mpi, v1::Spec& spec);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/core/check.h"
+#include "lib/core/gang.h"
 
 namespace fanmill::ventilator {
 namespace {
@@ -31,7 +32,7 @@ void EndPart(const Lane& lane, uint64_t part, Loss loss, Batch& gang) {
   gang.troubles.GiveUp(part, loss == Loss::kReturned  ? worker + returned
                              : loss == Loss::kStopped ? "it was stopped with " + worker
                              : !lane.death.empty()    ? worker + " died: " + lane.death
-                                                      : "the contact with " + worker + " was lost");
+                                                      : kSilentPartCause + worker + " was lost");
 }
 
 }  // namespace
