@@ -1,9 +1,5 @@
 #include "lib/net/mesh.h"
 
-#include <netdb.h>
-#include <sys/socket.h>
-
-#include <cerrno>
 #include <csignal>
 #include <utility>
 #include <vector>
@@ -85,25 +81,6 @@ void Mesh::LingerFor(Duration patience) {
   for (auto& [peer, line] : lines_) {
     if (peer != kListener) zmq_setsockopt(line.handle(), ZMQ_LINGER, &ms, sizeof ms);
   }
-}
-
-int TryConnection(const Address& address, Duration patience) {
-  addrinfo hints = {};
-  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &found) != 0)
-    return EADDRNOTAVAIL;
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(found, freeaddrinfo);
-  const FileDescriptor fd(socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (fd.get() < 0) return errno;
-  if (connect(fd.get(), found->ai_addr, found->ai_addrlen) != 0 && errno != EINPROGRESS)
-    return errno;
-  std::vector<pollfd> events = {{fd.get(), POLLOUT, 0}};
-  int error = ETIMEDOUT;
-  socklen_t size = sizeof error;
-  if (AwaitEvents(events, patience)) getsockopt(fd.get(), SOL_SOCKET, SO_ERROR, &error, &size);
-  return error;
 }
 
 }  // namespace fanmill

@@ -46,9 +46,6 @@ class Mesh {
   std::map<uint32_t, Line> lines_;  // by peer
 };
 
-// Opens a TCP connection, and closes it again. Returns 0 if that works, or else an errno.
-int TryConnection(const Address& address, Duration patience);
-
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_NET_MESH_H_

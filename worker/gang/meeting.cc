@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/net/knock.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -19,11 +20,11 @@ constexpr Duration kLastMessagesPatience = Seconds(5);
 // Each part sends at most a kReady and a kEnd early. A launcher repeats its message.
 constexpr size_t kEarlyMessagesMax = 16 * size_t{kPartsMax};
 
-std::string CureFor(int error) {
+std::string CureFor(const absl::Status& error) {
   const std::string firewall =
       "A firewall may block it: open all TCP ports between these hosts, because MPI and PyTorch "
       "also choose ports of their own";
-  if (error == ECONNREFUSED) return firewall + ". If it is open, check the other part's worker";
+  if (absl::IsNotFound(error)) return firewall + ". If it is open, check the other part's worker";
   return firewall + ". If the hosts share no network, choose others with --on";
 }
 
@@ -92,11 +93,11 @@ absl::Status Meeting::Reach(uint32_t part) {
   const Duration attempt_time = std::min(kAttemptTimeMax, patience_ / 6);
   for (Duration pause = Millis(1);; pause = std::min(2 * pause, kAttemptPauseMax)) {
     const bool is_last = Now() + attempt_time >= began_ + patience_;
-    const int error = TryConnection(address, attempt_time);
-    if (error == 0) return mesh_.Connect(part, address);
-    if (is_last && (error == ETIMEDOUT || Now() >= began_ + patience_)) {
+    const absl::Status tried = ConnectPlain(address, attempt_time).status();
+    if (tried.ok()) return mesh_.Connect(part, address);
+    if (is_last && Now() >= began_ + patience_) {
       return absl::UnavailableError(
-          absl::StrCat(NoWayText(own_, part), ": ", ErrorText(error), ". ", CureFor(error)));
+          absl::StrCat(NoWayText(own_, part), ": ", tried.message(), ". ", CureFor(tried)));
     }
     WaitFor(pause);
   }
@@ -122,7 +123,7 @@ std::optional<uint32_t> Meeting::AwaitAll(PartMessage::Kind kind, Instant deadli
 }
 
 bool Meeting::HasLeft(uint32_t part) const {
-  return TryConnection(AddressOf(part), kAttemptTimeMax) == ECONNREFUSED;
+  return absl::IsNotFound(ConnectPlain(AddressOf(part), kAttemptTimeMax).status());
 }
 
 void Meeting::Send(uint32_t part, const PartMessage& message) {
