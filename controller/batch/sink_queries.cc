@@ -90,8 +90,7 @@ void SinkQueries::OnSummary(Instant now, const pb::BatchSummary& summary, Outbox
     state_.view.Changed();
   }
   if (batch.summary.known() && batch.summary.closed()) {
-    const bool is_in_book = batch.end_recovered && batch.started && !batch.start_guessed;
-    batch.end = is_in_book ? EndOrNow(batch, now) : now - end_age;
+    batch.end = EndOrNow(batch, now - end_age);  // The book may know the end. R91
     batch.closed = true;
     batch.ask_due = kNever;
     batch.accounts_due = now + state_.options.account_wait;
