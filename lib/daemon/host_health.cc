@@ -6,8 +6,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
-#include <system_error>
-#include <thread>
 
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
@@ -15,6 +13,7 @@
 #include "lib/journal/disk.h"
 #include "lib/net/knock.h"
 #include "lib/os/clock.h"
+#include "lib/os/detach.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
 #include "lib/os/process_limits.h"
@@ -58,20 +57,6 @@ std::string ErrorOfPort(const std::string& endpoint) {
   const absl::StatusOr<Address> address = ParseEndpoint(endpoint);
   return std::string(
       (address.ok() ? ConnectPlain(*address, kPeerPatience).status() : address.status()).message());
-}
-
-// Runs the work on a thread of its own. The future is invalid if the limit of processes is reached,
-// which the report shows.
-template <class Work>
-auto Detach(Work work) {
-  std::packaged_task task(std::move(work));
-  auto result = task.get_future();
-  try {
-    std::thread(std::move(task)).detach();
-  } catch (const std::system_error&) {
-    result = {};
-  }
-  return result;
 }
 
 template <class Result>

@@ -1,12 +1,10 @@
 #include "lib/journal/commit_meter.h"
 
-#include <fcntl.h>
 #include <pthread.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <cstring>
 
@@ -24,10 +22,8 @@ constexpr Duration kHangsAfter = Millis(500);
 
 // The file's second number is the time in nanoseconds that the thread has spent on a run queue.
 Duration RunQueueTime(const std::string& schedstat_path) {
-  const FileDescriptor file(open(schedstat_path.c_str(), O_RDONLY | O_CLOEXEC));
-  std::array<char, 80> text{};
-  if (file.get() < 0 || read(file.get(), text.data(), text.size() - 1) < 0) return Duration{0};
-  const char* const second = std::strchr(text.data(), ' ');
+  const std::string text = SmallFileText(schedstat_path);
+  const char* const second = std::strchr(text.c_str(), ' ');
   return Micros(second == nullptr ? 0 : std::strtoll(second, nullptr, 10) / 1000);
 }
 

@@ -130,11 +130,6 @@ uint64_t TimeAfter(uint64_t last) {
 
 }  // namespace
 
-std::string SmallFileText(const std::string& path) {
-  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
-  return file.get() < 0 ? "" : ReadToEnd(file.get(), 0).value_or("");
-}
-
 uint64_t InodeAt(const std::string& path) {
   struct stat status = {};
   return stat(path.c_str(), &status) == 0 ? status.st_ino : 0;

@@ -46,8 +46,6 @@ class StateDirectory {
   uint64_t time_ = 0;  // as EpochAt takes it
 };
 
-// Returns the start of a small file, or "".
-std::string SmallFileText(const std::string& path);
 // Returns the inode number, or 0 for a missing file.
 uint64_t InodeAt(const std::string& path);
 bool IsOpenFileAt(int fd, const std::string& path);

@@ -9,6 +9,7 @@
 #include "lib/journal/last_row.h"
 #include "lib/journal/state_directory.h"
 #include "lib/os/cleaner.h"
+#include "lib/os/file.h"
 #include "lib/os/own_directory.h"
 
 namespace fanmill {

@@ -9,6 +9,8 @@
 #include <system_error>
 #include <thread>
 
+#include "lib/os/detach.h"
+
 namespace fanmill {
 namespace {
 
@@ -32,14 +34,9 @@ void MarkTree(const std::string& path, Marked marked, bool is_top = true) {
 
 // The lock belongs to the open folder, so it outlasts the thread's descriptor.
 void HoldLater(int folder) {
-  try {
-    std::thread([copy = FileDescriptor(fcntl(folder, F_DUPFD_CLOEXEC, 0))] {
-      while (flock(copy.get(), LOCK_SH) != 0 && errno == EINTR) {
-      }
-    }).detach();
-  } catch (const std::system_error&) {
-    return;  // The limit of processes is reached.
-  }
+  Detach([copy = FileDescriptor(fcntl(folder, F_DUPFD_CLOEXEC, 0))] {
+    while (flock(copy.get(), LOCK_SH) != 0 && errno == EINTR) continue;
+  });
 }
 
 // Returns the mode of a folder that no other user can write to, or 0. In any other folder, the

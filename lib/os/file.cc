@@ -55,6 +55,11 @@ std::optional<std::string> ReadToEnd(int fd, size_t bytes_max) {
   return all;
 }
 
+std::string SmallFileText(const std::string& path, size_t bytes_max) {
+  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  return file.get() < 0 ? "" : ReadToEnd(file.get(), bytes_max).value_or("");
+}
+
 std::string TemporaryDirectory() {
   const char* const folders[] = {"/var/tmp", std::getenv("TMPDIR"), "/tmp", std::getenv("HOME")};
   for (const char* folder : folders) {

@@ -53,6 +53,9 @@ bool ReadAllAt(int fd, std::string& bytes, uint64_t offset);
 // Reads until the end, or until it has more than `bytes_max`. A failure returns nullopt and sets
 // errno. A handled signal is a failure too, so that Ctrl-C ends a wait for stdin.
 std::optional<std::string> ReadToEnd(int fd, size_t bytes_max);
+// Reads the file in that way, and returns "" after any failure. It never waits for a FIFO. With the
+// default, it reads once, and returns up to 64 KiB.
+std::string SmallFileText(const std::string& path, size_t bytes_max = 0);
 
 // Replaces `path` as one step: whoever reads sees the old text or the new one, also after a crash
 // of this process; with `synced`, of the machine too, and by then the new one.

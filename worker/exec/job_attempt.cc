@@ -9,12 +9,11 @@
 #include <future>
 #include <map>
 #include <sstream>
-#include <system_error>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "lib/os/detach.h"
 #include "lib/os/file.h"
 #include "lib/os/held_process.h"
 #include "lib/os/kin.h"
@@ -34,12 +33,6 @@ constexpr Duration kLogPatience = Millis(200);
 constexpr size_t kTextBytesMax = 8 << 10;
 constexpr size_t kListBytesMax = 64 << 20;
 
-std::optional<std::string> ReadMark(const std::string& path, size_t bytes_max) {
-  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
-  if (file.get() < 0) return std::nullopt;
-  return ReadToEnd(file.get(), bytes_max).value_or("");
-}
-
 // A name such as /dev/stderr would mean the worker's own stream.
 void AppendToFile(const std::string& path, const std::string& text) {
   if (path.starts_with("/dev/std") || path.starts_with("/dev/fd/") || path.starts_with("/proc/"))
@@ -51,15 +44,9 @@ void AppendToFile(const std::string& path, const std::string& text) {
 
 // The file may lie on a server that hangs, which must not stop the worker's other tasks.
 void AppendOrGoOn(const std::string& path, const std::string& text) {
-  std::packaged_task<void()> append([path, text] { AppendToFile(path, text); });
-  const std::future<void> done = append.get_future();
-  try {
-    std::thread(std::move(append)).detach();
-  } catch (const std::system_error&) {
-    return;
-  }
+  const std::future<void> done = Detach([path, text] { AppendToFile(path, text); });
   // ThreadSanitizer knows timed waits only with the system's clock.
-  done.wait_until(std::chrono::system_clock::now() + kLogPatience);
+  if (done.valid()) done.wait_until(std::chrono::system_clock::now() + kLogPatience);
 }
 
 // Scripts search for these words, which are Slurm's.
@@ -100,7 +87,7 @@ void JobAttempt::SendSignals(pid_t script, Duration age) {
   };
   if (signal_ != 0 && age >= signal_after_)
     send(std::exchange(signal_, 0), !signals_script_, signals_script_);
-  const std::string all = ReadMark(marks_ + ".signal", kListBytesMax).value_or("");
+  const std::string all = SmallFileText(marks_ + ".signal", kListBytesMax);
   if (all.size() <= signal_bytes_read_) return;
   std::istringstream requests(all.substr(std::exchange(signal_bytes_read_, all.size())));
   int signal = 0;
@@ -117,7 +104,7 @@ bool JobAttempt::AwaitsSteps(pid_t group, Duration since_end, Duration grace) {
 }
 
 std::map<pid_t, uint64_t> JobAttempt::ProcessesOfSteps() const {
-  std::istringstream tasks(ReadMark(marks_ + ".tasks", kListBytesMax).value_or(""));
+  std::istringstream tasks(SmallFileText(marks_ + ".tasks", kListBytesMax));
   std::map<pid_t, uint64_t> starts;
   pid_t task = 0;
   for (uint64_t began = 0; tasks >> task >> began;) {
@@ -142,15 +129,15 @@ bool JobAttempt::HasMark(const char* name) const {
 bool JobAttempt::WantsRequeue() const { return HasMark(".requeue"); }
 
 std::optional<std::string> JobAttempt::Refusal() const {
-  const std::optional<std::string> errors = ReadMark(marks_ + ".refused", kTextBytesMax);
-  if (!errors.has_value()) return std::nullopt;
-  return errors->substr(0, std::min(errors->find('\n'), kTextBytesMax));
+  if (!HasMark(".refused")) return std::nullopt;
+  const std::string errors = SmallFileText(marks_ + ".refused", kTextBytesMax);
+  return errors.substr(0, std::min(errors.find('\n'), kTextBytesMax));
 }
 
 void JobAttempt::LogStop(Stop cause) {
   if (std::exchange(has_logged_, true)) return;
-  const std::pair<std::string, std::string> job_and_path = absl::StrSplit(
-      ReadMark(marks_ + ".log", kTextBytesMax).value_or(""), absl::MaxSplits('\n', 1));
+  const std::pair<std::string, std::string> job_and_path =
+      absl::StrSplit(SmallFileText(marks_ + ".log", kTextBytesMax), absl::MaxSplits('\n', 1));
   if (job_and_path.second.empty()) return;
   AppendOrGoOn(job_and_path.second,
                absl::StrCat("fanmill: error: *** ", job_and_path.first, " CANCELLED AT ",

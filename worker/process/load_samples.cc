@@ -1,6 +1,5 @@
 #include "worker/process/load_samples.h"
 
-#include <fcntl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -18,11 +17,7 @@ namespace {
 
 constexpr size_t kCountersBytesMax = 1 << 20;
 
-// Returns "" if the file cannot be read.
-std::string ReadCounters(const std::string& path) {
-  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  return file.get() < 0 ? "" : ReadToEnd(file.get(), kCountersBytesMax).value_or("");
-}
+std::string ReadCounters(const std::string& path) { return SmallFileText(path, kCountersBytesMax); }
 
 uint64_t TicksInUs(uint64_t ticks) {
   return ticks * static_cast<uint64_t>(1'000'000 / sysconf(_SC_CLK_TCK));

@@ -1,13 +1,11 @@
 #include "worker/process/tree_usage.h"
 
-#include <fcntl.h>
 #include <linux/kcmp.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 #include <charconv>
-#include <filesystem>
 #include <map>
 #include <optional>
 #include <string>
@@ -22,17 +20,9 @@
 namespace fanmill {
 namespace {
 
-constexpr size_t kMemoryFileBytesMax = 4096;  // the numbers that count are in the first lines
 // If all other processes together have less than this part of the largest, as a shell beside its
 // program has, their shared pages are not worth a walk through the page tables.
 constexpr uint64_t kNegligiblePart = 32;
-
-std::string ReadStartOf(const std::string& path) {
-  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  char bytes[kMemoryFileBytesMax];
-  const ssize_t size = file.get() < 0 ? -1 : read(file.get(), bytes, sizeof bytes);
-  return size <= 0 ? "" : std::string(bytes, static_cast<size_t>(size));
-}
 
 // Returns the first bytes of /proc/PID/NAME, or "" if the file cannot be read. After a pthread_exit
 // of the main thread, only the files of the other threads show the memory.
@@ -41,12 +31,11 @@ std::string ReadMemoryFile(pid_t pid, const char* name) {
     return text.empty() || text.starts_with("0 ") || text.find("\nState:\tZ") != text.npos;
   };
   const std::string folder = "/proc/" + std::to_string(pid) + "/";
-  std::string text = ReadStartOf(folder + name);
+  std::string text = SmallFileText(folder + name);
   if (!lacks_memory(text) || !StatOf(pid).IsDead()) return text;
-  std::error_code error;
-  for (std::filesystem::directory_iterator thread(folder + "task", error), end;
-       !error && thread != end && lacks_memory(text); thread.increment(error)) {
-    text = ReadStartOf(thread->path() / name);
+  for (const pid_t thread : ThreadsOf(pid)) {
+    text = SmallFileText(folder + "task/" + std::to_string(thread) + "/" + name);
+    if (!lacks_memory(text)) break;
   }
   return text;
 }
