@@ -16,9 +16,10 @@ from . import fanmill_pb2 as pb
 from ._batch import Batch, cancel
 from ._chunks import Chunks, expect_chunks
 from ._codec import CHUNKS, VALUE_BYTES_MAX, codec_named
-from ._connection import REPEAT_S, Connection, ask_about, await_message
+from ._connection import Connection, ask_about
 from ._cures import CURES
 from ._errors import Cancelled, Error, TaskFailed, printable
+from ._link import REPEAT_S, await_message
 from ._nested import before_termination, own_worker
 from ._parcel import Files, Item, Parcel
 from ._progress import upload_bar, with_bar

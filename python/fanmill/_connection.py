@@ -22,8 +22,7 @@ from ._distance import Distance
 from ._errors import Error, Unavailable
 from ._flow import has_flows
 from ._known import KnownBatches
-from ._link import REPEAT_S as REPEAT_S, Link as Link, Server
-from ._link import await_message as await_message  # noqa: F401
+from ._link import REPEAT_S, Link, Server
 from ._sockets import Sockets
 
 REVISION_FILES = 3

@@ -6,9 +6,10 @@ import itertools
 from typing import Any, Callable, Iterable, Iterator
 
 from . import fanmill_pb2 as pb
-from ._connection import REPEAT_S, Connection, pauses
+from ._connection import Connection, pauses
 from ._downloader import Download
 from ._errors import Error, Unavailable, printable
+from ._link import REPEAT_S
 from ._store import Store
 from ._watch import Watch
 

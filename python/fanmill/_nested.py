@@ -13,8 +13,9 @@ import time
 from typing import Callable
 
 from . import fanmill_pb2 as pb
-from ._connection import REPEAT_S, Connection, ask_about
+from ._connection import Connection, ask_about
 from ._errors import Error
+from ._link import REPEAT_S
 from ._offers import places_by_need, workers_of
 
 _LOOKS_PER_S = 50  # of all tasks together, because each look lists the whole cluster

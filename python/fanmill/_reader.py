@@ -7,8 +7,9 @@ import time
 from typing import Iterator
 
 from . import fanmill_pb2 as pb
-from ._connection import REPEAT_S, Connection, Link, await_message
+from ._connection import Connection
 from ._errors import Error, Unavailable, printable
+from ._link import REPEAT_S, Link, await_message
 from ._store import ALL_TASKS, Store
 from ._watch import Watch
 from ._writer import Writer

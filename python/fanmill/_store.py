@@ -9,9 +9,10 @@ import time
 from typing import Callable
 
 from . import fanmill_pb2 as pb
-from ._connection import Connection, Link, await_message
+from ._connection import Connection
 from ._downloader import Download, Downloader
 from ._errors import Error, Unavailable
+from ._link import Link, await_message
 from ._parcel import Parcel, Reference
 from ._store_link import NAMES_MAX, StoreLink
 from ._store_wire import Request

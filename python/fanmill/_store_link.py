@@ -7,7 +7,8 @@ import time
 from typing import Callable, NamedTuple
 
 from . import fanmill_pb2 as pb
-from ._connection import Connection, Link
+from ._connection import Connection
+from ._link import Link
 from ._pieces import PIECE_BYTES
 from ._store_wire import Request
 from ._watch import Watch

@@ -10,8 +10,8 @@ from typing import Any, Callable, Iterable, Iterator, NamedTuple, Sized
 
 from . import fanmill_pb2 as pb
 from ._codec import LARGE_VALUE_BYTES_MAX, VALUE_BYTES_MAX
-from ._connection import REPEAT_S, Link
 from ._errors import Error, printable
+from ._link import REPEAT_S, Link
 from ._parcel import Item, Parcel
 from ._stale import InputCheck
 from ._stand_in import stand_in

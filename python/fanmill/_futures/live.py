@@ -6,7 +6,7 @@ import time
 from typing import Callable, Iterator
 
 from .. import fanmill_pb2 as pb
-from .._connection import REPEAT_S, Link
+from .._link import REPEAT_S, Link
 from .._result import Result
 from .backlog import Backlog
 from .output import Output

@@ -6,9 +6,9 @@ import time
 from typing import Any, Iterator
 
 from .._codec import VALUE_BYTES_MAX
-from .._connection import Link
 from .._errors import Error, printable
 from .._function import HOME
+from .._link import Link
 from .._parcel import Item
 from .._store import Store
 from .._uploader import ASK_FOR_ROOM_S, NoRoom

@@ -13,9 +13,9 @@ from typing import Any, Callable
 
 from .. import fanmill_pb2 as pb
 from .._cluster import Cluster
-from .._connection import (REVISION_CALLS, REVISION_SUMS, Connection, ask_about, await_message,
-                           pauses)
+from .._connection import REVISION_CALLS, REVISION_SUMS, Connection, ask_about, pauses
 from .._errors import Cancelled, Error, Unavailable, printable
+from .._link import await_message
 from .._reader import Cursor
 from .._result import Result, ResultDecoder
 from .._system import Condition, Event
