@@ -1,7 +1,6 @@
 """The options software and container. `fanmill pack` checks and packs their values (R209)."""
 from __future__ import annotations
 
-import contextlib
 import glob
 import os
 import re
@@ -117,13 +116,10 @@ class Software:
 
     def _lock_archives(self) -> bool:
         """Protects them from `fanmill prune --caches`. Returns false if that came first."""
-        import fcntl  # Windows lacks it.
         paths = {path for path, _, _ in self.parcel.pieces.values() if isinstance(path, str)}
         for folder in {os.path.dirname(path) for path in paths}:
-            with contextlib.suppress(OSError):  # without locks, that command deletes no archive
-                lock = os.open(folder, os.O_RDONLY)
-                weakref.finalize(self, os.close, lock)
-                fcntl.flock(lock, fcntl.LOCK_SH)
+            # Without locks, that command deletes no archive.
+            weakref.finalize(self, _system.lock_folder(folder))
         return all(map(os.path.exists, paths))
 
     def _run(self, *flags: str, stdin: str = "") -> None:

@@ -103,6 +103,16 @@ def cwd_reader() -> Callable[[], bytes | None]:
     return read
 
 
+def lock_folder(folder: str) -> Callable[[], None]:
+    """Takes a shared lock, unless the system has none. Returns the function that releases it."""
+    held = contextlib.ExitStack()
+    with contextlib.suppress(OSError, ImportError):
+        import fcntl
+        held.callback(os.close, lock := os.open(folder, os.O_RDONLY))
+        fcntl.flock(lock, fcntl.LOCK_SH)
+    return held.close
+
+
 @functools.cache
 def glob_matcher() -> Callable[[bytes, bytes], bool]:
     """The function takes a pattern and a name. Python's own knows no backslash or [[:digit:]]."""

@@ -2,12 +2,12 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import shutil
 import tempfile
 from typing import Any
 
 from .._cluster import Cluster
+from .._system import lock_folder
 from .differences import Differences
 from .launch import Launch
 from .notices import Notices
@@ -35,11 +35,7 @@ class Home:
             cluster = cleanup.enter_context(self.connect())
             folder = tempfile.mkdtemp(prefix="fanmill-")
             cleanup.callback(shutil.rmtree, folder, ignore_errors=True)
-            with contextlib.suppress(OSError, ImportError):  # The cleaner skips a locked folder.
-                import fcntl  # Windows lacks it.
-                hold = os.open(folder, os.O_RDONLY)
-                cleanup.callback(os.close, hold)
-                fcntl.flock(hold, fcntl.LOCK_SH)
+            cleanup.callback(lock_folder(folder))  # The cleaner skips a locked folder.
         else:
             cluster, parent = start_private(self.most, needs_of(options))
             cleanup.enter_context(cluster)
