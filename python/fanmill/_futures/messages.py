@@ -2,8 +2,10 @@
 from __future__ import annotations
 
 import enum
+import zlib
 from typing import Any, NamedTuple
 
+from .._function import with_lf
 from .values.generators import Draw
 from .values.local_files import Place
 from .values.modules import Key, Version
@@ -34,6 +36,11 @@ class Frame(bytes, enum.Enum):
     INITIALIZED = b"\x05"
     STALL = b"\x06"  # a call is slow; a hidden Stall in base64
     ANSWER = b"\x07"  # likewise the Answer of a failed task, if it is too large for its stderr
+
+
+def source_checksum(source: bytes) -> int:
+    """Returns the number by which the client and a tool compare their versions of a module."""
+    return zlib.crc32(with_lf(source))
 
 
 def source_file(checksum: int) -> str:

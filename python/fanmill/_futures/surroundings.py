@@ -12,7 +12,6 @@ import pickle
 import sys
 import threading
 import time
-import zlib
 from types import CodeType, FunctionType
 from typing import Any, Container, Iterable, Iterator
 
@@ -23,7 +22,7 @@ from .._system import cwd_reader
 from .._warnings import place_of_caller, warn_caller
 from .differences import Differences, of_late_change, of_stranded
 from .literals import OwnVariables
-from .messages import Surroundings, source_file
+from .messages import Surroundings, source_checksum, source_file
 from .reach import Reach
 from .search import Search, Variable
 from .values import blobs, settings
@@ -134,8 +133,8 @@ class Observer:
             path = getattr(sys.modules.get(name), "__file__", "")
             if checksum not in known:
                 with contextlib.suppress(OSError), open(path, "rb") as file:
-                    if zlib.crc32(source := with_lf(file.read())) == checksum:
-                        sources[checksum] = source
+                    if source_checksum(source := file.read()) == checksum:
+                        sources[checksum] = with_lf(source)
         return sources
 
     def extend(self, message: bytes, code: dict[int, Any]) -> bytes:
@@ -251,7 +250,7 @@ def _checksums_of(names: list[str]) -> dict[str, int]:
         marks: list[object] = [spec, reloads.get(name), *_codes_of(vars(module), name, depth=1)]
         if not known or list(map(id, known[0])) != list(map(id, marks)):
             with contextlib.suppress(OSError), open(spec.origin, "rb") as file:
-                known = _versions[name] = marks, zlib.crc32(with_lf(file.read()))
+                known = _versions[name] = marks, source_checksum(file.read())
         if known:
             checksums[name] = known[1]
     return checksums

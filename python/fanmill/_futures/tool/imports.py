@@ -8,15 +8,13 @@ import importlib.util
 import os
 import sys
 import time
-import zlib
 from types import ModuleType
 from typing import Any, Iterator, NamedTuple, Sequence
 
 from ..._cures import own_option
 from ..._errors import Error
 from ..._finders import later_spec
-from ..._function import with_lf
-from ..messages import Surroundings, source_file
+from ..messages import Surroundings, source_checksum, source_file
 from ..values import blobs, generators, settings
 from ..values.fingerprints import BYTES_MAX, COMPILER, fingerprint
 from ..values.modules import (MISSING, Budget, Key, Version, is_users, is_users_file, stamp_of,
@@ -85,7 +83,7 @@ class Imports:
         for name in self._expected.keys() - self._imports.keys() if self._checks_installed else ():
             path = getattr(sys.modules.get(name), "__file__", None) or ""
             with contextlib.suppress(OSError), open(path, "rb") as file:  # an earlier import
-                checksum = zlib.crc32(with_lf(file.read()))
+                checksum = source_checksum(file.read())
                 self._imports[name] = _Import(path, checksum, stamp_of(path), {})
         self._differing = [name for name, each in self._imports.items()
                            if self._expected.get(name, each.checksum) != each.checksum]
@@ -134,7 +132,7 @@ class Imports:
 
     def on_import(self, name: str, path: str, source: bytes, stamp: object) -> bytes:
         """Returns the source to run."""
-        checksum = zlib.crc32(with_lf(source))
+        checksum = source_checksum(source)
         if (expected := self._expected.get(name, checksum)) != checksum:
             try:
                 source = bytes(blobs.read(self._folder, source_file(expected)))
