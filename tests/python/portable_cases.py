@@ -41,16 +41,9 @@ class Cases:
         self.parts = self.enterContext(rig.Parts(self.folder))
         self.admin = self.enterContext(self.parts.connect())
         self.admin._connection.revision()  # This waits for all servers.
-        self.open_door("0")
+        self.port = self.parts.open_door()
         (self.laptop / "bob.ticket").touch(0o600)
         self.write("bob.ticket", rig.run("fanmill", "invite", "bob").stdout)
-
-    def open_door(self, port):
-        self.parts.running["door"] = subprocess.Popen(
-            ["fanmill-relay", "--door", port, "--state", self.parts.state, "--log-level", "error",
-             "--address-file", self.folder / "door"])
-        self.port = rig.text_of(self.folder / "door").rpartition(":")[2]
-        (self.parts.state / "door").write_text(f"localhost:{self.port}\n")
 
     def write(self, name, text):
         """Writes a file of the laptop, with CRLF line ends."""
@@ -254,7 +247,7 @@ class Cases:
             self.parts.kill(name)
         for name in "controller", "sink", "ventilator":
             self.parts.start(name)
-        self.open_door(self.port)
+        self.parts.open_door(self.port)
         (self.hosts / "go").touch()
         self.assertRegex(self.output_of(client), "(?m)^a b c d$")
 

@@ -95,6 +95,16 @@ class Parts:
         self.running[name or role] = subprocess.Popen(
             [*prefix, *command, "--key", self.key, "--log-level", "error", *options])
 
+    def open_door(self, port="0", prefix=()):
+        """Starts the door, which later tickets name. Returns its port."""
+        address_file = self.state.parent / "door"
+        self.running["door"] = subprocess.Popen(
+            [*prefix, "fanmill-relay", "--door", port, "--state", self.state, "--log-level",
+             "error", "--address-file", address_file])
+        port = text_of(address_file).rpartition(":")[2]
+        (self.state / "door").write_text(f"localhost:{port}\n")
+        return port
+
     def kill(self, role):
         self.running[role].kill()
         self.running[role].wait()

@@ -1,7 +1,6 @@
 """A client behind a slow link and the door sends and receives each byte once (R246 to R249)."""
 import contextlib
 import os
-import subprocess
 import time
 
 import fanmill
@@ -24,10 +23,7 @@ class FarClient(rig.Test):
         parts = self.parts = self.enterContext(rig.Parts(self.folder))
         with parts.connect() as admin:
             admin._connection.revision()  # This waits for all servers.
-        parts.running["door"] = subprocess.Popen(
-            ["fanmill-relay", "--door", "0", "--state", parts.state, "--log-level", "error",
-             "--address-file", self.folder / "door"])
-        port = int(rig.text_of(self.folder / "door").rpartition(":")[2])
+        port = int(parts.open_door())
         self.link = self.enterContext(
             contextlib.closing(SlowLink(("127.0.0.1", port), BYTES_PER_S)))
         (parts.state / "door").write_text(f"127.0.0.1:{self.link.port}\n")

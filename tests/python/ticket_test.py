@@ -49,15 +49,6 @@ class Team(rig.Test):
         self.admin = self.enterContext(self.parts.connect())
         self.admin._connection.revision()  # This waits for all servers.
 
-    def open_door(self, port="0", before=()):
-        state = self.parts.state
-        self.parts.running["door"] = subprocess.Popen(
-            [*before, "fanmill-relay", "--door", port, "--state", state, "--log-level", "error",
-             "--address-file", self.folder / "door"])
-        port = rig.text_of(self.folder / "door").rpartition(":")[2]
-        (state / "door").write_text(f"localhost:{port}\n")
-        return port
-
     def invite(self, name, *options):
         (path := self.folder / name).touch(0o600)
         path.write_text(rig.run("fanmill", "invite", name, *options).stdout)
@@ -67,7 +58,7 @@ class Team(rig.Test):
         return self.enterContext(fanmill.connect(key=ticket, patience=rig.LONG_S))
 
     def test_a_joined_client_owns_its_work_behind_the_door(self):  # R228, R229
-        self.open_door()
+        self.parts.open_door()
         ticket = self.invite("bob")
         os.environ["FANMILL_STATE"] = str(self.folder / "joined")
         rig.run("fanmill", "join", ticket)
@@ -113,7 +104,7 @@ class Team(rig.Test):
         self.assertRaisesRegex(fanmill.Error, "revoked the ticket of bob", self.connect, ticket)
 
     def test_a_map_survives_the_door_and_new_ports(self):
-        port = self.open_door()
+        port = self.parts.open_door()
         ticket = self.invite("bob")
         values = self.connect(ticket).map(SHELL, ["echo 1", "echo 2"], ahead=1)
         next(values)
@@ -125,20 +116,20 @@ class Team(rig.Test):
                 fanmill.connect(key=ticket, patience=0.1)
             return "door is out of reach" in str(raised.exception)
         rig.until(names_the_door)
-        self.open_door(port)
+        self.parts.open_door(port)
         for name in "sink", "ventilator":
             self.parts.start(name)
         self.assertEqual(list(values), [b"2\n"])
 
     def test_a_full_door_is_named_as_a_cause(self):
-        self.open_door(before=("prlimit", "--nofile=256"))
+        self.parts.open_door(prefix=("prlimit", "--nofile=256"))
         ticket = self.invite("bob")
         with self.assertRaisesRegex(fanmill.Unavailable, "door may be full"):
             for _ in range(128):
                 self.enterContext(fanmill.connect(key=ticket, patience=1))
 
     def test_the_dialer_ends_with_its_connections_and_serves_a_fork_and_the_exit(self):
-        self.open_door()
+        self.parts.open_door()
         done = rig.run(*self.script("""
             import os, sys, threading, time, warnings, fanmill, zmq
             warnings.filterwarnings("ignore", ".*use of fork")
