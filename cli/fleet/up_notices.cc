@@ -13,7 +13,6 @@
 #include "lib/core/gpu_names.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
-#include "lib/os/kin.h"
 
 namespace fanmill::cli {
 namespace {
@@ -25,10 +24,8 @@ bool SinkHasOtherLimits(const std::vector<fleet::RecordedProcess>& running,
                         const fleet::ClusterSettings& typed) {
   const auto sink = std::ranges::find(running, "sink", &fleet::RecordedProcess::name);
   if (sink == running.end()) return false;
-  const std::vector<std::string> words = ArgumentsOf(sink->pid);
-  const auto differs = [&words](const char* option, const std::string& value) {
-    const auto found = std::ranges::find(words, option);
-    return !value.empty() && value != (words.end() - found > 1 ? found[1] : fleet::kNoSinkLimit);
+  const auto differs = [&sink](const char* option, const std::string& value) {
+    return !value.empty() && value != sink->OptionValue(option).value_or(fleet::kNoSinkLimit);
   };
   return differs("--keep", typed.keep) || differs("--disk", typed.disk);
 }

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "cli/fleet/launch/parts.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/record/door_record.h"
@@ -38,13 +37,9 @@ std::string MachineFileIn(const std::string& state) {
 
 // A copy of the directory has the same processes on record, but their key is in the original.
 bool HasKeyIn(const RecordedProcess& process, const std::string& state) {
-  const std::vector<std::string> words =
-      absl::StrSplit(SmallFileText(absl::StrCat("/proc/", process.pid, "/cmdline")), '\0');
-  const auto option = std::find(words.begin(), words.end() - 1, "--key");
+  const std::filesystem::path key = process.OptionValue("--key").value_or("");
   std::error_code ignored;
-  return option != words.end() - 1 &&
-         std::filesystem::equivalent(std::filesystem::path(option[1]).parent_path(), state,
-                                     ignored);
+  return std::filesystem::equivalent(key.parent_path(), state, ignored);
 }
 
 // The lock may have been deleted.

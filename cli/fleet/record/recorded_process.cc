@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "lib/os/held_process.h"
+#include "lib/os/kin.h"
 #include "lib/os/process.h"
 #include "lib/os/process_stat.h"
 
@@ -33,6 +34,12 @@ bool RecordedProcess::Runs() const {
 bool RecordedProcess::IsEnding() const { return StatOf(pid).is_ending && Runs(); }
 
 bool RecordedProcess::IsBeforeReboot() const { return boot != 0 && boot != BootId(); }
+
+std::optional<std::string> RecordedProcess::OptionValue(const std::string& option) const {
+  const std::vector<std::string> words = ArgumentsOf(pid);
+  const auto found = std::ranges::find(words, option);
+  return words.end() - found > 1 ? std::optional(found[1]) : std::nullopt;
+}
 
 void RecordedProcess::Signal(int number) const {
   if (!Runs()) return;

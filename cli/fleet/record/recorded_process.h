@@ -28,6 +28,8 @@ struct RecordedProcess {
   bool IsWorker() const { return name.starts_with("worker-"); }
   // Whether the machine was restarted since: then its tasks have ended too.
   bool IsBeforeReboot() const;
+  // Returns the word behind the option on its command line. REQUIRES: it runs.
+  std::optional<std::string> OptionValue(const std::string& option) const;
   // Does nothing if it has ended.
   void Signal(int number) const;
 
