@@ -38,10 +38,13 @@ std::vector<std::string> ArgumentsOf(const v1::Spec& spec) {
   return argv;
 }
 
+bool HasCommandAsValues(const v1::Spec& spec) {
+  return spec.packed() && spec.argv_size() == 1 && spec.argv(0) == "{}";
+}
+
 v1::Spec WithOwnCommand(v1::Spec spec, const std::string& payload) {
   if (payload.empty() || !spec.files().sent().empty()) return spec;
-  const bool is_in_payload =
-      spec.argv().empty() || (spec.packed() && spec.argv_size() == 1 && spec.argv(0) == "{}");
+  const bool is_in_payload = spec.argv().empty() || HasCommandAsValues(spec);
   if (!is_in_payload || spec.handler() != "exec") return spec;
   const Expanded command = Template(RecipeOf(spec)).Expand(payload, 1, 1);
   return WithWords(std::move(spec), command.argv, false);

@@ -11,6 +11,9 @@
 
 namespace fanmill::cli {
 
+// Returns true if the values of each task are its command, as in a batch of `fanmill exec`.
+bool HasCommandAsValues(const v1::Spec& spec);
+
 // Some tasks carry their command in the payload, as that of `exec` does. Returns a spec that shows
 // this command. The result serves notices and hints, and is never sent.
 v1::Spec WithOwnCommand(v1::Spec spec, const std::string& payload);

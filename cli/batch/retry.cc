@@ -20,6 +20,7 @@
 #include "cli/base/caller_variables.h"
 #include "cli/base/command.h"
 #include "cli/base/handler_options.h"
+#include "cli/base/own_command.h"
 #include "cli/base/software.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/earlier_batch.h"
@@ -221,7 +222,7 @@ int AwaitLeftOut(client::Cluster& cluster, const client::Family& before, uint32_
 // The Python package ties a batch to one version of its function's file. A retry often follows a
 // correction of that file.
 void DropStaleVariables(const pb::Spec& before, pb::Spec& spec) {
-  const bool is_exec = spec.packed() && spec.argv_size() == 1 && spec.argv(0) == "{}";
+  const bool is_exec = HasCommandAsValues(spec);
   const bool has_new_software = SoftwareOf(spec) != SoftwareOf(before);
   const std::vector<std::string> all(spec.env().begin(), spec.env().end());
   spec.clear_env();

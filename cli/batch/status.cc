@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 #include "cli/base/old_batches.h"
+#include "cli/base/own_command.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/batch_settings.h"
 #include "cli/batch/live_findings.h"
@@ -203,9 +203,7 @@ class BatchInquiry {
       spec->clear_halt();
       spec->clear_no_rerun();
     }
-    // Each task of `fanmill exec` has the command as its values.
-    if ((batch_.tasks() == 1 || spec->has_gang()) && spec->packed() &&
-        absl::StrJoin(spec->argv(), " ") == "{}") {
+    if ((batch_.tasks() == 1 || spec->has_gang()) && HasCommandAsValues(*spec)) {
       const std::string payload = reader.Of(0).value_or("");
       spec->clear_argv();
       for (const std::string_view word :
