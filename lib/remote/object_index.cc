@@ -11,7 +11,7 @@
 namespace fanmill {
 namespace {
 
-using EntryKind = ObjectIndex::Entry::Kind;
+using EntryKind = PathFacts::Kind;
 
 constexpr uint32_t kAskedSinglyMax = 32;
 
@@ -44,13 +44,12 @@ absl::Status ObjectIndex::Foresee(std::span<const std::string> patterns, Reach r
   return absl::OkStatus();
 }
 
-absl::StatusOr<ObjectIndex::Entry> ObjectIndex::Find(const std::string& path,
-                                                     const TransferWatch& watch) {
+absl::StatusOr<PathFacts> ObjectIndex::Find(const std::string& path, const TransferWatch& watch) {
   while (true) {
     std::unique_lock lock(mutex_);
-    if (const Entry& entry = At(path).entry; entry.kind != EntryKind::kUnknown) return entry;
+    if (const PathFacts& entry = At(path).entry; entry.kind != EntryKind::kUnknown) return entry;
     lock.unlock();
-    if (!IsCleanPath(path)) return Entry{EntryKind::kMissing};
+    if (!IsCleanPath(path)) return PathFacts{EntryKind::kMissing};
     const std::string pattern = WithEscapes(path);
     if (absl::Status asked = Foresee({&pattern, 1}, Reach::kMatches, watch); !asked.ok())
       return asked;
@@ -206,7 +205,7 @@ absl::Status ObjectIndex::Request(const std::string& path, Ask ask, const Transf
 // A known file keeps its version, because tasks may have got it.
 void ObjectIndex::Add(const std::string& path, const ObjectFacts& facts) {
   const RemoteFolder& top = *RemoteFolderOf(store_.remotes(), path);
-  const auto make_folder = [](Entry& entry) {
+  const auto make_folder = [](PathFacts& entry) {
     if (entry.kind != EntryKind::kFolder)
       entry = {.kind = EntryKind::kFolder, .fault = FaultOfTwins(entry.size)};
   };

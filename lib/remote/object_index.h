@@ -31,7 +31,6 @@ struct PathFacts {
 
 class ObjectIndex {
  public:
-  using Entry = PathFacts;
   enum class Reach {
     kMatches,
     kContents,  // also all below a matching folder
@@ -48,11 +47,11 @@ class ObjectIndex {
                        const TransferWatch& watch);
   // These two need no request after Foresee. kInvalidArgument concerns only this folder.
   // REQUIRES: the path is clean and remote.
-  absl::StatusOr<Entry> Find(const std::string& path, const TransferWatch& watch);
+  absl::StatusOr<PathFacts> Find(const std::string& path, const TransferWatch& watch);
   absl::StatusOr<std::vector<std::string>> NamesIn(const std::string& folder,
                                                    const TransferWatch& watch);
 
-  Entry::Kind KnownKindOf(const std::string& path);
+  PathFacts::Kind KnownKindOf(const std::string& path);
 
   // Records a change that the caller has made or seen. Without facts, the object is deleted.
   void Set(const std::string& path, const std::optional<ObjectFacts>& facts);
@@ -61,7 +60,7 @@ class ObjectIndex {
 
  private:
   struct Node {
-    Entry entry;
+    PathFacts entry;
     std::map<std::string, Node, std::less<>> children;
     absl::Status odd_key;  // below it
     uint32_t asked = 0;    // So many children were requested singly.

@@ -84,7 +84,7 @@ absl::Status Publisher::PublishOne(const pb::FileEntry& file, uint64_t number,
 
 // Some stores hide a folder behind an object of its name.
 absl::Status Publisher::ClaimAsFile(const std::string& path, const TransferWatch& watch) {
-  using enum ObjectIndex::Entry::Kind;
+  using enum PathFacts::Kind;
   const std::string pattern = WithEscapes(path);
   absl::Status listed = names_.Foresee({&pattern, 1}, ObjectIndex::Reach::kFolders, watch);
   if (!listed.ok() || RemoteFolderOf(store_.remotes(), FolderOf(path)) == nullptr) return listed;

@@ -78,19 +78,20 @@ bool Holds(std::string_view input) {
       model.PriorOf({9, 9, 99}, nullptr, false).estimate.value_or(pipeline::Estimate());
   FANMILL_CHECK(model.known_tasks() <= pipeline::kSamplesPerStageMax);
   FANMILL_CHECK(0 <= cost.low && cost.low <= cost.value && cost.value <= cost.high);
-  record.NotePresent("old");
+  record.successes().NotePresent("old");
   rows::Success old;
-  const bool has_old = record.FindById("old", old);
+  const bool has_old = record.successes().FindById("old", old);
   record.FindListing("listed");
   record.Add(SuccessOf("new"));
   FANMILL_CHECK(record.log().Open(DEFFILEMODE).ok() && record.Tidy().ok());
 
   Record again(folder / "record", read.folder);
   rows::Success found;
-  FANMILL_CHECK(again.Read().ok() && again.FindById("new", found) && found.key() == "key of new");
-  FANMILL_CHECK(
-      again.FindById("old", found) == has_old && (!has_old || found.run_us() == old.run_us()),
-      "a present task keeps its success");
+  FANMILL_CHECK(again.Read().ok() && again.successes().FindById("new", found) &&
+                found.key() == "key of new");
+  FANMILL_CHECK(again.successes().FindById("old", found) == has_old &&
+                    (!has_old || found.run_us() == old.run_us()),
+                "a present task keeps its success");
   return has_old;
 }
 

@@ -99,7 +99,7 @@ void Costs::LearnFrom(NodeId task) {
   Entry& entry = tasks_[dag_[task].index];
   OfStage& stage = stages_[dag_[task].stage];
   entry.is_learned = true;
-  if (!project_.record.FindById(graph_.task(task).id, success_)) return;
+  if (!project_.record.successes().FindById(graph_.task(task).id, success_)) return;
   rows::Sample sample = SampleOf(success_);
   entry.expected.reset();
   if (sample.has_expected_us())
@@ -120,8 +120,8 @@ void Costs::PriceTask(NodeId id) {
   if (task.is_declared) return void(entry.expected = Exactly(task.cost.value_or(Duration{0})));
   const StageModel& stage = model(dag_[id].stage);
   if (sizes_.TakeChange(id) && stage.known_tasks() > 0) {
-    const bool is_known = project_.record.FindById(task.id, success_) && success_.run_us() > 0 &&
-                          success_.run() != project_.wishes.run;
+    const bool is_known = project_.record.successes().FindById(task.id, success_) &&
+                          success_.run_us() > 0 && success_.run() != project_.wishes.run;
     const rows::Sample last = is_known ? SampleOf(success_) : rows::Sample();
     // A plain file without stages mixes all kinds of tasks.
     const bool is_mixed = project_.pipeline.is_plain() && stages_.size() == 1;

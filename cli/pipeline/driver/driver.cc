@@ -82,7 +82,8 @@ void Driver::Adopt(rows::BatchRow row) {
   if (row.is_halted() && row.spec().group() == context_.run) Halt({});
   if (is_surveying_ && graph_.has_temporary() && row.spec().group() == context_.run) {
     for (rows::Success last; const rows::Sent& sent : row.sent()) {
-      if (!project_.record.FindById(sent.id(), last) || last.run() == context_.run) continue;
+      if (!project_.record.successes().FindById(sent.id(), last) || last.run() == context_.run)
+        continue;
       for (const rows::Hashed& product : last.products()) {
         if (!book_.files().Has(product.name())) being_remade_.push_back(product.name());
       }

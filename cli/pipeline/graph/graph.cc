@@ -149,7 +149,7 @@ absl::Status Graph::AddTask(NewTask& made, NodeId& id) {
                  .index = static_cast<uint32_t>(tasks_.size())});
   TaskNode& added = tasks_.emplace_back(TaskNode{std::move(made.task)});
   added.has_returns = !made.ties.returned.empty();
-  record_.NotePresent(added.id);
+  record_.successes().NotePresent(added.id);
   added.is_declared = added.cost && !SettingsOf(id).spec.costs_only_rank();
   if (added.cost) added.cost = std::min(*added.cost, kCostMax);
   ++counts_[added.settings].all;

@@ -102,16 +102,11 @@ class Record {
 
   Successes& successes() { return successes_; }
   const Successes& successes() const { return successes_; }
-  bool FindById(const std::string& id, rows::Success& success) const {
-    return successes_.FindById(id, success);
-  }
   void Add(const rows::Success& success);
   // Ties the success to the present URL of the path, if that is remote.
   void AddUrl(const std::string& path, rows::Success& success) const;
   // Voids the stage's successes, except those that only other settings return.
   void Void(uint32_t stage, uint64_t run);
-  // Lets Tidy keep the task's success.
-  void NotePresent(const std::string& id) { successes_.NotePresent(id); }
   uint64_t RecordedTasks(uint32_t stage) const { return recorded_tasks_[stage]; }
   // Returns the samples of each stage from before the run, and stores them. Call it before the run
   // replaces any success.

@@ -34,7 +34,7 @@ void Reuse::VoidForced() {
     record_.successes().Void(graph_.task(id).id, wishes_.run);
     // A success without a key also keeps those of other copies away.
     if (rows::Success none;
-        record_.folder().has_remote() && !record_.FindById(graph_.task(id).id, none)) {
+        record_.folder().has_remote() && !record_.successes().FindById(graph_.task(id).id, none)) {
       none.set_id(graph_.task(id).id);
       none.set_stage(graph_.pipeline().stages[dag[id].stage].name);
       for (const std::string& pattern : ReturnsOf(graph_.pipeline(), graph_.task(id)))

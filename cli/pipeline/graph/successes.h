@@ -49,6 +49,7 @@ class Successes {
   // Takes the key from the task's last success, unless that is of this run. The task then has to
   // run with any setting, until it has succeeded.
   void Void(const std::string& id, uint64_t run);
+  // Lets Record::Tidy keep the task's success.
   void NotePresent(const std::string& id);
   void OnHistory() { ++histories_; }
   // Gives each stage the number at its index.
