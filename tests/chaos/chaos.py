@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A real cluster on loopback, real tasks, and faults from a seed: kill -9 of anybody, pauses,
 restarts, workers that come and go, cancelled batches, connections cut in mid-frame, stalled, reset,
-doubled. Then the faults stop, every batch has to end,
+doubled; slow links and slow disks. Then the faults stop, every batch has to end,
 and every task must have exactly one result, its own and whole; no copy of a task may outlast its
 batch, and nothing may be left of anything. Batches draw needs, priorities and an order, which their
 tasks have to obey. Other batches send and return files, which have to arrive byte by byte,
@@ -30,6 +30,7 @@ import net_faults
 import parts
 import rollback
 import sharing
+import slow_disks
 import tcpfault
 import work
 
@@ -50,10 +51,19 @@ def share_of(text):
     return float(text.removesuffix("%")) / (100 if text.endswith("%") else 1)
 
 
+def weights_of(args):
+    """Returns the kinds of faults that a run draws, with their weights."""
+    weights = (faults.WEIGHTS | slow_disks.WEIGHTS | (net_faults.KINDS if args.net else {}) |
+               (door.WEIGHTS if args.door else {}))
+    return {kind: weight for kind, weight in weights.items()
+            if kind.startswith("slow_") or not args.only_slow}
+
+
 class Run:
     def __init__(self, args, folder):
         self.args, self.folder = args, folder
         self.cluster = self.proxy = None
+        self.disks = slow_disks.SlowDisks(args.bin, folder)
         self.batches = []
         self.file_batches = []
         self.doing = set()
@@ -154,6 +164,9 @@ class Run:
         self.by_kind[kind] += 1
         if kind == "cancel":
             self.start(self.cancel(rng))
+        elif kind in slow_disks.WEIGHTS:
+            workers = [part.name for part in self.cluster.workers()]
+            self.note(f"{kind} {self.disks.slow_down(workers, rng)}")
         elif kind in net_faults.KINDS:
             self.note(f"{kind} {net_faults.do(self.cluster, self.proxy, kind, rng)}")
         else:
@@ -163,8 +176,8 @@ class Run:
     async def storm(self):
         """Faults and new batches, until the time or the tasks are over."""
         horizon = self.args.seconds or 24 * 3600
-        more = (net_faults.KINDS if self.proxy else {}) | (door.WEIGHTS if self.args.door else {})
-        plan = collections.deque(faults.plan(self.args.seed, horizon, self.args.every, more))
+        plan = collections.deque(faults.plan(self.args.seed, horizon, self.args.every,
+                                             weights_of(self.args)))
         first = self.make_batch()
         self.start(self.see_through(first))
         while first.id is None and not self.done():
@@ -174,6 +187,7 @@ class Run:
             now = time.monotonic() - begun
             for part in list(self.cluster.parts.values()):
                 part.go_on()
+            self.disks.speed_up()
             while plan and plan[0][0] <= now:
                 _, kind, rng = plan.popleft()
                 self.fault(kind, rng)
@@ -195,6 +209,7 @@ class Run:
         self.note("the faults are over")
         for part in self.cluster.parts.values():
             part.go_on(everything=True)
+        self.disks.speed_up(everything=True)
         if self.proxy:
             self.proxy.heal()
         bound = BOUND_LEASES * parts.LEASE_S + self.work_left()
@@ -283,6 +298,8 @@ class Run:
         self.wrong += await work.verify_otherwise(self.cluster, *read) if read else [
             "no batch with files has ended: this run has not tested the store"]
         self.wrong += sharing.wrong_grants(self.batches, self.folder)
+        if self.args.only_slow:
+            self.wrong += [text for batch in self.batches for text in starts.repeated(batch)]
         if verdict.figures["ok"] == 0:
             self.wrong.append("no task was ok: this run has shown nothing")
         self.wrong += verdict.wrong
@@ -322,9 +339,11 @@ class Run:
             subprocess.run([f"{self.args.bin}/fanmill", "keygen", os.environ["FANMILL_KEY"]],
                            check=True, stderr=subprocess.DEVNULL)
         args = self.args
-        self.cluster = (door.Cluster(args.bin, self.folder, args.slots, args.net) if args.door else
-                        parts.Cluster(args.bin, self.folder, args.workers, args.slots,
-                                      proxied=args.net, relayed=True, offers=True))
+        if args.door:
+            self.cluster = door.Cluster(args.bin, self.folder, args.slots, args.net, self.disks)
+        else:
+            self.cluster = parts.Cluster(args.bin, self.folder, args.workers, args.slots,
+                                         args.net, relayed=True, offers=True, disks=self.disks)
         try:
             if args.door:
                 await self.cluster.open_door(args.workers)
@@ -357,6 +376,7 @@ def replay_line(args):
              f"--task-max {args.task_max}s", f"--rollbacks {args.rollbacks}"]
     words += ["--no-net"] if not args.net else []
     words += ["--door"] if args.door else []
+    words += ["--only-slow"] if args.only_slow else []
     words += ["--no-key"] if not args.keyed else []
     words += [f"--for {args.seconds}s"] if args.seconds else [f"--tasks {args.tasks}"]
     return "tests/chaos/chaos.py " + " ".join(words)
@@ -409,6 +429,8 @@ def main():
                         help="without a cluster key, and thus without encryption and peers")
     parser.add_argument("--door", action="store_true",
                         help="workers and clients use tickets and one port, instead of the relay")
+    parser.add_argument("--only-slow", action="store_true",
+                        help="draw only slow links and disks, and require that no task runs twice")
     parser.add_argument("--bin", default=ROOT + "/build/bin", type=os.path.abspath)
     parser.add_argument("--json", action="store_true")
     parser.add_argument("--keep", action="store_true", help="keep state and logs in any case")
@@ -416,6 +438,8 @@ def main():
     args = parser.parse_args()
     if args.door and not args.keyed:
         parser.error("--door needs a key; drop --no-key")
+    if args.only_slow:
+        args.poison = 0
     if args.seconds is None and args.tasks is None:
         args.seconds = 60.0
     folder = tempfile.mkdtemp(prefix="fanmill-chaos-")

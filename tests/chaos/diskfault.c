@@ -13,6 +13,7 @@
 //                short: half is written; tear: half is written, then kill -9; of a call that
 //                does not write, nothing is done, then kill -9
 //                kill: kill -9 instead of the call; slow:MILLISECONDS: the call is late
+//                slow: the same, with the milliseconds that the file FAULT_WHILE contains
 //                lose: all that was written and not synced since is taken back, then kill -9, as
 //                when the machine loses its power
 //   FAULT_TYPE   the file system type that statfs reports below FAULT_DIR, such as 0x19830326. Its
@@ -158,6 +159,16 @@ static void TakeBack(void) {
 
 enum Fault { kNone, kFails, kShort };
 
+// Returns 0 if the file is gone or still empty.
+static long NumberIn(const char* path) {
+  char text[16] = "";
+  const int fd = REAL(open)(path, O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return 0;
+  (void)!read(fd, text, sizeof text - 1);
+  close(fd);
+  return strtol(text, NULL, 10);
+}
+
 // What becomes of this call: done, failed with errno, or, of writes, done by half.
 static enum Fault FaultOf(const char* call, const char* path) {
   const int before = errno;
@@ -169,8 +180,8 @@ static enum Fault FaultOf(const char* call, const char* path) {
   Tell(call, path);
   if (strcmp(what, "lose") == 0) TakeBack(), Die();
   if (strcmp(what, "kill") == 0) Die();
-  if (strncmp(what, "slow:", 5) == 0) {
-    const long ms = strtol(what + 5, NULL, 10);
+  if (strncmp(what, "slow", 4) == 0) {
+    const long ms = what[4] == ':' ? strtol(what + 5, NULL, 10) : NumberIn(getenv("FAULT_WHILE"));
     struct timespec left = {ms / 1000, ms % 1000 * 1000000};
     while (nanosleep(&left, &left) != 0 && errno == EINTR) continue;
     errno = before;

@@ -24,8 +24,8 @@ def free_port():
 class Cluster(parts.Cluster):
     """FANMILL_KEY names the cluster's key. A proxy of the caller may stand before the door."""
 
-    def __init__(self, bin_dir, folder, slots, proxied):
-        super().__init__(bin_dir, folder, 0, slots, offers=True)
+    def __init__(self, bin_dir, folder, slots, proxied, disks):
+        super().__init__(bin_dir, folder, 0, slots, offers=True, disks=disks)
         self.port = free_port()
         self.door = f"{self.proxy_host}:{parts.CONTROL}" if proxied else f"{self.host}:{self.port}"
 

@@ -18,11 +18,10 @@ WEIGHTS = {
 WORKERS_MAX = 5
 
 
-def plan(seed, seconds, every, more):
+def plan(seed, seconds, every, weights):
     """(second, kind, how) in order; `how` is a random generator of its own for each fault, so that
-    what one of them draws does not move the others. `more`: further kinds, with their weights."""
+    what one of them draws does not move the others. `weights` has the kinds."""
     rng = random.Random(f"{seed}/faults")
-    weights = {**WEIGHTS, **more}
     at, faults = 0.0, []
     while True:
         at += rng.expovariate(1 / every)

@@ -88,7 +88,7 @@ class Part:
             with open(self.cluster.log_of(self.name), "ab") as log:
                 process = await asyncio.create_subprocess_exec(
                     *self.argv, stdin=asyncio.subprocess.DEVNULL, stdout=log, stderr=log,
-                    env={**self.cluster.environ, **next(self.environs, {})})
+                    env={**self.cluster.environ_of(self.name), **next(self.environs, {})})
             self.pid, self.starts, self.why = process.pid, self.starts + 1, set()
             code = await process.wait()
             self.pid = 0
@@ -122,7 +122,7 @@ class Part:
         self.reachable_from = max(self.reachable_from, time.monotonic() + seconds + 2 * LEASE_S)
 
     def spill_dir(self):
-        return f"{self.cluster.folder}/spill-{self.name}"
+        return f"{self.cluster.folder}/{self.name}/spill"
 
     def hide_spill_dir(self, seconds):
         """For the worker, this is like a full disk."""
@@ -165,11 +165,12 @@ class Part:
 
 class Cluster:
     """With `proxied`, the parts tell others an address where a proxy of the caller listens. With
-    `relayed`, every second worker is behind a relay. With `offers`, workers have GPUs and tags."""
+    `relayed`, every second worker is behind a relay. With `offers`, workers have GPUs and tags.
+    `disks` is None, or the SlowDisks of all processes."""
 
     def __init__(self, bin_dir, folder, workers, slots, proxied=False, environs=None,
-                 relayed=False, offers=False):
-        self.bin_dir, self.folder = bin_dir, folder
+                 relayed=False, offers=False, disks=None):
+        self.bin_dir, self.folder, self.disks = bin_dir, folder, disks
         self.mark = f"{os.getpid()}-{random.SystemRandom().randrange(10**9)}"
         self.environ = {**os.environ, MARK: self.mark}
         self.environs, self.offers = environs or {}, offers
@@ -229,9 +230,9 @@ class Cluster:
             words += sharing.offer_of(self.next_worker)
             self.environs[name] = itertools.repeat({"CHAOS_WORKER": str(self.next_worker)})
         self.next_worker += 1
-        os.mkdir(f"{self.folder}/spill-{name}")
-        return self._add(name, words + ["--spill-dir", f"{self.folder}/spill-{name}",
-                                        "--cache", f"{self.folder}/cache-{name}"])
+        os.makedirs(f"{self.folder}/{name}/spill")
+        return self._add(name, words + ["--spill-dir", f"{self.folder}/{name}/spill",
+                                        "--cache", f"{self.folder}/{name}/cache"])
 
     def add_missing_sides(self):
         """Adds workers until each tag of sharing.py has one."""
@@ -251,6 +252,9 @@ class Cluster:
     def workers(self):
         return [p for p in self.parts.values() if p.role == "worker" and p.wanted]
 
+    def environ_of(self, name):
+        return self.environ | (self.disks.environ(name) if self.disks else {})
+
     def log_of(self, name):
         return f"{self.folder}/log/{name}"
 
@@ -268,7 +272,7 @@ class Cluster:
             f"{self.bin_dir}/fanmill", *words,
             stdin=asyncio.subprocess.PIPE if given is not None else asyncio.subprocess.DEVNULL,
             stdout=asyncio.subprocess.PIPE, stderr=err, cwd=cwd,
-            env={**self.environ, **self.access(words[0])})
+            env={**self.environ_of("client"), **self.access(words[0])})
         try:
             out, said = await asyncio.wait_for(process.communicate(given), timeout)
         except asyncio.TimeoutError:

@@ -1,6 +1,6 @@
 """A TCP proxy that does to connections what bad networks do. It listens on one address on the ports
-of another and passes everything on; `Proxy` then cuts, stalls, delays, resets, swallows, doubles or
-refuses, for as long as it is told. In the process and on the loop of its user.
+of another and passes everything on; `Proxy` then cuts, stalls, delays, throttles, resets, swallows,
+doubles or refuses, for as long as it is told. In the process and on the loop of its user.
 
 The parts of a cluster get behind it by --listen HERE --advertise PROXY, with --controller at the
 proxy's address too: all that they tell each other then leads through it."""
@@ -9,11 +9,29 @@ import contextlib
 import os
 import socket
 import struct
+import time
 
 UP, DOWN = 0, 1  # towards who listens, towards who connected
 RECORDED_MAX = 256 * 1024
 PIECE = 64 * 1024
+PIECES_UNDER_WAY_MAX = 32
 DOOR_CALL_BYTES = 10
+EVERY_PROCESS = 0
+
+
+class Wire:
+    """A slow and distant link. Its connections take turns, with pieces of 10 ms."""
+
+    def __init__(self, bytes_per_s, round_trip_s):
+        self.bytes_per_s, self.round_trip_s = bytes_per_s, round_trip_s
+        self.piece = min(PIECE, bytes_per_s // 100)
+        self.free_at = [0.0, 0.0]  # by direction
+
+    async def carry(self, way, size):
+        """Waits until the bytes have left. Returns the time of their arrival."""
+        self.free_at[way] = max(self.free_at[way], time.monotonic()) + size / self.bytes_per_s
+        await asyncio.sleep(self.free_at[way] - time.monotonic())
+        return time.monotonic() + self.round_trip_s / 2
 
 
 class Link:
@@ -26,6 +44,7 @@ class Link:
         self.target = None
         self.open = [asyncio.Event(), asyncio.Event()]  # by direction
         self.delay = [0.0, 0.0]
+        self.wire = None
         self.cut_in = [False, False]  # the next piece is passed on in part, then all is cut
         self.swallows = [False, False]
         self.recorded = bytearray(call)  # the first bytes that went up
@@ -49,20 +68,35 @@ class Link:
             self.close()
 
     async def _pump(self, reader, writer, way):
+        under_way = asyncio.Queue(PIECES_UNDER_WAY_MAX)
+        sender = asyncio.create_task(self._send(reader, under_way, way))
+        try:
+            with contextlib.suppress(OSError):
+                await self._deliver(under_way, writer, way)
+        finally:
+            sender.cancel()
+
+    async def _send(self, reader, under_way, way):
         with contextlib.suppress(OSError):
-            while piece := await reader.read(PIECE):
+            while piece := await reader.read(self.wire.piece if self.wire else PIECE):
                 if way == UP and len(self.recorded) < RECORDED_MAX:
                     self.recorded += piece
-                if self.delay[way]:
-                    await asyncio.sleep(self.delay[way])
-                await self.open[way].wait()
-                if self.cut_in[way]:
-                    writer.write(piece[:max(1, len(piece) // 2)])
-                    await writer.drain()
-                    return
-                if not self.swallows[way]:
-                    writer.write(piece)
-                    await writer.drain()
+                arrival = await self.wire.carry(way, len(piece)) if self.wire else 0
+                await under_way.put((arrival, piece))
+        await under_way.put(None)
+
+    async def _deliver(self, under_way, writer, way):
+        while sent := await under_way.get():
+            arrival, piece = sent
+            await asyncio.sleep(max(self.delay[way], arrival - time.monotonic()))
+            await self.open[way].wait()
+            if self.cut_in[way]:
+                writer.write(piece[:max(1, len(piece) // 2)])
+                await writer.drain()
+                return
+            if not self.swallows[way]:
+                writer.write(piece)
+                await writer.drain()
 
     def close(self, reset=False):
         """Both sides; by RST, with what is still in the buffers lost, or in order."""
@@ -112,6 +146,7 @@ class Proxy:
         self.servers = []
         self.refused = set()  # ports where nobody is let in
         self.cut_off = {}     # pid -> ways that its new connections do not go
+        self.wires = {}       # pid or EVERY_PROCESS -> the wire of its connections
         self.opened = 0
         self.tasks = set()
 
@@ -138,6 +173,7 @@ class Proxy:
                 for way in ways:
                     link.open[way].clear()
         self.links.add(link)
+        self._lay_wires([link])
         await link.serve()
 
     def of_pid(self, pid):
@@ -196,6 +232,23 @@ class Proxy:
             link.delay = [0.0, 0.0]
         self.later(seconds, speed_up)
 
+    def throttle(self, pid, wire, seconds):
+        """Puts all connections that the process makes, or has made, on the wire."""
+        self.wires[pid] = wire
+        self._lay_wires(self.links)
+
+        def restore():
+            if self.wires.get(pid) is wire:
+                del self.wires[pid]
+                self._lay_wires(self.links)
+        self.later(seconds, restore)
+
+    def _lay_wires(self, links):
+        wire_of = {port: wire for pid, wire in self.wires.items() if pid != EVERY_PROCESS
+                   for port in ports_of(pid)}
+        for link in links:
+            link.wire = wire_of.get(link.client_port, self.wires.get(EVERY_PROCESS))
+
     def refuse(self, ports, seconds):
         """Cuts what is there, and lets nobody in for so long."""
         self.refused |= set(ports)
@@ -227,6 +280,8 @@ class Proxy:
             task.cancel()
         self.refused.clear()
         self.cut_off.clear()
+        self.wires.clear()
+        self._lay_wires(self.links)
         for link in self.ordered():
             if not all(gate.is_set() for gate in link.open) or any(link.swallows):
                 link.close(reset=True)

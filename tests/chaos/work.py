@@ -113,6 +113,12 @@ class Starts:
     def in_vain(self, batch, task):
         return self.began[batch, task] - self.ended[batch, task]
 
+    def repeated(self, batch):
+        """Returns a line for each task that started again, except for more memory."""
+        return [f"{batch.name}: task {task} ({kind}) started {self.began[batch.id, task]} times"
+                for task, (kind, _, _) in enumerate(batch.tasks, 1)
+                if self.began[batch.id, task] > 1 and kind != "hungry"]
+
     def figures(self):
         """`begun_again`: retries and redeliveries. `ended_again`: their results were late, or lost
         with their worker the first time."""
