@@ -1,11 +1,11 @@
 #!/bin/bash
-# Upgrades running clusters of the last release to the programs of BUILD_DIR. It needs root and sshd, and each skip is a failure.
+# Upgrades running clusters of the last release to the programs of BUILD_DIR. It needs root, sshd and micromamba, and each skip is a failure.
 # Without OLD_BUILD_DIR, the first call builds that release from the git history, in build-tools/.
 #   upgrade.sh BUILD_DIR [OLD_BUILD_DIR]
 set -euo pipefail
 
 # The last release, as its --version prints it. The text ends with its commit.
-last_release=0.1.0+git20261230.28a88fb
+last_release=0.2.0+git20270102.666bee1
 
 checkout=$(cd "$(dirname "$0")/../.." && pwd)
 # shellcheck source=build-aux/prepare.sh
@@ -57,20 +57,25 @@ copy_build() {
 # The ordinary user may have no access to the clone. The hosts cannot see this folder.
 copy=$(mktemp -d -p /tmp)
 trap 'rm -rf "$copy"' EXIT
-on_hosts=$checkout/tests/software/ssh_hosts.sh
+# The last release needs 16 Mbit/s for each worker.
+on_hosts=("$checkout/tests/software/ssh_hosts.sh" --far "$(realpath "$1")/bin/slow_link" 20 20)
 
 copy_build "$1" new
 if [ $# = 2 ]; then
   copy_build "$2" old
 else
-  without_skips "$on_hosts" true # An unsuitable machine fails before the long build.
+  without_skips "${on_hosts[@]}" true # An unsuitable machine fails before the long build.
   release=$checkout/build-tools/release-${last_release##*.}
   build_last_release "$release"
   copy_build "$release/build" old
 fi
-cp -r "$checkout"/tests/{release/upgrade_*.py,support} "$copy"
+tools=$checkout/build-tools/objects
+# shellcheck disable=SC2016  # the inner shell expands the variables
+without_skips bash -c '. "$0"; fetch "$1" rclone rclone; fetch "$1" minio-server minio' "$checkout/tests/schedulers/isolate.sh" "$tools"
+install -D -t "$copy/tools" "$tools"/{rclone/bin/rclone,minio-server/bin/minio}
+cp -r "$checkout"/tests/{release/upgrade_*.py,objects/{store,fake_rclone}.py,support} "$copy"
 chmod -R a+rX "$copy"
 
-without_skips "$on_hosts" /usr/bin/python3 "$copy/upgrade_story.py"
+without_skips "${on_hosts[@]}" env TEST_RCLONE="$copy/tools/rclone" TEST_S3_SERVER=10.99.0.1:9000 /usr/bin/python3 "$copy/upgrade_story.py"
 without_skips env FANMILL_OLD_BIN="$copy/old/bin" "$checkout/tests/run" --build "$copy/new" \
   "$checkout/tests/team/restart_test.py" -k upgrade

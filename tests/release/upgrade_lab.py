@@ -1,4 +1,5 @@
 """The user's shell and the gates of upgrade_story.py, on the machines of ssh_hosts.sh."""
+import base64
 import collections
 import contextlib
 import fcntl
@@ -8,21 +9,29 @@ import pathlib
 import shutil
 import subprocess
 import tempfile
+import time
 
+import store
 from support import harness
 
-# upgrade.sh copies both builds beside this file.
-OLD, NEW = (pathlib.Path(__file__).resolve().with_name(name) for name in ("old", "new"))
+# upgrade.sh copies both builds and the programs of the object store beside this file.
+OLD, NEW, TOOLS = map(pathlib.Path(__file__).resolve().with_name, ("old", "new", "tools"))
 HOME = pathlib.Path.home()
 INSTALLED = HOME / "installed"
 STATE = HOME / ".local/state/fanmill"
 HOSTS = ["h1", "h2"]
 PATIENCE_S = 180
+LINK_BYTES_PER_S = 20e6 / 8  # upgrade.sh sets this rate.
+STORE_KEYS = {"AWS_ACCESS_KEY_ID": store.KEY_ID, "AWS_SECRET_ACCESS_KEY": store.SECRET,
+              "AWS_ENDPOINT_URL": f"http://{store.SERVER}", "AWS_EC2_METADATA_DISABLED": "true"}
+NOISE = base64.b64encode(os.urandom(600_000)).decode()
 
 # `gate WORK VALUE` records the start of a task. The first two tasks of each work pass. The next two
 # wait for the gate "first", and all others for "second". `mark WORK VALUE` only records the start.
+# `flood VALUE` prints its value, and also the noise until the gate "second" opens.
 GATE_FILES = {
-    "starts": "", "first": "", "second": "",
+    "starts": "", "first": "", "second": "", "squares": "", "noise": NOISE,
+    "flood": f'#!/bin/sh\ncd {HOME}; flock -ns second true || cat noise; echo " $1"\n',
     "mark": f'#!/bin/sh\necho "$1 $2" >>{HOME}/starts\n',
     "gate": f"""#!/bin/sh -e
 cd {HOME}
@@ -73,8 +82,9 @@ class Command:
         with open(self._folder / "out", "w") as out, open(self._folder / "errors", "w") as errors:
             self.process = subprocess.Popen(
                 ["bash", "-eo", "pipefail", "-c", line], cwd=HOME, stdout=out, stderr=errors,
-                env={"HOME": str(HOME), "PATH": f"{version}/bin:/usr/bin:/bin",
-                     "PYTHONPATH": f"{version}/python"})
+                env={"HOME": str(HOME), "PATH": f"{version}/bin:{TOOLS}:/usr/bin:/bin",
+                     "PYTHONPATH": f"{version}/python", "TEST_S3_SERVER": store.SERVER,
+                     "TEST_RCLONE": store.RCLONE, **STORE_KEYS})
 
     def __str__(self):
         return f"$ {self.line}\n{self.output()[-3000:]}{(self._folder / 'errors').read_text()}"
@@ -103,6 +113,26 @@ def until(condition, waiting=()):
             assert command.process.poll() is None, f"the command has ended early:\n{command}"
 
     harness.until(lambda: condition() or check_commands(), patience_s=PATIENCE_S)
+
+
+def start_store():
+    """Returns the bucket "lab". The server ends with the namespaces."""
+    run(f"MINIO_ROOT_USER={store.KEY_ID} MINIO_ROOT_PASSWORD={store.SECRET} MINIO_BROWSER=off "
+        f"MINIO_UPDATE=off minio server --address {store.SERVER} objects &")
+    until(lambda: Command(f"python3 {store.__file__}").process.wait() == 0)
+    return store.RealBucket("lab")
+
+
+def load_of_links():
+    """Returns the share of its rate that the fuller link has delivered in one second."""
+    def received():
+        lines = map(str.split, pathlib.Path("/proc/net/dev").read_text().splitlines())
+        return [int(words[1]) for words in lines if words[0].startswith("far-")]
+
+    began, before = time.monotonic(), received()
+    time.sleep(1)
+    most = max(new - old for old, new in zip(before, received()))
+    return most / (time.monotonic() - began) / LINK_BYTES_PER_S
 
 
 def install(version):

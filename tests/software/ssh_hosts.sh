@@ -1,6 +1,7 @@
 #!/bin/bash
 # Runs the command as an ordinary user who can log in to the hosts h1 and h2, in a network without a way out.
-#   ssh_hosts.sh COMMAND...
+# With --far, each host stands behind a link of its own, as tests/schedulers/far.sh describes.
+#   ssh_hosts.sh [--far SLOW_LINK MBIT ROUND_TRIP_MS] COMMAND...
 # shellcheck source=tests/schedulers/isolate.sh
 . "$(dirname "$0")/../schedulers/isolate.sh"
 require ssh /usr/sbin/sshd
@@ -32,4 +33,10 @@ ip link add name switch up type bridge
 ip link set eth1 master switch
 start_host h1 10.99.0.11
 start_host h2 10.99.0.12
+if [ "$1" = --far ]; then
+  # shellcheck source=tests/schedulers/far.sh
+  . "$here/far.sh"
+  for host in h1 h2; do move_far "$2" $host "$3" "$4"; done
+  shift 4
+fi
 as_user "$@"
