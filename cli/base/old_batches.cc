@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cli/base/command.h"
+#include "lib/client/await.h"
 #include "lib/client/connection.h"
 #include "lib/client/job_records.h"
 #include "lib/core/limits.h"
@@ -47,14 +48,11 @@ absl::StatusOr<OldBatches> OldBatches::Read(client::Cluster& cluster,
 
 RangeSet OldBatches::WithResults(client::Cluster& cluster) const {
   if (undeleted_.empty()) return {};
-  client::Connection& connection = cluster.connection();
   pb::ReadRequest read;
   read.set_batch(UINT32_MAX);  // An older sink replies that it lacks this batch.
   read.set_wants_stored(true);
-  const Duration patience = connection.options().patience;
-  connection.SetPatience(kStoredBatchesPatience);
-  const absl::StatusOr<pb::ReadReply> reply = connection.Read(read);
-  connection.SetPatience(patience);
+  const client::BriefPatience patience(cluster, kStoredBatchesPatience);
+  const absl::StatusOr<pb::ReadReply> reply = cluster.connection().Read(read);
   if (!reply.ok()) Say("the sink does not reply, so old batches without results may be included");
   if (!reply.ok() || !reply->has_stored()) return undeleted_;
   return Intersect(undeleted_, UnpackBatches(reply->stored()));
