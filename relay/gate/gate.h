@@ -22,7 +22,7 @@
 
 namespace fanmill::relay {
 
-// Limits the connections that have not shown a key yet. libzmq ends each of them after 3 s.
+// Limits the connections that have not shown a key yet. libzmq ends each of them after 10 s.
 inline constexpr size_t kStrangersMax = 256;
 
 // A TCP port of the gate. Its connections end with the socket behind it.
