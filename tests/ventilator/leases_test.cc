@@ -21,6 +21,15 @@ TEST(Leases, HandsTasksOutAgainWhenTheLeaseEnds) {  // R50
   EXPECT_EQ(rig.Heartbeat().ready_size(), 1);
   const auto notices = rig.dispatcher->TakeNotices();
   EXPECT_NE(notices.back().find("w1"), std::string::npos);
+  EXPECT_TRUE(notices.back().ends_with("are rescheduled"));
+}
+
+TEST(Leases, EndWithoutAWordOfReschedulingIfTheWorkerHeldNoTask) {  // R50
+  Rig rig;
+  rig.Tell();
+  rig.Ready(1, 2);
+  rig.Pass(Millis(5100));
+  EXPECT_TRUE(rig.dispatcher->TakeNotices().back().ends_with("it held no task"));
 }
 
 TEST(Leases, AreKeptByAnyWordOfTheWorker) {  // R50

@@ -242,7 +242,8 @@ void Leases::EndLease(Instant now, Lane& lane, Outbox& outbox) {
   };
   if (kept.empty() || HasSuccessor(lane)) {
     mill_.Count("R50");
-    mill_.notices.push_back(news + "its unfinished tasks are rescheduled");
+    mill_.notices.push_back(
+        news + (lane.chunks.empty() ? "it held no task" : "its unfinished tasks are rescheduled"));
     return lanes_.Close(now, lane.token, loss_of, outbox);
   }
   if (!lane.IsOverdue()) {
