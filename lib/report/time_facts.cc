@@ -160,6 +160,7 @@ class BatchTimes {
     if (worker.name.empty()) worker.name = absl::StrCat("worker ", timing.number);
     worker.run_s = RunTime(timing, presence);
     const double capacity_s = std::max(presence.capacity_s, InSeconds(timing.capacity_us));
+    worker.present_s = std::min(facts_.elapsed_s, capacity_s / std::max(1U, worker.slots));
     worker.gaps_s = capacity_s - worker.run_s - SecondsOf(timing.lost_us, Cause::kTail);
     for (const Cause cause : kKnownCauses) {
       Known(cause) += SecondsOf(timing.lost_us, cause);
@@ -174,7 +175,7 @@ class BatchTimes {
     const pb::FileBytes& bytes = timing.file_bytes;
     worker.files = {FileLinkTime(worker, bytes),
                     bytes.fetched() + bytes.from_peers() + bytes.returned()};
-    worker.objects = {std::min(InSeconds(bytes.remote_us()), facts_.elapsed_s),
+    worker.objects = {std::min(InSeconds(bytes.remote_us()), worker.present_s),
                       bytes.from_remote() + bytes.to_remote()};
     capacity_s_ += capacity_s;
     usable_s_ += capacity_s * timing.usable_share;
@@ -248,7 +249,7 @@ class BatchTimes {
       if (server.role() == pb::SINK)
         sum_s -= CommitWaits(server.commits(), worker.tasks, bytes, transfers);
     }
-    return std::max(0.0, std::min(sum_s - silent_s * transfers, facts_.elapsed_s - silent_s));
+    return std::max(0.0, std::min(sum_s - silent_s * transfers, worker.present_s - silent_s));
   }
 
   // No running task explains the time after the last attempt, or a tail beyond the longest task.

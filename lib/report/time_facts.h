@@ -26,9 +26,10 @@ struct WorkerFacts {
   std::string host;  // user data
   uint32_t slots = 0;
   uint64_t tasks = 0;
-  double run_s = 0;    // slot time
-  double gaps_s = 0;   // slot time: its part of TimeFacts::gaps_s
-  double files_s = 0;  // slot time: its tasks waited for files and software
+  double present_s = 0;  // from its joining to its leaving
+  double run_s = 0;      // slot time
+  double gaps_s = 0;     // slot time: its part of TimeFacts::gaps_s
+  double files_s = 0;    // slot time: its tasks waited for files and software
   double silent_s = 0;
   bool is_lost = false;  // It has died, or has not returned from its silence.
   bool is_last = false;  // Its task was the last one to end.

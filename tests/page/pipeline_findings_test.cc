@@ -165,6 +165,16 @@ TEST_F(PipelineFindings, TheReportNamesTheDecidingLinkInsteadOfMoreSlots) {
   expect("null", "at most");
 }
 
+TEST_F(PipelineFindings, AWorkerWaitsForItsLinkNoLongerThanItIsThere) {
+  run_.mutable_own_link()->set_us(120 * kSecond);
+  for (const int64_t until_s : {199, 200}) {
+    pb::BatchReport& report = AddBatch(120, until_s);
+    AccountOf(report).mutable_file_bytes()->set_link_us(65 * kSecond);
+  }
+  EXPECT_THAT(Causes(), testing::StartsWith("link submitter"));
+  EXPECT_THAT(ReportText(run_), testing::HasSubstr("node2 and the sink"));
+}
+
 TEST_F(PipelineFindings, TheExpectedTimeNamesItsOmissionsAndChanges) {
   auto& first = *run_.mutable_first();
   first.set_has_remote(true);

@@ -79,10 +79,11 @@ class WorkerTotal {
     sum_.is_lost |= worker.is_lost;
     sum_.is_last |= worker.is_last;
     sum_.round_trip_s = std::max(sum_.round_trip_s, worker.round_trip_s);
-    for (const auto kind : {&WorkerFacts::results, &WorkerFacts::files, &WorkerFacts::objects}) {
+    for (const auto kind : kTransfers) {
       (sum_.*kind).s += (worker.*kind).s;
       (sum_.*kind).bytes += (worker.*kind).bytes;
     }
+    present_.Add(batch, worker.present_s);
     silent_.Add(batch, worker.silent_s);
     typical_s_ += worker.run_s / worker.slowness;
     // A second of a lone merge delays the run as much as a second on each slot.
@@ -90,6 +91,9 @@ class WorkerTotal {
   }
 
   WorkerFacts Finish() {
+    sum_.present_s = present_.seconds();
+    // Two stages may have waited at the same time, as for their common software.
+    for (const auto kind : kTransfers) (sum_.*kind).s = std::min((sum_.*kind).s, sum_.present_s);
     sum_.silent_s = silent_.seconds();
     if (typical_s_ > 0) sum_.slowness = sum_.run_s / typical_s_;
     const double scale = run_s_ > 0 ? sum_.run_s / run_s_ : 0;
@@ -100,6 +104,9 @@ class WorkerTotal {
   }
 
  private:
+  static constexpr TransferTime WorkerFacts::*kTransfers[] = {
+      &WorkerFacts::results, &WorkerFacts::files, &WorkerFacts::objects};
+
   // The batch that has suffered most describes the CPUs.
   void AddLoad(const WorkerFacts& worker, double weight) {
     const double cpu_s = weight * InSeconds(worker.load.cpu_wait_us());
@@ -114,6 +121,7 @@ class WorkerTotal {
   }
 
   WorkerFacts sum_;
+  SharedTime present_;
   SharedTime silent_;
   double typical_s_ = 0;  // the run time of its tasks on a typical worker
   double run_s_ = 0;      // This time and the next ones are weighted.
