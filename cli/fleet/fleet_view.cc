@@ -11,8 +11,10 @@
 #include "cli/fleet/launch/ports.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "cli/fleet/record/cluster_settings.h"
+#include "cli/fleet/record/door_record.h"
 #include "cli/fleet/record/journal_record.h"
 #include "cli/fleet/record/record_machine.h"
+#include "cli/fleet/supervisor/replacement.h"
 #include "lib/command/shell_quote.h"
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"
@@ -21,7 +23,8 @@ namespace fanmill::fleet {
 namespace {
 
 HostView ViewOfHost(const std::string& name, const WorkersByName& workers,
-                    const HostFailures& failures, const std::set<std::string>& left) {
+                    const HostFailures& failures, const std::set<std::string>& left,
+                    const Replacement& replacement) {
   const pb::Member* const worker = workers.Find(name);
   if (worker != nullptr && !worker->gone()) {
     return {name, worker->draining() ? "draining" : worker->ready() ? "ready" : "joining", ""};
@@ -29,7 +32,10 @@ HostView ViewOfHost(const std::string& name, const WorkersByName& workers,
   if (const auto failure = failures.find(name); failure != failures.end()) {
     return {name, "failed", failure->second};
   }
-  if (left.contains(name) || (worker != nullptr && HasLeftInOrder(*worker))) {
+  const bool is_drained = worker != nullptr && HasLeftInOrder(*worker);
+  if (is_drained && !left.contains(name) && replacement.Includes(*worker))
+    return {name, "joining", ""};
+  if (is_drained || left.contains(name)) {
     return {name, "left", "its worker received a stop request, and has left"};
   }
   if (worker == nullptr) return {name, "lost", "it has no worker"};
@@ -110,8 +116,11 @@ std::optional<FleetView> ViewOwnFleet(const std::string& controller, const Membe
   const HostFailures failures = ReadHostFailures(state);
   const std::set<std::string> left = RecordedLeft(state);
   const WorkersByName workers(members);
+  Replacement replacement;
+  if (view.supervisor == "running") replacement = {RecordedOutdated(state), FleetTicket(state)};
   for (const Host& host : RecordedHosts(state)) {
-    const HostView& shown = view.hosts.emplace_back(ViewOfHost(host.name, workers, failures, left));
+    const HostView& shown =
+        view.hosts.emplace_back(ViewOfHost(host.name, workers, failures, left, replacement));
     if (shown.reason.empty()) continue;
     view.problems.push_back(ProblemOfHost(shown, view.supervisor == "running"));
   }

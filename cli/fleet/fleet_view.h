@@ -16,7 +16,8 @@ namespace fanmill::fleet {
 struct HostView {
   std::string name;
   // With a worker: "ready", "joining" or "draining". Without one: "failed" if the last start has
-  // failed, "left" if the worker has left in order, and otherwise "lost".
+  // failed, "joining" while the supervisor replaces its worker, "left" if the worker has left in
+  // order, and otherwise "lost".
   std::string state;
   std::string reason;  // why it has no worker
 };

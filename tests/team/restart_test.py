@@ -1,4 +1,5 @@
 """`fanmill restart`. FANMILL_OLD_BIN may name the programs of an earlier version."""
+import json
 import os
 import pathlib
 import re
@@ -6,7 +7,7 @@ import shutil
 import signal
 import subprocess
 
-from fleet_rig import PATIENCE, FleetTest, runs
+from fleet_rig import PATIENCE, SSH, FleetTest, runs
 from support import harness
 from support.harness import BIN, ROOT
 
@@ -45,6 +46,27 @@ class RestartTest(FleetTest):
         self.until(lambda: len(self.workers(draining=True)) == len(self.workers()) == 1)
         os.kill(self.pids()["supervisor"], signal.SIGKILL)
         self.release()
+        self.until(lambda: self.are_replaced(workers))
+
+    def test_a_host_that_awaits_its_new_worker_is_no_problem(self):
+        ssh, closed, called = (self.work / name for name in ("login", "closed", "called"))
+        ssh.touch(0o700)
+        ssh.write_text(f"#!/bin/sh\nwhile [ -e {closed} ]; do touch {called}; sleep 0.05; done\n"
+                       f'exec {SSH[1]} "$@"\n')
+        self.bin = self.old_programs()
+        self.fanmill("up", "--port", "0", "--slots", "1", "--ssh", ssh, "n1")
+        workers = self.workers()
+        self.hold(1)
+        self.bin = BIN
+        self.fanmill("restart")
+        self.until(lambda: self.workers(draining=True))
+        closed.touch()
+        self.release()
+        self.until(called.exists)
+        status = json.loads(self.fanmill("status", "--json"))
+        self.assertEqual(([host["state"] for host in status["hosts"]], status["problems"]),
+                         (["joining"], []))
+        closed.unlink()
         self.until(lambda: self.are_replaced(workers))
 
     def in_shell(self, name, *words):
