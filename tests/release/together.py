@@ -2,6 +2,7 @@
 
 Ada runs the servers behind a door, and gets workers from Slurm. Ben has only a ticket. His files,
 his venv and his token are on his laptop, and his samples are in a bucket. The nodes have no Python.
+On a far site, Ben's reports must also name the link that delays a run.
 """
 import fcntl
 import json
@@ -18,6 +19,7 @@ from support.harness import until
 SITE = pathlib.Path(os.environ["W"])
 # All machines see this folder. It has a lock for each task, and a line for each start.
 GATES = pathlib.Path("/run/gates")
+IS_FAR = "TEST_IS_FAR" in os.environ
 TOKEN = os.urandom(16).hex()
 SAMPLES = "abcdef"
 STORE_KEYS = (f"AWS_ACCESS_KEY_ID={store.KEY_ID} AWS_SECRET_ACCESS_KEY={store.SECRET} "
@@ -121,8 +123,9 @@ class Together(unittest.TestCase):
             fcntl.flock(gate, fcntl.LOCK_EX)
 
     def test_the_products_equal_those_of_a_serial_script(self):
+        far_steps = [self.fill_link_of_laptop] if IS_FAR else []
         harness.run_steps(self.open_door, self.write_project, self.grow, self.restart, self.finish,
-                          self.edit, self.close, on_failure=self.print_logs)
+                          self.edit, *far_steps, self.close, on_failure=self.print_logs)
 
     def open_door(self):
         self.ada.run("umask 077; tr ' ' '\\n' >/run/shared/store.env", STORE_KEYS)
@@ -173,6 +176,8 @@ class Together(unittest.TestCase):
     def finish(self):
         self.release(*FIT, "merge")
         self.end_run([*SIGN, *FIT, "merge"], top=5)
+        if IS_FAR:  # The software has crossed the laptop's link first.
+            self.assert_report_names_link("submitter")
 
     def edit(self):
         self.write_sample("c", "second")
@@ -181,6 +186,23 @@ class Together(unittest.TestCase):
         self.end_run(["sign-c", "fit-c", "merge"], top=8)
         self.work = Work(self.ben, "third", SUBMIT)
         self.end_run([], top=8)
+
+    def fill_link_of_laptop(self):
+        """The summary grows to 15 MB, which is 7 MB after compression."""
+        for sample in SAMPLES:
+            self.write_sample(sample, "long", lines=40000)
+        self.ben.run("sed -i 's/^TOP = 8/TOP = 40000/' project/pipeline.toml")
+        self.work = Work(self.ben, "long", SUBMIT)
+        self.end_run([*SIGN, *FIT, "merge"], top=40000)
+        self.assert_report_names_link("submitter")
+
+    def assert_report_names_link(self, place):
+        report = f"{IN_PROJECT} fanmill pipeline report"
+        text = self.ben.run(report)
+        print(text, flush=True)
+        first = json.loads(self.ben.run(f"{report} --json"))["findings"][0]
+        self.assertEqual((first["cause"], first["where"]), ("link", place), text)
+        self.assertIn(first["text"], " ".join(text.split()))
 
     def close(self):
         self.until(lambda: self.old_ticket not in [each["ticket"] for each in self.workers()])
@@ -191,8 +213,8 @@ class Together(unittest.TestCase):
         self.assertEqual(files_with(TOKEN), [])
         self.assertEqual(files_with(store.SECRET), [pathlib.Path("/run/shared/store.env")])
 
-    def write_sample(self, sample, version):
-        text = "".join(f"{version} {sample} {number}\n" for number in range(2000))
+    def write_sample(self, sample, version, lines=2000):
+        text = "".join(f"{version} {sample} {number}\n" for number in range(lines))
         self.bucket.put(f"samples/{sample}", text.encode())
         self.ben.run(f"cat >serial/samples/{sample}", text)
 
@@ -207,7 +229,8 @@ class Together(unittest.TestCase):
         models = [f"models/{sample}" for sample in SAMPLES]
         for key in models:
             self.assertEqual(self.bucket.get(key), (self.ben.home / "serial" / key).read_bytes())
-        self.assertEqual(self.bucket.keys("signed/") + self.bucket.keys("models/"), models)
+        keys = self.bucket.keys("signed/") + self.bucket.keys("models/")
+        self.assertEqual([key for key in keys if "/.fanmill-successes/" not in key], models)
         self.assertEqual(self.ben.run("ls project").split(),
                          ["gate", "logs", "pipeline.toml", "summary"])
         self.until(lambda: not files_with(TOKEN))

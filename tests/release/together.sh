@@ -1,7 +1,8 @@
 #!/bin/bash
 # Builds a site with a real Slurm, rclone and MinIO, and runs the story of together.py there. The site has no route to the outside.
 # COMMAND replaces the story, and runs as root. Exits with 77 (skipped) without root, namespaces, nftables, Slurm or micromamba.
-#   together.sh BUILD_DIR [COMMAND...]
+# With --far, the laptop and the second node stand behind slow and distant links.
+#   together.sh BUILD_DIR [--far] [COMMAND...]
 root=$(cd "$(dirname "$0")/../.." && pwd)
 [ $# -ge 1 ] || { sed -n '2,/^root/s/^# //p' "$0" >&2 && exit 2; }
 # shellcheck source=tests/team/machines.sh
@@ -54,11 +55,19 @@ python=$(realpath /usr/bin/python3)
 for node in node1 node2; do
   add_machine $node "mount -t tmpfs none /usr/local; mount --bind /dev/null $python; mount -t tmpfs none ${python/bin/lib}"
 done
+shift
+if [ "${1:-}" = --far ]; then
+  # shellcheck source=tests/schedulers/far.sh
+  . "$root/tests/schedulers/far.sh"
+  move_far "$build/bin/slow_link" laptop 5 150
+  move_far "$build/bin/slow_link" node2 10 80
+  export TEST_IS_FAR=1
+  shift
+fi
 slurmctld -D >"$W/slurmctld.log" 2>&1 &
 for node in node1 node2; do nsenter -t "$(cat "$W/$node.pid")" -m -u -n -p slurmd -D >"$W/slurmd-$node.log" 2>&1 & done
 within 180 sh -c 'sinfo --noheader --format=%D:%T | grep -x 2:idle'
 within 180 python3 "$root/tests/objects/store.py"
 
-shift
 [ $# -gt 0 ] || set -- python3 "$root/tests/release/together.py"
 PYTHONPATH=$root/tests:$root/tests/team:$root/tests/objects "$@"
