@@ -176,8 +176,8 @@ class Together(unittest.TestCase):
     def finish(self):
         self.release(*FIT, "merge")
         self.end_run([*SIGN, *FIT, "merge"], top=5)
-        if IS_FAR:  # The software has crossed the laptop's link first.
-            self.assert_report_names_link("submitter")
+        if IS_FAR:  # The software has crossed the laptop's link.
+            self.assert_report_names_link_of_laptop()
 
     def edit(self):
         self.write_sample("c", "second")
@@ -194,14 +194,13 @@ class Together(unittest.TestCase):
         self.ben.run("sed -i 's/^TOP = 8/TOP = 40000/' project/pipeline.toml")
         self.work = Work(self.ben, "long", SUBMIT)
         self.end_run([*SIGN, *FIT, "merge"], top=40000)
-        self.assert_report_names_link("submitter")
+        self.assert_report_names_link_of_laptop()
 
-    def assert_report_names_link(self, place):
+    def assert_report_names_link_of_laptop(self):
         report = f"{IN_PROJECT} fanmill pipeline report"
         text = self.ben.run(report)
-        print(text, flush=True)
         first = json.loads(self.ben.run(f"{report} --json"))["findings"][0]
-        self.assertEqual((first["cause"], first["where"]), ("link", place), text)
+        self.assertEqual((first["cause"], first["where"]), ("link", "submitter"), text)
         self.assertIn(first["text"], " ".join(text.split()))
 
     def close(self):

@@ -60,7 +60,7 @@ if [ "${1:-}" = --far ]; then
   # shellcheck source=tests/schedulers/far.sh
   . "$root/tests/schedulers/far.sh"
   move_far "$build/bin/slow_link" laptop 5 150
-  move_far "$build/bin/slow_link" node2 10 80
+  move_far "$build/bin/slow_link" node2 20 80
   export TEST_IS_FAR=1
   shift
 fi
