@@ -14,7 +14,7 @@ namespace {
 // Returns the durable phase of a batch. Returns nullopt if it is unknown and will stay so.
 std::optional<pb::BatchPhase> PhaseOfEarlier(const ControllerState& state, uint32_t id) {
   if (const Batch* live = state.Find(id)) return live->phase;
-  if (state.unknown.Contains(id)) return pb::FORMING;
+  if (state.unknown.Contains(id) && !state.reports.HasEnded(id)) return pb::FORMING;
   return state.reports.ends().PhaseOf(id);
 }
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "absl/strings/str_join.h"
 #include "tests/sim/checker.h"
 
 namespace fanmill::sim {
@@ -121,7 +122,8 @@ void Checker::CheckOutcome(const BatchPlan& plan, const v1::Spec& spec) {  // R2
       (is("unknown") && plan_.loses_book)) {
     return;
   }
-  Fail("plan " + std::to_string(plan.index) + " got a wrong outcome of --after-any");
+  Fail("plan " + std::to_string(plan.index) +
+       " got a wrong outcome of --after-any: " + absl::StrJoin(spec.env(), " "));
 }
 
 void Checker::CheckAfter(const BatchPlan& plan, const Seen& seen) {

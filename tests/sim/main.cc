@@ -78,10 +78,22 @@ void PrintLinks(const ClusterPlan& plan) {
   }
 }
 
+void PrintOrder(const ClusterPlan& plan) {
+  for (const BatchPlan& batch : plan.batches) {
+    const auto print = [&batch](const char* option, uint32_t earlier) {
+      std::cout << "plan " << batch.index << " has " << option << " of plan " << earlier << '\n';
+    };
+    for (const uint32_t earlier : batch.after) print("--after", earlier);
+    for (const uint32_t earlier : batch.after_any) print("--after-any", earlier);
+    if (batch.after_each.has_value()) print("--after-each", *batch.after_each);
+  }
+}
+
 int Replay(uint64_t seed, bool quiet) {
   std::vector<std::string> transcript;
   const Scenario run = Scenario::FromSeed(seed);
   if (!run.plan.links.empty()) PrintLinks(run.plan);
+  PrintOrder(run.plan);
   const Outcome outcome = Simulate(run, quiet ? nullptr : &transcript);
   for (const std::string& line : transcript) std::printf("%s\n", line.c_str());
   std::printf("seed %llu: %llu steps, %.3f simulated seconds, %zu failures\n",
