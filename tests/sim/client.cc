@@ -233,6 +233,7 @@ void Client::Read(Outbox& outbox) {
   pb::ReadRequest& read = *envelope.mutable_read_request();
   read.set_batch(batch_);
   read.set_cursor(cursor_);
+  read.set_epoch(sink_epoch_);
   if (plan_.reports_used && !closed_) read.set_used(std::max<uint64_t>(used_, 1));
   if (received_.size() > Turn()) read.set_awaits_below(Turn() + 1);
   read.set_max_bytes(plan_.is_frugal ? kFrugalMessageBytes : 100'000);
@@ -298,7 +299,7 @@ void Client::OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox) 
       return OnAppended(envelope.appended(), outbox);
     case pb::Envelope::kReadReply:
       if (!envelope.read_reply().details().empty()) return OnDetails(envelope.read_reply());
-      return OnRead(now, envelope.read_reply(), outbox);
+      return OnRead(now, envelope.read_reply(), envelope.epoch(), outbox);
     case pb::Envelope::kValuesReply:
       return OnValues(envelope.values_reply());
     case pb::Envelope::kRefused:  // R215
@@ -410,7 +411,7 @@ void Client::OnAppended(const pb::Appended& appended, Outbox& outbox) {
   if (went_on && !sealed_ && appended.room_bytes() > 0) Append(outbox);
 }
 
-void Client::OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox) {
+void Client::OnRead(Instant now, const pb::ReadReply& reply, uint64_t epoch, Outbox& outbox) {
   if (reply.request() != request_ || reply.batch() != batch_ || read_again_) return;
   const bool has_more = reply.rows_size() > 0 || (plan_.is_frugal && reply.more());
   ++request_;
@@ -422,6 +423,12 @@ void Client::OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox) {
     closed_at_ = now;
     return Command(pb::Command::REPORT, outbox);
   }
+  if (reply.lost()) {  // R110
+    UsePages(unused_.size());
+    cursor_ = used_ = 0;
+    return;
+  }
+  if (reply.error().empty()) sink_epoch_ = epoch;
   cursor_ = std::max<uint64_t>(reply.next(), cursor_);
   unused_.push_back(reply);
   for (const pb::TerminalRow& row : reply.rows()) {

@@ -73,7 +73,7 @@ class Client final : public Node {
   void OnEnded(Instant now);
   void OnBatchOpened(const pb::BatchOpened& opened, Outbox& outbox);
   void OnAppended(const pb::Appended& appended, Outbox& outbox);
-  void OnRead(Instant now, const pb::ReadReply& reply, Outbox& outbox);
+  void OnRead(Instant now, const pb::ReadReply& reply, uint64_t epoch, Outbox& outbox);
   void UseOrLosePages(Instant now);
   uint64_t Turn() const;
   void UsePages(size_t pages);
@@ -111,6 +111,7 @@ class Client final : public Node {
   bool reads_details_ = false;  // R143
   uint64_t values_cursor_ = 0;
   uint64_t cursor_ = 0;
+  uint64_t sink_epoch_ = 0;  // of the sink that gave the cursor
   uint64_t request_ = 1;
   RangeSet received_;  // tasks, if it keeps their order
   Instant received_at_{};
