@@ -108,7 +108,8 @@ void Ledger::WriteFacts(const pb::BatchFacts& facts, Instant now, Outbox& outbox
     if (!oks.Contains(failure.task())) Finalise(*batch, failure, now, outbox);  // R63
   }
   batch->keep_open = facts.keep_open();
-  CloseIfComplete(*batch, now, outbox);
+  // R77: An empty batch is complete at its seal, but it has not succeeded unless it has started.
+  if (facts.started() || !facts.cancelled()) CloseIfComplete(*batch, now, outbox);
   if (facts.cancelled())
     Close(*batch, facts.halted() ? Ending::kHalted : Ending::kCancelled, facts.tasks(), now,
           outbox);

@@ -185,6 +185,21 @@ TEST(Facts, CloseAnEmptySealedBatch) {  // R77
   EXPECT_EQ(rig.Summary().tasks(), 0u);
 }
 
+TEST(Facts, CloseAnEmptyBatchAsCancelledAlthoughOnlyItsSealWasDurable) {  // R77
+  Rig rig;
+  rig.Join();
+  pb::BatchFacts facts = Sealed(0);
+  facts.set_started(false);
+  facts.set_keep_open(true);
+  rig.Say(Channel::kFacts, Facts(facts), 8);
+  rig.Sync();
+  facts.set_keep_open(false);
+  facts.set_cancelled(true);
+  rig.Say(Channel::kFacts, Facts(facts), 8);
+  rig.Sync();
+  EXPECT_TRUE(rig.Summary().cancelled());
+}
+
 TEST(Facts, CloseACancelledBatchWithWhatIsThere) {  // R74 R77
   Rig rig;
   Begin(rig);
