@@ -171,8 +171,24 @@ absl::btree_set<uint32_t> Reads::BeingRead(const Scene& scene) {
     reply.set_next(place.next);
     scene.outbox.Send(PeerId{Channel::kFacts, connection}, std::move(envelope));
   }
+  for (const auto& [answer, has_waited] : last_answers_) batches.insert(answer.second);
   if (checks && !places_.empty()) check_at_ = scene.now + limits_.check_every;
   return batches;
+}
+
+void Reads::MarkSent(const Conversations& conversations, Batches& batches) {  // R68
+  absl::erase_if(last_answers_, [&](auto& entry) {
+    auto& [answer, has_waited] = entry;
+    const Outflow* const flow = conversations.FlowTo({Channel::kFacts, answer.first});
+    if (flow != nullptr && flow->HasUnsent()) {
+      has_waited = true;
+      return false;
+    }
+    const bool is_cut_off = has_waited && flow == nullptr;
+    if (Batch* const batch = batches.Find(answer.second); batch != nullptr && !is_cut_off)
+      batch->read = true;
+    return true;
+  });
 }
 
 void Reads::OnUndeliverable(const Undeliverable& undeliverable) {
@@ -279,7 +295,8 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
     if (fold.closed()) {
       *reader.reply.mutable_closed() = fold.Closed();
       const bool has_all = !reader.only_failed && !reader.tasks.has_value();
-      batch->read = batch->read || (has_all && reader.sender.Owns(*batch));  // R68, R230
+      if (has_all && reader.sender.Owns(*batch))  // R230
+        last_answers_.insert({{reader.connection, fold.batch()}, false});
     } else if (reader.reply.rows_size() == 0 && scene.now < reader.deadline) {
       return false;
     }

@@ -19,6 +19,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
+#include "lib/core/flow/conversations.h"
 #include "lib/core/message.h"
 #include "lib/core/range_set.h"
 #include "lib/core/wire.h"
@@ -70,6 +71,9 @@ class Reads {
   // by a reader that got no answer yet, changes nothing.  R79
   void Ask(PeerId from, const Wire& wire, const Scene& scene);
   void OnRows(const JournalRows& rows, const Scene& scene);
+  // Marks each batch as read whose last answer has wholly left. Call it after
+  // Conversations::Divert.
+  void MarkSent(const Conversations& conversations, Batches& batches);
   void OnUndeliverable(const Undeliverable& undeliverable);
   // Returns the batches whose results a client has begun to read, and neither finished nor given
   // up: it may not ask for hours, as in `fanmill results 3 | less`. Checks the connections of quiet
@@ -153,6 +157,8 @@ class Reads {
   Instant check_at_{};                            // not before
   absl::btree_map<uint32_t, Releases> releases_;  // by batch; of those that have a reader who does
   absl::btree_map<uint32_t, SpentRows> spent_;    // their rows
+  // By connection and batch. The value is true once the answer has had to wait in its flow.
+  absl::btree_map<std::pair<uint64_t, uint32_t>, bool> last_answers_;
 };
 
 }  // namespace fanmill

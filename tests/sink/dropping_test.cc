@@ -212,6 +212,23 @@ TEST(Dropping, SparesABatchAsLongAsAClientIsThereThatReadsIt) {  // R68
   EXPECT_THAT(DroppedForAStart(rig), ElementsAre("forget 1"));
 }
 
+TEST(Dropping, SparesABatchWhoseLastAnswerHasNotWhollyLeft) {  // R68
+  constexpr uint64_t kReader = 21;
+  Rig rig;
+  rig.Join();
+  GiveRoom(rig, kAll);
+  RunBatch(rig, 1, kWindowBytesFirst);
+  pb::Envelope read = Read(0, 0, 0, 1);
+  read.set_takes_slices(true);
+  rig.Say(Channel::kFacts, read, kReader);
+  GiveRoom(rig, 0);
+  EXPECT_THAT(DroppedForAStart(rig), IsEmpty());
+  rig.Give({Channel::kNet}, Undeliverable{{Channel::kFacts, kReader}, true});
+  EXPECT_THAT(DroppedForAStart(rig), IsEmpty()) << "the reader may return";
+  ReadBatch(rig, 1);
+  EXPECT_THAT(DroppedForAStart(rig), ElementsAre("forget 1"));
+}
+
 TEST(Dropping, ChecksWhetherAQuietClientIsStillThere) {  // R68
   constexpr uint64_t kReader = 21;
   Rig rig;
