@@ -207,7 +207,7 @@ void Leases::LeaseTick(Instant now, const std::vector<uint64_t>& due, Outbox& ou
     if (const Duration patience = lanes_.congestion().Patience(now);
         patience > Duration{0}) {  // R254
       // The grace grows in steps, so that it ends soon after the congestion.
-      if (lane.asked != kNever)
+      if (now >= lane.LeaseEnd(mill_.options.lease) && !HasSuccessor(lane))
         lane.grace = std::max(lane.grace, std::min(patience, now - lane.asked));
       if (lane.unreachable != kNever) lane.unreachable = now;
     }
