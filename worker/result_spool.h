@@ -53,13 +53,12 @@ class ResultSpool {
                           google::protobuf::RepeatedPtrField<pb::HeldChunk>* held) const;
   void DescribeFlow(Instant now, pb::LeaseReport& report) const;
   uint64_t SpoolRoom() const;
-  // These two are as in ResultFlow.
+  // These three are as in ResultFlow.
+  RangeSet HeldBack() const { return flow_ != nullptr ? flow_->held_back() : RangeSet(); }
   void SetUploads(SlowUploads uploads) {
     if (flow_ != nullptr) flow_->SetUploads(std::move(uploads));
   }
   RangeSet TakeBlocked() { return flow_ != nullptr ? flow_->TakeBlocked() : RangeSet(); }
-  // Returns the batches that have filled the spool while they wait for the link. R251
-  RangeSet Overflowing() const;
   // The results of these batches take no room, so that other owners' tasks can run. R231
   RangeSet& yielding() { return yielding_; }
   Instant NextDeadline() const;
@@ -74,6 +73,8 @@ class ResultSpool {
   void Flush(Instant now, HeldChunk& chunk, Outbox& outbox);
   void SendPacket(Instant now, const HeldChunk& chunk, const ResultPacket& packet, Outbox& outbox);
   bool IsSending(uint64_t chunk) const;
+  // Returns the batches that have filled the spool while they wait for the link. R251
+  RangeSet Overflowing() const;
   bool IsFull() const { return held_.spool_bytes() >= context_.options.spool_bytes; }
   void DropResults(HeldChunk& chunk, Outbox& outbox);
   void EraseIfOver(HeldChunk& chunk, Outbox& outbox);

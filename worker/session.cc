@@ -137,11 +137,10 @@ void Session::NoticePause(Instant now) {  // R55
 // What follows from whatever has just happened.
 void Session::Settle(Instant now, Outbox& outbox) {
   tasks_.FreeSlots(now, results_.TakeBlocked(), outbox);
-  if (tasks_.GiveBackBatches(now, results_.Overflowing())) lane_.ReportSoon();
-  tasks_.Feed(now, lane_.granted() && !lane_.paused() && leaving_.wish() == pb::RUN, outbox);
-  if (tasks_.TakeBackIfDue(now, outbox)) lane_.ReportSoon();
   if (!lane_.granted()) results_.ForgiveStall(now);
   if (results_.Settle(now, lane_.lease(), outbox)) lane_.ReportSoon();
+  tasks_.Feed(now, lane_.granted() && !lane_.paused() && leaving_.wish() == pb::RUN, outbox);
+  if (tasks_.TakeBackIfDue(now, outbox)) lane_.ReportSoon();
   departure_.SetBusy(now, !held_.chunks().empty());
   MaybeLeave(now, outbox);
   lane_.ReportIfDue(now, outbox);

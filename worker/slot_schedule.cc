@@ -96,10 +96,10 @@ bool SlotSchedule::Enqueue(const HeldChunk& chunk, const pb::Spec& spec) {
 }
 
 std::optional<SlotSchedule::Start> SlotSchedule::Next(Instant now, HeldChunks& held,
-                                                      bool begun_only) {
+                                                      bool begun_only, const RangeSet& held_back) {
   lacking_.clear();
   if (idle() == 0 || now < next_start_) return std::nullopt;
-  const auto [entry, chunk] = FirstStartable(held, begun_only);
+  const auto [entry, chunk] = FirstStartable(held, begun_only, held_back);
   if (chunk == nullptr) return std::nullopt;
   const std::optional<Demand>& demand = entry->second.demand;
   const uint32_t cpus = demand.has_value() ? demand->amounts.cpus : 1;
@@ -122,8 +122,8 @@ Instant SlotSchedule::NextStart(Instant now) const {
   return now < next_start_ && idle() > 0 && !queue_.empty() ? next_start_ : kNever;
 }
 
-std::pair<SlotSchedule::Queue::iterator, HeldChunk*> SlotSchedule::FirstStartable(HeldChunks& held,
-                                                                                  bool begun_only) {
+std::pair<SlotSchedule::Queue::iterator, HeldChunk*> SlotSchedule::FirstStartable(
+    HeldChunks& held, bool begun_only, const RangeSet& held_back) {
   UnreservedRoom room(pool_);
   for (auto next = queue_.begin(); next != queue_.end();) {
     const auto entry = next++;
@@ -132,7 +132,8 @@ std::pair<SlotSchedule::Queue::iterator, HeldChunk*> SlotSchedule::FirstStartabl
       queue_.erase(entry);  // dropped, or given back
       continue;
     }
-    if ((begun_only && !chunk->begun()) || paused_.Contains(chunk->batch())) continue;
+    if (begun_only && !chunk->begun()) continue;
+    if (paused_.Contains(chunk->batch()) || held_back.Contains(chunk->batch())) continue;
     if (!entry->second.demand.has_value()) return {entry, chunk};
     const Demand& task = *entry->second.demand;
     const std::string scarce = room.ScarceFor(task);

@@ -51,14 +51,15 @@ class SlotSchedule {
   // does nothing, if one of them needs more than the worker has.
   bool Enqueue(const HeldChunk& chunk, const pb::Spec& spec);
   // Takes the next bite, or nothing: no slot is idle, or no task may start. `begun_only`: no chunk
-  // is begun that is not yet.
+  // is begun that is not yet. It skips the batches of `held_back` (R251).
   struct Start {
     uint32_t slot;
     Bite bite;
     uint32_t cpus;
     std::shared_ptr<const Grant> grant;  // null: the batch has no needs
   };
-  std::optional<Start> Next(Instant now, HeldChunks& held, bool begun_only);
+  std::optional<Start> Next(Instant now, HeldChunks& held, bool begun_only,
+                            const RangeSet& held_back);
   // If the last Next left slots idle because no waiting task fitted, this is the resource that they
   // lacked, as in IdleCause.scarce. Otherwise it is empty.
   const std::string& lacking() const { return lacking_; }
@@ -112,7 +113,8 @@ class SlotSchedule {
   using Queue = std::map<uint64_t, Queued>;
 
   // Returns the entry of the queue and its chunk. The chunk is null if none may start.
-  std::pair<Queue::iterator, HeldChunk*> FirstStartable(HeldChunks& held, bool begun_only);
+  std::pair<Queue::iterator, HeldChunk*> FirstStartable(HeldChunks& held, bool begun_only,
+                                                        const RangeSet& held_back);
   uint32_t BiteSize(uint32_t batch, uint64_t waiting);
 
   const Duration bite_;

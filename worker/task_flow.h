@@ -44,7 +44,6 @@ class TaskFlow {
   void GiveBackAll(Instant now);
   // Returns true if it has given back waiting tasks of these batches. R231
   bool Yield(Instant now, const pb::Ranges& batches);
-  bool GiveBackBatches(Instant now, const RangeSet& batches);  // likewise
   // Gives back all tasks of these batches that have not begun, also those in slots.
   void FreeSlots(Instant now, const RangeSet& batches, Outbox& outbox);
   bool Runs(const pb::RunningTask& task) const;
@@ -65,6 +64,8 @@ class TaskFlow {
   const SlotSchedule& schedule() const { return schedule_; }
 
  private:
+  // Returns true if any task of these batches was waiting.
+  bool GiveBackBatches(Instant now, const RangeSet& batches);
   // Returns false if the tasks can never fit this worker, and gives them back.
   bool Enqueue(Instant now, HeldChunk& chunk, Outbox& outbox);
   void Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbox);

@@ -1,6 +1,7 @@
 #include "tests/sim/link_checker.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -79,7 +80,7 @@ LinkChecker::LinkChecker(Scheduler& scheduler, const ClusterPlan& plan, const Fa
     AddTransfer(results, plan.links[*batch.link].MeanRate().down);
   }
   AddStage(work / std::max<int64_t>(slots, 1));
-  AddWorkerLinks();
+  AddWorkerLinks(work);
   allowed_ += kOpeningAndClosing;
   for (const LinkPlan& link : plan.links) {
     allowed_ += kRoundTripsOfABatch * (2 * link.delay + link.queue);
@@ -96,7 +97,7 @@ LinkChecker::LinkChecker(Scheduler& scheduler, const ClusterPlan& plan, const Fa
   });
 }
 
-void LinkChecker::AddWorkerLinks() {
+void LinkChecker::AddWorkerLinks(Duration work) {
   std::set<size_t> links;
   LinkPlan::Rate sum;
   for (const WorkerPlan& worker : plan_.workers) {
@@ -116,7 +117,24 @@ void LinkChecker::AddWorkerLinks() {
     return;
   }
   coverage_.Count("link.uneven");
-  allowed_ += SlowestTail();
+  allowed_ = std::max(allowed_, TimeOfSeparateLinks(work, up, down) * 5 / 4) + SlowestTail();
+}
+
+// The slots behind a full link wait for it (R251), and cannot use the links of other slots. A near
+// slot gets its next argument only after its task (R24).
+Duration LinkChecker::TimeOfSeparateLinks(Duration work, uint64_t up, uint64_t down) const {
+  std::map<size_t, int64_t> slots;
+  for (const WorkerPlan& worker : plan_.workers) {
+    if (worker.link.has_value()) slots[*worker.link] += worker.slots;
+  }
+  double speeds = 0;
+  for (const auto& [link, count] : slots) {
+    const LinkPlan::Rate rate = plan_.links[link].MeanRate();
+    const Duration time = std::max(
+        {work / count + TransferTime(down, rate.down), TransferTime(up, rate.up), Micros(1)});
+    speeds += 1 / static_cast<double>(time.count());
+  }
+  return Micros(static_cast<int64_t>(1 / speeds));
 }
 
 // The stages cannot overlap if the tasks are few.
@@ -180,23 +198,18 @@ void LinkChecker::OnSends(HostId host, const Outgoing& outgoing) {
     traffic_.took.emplace(index, now.time_since_epoch() - plan_.batches[index].opens);
 }
 
-// An unstarted task takes its argument along if it moves to an idle worker (R44), or out of a full
-// spool (R251). No other returned task may be sent again.
+// An unstarted task takes its argument along if it moves to an idle worker (R44). No other returned
+// task may be sent again.
 void LinkChecker::AllowReturned(const pb::LeaseReport& report) {
   for (const pb::HeldChunk& held : report.held()) {
-    const auto is_held_back = [&held](const pb::Backlog& backlog) {
-      return backlog.batch() == held.batch() && backlog.has_tasks_max();
-    };
     RangeSet returned;
     RangeSet::Unpack(held.returned(), UINT32_MAX, &returned);
     if (returned.empty()) continue;
     uint64_t tasks =
         returned.size() - std::exchange(returned_tasks_[held.chunk()], returned.size());
     Moves& moves = moves_[held.batch()];
-    if (plan_.spool_bytes == 0 || std::ranges::none_of(report.flow().backlogs(), is_held_back)) {
-      tasks = std::min(tasks, moves.recalled_tasks);
-      moves.recalled_tasks -= tasks;
-    }
+    tasks = std::min(tasks, moves.recalled_tasks);
+    moves.recalled_tasks -= tasks;
     moves.tasks += tasks;
   }
 }

@@ -52,7 +52,8 @@ class LinkChecker {
     uint64_t argument_bytes = 0;  // of each task
   };
 
-  void AddWorkerLinks();
+  void AddWorkerLinks(Duration work);
+  Duration TimeOfSeparateLinks(Duration work, uint64_t up, uint64_t down) const;
   void AddStage(Duration time);
   void AddTransfer(uint64_t bytes, uint64_t kbit_per_s);
   Duration SlowestTail() const;

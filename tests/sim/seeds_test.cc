@@ -21,6 +21,10 @@ Outcome PassesSeed(uint64_t seed) {
   return outcome;
 }
 
+void PassesSeedAsDrawn(uint64_t seed) {
+  EXPECT_EQ(Simulate(Scenario::FromSeed(seed)).failures, std::vector<std::string>());
+}
+
 // In this run, a full disk is one of the three hosts that cannot run a task. R114, R147
 TEST(Seeds, AFullDiskCountsAmongTheHostsThatFailATask) {
   const Outcome outcome = PassesSeed(1000001296);
@@ -90,7 +94,7 @@ TEST(Seeds, AWorkerThatIsCutOffBeforeAPauseIsDurableMayStartTasks) {  // R154, R
 }
 
 TEST(Seeds, ALateAppendDoesNotHideALostSeal) {  // R215
-  EXPECT_EQ(Simulate(Scenario::FromSeed(2410796189)).failures, std::vector<std::string>());
+  PassesSeedAsDrawn(2410796189);
 }
 
 TEST(Seeds, ABatchCountsAsReadWhileTheSlicesOfItsLastReplyTravel) {  // R68
@@ -115,12 +119,24 @@ TEST(Seeds, TheFollowersOfABatchStartIfItsLastSuccessHaltsIt) {  // R156, R169
 }
 
 TEST(Seeds, ACalledGangRunsBesideALostCopyOfItsCaller) {  // R283
-  EXPECT_EQ(Simulate(Scenario::FromSeed(6794490270)).failures, std::vector<std::string>());
+  PassesSeedAsDrawn(6794490270);
 }
 
 TEST(Seeds, ACalleeBorrowsAlthoughTheGangOfItsOwnerHasReservedAllHosts) {  // R198
-  EXPECT_EQ(Simulate(Scenario::FromSeed(6038036688)).failures, std::vector<std::string>());
+  PassesSeedAsDrawn(6038036688);
 }
+
+TEST(Seeds, AnOutcomeStaysKnownAfterHeartbeatsWereLost) { PassesSeedAsDrawn(825684558); }  // R278
+
+TEST(Seeds, AReaderStartsAgainAfterTheSinkHasLostItsPlace) {  // R110
+  PassesSeedAsDrawn(2825693218);
+}
+
+TEST(Seeds, CongestionKeepsNoLeaseOfAReplacedWorker) { PassesSeedAsDrawn(5825684779); }  // R254
+
+TEST(Seeds, AFullSpoolReturnsNoTask) { PassesSeedAsDrawn(5825685854); }  // R251
+
+TEST(Seeds, TheTasksBehindAFullLinkMoveToIdleWorkers) { PassesSeedAsDrawn(5825691928); }  // R251
 
 }  // namespace
 }  // namespace fanmill::sim

@@ -64,6 +64,15 @@ TEST_F(SessionFlows, ReplaceOnlyASocketThatMovesNothing) {  // R250
   EXPECT_EQ(stage_.Counted("results_socket_anew"), 1u);
 }
 
+TEST_F(SessionFlows, KeepTheTasksOfAHeldBackBatchUnstarted) {  // R251
+  stage_.HearChunk(2, 1, 1);
+  EndWithValue(900'000);
+  stage_.AskReport();
+  EXPECT_EQ(LastReport().running_size(), 0);
+  EXPECT_FALSE(LastReport().held(1).has_returned());
+  EXPECT_EQ(LastReport().flow().backlogs(0).tasks_max(), 0u);
+}
+
 TEST_F(SessionFlows, FreeTheSlotsThatWouldWaitForSlowUploads) {  // R251
   stage_.HearChunk(2, 1, 3);
   stage_.session.SetUploads({{{1, {.bytes = 5000, .room = 0}}}});
