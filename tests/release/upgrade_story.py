@@ -98,7 +98,8 @@ class Upgrade(unittest.TestCase):
             run(f"ssh {host} 'test ! -e {HOME}/batch && test ! -e {lab.INSTALLED}'")
         run("umask 077; env | grep ^AWS_ >store.env")
         run(f"fanmill up --door head:7000 --remote-env store.env --slots 24 {' '.join(HOSTS)}")
-        run("umask 077; fanmill invite guest >guest.ticket; fanmill invite lab --worker >lab.ticket")
+        run("umask 077; fanmill invite guest >guest.ticket")
+        run("umask 077; fanmill invite lab --worker >lab.ticket")
         run(f"{AS_GUEST} fanmill join guest.ticket")
         self.assert_parts_have(OLD)
         run("echo a >list; fanmill submit --wait --name ended --send list grep {} list ::: a b",
