@@ -83,6 +83,10 @@ void PrintOrder(const ClusterPlan& plan) {
     const auto print = [&batch](const char* option, uint32_t earlier) {
       std::cout << "plan " << batch.index << " has " << option << " of plan " << earlier << '\n';
     };
+    if (batch.parts > 0) {
+      std::cout << "plan " << batch.index << " is a gang of " << batch.parts << " parts\n";
+    }
+    if (batch.caller.has_value()) print("as its caller a task", *batch.caller);
     for (const uint32_t earlier : batch.after) print("--after", earlier);
     for (const uint32_t earlier : batch.after_any) print("--after-any", earlier);
     if (batch.after_each.has_value()) print("--after-each", *batch.after_each);

@@ -134,6 +134,8 @@ TEST(Seeds, AReaderStartsAgainAfterTheSinkHasLostItsPlace) {  // R110
 
 TEST(Seeds, CongestionKeepsNoLeaseOfAReplacedWorker) { PassesSeedAsDrawn(5825684779); }  // R254
 
+TEST(Seeds, ACallerThatRunsAloneLeavesRoomForItsGang) { PassesSeedAsDrawn(6420250851); }  // R54
+
 TEST(Seeds, AFullSpoolReturnsNoTask) { PassesSeedAsDrawn(5825685854); }  // R251
 
 TEST(Seeds, TheTasksBehindAFullLinkMoveToIdleWorkers) { PassesSeedAsDrawn(5825691928); }  // R251

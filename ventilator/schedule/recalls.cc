@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "ventilator/schedule/bids.h"
 #include "ventilator/schedule/chunk_maker.h"
 
 namespace fanmill::ventilator {
@@ -28,7 +29,12 @@ bool TakesMoreSoon(const Mill& mill, const Lane& lane) {
   if (lane.chunks.size() != 1) return true;
   const Chunk& only = lane.chunks.begin()->second;
   const Batch* batch = mill.Find(only.batch);
-  return only.tasks.size() != 1 || batch == nullptr || !batch->troubles.RunsAlone(only.tasks[0]);
+  if (only.tasks.size() != 1 || batch == nullptr || !batch->troubles.RunsAlone(only.tasks[0]))
+    return true;
+  // R54: The task may wait for a batch that needs this lane.
+  return std::ranges::any_of(mill.active, [&only](const auto& entry) {
+    return entry.second->spec.caller() == only.batch && HasTasksToStart(*entry.second);
+  });
 }
 
 void Recalls::RecallFrom(const std::string& host, uint32_t batch, Outbox& outbox) {
