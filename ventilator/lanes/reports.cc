@@ -196,7 +196,8 @@ Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks
   AdoptTasks(*batch, chunk, known, needs_care ? PassedOn(*batch, chunk, held) : RangeSet());
   chunk.finished = chunk.resent = held.finished();
   chunk.sent = chunk.finished_at = chunk.resent_at = now;
-  chunk.unfinished = chunk.finished ? 0 : chunk.live();
+  // The tasks of a late chunk take room too, because the worker still runs them.
+  chunk.unfinished = chunk.finished ? 0 : chunk.late ? chunk.tasks.size() : chunk.live();
   Chunk& here = lanes_.AddChunk(lane, std::move(chunk));
   TakeReturned(now, lane, here, held);
   lanes_.RemoveIfEmpty(lane, lane.chunks.find(held.chunk()));
