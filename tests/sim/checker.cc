@@ -447,10 +447,9 @@ void Checker::CheckTotals(uint32_t plan_index, const Seen& seen) {
                               std::to_string(closed.failed()) + " failed, but its results are " +
                               std::to_string(ok) + " and " + std::to_string(failed)));
   }
-  if (closed.cancelled()) {
-    if (!seen.cancel_asked) Fail(Text(plan_index, "cancelled, though nobody asked"));
-    return;
-  }
+  if (closed.cancelled() && !seen.cancel_asked && !FollowsUnknownEnd(plan, seen))
+    Fail(Text(plan_index, "cancelled, though nobody asked"));
+  if (closed.cancelled()) return;
   if (seen.terminal.size() != plan.tasks) {
     Fail(Text(plan_index, "ended with " + std::to_string(seen.terminal.size()) + " of " +
                               std::to_string(plan.tasks) + " results"));

@@ -144,6 +144,7 @@ class Checker {
   bool MayHaveSucceeded(uint32_t plan_index);
   bool HasSucceeded(uint32_t plan_index);
   bool MayHaveEnded(uint32_t plan_index);
+  bool FollowsUnknownEnd(const BatchPlan& plan, const Seen& seen);
   void CheckAfter(const BatchPlan& plan, const Seen& seen);
   void CheckAfterEach(const BatchPlan& plan, const Seen& seen);
   uint64_t WithdrawnAtMost(uint32_t plan_index);

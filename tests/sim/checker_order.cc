@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "tests/sim/checker.h"
 
@@ -126,6 +127,17 @@ void Checker::CheckOutcome(const BatchPlan& plan, const v1::Spec& spec) {  // R2
        " got a wrong outcome of --after-any: " + absl::StrJoin(spec.env(), " "));
 }
 
+// R169: An end is unknown once the ventilator has forgotten its batch, and the book is lost.
+bool Checker::FollowsUnknownEnd(const BatchPlan& plan, const Seen& seen) {
+  return plan_.loses_book && seen.report.has_value() &&
+         std::ranges::any_of(plan.after, [&](uint32_t earlier) {
+           const uint32_t batch = seen_[earlier].batch.value_or(0);
+           return seen_[earlier].closed_at_sink.has_value() &&
+                  seen.report->cancel_reason() ==
+                      absl::StrCat("the end of batch ", batch, " is unknown");
+         });
+}
+
 void Checker::CheckAfter(const BatchPlan& plan, const Seen& seen) {
   const std::string text = "plan " + std::to_string(plan.index);
   const bool is_blocked =
@@ -138,7 +150,8 @@ void Checker::CheckAfter(const BatchPlan& plan, const Seen& seen) {
   if (!seen.report.has_value() || plan.after.empty()) return;
   if (!seen.report->cancel_reason().empty()) {
     coverage_.Count("seen.cancelled_after_failure");
-    if (is_free && (plan.parts == 0 || seen.cancels_asked.empty()))  // R286
+    if (is_free && !FollowsUnknownEnd(plan, seen) &&
+        (plan.parts == 0 || seen.cancels_asked.empty()))  // R286
       Fail(text + " was cancelled: " + seen.report->cancel_reason());
   } else if (is_blocked && !plan.cancel_after.has_value() && !plan_.loses_book) {
     Fail(text + " was cancelled without a reason");

@@ -92,7 +92,7 @@ void Process::Resume() {
   if (world_.random.Uniform(2) == 0) Tick();
   std::vector<std::pair<PeerId, Message>> waiting = std::exchange(while_paused_, {});
   for (const auto& [from, message] : waiting) {
-    if (life == life_) Arrive(from, message);
+    if (life == life_) Arrive(from, message, /*has_waited=*/true);
   }
   if (life == life_ && node_ != nullptr) ArmTick();
 }
@@ -292,7 +292,7 @@ void Process::Local(Duration delay, PeerId from, Message message) {
   });
 }
 
-void Process::Arrive(PeerId from, const Message& message) {
+void Process::Arrive(PeerId from, const Message& message, bool has_waited) {
   if (node_ == nullptr) return;
   if (world_.scheduler.now() < paused_until_) {
     while_paused_.emplace_back(from, message);
@@ -301,7 +301,10 @@ void Process::Arrive(PeerId from, const Message& message) {
   if (noting()) Note("<- " + std::string(ChannelName(from.channel)) + " " + Describe(message));
   if (const auto* wire = std::get_if<Wire>(&message)) {
     ++world_.bodies[wire->envelope->body_case()];
-    if (wire->envelope->has_lease_reply()) world_.checker.OnLeaseReply(epoch_);
+    // R51: A waiting reply may be older than a pause, and the newer ones may never have arrived.
+    const pb::LeaseReply& reply = wire->envelope->lease_reply();
+    const bool is_news = !has_waited || reply.has_paused() || !reply.cancelled().empty();
+    if (wire->envelope->has_lease_reply() && is_news) world_.checker.OnLeaseReply(epoch_);
     if (wire->envelope->has_lease_report()) world_.copies.OnReport(wire->envelope->epoch());
   }
   if (groups_ != nullptr) groups_->OnReceives(message);

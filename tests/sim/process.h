@@ -80,7 +80,7 @@ class Process {
   void PauseFor(Duration pause);
   State CopyState() const { return {disk_, epoch_}; }
   void ReturnWith(const State& state, bool is_clock_behind);  // rollbacks.cc
-  void Arrive(PeerId from, const Message& message);
+  void Arrive(PeerId from, const Message& message, bool has_waited = false);
   // A person's signal.
   void Ask(StopAsked asked) { Arrive(PeerId{Channel::kPerson}, asked); }
   // The signal that stops the worker has reached its tasks too.

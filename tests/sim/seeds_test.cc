@@ -136,6 +136,14 @@ TEST(Seeds, CongestionKeepsNoLeaseOfAReplacedWorker) { PassesSeedAsDrawn(5825684
 
 TEST(Seeds, ACallerThatRunsAloneLeavesRoomForItsGang) { PassesSeedAsDrawn(6420250851); }  // R54
 
+TEST(Seeds, AGangAvoidsTheRoomOfAnAdoptedCopy) { PassesSeedAsDrawn(6374667438); }  // R283
+
+TEST(Seeds, ASuspendedWorkerReadsRepliesFromBeforeAPause) { PassesSeedAsDrawn(1374669134); }  // R51
+
+TEST(Seeds, AnEndThatIsLostWithTheBookCancelsTheFollowers) {  // R169
+  PassesSeedAsDrawn(4374669843);
+}
+
 TEST(Seeds, AFullSpoolReturnsNoTask) { PassesSeedAsDrawn(5825685854); }  // R251
 
 TEST(Seeds, TheTasksBehindAFullLinkMoveToIdleWorkers) { PassesSeedAsDrawn(5825691928); }  // R251
