@@ -64,6 +64,7 @@ class TaskEnder {
   }
 
   void FailIndex(Lane& lane, Chunk& chunk, uint64_t index, const pb::AttemptFailure& failure) {
+    chunk.spent.Add(index);
     if (chunk.gone.Contains(index)) return;
     Batch& batch = *mill_.Find(chunk.batch);
     if (failure.status() != pb::NOT_STARTED) batch.copies.OnResult(failure.task(), chunk.id);

@@ -39,7 +39,8 @@ struct Chunk {
   bool doubted = false;     // the net did not take some message of the lane since it was sent
   uint64_t unfinished = 0;  // tasks that wait or run there: they fill the window
   TaskList tasks;
-  RangeSet gone;  // indexes that this chunk does not hold: ended, returned, elsewhere
+  RangeSet gone;   // indexes that this chunk does not hold: ended, returned, elsewhere
+  RangeSet spent;  // indexes that have failed or were returned, so that no result of them will come
   std::vector<uint32_t> attempts;  // empty: all 1
   uint64_t bytes = 0;              // what its results are reckoned to take until they are durable
   uint64_t memory_bytes = 0;       // of each task

@@ -218,7 +218,7 @@ Chunks::iterator Lanes::Remove(Lane& lane, Chunks::iterator chunk) {
 Chunks::iterator Lanes::RemoveIfEmpty(Lane& lane, Chunks::iterator chunk) {
   if (chunk == lane.chunks.end()) return chunk;
   Chunk& here = chunk->second;
-  if (here.live() == 0 && !(here.late && !AllTerminal(here))) return Remove(lane, chunk);
+  if (here.live() == 0 && (!here.late || AllTerminal(here, here.spent))) return Remove(lane, chunk);
   if (here.unfinished > here.live() && !here.late) {
     lane.SetUnfinished(here, here.live());
     MarkHungry(lane);
@@ -245,13 +245,14 @@ void Lanes::Forget(uint32_t batch) {
   shares_.Forget(batch);
 }
 
-bool Lanes::AllTerminal(const Chunk& chunk) {
+bool Lanes::AllTerminal(const Chunk& chunk, const RangeSet& except) {
   const Batch* batch = mill_.Find(chunk.batch);
   if (batch == nullptr) return true;
   for (uint64_t index = 0; index < chunk.tasks.size(); ++index) {
     // What does not exist needs nobody either.
     const uint64_t task = chunk.tasks[index];
-    if (task < batch->accepted() && !batch->states.IsTerminal(task)) return false;
+    if (task < batch->accepted() && !batch->states.IsTerminal(task) && !except.Contains(index))
+      return false;
   }
   return true;
 }

@@ -66,7 +66,8 @@ class Lanes {
   Chunks::iterator RemoveIfEmpty(Lane& lane, Chunks::iterator chunk);
   // Call this when the batch is cancelled or closed: none of its chunks is outstanding any more.
   void Forget(uint32_t batch);
-  bool AllTerminal(const Chunk& chunk);
+  // Ignores the indexes in `except`.
+  bool AllTerminal(const Chunk& chunk, const RangeSet& except = {});
   // A living worker loses the chunk. `why` is as in LossLog.
   void LoseAll(Instant now, Lane& lane, Chunk& chunk, const char* why);
   // Requeues the tasks of a chunk that the worker has not received.

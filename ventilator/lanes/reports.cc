@@ -389,6 +389,7 @@ void Reports::TakeReturned(Instant now, Lane& lane, Chunk& chunk,
   }
   const uint64_t before = chunk.live();
   for (const auto& [begin, end] : returned.ranges()) {
+    chunk.spent.Add(begin, end);
     for (uint64_t index = begin; index < end; ++index) {
       lanes_.LoseIndex(now, lane, chunk, index,
                        stopped.Contains(index) ? Loss::kStopped : Loss::kReturned);
