@@ -43,7 +43,7 @@ class Checker {
   // ---- what the controller writes -------------------------------------------------------------
   void OnStartDurable(uint32_t batch);
   void OnReportDurable(uint32_t batch) { reports_.insert(batch); }
-  // Returns true if the final report was in a book that is lost. No other role stores it. R97
+  // Returns true if the report was in a book that is lost. No other role stores it. R97
   bool IsReportLost(uint32_t batch) const { return lost_reports_.contains(batch); }
   // Returns true if the sink has dropped the batch, and has more batches than it may know. R68
   bool MayBeErased(uint32_t batch) const {

@@ -144,6 +144,10 @@ TEST(Seeds, AnEndThatIsLostWithTheBookCancelsTheFollowers) {  // R169
   PassesSeedAsDrawn(4374669843);
 }
 
+TEST(Seeds, AStoppedCopyLeavesItsLaneEmpty) { PassesSeedAsDrawn(3049255299); }  // R35, R54
+
+TEST(Seeds, AReportIsLostWithTheBookBeforeItIsFinal) { PassesSeedAsDrawn(1049256817); }  // R97
+
 TEST(Seeds, AFullSpoolReturnsNoTask) { PassesSeedAsDrawn(5825685854); }  // R251
 
 TEST(Seeds, TheTasksBehindAFullLinkMoveToIdleWorkers) { PassesSeedAsDrawn(5825691928); }  // R251
