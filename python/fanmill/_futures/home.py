@@ -23,7 +23,6 @@ class Home:
         self.is_private = shared is None
         self.most = most
         self.launch = launch
-        self.busy_at = 0.0  # the last time at which any batch had calls
         self.counts = Counts()
         self._differences = Differences()
         self.notices = Notices(launch.software.option, self._differences)

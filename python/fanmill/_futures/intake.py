@@ -107,6 +107,7 @@ class Intake:
                bar: Progress | None, send: Send) -> ItemReader:
         is_one = len(iterables) == 1
         job = self._jobs.for_map(function, Style.ONE if is_one else Style.MANY, results, bar)
+        self._folder.busy_at = time.monotonic()  # the pump learns of these calls only later
         self._folder.last_function = job.function
         return ItemReader(iterables[0] if is_one else zip(*iterables), job, self._freezer,
                           self._with_tokens, self._observer, send)

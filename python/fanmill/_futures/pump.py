@@ -205,8 +205,8 @@ class Pump(threading.Thread):
             if (now := time.monotonic()) > nudge_at:
                 nudge_at = now + _NUDGE_S
                 if backlog.is_busy():
-                    self.home.busy_at = now
-                elif self.first is self and now > self.home.busy_at + _KEEP_FUNCTION_S:
+                    self.home.folder.busy_at = now
+                elif self.first is self and now > self.home.folder.busy_at + _KEEP_FUNCTION_S:
                     self.home.folder.last_function = None
                 for reader in backlog.open_readers():
                     reader.send_if_blocked()
@@ -225,7 +225,7 @@ class Pump(threading.Thread):
         if result.status == "cancelled" and self.steering:
             with self.steering.lock:  # another thread may be withdrawing the task
                 pass
-        self.home.busy_at = time.monotonic()
+        self.home.folder.busy_at = time.monotonic()
         if pack := self.backlog.start(result.task):
             output = self._live.finish(pack, result)
             is_recalled = result.status == "cancelled" and pack.is_recalled

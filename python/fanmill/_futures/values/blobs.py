@@ -51,6 +51,7 @@ class BlobFolder:
         self.path = path
         self.kept: set[str] = set()  # the names of the living blobs from add_kept()
         self.last_function: object = None  # this snapshot keeps its blobs for the next map
+        self.busy_at = 0.0  # the last time at which any batch had calls
         self._blobs: weakref.WeakValueDictionary[object, Blob] = weakref.WeakValueDictionary()
         self._lasting: list[Blob] = []
         self._lock = threading.Lock()
