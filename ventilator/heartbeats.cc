@@ -63,8 +63,10 @@ void Heartbeats::OnControl(Instant now, const pb::Envelope& envelope) {
 
 bool Heartbeats::IsCalm(const Batch& batch) const {
   const BatchLife& life = batch.life;
-  return life.settled() ||
-         (life.live() && life.sealed() && !life.started() && !facts_.IsAsking(batch));
+  if (life.settled()) return true;
+  // An older manifest lacks the start of a batch that has results. The sink may lose those. R110
+  return life.live() && life.sealed() && !life.started() && batch.states.terminal() == 0 &&
+         !facts_.IsAsking(batch);
 }
 
 void Heartbeats::Activate(const RangeSet& batches) {

@@ -148,6 +148,10 @@ TEST(Seeds, AStoppedCopyLeavesItsLaneEmpty) { PassesSeedAsDrawn(3049255299); }  
 
 TEST(Seeds, AReportIsLostWithTheBookBeforeItIsFinal) { PassesSeedAsDrawn(1049256817); }  // R97
 
+TEST(Seeds, ANewSinkIsAskedAboutTheResultsOfAnUnstartedBatch) {  // R110, R172
+  PassesSeedAsDrawn(2532941567);
+}
+
 TEST(Seeds, AFullSpoolReturnsNoTask) { PassesSeedAsDrawn(5825685854); }  // R251
 
 TEST(Seeds, TheTasksBehindAFullLinkMoveToIdleWorkers) { PassesSeedAsDrawn(5825691928); }  // R251
