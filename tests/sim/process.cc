@@ -323,6 +323,7 @@ void Process::Step(const std::function<void(Instant, Outbox&)>& act) {
   if (node_ == nullptr) return;
   for (const std::string& notice : node_->TakeNotices()) {
     world_.links.OnNotice(notice);
+    if (notice.starts_with("no space left for results")) AskForSpace();  // R65
     if (noting()) Note("notice: " + notice);
   }
   if (node_->Done()) return Leave();
@@ -448,10 +449,12 @@ void Process::OnSync() {
 void Process::TellRoom(Duration delay) {
   const uint64_t room = disk_.Room(setup_.disk_bytes);
   Local(delay, PeerId{Channel::kJournal}, JournalRoom{room});
-  if (world_.plan.sink_stays_small) return;
-  if (room < setup_.disk_bytes / 4 && !std::exchange(disk_grows_, true)) {
-    world_.scheduler.In(kFullDiskLasts, [this] { GrowDisk(); });
-  }
+  if (room < setup_.disk_bytes / 4) AskForSpace();
+}
+
+void Process::AskForSpace() {
+  if (world_.plan.sink_stays_small || std::exchange(disk_grows_, true)) return;
+  world_.scheduler.In(kFullDiskLasts, [this] { GrowDisk(); });
 }
 
 // A person makes space. Until then, the node has to live with the full disk.

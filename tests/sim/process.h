@@ -107,6 +107,7 @@ class Process {
   void OnSync();
   void TellRoom(Duration delay);
   void WatchBook(uint64_t before, uint64_t through);
+  void AskForSpace();
   void GrowDisk();
   void WatchReceipts(const Outgoing& outgoing);
   void WatchClose(const JournalWrite& write);

@@ -152,6 +152,8 @@ TEST(Seeds, ANewSinkIsAskedAboutTheResultsOfAnUnstartedBatch) {  // R110, R172
   PassesSeedAsDrawn(2532941567);
 }
 
+TEST(Seeds, AResultLargerThanTheFreeSpaceWaitsForMore) { PassesSeedAsDrawn(1450270661); }  // R65
+
 TEST(Seeds, AFullSpoolReturnsNoTask) { PassesSeedAsDrawn(5825685854); }  // R251
 
 TEST(Seeds, TheTasksBehindAFullLinkMoveToIdleWorkers) { PassesSeedAsDrawn(5825691928); }  // R251
