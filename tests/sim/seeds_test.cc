@@ -154,6 +154,10 @@ TEST(Seeds, ANewSinkIsAskedAboutTheResultsOfAnUnstartedBatch) {  // R110, R172
 
 TEST(Seeds, AResultLargerThanTheFreeSpaceWaitsForMore) { PassesSeedAsDrawn(1450270661); }  // R65
 
+TEST(Seeds, TheOnlyLargeHostGetsLargeTasksWhileItIsSetAside) {  // R116, R167
+  PassesSeedAsDrawn(1481216270);
+}
+
 TEST(Seeds, AFullSpoolReturnsNoTask) { PassesSeedAsDrawn(5825685854); }  // R251
 
 TEST(Seeds, TheTasksBehindAFullLinkMoveToIdleWorkers) { PassesSeedAsDrawn(5825691928); }  // R251

@@ -153,6 +153,13 @@ bool HostRecord::IsInUse(Instant now, const std::string& host) const {
   return found == hosts_.end() || !found->second.set_aside || AreAllInUse(now);
 }
 
+bool HostRecord::HasInUse(uint64_t memory_bytes) const {
+  return std::ranges::any_of(ReadyWith(memory_bytes), [this](const auto& entry) {
+    const auto found = hosts_.find(entry.first);
+    return found == hosts_.end() || !found->second.set_aside;
+  });
+}
+
 // If all hosts would be set aside, none is, unless others may still come.
 bool HostRecord::AreAllInUse(Instant now) const {
   const size_t set_aside = CountSetAside();
@@ -192,6 +199,12 @@ bool HostRecord::IsAhead(Instant now, Instant at) {
   return now < at;
 }
 
+const ReadyHosts::Workers& HostRecord::ReadyWith(uint64_t memory_bytes) const {
+  Needs raised = needs_;
+  raised.amounts.memory_bytes = memory_bytes;
+  return ready_.Of(raised);
+}
+
 bool HostRecord::HasOther(const std::vector<std::string>& hosts) const {
   const ReadyHosts::Workers& ready = ready_.Of(needs_);
   const auto named = std::ranges::count_if(
@@ -201,9 +214,7 @@ bool HostRecord::HasOther(const std::vector<std::string>& hosts) const {
 
 bool HostRecord::HasUntried(const TriedHosts& tried) const {
   if (tried.memory_bytes == 0) return HasOther(tried.could_not_start);
-  Needs raised = needs_;
-  raised.amounts.memory_bytes = tried.memory_bytes;
-  return std::ranges::any_of(ready_.Of(raised), [&tried](const auto& entry) {
+  return std::ranges::any_of(ReadyWith(tried.memory_bytes), [&tried](const auto& entry) {
     return !Has(tried.could_not_start, entry.first);
   });
 }

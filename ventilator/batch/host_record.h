@@ -61,6 +61,8 @@ class HostRecord {
   // The number of tasks that may be sent there at once: 0 if it is set aside, 1 for a test.
   uint64_t Share(Instant now, const std::string& host) const;
   bool IsInUse(Instant now, const std::string& host) const;
+  // Returns true if a host that is not set aside has a worker with this much memory.
+  bool HasInUse(uint64_t memory_bytes) const;
   // Whether the host may get this task, which waits to be handed out again.
   bool MayRetry(Instant now, const std::string& host, TriedHosts& tried);
 
@@ -96,6 +98,7 @@ class HostRecord {
   void SetAside(Instant now, const std::string& name, Host& host);
   void Clear(const std::string& host);
   void Note(const std::string& name, const Host& host);
+  const ReadyHosts::Workers& ReadyWith(uint64_t memory_bytes) const;
   bool HasOther(const std::vector<std::string>& hosts) const;
   bool HasUntried(const TriedHosts& tried) const;
   bool HasUntriedInUse(Instant now, const TriedHosts& tried) const;

@@ -149,6 +149,7 @@ std::optional<Bid> LaneRoom::BidOf(Instant now, BatchShares& shares,
 }
 
 std::optional<Bid> LaneRoom::NarrowBidOf(Instant now, BatchShares& shares) const {
+  if (shares.batch->hosts.Share(now, lane_.host) == 0) return std::nullopt;  // R116
   return FirstBid(now, shares, &memory_bytes_, nullptr);
 }
 

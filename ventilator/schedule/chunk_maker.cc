@@ -214,7 +214,14 @@ bool SpoolHasRoom(const Lane& lane) {
 }
 
 uint64_t TasksAllowed(Instant now, const Lane& lane, const Batch& batch) {
-  return std::min(batch.hosts.Share(now, lane.host), lane.TasksAllowed(batch.id));
+  uint64_t share = batch.hosts.Share(now, lane.host);
+  if (share == 0) {
+    const uint64_t wanted = batch.MemoryWanted();
+    const bool is_last_resort =
+        wanted != 0 && wanted <= lane.offer.amounts.memory_bytes && !batch.hosts.HasInUse(wanted);
+    if (is_last_resort) share = 1;
+  }
+  return std::min(share, lane.TasksAllowed(batch.id));
 }
 
 // Many slots ask for much: with more ahead they ask more rarely.
