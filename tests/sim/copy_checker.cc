@@ -50,7 +50,7 @@ void CopyChecker::OnReport(uint64_t incarnation) {
 }
 
 void CopyChecker::OnClosed(uint32_t batch, bool cancelled) {  // R148, R149
-  if (!closed_.insert(batch).second || cancelled) return;
+  if (!closed_.insert(batch).second || cancelled || cancelled_.contains(batch)) return;
   for (const Task& task : cut_short_) {
     if (task.first != batch || checker_.WasCancelAsked(batch, task.second)) continue;
     checker_.Fail("the last copy of " + CopyText(task) + " was stopped");

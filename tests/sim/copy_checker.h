@@ -28,6 +28,8 @@ class CopyChecker {
   void OnClockLeap(uint64_t incarnation, Duration leap);
   // The ventilator has received a report of this worker.
   void OnReport(uint64_t incarnation);
+  // A cancel stops all attempts, even if the batch then turns out to be complete. R92
+  void OnCancelDurable(uint32_t batch) { cancelled_.insert(batch); }
   void OnClosed(uint32_t batch, bool cancelled);
   // The ventilator has released these tasks of a batch with Order.after_each.
   void OnReleased(uint32_t batch, const RangeSet& tasks);
@@ -55,6 +57,7 @@ class CopyChecker {
   std::map<Task, Start> last_start_;
   std::set<Task> cut_short_;  // their last copy was stopped
   std::map<uint64_t, Contact> contacts_;
+  std::set<uint32_t> cancelled_;
   std::set<uint32_t> closed_;
 };
 

@@ -33,6 +33,8 @@ void Process::WatchBook(uint64_t before, uint64_t through) {
     pb::BookRecord record;
     const bool parsed = record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
     if (parsed && record.batch().started()) world_.checker.OnStartDurable(record.batch().batch());
+    if (parsed && record.batch().generation() != 0)
+      world_.copies.OnCancelDurable(record.batch().batch());
     if (parsed && record.has_report()) world_.checker.OnReportDurable(record.report().batch());
   }
 }

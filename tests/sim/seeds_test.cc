@@ -158,6 +158,8 @@ TEST(Seeds, TheOnlyLargeHostGetsLargeTasksWhileItIsSetAside) {  // R116, R167
   PassesSeedAsDrawn(1481216270);
 }
 
+TEST(Seeds, AHaltStopsTheCopiesOfABatchThatHasJustEnded) { PassesSeedAsDrawn(421748761); }  // R92
+
 TEST(Seeds, AFullSpoolReturnsNoTask) { PassesSeedAsDrawn(5825685854); }  // R251
 
 TEST(Seeds, TheTasksBehindAFullLinkMoveToIdleWorkers) { PassesSeedAsDrawn(5825691928); }  // R251
