@@ -155,7 +155,7 @@ TABLES = {
         "bench/pipelines.py build-graphs/rnaseq.jsonl:3 build-graphs/montage.jsonl:16",
         "bench/pipelines.py build-graphs/rnaseq.jsonl:3 --bound 1 --runs 1", 420)],
     "pipelines": [Command("bench/pipelines.py", "bench/pipelines.py --tasks 20 --runs 1", 250)],
-    "costs": [Command("bench/costs.py", "bench/costs.py --unit 1000 --runs 1", 120)],
+    "costs": [Command("bench/costs.py", "bench/costs.py --unit 1000 --runs 1", 270)],
     "traces": [Command("build/bin/cost_traces build-graphs/Lotaru-traces",
                        "build/bin/cost_traces build-graphs/Lotaru-traces", 1)],
     "restart": [
