@@ -16,6 +16,7 @@ import ring
 import rows
 
 HEADER = ["workers", "ready, s", "idle, % of a core", "all have a task, s", "kill, ms"]
+HAND_OUT_LIMIT_S = 120
 
 
 def processor_seconds(pid):
@@ -53,6 +54,8 @@ def measure(bin_dir, workers, idle_s):
                                           str(workers), "--", "sleep", "1000"],
                                check=True, capture_output=True, text=True).stdout.strip()
         while tasks_out(fanmill, batch) < workers:
+            if time.time() - began > HAND_OUT_LIMIT_S:
+                raise TimeoutError(f"some workers have no task after {HAND_OUT_LIMIT_S} s")
             time.sleep(0.1)
         yield time.time() - began
         began = time.time()

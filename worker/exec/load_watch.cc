@@ -8,6 +8,7 @@
 
 #include "lib/os/cgroup.h"
 #include "lib/os/clock.h"
+#include "worker/process/load_pace.h"
 #include "worker/process/load_samples.h"
 #include "worker/process/prompt_thread.h"
 #include "worker/process/tree_usage.h"
@@ -16,12 +17,6 @@
 namespace fanmill {
 namespace {
 
-// The gap between rounds grows with the age of the youngest batch, which has enough samples then.
-constexpr Duration kLoadGapMin = Millis(25);
-constexpr Duration kLoadGapMax = Millis(250);
-constexpr int kAgePerLoadGap = 100;
-// Costly rounds are rarer still, so that they take 0.5 % of one CPU.
-constexpr int kLoadGapPerCost = 200;
 // A round begins no further attempt after so many threads.
 constexpr uint32_t kThreadsPerRound = 16;
 constexpr Duration kSampleHostEvery = Millis(250);
@@ -89,8 +84,8 @@ void LoadWatch::SampleWhileBusy(AttemptSampler& attempts) {
   std::minstd_rand random(static_cast<uint32_t>(last.time_since_epoch().count()));
   std::optional<HostSampler> host;  // A tiny batch ends before anything is read.
   LoadEstimate estimate;
-  Duration gap = kLoadGapMin;
-  Duration cost{0};  // of a round, on average, so that a gap does not depend on the last sample
+  LoadPace pace;
+  Duration gap = pace.Gap(Duration{0}, ThreadsPerCpu());
   while (Sleep(gap)) {
     const Duration cpu = ThreadCpuTime();
     const Instant now = Now();
@@ -109,11 +104,10 @@ void LoadWatch::SampleWhileBusy(AttemptSampler& attempts) {
     // Most rounds do not wake the loop. It takes their figures before the next end of a task.
     for (LoadMeasured& measured : estimate.Add(round)) answers_.PutOwn(std::move(measured));
     if (round.host.has_value()) answers_.Wake();
-    cost += (ThreadCpuTime() - cpu - cost) / 8;
-    gap = std::clamp((now - newest_batch) / kAgePerLoadGap, kLoadGapMin, kLoadGapMax);
+    pace.NoteRound(ThreadCpuTime() - cpu);
     // A fixed gap could keep step with the tasks, or with the period of a quota.
-    gap = std::max(gap, cost * kLoadGapPerCost) * std::uniform_int_distribution(50, 150)(random) /
-          100;
+    gap = pace.Gap(now - newest_batch, ThreadsPerCpu()) *
+          std::uniform_int_distribution(50, 150)(random) / 100;
   }
 }
 

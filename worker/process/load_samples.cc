@@ -1,6 +1,7 @@
 #include "worker/process/load_samples.h"
 
 #include <sys/resource.h>
+#include <sys/sysinfo.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -24,6 +25,12 @@ uint64_t TicksInUs(uint64_t ticks) {
 }
 
 }  // namespace
+
+int64_t ThreadsPerCpu() {
+  static const int64_t cpus = std::max(1L, sysconf(_SC_NPROCESSORS_ONLN));
+  struct sysinfo host = {};
+  return sysinfo(&host) == 0 ? host.procs / cpus : 0;  // The kernel counts threads in this field.
+}
 
 AttemptSample AttemptSampler::Sample(pid_t child) {
   const ProcessStat first = StatOf(child);

@@ -18,6 +18,9 @@ namespace fanmill {
 
 inline constexpr uint32_t kSampledThreadsMax = 512;  // of one attempt
 
+// Returns how many threads the whole host has for each of its CPUs, or 0 if it does not tell.
+int64_t ThreadsPerCpu();
+
 class AttemptSampler {
  public:
   // Samples a child of this process, with its descendants.
