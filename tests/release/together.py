@@ -60,6 +60,8 @@ run = "./gate sign-{/} && python -m sign 1 <{} >signed/{/}"
 send = "{}"
 return = "signed/{/}"
 temporary = true
+# The fleet keeps room for a GPU, because a worker that waits at a gate cannot drain.
+max-running = 2
 
 [[stage]]
 name = "fit"
