@@ -59,11 +59,12 @@ Problem ProblemOfHost(const HostView& host, bool is_supervised) {
 Problem ProblemOfPart(const std::string& state, const std::string& name, bool is_supervised) {
   const std::string log = absl::StrCat(state, "/log/", name, ".log");
   const std::string last = LastLines(log, 1);
-  return {"part_ended",
-          absl::StrCat(name, " is not running", EndsWithError(last) ? ": " + last : ""),
-          absl::StrCat(is_supervised ? "wait until Fanmill starts it again" : "fanmill up",
-                       ". Its log is ", log),
-          name};
+  const bool has_error = EndsWithError(last);
+  const char* const cure = has_error       ? "remove that cause, and run fanmill up"
+                           : is_supervised ? "wait until Fanmill starts it again"
+                                           : "fanmill up";
+  return {"part_ended", absl::StrCat(name, " is not running", has_error ? ": " + last : ""),
+          absl::StrCat(cure, ". Its log is ", log), name};
 }
 
 void AddEndedParts(const std::string& state, const Members* members, FleetView& view) {

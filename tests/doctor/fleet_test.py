@@ -74,6 +74,9 @@ class Fleet(DoctorTest):
         os.kill(next(int(x.split()[0]) for x in lines if "controller" in x.split()), signal.SIGKILL)
         self.until(lambda: "part_ended" in self.run_doctor("--json").stdout)
         self.finds("part_ended", says="controller is not running")
+        with open(state / "log/controller.log", "a") as log:
+            print("fanmill-controller: the disk is full", file=log)
+        self.finds("part_ended", says="the disk is full. remove that cause, and run fanmill up")
 
     def worker_line(self):
         lines = self.run_fanmill("status").stdout.splitlines()
