@@ -18,6 +18,7 @@
 #include "cli/fleet/record/door_record.h"
 #include "cli/fleet/supervisor/replacement.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
+#include "cli/fleet/up_environment.h"
 #include "cli/fleet/up_plan.h"
 #include "lib/core/count_text.h"
 #include "lib/daemon/flags.h"
@@ -48,6 +49,7 @@ class ClusterRestart {
     if (status.ok()) status = CheckJournals(record_);
     if (status.ok()) status = CheckPrograms();
     if (status.ok()) status = ConnectToController();
+    if (status.ok()) status = CompleteSettings();
     // The new supervisor comes first. If this command dies, it starts the part that is missing.
     if (status.ok() && is_supervised_) status = HandOverSupervisor();
     if (status.ok() && new_worker_key_) {
@@ -115,6 +117,15 @@ class ClusterRestart {
     return absl::FailedPreconditionError(
         "the cluster is shutting down; to start it again afterwards: fanmill up" +
         StateWords(record_.state()));
+  }
+
+  // Adds what an earlier version has not recorded, and what `fanmill up` needs after a reboot.
+  absl::Status CompleteSettings() {
+    fleet::ClusterSettings settings = request_.settings;
+    AdoptEnvironment(record_.Running(), settings);
+    if (settings.last_start == fleet::LastStart())
+      settings.last_start = fleet::LastStart::Here(plan_.listen);
+    return settings == request_.settings ? absl::OkStatus() : RecordSettings(record_, settings);
   }
 
   absl::Status HandOverSupervisor() {

@@ -115,4 +115,16 @@ fleet::PartEnvironment ChooseEnvironment(const std::string& state, fleet::Cluste
   return {variables, settings.directory};
 }
 
+void AdoptEnvironment(const std::vector<fleet::RecordedProcess>& running,
+                      fleet::ClusterSettings& settings) {
+  for (const fleet::RecordedProcess& process : running) {
+    if (!settings.variables.empty()) return;
+    if (!process.IsWorker() && process.name != fleet::kAllocate) continue;
+    if (const auto environment = fleet::ReadPartEnvironment(process)) {
+      settings.variables = EntriesToStore(environment->variables);
+      settings.directory = environment->directory;
+    }
+  }
+}
+
 }  // namespace fanmill::cli

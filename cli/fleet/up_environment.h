@@ -4,6 +4,7 @@
 #define FANMILL_CLI_FLEET_UP_ENVIRONMENT_H_
 
 #include <string>
+#include <vector>
 
 #include "cli/fleet/launch/part_environment.h"
 #include "cli/fleet/record/cluster_settings.h"
@@ -17,6 +18,10 @@ fleet::PartEnvironment ChooseEnvironment(const std::string& state, fleet::Cluste
                                          const pb::CommandReply& status,
                                          const fleet::Request& typed,
                                          fleet::ClusterSettings& settings);
+
+// An earlier version has stored no environment. This takes it from a process that still has it.
+void AdoptEnvironment(const std::vector<fleet::RecordedProcess>& running,
+                      fleet::ClusterSettings& settings);
 
 }  // namespace fanmill::cli
 

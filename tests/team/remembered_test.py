@@ -1,6 +1,7 @@
 """A later command restores the sink's limits, the workers' environment and a host's settings."""
 import os
 import pathlib
+import re
 import shlex
 import signal
 
@@ -71,6 +72,24 @@ class Environment(FleetTest):
         self.fanmill("down", "--now", code=None)  # The killed workers confirm nothing.
         self.up(says="had another PATH, PYTHONPATH")
         self.assertEqual(self.worker_paths(), [f"PATH={os.environ['PATH']}", "PYTHONPATH=/other"])
+
+    def check_that_it_completes_the_record_of_an_earlier_version(self, command: str) -> None:
+        self.begin_batch()
+        file = self.state / "settings"
+        text = file.read_text()
+        newer_line = re.compile("^(?:variable |directory |last_).*\n", re.MULTILINE)
+        file.write_text(newer_line.sub("", text))
+        self.fanmill(command)
+        self.assertCountEqual(newer_line.findall(file.read_text()), newer_line.findall(text))
+        self.kill_servers()
+        self.up(says="keep their earlier PATH, PYTHONPATH;")
+        self.assertEqual(self.worker_paths(), [f"PATH={self.path}"])
+
+    def test_restart_stores_the_paths_of_an_earlier_version(self) -> None:
+        self.check_that_it_completes_the_record_of_an_earlier_version("restart")
+
+    def test_an_up_that_starts_nothing_stores_them_too(self) -> None:
+        self.check_that_it_completes_the_record_of_an_earlier_version("up")
 
     def test_without_a_batch_only_the_directory_of_a_setup_stays(self) -> None:
         (self.work / "activate").touch()

@@ -19,6 +19,8 @@ void RemoveVariable(const std::string& name, std::vector<std::string>& variables
   });
 }
 
+}  // namespace
+
 // The kernel shows no variables while a process starts or ends.
 std::optional<PartEnvironment> ReadPartEnvironment(const RecordedProcess& process) {
   const std::string entries = EnvironmentOf(process.pid).value_or("");
@@ -30,8 +32,6 @@ std::optional<PartEnvironment> ReadPartEnvironment(const RecordedProcess& proces
   RemoveVariable(kKeptKey, environment.variables);
   return environment;
 }
-
-}  // namespace
 
 void PartEnvironments::Learn(const std::vector<RecordedProcess>& processes) {
   for (const RecordedProcess& process : processes) {

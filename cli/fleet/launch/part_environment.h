@@ -17,6 +17,9 @@ struct PartEnvironment {
   std::string directory;
 };
 
+// Returns nullopt if the process is just starting, or has ended.
+std::optional<PartEnvironment> ReadPartEnvironment(const RecordedProcess& process);
+
 // Keeps the environments only in memory, because variables may hold passwords.
 class PartEnvironments {
  public:

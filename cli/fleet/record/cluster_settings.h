@@ -27,7 +27,7 @@ struct Place {
   bool operator==(const Place&) const = default;
 };
 
-// Where the last `fanmill up` has run. Earlier versions leave it empty.
+// Where the last `fanmill up` has run. Earlier versions leave it empty, until a restart.
 struct LastStart {
   std::string host = {};  // the controller's numeric address
   std::string machine = {};
