@@ -15,7 +15,7 @@ PEERS = {  # by their Debian package
     "python3-distributed": "Dask", "python3-celery": "Celery", "redis-server": "Redis",
     "python3-ipyparallel": "ipyparallel", "python3": "Python", "openssh-client": "OpenSSH",
     "rsync": "rsync", "python3-sklearn": "scikit-learn", "python3-joblib": "joblib",
-    "make": "make", "ninja-build": "ninja"}
+    "make": "make", "ninja-build": "ninja", "slurmctld": "Slurm"}
 
 
 def output(*command: str) -> str:
