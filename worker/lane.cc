@@ -55,9 +55,9 @@ void Lane::Know(Instant now, uint64_t epoch, const std::string& endpoint, Outbox
 
 void Lane::OnLane(Instant now, std::shared_ptr<const pb::Envelope> envelope, Outbox& outbox) {
   const uint64_t lane = envelope->has_probe() ? envelope->probe().lane() : envelope->tasks().lane();
-  const bool ours =
-      envelope->role() == pb::VENTILATOR && IsOfLane(envelope->epoch()) && lane == token_;
-  if (!ours) return context_.Count("R22");
+  if (envelope->role() != pb::VENTILATOR || lane != token_) return context_.Count("R22");
+  doubts_socket_ = false;
+  if (!IsOfLane(envelope->epoch())) return context_.Count("R22");
   lane_heard_ = now;
   if (envelope->has_probe()) return OnProbe(now, envelope->probe(), outbox);
   if (envelope->has_tasks()) return OnChunk(now, std::move(envelope), outbox);
@@ -143,7 +143,8 @@ bool Lane::Grant(Instant now, uint64_t epoch, const pb::LeaseGrant& grant, Outbo
   epoch_ = std::max(epoch_, epoch);
   // Granted again before anything was sent on it: its socket is there already, unless a restarted
   // relay has given the lane another port.
-  const bool again = token_ == grant.lane() && lane_endpoint_ == grant.endpoint();
+  const bool again = !std::exchange(doubts_socket_, false) && token_ == grant.lane() &&
+                     lane_endpoint_ == grant.endpoint();
   if (granted_ && again) return false;
   granted_ = true;
   lane_heard_ = now;
@@ -274,7 +275,7 @@ void Lane::AwaitAnswer(Instant now) {
 void Lane::Tick(Instant now, Outbox& outbox) {
   if (endpoint_.empty()) return;
   const bool deaf = granted_ && !ready_ && now >= lane_heard_ + lease_;
-  if (deaf) token_ = 0;  // granted again or not, its socket is made anew
+  if (deaf) doubts_socket_ = true;
   // R20: libzmq may have given up on that socket for ever.
   if (deaf || now >= silent_since_ + lease_) {
     silent_since_ = now;

@@ -95,6 +95,8 @@ class Lane {
   google::protobuf::RepeatedPtrField<pb::RunningTask> old_copies_;  // from the last such answer
   uint64_t token_ = 0;
   std::string lane_endpoint_;
+  // The lane was silent. Its next grant replaces the socket, unless a message arrives before. R23
+  bool doubts_socket_ = false;
   uint64_t round_ = 1;  // as in LeaseHello
   uint64_t newest_chunk_ = 0;
   uint64_t through_ = 0;

@@ -287,6 +287,23 @@ TEST(SessionJoining, MakesTheLanesSocketAnewWhenItCarriesNothingForALease) {
       << "the same lane, on a new socket";
 }
 
+// R23: Over a round trip of a second, a handshake takes a little more than a lease.
+TEST(SessionJoining, KeepsTheLanesSocketIfItsFirstProbeComesBeforeTheNextGrant) {
+  Stage stage;
+  stage.Join();
+  for (int second = 0; second < 5; ++second) {
+    stage.HearReply([](pb::LeaseReply& reply) { reply.set_ready(false); });
+    stage.Wait(Seconds(1));
+  }
+  pb::Envelope probe = stage.From(pb::VENTILATOR, kEpoch);
+  probe.mutable_probe()->set_lane(kLaneToken);
+  probe.mutable_probe()->set_nonce(5);
+  EXPECT_EQ(stage.Hear(Channel::kLane, probe), Lines{}) << "an echo would prove a grant (R276)";
+  EXPECT_EQ(stage.HearGrant(), Lines{});
+  probe.mutable_probe()->set_nonce(6);
+  EXPECT_EQ(stage.Hear(Channel::kLane, probe), Lines{"ProbeEcho nonce=6"});
+}
+
 // R23: probes come, but no echo of them gets to the sink.
 TEST(SessionJoining, MakesTheResultsSocketAnewWhenItIsStillProbedAfterALease) {
   Stage stage;
