@@ -27,6 +27,11 @@ def sums(ranks):
             for rank in range(ranks)]
 
 
+def on_ranks(program, script):
+    """The ranks run the MPI program first, because Open MPI 5 may hang if they end at once."""
+    return f"mpirun sh -c '{program} >/dev/null && {script}'"
+
+
 class RealTest(hosts.HostsTest):
     def setUp(self):
         super().setUp()
@@ -66,8 +71,8 @@ class LibrariesTest(RealTest):
                 self.assertEqual(self.mpi("mpirun", program), sums(6))
                 self.assertEqual(self.mpi("mpirun", program, nodes=1), sums(2))
                 self.mpi("mpirun", program, 3, code=3)
-                self.assertEqual(self.mpi("sh", "-c", "mpirun printenv FANMILL_NODE && "
-                                          "mpirun hostname"),
+                self.assertEqual(self.mpi("sh", "-c", on_ranks(program, "printenv FANMILL_NODE")
+                                          + " && " + on_ranks(program, "hostname")),
                                  sorted(["0", "1", "2", *self.hosts] * 2))
 
     def test_hosts_may_lack_the_library_and_the_program(self):
@@ -84,10 +89,9 @@ class LibrariesTest(RealTest):
                 self.use(library, self.work)
                 travel = ("--software", TOOLS / library, "--send", "./ranks")
                 self.assertEqual(self.mpi(*travel, "mpirun", "./ranks"), sums(6))
-                look = "echo $HOME; test . -ef $FANMILL_FILES/run && echo own"
-                self.assertEqual(
-                    self.mpi(*travel, "sh", "-c", f"mkdir run; cd run; mpirun sh -c '{look}'"),
-                    [str(self.folder)] * 6 + ["own"] * 6)
+                look = on_ranks("../ranks", "echo $HOME; test . -ef $FANMILL_FILES/run && echo own")
+                self.assertEqual(self.mpi(*travel, "sh", "-c", f"mkdir run; cd run; {look}"),
+                                 [str(self.folder)] * 6 + ["own"] * 6)
 
     def test_an_interface_can_be_chosen(self):
         for name in self.hosts:  # as Docker does

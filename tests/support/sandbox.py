@@ -50,9 +50,12 @@ class SandboxTest(unittest.TestCase):
 
     def fanmill(self, *words, code=0, stdin="", before=(), cwd=None):
         """Runs the command, and checks its exit code unless `code` is None."""
-        done = subprocess.run([*before, "fanmill", *map(str, words)], env=self.env,
-                              cwd=cwd or self.folder, input=stdin, capture_output=True, text=True,
-                              timeout=PATIENCE_S)
+        try:
+            done = subprocess.run([*before, "fanmill", *map(str, words)], env=self.env,
+                                  cwd=cwd or self.folder, input=stdin, capture_output=True,
+                                  text=True, timeout=PATIENCE_S)
+        except subprocess.TimeoutExpired as late:
+            self.fail(f"{late}\n{late.stdout!r:.2000}\n{late.stderr!r}\n{self.logs()}")
         if code not in (None, done.returncode):
             self.fail(f"{words} exited with {done.returncode}, not {code}\n"
                       f"{done.stdout[-2000:]}{done.stderr}{self.logs()}")
