@@ -121,6 +121,7 @@ void Reads::Ask(PeerId from, const Wire& wire, const Scene& scene) {
   const bool of_another = request.epoch() != 0 && request.epoch() != scene.self.epoch;
   const Cursor end{(of_another ? recovered_ : scene.durable) + 1, 0};
   reader.is_lost = reader.at.Pack() > end.Pack();
+  reader.mark = of_another ? request.mark() : 0;
   if (batch != nullptr && request.used() != 0 && !reader.is_lost && sender.Owns(*batch)) {  // R189
     const uint64_t below = std::min(Cursor::Unpack(request.used()).sequence, reader.at.sequence);
     batch->used_below = std::max(batch->used_below, below);
@@ -291,6 +292,7 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
   const BatchFold& fold = batch->fold;
   const Turn turn = Render(reader, *batch, scene);
   if (turn == Turn::kFetching) return false;
+  if (reader.mark != 0) return Refuse(reader, pb::CURSOR_LOST, scene);  // R110
   if (turn == Turn::kWaiting) {
     if (fold.closed()) {
       *reader.reply.mutable_closed() = fold.Closed();
@@ -342,9 +344,17 @@ bool Reads::RenderRow(Reader& reader, const OpenRow& row, const BatchFold& fold,
   // The end of a task that failed is a record, the end of another one is in its results.
   const bool passes = reader.only_failed && row.row.record == nullptr;
   const std::vector<RowItem> items = passes ? std::vector<RowItem>() : ItemsOf(row.row, fold);
+  if (reader.mark != 0) {
+    const uint64_t at = reader.at.item;
+    if (at >= items.size() || MarkOf(items[at], row.row) != reader.mark) return false;
+    reader.mark = 0;
+  }
   for (; reader.at.item < items.size(); ++reader.at.item) {
-    if (reader.bytes >= reader.bytes_max) return false;
     const RowItem& item = items[reader.at.item];
+    if (reader.bytes >= reader.bytes_max) {
+      if (reader.at.item > 0) reader.reply.set_mark(MarkOf(item, row.row));
+      return false;
+    }
     if (reader.tasks.has_value() && !reader.tasks->Contains(item.task)) continue;
     if (pb::TerminalRow* last = LastOf(reader.reply); last && Continues(*last, item, row)) {
       if (reader.tasks.has_value()) reader.tasks->Remove(item.task);

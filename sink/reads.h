@@ -108,6 +108,7 @@ class Reads {
     Instant deadline{};
     Cursor at;
     bool is_lost = false;  // the place that it asked from
+    uint64_t mark = 0;     // what must follow that place; 0 once it does. R110
     pb::ReadReply reply;
     uint64_t bytes = 0;
     uint64_t passed = 0;                // bytes of rows, for this answer

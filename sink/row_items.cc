@@ -1,5 +1,7 @@
 #include "sink/row_items.h"
 
+#include <algorithm>
+
 #include "lib/core/task_set.h"
 
 namespace fanmill {
@@ -108,6 +110,15 @@ std::vector<RowItem> ItemsOf(const LedgerRow& row, const BatchFold& fold) {
     return ItemsOfFailure(row.sequence, *row.record, fold);
   }
   return {};
+}
+
+uint64_t MarkOf(const RowItem& item, const LedgerRow& row) {
+  constexpr uint64_t kOddFactor = 0x9e3779b97f4a7c15;
+  uint64_t mark =
+      row.record != nullptr ? row.record->final_failed().epoch() : row.envelope->results().chunk();
+  for (const uint64_t number : {row.sequence, item.task, item.source})
+    mark = mark * kOddFactor + number;
+  return std::max<uint64_t>(mark, 1);
 }
 
 pb::TerminalRow RenderItem(const RowItem& item, const LedgerRow& row, const OpenRow* source) {

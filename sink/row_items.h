@@ -44,6 +44,9 @@ struct OpenRow {
 
 std::vector<RowItem> ItemsOf(const LedgerRow& row, const BatchFold& fold);
 
+// Returns a number that differs for another row, attempt or part. It is never 0. R110
+uint64_t MarkOf(const RowItem& item, const LedgerRow& row);
+
 // Whether the end of the task behind those of `last` reads the same: a plain OK, with no byte of
 // output. Then it needs no row of its own. `row`: the one that it is an item of, and its source.
 bool Continues(const pb::TerminalRow& last, const RowItem& item, const OpenRow& row);

@@ -127,6 +127,7 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   read.set_batch(batch_);
   read.set_cursor(next_cursor_);
   read.set_epoch(sink_epoch_);
+  read.set_mark(mark_);
   read.set_max_bytes(page_.bytes());
   read.set_wait_us(static_cast<uint64_t>(timeout.count()));
   read.set_request(asked_);
@@ -165,8 +166,10 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   if (!is_repeated && bytes > kSmallRequestBytesMax) ThreadWaits::Own().AddLink(waited, bytes);
   has_kept_up_ = !reply.more() && !reply.has_closed();
   has_gaps_ = reply.has_gaps();
-  next_cursor_ = reply.next();
-  sink_epoch_ = answer->epoch();
+  if (std::exchange(next_cursor_, reply.next()) != reply.next()) {
+    sink_epoch_ = answer->epoch();
+    mark_ = reply.mark();
+  }
   if (fetched_.empty()) place_.cursor = next_cursor_;
   if (reply.has_closed()) end_.emplace(ToBatchEnd(reply.closed())).has_gaps = reply.has_gaps();
   return reply.more();

@@ -127,6 +127,7 @@ class ResultReader {
   uint64_t skip_;  // results that were returned before
   uint64_t next_cursor_;
   uint64_t sink_epoch_ = 0;  // of who gave it
+  uint64_t mark_ = 0;        // that came with it. R110
   uint64_t asked_ = 0;       // the request that has no answer yet; 0: none
   PageSize page_;
   bool may_go_ = true;

@@ -104,7 +104,9 @@ class Cursor:
             request.request, self._is_sent = next(self._connection.requests), False
             if not page.error and not page.HasField("closed"):
                 request.used = max(request.cursor, 1) if self.is_used else 0
-                request.cursor, request.epoch = page.next, message.epoch
+                if page.next != request.cursor:  # R110
+                    request.cursor, request.mark = page.next, page.mark
+                    request.epoch = message.epoch
                 if page.more and page.rows and self.link.has_flows:
                     request.max_bytes = self._next_page_bytes(request.max_bytes)
                 self._send()

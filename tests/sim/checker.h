@@ -50,6 +50,9 @@ class Checker {
     return dropped_.contains(batch) && plan_of_.size() > plan_.sink_batches_max;
   }
   void OnBookLost();
+  void OnPlaceLost() {  // R110
+    if (!plan_.forgetful) Fail("a reader lost its place, although the ledger has lost nothing");
+  }
   void OnManifestRead(uint32_t batch);  // by the ventilator
 
   // ---- what the sink does ---------------------------------------------------------------------

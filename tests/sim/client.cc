@@ -234,6 +234,7 @@ void Client::Read(Outbox& outbox) {
   read.set_batch(batch_);
   read.set_cursor(cursor_);
   read.set_epoch(sink_epoch_);
+  read.set_mark(mark_);
   if (plan_.reports_used && !closed_) read.set_used(std::max<uint64_t>(used_, 1));
   if (received_.size() > Turn()) read.set_awaits_below(Turn() + 1);
   read.set_max_bytes(plan_.is_frugal ? kFrugalMessageBytes : 100'000);
@@ -424,11 +425,12 @@ void Client::OnRead(Instant now, const pb::ReadReply& reply, uint64_t epoch, Out
     return Command(pb::Command::REPORT, outbox);
   }
   if (reply.lost()) {  // R110
+    checker_.OnPlaceLost();
     UsePages(unused_.size());
-    cursor_ = used_ = 0;
+    cursor_ = used_ = mark_ = 0;
     return;
   }
-  if (reply.error().empty()) sink_epoch_ = epoch;
+  if (reply.error().empty() && reply.next() > cursor_) sink_epoch_ = epoch, mark_ = reply.mark();
   cursor_ = std::max<uint64_t>(reply.next(), cursor_);
   unused_.push_back(reply);
   for (const pb::TerminalRow& row : reply.rows()) {
@@ -449,7 +451,7 @@ void Client::OnRead(Instant now, const pb::ReadReply& reply, uint64_t epoch, Out
   }
   closed_ = sealed_ = true;
   closed_at_ = now;
-  cursor_ = 0;
+  cursor_ = mark_ = 0;
   read_again_ = plan_.is_frugal;
   read_again_ ? Command(pb::Command::REPORT, outbox) : Read(outbox);
 }
@@ -467,7 +469,7 @@ void Client::UseOrLosePages(Instant now) {
   if (!OneIn(random_, 4)) return UsePages(1 + random_.Uniform(unused_.size()));
   ++counters_["reader_killed"];
   unused_.clear();
-  cursor_ = used_;
+  cursor_ = used_, mark_ = 0;
   ++request_;
 }
 

@@ -112,6 +112,7 @@ class Client final : public Node {
   uint64_t values_cursor_ = 0;
   uint64_t cursor_ = 0;
   uint64_t sink_epoch_ = 0;  // of the sink that gave the cursor
+  uint64_t mark_ = 0;        // that came with the cursor
   uint64_t request_ = 1;
   RangeSet received_;  // tasks, if it keeps their order
   Instant received_at_{};

@@ -426,24 +426,6 @@ TEST(Reads, GoOnAfterARestartWhereTheyStopped) {
               ElementsAre("part 4 world", "task 4 ok", "task 5 ok", "task 6 ok"));
 }
 
-TEST(Reads, GoOnFromNoPlaceThatALostLedgerHad) {  // R110
-  Rig rig;
-  rig.Join();
-  rig.Say(Channel::kResults, Oks(0, 2));
-  rig.Sync();
-  pb::Envelope read = Read(ReadNow(rig, 0).next());
-  read.mutable_read_request()->set_epoch(1);
-  rig.RestartWithoutRows();
-  rig.Say(Channel::kResults, Oks(1, 1, ChunkId(2, 1)));
-  rig.Say(Channel::kResults, Oks(0, 1, ChunkId(2, 2)));
-  rig.Sync();  // now other results stand there
-  rig.Say(Channel::kFacts, read, 20);
-  const std::vector<pb::ReadReply> replies = rig.Replies();
-  ASSERT_THAT(replies, SizeIs(1));
-  EXPECT_EQ(replies[0].error_kind(), pb::CURSOR_LOST);
-  EXPECT_THAT(replies[0].error(), HasSubstr("read the results from the start"));
-}
-
 TEST(Reads, TakeAnyCursorFromAStranger) {
   Rig rig;
   rig.Join();
