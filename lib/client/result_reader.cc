@@ -13,6 +13,9 @@
 namespace fanmill::client {
 namespace {
 
+// No sink has this epoch, so each one compares the cursor with the rows that it has recovered. R110
+constexpr uint64_t kEpochOfStoredPlace = UINT64_MAX;
+
 Result ToResult(v1::TerminalRow& row) {
   Result result;
   result.task = row.task();
@@ -78,7 +81,8 @@ ResultReader::ResultReader(Cluster& cluster, uint32_t batch, ReadPlace place)
       batch_(batch),
       place_{place.cursor, 0},
       skip_(place.beyond),
-      next_cursor_(place.cursor) {}
+      next_cursor_(place.cursor),
+      sink_epoch_(place.cursor == 0 ? 0 : kEpochOfStoredPlace) {}
 
 // It has one return, so the result is built in its place: moves cost more than a short task does.
 absl::StatusOr<std::optional<Result>> ResultReader::Next(Duration timeout) {
@@ -150,7 +154,7 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   asked_ = 0;
   v1::ReadReply& reply = *answer->mutable_read_reply();
   if (reply.lost()) {
-    if (sink_epoch_ != 0) return absl::DataLossError(reply.error());
+    if (sink_epoch_ != kEpochOfStoredPlace) return absl::DataLossError(reply.error());
     // A place from before this process: nothing may be left out, though some may come again.
     next_cursor_ = skip_ = 0;
     place_ = {};

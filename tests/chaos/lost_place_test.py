@@ -7,7 +7,7 @@ from support import harness
 from support.cluster import ClusterTest
 from support.harness import BUILD
 
-SIZE = 40 << 20
+SIZE = 24 << 20  # below the bytes that the sink passes for one page, so the first page ends in it
 # The second task prints the letter of a file. The third task keeps the batch open.
 SCRIPT = f"""case {{}} in
   1) echo first ;;

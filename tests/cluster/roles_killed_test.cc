@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
+#include "lib/client/result_reader.h"
 #include "tests/cluster/batches.h"
 
 namespace fanmill {
@@ -144,6 +145,31 @@ TEST_F(RoleKilled, WhoeverReadsInALedgerThatIsLostIsToldSo) {
   EXPECT_EQ(read.exit_code, 5);
   EXPECT_THAT(read.err, HasSubstr("read the results from the start"));
   ExpectWhole(batch);
+}
+
+// R110. `fanmill continue` has such a place, and a power cut can leave it ahead of the ledger.
+TEST_F(RoleKilled, AStoredPlaceInALostLedgerSkipsNoResultOfTheNewOne) {
+  const std::string batch = HalfDone();
+  const auto read = [&](client::ReadPlace& place, int wanted) {
+    client::Options options;
+    options.controller = cluster_.address();
+    options.patience = Seconds(60);
+    const auto connected = client::Cluster::Connect(options);
+    client::ResultReader reader(*connected.value(), static_cast<uint32_t>(std::stoul(batch)),
+                                place);
+    int results = 0;
+    while (!reader.end().has_value() && (results < wanted || reader.place().beyond > 0))
+      results += reader.Next(Seconds(1)).value().has_value();
+    place = reader.place();
+    return results;
+  };
+  client::ReadPlace place;
+  ASSERT_GE(read(place, 8), 8);
+  LocalCluster::KillHard(cluster_.sink());
+  LoseJournal("sink", "ledger.db");
+  cluster_.StartSink({"--accept-loss"});
+  ExpectWhole(batch);
+  EXPECT_EQ(read(place, 100), 100);
 }
 
 // R110
