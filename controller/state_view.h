@@ -23,11 +23,14 @@ pb::BatchState StateOf(const Batch& batch, Instant now);
 class StateView {
  public:
   explicit StateView(uint64_t epoch)
-      : version_((StartsOf(epoch) << 32) + FirstCountOf(epoch, 32) + 1) {}
+      : first_version_((StartsOf(epoch) << 32) + FirstCountOf(epoch, 32) + 1) {}
 
   // To be called with every change of what the state is made of.
   void Changed() { ++version_; }
   uint64_t version() const { return version_; }
+  bool IsOfEarlierController(uint64_t version) const {
+    return version != 0 && (version < first_version_ || version > version_);
+  }
   // R17: ended batches are heard of too.
   void HearOf(uint32_t batch) {
     if (batch <= batches_through_) return;
@@ -69,7 +72,8 @@ class StateView {
              const std::map<uint32_t, Batch>& batches, const StartQueue& queue,
              const Reports& reports);
 
-  uint64_t version_;
+  uint64_t first_version_;
+  uint64_t version_ = first_version_;
   uint32_t batches_through_ = 0;
   uint32_t ledger_through_ = 0;
   bool knows_all_batches_ = false;

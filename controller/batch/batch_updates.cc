@@ -69,7 +69,10 @@ RangeSet BatchUpdates::TakeListed(Instant now, const pb::Heartbeat& heartbeat, O
 
 // R172
 void BatchUpdates::OnProgress(Instant now, const pb::Heartbeat& heartbeat, Outbox& outbox) {
-  if (heartbeat.sequence() < sequence_) {  // Its facts are old, yet its batches may become quiet.
+  // An earlier controller may have answered newer heartbeats.
+  const bool is_old = heartbeat.sequence() < sequence_ ||
+                      state_.view.IsOfEarlierController(heartbeat.state_version());
+  if (is_old) {  // Its facts are old, yet its batches may become quiet.
     for (const pb::BatchProgress& progress : heartbeat.batches()) told_.Remove(progress.batch());
     return;
   }

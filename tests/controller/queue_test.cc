@@ -307,6 +307,16 @@ TEST_F(QueueTest, KeepsQuietBatchesAndAsksForThemAfterARestart) {  // R172
   EXPECT_TRUE(Ask(pb::Command::STATUS).knows_all_batches());
 }
 
+TEST_F(QueueTest, AsksForAQuietBatchThatOnlyAHeartbeatForAnEarlierControllerHasListed) {  // R172
+  pb::Envelope delayed = Beat(pb::VENTILATOR, 1);
+  *delayed.mutable_heartbeat()->add_batches() = Add(1);
+  delayed.mutable_heartbeat()->set_state_version(State().version());
+  Boot();
+  Give(1, delayed);
+  EXPECT_FALSE(Ask(pb::Command::STATUS).knows_all_batches());
+  EXPECT_EQ(BeatQuietly(1, 1).size(), 1u);
+}
+
 TEST_F(QueueTest, ListsBatchesInPages) {  // R174
   for (uint32_t batch = 1; batch <= 6; ++batch) Add(batch);
   VentilatorBeats();
