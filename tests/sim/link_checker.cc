@@ -39,15 +39,17 @@ Duration TransferTime(uint64_t bytes, uint64_t kbit_per_s) {
 }
 
 // A worker stores up neither tasks (R24) nor results (R251) for a later rate of its link. So the
-// fuller direction of each moment sets the pace of both.
-Duration TimeOfBothWays(const LinkPlan& link, uint64_t up_bytes, uint64_t down_bytes) {
+// fuller direction of each moment sets the pace of both, and the slots limit a fast moment.
+// Returns the time that the transfers add to `slot_time`.
+Duration TimeOfBothWays(const LinkPlan& link, Duration slot_time, uint64_t up_bytes,
+                        uint64_t down_bytes) {
   double speeds = 0;
   for (const LinkPlan::Rate& rate : link.rates) {
     const Duration time =
         std::max({TransferTime(up_bytes, rate.up), TransferTime(down_bytes, rate.down), Micros(1)});
-    speeds += 1 / static_cast<double>(time.count());
+    speeds += 1 / static_cast<double>((slot_time + time).count());
   }
-  return Micros(static_cast<int64_t>(static_cast<double>(link.rates.size()) / speeds));
+  return Micros(static_cast<int64_t>(static_cast<double>(link.rates.size()) / speeds)) - slot_time;
 }
 
 std::string MillisText(Duration time) { return std::to_string(time / Millis(1)) + " ms"; }
@@ -79,8 +81,9 @@ LinkChecker::LinkChecker(Scheduler& scheduler, const ClusterPlan& plan, const Fa
     AddTransfer(arguments + batch.spec_bytes, plan.links[*batch.link].MeanRate().up);
     AddTransfer(results, plan.links[*batch.link].MeanRate().down);
   }
-  AddStage(work / std::max<int64_t>(slots, 1));
-  AddWorkerLinks(work);
+  const Duration slot_time = work / std::max<int64_t>(slots, 1);
+  AddStage(slot_time);
+  AddWorkerLinks(work, slot_time);
   allowed_ += kOpeningAndClosing;
   for (const LinkPlan& link : plan.links) {
     allowed_ += kRoundTripsOfABatch * (2 * link.delay + link.queue);
@@ -97,7 +100,7 @@ LinkChecker::LinkChecker(Scheduler& scheduler, const ClusterPlan& plan, const Fa
   });
 }
 
-void LinkChecker::AddWorkerLinks(Duration work) {
+void LinkChecker::AddWorkerLinks(Duration work, Duration slot_time) {
   std::set<size_t> links;
   LinkPlan::Rate sum;
   for (const WorkerPlan& worker : plan_.workers) {
@@ -112,8 +115,8 @@ void LinkChecker::AddWorkerLinks(Duration work) {
   AddTransfer(up, sum.up);
   AddTransfer(down, sum.down);
   if (links.size() == 1) {
-    allowed_ =
-        std::max(allowed_, before + TimeOfBothWays(plan_.links[*links.begin()], up, down) * 5 / 4);
+    const Duration time = TimeOfBothWays(plan_.links[*links.begin()], slot_time, up, down);
+    allowed_ = std::max(allowed_, before + time * 5 / 4);
     return;
   }
   coverage_.Count("link.uneven");

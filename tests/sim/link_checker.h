@@ -52,7 +52,7 @@ class LinkChecker {
     uint64_t argument_bytes = 0;  // of each task
   };
 
-  void AddWorkerLinks(Duration work);
+  void AddWorkerLinks(Duration work, Duration slot_time);
   Duration TimeOfSeparateLinks(Duration work, uint64_t up, uint64_t down) const;
   void AddStage(Duration time);
   void AddTransfer(uint64_t bytes, uint64_t kbit_per_s);
