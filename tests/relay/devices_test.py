@@ -32,13 +32,16 @@ class Queue(RelayTest):
         self.start_all("--trace-messages")
         self.fanmill("submit", "--wait", "head", "-c", "{}", "/dev/zero", given="1000000\n")
         slow = self.connect(zmq.DEALER, FACTS, rcvhwm=1, rcvbuf=65536)
-        asked = []
+        asked, taken = [], []
 
         def a_reply_is_held():
             # R79: a new number replaces the sink's current read, so it must wait for a reply.
             trace = self.log("relay")
             asked.append(trace.count("<- ReadReply"))
             slow.send(envelope(read_request={"batch": 1, "request": asked[-1]}))
+            # The kernel cuts a connection that takes nothing for long, so take a tenth.
+            if len(taken) < asked[-1] // 10:
+                taken.append(len(slow.recv()))
             since_last_passed = trace.rpartition("-> ReadReply")[2]
             return "-> ReadRequest" in since_last_passed.partition("<- ReadReply")[2]
 
