@@ -4,12 +4,12 @@ import os
 import pathlib
 import shlex
 import signal
-import tempfile
 
 import store
 from support import cluster, pipeline
 from support.cluster import SERVERS
 from support.files import FilesTest
+from support.sandbox import temporary_folder
 
 VERBS = (("submit", "--wait"), ("run",))
 UPLOAD = r"put out/\.fanmill/\d"
@@ -63,8 +63,7 @@ class LocalTest(FilesTest):
     verb = ("run", "-j2")
 
     def setUp(self):
-        self.store = self.enterContext(
-            store.Store(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))))
+        self.store = self.enterContext(store.Store(temporary_folder(self)))
         super().setUp()
         # This script notes each start, and saves the hashing of a real rclone for each batch.
         self.write("../../rclone", '#!/bin/sh\necho $$ >> "$HOME/rclones"\n'

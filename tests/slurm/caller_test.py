@@ -32,9 +32,11 @@ class Notices(SlurmTest):
         self.assertRegex(self.log("engine"), f"^a\n{NOTICE}b\n$")
 
     def test_a_waiting_sbatch_does_not_keep_the_stream_open(self):
-        done = self.shell(f"read -r id < <({TOO_LARGE} -W --parsable 2>&1); echo $id")
+        waiter = f"exec 2>&1; {TOO_LARGE} -W --parsable; touch ended"
+        done = self.shell(f"read -r id < <({waiter}); echo $id")
         self.assertRegex(done.stderr, f"^{NOTICE}$")
         self.slurm("scancel", int(done.stdout))
+        self.until((self.folder / "ended").exists)
 
     def test_sbatch_submits_although_the_stream_has_no_reader(self):
         script = f"(trap '' PIPE; while echo >&2; do :; done); {TOO_LARGE} 2>&1 | cat >id; exit"

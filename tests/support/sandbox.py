@@ -1,4 +1,5 @@
 """A folder, an environment and processes that belong to one test."""
+import errno
 import json
 import os
 import pathlib
@@ -27,11 +28,28 @@ def watch_sanitizers(test, folder):
             for name in ("ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS")}
 
 
+def temporary_folder(test):
+    """Returns a folder that ends with the test, even if a killed worker adds files as it ends."""
+    folder = tempfile.TemporaryDirectory()
+
+    def remove():
+        try:
+            folder.cleanup()
+        except OSError as error:
+            if error.errno != errno.ENOTEMPTY:
+                raise
+            return False
+        return True
+
+    test.addCleanup(until, remove, f"a process keeps writing to {folder.name}")
+    return pathlib.Path(folder.name)
+
+
 class SandboxTest(unittest.TestCase):
     """Commands run in `self.folder` with `self.env`. `self.parts` has the processes by name."""
 
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = temporary_folder(self)
         self.env = {"PATH": PATH, "HOME": str(self.folder), **watch_sanitizers(self, self.folder)}
         self.parts = {}
         self.addCleanup(lambda: [self.kill(name) for name in list(self.parts)])
