@@ -19,7 +19,7 @@ with fanmill.Executor(1, cluster=fanmill.connect() if sys.argv[1] == "shared" el
 """
 
 
-@unittest.skipUnless(HAS_CLEANER, "systemd-tmpfiles is not installed")
+@unittest.skipUnless(HAS_CLEANER, "there is no systemd-tmpfiles")
 class Cleaner(SandboxTest):
     def setUp(self) -> None:
         super().setUp()
