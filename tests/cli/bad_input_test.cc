@@ -276,8 +276,10 @@ TEST_F(SmallDisk, WhenFullEndsTheRunAndIsNamed) {
 }
 
 TEST_F(SmallDisk, ThatCannotHoldAnOutputFailsTheTaskAndTheRun) {  // R147
+  // The program gets a second name, because the disk hides a build in /var/tmp.
   const std::string waits_there =
-      "mount --bind disk /var/tmp; export FANMILL_STATE=file; : > file; exec \"$@\"";
+      ": > fanmill; mount --bind \"$1\" fanmill; shift; mount --bind disk /var/tmp; "
+      "export FANMILL_STATE=file; : > file; exec ./fanmill \"$@\"";
   const Finished run =
       OnDisk("rw", waits_there, {"-k", "--shell", "head -c {} /dev/zero", ":::", "1000000", "10"});
   EXPECT_EQ(run.exit_code, 5);

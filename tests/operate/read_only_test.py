@@ -12,8 +12,10 @@ LARGE = ["--shell", "yes | head -c {}", ":::", "20000000"]
 
 class ReadOnlyTest(ClusterTest):
     def test_large_outputs_and_a_run_without_a_home_use_tmpdir(self):
-        if subprocess.run([*READ_ONLY, "ls", "-d", self.folder, BUILD]).returncode:
+        if subprocess.run([*READ_ONLY, "true"]).returncode:
             self.skipTest("namespaces cannot be made here")
+        if subprocess.run([*READ_ONLY, "ls", "-d", self.folder, BUILD]).returncode:
+            self.skipTest("the build or TMPDIR lies in /var/tmp, which this test hides")
         self.env["TMPDIR"] = self.env.pop("HOME")
         for verb in ["submit", "--wait"], ["run"]:
             done = subprocess.run([*READ_ONLY, "fanmill", *verb, "-k", "--output", "jsonl", *LARGE],
