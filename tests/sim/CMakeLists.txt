@@ -22,14 +22,13 @@ endif()
 add_executable(sim_test gang_test.cc links_test.cc live_output_test.cc seeds_test.cc sharing_test.cc
                sim_test.cc small_sink_test.cc spread_test.cc stalls_test.cc)
 target_link_libraries(sim_test PRIVATE fanmill_simulator GTest::gtest_main)
-# The tests with the label `long` repeat the code of the others with more seeds. Under ASan, only
-# .ci/run --full runs them.
+# The tests with the label `long` take minutes under ASan, so only .ci/run --full runs them there.
 set(many_seeds SinkCrashes/SmallSink.*:AllFaults/SmallSink.*:SharedCluster.GivesOnlyGreedyTasksMoreMemory)
 add_pure_test(sim_test sim_test --gtest_filter=-${many_seeds}:FullLink.*)
 add_pure_test(sim_links_test sim_test --gtest_filter=FullLink.*)
 add_pure_test(sim_many_seeds_test sim_test --gtest_filter=${many_seeds})
-set_tests_properties(sim_test sim_links_test sim_many_seeds_test PROPERTIES COST 200)
-set_tests_properties(sim_many_seeds_test PROPERTIES LABELS long TIMEOUT 3600)
+set_tests_properties(sim_test sim_links_test sim_many_seeds_test PROPERTIES COST 200 LABELS long)
+set_tests_properties(sim_many_seeds_test PROPERTIES TIMEOUT 3600)
 
 # Thousands of clusters; fails too when a fault or a rule in required.txt was never met.
 if(FANMILL_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
