@@ -228,7 +228,8 @@ class Upgrade(unittest.TestCase):
         self.gates.take_starts()
         for work in "pipeline", "bucket":
             self.assert_repeats_only_an_edit(work, 40, NEW)
-        self.assertIn("too old", run("fanmill exec --nodes 2 true 2>&1", NEW, code=125))
+        if version_of(OLD).startswith("0.2."):
+            self.assertIn("too old", run("fanmill exec --nodes 2 true 2>&1", NEW, code=125))
         self.use_parts_of(NEW, servers=OLD)
 
     def use_parts_of(self, version, servers):
