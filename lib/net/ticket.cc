@@ -42,9 +42,14 @@ absl::Status BadTicket(const char* why) {
       absl::StrCat(why, "; copy the whole line that fanmill invite has printed"));
 }
 
+// A reply to a mail marks the quoted lines with '>'.
+std::string WithoutQuoteMarks(std::string_view text) {
+  return absl::StrReplaceAll(std::string(text), {{">", ""}});
+}
+
 // Returns the words of the ticket. A mail or a chat may have put text and quotes around it.
 absl::StatusOr<std::vector<std::string>> FindTicketWords(std::string_view text) {
-  std::vector<std::string> words = WordsOfLine(absl::StrReplaceAll(std::string(text), {{">", ""}}));
+  std::vector<std::string> words = WordsOfLine(WithoutQuoteMarks(text));
   if (words.empty()) return BadTicket("it is empty");
   const auto is_start = [](const std::string& word, const std::string& next) {
     return word.ends_with(kTicketMark) && std::ranges::all_of(next, absl::ascii_isdigit);
@@ -70,7 +75,7 @@ std::string TicketText(const KeyPair& key) {
 }
 
 bool LooksLikeTicket(std::string_view text) {
-  std::string narrow(text);
+  std::string narrow = WithoutQuoteMarks(text);
   std::erase(narrow, '\0');  // for UTF-16
   return narrow.find(kTicketMark) != std::string::npos;
 }

@@ -54,6 +54,15 @@ TEST(Ticket, IsFoundInAGreetingAQuoteOrACodeFence) {
   }
 }
 
+TEST(Ticket, IsRecognisedWithAQuoteMarkAnywhere) {
+  const std::string text = TicketText(LongestTicket());
+  for (size_t at = 0; at < text.size(); ++at) {
+    const std::string quoted = std::string(text).insert(at, ">");
+    EXPECT_TRUE(ParseTicket(quoted).ok()) << at;
+    EXPECT_TRUE(LooksLikeTicket(quoted)) << at;
+  }
+}
+
 TEST(Ticket, IsRefusedIfItIsCutAnywhere) {
   const std::string text = TicketText(LongestTicket());
   for (size_t size = 0; size + 1 < text.size(); ++size) {
