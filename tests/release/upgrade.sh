@@ -5,7 +5,7 @@
 set -euo pipefail
 
 # The last release, as its --version prints it. The text ends with its commit.
-last_release=0.2.0+git20270102.666bee1
+last_release=0.3.0+git20270108.0eda1c8
 
 checkout=$(cd "$(dirname "$0")/../.." && pwd)
 # shellcheck source=build-aux/prepare.sh
