@@ -151,7 +151,6 @@ bool Controller::RunCommand(Instant now, PeerId from, const Wire& wire, pb::Comm
       control::AddSubmitterWaits(state_, reply);
       break;
     case pb::Command::ENDPOINTS:
-      if (command.wants_search_paths()) state_.members.AddSearchPaths(reply);
       *reply.mutable_state() = state_.ClusterState(now);
       reply.set_done(state_.members.ventilator() != nullptr && state_.members.sink() != nullptr);
       break;

@@ -14,9 +14,6 @@
 namespace fanmill::control {
 namespace {
 
-constexpr size_t kSearchPathBytesMax = 8192;
-constexpr int kSearchPathsMax = 16;
-
 // Field by field, as all of a Hello: what this version does not know is not kept.
 void CopyEndpoints(const pb::Endpoints& from, pb::Endpoints& to) {
   to.set_lease(from.lease());
@@ -91,7 +88,6 @@ pb::Hello Trimmed(const pb::Hello& hello) {
   kept.set_name(Printable(hello.name(), kTextBytesMax));
   kept.set_directory(hello.directory());
   kept.set_slots(hello.slots());
-  if (hello.search_path().size() <= kSearchPathBytesMax) kept.set_search_path(hello.search_path());
   kept.set_number(hello.number());
   if (hello.has_offer()) CopyOffer(hello.offer(), *kept.mutable_offer());
   if (const pb::FilePort& port = hello.file_port(); !port.endpoint().empty()) {
@@ -101,16 +97,6 @@ pb::Hello Trimmed(const pb::Hello& hello) {
   kept.set_durability(hello.durability());
   if (hello.has_endpoints()) CopyEndpoints(hello.endpoints(), *kept.mutable_endpoints());
   return kept;
-}
-
-void Membership::AddSearchPaths(pb::CommandReply& reply) const {
-  for (const auto& [incarnation, worker] : workers_) {
-    const std::string& path = worker.hello.search_path();
-    if (reply.search_paths_size() == kSearchPathsMax) return;
-    if (worker.live() && !path.empty() && std::ranges::count(reply.search_paths(), path) == 0) {
-      reply.add_search_paths(path);
-    }
-  }
 }
 
 pb::Durability Membership::durability() const {

@@ -19,7 +19,6 @@ MemberOptions MemberOptionsOf(const SessionOptions& options) {
   member.hello.set_user(options.user);
   member.hello.set_slots(options.slots);
   for (const std::string& handler : options.handlers) member.hello.add_handlers(handler);
-  member.hello.set_search_path(options.search_path);
   if (!options.file_port.endpoint().empty()) *member.hello.mutable_file_port() = options.file_port;
   *member.hello.mutable_offer() = options.resources.ToOffer();  // R164
   member.signal_patience = options.signal_patience;

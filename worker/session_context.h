@@ -22,7 +22,6 @@ struct SessionOptions {
   std::string controller;  // numeric endpoint of its control ROUTER
   uint32_t slots = 1;
   std::vector<std::string> handlers;
-  std::string search_path;           // its PATH. R195
   std::string address;               // as in LeaseHello. R283
   pb::FilePort file_port;            // R212
   Resources resources;               // R164

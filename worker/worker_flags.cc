@@ -157,8 +157,6 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
   options.controller = controller.Endpoint();
   options.address = AddressForGangs(controller, flags.common.key_file);
   options.slots = flags.slots;
-  const char* search_path = std::getenv("PATH");
-  options.search_path = search_path != nullptr ? search_path : kDefaultSearchPath;
   options.handlers = flags.executor.handlers;
   options.resources = flags.resources;
   options.stopped_at = EndOfTasks(flags);

@@ -66,30 +66,6 @@ bool BringsItsPath(const pb::Spec& spec) {
 
 // Each of the following functions returns its notice, or "".
 
-// Tasks get the PATH of their worker, which may give another program than the caller's activated
-// environment. The workers' folders are searched on this machine. R195
-std::string OtherProgram(const pb::Spec& spec, client::WorkerFacts& workers, OptionName name_of) {
-  if (!HasLastingCluster() || name_of("--env").empty()) return "";
-  const char* own_path = std::getenv("PATH");
-  if (own_path == nullptr || BringsItsPath(spec)) return "";
-  std::map<std::string, std::string> folders;  // by the name of the program
-  for (const std::string& name : PossiblePrograms(spec)) {
-    const std::string folder = FolderOfProgram(name, own_path);
-    if (!folder.empty() && folder != "/usr/bin" && folder != "/bin") folders[name] = folder;
-  }
-  if (folders.empty()) return "";
-  for (const std::string& search_path : workers.SearchPaths().search_paths()) {
-    for (const auto& [name, folder] : folders) {
-      const std::string other = FolderOfProgram(name, search_path);
-      if (other == folder || other.empty()) continue;  // A missing program has its own error.
-      return absl::StrCat("the workers' PATH gives ", PathText(JoinPath(other, name)),
-                          ", but yours gives ", PathText(JoinPath(folder, name)),
-                          "; to use yours, add ", TextToAdd(name_of, "--env", "PATH"));
-    }
-  }
-  return "";
-}
-
 // The workers have the first size of --memory, but not the largest. R167
 std::string LargestSize(const pb::Spec& spec, client::WorkerFacts& workers, OptionName name_of) {
   if (spec.needs().memory_max_bytes() <= spec.needs().memory_bytes()) return "";
@@ -111,7 +87,6 @@ struct NoticeRule {
 
 constexpr NoticeRule kNoticeRules[] = {
     {"largest_size", LargestSize},
-    {"other_program", OtherProgram},
 };
 
 }  // namespace

@@ -15,13 +15,11 @@ class WorkerFacts {
   explicit WorkerFacts(Cluster& cluster) : cluster_(cluster) {}
 
   const pb::CommandReply& Members();
-  const pb::CommandReply& SearchPaths();
   std::string Submitter() const;  // the name of this user on the cluster
 
  private:
   Cluster& cluster_;
   std::optional<pb::CommandReply> members_;
-  std::optional<pb::CommandReply> search_paths_;
 };
 
 }  // namespace fanmill::client

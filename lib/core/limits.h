@@ -24,7 +24,8 @@ inline constexpr uint32_t kRevisionTeam = 10;      // R226 to R239
 inline constexpr uint32_t kRevisionShares = 11;    // R240 to R245
 inline constexpr uint32_t kRevisionFlows = 12;     // R246 to R254
 inline constexpr uint32_t kRevisionGangs = 13;     // R283 to R287
-inline constexpr uint32_t kRevision = kRevisionGangs;
+inline constexpr uint32_t kRevision = 14;
+inline constexpr uint32_t kRevisionMin = 13;  // A part below it cannot join a cluster.
 
 // Frames. One frame is one message; larger ones are refused before they are parsed.
 inline constexpr size_t kControlFrameBytesMax = 4 << 20;

@@ -273,7 +273,9 @@ struct TasksRan {
   uint64_t chunk = 0;
   uint32_t ok_first = 0;
   uint32_t ok_count = 0;
-  Duration ok_run{0};
+  Duration ok_run {
+    0 bool in_own_directory = false;  // as in ResultChunk
+  };
   std::vector<TaskOutcome> outcomes;
   Instant began;               // when the first of these began to run
   Instant ended;               // when the last of these ended
