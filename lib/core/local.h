@@ -273,9 +273,7 @@ struct TasksRan {
   uint64_t chunk = 0;
   uint32_t ok_first = 0;
   uint32_t ok_count = 0;
-  Duration ok_run {
-    0 bool in_own_directory = false;  // as in ResultChunk
-  };
+  Duration ok_run{0};
   std::vector<TaskOutcome> outcomes;
   Instant began;               // when the first of these began to run
   Instant ended;               // when the last of these ended
@@ -292,7 +290,8 @@ struct TasksRan {
   uint64_t small_us = 0;
   uint64_t remote_bytes = 0;
   uint64_t remote_us = 0;
-  Duration software_wait{0};  // a part of files_wait. R209
+  Duration software_wait{0};      // a part of files_wait. R209
+  bool in_own_directory = false;  // as in ResultChunk
 };
 // Executor -> session: the figures since the last such message for the batch. R271
 struct LoadMeasured {
