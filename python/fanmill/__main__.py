@@ -17,10 +17,10 @@ def main(sent: str = "") -> None:
     function = load(source, name, draws, sent)
     if codec == CHUNKS:
         answer_tasks(lambda items: [value if type(value) in IMMUTABLE else snapshot(value)
-                                    for item in items for value in [function(item)]], codec, *pipes,
-                     take_note=draws.take_note)
+                                    for value in draws.call_each(function, items)], codec, *pipes,
+                     draws=draws)
     else:
-        answer_tasks(function, codec, *pipes, take_note=draws.take_note)
+        answer_tasks(function, codec, *pipes, draws=draws)
 
 
 def main_sent() -> None:

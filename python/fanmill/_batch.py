@@ -71,7 +71,7 @@ class Batch:
         watch = Watch(self._connection, self.id, timeout, self._open_notice)
         with Store(self._connection, watch) as store, Store(self._connection, watch) as item_store:
             store.kept = [] if keeps else None
-            decoder = ResultDecoder(self._decode, store, drawn=self._connection.drawn)
+            decoder = ResultDecoder(self._decode, store)
             items = Inputs(self._connection, watch, item_store, self._decode)
             for page in read_pages(self._connection, watch, store):
                 if inputs:

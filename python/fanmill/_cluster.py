@@ -18,6 +18,7 @@ from ._chunks import Chunks, expect_chunks
 from ._codec import CHUNKS, VALUE_BYTES_MAX, codec_named
 from ._connection import Connection, ask_about
 from ._cures import CURES
+from ._draws import CHUNK_VARIABLE
 from ._errors import Cancelled, Error, TaskFailed, printable
 from ._link import REPEAT_S, await_message
 from ._nested import before_termination, own_worker
@@ -92,6 +93,7 @@ class Cluster:
                 raise ValueError("after_each matches single items, so chunksize must be 1")
             if options.get("expect") is not None:
                 options["expect"] = expect_chunks(options["expect"])
+            options["env"] = {CHUNK_VARIABLE: str(chunksize), **(options.get("env") or {})}
             chunks = Chunks(cast(Iterable[Any], items), chunksize)
             submission = self._prepare(work, chunks, -(-ahead // chunksize), CHUNKS, options)
             lists = self._values(submission, timeout, return_exceptions=True)
@@ -115,8 +117,7 @@ class Cluster:
             submission.source.kept = {} if inputs else None
             kept = submission.source.kept
             with self._writing(submission, timeout) as (writer, watch):
-                decoder = ResultDecoder(decode, writer.store, submission.cure,
-                                        self._connection.drawn)
+                decoder = ResultDecoder(decode, writer.store, submission.cure)
                 for page in read_pages(self._connection, watch, writer.store, writer):
                     for result in decoder.results(page):
                         if kept is not None:
@@ -248,8 +249,7 @@ class Cluster:
         turn = 0
         large = pb.TerminalRow
         with self._writing(submission, timeout) as (writer, watch):
-            decoder = ResultDecoder(codec_named(submission.codec)[1], writer.store, submission.cure,
-                                    self._connection.drawn)
+            decoder = ResultDecoder(codec_named(submission.codec)[1], writer.store, submission.cure)
             for page in read_pages(self._connection, watch, writer.store, writer):
                 early.update(decoder.values(page))
                 decoder.fetch_ahead(early, itertools.count(turn))

@@ -75,7 +75,6 @@ class Connection:
         self.cluster = 0
         self.moved_at = -math.inf  # a slice has last crossed one of its links then
         self.known: KnownBatches = model.known if model else KnownBatches()
-        self.drawn: dict[bytes, object] = {}  # the first task that has drawn from each random state
         self.requests = itertools.count(1)
         # The thread cannot read the results of these batches while it waits in an upload (R188).
         self.detached: collections.deque[int] = collections.deque(maxlen=1000)

@@ -1,27 +1,23 @@
-"""Finds the slots of a function's batch that repeat the random numbers of another slot.
-
-Each slot repeats the seeds of its imports. Its tool names such a state once, in the note of an
-answer, after a task has drawn from it. Only the client sees that two tools name the same state.
-"""
+"""Gives each call in the tool of a function its own random numbers (_futures/tool/seeds.py)."""
 from __future__ import annotations
 
 import _thread
+import os
 import sys
 from importlib.machinery import ModuleSpec, SourceFileLoader
 
+from ._codec import codec_named
 from ._finders import later_spec
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from types import ModuleType
-    from typing import Any, Callable
+    from typing import Any, Callable, Iterator
 
-    from ._futures.tool.draw_notes import DrawNotes
+    from ._futures.tool.seeds import Streams
+    from ._futures.values.streams import Seeds
 
-NOTE = b"this slot draws random numbers from the state of its import:"
-WARNING = ("each slot and each batch repeats a seed at the top of a module, so several tasks draw "
-           "the same numbers. Make a generator from each item, as in "
-           "numpy.random.default_rng([SEED, item])")
+SEEDS_VARIABLE, CHUNK_VARIABLE = "FANMILL_FUNCTION_SEEDS", "FANMILL_FUNCTION_CHUNK"
 
 _UNWATCHED = {"fanmill", *getattr(sys, "stdlib_module_names", ())}
 
@@ -30,7 +26,13 @@ class DrawWatch:
     """A finder for sys.meta_path. It loads no further code until the program imports `random`."""
 
     def __init__(self) -> None:
-        self._draws: DrawNotes | None = None
+        self.is_on = False  # Each call needs begin() and end().
+        self.task = b""  # the id of the present one
+        self._position = 0  # of the call in its task
+        # These variables do not apply to the batches of a task.
+        self._seeds: Seeds = codec_named("json")[1](os.environb.pop(SEEDS_VARIABLE.encode(), b"{}"))
+        self._chunk = int(os.environ.pop(CHUNK_VARIABLE, 1))
+        self._streams: Streams | None = None
         self._modules: list[ModuleType] = []  # of the present import
         self._depth = 0
         self._thread = _thread.get_ident()
@@ -51,32 +53,65 @@ class DrawWatch:
     def importing(self, module: ModuleType, run: Callable[[], object]) -> None:
         """`run` executes the top level of the module."""
         name = module.__name__
-        if not self._draws and name != "random" and "random" in sys.modules:
+        if not self._streams and name != "random" and "random" in sys.modules:
             self._start()  # a .pth file has imported it
-        if self._draws and not self._depth:
-            self._draws.seeds.begin_setup()
+        elif self._streams and not self._depth:
+            self._streams.begin_import()
         self._depth += 1
         try:
             run()
             self._modules.append(module)
-            if self._draws:
-                self._draws.seeds.on_imported(name)
+            if self._streams:
+                self._streams.on_imported(name)
             elif name == "random":
                 self._start()
         finally:
             self._depth -= 1
-            if self._draws and not self._depth:
-                modules, self._modules = self._modules, []
-                self._draws.after_import(modules)
+            if self._streams and not self._depth:
+                self._end_import(self._streams)
 
-    def take_note(self) -> bytes:
-        return self._draws.take_note() if self._draws and self._draws.has_seeds else b""
+    def begin(self) -> None:
+        if self._streams:
+            self._streams.begin()
+
+    def end(self) -> None:
+        if self._streams:
+            self._streams.end()
+
+    def call_each(self, function: Callable[[Any], Any], items: list[Any]) -> Iterator[Any]:
+        """Yields the values of a chunk. The task has begun the first call, and ends the last."""
+        try:
+            for self._position, item in enumerate(items):
+                if self.is_on and self._position:
+                    self.end()
+                    self.begin()
+                yield function(item)
+        finally:
+            self._position = 0
+
+    def _locate(self) -> tuple[Seeds, int] | None:
+        if not self.task:
+            return None
+        return self._seeds, (int(self.task.split(b"/")[1]) - 1) * self._chunk + self._position
 
     def _start(self) -> None:
+        if not self._seeds:  # The batch has not come from a function of this release.
+            return
         thread, self._thread = self._thread, 0  # these imports need no watch
         try:
-            from ._futures.tool.draw_notes import DrawNotes
+            from ._futures.tool.seeds import Streams
         except Exception:  # Python is too old, or a module of the user hides one of Python's
             return
-        self._draws, self._thread = DrawNotes(), thread
-        self._draws.seeds.begin_setup()
+        self._streams, self._thread = Streams(), thread
+        self._streams.begin_import()
+        self._streams.locate = self._locate
+        self._streams.expect(len(self._seeds) > 1)
+
+    def _end_import(self, streams: Streams) -> None:
+        from ._futures.values.modules import is_users
+        modules, self._modules = self._modules, []
+        for module in modules:
+            if not vars(module).get("__spec__") or is_users(module):
+                streams.add_module(module)
+        streams.end_import()
+        self.is_on = streams.is_on

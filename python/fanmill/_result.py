@@ -6,20 +6,17 @@ import dataclasses
 import re
 from typing import Any, Callable, Iterable, Iterator
 
-from . import _draws
 from . import fanmill_pb2 as pb
 from ._downloader import Download
 from ._errors import Error, TaskFailed, printable
 from ._store import Lost, Store
 from ._system import SIGNALS
-from ._warnings import warn_caller
 
 _STATUS_NAMES = {number: name.lower() for name, number in pb.Status.items()}
 _SIGNAL_NAMES = {number: f" ({name})" for name, number in reversed(SIGNALS.items())}
 _LACKS = {"failed": rb"\n(ModuleNotFound|Import)Error: .*\n$",
           "not_started": rb"No module named|ImportError|not found|option: -P|needs this file"}
 _ERROR_BYTES_MAX = 64 << 10
-_DRAWN_MAX = 1 << 16
 
 
 @dataclasses.dataclass(slots=True)
@@ -62,18 +59,15 @@ class Result:
 class ResultDecoder:
     """Decodes the pages of one batch in their order. Raises Error if results are missing (R111)."""
 
-    def __init__(self, decode: Callable[[Any], Any], store: Store, cure: str = "",
-                 drawn: dict[bytes, object] | None = None) -> None:
+    def __init__(self, decode: Callable[[Any], Any], store: Store, cure: str = "") -> None:
         """`cure` follows the error of a Python tool that lacks its interpreter or a module."""
         self._cure = cure.encode()
         self._decode = decode
         self._store = store
-        self._drawn = {} if drawn is None else drawn
         self._parts: dict[tuple[int, int], list[bytes]] = {}  # by task and stream
         self._downloads: collections.deque[Download] = collections.deque()  # in the order of use
         self._unfetched = 0  # the large values that values() has left in the store
         self._arriving: collections.deque[pb.TerminalRow] = collections.deque()
-        self._has_warned = False
         self._count = 0
         self._sum = 0  # of the counted tasks
 
@@ -172,9 +166,6 @@ class ResultDecoder:
             if row.dropped and status == "ok" and not _has_value(row):  # stdout is the value
                 status = "lost"
                 err = b"%bthe worker dropped %d bytes, so the output is cut\n" % (err, row.dropped)
-            if err and err.startswith(_draws.NOTE):
-                self._on_drawn(err.removeprefix(_draws.NOTE).split(), (first, row.start_unix_us))
-                err = b""
             if status in _LACKS and self._cure:
                 err = _with_cure(err, status, self._cure)
             data: bytes | memoryview = row.value or out
@@ -207,15 +198,6 @@ class ResultDecoder:
         if tasks and not page.closed.cancelled and self._sum != tasks * (tasks - 1) // 2:
             raise Error(f"the sink has lost results of batch {page.batch} that were already read, "
                         "and their tasks ran again; read the results from the start")
-
-    def _on_drawn(self, states: list[bytes], task: tuple[int, int]) -> None:
-        """A program may read one result several times."""
-        if len(self._drawn) > _DRAWN_MAX:
-            self._drawn.clear()
-        firsts = {self._drawn.setdefault(state, task) for state in states}
-        if firsts - {task} and not self._has_warned:
-            self._has_warned = True
-            warn_caller(_draws.WARNING)
 
 
 def _with_cure(error: bytes, status: str, cure: bytes) -> bytes:

@@ -14,8 +14,10 @@ from typing import Any, Callable, Iterator, Mapping, Union
 from . import fanmill_pb2 as pb
 from ._batch import require_files
 from ._connection import Connection
+from ._draws import SEEDS_VARIABLE
 from ._drift import pin_file
 from ._function import HOME, MODULES_FILE, fingerprint, locate, with_lf
+from ._futures.rounds import seeds_of_module
 from ._futures.values.modules import is_users
 from ._parcel import Data, Files, Parcel
 from ._secrets import secret_names
@@ -82,7 +84,7 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
         else:
             own = {"PYTHONPATH": _module_path(software)}
             start = [python or sys.executable, *_SAFE_PATH, "-m", "fanmill"]
-        env = {**own, **pin_file(work), **(env or {})}
+        env = {**own, **pin_file(work), **_seeds_variable(work, source), **(env or {})}
         work = Tool(*start, source, function, codec, *_arguments_for(work))
         spec.name = name or function[:60]
     if not isinstance(work, _Program):
@@ -142,6 +144,11 @@ def add_files(connection: Connection, spec: pb.Spec, files: Files | None) -> Par
     if is_tool and (files is not None or connection.all_parts_know_files()):
         spec.files.large_values = True
     return parcel
+
+
+def _seeds_variable(function: Callable[..., Any], source: str) -> dict[str, str]:
+    name = os.path.basename(source).removesuffix(".py") if source.endswith(".py") else source
+    return {SEEDS_VARIABLE: json.dumps(seeds_of_module(sys.modules[function.__module__], name))}
 
 
 def _arguments_for(function: Callable[..., Any]) -> list[str]:

@@ -17,6 +17,8 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any, Callable
 
+    from ._draws import DrawWatch
+
 _READ_BYTES = 64 << 10
 _COPIED_BYTES_MAX = 1 << 20  # a smaller answer takes a single write
 _REASON_BYTES_MAX = 60 << 10
@@ -52,7 +54,7 @@ def take_pipes() -> tuple[int, int]:
 
 def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target: int,
                  ready: bytes = b"ready 1", is_over: Callable[[], bool] | None = None,
-                 take_note: Callable[[], bytes] | None = None) -> None:
+                 draws: DrawWatch | None = None) -> None:
     """Returns at the end of the tasks, or after an answer if `is_over` returns True."""
     encode, decode = codec_named(codec)
     write = os.write
@@ -69,13 +71,17 @@ def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target
             if len(value) < size:
                 return  # the worker has died
             try:
+                if draws:
+                    draws.task = words[1]
+                    if draws.is_on:
+                        draws.begin()
                 result = function(decode(value))
+                if draws and draws.is_on:
+                    draws.end()
                 if type(result) is not Parts and len(result := encode(result)) <= _COPIED_BYTES_MAX:
                     answer = b"ok %b %d\n%b" % (words[1], len(result), result)
                 else:
                     answer = _large_answer(words[1], result)
-                if take_note and (note := take_note()):
-                    answer = _with_note(answer, note)
             except Exception as error:
                 answer = _failure(words[1], error)
             if type(answer) is Parts:
@@ -96,11 +102,6 @@ def _large_answer(task: bytes, result: Parts | bytes) -> Any:
                      "return the file's name")
     answer = Parts([b"ok %b %d\n" % (task, size), *parts])
     return answer if size > _COPIED_BYTES_MAX else b"".join(answer)
-
-
-def _with_note(answer: Parts | bytes, note: bytes) -> Parts:
-    head, *rest = answer if isinstance(answer, Parts) else [answer]
-    return Parts([head.replace(b"\n", b" note: %b\n" % note, 1), *rest])
 
 
 def _write_parts(target: int, parts: Parts) -> None:

@@ -27,6 +27,8 @@ from joblib._parallel_backends import (AutoBatchingMixin, FallbackToBackend, Par
                                        SequentialBackend)
 
 import fanmill  # a worker imports this module too, and may lack the packages that Executor needs
+from fanmill._futures import rounds
+from fanmill._futures.tool import seeds
 from fanmill._futures.values import settings
 
 _SHARED_BYTES_MIN = 1 << 20
@@ -95,7 +97,10 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
         future, parallel = _Future(), getattr(callback, "parallel", self.parallel)
         if parallel.n_dispatched_batches <= 1:  # another thread sends most of the later batches
             parallel._fanmill_settings = settings.of_program()
+            parallel._fanmill_round = rounds.Round()
         future.settings = getattr(parallel, "_fanmill_settings", None)
+        future.round = getattr(parallel, "_fanmill_round", None)
+        future.first = max(0, parallel.n_dispatched_tasks - len(func))
         if callback:
             future.add_done_callback(callback)
         if self._given and self._limit == math.inf:
@@ -189,6 +194,8 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
 
 class _Future(concurrent.futures.Future[Any]):
     settings: settings.Settings | None = None  # those at the start of its Parallel
+    round: rounds.Round | None = None
+    first = 0  # the index of its first item in its Parallel
 
     def get(self, timeout: float | None = None) -> Any:
         """joblib 1.2 calls this."""
@@ -256,8 +263,10 @@ class _Gate:
                 self.bytes_per_item = self._new_bytes // len(batch.items)
                 context = contextvars.copy_context()
                 context.run(settings.pinned.set, future.settings)
+                context.run(rounds.pinned.set, future.round)
                 may_split = self.may_split and len(batch) <= _QUICK_BATCH_ITEMS
-                sent = context.run(lambda: self.executor.submit(_run, batch, may_split))
+                sent = context.run(
+                    lambda: self.executor.submit(_run, batch, future.first, may_split))
             except Exception as error:  # for example, the executor is shut down
                 sent = concurrent.futures.Future()
                 sent.set_exception(error)
@@ -291,7 +300,8 @@ class _Gate:
 
         items = batch.items[len(values):]
         parts = [_Future() for _ in items]
-        for item, part in zip(items, parts):
+        for index, (item, part) in enumerate(zip(items, parts), future.first + len(values)):
+            part.round, part.first = future.round, index
             single = copy.copy(batch)
             single.items, single._size, part.settings = [item], 1, future.settings
             part.add_done_callback(on_part)
@@ -313,12 +323,14 @@ class _Gate:
         return known[1]
 
 
-def _run(batch: Any, may_split: bool) -> Any:
+def _run(batch: Any, first: int, may_split: bool) -> Any:
     """A worker imports this module for this function, so that a nested call finds the backend."""
     if may_split:
         end = time.monotonic() + _SPLIT_AFTER_S
         batch.items = itertools.chain(batch.items[:1], itertools.takewhile(
             lambda _: time.monotonic() < end, batch.items[1:]))
+    if seeds.present:
+        batch.items = seeds.present.numbered(batch.items, first)
     # joblib 1.2 expects the KeyboardInterrupt of a call as another exception.
     wrap = getattr(joblib._parallel_backends, "SafeFunction", None)
     return wrap(batch)() if wrap else batch()

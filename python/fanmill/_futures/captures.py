@@ -13,8 +13,6 @@ from typing import Any, Iterator
 
 import cloudpickle
 
-from .._warnings import warn_caller
-from .values import generators
 from .values.modules import home_of
 from .values.snapshots import ATOMS
 
@@ -58,12 +56,6 @@ def _add(value: Any, found: list[Any], seen: set[int]) -> bool:
         found.append(value)
         return True
     if not issubclass(kind, types.FunctionType):
-        if kind is functools.partial:
-            _add(value.func, found, seen)
-        elif kind in (types.MethodType, types.BuiltinMethodType):
-            _add(value.__self__, found, seen)
-        elif generators.is_generator(kind):
-            warn_caller(generators.WARNING)
         return False
     found.append(value.__code__)
     if id(value) in seen:

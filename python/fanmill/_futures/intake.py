@@ -4,10 +4,12 @@ from __future__ import annotations
 import contextvars
 import math
 import time
+from types import FunctionType
 from typing import Any, Callable, Iterable, Iterator
 
 from .._errors import Error
 from .._progress import Progress
+from . import rounds
 from .dependents import Dependents, Parent, check_parents
 from .home import Home
 from .items import NUMBER_BYTES, ItemReader, Send, size_of
@@ -37,6 +39,7 @@ class Intake:
     def submit(self, pump: Pump, function: Any, args: tuple[Any, ...],
                kwargs: dict[str, Any]) -> Future:
         future, found = Future(pump), None
+        captured: Iterable[Any] = ()
         item: Any
         try:
             job = self._jobs.for_submit(function)
@@ -50,6 +53,8 @@ class Intake:
                 code = {**job.found.code, **found.code} if found.code else job.found.code
                 if found.futures:
                     check_parents(found.futures.values())
+                if found.generators:
+                    captured = self._captured_by(function, found)
         except Exception as error:
             if not isinstance(error, (Error, Warning)):
                 explain(error, "The function or an argument could not be pickled or stored.")
@@ -59,11 +64,22 @@ class Intake:
         job.context = contextvars.copy_context()
         calls = Calls(job, [item], [future], size, self._observer.for_calls(code),
                       found.classes if found else {})
+        future.seeds = (rounds.pinned.get() or rounds.Round()).seeds(
+            captured, self._observer.generators_of(code) if self._observer.has_generators else ())
         if found and found.futures:
             self.dependents.add(calls, pump.backlog, found.futures.values())
         else:
             pump.backlog.add(calls)
         return future
+
+    def _captured_by(self, function: Any, found: Found) -> list[Any]:
+        """The object of a method and the arguments of a partial count from their second call."""
+        captured = self._freezer.captured(found)
+        if type(function) is not FunctionType:
+            found.functions.append(function)
+            captured.update((key, each) for key, each in self._freezer.captured(found).items()
+                            if key not in captured and rounds.is_repeat(each))
+        return list(captured.values())
 
     def map(self, pump: Pump, function: Any, iterables: tuple[Iterable[Any], ...],
             timeout: float | None, buffersize: int | None, bar: Progress | None,

@@ -10,6 +10,7 @@ from typing import Any, Callable, Iterable, Iterator
 
 from .._warnings import warn_caller
 from .dependents import Parent, check_parents
+from .rounds import Round
 from .schedule import Calls, Job
 from .surroundings import Observer, reassigned
 from .values import settings
@@ -49,6 +50,9 @@ class ItemReader:
         self._observer = observer
         self._message = b""  # the surroundings of the last calls
         self._settings = settings.of_program()
+        self._round = Round()
+        self._round.seeds(job.found.generators.values(), ())  # The iterator may draw from them.
+        self._of_items: dict[int, Any] = {}  # the generators of the code in the unsent items
         self._watches_settings = not self._is_at_hand
         self._send = send
         self._lock = threading.RLock()  # for sending, which the pump's thread may also do
@@ -130,6 +134,8 @@ class ItemReader:
         if type(item) not in (str, bytes) or (size := len(item)) >= BLOB_BYTES_MIN // 4:
             try:
                 snapshot = self._with_tokens.freeze(item, found)
+                if found.functions or found.generators:
+                    self._take_generators(found)
                 if found.futures or len(found.classes) > len(self._own_classes) or (
                         len(found.code) > self._code_max):
                     with self._lock:
@@ -146,6 +152,16 @@ class ItemReader:
             self._item_bytes = size
         self._unsent.append(item)
 
+    def _take_generators(self, found: Found) -> None:
+        """Starts new calls for an item whose functions have other generators."""
+        captured = self._freezer.captured(found) if found.functions else {}
+        found.functions.clear()
+        found.generators.clear()
+        if not captured.keys() <= self._of_items.keys():
+            with self._lock:
+                self._flush()
+                self._of_items = captured
+
     def _add_special(self, item: Any, snapshot: Snapshot) -> None:
         """Starts new calls for an item that has a future, a further class, or much further code."""
         self._flush()
@@ -159,6 +175,9 @@ class ItemReader:
         if len(found.classes) > len(self._own_classes):
             self._classes = self._freezer.freeze(tuple(found.classes.values()), found)
             self._own_classes = dict(found.classes)
+            self._of_code.update(found.generators)
+            found.functions.clear()
+            found.generators.clear()
             self._parents.update(found.futures)
             found.futures = {}
         self._item_bytes = size_of(snapshot)
@@ -176,7 +195,9 @@ class ItemReader:
                 message = self._observer.for_calls(self._found.code, self._settings)
                 self._check_assignments(message)
                 calls = Calls(self._job, self._unsent[:count], targets, self._item_bytes, message,
-                              dict(self._own_classes), self._classes)
+                              dict(self._own_classes), self._classes, seeds=self._round.seeds(
+                                  [*self._of_code.values(), *self._of_items.values()],
+                                  self._observer.generators_of(self._found.code)))
                 self._send(calls, list({**self._parents, **(parents or {})}.values()))
                 self.count += count
                 del self._unsent[:count]
@@ -187,5 +208,6 @@ class ItemReader:
         self._found = Found()
         self._found.code.update(self._job.found.code)
         self._parents = dict(self._job.found.futures)  # of the function and of the classes
+        self._of_code = dict(self._job.found.generators)  # likewise
         self._own_classes, self._classes = {}, None
         self._has_items, self._code_max = False, len(self._found.code) + _FOUND_MAX

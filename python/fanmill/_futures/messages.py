@@ -12,6 +12,7 @@ from .values.modules import Key, Version
 from .values.plain import Assignments
 from .values.settings import Settings
 from .values.snapshots import Snapshot
+from .values.streams import Seeds
 
 SETUP_FILE = "setup"
 # If this is set, the tool runs the initializer before it is ready, outside of a call's timeout.
@@ -99,6 +100,8 @@ class Pack(NamedTuple):
     items: list[Any]  # a tuple among them is a snapshot
     retries: int | None  # None: a client repeats the failed and the remaining calls
     is_data: bool = False  # the snapshot has the whole state of the function
+    seeds: Seeds | list[Seeds] = {}  # of a map, or of each call of submit()
+    first: int = 0  # the index of the first call in its map
 
 
 class Answer(NamedTuple):

@@ -34,9 +34,11 @@ _START_S = 0.3
 
 def pack_bytes(calls: Calls, retries: int | None = None) -> bytes:
     job = calls.job
+    seeds = calls.seeds or [future.seeds for future in calls.targets]
+    first = calls.targets.start if calls.seeds else 0
     return pickle.dumps(tuple(Pack(job.number, job.function, job.is_constant, calls.classes,
                                    calls.parents, calls.surroundings, int(job.style), calls.items,
-                                   retries, job.found.is_data)), 5)
+                                   retries, job.found.is_data, seeds, first)), 5)
 
 
 def move_function_to_file(job: Job, folder: BlobFolder) -> None:

@@ -18,6 +18,7 @@ from .values import plain
 from .values.fingerprints import small_checksum
 from .values.modules import Budget, Key
 from .values.parts import has_settings, is_code, is_fixed
+from .values.streams import is_generator
 
 _QUICK_COUNT = 32  # functions and contents that each call checks
 _QUICK_KINDS = ("list", "tuple", "dict", "set", "bytearray", "ndarray")
@@ -67,6 +68,11 @@ class Reach:
                 self._quick.append(each)
             if each.can_change and not (content and content[1]):
                 self._contents[key] = each
+        # The modules and their variables that have a random generator.
+        self.with_generators = [
+            (sys.modules[key[0]], key[1].partition(".")[0]) for key, each in search.bindings.items()
+            if (variables[key].first.generators if key in variables
+                else is_generator(type(each.value)))]
         self._large = [each for each in self._contents.values() if each.budget]
 
     def seems_current(self) -> bool:

@@ -10,6 +10,7 @@ from typing import Any, Callable, Iterator
 from .._system import Condition, Waiters
 from .._watch import log
 from .schedule import Calls
+from .values.streams import Seeds
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -37,6 +38,7 @@ class Future(concurrent.futures.Future[Any]):
 
     # It gets the value before any other code can change it.
     before_result: Callable[[Future, Any], None] | None = None
+    seeds: Seeds
 
     def __init__(self, pump: Pump) -> None:
         """Sets the fields of the base class, whose Condition would take a fifth of a quick call."""

@@ -11,6 +11,7 @@ from typing import Any, Iterator, Protocol
 from .._progress import Progress
 from .messages import Style
 from .values.snapshots import Found, Snapshot
+from .values.streams import Seeds
 
 _PACK_AIM_S = 0.04
 _PACK_MIN_S = 0.005  # to split a shorter pack costs more than an idle slot
@@ -117,13 +118,14 @@ class Calls:
     pace: Pace | None = None  # None: that of the job's kind
     failures: int = 0
     is_claimed: bool = False  # they may have started, and can no longer be cancelled
+    seeds: Seeds | None = None  # of a map; each future has its own
     is_recalled: bool = False  # the client has asked the cluster to cancel their task
     skipped: int = 0  # the calls of their task before them, which have ended
 
     def part(self, begin: int, end: int | None, pace: Pace | None) -> Calls:
         return Calls(self.job, self.items[begin:end], self.targets[begin:end], self.item_bytes,
                      self.surroundings, self.own_classes, self.classes, self.parents, pace,
-                     self.failures, self.is_claimed)
+                     self.failures, self.is_claimed, self.seeds)
 
 
 class Schedule:
@@ -275,5 +277,5 @@ def _joins(last: Calls, calls: Calls) -> bool:
     return (last.job is calls.job and not last.pace and not calls.pace
             and len(last.items) < _PACK_CALLS_MAX and last.surroundings == calls.surroundings
             and last.classes is calls.classes and last.parents == calls.parents
-            and len(last.own_classes) < _CLASSES_MAX
+            and last.seeds == calls.seeds and len(last.own_classes) < _CLASSES_MAX
             and (type(calls.targets) is not range or last.targets.stop == calls.targets.start))

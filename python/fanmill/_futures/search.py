@@ -19,7 +19,7 @@ from typing import Any, Iterable, Iterator, NamedTuple
 from .captures import read_code
 from .late_imports import IMPORTING_NAMES, LateImports
 from .literals import options_of
-from .values import generators, plain
+from .values import plain, streams
 from .values.fingerprints import TOO_LARGE, fingerprint, plain_checksum
 from .values.modules import MISSING, Budget, Key, home_of, is_users, value_of
 from .values.parts import is_code, is_fixed, is_own
@@ -47,7 +47,7 @@ class Variable:
         self.is_outdated = False
         self.own_mark = (  # A fingerprint leaves out these parts.
             None if self.first.is_whole or not self.is_read else id(value),
-            self._content if generators.is_generator(type(value)) else None)
+            self._content if streams.is_generator(type(value)) else None)
         self.checked_at = time.monotonic()
         # The functions that use a large value share its checksums, and one budget for its checks.
         self.budget = Budget() if self.first.work > QUICK_WORK else None
@@ -274,5 +274,5 @@ def _names_in(code: CodeType) -> Iterator[str]:
 
 def _content_of(value: Any) -> int | None:
     """Returns a checksum that only this process compares, or None if there is no quick one."""
-    return generators.state_of(value) if generators.is_generator(type(value)) else (
+    return streams.digest_of(value) if streams.is_generator(type(value)) else (
         plain_checksum(value))

@@ -30,6 +30,7 @@ from .values.blobs import BlobFolder
 from .values.fingerprints import COMPILER
 from .values.local_files import place_of
 from .values.modules import Budget, Key, is_users, stamp_of
+from .values.streams import generators_in
 
 _REACHES_MAX = 128
 _CUT_REACHES_MAX = 8
@@ -67,6 +68,7 @@ class Observer:
         self._cut: dict[tuple[int, ...], Reach] = {}  # their searches are too slow to repeat
         self._of_initializer: OwnVariables | None = None
         self._first_argv = list(sys.argv)
+        self.has_generators = False  # Some code has used a module with a random generator.
         self._budgets = Budget(), Budget()
         self._due = self._pause = self._asked_at = 0.0
         self._read()
@@ -102,6 +104,13 @@ class Observer:
                 tuple(state._replace(fingerprints=reach.fingerprints, settings=values,
                                      assignments=reach.choice.assignments)))
         return message[2]
+
+    def generators_of(self, code: dict[int, Any]) -> list[tuple[str, Any]]:
+        """Returns the generators in the modules that this code uses. REQUIRES: for_calls()."""
+        if not (reach := self._reaches.get(key := tuple(code))):
+            with self._lock:
+                reach = self._check(key, code, False, 0.0)
+        return [found for each in reach.with_generators for found in generators_in(*each)]
 
     def before_map(self, code: dict[int, Any], is_detached: bool) -> None:
         """Checks more contents than the budgets allow, because a map needs only one check."""
@@ -187,6 +196,7 @@ class Observer:
         last = self._cut.pop(key, None)
         reach = self._reaches[key] = last and last.renewed() or Reach(
             Search(code.values(), self._large), self._of_initializer)
+        self.has_generators |= bool(reach.with_generators)
         if reach.search.is_cut():
             self._cut = {**dict([*self._cut.items()][1 - _CUT_REACHES_MAX:]), key: reach}
         return reach

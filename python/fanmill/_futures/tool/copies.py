@@ -13,9 +13,9 @@ from ..messages import Pack, Style
 from ..values import classes, generators
 from .loader import Loader
 from .marks import mark_of
+from .seeds import CLASSES, FUNCTION, Streams
 from .writes import Witness
 
-_OWNER = "function"
 _CALL_PER_CHECK = 10  # a call that takes so much longer than a check gets a check of its own
 _CHECK_MIN_S = 1e-5  # a coarse clock may measure nothing
 _LOSS_MIN_S, _LOSS_MAX_S = 0.001, 3.0  # for one call, and for all of them
@@ -27,9 +27,9 @@ _SLOW = ("a map is slow, because its function writes to a large value that it ha
 class Copy:
     """The function of a job in this process, and of further jobs with an equal snapshot."""
 
-    def __init__(self, loader: Loader, pack: Pack) -> None:
+    def __init__(self, loader: Loader, streams: Streams, pack: Pack) -> None:
         self.check_seconds = 0.0
-        self._loader = loader
+        self._loader, self._streams = loader, streams
         self._pack = pack._replace(items=[])
         self.can_change = bool(pack.classes or pack.function and not pack.is_constant)
         self.needs_single_calls = self.can_change  # until the first call has passed the check
@@ -88,18 +88,22 @@ class Copy:
 
     def _load(self) -> None:
         pack, loader = self._pack, self._loader
-        generators.release(_OWNER)
+        generators.release(CLASSES)
+        generators.release(FUNCTION)
         classes.filled.clear()
         self._loaded = None
         self._mapped = loader.mapped = []
         try:
-            with generators.owned_by(_OWNER):
-                self._loaded = [each and loader.load(each)
-                                for each in (pack.classes, pack.function)]
+            with generators.owned_by(CLASSES):
+                own_classes = pack.classes and loader.load(pack.classes)
+            with generators.owned_by(FUNCTION):
+                self._loaded = [own_classes, pack.function and loader.load(pack.function)]
         finally:
             loader.mapped = None
         if self.can_change and not self.has_changed:
-            self._ignored = loader.lasting_objects()
+            seeds = pack.seeds if isinstance(pack.seeds, dict) else {}
+            self._ignored = [*loader.lasting_objects(),
+                             *self._streams.streams_of(seeds, CLASSES, FUNCTION)]
             self._mark = self._take_mark()
 
     def _take_mark(self) -> object:

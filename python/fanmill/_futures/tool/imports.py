@@ -15,16 +15,16 @@ from ..._cures import own_option
 from ..._errors import Error
 from ..._finders import later_spec
 from ..messages import Surroundings, source_checksum, source_file
-from ..values import blobs, generators, settings
+from ..values import blobs, settings
 from ..values.fingerprints import BYTES_MAX, COMPILER, fingerprint
 from ..values.modules import (MISSING, Budget, Key, Version, is_users, is_users_file, stamp_of,
                               value_of, version_of)
 from ..values.parts import has_state, is_code
-from . import seeds
+from ..values.streams import LIBRARIES
 from .assigned import Assigned
 from .own_settings import OwnSettings
+from .seeds import Streams
 
-_INNER_GENERATORS_MAX = 8  # of one variable; each answer reads their states
 _UNUSED_PARTS_MAX = 50_000  # of all variables that no call uses at their import
 _UNUSED_BYTES_MAX = 64 << 20  # of one such variable
 _CACHE_LAG_S = 2.0  # a cache file records the time of its source only in seconds
@@ -44,8 +44,8 @@ class Imports:
     """
 
     def __init__(self, folder: str, origins: dict[str, str], own_settings: OwnSettings,
-                 assigned: Assigned, own_seeds: seeds.Seeds) -> None:
-        self._settings, self._assigned, self._seeds = own_settings, assigned, own_seeds
+                 assigned: Assigned, streams: Streams) -> None:
+        self._settings, self._assigned, self._streams = own_settings, assigned, streams
         self._is_initializing = False
         self._differing_keys: list[Key] = []
         self._folder, self._origins = folder, origins
@@ -74,7 +74,7 @@ class Imports:
                     or self._checks_installed and name in self._expected):
                 spec.loader = _Loader(name, spec.loader.path, self)
             if (type(spec.loader) is _Loader or name in settings.LIBRARIES
-                    or name in seeds.LIBRARIES or self._seeds.wants(name)):
+                    or name in LIBRARIES or self._streams.wants(name)):
                 vars(spec.loader)["exec_module"] = _Hook(self._run, name, spec.loader)
         return spec
 
@@ -144,20 +144,12 @@ class Imports:
 
     def watch(self, key: Key, value: Any, module: ModuleType) -> None:
         """Begins to watch a variable, after the import of its module."""
-        inner_generators: list[Any] = []
         is_used = key in self._unchecked
         if is_used or self._unused_parts < _UNUSED_PARTS_MAX:  # a later call may use it
             found = fingerprint(value, module, BYTES_MAX if is_used else _UNUSED_BYTES_MAX)
             self._imports[key[0]].fingerprints[key[1]] = found.checksum
             self._unused_parts += found.parts * (not is_used)
-            inner_generators = found.generators
         self._assigned.on_variable(key, value)
-        name = ".".join(key)
-        if generators.is_generator(type(value)):
-            generators.watch_variable(name, value)
-        for at, each in enumerate(inner_generators[:_INNER_GENERATORS_MAX]):
-            if each is not value and not self._seeds.watches(each):
-                generators.watch_seed(f"{name} {at}", each)
 
     def running(self, name: str) -> contextlib.AbstractContextManager[None]:
         return self._settings.setting_up(is_repeat=name in self._expected)
@@ -167,9 +159,11 @@ class Imports:
         vars(loader).pop("exec_module", None)
         is_initializing = self._is_initializing and type(loader) is _Loader
         is_repeat = is_initializing or name in self._expected
-        with self._seeds.importing(name), self._assigned.importing(is_repeat):
+        with self._streams.importing(name), self._assigned.importing(is_repeat):
             loader.exec_module(module)
-            self._seeds.on_imported(name)
+            self._streams.on_imported(name)
+            if type(loader) is _Loader:
+                self._streams.add_module(module)
         self._settings.on_imported(name)
         if is_initializing:
             self._assigned.before_initializer((owner, path) for owner, each in list(

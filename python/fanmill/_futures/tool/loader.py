@@ -13,9 +13,10 @@ from typing import Any, Iterator, NamedTuple
 from ..._cures import CURES, own_option
 from ..values import blobs, classes, generators, snapshots
 from ..values.snapshots import ATOMS, BLOB_BYTES_MIN, Snapshot, collect_globals, thaw
+from ..values.streams import is_generator
 from .marks import mark_of
 from .own_settings import OwnSettings
-from .seeds import Seeds
+from .seeds import INITIALIZER, Streams
 
 _DEFINITIONS = (types.FunctionType, types.ModuleType, type, *ATOMS)
 _GARBAGE_BYTES_MAX = 16 << 20
@@ -47,23 +48,23 @@ class Loader:
         return [*(each.value for kept in self._kept.values() for each in kept.values()),
                 *self._handles.values()]
 
-    def initialize(self, snapshot: Snapshot, settings: OwnSettings, seeds: Seeds) -> None:
+    def initialize(self, snapshot: Snapshot, settings: OwnSettings, streams: Streams) -> None:
         settings.apply()
-        with (collect_globals() as modules, generators.owned_by("initializer"),
+        with (collect_globals() as modules, generators.owned_by(INITIALIZER),
               settings.setting_up(is_repeat=True)):
             function, arguments = self.load(snapshot)
         self._definitions = list(classes.filled.values())
         spaces = list(self._spaces(modules))
         before = [{name: (value, self._mark(value)) for name, value in names.items()}
                   for _, names in spaces]
-        with settings.setting_up(is_repeat=False), seeds.setting_up():
+        with settings.setting_up(is_repeat=False), streams.initializing():
             function(*arguments)
         for (owner, names), old in zip(spaces, before):
             for name, value in list(names.items()):
                 first, mark = old.get(name) or (_MISSING, _MISSING)
                 if name[-2:] != "__" and (value is not first or self._has_changed(value, mark)):
                     self._kept.setdefault(owner, {})[name] = _Kept(value, mark)
-                    if generators.is_generator(type(value)):
+                    if is_generator(type(value)):
                         generators.watch_variable(name, value)
 
     def load(self, snapshot: Snapshot) -> Any:

@@ -17,10 +17,11 @@ from ..._errors import Failed
 from ..._tool import Parts, answer_tasks, take_pipes
 from ..messages import (ANSWER_LINE, EARLY_VARIABLE, INLINE_BYTES_MAX, RAISED_CODE, SETUP_FILE,
                         Answer, Frame, Pack, Setup, Style, Surroundings)
-from ..values import blobs, buffers, local_files, script
+from ..values import blobs, buffers, generators, local_files, script
 from ..values.errors import freeze_error
 from ..values.filters import ToolFilters
 from ..values.snapshots import ATOMS, Freezer, Snapshot, Store, explain
+from ..values.streams import Seeds
 from .assigned import Assigned
 from .copies import Copy
 from .imports import Imports
@@ -28,7 +29,7 @@ from .loader import Loader
 from .lost_files import LostFiles
 from .printing import Printer
 from .process import Process
-from .seeds import Seeds
+from .seeds import Streams
 from .stalls import StallWatch
 
 _PACK_STOP_S = 0.1  # the client sends the remaining calls again, so that other slots get them
@@ -42,8 +43,9 @@ class _Calls:
     """Runs the calls of packs. `store` keeps a large part of a result outside of its pickle."""
 
     def __init__(self, loader: Loader, imports: Imports, printer: Printer, filters: ToolFilters,
-                 store: Store) -> None:
+                 streams: Streams, store: Store) -> None:
         self._loader = loader
+        self._streams = streams
         self._imports = imports
         self._printer = printer
         self._filters = filters
@@ -54,7 +56,7 @@ class _Calls:
 
     def run_some(self, pack: Pack) -> Answer:
         """Runs the first calls, and at least one."""
-        copy, answer = self._copy_for(pack), Answer([], [], {})
+        copy, answer = self._begin(pack)
         seconds, left = 0.0, max(_PACK_STOP_S, _CHECKS_PER_STOP * copy.check_seconds)
         while len(answer.values) < len(pack.items) and seconds < left:
             seconds += self._run_step(copy, pack, answer, left - seconds)
@@ -63,25 +65,29 @@ class _Calls:
     def run_all(self, pack: Pack, retries: int) -> Answer:
         """Runs calls that have no client, and repeats those that raise."""
         self._freezer = self.error_freezer = Freezer(has_no_client=True)
-        copy, answer = self._copy_for(pack), Answer([], [], {})
+        copy, answer = self._begin(pack)
         while len(answer.values) < len(pack.items):
             self._run_step(copy, pack, answer, math.inf)
         for at in list(answer.errors) if retries else ():
-            again = self.run_all(pack._replace(items=pack.items[at:at + 1]), 0)
+            single = pack._replace(items=pack.items[at:at + 1], first=pack.first + at)
+            again = self.run_all(single, 0)
             for _ in range(retries - 1):
                 if again.errors:
-                    again = self.run_all(pack._replace(items=pack.items[at:at + 1]), 0)
+                    again = self.run_all(single, 0)
             del answer.errors[at]
             answer.values[at] = again.values[0]
             answer.snapshots.extend(at for _ in again.snapshots)
             answer.errors.update((at, error) for error in again.errors.values())
         return answer
 
-    def _copy_for(self, pack: Pack) -> Copy:
+    def _begin(self, pack: Pack) -> tuple[Copy, Answer]:
         self._loader.parents = pack.parents or {}
         if self._copy is None or not self._copy.serves(pack):
-            self._copy = Copy(self._loader, pack)
-        return self._copy
+            self._copy = Copy(self._loader, self._streams, pack)
+        answer, seeds = Answer([], [], {}), pack.seeds
+        self._streams.locate = functools.partial(_locate, seeds, pack.first, answer.values)
+        self._streams.expect(max(map(len, seeds if type(seeds) is list else [seeds])) > 1)
+        return self._copy, answer
 
     def _run_step(self, copy: Copy, pack: Pack, answer: Answer, seconds: float) -> float:
         """Adds calls to the answer, and checks the copy once. Returns the time of the calls."""
@@ -110,10 +116,13 @@ class _Calls:
     def _call_each(self, call: Callable[[Any], Any], items: list[Any],
                    load: Callable[[Snapshot], Any], answer: Answer, stop: float,
                    look: Callable[[], bool] | None) -> None:
-        values, now, atoms = answer.values, time.monotonic, ATOMS
+        values, now, atoms, streams = answer.values, time.monotonic, ATOMS, self._streams
         for item in items:
             try:
-                value = call(load(item) if type(item) is tuple else item)
+                if streams.is_on:
+                    value = streams.call(call, load(item) if type(item) is tuple else item)
+                else:
+                    value = call(load(item) if type(item) is tuple else item)
                 if type(value) not in atoms:
                     value = self._freeze_result(value)
                     answer.snapshots.append(len(values))
@@ -139,17 +148,18 @@ class _Runner:
         self.printer = Printer(is_private)
         first = Surroundings(*pickle.loads(setup.surroundings))
         self._process = Process(setup, first)
-        self._assigned, self._seeds = Assigned(first.assignments), Seeds()
+        self._assigned, self._streams = Assigned(first.assignments), Streams()
         self._surroundings = b""
         self._imports = Imports(os.path.dirname(folder) if is_private else folder,
-                                first.origins, self._process.settings, self._assigned, self._seeds)
+                                first.origins, self._process.settings, self._assigned,
+                                self._streams)
         sys.meta_path.insert(0, self._imports)
         self._loader = Loader(folder)
         self._lost_files = LostFiles()
         self._is_private = is_private
         self._file_bytes = 0
         self._calls = _Calls(self._loader, self._imports, self.printer,
-                             self._process.settings.filters,
+                             self._process.settings.filters, self._streams,
                              self._store if is_private else buffers.keep)
         self._initializer = setup.initializer
         self._breakage: tuple[Snapshot, str] | None = None
@@ -162,7 +172,7 @@ class _Runner:
             self.printer.send(Frame.INITIALIZING)
             try:
                 with self._imports.initializing():
-                    self._loader.initialize(snapshot, self._process.settings, self._seeds)
+                    self._loader.initialize(snapshot, self._process.settings, self._streams)
             except BaseException as error:
                 self._breakage = freeze_error(error, Freezer(has_no_client=True))
             self.printer.send(Frame.INITIALIZED)
@@ -178,12 +188,13 @@ class _Runner:
             answer = Answer([None], [], {0: self._breakage}, is_broken=True)
         else:
             answer = self._run(pack)
+            self._streams.locate = None  # It refers to the results.
             self._loader.after_pack(len(message))
         warnings = [*self._process.warnings, *self._process.settings.refusals.values(),
                     *set(self._loader.warnings)]
         self._loader.warnings.clear()
         chunks, large = buffers.dump((
-            *answer[:5], self.printer.take(), warnings, list(self._seeds.take_draws()),
+            *answer[:5], self.printer.take(), warnings, generators.take_draws(),
             self._imports.take_packages(), answer.is_broken,
             self._lost_files.take(pack.job, answer.seconds), self._imports.differing_variables(),
             self._assigned.old_caches, self._file_bytes))
@@ -254,6 +265,13 @@ def main(folder: str, is_private: bool) -> None:
         timer = threading.Timer(_EXIT_S, os._exit, [0])
         timer.daemon = True
         timer.start()
+
+
+def _locate(seeds: Seeds | list[Seeds], first: int, values: list[Any]) -> tuple[Seeds, int]:
+    """`values` are those of the calls that have ended."""
+    if isinstance(seeds, dict):
+        return seeds, first + len(values)
+    return seeds[min(len(values), len(seeds) - 1)], 0
 
 
 def _raise_again(error: BaseException, frames: types.TracebackType | None, item: Any) -> None:

@@ -1,140 +1,215 @@
-"""Finds the calls that draw from a seed of an import or of the initializer.
+"""Gives each call its own stream of each random generator that several calls would share.
 
-Each process repeats that seed, and with it the numbers. A call that sets the same seed leaves the
-same state, so only a hook in the library can distinguish the two.
+A stream depends only on the seeds of the call's round (rounds.py), and on the call's index there.
+A generator without a seed of the client uses its state after its import instead. A generator that
+the initializer seeds belongs to its process.
 """
 from __future__ import annotations
 
 import contextlib
 import functools
-import operator
 import sys
 import threading
-from typing import Any, Callable, Iterator, NamedTuple
+import zlib
+from types import ModuleType
+from typing import Any, Callable, Iterable, Iterator
 
-from ..values import generators
+from ..._errors import Error
+from ..values import generators, streams
+from ..values.streams import ROUND, Seed, Seeds
 
+# One call may have a copy of a generator from each of these, and the copies must differ.
+FUNCTION, CLASSES, INITIALIZER = "function", "classes", "initializer"
+_SALTS = {owner: zlib.crc32(owner.encode()) for owner in (FUNCTION, CLASSES, INITIALIZER)}
+_OF_IMPORT = 1 << 47  # counts the rounds of a generator that the client has not read
 
-class _Library(NamedTuple):
-    generator: str  # an attribute of the library's module
-    # This function of this module runs before each seed.
-    module: str
-    function: str
-
-
-LIBRARIES = {
-    "random": _Library("random.__self__", "random", "seed"),
-    "numpy.random": _Library("random.__self__", "numpy.random", "seed"),
-    # PyTorch's compilers recognise manual_seed() by its identity. It calls this even without a GPU.
-    "torch": _Library("default_generator", "torch.cuda", "manual_seed_all")}
+present: Streams | None = None  # that of this process
 
 
-class _Watch:
-    """Watches the generator behind the functions of one library."""
-
-    def __init__(self, name: str) -> None:
-        self.generator = operator.attrgetter(LIBRARIES[name].generator)(sys.modules[name])
-        self.draws: set[generators.Draw] = set()
-        self._name = name
-        self._has_new_seed = False
-        self.shared: generators.Draw | None = None  # None: the seed is this process's own
-        self._replaced: generators.Draw | None = None  # a call may return to it after its own seed
-        self._state = 0
-
-    def before_seed(self, is_setup: bool) -> None:
-        self._has_new_seed = is_setup
-        try:
-            if not is_setup:
-                self._note_draws()
-        finally:
-            self._replaced = None if is_setup else self.shared or self._replaced
-            self.shared = None
-
-    def after_calls(self) -> None:
-        replaced, self._replaced = self._replaced, None
-        if replaced and not self._read():
-            self.shared = replaced
-        self._note_draws()
-
-    def _note_draws(self) -> None:
-        if self.shared and self._read():
-            self.draws.add(self.shared)
-
-    def after_setup(self) -> None:
-        if self.shared or self._has_new_seed:
-            self._read()
-            self.shared = self.shared or generators.named_draw(self._name, self._state)
-            self._has_new_seed = False
-
-    def _read(self) -> bool:
-        """Returns True if the state has changed. A trace of a model would record the reading."""
-        before = self._state
-        if self._name != "torch" or not sys.modules["torch"].jit.is_tracing():
-            self._state = generators.state_of(self.generator)
-        return self._state != before
-
-
-class Seeds:
+class Streams:
     def __init__(self) -> None:
-        self._watches: dict[str, _Watch] = {}
-        self._is_setup = False
-        for name in LIBRARIES:
+        global present
+        present = self
+        self.is_on = False  # Each call needs begin() and end().
+        # It returns the seeds and the index of the present call.
+        self.locate: Callable[[], tuple[Seeds, int] | None] | None = None
+        self._hidden: dict[str, Any] = {}  # by library
+        self._imported: dict[str, tuple[Any, int]] = {}  # by name, with the digest after the import
+        self._seeded: set[str] = set()  # the libraries that the present import seeds
+        self._own: dict[int, Any] = {}  # The initializer has seeded these. All keys are ids.
+        self._origins: dict[int, tuple[str, Any, Any]] | None = None  # during the initializer
+        self._unchanged: dict[int, tuple[Any, Any]] = {}  # each state before the first stream
+        self._of_call: list[tuple[Any, Any]] = []  # each state during an import
+        self._derived: set[int] = set()  # for the present call
+        self._refused: list[tuple[Any, int]] = []  # The call must not draw from these.
+        self._is_importing = False
+        self._inner_index = 0
+        for name in streams.LIBRARIES:
             self.on_imported(name)
 
+    def expect(self, has_seeds: bool) -> None:
+        """Precedes some calls. `has_seeds` is False if their seeds name no generator."""
+        self._derived.clear()
+        self._inner_index = 0
+        self.is_on = has_seeds or bool(self._imported)
+
+    def begin(self) -> None:
+        """Precedes a call, after its arguments have loaded."""
+        self._derived.clear()
+        self._refused.clear()
+        self._derive()
+
+    def end(self) -> None:
+        for generator, digest in self._refused:
+            if streams.digest_of(generator) != digest:
+                kind = type(streams.core_of(generator)).__name__
+                raise Error(f"the calls would draw the same numbers from their copies of a {kind}, "
+                            "because Fanmill cannot seed that kind of generator. Make the "
+                            "generator in the call, from the call's arguments")
+
+    def call(self, function: Callable[[Any], Any], item: Any) -> Any:
+        self._inner_index = 0
+        self.begin()
+        value = function(item)
+        self.end()
+        return value
+
+    def numbered(self, items: Iterable[Any], first: int) -> Iterator[Any]:
+        """Yields the items of one call, and begins a call of their own for each."""
+        for self._inner_index, item in enumerate(items, first):
+            if self.is_on:
+                self.end()
+                self.begin()
+            yield item
+
+    def streams_of(self, seeds: Seeds, *owners: str) -> list[Any]:
+        """Returns the objects whose whole state begin() replaces."""
+        copies = [each for owner in owners
+                  for number, each in generators.loaded.get(owner, {}).items() if number in seeds]
+        return [*self._hidden.values(), *(
+            each for each in copies if streams.is_derivable(each)
+            and type(each).__module__.partition(".")[0] in ("random", "numpy", "torch"))]
+
     def on_imported(self, name: str) -> None:
-        with contextlib.suppress(Exception):  # it is absent, or another module has this name
-            self._watches[name] = self._hook(_Watch(name), LIBRARIES[name])
+        if name in streams.LIBRARIES and (generator := streams.hidden_generator(name)):
+            with contextlib.suppress(KeyError, AttributeError):
+                streams.hook_seed(name, functools.partial(self._on_seed, name))
+            self._hidden[name] = generator
+            self._note_origin(name, generator)
+            if not self._is_importing:
+                self._derive()
 
-    def watches(self, generator: object) -> bool:
-        return any(each.generator is generator for each in self._watches.values())
-
-    def has_shared_seed(self) -> bool:
-        return any(each.shared for each in self._watches.values())
+    def add_module(self, module: ModuleType) -> None:
+        """Takes the generators of a module of the user, at the end of its import."""
+        with contextlib.suppress(Exception):  # An odd value must not fail the import.
+            for name, generator in streams.generators_of(module):
+                self._add(name, generator)
 
     def wants(self, name: str) -> bool:
         """Returns True if importing() has to surround this import."""
-        return not self._is_setup and threading.current_thread() is threading.main_thread() and (
-            name.partition(".")[0] not in sys.stdlib_module_names)
-
-    def importing(self, name: str) -> contextlib.AbstractContextManager[None]:
-        return self.setting_up() if self.wants(name) else contextlib.nullcontext()
+        return not self._is_importing and name.partition(".")[0] not in sys.stdlib_module_names and (
+            threading.current_thread() is threading.main_thread())
 
     @contextlib.contextmanager
-    def setting_up(self) -> Iterator[None]:
-        self.begin_setup()
+    def importing(self, name: str) -> Iterator[None]:
+        if wants := self.wants(name):
+            self.begin_import()
         try:
             yield
         finally:
-            self.end_setup()
+            if wants:
+                self.end_import()
 
-    def begin_setup(self) -> None:
-        self._is_setup = True
-        self._each(_Watch.after_calls)
+    def begin_import(self) -> None:
+        """An import continues the seeds of the earlier imports, whichever call causes it."""
+        self._is_importing = True
+        self._of_call = [(each, streams.get_state(each)) for each, _ in self._unchanged.values()]
+        for generator, state in self._unchanged.values():
+            streams.set_state(generator, state)
 
-    def end_setup(self) -> None:
-        self._each(_Watch.after_setup)
-        self._is_setup = False
+    def end_import(self) -> None:
+        self._is_importing = False
+        while self._seeded:
+            library = self._seeded.pop()
+            self._add(library, self._hidden[library])
+        for generator, state in self._of_call:
+            self._unchanged[id(generator)] = generator, streams.get_state(generator)
+            streams.set_state(generator, state)
+        self._derive()
 
-    def take_draws(self) -> Iterator[generators.Draw]:
-        yield from generators.take_draws()
-        self._each(_Watch.after_calls)
-        for watch in list(self._watches.values()):
-            while watch.draws:
-                yield watch.draws.pop()
+    @contextlib.contextmanager
+    def initializing(self) -> Iterator[None]:
+        self._origins = {}
+        for name, generator in [*self._hidden.items(), *generators.loaded.get(INITIALIZER, {}).items(),
+                                *((name, each) for name, (each, _) in self._imported.items())]:
+            self._note_origin(str(name), generator)
+        try:
+            yield
+        finally:
+            origins, self._origins = self._origins, None
+            for key, (name, generator, origin) in origins.items():
+                if key in self._own or not streams.has_only_drawn(generator, origin):
+                    self._own[key] = generator
+                    generators.watch_variable(name, generator)
 
-    def _hook(self, watch: _Watch, library: _Library) -> _Watch:
-        original = getattr(sys.modules[library.module], library.function)
+    def _add(self, name: str, generator: Any) -> None:
+        if name not in self._imported or name not in self._hidden:  # A call may reload a module.
+            self._imported[name] = generator, streams.digest_of(generator)
+        self._note_origin(name, generator)
+        self.is_on = True
 
-        @functools.wraps(original)
-        def seed(*arguments: Any, **keywords: Any) -> Any:
-            with contextlib.suppress(Exception):
-                watch.before_seed(self._is_setup)
-            return original(*arguments, **keywords)
-        seed.__module__, seed.__qualname__ = library.module, library.function  # for pickle
-        setattr(sys.modules[library.module], library.function, seed)
-        return watch
+    def _note_origin(self, name: str, generator: Any) -> None:
+        if self._origins is not None:
+            self._origins[id(generator)] = name, generator, streams.origin_of(generator)
 
-    def _each(self, step: Callable[[_Watch], None]) -> None:
-        for watch in list(self._watches.values()):
-            with contextlib.suppress(Exception):  # no import may fail here
-                step(watch)
+    def _on_seed(self, library: str) -> None:
+        generator = self._hidden[library]
+        if self._is_importing:
+            self._seeded.add(library)
+        elif self._origins is not None:
+            self._own[id(generator)] = generator
+        else:  # The calls no longer draw from the seed of the initializer.
+            generators.unwatch(generator)
+
+    def _derive(self) -> None:
+        """Seeds each generator that has no stream for the present call yet."""
+        if self._origins is not None or not (place := self.locate and self.locate()):
+            return
+        seeds, index = place[0], place[1] + self._inner_index
+        for key, (generator, (digest, rounds), lasts) in self._due(seeds).items():
+            if key in self._derived or id(generator) in self._own:
+                continue
+            self._derived.add(key)
+            generators.unwatch(generator)
+            if not streams.is_derivable(generator):
+                if rounds or index:
+                    self._refused.append((generator, streams.digest_of(generator)))
+                continue
+            if lasts and id(generator) not in self._unchanged:
+                self._unchanged[id(generator)] = generator, streams.get_state(generator)
+            streams.derive(generator, digest << 48 | rounds, index)
+
+    def _due(self, seeds: Seeds) -> dict[int, tuple[Any, Seed, bool]]:
+        """Returns each generator with its seed, and with True if an import can reach it."""
+        due: dict[int, tuple[Any, Seed, bool]] = {}
+        for name, (generator, digest) in self._imported.items():
+            key, seed = id(streams.core_of(generator)), seeds.get(name)
+            if not streams.is_derivable(generator):  # Each process may have seeded it differently.
+                if seed and seed[0] == digest:
+                    due[key] = generator, seed, True
+            elif seed or key not in due:
+                due[key] = generator, seed or (digest, _OF_IMPORT + seeds[ROUND]), True
+        for name, generator in self._hidden.items():
+            if name in seeds:
+                due[id(streams.core_of(generator))] = generator, seeds[name], True
+        for owner, copies in generators.loaded.items():
+            for number in seeds.keys() & copies.keys():
+                generator, (digest, rounds) = copies[number], seeds[number]
+                key = id(streams.core_of(generator))
+                if key in due and key == id(generator):  # NumPy 2 sends the core separately.
+                    generators.unwatch(generator)
+                    continue
+                if key in due:
+                    generators.unwatch(due[key][0])
+                due[key] = generator, (digest ^ _SALTS.get(owner, 0), rounds), False
+        return due

@@ -11,10 +11,10 @@ import zlib
 from types import FunctionType, ModuleType
 from typing import Any, NamedTuple
 
-from .generators import is_generator
 from .parts import (Attributes, Unreadable, arrays_of, attributes_of, has_settings, is_own,
                     parts_of, reduced)
 from .sent_project import with_original_paths
+from .streams import is_generator
 
 # Equal source gives equal code only to equal compilers.
 COMPILER = f"{sys.version_info[:3]} {sys.flags.optimize} {os.name}"

@@ -18,7 +18,7 @@ from typing import Any, Callable, Iterator
 
 import cloudpickle
 
-from . import classes, generators, local_files, lossy, script
+from . import classes, generators, local_files, lossy, script, streams
 from .blobs import Blob, BlobFolder, Buffer
 from .modules import NAMED, home_of, is_users
 
@@ -34,7 +34,7 @@ _CachedFunction = type(functools.cache(int))
 _dump = pickle.Pickler.dump  # that of cloudpickle would add a tenth to the time of a small value
 _REDUCERS = cloudpickle.CloudPickler.dispatch_table.maps[0]
 _DOUBLE_NAMES = {"float64", "dtype[float64]", "Float64DType"}
-_SPECIAL_NAMES = {"ndarray", "memmap", "File", *generators.NAMES, *lossy.NAMES}
+_SPECIAL_NAMES = {"ndarray", "memmap", "File", *streams.NAMES, *lossy.NAMES}
 # The pickle of each array or number names some of these, and their look-up would double its time.
 _of_numpy: dict[int, Any] = {}
 _new_globals: list[list[dict[str, Any]]] = []  # a list for each collect_globals() that is open
@@ -56,7 +56,7 @@ class Recipe:
 class Found:
     """The objects that some snapshots refer to, each by its id."""
 
-    __slots__ = "code", "classes", "futures", "is_data"
+    __slots__ = "code", "classes", "futures", "functions", "generators", "is_data"
 
     def __init__(self, is_data: bool = False) -> None:
         # It ends with the first object that may hide a state, or may read a file when it loads.
@@ -65,11 +65,14 @@ class Found:
         self.code: dict[int, Any] = {}
         self.classes: dict[int, type] = {}  # these travel by value
         self.futures: dict[int, concurrent.futures.Future[Any]] = {}
+        self.functions: list[Any] = []  # these travel by value
+        self.generators: dict[int, Any] = {}
 
     def add(self, other: Found) -> None:
         self.code.update(other.code)
         self.classes.update(other.classes)
         self.futures.update(other.futures)
+        self.generators.update(other.generators)
 
 
 class Shared:
@@ -160,6 +163,13 @@ class ClientFreezer(Freezer):
     def with_tokens(self, store: Store) -> ClientFreezer:
         return ClientFreezer(store, self._folder, self._is_private, has_tokens=True)
 
+    def captured(self, found: Found) -> dict[int, Any]:
+        """Returns the generators that the code of a snapshot has taken along, by their ids."""
+        inner = Found()
+        if found.generators and (code := [*found.functions, *found.classes.values()]):
+            ClientFreezer(bool, self._folder, self._is_private).freeze(code, inner)
+        return {key: each for key, each in found.generators.items() if key in inner.generators}
+
     def file_of(self, view: memoryview) -> Any:
         if not isinstance(view.obj, _BlobMark):
             return super().file_of(view)
@@ -186,8 +196,8 @@ class ClientFreezer(Freezer):
         elif issubclass(kind, concurrent.futures.Future):
             found.futures[id(value)] = value
             return _load_parent, (id(value),)
-        elif generators.is_generator(kind):
-            return generators.reduce(value)
+        elif streams.is_generator(kind):
+            return generators.reduce(value, found.generators)
         return super().reduce_special(value, found)
 
 
@@ -264,6 +274,8 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
             return _make_cached, (value.cache_parameters(), value.__wrapped__)
         names = value.__globals__
         self._note(value.__code__, True)
+        if self._found is not _UNUSED:
+            self._found.functions.append(value)
         self.globals_ref.setdefault(
             id(names), Recipe(_make_globals, names.get("__name__"), names.get("__package__")))
         reduced = super().reducer_override(value)

@@ -1,0 +1,122 @@
+"""Chooses the seeds from which the tools derive the random numbers of calls (tool/seeds.py).
+
+A *round* is one map, one call of submit(), or one Parallel of joblib. The seed of a generator has
+the digest of its state, and the number of the earlier rounds with that state. The client never
+draws from a generator, because the calls may not use it, and the program's own numbers must stay.
+"""
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import itertools
+import re
+import sys
+import threading
+from types import ModuleType
+from typing import Any, Iterable
+
+from .._sources import program_texts
+from .values import streams
+from .values.generators import record_of
+from .values.modules import is_users
+from .values.streams import ROUND, Seed, Seeds
+
+_SEED_CALL = re.compile(rb"\bseed\(")
+_TORCH_SEED_MAX = 1 << 40  # PyTorch takes a larger one from the system.
+
+pinned: contextvars.ContextVar[Round | None] = contextvars.ContextVar("round", default=None)
+_serials = itertools.count()
+_lock = threading.RLock()
+
+
+class Round:
+    """It reads each generator once, and the hidden ones at its start."""
+
+    __slots__ = "_common", "_taken"
+
+    def __init__(self) -> None:
+        self._taken: dict[int, Seed] = {}  # by the number of the generator
+        self._common: Seeds = {ROUND: next(_serials)}
+        for library, generator in _hidden.seeded():
+            self._common[library] = _take_seed(generator)
+
+    def seeds(self, captured: Iterable[Any], named: Iterable[tuple[str, Any]]) -> Seeds:
+        """`captured` are the generators that travel with code, and `named` those of modules."""
+        if not (captured or named):
+            return self._common
+        seeds = dict(self._common)
+        for name, generator in [*named, *(("", each) for each in captured)]:
+            number = record_of(generator).number
+            seeds[number] = self._taken.get(number) or self._taken.setdefault(
+                number, _take_seed(generator))
+            if name:
+                seeds[name] = seeds[number]
+        return seeds
+
+
+def is_repeat(generator: Any) -> bool:
+    """Returns True if an earlier call has got this state of the generator, and counts this one."""
+    return _take_seed(generator)[1] > 0
+
+
+def seeds_of_module(module: ModuleType, name: str) -> Seeds:
+    """Returns the seeds for a function of a cluster, whose tool imports its module as `name`."""
+    named = [(name + key.removeprefix(module.__name__), each)
+             for key, each in streams.generators_of(module)]
+    for other in filter(is_users, list(vars(module).values())):
+        named += streams.generators_of(other)
+    return {key: seed for key, seed in Round().seeds((), named).items() if type(key) is str}
+
+
+def _take_seed(generator: Any) -> Seed:
+    digest = streams.digest_of(generator)
+    with _lock:
+        record = record_of(streams.core_of(generator))
+        if record.digest != digest:
+            record.digest, record.rounds = digest, 0
+        record.rounds += 1
+        return digest, record.rounds - 1
+
+
+class _Hidden:
+    """Finds the hidden generators that the program has seeded. Any other needs no stream."""
+
+    def __init__(self) -> None:
+        self._seeded: list[tuple[str, Any]] = []
+        self._numpy = self._torch = None  # each is None again once it is seeded
+        self._read_modules: set[str] = set()
+        self._module_count = self._cell_count = 0
+        self._main = vars(sys.modules["__main__"])
+
+    def seeded(self) -> list[tuple[str, Any]]:
+        if len(sys.modules) != self._module_count or (
+                "_ih" in self._main and len(self._main["_ih"]) != self._cell_count):
+            self._read()
+        if self._numpy and self._numpy._bit_generator._seed_seq is None:
+            self._numpy = self._add("numpy.random")
+        if self._torch and self._torch.initial_seed() < _TORCH_SEED_MAX:
+            self._torch = self._add("torch")
+        return self._seeded
+
+    def _read(self) -> None:
+        """The state of `random` does not show a seed, so the program's text decides."""
+        self._module_count, self._cell_count = len(sys.modules), len(self._main.get("_ih", ()))
+        self._numpy, self._torch = map(streams.hidden_generator, ("numpy.random", "torch"))
+        if "random" not in dict(self._seeded):
+            new = sys.modules.copy().keys() - self._read_modules
+            self._read_modules |= new - {"__main__"} if self._cell_count else new
+            if any(map(_SEED_CALL.search, program_texts(new))):
+                self._add("random")
+
+    def _add(self, library: str) -> None:
+        """Adds `random` too, because a function such as seed_everything() seeds all libraries."""
+        with _lock:
+            for name in {library, "random"} - dict(self._seeded).keys():
+                if generator := streams.hidden_generator(name):
+                    record = record_of(streams.core_of(generator))
+                    with contextlib.suppress(KeyError, AttributeError):  # another thread imports it
+                        streams.hook_seed(name, lambda record=record: setattr(record, "digest", 0))
+                    self._seeded = [*self._seeded, (name, generator)]
+
+
+_hidden = _Hidden()

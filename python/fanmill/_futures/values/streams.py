@@ -1,0 +1,222 @@
+"""Reads, saves and seeds each kind of random generator, and finds the generators of a program.
+
+A *hidden* generator is the one behind the functions of a library, such as random.random().
+"""
+from __future__ import annotations
+
+import functools
+import gc
+import importlib
+import pickle
+import random
+import sys
+from types import CodeType, FunctionType, ModuleType
+from typing import Any, Callable, Iterator, NamedTuple, Union
+
+Seed = tuple[int, int]  # the digest of a state, and the number of its earlier rounds
+# The keys are ROUND, libraries, and the names and the numbers of generators.
+Seeds = dict[Union[str, int], Any]
+
+ROUND = ""  # This key has the number of the program's earlier rounds.
+NAMES = {"Generator", "RandomState", "MT19937", "PCG64", "PCG64DXSM", "Philox", "SFC64"}
+
+_ALGORITHM = ("seed", "random", "getrandbits", "getstate", "setstate")
+_ATOMS = {int, float, bool, type(None), str, bytes}
+_KEY_WORDS = 624  # of a Mersenne Twister
+_TWISTS_MAX = 1000
+_NUMBER_BYTES = 24
+_VISITS_MAX = 2000  # for one variable
+_MEMBERS_MAX = 500  # of a container that the search enters
+
+
+class _Library(NamedTuple):
+    # This function of this module runs before each seed.
+    module: str
+    function: str
+
+
+LIBRARIES = {
+    "random": _Library("random", "seed"),
+    "numpy.random": _Library("numpy.random", "seed"),
+    # PyTorch's compilers recognise manual_seed() by its identity. It calls this even without a GPU.
+    "torch": _Library("torch.cuda", "manual_seed_all")}
+
+
+def is_generator(kind: type) -> bool:
+    return issubclass(kind, random.Random) and not issubclass(kind, random.SystemRandom) or (
+        kind.__name__ in NAMES and kind.__module__.startswith(("numpy.random", "torch")))
+
+
+def is_derivable(generator: Any) -> bool:
+    """Returns False if the generator has an algorithm that derive() does not know."""
+    if isinstance(generator, random.Random):
+        kind = type(generator)
+        return kind is random.Random or all(
+            getattr(kind, name) is getattr(random.Random, name) for name in _ALGORITHM)
+    return is_generator(type(core_of(generator)))
+
+
+def core_of(generator: Any) -> Any:
+    """Returns the object that has the state. Several generators of NumPy may share it."""
+    return getattr(generator, "_bit_generator", generator)
+
+
+def derive(generator: Any, stream: int, index: int) -> None:
+    """Seeds the generator for the call with this index. REQUIRES: is_derivable()."""
+    number = stream << 48 | index
+    if isinstance(generator, random.Random):
+        generator.seed(number)
+    elif _is_torch(generator):  # It reads only 32 bits, so the calls count up from one hash.
+        seed = (_digest(b"%x" % stream) + index) % (1 << 63)
+        generator.manual_seed(seed)
+        if generator is hidden_generator("torch") and _has_cuda():
+            sys.modules["torch.cuda"].random.manual_seed_all(seed)
+    else:
+        words = sys.modules["numpy"].frombuffer(number.to_bytes(_NUMBER_BYTES, "little"), "<u4")
+        core, is_legacy = core_of(generator), type(generator).__name__ == "RandomState"
+        if is_legacy and type(core).__name__ == "MT19937":
+            generator.seed(words)
+            return
+        core.__init__(words)  # This also replaces the SeedSequence that spawn() uses.
+        if is_legacy:
+            generator.set_state({**generator.get_state(legacy=False), "has_gauss": 0})
+
+
+def get_state(generator: Any) -> Any:
+    if isinstance(generator, random.Random):
+        return generator.getstate()
+    if _is_torch(generator):
+        return generator.get_state()
+    is_legacy = type(generator).__name__ == "RandomState"
+    return generator.get_state(legacy=False) if is_legacy else core_of(generator).state
+
+
+def set_state(generator: Any, state: Any) -> None:
+    if isinstance(generator, random.Random):
+        generator.setstate(state)
+    elif hasattr(generator, "set_state"):
+        generator.set_state(state)
+    else:
+        core_of(generator).state = state
+
+
+def digest_of(generator: Any) -> int:
+    """Returns 64 bits that are equal for equal states, also in another process."""
+    return _digest(_bytes_of(get_state(generator)))
+
+
+def origin_of(generator: Any) -> Any:
+    """Returns a value for has_only_drawn()."""
+    if _is_torch(generator):
+        return generator.initial_seed()
+    if not hasattr(generator, "seed") or not is_derivable(generator):
+        return None
+    state = get_state(generator)
+    if isinstance(generator, random.Random):
+        return state[1][:_KEY_WORDS]
+    return tuple(state["state"]["key"].tolist()) if state["bit_generator"] == "MT19937" else None
+
+
+def has_only_drawn(generator: Any, origin: Any) -> bool:
+    """Returns False if the generator has got a new seed since origin_of()."""
+    present = origin_of(generator)
+    if type(origin) is not tuple:
+        return bool(present == origin)
+    twister = random.Random(0)
+    twister.setstate((random.Random.VERSION, (*origin, _KEY_WORDS), None))
+    for _ in range(_TWISTS_MAX):
+        if origin_of(twister) == present:
+            return True
+        twister.getrandbits(32 * _KEY_WORDS)
+    return False
+
+
+def hidden_generator(library: str) -> Any:
+    """Returns None if the library is not imported, or another module has its name."""
+    names = getattr(sys.modules.get(library), "__dict__", {})
+    found = names.get("default_generator") if library == "torch" else getattr(
+        names.get("random"), "__self__", None)
+    return found if found is not None and is_generator(type(found)) else None
+
+
+def import_hidden(library: str) -> Any:
+    importlib.import_module(library)
+    return hidden_generator(library)
+
+
+def library_of(generator: Any) -> str:
+    """Returns an empty name unless the generator is a hidden one."""
+    return next((name for name in LIBRARIES if hidden_generator(name) is generator), "")
+
+
+def hook_seed(library: str, before: Callable[[], None]) -> None:
+    """Reports each seed of a hidden generator, whose state does not show a repeated seed."""
+    module, name = LIBRARIES[library]
+    original = getattr(sys.modules[module], name)
+
+    @functools.wraps(original)
+    def seed(*arguments: Any, **keywords: Any) -> Any:
+        before()
+        return original(*arguments, **keywords)
+    seed.__module__, seed.__qualname__ = module, name  # for pickle
+    setattr(sys.modules[module], name, seed)
+
+
+def generators_in(module: ModuleType, variable: str) -> Iterator[tuple[str, Any]]:
+    """Yields the generators inside a variable, each with a name that holds in all processes.
+
+    It calls no method of a value, because even __getstate__ may change or load it.
+    """
+    queue = [vars(module).get(variable)]
+    seen, count = {id(queue[0])}, 0
+    for value in queue:
+        if is_generator(type(value)):
+            if not library_of(value):
+                yield f"{module.__name__}.{variable} {count}", value
+                count += 1
+        elif len(queue) < _VISITS_MAX:
+            new = {id(each): each for each in _parts_of(value, module)
+                   if type(each) not in _ATOMS and id(each) not in seen}
+            seen.update(new)
+            queue += new.values()
+
+
+def generators_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
+    for variable in list(vars(module)):
+        if type(variable) is str and variable[:2] != "__":
+            yield from generators_in(module, variable)
+
+
+def _parts_of(value: Any, module: ModuleType) -> list[Any]:
+    kind = type(value)
+    if kind is FunctionType:
+        return [each for each in (value.__defaults__, value.__kwdefaults__, value.__closure__)
+                if each and value.__module__ == module.__name__]
+    if issubclass(kind, type):
+        return [*vars(value).values()] if vars(value).get("__module__") == module.__name__ else []
+    if issubclass(kind, (ModuleType, CodeType)) or (
+            kind in (list, tuple, dict, set) and len(value) > _MEMBERS_MAX):
+        return []
+    return gc.get_referents(value)[:_MEMBERS_MAX]
+
+
+def _is_torch(generator: Any) -> bool:
+    return hasattr(type(generator), "initial_seed")
+
+
+@functools.cache
+def _has_cuda() -> bool:
+    return bool(sys.modules["torch.cuda"].is_available())
+
+
+def _bytes_of(state: Any) -> bytes:
+    if type(state) is dict:
+        return b",".join(map(_bytes_of, state.values()))
+    if type(state).__name__ == "Tensor":
+        return bytes(state.tolist())
+    return bytes(state.tobytes()) if hasattr(state, "tobytes") else pickle.dumps(state, 5)
+
+
+def _digest(data: bytes) -> int:
+    import hashlib  # It would slow the start of each tool.
+    return int.from_bytes(hashlib.blake2b(data, digest_size=8).digest(), "little")
