@@ -206,31 +206,35 @@ class Ignored(executor_rig.SharedTest):
             for folder, _, names in os.walk(os.environ["FANMILL_FILES"] + "/src")
             for name in names]))
 
-    def test_warns_of_the_files_that_the_command_leaves_out_or_leaves_them_out_too(self):
+    def test_leaves_out_the_same_files_as_the_command(self):
         names = sorted(f"src/{name}" for name in (
             "a.py", ".env", "d/secret.env", "tmp/x", "d/tmp", "top", "d/top", "d/e/7", "*", "#c"))
         for name in names:
             self.write(name, "")
         self.write(".fanmillignore",
                    "\ufeff*.env\r\n#c\n tmp/ \n/src/top\nsrc/**/[[:digit:]]\n\\*\nsrc\n")
-        with self.assertLogs("fanmill", "WARNING") as logs:
-            self.assertEqual(self.sent(), names)
-        self.assertRegex(logs.output[0], "'src/d/secret.env'.*fanmillignore=True")
-        with self.assertLogs("fanmill", "WARNING") as logs:
-            self.assertEqual(self.sent(fanmillignore=False), names)
-            kept = self.sent(fanmillignore=True)
-            self.executor(send=["src"])
-        self.assertEqual(sum("fanmillignore" in line for line in logs.output), 1)
+        self.assertEqual(self.sent(fanmillignore=False), names)
+        kept = self.sent()
         self.assertEqual(kept, ["src/#c", "src/a.py", "src/d/tmp", "src/d/top"])
         self.assertEqual(kept, sorted(
             self.command("exec", "--send", "src", "find", "src", "-type", "f").split()))
+
+    def test_the_current_folder_and_a_package_lack_them_too(self):
+        for name in ".env", "lab/__init__.py", "lab/.env", "lab/a":
+            self.write(name, "")
+        self.write(".fanmillignore", ".env")
+        for sent in ".", self.module("lab.model", ""):
+            names = call(self.executor(send=[sent]), lambda: [
+                name for _, _, names in os.walk(os.environ["FANMILL_FILES"]) for name in names])
+            self.assertEqual(("a" in names, ".env" in names), (True, False))
 
     def test_refuses_a_wrong_file_only_if_it_applies(self):
         self.write("src/a", "")
         for text in "!a", "a\0":
             self.write(".fanmillignore", text)
-            self.assertRaisesRegex(ValueError, "fanmillignore", self.sent, fanmillignore=True)
-            self.assertEqual(self.sent(), ["src/a"])
+            self.assertRaisesRegex(ValueError, "fanmillignore", self.sent)
+            self.assertEqual(self.sent(fanmillignore=False), ["src/a"])
+            self.assertEqual(call(self.executor(1), abs, -1), 1)
         self.assertRaises(TypeError, self.sent, fanmillignore="a")
 
 

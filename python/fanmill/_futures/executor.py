@@ -129,8 +129,8 @@ class Executor(_Calls):
     At most `max_workers` calls run at once; by default one for each CPU, or for each slot of
     `cluster`. Each process runs `initializer(*initargs)` once, gives its numeric libraries
     `threads` threads, and ends after `max_tasks_per_child` calls. `send` lists modules, files and
-    folders for workers that lack them; `fanmillignore=True` leaves out the files that
-    .fanmillignore names. A call that fails runs again, up to `retries` times.
+    folders for workers that lack them, without the files that .fanmillignore names, unless
+    `fanmillignore=False`. A call that fails runs again, up to `retries` times.
 
     The calls run in `software`, the path of a conda environment or a venv (True: that of this
     program), which travels to the hosts; or in the image `container`, which sees the paths `mount`.

@@ -2,33 +2,27 @@
 from __future__ import annotations
 
 import codecs
+import contextlib
 import os
 
 from .._system import glob_matcher, relative_name
-from .._watch import log
 
 _NAME = ".fanmillignore"
 _BYTES_MAX = 256 << 10
-_NAMED_MAX = 10
 
 
 class IgnoreFile:
-    """The file of the current directory. If `applies` is None, its matches only get a warning."""
+    """The file of the current directory."""
 
-    def __init__(self, applies: bool | None) -> None:
-        if applies is not None and not isinstance(applies, bool):
+    def __init__(self, applies: bool) -> None:
+        if not isinstance(applies, bool):
             raise TypeError(f"fanmillignore must be True or False, not {applies!r}")
-        self._applies = applies
-        self._matched: list[str] = []
         self._globs: list[tuple[list[bytes], bool]] = []  # the parts; True: only for a folder
-        try:
-            for line in _lines(bool(applies)) if applies is not False else ():
+        with contextlib.suppress(FileNotFoundError):
+            for line in _lines() if applies else ():
                 parts = [part for part in line.split(b"/") if part not in (b"", b".")]
                 self._globs.append((parts if b"/" in line.rstrip(b"/") else [b"**", *parts],
                                     line.endswith(b"/")))
-        except OSError as error:
-            if applies and not isinstance(error, FileNotFoundError):
-                raise
 
     def leaves_out(self, path: str, sent: str) -> bool:
         """`path` lies in the folder `sent`. Outside of the current directory, that is its root."""
@@ -37,30 +31,19 @@ class IgnoreFile:
         if (name := relative_name(path)).startswith("../"):
             name = relative_name(path, os.path.dirname(sent))
         names = os.fsencode(name).split(b"/")
-        if is_matched := any(_matches(parts, names) and (not is_folder or os.path.isdir(path))
-                             for parts, is_folder in self._globs):
-            self._matched.append(name)
-        return is_matched and bool(self._applies)
-
-    def warn(self) -> None:
-        if self._matched and not self._applies:
-            names = ", ".join(map(repr, sorted(self._matched)[:_NAMED_MAX]))
-            if len(self._matched) > _NAMED_MAX:
-                names += f" and {len(self._matched) - _NAMED_MAX} more"
-            log.warning("fanmill: the executor sends %s, which %s names. Pass fanmillignore=True "
-                        "to leave such files out, or fanmillignore=False to end this warning",
-                        names, _NAME)
+        return any(_matches(parts, names) and (not is_folder or os.path.isdir(path))
+                   for parts, is_folder in self._globs)
 
 
-def _lines(is_strict: bool) -> list[bytes]:
+def _lines() -> list[bytes]:
     with open(_NAME, "rb") as file:
         text = file.read(_BYTES_MAX + 1)
     lines = [line.strip() for line in text.removeprefix(codecs.BOM_UTF8).splitlines()]
-    if is_strict and (len(text) > _BYTES_MAX or b"\0" in text):
+    if len(text) > _BYTES_MAX or b"\0" in text:
         raise ValueError(f"{_NAME} must be UTF-8 text of at most 256 KiB")
-    if is_strict and any(line.startswith(b"!") for line in lines):
+    if any(line.startswith(b"!") for line in lines):
         raise ValueError(f"a line of {_NAME} cannot start with '!'; name such a file in send=[...]")
-    return [line for line in lines if line and not line.startswith(b"#") and b"\0" not in line]
+    return [line for line in lines if line and not line.startswith(b"#")]
 
 
 def _matches(parts: list[bytes], names: list[bytes]) -> bool:

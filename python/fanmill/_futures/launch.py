@@ -60,7 +60,7 @@ class Launch:
 
     def __init__(self, *, is_private: bool, initializer: object, send: Iterable[Sent],
                  calls_max: int | None, python: str | None = None,
-                 fanmillignore: bool | None = None,
+                 fanmillignore: bool = True,
                  cwd: Path | None = None, env: dict[str, str] | None = None,
                  software: bool | Path | None = None, container: Path | None = None,
                  mount: Paths | None = None, secrets: Texts | None = None) -> None:
@@ -72,7 +72,7 @@ class Launch:
         self._calls_max = calls_max or 0
         self._python = python
         self._cwd = cwd and host_path("cwd", cwd)
-        self._sent = _files_to_send(send, IgnoreFile(fanmillignore))
+        self._sent = _files_to_send(send, fanmillignore)
         # A container sees the directory in which it starts.
         self._first_cwd = self._cwd or (os.getcwd() if is_private and container else "/")
         self.software = Software(software, container)
@@ -154,7 +154,7 @@ class Launch:
         return tool, options
 
 
-def _files_to_send(send: Iterable[Sent], ignored: IgnoreFile) -> dict[str, Data]:
+def _files_to_send(send: Iterable[Sent], fanmillignore: bool) -> dict[str, Data]:
     """Returns the files by their names on the workers."""
     paths: dict[str, str] = {}
     for path in map(_path_of, [send] if isinstance(send, _ONE_SENT) else send):
@@ -163,9 +163,8 @@ def _files_to_send(send: Iterable[Sent], ignored: IgnoreFile) -> dict[str, Data]
             raise ValueError(f"cannot send {path} as {name!r}, because that name is taken by "
                              f"{paths.get(name, 'Fanmill')}. Send a folder that contains both, or "
                              "rename one")
-    files = dict(file for path in paths.values() for file in _files_of(path, ignored))
-    ignored.warn()
-    return files
+    ignored = IgnoreFile(fanmillignore) if paths else None
+    return dict(file for path in paths.values() for file in _files_of(path, ignored))
 
 
 def _watched(files: dict[str, Data]) -> set[str]:
