@@ -145,6 +145,7 @@ nav:
       - Programs:
           - docs/reference/executor.md
           - docs/reference/executor-state.md
+          - docs/reference/python-random.md
           - docs/reference/executor-cluster.md
           - docs/reference/python-batches.md
           - docs/reference/python-functions.md

@@ -108,10 +108,8 @@ class DrawWatch:
         self._streams.expect(len(self._seeds) > 1)
 
     def _end_import(self, streams: Streams) -> None:
-        from ._futures.values.modules import is_users
         modules, self._modules = self._modules, []
         for module in modules:
-            if not vars(module).get("__spec__") or is_users(module):
-                streams.add_module(module)
+            streams.add_module(module)
         streams.end_import()
         self.is_on = streams.is_on

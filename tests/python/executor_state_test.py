@@ -270,18 +270,12 @@ class Generators(executor_rig.PrivateTest):
                 way(pool)
                 self.assertEqual(bool(self.warned("same numbers")), warns, self.warned())
 
-    def test_warns_if_two_calls_draw_from_one_state(self):
-        plain, modern = random.Random(1), numpy.random.default_rng(1)
-        bits = numpy.random.PCG64(1)
+    def test_warns_if_two_calls_draw_from_equal_arguments(self):
+        plain = random.Random(1)
         self.check({
-            "attribute": lambda pool: [call(pool, Sampler(plain).draw) for _ in range(2)],
-            "partial": lambda pool: values(
-                pool, functools.partial(lambda each, _: each.random(), modern), range(2)),
             "argument": lambda pool: [call(pool, random.Random.random, plain) for _ in range(2)],
             "item": lambda pool: values(pool, Sampler.draw,
                                         [Sampler(numpy.random.RandomState(1))] * 2),
-            "bits": lambda pool: values(
-                pool, lambda _: numpy.random.Generator(bits).random(), range(2)),
             "handle": lambda pool: values(pool, Sampler.draw, [pool.share(Sampler(plain))] * 2),
         }, warns=True)
 

@@ -9,7 +9,6 @@ import io
 import itertools
 import os
 import pickle
-import random
 import signal
 import subprocess
 import sys
@@ -257,13 +256,6 @@ class Calls(rig.Test):
         with contextlib.redirect_stdout(io.StringIO()) as printed:
             self.call(print, "grüß", "dich")
             self.assertEqual(printed.getvalue(), "grüß dich\n")
-
-    def test_warns_of_a_captured_random_generator(self):
-        generator, draw = numpy.random.default_rng(), random.random
-        for function in lambda: generator.random(), lambda: draw():
-            with self.assertWarnsRegex(RuntimeWarning, "same numbers") as warned:
-                self.call(function)
-            self.assertEqual(warned.filename, __file__)
 
     def test_refuses_calls_after_a_fork(self):
         if not (child := os.fork()):

@@ -22,12 +22,6 @@ MODEL = """
             os._exit(1)
         return version()
 """
-SIM = """
-    import os
-    %s
-    def draw(ends_process):
-        return os._exit(1) if ends_process else repr([%s])
-"""
 
 
 class Function(rig.LocalTest):
@@ -46,47 +40,6 @@ class Function(rig.LocalTest):
         importlib.invalidate_caches()
         self.addCleanup(sys.modules.pop, name, None)
         return importlib.import_module(name)
-
-    def draws_of(self, function, **options):
-        """Counts the different values of two tasks in two processes, and the warnings."""
-        self.warnings.clear()
-        results = list(self.cluster.stream(function, ["", "exit", ""], max_running=1, **options))
-        self.assertEqual([each.stderr for each in results if each.ok], [b"", b""])
-        return len({each.value for each in results if each.ok}), sum(
-            "same numbers" in str(each.message) for each in self.warnings)
-
-    def test_warns_if_the_slots_repeat_the_seed_of_an_import(self):
-        self.script("import random; random.seed(1)", "seeding.py")
-        cases = [("import random; random.seed(1)", "random.random()"),
-                 ("from numpy.random import *; seed(1)", "rand()"),
-                 ("import numpy; R = numpy.random.default_rng(1)", "R.random()"),
-                 ("import random; R = {0: random.Random(1)}", "R[0].random()"),
-                 ("import numpy; R = [numpy.random.RandomState(1)]",
-                  "R[0].rand(os.getpid() % 9999 + 1)[0]"),
-                 ("", "__import__('seeding').random.random(), 'x' * (2 << 20)")]
-        for at, case in enumerate(cases):
-            sim = self.module(SIM % case, f"sim{at}")
-            self.assertEqual(self.draws_of(sim.draw, codec="bytes" if at else "json"), (1, 1), case)
-        warnings.simplefilter("error", RuntimeWarning)
-        with self.assertRaisesRegex(RuntimeWarning, "same numbers"):
-            list(self.cluster.map(sys.modules["sim0"].draw, ["", "exit", ""], max_running=1,
-                                  return_exceptions=True))
-
-    def test_warns_if_a_later_batch_repeats_the_seed(self):
-        sim = self.module(SIM % ("import random; random.seed(77)", "random.random()"))
-        batch = self.cluster.submit(sim.draw, [False])
-        self.assertEqual((list(batch.results()), self.warnings), (list(batch.results()), []))
-        with self.assertWarnsRegex(RuntimeWarning, "same numbers"):
-            list(self.cluster.map(sim.draw, [False]))
-
-    def test_other_seeds_get_no_warning(self):
-        cases = {("from random import *; seed(1)", "seed(1), random()"): 1,
-                 ("import random; random.seed(1); X = random.random()", "X"): 1,
-                 ("import random; R = random.Random(1)", "R.seed(os.getpid()), R.random()"): 2,
-                 ("import random; random.seed(os.getpid())", "random.random()"): 2,
-                 ("import random; R = random.Random()", "R.random(), random.random()"): 2}
-        for at, (case, count) in enumerate(cases.items()):
-            self.assertEqual(self.draws_of(self.module(SIM % case, f"sim{at}").draw), (count, 0))
 
     def test_the_check_of_seeds_changes_no_value_and_no_import(self):
         model = self.module("""

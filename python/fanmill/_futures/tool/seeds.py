@@ -16,6 +16,7 @@ from typing import Any, Callable, Iterable, Iterator
 
 from ..._errors import Error
 from ..values import generators, streams
+from ..values.modules import is_users
 from ..values.streams import ROUND, Seed, Seeds
 
 # One call may have a copy of a generator from each of these, and the copies must differ.
@@ -100,15 +101,17 @@ class Streams:
                 self._derive()
 
     def add_module(self, module: ModuleType) -> None:
-        """Takes the generators of a module of the user, at the end of its import."""
+        """Takes the generators of a module at the end of its import, unless it is installed."""
         with contextlib.suppress(Exception):  # An odd value must not fail the import.
-            for name, generator in streams.generators_of(module):
-                self._add(name, generator)
+            if not vars(module).get("__spec__") or is_users(module):  # A script has no spec.
+                for name, generator in streams.generators_of(module):
+                    self._add(name, generator)
 
     def wants(self, name: str) -> bool:
         """Returns True if importing() has to surround this import."""
-        return not self._is_importing and name.partition(".")[0] not in sys.stdlib_module_names and (
-            threading.current_thread() is threading.main_thread())
+        return not self._is_importing and (
+            threading.current_thread() is threading.main_thread()
+            and name.partition(".")[0] not in sys.stdlib_module_names)
 
     @contextlib.contextmanager
     def importing(self, name: str) -> Iterator[None]:
@@ -140,9 +143,12 @@ class Streams:
     @contextlib.contextmanager
     def initializing(self) -> Iterator[None]:
         self._origins = {}
-        for name, generator in [*self._hidden.items(), *generators.loaded.get(INITIALIZER, {}).items(),
-                                *((name, each) for name, (each, _) in self._imported.items())]:
-            self._note_origin(str(name), generator)
+        for number, generator in generators.loaded.get(INITIALIZER, {}).items():
+            self._note_origin(str(number), generator)
+        for name, generator in self._hidden.items():
+            self._note_origin(name, generator)
+        for name, (generator, _) in self._imported.items():
+            self._note_origin(name, generator)
         try:
             yield
         finally:

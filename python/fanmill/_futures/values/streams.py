@@ -102,7 +102,7 @@ def set_state(generator: Any, state: Any) -> None:
 
 def digest_of(generator: Any) -> int:
     """Returns 64 bits that are equal for equal states, also in another process."""
-    return _digest(_bytes_of(get_state(generator)))
+    return _digest(_bytes_of(get_state(core_of(generator))))
 
 
 def origin_of(generator: Any) -> Any:
