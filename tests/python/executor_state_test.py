@@ -206,7 +206,7 @@ class Copies(PoolTest):
     def test_a_pause_in_a_check_does_not_make_a_slow_call_count_as_quick(self):
         pack = Pack(0, ("a snapshot",), False, None, None, b"", Style.ONE, [], None)
         loader = types.SimpleNamespace(load=lambda _: abs, lasting_objects=list, warnings=[])
-        copy = copies.Copy(loader, pack)
+        copy = copies.Copy(loader, types.SimpleNamespace(streams_of=lambda *_: []), pack)
         with unittest.mock.patch.object(copies, "mark_of", lambda *_: time.sleep(0.2)):
             copy.caller()
             copy.check(call_seconds=1.0)

@@ -23,6 +23,7 @@ NAMES = {"Generator", "RandomState", "MT19937", "PCG64", "PCG64DXSM", "Philox", 
 _ALGORITHM = ("seed", "random", "getrandbits", "getstate", "setstate")
 _ATOMS = {int, float, bool, type(None), str, bytes}
 _KEY_WORDS = 624  # of a Mersenne Twister
+_TWISTER_BYTES = 4 * (_KEY_WORDS + 1)  # NumPy keeps the position behind the key.
 _TWISTS_MAX = 1000
 _NUMBER_BYTES = 24
 _VISITS_MAX = 2000  # for one variable
@@ -102,7 +103,14 @@ def set_state(generator: Any, state: Any) -> None:
 
 def digest_of(generator: Any) -> int:
     """Returns 64 bits that are equal for equal states, also in another process."""
-    return _digest(_bytes_of(get_state(core_of(generator))))
+    core = core_of(generator)
+    # Each submit() reads the hidden generators, so their kinds have a quick way.
+    if type(core) is random.Random:
+        return hash(core.getstate()[1]) % (1 << 64)
+    if type(core).__name__ == "MT19937" and is_generator(type(core)):
+        import ctypes
+        return _digest(ctypes.string_at(core.ctypes.state_address, _TWISTER_BYTES))
+    return _digest(_bytes_of(get_state(core)))
 
 
 def origin_of(generator: Any) -> Any:
