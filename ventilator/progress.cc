@@ -15,7 +15,7 @@ namespace fanmill::ventilator {
 namespace {
 
 constexpr size_t kReasonBytesMax = 400;  // of the sink's message
-constexpr char kLostSecrets[] = "the ventilator has lost the file with its secrets";
+constexpr char kLostSecrets[] = "the ventilator has lost the file with its variables";
 
 struct Reason {
   pb::WaitKind kind = pb::WAIT_NONE;

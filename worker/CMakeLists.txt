@@ -10,7 +10,7 @@ add_subdirectory(files)
 add_library(worker_core STATIC batch_loads.cc batch_table.cc bulk_socket.cc cpu_pool.cc held_chunks.cc lane.cc leaving.cc live_output.cc
   output_transfer.cc resource_pool.cc result_flow.cc result_packer.cc result_spool.cc session.cc slot_account.cc slot_account_waits.cc
   slot_schedule.cc tally.cc task_flow.cc)
-target_link_libraries(worker_core PUBLIC fanmill_core PRIVATE fanmill_details)
+target_link_libraries(worker_core PUBLIC fanmill_core PRIVATE fanmill_command fanmill_details)
 
 add_executable(fanmill-worker main.cc death_report.cc find_controller.cc handler_flags.cc offer_flags.cc
   prune_cache.cc worker_flags.cc)

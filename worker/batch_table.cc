@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "lib/command/task_environment.h"
 #include "lib/core/handlers.h"
 #include "lib/core/task_set.h"
 
@@ -45,7 +46,9 @@ bool BatchTable::OnSpec(const pb::SpecReply& reply) {
   if (requests_.erase(reply.batch()) == 0) return false;
   if (reply.unknown()) return true;
   Record& record = records_[reply.batch()];
-  record.spec = std::make_shared<const pb::Spec>(reply.spec());
+  pb::Spec spec = reply.spec();
+  AddCallerVariables(context_.options.environment, context_.options.store_keys, spec);
+  record.spec = std::make_shared<const pb::Spec>(std::move(spec));
   record.numbers = TaskNumbers(reply.spec().numbers());
   return true;
 }

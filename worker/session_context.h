@@ -22,13 +22,15 @@ struct SessionOptions {
   std::string controller;  // numeric endpoint of its control ROUTER
   uint32_t slots = 1;
   std::vector<std::string> handlers;
-  std::string address;               // as in LeaseHello. R283
-  pb::FilePort file_port;            // R212
-  Resources resources;               // R164
-  Instant stopped_at = kNever;       // The worker's tasks are killed at this time. R168
-  bool is_job = false;               // The worker runs in a job of a scheduler. R218
-  uint64_t spool_bytes = 128 << 20;  // above it no room is granted, and no chunk is begun
-  uint32_t chunks_max = 4096;        // held at a time; what comes above is refused
+  std::vector<std::string> environment;  // its own variables. R200
+  std::vector<std::string> store_keys;   // the variables of --remote-env that no task gets
+  std::string address;                   // as in LeaseHello. R283
+  pb::FilePort file_port;                // R212
+  Resources resources;                   // R164
+  Instant stopped_at = kNever;           // The worker's tasks are killed at this time. R168
+  bool is_job = false;                   // The worker runs in a job of a scheduler. R218
+  uint64_t spool_bytes = 128 << 20;      // above it no room is granted, and no chunk is begun
+  uint32_t chunks_max = 4096;            // held at a time; what comes above is refused
 
   Duration hello_every = Millis(500);
   Duration lease = Seconds(5);

@@ -80,6 +80,12 @@ Instant EndOfTasks(const WorkerFlags& flags) {
   return killed - std::min(kLastResultsTime, (killed - now) / kLastResultsPart);
 }
 
+std::vector<std::string> StoreKeysOf(const WorkerFlags& flags) {
+  auto entries = ReadVariablesFile(flags.remote_env).value_or(std::vector<std::string>());
+  std::erase_if(entries, [](const std::string& entry) { return !IsRemoteSecret(entry); });
+  return entries;
+}
+
 }  // namespace
 
 void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
@@ -160,7 +166,9 @@ SessionOptions SessionOptionsOf(const WorkerFlags& flags, const Address& control
   options.handlers = flags.executor.handlers;
   options.resources = flags.resources;
   options.stopped_at = EndOfTasks(flags);
-  options.is_job = IsInJob(OwnEnvironment());
+  options.environment = OwnEnvironment();
+  options.store_keys = StoreKeysOf(flags);
+  options.is_job = IsInJob(options.environment);
   options.spool_bytes = flags.spool_bytes;
   options.departure = flags.departure;
   options.departure.lifetime = LifetimeOf(flags);
@@ -172,10 +180,7 @@ ExecutorOptions ExecutorOptionsOf(const WorkerFlags& flags) {
   options.spill_dir = flags.spill_dir;
   options.environment = OwnEnvironment();
   // The shell that has started the worker may have exported the same keys.
-  const auto hidden = ReadVariablesFile(flags.remote_env);
-  for (const std::string& entry : hidden.value_or(std::vector<std::string>())) {
-    if (IsRemoteSecret(entry)) std::erase(options.environment, entry);
-  }
+  for (const std::string& entry : StoreKeysOf(flags)) std::erase(options.environment, entry);
   options.host = HostName();
   options.memory_bytes = flags.resources.memory_bytes;
   return options;

@@ -24,13 +24,13 @@
 #include "cli/base/command_words.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/exec_files.h"
-#include "cli/batch/exec_variables.h"
 #include "cli/batch/execution.h"
 #include "cli/batch/file_sender.h"
 #include "cli/batch/fresh_inputs.h"
 #include "cli/batch/send_batch.h"
 #include "cli/fleet/outlast_outage.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/own_secrets.h"
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/command/values.h"
@@ -115,7 +115,7 @@ absl::StatusOr<pb::Spec> ExecSpec(const ExecOptions& options,
     return absl::InvalidArgumentError(
         "--stdin does not work with --nodes; write the input to a file, and use --send FILE");
   }
-  if (!options.clean_env) AddCallerVariables(!options.batch.files.remote.empty(), spec);
+  if (spec.inherits()) client::AddCallerSecrets(spec);
   if (spec.timeout_percent() != 0) {
     return absl::InvalidArgumentError(
         "--timeout needs a duration here, such as 30s: a single task has no median run time");
@@ -125,10 +125,6 @@ absl::StatusOr<pb::Spec> ExecSpec(const ExecOptions& options,
         "the current directory no longer exists, and the task would run there: choose another one "
         "with --cwd");
   }
-  if (absl::Status fits =
-          RefuseLargeVariables(spec, "--clean-env and name the needed variables with --env");
-      !fits.ok())
-    return fits;
   return spec;
 }
 
@@ -210,10 +206,6 @@ void AddExec(CommandSpec& app, CommandLine& line) {
           "-u,--ungroup", options->is_live,
           "print the output as it arrives, also that of an attempt that is retried or cancelled")
       ->Excludes(exec->FindOption("--detach"));
-  exec->AddFlag("--clean-env", options->clean_env,
-                "send only the variables of --env and --secret; every owner of the cluster's key "
-                "can read the "
-                "variables that are sent");
   exec->AddOption("--nodes", options->nodes,
                   "start the command on N hosts together; each part finds its number in "
                   "FANMILL_NODE, and part 0 at FANMILL_HEAD and FANMILL_PORT")

@@ -17,7 +17,6 @@ struct ExecOptions {
   ExecFileOptions files;
   uint32_t nodes = 0;  // 0: the command is one ordinary task
   bool mpi = false;
-  bool clean_env = false;
   bool detach = false;
   bool is_stamped = false;
   bool is_live = false;

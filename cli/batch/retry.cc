@@ -17,7 +17,6 @@
 #include "absl/strings/str_join.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/batch_options.h"
-#include "cli/base/caller_variables.h"
 #include "cli/base/command.h"
 #include "cli/base/handler_options.h"
 #include "cli/base/own_command.h"
@@ -28,6 +27,7 @@
 #include "cli/batch/measured_times.h"
 #include "cli/batch/retry_files.h"
 #include "cli/batch/retry_order.h"
+#include "cli/batch/retry_variables.h"
 #include "cli/batch/send_batch.h"
 #include "cli/fleet/outlast_outage.h"
 #include "cli/output/family_words.h"
@@ -37,6 +37,7 @@
 #include "lib/client/batch_terms.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/value_reader.h"
+#include "lib/command/caller_variables.h"
 #include "lib/command/live_output.h"
 #include "lib/command/template.h"
 #include "lib/core/count_text.h"
@@ -216,13 +217,13 @@ int AwaitLeftOut(client::Cluster& cluster, const client::Family& before, uint32_
   return kExitTaskFailed;
 }
 
-// The variables of a batch of `fanmill exec` include those of its caller. They must not replace the
-// values that the worker sets for a new need, or defeat new software.
+// A batch of `fanmill exec` that does not inherit may store all variables of its caller. They must
+// not replace the values that the worker sets for a new need, or defeat new software.
 //
 // The Python package ties a batch to one version of its function's file. A retry often follows a
 // correction of that file.
 void DropStaleVariables(const pb::Spec& before, pb::Spec& spec) {
-  const bool is_exec = HasCommandAsValues(spec);
+  const bool is_exec = HasCommandAsValues(spec) && !before.inherits();
   const bool has_new_software = SoftwareOf(spec) != SoftwareOf(before);
   const std::vector<std::string> all(spec.env().begin(), spec.env().end());
   spec.clear_env();
@@ -346,6 +347,11 @@ int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options
   if (!prepared.ok()) return Complain(prepared);
   client::ValueReader values(cluster, earlier.batch);
   if (options.settings.dry_run) return PrintRetryCommands(earlier, chosen, values);
+  const absl::StatusOr<std::string> command =
+      HasCommandAsValues(spec) ? client::ValueReader(cluster, earlier.batch).Of(0) : std::string();
+  prepared =
+      command.ok() ? CheckRetryVariables(cluster, earlier, *command, spec) : command.status();
+  if (!prepared.ok()) return Complain(prepared);
   const bool has_one_cost = options.settings.terms.contains("--expect") || spec.has_gang();
   const auto costs = has_one_cost ? RetryCosts() : RetryCosts::Read(cluster, earlier, chosen);
   if (!costs.ok()) return Complain(costs.status());
@@ -366,7 +372,9 @@ int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options
   NewBatch batch{.spec = spec,
                  .software = std::move(parcels.software),
                  .common = std::nullopt,
-                 .relatives = &relatives};
+                 .payload = *command,
+                 .relatives = &relatives,
+                 .variables = VariablesOfRetry(spec)};
   if (options.resend) batch.common = std::move(parcels.common);
   return SendBatch(cluster_options, std::move(batch), tasks, options.waiting);
 }

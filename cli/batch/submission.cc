@@ -10,6 +10,7 @@
 #include "lib/client/await.h"
 #include "lib/client/batch_end.h"
 #include "lib/client/connection.h"
+#include "lib/client/own_variables.h"
 #include "lib/client/store.h"
 #include "lib/core/handlers.h"
 #include "lib/core/status_macros.h"
@@ -43,7 +44,10 @@ absl::Status Submission::Open(NewBatch batch) {
     RETURN_IF_ERROR(client::OpenStore(*cluster_));
   // Without the reply to this request, the batch would stay open and could not be cancelled.
   stops_from_ = Now() + connection.Stretch(client::Options().patience);
-  auto opened = client::BatchWriter::Open(*cluster_, spec(), AsTyped, batch_.relatives);
+  if (!batch_.variables.has_value())
+    batch_.variables = client::VariablesToSend(*cluster_, spec(), batch_.payload);
+  auto opened =
+      client::BatchWriter::Open(*cluster_, spec(), AsTyped, batch_.relatives, batch_.variables);
   stops_from_ = {};
   if (!opened.ok() && SignalSeen() != 0) return absl::CancelledError("interrupted");
   ASSIGN_OR_RETURN(writer_, std::move(opened));

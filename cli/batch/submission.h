@@ -28,6 +28,7 @@ struct NewBatch {
   std::string payload = {};                 // of the only task, if it carries the command
   client::Relatives* relatives = nullptr;   // of a retry
   OptionName name_of = AsTyped;
+  std::optional<std::vector<std::string>> variables = {};  // nullopt: those of this process
 };
 
 class Submission {

@@ -3,6 +3,8 @@
 
 #include <unistd.h>
 
+#include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <functional>
 #include <memory>
@@ -10,11 +12,14 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/base/foreign_options.h"
+#include "cli/base/own_command.h"
 #include "cli/base/remote.h"
+#include "cli/base/shell_script.h"
 #include "cli/base/software.h"
 #include "cli/batch/file_sender.h"
 #include "cli/batch/fresh_inputs.h"
@@ -26,6 +31,10 @@
 #include "cli/input/task_source.h"
 #include "cli/input/task_values.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/named_variables.h"
+#include "lib/client/own_variables.h"
+#include "lib/command/caller_variables.h"
+#include "lib/core/secrets.h"
 #include "lib/core/status_macros.h"
 
 namespace fanmill::cli {
@@ -129,6 +138,23 @@ absl::Status CheckInputs(const BatchOptions& batch, pb::Spec spec,
   return fresh;
 }
 
+// With a ticket, the variables are chosen before the first value is read. R200
+absl::Status CheckVariablesOfValue(const pb::Spec& spec, std::string_view command) {
+  const std::string text(command);
+  for (const std::string& name : client::NamedVariables({text}, {})) {
+    const bool is_read =
+        absl::StrContains(text, "$" + name) || absl::StrContains(text, "${" + name);
+    if (!is_read || name == "PATH" || std::getenv(name.c_str()) == nullptr ||
+        !VariableForTask(name + "=").has_value() || SetsSecret(name, spec) ||
+        std::ranges::count(spec.env(), name, VariableName) > 0)
+      continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "a value uses your variable ", name,
+        ", but a ticket sends only those that COMMAND names; add --env ", name, " or --clean-env"));
+  }
+  return absl::OkStatus();
+}
+
 // Completes the spec.
 absl::StatusOr<NewBatch> ReadCommonInputs(const BatchOptions& options, pb::Spec& spec,
                                           client::InputCheck& check) {
@@ -168,9 +194,13 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   tasks.are_at_hand = HasValuesAtHand(submit.batch) && spec->files().sent().empty();
   tasks.add = [&](client::BatchWriter& writer, FileSender& sender,
                   const std::function<bool()>& interrupted, TaskValues* values) {
-    if (check->ChecksTasks(*spec)) {
-      writer.OnAdd([&](std::string_view payload) {
-        return check->CheckTask(*spec, payload, writer.added() + 1);
+    const bool may_lack = spec->inherits() && client::HasTicket(writer.cluster()) &&
+                          RunsEachValue(ArgumentsOf(*spec), spec->replace());
+    if (may_lack || check->ChecksTasks(*spec)) {
+      writer.OnAdd([&, may_lack](std::string_view payload) {
+        if (may_lack) RETURN_IF_ERROR(CheckVariablesOfValue(*spec, payload));
+        return check->ChecksTasks(*spec) ? check->CheckTask(*spec, payload, writer.added() + 1)
+                                         : absl::OkStatus();
       });
     }
     absl::Status added = sender.AddAll(*source, interrupted, values);

@@ -18,7 +18,6 @@
 #include "cli/fleet/record/door_record.h"
 #include "cli/fleet/supervisor/replacement.h"
 #include "cli/fleet/supervisor/supervisor_record.h"
-#include "cli/fleet/up_environment.h"
 #include "cli/fleet/up_plan.h"
 #include "lib/core/count_text.h"
 #include "lib/daemon/flags.h"
@@ -122,7 +121,6 @@ class ClusterRestart {
   // Adds what an earlier version has not recorded, and what `fanmill up` needs after a reboot.
   absl::Status CompleteSettings() {
     fleet::ClusterSettings settings = request_.settings;
-    AdoptEnvironment(record_.Running(), settings);
     if (settings.last_start == fleet::LastStart())
       settings.last_start = fleet::LastStart::Here(plan_.listen);
     return settings == request_.settings ? absl::OkStatus() : RecordSettings(record_, settings);

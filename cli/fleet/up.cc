@@ -263,12 +263,11 @@ int StartCluster(const UpOptions& options, fleet::ClusterRecord& record, Request
   fleet::ClusterSettings& settings = requests.all.settings;
   if (plan.workers == 0 && !plan.scheduler.has_value() && earlier.empty())
     settings.variables.clear();
-  AdoptEnvironment(earlier, settings);
   if (std::error_code error; !requests.typed.settings.worker.setup.empty())
     settings.directory = std::filesystem::current_path(error).string();  // for a later worker
   fleet::LaunchHooks hooks = HooksOfCommand();
   hooks.environment = [&](const pb::CommandReply& status) {
-    return ChooseEnvironment(record.state(), requests.state, status, requests.typed, settings);
+    return ChooseEnvironment(requests.state, status, requests.typed, settings);
   };
   fleet::Launch launch(record, plan, std::move(hooks));
   if (const absl::Status ready = launch.Run(patience); !ready.ok()) return Complain(ready);

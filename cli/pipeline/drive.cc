@@ -27,11 +27,14 @@
 #include "cli/pipeline/verbs.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
+#include "lib/client/own_variables.h"
+#include "lib/command/caller_variables.h"
 #include "lib/net/restored.h"
 #include "lib/os/cleaner.h"
 #include "lib/os/process.h"
 #include "lib/os/subprocess.h"
 #include "lib/os/variables_file.h"
+#include "lib/software/members.h"
 #include "lib/transfer/file_fault.h"
 
 namespace fanmill::pipeline {
@@ -106,12 +109,13 @@ absl::Status WatchCluster(client::Cluster& cluster, Site& site, const rows::Orde
 
 class DriverProcess {
  public:
-  DriverProcess(const std::string& state, const RunFolder& folder, rows::Order order)
+  DriverProcess(const std::string& state, const RunFolder& folder, rows::Order order,
+                Words variables)
       : state_(state),
         folder_(folder),
         order_(std::move(order)),
         summary_(folder.ReadSummary().value_or(rows::Summary())),
-        has_secrets_(folder.RestoreSecrets()) {}
+        variables_(std::move(variables)) {}
 
   [[noreturn]] void Run() {
     if (!folder_.Has("text") || HasEnded(summary_)) {  // Only its batches are left of the run.
@@ -161,6 +165,7 @@ class DriverProcess {
       summary_.set_state(rows::Summary::CANCELLED);
       return folder_.Has("cancel") ? CancelLogged(cluster, folder_) : loaded;
     }
+    if (order_.inherits()) site.variables = VariablesOfTasks(cluster);
     absl::StatusOr<std::deque<rows::BatchRow>> batches = site.log().Open(cluster);
     if (!batches.ok()) return batches.status();
     rows::Summary head = HeadOf(order_);
@@ -173,6 +178,15 @@ class DriverProcess {
     std::thread([&] { driver.Stop(WatchCluster(cluster, site, order_)); }).detach();
     summary_ = driver.Run();
     return driver.why_stopped();
+  }
+
+  // This process has further variables, which only lead it to the stores.
+  Words VariablesOfTasks(client::Cluster& cluster) const {
+    pb::Spec spec;
+    spec.set_cwd((*project_)->pipeline.folder);
+    spec.mutable_files()->add_common_paths(".");
+    const std::string text = ReadStart(folder_.File("text"));
+    return client::VariablesToSend(cluster, spec, text, variables_);
   }
 
   // A stopped run may never resume, so its batches must be able to end without a driver.
@@ -197,9 +211,10 @@ class DriverProcess {
     project_ = Project::Load(order_, folder_.File("text"),
                              PartOf(order_.file(), Placeholder::Part::kLast));
     // This process may have inherited other values.
-    if (project_.ok() && !(*project_)->pipeline.secrets.empty() && !has_secrets_)
+    if (project_.ok() && variables_.empty() &&
+        (order_.inherits() || !(*project_)->pipeline.secrets.empty()))
       return absl::DataLossError(
-          "the file with the secrets of this run is lost; submit the pipeline again");
+          "the file with the variables of this run is lost; submit the pipeline again");
     return project_.ok() ? (*project_)->record.log().Open(DEFFILEMODE) : project_.status();
   }
 
@@ -222,11 +237,18 @@ class DriverProcess {
   const RunFolder& folder_;
   const rows::Order order_;
   rows::Summary summary_;
-  const bool has_secrets_;
+  const Words variables_;  // of the submitter
   absl::StatusOr<std::unique_ptr<client::Cluster>> cluster_;
   absl::StatusOr<FileDescriptor> lock_;
   absl::StatusOr<std::unique_ptr<Project>> project_;
 };
+
+// The supervisor or a later command may have started the driver. No file has the keys of a store.
+void UnsetVariablesOfStarter() {
+  for (const std::string& entry : ProcessVariables()) {
+    if (!IsRemoteSecret(entry)) unsetenv(std::string(VariableName(entry)).c_str());
+  }
+}
 
 }  // namespace
 
@@ -288,6 +310,9 @@ int Drive(const std::string& state, const RunFolder& folder) {
   std::signal(SIGHUP, SIG_IGN);
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);
+  const Words variables = folder.ReadVariables();
+  if (order->inherits() && !variables.empty()) UnsetVariablesOfStarter();
+  std::ranges::for_each(variables, SetOwnVariable);
   setenv("FANMILL_STATE", state.c_str(), 1);
   for (const std::string& entry : order->remote_variables()) SetOwnVariable(entry);
   cli::OwnRemoteSettings() = {.state = state, .is_patient = true, .gives_up = [&] {
@@ -296,7 +321,7 @@ int Drive(const std::string& state, const RunFolder& folder) {
   umask(order->umask());
   RaiseFileLimit();
   ShareOneHeap();
-  DriverProcess(state, folder, *order).Run();
+  DriverProcess(state, folder, *order, variables).Run();
 }
 
 }  // namespace fanmill::pipeline

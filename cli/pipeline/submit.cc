@@ -21,11 +21,14 @@
 #include "lib/client/await.h"
 #include "lib/client/batch_terms.h"
 #include "lib/client/connection.h"
+#include "lib/command/caller_variables.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/process.h"
+#include "lib/os/subprocess.h"
+#include "lib/os/variables_file.h"
 #include "lib/software/activation_files.h"
 
 namespace fanmill::pipeline {
@@ -133,6 +136,7 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   NameByIds((*project)->pipeline, wishes.until, *order.mutable_until());
   NameByIds((*project)->pipeline, wishes.accepted, *order.mutable_accepted());
   ContinueStoppedRun(folder, *text, order);
+  order.set_inherits(true);
   rows::Summary summary = HeadOf(order);
   summary.clear_pid();
   if (order.run() != request.order.run()) KeepMeasurements(folder, summary);
@@ -152,7 +156,12 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   if (status.ok()) status = folder.WriteSummary(summary);
   if (status.ok() && !is_done) status = folder.Create("batches");
   if (status.ok() && !is_done) status = ReplaceFile(folder.File("text"), *text);
-  if (status.ok() && !is_done) status = folder.SaveSecrets((*project)->pipeline.secrets);
+  std::vector<std::string> variables = ProcessVariables();
+  std::erase_if(variables, [&](const std::string& entry) {
+    return has_remote && IsRemoteSecret(entry) &&
+           !(*project)->pipeline.secrets.contains(std::string(VariableName(entry)));
+  });
+  if (status.ok() && !is_done) status = folder.SaveVariables(variables);
   if (!status.ok()) return status;
   return summary;
 }

@@ -137,6 +137,9 @@ struct Job {
   std::vector<std::string> secrets = {};
 
   bool pin = false;  // Binds each task to its own CPUs, one for each of its slots.
+
+  // The tasks get the variables of their workers instead of those of this program.
+  bool clean_env = false;
 };
 
 // The end of one task.

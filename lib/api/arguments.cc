@@ -105,6 +105,7 @@ BatchTerms TermsOf(const Job& job) {
                       {"--mount", job.mount},
                       {"--secret", job.secrets},
                       {"--env", job.env},
+                      {"--clean-env", Typed(job.clean_env)},
                       {"--need", job.need},
                       {"--on", job.on},
                       {"--not-on", job.not_on}};

@@ -11,10 +11,13 @@
 #include "lib/client/append_queue.h"
 #include "lib/client/connection.h"
 #include "lib/client/own_secrets.h"
+#include "lib/client/own_variables.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/flow/outflow.h"
+#include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/core/secrets.h"
 #include "lib/net/keys.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -257,6 +260,7 @@ v1::Spec NewSpec(const std::string& handler) {
   spec.set_retry_delay_us(Millis(100).count());
   spec.set_retry_delay_max_us(Seconds(10).count());
   spec.set_min_workers(1);
+  spec.set_inherits(handler.empty() || HasCommand(handler));
   return spec;
 }
 
@@ -264,9 +268,9 @@ BatchToken BatchToken::New() { return {RandomId(), RandomId()}; }
 
 std::string OwnName(Cluster& cluster) { return UserOf(cluster.connection().key()); }
 
-absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster, v1::Spec spec,
-                                                               OptionName name,
-                                                               Relatives* relatives) {
+absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(
+    Cluster& cluster, v1::Spec spec, OptionName name, Relatives* relatives,
+    std::optional<std::vector<std::string>> variables) {
   if (absl::Status knows = RequireTerms(cluster, spec, name); !knows.ok()) return knows;
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   spec.set_owner(OwnName(cluster));
@@ -274,19 +278,23 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
   uint32_t caller = 0;
   spec.set_caller(own_batch != nullptr && absl::SimpleAtoi(own_batch, &caller) ? caller : 0);
   spec.set_submitted_unix_us(std::chrono::duration_cast<Duration>(now).count());
-  return Open(cluster, spec, BatchToken::New(), 0, relatives);
+  if (!HasCommand(spec.handler())) spec.clear_inherits();
+  if (HasCommand(spec.handler()) && spec.retry_of() == 0) spec.set_umask(OwnUmask());
+  if (!variables.has_value()) variables = VariablesToSend(cluster, spec);
+  return Open(cluster, spec, BatchToken::New(), 0, *variables, relatives);
 }
 
-absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
-                                                               const v1::Spec& spec,
-                                                               BatchToken token, uint64_t durable,
-                                                               Relatives* relatives) {
+absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(
+    Cluster& cluster, const v1::Spec& spec, BatchToken token, uint64_t durable,
+    const std::vector<std::string>& variables, Relatives* relatives) {
   Connection& connection = cluster.connection();
   v1::Envelope envelope;
   v1::OpenBatch& open = *envelope.mutable_open_batch();
   open.set_token_high(token.high);
   open.set_token_low(token.low);
   *open.mutable_spec() = spec;
+  open.mutable_spec()->clear_caller_env();
+  AddVariables(variables, open);
   // A batch that is already open needs no values, and the ventilator refuses any other. R237
   if (const auto values = ReadOwnSecrets(spec); values.ok())
     *open.mutable_secret_values() = *values;
@@ -300,6 +308,8 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(Cluster& cluster,
                                                    " bytes; the limit is ", kSpecBytesMax,
                                                    ". Put large data into a file"));
   }
+  if (std::string why = WhyBadVariables(open.caller_env()); !why.empty())
+    return absl::InvalidArgumentError(why);
   absl::StatusOr<v1::Envelope> answer =
       connection.Ask(Channel::kIntake, envelope, [&open](const v1::Envelope& reply) {
         const v1::BatchOpened& opened = reply.batch_opened();

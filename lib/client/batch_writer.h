@@ -40,14 +40,15 @@ class BatchWriter {
  public:
   // Opens a new batch, with OwnName() as its owner and the present time as that of its submit. The
   // cluster outlives the writer. Refuses a spec of which an older cluster would ignore a part.
-  static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(Cluster& cluster, pb::Spec spec,
-                                                           OptionName name = AsTyped,
-                                                           Relatives* relatives = nullptr);
+  // The tasks get the umask of this process, and these variables, or else VariablesToSend().
+  static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(
+      Cluster& cluster, pb::Spec spec, OptionName name = AsTyped, Relatives* relatives = nullptr,
+      std::optional<std::vector<std::string>> variables = std::nullopt);
   // Opens the batch of this token with exactly this spec. A batch that was opened before continues
   // after the `durable` tasks that it has, and keeps its spec.
-  static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(Cluster& cluster, const pb::Spec& spec,
-                                                           BatchToken token, uint64_t durable,
-                                                           Relatives* relatives = nullptr);
+  static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(
+      Cluster& cluster, const pb::Spec& spec, BatchToken token, uint64_t durable,
+      const std::vector<std::string>& variables = {}, Relatives* relatives = nullptr);
   ~BatchWriter();
 
   uint32_t batch() const;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "lib/core/secrets.h"
 #include "lib/os/subprocess.h"
 #include "lib/os/variables_file.h"
@@ -38,6 +39,19 @@ absl::StatusOr<google::protobuf::RepeatedPtrField<std::string>> ReadOwnSecrets(c
   }
   if (const std::string why = WhyBadSecrets(spec, values); !why.empty()) return wrong(why);
   return values;
+}
+
+void AddCallerSecrets(v1::Spec& spec) {
+  const std::vector<std::string> names =
+      absl::StrSplit(OwnVariable("FANMILL_SECRETS"), ' ', absl::SkipEmpty());
+  for (const std::string& name : names) {
+    const auto sets_it = [&name](const std::string& typed) {
+      return typed.starts_with(name + "=");
+    };
+    if (!OwnVariable(name).empty() && !SetsSecret(name, spec) &&
+        std::ranges::none_of(spec.env(), sets_it))
+      spec.add_secrets(name);
+  }
 }
 
 }  // namespace fanmill::client

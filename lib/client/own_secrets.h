@@ -14,6 +14,9 @@ namespace fanmill::client {
 absl::StatusOr<google::protobuf::RepeatedPtrField<std::string>> ReadOwnSecrets(
     const v1::Spec& spec, OptionName name = AsTyped);
 
+// The secrets of a task stay secret if that task submits a command.
+void AddCallerSecrets(v1::Spec& spec);
+
 }  // namespace fanmill::client
 
 #endif  // FANMILL_LIB_CLIENT_OWN_SECRETS_H_

@@ -5,6 +5,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "lib/core/limits.h"
+#include "lib/core/printable.h"
 
 namespace fanmill {
 
@@ -40,6 +41,22 @@ std::string WhyBadSecrets(const v1::Spec& spec,
   if (values.size() <= kSecretsMax && bytes <= kSecretBytesMax) return "";
   return absl::StrCat("a batch can have at most ", kSecretsMax, " secrets of ",
                       kSecretBytesMax >> 10, " KiB in all; put more into a file on the hosts");
+}
+
+std::string WhyBadVariables(const google::protobuf::RepeatedPtrField<std::string>& entries) {
+  size_t bytes = 0;
+  for (const std::string& entry : entries) {
+    const size_t equals = entry.find('=');
+    if (equals == 0 || equals == std::string::npos || entry.find('\0') != std::string::npos)
+      return "a variable of the submitter is not NAME=VALUE without NUL bytes";
+    bytes += entry.size();
+  }
+  if (bytes <= kSpecBytesMax) return "";
+  const std::string& largest = *std::ranges::max_element(entries, {}, &std::string::size);
+  return absl::StrCat("the variables have ", bytes, " bytes; the limit is ", kSpecBytesMax,
+                      ". Unset ", Printable(largest.substr(0, largest.find('=')), kTypedBytesShown),
+                      " (", largest.size(),
+                      " bytes), or use --clean-env and name the needed variables with --env");
 }
 
 bool SetsSecret(std::string_view entry, const v1::Spec& spec) {

@@ -27,6 +27,9 @@ std::string WhyBadSecrets(const v1::Spec& spec,
 // Returns true if the entry NAME=VALUE sets a secret of the spec.
 bool SetsSecret(std::string_view entry, const v1::Spec& spec);
 
+// Returns why OpenBatch.caller_env is not valid, or "". The text has no value. R200
+std::string WhyBadVariables(const google::protobuf::RepeatedPtrField<std::string>& entries);
+
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_CORE_SECRETS_H_

@@ -112,6 +112,17 @@ absl::StatusOr<std::string> FollowPathFile(const std::string& path) {
   return absl::InvalidArgumentError(path + " must hold the absolute path of a file of variables");
 }
 
+bool IsRemoteSecret(std::string_view entry) {
+  constexpr std::string_view kStarts[] = {"AWS_ACCESS_KEY",
+                                          "AWS_SECRET_",
+                                          "AWS_SESSION_TOKEN=",
+                                          "AWS_SECURITY_TOKEN=",
+                                          "AWS_CONTAINER_AUTHORIZATION_TOKEN=",
+                                          "RCLONE_"};
+  return std::ranges::any_of(kStarts,
+                             [entry](std::string_view start) { return entry.starts_with(start); });
+}
+
 std::string VariablesPathFileBeside(const std::string& key_file) {
   if (key_file.empty()) return "";
   std::error_code error;

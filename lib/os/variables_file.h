@@ -19,6 +19,9 @@ std::string OwnVariable(const std::string& name);
 // Takes NAME=VALUE. REQUIRES: this process has only one thread.
 void SetOwnVariable(const std::string& entry);
 
+// Returns true if NAME=VALUE may be the key of an object store.
+bool IsRemoteSecret(std::string_view entry);
+
 // A file of this name has one line: the absolute path of the file of variables.
 inline constexpr char kVariablesPathFile[] = "/remote-env.path";
 // Returns an empty text if `key_file` is empty.

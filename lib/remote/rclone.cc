@@ -62,17 +62,6 @@ std::string FindCertificates() {
   return "";
 }
 
-bool IsRemoteSecret(std::string_view entry) {
-  constexpr std::string_view kStarts[] = {"AWS_ACCESS_KEY",
-                                          "AWS_SECRET_",
-                                          "AWS_SESSION_TOKEN=",
-                                          "AWS_SECURITY_TOKEN=",
-                                          "AWS_CONTAINER_AUTHORIZATION_TOKEN=",
-                                          "RCLONE_"};
-  return std::ranges::any_of(kStarts,
-                             [entry](std::string_view start) { return entry.starts_with(start); });
-}
-
 Duration RemotePatience() {
   static const Duration patience =
       ParseDuration(OwnVariable("FANMILL_REMOTE_PATIENCE")).value_or(Seconds(600));

@@ -27,9 +27,6 @@ std::string FindCertificates();
 inline constexpr char kRcloneTool[] = "rclone";
 inline constexpr char kCertificatesTool[] = "certificates";
 
-// Takes NAME=VALUE.
-bool IsRemoteSecret(std::string_view entry);
-
 // Returns how long an outage of a store may last: $FANMILL_REMOTE_PATIENCE, or 10 minutes.
 Duration RemotePatience();
 

@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/base/batch_options.h"
-#include "cli/base/caller_variables.h"
+#include "lib/command/caller_variables.h"
 #include "lib/core/limits.h"
 #include "lib/core/needs.h"
 #include "lib/core/suits.h"

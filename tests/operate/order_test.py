@@ -186,16 +186,6 @@ class Order(OrderRig):
         self.finish(slow)
         self.fanmill("wait", last)
 
-    def test_submit_notes_a_program_of_another_environment(self):  # R195
-        self.write("env/cat", "", 0o755)
-        self.write("job", "#!/usr/bin/env cat\n", 0o755)
-        self.env["PATH"] = f"{self.folder}/env:{self.env['PATH']}"
-        for words, is_noted in ((["cat"], True), (["./job"], True), (["echo"], False),
-                                (["--shell", "cd .; cat {}"], True), (["fanmill"], False),
-                                (["--env", "PATH", "cat"], False)):
-            done = self.fanmill("submit", "--hold", *words, ":::", "job")
-            self.assertEqual("add --env PATH" in done.stderr, is_noted, words)
-
 
 class Copies(OrderRig):
     slots = 1

@@ -1,7 +1,6 @@
 """A later command restores the sink's limits, the workers' environment and a host's settings."""
 import os
 import pathlib
-import re
 import shlex
 import signal
 
@@ -64,32 +63,14 @@ class Environment(FleetTest):
 
     def test_a_batch_keeps_its_search_paths_until_down_and_up(self) -> None:
         self.begin_batch()
-        for notice in "keep their earlier PATH, PYTHONPATH;", "no longer have TOKEN;":
+        for _ in range(2):
             self.kill_servers()
-            self.up(says=notice)
+            self.up()
             self.assertEqual(self.worker_paths(), [f"PATH={self.path}"])
         self.assertNotIn("swordfish", (self.state / "settings").read_text())
         self.fanmill("down", "--now", code=None)  # The killed workers confirm nothing.
-        self.up(says="had another PATH, PYTHONPATH")
+        self.up()
         self.assertEqual(self.worker_paths(), [f"PATH={os.environ['PATH']}", "PYTHONPATH=/other"])
-
-    def check_that_it_completes_the_record_of_an_earlier_version(self, command: str) -> None:
-        self.begin_batch()
-        file = self.state / "settings"
-        text = file.read_text()
-        newer_line = re.compile("^(?:variable |directory |last_).*\n", re.MULTILINE)
-        file.write_text(newer_line.sub("", text))
-        self.fanmill(command)
-        self.assertCountEqual(newer_line.findall(file.read_text()), newer_line.findall(text))
-        self.kill_servers()
-        self.up(says="keep their earlier PATH, PYTHONPATH;")
-        self.assertEqual(self.worker_paths(), [f"PATH={self.path}"])
-
-    def test_restart_stores_the_paths_of_an_earlier_version(self) -> None:
-        self.check_that_it_completes_the_record_of_an_earlier_version("restart")
-
-    def test_an_up_that_starts_nothing_stores_them_too(self) -> None:
-        self.check_that_it_completes_the_record_of_an_earlier_version("up")
 
     def test_without_a_batch_only_the_directory_of_a_setup_stays(self) -> None:
         (self.work / "activate").touch()
@@ -97,7 +78,7 @@ class Environment(FleetTest):
         self.fanmill("shutdown")
         self.work /= "elsewhere"
         self.work.mkdir()
-        self.up(says="had another PATH, PYTHONPATH")
+        self.up()
         self.assertIn("PYTHONPATH=/other", self.worker_paths())
 
 

@@ -77,7 +77,7 @@ class Secrets(TeamTest):
         file, = self.holders()
         file.write_bytes(file.read_bytes()[:-1] + b"x")
         self.restart("ventilator")
-        self.assertIn("lost the file with its secrets", self.fanmill("wait", batch, code=3).stderr)
+        self.assertIn("lost the file with its variables", self.fanmill("wait", batch, code=3).stderr)
         self.until(lambda: not self.holders())
         del self.env["TOKEN"]
         self.assert_refused(2, "TOKEN is not set", "retry", "--cancelled", batch)
@@ -159,7 +159,7 @@ class Secrets(TeamTest):
     def test_a_driver_without_its_file_stops_and_a_cancel_deletes_the_file(self):
         self.submit_pipeline_and_kill_its_driver()
         self.holders()[0].unlink()
-        self.assertIn("secrets of this run", self.fanmill("pipeline", "wait", code=5).stderr)
+        self.assertIn("variables of this run", self.fanmill("pipeline", "wait", code=5).stderr)
         self.fanmill("pipeline", "submit")
         before = self.holders()
         self.fanmill("pipeline", "cancel")

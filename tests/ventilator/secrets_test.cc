@@ -103,6 +103,28 @@ TEST(Secrets, GoOnlyToNewWorkersUntilTheCancel) {  // R237
   EXPECT_TRUE(DiskWithSecrets().After(rig).files.empty());
 }
 
+TEST(Secrets, IncludeTheVariablesOfTheSubmitter) {  // R200
+  Rig first;
+  first.Tell();
+  first.Say(first.client, pb::CLIENT, 1, [](pb::Envelope& e) {
+    e.mutable_open_batch()->set_token_low(100);
+    *e.mutable_open_batch()->mutable_spec() = SteeringRig::ExecSpec();
+    e.mutable_open_batch()->add_caller_env("KEY=hush-hush");
+  });
+  const uint32_t batch = first.Sent(pb::Envelope::kBatchOpened).at(0).batch_opened().batch();
+  const DiskWithSecrets disk = DiskWithSecrets().After(first);
+  for (const JournalRow& row : disk.rows)
+    EXPECT_EQ(row.bytes.bytes.find(kSecretValue), std::string::npos);
+  SteeringRig rig = disk.Restart();
+  rig.Tell();
+  rig.FromWorker(1, [&](pb::Envelope& e) { e.mutable_spec_request()->set_batch(batch); });
+  EXPECT_EQ(rig.Sent(pb::Envelope::kSpecReply).at(0).spec_reply().spec().caller_env(0),
+            "KEY=hush-hush");
+  SteeringRig without = DiskWithSecrets{disk.rows, {}}.Restart();
+  without.Tell();
+  EXPECT_EQ(FirstVariableForWorker(without, batch), "no reply");
+}
+
 TEST(Secrets, LiveAsLongAsTheirBatchAfterACrashAtAnyWrite) {  // R237
   Rig first;
   const uint32_t batch = StartWithSecret(first);
@@ -141,7 +163,7 @@ TEST(Secrets, CancelTheirBatchIfTheFileIsMissingDamagedOrForeign) {  // R237
     EXPECT_EQ(FirstVariableForWorker(rig, batch), "no reply");
     const pb::BatchProgress progress = rig.Progress(batch);
     EXPECT_TRUE(progress.wants_cancel());
-    EXPECT_EQ(progress.cancel_reason(), "the ventilator has lost the file with its secrets");
+    EXPECT_EQ(progress.cancel_reason(), "the ventilator has lost the file with its variables");
     EXPECT_TRUE(disk.After(rig).files.empty());
   }
 }

@@ -20,18 +20,6 @@ class Advice(WaysTest):
         self.check(*cases, ways=ways,
                    also=lambda way, case, result: self.assertNotIn(text, result.stderr))
 
-    def test_a_notice_names_another_program_of_the_workers(self):
-        own = Case("uname", files={"env/uname": "#!/bin/sh\necho mine\n"},
-                   env={"PATH": "$PWD/env:$PATH"}, lines=["mine"])
-        other = dataclasses.replace(own, lines=["Linux"], without=ONE_TASK,
-                                    stderr="PATH gives '/.*bin/uname', but yours gives '.*env/")
-        self.check_advice(other, "add --env PATH", 'add env = "PATH"', SUBMITS)
-        self.check(dataclasses.replace(other, options={"clean-env": True}, without=()),
-                   ways=["exec"])
-        self.check_absent("PATH", own, ways=LOCAL + ONE_TASK)
-        self.check_absent("PATH", dataclasses.replace(own, options={"env": "PATH"},
-                                                      without=["sbatch"]))
-
     def test_a_notice_names_a_size_that_no_worker_has(self):
         self.check_advice(Case("true", options={"memory": "100M,900T"}, without=["sbatch"],
                                stderr="lower the largest size"),

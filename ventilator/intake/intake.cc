@@ -108,6 +108,7 @@ std::string Intake::Refusal(const pb::OpenBatch& open) const {
   const std::string spec = RefusalOf(open.spec(), mill_.options.spec_bytes_max);
   if (!spec.empty()) return spec;
   if (std::string why = WhyBadSecrets(open.spec(), open.secret_values()); !why.empty()) return why;
+  if (std::string why = WhyBadVariables(open.caller_env()); !why.empty()) return why;
   if (MissedRetry(mill_, open) != 0) return "another retry of its batch has come first";
   for (const pb::KnownBatch& earlier : open.earlier()) {  // R215
     if (StampsDiffer(earlier.stamp(), StampOf(earlier.batch())))
@@ -162,13 +163,11 @@ void Intake::OnOpen(Instant now, PeerId from, const pb::OpenBatch& open, Outbox&
   const Token token{open.token_high(), open.token_low()};
   tokens_[token] = batch;
   token_of_[batch] = token;
-  mill_.Add(batch, open, now);
-  secrets_.Keep(batch, open, outbox);
   Record record;
   record.set_batch(batch);
-  record.mutable_opened()->set_token_high(open.token_high());
-  record.mutable_opened()->set_token_low(open.token_low());
-  *record.mutable_opened()->mutable_spec() = open.spec();
+  *record.mutable_opened() = Secrets::WithoutValues(open);
+  mill_.Add(batch, record.opened(), now);
+  secrets_.Keep(batch, open, outbox);
   Write(std::move(record), 0, from, outbox);
 }
 

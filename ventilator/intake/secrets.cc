@@ -8,16 +8,30 @@
 
 namespace fanmill::ventilator {
 
+pb::OpenBatch Secrets::WithoutValues(const pb::OpenBatch& open) {
+  pb::OpenBatch kept;
+  kept.set_token_high(open.token_high());
+  kept.set_token_low(open.token_low());
+  pb::Spec& spec = *kept.mutable_spec() = open.spec();
+  spec.clear_caller_env();
+  for (const std::string& entry : open.caller_env())
+    spec.add_caller_env(entry.substr(0, entry.find('=')));
+  return kept;
+}
+
 void Secrets::Keep(uint32_t batch, const pb::OpenBatch& open, Outbox& outbox) {
-  if (open.secret_values().empty() || mill_.options.read_secret) return;
+  if (open.caller_env().empty() && (open.secret_values().empty() || mill_.options.read_secret))
+    return;
   pb::OpenBatch& file = files_[batch];
   file.set_token_high(open.token_high());
   file.set_token_low(open.token_low());
   *file.mutable_secret_values() = open.secret_values();
+  *file.mutable_caller_env() = open.caller_env();
   outbox.Send(PeerId{Channel::kJournal}, JournalSecrets{batch, file.SerializeAsString()});
 }
 
 void Secrets::AddVariables(uint32_t batch, pb::Spec& spec) const {
+  if (!spec.caller_env().empty()) *spec.mutable_caller_env() = files_.at(batch).caller_env();
   if (spec.secrets().empty()) return;
   const auto& read = mill_.options.read_secret;
   std::string names;
@@ -46,12 +60,14 @@ void Secrets::OnRecovered(Outbox& outbox) {
     // An older copy of the manifest may have another batch with this number.
     const bool fits = batch != nullptr && batch->life.live() &&
                       batch->stamp == StampOfToken(file) &&
-                      batch->spec.secrets_size() == file.secret_values_size();
+                      batch->spec.secrets_size() == file.secret_values_size() &&
+                      batch->spec.caller_env_size() == file.caller_env_size();
     if (!fits) strays.push_back(id);
   }
   for (const uint32_t id : strays) Delete(id, outbox);
   for (const auto& [id, batch] : mill_.batches) {
-    if (batch->spec.secrets().empty() || !batch->life.live() || files_.contains(id)) continue;
+    const bool has_values = !batch->spec.secrets().empty() || !batch->spec.caller_env().empty();
+    if (!has_values || !batch->life.live() || files_.contains(id)) continue;
     batch->life.LoseSecrets();
     lost_.push_back(id);
   }

@@ -1,5 +1,6 @@
-// Secrets: the values of the secrets of live batches. No other part of the dispatcher has them.
-// They go only to the journal's private files, and into the specs that workers request. R237
+// Secrets: the values of the secrets and of the submitters' variables of live batches. No other
+// part of the dispatcher has them. They go only to the journal's private files, and into the specs
+// that workers request. R200, R237
 #ifndef FANMILL_VENTILATOR_INTAKE_SECRETS_H_
 #define FANMILL_VENTILATOR_INTAKE_SECRETS_H_
 
@@ -16,6 +17,8 @@ class Secrets {
  public:
   explicit Secrets(Mill& mill) : mill_(mill) {}
 
+  // Returns the request as the journal and the batch keep it: with names, and without values.
+  static pb::OpenBatch WithoutValues(const pb::OpenBatch& open);
   // Call it before the first row of the batch is written.
   void Keep(uint32_t batch, const pb::OpenBatch& open, Outbox& outbox);
   // REQUIRES: the batch is live, and does not lack its secrets.

@@ -30,6 +30,7 @@ void WithholdVariables(const Wire& request, pb::ValuesReply& reply) {  // R236
   if (reply.not_owner().empty()) return;
   reply.mutable_spec()->clear_env();
   reply.mutable_spec()->clear_weak_env();
+  reply.mutable_spec()->clear_caller_env();
 }
 
 void SetNoValues(const pb::ClusterState& state, pb::ValuesReply& reply) {

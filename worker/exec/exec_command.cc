@@ -1,5 +1,7 @@
 #include "worker/exec/exec_command.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
@@ -10,6 +12,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "lib/command/task_environment.h"
 #include "lib/core/gpu_names.h"
 #include "lib/core/printable.h"
 #include "lib/os/process.h"
@@ -134,6 +137,7 @@ CommandMaker::CommandMaker(uint32_t batch, std::shared_ptr<const pb::Spec> spec,
       spec_error_(CheckSpec()) {
   command_.cwd = spec_->cwd();
   command_.file_limit = OriginalFileLimit();
+  if (spec_->has_umask()) command_.umask = spec_->umask() & ACCESSPERMS;
   if (spec_error_.empty()) MakeEnvironment(worker_environment);
 }
 
@@ -153,7 +157,7 @@ std::string CommandMaker::CheckSpec() const {
 // Later entries win: the worker's, the batch's, ours.
 void CommandMaker::MakeEnvironment(const std::vector<std::string>& worker_environment) {
   std::map<std::string, std::string, std::less<>> entries;
-  for (const std::string& entry : worker_environment) {
+  for (const std::string& entry : WorkerVariablesFor(*spec_, worker_environment)) {
     if (IsEntry(entry))
       entries.insert_or_assign(std::string(NameOf(entry)), Inherited(worker_environment, entry));
   }
@@ -286,14 +290,11 @@ std::string CommandMaker::HowToFind(const std::string& name) const {
            " lacks it; install it there and start the batch again";
   }
   if (!is_remote_) return "";
-  const std::string how = "; install it there or give its path";
-  const bool sent = std::ranges::any_of(
-      spec_->env(), [](const std::string& entry) { return NameOf(entry) == "PATH"; });
-  if (sent) return how + "; the batch's PATH is " + Shortened(search_path_);
-  return how +
-         ", or send your PATH with --env PATH, or use --software or --container; the worker's PATH "
-         "is " +
-         Shortened(search_path_);
+  const bool is_sent = FindVariable(spec_->env(), "PATH").has_value();
+  return absl::StrCat("; install it there, give its path, or use ",
+                      is_sent && spec_->inherits() ? "--clean-env for that host's own PATH, " : "",
+                      "--software or --container; the ", is_sent ? "batch" : "worker",
+                      "'s PATH is ", Shortened(search_path_));
 }
 
 }  // namespace fanmill

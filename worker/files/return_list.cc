@@ -76,7 +76,7 @@ class ReturnList {
     if (!IsCleanPath(file.path)) return CannotReturn(file.path, "its path is too long");
     if (S_ISDIR(file.stamp.mode)) {
       entry.set_modified_ns(file.stamp.modified_ns);
-      entry.set_mode(ChosenMode(file.stamp.mode));
+      entry.set_mode(ChosenMode(file.stamp.mode, folder_.default_mode));
       return absl::OkStatus();
     }
     if (const SentCopy* copy = CopyOf(file); copy != nullptr && !copy->entry.is_link()) {
@@ -128,14 +128,15 @@ class ReturnList {
     entry.mutable_content()->set_size(file.stamp.size);
     const SentCopy* const copy = CopyOf(file);
     const bool has_sent_mode = copy != nullptr && copy->stamp.mode == status.st_mode;
-    entry.set_mode(has_sent_mode ? copy->entry.mode() : ChosenMode(status.st_mode));
+    entry.set_mode(has_sent_mode ? copy->entry.mode()
+                                 : ChosenMode(status.st_mode, folder_.task_mode));
     return absl::OkStatus();
   }
 
-  // Returns 0 for a public mode that only this host's umask has chosen, so the user's applies.
-  mode_t ChosenMode(mode_t mode) const {
+  // Returns 0 for a public mode that only a umask has chosen, so the user's applies.
+  static mode_t ChosenMode(mode_t mode, mode_t default_mode) {
     if ((mode & ACCESSPERMS) == 0) return S_IRUSR;  // It has to stay private.
-    const mode_t usual = folder_.default_mode & ((mode & S_IXUSR) != 0 ? 0777 : 0666);
+    const mode_t usual = default_mode & ((mode & S_IXUSR) != 0 ? 0777 : 0666);
     return (mode & ACCESSPERMS) == usual && (mode & S_IROTH) != 0 ? 0 : mode & ACCESSPERMS;
   }
 

@@ -22,7 +22,8 @@ struct EndedFolder {
   std::string path;
   std::span<const FoundFile> found;  // all that it has, sorted by path
   SentCopies& copies;                // It loses the copies that return.
-  mode_t default_mode;               // of a new folder
+  mode_t default_mode;               // of a folder that the worker makes
+  mode_t task_mode;                  // of a folder that the task makes
 };
 
 // An error names a path that is missing or cannot return. `returned` may have others nevertheless.

@@ -222,7 +222,7 @@ absl::Status ScratchFolder::MakeFolder(std::string_view folder) {
 }
 
 absl::Status ScratchFolder::Clear(const ReturnPatterns& patterns, bool has_succeeded,
-                                  Returned& returned) {
+                                  Returned& returned, std::optional<mode_t> umask) {
   std::error_code error;
   const bool is_as_new = Stamp::OfName(AT_FDCWD, temporary().c_str()).mode == (S_IFDIR | S_IRWXU) &&
                          std::filesystem::is_empty(temporary(), error);
@@ -238,8 +238,9 @@ absl::Status ScratchFolder::Clear(const ReturnPatterns& patterns, bool has_succe
                : CannotReturn(".", "the task's folder is unreadable: " + why);
   }
   std::ranges::sort(found, {}, &FoundFile::path);
-  absl::Status taken =
-      TakeReturned({path(), found, copies_, default_mode_}, patterns, has_succeeded, returned);
+  const mode_t task_mode = umask.has_value() ? ACCESSPERMS & ~*umask : default_mode_;
+  absl::Status taken = TakeReturned({path(), found, copies_, default_mode_, task_mode}, patterns,
+                                    has_succeeded, returned);
   if (has_succeeded && returned.list.files().empty()) unreturned_ = FirstWritten(found, patterns);
   Restore(found);
   return taken;

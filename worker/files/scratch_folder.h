@@ -39,7 +39,8 @@ class ScratchFolder {
 
   // Moves the files that the patterns match to `returned`, and deletes all else that a task has
   // written. An error names a file that cannot be returned.
-  absl::Status Clear(const ReturnPatterns& patterns, bool has_succeeded, Returned& returned);
+  absl::Status Clear(const ReturnPatterns& patterns, bool has_succeeded, Returned& returned,
+                     std::optional<mode_t> umask = std::nullopt);
   // Returns a file that the last task has written, if it has succeeded and returned none, or "".
   const std::string& unreturned() const { return unreturned_; }
 

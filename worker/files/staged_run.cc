@@ -269,7 +269,8 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
     auto returned = std::make_shared<Returned>(tools_.root);
     returned->task = task.task;
     returned->number = task.number;
-    fault.Update(folder_->Clear(patterns_, status == pb::OK && fault.ok(), *returned));
+    const auto umask = work_.spec->has_umask() ? std::optional(work_.spec->umask()) : std::nullopt;
+    fault.Update(folder_->Clear(patterns_, status == pb::OK && fault.ok(), *returned, umask));
     returned->has_failed = status != pb::OK || !fault.ok();
     if (returned->list.ByteSizeLong() > 0) end.returned = std::move(returned);
   }

@@ -72,6 +72,7 @@ std::string PinAgainScript(const std::vector<uint32_t>& ids) {
 Command InContainer(Command command, const Activation& software, const Variables& worker) {
   // The task's directory may be the home, whose Python packages would replace those of the image.
   std::string setup = "export PYTHONNOUSERSITE=1";
+  if (command.umask >= 0) absl::StrAppendFormat(&setup, "; umask %03o", command.umask);
   if (!command.cpus.empty()) setup += PinAgainScript(command.cpus);
   std::string odd_entries;  // A shell cannot set these.
   const Variables task = std::exchange(command.env, worker);

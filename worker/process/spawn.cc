@@ -49,6 +49,7 @@ struct Plan {
   uint64_t memory_bytes;
   const cpu_set_t* cpus;
   size_t cpus_bytes;  // 0: it is not pinned
+  int umask;
   Step failed_step;
   int error;
 };
@@ -124,6 +125,7 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int RunInChild(vo
   if (plan->file_limit != nullptr) {
     syscall(SYS_prlimit64, 0, RLIMIT_NOFILE, plan->file_limit, nullptr);
   }
+  if (plan->umask >= 0) syscall(SYS_umask, plan->umask);
   if (plan->tag.rlim_cur != 0) syscall(SYS_prlimit64, 0, RLIMIT_LOCKS, &plan->tag, nullptr);
   rlimit64 resident;
   if (plan->memory_bytes != 0 && syscall(SYS_prlimit64, 0, RLIMIT_RSS, nullptr, &resident) == 0 &&
@@ -333,6 +335,7 @@ Spawned Spawn(const Command& command, int stdout_fd, int stderr_fd, uint64_t cha
             .memory_bytes = command.memory_bytes,
             .cpus = cpus.data(),
             .cpus_bytes = cpus.size() * sizeof(cpu_set_t),
+            .umask = command.umask,
             .failed_step = Step::kNone,
             .error = 0};
   Spawned spawned;

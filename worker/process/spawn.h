@@ -29,6 +29,7 @@ struct Command {
   uint64_t memory_bytes = 0;
   // The ascending ids of its CPUs. If none of them is usable, it runs on those of the worker.
   std::vector<uint32_t> cpus = {};
+  int umask = -1;  // -1: the worker's own
 };
 
 // Why nothing was started: text for a person, and an errno for the program (EAGAIN: not now;

@@ -86,19 +86,15 @@ run_podman() {
 
 start_podman() {
   trap stopped=1 TERM
-  descriptors=1
-  if [ -n "${FANMILL_SECRETS:-}" ]; then
-    # podman stores the variables of a container in its files, so secrets enter through descriptor 4.
-    exec 4<<EOF
+  # podman stores the variables of a container in its files, so those of the task enter through descriptor 4.
+  exec 4<<EOF
 $FANMILL_CONTAINER_SETUP
 EOF
-    # shellcheck disable=SC2016,SC2089
-    FANMILL_CONTAINER_SETUP='eval "$(while IFS= read -r line; do printf "%s\n" "$line"; done <&4)"; exec 4<&-'
-    descriptors=2
-  fi
+  # shellcheck disable=SC2016,SC2089
+  FANMILL_CONTAINER_SETUP='eval "$(while IFS= read -r line; do printf "%s\n" "$line"; done <&4)"; exec 4<&-'
   podman run --rm --init -i --name "fanmill-$id" --label fanmill --pull never --log-level fatal --log-driver "$log" --detach-keys '' \
     --entrypoint '' --no-healthcheck --user "$user" --network host --uts host --security-opt label=disable \
-    --read-only --preserve-fds "$descriptors" --env FANMILL_CONTAINER_SETUP --workdir "$PWD" "$@"
+    --read-only --preserve-fds 2 --env FANMILL_CONTAINER_SETUP --workdir "$PWD" "$@"
   code=$?
   # --rm has no effect if a signal ends conmon, or podman itself, as it does during the start.
   if [ -n "$stopped" ] || [ $code -ge 125 ] && podman container exists "fanmill-$id"; then

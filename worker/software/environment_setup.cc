@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "lib/command/task_environment.h"
 #include "lib/core/printable.h"
 #include "lib/files/paths.h"
 #include "lib/os/process.h"
@@ -164,7 +165,7 @@ absl::StatusOr<Activation> ActivateEnvironment(const pb::Spec& spec, const std::
                                                const Variables& editables,
                                                const TransferWatch& watch) {
   VariableValues before, given;
-  AddValues(ProcessVariables(), before);
+  AddValues(WorkerVariablesFor(spec, ProcessVariables()), before);
   AddValues(spec.env(), before);
   AddValues(spec.env(), given);
   VariableValues values = before;

@@ -139,13 +139,10 @@ JobRequest RequestOf(const JobPlan& plan, const std::string& controller, const s
   job.script += plan.kind.IsSlurm() ? kPrepareSlurmJob : kPrepareJob;
   // The number is no option, because the worker of an older image would refuse that.
   if (job.gpus > 0) absl::StrAppend(&job.script, "export FANMILL_JOB_GPUS=", job.gpus, "\n");
-  std::string setup = plan.worker.setup;
-  if (!setup.empty()) {
-    job.script += kSaveJobPath;
-    setup.insert(0, kRestoreJobPath);
-  }
+  if (!plan.worker.setup.empty()) job.script += kSaveJobPath;
   // The worker takes the place of the shell, so that it receives the scheduler's signals.
-  absl::StrAppend(&job.script, "exec ", ShellQuote(WithSettings({}, {setup, {}})),
+  absl::StrAppend(&job.script, "exec ",
+                  ShellQuote(WithSettings({}, {plan.worker.setup, {}}, kRestoreJobPath)),
                   " \"$fanmill_worker\" --controller ", ShellQuote(std::string_view(controller)),
                   WorkerOptionsOf(plan, job, memory_bytes), "\n");
   return job;

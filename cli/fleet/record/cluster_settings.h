@@ -56,7 +56,7 @@ struct ClusterSettings {
   std::string keep = {};  // the sink's option, or kNoSinkLimit
   std::string disk = {};  // likewise
   LastStart last_start = {};
-  // The environment of the workers here: NAME=VALUE for a search path, and otherwise only NAME.
+  // The search paths of the workers here, as NAME=VALUE, and their directory.
   std::vector<std::string> variables = {};
   std::string directory = {};
 

@@ -15,11 +15,22 @@ namespace fanmill::fleet {
 namespace {
 
 constexpr char kInLoginShell[] = R"sh(exec "$(command -v bash || echo sh)" -lc "$0" setup "$@")sh";
-// A function has its own arguments, so the setup cannot change those of the worker.
-constexpr char kSetUpAndStart[] =
-    R"sh(fanmill_setup() { eval "shift; $1"; }; fanmill_setup "$1" </dev/null || )sh"
-    R"sh({ echo "the commands of --setup failed with exit code $?" >&2; exit 5; }; )sh"
-    R"sh(shift; exec "$@")sh";
+// A function has its own arguments, so the setup cannot change those of the worker. The worker
+// learns which exported variables the setup has changed, removed or assigned. R200
+constexpr char kSetUpAndStart[] = R"sh(fanmill_before=$(export -p)
+fanmill_setup() { eval "shift; $1"; }
+fanmill_setup "$1" </dev/null || { echo "the commands of --setup failed with exit code $?" >&2; exit 5; }
+fanmill_after=$(export -p) fanmill_end='
+'
+export FANMILL_SETUP_VARIABLES="$(set +ex -f; IFS=$fanmill_end
+  has() { case $IFS$1$IFS in (*"$IFS$line$IFS"*) ;; (*) return 1 ;; esac; }
+  for line in $fanmill_before $fanmill_after; do
+    case $line in ('export '* | 'declare -'*) name=${line%%=*}; name=${name##* } ;; (*) continue ;; esac
+    case " $1" in (*[!A-Za-z0-9_]"$name="*) ;; (*) ! has "$fanmill_before" || ! has "$fanmill_after" || continue ;; esac
+    printf '%s ' "$name"
+  done)"
+unset fanmill_before fanmill_after fanmill_end
+shift; exec "$@")sh";
 constexpr char kNewerOptionKey[] = "newer_option";
 
 // Returns what the option sets, such as "--memory" or "--tool NAME".
@@ -140,11 +151,12 @@ WorkerSettings ShareOfMachine(WorkerSettings settings, uint32_t number, uint32_t
   return settings;
 }
 
-std::vector<std::string> WithSettings(std::vector<std::string> argv,
-                                      const WorkerSettings& settings) {
+std::vector<std::string> WithSettings(std::vector<std::string> argv, const WorkerSettings& settings,
+                                      const std::string& after_login) {
   for (const auto& [name, value] : settings.options) argv.insert(argv.end(), {name, value});
   if (settings.setup.empty()) return argv;
-  argv.insert(argv.begin(), {"/bin/sh", "-c", kInLoginShell, kSetUpAndStart, settings.setup});
+  argv.insert(argv.begin(),
+              {"/bin/sh", "-c", kInLoginShell, after_login + kSetUpAndStart, settings.setup});
   return argv;
 }
 

@@ -88,8 +88,9 @@ WorkerSettings ShareOfMachine(WorkerSettings settings, uint32_t number, uint32_t
 // Returns the command line of a worker with these settings. The worker keeps the pid of that
 // command. A setup runs in a login shell, which defines commands such as `module`. It may change
 // the directory, so the paths in `argv` should be absolute. If it fails, no worker starts.
-std::vector<std::string> WithSettings(std::vector<std::string> argv,
-                                      const WorkerSettings& settings);
+// The lines of `after_login` run before it, and do not count as a part of it.
+std::vector<std::string> WithSettings(std::vector<std::string> argv, const WorkerSettings& settings,
+                                      const std::string& after_login = "");
 
 }  // namespace fanmill::fleet
 

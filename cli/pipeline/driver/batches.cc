@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/client/own_variables.h"
 #include "lib/core/needs.h"
 #include "lib/net/keys.h"
 #include "lib/os/process.h"
@@ -76,6 +77,7 @@ void Batches::Add(const std::shared_ptr<Flight>& flight, const SentEditables& ed
     // The ventilator learns of a failure sooner than the driver does.
     if (context_.halt.count() > 0 && context_.site.IsCluster())
       *spec.mutable_halt() = context_.halt;
+    spec.set_umask(client::OwnUmask());
     spec.set_group(context_.run);
     spec.set_costs_only_rank(true);
     spec.set_owner(UserOf(nullptr));  // The ventilator replaces it with the name of a ticket.

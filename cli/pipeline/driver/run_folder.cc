@@ -124,17 +124,14 @@ absl::StatusOr<rows::Order> RunFolder::ReadOrder() const {
   return ReadMessage<rows::Order>(File("order"));
 }
 
-absl::Status RunFolder::SaveSecrets(const std::set<std::string>& names) const {
-  std::string entries;
-  for (const std::string& name : names) entries.append(name + "=" + OwnVariable(name)) += '\0';
-  return WriteSecretFile(File("secrets"), entries, true);
+absl::Status RunFolder::SaveVariables(const std::vector<std::string>& entries) const {
+  std::string text;
+  for (const std::string& entry : entries) text.append(entry) += '\0';
+  return WriteSecretFile(File("secrets"), text, true);
 }
 
-bool RunFolder::RestoreSecrets() const {
-  const std::vector<std::string> entries =
-      absl::StrSplit(ReadSecretFile(File("secrets")), '\0', absl::SkipEmpty());
-  for (const std::string& entry : entries) SetOwnVariable(entry);
-  return !entries.empty();
+std::vector<std::string> RunFolder::ReadVariables() const {
+  return absl::StrSplit(ReadSecretFile(File("secrets")), '\0', absl::SkipEmpty());
 }
 
 // The originals stay, so the next run repeats these steps after a kill between them.

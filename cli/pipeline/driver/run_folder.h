@@ -6,7 +6,7 @@
 // A submitted run has these too:
 //   order, text     an Order, and a copy of the pipeline's file
 //   batches         the BatchLog, until the run has ended
-//   secrets         the values of the stages' secrets, until the run has ended
+//   secrets         the submitter's variables, with the stages' secrets, until the run has ended
 //   log             the messages of the driver
 //   stdout, stderr  the output of tasks, while `submit --wait` prints it
 // The folder `earlier` has the summary and the order of the last run before it that ran a task.
@@ -40,10 +40,9 @@ class RunFolder {
   absl::Status WriteSummary(const rows::Summary& summary) const;
   absl::StatusOr<rows::Order> ReadOrder() const;
 
-  // Saves these variables of this process for a driver that another process restarts. R237
-  absl::Status SaveSecrets(const std::set<std::string>& names) const;
-  // Sets them in this process. Returns false if the file is missing or damaged.
-  bool RestoreSecrets() const;
+  // Keeps the submitter's variables for a driver that another process restarts. R200, R237
+  absl::Status SaveVariables(const std::vector<std::string>& entries) const;
+  std::vector<std::string> ReadVariables() const;
 
   // Keeps the last run in Earlier() if it ran a task. A new run calls it before its first write,
   // and does not depend on its success. REQUIRES: the caller has the lock.

@@ -98,6 +98,7 @@ class Site {
   std::atomic<Phase> phase = Phase::kRunning;
   std::atomic<uint32_t> slots = 0;
   Silences silences;
+  std::vector<std::string> variables;  // They travel with each batch. R200
 
  private:
   mutable std::mutex workers_mutex_;

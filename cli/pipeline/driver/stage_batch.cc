@@ -312,7 +312,8 @@ absl::StatusOr<std::unique_ptr<client::BatchWriter>> StageBatch::Open(client::Cl
   row_.set_cluster(cluster.connection().self().cluster);
   if (status.ok()) status = Log(row_, true);
   if (!status.ok()) return status;
-  auto writer = client::BatchWriter::Open(cluster, row_.spec(), token(), 0);
+  auto writer =
+      client::BatchWriter::Open(cluster, row_.spec(), token(), 0, context_.site.variables);
   if (!writer.ok()) return writer;
   number_ = (*writer)->batch();
   if (lock.owns_lock() && row_.spec().limit_of() == 0) context_.limits[row_.settings()] = number_;

@@ -13,13 +13,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "cli/base/caller_variables.h"
 #include "cli/base/shell_script.h"
 #include "cli/base/software.h"
 #include "cli/pipeline/file/payload.h"
 #include "cli/pipeline/file/script.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/term_writer.h"
+#include "lib/command/caller_variables.h"
 #include "lib/command/shell_context.h"
 #include "lib/core/printable.h"
 #include "lib/core/retry_on.h"
@@ -310,10 +310,10 @@ absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options
   spec.mutable_files()->set_scratch(has_scratch());
   for (const std::string& marked : std::ranges::subrange(variables, options.end())) {
     const std::string entry =
-        cli::VariableWithSoftware(marked.substr(1), spec.software(), {}).value_or("");
-    if (entry.empty() || cli::IsSetByWorker(entry, spec.needs())) continue;
+        VariableWithSoftware(marked.substr(1), spec.software(), {}).value_or("");
+    if (entry.empty() || IsSetByWorker(entry, spec.needs())) continue;
     spec.add_env(entry);
-    if (cli::IsWeakVariable(entry)) spec.add_weak_env(entry);
+    if (IsWeakVariable(entry)) spec.add_weak_env(entry);
   }
   spec.set_name(absl::StrCat(TitleOf(pipeline_), "/", name));
   settings.shell = shell_;

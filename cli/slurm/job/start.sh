@@ -19,6 +19,8 @@ done
 set +f
 
 fm_step=''
+eval "${FANMILL_SLURM_EXPORTS:-}"
+unset FANMILL_SLURM_EXPORTS
 fm_settings
 read -r HOSTNAME </proc/sys/kernel/hostname
 export HOSTNAME SLURMD_NODENAME="$HOSTNAME" SLURM_JOB_NODELIST="$HOSTNAME" SLURM_NODELIST="$HOSTNAME"

@@ -161,7 +161,8 @@ Parcel PackJob(Request& job, const Variables& variables, const cli::ClusterOptio
   *job.spec.mutable_files()->mutable_common() = parcel.AddBytes(list.SerializeAsString());
 
   const std::string start = ". \"$FANMILL_FILES/start\"";
-  const Words command = std::ranges::all_of(job.spec.env(), IsPlainVariable)
+  const Words command = std::ranges::all_of(job.spec.env(), IsPlainVariable) &&
+                                std::ranges::all_of(job.caller_env, IsPlainVariable)
                             ? Words{"/bin/sh", "-c", start, "sbatch", "{}"}
                             : Words{"bash", "-p", "-c", "set +p; " + start, "sbatch", "{}"};
   job.spec.mutable_argv()->Assign(command.begin(), command.end());

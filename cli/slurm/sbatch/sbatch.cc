@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/base/stdout.h"
-#include "cli/batch/exec_variables.h"
 #include "cli/batch/submission.h"
 #include "cli/doctor/ready_offers.h"
 #include "cli/fleet/jobs/demand.h"
@@ -106,9 +105,8 @@ absl::StatusOr<Parcel> Prepare(client::Cluster& cluster, const Call& call, Reque
   }
   job.spec.mutable_job()->set_has_short_ids(true);
   job.has_old_servers = !cluster.Require(kRevisionFlows, "scontrol requeue").ok();
-  const Variables variables = AddVariables(job);
+  const Variables variables = AddVariables(cluster, job);
   status = AddDependencies(cluster, job);
-  if (status.ok()) status = cli::RefuseLargeVariables(job.spec, "--export with the needed names");
   if (!status.ok()) return status;
   return PackJob(job, variables, call.cluster);
 }
@@ -220,11 +218,13 @@ absl::StatusOr<int> Sbatch(const Call& call) {
     return 0;
   }
 
-  RETURN_IF_ERROR(
-      submission.Send({.spec = job->spec, .common = *std::move(files), .name_of = NameInSbatch},
-                      [&](client::BatchWriter& writer, cli::FileSender&) {
-                        return AddElements(writer, job->array);
-                      }));
+  RETURN_IF_ERROR(submission.Send({.spec = job->spec,
+                                   .common = *std::move(files),
+                                   .name_of = NameInSbatch,
+                                   .variables = job->caller_env},
+                                  [&](client::BatchWriter& writer, cli::FileSender&) {
+                                    return AddElements(writer, job->array);
+                                  }));
   const uint32_t batch = submission.batch();
   if (client::AwaitKnown(cluster, batch).ok() && too_long.empty()) submission.PrintObstacle();
   // The reader of that stream must not have to wait for the job.

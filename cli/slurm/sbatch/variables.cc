@@ -10,8 +10,11 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "cli/batch/exec_variables.h"
 #include "cli/fleet/jobs/search_path.h"
+#include "lib/client/own_secrets.h"
+#include "lib/client/own_variables.h"
+#include "lib/command/caller_variables.h"
+#include "lib/command/shell_quote.h"
 #include "lib/core/gpu_names.h"
 #include "lib/core/secrets.h"
 #include "lib/os/process.h"
@@ -68,13 +71,13 @@ Words ExportedItems(const std::string& list) {
 }
 
 // Returns the caller's variables, and names its secrets in the spec.
-Variables CallerVariables(pb::Spec& spec) {
-  pb::Spec all;
-  *all.mutable_needs()->mutable_items() = spec.needs().items();
-  cli::AddCallerVariables(false, all);
-  *spec.mutable_secrets() = all.secrets();
+Variables CallerVariables(client::Cluster& cluster, Request& job) {
+  client::AddCallerSecrets(job.spec);
+  pb::Needs needs;
+  *needs.mutable_items() = job.spec.needs().items();
   Variables variables;
-  for (const std::string& entry : all.env()) {
+  const Words own = client::VariablesToSend(cluster, job.spec, job.script.text);
+  for (const std::string& entry : VariablesForTask(own, needs, {})) {
     if (DescribesCallingJob(entry) || entry == "OMP_NUM_THREADS=" + OwnVariable(kDefaultThreads))
       continue;
     if (IsGpuVariable(entry) && !entry.ends_with('=')) continue;  // The job does not hold them.
@@ -88,15 +91,19 @@ Variables CallerVariables(pb::Spec& spec) {
   return variables;
 }
 
-Variables ExportedVariables(Request& job) {
-  const Words items = ExportedItems(job.options.Last("export").value_or("ALL"));
+Variables UnnamedVariables(client::Cluster& cluster, Request& job) {
   Variables variables;
-  if (ExportsAll(job.options)) variables = CallerVariables(job.spec);
+  if (ExportsAll(job.options)) variables = CallerVariables(cluster, job);
   // As in Slurm, these travel in any case.
   for (const std::string& entry : ProcessVariables()) {
     if (IsOfSlurm(entry) && !DescribesCallingJob(entry)) variables.insert(NameAndValue(entry));
   }
-  for (const std::string& item : items) {
+  return variables;
+}
+
+Variables VariablesOfExport(const Request& job) {
+  Variables variables;
+  for (const std::string& item : ExportedItems(job.options.Last("export").value_or("ALL"))) {
     const auto [name, value] = NameAndValue(item);
     if (name.empty() || SetsSecret(name + "=", job.spec)) continue;
     if (name != item) {
@@ -191,18 +198,24 @@ Variables SlurmVariables(const Request& job) {
 
 }  // namespace
 
-Variables AddVariables(Request& job) {
-  Variables sent = ExportedVariables(job);
+Variables AddVariables(client::Cluster& cluster, Request& job) {
+  Variables unnamed = UnnamedVariables(cluster, job);
+  Variables sent = VariablesOfExport(job);
   const std::string threads = absl::StrCat(job.resources.threads);
-  if (sent.emplace("OMP_NUM_THREADS", threads).second) sent[kDefaultThreads] = threads;
+  if (!unnamed.contains("OMP_NUM_THREADS") && sent.emplace("OMP_NUM_THREADS", threads).second)
+    sent[kDefaultThreads] = threads;
   // The shell keeps this name of the job's folder only if it is right.
   sent.emplace("PWD", OwnVariable("PWD"));
   // `scontrol show job` prints it.
   sent["FANMILL_SLURM_SCRIPT"] = job.script.path.empty() ? "(null)" : job.script.path;
-  if (sent.contains("PATH")) sent["PATH"] = fleet::WithoutAsSlurm(sent["PATH"]);
+  for (Variables* each : {&unnamed, &sent}) {
+    if (each->contains("PATH")) (*each)["PATH"] = fleet::WithoutAsSlurm((*each)["PATH"]);
+  }
   if (MayResetPath(job.script.text)) AddCommandFunctions(sent);
 
+  // The start of the job unsets all variables of Slurm, so these take another way.
   Variables own = SlurmVariables(job);
+  std::string exports;
   for (const auto& [name, value] : sent) {
     if (IsOfSlurm(name) && IsPlainVariable(name)) {
       own.emplace(name, value);
@@ -210,6 +223,15 @@ Variables AddVariables(Request& job) {
       job.spec.add_env(absl::StrCat(name, "=", value));
     }
   }
+  for (const auto& [name, value] : unnamed) {
+    if (IsOfSlurm(name) && IsPlainVariable(name)) {
+      if (!SetsSecret(name, job.spec))
+        absl::StrAppend(&exports, "export ", name, "=", ShellQuote(value), "\n");
+    } else {
+      job.caller_env.push_back(absl::StrCat(name, "=", value));
+    }
+  }
+  if (!exports.empty()) job.caller_env.push_back("FANMILL_SLURM_EXPORTS=" + exports);
   return own;
 }
 

@@ -3,12 +3,13 @@
 #define FANMILL_CLI_SLURM_SBATCH_VARIABLES_H_
 
 #include "cli/slurm/sbatch/request.h"
+#include "lib/client/cluster.h"
 
 namespace fanmill::slurm {
 
 // Adds the caller's variables to the spec, as --export selects them. Returns those that the job
 // sets itself, after it has removed the SLURM_* of its worker.
-Variables AddVariables(Request& job);
+Variables AddVariables(client::Cluster& cluster, Request& job);
 
 bool ExportsAll(const Options& options);
 // Returns true if the first line starts bash with -l or --login.

@@ -1,7 +1,9 @@
-#include "cli/base/caller_variables.h"
+#include "lib/command/caller_variables.h"
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -9,7 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "lib/core/gpu_names.h"
 
-namespace fanmill::cli {
+namespace fanmill {
 namespace {
 
 constexpr std::string_view kLocalPrefixes[] = {
@@ -65,7 +67,49 @@ std::string MakeFlagsForTask(std::string_view text) {
   return absl::StrJoin(words, " ");
 }
 
+// The new task does not hold these GPUs. An empty list hides all GPUs, and stays.
+bool NamesGpusOfCallingTask(const std::string& entry, const std::vector<std::string>& caller) {
+  return IsGpuVariable(entry) && !entry.ends_with('=') &&
+         !VariableValue(caller, "FANMILL_RESOURCE_GPU").empty();
+}
+
+// These would connect the new task to the gang of the calling part.
+bool DescribesCallingPart(const std::string& entry, const std::vector<std::string>& caller) {
+  constexpr std::string_view kPrefixes[] = {"PET_NODE_RANK=",
+                                            "PET_NNODES=",
+                                            "PET_MASTER_",
+                                            "HYDRA_LAUNCHER",
+                                            "HYDRA_HOST_FILE=",
+                                            "HYDRA_ENV=none",
+                                            "OMPI_MCA_plm_",
+                                            "OMPI_MCA_orte_",
+                                            "PRTE_MCA_plm_",
+                                            "PRTE_MCA_prte_default_hostfile=",
+                                            "PRTE_MCA_prte_leave_session_attached="};
+  if (VariableValue(caller, "FANMILL_NODES").empty()) return false;
+  return entry.ends_with("_SOCKET_IFNAME=" +
+                         std::string(VariableValue(caller, "FANMILL_INTERFACE"))) ||
+         std::ranges::any_of(kPrefixes, [&](auto prefix) { return entry.starts_with(prefix); });
+}
+
 }  // namespace
+
+std::vector<std::string> VariablesForTask(const std::vector<std::string>& caller,
+                                          const v1::Needs& needs, const v1::Software& software) {
+  std::vector<std::string> context;  // The rules read only these, once for each entry.
+  std::ranges::copy_if(caller, std::back_inserter(context), [](const std::string& entry) {
+    return entry.starts_with("FANMILL_") || entry.starts_with("CONDA_PREFIX=") ||
+           entry.starts_with("VIRTUAL_ENV=");
+  });
+  std::vector<std::string> entries;
+  for (const std::string& entry : caller) {
+    if (NamesGpusOfCallingTask(entry, context) || DescribesCallingPart(entry, context)) continue;
+    std::optional<std::string> sent = VariableForTask(entry);
+    if (sent.has_value()) sent = VariableWithSoftware(*sent, software, context);
+    if (sent.has_value() && !IsSetByWorker(*sent, needs)) entries.push_back(*std::move(sent));
+  }
+  return entries;
+}
 
 std::optional<std::string> VariableForTask(std::string_view entry) {
   const size_t equals = entry.find('=');
@@ -109,4 +153,11 @@ bool IsWeakVariable(std::string_view entry) {
          (IsGpuVariable(entry) && !entry.ends_with('='));
 }
 
-}  // namespace fanmill::cli
+std::string_view VariableValue(const std::vector<std::string>& entries, std::string_view name) {
+  for (const std::string_view entry : entries) {
+    if (VariableName(entry) == name && entry != name) return entry.substr(name.size() + 1);
+  }
+  return "";
+}
+
+}  // namespace fanmill

@@ -1,0 +1,76 @@
+#include "lib/client/own_variables.h"
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "lib/client/connection.h"
+#include "lib/client/named_variables.h"
+#include "lib/command/caller_variables.h"
+#include "lib/command/values.h"
+#include "lib/core/secrets.h"
+#include "lib/os/subprocess.h"
+#include "lib/os/variables_file.h"
+
+namespace fanmill::client {
+
+bool HasTicket(Cluster& cluster) {
+  const KeyPair* const key = cluster.connection().key();
+  return key != nullptr && key->ticket.has_value();
+}
+
+std::set<std::string> NamesInCommand(const pb::Spec& spec, const std::string& more) {
+  std::vector<std::string> texts(spec.argv().begin(), spec.argv().end());
+  const auto values = spec.packed() ? UnpackValues(more) : std::nullopt;
+  for (const std::string_view text : values.value_or(std::vector<std::string_view>{more}))
+    texts.emplace_back(text);
+  std::set<std::string> paths =
+      absl::StrSplit(absl::StrJoin(texts, " "), absl::ByAnyChar(" \t\r\n;&|<>()[],=`'\""));
+  paths.insert(texts.begin(), texts.end());
+  const std::filesystem::path folder = spec.cwd();
+  std::error_code error;
+  std::erase_if(paths, [&](const std::string& path) {
+    return !std::filesystem::is_regular_file(folder / path, error);
+  });
+  paths.insert(spec.files().common_paths().begin(), spec.files().common_paths().end());
+  paths.insert(spec.files().script_path());
+  paths.erase("");
+  std::vector<std::string> files;
+  files.reserve(paths.size());
+  for (const std::string& path : paths) files.push_back(folder / path);
+  return NamedVariables(texts, files);
+}
+
+std::vector<std::string> VariablesToSend(Cluster& cluster, const pb::Spec& spec,
+                                         const std::string& more,
+                                         std::vector<std::string> variables) {
+  if (!HasTicket(cluster)) return variables;
+  std::set<std::string> names = NamesInCommand(spec, more);
+  names.erase("PATH");
+  std::erase_if(variables, [&names](const std::string& entry) {
+    return !names.contains(std::string(VariableName(entry))) || !VariableForTask(entry).has_value();
+  });
+  return variables;
+}
+
+void AddVariables(const std::vector<std::string>& variables, pb::OpenBatch& open) {
+  const pb::Spec& spec = open.spec();
+  if (!spec.inherits()) return;
+  for (const std::string& entry : variables) {
+    const bool is_entry = entry.find('=') != std::string::npos && entry[0] != '=';
+    const bool is_key_of_store = spec.files().has_remote() && IsRemoteSecret(entry);
+    if (is_entry && !is_key_of_store && !SetsSecret(entry, spec)) open.add_caller_env(entry);
+  }
+}
+
+uint32_t OwnUmask() {
+  std::ifstream status("/proc/self/status");
+  for (std::string line; std::getline(status, line);) {
+    if (line.starts_with("Umask:")) return std::strtoul(line.c_str() + 6, nullptr, 8);
+  }
+  return 077;
+}
+
+}  // namespace fanmill::client

@@ -1,0 +1,29 @@
+// Combines the variables of a worker with those of a batch's submitter. Later ones win: the
+// worker's, the submitter's, those of the host's setup or image, and those of Spec.env. Pure. R200
+#ifndef FANMILL_LIB_COMMAND_TASK_ENVIRONMENT_H_
+#define FANMILL_LIB_COMMAND_TASK_ENVIRONMENT_H_
+
+#include <string>
+#include <vector>
+
+#include "proto/fanmill.pb.h"
+
+namespace fanmill {
+
+// These variables of a worker list names, with spaces between them. The worker has the first kind
+// from the shell of `fanmill up`. The host's setup has set or unset the second kind.
+inline constexpr char kShellVariables[] = "FANMILL_SHELL_VARIABLES";
+inline constexpr char kSetupVariables[] = "FANMILL_SETUP_VARIABLES";
+
+// Puts the entries of Spec.caller_env that count on this worker before those of Spec.env, and
+// marks the weak ones. No task gets an entry of `hidden`.
+void AddCallerVariables(const std::vector<std::string>& worker,
+                        const std::vector<std::string>& hidden, v1::Spec& spec);
+
+// Returns the worker's variables that lie below those of the spec. A submitter that has sent all
+// its variables replaces the shell of `fanmill up`, so a variable that it lacks is unset.
+std::vector<std::string> WorkerVariablesFor(const v1::Spec& spec, std::vector<std::string> worker);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_COMMAND_TASK_ENVIRONMENT_H_
