@@ -156,9 +156,7 @@ bool TaskFlow::TakeBackIfDue(Instant now, Outbox& outbox) {
 void TaskFlow::ClearLateSlots(Instant now, uint32_t batch, Outbox& outbox) {  // R46
   for (const uint32_t slot : schedule_.TakeLateSlots(now, batch)) {
     context_.Count("R46");
-    ClearSlot clear{slot};
-    clear.stop.Add(kTakeBackIndex);
-    outbox.Send(PeerId{Channel::kExecutor}, std::move(clear));
+    outbox.Send(PeerId{Channel::kExecutor}, ClearSlot{slot});
   }
 }
 

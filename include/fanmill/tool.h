@@ -16,6 +16,7 @@
 #include <condition_variable>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <mutex>
 #include <stdexcept>
 #include <string>
@@ -35,9 +36,25 @@ class Failed : public std::runtime_error {
   int code_;
 };
 
+// What the tool asks of the worker (docs/reference/tools.md).
+struct Wishes {
+  bool single = false;  // The tool gets one task at a time.
+  bool stay = false;    // The worker keeps the process while it is idle.
+  bool output = false;  // What a task prints becomes its stdout. It implies `single`.
+};
+
 namespace tool_internal {
 
 constexpr size_t kBlockBytes = 64 << 10;
+// Tasks that have arrived together are skipped after this time, so that other slots can run them.
+constexpr auto kSkipAfter = std::chrono::milliseconds(100);
+
+// A precise clock would cost a good part of a quick task.
+inline std::chrono::nanoseconds CoarseNow() {
+  timespec now{};
+  clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+  return std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec);
+}
 
 // Gathers answers for one write. A thread writes them if the next task takes long.
 class AnswerWriter {
@@ -107,13 +124,19 @@ class TaskReader {
     if (line.substr(0, 5) != "task " || id_end == std::string_view::npos) return false;
     id = line.substr(5, id_end - 5);
     const size_t head = line.size(), size = std::strtoul(line.data() + id_end, nullptr, 10);
+    const bool is_first = line.find(" first", id_end) != std::string_view::npos;
     while (rest().size() - head < size) {
       if (!ReadMore()) return false;
     }
     value = rest().substr(head, size);
     begin_ += head + size;
+    const std::chrono::nanoseconds now = CoarseNow();
+    if (is_first) skip_from_ = now + kSkipAfter;
+    is_late_ = now >= skip_from_;
     return true;
   }
+  // Returns true if the last task has waited behind slow ones, and the worker takes it back.
+  bool is_late() const { return is_late_; }
   std::string_view rest() const { return std::string_view(buffer_).substr(begin_); }
 
  private:
@@ -131,6 +154,8 @@ class TaskReader {
   AnswerWriter& answers_;
   std::string buffer_;
   size_t begin_ = 0;
+  std::chrono::nanoseconds skip_from_ = std::chrono::nanoseconds::max();
+  bool is_late_ = false;
 };
 
 // Returns a private copy of the descriptor, which then becomes a copy of `replacement`.
@@ -138,6 +163,14 @@ inline int TakeDescriptor(int fd, int replacement) {
   const int copy = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
   dup2(replacement, fd);
   return copy;
+}
+
+inline std::string ReadyLine(const Wishes& wishes) {
+  std::string line = "\nready 1 skip";  // a line on stdout may have begun
+  if (wishes.single) line += " single";
+  if (wishes.stay) line += " stay";
+  if (wishes.output) line += " output";
+  return line;
 }
 
 inline int Explain() {
@@ -154,7 +187,7 @@ inline int Explain() {
 // The string that it returns is the result. An exception fails the task. From this call on, stdout
 // goes to the log and stdin is empty. Returns the exit code for main.
 template <class Function>
-int Serve(Function&& function) {
+int Serve(Function&& function, const Wishes& wishes = {}) {
   if (isatty(STDIN_FILENO) != 0) return tool_internal::Explain();
   const int empty = open("/dev/null", O_RDONLY | O_CLOEXEC);
   tool_internal::AnswerWriter answers(tool_internal::TakeDescriptor(STDOUT_FILENO, STDERR_FILENO));
@@ -162,13 +195,17 @@ int Serve(Function&& function) {
   close(empty);
   std::fflush(stdout);
   std::setvbuf(stdout, nullptr, _IONBF, 0);  // a crash must not take the last lines along
-  answers.Add("\nready 1", "");              // a line on stdout may have begun
+  answers.Add(tool_internal::ReadyLine(wishes), "");
   std::string id;
   const auto answer = [&](int code, std::string_view bytes) {
     const std::string head = code == 0 ? "ok " + id : "fail " + id + " " + std::to_string(code);
     answers.Add(head + " " + std::to_string(bytes.size()), bytes);
   };
   for (std::string_view value; tasks.Next(id, value);) {
+    if (tasks.is_late()) {
+      answers.Add("skip " + id, "");
+      continue;
+    }
     try {
       answer(0, function(value));
     } catch (const Failed& failed) {

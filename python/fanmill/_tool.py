@@ -8,6 +8,7 @@ from __future__ import annotations
 import io
 import os
 import sys
+import time
 
 from ._codec import LARGE_VALUE_BYTES_MAX, codec_named
 from ._errors import Failed
@@ -19,24 +20,32 @@ if TYPE_CHECKING:
 
     from ._draws import DrawWatch
 
+_READY = b"ready 1 skip"
 _READ_BYTES = 64 << 10
 _COPIED_BYTES_MAX = 1 << 20  # a smaller answer takes a single write
 _REASON_BYTES_MAX = 60 << 10
+_SKIP_AFTER_S = 0.1  # for tasks that have arrived together; other slots can then run the rest
 
 
 class Parts(list):  # type: ignore[type-arg]  # Python 3.8 cannot subscript a list
     """A large answer. The tool writes its parts one by one, so it needs no copy of the whole."""
 
 
-def serve(function: Callable[[Any], Any], *, codec: str = "bytes") -> None:
+def serve(function: Callable[[Any], Any], *, codec: str = "bytes", single: bool = False,
+          stay: bool = False, output: bool = False) -> None:
     """Makes this program a tool: calls `function` for each task, and returns after the last one.
 
     With the codec "bytes" the function receives bytes, and returns bytes, str or None. With "json"
     it receives and returns any JSON value. An exception fails the task. From this call on, stdout
     goes to the log and stdin is empty.
+
+    With `single`, the tool gets one task at a time. With `stay`, the worker keeps the process while
+    it is idle. With `output`, what a task prints becomes its stdout; that implies `single`.
     """
     refuse_while_loading("serve")
-    answer_tasks(function, codec, *take_pipes())
+    wishes = b" single" * single + b" stay" * stay + b" output" * output
+    answer_tasks(_flushing(function) if output else function, codec, *take_pipes(),
+                 ready=_READY + wishes)
 
 
 def take_pipes() -> tuple[int, int]:
@@ -53,11 +62,11 @@ def take_pipes() -> tuple[int, int]:
 
 
 def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target: int,
-                 ready: bytes = b"ready 1", is_over: Callable[[], bool] | None = None,
+                 ready: bytes = _READY, is_over: Callable[[], bool] | None = None,
                  draws: DrawWatch | None = None) -> None:
     """Returns at the end of the tasks, or after an answer if `is_over` returns True."""
     encode, decode = codec_named(codec)
-    write = os.write
+    write, now, skip_from = os.write, time.monotonic, float("inf")
     answer: Any
     write(target, b"\n%b\n" % ready)  # the program may have begun a line
     # The worker stops a tool that closes a pipe long before its exit.
@@ -70,6 +79,11 @@ def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target
             value = tasks.read(size)
             if len(value) < size:
                 return  # the worker has died
+            if len(words) > 3 and b"first" in words:
+                skip_from = now() + _SKIP_AFTER_S
+            elif now() >= skip_from:
+                write(target, b"skip %b\n" % words[1])
+                continue
             try:
                 if draws:
                     draws.task = words[1]
@@ -91,6 +105,17 @@ def answer_tasks(function: Callable[[Any], Any], codec: str, source: int, target
                     answer = answer[written:]
             if is_over and is_over():
                 return
+
+
+def _flushing(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    """The worker ends the output of a task at its answer."""
+    def call(value: Any) -> Any:
+        try:
+            return function(value)
+        finally:
+            sys.stdout.flush()
+            sys.stderr.flush()
+    return call
 
 
 def _large_answer(task: bytes, result: Parts | bytes) -> Any:

@@ -29,7 +29,7 @@ bool ReadAnswers(std::string_view input, size_t piece_bytes, std::string& answer
 
 std::vector<std::string> Samples() {
   return {"ready 1\nok 1/1/1 3\na\nbfail 1/2/1 3 2\nno", "loading\nready 1 more\nok x 0 more\n",
-          "ready 1 single stay output\nok 1/1/1 1 note: a b\na"};
+          "ready 1 skip\nok a 0\nskip b\n", "ready 1 single stay output\nok 1/1/1 1 note: a b\na"};
 }
 
 bool Holds(std::string_view input) {

@@ -4,6 +4,7 @@ import itertools
 import os
 import pathlib
 import signal
+import time
 from signal import SIGCONT, SIGINT, SIGKILL, SIGSTOP, SIGTERM, SIGUSR1, SIGUSR2, SIGXCPU
 
 from support import harness
@@ -99,6 +100,17 @@ class WorkerSignals(ClusterTest):
                 session = [pid for pid in self.worker if os.getsid(pid) == self.job.pid]
                 send(number, *session, self.task)
                 self.assert_rerun(0)
+
+    def test_a_task_that_ends_while_its_worker_is_stopped_keeps_its_result(self) -> None:
+        self.start_job("--timeout", "2", "--retries", "1", "--shell", WAIT,
+                       prefix=("env", "-u", "FANMILL_JOB_ID"))
+        late = time.monotonic() + 2
+        send(SIGSTOP, self.worker[-1])
+        self.until(lambda: state_of(self.worker[-1]) == "T")
+        self.let_task_end()
+        self.until(lambda: state_of(self.task) == "Z" and time.monotonic() > late)
+        send(SIGCONT, self.worker[-1])
+        self.assert_result_of(1)
 
     def test_the_signal_may_reach_the_task_first(self):  # R66
         # The run time gives the worker its longest patience.

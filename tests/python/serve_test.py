@@ -22,13 +22,26 @@ def tasks(*values):
 class Serve(unittest.TestCase):
     def test_answers_in_order_and_ends_at_eof(self):
         done = rig.run(*EVALUATES, input=tasks("'a'", "None", "b'b\\n'") + "task 3 9\n'cut'")
-        self.assertEqual(done.stdout, "\nready 1\nok 0 1\naok 1 0\nok 2 2\nb\n")
+        self.assertEqual(done.stdout, "\nready 1 skip\nok 0 1\naok 1 0\nok 2 2\nb\n")
 
     def test_tasks_cannot_reach_the_pipes(self):
         done = rig.run(*EVALUATES,
                        input=tasks("print('a')", "str(os.system('echo b; cat'))", "os.read(0, 9)"))
-        self.assertEqual(done.stdout, "\nready 1\nok 0 0\nok 1 1\n0ok 2 0\n")
+        self.assertEqual(done.stdout, "\nready 1 skip\nok 0 0\nok 1 1\n0ok 2 0\n")
         self.assertEqual(done.stderr, "a\nb\n")
+
+    def test_skips_the_tasks_behind_a_slow_one_until_the_next_first(self):
+        slow = "__import__('time').sleep(0.11)"
+        done = rig.run(*EVALUATES, input=f"task a {len(slow)} first\n{slow}task b 3\n1/0"
+                                         "task c 3\n1/0task d 2 first\n''")
+        self.assertEqual(done.stdout, "\nready 1 skip\nok a 0\nskip b\nskip c\nok d 0\n")
+
+    def test_writes_its_wishes_and_flushes_the_output_of_a_task(self):
+        done = rig.run(sys.executable, "-c", "import fanmill, os\n"
+                       "fanmill.serve(eval, single=True, stay=True, output=True)",
+                       input=tasks("print('a', end='')", "__import__('os')._exit(0)"))
+        self.assertEqual((done.stdout, done.stderr),
+                         ("\nready 1 skip single stay output\nok 0 0\n", "a"))
 
     def test_a_bad_result_fails_only_its_task(self):
         done = rig.run(*EVALUATES, input=tasks("1/0", "7", "bytes(2**30+1)", "{}['k'*2**21]", "''"))

@@ -52,14 +52,14 @@ TEST_F(RunTool, TheJoblogAndTheSummaryShowTheValueOfATask) {
 
 TEST_F(RunTool, SlowTasksAmongQuickOnesSpreadOverTheSlotsAndRunOnce) {  // R46
   std::string tasks;
-  for (int i = 0; i < 2000; ++i) tasks += i / 20 == 50 ? "slow()\n" : "1\n";
+  for (int i = 0; i < 2000; ++i) tasks += i / 100 == 10 ? "slow()\n" : "1\n";
   Arguments words = WithPuppet({"-j2"});
   // These tasks are slow until both slots have run one.
   words.push_back("chdir '" + folder_ + "'; sub slow { touch 'runs'; touch $ENV{FANMILL_SLOT}; " +
-                  "-e 1 && -e 2 or sleep 1 }");
+                  "-e 1 && -e 2 or select undef, undef, undef, 0.05 }");
   EXPECT_EQ(Of(words, tasks).exit_code, 0);
   EXPECT_TRUE(Exists("1") && Exists("2"));
-  EXPECT_EQ(TextOf("runs"), std::string(20, 'x'));
+  EXPECT_EQ(TextOf("runs"), std::string(100, 'x'));
 }
 
 TEST_F(RunTool, AToolMayExitAfterEachTaskWithoutAMessageOrAFurtherAttempt) {

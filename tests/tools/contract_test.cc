@@ -10,7 +10,6 @@
 #include "lib/os/pause_hook.h"
 #include "tests/os/temp_dir.h"
 #include "tests/process/executor_rig.h"
-#include "worker/tool/slot_codes.h"
 
 namespace fanmill {
 namespace {
@@ -252,27 +251,51 @@ TEST_F(ToolContract, AToolThatAsksToStayOutlastsTheIdleTime) {
   EXPECT_THAT(Of({"++$n"}), ElementsAre("2"));
 }
 
-TEST_F(ToolContract, ALateToolBeginsNoTaskAfterTheAnswerAtWhichItIsStopped) {  // R46
-  times_.late = times_.catch_up = Millis(1);
-  Of({"1"});
-  // Perl needs several writes for each of these answers.
-  Give(Texts(3000, "touch 'runs'; select undef, undef, undef, 0.01; 'y' x 20000"));
+TEST_F(ToolContract, AToolKeepsTheFewTasksThatItHasAndEachBeginsOnce) {  // R46, R155
+  Begin("$| = 0; sub ready { print qq(ready 1\\n); STDOUT->flush }");
+  // The tool holds its answers back, so the worker cannot know which tasks have begun.
+  Give(Texts(100, "touch 'runs'; await 'go'; $then = 'STDOUT->flush' if ++$n % 2 == 0; 1"));
   ASSERT_TRUE(Appears("runs"));
-  rig_->Clear(0, {kTakeBackIndex});
-  const Texts ends = Ends();
-  EXPECT_EQ(ends.back(), "CANCELLED 0");
-  EXPECT_EQ(ReadFile(folder_ / "runs"),
-            std::string(std::ranges::count(ends, std::string(20000, 'y')), 'x'));
+  rig_->Clear(0, {});
+  ASSERT_TRUE(rig_->Await([this] { return rig_->ended.size() == 68; }));
+  WriteFile(folder_ / "go", "");
+  Texts ends(32, "1");
+  ends.resize(100, "CANCELLED 0");
+  EXPECT_EQ(Ends(), ends);
+  EXPECT_EQ(ReadFile(folder_ / "runs"), std::string(32, 'x'));
 }
 
-TEST_F(ToolContract, ALateToolThatAsksToStayKeepsItsTasks) {  // R46
-  times_.late = times_.catch_up = Millis(1);
-  Begin("$wishes = ' stay'");
-  Of({"1"});
-  Give(Texts(20, "touch 'runs'; select undef, undef, undef, 0.01; 1"));
+TEST_F(ToolContract, SkippedTasksComeAgainInTheirOrder) {  // R46
+  times_.late = Duration{0};
+  Begin("$wishes = ' skip'");
+  Texts tasks(100, "$first or print(qq(skip $id\\n)), next; ++$n"), ends;
+  for (int n = 1; n <= 100; ++n) ends.push_back(std::to_string(n));
+  EXPECT_EQ(Of(tasks), ends);
+}
+
+TEST_F(ToolContract, AClearedSlotGivesSkippedTasksBackUnstartedAndKeepsItsProcess) {  // R46
+  Begin("$wishes = ' skip'");
+  Give(Texts(100, "$first or print(qq(skip $id\\n)), next; touch 'runs'; await 'go'; ++$n"));
   ASSERT_TRUE(Appears("runs"));
-  rig_->Clear(0, {kTakeBackIndex});
-  EXPECT_EQ(Ends(), Texts(20, "1"));
+  rig_->Clear(0, {});
+  rig_->Peek(0, {});  // the executor has followed the order before it
+  WriteFile(folder_ / "go", "");
+  ASSERT_TRUE(rig_->AwaitIdle());
+  EXPECT_EQ(std::ranges::count_if(rig_->ended, [](auto& end) { return !end.second.begun; }), 99);
+  EXPECT_EQ(Ends().front(), "1");
+  EXPECT_THAT(Of({"++$n"}), ElementsAre("2"));
+}
+
+TEST_F(ToolContract, AWrongSkipIsAFault) {
+  Begin("$wishes = ' skip' if $ENV{FANMILL_SLOT} == 1");
+  const std::string skips = "print qq(skip $id\\n); next";
+  EXPECT_THAT(Of({skips}), ElementsAre("FAILED 1"));
+  EXPECT_THAT(failure_.err, HasSubstr("skipped task '1/1000/1'; it must run a task with the word"));
+  EXPECT_THAT(Of({"1", "$first or print(qq(skip $id\\n)), next; 2", "3"}),
+              ElementsAre("1", "2", "3"));
+  EXPECT_THAT(Log(), Contains(HasSubstr("did not skip task '1/1003/1'")));
+  EXPECT_THAT(Of({skips}, 1), ElementsAre("FAILED 1"));
+  EXPECT_THAT(failure_.err, HasSubstr("wrote 'skip 1/1004/1' to stdout"));
 }
 
 TEST_F(ToolContract, AWorkerThatLeavesClosesStdinThenSendsTermThenKill) {
@@ -302,15 +325,14 @@ TEST_F(ToolContract, TheStopOfABatchThatAwaitsItsToolsClosesStdinThenSendsTermTh
   EXPECT_TRUE(Appears("end") && Appears("term"));
 }
 
-TEST_F(ToolContract, ADrainFinishesTheRunningTaskAndGivesBackTheRest) {
-  times_.drain = Duration{0};
-  Give({"touch 'runs'; await 'go'; 1", "hang", "3"});
+TEST_F(ToolContract, ADrainFinishesTheTasksThatTheToolHasAndGivesBackTheRest) {
+  Give({"touch 'runs'; await 'go'; 1", "2", "3"});
   ASSERT_TRUE(Appears("runs"));
   rig_->executor.value().Deliver(DrainSlots());
   Give({"4"}, 1);
   ASSERT_TRUE(rig_->Await([this] { return rig_->busy == 1; }));
   WriteFile(folder_ / "go", "");
-  EXPECT_THAT(Ends(), ElementsAre("1", "CANCELLED 0", "CANCELLED 0", "CANCELLED 0"));
+  EXPECT_THAT(Ends(), ElementsAre("1", "2", "3", "CANCELLED 0"));
 }
 
 TEST_F(ToolContract, ACancelOfTheRunningTaskGivesBackTheOthersUnstarted) {  // R154
@@ -327,23 +349,11 @@ TEST_F(ToolContract, ACancelOfTheRunningTaskGivesBackTheOthersUnstarted) {  // R
 }
 
 TEST_F(ToolContract, ACancelOfALaterTaskStopsTheToolOnlyWhenItGetsThere) {  // R154
-  times_.drain = Duration{0};
   Give({"touch 'runs'; await 'go'; 1", "2", "hang", "4"});
   ASSERT_TRUE(Appears("runs"));
   rig_->Clear(0, {2});
   WriteFile(folder_ / "go", "");
   EXPECT_THAT(Ends(), ElementsAre("1", "2", "CANCELLED 0", "CANCELLED 0"));
-}
-
-TEST_F(ToolContract, APauseStopsTheToolAfterAnAnswer) {  // R155
-  times_.drain = Duration{0};
-  Give({"touch 'runs'; await 'go'; 1", "hang"});
-  ASSERT_TRUE(Appears("runs"));
-  rig_->Clear(0, {});
-  rig_->Peek(0, {});  // the executor has followed the order before it
-  WriteFile(folder_ / "go", "");
-  EXPECT_THAT(Ends(), ElementsAre("1", "CANCELLED 0"));
-  EXPECT_THAT(Of({"3"}), ElementsAre("3"));
 }
 
 TEST_F(ToolContract, APauseKeepsTasksFromAToolThatStillStarts) {  // R155

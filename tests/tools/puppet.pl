@@ -7,7 +7,7 @@ sub await { select undef, undef, undef, 0.002 until -e $_[0] }
 eval for @ARGV;
 ready;
 while (<STDIN>) {
-    (undef, $id, my $size) = split;
+    (undef, $id, my $size, $first) = split;
     read STDIN, my $code, $size;
     my $value = eval $code;
     print $@ ? "fail $id 7 " . length($@) . "\n$@" : "ok $id " . length($value) . "\n$value";

@@ -96,7 +96,7 @@ TEST_F(SessionTakeBack, ClearsALateSlotForARecallThatTheWaitingTasksCannotMeet) 
   EXPECT_THAT(Recall(1, 90), Not(Contains(kClearsSlot)));
   EXPECT_THAT(Recall(1, 1), Contains(kClearsSlot));
   ASSERT_EQ(stage_.SaidLocal<ClearSlot>().size(), 1u) << "no task waits in the other slot";
-  EXPECT_TRUE(stage_.SaidLocal<ClearSlot>().at(0).stop.Contains(kTakeBackIndex));
+  EXPECT_TRUE(stage_.SaidLocal<ClearSlot>().at(0).stop.empty());
 }
 
 TEST_F(SessionTakeBack, QueuesNoTaskInASlotIfItMayNotRunAgain) {  // R46, R151

@@ -43,7 +43,7 @@ void ExecLoop::OnEnded(uint32_t slot_number) {
   if (!tools_.host.empty() && slot.maker->LacksProgram(task, slot_number, outcome)) {  // R114
     outcome.code = WithHostError(outcome.code, ENOENT);
   }
-  if (slot.AwaitsSweep()) {
+  if (slot.is_stop_awaited || slot.AwaitsSweep()) {
     NoteIfLast(outcome);
     return Hold(slot_number, std::move(outcome));
   }

@@ -1,7 +1,6 @@
 // The rules of the ExecLoop for Slurm jobs. R282
 #include <signal.h>
 
-#include "lib/os/clock.h"
 #include "worker/exec/exec_loop.h"
 
 namespace fanmill {
@@ -17,8 +16,8 @@ void ExecLoop::LookAtJob(uint32_t slot_number) {
     slot.phase = Phase::kTimedOut;
     return StopChild(slot_number, false);
   }
-  const Instant now = Now();
-  slot.job->SendSignals(slot.child.pid, now - slot.began);
+  const Instant now = CheckedNow();
+  slot.job->SendSignals(slot.child.pid, now - slot.limits_began);
   job_looks_.Set(slot_number, JobAttempt::NextLook(now));
 }
 
@@ -26,7 +25,7 @@ void ExecLoop::StopJobForMemory(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   slot.LogStop(JobAttempt::Stop::kMemory);
   const Duration delay = slot.job->StopForMemory(slot.child.pid);
-  const Instant term = After(Now(), delay);
+  const Instant term = After(CheckedNow(), delay);
   job_looks_.Set(slot_number, term);
   timers_.Set(slot_number, After(term, JobAttempt::kMemoryGrace));
   slot.killed_after = Duration{0};  // No process outlives the script.

@@ -25,6 +25,8 @@ constexpr Duration kTryAgainAfter = Millis(100);
 constexpr int kTriesMax = 50;
 constexpr size_t kMakersMax = 64;  // batches whose commands are prepared
 constexpr int kEventsMax = 128;    // per look
+// The loop wakes this often while a time limit runs. Only so can it measure its own delay.
+constexpr Duration kLookAtClockEvery = Millis(100);
 
 bool IsShortage(int error) {
   return error == EAGAIN || error == EMFILE || error == ENFILE || error == ENOMEM;
@@ -47,7 +49,7 @@ ExecLoop::ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders)
       slots_(tools.table.slots()),
       shared_term_(tools),
       tool_slots_(
-          tools, shared_term_, holders_,
+          tools, shared_term_, holders_, starts_,
           [this](uint32_t slot, int fd, uint32_t events) { Watch(slot, fd, kTool, events); }),
       timers_(tools.table.slots()),
       watch_output_(tools.table.slots()),
@@ -72,35 +74,40 @@ void ExecLoop::Run() {
   RunPromptly();
   while (!quitting_ || stops_.HasBatches()) {
     epoll_event events[kEventsMax];
-    const int n = epoll_wait(epoll_fd_, events, kEventsMax, WaitMillis());
+    const int n = epoll_wait(epoll_fd_, events, kEventsMax, PlanWait());
     FANMILL_CHECK(n >= 0 || errno == EINTR);
-    SkipSuspension(Now());
-    for (int i = 0; i < n; ++i) OnEvent(events[i]);
-    const Instant now = Now();
-    SkipSuspension(now);
+    expected_ = CheckedNow();
+    for (int i = 0; i < n; ++i) OnEvent(events[i], CheckedNow());
+    const Instant now = CheckedNow();
     if (shared_term_.NextDeadline() <= now) shared_term_.NoteSignals();
     while (const auto slot = timers_.TakeDue(now)) OnTimer(*slot);
     while (const auto slot = watch_output_.TakeDue(now)) WatchOutput(*slot);
     while (const auto slot = job_looks_.TakeDue(now)) LookAtJob(*slot);
-    tool_slots_.AdvanceDue(now);
+    tool_slots_.AdvanceDue(CheckedNow());
     StopGrantHolders();
     GoOnWithStops();
+    StartQueued();
     if (tell_at_ <= now) TellEnds();
     if (usage_.NextDeadline() <= now) usage_.SampleDue(now);
     if (reap_at_ <= now) ReapAdoptedSometimes();
   }
 }
 
-int ExecLoop::WaitMillis() const {
+int ExecLoop::PlanWait() {
+  const Instant now = CheckedNow();
   const Instant next = std::min({timers_.Next(), watch_output_.Next(), tool_slots_.NextDeadline(),
                                  reap_at_, stops_.NextDeadline(), tell_at_, usage_.NextDeadline(),
                                  shared_term_.NextDeadline(), job_looks_.Next()});
-  if (next == kNever) return -1;
-  const Duration wait = std::clamp(next - Now(), Duration(0), Seconds(3600));
-  return static_cast<int>((wait.count() + 999) / 1000);
+  const bool has_limits = timers_.Next() != kNever || tool_slots_.NextDeadline() != kNever;
+  const Duration wait_max = has_limits ? kLookAtClockEvery : Seconds(3600);
+  const Duration wait =
+      starts_.empty() ? std::clamp(next - now, Duration(0), wait_max) : Duration(0);
+  const bool is_endless = next == kNever && starts_.empty();
+  expected_ = is_endless ? kNever : After(expected_, wait);
+  return is_endless ? -1 : static_cast<int>((wait.count() + 999) / 1000);
 }
 
-void ExecLoop::OnEvent(const epoll_event& event) {
+void ExecLoop::OnEvent(const epoll_event& event, Instant now) {
   const auto slot_number = static_cast<uint32_t>(event.data.u64 >> kWhatBits);
   switch (event.data.u64 & ((1 << kWhatBits) - 1)) {
     case kOrders:
@@ -110,13 +117,13 @@ void ExecLoop::OnEvent(const epoll_event& event) {
     case kRoomForLines:
       return OnRoomForLines();
     case kTool:
-      return tool_slots_.Advance(slot_number);
+      return tool_slots_.Advance(slot_number, now);
     case kTooMuchMemory:
       return holders_.OnEvent();
     case kJobSignal:
       return shared_term_.NoteSignals();
     default:
-      return OnProcess(slot_number);
+      ReapIfEnded(slot_number);
   }
 }
 
@@ -181,7 +188,7 @@ void ExecLoop::Advance(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
   while (slot.next < slot.work.tasks.size()) {
     if (closed_) return GiveBackRest(slot_number);
-    slot.began = Now();
+    slot.began = slot.limits_began = CheckedNow();
     if (tools_.lines != nullptr && !tools_.lines->HasRoom()) {
       slot.phase = Phase::kWaiting;
       return;
@@ -189,6 +196,10 @@ void ExecLoop::Advance(uint32_t slot_number) {
     if (slot.work.grant != nullptr && !holders_.MakeRoom(*slot.work.grant)) {
       slot.phase = Phase::kWaiting;
       return timers_.Set(slot_number, After(slot.began, GrantHolders::kAskAgainAfter));
+    }
+    if (!starts_.Admit(slot_number)) {
+      slot.phase = Phase::kWaiting;
+      return;
     }
     SpawnFailure failure;
     const Start start = StartTask(slot_number, &failure);
@@ -223,6 +234,17 @@ void ExecLoop::TryAgain(uint32_t slot_number) {
   timers_.Set(slot_number, kNever);
   slots_[slot_number].phase = Phase::kIdle;
   Advance(slot_number);
+}
+
+void ExecLoop::StartQueued() {
+  starts_.BeginRound();
+  while (const std::optional<uint32_t> slot_number = starts_.TakeNext()) {
+    tool_slots_.AdvanceIfUsed(*slot_number);
+    Slot& slot = slots_[*slot_number];
+    if (slot.phase != Phase::kWaiting) continue;
+    if (slot.next == 0) slot.tally.emplace(tools_.answers, *slot_number, Now());  // No task ran.
+    TryAgain(*slot_number);
+  }
 }
 
 ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure) {
@@ -289,7 +311,7 @@ Instant ExecLoop::DeadlineOf(const Slot& slot) const {
     const auto share = usual_times_.Share(slot.work.batch, spec.timeout_percent());
     limit = std::min(limit, share.value_or(limit));
   }
-  return limit == Duration::max() ? kNever : After(slot.began, limit);
+  return limit == Duration::max() ? kNever : After(slot.limits_began, limit);
 }
 
 // What is usual holds for those too that began when nobody knew it.
@@ -324,6 +346,7 @@ void ExecLoop::OnTimer(uint32_t slot_number) {
     case Phase::kWaiting:
       return TryAgain(slot_number);
     case Phase::kRunning:
+      if (ReapIfEnded(slot_number)) return;
       slot.LogStop(JobAttempt::Stop::kTimeLimit);
       slot.phase = Phase::kTimedOut;
       return StopChild(slot_number, false);

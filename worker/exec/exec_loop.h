@@ -28,10 +28,15 @@
 // An ended attempt of `exec -u` is kUnread until that command has fetched its output, because the
 // sink stores none for an attempt that is retried or cancelled.
 //
+// A timeout or a stop first looks whether the task has ended. Such a task keeps its own result.
+//
+// A slot is also kWaiting for its turn in the StartQueue.
+//
 // After DrainSlots none starts: kWaiting becomes kIdle, and so does a slot whose task ends.
 //
 // Between a Pause and a Resume all of it stands still, the processes too, and no time passes: what
-// began and what is due move on by as much.
+// began and what is due move on by as much. If only this thread is late, the time counts as run
+// time, but towards no limit: a task may have stood at its full pipe.
 //
 // kStopped waits until nothing of what was stopped runs, and until what the batch's tasks left
 // behind in other sessions is killed too; then the slot is answered CANCELLED, and is kIdle.
@@ -59,6 +64,7 @@
 #include "worker/exec/handler.h"
 #include "worker/exec/shared_term.h"
 #include "worker/exec/slot_timers.h"
+#include "worker/exec/start_queue.h"
 #include "worker/exec/task_stops.h"
 #include "worker/exec/tool_slots.h"
 #include "worker/exec/usage_meter.h"
@@ -103,12 +109,13 @@ class ExecLoop {
   void OnOrder(Order& order);
   void OnRun(RunTasks& work);
   void OnClear(const ClearSlot& clear);
-  void OnEvent(const epoll_event& event);
+  void OnEvent(const epoll_event& event, Instant now);
   void OnTimer(uint32_t slot_number);
 
   // Starts the tasks in hand until one runs, waits, or none is left.
   void Advance(uint32_t slot_number);
   void TryAgain(uint32_t slot_number);  // of a slot that waits to start its next task
+  void StartQueued();
   enum class Start { kRuns, kFailed, kNotNow, kAwaitsPartners };
   Start StartTask(uint32_t slot_number, SpawnFailure* failure);
   TaskOutcome NotStartedFor(const TaskToRun& task, const SpawnFailure& failure) const;
@@ -125,7 +132,8 @@ class ExecLoop {
   void OnPeek(const PeekOutput& peek);
   bool AwaitsReader(uint32_t slot_number);
   void EndUnread(uint32_t slot_number);
-  void OnProcess(uint32_t slot_number);
+  // Returns false if the first process of the slot has not ended, or was reaped before.
+  bool ReapIfEnded(uint32_t slot_number);
   void OnEnded(uint32_t slot_number);
   void LookAtRest(uint32_t slot_number);
   void LookAtStoppedRest(uint32_t slot_number);
@@ -154,12 +162,16 @@ class ExecLoop {
 
   void OnPause(Pause& pause);
   bool IsResumed();
+  // Moves the deadlines by each suspension or delay of the loop so far, and returns the present
+  // time. A deadline that is set from another time would move by a delay that precedes it.
+  Instant CheckedNow();
   void SkipSuspension(Instant now);
-  void CountNot(Duration pause);
+  void CountNot(Duration pause, Instant now);
+  void ExtendDeadlines(Duration delay, Instant now);
 
   std::shared_ptr<CommandMaker> MakerOf(const RunTasks& work);
   void ReapAdoptedSometimes();
-  int WaitMillis() const;
+  int PlanWait();  // Returns the timeout for epoll_wait.
 
   const HandlerTools& tools_;
   Mailbox<Order>& orders_;
@@ -170,7 +182,9 @@ class ExecLoop {
   GrantHolders holders_;  // It outlives the slots.
   std::vector<Slot> slots_;
   SharedTerm shared_term_;
-  Instant skipped_until_{};  // No earlier suspension counts as run time.
+  Instant skipped_until_{};    // No earlier suspension counts as run time.
+  Instant expected_ = kNever;  // From this time on, the present round of the loop is late.
+  StartQueue starts_;
   ToolSlots tool_slots_;
   SlotTimers timers_;
   SlotTimers watch_output_;  // when to begin, if the task still runs

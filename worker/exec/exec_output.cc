@@ -6,7 +6,6 @@
 
 #include "lib/command/live_output.h"
 #include "lib/core/limits.h"
-#include "lib/os/clock.h"
 #include "worker/exec/exec_loop.h"
 
 namespace fanmill {
@@ -138,7 +137,7 @@ bool ExecLoop::AwaitsReader(uint32_t slot_number) {
     return false;
   slot.capture->Finish();
   slot.rest.before_unread = std::exchange(slot.phase, Phase::kUnread);
-  timers_.Set(slot_number, After(Now(), kReaderPatience));
+  timers_.Set(slot_number, After(CheckedNow(), kReaderPatience));
   return true;
 }
 

@@ -1,4 +1,4 @@
-// How all that runs stands still while the process is stopped (Ctrl-Z, or a suspension).
+// The time that counts towards no limit: a pause (Ctrl-Z), a suspension, or a delay of the loop.
 #include <poll.h>
 #include <unistd.h>
 
@@ -10,6 +10,12 @@
 #include "worker/process/standstill.h"
 
 namespace fanmill {
+namespace {
+
+// Shorter delays count, or else the limits would stand still on a worker that is always busy.
+constexpr Duration kUsualDelayMax = Millis(100);
+
+}  // namespace
 
 void ExecLoop::OnPause(Pause& pause) {
   shared_term_.NotePause();
@@ -21,7 +27,7 @@ void ExecLoop::OnPause(Pause& pause) {
   pollfd wanted{orders_.event_fd(), POLLIN, 0};
   while (!IsResumed()) poll(&wanted, 1, -1);
   skipped_until_ = Now();
-  CountNot(skipped_until_ - began);
+  CountNot(skipped_until_ - began, skipped_until_);
   standstill.End();
 }
 
@@ -36,26 +42,42 @@ bool ExecLoop::IsResumed() {
   return true;
 }
 
+Instant ExecLoop::CheckedNow() {
+  const Instant now = Now();
+  SkipSuspension(now);
+  if (now > After(expected_, kUsualDelayMax)) ExtendDeadlines(now - expected_, now);
+  return now;
+}
+
 void ExecLoop::SkipSuspension(Instant now) {  // R220
   if (tools_.suspension == nullptr) return;
   const Instant end = std::min(now, tools_.suspension->ended.load());
   const Instant begin =
       std::max(std::exchange(skipped_until_, now), tools_.suspension->began.load());
-  if (begin < end) CountNot(end - begin);
+  if (begin < end) CountNot(end - begin, now);
 }
 
-void ExecLoop::CountNot(Duration pause) {
-  const Instant now = Now();
+void ExecLoop::CountNot(Duration pause, Instant now) {
   for (Slot& slot : slots_) {
     if (slot.phase == Phase::kIdle || slot.phase == Phase::kStopped) continue;
     slot.began = std::min(slot.began + pause, now);
     slot.rest.since = std::min(slot.rest.since + pause, now);
   }
   shared_term_.Postpone(pause);
-  timers_.Postpone(pause);
-  job_looks_.Postpone(pause);
-  tool_slots_.Postpone(pause);
-  stops_.ExtendDeadlines(pause);
+  tool_slots_.SkipRunTime(pause, now);
+  ExtendDeadlines(pause, now);
+}
+
+void ExecLoop::ExtendDeadlines(Duration delay, Instant now) {
+  expected_ = After(expected_, delay);
+  for (Slot& slot : slots_) {
+    slot.limits_began = std::min(slot.limits_began + delay, now);
+    slot.rest.grace_began = std::min(slot.rest.grace_began + delay, now);
+  }
+  timers_.Postpone(delay);
+  job_looks_.Postpone(delay);
+  tool_slots_.ExtendDeadlines(delay);
+  stops_.ExtendDeadlines(delay);
 }
 
 }  // namespace fanmill

@@ -29,17 +29,17 @@ std::string NoteOf(const std::vector<Leftover>& killed) {
 
 }  // namespace
 
-void ExecLoop::OnProcess(uint32_t slot_number) {
+bool ExecLoop::ReapIfEnded(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
-  if (slot.child.pid < 0) return;  // an event older than the child's end
+  if (slot.child.pid < 0) return false;  // an event older than the child's end
   const bool runs = slot.phase == Phase::kRunning;
   const bool spares_rest = slot.SparesRest();
   const std::optional<Ending> ending = Reap(slot.child, spares_rest);
-  if (!ending.has_value()) return;
+  if (!ending.has_value()) return false;
   slot.usage = usage_.End(slot_number, ending->usage);
   const bool trails = spares_rest && IsLeftOf(ending->group);
-  const Instant now = Now();
-  slot.rest = {*ending, now, ""};
+  const Instant now = CheckedNow();
+  slot.rest = {*ending, now, now, ""};
   // The task may have ended by itself just before the kill. A job's script outlives it. R166
   const bool was_killed = ending->signaled && ending->code == SIGKILL;
   if (slot.used_too_much && (was_killed || slot.job.has_value())) slot.EndOverMemory();
@@ -48,13 +48,18 @@ void ExecLoop::OnProcess(uint32_t slot_number) {
     slot.holder = holders_.Add(slot_number, {.pid = ending->group, .group = ending->group},
                                slot.work.grant, GrantHolder::kCommand);
   }
-  if (!trails && !(runs && AwaitsStop(slot, now))) return OnEnded(slot_number);
-  if (!runs) return LookAtStoppedRest(slot_number);
-  slot.phase = Phase::kTrailing;
-  slot.rest.is_empty = !trails;
-  watch_output_.Set(slot_number, kNever);
-  if (slot.capture) WatchOutput(slot_number);
-  LookAtRest(slot_number);
+  if (!trails && !(runs && AwaitsStop(slot, now))) {
+    OnEnded(slot_number);
+  } else if (!runs) {
+    LookAtStoppedRest(slot_number);
+  } else {
+    slot.phase = Phase::kTrailing;
+    slot.rest.is_empty = !trails;
+    watch_output_.Set(slot_number, kNever);
+    if (slot.capture) WatchOutput(slot_number);
+    LookAtRest(slot_number);
+  }
+  return true;
 }
 
 void ExecLoop::KillRestForMemory(uint32_t slot_number) {  // R166
@@ -67,11 +72,11 @@ void ExecLoop::KillRestForMemory(uint32_t slot_number) {  // R166
 
 void ExecLoop::LookAtRest(uint32_t slot_number) {
   Slot& slot = slots_[slot_number];
-  const Instant now = Now();
+  const Instant now = CheckedNow();
   const bool can_write = tools_.lines == nullptr || tools_.lines->HasRoom();
-  const Duration trailed = now - slot.rest.since;
-  if (!can_write) slot.rest.since = now;  // and is not late
-  const Instant end = After(slot.rest.since, slot.PatienceForRest());
+  const Duration trailed = now - slot.rest.grace_began;
+  if (!can_write) slot.rest.grace_began = now;  // and is not late
+  const Instant end = After(slot.rest.grace_began, slot.PatienceForRest());
   const pid_t group = slot.rest.first.group;
   const Duration wait =
       can_write ? std::clamp(trailed, kLookAgainMin, kLookAgainMax) : kLookAgainMax;
@@ -95,8 +100,8 @@ void ExecLoop::LookAtRest(uint32_t slot_number) {
 
 void ExecLoop::LookAtStoppedRest(uint32_t slot_number) {
   const Slot& slot = slots_[slot_number];
-  const Instant now = Now();
-  const Instant end = After(slot.began, slot.killed_after);
+  const Instant now = CheckedNow();
+  const Instant end = After(slot.limits_began, slot.killed_after);
   if (now < end && IsLeftOf(slot.rest.first.group)) {
     const Duration wait = std::clamp(now - slot.rest.since, kLookAgainMin, kLookAgainMax);
     return timers_.Set(slot_number, std::min(After(now, wait), end));
@@ -108,7 +113,8 @@ void ExecLoop::LookAtStoppedRest(uint32_t slot_number) {
 // Notes whether the task that has ended received a signal together with its worker. Returns true
 // if it is too early to know.
 bool ExecLoop::AwaitsStop(Slot& slot, Instant now) {  // R66
-  const EndsWithWorker verdict = shared_term_.Judge(slot.Attempt(), closed_, now);
+  const EndsWithWorker verdict =
+      shared_term_.Judge(slot.Attempt(), closed_ || slot.is_stop_awaited, now);
   slot.was_stopped = verdict == EndsWithWorker::kYes;
   if (verdict == EndsWithWorker::kTooOften) {
     slot.rest.first.signaled = true;

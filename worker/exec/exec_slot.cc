@@ -167,6 +167,7 @@ TaskOutcome ExecSlot::TakeOutcome(const HandlerTools& tools, Instant ended) {
 void ExecSlot::BecomeIdle() {
   phase = Phase::kIdle;
   part = Part::kHeld;
+  is_stop_awaited = false;
   work = {};
   next = 0;
   tally.reset();

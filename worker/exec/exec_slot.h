@@ -36,9 +36,10 @@ struct ExecSlot {
   enum class Part { kHeld, kReleased, kStopped };  // if the task belongs to a gang. R285, R286
   // kTrailing: what the first process left running in its group.
   struct Rest {
-    Ending first{};    // how the first process ended,
-    Instant since;     // and when
-    std::string text;  // for a person, if it had to be killed
+    Ending first{};       // how the first process ended,
+    Instant since;        // and when
+    Instant grace_began;  // `since`, plus the time in which the worker has read no output
+    std::string text;     // for a person, if it had to be killed
     pb::Note note = pb::NO_NOTE;
     std::optional<Phase> before_unread = std::nullopt;
     bool is_empty = false;  // Nothing is left, and the slot waits only for a signal. R66
@@ -81,6 +82,7 @@ struct ExecSlot {
   bool watched = false;              // its output is read when there is some
   bool wrote_much = false;           // the task before did
   bool was_stopped = false;          // by StopAttempt, or by a SIGTERM to the whole worker
+  bool is_stop_awaited = false;      // A stop waits for the end of this attempt.
   bool used_too_much = false;        // It was killed because of its memory.
   Child child;
   std::optional<JobAttempt> job;
@@ -89,7 +91,8 @@ struct ExecSlot {
   AttemptUsage usage;  // of the attempt, once its first process has ended
   HeldProcesses kin;   // what stemmed from the child when it was told to stop
   Instant began;
-  Duration killed_after{0};    // kTimedOut, kStopping: the grace ends so long after `began`
+  Instant limits_began;        // `began`, plus the delays of the loop since then
+  Duration killed_after{0};    // kTimedOut, kStopping: the end of the grace, from `limits_began`
   int tries = 0;               // how often this task could not be started just now
   std::optional<Tally> tally;  // of what ended and was not told yet; while it has work
   TasksRan answer{};           // kStopped, kSweeping: sent when no process is left

@@ -44,6 +44,8 @@ void ExecLoop::OnClear(const ClearSlot& clear) {  // R154, R155
 
 void ExecLoop::StopSlot(uint32_t slot_number, bool now) {
   Slot& slot = slots_[slot_number];
+  slot.is_stop_awaited = slot.Runs();
+  if (slot.phase == Phase::kRunning) ReapIfEnded(slot_number);
   switch (slot.phase) {
     case Phase::kIdle:
     case Phase::kStopped:
@@ -58,13 +60,13 @@ void ExecLoop::StopSlot(uint32_t slot_number, bool now) {
       slot.phase = Phase::kStopping;
       StopChild(slot_number, now);
       break;
-    case Phase::kTrailing:  // its last words may be cut off, so it is as one that runs
-      slot.phase = Phase::kStopping;
+    case Phase::kTrailing:
+      if (slot.rest.is_empty || !IsLeftOf(slot.rest.first.group)) break;  // LookAtRest ends it.
+      slot.phase = Phase::kStopping;  // Its output may be cut off, so it counts as running.
       slot.KillRest();
       OnEnded(slot_number);
       break;
     case Phase::kUnread:
-      slot.rest.before_unread = Phase::kStopping;
       if (stops_.SweepOf(0) != nullptr) EndUnread(slot_number);
       break;
     case Phase::kTimedOut:  // has its TERM already
@@ -78,6 +80,7 @@ void ExecLoop::StopSlot(uint32_t slot_number, bool now) {
 void ExecLoop::OnStopAttempt(const StopAttempt& stop) {  // R149
   tool_slots_.StopOne(stop);
   Slot& slot = slots_[stop.slot];
+  if (slot.phase == Phase::kRunning) ReapIfEnded(stop.slot);
   const bool is_waiting_part = slot.phase == Phase::kWaiting && slot.work.place != nullptr;
   if (slot.phase != Phase::kRunning && !is_waiting_part) return;
   const TaskToRun& task = slot.task();
@@ -121,7 +124,8 @@ void ExecLoop::StopGrantHolders() {  // R165, R166
 void ExecLoop::StopChild(uint32_t slot_number, bool now) {
   Slot& slot = slots_[slot_number];
   const Duration grace = now ? Duration{0} : GraceOf(*slot.work.spec);
-  slot.killed_after = Now() - slot.began + grace;
+  const Instant stopped = CheckedNow();
+  slot.killed_after = stopped - slot.limits_began + grace;
   if (slot.child.pid < 0) return LookAtStoppedRest(slot_number);
   // While their parents live and tell of them. Where all is stopped, every descendant is ended.
   if (stops_.SweepOf(0) == nullptr) slot.kin.AddDescendants(slot.child.pid);
@@ -132,7 +136,7 @@ void ExecLoop::StopChild(uint32_t slot_number, bool now) {
   }
   SignalGroup(slot.child, SIGTERM);
   SignalGroup(slot.child, SIGCONT);
-  timers_.Set(slot_number, After(Now(), grace));
+  timers_.Set(slot_number, After(stopped, grace));
 }
 
 void ExecLoop::Hold(uint32_t slot_number, TaskOutcome outcome) {
@@ -155,8 +159,7 @@ void ExecLoop::Hold(uint32_t slot_number, TaskOutcome outcome) {
 bool ExecLoop::NothingRuns(uint32_t batch) const {
   if (tool_slots_.Has(batch)) return false;
   return std::none_of(slots_.begin(), slots_.end(), [batch](const Slot& slot) {
-    const bool ends = slot.phase == Phase::kStopping || slot.phase == Phase::kUnread ||
-                      slot.phase == Phase::kSweeping;
+    const bool ends = (slot.is_stop_awaited && slot.Runs()) || slot.phase == Phase::kSweeping;
     return batch == 0 ? ends || slot.child.pid > 0 : ends && slot.work.batch == batch;
   });
 }

@@ -25,6 +25,12 @@ void SetDefault(const pb::Spec& spec, const std::string& name, const std::string
     SetVariable(task, name, value);
 }
 
+// R209
+bool NeedsContainer(const RunTasks& work) {
+  return work.workplace != nullptr && work.workplace->software != nullptr &&
+         !work.workplace->software->words.empty();
+}
+
 // Each mpirun would bind its ranks to the host's first cores, even outside its affinity mask.
 void UnbindRanks(Variables& task) {
   for (const char* name : kMpiBindingVariables) {
@@ -108,11 +114,6 @@ Command WithGrant(Command command, const RunTasks& work, const Variables& worker
   if (work.place != nullptr) return AsPart(std::move(command), work, worker_environment);
   if (!NeedsContainer(work)) return command;
   return InContainer(std::move(command), *work.workplace->software, worker_environment);
-}
-
-bool NeedsContainer(const RunTasks& work) {
-  return work.workplace != nullptr && work.workplace->software != nullptr &&
-         !work.workplace->software->words.empty();
 }
 
 std::string MemoryExcessText(const Grant& grant) {

@@ -24,8 +24,6 @@ inline bool IsSameGrant(const std::shared_ptr<const Grant>& a,
 // variables win over TMPDIR, PWD and those for CPUs, but not over those for files, memory and
 // items. The part of a gang also gets its variables, and meets the other parts first.
 Command WithGrant(Command command, const RunTasks& work, const Variables& worker_environment);
-// Returns true if WithGrant also wraps the command in a container. R209
-bool NeedsContainer(const RunTasks& work);
 
 // Returns "used more than --memory 8G".
 std::string MemoryExcessText(const Grant& grant);

@@ -3,7 +3,6 @@
 #ifndef FANMILL_WORKER_EXEC_TOOL_H_
 #define FANMILL_WORKER_EXEC_TOOL_H_
 
-#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -26,16 +25,12 @@ class Tool {
   std::unique_ptr<ToolProcess> Start(Instant now, const RunTasks& work,
                                      const WatchDescriptor& watch);
   void OnReady();
-  // A process has given its first answer so long after its start.
-  void OnFirstAnswer(Duration after) { start_cost_ = std::min(start_cost_, after); }
   void OnReadyEnded() { --ready_; }
   // `what` the process did that was started at `started`.
   void OnFailedStart(Instant now, Instant started, const std::string& what);
 
   // Returns true if tasks should not wait for the next start.
   bool IsGivenUp() const;
-  // Returns how long a process must have had its tasks before they are worth a new start.
-  Duration LateAfter() const { return std::max(times_.late, 2 * start_cost_); }
   // Returns true if its batch has ended: the session has then released the spec.
   bool IsOver() const { return batch_ != 0 && spec_.expired(); }
   // Returns true if its batch waits for its processes to exit by themselves. R207
@@ -59,7 +54,6 @@ class Tool {
   std::string failure_;
   bool lacks_files_ = false;  // as in the SpawnFailure of the last start
   Instant next_start_{};
-  Duration start_cost_ = Seconds(86400);  // the least one; the first task may load a model too
 };
 
 }  // namespace fanmill

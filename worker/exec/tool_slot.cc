@@ -4,7 +4,6 @@
 #include <iterator>
 
 #include "lib/core/handlers.h"
-#include "lib/os/clock.h"
 #include "worker/exec/grant.h"
 #include "worker/exec/handler.h"
 
@@ -27,7 +26,10 @@ void ToolSlot::Run(std::shared_ptr<Tool> tool, RunTasks work, Instant now) {
 void ToolSlot::Stop(const StopTasks& stop, Instant now) {
   if (tasks_ != nullptr && Concerns(stop, tasks_->work().batch)) {
     is_cancelled_ = true;
-    if (busy_ != nullptr) busy_->process->Stop(now, stop.now);
+    if (busy_ != nullptr) {
+      ReadAnswers(now);  // These tasks keep their results.
+      busy_->process->Stop(now, stop.now);
+    }
   }
   for (Instance& instance : instances_) {
     if (&instance == busy_ || !Concerns(stop, instance.tool->batch())) continue;
@@ -42,24 +44,29 @@ void ToolSlot::Stop(const StopTasks& stop, Instant now) {
 
 void ToolSlot::StopOne(const StopAttempt& stop, Instant now) {
   if (tasks_ == nullptr || busy_ == nullptr || !tasks_->Runs(stop)) return;
+  ReadAnswers(now);
+  if (!answers_.empty()) return;
   is_cancelled_ = true;
   busy_->process->Stop(now, MayBeRescheduled(tools_.suspension, now));
 }
 
 void ToolSlot::Clear(const ClearSlot& clear, Instant now) {
-  if (tasks_ != nullptr) tasks_->Clear(clear.stop, now);
+  if (tasks_ != nullptr) tasks_->Clear(clear.stop);
 }
 
-void ToolSlot::Postpone(Duration pause) {
-  if (tasks_ != nullptr) tasks_->Postpone(pause, Now());
-  for (Instance& instance : instances_) instance.process->Postpone(pause);
+void ToolSlot::SkipRunTime(Duration pause, Instant now) {
+  if (tasks_ != nullptr) tasks_->Postpone(pause, now);
 }
 
-Instant ToolSlot::Advance(Instant now, Instant drains_since) {
+void ToolSlot::ExtendDeadlines(Duration delay) {
+  for (Instance& instance : instances_) instance.process->Postpone(delay);
+}
+
+Instant ToolSlot::Advance(Instant now, bool drains) {
   Instant due = kNever;
   if (tasks_ != nullptr) {
     do {
-      due = AdvanceTasks(*tasks_, now, drains_since);
+      due = AdvanceTasks(*tasks_, now, drains);
     } while (due <= now && !tasks_->IsDone());
     due = std::min(due, tasks_->Report(now));
     if (tasks_->IsDone()) {
@@ -72,8 +79,7 @@ Instant ToolSlot::Advance(Instant now, Instant drains_since) {
   return std::min(due, AdvanceIdle(now));
 }
 
-Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_since) {
-  const bool drains = drains_since != kNever;
+Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, bool drains) {
   if (((drains || tasks.IsCleared()) && tasks.IsWaiting()) || (is_cancelled_ && busy_ == nullptr)) {
     tasks.GiveBack(now);
     return now;
@@ -81,9 +87,7 @@ Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_sin
   if (busy_ == nullptr) return ChooseProcess(tasks, now);
   ToolProcess& process = *busy_->process;
   if (process.phase() == ToolPhase::kReady && tasks.IsWaiting()) tasks.SendTo(process, now);
-  if (answers_.empty()) answered_ = now;
-  std::ranges::move(busy_->Advance(now), std::back_inserter(answers_));
-  tasks.AddOutput(process.TakeOutput());
+  ReadAnswers(now);
   const bool has_answers = !answers_.empty();
   // R66: a tool may answer early when it receives SIGTERM.
   Ending ending = {};
@@ -109,20 +113,20 @@ Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_sin
   tasks.OnAnswers(std::exchange(answers_, {}), now);
   if (tasks.IsDone() || (process.phase() == ToolPhase::kReady && tasks.IsWaiting())) return now;
   if (process.phase() == ToolPhase::kGone) return OnGone(tasks, now, drains);
-  // Tasks cannot be taken out of a tool. Right after an answer, stopping it loses the least work.
-  const Instant leaves_since = std::min(drains_since, tasks.paused_since());
-  if (tasks.RunsCancelled() ||
-      (has_answers && After(leaves_since, tools_.tool.times.drain) <= now)) {
+  // A tool may have begun any task that it has, so only a cancel is a reason to stop it. R46, R154
+  const Instant cancel_at = is_cancelled_ ? kNever : tasks.CancelAt();
+  if (cancel_at <= now) {
     is_cancelled_ = true;
     process.Stop(now, false);
+    return process.Deadline();
   }
-  if (process.phase() != ToolPhase::kReady || process.wishes().stay) return process.Deadline();
-  // A signal to the group cannot freeze a tool in a container before its next task.
-  if (NeedsContainer(tasks.work())) return process.Deadline();
-  const Instant take_back_at = tasks.TakeBackAt();  // R46
-  if (now < take_back_at) return std::min(take_back_at, process.Deadline());
-  process.StopAtAnswer();
-  return process.Deadline();
+  return std::min(cancel_at, process.Deadline());
+}
+
+void ToolSlot::ReadAnswers(Instant now) {
+  if (answers_.empty()) answered_ = now;
+  std::ranges::move(busy_->Advance(now), std::back_inserter(answers_));
+  tasks_->AddOutput(busy_->process->TakeOutput());
 }
 
 Instant ToolSlot::ChooseProcess(ToolTasks& tasks, Instant now) {
@@ -142,6 +146,7 @@ Instant ToolSlot::ChooseProcess(ToolTasks& tasks, Instant now) {
     if (may_start && work.grant != nullptr && !holders_.MakeRoom(*work.grant)) {
       return After(now, GrantHolders::kAskAgainAfter);
     }
+    if (may_start && !starts_.Admit(work.slot)) return kNever;
     auto process = may_start ? tool_->Start(now, work, watch_) : nullptr;
     if (process == nullptr) {
       tasks.Refuse(now);
@@ -203,7 +208,6 @@ std::vector<ToolAnswer> ToolSlot::Instance::Advance(Instant now) {
   if (gone != kNever) return {};
   std::vector<ToolAnswer> answers = process->Advance(now);
   if (process->phase() == ToolPhase::kReady && !std::exchange(was_ready, true)) tool->OnReady();
-  if (!answers.empty() && !std::exchange(has_answered, true)) tool->OnFirstAnswer(now - started);
   if (holder != nullptr && holder->UsesTooMuch()) {  // R166
     process->KillForMemory(now, MemoryExcessText(*grant));
   }

@@ -10,6 +10,7 @@
 
 #include "worker/exec/grant_holders.h"
 #include "worker/exec/handler.h"
+#include "worker/exec/start_queue.h"
 #include "worker/exec/tool.h"
 #include "worker/exec/tool_tasks.h"
 #include "worker/tool/tool_process.h"
@@ -18,19 +19,19 @@ namespace fanmill {
 
 class ToolSlot {
  public:
-  ToolSlot(const HandlerTools& tools, SharedTerm& term, GrantHolders& holders,
+  ToolSlot(const HandlerTools& tools, SharedTerm& term, GrantHolders& holders, StartQueue& starts,
            WatchDescriptor watch)
-      : tools_(tools), term_(term), holders_(holders), watch_(std::move(watch)) {}
+      : tools_(tools), term_(term), holders_(holders), starts_(starts), watch_(std::move(watch)) {}
 
   // Advance follows each of these.
   void Run(std::shared_ptr<Tool> tool, RunTasks work, Instant now);
   void Stop(const StopTasks& stop, Instant now);
   void StopOne(const StopAttempt& stop, Instant now);
   void Clear(const ClearSlot& clear, Instant now);
-  void Postpone(Duration pause);
-  // Does what is due, and returns when it wants the next call. `drains_since`: kNever if the
-  // worker does not drain.
-  Instant Advance(Instant now, Instant drains_since);
+  void SkipRunTime(Duration pause, Instant now);
+  void ExtendDeadlines(Duration delay);
+  // Does what is due, and returns when it wants the next call.
+  Instant Advance(Instant now, bool drains);
 
   // Returns true if the batch (0: any) still has tasks or a process here.
   bool Has(uint32_t batch) const;
@@ -46,7 +47,6 @@ class ToolSlot {
     std::shared_ptr<const Grant> grant;
     std::unique_ptr<GrantHolder> holder;  // until it is gone, if it has memory or items
     bool was_ready = false;
-    bool has_answered = false;
     Instant gone = kNever;
 
     std::vector<ToolAnswer> Advance(Instant now);
@@ -55,13 +55,15 @@ class ToolSlot {
 
   // Each returns when it wants the next call.
   Instant AdvanceIdle(Instant now);
-  Instant AdvanceTasks(ToolTasks& tasks, Instant now, Instant drains_since);
+  Instant AdvanceTasks(ToolTasks& tasks, Instant now, bool drains);
   Instant ChooseProcess(ToolTasks& tasks, Instant now);
   Instant OnGone(ToolTasks& tasks, Instant now, bool drains);
+  void ReadAnswers(Instant now);  // REQUIRES: a process has the tasks.
 
   const HandlerTools& tools_;
   SharedTerm& term_;
   GrantHolders& holders_;
+  StartQueue& starts_;
   const WatchDescriptor watch_;
   std::list<Instance> instances_;  // the one that was used last comes first
   std::shared_ptr<Tool> tool_;     // of the tasks

@@ -14,15 +14,15 @@ void ToolSlots::Run(RunTasks work) {
   if (tool == nullptr) tool = std::make_shared<Tool>(tools_, work);
   const uint32_t number = work.slot;
   const auto watch = [this, number](int fd, uint32_t events) { watch_(number, fd, events); };
-  slots_.try_emplace(number, tools_, term_, holders_, watch)
+  slots_.try_emplace(number, tools_, term_, holders_, starts_, watch)
       .first->second.Run(tool, std::move(work), Now());
-  Advance(number);
+  Advance(number, Now());
 }
 
 void ToolSlots::Stop(const StopTasks& stop) {
   for (auto& [number, slot] : slots_) {
     slot.Stop(stop, Now());
-    Advance(number);
+    Advance(number, Now());
   }
 }
 
@@ -30,36 +30,40 @@ void ToolSlots::StopOne(const StopAttempt& stop) {
   const auto slot = slots_.find(stop.slot);
   if (slot == slots_.end()) return;
   slot->second.StopOne(stop, Now());
-  Advance(stop.slot);
+  Advance(stop.slot, Now());
 }
 
 void ToolSlots::Clear(const ClearSlot& clear) {
   const auto slot = slots_.find(clear.slot);
   if (slot == slots_.end()) return;
   slot->second.Clear(clear, Now());
-  Advance(clear.slot);
+  Advance(clear.slot, Now());
 }
 
 void ToolSlots::Drain() {
-  drains_since_ = Now();
-  for (const auto& [number, slot] : slots_) Advance(number);
+  drains_ = true;
+  for (const auto& [number, slot] : slots_) Advance(number, Now());
+}
+
+void ToolSlots::SkipRunTime(Duration pause, Instant now) {
+  for (auto& [number, slot] : slots_) slot.SkipRunTime(pause, now);
 }
 
 // A timer that is too early only sets the next one.
-void ToolSlots::Postpone(Duration pause) {
-  for (auto& [number, slot] : slots_) slot.Postpone(pause);
+void ToolSlots::ExtendDeadlines(Duration delay) {
+  for (auto& [number, slot] : slots_) slot.ExtendDeadlines(delay);
 }
 
-void ToolSlots::Advance(uint32_t slot) {
-  timers_.Set(slot, slots_.at(slot).Advance(Now(), drains_since_));
+void ToolSlots::Advance(uint32_t slot, Instant now) {
+  timers_.Set(slot, slots_.at(slot).Advance(now, drains_));
 }
 
 void ToolSlots::AdvanceIfUsed(uint32_t slot) {
-  if (slots_.contains(slot)) Advance(slot);
+  if (slots_.contains(slot)) Advance(slot, Now());
 }
 
 void ToolSlots::AdvanceDue(Instant now) {
-  while (const auto slot = timers_.TakeDue(now)) Advance(*slot);
+  while (const auto slot = timers_.TakeDue(now)) Advance(*slot, now);
 }
 
 const ToolTasks* ToolSlots::TasksIn(uint32_t slot) const {

@@ -23,10 +23,12 @@ class ToolSlots {
   // After this, the loop calls Advance with the slot for each event of the descriptor.
   using Watch = std::function<void(uint32_t slot, int fd, uint32_t events)>;
 
-  ToolSlots(const HandlerTools& tools, SharedTerm& term, GrantHolders& holders, Watch watch)
+  ToolSlots(const HandlerTools& tools, SharedTerm& term, GrantHolders& holders, StartQueue& starts,
+            Watch watch)
       : tools_(tools),
         term_(term),
         holders_(holders),
+        starts_(starts),
         watch_(std::move(watch)),
         timers_(tools.table.slots()) {}
 
@@ -35,8 +37,9 @@ class ToolSlots {
   void StopOne(const StopAttempt& stop);
   void Clear(const ClearSlot& clear);
   void Drain();
-  void Postpone(Duration pause);
-  void Advance(uint32_t slot);
+  void SkipRunTime(Duration pause, Instant now);
+  void ExtendDeadlines(Duration delay);
+  void Advance(uint32_t slot, Instant now);
   void AdvanceIfUsed(uint32_t slot);  // It does nothing if the slot has never had a tool.
   void AdvanceDue(Instant now);
   Instant NextDeadline() const { return timers_.Next(); }
@@ -51,11 +54,12 @@ class ToolSlots {
   const HandlerTools& tools_;
   SharedTerm& term_;
   GrantHolders& holders_;
+  StartQueue& starts_;
   const Watch watch_;
   std::map<std::pair<std::string, uint32_t>, std::shared_ptr<Tool>> known_;  // by handler and batch
   std::map<uint32_t, ToolSlot> slots_;                                       // that have had a tool
   SlotTimers timers_;
-  Instant drains_since_ = kNever;
+  bool drains_ = false;
 };
 
 }  // namespace fanmill

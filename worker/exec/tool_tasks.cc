@@ -13,6 +13,9 @@ namespace {
 
 constexpr Duration kReportEvery = Millis(20);
 constexpr int kFaultCode = 1;  // of a failed task for which the tool gave no code
+// A tool that cannot skip tasks keeps all that it has, so slow ones would queue in one slot. R46
+constexpr size_t kKeptTasksMax = 32;
+constexpr size_t kGroupGrowth = 2;  // after a late group
 
 }  // namespace
 
@@ -21,13 +24,17 @@ ToolTasks::ToolTasks(const HandlerTools& tools, const Tool& tool, RunTasks work,
       tool_(tool),
       work_(std::move(work)),
       tally_(tools.answers, work_.slot, now),
+      group_(work_.tasks.size()),
       since_(now) {}
 
 void ToolTasks::SendTo(ToolProcess& process, Instant now) {
   process.set_answer_bytes_max(AnswerBytesMax());
   if (process.wishes().single) tally_.GiveBackAfter(next_, work_, now, kTakesOneCode);
   if (process.wishes().output && !output_.has_value()) output_.emplace();
-  const size_t end = next_ < suspected_ ? next_ + 1 : work_.tasks.size();
+  const size_t group_max = process.wishes().skip ? work_.tasks.size() : kKeptTasksMax;
+  const bool was_late = now >= After(sent_at_, tools_.tool.times.late);
+  group_ = was_late || next_ < suspected_ ? 1 : std::min(group_ * kGroupGrowth, group_max);
+  const size_t end = std::min(next_ + group_, work_.tasks.size());
   for (; sent_ < end; ++sent_) {
     const TaskToRun& task = work_.tasks[sent_];
     process.Send(now, absl::StrCat(work_.batch, "/", task.number, "/", task.attempt), task.payload);
@@ -45,8 +52,9 @@ void ToolTasks::AddOutput(std::string_view bytes) {
 
 // Answers that arrive together share their time equally.
 void ToolTasks::OnAnswers(std::vector<ToolAnswer> answers, Instant now) {
+  const bool has_skipped = !answers.empty() && answers.back().is_skip;
+  if (has_skipped) answers.pop_back();
   auto left = static_cast<int64_t>(answers.size());
-  if (left > 0 && now - sent_at_ >= tool_.LateAfter()) first_late_ = std::min(first_late_, now);
   for (ToolAnswer& answer : answers) {
     const Duration run = (now - since_) / left--;
     since_ += run;
@@ -70,6 +78,7 @@ void ToolTasks::OnAnswers(std::vector<ToolAnswer> answers, Instant now) {
     }
     AddWithOutput(std::move(outcome), since_);
   }
+  if (has_skipped) sent_ = next_;  // R46
 }
 
 void ToolTasks::OnEnd(const ToolEnd& end, Instant now) {
@@ -118,17 +127,16 @@ const TaskToRun* ToolTasks::FindSent(uint32_t batch, uint64_t task) const {
   return nullptr;
 }
 
-void ToolTasks::Clear(const RangeSet& cancelled, Instant now) {
-  if (cancelled.empty()) paused_since_ = std::min(paused_since_, now);
+void ToolTasks::Clear(const RangeSet& cancelled) {
+  is_cleared_ = true;
   for (const auto& [begin, end] : cancelled.ranges()) cancelled_.Add(begin, end);
   if (sent_ > next_) tally_.GiveBackAfter(sent_ - 1, work_, since_);
 }
 
-// One slow task is no reason, because quick ones may follow it. A single task behind the running
-// one would start no sooner in another slot.
-Instant ToolTasks::TakeBackAt() const {
-  if (!cancelled_.Contains(kTakeBackIndex) || sent_ <= next_ + 2) return kNever;
-  return After(first_late_, tools_.tool.times.catch_up);
+// The tool may already be past a quick task, and a stop would then repeat one of the next ones.
+Instant ToolTasks::CancelAt() const {
+  if (sent_ == next_ || !cancelled_.Contains(work_.tasks[next_].index)) return kNever;
+  return sent_ == next_ + 1 ? since_ : After(since_, tools_.tool.times.late);
 }
 
 void ToolTasks::Refuse(Instant now) {

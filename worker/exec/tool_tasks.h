@@ -32,9 +32,9 @@ class ToolTasks {
   void OnAnswers(std::vector<ToolAnswer> answers, Instant now);
   // The process has ended. The tasks that are not to blame wait for the next one.
   void OnEnd(const ToolEnd& end, Instant now);
-  // No process gets further tasks. `cancelled` has the indexes of those that must not run; it is
-  // empty for a pause. R154, R155
-  void Clear(const RangeSet& cancelled, Instant now);
+  // No process gets further tasks. `cancelled` has the indexes of those that must not run. R46,
+  // R154, R155
+  void Clear(const RangeSet& cancelled);
   // Each ends all remaining tasks.
   void Refuse(Instant now);
   void GiveBack(Instant now);
@@ -50,13 +50,9 @@ class ToolTasks {
   const TaskToRun* FindSent(uint32_t batch, uint64_t task) const;
   // Returns the stdout of the running task, or null if its tool lacks the wish `output`.
   const CapturedStream* output() const { return output_.has_value() ? &*output_ : nullptr; }
-  bool RunsCancelled() const {
-    return sent_ > next_ && cancelled_.Contains(work_.tasks[next_].index);
-  }
-  bool IsCleared() const { return !cancelled_.empty() || paused_since_ != kNever; }
-  Instant paused_since() const { return paused_since_; }
-  // Returns when the process should be stopped for the sake of idle slots, or kNever. R46
-  Instant TakeBackAt() const;
+  // Returns when the process has to be stopped because it runs a cancelled task, or kNever. R154
+  Instant CancelAt() const;
+  bool IsCleared() const { return is_cleared_; }
   // Returns the first attempt without an end. REQUIRES: !IsDone().
   SharedTerm::Attempt Running(Instant ended, Ending ending = {}) const {
     return {work_.batch, work_.tasks[next_].task, work_.tasks[next_].attempt, since_, ended,
@@ -78,13 +74,13 @@ class ToolTasks {
   size_t next_ = 0;       // the first task that has not ended
   size_t sent_ = 0;       // the first task that the process does not have
   size_t suspected_ = 0;  // the tasks before this one are sent one at a time
+  size_t group_;          // how many tasks were last sent together, at most
   pid_t pid_ = 0;
   Instant since_;  // when task next_ began
-  Instant sent_at_;
-  Instant first_late_ = kNever;  // when the first late answer arrived
+  Instant sent_at_ = kNever;
   Instant report_at_ = kNever;
   RangeSet cancelled_;  // indexes
-  Instant paused_since_ = kNever;
+  bool is_cleared_ = false;
   // It outlasts a process, because the same attempt may continue in the next one.
   std::optional<CapturedStream> output_;
 };

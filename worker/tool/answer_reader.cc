@@ -37,13 +37,6 @@ void Reserve(std::string& bytes, uint64_t size) {
     madvise(first, room - room % kHugePageBytes, MADV_HUGEPAGE);
 }
 
-bool MayBeginAnswer(std::string_view bytes) {
-  const auto fits = [bytes](std::string_view word) {
-    return word.starts_with(bytes.substr(0, word.size()));
-  };
-  return fits("ok ") || fits("fail ");
-}
-
 }  // namespace
 
 void AnswerReader::Add(std::string_view bytes) {
@@ -55,8 +48,7 @@ void AnswerReader::Add(std::string_view bytes) {
 AnswerReader::Got AnswerReader::Next() {
   if (!is_ready_) return NextBeforeReady();
   if (!missing_.has_value()) {
-    if (!MayBeginAnswer(rest()))
-      return Wrong(rest(), ", which is only for answers; print to stderr");
+    if (!MayBeginAnswer()) return Wrong(rest(), ", which is only for answers; print to stderr");
     const size_t end = rest().substr(0, kToolLineBytesMax).find('\n');
     if (end == std::string_view::npos && rest().size() < kToolLineBytesMax) return Got::kNothing;
     if (end == std::string_view::npos || !ReadHead(rest().substr(0, end))) {
@@ -72,7 +64,7 @@ AnswerReader::Got AnswerReader::Next() {
   *missing_ -= bytes.size();
   if (*missing_ > 0) return Got::kNothing;
   // A tool that counts characters announces too few bytes. Its value must not pass, cut short.
-  if (!MayBeginAnswer(rest())) {
+  if (!MayBeginAnswer()) {
     return Wrong(rest(),
                  " after an answer; SIZE must count all bytes, and other text goes to stderr");
   }
@@ -96,15 +88,26 @@ AnswerReader::Got AnswerReader::NextBeforeReady() {
     wishes_.single |= word == "single" || word == "output";
     wishes_.output |= word == "output";
     wishes_.stay |= word == "stay";
+    wishes_.skip |= word == "skip";
   }
   if (is_ready_) return Got::kReady;
   return is_version ? Wrong(line, " (expected 'ready 1')") : Got::kLog;
 }
 
+bool AnswerReader::MayBeginAnswer() const {
+  const auto fits = [bytes = rest()](std::string_view word) {
+    return word.starts_with(bytes.substr(0, word.size()));
+  };
+  return fits("ok ") || fits("fail ") || (wishes_.skip && fits("skip "));
+}
+
 bool AnswerReader::ReadHead(std::string_view line) {
-  const bool has_failed = TakeWord(line) == "fail";
+  const std::string_view kind = TakeWord(line);
+  const bool has_failed = kind == "fail";
   answer_ = {};
   answer_.id = TakeWord(line);
+  answer_.is_skip = kind == "skip";
+  if (answer_.is_skip) return true;
   if (has_failed && (!TakeNumber(line, answer_.code) || answer_.code < 1 ||
                      answer_.code > static_cast<int>(kExitCodeMax))) {
     return false;

@@ -17,10 +17,11 @@ inline constexpr size_t kToolLineBytesMax = 4096;
 
 struct ToolAnswer {
   std::string id;
-  int code = 0;       // 0: ok
-  uint64_t size = 0;  // as the tool announced it
-  std::string bytes;  // empty if `size` is above the reader's limit
-  std::string note;   // the stderr of a task that has succeeded
+  int code = 0;          // 0: ok
+  uint64_t size = 0;     // as the tool announced it
+  std::string bytes;     // empty if `size` is above the reader's limit
+  std::string note;      // the stderr of a task that has succeeded
+  bool is_skip = false;  // The tool has not begun the task.
 };
 
 // The words behind `ready 1`.
@@ -28,6 +29,7 @@ struct ToolWishes {
   bool single = false;  // It takes one task at a time.
   bool stay = false;    // The worker keeps the process, even if it is idle.
   bool output = false;  // Its stderr during a task is the task's stdout. It implies `single`. R206
+  bool skip = false;    // It skips the tasks that wait behind slow ones. R46
 };
 
 class AnswerReader {
@@ -50,6 +52,7 @@ class AnswerReader {
 
  private:
   Got NextBeforeReady();
+  bool MayBeginAnswer() const;
   bool ReadHead(std::string_view line);
   Got Wrong(std::string_view bytes, std::string_view why);
 

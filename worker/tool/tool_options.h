@@ -18,9 +18,7 @@ struct ToolTimes {
   Duration idle = Seconds(60);        // without a task, until the end of stdin
   Duration end = Seconds(5);          // from the end of stdin to SIGTERM
   Duration silence = Seconds(10);     // in the middle of an answer
-  Duration drain = Seconds(1);        // for the tasks that a tool has when the worker drains
-  Duration late = Millis(250);        // for the tasks that a tool has; later answers are late
-  Duration catch_up = Millis(100);    // for the tasks behind the first late answer
+  Duration late = Millis(100);        // for tasks that were sent together as quick ones
 };
 
 struct ToolLine {

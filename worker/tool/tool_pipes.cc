@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <csignal>
 #include <memory>
 
 #include "lib/os/process.h"
@@ -71,19 +70,6 @@ void ToolPipes::Write() {
 void ToolPipes::CloseStdin() { stdin_ = FileDescriptor(); }
 
 size_t ToolPipes::CountUnread() const { return queued_.size() - written_ + BytesIn(stdin_); }
-
-// See "Managing signals" in fcntl(2).
-bool ToolPipes::FreezeAtWrite(pid_t group) {
-  const int fd = stdout_.get();
-  // The signal cuts a write short that waits for room, and a tool may not expect that.
-  fcntl(fd, F_SETPIPE_SZ, static_cast<int>(kPipeBytesMax));
-  return fcntl(fd, F_SETOWN, -group) == 0 && fcntl(fd, F_SETSIG, SIGSTOP) == 0 &&
-         BytesIn(stdout_) == 0 && fcntl(fd, F_SETFL, O_NONBLOCK | O_ASYNC) == 0;
-}
-
-void ToolPipes::EndFreezing() {
-  if (stdout_.get() >= 0) fcntl(stdout_.get(), F_SETFL, O_NONBLOCK);
-}
 
 const char* ToolPipes::ClosedByTool() const {
   if (stdout_.get() < 0) return "stdout";

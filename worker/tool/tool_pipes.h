@@ -28,11 +28,6 @@ class ToolPipes {
   // Returns how many of the queued bytes the tool has not read.
   size_t CountUnread() const;
 
-  // From now on, the kernel sends SIGSTOP to the process group within each write to stdout, so the
-  // writer cannot run further. Returns false if bytes wait in stdout, or if the kernel refuses.
-  bool FreezeAtWrite(pid_t group);
-  void EndFreezing();
-
   // Each returns the bytes that wait in the pipe.
   std::string ReadStdout() { return Read(stdout_); }
   std::string ReadStderr() { return Read(stderr_); }

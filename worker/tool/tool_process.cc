@@ -19,7 +19,6 @@ constexpr Duration kLateStart = Seconds(10);
 // A process that exits closes its pipes first.
 constexpr Duration kExitAfterClose = Seconds(1);
 constexpr Duration kToolSweepEvery = Millis(1);
-constexpr Duration kContinueEvery = Millis(10);
 
 std::string EndingText(const Ending& ending) {
   if (!ending.signaled) return absl::StrCat("exited with code ", ending.code);
@@ -43,7 +42,8 @@ void ToolProcess::Send(Instant now, std::string id, std::string_view value) {
     log_.Add(pipes_.ReadStderr());
     log_.Flush();
   }
-  const std::string line = absl::StrCat("task ", id, " ", value.size(), "\n");
+  const char* const line_end = wishes().skip && unanswered_.empty() ? " first\n" : "\n";
+  const std::string line = absl::StrCat("task ", id, " ", value.size(), line_end);
   pipes_.Queue(line);
   pipes_.Queue(value);
   last_task_bytes_ = line.size() + value.size();
@@ -58,7 +58,6 @@ std::vector<ToolAnswer> ToolProcess::Advance(Instant now) {
     const bool was_open = pipes_.ClosedByTool() == nullptr;
     if (phase_ == Phase::kReady) pipes_.Write();
     answers = Read(now);
-    if (stops_at_answer_ && phase_ == Phase::kReady) StopOrContinue(now, !answers.empty());
     if (was_open && pipes_.ClosedByTool() != nullptr) heard_ = now;
     if (ending.has_value()) {
       OnEnded(*ending);
@@ -97,28 +96,32 @@ std::vector<ToolAnswer> ToolProcess::Read(Instant now) {
       phase_ = Phase::kReady;
       since_ = now;
       end_.was_ready = true;
-    } else if (unanswered_.empty() || reader_.answer().id != unanswered_.front()) {
-      StopFor(now, ToolEnd::Cause::kFault,
-              absl::StrCat("answered task '", Printable(reader_.answer().id, kTypedBytesShown),
-                           "' out of turn; it must answer each task once, in order"));
     } else {
-      answers.push_back(std::move(reader_.answer()));
-      unanswered_.pop_front();
-      since_ = now;
-      end_.has_answered = true;
+      OnAnswer(now, answers);
     }
   }
   return answers;
 }
 
-// The bytes of a write arrive before its SIGSTOP, so one SIGCONT may come too early.
-void ToolProcess::StopOrContinue(Instant now, bool has_answers) {
-  if (reader_.IsInAnswer()) {
-    SignalGroup(child_, SIGCONT);
-    continue_at_ = After(now, kContinueEvery);
-  } else if (has_answers) {
-    Stop(now, false);
+void ToolProcess::OnAnswer(Instant now, std::vector<ToolAnswer>& answers) {
+  ToolAnswer& answer = reader_.answer();
+  if (unanswered_.empty() || answer.id != unanswered_.front()) {
+    return StopFor(now, ToolEnd::Cause::kFault,
+                   absl::StrCat("answered task '", Printable(answer.id, kTypedBytesShown),
+                                "' out of turn; it must answer each task once, in order"));
   }
+  if (next_ == (answer.is_skip ? Next::kMustRun : Next::kMustSkip)) {
+    return StopFor(
+        now, ToolEnd::Cause::kFault,
+        absl::StrCat(answer.is_skip ? "skipped task '" : "did not skip task '", answer.id,
+                     "'; it must run a task with the word 'first', and after a skip it "
+                     "must skip all tasks until the next such one"));
+  }
+  unanswered_.pop_front();
+  next_ = unanswered_.empty() ? Next::kMustRun : answer.is_skip ? Next::kMustSkip : Next::kMaySkip;
+  if (next_ != Next::kMustSkip) answers.push_back(std::move(answer));
+  since_ = now;
+  end_.has_answered = true;
 }
 
 Instant ToolProcess::Deadline() const {
@@ -128,8 +131,8 @@ Instant ToolProcess::Deadline() const {
                        is_late_ ? kNever : After(since_, kLateStart)});
     case Phase::kReady:
       if (unanswered_.empty() && wishes().stay) return SilenceDeadline();
-      return std::min({SilenceDeadline(), continue_at_,
-                       After(since_, unanswered_.empty() ? times_.idle : limits_.timeout)});
+      return std::min(
+          {SilenceDeadline(), After(since_, unanswered_.empty() ? times_.idle : limits_.timeout)});
     case Phase::kClosing:
       return After(since_, times_.end);
     case Phase::kStopping:
@@ -181,10 +184,6 @@ void ToolProcess::Close(Instant now) {
   since_ = now;
 }
 
-void ToolProcess::StopAtAnswer() {
-  stops_at_answer_ = stops_at_answer_ || pipes_.FreezeAtWrite(GroupOf(child_));
-}
-
 void ToolProcess::StopFor(Instant now, ToolEnd::Cause cause, std::string text) {
   log_.Note(text);
   Stop(now, false);
@@ -210,7 +209,6 @@ void ToolProcess::Stop(Instant now, bool at_once) {
   kin.AddDescendants(child_.pid);
   sweep_.Add(std::move(kin));
   SignalGroup(child_, at_once ? SIGKILL : SIGTERM);
-  if (stops_at_answer_) pipes_.EndFreezing();  // No SIGSTOP may follow the SIGCONT.
   SignalGroup(child_, SIGCONT);
   since_ = at_once ? kNever : now;
 }

@@ -54,6 +54,7 @@ class ToolProcess {
   // Queues a task for the next Advance. REQUIRES: kReady.
   void Send(Instant now, std::string id, std::string_view value);
   // Writes, reads and checks the time limits. Returns the new answers, in the order of the tasks.
+  // A single skip at their end stands for all further tasks.
   // Call it after each event of a watched descriptor, and at the Deadline.
   std::vector<ToolAnswer> Advance(Instant now);
   Instant Deadline() const;
@@ -62,9 +63,6 @@ class ToolProcess {
 
   void Close(Instant now);  // asks it to end. REQUIRES: it has no task
   void Stop(Instant now, bool at_once);
-  // Stops it when it has written its next answer, before it can begin another task. The call may
-  // have no effect, so repeat it after each Advance. REQUIRES: kReady, and it has a task.
-  void StopAtAnswer();
   // Kills it at once. `text` states what it did. An earlier reason to stop it stays the cause.
   void KillForMemory(Instant now, const std::string& text);
   void Postpone(Duration pause);
@@ -82,7 +80,7 @@ class ToolProcess {
   // The bytes of a tool that exits instead of reading its task belong to no task. R206
   bool CapturesOutput() const { return wishes().output && HasReadLast(); }
   bool HasReadLast() const;
-  void StopOrContinue(Instant now, bool has_answers);
+  void OnAnswer(Instant now, std::vector<ToolAnswer>& answers);
   Instant SilenceDeadline() const;
   void OnDeadline(Instant now);
   void StopFor(Instant now, ToolEnd::Cause cause, std::string text);
@@ -99,8 +97,9 @@ class ToolProcess {
   Instant since_;         // the beginning of the phase, of the running task, or of being idle
   Instant heard_;         // the last news on its stdout
   bool is_late_ = false;  // the log says that it starts slowly
-  bool stops_at_answer_ = false;
-  Instant continue_at_ = kNever;        // A write within an answer may have frozen it.
+  // The tasks that it gets while it has no others form a group. It must run the first, and after a
+  // skip it must skip all others.
+  enum class Next { kMustRun, kMaySkip, kMustSkip } next_ = Next::kMustRun;
   std::deque<std::string> unanswered_;  // ids
   size_t last_task_bytes_ = 0;
   std::string output_;
