@@ -19,6 +19,7 @@ from ._codec import CHUNKS, VALUE_BYTES_MAX, codec_named
 from ._connection import Connection, ask_about
 from ._cures import CURES
 from ._draws import CHUNK_VARIABLE
+from ._environment import Environment, command_texts
 from ._errors import Cancelled, Error, TaskFailed, printable
 from ._link import REPEAT_S, await_message
 from ._nested import before_termination, own_worker
@@ -47,14 +48,15 @@ class Cluster:
 
     `work` is a function, the name of a handler, a Tool or a Command. `codec` is "json" (the
     default for a function) or "bytes". The `options` are name, retries, retry_on, retry_delay,
-    ok_exit, no_rerun, halt, task_timeout, grace, min_workers, start_timeout, hold, cwd, env and
-    python; cpus, pin, memory, need, on, not_on, priority and max_running; and after, after_any and
-    after_each, which take a Batch or its number. `expect` has the expected seconds of an item, or
-    is a function that returns them for an item. `files` maps names to bytes or paths, and every
-    task reads them at $FANMILL_FILES/NAME. `allow_stale` accepts paths that an earlier batch has
-    yet to update. The tasks run in `software`, the path of a conda environment or a venv (True:
-    that of this program), which travels to the hosts; or in the image `container`, which also
-    sees the paths `mount`. `secrets` names variables that the tasks get, but no journal keeps.
+    ok_exit, no_rerun, halt, task_timeout, grace, min_workers, start_timeout, hold, cwd, env,
+    clean_env and python; cpus, pin, memory, need, on, not_on, priority and max_running; and after,
+    after_any and after_each, which take a Batch or its number. `expect` has the expected seconds of
+    an item, or is a function that returns them for an item. `files` maps names to bytes or paths,
+    and every task reads them at $FANMILL_FILES/NAME. `allow_stale` accepts paths that an earlier
+    batch has yet to update. The tasks run in `software`, the path of a conda environment or a venv
+    (True: that of this program), which travels to the hosts; or in the image `container`, which
+    also sees the paths `mount`. The tasks get this program's variables, or with `clean_env` those
+    of their workers. `secrets` names variables that they get in any case, but no journal keeps.
 
     `items` may be a function that takes the new Batch and returns the items, for Batch.put().
     """
@@ -212,6 +214,8 @@ class Cluster:
         codec = codec_for(work, codec)
         files: Files | None = options.pop("files", None)
         expect = options.pop("expect") if callable(options.get("expect")) else None
+        has_variables = isinstance(options.get("variables"), Environment)
+        variables = options.pop("variables") if has_variables else None
         software = options.pop("software", None)
         if not isinstance(software, Software):  # an Executor packs once for all its batches
             software = Software(software, options.pop("container", None))
@@ -223,6 +227,10 @@ class Cluster:
         request = pb.OpenBatch(spec=batch_spec(work, codec, software=software, **options))
         request.spec.owner = self._connection.owner
         request.secret_values.extend(secret_values(request.spec.secrets))
+        if request.spec.inherits:  # All batches of an Executor have the same variables.
+            (variables or Environment(
+                bool(self._connection.access.ticket), command_texts(request.spec),
+                files if isinstance(files, Mapping) else {}, callable(work))).add_to(request)
         own = function_files(work, software) if callable(work) and software.is_apart else None
 
         def made() -> Iterator[Any]:

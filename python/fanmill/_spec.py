@@ -16,6 +16,7 @@ from ._batch import require_files
 from ._connection import Connection
 from ._draws import SEEDS_VARIABLE
 from ._drift import pin_file
+from ._environment import own_umask
 from ._function import HOME, MODULES_FILE, fingerprint, locate, with_lf
 from ._futures.rounds import seeds_of_module
 from ._futures.values.modules import is_users
@@ -56,11 +57,14 @@ def codec_for(work: Work, codec: str | None) -> str:
 def batch_spec(work: Work, codec: str, *, name: str = "",
                cwd: str | os.PathLike[str] = ".", env: Mapping[str, str] | None = None,
                python: str | None = None, software: Software = Software(),
-               mount: Paths | None = None, secrets: Texts | None = None, **terms: Any) -> pb.Spec:
+               mount: Paths | None = None, secrets: Texts | None = None,
+               clean_env: bool = False, **terms: Any) -> pb.Spec:
     for option in terms.keys() - add_terms.__kwdefaults__:
         raise TypeError(f"this call has no option {option!r}; the options of a batch are "
                         + ", ".join([*batch_spec.__kwdefaults__, "container", "files",
                                      *add_terms.__kwdefaults__]))
+    if clean_env not in (True, False, None):
+        raise TypeError(f"clean_env must be True or False, not {clean_env!r}")
     mounts = mounted_paths(mount, software.option == "container")
     spec = pb.Spec(name=name, secrets=map(os.fsencode, secret_names(secrets, env or ())))
     if isinstance(work, str):
@@ -97,6 +101,9 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
         spec.software.mounts.extend(map(os.fsencode, mounts))
         spec.env.extend(software.sent_copies)
     spec.argv.extend(work.argv)
+    spec.inherits = not clean_env
+    if (umask := own_umask()) is not None:
+        spec.umask = umask
     spec.cwd = os.fsencode(host_path("cwd", "/" if cwd == "." and not IS_LINUX else cwd))
     spec.env.extend(os.fsencode(f"{key}={value}") for key, value in (env or {}).items()
                     if os.fsencode(f"{key}") not in spec.secrets)

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _LAUNCH_OPTIONS = ("cwd", "env", "secrets", "python", "software", "container", "mount",
-                   "fanmillignore")
+                   "fanmillignore", "clean_env")
 _CALL_OPTIONS = ("cpus", "pin", "memory", "gpus", "need", "on", "not_on", "threads", "retries",
                  "task_timeout", "grace", "priority", "min_workers", "start_timeout")
 # The settings of a batch that an executor lacks, each with its substitute.
@@ -136,9 +136,9 @@ class Executor(_Calls):
     program), which travels to the hosts; or in the image `container`, which sees the paths `mount`.
 
     Each call needs `cpus`, `memory`, `gpus` and `need`. With `gpus=0.25`, four calls share a GPU.
-    `pin=True` binds each process to its own CPUs. The further options are cwd, env, secrets,
-    python, task_timeout, grace, min_workers, start_timeout, on, not_on and priority. `mp_context`
-    has no effect, because each process is a new interpreter.
+    `pin=True` binds each process to its own CPUs. The further options are cwd, env, clean_env,
+    secrets, python, task_timeout, grace, min_workers, start_timeout, on, not_on and priority.
+    `mp_context` has no effect, because each process is a new interpreter.
 
     Results arrive as pickles, so every holder of a key or a ticket can run code in this process.
     """

@@ -41,7 +41,8 @@ class Home:
             folder = tempfile.mkdtemp(dir=parent)
             self._cluster = cluster
         self.folder = BlobFolder(folder)
-        self.observer = self.launch.write_setup(self.folder, self._differences)
+        self.observer = self.launch.write_setup(self.folder, self._differences,
+                                                bool(cluster._connection.access.ticket))
         return cluster
 
     def connect(self) -> Cluster:

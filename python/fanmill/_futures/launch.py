@@ -16,6 +16,7 @@ import cloudpickle
 
 from .. import __version__
 from .._cures import python_cure
+from .._environment import Environment
 from .._function import HOME
 from .._parcel import Data, EmptyFolder
 from .._secrets import secret_names
@@ -24,6 +25,7 @@ from .._spec import Tool, _module_path
 from .._system import host_path, relative_name
 from .._terms import Paths, Texts, mounted_paths
 from .differences import Differences
+from .environment import ClientChanges
 from .ignored import IgnoreFile
 from .messages import EARLY_VARIABLE, SETUP_FILE, Setup
 from .values import settings
@@ -63,7 +65,8 @@ class Launch:
                  fanmillignore: bool = True,
                  cwd: Path | None = None, env: dict[str, str] | None = None,
                  software: bool | Path | None = None, container: Path | None = None,
-                 mount: Paths | None = None, secrets: Texts | None = None) -> None:
+                 mount: Paths | None = None, secrets: Texts | None = None,
+                 clean_env: bool = False) -> None:
         self._secrets = secret_names(secrets, env or ())
         self.has_initializer = initializer is not None
         # If this is set, the tools read the executor's folder. Otherwise values pass the store.
@@ -91,8 +94,10 @@ class Launch:
         if origin := self.software.origin_of(self._sent):
             self._variables[ORIGIN_VARIABLE] = origin
         self._env = env or {}
+        self._clean_env = clean_env
 
-    def write_setup(self, blobs: BlobFolder, differences: Differences) -> Observer:
+    def write_setup(self, blobs: BlobFolder, differences: Differences,
+                    has_ticket: bool) -> Observer:
         """Takes the snapshot of the initializer. Returns the observer for the calls.
 
         The Executor imports the modules for that while the cluster starts.
@@ -103,12 +108,15 @@ class Launch:
         self._folder = folder = blobs.path
         own_variables = [*self._env, *self._secrets, *self._variables, *_THREAD_VARIABLES,
                          "CUDA_VISIBLE_DEVICES"]
+        if self.software.option:
+            own_variables += "PATH", "LD_LIBRARY_PATH"
+        self._inherited = Environment(has_ticket, [], self._sent, is_function=True)
+        changes = bytes if self._clean_env else ClientChanges(self._inherited, own_variables).sealed
         if self.shares_folder and self.software.folder:  # it may lack these packages
-            own_variables.append("PATH")
             os.mkdir(f"{folder}/{HOME}")
             for package in PACKAGE, _path_of(cloudpickle):
                 os.symlink(package, f"{folder}/{HOME}/{os.path.basename(package)}")
-        observer = Observer(blobs, bool(self._cwd), own_variables if self.shares_folder else None,
+        observer = Observer(blobs, bool(self._cwd), self.shares_folder, changes,
                             [*_watched(self._sent), *self.software.editable_modules()],
                             self.software, differences)
         freezer = ClientFreezer(blobs.add_lasting, blobs, self.shares_folder)
@@ -148,6 +156,7 @@ class Launch:
         if options.get("task_timeout") is not None:
             variables[EARLY_VARIABLE] = "1"
         options.update(cwd=self._first_cwd, software=software, mount=self._mounts,
+                       clean_env=self._clean_env, variables=self._inherited,
                        secrets=self._secrets, env={**self._variables, **variables, **self._env})
         if files:
             options["files"] = files

@@ -66,7 +66,7 @@ class Surroundings(NamedTuple):
     cwd: str  # empty: the calls have a directory of their own
     cwd_place: Place | None
     path: tuple[list[str], list[str]]  # the folders before and behind the interpreter's own
-    variables: dict[bytes, bytes | None]  # the changes of the environment
+    variables: bytes  # the changes of the environment, from ClientChanges
     levels: dict[str, int]  # of the loggers
     kept: set[str]  # the names of the blobs that a process may keep loaded
     files: dict[str, int]  # the checksum of each module of the user

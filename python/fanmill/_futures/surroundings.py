@@ -13,7 +13,7 @@ import sys
 import threading
 import time
 from types import CodeType, FunctionType
-from typing import Any, Container, Iterable, Iterator
+from typing import Any, Callable, Container, Iterable, Iterator
 
 from .._function import with_lf
 from .._software import Software
@@ -43,24 +43,20 @@ _versions: dict[str, tuple[list[object], int]] = {}
 
 
 class Observer:
-    """`own_variables` are those that the calls do not take from the program.
+    """`changes` returns the message for the changes of the environment."""
 
-    They are None on a shared cluster, whose calls take none.
-    """
-
-    def __init__(self, folder: BlobFolder, has_own_cwd: bool, own_variables: Iterable[str] | None,
-                 sent: Iterable[str], software: Software, differences: Differences) -> None:
+    def __init__(self, folder: BlobFolder, has_own_cwd: bool, is_private: bool,
+                 changes: Callable[[], bytes], sent: Iterable[str], software: Software,
+                 differences: Differences) -> None:
         self._differences = differences
         self._software = software
         self._lock = threading.RLock()
         self._folder = folder
         self._has_own_cwd = has_own_cwd
-        self._is_private = own_variables is not None
+        self._is_private = is_private
         self._saved: set[int] = set()  # the checksums of the sources in the cluster's folder
-        self._environment: dict[bytes, bytes] = (
-            getattr(os.environ, "_data") if self._is_private else {})
-        self._own_variables = set(map(os.fsencode, own_variables or ()))
-        self._first_variables = dict(self._environment)
+        self._environment = getattr(os.environ, "_data")
+        self._changes = changes
         self._sent = {path: stamp_of(path) for path in sent}
         self._reaches: dict[tuple[int, ...], Reach] = {}
         self._retired: collections.deque[Reach] = collections.deque(maxlen=_REACHES_MAX)
@@ -176,6 +172,8 @@ class Observer:
         if not is_stale and (not reach or of_modules.allows(now, pause)):
             with of_modules:
                 is_stale = _checksums_of(self._modules) != self._state.files
+        if not (is_stale or reach):  # New code may name further variables.
+            is_stale = self._changes() != self._state.variables
         if of_files.allows(now, pause):
             self._check_sent(of_files)
         if is_stale:
@@ -217,10 +215,9 @@ class Observer:
         self._argv = sys.argv[:]
         self._cwd = _getcwd()
         cwd = "" if self._has_own_cwd else os.fsdecode(self._cwd or b"")
-        changed = {name for name, _ in self._variables.items() ^ self._first_variables.items()}
         self._state = Surroundings(
             cwd, place_of(cwd), _split_path(self._software),
-            {name: self._variables.get(name) for name in changed - self._own_variables}, _levels(),
+            self._changes(), _levels(),
             set(self._folder.kept), _checksums_of(self._modules), {}, COMPILER, {},
             dict(_origins_of(self._modules)), {},
             None if self._argv == self._first_argv else list(map(str, self._argv)))

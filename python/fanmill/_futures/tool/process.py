@@ -7,9 +7,9 @@ import logging
 import multiprocessing.resource_tracker
 import os
 import sys
-import time
 from typing import Any
 
+from ..environment import ToolChanges
 from ..messages import Setup, Surroundings
 from ..values import sent_project
 from ..values.local_files import place_of
@@ -28,7 +28,7 @@ class Process:
         if setup.authkey:
             multiprocessing.current_process().authkey = setup.authkey
         _leave_shared_memory()
-        self._first_variables = dict(os.environb)
+        self._variables = ToolChanges()
         self._last = first._replace(cwd="", levels={}, argv=None)
         sys.argv[:] = self._first_argv
         self.follow(first._replace(argv=None))
@@ -45,13 +45,7 @@ class Process:
             sys.path[:] = *self._sent, *new.path[0], *own, *new.path[1]
         if new.path != old.path or new.files != old.files:
             importlib.invalidate_caches()
-        for name in {name for name, _ in new.variables.items() ^ old.variables.items()}:
-            if (value := new.variables.get(name, self._first_variables.get(name))) is None:
-                os.environb.pop(name, None)
-            else:
-                os.environb[name] = value
-            if name == b"TZ":
-                time.tzset()
+        self._variables.follow(new.variables)
         for logger in {name for name, _ in new.levels.items() ^ old.levels.items()}:
             logging.getLogger(logger).setLevel(new.levels.get(logger, logging.NOTSET))
         self.settings.follow(new.settings)
