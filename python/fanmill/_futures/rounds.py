@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import functools
 import itertools
 import re
 import sys
@@ -78,6 +79,10 @@ def _take_seed(generator: Any) -> Seed:
         return digest, record.rounds - 1
 
 
+def _forget_rounds(generator: Any) -> None:
+    record_of(streams.core_of(generator)).digest = 0
+
+
 class _Hidden:
     """Finds the hidden generators that the program has seeded. Any other needs no stream."""
 
@@ -113,9 +118,8 @@ class _Hidden:
         with _lock:
             for name in {library, "random"} - dict(self._seeded).keys():
                 if generator := streams.hidden_generator(name):
-                    record = record_of(streams.core_of(generator))
                     with contextlib.suppress(KeyError, AttributeError):  # another thread imports it
-                        streams.hook_seed(name, lambda record=record: setattr(record, "digest", 0))
+                        streams.hook_seed(name, functools.partial(_forget_rounds, generator))
                     self._seeded = [*self._seeded, (name, generator)]
 
 

@@ -86,7 +86,7 @@ class _Calls:
             self._copy = Copy(self._loader, self._streams, pack)
         answer, seeds = Answer([], [], {}), pack.seeds
         self._streams.locate = functools.partial(_locate, seeds, pack.first, answer.values)
-        self._streams.expect(max(map(len, seeds if type(seeds) is list else [seeds])) > 1)
+        self._streams.expect(max(map(len, seeds if isinstance(seeds, list) else [seeds])) > 1)
         return self._copy, answer
 
     def _run_step(self, copy: Copy, pack: Pack, answer: Answer, seconds: float) -> float:

@@ -10,7 +10,6 @@ import contextlib
 import functools
 import sys
 import threading
-import zlib
 from types import ModuleType
 from typing import Any, Callable, Iterable, Iterator
 
@@ -21,7 +20,7 @@ from ..values.streams import ROUND, Seed, Seeds
 
 # One call may have a copy of a generator from each of these, and the copies must differ.
 FUNCTION, CLASSES, INITIALIZER = "function", "classes", "initializer"
-_SALTS = {owner: zlib.crc32(owner.encode()) for owner in (FUNCTION, CLASSES, INITIALIZER)}
+_SALTS: dict[object, int] = {FUNCTION: 1, CLASSES: 2, INITIALIZER: 3}
 _OF_IMPORT = 1 << 47  # counts the rounds of a generator that the client has not read
 
 present: Streams | None = None  # that of this process
@@ -209,7 +208,7 @@ class Streams:
             if name in seeds:
                 due[id(streams.core_of(generator))] = generator, seeds[name], True
         for owner, copies in generators.loaded.items():
-            for number in seeds.keys() & copies.keys():
+            for number in sorted(copies.keys() & seeds.keys()):
                 generator, (digest, rounds) = copies[number], seeds[number]
                 key = id(streams.core_of(generator))
                 if key in due and key == id(generator):  # NumPy 2 sends the core separately.
