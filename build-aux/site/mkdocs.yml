@@ -110,6 +110,7 @@ nav:
           - docs/reference/order.md
           - docs/reference/pipelines.md
           - docs/reference/pipeline-settings.md
+          - docs/reference/pipeline-inputs.md
           - docs/reference/pipeline-files.md
           - docs/reference/pipeline-runs.md
           - docs/reference/pipeline-costs.md

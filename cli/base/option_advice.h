@@ -29,7 +29,7 @@ inline std::string CsvAnd(OptionName name_of) {
 }
 
 inline const char* HowToUseBash(OptionName name_of) {
-  return NamesKeys(name_of) ? R"(add the key shell = "bash -euo pipefail")" : "bash -c '...' bash";
+  return NamesKeys(name_of) ? "start 'run' with the line #!/bin/bash" : "bash -c '...' bash";
 }
 
 }  // namespace fanmill::cli

@@ -51,7 +51,7 @@ constexpr char kPipelineFooter[] =
     "  send = \"{}\"                       the files that it reads\n"
     "  return = \"counts/{/.}\"            the files that it writes\n"
     "  log = \"logs/{/.}\"                 the file for its output\n\n"
-    "With shell = \"bash -euo pipefail\", a failure inside a pipe fails the task too.\n\n"
+    "A script fails at a failed command, also inside a pipe, and at an unset variable.\n\n"
     "docs/PIPELINES.md is the guide. docs/reference/pipelines.md has all keys, and the form with "
     "JSON Lines.\n\n"
     "Exit codes: 0 success, 1 a task failed or a source changed, 2 wrong usage or a fault in FILE, "
@@ -133,6 +133,7 @@ int RunVerb(const CommandSpec& command, const cli::CommandLine& line, Typed& typ
   Request& request = typed.request;
   rows::Order& order = request.order;
   order.set_run(RandomId());
+  order.set_is_strict(true);
   order.set_began_unix_us(DriverTime().count());
   std::error_code error;
   const std::filesystem::path file = std::filesystem::absolute(request.shown, error);

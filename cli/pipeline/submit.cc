@@ -53,6 +53,7 @@ void ContinueStoppedRun(const RunFolder& folder, const std::string& text, rows::
     return;
   *order.mutable_forced() = last->forced();
   order.set_run(last->run());
+  order.set_is_strict(last->is_strict());
   order.set_began_unix_us(last->began_unix_us());
 }
 
@@ -87,8 +88,7 @@ absl::Status EndAtOnce(Project& project, const rows::Order& order, rows::Summary
   DeleteDeadDrafts(project.record);
   Sweeper(project, order.keeps_temporary()).Finish();
   project.copies.Share();
-  AddNotices(project, summary);
-  summary.set_state(rows::Summary::DONE);
+  summary.set_state(AddNotices(project, summary) ? rows::Summary::DONE : rows::Summary::FAILED);
   return project.record.Tidy();
 }
 

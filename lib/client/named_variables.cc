@@ -16,9 +16,9 @@ namespace {
 
 constexpr size_t kScannedScriptBytesMax = 1 << 20;
 constexpr size_t kScannedEntriesMax = 10'000;  // of one folder, which may have a data set
-constexpr std::string_view kScriptEndings[] = {"",    ".sh",  ".bash", ".zsh", ".py",  ".r",
-                                               ".pl", ".pm",  ".rb",   ".jl",  ".js",  ".awk",
-                                               ".m",  ".lua", ".tcl",  ".mk",  ".rmd", ".ipynb"};
+constexpr std::string_view kScriptEndings[] = {".sh",  ".bash", ".zsh", ".py",  ".r",    ".pl",
+                                               ".pm",  ".rb",   ".jl",  ".js",  ".awk",  ".m",
+                                               ".lua", ".tcl",  ".mk",  ".rmd", ".ipynb"};
 
 void AddNamesIn(std::string_view text, std::set<std::string>& names) {
   const auto is_in_name = [](unsigned char c) { return c == '_' || absl::ascii_isalnum(c); };
@@ -30,13 +30,9 @@ void AddNamesIn(std::string_view text, std::set<std::string>& names) {
 }
 
 void AddNamesOfScript(const std::filesystem::path& path, std::set<std::string>& names) {
-  std::error_code error;
-  if (std::filesystem::file_size(path, error) > kScannedScriptBytesMax) return;  // also no file
-  const bool is_script =
-      std::ranges::count(kScriptEndings, absl::AsciiStrToLower(path.extension().string())) > 0 ||
-      access(path.c_str(), X_OK) == 0 || ReadStart(path, 2) == "#!";
-  const std::string text = is_script ? ReadStart(path, kScannedScriptBytesMax) : "";
-  if (text.find('\0') == std::string::npos) AddNamesIn(text, names);
+  if (HasScriptEnding(path) || !path.has_extension() || access(path.c_str(), X_OK) == 0 ||
+      ReadStart(path, 2) == "#!")
+    AddNamesIn(TextOfScript(path), names);
 }
 
 }  // namespace
@@ -59,6 +55,19 @@ std::set<std::string> NamedVariables(const std::vector<std::string>& words,
     }
   }
   return names;
+}
+
+bool HasScriptEnding(const std::string& path) {
+  const size_t dot = path.rfind('.');
+  return dot != std::string::npos &&
+         std::ranges::count(kScriptEndings, absl::AsciiStrToLower(path.substr(dot))) > 0;
+}
+
+std::string TextOfScript(const std::string& path) {
+  std::error_code error;
+  const uintmax_t size = std::filesystem::file_size(path, error);  // An error gives the maximum.
+  const std::string text = size > kScannedScriptBytesMax ? "" : ReadStart(path, size);
+  return text.find('\0') == std::string::npos ? text : "";
 }
 
 }  // namespace fanmill::client

@@ -15,6 +15,11 @@ namespace fanmill::client {
 std::set<std::string> NamedVariables(const std::vector<std::string>& words,
                                      const std::vector<std::string>& files);
 
+// Returns true if the path has the ending of a language.
+bool HasScriptEnding(const std::string& path);
+// Returns "" if the file is too large for a script, or is no text.
+std::string TextOfScript(const std::string& path);
+
 }  // namespace fanmill::client
 
 #endif  // FANMILL_LIB_CLIENT_NAMED_VARIABLES_H_

@@ -29,6 +29,8 @@ class ShellContext {
   bool TakesNumber() const;
   // Whether this place is inside '' or "".
   bool IsQuoted() const { return open_.ends_with('\'') || open_.ends_with('"'); }
+  // Returns true if this place is certainly inside '', where no character has an effect.
+  bool IsLiteral() const { return lost_ == nullptr && open_.ends_with('\''); }
   bool IsComment() const { return open_.ends_with('#'); }
   // Whether this place follows a $ that a shell would replace, together with what is behind it.
   bool IsBehindDollar() const {

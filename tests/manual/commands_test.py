@@ -209,7 +209,7 @@ class Pages(Page):
         self.assert_works((DOCS / "TUTORIAL.md").read_text())
 
     def test_pipelines(self):
-        for page in "pipelines", "pipeline-settings", "pipeline-files":
+        for page in "pipelines", "pipeline-settings", "pipeline-files", "pipeline-inputs":
             self.assert_works((DOCS / f"reference/{page}.md").read_text())
         example = DOCS.parent / "examples/search_index"
         commands = "".join(re.findall(r"(?m)^#   (.*\n)", (example / "pipeline.toml").read_text()))

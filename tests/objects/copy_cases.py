@@ -38,6 +38,13 @@ class Cases:
         self.assertEqual((self.pipeline(), self.pipeline(copy)), ("", ""))
         self.assertEqual(self.store.seen(r".*\.fanmill"), [])
 
+    def test_a_clone_compares_the_implied_inputs(self):
+        self.write("ref", "1")
+        self.begin(stage("one", f"cat {self.work}/ref > out/one", None, "out/one"))
+        self.assertEqual(self.pipeline(self.clone()), "")
+        self.write("ref", "2")
+        self.assertEqual((self.pipeline(self.clone()), self.pipeline()), ("one", ""))
+
     def test_temporary_products_with_varying_bytes_are_not_made_in_turns(self):
         self.begin(stage("one", "date +%N > out/one", None, "out/one", temporary=True),
                    stage("two", "cp out/one out/two", "out/one", "out/two", temporary=True),

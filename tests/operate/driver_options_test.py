@@ -164,7 +164,7 @@ class OptionsTest(Case):
         self.write({"name": "filter", "run": "true", "return": "hits/*"},
                    {"name": "all", "run": "find . -name old", "send": "hits/*",
                     "allow-empty": True})
-        done = self.pipeline("submit", "--wait")
+        done = self.pipeline("submit", "--wait", code=1)
         self.assertIn("left out 'hits/old'", done.stderr)
         self.assertEqual(done.stdout, "")
 

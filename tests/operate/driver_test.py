@@ -77,6 +77,17 @@ class DriverTest(driver_rig.Pipeline, ClusterTest):
         self.start_worker("node2", 2)
         self.finish("first:b", "second:a")
 
+    def test_an_edit_of_a_program_or_a_variable_repeats_its_task(self):
+        tool = self.folder / "tool"
+        self.write({"name": "a", "run": "tool | cat > t", "return": "t"})
+        self.env["PATH"] = f"{self.folder}:{self.env['PATH']}"
+        for word, level, count in ("a", "1", 1), ("a", "1", 0), ("b", "1", 1), ("b", "2", 1):
+            tool.write_text(f"#!/bin/sh\necho {word} $LEVEL\n")
+            tool.chmod(0o755)
+            self.env["LEVEL"] = level
+            self.assertIn(f"done: {count} task", self.pipeline("submit", "--wait").stderr)
+            self.assertEqual((self.work / "t").read_text(), f"{word} {level}\n")
+
     def test_cancel_needs_no_driver_and_keeps_the_finished_tasks(self):
         self.begin()
         self.kill_driver()

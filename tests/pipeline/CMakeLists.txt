@@ -5,4 +5,4 @@ target_link_libraries(pipeline_graph_test PRIVATE fanmill_pipeline_driver GTest:
 add_test(NAME pipeline_graph_test COMMAND pipeline_graph_test)
 
 # These need no daemons, so they also run the driver and the worker's files under the sanitizers.
-add_python_tests(SANITIZED late_values options report reuse run settings temporary user_files TIMEOUT 900)
+add_python_tests(SANITIZED implied late_values options report reuse run settings temporary user_files TIMEOUT 900)

@@ -51,6 +51,14 @@ class KeysTest(PipelineTest):
                        ":2: no stage names the parameter 'IDLE'", "instead of '#!/bin/sh -e'"):
             self.assertEqual(self.stderr.count(notice), 1, self.stderr)
 
+    def test_a_value_without_an_effect_is_a_fault(self) -> None:
+        self.begin("[params]\nIDLE = 1\n" + stage("a"))
+        self.pipeline("run", "--set", "IDLE=2", code=2)
+        self.assertIn("--set would have no effect", self.stderr)
+        self.begin(stage("a", array="1-3"))
+        self.pipeline("run", code=2)
+        self.assertIn("several values, but no placeholder", self.stderr)
+
     def test_a_parameter_in_bare_braces_gets_a_notice(self) -> None:
         self.begin("[params]\nN = 3\n" + stage("a", ": ${N}") + stage("b", ": {N} {N}"))
         self.assert_runs(2)
@@ -87,13 +95,44 @@ class ShellTest(PipelineTest):
                 self.begin(text)
                 self.pipeline("run", code=1)
                 self.assertIn("exit code 7", self.stderr)
-                self.assertNotIn("has a pipe", self.stderr)
+
+    def test_the_default_shell_is_strict_in_each_form(self) -> None:
+        run = ": {} >o; (exit 7) | cat"
+        for scratch in True, False:
+            keys = {"returns": "o", "scratch": scratch}
+            for text in (stage("a", run, **keys), stage("a", run, values=[1], ok_exit=1, **keys),
+                         stage("a", f"#!/bin/bash\n{run}", **keys), task("a", run, **keys),
+                         task("a", run.rjust(2**17), **keys),
+                         stage("a", ":>o; (exit 7); :", **keys)):
+                self.begin(text)
+                self.pipeline("run", code=1)
+                self.assertIn("exit code 7", self.stderr)
+                self.assertIn("{ COMMAND || true; }", self.stderr)
+            self.begin(stage("a", run, shell="/bin/sh", **keys))
+            self.assert_runs(1)
+
+    def test_only_a_script_that_could_hide_a_failure_repeats_in_the_strict_shell(self) -> None:
+        self.begin("[defaults]\nshell = '/bin/sh'\n"
+                   + stage("a", "awk 'BEGIN { print $1; }' >a && :", returns="a")
+                   + stage("b", ": | cat >b", returns="b"))
+        self.assert_runs(2)
+        self.shell("sed -i /^shell/d p.toml")
+        self.assertEqual(self.plan(), "b command")
+        self.assert_runs(0, "--accept", "b")
+        self.assert_runs(0)
+
+    def test_a_value_never_runs_in_arithmetic(self) -> None:
+        self.begin(stage("a", "v={}; echo $((v)) | cat", values=["PATH[$(:>$TOP/ran)]"]))
+        self.pipeline("run", code=2)
+        self.assertIn("could run a part of the value as code", self.stderr)
 
     def test_values_stay_words(self) -> None:
         values = ["a  b", "US$5", "it's", "{a,b}", "$(echo x)"]
         for scratch in True, False:
             self.begin(stage("a", "#!/bin/bash\n[[ 1 ]] && echo {}", values=values,
                              scratch=scratch))
+            self.assertCountEqual(self.pipeline("run").splitlines(), values)
+            self.begin(stage("a", "echo {} | cat", values=values, scratch=scratch))
             self.assertCountEqual(self.pipeline("run").splitlines(), values)
             self.begin(stage("a", "{}", shell="bash", values=["echo x"], scratch=scratch))
             self.assertEqual(self.pipeline("run", code=1), "")
@@ -102,28 +141,18 @@ class ShellTest(PipelineTest):
         self.begin(stage("a", ": | cat >o", returns="o"))
         self.assert_runs(1)
         self.shell("""echo 'shell = "/bin/sh"' >>p.toml""")
-        self.assertEqual(self.plan(), "")
-        self.assertNotIn("has a pipe", self.stderr)
+        self.assertEqual(self.plan(), "a command")
+        self.assert_runs(1)
         self.shell("sed -i s,/bin/sh,bash, p.toml")
         self.assertEqual(self.plan(), "a command")
 
-    def test_only_a_real_pipe_gets_the_notice(self) -> None:
-        pipes = ["a|b", ': "$(a | b)"', "a || b | c", "cat <<E | b\nE", "a | tr -d ')'"]
-        others = ["a || b", ": '|' \"|\" \\|", ": # |", ": >|o", ": $((1|2))",
-                  "case a in a|b) ;; esac", "cat <<E\na|b\nE"]
-        for run in pipes + others:
-            for form in stage, task:
-                self.begin(form("a", run) + form("b", run))
-                self.pipeline("plan")
-                self.assertEqual(self.stderr.count(STRICT), run in pipes, run)
-
-    def test_the_hints_name_the_key(self) -> None:
+    def test_the_hints_name_the_line_for_bash(self) -> None:
         if not os.path.realpath("/bin/sh").endswith("/dash"):
             self.skipTest("/bin/sh is not dash")
         for run, code in (": &>o", 2), ("[[ 1 ]]", 1):
             self.begin(stage("a", run))
             self.pipeline("run", code=code)
-            self.assertIn(f'shell = "{STRICT}"', self.stderr)
+            self.assertIn("the line #!/bin/bash", self.stderr)
 
 
 class ParametersTest(PipelineTest):

@@ -214,9 +214,7 @@ class ReuseTest(PipelineTest):
 
     def test_likely_mistakes_get_a_notice(self):
         for text, notice in ((stage("a", ":", None, "o/") + MERGE, "such as 'o/old'"),
-                             (stage("a", ":", None, "o/{}", arg_file="p") + MERGE, "as 'o/old'"),
-                             (stage("a", ": {}", each="o/*"), 'add send = "{}"'),
-                             (stage("a", array="1-3"), "only one task")):
+                             (stage("a", ":", None, "o/{}", arg_file="p") + MERGE, "as 'o/old'")):
             self.begin(text, "mkdir o; touch o/old p")
             self.pipeline("run")
             self.assertIn(notice, self.stderr)
@@ -263,6 +261,8 @@ class ReuseTest(PipelineTest):
         self.begin("")
         shutil.copytree(ROOT / "tests/pipeline/format_1", self.work, dirs_exist_ok=True)
         self.shell(f"mkdir .fanmill; mv record {RECORD}")
+        self.assertEqual(self.plan(), "sum command")  # Its variable could have been unset.
+        self.assert_runs(0, "--accept", "sum")
         self.assert_runs(0)
         self.shell(f"echo 'fanmill rows 2' >{RECORD}")
         self.pipeline("run", code=5)

@@ -24,10 +24,10 @@ class InputTest(PipelineTest):
         self.assert_runs(0)
         self.assertEqual(self.words("cat t"), "2 1")
 
-    def test_an_unknown_file_gets_a_notice_whose_cure_works(self):
-        for tail, code in ("", 0), ("scratch = false", 1):
+    def test_an_unknown_file_fails_the_run_with_a_cure_that_works(self):
+        for tail in "", "scratch = false":
             self.begin(CONVERT + SUM + tail, TABLES)
-            self.pipeline("run", code=code)
+            self.pipeline("run", code=1)
             self.assertIn("left out 'd/jan.csv', because it fits the return of stage 'conv'; "
                           "if it is a source, name it in send", self.stderr)
             self.assertNotRegex(self.stderr, "delete|leftover")
@@ -42,7 +42,7 @@ class InputTest(PipelineTest):
         self.begin(CONVERT + SUM, "mkdir d; echo 1 >d/a.tsv; echo 2 >d/b.tsv")
         self.assert_runs(3)
         self.shell("rm d/b.tsv; echo 3 >d/b.csv")
-        self.assert_runs(1)
+        self.pipeline("run", code=1)
         self.assertIn("left out 'd/b.csv'", self.stderr)
         self.assertEqual(self.pipeline("clean"), "")
         self.rewrite(CONVERT + SUM.replace('"d/*.csv"', '["d/*.csv", "d/b.csv"]'))
@@ -56,11 +56,11 @@ class InputTest(PipelineTest):
         self.assert_runs(1)
         self.assertIn("returns the hidden file 'o/.x'", self.stderr)
 
-    def test_a_file_in_the_place_of_an_old_log_gets_a_notice(self):
+    def test_a_file_in_the_place_of_an_old_log_fails_the_run(self):
         self.begin(stage("a", ":", "d", log="d/notes"), "mkdir d; touch d/x")
         self.assert_runs(1)
         self.shell("sed -i /^log/d p.toml; echo mine >d/notes")
-        self.assert_runs(1)
+        self.pipeline("run", code=1)
         self.assertIn("left out 'd/notes'", self.stderr)
 
     def test_a_glob_in_place_that_matches_a_log_gets_a_notice(self):

@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -79,6 +80,8 @@ class Story:
             *["--force", name] * bool(forced), *["--keep-temporary"] * keeps)
         notices, started, status = self.stderr, self.started(), self.status()
         wanted, products = self.run_in_clean_folder()
+        if self.has_left_out(notices):
+            wanted["state"] = "failed"
         assert all("code 3" in failure["cause"] for failure in wanted["failures"]), wanted
         assert self.outcome(status) == self.outcome(wanted), f"{status}\n{wanted}"
         assert forced in started or forced not in self.started(), f"{forced} has not run"
@@ -224,6 +227,11 @@ class Story:
         return (status["state"], sorted(failure["id"] for failure in status["failures"]),
                 [stage["ok"] + stage["reused"] for stage in status["stages"]])
 
+    def has_left_out(self, notices):
+        """Such a file fails the run, unless it is remote."""
+        return any((self.work / name).exists()
+                   for name in re.findall("fanmill: left out '([^']*)'", notices))
+
     def await_tasks(self, has_ended):
         lines = len(self.logged()) + self.dice.randrange(10)
         until(lambda: len(self.logged()) >= lines or has_ended())
@@ -284,5 +292,7 @@ class Story:
                               timeout=PATIENCE_S)
         self.stderr = done.stderr
         self.transcript += [line for line in done.stderr.splitlines() if line[:6] != "log of"]
+        if self.has_left_out(done.stderr) and words[1] in ("run", "submit", "wait"):
+            codes = [code or 1 for code in codes]
         assert done.returncode in codes, f"exit code {done.returncode} of {words}"
         return done.stdout

@@ -1,6 +1,7 @@
 #include "worker/exec/exec_command.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -202,7 +203,12 @@ SpawnFailure CommandMaker::Make(const TaskToRun& task, uint32_t slot) {
   Expanded expanded = Expand(task, slot);
   if (!expanded.error.empty()) return {EINVAL, "cannot start the task: " + expanded.error};
   MoveIntoSoftware(expanded.argv[0]);
-  const std::string name = spec_->shell() ? "/bin/sh" : expanded.argv[0];
+  if (spec_->strict()) {  // R288
+    static const bool has_bash = access(kSystemBash, X_OK) == 0;
+    const bool is_contained = software_ != nullptr && !software_->words.empty();
+    expanded.argv = strict_.Wrap(std::move(expanded.argv), has_bash && !is_contained);
+  }
+  const std::string name = spec_->shell() && !spec_->strict() ? "/bin/sh" : expanded.argv[0];
   if (SpawnFailure failure = FindProgram(name); failure.error != 0) return failure;
   command_.argv = std::move(expanded.argv);
   command_.env[task_variables_] = TaskEntry(task);

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/command/strict_shell.h"
 #include "lib/command/template.h"
 #include "lib/core/local.h"
 #include "worker/process/activation.h"
@@ -52,6 +53,7 @@ class CommandMaker {
   const uint32_t batch_;
   std::shared_ptr<const pb::Spec> spec_;
   Template template_;
+  const StrictShell strict_{*spec_};
   const bool is_remote_;
   Variables environment_;  // without the software and the variables of a task
   std::shared_ptr<const Activation> software_;

@@ -41,13 +41,16 @@ std::vector<Item> AwaitItems(Mailbox<Item>& mailbox, Duration timeout) {
 
 }  // namespace
 
-void AddNotices(Project& project, rows::Summary& summary) {
+bool AddNotices(Project& project, rows::Summary& summary) {
   Leftovers leftovers = FindLeftovers(project);
   for (const std::string& notice : NoticesOf(project, leftovers)) summary.add_notices(notice);
   Words& paths = leftovers.products;
   summary.set_leftover_count(paths.size());
   paths.resize(std::min(paths.size(), kPathsInSummaryMax));
   summary.mutable_leftovers()->Assign(paths.begin(), paths.end());
+  return std::ranges::all_of(leftovers.others, [&project](const auto& other) {
+    return project.record.folder().IsRemote(other.first) || !project.pipeline.is_strict;
+  });
 }
 
 Driver::Driver(Project& project, Site& site, const RunFolder& folder, const rows::Order& order,
@@ -448,7 +451,7 @@ rows::Summary Driver::Finish() {
   if (is_whole && !halted_) graph_.FailBlockedGoal();
   project_.copies.Share();
   rows::Summary summary = Summarise();
-  AddNotices(project_, summary);
+  const bool has_all_inputs = AddNotices(project_, summary);
   if (is_whole) OnError(project_.record.Tidy());
   if (!is_whole) project_.record.log().Flush().IgnoreError();  // No success depends on these rows.
   if (!editables_notice_.empty()) summary.add_notices(editables_notice_);
@@ -456,7 +459,7 @@ rows::Summary Driver::Finish() {
   changed_.resize(std::min(changed_.size(), kPathsInSummaryMax));
   summary.mutable_changed()->Assign(changed_.begin(), changed_.end());
   summary.set_why_stopped(std::string(why_stopped_.message()));
-  summary.set_state((graph_.failures().empty() || halted_) && changed_.empty()
+  summary.set_state((graph_.failures().empty() || halted_) && changed_.empty() && has_all_inputs
                         ? rows::Summary::DONE
                         : rows::Summary::FAILED);
   if (is_cancelled_ || (halted_ && !context_.halt.on_ok()))

@@ -29,7 +29,8 @@
 namespace fanmill::pipeline {
 
 // Adds the notices and the leftovers to the last summary of a run.
-void AddNotices(Project& project, rows::Summary& summary);
+// Returns false if an input lacks a local file that may be the user's, which fails the run.
+bool AddNotices(Project& project, rows::Summary& summary);
 
 class Driver {
  public:

@@ -12,6 +12,7 @@
 #include "cli/pipeline/graph/project.h"
 #include "cli/pipeline/views/phrases.h"
 #include "lib/client/outage.h"
+#include "lib/command/strict_shell.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -86,6 +87,14 @@ void StageHints::OnFailure(Project& project, NodeId id, const client::Result& re
   for (const Problem& hint : cli::HintsFor(
            {spec, task.payload, result, workers ? &*workers : nullptr, KeyName, was_sent}))
     lines_.try_emplace({stage, hint.cause}, project.pipeline.stages[stage].name + ": " + hint.text);
+  // A command that fails in silence leaves no other trace of the reason.
+  if (spec.strict() && result.status == pb::FAILED && result.err.empty() &&
+      result.error_line.empty() && HasSeveralCommands(ScriptOf(project.pipeline, task))) {
+    lines_.try_emplace({stage, "strict"},
+                       project.pipeline.stages[stage].name +
+                           ": each failed command fails the script, also inside a pipe or $( ); to "
+                           "allow a failure, write { COMMAND || true; }");
+  }
 }
 
 Words StageHints::Lines() const {

@@ -43,6 +43,7 @@ using Words = std::vector<std::string>;
 // The part that the tasks of one batch share.
 struct Settings {
   bool has_scratch() const { return spec.files().scratch(); }
+  bool has_own_shell() const { return !shell.empty() && !spec.strict(); }
 
   uint32_t stage = 0;
   uint32_t line = 0;
@@ -66,6 +67,7 @@ struct Task {
   uint32_t settings = 0;
   std::optional<Duration> cost;
   Words products_in_place;  // their paths, with scratch = false
+  std::string each;         // its file of `each`, with scratch = false
 };
 
 // The keys that connect tasks.
@@ -125,11 +127,12 @@ struct Definition {
   // Returns kNotFound, with the similar name, if there is no such stage.
   absl::StatusOr<uint32_t> FindStage(const std::string& name) const;
 
-  // The caller sets the first four.
-  std::string shown;   // the file, as messages name it
-  std::string folder;  // absolute
-  Words environment;   // NAME=VALUE
-  Words assignments;   // of --set: NAME=VALUE
+  // The caller sets the first five.
+  std::string shown;      // the file, as messages name it
+  std::string folder;     // absolute
+  Words environment;      // NAME=VALUE
+  Words assignments;      // of --set: NAME=VALUE
+  bool is_strict = true;  // as in Order
 
   Words parameters;  // NAME=VALUE, sorted
   Words notices;     // a line for each likely mistake in the file or its tables

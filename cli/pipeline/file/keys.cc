@@ -20,7 +20,6 @@
 #include "lib/client/batch_writer.h"
 #include "lib/client/term_writer.h"
 #include "lib/command/caller_variables.h"
-#include "lib/command/shell_context.h"
 #include "lib/core/printable.h"
 #include "lib/core/retry_on.h"
 #include "lib/flags/command_spec.h"
@@ -157,6 +156,8 @@ absl::Status Keys::Finish() {
 absl::Status Keys::ChooseShell() {
   const bool has_key = !List("shell").empty();
   const Words line = InterpreterOf(List("run")[0]);
+  // A bare #!/bin/bash chooses only the language.
+  is_strict_ = pipeline_.is_strict && !has_key && (line.size() == 1 || !NamesProgram(line, "bash"));
   if (!has_key && !NamesProgram(line, "bash")) {
     if (line.size() > (NamesProgram(line, "sh") ? 1 : 0))
       pipeline_.Note(
@@ -169,11 +170,6 @@ absl::Status Keys::ChooseShell() {
   if (!words.ok()) return Fault(has_key ? "shell" : "run", std::string(words.status().message()));
   shell_ = *std::move(words);
   return absl::OkStatus();
-}
-
-uint32_t Keys::LineOfPipe() const {
-  const Key& run = *Find("run");
-  return shell_.empty() && HasPipe(run.words[0]) ? run.line : 0;
 }
 
 const Key* Keys::Find(std::string_view name) const {
@@ -317,6 +313,7 @@ absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options
   }
   spec.set_name(absl::StrCat(TitleOf(pipeline_), "/", name));
   settings.shell = shell_;
+  spec.set_strict(is_strict_);
   settings.is_temporary = IsTrue("temporary");
   settings.allows_empty = IsTrue("allow-empty");
   return settings;

@@ -33,9 +33,8 @@ class Keys {
 
   const std::vector<Key>& all() const { return keys_; }
   const Words& shell() const { return shell_; }
+  bool is_strict() const { return is_strict_; }
   const Program& program() const { return program_; }
-  // Returns the script's line if it has a pipe whose failure /bin/sh would miss, or 0.
-  uint32_t LineOfPipe() const;
   const Words& List(std::string_view name) const;  // It is empty if the key is absent.
   std::string Text(std::string_view name) const;
   bool IsTrue(std::string_view name) const { return Text(name) == "true"; }
@@ -65,12 +64,9 @@ class Keys {
   const uint32_t line_;
   std::vector<Key> keys_;  // Only `env` may occur twice, because it adds to its default.
   Words shell_;
+  bool is_strict_ = false;
   Program program_;
 };
-
-// The start of the notice for LineOfPipe. The line to add follows.
-inline constexpr char kPipeNotice[] =
-    "the script has a pipe, and /bin/sh ignores a failure on its left; to catch that, add ";
 
 // The OptionName of a pipeline: returns the key for a word of the command line of `submit`.
 std::string KeyName(const std::string& option);

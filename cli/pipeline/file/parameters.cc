@@ -65,7 +65,7 @@ absl::Status Parameters::Assign(uint32_t line) {
       return pipeline_.Fault(
           parameter.line,
           absl::StrCat("--set ", PathText(entry), ": this parameter must be true or false"));
-    parameter.entry = entry;
+    parameter.is_assigned |= std::exchange(parameter.entry, entry) != entry;
   }
   for (const auto& [name, parameter] : all_) pipeline_.parameters.push_back(parameter.entry);
   return absl::OkStatus();
@@ -152,14 +152,17 @@ absl::Status Parameters::FillWord(Key& key, std::string& word) {
   return absl::OkStatus();
 }
 
-void Parameters::NoteUnused() const {
+absl::Status Parameters::CheckUnused() const {
   for (const auto& [name, parameter] : all_) {
     if (parameter.is_used) continue;
-    pipeline_.Note(parameter.line,
-                   absl::StrCat("no stage names the parameter '", name, "' as ${", name,
-                                "}; if a program reads it as a variable, add env = \"", name,
-                                "\" to its stage"));
+    const std::string why = absl::StrCat("no stage names the parameter '", name, "' as ${", name,
+                                         "}; if a program reads it as a variable, add env = \"",
+                                         name, "\" to its stage");
+    if (parameter.is_assigned && pipeline_.is_strict)
+      return pipeline_.Fault(parameter.line, "--set would have no effect, because " + why);
+    pipeline_.Note(parameter.line, why);
   }
+  return absl::OkStatus();
 }
 
 std::string Parameters::Unknown(const std::string& name) const {
@@ -173,9 +176,7 @@ std::string Parameters::Unknown(const std::string& name) const {
 // In arithmetic, bash expands the index in a value such as a[$(date)]. The script may have copied
 // the value to another variable, or may supply the brackets itself.
 absl::Status CheckStaysText(const std::string& entry, const std::set<std::string>& arithmetic) {
-  const size_t close = entry.rfind(']');
-  bool is_code = !arithmetic.empty() && close != entry.npos &&
-                 entry.find_first_of("$`", entry.find('[')) < close;
+  bool is_code = !arithmetic.empty() && HasCodeInIndex(entry);
   if (arithmetic.contains(entry.substr(0, entry.find('=')))) {
     for (const char* sign : {"$(", "${", "`", "$\\\n"})
       is_code = is_code || entry.find(sign) != entry.npos;

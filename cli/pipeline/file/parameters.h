@@ -28,8 +28,8 @@ class Parameters {
   std::set<std::string> TakeShaping() { return std::exchange(shaping_, {}); }
   // Replaces each ${NAME} in the key's words. An optional word goes if that leaves it empty.
   absl::Status Fill(Key& key);
-  // Adds a notice for each parameter that has no effect.
-  void NoteUnused() const;
+  // Adds a notice for each parameter that has no effect. A --set of one is an error.
+  absl::Status CheckUnused() const;
 
  private:
   struct Parameter {
@@ -37,6 +37,7 @@ class Parameters {
     uint32_t line = 0;
     bool is_flag = false;
     bool is_used = false;
+    bool is_assigned = false;
   };
 
   void NoteBareBraces(const Key& key) const;

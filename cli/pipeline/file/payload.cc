@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/pipeline/file/ties.h"
 #include "lib/command/shell_quote.h"
+#include "lib/command/strict_shell.h"
 #include "lib/command/template.h"
 #include "lib/core/limits.h"
 
@@ -40,12 +41,12 @@ std::string GuardOf(const Task& task) {
 
 }  // namespace
 
-size_t PackScript(std::string script, const Words& shell, bool has_scratch, NewTask& made) {
+size_t PackScript(std::string script, bool has_own_shell, bool has_scratch, NewTask& made) {
   Task& task = made.task;
   if (!has_scratch) {
     for (const std::string& pattern : made.ties.returned)
       task.products_in_place.push_back(WithoutEscapes(pattern));
-    if (shell.empty()) script.insert(0, GuardOf(task));
+    if (!has_own_shell) script.insert(0, GuardOf(task));
   }
   task.payload.clear();
   PackValue(task.id, task.payload);
@@ -54,14 +55,16 @@ size_t PackScript(std::string script, const Words& shell, bool has_scratch, NewT
     const size_t begin = std::min(i * kArgumentBytesMax, script.size());
     PackValue(std::string_view(script).substr(begin, kArgumentBytesMax), task.payload);
   }
-  if (!has_scratch && !shell.empty()) PackValue(GuardOf(task) + R"(exec "$@")", task.payload);
+  if (!has_scratch && has_own_shell) PackValue(GuardOf(task) + R"(exec "$@")", task.payload);
   return parts;
 }
 
 void RunPackedScript(size_t parts, Settings& settings) {
   Words words = settings.shell.empty() ? Words{"/bin/sh"} : settings.shell;
-  const bool has_guard = !settings.has_scratch() && settings.shell.empty();
-  const char* const join = has_guard ? kJoinGuardedParts : kJoinParts;
+  const bool has_guard = !settings.has_scratch() && !settings.has_own_shell();
+  std::string join = has_guard ? kJoinGuardedParts : kJoinParts;
+  // The strict shell cannot see a pipe at the end of an eval.
+  if (settings.spec.strict()) join.insert(join.size() - 1, "\n\nexit");
   words.insert(words.end(), {"-c", parts == 1 ? "{2}" : join});
   if (has_guard || parts > 1) words.push_back(words[0]);  // $0
   if (has_guard) words.emplace_back(kMoveAside);
@@ -80,6 +83,8 @@ Digest CommandDigest(const std::string& script, const Settings& settings, const 
   parts.insert(parts.end(), returned.begin(), returned.end());
   if (!settings.shell.empty()) parts.emplace_back();  // No pattern is empty.
   parts.insert(parts.end(), settings.shell.begin(), settings.shell.end());
+  // A lax shell gives the same result for other scripts, so its successes hold.
+  if (settings.spec.strict() && MayHideFailure(script)) parts.insert(parts.end(), {"", "strict"});
   const Digest digest = Digest::Of(parts);
   return settings.counted_terms.empty() ? digest
                                         : Digest::Of({digest.view(), settings.counted_terms});
@@ -92,7 +97,7 @@ std::string ScriptOf(const Definition& pipeline, const Task& task) {
   const auto values = UnpackValues(task.payload).value_or(std::vector<std::string_view>());
   std::string script;
   for (size_t i = 1; i <= settings.script_parts; ++i) script += values.at(i);
-  if (!settings.has_scratch() && settings.shell.empty()) script.erase(0, GuardOf(task).size());
+  if (!settings.has_scratch() && !settings.has_own_shell()) script.erase(0, GuardOf(task).size());
   return script;
 }
 

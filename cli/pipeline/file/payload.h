@@ -15,7 +15,7 @@ inline constexpr int kGuardExitCode = 255;
 
 // Writes the task's payload and its products in place. Returns the number of the script's parts,
 // which is 1 if it fits into an argument. REQUIRES: the task has its id, and its ties are clean.
-size_t PackScript(std::string script, const Words& shell, bool has_scratch, NewTask& made);
+size_t PackScript(std::string script, bool has_own_shell, bool has_scratch, NewTask& made);
 // Lets the spec run such payloads.
 void RunPackedScript(size_t parts, Settings& settings);
 

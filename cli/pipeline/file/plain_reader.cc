@@ -89,17 +89,11 @@ class PlainReader {
       if (absl::Status added = keys.Add(std::move(key)); !added.ok()) return added;
     }
     if (absl::Status checked = keys.Finish(); !checked.ok()) return checked;
-    names_shell_ = names_shell_ || !keys.List("shell").empty();
-    if (pipe_line_ == 0) pipe_line_ = keys.LineOfPipe();
     return AddTask(keys, line);
   }
 
   // Any line may return a program, so the programs wait for the last one.
   absl::Status Finish() {
-    if (pipe_line_ != 0 && !names_shell_)
-      pipeline_.Note(
-          pipe_line_,
-          absl::StrCat(kPipeNotice, R"("shell": "bash -euo pipefail" to each such task)"));
     for (const auto& [use, tasks] : programs_) {
       const auto& [path, is_guess, index] = use;
       const Settings& settings = pipeline_.settings[index];
@@ -149,7 +143,8 @@ class PlainReader {
     std::string key;
     const absl::Status clean = CleanTies(pipeline_.folder, keys.has_scratch(), made.ties, key);
     if (!clean.ok()) return wrong(key, ": ", clean.message());
-    Shape shape{PackScript(keys.List("run")[0], keys.shell(), keys.has_scratch(), made)};
+    const bool has_own_shell = !keys.shell().empty() && !keys.is_strict();
+    Shape shape{PackScript(keys.List("run")[0], has_own_shell, keys.has_scratch(), made)};
     if (keys.has_scratch()) {
       shape.returned = PackPaths(returned, task.payload);
       shape.returned_failed = PackPaths(made.ties.returned_failed, task.payload);
@@ -173,7 +168,7 @@ class PlainReader {
     if (!options.ok()) return options.status();
     const std::string name = keys.List("stage").empty() ? kDefaultStage : keys.Text("stage");
     auto& by_shape = known_[{name, keys.has_scratch(), keys.IsTrue("temporary"),
-                             keys.IsTrue("allow-empty"), keys.shell(), *options}];
+                             keys.IsTrue("allow-empty"), keys.is_strict(), keys.shell(), *options}];
     const auto [entry, is_new] = by_shape.try_emplace(shape, pipeline_.settings.size());
     if (!is_new) return entry->second;
     if (known_.size() > kStagesMax) {
@@ -201,12 +196,10 @@ class PlainReader {
   }
 
   Definition& pipeline_;
-  std::map<std::tuple<std::string, bool, bool, bool, Words, Words>, std::map<Shape, uint32_t>>
+  std::map<std::tuple<std::string, bool, bool, bool, bool, Words, Words>, std::map<Shape, uint32_t>>
       known_;
   std::map<std::tuple<std::string, bool, uint32_t>, std::vector<NewTask*>> programs_;
   std::optional<std::set<std::string_view>> products_;
-  uint32_t pipe_line_ = 0;
-  bool names_shell_ = false;
 };
 
 // Passes each line that is not blank, with its number.

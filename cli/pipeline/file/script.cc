@@ -135,4 +135,9 @@ std::set<std::string> NamesInArithmetic(std::string_view script) {
   return names;
 }
 
+bool HasCodeInIndex(std::string_view text) {
+  const size_t close = text.rfind(']');
+  return close != text.npos && text.find_first_of("$`", text.find('[')) < close;
+}
+
 }  // namespace fanmill::pipeline

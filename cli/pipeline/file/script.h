@@ -27,6 +27,8 @@ bool NamesProgram(const Words& words, std::string_view program);
 std::set<std::string> VariablesIn(const std::string& script);
 // Returns the words in each place that bash evaluates as arithmetic or as a variable's name.
 std::set<std::string> NamesInArithmetic(std::string_view script);
+// Returns true if bash could run a part of the text in such a place, as of a[$(date)].
+bool HasCodeInIndex(std::string_view text);
 
 }  // namespace fanmill::pipeline
 

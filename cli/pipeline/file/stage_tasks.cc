@@ -20,6 +20,7 @@
 #include "cli/input/task_source.h"
 #include "cli/pipeline/file/keys.h"
 #include "cli/pipeline/file/payload.h"
+#include "cli/pipeline/file/script.h"
 #include "lib/command/template.h"
 
 namespace fanmill::pipeline {
@@ -156,6 +157,8 @@ class TaskMaker {
     }
   }
 
+  bool uses_values() const { return !used_.empty(); }
+
   // After an error, `key` names its key.
   absl::Status Make(ValueRow row, NewTask& made, std::string& key) const {
     Task& task = made.task;
@@ -168,13 +171,17 @@ class TaskMaker {
     key = "run";
     Expanded command = command_.Expand(task.payload, 1, 1);
     if (!command.error.empty()) return absl::InvalidArgumentError(command.error);
+    if (stage_.has_values && settings_.spec.strict()) {
+      if (absl::Status text = CheckValuesStayText(task.payload); !text.ok()) return text;
+    }
+    if (!stage_.each.empty() && !settings_.has_scratch()) task.each = ValuesOf(task.payload)[0];
     if (absl::Status tied = MakeTies(task.payload, made.ties, key); !tied.ok()) return tied;
     const std::string& script = stage_.has_values ? command.argv.back() : stage_.run;
     task.command = CommandDigest(script, settings_, made.ties.returned);
     key = "run";
     const bool fits = settings_.has_scratch()
                           ? script.size() <= kArgumentBytesMax
-                          : PackScript(script, settings_.shell, false, made) == 1;
+                          : PackScript(script, settings_.has_own_shell(), false, made) == 1;
     if (fits) return absl::OkStatus();
     return absl::InvalidArgumentError(
         "the script must be smaller than 128 KiB; move it to a file, and send that");
@@ -210,10 +217,25 @@ class TaskMaker {
     return clean;
   }
 
+  std::vector<std::string_view> ValuesOf(std::string_view payload) const {
+    const std::vector<std::string_view> whole = {payload};
+    return recipe_.packed ? UnpackValues(payload).value_or(whole) : whole;
+  }
+
+  // The strict shell may be bash. A script may join its values, so they count as one text.
+  absl::Status CheckValuesStayText(std::string_view payload) const {
+    if (!has_arithmetic_) return absl::OkStatus();
+    std::string joined;
+    for (const std::string_view value : ValuesOf(payload)) joined += value;
+    if (!HasCodeInIndex(joined)) return absl::OkStatus();
+    return absl::InvalidArgumentError(
+        "the script may have arithmetic, where bash could run a part of the value as code; remove "
+        R"(each $ and ` between [ and ] from the value, or add shell = "sh -eu")");
+  }
+
   // The id has only the values that the task uses.
   std::string IdOf(std::string_view payload) const {
-    std::vector<std::string_view> values = {payload};
-    if (recipe_.packed) values = UnpackValues(payload).value_or(values);
+    const std::vector<std::string_view> values = ValuesOf(payload);
     std::string id = stage_.name;
     for (size_t i = 0; i < values.size(); ++i) {
       if (!used_.contains(i) && !used_.contains(SIZE_MAX)) continue;
@@ -227,6 +249,7 @@ class TaskMaker {
   const pb::Spec& spec_;
   const Recipe recipe_ = RecipeOf(spec_);
   const Template command_{recipe_, "'run'"};
+  const bool has_arithmetic_ = !NamesInArithmetic(stage_.run).empty();
   std::set<size_t> used_;  // the indexes of values; SIZE_MAX stands for all
 };
 
@@ -278,6 +301,13 @@ absl::StatusOr<std::deque<NewTask>> TasksOfStage(Definition& pipeline, uint32_t 
   if (absl::Status known = CheckNamesInLogs(pipeline, stage, spec); !known.ok()) return known;
   if (stage.has_values && settings.has_scratch()) settings.script_parts = 0;
   const TaskMaker maker(stage, settings, spec);
+  if (rows->size() > 1 && !maker.uses_values() && pipeline.is_strict) {
+    return pipeline.Fault(
+        stage.LineOf("run"),
+        absl::StrCat("the stage '", stage.name,
+                     "' has several values, but no placeholder; write {} where its value belongs, "
+                     "or remove its values"));
+  }
   std::deque<NewTask> tasks;
   std::set<Digest> works;
   std::unordered_set<std::string> ids;

@@ -233,8 +233,6 @@ absl::Status AddStages(const KeyTable& params, const KeyTable& remote, const Key
   if (status.ok()) status = ReadDefaults(defaults, pipeline, common);
   if (!status.ok()) return status;
   const std::set<std::string> common_parameters = parameters.TakeShaping();
-  uint32_t pipe_line = 0;
-  bool names_shell = false;
   for (const KeyTable& table : stages) {
     Keys keys(pipeline, table.line, &parameters);
     status = ReadKeys(table, common, pipeline, keys);
@@ -243,21 +241,16 @@ absl::Status AddStages(const KeyTable& params, const KeyTable& remote, const Key
     pipeline.stages.back().returned_by_others = ReturnsWithParameters(table);
     pipeline.stages.back().parameters = parameters.TakeShaping();
     pipeline.stages.back().parameters.insert(common_parameters.begin(), common_parameters.end());
-    if (keys.List("shell").empty() && !pipeline.settings.back().shell.empty() &&
+    if (keys.List("shell").empty() && pipeline.settings.back().has_own_shell() &&
         !absl::StrContains(keys.Text("run"), "pipefail") &&
         absl::StrContains(common.Text("shell"), "pipefail")) {
       pipeline.Note(pipeline.stages.back().LineOf("run"),
                     "the #! line replaces the shell of [defaults], so a failure inside a pipe "
                     "stays unnoticed; write its options as a set command instead");
     }
-    names_shell = names_shell || !keys.List("shell").empty();
-    if (pipe_line == 0) pipe_line = keys.LineOfPipe();
   }
-  if (pipe_line != 0 && !names_shell)
-    pipeline.Note(pipe_line,
-                  absl::StrCat(kPipeNotice, R"(shell = "bash -euo pipefail" under [defaults])"));
-  parameters.NoteUnused();
-  return CheckAfter(pipeline);
+  status = parameters.CheckUnused();
+  return status.ok() ? CheckAfter(pipeline) : status;
 }
 
 }  // namespace fanmill::pipeline

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <string_view>
 
+#include "cli/pipeline/file/script_words.h"
 #include "cli/pipeline/file/ties.h"
+#include "cli/pipeline/graph/implied_inputs.h"
 #include "cli/pipeline/graph/success.h"
 #include "lib/command/placeholders.h"
 
@@ -35,6 +37,7 @@ std::optional<Reason> AcceptRule::Check(NodeId task, const rows::Success& now,
     reason = {"command"};
   } else {
     reason = CompareInputs(task, last, now);
+    if (!reason && last.has_implied()) reason = CompareOwnImplied(task, last.implied(), now);
   }
   // A parameter may choose a shared source without being a variable.
   const Record::File* const file = record_.FindFile(first);
@@ -60,8 +63,24 @@ std::optional<Reason> AcceptRule::Check(NodeId task, const rows::Success& now,
         !(IsShared(input) && graph_.dag()[input].parents.empty() && !IsMerged(input)))
       reason = {"input", WithoutEscapes(graph_.inputs()[input].pattern)};
   }
+  if (!reason && maker.has_implied())
+    reason = CompareOwnImplied(task, WithNamesOf(now.implied(), maker.implied()), now);
   if (reason) refused_.insert_or_assign(task, *reason);
   return reason;
+}
+
+// An implied input belongs to the task alone if its values name it.
+std::optional<Reason> AcceptRule::CompareOwnImplied(NodeId id, const rows::Implied& last,
+                                                    const rows::Success& now) const {
+  const Stage& stage = graph_.pipeline().stages[graph_.dag()[id].stage];
+  if (!stage.has_values || !now.has_implied()) return std::nullopt;
+  const WordSet own = WordsOfShellScript(ScriptOf(graph_.pipeline(), graph_.task(id))).all;
+  return CompareImplied(last, now.implied(), [&](const rows::Implied::Input& input) {
+    const auto is_same = [&input](const auto& other) { return other.name() == input.name(); };
+    return input.name() == graph_.task(id).each ||
+           (own.contains(input.name()) && stage.run.find(input.name()) == std::string::npos &&
+            std::ranges::any_of(last.inputs(), is_same));
+  });
 }
 
 // A task with another id may have written the product last. Without a mark, any success counts.

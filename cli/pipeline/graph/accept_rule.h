@@ -39,6 +39,8 @@ class AcceptRule {
   bool FindMaker(NodeId task, const std::string& product, rows::Success& maker);
   std::optional<Reason> CompareInputs(NodeId task, const rows::Success& last,
                                       const rows::Success& now);
+  std::optional<Reason> CompareOwnImplied(NodeId id, const rows::Implied& last,
+                                          const rows::Success& now) const;
   std::string ChangedFile(NodeId input, const rows::Hashed& last, const rows::Hashed& now);
   bool IsShared(NodeId input);
   bool IsMerged(NodeId input) const;

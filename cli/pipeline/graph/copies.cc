@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "absl/strings/str_cat.h"
+#include "cli/pipeline/graph/implied_inputs.h"
 #include "cli/pipeline/graph/success.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -292,6 +293,7 @@ std::optional<rows::SharedSuccess> Copies::Describe(NodeId task,
   shared.set_sample(success.sample());
   shared.set_maker(success.maker() != 0 ? success.maker() : maker_);
   shared.set_is_temporary(graph_.SettingsOf(task).is_temporary);
+  if (success.has_implied()) *shared.mutable_implied() = WithHashedNames(success.implied());
   shared.set_values(MarkOfValues(graph_.pipeline(), success));
   for (const rows::Hashed& input : success.inputs())
     shared.add_inputs(MarkOf(Digest::From(input.digest())));
@@ -311,6 +313,8 @@ bool Copies::IsDead(const RemoteFolder& folder, const rows::SharedSuccess& share
 // The stamp of an object covers its URL.
 uint64_t Copies::MarkFor(const rows::Success& success) const {
   uint64_t mark = MarkOf(Digest::From(success.key())) + IdentityOf(success);
+  for (const rows::Implied::Input& input : success.implied().inputs())
+    mark += MarkOf(Digest::From(input.digest()));
   for (const rows::Hashed& product : success.products()) {
     const Record::File* const file = record_.FindFile(product.name());
     if (file == nullptr || product.name().ends_with('/')) continue;

@@ -1,5 +1,7 @@
 #include "cli/pipeline/graph/file_version.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
@@ -20,6 +22,13 @@ Duration YouthLeft(const Stamp& stamp) {
 }
 
 }  // namespace
+
+void StampSum::Add(const std::string& name, const Stamp& stamp) {
+  sum += MarkOf(Digest::Of({name, absl::StrCat(stamp.inode, " ", stamp.size, " ", stamp.modified_ns,
+                                               " ", stamp.changed_s, " ", stamp.changed_ns)}));
+  changed = std::max(changed, Seconds(stamp.changed_s) + Micros(stamp.changed_ns / 1000));
+  is_young |= stamp.is_young || YouthLeft(stamp) > Duration{0};
+}
 
 Digest FileDigest(const pb::Content& content, bool is_executable) {
   return Digest::Of({absl::StrCat(content.size(), is_executable ? "x" : ""), content.name()});

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/pipeline/file/digest.h"
+#include "lib/os/clock.h"
 #include "lib/os/stamp.h"
 #include "lib/transfer/parcel.h"
 
@@ -30,6 +31,15 @@ struct FileAt {
   FileVersion version = {};
   std::string link = {};  // the target of a product that is a link, which has no version either
   bool is_kept = false;   // A task has returned the bytes that the file had already.
+};
+
+// It changes with the name or the stamp of any of several files.
+struct StampSum {
+  void Add(const std::string& name, const Stamp& stamp);
+
+  uint64_t sum = 0;
+  Duration changed{0};  // the time of the last change, since 1970
+  bool is_young = false;
 };
 
 using FileSet = std::vector<FileAt>;

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/pipeline/file/keys.h"
+#include "cli/pipeline/file/script_words.h"
 #include "cli/pipeline/graph/depth_first.h"
 #include "lib/command/template.h"
 #include "lib/remote/temporary_folder.h"
@@ -162,6 +163,8 @@ absl::Status Graph::AddTask(NewTask& made, NodeId& id) {
       dag_.Connect(InputOf(std::move(pattern), added.settings, added.line, use), id);
     }
   }
+  if (!pipeline_.is_plain() && pipeline_.is_strict && !SettingsOf(id).has_scratch())
+    AwaitNamedProducts(id);
   Words& returned = made.ties.returned;
   for (size_t i = 0, count = returned.size(); i < count; ++i) {
     if (auto real = tree_.folders().RealPattern(returned[i])) returned.push_back(*std::move(real));
@@ -176,6 +179,24 @@ absl::Status Graph::AddTask(NewTask& made, NodeId& id) {
     }
   }
   return made.ties.log.empty() ? absl::OkStatus() : AddLog(id, made.ties.log);
+}
+
+// A task in place may read a product of a stage above without declaring it.
+void Graph::AwaitNamedProducts(NodeId id) {
+  WordSet words = WordsOfShellScript(ScriptOf(pipeline_, task(id))).all;
+  words.insert(task(id).each);
+  std::set<NodeId> producers;
+  for (const std::string& word : words) producers.insert(ProducerOf(CleanPath(word).value_or("")));
+  for (const NodeId producer : producers) {
+    if (producer != kNoNode && dag_[producer].stage < dag_[id].stage) dag_.Connect(producer, id);
+  }
+}
+
+NodeId Graph::ProducerOf(std::string_view path) {
+  for (; !path.empty(); path = FolderOf(path)) {
+    if (const std::optional<NodeId> owner = tree_.OwnerOf(std::string(path))) return *owner;
+  }
+  return kNoNode;
 }
 
 absl::Status Graph::AddLog(NodeId id, const std::string& path) {

@@ -78,6 +78,8 @@ class Graph {
   const TaskNode& task(NodeId id) const { return tasks_[dag_[id].index]; }
   const Settings& SettingsOf(NodeId id) const { return pipeline_.settings[task(id).settings]; }
   std::string LogOf(NodeId id) const { return logs_.contains(id) ? logs_.at(id) : ""; }
+  // Returns the task that returns the path or a folder above it, or kNoNode if none is known.
+  NodeId ProducerOf(std::string_view path);
   bool has_temporary() const { return has_temporary_; }
   bool IsExpanded(uint32_t stage) const { return dag_[ValuesOf(stage)].has_succeeded(); }
   // Returns true if it is expanded, and lacks no value.
@@ -101,6 +103,7 @@ class Graph {
   absl::Status BeginPlain();
   absl::Status Expand(uint32_t stage);
   absl::Status AddTask(NewTask& made, NodeId& id);
+  void AwaitNamedProducts(NodeId id);
   NodeId InputOf(std::string pattern, uint32_t settings, uint32_t line, Input::Use use);
   absl::Status AddLog(NodeId id, const std::string& path);
   absl::Status Claim(NodeId id, const FileAt& file, const std::string& name);

@@ -35,7 +35,7 @@ std::string WhyLeftOut(const Definition& pipeline, int stage) {
       stage == FileTree::kRecorded
           ? "has the name of a file that a task has returned"
           : absl::StrCat("fits the return of stage '", pipeline.stages[stage].name, "'"),
-      "; if it is a source, name it in send");
+      "; if it is a source, name it in send, and otherwise in exclude");
 }
 
 NodeId Inputs::NodeOf(Input input) {

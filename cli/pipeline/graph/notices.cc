@@ -12,31 +12,6 @@ namespace {
 
 constexpr size_t kLeftOutShownMax = 10;
 
-void AddAboutValues(const Definition& pipeline, Words& notices) {
-  for (const Stage& stage : pipeline.stages) {
-    const Words words = stage.ties.Inputs();
-    const auto has_value = [](const std::string& word) { return !InBraces(word).empty(); };
-    const auto is_file = [&](std::string_view inside) {
-      return NamesFileOfEach(stage, inside) || WithoutPart(inside).empty();
-    };
-    const auto has_each = [&](const std::string& word) {
-      return std::ranges::any_of(InBraces(word), is_file) ||
-             MayOverlap(PartsOfPath(word), PartsOfPath(stage.each));
-    };
-    if (!stage.each.empty() && std::ranges::none_of(words, has_each)) {
-      notices.push_back(absl::StrCat("the files of 'each' are no inputs of the stage '", stage.name,
-                                     "'; if it reads them, add send = \"",
-                                     stage.has_lists() ? "{1}" : "{}", "\""));
-    }
-    if (stage.has_values && !has_value(stage.run) && std::ranges::none_of(words, has_value) &&
-        std::ranges::none_of(stage.ties.returned, has_value)) {
-      notices.push_back(absl::StrCat(
-          "the stage '", stage.name,
-          "' uses no placeholder, so it has only one task; write {} where its value belongs"));
-    }
-  }
-}
-
 // Only a private folder can hide a log from the script's own glob.
 void AddAboutLogs(const Graph& graph, Words& notices) {
   const Definition& pipeline = graph.pipeline();
@@ -163,7 +138,6 @@ Words NoticesOf(Project& project, const Leftovers& leftovers) {
                      ", count as sources, but lie among products or stem from a "
                      "removed stage; if they are obsolete, leave them out with 'exclude'"));
   }
-  AddAboutValues(project.pipeline, notices);
   AddAboutStages(project, notices);
   AddAboutRemotes(project.graph, notices);
   AddAboutAccepting(project, notices);

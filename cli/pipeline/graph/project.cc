@@ -100,6 +100,7 @@ absl::StatusOr<std::unique_ptr<Project>> Project::Load(const rows::Order& order,
   pipeline.folder = PartOf(order.file(), Placeholder::Part::kFolder);
   pipeline.environment.assign(order.variables().begin(), order.variables().end());
   pipeline.assignments.assign(order.assignments().begin(), order.assignments().end());
+  pipeline.is_strict = order.is_strict();
   Record record(PathOfOwnFile(order.file(), ".record"), pipeline.folder);
   std::promise<pb::Remotes> remotes;
   std::future<absl::Status> recorded = std::async([&record, known = remotes.get_future().share()] {

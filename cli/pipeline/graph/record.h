@@ -53,6 +53,7 @@ class Record {
     bool lacks_mark : 1 = false;  // Its row is older than `written`, so the successes supply that.
     // This object was published, and its label has not been seen since the second of its version.
     bool is_fresh : 1 = false;
+    bool is_implied : 1 = false;  // No task declares it, so it may change during the run.
     Change change : 2 = Change::kNone;
   };
 

@@ -45,13 +45,17 @@ void Reuse::VoidForced() {
 }
 
 Decision Reuse::Decide(NodeId id) {
-  if (const absl::Status described = Describe(id, now_); !described.ok())
-    return Undecided(described);
+  absl::Status described = Describe(id, now_);
+  if (described.ok() && HasImplied(id))
+    described = implied_.Describe(id, *now_.mutable_implied(), awaited_);
+  if (!described.ok()) return Undecided(described);
   Decision decision = CheckSuccess(id);
-  if (decision.action != Decision::Action::kRun || RunsAnyway(id) ||
-      !wishes_.accepted.Has(graph_, id))
-    return decision;
-  return Accept(id).value_or(decision);
+  if (decision.action == Decision::Action::kRun && !RunsAnyway(id) &&
+      wishes_.accepted.Has(graph_, id))
+    decision = Accept(id).value_or(decision);
+  if (decision.action == Decision::Action::kRun && HasImplied(id))
+    implied_.OnRun(id, now_.implied());
+  return decision;
 }
 
 Decision Reuse::DecideWithoutKey(NodeId id) {
@@ -86,10 +90,30 @@ Decision Reuse::CheckSuccess(NodeId id) {
   const bool has_other =
       !is_same && record_.successes().FindByKey(now_.key(), other) && other.run() != wishes_.run;
   if (has_other) last_ = std::move(other);
-  Decision own = is_same || has_other ? TakeOwn(id)
-                                      : RunFor(is_known ? Compare(id, last_, now_) : Reason{"new"});
+  const bool has_key = is_same || has_other;
+  const std::optional<Reason> stale = has_key ? FindStaleImplied() : std::nullopt;
+  Decision own = stale     ? RunFor(*stale)
+                 : has_key ? TakeOwn(id)
+                           : RunFor(is_known ? Compare(id, last_, now_) : Reason{"new"});
   if (own.action != Decision::Action::kRun || RunsAnyway(id)) return own;
-  return TakeShared(id, is_known).value_or(own);
+  return TakeShared(id, is_known, stale.has_value()).value_or(own);
+}
+
+// A change during the task repeats it only in the next run.
+std::optional<Reason> Reuse::FindStaleImplied() const {
+  if (!last_.has_implied() || !now_.has_implied()) return std::nullopt;
+  return CompareImplied(last_.implied(), now_.implied(), [this](const rows::Implied::Input& input) {
+    return last_.run() != wishes_.run || input.state() != rows::Implied::CHANGED;
+  });
+}
+
+// A sent task may have written to the data that it names, so those must not void its ticket.
+Decision Reuse::RunFor(Reason reason) const {
+  Digest key = Digest::From(now_.key());
+  for (const rows::Implied::Input& input : now_.implied().inputs()) {
+    if (input.kind() != rows::Implied::DATA) key = Digest::Of({key.view(), input.digest()});
+  }
+  return {Decision::Action::kRun, std::move(reason), key};
 }
 
 // Reuses the success in `last_` if its products are intact.
@@ -102,7 +126,9 @@ Decision Reuse::TakeOwn(NodeId id) {
   if (!rest.empty()) return RunFor({"output", rest});
   if (const absl::Status admitted = graph_.Admit(id, products, rows::File::PRODUCT); !admitted.ok())
     return Undecided(admitted);
-  if (last_.id() != now_.id() || last_.stage() != now_.stage()) {
+  const bool adopts = now_.has_implied() && !last_.has_implied();
+  if (adopts) *last_.mutable_implied() = now_.implied();
+  if (adopts || last_.id() != now_.id() || last_.stage() != now_.stage()) {
     last_.set_id(now_.id());
     last_.set_stage(now_.stage());
     record_.Add(last_);
@@ -111,14 +137,20 @@ Decision Reuse::TakeOwn(NodeId id) {
   return {Decision::Action::kReuse};
 }
 
-std::optional<Decision> Reuse::TakeShared(NodeId id, bool is_known) {
+// With `is_stale`, an implied input has changed, which an older success cannot show.
+std::optional<Decision> Reuse::TakeShared(NodeId id, bool is_known, bool is_stale) {
   const std::optional<rows::SharedSuccess> shared = copies_.Find(id, now_.key(), remade_);
   if (!shared) return std::nullopt;
+  const rows::Implied implied = WithNamesOf(now_.implied(), shared->implied());
+  const bool compares = shared->has_implied() && now_.has_implied();
+  if (compares ? CompareImplied(implied, now_.implied()).has_value() : is_stale)
+    return std::nullopt;
   FileSet products;
   for (const auto& product : shared->products()) products.push_back({product.path()});
   if (!FindRest(id, products).empty() || !record_.folder().fault().ok() ||
       !graph_.Admit(id, products, rows::File::PRODUCT).ok())
     return std::nullopt;
+  if (compares) *now_.mutable_implied() = implied;
   const bool is_foreign = copies_.Adopt(id, *shared, now_) || !is_known;
   record_.Add(now_);
   End(id, now_);
@@ -245,10 +277,12 @@ void Reuse::Succeed(NodeId id, const FileSet& products, const rows::Sample& samp
   versions_.OnTaskEnd();
   Describe(id, now_).IgnoreError();  // Decide has found all versions.
   AddProducts(products, now_);
+  const bool is_known = record_.successes().FindFor(graph_.task(id), last_);
+  if (!is_known) last_.Clear();
+  if (HasImplied(id)) *now_.mutable_implied() = implied_.OnSuccess(id, last_.implied());
   // A task that makes the same temporary products again does not repeat those that come `after` it.
-  if (graph_.SettingsOf(id).is_temporary && graph_.task(id).has_returns &&
-      record_.successes().FindFor(graph_.task(id), last_) && last_.key() == now_.key() &&
-      !FirstDifference(last_.products(), now_.products()))
+  if (graph_.SettingsOf(id).is_temporary && graph_.task(id).has_returns && is_known &&
+      last_.key() == now_.key() && !FirstDifference(last_.products(), now_.products()))
     now_.set_identity(IdentityOf(last_));
   const TaskNode& task = graph_.task(id);
   now_.set_run(wishes_.run);
@@ -315,7 +349,9 @@ absl::Status Reuse::Describe(NodeId id, rows::Success& success) {
   absl::Status status;
   for (const NodeId parent : dag[id].parents) {
     const Vertex& node = dag[parent];
-    if (node.type == Vertex::Type::kValues) continue;
+    // In a TOML file, a task waits for a single task only because of an implied input.
+    if (node.type == Vertex::Type::kValues || (node.is_task() && !graph_.pipeline().is_plain()))
+      continue;
     const absl::StatusOr<Digest> digest = DigestOf(parent);
     if (!digest.ok()) {
       status = digest.status();

@@ -20,6 +20,7 @@
 #include "cli/pipeline/graph/copies.h"
 #include "cli/pipeline/graph/decision.h"
 #include "cli/pipeline/graph/graph.h"
+#include "cli/pipeline/graph/implied_inputs.h"
 #include "cli/pipeline/graph/software_versions.h"
 #include "cli/pipeline/graph/temporaries.h"
 #include "cli/pipeline/graph/versions.h"
@@ -70,16 +71,18 @@ class Reuse {
   bool IsReadable(NodeId input);
   Decision CheckSuccess(NodeId id);
   Decision TakeOwn(NodeId id);
-  std::optional<Decision> TakeShared(NodeId id, bool is_known);
+  std::optional<Decision> TakeShared(NodeId id, bool is_known, bool is_stale);
   std::string FindRest(NodeId id, const FileSet& products);
-  Decision RunFor(Reason reason) const {
-    return {Decision::Action::kRun, std::move(reason), Digest::From(now_.key())};
-  }
+  Decision RunFor(Reason reason) const;
   std::optional<Decision> Accept(NodeId id);
   Decision Undecided(const absl::Status& why) const;
   absl::StatusOr<FileVersion> VersionOf(const std::string& path);
   absl::StatusOr<FileVersion> VersionIn(NodeId input, const std::string& path);
   absl::Status Describe(NodeId id, rows::Success& success);
+  bool HasImplied(NodeId id) const {
+    return graph_.pipeline().is_strict && graph_.task(id).has_returns;
+  }
+  std::optional<Reason> FindStaleImplied() const;
   bool HasFirstFormat(NodeId id, const rows::Success& success);
   void Upgrade(NodeId id, rows::Success& success);
   absl::StatusOr<Digest> DigestOf(NodeId id);
@@ -98,6 +101,7 @@ class Reuse {
   const Wishes& wishes_;
   std::set<std::string>& remade_;
   AcceptRule accept_rule_{graph_, record_};
+  ImpliedInputs implied_{graph_, record_, versions_};
   std::bitset<kStagesMax> has_returned_;
   std::vector<std::pair<NodeId, Digest>> with_remote_folders_;  // and the keys of these tasks
   std::string awaited_;  // the last file for which VersionOf has returned kUnavailable

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/remote.h"
+#include "cli/pipeline/graph/implied_inputs.h"
 #include "cli/pipeline/graph/row_log.h"
 #include "lib/core/size_text.h"
 #include "lib/core/status_macros.h"
@@ -140,7 +141,9 @@ void SharedRecord::Put(const Success& success) {
   if (found) {
     const bool is_same = known.key() == success.key() && known.identity() == success.identity();
     if (std::ranges::equal(known.products(), success.products(), HaveEqualBytes) &&
-        (is_same ? std::ranges::equal(known.products(), success.products(), HaveEqualVersions)
+        (is_same ? std::ranges::equal(known.products(), success.products(), HaveEqualVersions) &&
+                       known.has_implied() == success.has_implied() &&
+                       !CompareImplied(known.implied(), success.implied())
                  : known.end_unix_us() > success.end_unix_us()))
       return;
   }

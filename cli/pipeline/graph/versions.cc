@@ -12,6 +12,38 @@ void Versions::LookAhead() {
 
 absl::StatusOr<FileVersion> Versions::Of(const std::string& path) {
   Record::File& file = record_.files()[path];
+  if (file.is_implied) file.is_implied = file.is_current = false;
+  return Find(path, file);
+}
+
+absl::StatusOr<FileVersion> Versions::OfImplied(const std::string& path) {
+  Record::File& file = record_.files()[path];
+  if (!file.is_current && !requested_.contains(path)) file.is_implied = true;
+  return Find(path, file);
+}
+
+void Versions::ForgetIfChanged(const std::string& path, const Stamp& now) {
+  const auto known = record_.files().find(path);
+  if (known == record_.files().end()) return;
+  Record::File& file = known->second;
+  if (file.is_implied && file.version.stamp != now) file.is_current = file.was_intact = false;
+}
+
+// The sum takes the place of the folder's own stamp.
+Digest Versions::OfFolder(const std::string& path, const StampSum& stamps,
+                          absl::FunctionRef<Digest()> read) {
+  const std::string name = path + "/";
+  Stamp stamp;
+  stamp.inode = stamps.sum;
+  stamp.mode = S_IFDIR;
+  stamp.is_young = stamps.is_young;
+  Record::File& file = record_.files()[name];
+  if (file.version.stamp != stamp || file.version.stamp.is_young) Set(name, {stamp, read()}, false);
+  file.is_implied = file.is_current = true;
+  return file.version.digest;
+}
+
+absl::StatusOr<FileVersion> Versions::Find(const std::string& path, Record::File& file) {
   file.is_current |= file.was_intact && !has_task_ended_;
   if (file.is_current) return file.version;
   if (requested_.contains(path)) return requested_[path];
@@ -63,7 +95,7 @@ Words Versions::FindChanged() {
   ForgetLabels();
   Words changed;
   for (auto& [path, file] : record_.files()) {
-    if (!file.is_current || !MayHaveChanged(path, file)) continue;
+    if (!file.is_current || file.is_implied || !MayHaveChanged(path, file)) continue;
     const FileVersion now = Read(path, file).value_or(FileVersion());
     if (!record_.folder().fault().ok()) break;
     if ((file.stage < 0 || record_.folder().IsRemote(path)) && now.digest != file.version.digest)

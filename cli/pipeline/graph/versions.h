@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/pipeline/graph/object_labels.h"
@@ -34,6 +35,13 @@ class Versions {
   void OnTaskEnd() { has_task_ended_ = true; }
 
   absl::StatusOr<FileVersion> Of(const std::string& path);
+  // These serve the files that a task does not declare. FindChanged leaves them out, because the
+  // task may write them itself. Each keeps its version until ForgetIfChanged gets another stamp.
+  absl::StatusOr<FileVersion> OfImplied(const std::string& path);
+  void ForgetIfChanged(const std::string& path, const Stamp& now);
+  // Returns one digest for files of the folder. It calls `read` only if their stamps are new.
+  Digest OfFolder(const std::string& path, const StampSum& stamps,
+                  absl::FunctionRef<Digest()> read);
   void Set(const std::string& path, const FileVersion& version, bool is_unsynced);
   // Gives a missing temporary product the digest that it had.
   void SetDeleted(const std::string& path, Digest digest);
@@ -46,6 +54,7 @@ class Versions {
   ObjectLabels& labels() { return labels_; }
 
  private:
+  absl::StatusOr<FileVersion> Find(const std::string& path, Record::File& file);
   absl::StatusOr<FileVersion> Read(const std::string& path, Record::File& file);
   bool NeedsLabel(const std::string& path, const Record::File& file) const;
   bool MayHaveChanged(const std::string& path, const Record::File& file) const;

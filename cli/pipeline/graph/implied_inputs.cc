@@ -1,0 +1,324 @@
+#include "cli/pipeline/graph/implied_inputs.h"
+
+#include <glob.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <span>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "lib/client/named_variables.h"
+#include "lib/core/status_macros.h"
+#include "lib/os/clock.h"
+#include "lib/software/members.h"
+
+namespace fanmill::pipeline {
+namespace {
+
+using Implied = rows::Implied;
+using PathKind = NamedPath::Kind;
+
+constexpr const char* kModuleVariables[] = {"PYTHONPATH", "PERL5LIB", "R_LIBS", "R_LIBS_USER"};
+
+Implied::Input& AddInput(Implied& implied, const std::string& name, Implied::Kind kind) {
+  Implied::Input& input = *implied.add_inputs();
+  input.set_name(name);
+  input.set_kind(kind);
+  return input;
+}
+
+bool AreSame(const Implied::Input& one, const Implied::Input& other) {
+  return one.name() == other.name() && one.state() == other.state() &&
+         one.digest() == other.digest();
+}
+
+std::string HashedName(const Implied::Input& input) {
+  return absl::StrCat(absl::Hex(MarkOf(Digest::Of({input.name()}))));
+}
+
+// The user is likely to edit it during a run, also twice.
+bool IsSourceCode(const NamedPath& named) {
+  return named.kind == PathKind::kCode &&
+         (named.path.starts_with('/') || client::HasScriptEnding(named.path));
+}
+
+Implied::Kind KindOf(const NamedPath& named) {
+  return named.kind == PathKind::kCode ? Implied::CODE : Implied::DATA;
+}
+
+Words MatchesOf(const std::string& pattern) {
+  glob_t found = {};
+  glob(pattern.c_str(), GLOB_NOSORT, nullptr, &found);
+  Words paths(found.gl_pathv, found.gl_pathv + found.gl_pathc);
+  globfree(&found);
+  return paths;
+}
+
+Words PathsBelow(const std::string& folder) {
+  Words paths;
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator next(folder, error), end;
+       !error && next != end; next.increment(error)) {
+    const std::string name = next->path().filename();
+    if (name == kBytecodeFolder || name == ".git") next.disable_recursion_pending();
+    paths.push_back(next->path());
+  }
+  return paths;
+}
+
+}  // namespace
+
+std::optional<Reason> CompareImplied(const Implied& last, const Implied& now,
+                                     absl::FunctionRef<bool(const Implied::Input&)> counts) {
+  if (std::ranges::equal(last.inputs(), now.inputs(), AreSame)) return std::nullopt;
+  using Both = std::pair<const Implied::Input*, const Implied::Input*>;
+  const auto key_of = [](const Implied::Input& input) {
+    return std::pair<bool, std::string_view>(input.kind() >= Implied::MODULES, input.name());
+  };
+  std::map<std::pair<bool, std::string_view>, Both> all;
+  for (const Implied::Input& input : last.inputs()) all[key_of(input)].first = &input;
+  for (const Implied::Input& input : now.inputs()) all[key_of(input)].second = &input;
+  for (const auto& [key, both] : all) {
+    const Implied::Input& old = both.first != nullptr ? *both.first : *both.second;
+    const Implied::Input& present = both.second != nullptr ? *both.second : old;
+    if (old.state() == Implied::IGNORED || present.state() == Implied::IGNORED || !counts(old) ||
+        (&old != &present && old.state() == Implied::KNOWN && old.digest() == present.digest()))
+      continue;
+    return Reason{old.kind() == Implied::VARIABLE  ? "variable"
+                  : old.kind() == Implied::MODULES ? "software"
+                                                   : "input",
+                  old.name()};
+  }
+  return std::nullopt;
+}
+
+Implied WithHashedNames(Implied implied) {
+  for (Implied::Input& input : *implied.mutable_inputs()) input.set_name(HashedName(input));
+  return implied;
+}
+
+Implied WithNamesOf(const Implied& known, Implied hashed) {
+  std::map<std::string, std::string> names;
+  for (const Implied::Input& input : known.inputs()) names[HashedName(input)] = input.name();
+  for (Implied::Input& input : *hashed.mutable_inputs()) {
+    if (names.contains(input.name())) input.set_name(names[input.name()]);
+  }
+  return hashed;
+}
+
+ImpliedInputs::ImpliedInputs(Graph& graph, Record& record, Versions& versions)
+    : graph_(graph),
+      record_(record),
+      versions_(versions),
+      began_(Now().time_since_epoch() + UnixOffset()),
+      folders_(versions, [this](const std::string& path) {
+        return IsWithin(path, folder_) && IsProduct(ShortestPath(folder_, path));
+      }) {}
+
+absl::Status ImpliedInputs::Describe(NodeId task, Implied& implied, std::string& awaited) {
+  const NameLookup& lookup = LookupOf(task);
+  const Names names = NamesOf(task);
+  implied = ModulesOf(task);
+  stamps_.clear();
+  for (const std::string& name : names.variables) {
+    const std::string value = absl::StrReplaceAll(lookup.ValueOf(name), {{folder_, "\n."}});
+    AddInput(implied, name, Implied::VARIABLE).set_digest(Digest::Of({name, value}).text());
+  }
+  absl::Status status;
+  for (const auto& [name, named] : names.paths) {
+    if (IsIgnored(task, named)) {
+      AddInput(implied, name, KindOf(named)).set_state(Implied::IGNORED);
+    } else if (const Look& look = LookAt(named); !look.files.empty()) {
+      const absl::StatusOr<Digest> digest = DigestOf(named, lookup, awaited);
+      status.Update(digest.status());
+      AddInput(implied, name, KindOf(named)).set_digest(digest.value_or(Digest()).text());
+      stamps_[name] = look.stamps.sum;
+    }
+  }
+  return status;
+}
+
+void ImpliedInputs::OnRun(NodeId task, const Implied& implied) {
+  started_.erase(task);
+  if (implied.inputs_size() > ModulesOf(task).inputs_size())
+    started_[task] = {implied, std::move(stamps_)};
+}
+
+// A file that appears or vanishes during a task is its output. One that changes may also be the
+// user's edit, so the task runs again, and only a second change shows an output.
+Implied ImpliedInputs::OnSuccess(NodeId task, const Implied& last) {
+  looks_.clear();
+  auto started = started_.extract(task);
+  Start start = started ? std::move(started.mapped()) : Start{ModulesOf(task), {}};
+  const Duration ready = graph_.task(task).ready;
+  const auto find = [](auto& inputs, const std::string& name) {
+    return std::ranges::find_if(inputs, [&name](const Implied::Input& input) {
+      return input.name() == name && input.kind() < Implied::MODULES;
+    });
+  };
+  for (const auto& [name, named] : NamesOf(task).paths) {
+    auto& inputs = *start.implied.mutable_inputs();
+    const auto known = find(inputs, name);
+    if (known != inputs.end() && known->state() == Implied::IGNORED) continue;
+    const Look& look = LookAt(named);
+    // An earlier driver may have started the task before this one took its first look.
+    const bool is_unseen = ready > Duration{0} && ready < began_ && look.stamps.changed > ready;
+    if (known == inputs.end() ? look.files.empty()
+                              : look.stamps.sum == start.stamps[name] && !is_unseen)
+      continue;
+    const auto before = find(last.inputs(), name);
+    const Implied::State state = before == last.inputs().end() ? Implied::KNOWN : before->state();
+    const bool is_output = known == inputs.end() || look.files.empty() || IsIgnored(task, named) ||
+                           state == Implied::IGNORED ||
+                           (state == Implied::CHANGED && !IsSourceCode(named));
+    Implied::Input& input =
+        known == inputs.end() ? AddInput(start.implied, name, KindOf(named)) : *known;
+    input.set_state(is_output ? Implied::IGNORED : Implied::CHANGED);
+    input.clear_digest();
+    if (is_output) written_.emplace(graph_.dag()[task].stage, named.path);
+  }
+  return std::move(start.implied);
+}
+
+NameLookup& ImpliedInputs::LookupOf(NodeId task) {
+  return lookups_
+      .try_emplace(graph_.task(task).settings, graph_.pipeline(), graph_.SettingsOf(task))
+      .first->second;
+}
+
+// Leaves out the task's own products and its declared files.
+Names ImpliedInputs::NamesOf(NodeId id) {
+  const TaskNode& task = graph_.task(id);
+  NameLookup& lookup = LookupOf(id);
+  Names names;
+  lookup.AddOfRun(ScriptOf(graph_.pipeline(), task), names);
+  if (!task.each.empty()) {
+    const bool is_folder = S_ISDIR(Stamp::Of(PathIn(folder_, task.each)).mode);
+    names.paths.try_emplace(task.each,
+                            NamedPath{task.each, is_folder ? PathKind::kFolder : PathKind::kData});
+  }
+  std::set<std::string_view> declared;
+  for (const NodeId parent : graph_.dag()[id].parents) {
+    if (graph_.dag()[parent].type != Vertex::Type::kFiles) continue;
+    const Names& found = NamesOfInput(parent, lookup);
+    names.paths.insert(found.paths.begin(), found.paths.end());
+    names.variables.insert(found.variables.begin(), found.variables.end());
+    if (!names.paths.empty()) declared.insert(graph_.inputs()[parent].pattern);
+  }
+  std::erase_if(names.paths, [&](const auto& entry) {
+    const std::string& path = entry.second.path;
+    return declared.contains(path) || record_.folder().IsRemote(path) ||
+           std::ranges::any_of(task.products_in_place,
+                               std::bind_front(IsWithin, std::string_view(path)));
+  });
+  return names;
+}
+
+// A temporary product may be gone at the next run, so its names must not count.
+const Names& ImpliedInputs::NamesOfInput(NodeId input, NameLookup& lookup) {
+  const bool is_shared = graph_.dag()[input].children.size() > 1;
+  if (is_shared && scanned_.contains(input)) return scanned_[input];
+  Names& names = is_shared ? scanned_[input] : own_scanned_;
+  names = {};
+  const TemporaryNames& temporary = graph_.inputs().TemporariesOf(input);
+  for (const std::string& path : graph_.inputs()[input].paths()) {
+    const Record::File* const file = record_.FindFile(path);
+    if (file != nullptr && !path.ends_with('/') && !temporary.contains(path) &&
+        !record_.folder().IsRemote(path))
+      lookup.AddOfInput(path, (file->version.stamp.mode & S_IXUSR) != 0, names);
+  }
+  return names;
+}
+
+// A product counts only if the task comes behind its producer.
+bool ImpliedInputs::IsIgnored(NodeId task, const NamedPath& named) {
+  const Dag& dag = graph_.dag();
+  if (written_.contains({dag[task].stage, named.path})) return true;
+  if (named.kind == PathKind::kGlob || named.path.starts_with('/')) return false;
+  if (IsWithin(named.path, ".fanmill")) return true;
+  const Record::File* const file = record_.FindFile(named.path);
+  const NodeId producer = graph_.ProducerOf(named.path);
+  if (producer == kNoNode) return file != nullptr && file->stage >= 0;
+  return !dag[producer].has_succeeded() || graph_.SettingsOf(producer).is_temporary ||
+         (file != nullptr && file->kind != rows::File::PRODUCT) ||
+         (!graph_.pipeline().is_plain() && dag[producer].stage >= dag[task].stage);
+}
+
+bool ImpliedInputs::IsProduct(const std::string& path) {
+  return !path.starts_with('/') &&
+         (record_.StageOfFile(path) >= 0 || graph_.ProducerOf(path) != kNoNode);
+}
+
+ImpliedInputs::Look& ImpliedInputs::LookAt(const NamedPath& named) {
+  const auto [known, is_new] = looks_.try_emplace(named.path);
+  Look& look = known->second;
+  if (!is_new) return look;
+  const bool is_one_file = named.kind == PathKind::kData || named.kind == PathKind::kCode;
+  Words paths = is_one_file ? Words{named.path}
+                : named.kind == PathKind::kGlob
+                    ? MatchesOf(PathIn(WithEscapes(folder_), named.path))
+                    : PathsBelow(PathIn(folder_, named.path));
+  std::ranges::sort(paths);
+  // The products in a folder that a stage above has returned are its only content.
+  const bool takes_products =
+      is_one_file || (named.kind == PathKind::kFolder && IsProduct(named.path));
+  for (std::string& path : paths) {
+    if (!is_one_file) path = ShortestPath(folder_, path);
+    const Stamp stamp = Stamp::Of(PathIn(folder_, path));
+    if (!S_ISREG(stamp.mode) || (!takes_products && IsProduct(path))) continue;
+    versions_.ForgetIfChanged(path, stamp);
+    look.stamps.Add(path, stamp);
+    look.files.push_back(std::move(path));
+  }
+  return look;
+}
+
+absl::StatusOr<Digest> ImpliedInputs::DigestOf(const NamedPath& named, const NameLookup& lookup,
+                                               std::string& awaited) {
+  Look& look = LookAt(named);
+  if (look.digest) return *look.digest;
+  // A program of an environment has the path of that copy in its first line.
+  for (const char* variable : kEnvironmentVariables) {
+    const std::string prefix = lookup.ValueOf(variable);
+    const std::string whole = PathIn(folder_, named.path);
+    if (named.kind != PathKind::kCode || prefix.empty() || !IsWithin(whole, prefix)) continue;
+    if (const std::string text = client::TextOfScript(whole); !text.empty())
+      return *(look.digest = Digest::Of({absl::StrReplaceAll(text, {{prefix, ""}})}));
+  }
+  std::string packed;
+  absl::Status status;
+  for (const std::string& path : look.files) {
+    const absl::StatusOr<FileVersion> version = versions_.OfImplied(path);
+    if (absl::IsUnavailable(version.status())) {
+      status = version.status();
+      awaited = path;
+    }
+    // The task's host may be able to read a file that this machine cannot.
+    PackValue(path == named.path ? "" : BaseName(path), packed);
+    PackValue(version.ok() ? version->digest.text()
+                           : absl::StrCat(Stamp::Of(PathIn(folder_, path)).modified_ns),
+              packed);
+  }
+  RETURN_IF_ERROR(status);
+  return *(look.digest = Digest::Of({packed}));
+}
+
+const Implied& ImpliedInputs::ModulesOf(NodeId task) {
+  const auto [known, is_new] = modules_.try_emplace(graph_.task(task).settings);
+  Implied& implied = known->second;
+  if (!is_new) return implied;
+  const NameLookup& lookup = LookupOf(task);
+  const auto add = [&implied](const char* name, const std::optional<Digest>& digest) {
+    if (digest) AddInput(implied, name, Implied::MODULES).set_digest(digest->text());
+  };
+  for (const char* name : kModuleVariables) add(name, folders_.OfFolders(lookup.FoldersOf(name)));
+  for (const char* name : kEnvironmentVariables) {
+    for (const std::string& prefix : lookup.FoldersOf(name))
+      add(name, folders_.OfEnvironment(prefix));
+  }
+  return implied;
+}
+
+}  // namespace fanmill::pipeline

@@ -1,0 +1,90 @@
+// ImpliedInputs: the inputs that count for reuse although a task does not declare them. These are
+// the files, programs and variables that its scripts name, its file of `each`, and the user's
+// modules. A name may also be that of an output, which shows only when the task has ended.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_IMPLIED_INPUTS_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_IMPLIED_INPUTS_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "cli/pipeline/graph/decision.h"
+#include "cli/pipeline/graph/graph.h"
+#include "cli/pipeline/graph/module_folders.h"
+#include "cli/pipeline/graph/name_lookup.h"
+#include "cli/pipeline/graph/versions.h"
+
+namespace fanmill::pipeline {
+
+// Returns the reason why a success with the `last` inputs does not hold. `counts` may leave out
+// some inputs.
+std::optional<Reason> CompareImplied(
+    const rows::Implied& last, const rows::Implied& now,
+    absl::FunctionRef<bool(const rows::Implied::Input&)> counts = [](const auto&) { return true; });
+
+// Other copies of the project get only hashes of the names. WithNamesOf restores those that `known`
+// has too.
+rows::Implied WithHashedNames(rows::Implied implied);
+rows::Implied WithNamesOf(const rows::Implied& known, rows::Implied hashed);
+
+class ImpliedInputs {
+ public:
+  // The arguments outlive it.
+  ImpliedInputs(Graph& graph, Record& record, Versions& versions);
+
+  // Finds the present versions. With kUnavailable, the large file `awaited` is being hashed.
+  // REQUIRES: the declared inputs of the task have their versions.
+  absl::Status Describe(NodeId task, rows::Implied& implied, std::string& awaited);
+  // Call it after Describe, if the task has to run.
+  void OnRun(NodeId task, const rows::Implied& implied);
+  // Returns the inputs for the task's success. `last` has those of its success before.
+  rows::Implied OnSuccess(NodeId task, const rows::Implied& last);
+
+ private:
+  struct Look {
+    Words files;  // They exist, and no other task may still write them.
+    StampSum stamps;
+    std::optional<Digest> digest = {};
+  };
+  struct Start {
+    rows::Implied implied;
+    std::map<std::string, uint64_t> stamps;  // by the names
+  };
+
+  NameLookup& LookupOf(NodeId task);
+  Names NamesOf(NodeId task);
+  const Names& NamesOfInput(NodeId input, NameLookup& lookup);
+  bool IsIgnored(NodeId task, const NamedPath& named);
+  bool IsProduct(const std::string& path);
+  Look& LookAt(const NamedPath& named);
+  absl::StatusOr<Digest> DigestOf(const NamedPath& named, const NameLookup& lookup,
+                                  std::string& awaited);
+  const rows::Implied& ModulesOf(NodeId task);
+
+  Graph& graph_;
+  Record& record_;
+  Versions& versions_;
+  const std::string& folder_ = graph_.pipeline().folder;
+  const Duration began_;  // since 1970
+  ModuleFolders folders_;
+  std::map<uint32_t, NameLookup> lookups_;       // by the settings
+  std::map<uint32_t, rows::Implied> modules_;    // likewise
+  std::unordered_map<NodeId, Names> scanned_;    // the inputs that several tasks share
+  Names own_scanned_;                            // any other input
+  std::unordered_map<std::string, Look> looks_;  // since the end of the last task
+  std::map<std::string, uint64_t> stamps_;       // of the last Describe
+  std::unordered_map<NodeId, Start> started_;
+  std::set<std::pair<uint32_t, std::string>> written_;  // the stages and their undeclared outputs
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_IMPLIED_INPUTS_H_

@@ -1,0 +1,46 @@
+// ModuleFolders: the versions of the user's modules, in the folders of PYTHONPATH and the like, and
+// in an active venv or conda environment. A digest does not depend on the folder's place. While the
+// stamps of its files stay the same, the record spares reading them.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_MODULE_FOLDERS_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_MODULE_FOLDERS_H_
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cli/pipeline/graph/versions.h"
+
+namespace fanmill::pipeline {
+
+// Returns true if the absolute path lies in a folder that only the operating system fills.
+bool IsSystemPath(const std::string& path);
+
+// Returns the sorted paths of the modules below the folder, relative to it.
+Words ModulesIn(const std::string& folder);
+
+class ModuleFolders {
+ public:
+  using IsProduct = std::function<bool(const std::string& absolute_path)>;
+
+  // The versions outlive it.
+  ModuleFolders(Versions& versions, IsProduct is_product)
+      : versions_(versions), is_product_(std::move(is_product)) {}
+
+  // These take absolute paths, and return nothing if they find no module.
+  std::optional<Digest> OfFolders(const Words& folders);
+  // It covers the editable packages too.
+  std::optional<Digest> OfEnvironment(const std::string& prefix);
+
+ private:
+  std::optional<Digest> OfFolder(const std::string& folder, const std::string& prefix);
+
+  Versions& versions_;
+  const IsProduct is_product_;
+  std::map<std::string, std::optional<Digest>> known_;
+};
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_MODULE_FOLDERS_H_

@@ -1,0 +1,43 @@
+// The strict shell: a script fails at a failed command, at a failure on the left of a pipe or
+// inside $( ), and at an unset variable. R288. Pure.
+//
+// "bash -euo pipefail" would not do. It fails `zcat a.gz | head`, takes the wrong branch of
+// `if zcat a.gz | grep -q 5`, and ends half a script with a code of ok-exit.
+#ifndef FANMILL_LIB_COMMAND_STRICT_SHELL_H_
+#define FANMILL_LIB_COMMAND_STRICT_SHELL_H_
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "proto/fanmill.pb.h"
+
+namespace fanmill {
+
+inline constexpr char kSystemBash[] = "/bin/bash";
+
+// Returns false if the script is one command, or a chain of them with &&.
+bool HasSeveralCommands(std::string_view script);
+// Returns false if the strict shell treats the script as /bin/sh does.
+bool MayHideFailure(std::string_view script);
+
+class StrictShell {
+ public:
+  explicit StrictShell(const v1::Spec& spec);
+
+  // Returns the strict form of `SHELL -c SCRIPT [NAME [ARGUMENT...]]`, and any other command as it
+  // is. SHELL is bash, or else stands for /bin/sh. Without `has_system_bash`, the command looks for
+  // bash in its PATH.
+  std::vector<std::string> Wrap(std::vector<std::string> argv, bool has_system_bash) const;
+
+ private:
+  std::string ForBash(std::string_view text, bool is_sh) const;
+  std::string WithoutBash(std::string_view text) const;
+
+  std::string ok_codes_;  // of ok-exit, each behind a blank
+  int failure_code_ = 1;  // It is none of them.
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_COMMAND_STRICT_SHELL_H_
