@@ -7,6 +7,7 @@
 #include "lib/core/limits.h"
 #include "lib/core/range_set.h"
 #include "lib/core/task_set.h"
+#include "lib/details/limits.h"
 
 namespace fanmill {
 namespace {
@@ -74,6 +75,9 @@ BatchFold::Applied BatchFold::ApplyResults(uint64_t sequence, const pb::ResultCh
     return applied;
   }
   StartClock(now);
+  if (chunk.in_own_directory() && !closed_ &&
+      std::ssize(own_directory_hosts_) < kOwnDirectoryHostsMax)
+    own_directory_hosts_.insert(chunk.host());
   if (ApplyPlain(sequence, chunk, now)) return applied;
   std::vector<uint64_t> late;
   const uint64_t terminal_before = terminal();
@@ -316,6 +320,7 @@ pb::BatchSummary BatchFold::Summary(Instant now) const {
   summary.set_failed(failed_.count());
   summary.set_cancelled_tasks(cancelled_tasks_);
   summary.set_late(late_);
+  for (const std::string& host : own_directory_hosts_) summary.add_own_directory_hosts(host);
   if (clock_runs_) {
     const Instant end = closed_ ? ended_at_ : now;
     summary.set_elapsed_us(static_cast<uint64_t>((end - started_at_).count()));

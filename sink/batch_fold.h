@@ -12,6 +12,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -154,6 +156,7 @@ class BatchFold {
   RunTotals totals_;
   DetailsFold details_;
   uint64_t late_ = 0;
+  std::set<std::string> own_directory_hosts_;  // R289
   bool clock_runs_ = false;
   Instant started_at_{};
   Instant ended_at_{};  // the last terminal record

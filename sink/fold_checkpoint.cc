@@ -70,6 +70,8 @@ void BatchFold::LoadHead(Instant now, const pb::FoldHead& head) {
   tasks_ = summary.tasks();
   cancelled_tasks_ = summary.cancelled_tasks();
   late_ = summary.late();
+  own_directory_hosts_ = {summary.own_directory_hosts().begin(),
+                          summary.own_directory_hosts().end()};
   totals_ = RunTotals::Unpack(summary);
   clock_runs_ = head.clock_runs();
   if (clock_runs_) {

@@ -80,6 +80,7 @@ pb::ResultChunk& Packer::Open() {
   results.set_worker(sender_.number);
   results.mutable_host()->assign(sender_.host);
   if (!sender_.items.empty()) results.mutable_items()->assign(sender_.items);
+  results.set_in_own_directory(sender_.in_own_directory);
   results.set_origin_unix_us(
       static_cast<uint64_t>((sender_.origin.time_since_epoch() + sender_.unix_offset).count()));
   last_start_ = sender_.origin;

@@ -47,12 +47,14 @@ struct ResultSender {
   Duration unix_offset;
   std::string_view items = {};  // R201
   uint64_t stamp = 0;           // of the batch
+  bool in_own_directory = false;
 };
 
 // Outcomes of one chunk that are in no packet yet.
 struct PendingResults {
   std::vector<PlainRun> plain;
   std::vector<SlotOutcome> others;
+  bool in_own_directory = false;  // R289
   bool empty() const { return plain.empty() && others.empty(); }
 };
 

@@ -66,7 +66,8 @@ void ResultSpool::Flush(Instant now, HeldChunk& chunk, Outbox& outbox) {  // R67
                             accounts_.Origin(chunk.batch()),
                             unix_offset_,
                             chunk.items,
-                            chunk.stamp()};
+                            chunk.stamp(),
+                            chunk.pending.in_own_directory};
   std::vector<ResultPacket> packets =
       PackResults(sender, chunk.source->chunk(), chunk.source->tasks,
                   std::exchange(chunk.pending, {}), !chunk.packed);

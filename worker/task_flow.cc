@@ -195,6 +195,7 @@ bool TaskFlow::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
   uint32_t ended = ran.ok_count;
   uint32_t failed = 0;
   uint32_t stopped = 0;
+  chunk.pending.in_own_directory |= ran.in_own_directory;
   if (ran.ok_count > 0) TakePlain(chunk, ran);
   for (const TaskOutcome& outcome : ran.outcomes) {
     if (TakeOutcome(chunk, ran.slot, outcome, outbox)) {

@@ -5,7 +5,7 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME libfanmill-dev)
 # libfanmill.a is one object file with all the code that the client needs, except libzmq and nettle. Only the
 # namespace fanmill::api stays global, so a program can have its own Abseil, protobuf, spdlog or zstd.
 set(parts fanmill_client fanmill_report fanmill_net fanmill_address fanmill_os fanmill_command fanmill_core
-    fanmill_software fanmill_transfer fanmill_crc32c fanmill_files fanmill_nettle_on_demand
+    fanmill_directory fanmill_software fanmill_transfer fanmill_crc32c fanmill_disk fanmill_files fanmill_nettle_on_demand
     fanmill_details fanmill_details_proto fanmill_proto fanmill_spdlog protobuf::libprotobuf-lite)
 list(TRANSFORM parts REPLACE ".+" "$<TARGET_FILE:\\0>")
 add_custom_command(OUTPUT libfanmill.a DEPENDS fanmill_api ${parts} VERBATIM

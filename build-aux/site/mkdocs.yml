@@ -116,6 +116,7 @@ nav:
           - docs/reference/pipeline-costs.md
       - Files and software:
           - docs/reference/files.md
+          - docs/reference/own-folders.md
           - docs/reference/transfers.md
           - docs/reference/remote.md
           - docs/reference/software.md

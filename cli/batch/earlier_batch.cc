@@ -8,6 +8,7 @@
 #include "cli/base/command.h"
 #include "cli/output/follow.h"
 #include "lib/client/await.h"
+#include "lib/client/directory_writer.h"
 
 namespace fanmill::cli {
 
@@ -96,6 +97,23 @@ absl::Status ForEachPayload(const RangeSet& tasks, client::ValueReader& values,
     }
   }
   return absl::OkStatus();
+}
+
+void DescribeDirectoryAgain(client::Cluster& cluster, const EarlierBatch& earlier,
+                            const RangeSet& chosen, pb::Spec& spec) {
+  if (!spec.has_directory()) return;
+  std::vector<std::string> of_script;  // Only the store has the script that has named them.
+  if (spec.has_job() || !spec.files().script_path().empty()) {
+    for (const pb::NamedFile& file : spec.directory().files()) of_script.push_back(file.path());
+  }
+  client::DirectoryWriter directory(spec);
+  directory.AddWords(of_script);
+  client::ValueReader values(cluster, earlier.batch);
+  const auto add = [&](uint64_t task, const std::string& payload) {
+    directory.AddTask(payload, earlier.numbers.NumberOf(task));
+    return directory.WantsTasks() ? absl::OkStatus() : absl::CancelledError("");
+  };
+  if (ForEachPayload(chosen, values, add).ok()) directory.Close();
 }
 
 }  // namespace fanmill::cli

@@ -35,6 +35,10 @@ absl::StatusOr<RangeSet> ChooseParts(const EarlierBatch& earlier, const RangeSet
 absl::Status ForEachPayload(const RangeSet& tasks, client::ValueReader& values,
                             absl::FunctionRef<absl::Status(uint64_t, const std::string&)> take);
 
+// A retry often follows an edit, so the hosts must have the files as they are now. R289
+void DescribeDirectoryAgain(client::Cluster& cluster, const EarlierBatch& earlier,
+                            const RangeSet& chosen, pb::Spec& spec);
+
 }  // namespace fanmill::cli
 
 #endif  // FANMILL_CLI_BATCH_EARLIER_BATCH_H_

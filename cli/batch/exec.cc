@@ -30,6 +30,7 @@
 #include "cli/batch/send_batch.h"
 #include "cli/fleet/outlast_outage.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/directory_writer.h"
 #include "lib/client/own_secrets.h"
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
@@ -168,6 +169,15 @@ void NoteUnreadStdin() {
   Say("the command did not get your stdin; add --stdin, or </dev/null to hide this notice");
 }
 
+void DescribeDirectoryOfExec(const ExecOptions& options, const std::string& payload,
+                             pb::Spec& spec) {
+  if (options.batch.terms.contains("--cwd")) return;
+  client::DirectoryWriter directory(spec);  // R289
+  directory.AddTask(payload, 1);
+  if (options.files.script) directory.AddScript(ReadStart(spec.files().script_path()));
+  directory.Close();
+}
+
 int Exec(const CommandLine& line, const ExecOptions& options) {
   absl::StatusOr<std::string> payload = ExecPayload(line.command);
   if (!payload.ok()) return ExecFailed(payload.status());
@@ -185,6 +195,7 @@ int Exec(const CommandLine& line, const ExecOptions& options) {
   if (options.files.sends_stdin) RecordPipedFile(PathOfStdin(), *spec);
   if (options.files.script) payload = ExecPayload(words);
   if (!payload.ok()) return ExecFailed(payload.status());
+  DescribeDirectoryOfExec(options, *payload, *spec);
   const int code = RunExec(line, *std::move(spec), *payload, *std::move(files), options);
   if (!options.files.sends_stdin) NoteUnreadStdin();  // A producer has had time to write by now.
   return code;

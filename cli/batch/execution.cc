@@ -26,6 +26,7 @@
 #include "cli/fleet/outlast_outage.h"
 #include "cli/output/follow.h"
 #include "cli/output/output.h"
+#include "cli/output/own_folders.h"
 #include "cli/output/returned_files.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_end.h"
@@ -150,6 +151,7 @@ class Execution {
     if (gang_) result_ = gang_->End();
     if (result_.has_value() && followed->missing == 0) {
       submission_.waits().OnDelivered(cluster(), batch(), followed->backlog);
+      if (spec_.has_directory()) PrintOwnFolders(cluster(), batch());
       gang_ ? gang_->PrintFailures() : ExplainExecEnd(*result_);
       for (const Problem& hint : followed->hints) Say(hint.text);
       return returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;

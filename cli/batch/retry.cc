@@ -355,6 +355,7 @@ int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options
   const bool has_one_cost = options.settings.terms.contains("--expect") || spec.has_gang();
   const auto costs = has_one_cost ? RetryCosts() : RetryCosts::Read(cluster, earlier, chosen);
   if (!costs.ok()) return Complain(costs.status());
+  DescribeDirectoryAgain(cluster, earlier, chosen, spec);
   NewTasks tasks;
   tasks.are_at_hand = !options.resend;
   tasks.add = [&](client::BatchWriter& writer, FileSender& sender,

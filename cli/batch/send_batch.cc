@@ -16,6 +16,7 @@
 #include "cli/fleet/outlast_outage.h"
 #include "cli/output/following.h"
 #include "cli/output/output.h"
+#include "cli/output/own_folders.h"
 #include "cli/output/returned_files.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
@@ -38,7 +39,8 @@ int Detached(uint32_t batch, int signal) {
   return kExitSignalBase + signal;
 }
 
-int ConcludeWait(uint32_t batch, Following& follow, OwnWaits& waits) {
+int ConcludeWait(Submission& submission, Following& follow) {
+  const uint32_t batch = submission.batch();
   const absl::StatusOr<Followed>& followed = follow.Result();
   if (!followed.ok()) {
     const int code = Complain(followed.status());
@@ -51,7 +53,8 @@ int ConcludeWait(uint32_t batch, Following& follow, OwnWaits& waits) {
     follow.cluster().SetPatience(client::kLeavingPatience);  // the results are complete without it
     const absl::StatusOr<client::BatchStatus> status = follow.cluster().StatusOf(batch);
     if (status.ok()) SayIncidents(status->progress);
-    if (status.ok()) waits.OnDelivered(follow.cluster(), batch, followed->backlog);
+    if (status.ok() && submission.spec().has_directory()) PrintOwnFolders(follow.cluster(), batch);
+    if (status.ok()) submission.waits().OnDelivered(follow.cluster(), batch, followed->backlog);
     return Conclude(batch, *followed);
   }
   if (followed->over) {
@@ -170,7 +173,7 @@ class BatchSender {
     reader_->Result().IgnoreError();
     line.reset();
     if (files_.has_set_aside()) output_->Finish().IgnoreError();
-    return files_.ExitCode(ConcludeWait(batch, *reader_, submission_.waits()));
+    return files_.ExitCode(ConcludeWait(submission_, *reader_));
   }
 
  private:

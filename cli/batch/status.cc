@@ -26,6 +26,7 @@
 #include "cli/fleet/jobs/jobs_view.h"
 #include "cli/fleet/outlast_outage.h"
 #include "cli/output/follow.h"
+#include "cli/output/own_folders.h"
 #include "cli/output/worker_hosts.h"
 #include "cli/slurm/base/job_id.h"
 #include "lib/client/await.h"
@@ -33,6 +34,7 @@
 #include "lib/client/result_reader.h"
 #include "lib/client/value_reader.h"
 #include "lib/command/values.h"
+#include "lib/core/handlers.h"
 #include "lib/flags/checks.h"
 
 namespace fanmill::cli {
@@ -263,6 +265,8 @@ int ShowBatch(const ClusterOptions& options, client::Cluster& cluster, client::B
   }
   std::vector<std::string> lines = {OutlookText(inquiry.outlooks().Of(batch.batch()))};
   if (causes.has_value()) AddCauseLines(batch, *causes, lines);
+  if (HasCommand(batch.handler()) && !inquiry.outlooks().silent.contains(pb::SINK))
+    lines.push_back(OwnFoldersText(cluster, batch.batch()));
   std::ranges::move(SettingsLines(batch, spec), std::back_inserter(lines));
   if (status.ended()) lines.push_back(OptionsLine(batch));
   if (batch.has_job()) {

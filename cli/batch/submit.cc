@@ -8,7 +8,9 @@
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -31,6 +33,7 @@
 #include "cli/input/task_source.h"
 #include "cli/input/task_values.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/directory_writer.h"
 #include "lib/client/named_variables.h"
 #include "lib/client/own_variables.h"
 #include "lib/command/caller_variables.h"
@@ -155,6 +158,18 @@ absl::Status CheckVariablesOfValue(const pb::Spec& spec, std::string_view comman
   return absl::OkStatus();
 }
 
+void DescribeDirectory(const BatchOptions& batch, TaskSource& source, pb::Spec& spec) {  // R289
+  if (batch.terms.contains("--cwd")) return;
+  client::DirectoryWriter directory(spec);
+  if (batch.pipe.any()) return directory.Close();  // The blocks name no files.
+  if (!HasValuesAtHand(batch)) return;
+  for (uint64_t number = 1; directory.WantsTasks(); ++number) {
+    const std::optional<std::string_view> payload = source.Peek();
+    if (!payload.has_value()) return directory.Close();
+    directory.AddTask(*payload, number);
+  }
+}
+
 // Completes the spec.
 absl::StatusOr<NewBatch> ReadCommonInputs(const BatchOptions& options, pb::Spec& spec,
                                           client::InputCheck& check) {
@@ -185,6 +200,7 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   if (submit.batch.pipe.stream) RecordPipedFile(PathOfInput(submit.batch), *spec);
   absl::StatusOr<NewBatch> batch = ReadCommonInputs(submit.batch, *spec, *check);
   if (!batch.ok()) return Complain(batch.status());
+  DescribeDirectory(submit.batch, *source, batch->spec);
   if (const std::string notice = check->Notice(*spec); !notice.empty()) Say(notice);
   const absl::StatusOr<ClusterOptions> started = start ? start() : options;
   if (!started.ok()) return Complain(started.status());

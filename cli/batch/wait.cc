@@ -12,10 +12,12 @@
 #include "cli/fleet/jobs/jobs_view.h"
 #include "cli/fleet/outlast_outage.h"
 #include "cli/output/follow.h"
+#include "cli/output/own_folders.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
 #include "lib/client/status.h"
 #include "lib/core/count_text.h"
+#include "lib/core/handlers.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::cli {
@@ -86,6 +88,7 @@ class BatchWaiter {
     if (status->progress.only_phase()) return ConcludeByPhase(batch, status->verdict());
     if (status->ended()) {
       SayIncidents(status->progress);
+      if (HasCommand(status->progress.handler())) PrintOwnFolders(cluster_, batch);
       return Conclude(batch, OutcomeOf(cluster_, *status));
     }
     if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();

@@ -267,7 +267,25 @@ void TaskSource::ExpectJoblogAgain(const std::string& path, const pb::Spec& spec
   if (times.ok() && !times->empty()) times_ = *std::move(times);
 }
 
+std::optional<std::string_view> TaskSource::Peek() {
+  Task task;
+  absl::StatusOr<Got> got = Got::kNothingYet;
+  while (got.ok() && *got == Got::kNothingYet) got = ReadWithCost(kLookAgain, task);
+  peeked_.push_back({got, std::string(task.payload), task.cost, source_->Where()});
+  if (!got.ok() || *got != Got::kOne) return std::nullopt;
+  return peeked_.back().payload;
+}
+
 absl::StatusOr<Got> TaskSource::Next(Duration timeout, Task& task) {
+  taken_.reset();
+  if (peeked_.empty()) return ReadWithCost(timeout, task);
+  taken_ = std::move(peeked_.front());
+  peeked_.pop_front();
+  task = {taken_->payload, taken_->cost, {}};
+  return taken_->got;
+}
+
+absl::StatusOr<Got> TaskSource::ReadWithCost(Duration timeout, Task& task) {
   if (!times_.has_value()) return Read(timeout, task);
   if (read_ahead_.empty()) {
     const absl::StatusOr<Got> got = Read(timeout, task);

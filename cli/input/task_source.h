@@ -67,8 +67,13 @@ class TaskSource {
   // Task by task, for those who open no batch. Waits up to `timeout`.
   absl::StatusOr<Got> Next(Duration timeout, Task& task);
 
+  // Waits for the payload of one further task, which Next still returns in its turn. Returns
+  // nullopt at the end, and at an error, which Next returns too. REQUIRES: the tasks have no
+  // blocks.
+  std::optional<std::string_view> Peek();
+
   // Where the last one stands, for a person: "line 3 of stdin".
-  std::string Where() const { return source_->Where(); }
+  std::string Where() const { return taken_.has_value() ? taken_->where : source_->Where(); }
 
   // What there is none of, where there are no tasks.
   const std::string& if_empty() const { return if_empty_; }
@@ -80,7 +85,15 @@ class TaskSource {
  private:
   static constexpr size_t kLastValue = SIZE_MAX;
 
+  struct Peeked {
+    absl::StatusOr<Got> got;
+    std::string payload;
+    std::optional<Duration> cost;
+    std::string where;
+  };
+
   TaskSource() = default;
+  absl::StatusOr<Got> ReadWithCost(Duration timeout, Task& task);
   absl::Status LookAhead();  // waits for the values of the next task, if there is one
   absl::Status TakeNames(std::vector<std::string>& names);  // reads them, if there are none yet
   absl::Status CheckFirst(const BatchOptions& options, const Recipe& recipe);
@@ -108,7 +121,9 @@ class TaskSource {
   bool lacked_file_ = false;          // a task has named no file, and a notice was printed
   std::optional<RunTimes> times_;
   std::deque<std::string> read_ahead_;  // payloads that Expect has read, and Next returns first
-  uint64_t returned_ = 0;               // tasks, counted only with `times_`
+  std::deque<Peeked> peeked_;
+  std::optional<Peeked> taken_;  // the last result of Next, if Peek had read it
+  uint64_t returned_ = 0;        // tasks, counted only with `times_`
   std::vector<std::string_view> values_;
   bool looked_ahead_ = false;  // they are those of the next task
   std::string payload_;

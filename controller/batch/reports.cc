@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/names.h"
+#include "lib/details/limits.h"
 
 namespace fanmill::control {
 namespace {
@@ -128,6 +129,7 @@ pb::BatchSummary Bounded(const pb::BatchSummary& summary) {
     kept.clear_task_us();
   }
   if (kept.peak_kib().bucket_size() > kSketchBucketsMax) kept.clear_peak_kib();
+  if (kept.own_directory_hosts_size() > kOwnDirectoryHostsMax) kept.clear_own_directory_hosts();
   if (kept.workers_size() > kSummaryWorkersMax) {
     kept.mutable_workers()->DeleteSubrange(kSummaryWorkersMax,
                                            kept.workers_size() - kSummaryWorkersMax);

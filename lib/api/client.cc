@@ -11,6 +11,7 @@
 #include "lib/api/errors.h"
 #include "lib/api/session.h"
 #include "lib/client/connection.h"
+#include "lib/client/directory_writer.h"
 #include "lib/os/clock.h"
 #include "lib/software/pack.h"
 
@@ -29,9 +30,21 @@ std::shared_ptr<State> MakeForThisProcess(Arguments&&... arguments) {
           }};
 }
 
+// Without nettle, the list stays incomplete, and only hosts with their own folder notice. R289
+void DescribeDirectory(const std::vector<std::string>* values, pb::Spec& spec) try {
+  client::DirectoryWriter directory(spec);
+  if (values == nullptr) return;
+  for (size_t task = 0; task < values->size() && directory.WantsTasks(); ++task)
+    directory.AddTask((*values)[task], task + 1);
+  directory.Close();
+} catch (const Error&) {
+  spec.mutable_directory()->set_is_incomplete(true);
+}
+
+// `values` is null if they come later.
 // Checks all arguments before the batch exists, and sends its common files.
 std::shared_ptr<BatchSession> OpenFor(const std::shared_ptr<Session>& session, const Job& job,
-                                      const std::vector<std::string>& values) {
+                                      const std::vector<std::string>* values) {
   pb::Spec spec = client::SpecOf(job);
   session->cluster().connection().Prepare({Channel::kIntake, Channel::kFacts});
   const auto has_path = [](const CommonFile& file) { return !file.path.empty(); };
@@ -41,7 +54,8 @@ std::shared_ptr<BatchSession> OpenFor(const std::shared_ptr<Session>& session, c
   for (const CommonFile& file : job.files) client::OrThrow(check.CheckSent(spec, ".", file.path));
   std::vector<std::string> notices = {check.Notice(spec)};
   Parcel common = client::PlanFiles(*session, job, spec);
-  for (size_t task = 0; task < values.size(); ++task) client::CheckValue(task, values[task], spec);
+  for (size_t task = 0; values != nullptr && task < values->size(); ++task)
+    client::CheckValue(task, (*values)[task], spec);
   if (spec.has_software()) {
     const auto keep = [&notices](const std::string& notice) { notices.push_back(notice); };
     NamedFiles sent;
@@ -50,6 +64,7 @@ std::shared_ptr<BatchSession> OpenFor(const std::shared_ptr<Session>& session, c
         PackForBatch(spec, sent, {"Job::files", "Job::env"}, common, {.on_notice = keep}));
   }
   if (job.use_store || !common.items().empty()) client::PrepareStore(session->cluster());
+  if (job.cwd.empty()) DescribeDirectory(values, spec);
   auto batch = MakeForThisProcess<BatchSession>(session, spec, std::move(check));
   for (const std::string& notice : notices) {
     if (!notice.empty()) session->ReportWaiting(batch->id(), notice);
@@ -70,7 +85,7 @@ Cluster::Cluster(const ClusterOptions& options) : session_(MakeForThisProcess<Se
 
 Batch Cluster::Submit(const Job& job, const std::vector<std::string>& values) {
   const Session::Call call(*session_);
-  auto batch = OpenFor(session_, job, values);
+  auto batch = OpenFor(session_, job, &values);
   for (const std::string& value : values) batch->Add(value);
   batch->Close();
   return Batch(std::move(batch));
@@ -83,7 +98,7 @@ Batch Cluster::Submit(const Job& job, const std::vector<std::string>& values,
     client::ThrowInvalid("Submit needs one expected run time for each value");
   }
   std::ranges::for_each(expect, client::CheckCost);
-  auto batch = OpenFor(session_, job, values);
+  auto batch = OpenFor(session_, job, &values);
   for (size_t task = 0; task < values.size(); ++task) batch->Add(values[task], {}, expect[task]);
   batch->Close();
   return Batch(std::move(batch));
@@ -91,7 +106,7 @@ Batch Cluster::Submit(const Job& job, const std::vector<std::string>& values,
 
 Batch Cluster::Open(const Job& job) {
   const Session::Call call(*session_);
-  return Batch(OpenFor(session_, job, {}));
+  return Batch(OpenFor(session_, job, nullptr));
 }
 
 Batch Cluster::Attach(uint32_t id) {

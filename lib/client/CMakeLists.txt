@@ -2,7 +2,7 @@
 add_library(fanmill_client STATIC activity_reader.cc append_queue.cc await.cc batch_end.cc batch_follower.cc
             batch_terms.cc batch_writer.cc cluster.cc connection.cc connection_errors.cc details_reader.cc
             earlier_outputs.cc input_check.cc job_records.cc known_batches.cc named_variables.cc outage.cc own_secrets.cc
-            own_variables.cc family.cc result_reader.cc returned_lists.cc status.cc
+            directory_writer.cc own_variables.cc family.cc result_reader.cc returned_lists.cc status.cc
             store.cc term_table.cc term_writer.cc value_reader.cc worker_facts.cc)
-target_link_libraries(fanmill_client PUBLIC fanmill_command fanmill_details fanmill_net fanmill_report fanmill_software
+target_link_libraries(fanmill_client PUBLIC fanmill_command fanmill_details fanmill_directory fanmill_net fanmill_report fanmill_software
                       absl::status absl::statusor absl::strings)

@@ -185,6 +185,7 @@ void TermWriter::WriteHalt(pb::Spec& spec) {
 // The spec has no directory if the current one is gone.
 void TermWriter::WriteDirectory(pb::Spec& spec) {
   if (!HasCommand(spec.handler())) return;
+  spec.clear_directory();
   std::error_code error;
   spec.set_cwd(std::filesystem::absolute(value(), error).lexically_normal().string());
   if (error) spec.clear_cwd();  // The current directory is gone, and the caller reports that.

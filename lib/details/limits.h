@@ -25,6 +25,8 @@ inline constexpr int kItemsPerWorkerMax = 16;  // in each group
 inline constexpr uint32_t kCostCellsPerDecade = 12;
 inline constexpr uint64_t kRatioUnit = 1'000'000;  // the ratio of a task that ran as declared
 
+inline constexpr int kOwnDirectoryHostsMax = 16;  // in a BatchSummary. R289
+
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_DETAILS_LIMITS_H_

@@ -5,6 +5,10 @@ add_library(fanmill_transfer STATIC crc32.cc download.cc fetch_files.cc file_fau
 target_link_libraries(fanmill_transfer PUBLIC fanmill_files fanmill_net fanmill_os
                       PRIVATE absl::cord fanmill_crc32c fanmill_nettle fanmill_zstd)
 
+# Compares a host's folder with the submitter's directory.
+add_library(fanmill_directory STATIC directory.cc)
+target_link_libraries(fanmill_directory PUBLIC fanmill_disk fanmill_transfer)
+
 # The client library has no --pipe-part.
 add_library(fanmill_part_file STATIC part_file.cc)
 target_link_libraries(fanmill_part_file PUBLIC fanmill_files fanmill_os PRIVATE fanmill_crc32c)

@@ -25,6 +25,7 @@ class Chunks:
     """Iterates over lists of items, and turns the lists of their values into single values."""
 
     def __init__(self, items: Iterable[Any], size: int) -> None:
+        self.source = items
         self._items = iterate(items)
         if type(items) not in (range, list, tuple):  # other iterables may change an earlier item
             self._items = (x if type(x) in IMMUTABLE else snapshot(x) for x in self._items)

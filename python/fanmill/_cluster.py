@@ -18,6 +18,7 @@ from ._chunks import Chunks, expect_chunks
 from ._codec import CHUNKS, VALUE_BYTES_MAX, codec_named
 from ._connection import Connection, ask_about
 from ._cures import CURES
+from ._directory import describe_directory
 from ._draws import CHUNK_VARIABLE
 from ._environment import Environment, command_texts
 from ._errors import Cancelled, Error, TaskFailed, printable
@@ -32,6 +33,7 @@ from ._software import Software
 from ._spec import Command, Tool, Work, add_files, batch_spec, codec_for, function_files
 from ._stale import InputCheck
 from ._store import Store
+from ._system import IS_LINUX
 from ._terms import micros, require_terms
 from ._watch import Watch, log
 from ._writer import Source, Writer, iterate, pack
@@ -247,6 +249,9 @@ class Cluster:
         check.check_files(files or {})
         if software.message.HasField("files"):
             check.check_files({"software": software.folder or os.fsdecode(software.message.image)})
+        if IS_LINUX and "cwd" not in options and not self._connection.is_private:
+            describe_directory(request.spec, items.source if type(items) is Chunks else items,
+                               codec_named(codec)[0], callable(work))
         submission = _Submission(request, source, codec, ahead, common, check, software,
                                  CURES[software.cure] if callable(work) else "")
         return submission

@@ -62,7 +62,7 @@ class Task:
     def _tool_argv(self) -> list[str]:
         texts = [os.fsdecode(self._payload[:_TOOL_VALUE_BYTES_MAX])]
         with contextlib.suppress(ValueError, RecursionError):
-            texts += _strings_in(json.loads(texts[0]))  # A function gets its item as JSON.
+            texts += strings_in(json.loads(texts[0]))  # A function gets its item as JSON.
         return [*map(os.fsdecode, self._spec.argv), self._new_mark(texts)]
 
     def _command_argv(self) -> list[str]:
@@ -130,12 +130,12 @@ def _unquoted(found: re.Match[str]) -> str:
     return found[1] or found[2] or re.sub(r"\\(.)", r"\1", found[3] or "")
 
 
-def _strings_in(item: Any) -> Iterator[str]:
+def strings_in(item: Any) -> Iterator[str]:
     if isinstance(item, str):
         yield os.fsdecode(os.fsencode(item))  # It raises ValueError if no path has this text.
     elif isinstance(item, (list, dict)):
         for each in item.values() if isinstance(item, dict) else item:
-            yield from _strings_in(each)
+            yield from strings_in(each)
 
 
 def _part_of(value: str, part: str) -> str:

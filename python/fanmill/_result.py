@@ -201,7 +201,9 @@ class ResultDecoder:
 
 
 def _with_cure(error: bytes, status: str, cure: bytes) -> bytes:
-    if status == "not_started" and b"--cwd" in error:
+    if status == "not_started" and b"has its own folder" in error:
+        cure = b'In Python, send the files with files=, or accept each host\'s own with cwd="."'
+    elif status == "not_started" and b"--cwd" in error:
         cure = b'In Python, pass a directory that the hosts have, such as cwd="/"'
     elif not re.search(_LACKS[status], error):
         return error

@@ -6,6 +6,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <map>
 #include <ranges>
 #include <thread>
@@ -39,6 +40,26 @@ TEST_F(Client, GivesTasksTheirNeeds) {  // R164
   EXPECT_TRUE(WaitUntil([&] {
     return unfit.Progress().waiting.find("no worker has 2 absent") != std::string::npos;
   }));
+}
+
+TEST_F(Client, StartsNoTaskWhoseFileDiffersInAnotherFolderOfThatPath) {  // R289
+  const std::filesystem::path before = std::filesystem::current_path();
+  const std::string folder = servers.folder() + "/project";
+  const auto make_folder = [&folder](const char* text) {
+    std::filesystem::create_directory(folder);
+    std::ofstream(folder + "/data") << text;
+  };
+  make_folder("new");
+  std::filesystem::current_path(folder);
+  Batch compared = cluster.Submit({.command = {"cat"}, .hold = true}, {"data"});
+  Batch accepting = cluster.Submit({.command = {"cat"}, .cwd = ".", .hold = true}, {"data"});
+  std::filesystem::current_path(before);
+  std::filesystem::rename(folder, folder + ".moved");
+  make_folder("old");
+  compared.Start();
+  accepting.Start();
+  EXPECT_THAT(ByTask(std::move(compared))[0].error, HasSubstr("'data' differs"));
+  EXPECT_EQ(ByTask(std::move(accepting))[0].value, "old");
 }
 
 TEST_F(Client, RefusesAFileThatAnEarlierBatchHasYetToWrite) {  // R194

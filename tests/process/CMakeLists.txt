@@ -6,7 +6,7 @@ add_executable(process_test capture_test.cc descendants_test.cc detection_test.c
 target_link_libraries(process_test PRIVATE worker_process GTest::gtest_main)
 add_test(NAME process_test COMMAND process_test)
 
-add_executable(executor_test clear_slot_test.cc direct_output_test.cc exec_pause_test.cc
+add_executable(executor_test clear_slot_test.cc direct_output_test.cc directory_test.cc exec_pause_test.cc
   exec_rest_test.cc exec_test.cc exec_stop_test.cc grant_test.cc late_loop_test.cc live_output_test.cc
   load_estimate_test.cc load_pace_test.cc load_watch_test.cc
   memory_limit_test.cc output_test.cc part_test.cc sleep_test.cc tally_test.cc usage_test.cc usual_times_test.cc)

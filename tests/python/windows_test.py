@@ -75,7 +75,6 @@ class Windows(portable_cases.Cases, rig.Test):
                 with fanmill.Executor(cluster=connect(), send=[config]) as pool:
                     equal(pool.submit(config.out).result(), "a/b")
             texts = str([each.message for each in caught])
-            check.assertIn("do not share the program's directory", texts)
             check.assertIn("config.OUT has another value", texts)
         """)
 

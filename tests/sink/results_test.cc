@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/core/wire.h"
+#include "lib/details/limits.h"
 #include "tests/sink/rig.h"
 
 namespace fanmill {
@@ -22,6 +23,21 @@ TEST(Ledger, AcksNothingBeforeItIsDurable) {  // R60
   EXPECT_THAT(rig.Sent(), ElementsAre("acks ack { whole: " + kChunkText +
                                       " sequence: 1 room_bytes: " + kRoom + " }"));
   EXPECT_EQ(rig.Summary().ok(), 100u);
+}
+
+TEST(Ledger, NamesTheFirstHostsThatUsedAFolderOfTheirOwn) {  // R289
+  Rig rig;
+  rig.Join();
+  for (int task = 0; task < 2 * kOwnDirectoryHostsMax + 4; ++task) {
+    pb::Envelope results = Oks(task, 1, ChunkId(1, task + 1));
+    results.mutable_results()->set_host(std::to_string(100 + task));
+    results.mutable_results()->set_in_own_directory(task % 2 == 1);
+    rig.Say(Channel::kResults, results);
+  }
+  rig.Sync();
+  rig.Restart();
+  ASSERT_EQ(rig.Summary().own_directory_hosts_size(), kOwnDirectoryHostsMax);
+  EXPECT_EQ(rig.Summary().own_directory_hosts(1), "103");
 }
 
 TEST(Ledger, WritesResultsAsTheBytesThatCame) {

@@ -11,6 +11,7 @@
 #include "lib/command/strict_shell.h"
 #include "lib/command/template.h"
 #include "lib/core/local.h"
+#include "worker/exec/directory_check.h"
 #include "worker/process/activation.h"
 #include "worker/process/spawn.h"
 
@@ -37,6 +38,7 @@ class CommandMaker {
   // Makes command() the one of a tool, which has no placeholders. `mark`: one more variable.
   SpawnFailure MakeTool(uint32_t slot, const std::string& mark);
   const Command& command() const { return command_; }
+  DirectoryCheck& directory() { return directory_; }
   // Whether the task failed because a shell, or a program such as nice, did not find the program
   // that it had to start first. Then nothing of the task has run.
   bool LacksProgram(const TaskToRun& task, uint32_t slot, const TaskOutcome& outcome) const;
@@ -54,6 +56,7 @@ class CommandMaker {
   std::shared_ptr<const pb::Spec> spec_;
   Template template_;
   const StrictShell strict_{*spec_};
+  DirectoryCheck directory_{*spec_};
   const bool is_remote_;
   Variables environment_;  // without the software and the variables of a task
   std::shared_ptr<const Activation> software_;

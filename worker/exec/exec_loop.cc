@@ -268,6 +268,7 @@ ExecLoop::Start ExecLoop::StartTask(uint32_t slot_number, SpawnFailure* failure)
   entry.pid = spawned.child.pid;
   tools_.table.slot(slot_number).Set(entry);
   tools_.load.NoteAttempt();
+  if (slot.maker->directory().is_own()) slot.tally->NoteOwnDirectory();
   slot.child = spawned.child;
   slot.phase = Phase::kRunning;
   slot.was_stopped = slot.used_too_much = false;

@@ -59,6 +59,7 @@ void Tally::GiveBackAfter(size_t running, RunTasks& work, Instant began, int cod
 
 TasksRan Tally::Take(bool idle) {
   ran_.idle = idle;
+  ran_.in_own_directory = in_own_directory_;
   ran_.unix_offset = UnixOffset();
   TasksRan told = std::move(ran_);
   ran_ = TasksRan{

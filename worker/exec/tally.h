@@ -27,6 +27,7 @@ class Tally {
   // Takes those out of the work that come after the one that runs, since `began`, and tells it at
   // once.
   void GiveBackAfter(size_t running, RunTasks& work, Instant began, int code = 0);
+  void NoteOwnDirectory() { in_own_directory_ = true; }  // R289
   bool empty() const { return ran_.ok_count == 0 && ran_.outcomes.empty(); }
   // What was gathered, for later.
   TasksRan Take(bool idle);
@@ -36,6 +37,7 @@ class Tally {
  private:
   Mailbox<Message>& answers_;
   TasksRan ran_;
+  bool in_own_directory_ = false;
 };
 
 // An outcome without output.

@@ -39,6 +39,7 @@ class Tool {
   TaskOutcome Refusal(const TaskToRun& task) const;
   std::string Sentence(const std::string& what) const { return "tool '" + name_ + "' " + what; }
 
+  DirectoryCheck& directory() { return maker_.directory(); }
   uint32_t batch() const { return batch_; }  // that brought it; 0: it is the worker's
   Instant next_start() const { return next_start_; }
 

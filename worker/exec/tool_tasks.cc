@@ -19,7 +19,7 @@ constexpr size_t kGroupGrowth = 2;  // after a late group
 
 }  // namespace
 
-ToolTasks::ToolTasks(const HandlerTools& tools, const Tool& tool, RunTasks work, Instant now)
+ToolTasks::ToolTasks(const HandlerTools& tools, Tool& tool, RunTasks work, Instant now)
     : tools_(tools),
       tool_(tool),
       work_(std::move(work)),
@@ -37,6 +37,13 @@ void ToolTasks::SendTo(ToolProcess& process, Instant now) {
   const size_t end = std::min(next_ + group_, work_.tasks.size());
   for (; sent_ < end; ++sent_) {
     const TaskToRun& task = work_.tasks[sent_];
+    if (const SpawnFailure unfit = tool_.directory().CheckTask(task); unfit.error != 0) {
+      if (sent_ > next_) break;  // The tasks end in their order.
+      tally_.Add(NotStarted(task, tools_.host + ": " + unfit.text, unfit.error, true), now);
+      ++next_;
+      continue;
+    }
+    if (tool_.directory().is_own()) tally_.NoteOwnDirectory();
     process.Send(now, absl::StrCat(work_.batch, "/", task.number, "/", task.attempt), task.payload);
   }
   if (std::exchange(work_.reports_begin, false)) tools_.answers.Put(TasksBegan{work_.slot});

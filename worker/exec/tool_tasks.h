@@ -23,9 +23,10 @@ namespace fanmill {
 class ToolTasks {
  public:
   // `tool` outlives it.
-  ToolTasks(const HandlerTools& tools, const Tool& tool, RunTasks work, Instant now);
+  ToolTasks(const HandlerTools& tools, Tool& tool, RunTasks work, Instant now);
 
-  // Sends further tasks. REQUIRES: the process is ready, and IsWaiting.
+  // Sends further tasks, and ends those that this host's folder does not suit.
+  // REQUIRES: the process is ready, and IsWaiting.
   void SendTo(ToolProcess& process, Instant now);
   // Adds to the stdout of the running task. Call it before OnAnswers and OnEnd. R206
   void AddOutput(std::string_view bytes);
@@ -68,7 +69,7 @@ class ToolTasks {
   void NoteRunning();
 
   const HandlerTools& tools_;
-  const Tool& tool_;
+  Tool& tool_;
   RunTasks work_;
   Tally tally_;
   size_t next_ = 0;       // the first task that has not ended

@@ -9,11 +9,13 @@
 #include "cli/base/command.h"
 #include "cli/batch/steering.h"
 #include "cli/fleet/jobs/jobs_view.h"
+#include "cli/output/own_folders.h"
 #include "cli/pipeline/driver/landings.h"
 #include "cli/pipeline/file/keys.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_terms.h"
 #include "lib/client/connection.h"
+#include "lib/client/directory_writer.h"
 #include "lib/core/size_text.h"
 #include "lib/core/status_macros.h"
 #include "lib/os/process.h"
@@ -62,6 +64,7 @@ class StageBatch::Reader {
       if (absl::Status landed = landings_.Continue(facts_); !landed.ok()) return landed;
     }
     if (!landings_.empty()) return absl::CancelledError("");
+    if (spec_.has_directory()) RETURN_IF_ERROR(PrintOwnFolders());
     if (results_.end()) batch_.delivery_.objects().Finish(number_);
     return batch_.carrier_->Release(true);
   }
@@ -164,6 +167,13 @@ class StageBatch::Reader {
     rows::BatchRow row;
     row.add_printed(result.task);
     return printed.ok() ? batch_.Log(row) : printed;
+  }
+
+  absl::Status PrintOwnFolders() {
+    const std::string text = cli::OwnFoldersText(cluster_, number_);
+    if (text.empty()) return absl::OkStatus();
+    const std::lock_guard lock(batch_.context_.printing);
+    return site_.Print(true, absl::StrCat("fanmill: ", batch_.name(), ": ", text, "\n"));
   }
 
   absl::Status OnIdle() {
@@ -288,6 +298,7 @@ void StageBatch::Serve(FileSets common) {
     is_over = std::async(std::launch::deferred, &StageBatch::Read, this);
   } else {
     carrier_->SetCommon(std::move(common), *row_.mutable_spec());
+    if (context_.site.IsCluster()) DescribeDirectory();
     const auto cluster = context_.Connect({Channel::kIntake, row_.spec().has_files()});
     const auto writer = cluster.ok() ? Open(**cluster) : cluster.status();
     if (writer.ok()) is_over = std::async(std::launch::async, &StageBatch::Read, this);
@@ -299,6 +310,21 @@ void StageBatch::Serve(FileSets common) {
   const bool is_spent = is_over.valid() && is_over.get();
   delivery_.target().Close();
   context_.on_end(this, is_spent);
+}
+
+// Further tasks may follow, so the list stays incomplete. R289
+void StageBatch::DescribeDirectory() {
+  client::DirectoryWriter directory(*row_.mutable_spec());
+  Flights flights;
+  std::unique_lock lock(mutex_);
+  for (auto next = open_.begin(); next != open_.end() && flights.size() < client::kListedTasksMax;
+       ++next)
+    flights.push_back(next->second);
+  lock.unlock();
+  for (const auto& flight : flights) {
+    if (!flight->task->products_in_place.empty()) return directory.RequireShared();
+    directory.AddTask(flight->task->payload, 1);
+  }
 }
 
 absl::StatusOr<std::unique_ptr<client::BatchWriter>> StageBatch::Open(client::Cluster& cluster) {

@@ -44,6 +44,7 @@ class StageBatch final : public LiveBatch {
   class Reader;
 
   void Serve(FileSets common);
+  void DescribeDirectory();
   absl::StatusOr<std::unique_ptr<client::BatchWriter>> Open(client::Cluster& cluster);
   absl::Status SendAll(client::BatchWriter& writer);
   absl::Status Log(const rows::BatchRow& row, bool is_synced = false) const;

@@ -24,6 +24,7 @@
 #include "cli/slurm/sbatch/variables.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
+#include "lib/client/directory_writer.h"
 #include "lib/command/values.h"
 #include "lib/core/gpu_names.h"
 #include "lib/core/printable.h"
@@ -218,6 +219,11 @@ absl::StatusOr<int> Sbatch(const Call& call) {
     return 0;
   }
 
+  if (!job->options.Has("chdir")) {  // R289
+    client::DirectoryWriter directory(job->spec);
+    directory.AddScript(job->script.text);
+    directory.Close();
+  }
   RETURN_IF_ERROR(submission.Send({.spec = job->spec,
                                    .common = *std::move(files),
                                    .name_of = NameInSbatch,

@@ -6,8 +6,8 @@ import zlib
 from typing import Any, NamedTuple
 
 from .._function import with_lf
+from .._identity import Identity
 from .values.generators import Draw
-from .values.local_files import Place
 from .values.modules import Key, Version
 from .values.plain import Assignments
 from .values.settings import Settings
@@ -64,7 +64,7 @@ class Surroundings(NamedTuple):
     """The state of the program outside of the values that a call takes along."""
 
     cwd: str  # empty: the calls have a directory of their own
-    cwd_place: Place | None
+    cwd_identity: Identity | None
     path: tuple[list[str], list[str]]  # the folders before and behind the interpreter's own
     variables: bytes  # the changes of the environment, from ClientChanges
     levels: dict[str, int]  # of the loggers

@@ -16,6 +16,7 @@ from types import CodeType, FunctionType
 from typing import Any, Callable, Container, Iterable, Iterator
 
 from .._function import with_lf
+from .._identity import identity_of
 from .._software import Software
 from .._spec import _module_path
 from .._system import cwd_reader
@@ -28,7 +29,6 @@ from .search import Search, Variable
 from .values import blobs, settings
 from .values.blobs import BlobFolder
 from .values.fingerprints import COMPILER
-from .values.local_files import place_of
 from .values.modules import Budget, Key, is_users, stamp_of
 from .values.streams import generators_in
 
@@ -216,7 +216,7 @@ class Observer:
         self._cwd = _getcwd()
         cwd = "" if self._has_own_cwd else os.fsdecode(self._cwd or b"")
         self._state = Surroundings(
-            cwd, place_of(cwd), _split_path(self._software),
+            cwd, identity_of(cwd), _split_path(self._software),
             self._changes(), _levels(),
             set(self._folder.kept), _checksums_of(self._modules), {}, COMPILER, {},
             dict(_origins_of(self._modules)), {},

@@ -12,15 +12,15 @@ from typing import Any
 from ..environment import ToolChanges
 from ..messages import Setup, Surroundings
 from ..values import sent_project
-from ..values.local_files import place_of
 from .own_settings import OwnSettings
+from .stand_in_folder import StandInFolder
 
 
 class Process:
     """It applies only the changes of the client, so that those of a call stay until then."""
 
     def __init__(self, setup: Setup, first: Surroundings) -> None:
-        self.warnings: list[str] = []  # they hold for all calls in the present directory
+        self.stand_in = StandInFolder()
         self.settings = OwnSettings()
         self._first_argv = first.argv or []
         self._sent = sent_project.search_path() if setup.sent_modules else []
@@ -35,8 +35,9 @@ class Process:
 
     def follow(self, new: Surroundings) -> None:
         old, self._last = self._last, new
-        if (new.cwd, new.cwd_place) != (old.cwd, old.cwd_place) and new.cwd:
+        if (new.cwd, new.cwd_identity) != (old.cwd, old.cwd_identity) and new.cwd:
             self._enter(new)
+        self.stand_in.expect(new.files)
         if new.argv != old.argv:
             sys.argv[:] = self._first_argv if new.argv is None else new.argv
         if new.path != old.path:
@@ -51,18 +52,11 @@ class Process:
         self.settings.follow(new.settings)
 
     def _enter(self, new: Surroundings) -> None:
-        self.warnings.clear()
-        for folder in os.path.expanduser("~"), new.cwd:
+        if new.cwd_identity and new.cwd_identity.is_at(new.cwd):
             with contextlib.suppress(OSError):
-                os.chdir(folder)
-        here, there = place_of(new.cwd), new.cwd_place
-        # A network file system gives a folder the same inode on each machine, but another device.
-        if there and not (here and (here == there or here[0] != there[0] and here[2] == there[2])):
-            self.warnings.append(
-                f"some workers do not share the program's directory {new.cwd}, so a relative path "
-                "names another file there, and written files stay there. Pass inputs with "
-                "send=[...], and return the results. Executor(cwd=...) names a directory that the "
-                "workers have, and ends this warning")
+                os.chdir(new.cwd)
+                return self.stand_in.end()
+        self.stand_in.replace(new.cwd)
 
 
 def _leave_shared_memory() -> None:

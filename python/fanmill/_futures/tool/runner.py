@@ -31,6 +31,7 @@ from .printing import Printer
 from .process import Process
 from .seeds import Streams
 from .stalls import StallWatch
+from .stand_in_folder import StandInFolder
 
 _PACK_STOP_S = 0.1  # the client sends the remaining calls again, so that other slots get them
 _CHECKS_PER_STOP = 30
@@ -43,7 +44,8 @@ class _Calls:
     """Runs the calls of packs. `store` keeps a large part of a result outside of its pickle."""
 
     def __init__(self, loader: Loader, imports: Imports, printer: Printer, filters: ToolFilters,
-                 streams: Streams, store: Store) -> None:
+                 streams: Streams, stand_in: StandInFolder, store: Store) -> None:
+        self._stand_in = stand_in
         self._loader = loader
         self._streams = streams
         self._imports = imports
@@ -95,7 +97,7 @@ class _Calls:
         begun = time.monotonic()
         try:
             self._imports.check()
-            call = self._filters.guard(copy.caller())
+            call = self._stand_in.guard(self._filters.guard(copy.caller()))
         except BaseException as error:  # each call of the pack raises this error
             call = functools.partial(_raise_again, error, error.__traceback__)
         if not copy.has_changed:  # otherwise each call has to load the function
@@ -159,7 +161,7 @@ class _Runner:
         self._is_private = is_private
         self._file_bytes = 0
         self._calls = _Calls(self._loader, self._imports, self.printer,
-                             self._process.settings.filters, self._streams,
+                             self._process.settings.filters, self._streams, self._process.stand_in,
                              self._store if is_private else buffers.keep)
         self._initializer = setup.initializer
         self._breakage: tuple[Snapshot, str] | None = None
@@ -190,8 +192,7 @@ class _Runner:
             answer = self._run(pack)
             self._streams.locate = None  # It refers to the results.
             self._loader.after_pack(len(message))
-        warnings = [*self._process.warnings, *self._process.settings.refusals.values(),
-                    *set(self._loader.warnings)]
+        warnings = [*self._process.settings.refusals.values(), *set(self._loader.warnings)]
         self._loader.warnings.clear()
         chunks, large = buffers.dump((
             *answer[:5], self.printer.take(), warnings, generators.take_draws(),

@@ -1,0 +1,53 @@
+// The facts by which a submitter and a worker compare their folders of one path. R289
+#ifndef FANMILL_LIB_TRANSFER_DIRECTORY_H_
+#define FANMILL_LIB_TRANSFER_DIRECTORY_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/command/template.h"
+#include "lib/files/content.h"
+
+namespace fanmill {
+
+inline constexpr uint64_t kComparedFileBytesMax = 16 << 20;
+// A NamedFile with this path demands the submitter's directory itself.
+inline constexpr std::string_view kWholeDirectory = ".";
+
+// Returns a Directory without files, or nullopt if the path is no folder.
+std::optional<pb::Directory> IdentifyDirectory(const std::string& path);
+bool IsSameDirectory(const pb::Directory& one, const pb::Directory& other);
+
+// Returns nullopt unless `name` is a regular file, as seen from the folder. The hash is missing if
+// the file is large or cannot be read.
+std::optional<pb::NamedFile> DescribeFile(const std::string& folder, const std::string& name);
+
+// Finds the files of this machine that the commands of a batch name. The spec outlives it.
+class NamedPaths {
+ public:
+  explicit NamedPaths(const pb::Spec& spec);
+
+  // These three return words that may be paths. Those of a tool's task omit its command.
+  std::vector<std::string> WordsOfCommand() const;
+  std::vector<std::string> WordsOfTask(std::string_view payload, uint64_t number) const;
+  static std::vector<std::string> WordsOfScript(std::string_view script);
+
+  // Returns the regular files that a word or a glob names, relative to the directory. It leaves out
+  // the absolute paths outside of that, the batch's software, and links to the system's files.
+  std::vector<std::string> FilesOf(const std::string& word) const;
+  bool IsGlob(const std::string& word) const;
+
+ private:
+  std::optional<std::string> FileAt(const std::string& word) const;
+
+  const pb::Spec& spec_;
+  const Template template_;
+  const std::string directory_;  // without links
+};
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_TRANSFER_DIRECTORY_H_

@@ -1,0 +1,115 @@
+"""Python's batches and calls on hosts that do not share the program's directory (R289)."""
+import glob
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest.mock
+
+import executor_rig
+import fanmill
+import rig
+from executor_rig import call
+from fanmill import _identity
+from support import harness
+
+UNSHARED = "does not share the program's directory"
+
+
+class Clone(executor_rig.HostsTest):
+    """h1 has a copy of the program's directory, and h2 an empty folder."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.write("data", "old")
+        self.write("late.py", "VERSION = 'old'")
+        shutil.copytree(self.home, self.folder / "copy")
+        self.start_host("h1", home=self.folder / "copy")
+
+    def test_a_call_cannot_use_the_files_of_a_host(self) -> None:
+        home = self.home
+        for host in executor_rig.HOSTS:
+            pool = self.executor(on=host)
+            for function in (lambda: open("data"), (home / "data").read_text, os.listdir,
+                             lambda: open("../data"), lambda: glob.glob("results/*"),
+                             lambda: list(home.glob("*")), lambda: open(home / "out", "w"),
+                             lambda: subprocess.run(["cat", home / "data"]),
+                             pathlib.Path("out").touch, lambda: os.system("mkdir out; >out/1")):
+                self.assertRaisesRegex(fanmill.Error, f"{host} {UNSHARED}", call, pool, function)
+            self.assertEqual(call(pool, subprocess.getstatusoutput, "cat data")[0], 1)
+        accepting = self.executor(on="h1", cwd=".")
+        self.assertEqual(call(accepting, pathlib.Path("data").read_text), "old")
+
+    def test_a_call_without_those_files_works_and_gets_no_warning(self) -> None:
+        def use_temporary_files() -> str:
+            pathlib.Path("draft").write_text("text")
+            with tempfile.TemporaryDirectory() as folder:
+                os.mkdir(f"{folder}/below")
+                text = pathlib.Path(shutil.copy("draft", f"{folder}/below")).read_text()
+            os.remove("draft")
+            return text
+        shutil.rmtree(self.home)
+        (self.home / "unknown").mkdir(parents=True)
+        os.chdir(self.home / "unknown")
+        pool = self.executor()
+        self.assertEqual(call(pool, use_temporary_files), "text")
+        self.assertRaises(SyntaxError, call, pool, compile, "1 +", "<text>", "eval")
+        self.assertEqual(self.warned(), [])
+
+    def test_a_call_imports_only_modules_that_were_compared(self) -> None:
+        def version() -> str:
+            import late
+            return late.VERSION
+        self.write("late.py", "VERSION = 'new'")
+        self.assertRaisesRegex(fanmill.Error, "late.py.* another version", call,
+                               self.executor(on="h1"), version)
+        self.assertEqual(call(self.executor(on="h1", send=["late.py"]), version), "new")
+        self.module("late", "VERSION = 'old'")
+        self.assertEqual(call(self.executor(on="h1"), version), "old")
+
+    def test_a_batch_compares_the_files_that_its_tasks_name(self) -> None:
+        def cat(items: object, **options: str) -> list[bytes]:
+            return list(self.cluster.map(fanmill.Command("cat"), items, on="h1",
+                                         timeout=rig.LONG_S, **options))
+        self.assertEqual(cat(["data"]), [b"old"])
+        self.assertRaisesRegex(fanmill.TaskFailed, "'data' may differ", cat, iter(["data"]))
+        self.write("data", "new")
+        for name in "data", str(self.home / "data"):
+            self.assertRaisesRegex(fanmill.TaskFailed, "(?s)'data' differs.*cwd=", cat, [name])
+        self.assertEqual(cat(["data"], cwd="."), [b"old"])
+
+    def test_a_function_compares_its_modules_and_items(self) -> None:
+        self.write("data", "new")
+        work = self.module("work", "import late\ndef read(item): return open(item['in']).read()")
+        shutil.copy(self.home / "work.py", self.folder / "copy")
+        self.start_host("h1", home=self.folder / "copy")
+        for name in "data", "late.py":
+            with self.assertRaisesRegex(fanmill.TaskFailed, f"'{name}' differs"):
+                list(self.cluster.map(work.read, [{"in": "data"}], on="h1", chunksize=2))
+            self.module("late", "VERSION = 'new'")
+
+
+class Identity(executor_rig.PrivateTest):
+    def test_equal_inodes_need_one_machine_or_a_network(self) -> None:
+        home = str(self.home)
+        own = _identity.identity_of(home)._replace(is_networked=False)
+        other = own._replace(machine=own.machine ^ (1 << 32 | 1))
+        with unittest.mock.patch.object(_identity, "_is_networked", return_value=False):
+            self.assertTrue(own.is_at(home))
+            self.assertTrue(own._replace(machine=own.machine ^ 1 << 32, device=0).is_at(home))
+            self.assertTrue(other._replace(is_networked=True).is_at(home))
+            self.assertFalse(other.is_at(home))
+            self.assertFalse(own._replace(device=own.device + 1).is_at(home))
+            self.assertFalse(own._replace(inode=0, is_networked=True).is_at(home))
+
+
+class Shared(executor_rig.SharedTest):
+    def test_a_worker_recognises_the_directory_that_python_has_described(self) -> None:
+        self.write("data", "text")
+        found = self.cluster.map(fanmill.Command("cat"), iter(["data"]), timeout=rig.LONG_S)
+        self.assertEqual(list(found), [b"text"])
+
+
+if __name__ == "__main__":
+    harness.main()
