@@ -130,6 +130,7 @@ class Ventilator {
   void Join(uint64_t worker) {
     scene_.Give({Channel::kLease, worker}, Say(pb::WORKER, worker, [](pb::Envelope& envelope) {
                   envelope.mutable_lease_hello()->set_slots(1);
+                  envelope.mutable_lease_hello()->set_revision(kRevision);
                   envelope.mutable_lease_hello()->add_handlers("exec");
                 }));
     scene_.Tick();

@@ -162,6 +162,7 @@ Wire LeaseHello() {
   pb::LeaseHello& hello = *envelope.mutable_lease_hello();
   hello.set_number(1);
   hello.set_slots(1);
+  hello.set_revision(kRevision);
   hello.set_spool_bytes(64 << 20);
   hello.add_handlers("exec");
   return {std::make_shared<const pb::Envelope>(std::move(envelope)), {}};

@@ -105,8 +105,8 @@ pb::Durability Membership::durability() const {
 }
 
 uint32_t Membership::revision() const {
-  if (!ventilator_ || !sink_) return 0;
-  return std::min({kRevision, ventilator_->hello.revision(), sink_->hello.revision()});
+  return std::min({kRevision, ventilator_ ? ventilator_->hello.revision() : kRevision,
+                   sink_ ? sink_->hello.revision() : kRevision});
 }
 
 std::optional<uint64_t> Membership::Pinned(pb::Role role) const {

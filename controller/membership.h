@@ -138,7 +138,7 @@ class Membership {
   size_t LiveWorkers() const;
   // Of tasks and results: the least of ventilator and sink.
   pb::Durability durability() const;
-  // Returns the lowest revision of the three servers, or 0 if one has never joined. R153
+  // Returns the lowest revision of the controller and the servers that have ever joined. R153
   uint32_t revision() const;
   void CheckInvariants() const;
 

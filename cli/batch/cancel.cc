@@ -154,7 +154,9 @@ int Cancel(const ClusterOptions& options, const CancelOptions& wanted) {
   std::ranges::stable_sort(requests, std::greater{}, [](auto* each) { return each->named.batch; });
   for (Cancellation* each : requests) {
     const absl::Status& accepted = each->accepted = RequestCancel(**cluster, *each);
-    if (absl::IsUnavailable(accepted) || absl::IsCancelled(accepted)) return Complain(accepted);
+    if (absl::IsUnavailable(accepted) || absl::IsCancelled(accepted) ||
+        absl::IsUnimplemented(accepted))
+      return Complain(accepted);
     if (SignalSeen() != 0) return kExitSignalBase + SignalSeen();
   }
   const bool is_quiet = plan->size() > kCancelledNamedMax;

@@ -18,6 +18,7 @@
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
+#include "lib/core/revisions.h"
 
 namespace fanmill::cli {
 namespace {
@@ -225,6 +226,8 @@ std::string MemberTable(const pb::CommandReply& status, bool has_busy) {
     absl::StrAppend(&table, "        ", CountText(workers, "worker"),
                     " joining: ", Printable(why, kReasonShownMax), "\n");
   }
+  if (const std::string old = OldWorkersText(status.members()); !old.empty())
+    absl::StrAppend(&table, "        ", old, "\n");
   const auto is_missed = [](const pb::Member& member) {
     return member.role() != pb::WORKER && member.gone();
   };

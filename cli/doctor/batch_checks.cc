@@ -13,6 +13,7 @@
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/core/revisions.h"
 #include "lib/core/size_text.h"
 
 namespace fanmill::cli {
@@ -82,6 +83,8 @@ std::string HowToAddWorkers(const FleetFacts& facts) {
 Problem LackOfWorkers(const FleetFacts& facts, const BatchStatus& status) {
   const pb::BatchProgress& batch = status.progress;
   const std::string cancel = absl::StrCat(", or drop the batch: fanmill cancel ", batch.batch());
+  if (!OldWorkersText(facts.status->members()).empty())
+    return {"no_worker", WhyBatchWaits(batch), kUpgradeWorkersAdvice + cancel};
   if (batch.has_gang()) {
     return {"too_few_workers", WhyBatchWaits(batch),
             "start suitable workers on more hosts, as with fanmill add HOST" + cancel};

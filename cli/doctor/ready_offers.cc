@@ -6,9 +6,10 @@ namespace fanmill::cli {
 namespace {
 
 Needs NeedsOfResources(const v1::BatchProgress& batch) {
-  v1::Spec spec;
-  *spec.mutable_needs() = batch.needs();
-  return NeedsOf(spec);
+  Needs needs = NeedsOf(batch);
+  needs.handler.clear();
+  needs.revision = 0;  // An upgrade helps such a worker, and other options do not.
+  return needs;
 }
 
 }  // namespace

@@ -20,6 +20,8 @@
 #include "cli/fleet/supervisor/supervisor_record.h"
 #include "cli/fleet/up_plan.h"
 #include "lib/core/count_text.h"
+#include "lib/core/limits.h"
+#include "lib/core/revisions.h"
 #include "lib/daemon/flags.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
@@ -48,13 +50,14 @@ class ClusterRestart {
     if (status.ok()) status = CheckJournals(record_);
     if (status.ok()) status = CheckPrograms();
     if (status.ok()) status = ConnectToController();
+    if (status.ok()) status = CheckRevisions();
     if (status.ok()) status = CompleteSettings();
     // The new supervisor comes first. If this command dies, it starts the part that is missing.
     if (status.ok() && is_supervised_) status = HandOverSupervisor();
-    if (status.ok() && new_worker_key_) {
-      StopJobRequests(record_);  // A job that waits may have the old ticket.
+    // A job that waits may have the old ticket, or a worker that would get no task.
+    if (status.ok() && (new_worker_key_ || raises_revision_)) StopJobRequests(record_);
+    if (status.ok() && new_worker_key_)
       status = fleet::RenewFleetTicket(record_, fleet::Renewal::kAlways);
-    }
     if (!status.ok()) return status;
     ListOutdated().IgnoreError();  // The controller may be dead or stalled.
     for (const std::string& name : PartNames()) {
@@ -116,6 +119,28 @@ class ClusterRestart {
     return absl::FailedPreconditionError(
         "the cluster is shutting down; to start it again afterwards: fanmill up" +
         StateWords(record_.state()));
+  }
+
+  // The new controller would not admit a part below kRevisionMin. R153
+  absl::Status CheckRevisions() {
+    const absl::StatusOr<pb::CommandReply> status = cluster_->BriefStatus();
+    if (!status.ok()) return absl::OkStatus();  // The controller may be dead or stalled.
+    raises_revision_ = status->revision() < kRevision;
+    const auto refuse = [this](const std::string& part, const std::string& other_cure) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(part, ", and this command has ", VersionText(Version(), kRevision),
+                       ", which takes over nothing below revision ", kRevisionMin,
+                       ". Nothing was restarted; use fanmill down", StateWords(record_.state()),
+                       " and then fanmill up", StateWords(record_.state()), other_cure));
+    };
+    const bool has_servers = status->state().has_ventilator() && status->state().has_sink();
+    if (has_servers && status->revision() < kRevisionMin)
+      return refuse(OldestServerText(*status), "");
+    for (const pb::Member& member : status->members()) {
+      if (member.role() == pb::WORKER && !member.gone() && member.revision() < kRevisionMin)
+        return refuse(WorkerVersionText(member), ", or first drain the workers of that version");
+    }
+    return absl::OkStatus();
   }
 
   // Adds what an earlier version has not recorded, and what `fanmill up` needs after a reboot.
@@ -240,6 +265,7 @@ class ClusterRestart {
   const bool is_supervised_ = request_.settings.restarts.value_or(true);
   fleet::PartEnvironments environments_;
   std::unique_ptr<client::Cluster> cluster_;
+  bool raises_revision_ = false;
   size_t outdated_ = 0;
   size_t foreign_ = 0;  // workers of another version that the supervisor cannot start
 };
@@ -277,8 +303,8 @@ void AddRestart(CommandSpec& app, CommandLine& line) {
   restart->footer =
       "  fanmill restart\n"
       "  fanmill restart --new-worker-key\n\n"
-      "Exit codes: 0 the new servers reply, 2 wrong usage, 5 no cluster is running or a server did "
-      "not start, 128+N ended by signal N.";
+      "Exit codes: 0 the new servers reply, 2 wrong usage, 5 no cluster is running, it is too old, "
+      "or a server did not start, 128+N ended by signal N.";
   restart->run = [options] { return RestartCluster(*options); };
 }
 

@@ -29,6 +29,7 @@
 #include "lib/client/connection.h"
 #include "lib/client/own_variables.h"
 #include "lib/command/caller_variables.h"
+#include "lib/core/status_macros.h"
 #include "lib/net/restored.h"
 #include "lib/os/cleaner.h"
 #include "lib/os/process.h"
@@ -107,6 +108,18 @@ absl::Status WatchCluster(client::Cluster& cluster, Site& site, const rows::Orde
   return ClusterIsDown(order);
 }
 
+// A driver may start with the new program before fanmill restart has replaced the servers. It then
+// waits for them, as in an outage. R153
+absl::StatusOr<std::unique_ptr<client::Cluster>> ReachCurrentServers(const std::string& state,
+                                                                     const rows::Order& order) {
+  auto cluster = Reach(state, order, kSilencePatience);
+  if (!cluster.ok()) return cluster;
+  const absl::Status current = (*cluster)->connection().RequireCurrentServers();
+  if (current.ok()) return cluster;
+  return absl::IsCancelled(current) ? ClusterIsDown(order)
+                                    : absl::UnavailableError(current.message());
+}
+
 class DriverProcess {
  public:
   DriverProcess(const std::string& state, const RunFolder& folder, rows::Order order,
@@ -149,7 +162,7 @@ class DriverProcess {
  private:
   absl::Status DriveOnce(bool was_waiting) {
     const Instant asked = Now();
-    cluster_ = Reach(state_, order_, kSilencePatience);
+    cluster_ = ReachCurrentServers(state_, order_);
     if (was_waiting || !cluster_.ok())
       AddSilence(pb::CONTROLLER, "", Now() - asked + kRepeatedRestartPause, DriverTime(), summary_);
     if (!cluster_.ok()) return cluster_.status();
@@ -283,6 +296,8 @@ Fleet ReadyWorkers(const pb::CommandReply& status) {
 }
 
 absl::Status CancelLogged(client::Cluster& cluster, const RunFolder& folder) {
+  // The following steps take a refusal for the end of a batch.
+  RETURN_IF_ERROR(cluster.connection().RequireCurrentServers());
   const auto batches = BatchLog(folder.File("batches")).Open(cluster);
   if (!batches.ok()) return batches.status();
   for (const rows::BatchRow& row : *batches) {

@@ -108,7 +108,7 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   auto reached = std::async(std::launch::async, Reach, request.state, order, std::nullopt);
   const bool is_done = !folder.Has("batches") && HasNothingToDo(**project);
   const auto cluster = reached.get();
-  status = cluster.status();
+  status = cluster.ok() ? (*cluster)->connection().RequireCurrentServers() : cluster.status();
   const bool has_remote = (*project)->record.folder().has_remote();
   if (status.ok() && has_remote) status = (*cluster)->Require(kRevisionRemote, "remote folders");
   std::set<std::string> notices;
@@ -191,7 +191,8 @@ int AwaitReceipts(const Request& request, const rows::Summary& summary) {
         continue;
       const auto reply =
           client::CancelAndAwait(**cluster, batch, std::bind_front(cli::SayWaiting, batch));
-      if (absl::IsUnavailable(reply.status())) return cli::Complain(reply.status());
+      if (absl::IsUnavailable(reply.status()) || absl::IsUnimplemented(reply.status()))
+        return cli::Complain(reply.status());
       if (!reply.ok()) continue;  // The batch had ended.
       const bool is_missing = cli::Receipts().ShowMissing(
                                   reply->members(), absl::StrCat("batch ", batch)) != cli::kExitOk;

@@ -10,6 +10,7 @@
 #include "lib/core/epoch.h"
 #include "lib/core/names.h"
 #include "lib/core/printable.h"
+#include "lib/core/revisions.h"
 
 namespace fanmill::control {
 namespace {
@@ -47,11 +48,22 @@ bool RecordsSilence(const ControllerState& state, const Member& member) {
 
 // R10
 void Admission::OnHello(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
-  const pb::Envelope& envelope = *wire.envelope;
-  if (envelope.role() == pb::WORKER) return OnWorkerHello(now, from, wire, outbox);
-  if (IsRole(envelope.role())) return OnRoleHello(now, from, wire, outbox);
-  if (envelope.role() == pb::CLIENT) return Welcome(now, from, pb::CLIENT, 0, outbox);
-  state_.Count("unexpected");
+  const pb::Role role = wire.envelope->role();
+  const pb::Hello& hello = wire.envelope->hello();
+  if (role == pb::CLIENT) return Welcome(now, from, pb::CLIENT, 0, outbox);
+  if (role != pb::WORKER && !IsRole(role)) return state_.Count("unexpected");
+  if (hello.revision() < kRevisionMin) {  // R153
+    state_.Count("too_old");
+    return Refuse(
+        from,
+        absl::StrCat("it has ", VersionText(hello.version(), hello.revision()),
+                     ", and the controller has ", VersionText(state_.options.version, kRevision),
+                     ", which admits nothing below revision ", kRevisionMin,
+                     "; install the controller's version of Fanmill on this host"),
+        outbox);
+  }
+  if (role == pb::WORKER) return OnWorkerHello(now, from, wire, outbox);
+  OnRoleHello(now, from, wire, outbox);
 }
 
 // R14
@@ -205,7 +217,7 @@ void Admission::Welcome(Instant now, PeerId to, pb::Role role, uint32_t number, 
   pb::Welcome& welcome = *envelope.mutable_welcome();
   welcome.set_cluster(state_.options.cluster);
   welcome.set_number(number);
-  welcome.set_revision(kRevision);
+  welcome.set_revision(role == pb::CLIENT ? state_.members.revision() : kRevision);  // R153
   welcome.set_signal(state_.options.signal);
   welcome.set_heartbeat_us(static_cast<uint64_t>(HeartbeatEvery(role).count()));
   *welcome.mutable_state() = state_.ClusterState(now);

@@ -30,6 +30,7 @@ std::optional<uint32_t> PlacesFor(const pb::BatchProgress& batch, const Member& 
   const Needs needs = NeedsOf(batch);
   Offer offer = OfferOf(worker.hello);
   offer.handlers = {needs.handler};  // The stored Hello lacks them.
+  offer.revision = needs.revision;   // The worker may have run tasks before an upgrade.
   return Suits(offer, needs) ? Places(offer.amounts, needs.amounts) : 0;
 }
 

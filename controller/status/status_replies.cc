@@ -13,6 +13,7 @@
 #include "lib/core/count_text.h"
 #include "lib/core/names.h"
 #include "lib/core/range_algebra.h"
+#include "lib/core/revisions.h"
 
 namespace fanmill::control {
 namespace {
@@ -41,6 +42,17 @@ std::string JoiningText(const Membership& members) {
   if (joining == 0) return {};
   return absl::StrCat(CountText(static_cast<uint64_t>(joining), "worker"),
                       " still joining; to see why: fanmill status");
+}
+
+void AddMembers(const Membership& members, Instant now, pb::CommandReply& reply) {
+  for (const Member* member : members.Everybody()) *reply.add_members() = ToMember(*member, now);
+}
+
+// Only the controller knows the versions, so it adds them to the ventilator's reasons too. R153
+std::string OldWorkersClause(const Membership& members, Instant now) {
+  pb::CommandReply listed;
+  AddMembers(members, now, listed);
+  return OldWorkersText(listed.members());
 }
 
 struct Wait {
@@ -250,9 +262,7 @@ pb::CommandReply Status(ControllerState& state, Instant now, const pb::Command& 
   const uint32_t from = batch == 0 ? command.batches_from() : 0;
   if (from == 0) {
     *reply.mutable_state() = state.ClusterState(now);
-    for (const Member* member : state.members.Everybody()) {
-      *reply.add_members() = ToMember(*member, now);
-    }
+    AddMembers(state.members, now, reply);
   }
   BatchPage page(state, now, reply);
   if (batch != 0) {
@@ -303,7 +313,12 @@ pb::BatchProgress* BatchPage::Add(const Batch& batch) {
   shown.set_age_us(AgeUs(batch, now_));
   shown.set_cancel_reason(batch.cancel_reason);
   shown.set_cancelled_by(batch.cancelled_by);
-  SetWait(WhyItWaits(state_, now_, batch, joining_), shown);
+  Wait wait = WhyItWaits(state_, now_, batch, joining_);
+  if (wait.kind == pb::WAIT_NO_WORKER || wait.kind == pb::WAIT_FEW_WORKERS) {
+    if (!old_workers_.has_value()) old_workers_ = OldWorkersClause(state_.members, now_);
+    wait.clauses.push_back(*old_workers_);
+  }
+  SetWait(std::move(wait), shown);
   *reply_.add_states() = StateOf(batch, now_);
   ++batches_;
   bytes_ += shown.ByteSizeLong();

@@ -25,7 +25,9 @@ class BatchPage {
   const ControllerState& state_;
   const Instant now_;
   pb::CommandReply& reply_;
-  std::optional<std::string> joining_;  // It takes a pass over all workers.
+  // Each of these texts takes a pass over all workers.
+  std::optional<std::string> joining_;
+  std::optional<std::string> old_workers_;
   size_t batches_ = 0;
   size_t bytes_ = 0;
 };

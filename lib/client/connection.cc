@@ -42,6 +42,13 @@ bool MayRepeat(const v1::Envelope& request, Instant sent, const Transit& transit
   return transit.settled > sent;
 }
 
+// Appends, seals and uploads need no check, because they follow an OpenBatch.
+bool ChangesBatch(const v1::Envelope& request) {
+  const v1::Command::Verb verb = request.command().verb();
+  return request.has_open_batch() || request.has_steer() || request.has_prune_request() ||
+         verb == v1::Command::START || verb == v1::Command::CANCEL;
+}
+
 ServerPort PortIn(const v1::ClusterState& state, Channel channel) {
   return {channel == Channel::kIntake ? state.ventilator().intake() : state.sink().facts(),
           HasFlows(state, channel)};
@@ -261,6 +268,10 @@ bool Connection::HasTicket() const { return key_ != nullptr && key_->ticket.has_
 
 absl::Status Connection::Send(Channel channel, v1::Envelope& request) {
   if (!known().OnRequest(request)) return BatchIsLost(StampedBatch(request));
+  if (ChangesBatch(request)) {
+    RETURN_IF_ERROR(DealerFor(channel).status());  // A server's revision is known once it is found.
+    RETURN_IF_ERROR(RequireCurrentServers());
+  }
   absl::StatusOr<Dealer*> dealer = DealerToAsk(channel);
   if (!dealer.ok()) return dealer.status();
   request.set_protocol(kProtocolVersion);
@@ -356,6 +367,7 @@ absl::Status Connection::Listen() {
   if (!answer.ok()) return answer.status();
   const v1::Welcome& welcome = answer->welcome();
   shutdown_heard_ = welcome.state().wish() != v1::RUN;
+  OnRevision(welcome.revision());
   if (self_.cluster == 0) self_.cluster = welcome.cluster();
   if (self_.cluster == welcome.cluster()) OnState(welcome.state());
   const std::vector<std::string> topics = {SignalPrefix(Signal::Topic::kAll, 0)};
@@ -412,6 +424,7 @@ absl::StatusOr<v1::CommandReply> Connection::CommandFor(Duration patience, v1::C
   if (const uint32_t batch = envelope.command().batch(); !known().Learn(batch, answer->stamp()))
     return BatchIsLost(batch);
   const v1::CommandReply& reply = answer->command_reply();
+  OnRevision(reply.revision());
   // The signal may have come before the ear was connected.
   if (ear_ != nullptr && reply.wish() != v1::RUN) shutdown_heard_ = true;
   if (reply.no_such_batch()) return absl::NotFoundError(reply.error());

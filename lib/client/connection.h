@@ -73,6 +73,9 @@ class Connection {
   void CloseInbox(uint32_t batch) { inboxes_.erase(batch); }
   // Returns the lowest revision of the three servers. It waits for those that have not joined. R153
   absl::StatusOr<uint32_t> Revision();
+  // Returns kUnimplemented if a server is below kRevision. Send makes this check for each request
+  // that opens or changes a batch. R153
+  absl::Status RequireCurrentServers();
   absl::Status ConnectServers();  // as in Cluster
   // Starts the handshakes of the control channel and of these ones, and does not wait. It uses the
   // ports that Options::known has, or those of the next welcome or look-up.
@@ -128,6 +131,8 @@ class Connection {
   absl::Status Find(const std::vector<Channel>& channels);
   bool LeadTo(Channel channel, const ServerPort& port);
   void OnState(const v1::ClusterState& state);
+  void OnRevision(uint32_t revision);
+  absl::Status ServersAreTooOld();
   absl::Status OpenDealer(Channel channel);
   absl::StatusOr<Dealer*> DealerFor(Channel channel);
   absl::StatusOr<Dealer*> DealerToAsk(Channel channel);
@@ -150,6 +155,7 @@ class Connection {
   Channel silent_ = Channel::kControl;
   bool shutdown_heard_ = false;
   std::optional<uint32_t> revision_;
+  std::optional<Instant> current_at_;  // of the controller's last reply, if no server was too old
   Instant replaced_at_ = kNever;  // when another cluster replied, until its servers have joined
   uint64_t request_ = 0;
 };

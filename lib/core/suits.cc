@@ -18,9 +18,9 @@ namespace {
 constexpr size_t kTagBytesShown = 120;
 
 template <class Hello>
-Offer OfferIn(const Hello& hello, std::vector<std::string> handlers, uint32_t revision) {
+Offer OfferIn(const Hello& hello, std::vector<std::string> handlers) {
   Offer offer{std::move(handlers),
-              revision,
+              hello.revision(),
               {hello.slots(), hello.offer().memory_bytes()},
               {hello.offer().tags().begin(), hello.offer().tags().end()}};
   for (const v1::Amount& each : hello.offer().items()) {
@@ -38,9 +38,6 @@ Needs NeedsIn(const std::string& handler, uint32_t revision, const v1::Needs& wa
     if (each.shares() <= 1) continue;
     needs.amounts.shared = each.name();
     needs.amounts.shares = each.shares();
-  }
-  if (wanted.pin() || needs.amounts.shares > 1) {  // R240, R243
-    needs.revision = std::max(revision, kRevisionShares);
   }
   for (const v1::Tags& tags : wanted.on()) {
     needs.on.emplace_back(tags.any().begin(), tags.any().end());
@@ -96,39 +93,23 @@ std::string PartsText(const Amounts& amounts, const Amounts& task) {
 }  // namespace
 
 Offer OfferOf(const v1::Hello& hello) {
-  return OfferIn(hello, {hello.handlers().begin(), hello.handlers().end()}, hello.revision());
+  return OfferIn(hello, {hello.handlers().begin(), hello.handlers().end()});
 }
 
 Offer OfferOf(const v1::LeaseHello& hello) {
-  Offer offer =
-      OfferIn(hello, {hello.handlers().begin(), hello.handlers().end()}, hello.revision());
+  Offer offer = OfferIn(hello, {hello.handlers().begin(), hello.handlers().end()});
   offer.reach = ReachOf(hello.address());
   return offer;
 }
 
-Offer OfferOf(const v1::Member& worker) {
-  const uint32_t least = worker.has_offer() ? kRevisionSharing : kRevisionSteering;
-  return OfferIn(worker, {""}, std::max(worker.revision(), least));
-}
+Offer OfferOf(const v1::Member& worker) { return OfferIn(worker, {""}); }
 
+// Each batch needs the ventilator's revision. Its progress passes that on to the other parts. R153
 Needs NeedsOf(const v1::Spec& spec) {
-  if (spec.has_gang()) {  // R283
-    Needs needs = NeedsIn(spec.handler(), kRevisionGangs, spec.needs());
+  Needs needs = NeedsIn(spec.handler(), kRevision, spec.needs());
+  if (spec.has_gang())  // R283
     needs.reach = spec.gang().parts() > 1 ? Reach::kOtherHosts : Reach::kOwnHost;
-    return needs;
-  }
-  if (!spec.secrets().empty()) return NeedsIn(spec.handler(), kRevisionTeam, spec.needs());  // R237
-  if (spec.files().has_remote()) return NeedsIn(spec.handler(), kRevisionRemote, spec.needs());
-  if (!spec.software().mounts().empty())
-    return NeedsIn(spec.handler(), kRevisionMounts, spec.needs());
-  if (spec.has_software()) return NeedsIn(spec.handler(), kRevisionSoftware, spec.needs());  // R209
-  if (spec.has_ok_exit()) return NeedsIn(spec.handler(), kRevisionRepeats, spec.needs());    // R196
-  if (spec.files().returned_failed_size() + spec.files().return_excluded_size() > 0) {       // R184
-    return NeedsIn(spec.handler(), kRevisionRepeats, spec.needs());
-  }
-  if (spec.has_files()) return NeedsIn(spec.handler(), kRevisionFiles, spec.needs());
-  const uint32_t older = spec.numbers().step().empty() ? 0 : kRevisionSteering;
-  return NeedsIn(spec.handler(), NeedsGrant(spec.needs()) ? kRevisionSharing : older, spec.needs());
+  return needs;
 }
 
 Needs NeedsOf(const v1::BatchProgress& progress) {
@@ -195,7 +176,7 @@ std::string Mismatch::Text() const {
                         PartsText(closest_, needs_.amounts));
   }
   if (has_unreachable_) return kNoAddressText;
-  if (has_old_) return "the workers are too old for this batch; update them";
+  if (has_old_) return "the workers are too old";
   return has_other_tags_ ? "no worker matches " + TagsText(needs_) : "";
 }
 

@@ -29,7 +29,7 @@ enum class Durability {
 };
 
 // The schema that this version writes; a file of a newer one is refused.
-inline constexpr uint64_t kRowStoreSchema = 10;
+inline constexpr uint64_t kRowStoreSchema = 11;
 // A row above this goes into a segment.
 inline constexpr uint64_t kRowInlineBytesMax = 64 << 10;
 

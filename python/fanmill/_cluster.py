@@ -286,6 +286,8 @@ class Cluster:
         """Opens the batch, and cancels it if the block ends with an exception."""
         connection = self._connection
         connection.claim()
+        connection.server_of("ventilator")  # Its revision is known once it has joined.
+        connection.require_current_servers()
         require_terms(connection, submission.request.spec)
         try:
             self._unfinished.add(submission)

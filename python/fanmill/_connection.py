@@ -16,19 +16,23 @@ from typing import Any, Callable, Iterator
 
 import zmq
 
+from . import __version__
 from . import fanmill_pb2 as pb
 from ._discovery import Access
 from ._distance import Distance
-from ._errors import Error, Unavailable
+from ._errors import Error, Unavailable, printable
 from ._flow import has_flows
 from ._known import KnownBatches
 from ._link import REPEAT_S, Link, Server
 from ._sockets import Sockets
 
+REVISION = 14  # kRevision of lib/core/limits.h
 REVISION_FILES = 3
 REVISION_CALLS = 5
 REVISION_SUMS = 9
 _PARTS_KNOWN_S = 10.0
+# A restart may be under way. The controller also reports a server until its successor has joined.
+_UPGRADE_S = 2.0
 _FIRST_REPLY_ROUND_TRIPS = 6
 _REVISION_KNOWN_ROUND_TRIPS = 24
 # From this round trip on, a connection opens the links of a batch in advance.
@@ -83,6 +87,7 @@ class Connection:
         self._servers: dict[str, Server] = (dict(model._servers) if model and model._is_far()
                                             else {"controller": Server(access.endpoint)})
         self._revision, self._revision_until = 0, -math.inf
+        self._current_at: float | None = None  # of the last reply, if no server was too old
         self._wish = pb.RUN
         self._is_closed = False
         self._all_know_files = False
@@ -138,6 +143,8 @@ class Connection:
                 patience: float | None = None, last_of: str = "",
                 batches_from: int = 0) -> pb.CommandReply:
         """Returns the controller's reply, which may contain an error."""
+        if verb in (pb.Command.START, pb.Command.CANCEL):
+            self.require_current_servers(patience)
         request, began = next(self.requests), time.monotonic()
         command = pb.Command(verb=verb, batch=batch, request=request, last_of=last_of,
                              batches_from=batches_from)
@@ -145,7 +152,7 @@ class Connection:
                            lambda each: each.command_reply.request == request, patience)
         self.known.on_command_reply(batch, answer)
         reply = answer.command_reply
-        self._learn(reply.state, reply.wish)
+        self._learn(reply.state, reply.wish, reply.revision)
         self.round_trip = min(self.round_trip, time.monotonic() - began)
         self._revision = reply.revision
         self._revision_until = began + _REVISION_KNOWN_ROUND_TRIPS * self.round_trip
@@ -155,6 +162,8 @@ class Connection:
 
     def ask(self, peer: str, kind: str, request: Any, patience: float | None = None) -> Any:
         """Numbers a request such as `values_request`, and returns its `values_reply`."""
+        if kind == "steer":
+            self.require_current_servers(patience)
         there, back = ("steer", "steered") if kind == "steer" else (
             f"{kind}_request", f"{kind}_reply")
         number = request.request = next(self.requests)
@@ -171,6 +180,27 @@ class Connection:
                                   f"with fanmill-{peer}")
             self.command(pb.Command.ENDPOINTS)
         return self._servers[peer]
+
+    def require_current_servers(self, patience: float | None = None) -> None:
+        """Raises Error if a server is older than this package (R153).
+
+        Call it before a request that opens or changes a batch.
+        """
+        # A cluster can go back to an older version while a program stays connected.
+        if self._current_at is not None and time.monotonic() > self._current_at + _PARTS_KNOWN_S:
+            self._current_at = time.monotonic()  # It stands while the controller is silent.
+            with contextlib.suppress(Unavailable):
+                self.command(pb.Command.ENDPOINTS, patience=REPEAT_S)
+        waits = pauses()
+        while self._current_at is None:
+            is_last = next(waits) > _UPGRADE_S
+            status = self.command(pb.Command.STATUS, patience=patience, last_of=self.owner)
+            if is_last and self._current_at is None:
+                cure = ("of the programs" if self.is_private else
+                        "on the cluster's machine, and run fanmill restart there")
+                raise Error(f"cannot open or change a batch on older servers: {_oldest(status)}, "
+                            f"and this client has version {__version__} (revision {REVISION}). "
+                            f"Install this version {cure}")
 
     def revision(self) -> int:
         """Returns the lowest revision of the controller, the ventilator and the sink (R153)."""
@@ -242,7 +272,7 @@ class Connection:
         self._signals = self.sockets.connect(zmq.SUB, "signals", welcome.signal)
         self._signals.subscribe("all DRAIN ")
         self._signals.subscribe("all KILL ")
-        self._learn(welcome.state, welcome.state.wish)
+        self._learn(welcome.state, welcome.state.wish, welcome.revision)
         if self._is_far():
             self.prepare(*_BATCH_PEERS)
         self._pid = os.getpid()
@@ -255,7 +285,7 @@ class Connection:
         with self.link("controller") as link:
             return link.ask(request, is_reply, patience or self.patience)
 
-    def _learn(self, state: pb.ClusterState, wish: pb.Wish) -> None:
+    def _learn(self, state: pb.ClusterState, wish: pb.Wish, revision: int) -> None:
         for peer, endpoint, epoch in (
                 ("ventilator", state.ventilator.intake, state.ventilator_epoch),
                 ("sink", state.sink.facts, state.sink_epoch)):
@@ -263,3 +293,14 @@ class Connection:
                 self._servers[peer] = Server(endpoint, epoch,
                                              not self.is_private and has_flows(state, peer))
         self._wish = wish
+        self._current_at = time.monotonic() if revision >= REVISION else None
+
+
+def _oldest(status: pb.CommandReply) -> str:
+    """Names the version of the server that gives the status its revision."""
+    oldest = min((each for each in status.members if each.role != pb.WORKER),
+                 key=lambda each: each.revision, default=None)
+    if oldest is None or 0 < status.revision < oldest.revision:  # No status lists the controller.
+        return f"the controller has revision {status.revision}"
+    return (f"the {pb.Role.Name(oldest.role).lower()} has version {printable(oldest.version)} "
+            f"(revision {oldest.revision})")

@@ -88,6 +88,7 @@ v1::Envelope Reply(uint64_t request, const std::string& error = "") {
   envelope.mutable_command_reply()->set_request(request);
   envelope.mutable_command_reply()->set_done(error.empty());
   envelope.mutable_command_reply()->set_error(error);
+  envelope.mutable_command_reply()->set_revision(kRevision);
   return envelope;
 }
 

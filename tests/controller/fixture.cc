@@ -155,6 +155,7 @@ pb::Envelope ControllerTest::Hello(pb::Role role, uint64_t epoch) {
   hello.set_host("box");
   hello.set_pid(epoch);
   if (role == pb::CLIENT) return envelope;
+  hello.set_revision(kRevision);
   hello.set_directory(role == pb::SINK ? 500 : 400);
   pb::Endpoints& endpoints = *hello.mutable_endpoints();
   if (role == pb::SINK) {
@@ -173,6 +174,7 @@ pb::Envelope ControllerTest::WorkerHello(uint64_t incarnation, uint32_t number) 
   pb::Hello& hello = *envelope.mutable_hello();
   hello.set_host("box");
   hello.set_pid(incarnation);
+  hello.set_revision(kRevision);
   hello.set_slots(4);
   hello.set_number(number);
   hello.add_handlers("noop");

@@ -16,19 +16,37 @@ TEST_F(OperatingTest, RepliesWithTheLowestRevisionOfTheServers) {  // R153
     Give(peer, hello);
     return Ask(pb::Command::ENDPOINTS).revision();
   };
-  EXPECT_EQ(join(1, pb::VENTILATOR, kRevision + 1), 0u);
-  EXPECT_EQ(join(2, pb::SINK, 0), 0u);
+  EXPECT_EQ(join(1, pb::VENTILATOR, kRevision + 1), kRevision);
+  EXPECT_EQ(join(2, pb::SINK, kRevisionMin), kRevisionMin);
   EXPECT_EQ(join(2, pb::SINK, kRevision + 1), kRevision);
 }
 
-TEST_F(OperatingTest, StartsNoBatchOnWorkersThatAreTooOld) {  // R153
+TEST_F(OperatingTest, RefusesEachPartBelowTheLowestRevision) {  // R153
+  for (pb::Envelope hello : {Hello(pb::VENTILATOR, 1), Hello(pb::SINK, 1), WorkerHello(101)}) {
+    hello.mutable_hello()->set_revision(kRevisionMin - 1);
+    EXPECT_EQ(Give(5, hello), Lines{"5 Refused"});
+  }
+  EXPECT_TRUE(Ask(pb::Command::STATUS).members().empty());
+}
+
+TEST_F(OperatingTest, StartsNoBatchOnOlderWorkersAndNamesBothVersions) {  // R153
   Assemble(1);
+  const auto rejoin = [this](uint64_t peer, pb::Envelope hello, const char* version,
+                             uint32_t revision) {
+    hello.mutable_hello()->set_version(version);
+    hello.mutable_hello()->set_revision(revision);
+    Give(peer, hello);
+  };
+  rejoin(1, Hello(pb::VENTILATOR, 1), "2.0", kRevision);
+  rejoin(101, WorkerHello(101), "1.0", kRevisionMin);
   pb::BatchProgress progress = Progress(1);
   progress.set_revision(kRevision);
   Tell(progress);
   const pb::CommandReply status = Ask(pb::Command::STATUS, 1);
   EXPECT_EQ(status.states(0).phase(), pb::FORMING);
-  EXPECT_NE(status.batches(0).waiting().find("too old"), std::string::npos);
+  for (const char* words : {"too old", "worker 1 (box) has version 1.0",
+                            "the ventilator has version 2.0", "fanmill restart"})
+    EXPECT_NE(status.batches(0).waiting().find(words), std::string::npos) << words;
 }
 
 TEST_F(OperatingTest, CancelsAHaltedBatchWhenAskedAndKeepsTheReasonAndTheOwner) {  // R156

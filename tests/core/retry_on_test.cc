@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "lib/core/limits.h"
-#include "lib/core/suits.h"
 
 namespace fanmill {
 namespace {
@@ -49,14 +48,12 @@ TEST(RetryOn, CoversEachOtherEndThatHasAWord) {  // R107
   }
 }
 
-TEST(OkExit, AddsItsCodesToZeroAndNeedsANewWorker) {  // R196
+TEST(OkExit, AddsItsCodesToZero) {  // R196
   v1::Spec spec;
   EXPECT_FALSE(IsOkExit(spec, 1));
   *spec.mutable_ok_exit() = Read("1,254-255").codes.Pack();
   for (const int code : {0, 1, 254, 255}) EXPECT_TRUE(IsOkExit(spec, code)) << code;
   EXPECT_FALSE(IsOkExit(spec, 2));
-  spec.mutable_files()->set_has_blocks(true);
-  EXPECT_EQ(NeedsOf(spec).revision, kRevisionRepeats);
 }
 
 TEST(RetryOn, SaysWhatItCannotReadWithAnExample) {

@@ -121,10 +121,13 @@ TEST_F(DoctorFleet, ReportsANeedThatNoWorkerOffersAlsoInAQueue) {  // R164
   EXPECT_THAT(Judge().ToText(), HasSubstr("no worker has 3 CPUs; the closest, node1, has 2 CPUs"));
 }
 
-TEST_F(DoctorFleet, ReportsWorkersThatAreTooOldToPin) {  // R243
+TEST_F(DoctorFleet, AdvisesTheUpgradeOfWorkersBelowTheVentilator) {  // R153
   AddReadyWorker();
-  batch().mutable_needs()->set_pin(true);
-  EXPECT_THAT(Judge().ToText(), HasSubstr("the workers are too old for this batch"));
+  pb::Member& ventilator = *status().add_members();
+  ventilator.set_role(pb::VENTILATOR);
+  ventilator.set_revision(1);
+  EXPECT_THAT(Causes(), ElementsAre("no_worker"));
+  EXPECT_THAT(Judge().ToText(), HasSubstr("run fanmill restart"));
 }
 
 TEST_F(DoctorFleet, ReportsARetryThatIsTooLargeForEachWorker) {  // R167

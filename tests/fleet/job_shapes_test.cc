@@ -85,7 +85,6 @@ TEST_F(JobShapes, TasksWithAShareFillEachGpuEvenAfterASmallFirstJob) {
   batch.set_sealed(true);
   EXPECT_EQ(Look().tasks, 1u);
   StartJobs();
-  status_.mutable_members()->rbegin()->set_revision(kRevisionShares);
   batch.set_places(1);
   batch.set_outstanding(1);
   batch.set_tasks(9);

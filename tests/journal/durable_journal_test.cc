@@ -270,7 +270,7 @@ TEST(DurableJournal, GivesALargeRowThatIsDamagedOrGoneWithoutItsBytes) {
 
 TEST(DurableJournal, TakesUpAFileOfAnOlderSchema) {
   const std::string large(kRowInlineBytesMax + 1, 'l');
-  for (const int schema : {1, 2, 3, 4, 6, 7, 9}) {
+  for (const int schema : {1, 2, 3, 4, 6, 7, 9, 10}) {
     const TempDir dir;
     {
       Talk talk(dir / "x.db");

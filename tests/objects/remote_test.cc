@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "lib/core/suits.h"
 
 namespace fanmill {
 namespace {
@@ -130,18 +129,6 @@ TEST(RemoteFolders, StageEachBatchUnderItsNumberAndToken) {
   pb::Remotes remotes = InAndOut();
   remotes.set_token(0xabc);
   EXPECT_EQ(StagingOf(remotes, remotes.folders(1), 12), "out/.fanmill/12-abc");
-}
-
-TEST(RemoteFolders, NeedAWorkerThatKnowsThem) {
-  pb::Spec spec;
-  spec.set_handler("exec");
-  spec.mutable_files()->add_returned("out/a");
-  spec.mutable_software()->add_mounts("/data");
-  const Offer older{{"exec"}, kRevisionRemote - 1};
-  EXPECT_TRUE(Suits(older, NeedsOf(spec)));
-  *spec.mutable_files()->mutable_remote() = InAndOut();
-  EXPECT_EQ(Suits(older, NeedsOf(spec)).lack, Suitability::Lack::kRevision);
-  EXPECT_TRUE(Suits({{"exec"}, kRevisionRemote}, NeedsOf(spec)));
 }
 
 TEST(ObjectLabel, IsWholeOrEmpty) {

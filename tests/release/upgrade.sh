@@ -57,7 +57,6 @@ copy_build() {
 # The ordinary user may have no access to the clone. The hosts cannot see this folder.
 copy=$(mktemp -d -p /tmp)
 trap 'rm -rf "$copy"' EXIT
-# An OLD_BUILD_DIR of 0.2.0 needs 16 Mbit/s for each worker.
 on_hosts=("$checkout/tests/software/ssh_hosts.sh" --far "$(realpath "$1")/bin/slow_link" 20 20)
 
 copy_build "$1" new

@@ -144,19 +144,18 @@ class Upgrade(unittest.TestCase):
         old_drivers, starts = {work: driver_of(work) for work in ADOPTED}, self.gates.starts()
         lab.install(NEW)
         run("fanmill backup backup")
+        self.assert_is_refused("fanmill exec --cwd / true", 125)
         run("fanmill restart")
-        self.until(lambda: lab.load_of_links() > 0.9)
+        self.assert_names_both_versions()
 
         for work, old_driver in old_drivers.items():
             os.kill(old_driver, signal.SIGKILL)
             self.until(lambda: driver_of(work) not in (None, 0, old_driver))
         self.until(lab.retired_hosts)
-        # The ventilator learns of that drain before it starts a later batch.
-        run("fanmill exec --cwd / true")
         self.assertEqual(self.gates.starts(), starts)
         self.gates.open("first")
         self.until(lambda: lab.retired_hosts() == HOSTS)
-        # No old worker takes a task from now on, so new workers run a part of each work.
+        # No old worker takes a task after the restart, so new workers run a part of each work.
         for work in CLUSTER_WORKS:
             self.assertLess(len(self.gates.starts()[work]), len(VALUES))
 
@@ -200,7 +199,20 @@ class Upgrade(unittest.TestCase):
         self.assert_array_is_complete(OLD)
         for work in "pipeline", "bucket":
             self.assert_repeats_only_an_edit(work, 30, OLD)
-        self.use_parts_of(OLD, servers=NEW)
+        self.assertEqual(run("python3 -c 'import fanmill; print(*fanmill.__path__)'", OLD),
+                         f"{OLD}/python/fanmill\n")
+        self.assert_batch_is_stored("read-by-old", OLD)
+        self.use_clients(OLD)
+        self.steer(OLD)
+        self.assert_parts_have(NEW)
+        worker = self.replace_workers_with_one_of(OLD)
+        batch = int(run("fanmill submit --cwd / echo ::: later"))
+        self.until(lambda: "too old" in run(f"fanmill status {batch}"))
+        self.assert_names_both_versions()
+        run(f"fanmill up {' '.join(HOSTS)}")
+        self.assertEqual(run(f"fanmill wait {batch} >&2; fanmill results {batch}"), "later\n")
+        self.stop_cluster(OLD)
+        worker.end()
 
     def restore_old_backup(self):
         """The old version has made this backup, and the new one continues its work."""
@@ -223,32 +235,22 @@ class Upgrade(unittest.TestCase):
             self.assertEqual(run(f"cd {work}; fanmill pipeline submit --wait; cat table"), SQUARES)
 
     def use_new_parts(self):
-        self.assertEqual(run(f"{CLIENT} attach", NEW), SQUARES)
+        """The new clients only read from the old servers, and the new worker serves them."""
         self.assert_array_is_complete(NEW)
-        self.gates.take_starts()
-        for work in "pipeline", "bucket":
-            self.assert_repeats_only_an_edit(work, 40, NEW)
-        if version_of(OLD).startswith("0.2."):
-            self.assertIn("too old", run("fanmill exec --nodes 2 true 2>&1", NEW, code=125))
-        self.use_parts_of(NEW, servers=OLD)
+        self.assert_batch_is_stored("read-by-new-from-old", NEW)
+        self.assert_is_refused("fanmill submit --cwd / true ::: 1", 5)
+        self.assert_is_refused("cd pipeline; fanmill pipeline submit", 5)
+        self.assert_is_refused(f"{CLIENT} use_all", 1)
+        worker = self.replace_workers_with_one_of(NEW)
+        self.use_clients(OLD)
+        self.stop_cluster(NEW)
+        worker.end()
 
-    def use_parts_of(self, version, servers):
-        """Uses the clients of this version with the cluster's workers, and then with its own."""
-        self.assertEqual(run("python3 -c 'import fanmill; print(*fanmill.__path__)'", version),
-                         f"{version}/python/fanmill\n")
-        self.assert_batch_is_stored(f"read-by-{version.name}-from-{servers.name}", version)
-        self.use_clients(version)
-        self.steer(version)
-        self.assert_parts_have(servers)
+    def replace_workers_with_one_of(self, version):
         for host in HOSTS:
             run(f"fanmill drain {host}", version)
         run(f"scp -O {version}/bin/fanmill-worker lab.ticket h1:")
-        worker = Command("ssh h1 ./fanmill-worker --key lab.ticket --slots 4")
-        for client in version, servers:
-            self.use_clients(client)
-        run(f"fanmill up {' '.join(HOSTS)}")
-        self.stop_cluster(version)
-        worker.end()
+        return Command("ssh h1 ./fanmill-worker --key lab.ticket --slots 4")
 
     def use_clients(self, version):
         run(f"{AS_GUEST} {CLIENT} use_all", version)
@@ -302,6 +304,19 @@ class Upgrade(unittest.TestCase):
                          [f"all processes have {version_of(build)}"])
         # The supervisor is no member. Linux marks the program of a process if it was replaced.
         self.until(lambda: not any(name.endswith(" (deleted)") for name in lab.running_programs()))
+
+    def assert_is_refused(self, line, code):
+        """Runs a new client against the old servers."""
+        error = run(f"{line} 2>&1", NEW, code)
+        for words in version_of(OLD), "fanmill restart":
+            self.assertIn(words, error)
+
+    def assert_names_both_versions(self):
+        """REQUIRES: the servers are new, and an old worker does not drain."""
+        [line] = {line[line.index("no new tasks"):] for line in run("fanmill status").splitlines()
+                  if "no new tasks" in line}
+        for build in OLD, NEW:
+            self.assertIn(version_of(build), line)
 
     def assert_has_squares(self, folder):
         self.assertEqual({file.name: file.read_text() for file in HOME.glob(f"{folder}/out/*")},

@@ -150,6 +150,7 @@ struct WorkerPlan {
   uint32_t slots = 1;
   uint32_t machine = 0;    // others may be on it too
   bool only_noop = false;  // offers no exec
+  bool is_old = false;     // It names kRevisionMin, so it must run no task. R153
   Duration arrives{0};
   std::optional<Duration> leaves;  // a person asks it to stop then; a new one comes later
   bool impatient = false;          // ... and asks once more soon after

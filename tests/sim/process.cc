@@ -17,6 +17,18 @@ constexpr int kStuckTicksMax = 1000;
 constexpr uint64_t kRowsPerPage = 64;
 constexpr Duration kFullDiskLasts = Seconds(2);
 
+// Lowers the revision in the worker's greetings. R153
+void PlayOldWorker(Outgoing& outgoing, Checker& checker) {
+  if (std::holds_alternative<RunTasks>(outgoing.message)) checker.Fail("an old worker runs a task");
+  const auto* wire = std::get_if<Wire>(&outgoing.message);
+  if (wire == nullptr || !(wire->envelope->has_hello() || wire->envelope->has_lease_hello()))
+    return;
+  pb::Envelope envelope = *wire->envelope;
+  if (envelope.has_hello()) envelope.mutable_hello()->set_revision(kRevisionMin);
+  if (envelope.has_lease_hello()) envelope.mutable_lease_hello()->set_revision(kRevisionMin);
+  outgoing.message = Wire{std::make_shared<const pb::Envelope>(std::move(envelope)), {}};
+}
+
 }  // namespace
 
 Process::Process(World world, Setup setup) : world_(world), setup_(std::move(setup)) {
@@ -333,7 +345,8 @@ void Process::Step(const std::function<void(Instant, Outbox&)>& act) {
 }
 
 void Process::Flush(Outbox& outbox) {
-  for (const Outgoing& outgoing : outbox.TakeJournalLast()) {
+  for (Outgoing& outgoing : outbox.TakeJournalLast()) {
+    if (setup_.is_old) PlayOldWorker(outgoing, world_.checker);
     if (MayCrash(world_.faults.crash_per_send)) return Crash("between two messages");
     WatchReceipts(outgoing);
     WatchReads(outgoing);

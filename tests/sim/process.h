@@ -61,6 +61,7 @@ class Process {
     bool may_crash = false;
     bool comes_back = true;   // after a crash
     uint32_t worker = 0;      // its index in the plan, if it is one
+    bool is_old = false;      // as in WorkerPlan
     uint64_t disk_bytes = 0;  // of its disk, which grows after it was full for a while; 0: endless
     // A fresh node. `epoch`: which start this is; of a worker, its incarnation. `now` is by its own
     // clock.

@@ -139,6 +139,7 @@ Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults
   setup.may_crash = faults.crash_workers;
   setup.comes_back = index < plan.lasting_workers || !faults.deaths_for_good;
   setup.worker = index;
+  setup.is_old = worker.is_old;
   const bool has_tool = std::ranges::any_of(plan.batches, &BatchPlan::is_tool);
   setup.make = [=, spool_bytes = plan.spool_bytes, limits = worker.limits](
                    uint64_t epoch, uint64_t seed, Instant now) mutable {

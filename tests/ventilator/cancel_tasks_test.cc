@@ -95,10 +95,12 @@ TEST_F(CancelTasks, LetsAnOkStandThatArrivesFirst) {  // R154
 }
 
 TEST_F(CancelTasks, RecallsFromAnOlderWorkerAndStopsItsTask) {  // R154
-  old_workers = {1};
   Ready(1, 2);
   const uint32_t batch = Submit(ExecSpec(), 2);
   const auto chunks = Chunks();
+  old_workers = {1};
+  old_revision = 0;
+  Echo(Hello(1, 2, {AsHeld(chunks.at(0)), AsHeld(chunks.at(1))}).lane());
   Cancel(batch, 1, 2);
   EXPECT_EQ(Sent(pb::Envelope::kRecall).size(), 1u);
   ReportHolding(1, {.running = chunks});

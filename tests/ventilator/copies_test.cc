@@ -278,6 +278,7 @@ std::vector<pb::Envelope> HelloInRound(Rig& rig, uint64_t round, uint64_t newest
     pb::LeaseHello& hello = *e.mutable_lease_hello();
     hello.set_slots(1);
     hello.add_handlers("noop");
+    hello.set_revision(kRevision);
     hello.set_round(round);
     hello.set_newest_chunk(newest_chunk);
   });

@@ -28,38 +28,6 @@ class WithFiles : public testing::Test, public SteeringRig {
   }
 };
 
-TEST_F(WithFiles, AnOlderWorkerGetsNoTask) {  // R175
-  old_workers = {1};
-  Ready(1);
-  const uint32_t batch = Submit(SendingSpec(0), 2);
-  EXPECT_TRUE(Chunks().empty());
-  EXPECT_EQ(Progress(batch).revision(), kRevisionFiles);
-  EXPECT_NE(Progress(batch).waiting().find("too old"), std::string::npos);
-  Ready(2);
-  EXPECT_EQ(Drain(), (List{0, 1}));
-}
-
-TEST_F(WithFiles, MountsNeedAWorkerThatKnowsThem) {  // R209
-  pb::Spec spec = SendingSpec(0);
-  spec.clear_files();
-  spec.mutable_software()->set_image("lab:7");
-  spec.mutable_software()->add_mounts("/data");
-  EXPECT_EQ(Progress(Submit(spec, 2)).revision(), kRevisionMounts);
-}
-
-TEST_F(WithFiles, SoftwareNeedsAWorkerThatKnowsIt) {  // R209
-  old_workers = {1};
-  Ready(1);
-  pb::Spec spec = SendingSpec(0);
-  spec.clear_files();
-  spec.mutable_software()->set_image("lab:7");
-  const uint32_t batch = Submit(spec, 2);
-  EXPECT_TRUE(Chunks().empty());
-  EXPECT_EQ(Progress(batch).revision(), kRevisionSoftware);
-  Ready(2);
-  EXPECT_EQ(Drain(), (List{0, 1}));
-}
-
 TEST_F(WithFiles, EachTaskKeepsItsAttachmentAcrossAppends) {  // R177
   const uint32_t batch = Open(SendingSpec(10));
   AppendPayloads(batch, 0, {"plain"});

@@ -111,8 +111,8 @@ TEST_F(GangStages, NamesTheReasonWhyTooFewHostsSuit) {  // R283
   };
   const std::string counts = "needs 2 hosts, and 1 suits it";
   EXPECT_EQ(why(), counts);
-  rig_.Join(2, {.revision = kRevisionGangs - 1});
-  EXPECT_EQ(why(), counts + "; other workers are too old for it");
+  rig_.Join(2, {.revision = kRevision - 1});
+  EXPECT_EQ(why(), counts + "; other workers are too old");
   rig_.Join(3, {.address = ""});
   rig_.Join(4, {.address = "127.0.0.1"});
   EXPECT_EQ(why(), counts + "; " + kNoAddressText);

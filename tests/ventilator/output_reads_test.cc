@@ -48,10 +48,13 @@ TEST_F(LiveOutput, ForwardsTheRequestBeforeTheWorkerHasReportedTheTask) {  // R1
 TEST_F(LiveOutput, RepliesItselfIfNoWorkerCan) {  // R157
   Ask(0);
   EXPECT_EQ(Answer().state(), pb::OutputReply::NOT_RUNNING);
-  old_workers = {1};
   Ready(1, 1);
   Submit(ExecSpec(), 2);
-  ReportHolding(1, {.running = Chunks()});
+  const pb::TaskChunk chunk = Chunks().at(0);
+  old_workers = {1};
+  old_revision = 0;
+  Echo(Hello(1, 1, {AsHeld(chunk)}).lane());
+  ReportHolding(1, {.running = {chunk}});
   Ask(1);
   EXPECT_EQ(Answer().state(), pb::OutputReply::NOT_RUNNING);
   Ask(0);

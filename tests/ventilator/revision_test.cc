@@ -1,4 +1,4 @@
-// A batch with its own task numbers needs workers of a newer revision.
+// Workers below the ventilator's revision, and batches with their own task numbers.
 #include "tests/ventilator/steering_rig.h"
 
 namespace fanmill {
@@ -17,13 +17,13 @@ class Revisions : public testing::Test, public SteeringRig {
   }
 };
 
-TEST_F(Revisions, GivesNumberedTasksToNoOlderWorker) {  // R153, R158
+TEST_F(Revisions, GivesNoTaskToAnOlderWorker) {  // R153, R158
   old_workers = {1};
   Ready(1);
   const uint32_t batch = Submit(RetrySpec(), 2);
   EXPECT_TRUE(Chunks().empty());
   const pb::BatchProgress progress = Progress(batch);
-  EXPECT_EQ(progress.revision(), kRevisionSteering);
+  EXPECT_EQ(progress.revision(), kRevision);
   EXPECT_EQ(progress.retry_of(), 4u);
   EXPECT_EQ(progress.owner(), "alice");
   EXPECT_EQ(progress.submitted_unix_us(), 123u);
@@ -35,8 +35,30 @@ TEST_F(Revisions, GivesNumberedTasksToNoOlderWorker) {  // R153, R158
   const pb::Heartbeat heartbeat = Heartbeat();
   ASSERT_EQ(heartbeat.ready_size(), 2);
   for (const pb::ReadyWorker& worker : heartbeat.ready()) {
-    EXPECT_EQ(worker.revision(), worker.incarnation() == 1 ? 0 : kRevision);
+    EXPECT_EQ(worker.revision(), worker.incarnation() == 1 ? old_revision : kRevision);
   }
+}
+
+TEST_F(Revisions, LetsAnOlderWorkerFinishItsTaskAfterAnUpgrade) {  // R153
+  Ready(1, 1);
+  const uint32_t batch = Submit(ExecSpec(), 3);
+  const pb::TaskChunk chunk = Chunks().at(0);
+
+  SteeringRig next(NextEpoch(), journal);
+  next.old_workers = {1};
+  next.workers_before = {1};
+  next.Rejoin(*this, batch);
+  const pb::LeaseGrant grant = next.Hello(1, 4, {AsHeld(chunk)});
+  EXPECT_EQ(grant.verdicts(0).kind(), pb::ADOPT);
+  next.Echo(grant.lane());
+  next.ReportHolding(1, {.running = {chunk}});
+  next.Pass(Seconds(1));
+  EXPECT_TRUE(next.Chunks().empty());
+  EXPECT_TRUE(next.Sent(pb::Envelope::kRecall).empty());
+  EXPECT_EQ(next.Progress(batch).outstanding(), 1u);
+  next.Ready(2);
+  EXPECT_EQ(next.Drain(), (List{1, 2}));
+  EXPECT_EQ(next.Counted("redelivered"), 0u);
 }
 
 TEST_F(Revisions, RefusesMoreTasksThanNumbers) {  // R158

@@ -200,7 +200,7 @@ class Rig {
       hello.set_name("w" + std::to_string(worker));
       if (hosts.contains(worker)) hello.set_host(hosts.at(worker));
       hello.set_slots(slots);
-      hello.set_revision(old_workers.contains(worker) ? 0 : kRevision);
+      hello.set_revision(old_workers.contains(worker) ? old_revision : kRevision);
       hello.set_spool_bytes(64 << 20);
       for (const std::string& handler : handlers) hello.add_handlers(handler);
       for (const pb::HeldChunk& chunk : held) *hello.add_held() = chunk;
@@ -362,7 +362,8 @@ class Rig {
   }
 
   std::map<uint64_t, std::string> hosts;  // of workers; else they have one host without a name
-  std::set<uint64_t> old_workers;         // Their revision is 0.
+  std::set<uint64_t> old_workers;         // They have `old_revision`.
+  uint32_t old_revision = kRevision - 1;
   std::unique_ptr<Dispatcher> dispatcher;
   Instant now = Instant(Seconds(1000));
   std::vector<Outgoing> sent;

@@ -246,20 +246,5 @@ TEST(AShare, TakesAFreeGpuOfAnyWorkerBeforeItJoinsATeam) {  // R240
   }
 }
 
-TEST(AnOlderWorker, GetsNeitherSharesNorPinnedTasks) {  // R240, R243
-  Rig rig;
-  rig.Tell();
-  JoinWorker(rig, 1, {.gpus = 1, .revision = kRevisionShares - 1});
-  pb::Spec pinned = SpecWith({});
-  pinned.mutable_needs()->set_pin(true);
-  for (const pb::Spec& spec : {SpecWith(ShareOf(4)), pinned}) {
-    EXPECT_EQ(rig.Progress(StartBatchWith(rig, 1, spec)).waiting(),
-              "the workers are too old for this batch; update them");
-  }
-  EXPECT_TRUE(rig.Chunks().empty());
-  JoinWorker(rig, 2, {.gpus = 1});
-  EXPECT_EQ(rig.Chunks().size(), 2U);
-}
-
 }  // namespace
 }  // namespace fanmill

@@ -118,16 +118,9 @@ std::string NoWorkerText(Instant now, const Mill& mill, const Batch& batch) {
   const ReadyHosts& ready = mill.ready_hosts;
   Needs needs = batch.needs;
   if (ready.Of(needs).empty()) {  // R94, R153
-    const std::string workers =
-        "waiting for workers with handler '" + Printable(needs.handler, 64) + "': ";
-    if (needs.revision == kRevisionSteering) {
-      needs.revision = 0;
-      if (!ready.Of(needs).empty()) {
-        return workers + "all that are ready are too old for fanmill retry; update one";
-      }
-    }
     const std::string& mismatch = ready.WhyNone(needs);
-    return mismatch.empty() ? workers + "none is ready" : mismatch;
+    if (!mismatch.empty()) return mismatch;
+    return "waiting for workers with handler '" + Printable(needs.handler, 64) + "': none is ready";
   }
   if (const Duration wanted = TimeWanted(batch); ready.PlacesUntil(needs, now + wanted) == 0) {
     return "no worker has enough time left for a task" +
@@ -151,7 +144,7 @@ std::string FewHostsText(const Mill& mill, const Batch& gang) {
   if (mill.ready_hosts.Of(anywhere).size() > with_address) return counts + "; " + kNoAddressText;
   anywhere.revision = 0;
   if (mill.ready_hosts.Of(anywhere).size() > with_address)
-    return counts + "; other workers are too old for it";
+    return counts + "; other workers are too old";
   if (gang.gang.wait.has_twins)
     return counts + "; workers with the same host name or the same address count as one host";
   if (with_address > hosts)

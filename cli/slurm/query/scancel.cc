@@ -53,7 +53,7 @@ void SendAhead(client::Cluster& cluster, std::span<const Job> jobs) {
     command.set_verb(pb::Command::CANCEL);
     command.set_batch(job.record.batch());
     command.set_request(cluster.connection().NextRequest());
-    cluster.connection().Send(Channel::kControl, envelope).IgnoreError();
+    if (!cluster.connection().Send(Channel::kControl, envelope).ok()) return;
   }
 }
 

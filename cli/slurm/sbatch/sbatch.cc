@@ -80,6 +80,7 @@ absl::StatusOr<WorkerSize> SmallestWorker(client::Cluster& cluster, const pb::Sp
   if (!status.ok()) return status.status();
   Needs needs = NeedsOf(spec);
   needs.handler.clear();  // A status lacks the handlers.
+  needs.revision = 0;     // The successor of an old worker has its size.
   std::optional<WorkerSize> least;
   for (const pb::Member& member : status->members()) {
     Offer offer = OfferOf(member);
