@@ -4,8 +4,13 @@ import sys
 
 from ._codec import CHUNKS, IMMUTABLE, snapshot
 from ._draws import DrawWatch
-from ._function import load
+from ._errors import Error
+from ._function import HOME, load
 from ._tool import answer_tasks, take_pipes
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any, Callable
 
 
 def main(sent: str = "") -> None:
@@ -14,13 +19,28 @@ def main(sent: str = "") -> None:
     _, source, name, codec, *arguments = sys.argv
     sys.argv = [source, *arguments]
     pipes, draws = take_pipes(), DrawWatch()
-    function = load(source, name, draws, sent)
+    codec, has_variables, _ = codec.partition("+")
+    if has_variables:
+        function = _load_with_variables(lambda: load(source, name, draws, sent), draws)
+    else:
+        function = load(source, name, draws, sent)
     if codec == CHUNKS:
         answer_tasks(lambda items: [value if type(value) in IMMUTABLE else snapshot(value)
                                     for value in draws.call_each(function, items)], codec, *pipes,
                      draws=draws)
     else:
         answer_tasks(function, codec, *pipes, draws=draws)
+
+
+def _load_with_variables(load: "Callable[[], Any]", draws: DrawWatch) -> "Any":
+    from ._variables import receive
+    try:
+        function, modules = receive(f"{os.environ['FANMILL_FILES']}/{HOME}", load)
+    except Error as error:
+        sys.exit(str(error))
+    for module in modules:  # A new value may have a random generator.
+        draws.importing(module, int)
+    return function
 
 
 def main_sent() -> None:

@@ -20,8 +20,10 @@ from ._connection import Connection, ask_about
 from ._cures import CURES
 from ._directory import describe_directory
 from ._draws import CHUNK_VARIABLE
+from ._drift import Drift
 from ._environment import Environment, command_texts
 from ._errors import Cancelled, Error, TaskFailed, printable
+from ._function import HOME, locate
 from ._link import REPEAT_S, await_message
 from ._nested import before_termination, own_worker
 from ._parcel import Files, Item, Parcel
@@ -35,6 +37,7 @@ from ._stale import InputCheck
 from ._store import Store
 from ._system import IS_LINUX
 from ._terms import micros, require_terms
+from ._variables import VARIABLES_FILE
 from ._watch import Watch, log
 from ._writer import Source, Writer, iterate, pack
 
@@ -226,14 +229,17 @@ class Cluster:
             if not (self._connection.is_private or isinstance(work, str)):
                 software.pack("files", files if isinstance(files, Mapping) else {},
                               options.get("env") or ())
-        request = pb.OpenBatch(spec=batch_spec(work, codec, software=software, **options))
+        drift = Drift(work) if callable(work) and locate(work) else None
+        request = pb.OpenBatch(spec=batch_spec(work, codec, drift, software=software, **options))
         request.spec.owner = self._connection.owner
         request.secret_values.extend(secret_values(request.spec.secrets))
         if request.spec.inherits:  # All batches of an Executor have the same variables.
             (variables or Environment(
                 bool(self._connection.access.ticket), command_texts(request.spec),
                 files if isinstance(files, Mapping) else {}, callable(work))).add_to(request)
-        own = function_files(work, software) if callable(work) and software.is_apart else None
+        own = function_files(work, software) if callable(work) and software.is_apart else {}
+        if drift and drift.file:
+            own[f"{HOME}/{VARIABLES_FILE}"] = drift.file
 
         def made() -> Iterator[Any]:
             batch = Batch(self._connection, submission.batch, submission.codec, self._open_notice)

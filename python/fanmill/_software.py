@@ -114,6 +114,16 @@ class Software:
                               and not os.path.lexists(f"{folder}/{name}/bin/python")]
                 yield from (f"{folder}/{name}" for name in names if name.endswith((".py", ".so")))
 
+    def editable_data(self) -> Iterator[str]:
+        """Yields the other files and the folders inside the editable packages."""
+        for init in (each for each in self.editable_modules() if each.endswith("/__init__.py")):
+            package = os.path.dirname(init)
+            if not os.path.exists(f"{os.path.dirname(package)}/__init__.py"):
+                for folder, folders, names in os.walk(package):
+                    folders[:] = [name for name in folders
+                                  if name[0] != "." and name != "__pycache__"]
+                    yield from (folder, *(f"{folder}/{name}" for name in names if name[0] != "."))
+
     def _lock_archives(self) -> bool:
         """Protects them from `fanmill prune --caches`. Returns false if that came first."""
         paths = {path for path, _, _ in self.parcel.pieces.values() if isinstance(path, str)}

@@ -8,14 +8,13 @@ import os
 import re
 import site
 import sys
-import warnings
 from typing import Any, Callable, Iterator, Mapping, Union
 
 from . import fanmill_pb2 as pb
 from ._batch import require_files
 from ._connection import Connection
 from ._draws import SEEDS_VARIABLE
-from ._drift import pin_file
+from ._drift import Drift
 from ._environment import own_umask
 from ._function import HOME, MODULES_FILE, fingerprint, locate, with_lf
 from ._futures.rounds import seeds_of_module
@@ -25,6 +24,7 @@ from ._secrets import secret_names
 from ._software import Software, package_files
 from ._system import IS_LINUX, host_path, sent_name, sent_word
 from ._terms import OWN_HANDLERS, Paths, Texts, add_terms, mounted_paths
+from ._variables import WITH_VARIABLES
 
 _SPEC_BYTES_MAX = 1 << 20
 _MODULES_MAX = 10_000
@@ -54,7 +54,7 @@ def codec_for(work: Work, codec: str | None) -> str:
     return codec or ("json" if callable(work) else "bytes")
 
 
-def batch_spec(work: Work, codec: str, *, name: str = "",
+def batch_spec(work: Work, codec: str, drift: Drift | None = None, *, name: str = "",
                cwd: str | os.PathLike[str] = ".", env: Mapping[str, str] | None = None,
                python: str | None = None, software: Software = Software(),
                mount: Paths | None = None, secrets: Texts | None = None,
@@ -79,6 +79,7 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
         add_terms(spec, **terms)
         return spec
     if callable(work):
+        drift = drift or Drift(work)
         source, function = locate(work)
         if software.is_apart:
             if os.path.isabs(source):  # The tool expects a / before a drive too.
@@ -88,8 +89,9 @@ def batch_spec(work: Work, codec: str, *, name: str = "",
         else:
             own = {"PYTHONPATH": _module_path(software)}
             start = [python or sys.executable, *_SAFE_PATH, "-m", "fanmill"]
-        env = {**own, **pin_file(work), **_seeds_variable(work, source), **(env or {})}
-        work = Tool(*start, source, function, codec, *_arguments_for(work))
+        env = {**own, **drift.variables, **_seeds_variable(work, source), **(env or {})}
+        work = Tool(*start, source, function, codec + WITH_VARIABLES * bool(drift.file),
+                    *drift.arguments)
         spec.name = name or function[:60]
     if not isinstance(work, _Program):
         raise TypeError("expected a function, the name of a handler, a fanmill.Tool or a "
@@ -156,17 +158,6 @@ def add_files(connection: Connection, spec: pb.Spec, files: Files | None) -> Par
 def _seeds_variable(function: Callable[..., Any], source: str) -> dict[str, str]:
     name = os.path.basename(source).removesuffix(".py") if source.endswith(".py") else source
     return {SEEDS_VARIABLE: json.dumps(seeds_of_module(sys.modules[function.__module__], name))}
-
-
-def _arguments_for(function: Callable[..., Any]) -> list[str]:
-    """Any module may read the program's arguments. A main script must never run without them."""
-    arguments = list(map(str, sys.argv[1:]))
-    if function.__module__ == "__main__" or (
-            sum(len(os.fsencode(word)) + 8 for word in arguments) <= _SPEC_BYTES_MAX // 2):
-        return arguments
-    warnings.warn("the program's arguments are too long for a batch, so the tasks do not see them "
-                  "in sys.argv. Pass what they need in the items", RuntimeWarning)
-    return []
 
 
 def _module_path(software: Software) -> str:

@@ -341,22 +341,6 @@ def pickling_for_hosts(base: Any) -> Any:
     return Pickler
 
 
-def reading_as_hosts(base: Any) -> Any:
-    """Extends the reader of fingerprints, so that a module's paths equal those of its sent copy."""
-    import pathlib
-
-    class Reader(base):  # type: ignore[misc]
-        def _text(self, value: Any, singly: int) -> Any:
-            if value is os.path or value is sys.modules["nt"]:
-                return value.__name__.replace("nt", "posix")
-            is_path = type(value) is pathlib.WindowsPath
-            if is_path or type(value) is str and self._root and self._root in value:
-                value = sent_name(str(value).replace(self._root, ""))
-            text = super()._text(value, singly)
-            return f"PosixPath({text})" if is_path else text
-    return Reader
-
-
 def load_from_hosts(data: Any, buffers: Any = None) -> Any:
     """Works like pickle.loads(), but turns a PosixPath into a Path of this system."""
     return _unpickler()(io.BytesIO(data), buffers=buffers).load()

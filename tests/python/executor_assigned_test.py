@@ -1,15 +1,17 @@
-"""The program's assignments to its modules reach the calls, or else each affected call is loud."""
+"""The program's assignments to its modules reach the calls, or else each affected call raises."""
 import argparse
-import logging
-import os
 import pathlib
+import sqlite3
 import sys
+import unittest.mock
 import warnings
 
 import executor_rig
+import fanmill
 import numpy
 import rig
 from executor_rig import call, values
+from fanmill._futures import baseline
 from support import harness
 
 CONFIG = """
@@ -57,7 +59,7 @@ class Private(executor_rig.PrivateTest):
         call(pool, self.config.set_limit, 7)
         self.assert_right(pool, self.config.read)
 
-    def test_warns_of_a_cache_that_is_older_than_a_variable(self):
+    def test_a_cache_does_not_outlive_a_change_of_a_variable(self):
         own, pool = self.module("own", """
             import functools
             N, MEMO = 1, {}
@@ -65,23 +67,19 @@ class Private(executor_rig.PrivateTest):
             def by_function(): return cached()
             def by_dict(): return MEMO.setdefault(0, N)
             def direct(): return N"""), self.executor(1)
-        warnings.simplefilter("error", RuntimeWarning)
-        own.N = 2
-        self.assertEqual([call(pool, own.by_function), call(pool, own.by_dict)], [2, 2])
-        own.N = 3
-        self.assertEqual(call(pool, own.direct), 3)
-        self.assertRaisesRegex(RuntimeWarning, "own.N, but own.cached", call, pool, own.by_function)
-        self.assertRaisesRegex(RuntimeWarning, "own.N, but own.MEMO", call, pool, own.by_dict)
+        for function in own.by_function, own.by_dict, own.direct:
+            self.assertEqual([call(pool, function) for own.N in (1, 2, 3, 1)], [1, 2, 3, 1])
 
     def test_a_container_stays_the_default_of_an_argument(self):
         own = self.module("own", "SEEN = {}\ndef note(n, seen=SEEN): seen[n] = n; return SEEN[n]")
         own.note(0)
         self.assertEqual(values(self.executor(1), own.note, [1, 2]), [1, 2])
 
-    def test_sends_each_kind_of_plain_value(self):
+    def test_sends_each_kind_of_value(self):
         pool = self.executor(1)
         for self.config.LIMIT in (None, {"a", "b"}, pathlib.Path("a"), numpy.float32(2), range(3),
-                                  argparse.Namespace(rate=[1j]), list(range(2000))):
+                                  argparse.Namespace(rate=[1j]), list(range(2000)),
+                                  bytes(300_000), [abs]):
             self.assert_right(pool, self.config.read)
 
     def test_checks_each_of_many_variables(self):
@@ -136,14 +134,13 @@ class Private(executor_rig.PrivateTest):
             def by_package(): return importlib.import_module(".deep", package="lab.nets").LIMIT
             def by_format(name="a"): return importlib.import_module("net_%s" % name).LIMIT
             def computed():
-                import lab.odd""")
+                import lab.odd
+                return lab.odd.COMPUTED""")
         self.config.LIMIT = self.config.COMPUTED = 5
         for function in (own.by_statement, own.relative, own.by_text, own.by_prefix, own.by_package,
-                         own.by_format):
+                         own.by_format, own.computed):
             self.assertEqual(call(self.executor(1), function), 5, function)
         self.assertEqual((self.warned(), {"late", "lab.nets"} & sys.modules.keys()), ([], set()))
-        call(self.executor(1), own.computed)
-        self.assertTrue(self.warned("config.COMPUTED"))
 
     def test_a_module_with_a_computed_name_or_folder_has_the_values(self):
         def by_folder():
@@ -157,6 +154,12 @@ class Private(executor_rig.PrivateTest):
         self.assertEqual(call(self.executor(1), lambda name: __import__(name).read(), "plugin"),
                          config.read())
         self.assertEqual((call(self.executor(1), by_folder), self.warned()), (config.read(), []))
+        pool = self.executor(1)
+        self.assertEqual(call(pool, lambda name: __import__(name).computed(), "config"), 5)
+        config.COMPUTED = (n for n in "a")
+        self.assertRaisesRegex(fanmill.Error, "config.COMPUTED", call, self.executor(1),
+                               lambda name: __import__(name).computed(), "config")
+        self.assertEqual(call(self.executor(1), lambda name: __import__(name).pi > 3, "math"), True)
 
     def test_a_flag_does_not_travel_without_its_setup(self):
         own = self.module("own", """
@@ -179,51 +182,126 @@ class Private(executor_rig.PrivateTest):
             def debug():
                 global DEBUG
                 DEBUG = True
-            def read(): return READY, LOADED, VERBOSE, DEBUG""")
+            def read(): return READY, LOADED, VERBOSE, DEBUG
+            def prepare(): once(), load()""")
         own.once(), own.load(), own.parse("-v"), own.debug()
-        self.assertEqual(call(self.executor(1), own.read), (False, False, True, True))
-        self.assertTrue(self.warned("own.READY") and self.warned("own.LOADED"))
+        self.assertRaisesRegex(fanmill.Error, r"own.(READY|LOADED) .* in the initializer", call,
+                               self.executor(1), own.read)
+        self.assert_right(self.executor(1, initializer=own.prepare), own.read)
 
-    def test_a_start_time_and_a_path_need_no_warning(self):
+    def test_the_calls_have_the_times_of_the_program_and_their_own_folders(self):
         own = self.module("own", """
-            import datetime, pathlib, time
+            import datetime, os, pathlib, tempfile, time
             from pathlib import Path
             T0, DAY = time.time(), datetime.datetime.now(datetime.timezone.utc)
             TICK = time.perf_counter()
             OUT, LOG = Path("out") / "a", pathlib.Path("log")
             SEED = time.time_ns()
             def read(): return 0 - T0, 0 - TICK, DAY == 0, OUT, LOG
-            def seed(): return SEED""")
+            TMP = tempfile.mkdtemp()
+            FILE, PID = f"{TMP}/a", os.getpid()
+            STAMP = time.strftime("%H%M%S")
+            def seed(): return SEED, STAMP
+            def of_process(): return os.path.dirname(FILE) == TMP, PID == os.getpid(), TMP""")
         own.OUT = own.LOG = pathlib.Path("other")
         self.assert_right(self.executor(1), own.read)
-        self.assertNotEqual(call(self.executor(1), own.seed), own.SEED)
+        self.assert_right(self.executor(1), own.seed)
+        *checks, folder = call(self.executor(1), own.of_process)
+        self.assertEqual((checks, folder == own.TMP), ([True, True], False))
 
-    def test_only_a_filter_that_names_a_warning_hides_it(self):
-        self.config.COMPUTED = 2
-        warnings.simplefilter("ignore")
-        with self.assertLogs("fanmill") as logs:
-            values(self.executor(1), self.config.computed, range(9))
-        self.assertEqual(str(logs.output).count("has another value"), 1)
-        warnings.filterwarnings("ignore", "config.COMPUTED has", append=True)
-        with self.assertLogs("fanmill") as logs:
-            logging.getLogger("fanmill").warning("the block needs one record")
-            call(self.executor(1), self.config.computed)
-        self.assertNotIn("COMPUTED", str(logs.output))
+    def test_only_a_filter_that_names_a_variable_keeps_the_value_of_the_import(self):
+        self.config.COMPUTED, pool = 2, self.executor(1)
+        for text in "", ".*":
+            warnings.filterwarnings("ignore", text, RuntimeWarning)
+            self.assertEqual(call(pool, self.config.computed), 2)
+        warnings.filterwarnings("ignore", "config.COMPUTED has")
+        self.assertEqual(call(pool, self.config.computed), 1)
 
-    def test_a_value_that_the_import_computes_stays_that_of_the_host(self):
-        host = self.module("host", f"""
+    def test_an_unchanged_variable_stays_that_of_the_process(self):
+        host = self.module("host", """
             import os
-            HAS_GPU = os.getpid() == {os.getpid()}
-            A = "gpu" if HAS_GPU else "cpu"
-            B, C, D = "cpu", ["cpu"], "cpu"
-            def find():
-                global D
-                D = A
-            find()
-            if HAS_GPU:
-                B = C[0] = "gpu"
-            def read(): return {{A, B, C[0], D}}""")
-        self.assertEqual(call(self.executor(1), host.read), {"cpu"})
+            KIND = os.environ.get("DEVICE", "cpu")
+            OPTIONS = {"device": KIND}
+            def read(): return KIND, OPTIONS["device"]""")
+        pool = self.executor(1, env={"DEVICE": "gpu"})
+        self.assertEqual(call(pool, host.read), ("gpu", "gpu"))
+        host.OPTIONS["device"] = "other"
+        self.assertEqual(call(pool, host.read), ("gpu", "other"))
+
+    def test_an_assignment_travels_although_it_equals_the_import_on_this_machine(self):
+        host = self.module("host", "import os\nDEVICE = os.environ.get('DEVICE', 'cpu')")
+        self.module("choice", "import host\ndef choose(): host.DEVICE = 'cpu'").choose()
+        self.assertEqual(call(self.executor(1, env={"DEVICE": "gpu"}), lambda: host.DEVICE), "cpu")
+
+    def test_a_new_process_has_the_value_of_a_file_that_has_changed_since_the_import(self):
+        self.write("rate", "1")
+        own = self.module("own", "import pathlib\nRATE = pathlib.Path('rate').read_text()")
+        pool = self.executor(1, max_tasks_per_child=1)
+        for text in "12":
+            self.write("rate", text)
+            self.assertEqual(call(pool, lambda: own.RATE), "1")
+
+    def test_literals_and_definitions_need_no_further_import(self):
+        self.config.LIMIT = 2
+        with unittest.mock.patch.object(baseline.Baseline, "_import", side_effect=AssertionError):
+            self.assert_right(self.executor(1), self.config.read)
+
+    def test_a_large_value_loads_once_in_a_process_and_again_after_a_change(self):
+        own, pool = self.module("own", """
+            TABLE, LIMIT = None, 1
+            class Table(list):
+                def __setstate__(self, state): print(file=open("loads", "a"), flush=True)
+            def read(): return TABLE[0] + LIMIT"""), self.executor(1)
+        own.TABLE = own.Table(range(100_000))
+        own.TABLE.name = "a"
+        for own.TABLE[0] in 1, 2:
+            for own.LIMIT in range(5):
+                self.assertEqual(call(pool, own.read), own.read())
+                call(pool, abs, 1)
+        self.assertEqual((self.home / "loads").read_text(), "\n\n")
+
+    def test_a_value_keeps_its_links_to_other_variables_and_to_the_script(self):
+        own, pool = self.module("own", """
+            import threading
+            UNSET, K = object(), 1
+            OPTIONS = {"mode": UNSET, "lock": threading.Lock(), "rule": lambda: K}
+            def read():
+                with OPTIONS["lock"]:
+                    return OPTIONS["mode"] is UNSET, OPTIONS["rule"](), OPTIONS["hook"]()"""
+                                ), self.executor(1)
+        own.OPTIONS["hook"] = lambda: FACTOR
+        global FACTOR
+        for FACTOR in range(40):
+            own.K = FACTOR // 20
+            self.assert_right(pool, own.read)
+
+    def test_a_registry_has_the_entries_of_a_module_that_no_call_imports(self):
+        own = self.module("own", "NAMES = list('a')\ndef read(): return NAMES")
+        self.module("plugin", "import own\nown.NAMES.append('b')")
+        self.assert_right(self.executor(1), own.read)
+
+    def test_each_process_opens_its_own_connection_although_the_program_has(self):
+        own = self.module("own", """
+            import sqlite3
+            CONNECTION, is_open = None, False
+            def connection():
+                global CONNECTION, is_open
+                if not is_open:
+                    CONNECTION, is_open = sqlite3.connect(":memory:"), True
+                return CONNECTION
+            class Store:
+                def __init__(self): self.number, self._connection = 1, None
+                def read(self):
+                    if self._connection is None:
+                        self._connection = sqlite3.connect(":memory:")
+                    return self._connection.execute("select ?", [self.number]).fetchall()
+            STORE = Store()
+            def read(): return connection().execute("select 1").fetchall(), STORE.read()""")
+        own.STORE.number = 2
+        own.read()
+        self.addCleanup(own.CONNECTION.close)
+        self.addCleanup(own.STORE._connection.close)
+        self.assert_right(self.executor(1), own.read)
 
     def test_each_process_sets_itself_up_although_the_program_has(self):
         lazy = self.module("lazy", """
@@ -251,10 +329,11 @@ class Private(executor_rig.PrivateTest):
         config = self.config
         config.Model.rate = 7
         pool = self.executor(1, initializer=lambda: config.set_limit(config.Model.rate))
-        for config.LIMIT, config.Model.rate in (1, 7), (2, 8), (1, 1):
+        for config.LIMIT, config.Model.rate in (1, 7), (7, 8), (1, 1):
             self.assertEqual(call(pool, config.read)[::2], (7, config.Model.rate))
-        self.assertEqual(len(self.warned()), 1)
-        self.assertTrue(self.warned("config.LIMIT"))
+        config.LIMIT = 2
+        self.assertRaisesRegex(fanmill.Error, "config.LIMIT .* initializer", call, pool,
+                               config.read)
 
     def test_a_process_fills_its_own_list_although_the_program_has(self):
         lazy = self.module("lazy", """
@@ -274,13 +353,15 @@ class Private(executor_rig.PrivateTest):
         pool = self.executor(1, initializer=self.config.set_limit, initargs=[1])
         self.assertEqual(call(pool, self.config.read)[0], 1)
 
-    def test_warns_of_an_assignment_between_the_items_of_a_map(self):
+    def test_refuses_an_assignment_between_the_items_of_a_map(self):
         config, pool = self.config, self.executor(1)
         config.LIMIT = 5
         self.assertEqual(values(pool, config.read, (n for n in range(9))), [config.read()] * 9)
         self.assertEqual(self.warned(), [])
-        values(pool, config.read, (0 for config.LIMIT in (1, 2, 3)))
-        self.assertTrue(self.warned("config.LIMIT", "submit()"))
+        self.assertRaisesRegex(fanmill.Error, r"config.LIMIT .* submit\(\)", values, pool,
+                               config.read, (0 for config.LIMIT in range(999)))
+        self.assertEqual(len([config.set_limit(n) for n, _ in enumerate(
+            pool.map(config.read, (n for n in range(99)), buffersize=4))]), 99)
 
     def test_an_invalid_escape_in_the_source_does_not_stop_a_value(self):
         old = self.module("old", "N = 1\ndef read(): return N, '\\d'")
@@ -310,45 +391,41 @@ class Private(executor_rig.PrivateTest):
         self.assertEqual(call(pool, lambda: list(tried.MEMO)), [9, 0, 1, 2])
         self.assertEqual(self.warned(), [])
 
-    def test_warns_of_a_value_that_cannot_travel(self):
-        for self.config.LIMIT in bytes(20_000), [abs]:
-            self._warnings.clear()
-            self.assertEqual(call(self.executor(1), self.config.read)[0], 1)
-            self.assertTrue(self.warned("config.LIMIT"))
-
-    def test_an_error_filter_fails_each_affected_call(self):
+    def test_each_call_raises_for_as_long_as_a_value_cannot_travel(self):
         config, pool = self.config, self.executor(1, retries=1)
-        config.COMPUTED = 2
-        call(pool, config.computed)
-        warnings.simplefilter("error", RuntimeWarning)
-        for config.COMPUTED in 2, 2, 3:
-            self.assertRaisesRegex(RuntimeWarning, "COMPUTED", call, pool, config.computed)
-        self.assertEqual(call(pool, config.read), config.read())
-        with numpy.errstate(over="call", call=print):
-            for _ in range(2):
-                self.assertRaisesRegex(RuntimeWarning, "seterrcall", call, pool, numpy.geterr)
+        config.COMPUTED = sqlite3.connect(":memory:")
+        self.addCleanup(config.COMPUTED.close)
+        for way in call, call, lambda *work: values(*work, [0]):
+            self.assertRaisesRegex(fanmill.Error, "config.COMPUTED has changed .*sqlite3", way,
+                                   pool, config.computed)
+        self.assert_right(pool, config.read)
         config.COMPUTED = 1
-        self.assertEqual(call(pool, config.computed), 1)
+        self.assert_right(pool, config.computed)
+
+    def test_a_call_raises_if_its_process_cannot_load_a_value(self):
+        class Odd:
+            def __reduce__(self):
+                return int, ("text",)
+        self.config.COMPUTED = Odd()
+        self.assertRaisesRegex(fanmill.Error, "cannot load .* config.COMPUTED .*ValueError", call,
+                               self.executor(1), self.config.computed)
 
 
 class Hosts(executor_rig.HostsTest):
-    def test_detached_calls_have_the_value_or_detach_warns(self):
+    def test_the_initializer_and_all_kinds_of_calls_have_small_and_large_values(self):
         config = self.module("config", CONFIG)
-        pool = self.executor(send=[config], cwd="/")
-        config.LIMIT = 2
-        pool.detach(config.read, range(4), name="night")
-        self.assertEqual(list(pool.attach("night", timeout=rig.LONG_S)), [config.read()] * 4)
-        self.assertEqual(self.warned(), [])
-        config.LIMIT = numpy.ones(3)
-        pool.detach(config.read, range(4), name="night")
-        self.assertTrue(self.warned("config.LIMIT", "cannot travel"))
+        config.COMPUTED = numpy.arange(100_000)
+        pool = self.executor(send=[config], cwd="/", initializer=config.computed)
+        for config.LIMIT in 2, list(range(100_000)):
+            self.assertEqual(call(pool, config.read), config.read())
+            self.assertEqual(values(pool, lambda n: config.computed()[n], range(9)), [*range(9)])
+            pool.detach(config.read, range(4), name="night")
+            self.assertEqual(list(pool.attach("night", timeout=rig.LONG_S)), [config.read()] * 4)
 
-    def test_detach_warns_of_a_plain_value_that_each_process_sets_itself(self):
-        config = self.module("config", CONFIG)
-        config.LIMIT = 2
-        self.executor(send=[config], cwd="/").detach(
-            lambda n: config.set_limit(config.LIMIT + n), [3], name="night")
-        self.assertTrue(self.warned("config.LIMIT", "cannot travel"))
+    def test_an_unchanged_variable_is_that_of_the_host_and_does_not_leave_the_program(self):
+        host = self.module("host", "import socket\nNAME = socket.gethostname()\nN = 1")
+        host.N, pool = 2, self.executor(send=[host], cwd="/", on="h1")
+        self.assertEqual(call(pool, lambda: (host.NAME, host.N)), ("h1", 2))
 
 
 if __name__ == "__main__":

@@ -205,7 +205,7 @@ class Story:
             for expected, found in zip(call["expected"], call["values"], strict=True):
                 differing = {name: {"found": found[name], "expected": value}
                              for name, value in expected.items()
-                             if found[name] != value and not self.is_reported(name, call)}
+                             if found[name] != value}
                 if differing:
                     self.fail(call, differing)
                 self.compared += 1
@@ -215,9 +215,6 @@ class Story:
             if not (call["may_fail"] and isinstance(error, fanmill.Error)
                     and "another version" in str(error)):
                 self.fail(call, repr(error))
-
-    def is_reported(self, name, call):
-        return name == "code" and call["may_fail"] and self.test.warned(".number", "reload")
 
     def fail(self, call, fault):
         cells = "\n".join(f"[{at}] {text.strip()}" for at, text in enumerate(self.cells, 1))

@@ -151,15 +151,21 @@ class Send(executor_rig.HostsTest):
         self.assertEqual(call(self.executor(send=["store", "alone"]), look),
                          ("shape", "a", [], False, b"ran\n", b"ran\n"))
 
-    def test_warns_of_a_later_change_of_a_sent_file(self):
+    def test_raises_after_a_change_of_a_sent_file_but_not_of_a_log(self):
         def read():
             return sent("data/d.csv").read_text()
         self.write("data/d.csv", "old")
-        pool = self.executor(send=["data"])
+        self.write("data/run.log", "old")
+        pool, other = self.executor(send=["data"]), self.executor(send=["data"])
+        self.write("data/run.log", "new")
+        self.write("data/plot.png", "new")
         self.assertEqual(call(pool, read), "old")
-        self.assertEqual(self.warned("d.csv"), [])
+        path = self.write("data/e.csv", "new")
+        self.assertRaisesRegex(fanmill.Error, "data has changed", call, other, read)
+        path.unlink()
         self.write("data/d.csv", "new")
-        self.assertTrue(call(pool, read) == "new" or self.warned("d.csv"))
+        for _ in range(2):
+            self.assertRaisesRegex(fanmill.Error, "d.csv has changed", call, pool, read)
 
 
 class OneMachine(executor_rig.SharedTest):

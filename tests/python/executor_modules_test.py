@@ -3,19 +3,21 @@ import functools
 import importlib
 import os
 import sys
+import unittest.mock
 
 import cloudpickle
 import executor_rig
 import fanmill
 import rig
 from executor_rig import call, needs, values
+from fanmill._futures.values import modules
 from support import harness
 
 LOW = """
     def number(*_): return {0}
     class Thing:
         def number(self): return {0}"""
-# A computed value does not travel, so a change of it gives a warning.
+# The source does not show a computed value, so only a new import does.
 CONFIG = """
     LIMIT, NAMES, UNUSED, CACHE = int(1), {"a": [int(1)]}, 1, {}
     class Model:
@@ -69,7 +71,7 @@ class Edits(executor_rig.PrivateTest):
         pool = self.executor(1)
         self.assertEqual(call(pool, top.get), 1)
         self.module("low", LOW.format(2))
-        self.assert_right_or_loud(pool, top.get)
+        self.assertEqual(call(pool, top.get), 1)
 
     def test_the_initializer_has_run_in_the_process_of_the_new_code(self):
         low = self.module("low", LOW.format(1))
@@ -143,7 +145,7 @@ class Edits(executor_rig.PrivateTest):
         pool = self.executor(1)
         self.assertEqual(call(pool, lambda: odd.number), 7)
         odd.number = 8
-        self.assert_right_or_loud(pool, lambda: odd.number)
+        self.assertEqual(call(pool, lambda: odd.number), 8)
 
     def test_calls_follow_the_path_of_the_program(self):
         pool = self.executor(1)
@@ -152,37 +154,32 @@ class Edits(executor_rig.PrivateTest):
         sys.path.append(str(self.home / "later"))
         self.assertEqual(call(pool, importlib.import_module("late").number), 7)
 
-    def assert_right_or_loud(self, pool, function):
-        try:
-            self.assertTrue(call(pool, function) == function() or self.warned())
-        except fanmill.Error as error:
-            self.assertIn("another version", str(error))
-
 
 class Assignments(executor_rig.PrivateTest):
     def setUp(self):
         super().setUp()
         self.config = self.module("config", CONFIG)
 
-    def assert_warns_once_of(self, name):
-        self.assertEqual(len(self.warned(name, "register_pickle_by_value")), 1, self.warned())
+    def assert_right(self, pool, function):
+        self.assertEqual(call(pool, function), function())
 
-    def test_warns_once_of_each_kind_of_change(self):
+    def assert_follows(self, pool, function, change):
+        self.assert_right(pool, function)
+        before = repr(function())
+        change()
+        self.assertNotEqual(repr(function()), before)
+        self.assert_right(pool, function)
+
+    def test_follows_each_kind_of_change(self):
         config, pool = self.config, self.executor(1)
         changes = {"LIMIT": (config.limit, lambda: setattr(config, "LIMIT", 2)),
                    "NAMES": (lambda: config.NAMES["a"], lambda: config.NAMES["a"].append(2)),
                    "rate": (config.Model().score, lambda: setattr(config.Model, "rate", 2))}
         for name, (function, change) in changes.items():
             with self.subTest(name):
-                self.assertEqual(call(pool, function), function())
-                self.assertEqual(self.warned(name), [])
-                change()
-                call(pool, function)
-                self.assert_warns_once_of(name)
-                call(pool, function)
-                self.assert_warns_once_of(name)
+                self.assert_follows(pool, function, change)
 
-    def test_warns_of_the_state_of_functions_and_of_settings(self):
+    def test_follows_the_state_of_functions_and_of_settings(self):
         hidden = self.module("hidden", """
             import configparser, functools
             def attribute(): return attribute.k
@@ -205,13 +202,9 @@ class Assignments(executor_rig.PrivateTest):
         pool = self.executor(1)
         for name, (function, change) in changes.items():
             with self.subTest(name):
-                call(pool, function)
-                self.assertEqual(self.warned(f"hidden.{name} has"), [])
-                change()
-                call(pool, function)
-                self.assert_warns_once_of(f"hidden.{name} has")
+                self.assert_follows(pool, function, change)
 
-    def test_warns_on_every_way_to_a_variable(self):
+    def test_follows_every_way_to_a_variable(self):
         user = self.module("user", """
             import config
             class Thing:
@@ -232,10 +225,9 @@ class Assignments(executor_rig.PrivateTest):
                                        (other, "FROM", user.imports_name)):
             with self.subTest(name):
                 setattr(module, name, 2)
-                call(pool, function)
-                self.assert_warns_once_of(name)
+                self.assert_right(pool, function)
 
-    def test_warns_of_a_change_inside_a_large_value(self):
+    def test_follows_a_change_inside_a_large_value(self):
         tables = self.module("tables", """
             import numpy
             ARRAY, ROWS = numpy.zeros(10_000_000), {n: 0 for n in range(100_000)}
@@ -248,33 +240,40 @@ class Assignments(executor_rig.PrivateTest):
         for name, function in (("ARRAY", tables.of_array), ("ROWS", tables.of_rows),
                                ("LIST", tables.of_list)):
             with self.subTest(name):
-                call(pool, function)
-                self.assert_warns_once_of(name)
-        self.assertEqual(self.warned("SAME"), [])
+                self.assert_right(pool, function)
 
-    def test_warns_by_the_shutdown_of_a_change_that_a_tight_loop_has_hidden(self):
+    def test_each_call_of_a_tight_loop_has_its_content_of_a_large_value(self):
         tables = self.module("tables", """
-            LIST = [0] * 1_200_000
-            def first(): return LIST[0]""")
+            LIST = [0] * 100_000
+            def first(*_): return LIST[0]
+            def set_first(n): LIST[0] = n""")
+        pool, alias, plan = self.executor(1), tables.LIST, [*[0] * 50, 1, 0, 2]
+        self.assertEqual([call(pool, tables.first) for alias[0] in plan], plan)
+        futures = []
+        for n in plan:
+            tables.set_first(n)
+            futures.append(pool.submit(tables.first))
+        self.assertEqual([each.result(rig.LONG_S) for each in futures], plan)
+        self.assertEqual([values(pool, tables.first, [0])[0] for tables.LIST[0] in plan], plan)
+
+    def test_a_change_between_two_loops_or_after_the_last_one_raises_nothing(self):
+        tables = self.module("tables", "LIST = [0] * 300_000\ndef first(): return LIST[0]")
         pool = self.executor(1)
-        for n in range(6):
-            if n == 5:
-                tables.LIST.append(1)
-            pool.submit(tables.first)
+        before = [pool.submit(tables.first) for _ in range(99)]
+        tables.LIST[0] = 1
+        after = [pool.submit(tables.first) for _ in range(99)]
+        tables.LIST[0] = 2
         pool.shutdown()
-        self.assert_warns_once_of("tables.LIST")
+        self.assertEqual([each.result() for each in before + after], [0] * 99 + [1] * 99)
 
-    def test_warns_of_a_value_that_a_loop_changes_for_one_map(self):
-        tables = self.module("tables", """
-            LIST = [0] * 10_000
-            def first(): return LIST[0]""")
-        pool, alias = self.executor(1), tables.LIST
-        for alias[0] in *[0] * 5, 1, 0:
-            values(pool, lambda _: tables.first(), [0])
-        pool.shutdown()
-        self.assert_warns_once_of("tables.LIST has another value")
+    def test_the_shutdown_raises_after_a_hidden_write_that_calls_may_have_missed(self):
+        tables = self.module("tables", "NESTED = [[0] * 300_000]\ndef first(): return NESTED[0][0]")
+        pool, write = self.executor(1), tables.NESTED[0].__setitem__
+        with unittest.mock.patch.object(modules.Budget, "allows", return_value=False):
+            [(write(0, n), pool.submit(tables.first)) for n in range(3)]
+        self.assertRaisesRegex(fanmill.Error, "tables.NESTED in place", pool.shutdown)
 
-    def test_does_not_warn_of_a_large_value_in_any_quick_loop(self):
+    def test_accepts_a_large_value_in_any_quick_loop(self):
         tables = self.module("tables", """
             LIST, SMALL = [0] * 1_200_000, list(range(1000))
             def first(*_): return LIST[0] + SMALL[0]""")
@@ -288,78 +287,68 @@ class Assignments(executor_rig.PrivateTest):
         pool.shutdown()
         self.assertEqual(self.warned(), [])
 
-    def test_warns_of_a_value_above_the_limits_only_if_the_import_gives_a_small_one(self):
+    def test_sees_a_change_inside_a_value_with_many_objects(self):
         tables = self.module("tables", """
             import numpy
-            HUGE, MODEL = numpy.broadcast_to(1, 1 << 32), None
-            def size(): return HUGE.size, len(MODEL or ())""")
-        pool = self.executor(1)
-        self.assertEqual([call(pool, tables.size) for _ in range(2)], [(1 << 32, 0)] * 2)
-        self.assertEqual(self.warned(), [])
-        tables.MODEL = [range(n) for n in range(20_000)]
-        call(pool, tables.size)
-        self.assert_warns_once_of("tables.MODEL has another value")
+            class Row:
+                def __init__(self): self.cells = [range(1)]
+            HUGE, ROWS = numpy.broadcast_to(1, 1 << 32), [Row() for _ in range(20_000)]
+            def read(): return HUGE.size, ROWS[-1].cells""")
+        self.assert_follows(self.executor(1), tables.read, lambda: tables.ROWS[-1].cells.append(1))
 
-    def test_warns_of_a_change_inside_an_object_of_a_library(self):
-        made = {"deque": ("collections.deque([1])", "value.append(2)"),
-                "array": ("array.array('i', [1])", "value[0] = 2"),
-                "wrapper": ("textwrap.TextWrapper()", "value.width = 3"),
-                "chain": ("collections.ChainMap({'a': [1]})", "value['a'][0] = 2"),
-                "text": ("io.StringIO('a')", "value.write('b')"),
-                "with_lock": ("queue.Queue()", "value.maxsize = 3"),
-                "method": ("collections.UserDict().get", "value.__self__['a'] = 1"),
-                "order": ("{'a': 1, 'b': int(2)}", "value['a'] = value.pop('a')"),
-                "generator": ("random.Random(1)", "value.seed(2)"),
+    def test_follows_a_change_inside_an_object_of_a_library(self):
+        made = {"deque": ("collections.deque([1])", "value.append(2)", "list(value)"),
+                "array": ("array.array('i', [1])", "value[0] = 2", "value[0]"),
+                "wrapper": ("textwrap.TextWrapper()", "value.width = 3", "value.width"),
+                "chain": ("collections.ChainMap({'a': [1]})", "value['a'][0] = 2", "value['a']"),
+                "text": ("io.StringIO('a')", "value.write('b')", "value.getvalue()"),
+                "with_lock": ("queue.Queue()", "value.maxsize = 3", "value.maxsize"),
+                "method": ("collections.UserDict().get", "value.__self__['a'] = 1", "value('a')"),
+                "order": ("{'a': 1, 'b': int(2)}", "value['a'] = value.pop('a')", "list(value)"),
                 "deep": ("functools.reduce(lambda a, _: [a], range(99), [])",
-                         "functools.reduce(lambda a, _: a[0], range(99), value).append(1)"),
-                "square": ("[numpy.arange(4).reshape(2, 2)]", "value[0] = value[0].T"),
-                "function": ("[textwrap.wrap]", "value[0] = textwrap.fill"),
-                "seeded": ("[numpy.random.default_rng(0)]",
-                           "value[0] = numpy.random.default_rng(5)"),
-                "factory": ("collections.defaultdict(int)", "value.default_factory = list"),
-                "objects": ("numpy.array(['a', None])", "value[1] = 'b'")}
+                         "functools.reduce(lambda a, _: a[0], range(99), value).append(1)",
+                         "value"),
+                "square": ("[numpy.arange(4).reshape(2, 2)]", "value[0] = value[0].T",
+                           "str(value)"),
+                "function": ("[textwrap.wrap]", "value[0] = textwrap.fill", "value[0]('a')"),
+                "factory": ("collections.defaultdict(int)", "value.default_factory = list",
+                            "repr(value)"),
+                "objects": ("numpy.array(['a', None])", "value[1] = 'b'", "value[1]")}
         if importlib.util.find_spec("pandas"):
             made["frame"] = ("__import__('pandas').DataFrame({'a': range(99), 'b': 'x'})",
-                             "value.loc[77, 'b'] = 'y'")
+                             "value.loc[77, 'b'] = 'y'", "value.loc[77, 'b']")
         else:
             harness.report_skip(f"{sys.executable} lacks pandas")
         held = self.module("held", "\n".join([
-            "import array, collections, functools, io, queue, random, textwrap, numpy",
-            *(f"{name}_ = {text}\ndef of_{name}(): return bool({name}_ is None)"
-              for name, (text, _) in made.items())]))
+            "import array, collections, functools, io, queue, textwrap, numpy",
+            *(f"{name}_ = {text}\ndef of_{name}(): return {read.replace('value', name + '_', 1)}"
+              for name, (text, _, read) in made.items())]))
         pool = self.executor(1)
-        for name, (_, change) in made.items():
+        for name, (_, change, _) in made.items():
             with self.subTest(name):
-                call(pool, getattr(held, f"of_{name}"))
-                self.assertEqual(self.warned(f"held.{name}_"), [])
-                exec(change, {**vars(held), "value": getattr(held, f"{name}_")})
-                call(pool, getattr(held, f"of_{name}"))
-                self.assert_warns_once_of(f"held.{name}_")
+                self.assert_follows(pool, getattr(held, f"of_{name}"), functools.partial(
+                    exec, change, {**vars(held), "value": getattr(held, f"{name}_")}))
 
-    def test_warns_of_a_nested_setting_that_a_tight_loop_changes_and_restores(self):
+    def test_follows_a_nested_setting_that_a_tight_loop_changes_and_restores(self):
         held = self.module("held", """
             from types import SimpleNamespace
             SETTINGS = SimpleNamespace(fit=SimpleNamespace(rate=0))
             def rate(): return SETTINGS.fit.rate""")
-        pool = self.executor(1)
-        for held.SETTINGS.fit.rate in *[0] * 3000, 1, 0:
-            pool.submit(held.rate)
-        pool.shutdown()
-        self.assert_warns_once_of("held.SETTINGS")
+        pool, plan = self.executor(1), [*[0] * 3000, 1, 0]
+        futures = [pool.submit(held.rate) for held.SETTINGS.fit.rate in plan]
+        self.assertEqual([each.result(rig.LONG_S) for each in futures], plan)
 
-    def test_warns_of_a_deleted_attribute_and_of_a_variable_with_a_computed_name(self):
+    def test_follows_a_deleted_attribute_and_of_a_variable_with_a_computed_name(self):
         held = self.module("held", """
             A = B = int(1)
             class Base: k = 1
             class Child(Base): k = 2""")
         del held.Child.k
         held.A = 2
-        call(self.executor(1), lambda name: (held.Child.k, getattr(held, name)), "a".upper())
-        self.assert_warns_once_of("held.Child.k")
-        self.assert_warns_once_of("held.A")
+        self.assertEqual(call(self.executor(1), lambda name: (held.Child.k, getattr(held, name)),
+                              "a".upper()), (1, 2))
         held.B = 2
-        call(self.executor(1), lambda: "{0.B}".format(held))
-        self.assert_warns_once_of("held.B")
+        self.assert_right(self.executor(1), lambda: "{0.B}".format(held))
 
     def test_finds_a_variable_behind_a_function_in_a_large_table_or_an_object(self):
         rules = self.module("rules", """
@@ -369,11 +358,9 @@ class Assignments(executor_rig.PrivateTest):
             HELD = collections.UserDict(rule=lambda: B)
             def apply(): return TABLE["last"]() + HELD["rule"]()""")
         rules.A = rules.B = 2
-        call(self.executor(1), rules.apply)
-        self.assert_warns_once_of("rules.A")
-        self.assert_warns_once_of("rules.B")
+        self.assert_right(self.executor(1), rules.apply)
 
-    def test_does_not_warn_of_objects_that_the_program_has_only_used(self):
+    def test_accepts_objects_that_the_program_has_only_used(self):
         used = self.module("used", """
             import concurrent.futures, ipaddress, logging, random, re, sqlite3, threading
             from os import environ
@@ -396,31 +383,36 @@ class Assignments(executor_rig.PrivateTest):
             self.assertEqual(used.use(), call(pool, used.use))
         self.assertEqual(self.warned(), [])
 
-    def test_warns_of_an_assignment_before_the_executor(self):
+    def test_follows_an_assignment_before_the_executor(self):
         self.config.LIMIT = 2
         top = self.module("top", "import config\ndef limit(_): return config.limit()")
-        values(self.executor(1), top.limit, range(3))
-        self.assert_warns_once_of("LIMIT")
+        self.assertEqual(values(self.executor(1), top.limit, range(3)), [2] * 3)
 
-    def test_warns_of_a_replaced_function(self):
+    def test_follows_a_replaced_function_and_a_replaced_method(self):
         config, pool = self.config, self.executor(1)
-        config.limit = lambda: 2
-        self.assertTrue(call(pool, lambda: config.limit()) == 2
-                        or self.warned("limit", "register_pickle_by_value"))
+        self.assert_follows(pool, lambda: config.limit(),
+                            lambda: setattr(config, "limit", lambda: 2))
+        plain = config.Model.score
+        self.assert_follows(pool, lambda: config.Model().score(), lambda: setattr(
+            config.Model, "score", functools.wraps(plain)(lambda self: plain(self) + 1)))
 
-    def test_does_not_warn_of_state_that_calls_keep_in_a_module(self):
+    def test_an_edit_before_the_executor_does_not_reach_a_call_without_a_reload(self):
+        low = self.module("low", LOW.format(1))
+        self.write("low.py", LOW.format(2))
+        self.assert_right(self.executor(1), lambda: (low.number(), low.Thing().number()))
+
+    def test_accepts_state_that_calls_keep_in_a_module(self):
         config, pool = self.config, self.executor(1)
         for n in range(5):
             self.assertEqual(call(pool, config.square, n), n * n)
         self.assertEqual(call(pool, lambda: len(config.CACHE)), 5)
         self.assertEqual(self.warned(), [])
 
-    def test_does_not_warn_of_a_module_that_no_call_uses(self):
-        self.config.LIMIT = 2
-        call(self.executor(1), abs, 1)
-        self.assertEqual(self.warned(), [])
+    def test_a_call_ignores_a_variable_that_it_does_not_use(self):
+        self.config.UNUSED = (n for n in "a")
+        self.assert_right(self.executor(1), self.config.limit)
 
-    def test_the_cure_of_the_warning_works(self):
+    def test_a_module_may_travel_by_value(self):
         config, pool = self.config, self.executor(1)
         call(pool, config.limit)
         cloudpickle.register_pickle_by_value(config)

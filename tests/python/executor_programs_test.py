@@ -6,9 +6,7 @@ import importlib
 import multiprocessing
 import os
 import pickle
-import re
 import unittest.mock
-import warnings
 
 import executor_rig
 import rig
@@ -94,7 +92,7 @@ class Once(executor_rig.SharedTest):
 
 
 class LargePackage(executor_rig.PrivateTest):
-    """Each of its modules calls the next one, and the last ones lie beyond the search's limit."""
+    """Each of its modules calls the next one."""
 
     def setUp(self):
         super().setUp()
@@ -115,29 +113,8 @@ class LargePackage(executor_rig.PrivateTest):
                 *(f"{name} = list(range(20))" for name in names),
                 f"def run(): return (PID, {', '.join(names)}) and m{at + 1}.run()"]))
 
-    def test_gives_one_warning_that_names_the_first_variables(self):
-        pool = self.executor(2)
-        for _ in range(3):
-            values(pool, lambda _, first=self.first: first.run(), range(6))
-        call(pool, self.first.m1.m2.m3.m4.m5.m6.m7.m8.run)
-        pool.shutdown()
-        [text] = self.warned()
-        self.assertRegex(text, r"^big.m0.PID has .* for big.m1.PID, big.m2.PID and \d+ more")
-        self._warnings.clear()
-        warnings.filterwarnings("ignore", re.search(r'filter for "(.*)" accepts', text)[1])
-        call(self.executor(1), self.first.run)
-        self.assertEqual(self.warned(), [])
-
-    def test_a_filter_for_one_variable_hides_no_other(self):
-        warnings.simplefilter("error", RuntimeWarning)
-        warnings.filterwarnings("ignore", "big.m0.PID has")
-        pool = self.executor(1)
-        for _ in range(2):
-            self.assertRaisesRegex(RuntimeWarning, "^big.m1.PID", call, pool, self.first.run)
-
-    def test_assigned_literals_travel_from_beyond_the_limit_without_a_new_search(self):
-        found, last, pool = search.Search([self.first.run], {}), self.last, self.executor(1)
-        self.assertIn(("big.m60", "LIMIT"), found.bindings.keys() - found.variables.keys())
+    def test_far_variables_travel_without_a_new_search(self):
+        last, pool = self.last, self.executor(1)
         call(pool, self.first.run)
         with unittest.mock.patch.object(search.Search, "__init__", side_effect=AssertionError):
             for number in 2, 3, 1:
@@ -146,17 +123,15 @@ class LargePackage(executor_rig.PrivateTest):
                 last.OPTIONS["rate"] = number
                 self.assertEqual(call(pool, self.first.run), (number,) * 4)
 
-    def test_follows_a_far_class_through_a_reload_and_warns_of_a_later_far_change(self):
-        warnings.filterwarnings("ignore", ".*PID")
+    def test_follows_a_far_class_through_a_reload_and_a_far_change_in_place(self):
         pool = self.executor(1)
         call(pool, self.first.run)
         importlib.reload(self.last)
         call(pool, self.first.run)
         self.last.Rule.k = 6
         self.assertEqual((call(pool, self.first.run), self.warned()), ((1, 1, 6, 1), []))
-        self.last.LIMIT = len
-        call(pool, self.first.run)
-        self.assertTrue(self.warned("big.m60.LIMIT"))
+        self.last.TABLE["rule"][0].k = 7
+        self.assertEqual(call(pool, self.first.run), (1, 1, 7, 1))
 
     def test_finds_an_assignment_in_a_module_that_the_program_imports_later(self):
         self.write("late.py", "N = 1")
@@ -171,7 +146,7 @@ class LargePackage(executor_rig.PrivateTest):
         self.assertEqual(call(pool, top.run), top.run())
 
     @needs("mpmath")
-    def test_a_copy_of_a_public_package_gives_right_results_and_at_most_one_warning(self):
+    def test_a_copy_of_a_public_package_gives_right_results(self):
         import mpmath
         (self.home / "mpmath").symlink_to(os.path.dirname(mpmath.__file__))
         done = rig.run(*self.script("""
@@ -183,7 +158,7 @@ class LargePackage(executor_rig.PrivateTest):
                     assert list(pool.map(lambda n: str(mpmath.zeta(n)), range(2, 8))) == [
                         str(mpmath.zeta(n)) for n in range(2, 8)]
             print("-packages" in mpmath.__file__)"""))
-        self.assertEqual((done.stdout, done.stderr.count("RuntimeWarning") <= 1), ("False\n", True))
+        self.assertEqual((done.stdout, done.stderr), ("False\n", ""))
 
 
 if __name__ == "__main__":

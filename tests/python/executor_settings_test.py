@@ -11,6 +11,7 @@ import time
 import warnings
 
 import executor_rig
+import fanmill
 from executor_rig import call, needs, values
 from support import harness
 
@@ -140,12 +141,11 @@ class Private(executor_rig.PrivateTest):
         self.assertEqual(subprocess.check_output([sys.executable, program]), b"10.0\n")
 
     @needs("matplotlib")
-    def test_warns_of_a_colormap_that_the_worker_lacks(self):
+    def test_refuses_a_colormap_that_the_worker_lacks(self):
         import matplotlib
         with matplotlib.rc_context({"image.cmap": "own"}):
-            self.assertEqual(call(self.executor(1), lambda: matplotlib.rcParams["image.cmap"]),
-                             "viridis")
-        self.assertEqual(len(self.warned("colormap own", "initializer")), 1)
+            self.assertRaisesRegex(fanmill.Error, "colormap own.* initializer", call,
+                                   self.executor(1), lambda: matplotlib.rcParams["image.cmap"])
 
     @needs("xarray")
     def test_follows_xarray(self):
@@ -260,19 +260,20 @@ class Private(executor_rig.PrivateTest):
             self.assertEqual(len(call(pool, seventh)), count + 2)
         self.assertEqual(self.warned(), [])
 
-    def test_warns_once_if_the_iterator_of_a_map_changes_a_setting(self):
+    def test_refuses_an_iterator_of_a_map_that_changes_a_setting(self):
         def items():
             for count in range(1, 99):
                 with digits(count):
                     yield count
-        self.assertEqual(set(values(self.executor(1), seventh, items())), {seventh()})
-        self.assertEqual(len(self.warned("the iterator of a map", "prec of decimal")), 1)
+        with contextlib.closing(items()) as iterator:
+            self.assertRaisesRegex(fanmill.Error, "the iterator of a map .* prec of decimal",
+                                   values, self.executor(1), seventh, iterator)
 
-    def test_warns_that_the_error_handler_of_numpy_stays_behind(self):
+    def test_refuses_the_error_handler_of_numpy(self):
         import numpy
         with numpy.errstate(over="call", call=print):
-            call(self.executor(1), numpy.geterr)
-        self.assertEqual(len(self.warned("seterrcall", "initializer")), 1)
+            self.assertRaisesRegex(fanmill.Error, "seterrcall.* initializer", call,
+                                   self.executor(1), numpy.geterr)
 
     def test_a_setting_waits_for_the_import_of_its_library(self):
         import numpy
@@ -324,11 +325,12 @@ class Private(executor_rig.PrivateTest):
             self.assertEqual(call(pool, seventh), "0.14")
         self.assertEqual(call(pool, seventh), "0.143")
 
-    def test_warns_of_a_setting_that_the_worker_refuses(self):
+    def test_raises_for_a_setting_that_the_worker_refuses(self):
         pool = self.executor(1, initializer=lambda: delattr(sys, "setrecursionlimit"))
         with setting(sys.setrecursionlimit, 5000, 1000):
-            self.assertEqual(call(pool, sys.getrecursionlimit), 1000)
-        self.assertEqual(len(self.warned("refuses", "recursionlimit=5000")), 1)
+            self.assertRaisesRegex(fanmill.Error, "refuses .*recursionlimit=5000", call, pool,
+                                   sys.getrecursionlimit)
+        self.assertEqual(call(pool, sys.getrecursionlimit), 1000)
 
 
 class Shared(executor_rig.SharedTest):

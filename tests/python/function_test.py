@@ -113,26 +113,40 @@ class Function(rig.LocalTest):
         with self.assertRaisesRegex(TypeError, "JSON cannot hold"):
             list(self.cluster.map(same, [b"1"], chunksize=2))
 
-    def test_a_variable_that_only_the_client_has_set_gets_one_warning(self):
+    def test_the_tasks_have_the_variables_that_the_main_block_has_set(self):
+        self.script("import json\nPARAMS = json.loads('{\"rate\": 0.1}')\n"
+                    "def rate(*_): return PARAMS['rate']", "conf.py")
         done = rig.run(*self.script("""
-            import fanmill
+            import dataclasses, fanmill, conf
             LIMIT = 1 / 2
             MODE: str = None
+            @dataclasses.dataclass
+            class Options:
+                k: int = 1
+            OPTIONS = Options()
             def limit(): return LIMIT
-            def above(x): return [MODE or x > limit() for _ in "a"]
+            def read(_): return MODE, limit(), OPTIONS.k, len(TABLE), conf.rate()
             def main():
                 global MODE
                 MODE = "fast"
-                print(*fanmill.connect().map(above, [0.7] * 2))
-                fanmill.connect().submit(above, [0.7])
+                print(*fanmill.connect().map(read, [0], chunksize=2))
+                conf.PARAMS["rate"] = 7
+                print(*(each.value for each in fanmill.connect().submit(read, [0]).results()))
+                print(*fanmill.local(1).map(conf.rate, [0]))
             if __name__ == "__main__":
-                LIMIT = 0.9
+                LIMIT, OPTIONS.k, TABLE, conf.PARAMS["rate"] = 0.9, 2, list(range(99999)), 0.5
                 main()
         """))
-        self.assertEqual(done.stdout, "[True] [True]\n")
-        self.assertEqual(done.stderr.count("RuntimeWarning"), 2)
-        self.assertRegex(done.stderr, "script.py:3: .*LIMIT is 0.5 in the tasks, but 0.9 ")
-        self.assertRegex(done.stderr, "script.py:4: .*MODE is None in the tasks, but 'fast' ")
+        self.assertEqual((done.stdout, done.stderr), (
+            "['fast', 0.9, 2, 99999, 0.5]\n['fast', 0.9, 2, 99999, 7]\n7\n", ""))
+
+    def test_a_variable_that_cannot_travel_raises_unless_a_filter_names_it(self):
+        model = self.module("SOURCE = None\ndef read(_): return SOURCE")
+        model.SOURCE = self.enterContext(open(os.devnull))
+        self.assertRaisesRegex(fanmill.Error, "model.SOURCE has changed", self.cluster.map,
+                               model.read, [0])
+        warnings.filterwarnings("ignore", "model.SOURCE has")
+        self.assertEqual(list(self.cluster.map(model.read, [0])), [None])
 
     def test_a_right_program_gets_no_warning(self):
         done = rig.run(*self.script("""

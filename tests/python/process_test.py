@@ -49,15 +49,14 @@ class Process(rig.LocalTest):
         self.assertEqual(done.stdout, "11 21\n")
         self.assertEqual(done.stderr, "a line for 1\na line for 2\n")
 
-    def test_a_function_of_a_module_sees_the_arguments_or_warns(self):
+    def test_a_function_of_a_module_sees_the_arguments(self):
         self.script("import sys\ndef read(_): return sys.argv[1:]", "options.py")
         script = self.script("import fanmill, options\n"
                              "print(*fanmill.connect().map(options.read, [1]))")
         done = rig.run(*script, "--dry-run", "{}")
         self.assertEqual((done.stdout, done.stderr), ("['--dry-run', '{}']\n", ""))
         done = rig.run(*script, *["x" * 100_000] * 6)
-        self.assertEqual(done.stdout, "[]\n")
-        self.assertIn("arguments are too long", done.stderr)
+        self.assertEqual((done.stdout, done.stderr), (f"{['x' * 100_000] * 6}\n", ""))
 
     def test_a_function_in_a_venv_gets_the_folders_of_the_system_that_the_client_has(self):
         venv.create(self.folder / "venv", symlinks=True)

@@ -146,9 +146,8 @@ class Hosts(executor_rig.HostsTest):
             # Only the check of a function's first call remains.
             call(pool, exec, "from fanmill._futures.tool.lost_files import Budget\n"
                              "Budget.allows = lambda *_: False", {})
-            with self.assertLogs("fanmill") as logs:
-                call(pool, lambda: (reader.DATA / "a.csv").write_text("new"))
-            self.assertIn("'data/a.csv' in its copy", str(logs.output))
+            self.assertRaisesRegex(fanmill.Error, "'data/a.csv' in its copy", call, pool,
+                                   lambda: (reader.DATA / "a.csv").write_text("new"))
         self.assertEqual(self.warned(), [])
 
     def check_edits(self):
@@ -163,10 +162,11 @@ class Hosts(executor_rig.HostsTest):
             call(pool, imported, "installed")
             self.assertTrue(self.warned("h1", "installed copy of installed"))
             self.write("src/lazy.py", "NAME = 2")
-            rig.until(lambda: call(pool, imported, "lazy") and self.warned("lazy.py has changed"))
+            rig.until(lambda: "lazy.py has changed" in str(
+                pool.submit(imported, "lazy").exception(rig.LONG_S)))
             self.write("src/edited.py", "NAME = 2\ndef name(): return NAME")
             importlib.reload(edited)
-            self.assertRaisesRegex(fanmill.Error, "another version", call, pool, edited.name)
+            self.assertRaisesRegex(fanmill.Error, "py has changed", call, pool, edited.name)
 
     def check_later_batches(self):
         with self.executor(**self.options) as pool:

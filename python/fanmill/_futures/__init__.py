@@ -1,4 +1,4 @@
-"""fanmill.Executor. Only this folder uses pickle.
+"""fanmill.Executor. Only this folder loads pickles in the client.
 
 Client: executor.py is the interface, intake.py takes the calls, schedule.py packs them, and pump.py
 sends the packs and delivers the answers to the receivers of receivers.py. Tool: start.py, then the

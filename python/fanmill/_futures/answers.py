@@ -8,7 +8,7 @@ import pickle
 import re
 from typing import Any, Callable, Iterator, NamedTuple
 
-from .._errors import RemoteTraceback, TaskFailed, printable
+from .._errors import Error, RemoteTraceback, TaskFailed, printable
 from .._result import Result
 from .captures import name_of
 from .messages import Answer
@@ -67,8 +67,8 @@ class AnswerLoader:
                     error, "The client could not load the result of the call.")
         try:
             self._notices.on_answer(answer, host, is_repeat)
-        except Warning as warning:
-            errors = {**dict.fromkeys(range(len(values)), warning), **errors}
+        except (Error, Warning) as refusal:
+            errors = {**dict.fromkeys(range(len(values)), refusal), **errors}
         return values, errors
 
     def _error(self, snapshot: Snapshot, traceback: str, host: str) -> BaseException:

@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import collections
 import concurrent.futures
-import contextlib
 import dataclasses
 import functools
 import threading
@@ -85,10 +84,13 @@ class Dependents:
                 is_ready = not child.missing
             if calls and is_ready:
                 child.calls, child.parents = None, []
-                if child.code:
-                    with contextlib.suppress(Warning):  # the filters have made it an error
+                try:
+                    if child.code:
                         calls.surroundings = self._observer.extend(calls.surroundings, child.code)
-                child.backlog.release(calls)
+                except Error as error:
+                    child.backlog.release(calls, error, False)
+                else:
+                    child.backlog.release(calls)
 
     def _on_done(self, parent: Parent) -> None:
         if parent.cancelled():

@@ -364,4 +364,9 @@ def _finish_all() -> None:
     for pump in pumps:
         pump.ended.wait()
         if pump.first is pump and pump.opened.done() and not pump.opened.exception():
-            pump.home.observer.check_last_calls()
+            try:
+                pump.home.observer.check_last_calls()
+            except Error as error:  # An exception of atexit would leave the exit code at 0.
+                print(f"fanmill.Error: {error}", file=sys.stderr, flush=True)
+                sys.stdout.flush()
+                os._exit(1)

@@ -8,7 +8,6 @@ from typing import Any
 
 from .._cluster import Cluster
 from .._system import lock_folder
-from .differences import Differences
 from .launch import Launch
 from .notices import Notices
 from .places import needs_of, start_private
@@ -24,8 +23,7 @@ class Home:
         self.most = most
         self.launch = launch
         self.counts = Counts()
-        self._differences = Differences()
-        self.notices = Notices(launch.software.option, self._differences)
+        self.notices = Notices(launch.software.option)
         self._cluster = shared
 
     def open(self, cleanup: contextlib.ExitStack, options: dict[str, Any]) -> Cluster:
@@ -41,7 +39,7 @@ class Home:
             folder = tempfile.mkdtemp(dir=parent)
             self._cluster = cluster
         self.folder = BlobFolder(folder)
-        self.observer = self.launch.write_setup(self.folder, self._differences,
+        self.observer = self.launch.write_setup(self.folder,
                                                 bool(cluster._connection.access.ticket))
         return cluster
 

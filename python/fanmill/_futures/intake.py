@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextvars
 import math
+import sys
 import time
 from types import FunctionType
 from typing import Any, Callable, Iterable, Iterator
@@ -55,6 +56,7 @@ class Intake:
                     check_parents(found.futures.values())
                 if found.generators:
                     captured = self._captured_by(function, found)
+            message = self._observer.for_calls(code, None, sys._getframe(1).f_back)
         except Exception as error:
             if not isinstance(error, (Error, Warning)):
                 explain(error, "The function or an argument could not be pickled or stored.")
@@ -62,8 +64,7 @@ class Intake:
             pump.backlog.counts.failed += 1
             return future
         job.context = contextvars.copy_context()
-        calls = Calls(job, [item], [future], size, self._observer.for_calls(code),
-                      found.classes if found else {})
+        calls = Calls(job, [item], [future], size, message, found.classes if found else {})
         future.seeds = (rounds.pinned.get() or rounds.Round()).seeds(
             captured, self._observer.generators_of(code) if self._observer.has_generators else ())
         if found and found.futures:

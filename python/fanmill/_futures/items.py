@@ -8,11 +8,11 @@ import threading
 import time
 from typing import Any, Callable, Iterable, Iterator
 
-from .._warnings import warn_caller
+from .._errors import Error
 from .dependents import Parent, check_parents
 from .rounds import Round
 from .schedule import Calls, Job
-from .surroundings import Observer, reassigned
+from .surroundings import Message, Observer, reassigned
 from .values import settings
 from .values.blobs import Blob
 from .values.snapshots import (BLOB_BYTES_MIN, NUMBERS, ClientFreezer, Found, Recipe, Snapshot,
@@ -48,7 +48,7 @@ class ItemReader:
         self._job = job
         self._freezer, self._with_tokens = freezer, with_tokens
         self._observer = observer
-        self._message = b""  # the surroundings of the last calls
+        self._message: Message | None = None  # the surroundings before the present block
         self._settings = settings.of_program()
         self._round = Round()
         self._round.seeds(job.found.generators.values(), ())  # The iterator may draw from them.
@@ -73,6 +73,9 @@ class ItemReader:
             most, begun = int(min(self._block, end - self.count)), time.monotonic()
             goal, self._begun = self.count + most, begun
             before = settings.changed() if self._watches_settings else None
+            if most > 1 and not self._is_at_hand:
+                with self._lock:
+                    self._message = self._observer.for_calls(self._found.code, self._settings)
             self._read(itertools.islice(self._items, most))
             if before is not None:
                 self._check_settings(before)
@@ -80,6 +83,7 @@ class ItemReader:
             self._block = max(1, min(fits, 16 * most, _BLOCK_ITEMS_MAX))
             self._begun = math.inf
             self._flush()
+            self._message = None
             if self.count < goal:
                 self.close()
         return self.count
@@ -116,18 +120,17 @@ class ItemReader:
 
     def _check_settings(self, before: settings.Settings) -> None:
         if keys := settings.lasting_changes(before, settings.changed()):
-            self._watches_settings = False
-            warn_caller(f"the iterator of a map has changed {settings.name_of(keys[0])}, but the "
+            raise Error(f"the iterator of a map has changed {settings.name_of(keys[0])}, but the "
                         "calls have the value from the start of the map. Change it before the map, "
                         "or call submit() for each item")
 
-    def _check_assignments(self, message: bytes) -> None:
+    def _check_assignments(self, message: Message) -> None:
         """All items of a block get the values that the program has after the last of them."""
-        if self._message not in (b"", message) and (keys := reassigned(self._message, message)):
-            warn_caller(f"{'.'.join(keys[0])} has changed while a map read its items, so a call "
-                        "may get the value of a later item. Pass the value as an argument, or call "
-                        "submit() for each item")
-        self._message = message
+        if self._message and self._message is not message and (
+                keys := reassigned(self._message, message)):
+            raise Error(f"{'.'.join(keys[0])} has changed while a map read its items, so a call "
+                        "would get the value of a later item. Pass the value as an argument, or "
+                        "call submit() for each item")
 
     def _add(self, item: Any) -> None:
         found = self._found
@@ -189,10 +192,9 @@ class ItemReader:
         """While the iterator is blocked, the reading thread may still add an item."""
         with self._lock:
             if count := len(self._unsent):
-                if not self.count:
-                    self._observer.before_map(self._found.code, is_detached=self.is_strict)
                 targets = range(self.count, self.count + count)
-                message = self._observer.for_calls(self._found.code, self._settings)
+                message = self._observer.for_calls(self._found.code, self._settings,
+                                                   is_map=not self.count)
                 self._check_assignments(message)
                 calls = Calls(self._job, self._unsent[:count], targets, self._item_bytes, message,
                               dict(self._own_classes), self._classes, seeds=self._round.seeds(

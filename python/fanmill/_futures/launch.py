@@ -24,7 +24,6 @@ from .._software import PACKAGE, Path, Software, package_files
 from .._spec import Tool, _module_path
 from .._system import host_path, relative_name
 from .._terms import Paths, Texts, mounted_paths
-from .differences import Differences
 from .environment import ClientChanges
 from .ignored import IgnoreFile
 from .messages import EARLY_VARIABLE, SETUP_FILE, Setup
@@ -96,8 +95,7 @@ class Launch:
         self._env = env or {}
         self._clean_env = clean_env
 
-    def write_setup(self, blobs: BlobFolder, differences: Differences,
-                    has_ticket: bool) -> Observer:
+    def write_setup(self, blobs: BlobFolder, has_ticket: bool) -> Observer:
         """Takes the snapshot of the initializer. Returns the observer for the calls.
 
         The Executor imports the modules for that while the cluster starts.
@@ -117,19 +115,21 @@ class Launch:
             for package in PACKAGE, _path_of(cloudpickle):
                 os.symlink(package, f"{folder}/{HOME}/{os.path.basename(package)}")
         observer = Observer(blobs, bool(self._cwd), self.shares_folder, changes,
-                            [*_watched(self._sent), *self.software.editable_modules()],
-                            self.software, differences)
+                            [*_watched(self._sent), *self.software.editable_modules(),
+                             *self.software.editable_data()],
+                            self.software, {**self._variables, **self._env}["PYTHONHASHSEED"])
         freezer = ClientFreezer(blobs.add_lasting, blobs, self.shares_folder)
         snapshot = freezer.freeze(self._initializer, self._found) if self._initializer else None
         self._initializer = None
         if self._found.futures:
             raise TypeError("an initializer cannot take a future; pass the future's result()")
         authkey = bytes(multiprocessing.current_process().authkey) if self.shares_folder else b""
-        first = observer.for_initializer(self._found.code, self._settings)
+        first = self._first = observer.for_initializer(self._found.code, self._settings)
         with open(f"{folder}/{SETUP_FILE}", "wb") as file:
-            pickle.dump(tuple(Setup(snapshot, first, bool(self._sent), authkey, self._calls_max,
-                                    __version__)), file)
-        self._own = {part.name: part.path for part in snapshot or () if type(part) is Blob}
+            pickle.dump(tuple(Setup(snapshot, bytes(first), bool(self._sent), authkey,
+                                    self._calls_max, __version__)), file)
+        self._own = {part.name: part.path for part in (*(snapshot or ()), *first.blobs)
+                     if type(part) is Blob}
         self._own[SETUP_FILE] = f"{folder}/{SETUP_FILE}"
         return observer
 

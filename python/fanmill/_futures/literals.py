@@ -1,7 +1,6 @@
-"""Decides which of the program's assignments to a module travel to the calls.
+"""Reads from the source of a module what its import gives to a variable, where that is certain.
 
-A variable qualifies if its module's source sets it once, to a literal. Every host then starts with
-the same value, so another value comes from the program. `DEVICE = find_gpu()` stays the host's own.
+This saves most programs the further import of baseline.py.
 """
 from __future__ import annotations
 
@@ -13,262 +12,182 @@ import importlib.util
 import pathlib
 import re
 import sys
+import threading
 import warnings
-from types import FunctionType
-from typing import Any, Callable, Container, Iterable, Iterator, Sequence
+from types import CodeType, FunctionType, ModuleType, SimpleNamespace
+from typing import Any, Iterable, Iterator, NamedTuple
 
-from .values import plain
-from .values.modules import Key, is_users, stamp_of, value_of
+from .values.fingerprints import fingerprint
+from .values.modules import MISSING, Key, home_of, is_users, stamp_of, value_of
+from .values.parts import is_fixed
+
+FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 
 _SOURCE_BYTES_MAX = 1 << 20
-_LITERAL_BYTES_MAX = 2048  # each call checks such a variable, even if it never changes
 _ALIASES_MAX = 8
 _LITERAL = (ast.Constant, ast.Tuple, ast.List, ast.Set, ast.Dict, ast.UnaryOp, ast.BinOp,
             ast.unaryop, ast.operator, ast.Load, ast.Call, ast.keyword)
-_MAKERS = {"dict": dict, "list": list, "set": set, "float": float, "Path": pathlib.Path,
-           "pathlib": pathlib}
-# A start time has one of these in place of a literal, so that the program's value travels.
-_DATE, _STOPWATCH = plain.dump("a date"), plain.dump("a stopwatch")
-_CLOCKS = {"time": _DATE, "now": _DATE, "utcnow": _DATE,
-           "monotonic": _STOPWATCH, "perf_counter": _STOPWATCH, "default_timer": _STOPWATCH}
-_CLOCK = re.compile(rf"(?:\w+\.)*({'|'.join(_CLOCKS)})(?:_ns)?\([\w.=]*\)")
-_MAIN_GUARD = "__name__ == '__main__'"
-_FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
+_MAKERS = {**{each.__name__: each for each in (dict, list, set, frozenset, tuple, int, float, range,
+                                               pathlib.Path)},
+           "pathlib": SimpleNamespace(Path=pathlib.Path), "re": SimpleNamespace(compile=re.compile),
+           "threading": SimpleNamespace(Lock=threading.Lock)}
+_MAKER_NAMES = {*_MAKERS, "compile", "Lock"}
+_PLAIN_DECORATORS = {"staticmethod", "classmethod", "property"}
+_MAIN_GUARDS = ("__name__ == '__main__'", "'__main__' == __name__")
 
 
-class OwnVariables:
-    """The variables that each process sets itself, because it runs these functions.
-
-    `unfit` are the variables of the functions whose present values cannot travel.
-    """
-
-    def __init__(self, functions: Iterable[FunctionType], unfit: Iterable[Key]) -> None:
-        self._unfit = unfit
-        self._functions: dict[str, set[str]] = collections.defaultdict(set)
-        for each in functions:
-            self._functions[each.__globals__["__name__"]].add(each.__code__.co_name)
-        self._names_in = functools.cache(self._find_names)
-
-    def __contains__(self, key: Any) -> bool:
-        return _short(key)[1] in self._names_in(key[0])
-
-    def stranded(self, withheld: Iterable[Key]) -> Iterator[Key]:
-        """Yields the variables whose assigned value is unfit, or that a Choice has withheld."""
-        source_of = functools.cache(_source_of)
-        for key in sorted([*self._unfit, *withheld]):
-            if "." not in key[1] and (literal := _literal_of(key, source_of)) and (
-                    plain.is_atom(literal[1])):
-                yield key
-
-    def _find_names(self, module: str) -> set[str]:
-        """A flag such as `_loaded = True` would keep a process from loading its own model."""
-        source_of = functools.cache(_source_of)
-        source, names = source_of(module), set()
-        changed = {name: source.changed_by[name] for name in self._functions.get(module, ())}
-        candidates = set().union(*changed.values())
-        unfit = {_short(key)[1] for key in self._unfit if key[0] == module
-                 and _short(key)[1] in candidates and _literal_of(key, source_of)}
-        for name, each in changed.items():
-            names |= each if each & unfit else source.assigned_by[name]
-        return names
+class _Literal(NamedTuple):
+    checksum: int | None
+    is_fixed: bool
 
 
-class Choice:
-    """`values` are the plain variables that some calls use. Those in one of `own` do not travel."""
+class Source:
+    def __init__(self, text: bytes = b"", package: str = "") -> None:
+        self.text, self._package = text, package
+        self._variables: dict[str, Any] = {}
+        self._functions: dict[str, list[ast.AST]] = collections.defaultdict(list)
 
-    def __init__(self, values: dict[Key, Any], own: Sequence[Container[Key]]) -> None:
-        self.assignments: plain.Assignments = {}
-        self.watched: list[Key] = []  # a change must not go unnoticed
-        self.withheld: list[Key] = []  # these were assigned, but each process sets them itself
-        source_of = functools.cache(_source_of)
-        outline_of = functools.cache(functools.partial(_source_of, is_outline=True))
-        for key, value in values.items():
-            if (literal := _literal_of(key, outline_of)) and (present := plain.dump(value)):
-                self.watched.append(key)
-                if present == literal[1] or not (literal := _literal_of(key, source_of)):
-                    continue
-                origin, first = literal
-                if origin[1] in source_of(origin[0]).flags or any(key in each for each in own):
-                    self.withheld.append(key)
-                else:
-                    self.assignments[key] = origin, (
-                        plain.for_this_host(present) if first is _STOPWATCH else present)
+    @functools.cached_property
+    def tree(self) -> ast.Module:
+        return parse(self.text)
 
+    @functools.cached_property
+    def variables(self) -> dict[str, Any]:
+        """Has a literal, an alias, a definition, or None for anything else."""
+        try:
+            self._add_block(self.tree.body, "")
+        except (ImportError, RecursionError):
+            return dict.fromkeys(self._variables)
+        return self._variables
 
-class _Source:
-    """An outline skips the functions, which saves most of the time. It may have more literals."""
-
-    def __init__(self, text: bytes = b"", package: str = "", is_outline: bool = False) -> None:
-        self.variables: dict[str, bytes | Key | None] = {}  # a literal, an alias, or anything else
-        # These have the names of variables by the name of a function.
-        self.assigned_by: dict[str, set[str]] = collections.defaultdict(set)
-        self.changed_by: dict[str, set[str]] = collections.defaultdict(set)  # in any way
-        self.flags: set[str] = set()  # each records that this process has run a setup
-        self._package = package
-        tree = _tree_of(text) if text else ast.Module([], [])
-        for node in () if is_outline else ast.walk(tree):
-            if isinstance(node, _FUNCTIONS):
-                self._add_function(node)
-        self._add_block(tree.body, "")
-        for name, first in self.variables.items():
-            if first in (_DATE, _STOPWATCH) and not _only_measures(name, tree):
-                self.variables[name] = None
-
-    def _add_function(self, function: ast.FunctionDef | ast.AsyncFunctionDef) -> None:
-        name, nodes = function.name, list(ast.walk(function))
-        declared = {each for node in nodes if isinstance(node, ast.Global) for each in node.names}
-        self.flags.update(declared and declared.intersection(_flags_of(function.body, nodes)))
-        counters = {node.target for node in nodes if isinstance(node, ast.AugAssign)}
-        for node in nodes:
-            if isinstance(getattr(node, "ctx", None), ast.Store) and node not in counters:
-                if isinstance(node, ast.Name) and node.id in declared:
-                    self.assigned_by[name].add(node.id)
-                elif isinstance(node, ast.Attribute) and getattr(node.value, "id", "") != "self":
-                    self.assigned_by[name].add(node.attr)
-                elif isinstance(node, ast.Subscript) and isinstance(node.slice, ast.Constant):
-                    self.assigned_by[name].add(_changed_by(node).rpartition(".")[2])
-            elif isinstance(node, ast.Expr):  # such as `done.add(name)`
-                self.assigned_by[name].add(_changed_by(node).rpartition(".")[2])
-        self.changed_by[name].update(declared, self.assigned_by[name], (
-            path.rpartition(".")[2] for path in map(_changed_by, nodes)))
+    @functools.cached_property
+    def shapes(self) -> set[object]:
+        return shapes_in(self.text)
 
     def _add_block(self, statements: list[ast.stmt], prefix: str) -> None:
         for each in statements:
-            if isinstance(each, ast.ClassDef):
-                self._add_block(each.body, f"{prefix}{each.name}.")
+            if isinstance(each, (ast.ClassDef, *FUNCTIONS)):
+                self._add_definition(each, prefix)
+            elif isinstance(each, ast.Import):
+                for alias in each.names:
+                    home = alias.name if alias.asname else alias.name.partition(".")[0]
+                    self._bind(prefix + (alias.asname or home), (home, ""))
             elif isinstance(each, ast.ImportFrom) and each.names[0].name != "*":
                 home = importlib.util.resolve_name("." * each.level + (each.module or ""),
                                                    self._package)
                 for alias in each.names:
                     self._bind(prefix + (alias.asname or alias.name), (home, alias.name))
             elif isinstance(each, (ast.Assign, ast.AnnAssign)) and each.value:
-                self._add_effects(each.value, prefix)
-                self._drop_shared([each.value, *getattr(each.value, "args", ())])
+                self._add_effects([each.value], prefix)
                 for target in each.targets if isinstance(each, ast.Assign) else [each.target]:
                     self._add_assignment(target, each.value, prefix)
-            elif isinstance(each, _FUNCTIONS):
-                self._drop_shared([*each.args.defaults, *each.args.kw_defaults])
-            elif not (isinstance(each, ast.If) and ast.unparse(each.test) == _MAIN_GUARD):
-                self._add_effects(each, prefix)
+            else:
+                self._add_effects(each.orelse if is_main_guard(each) else [each], prefix)
+
+    def _add_definition(self, node: Any, prefix: str) -> None:
+        self._add_effects(node.decorator_list, prefix)
+        self._functions[node.name].append(node)
+        is_plain = _PLAIN_DECORATORS.issuperset(map(ast.unparse, node.decorator_list))
+        self._bind(prefix + node.name, node if is_plain or type(node) is ast.ClassDef else None)
+        if isinstance(node, ast.ClassDef):
+            self._add_block(node.body, f"{prefix}{node.name}.")
 
     def _add_assignment(self, target: ast.expr, value: ast.expr, prefix: str) -> None:
         if isinstance(target, ast.Name):
-            self._bind(prefix + target.id, _literal(value))
+            found = self.evaluate(value)
+            self._bind(prefix + target.id, None if found is MISSING else _Literal(
+                fingerprint(found).checksum, is_fixed(found)))
         elif isinstance(target, ast.Tuple) and isinstance(value, ast.Tuple) and (
                 len(target.elts) == len(value.elts)):
             for pair in zip(target.elts, value.elts):
                 self._add_assignment(*pair, prefix)
         else:
-            self._add_effects(target, prefix)
+            self._add_effects([target], prefix)
 
-    def _add_effects(self, code: ast.AST, prefix: str) -> None:
+    def _add_effects(self, code: Iterable[ast.AST], prefix: str) -> None:
         """Drops the variables that this code may change during the import."""
-        for node in ast.walk(code):
-            names: Iterable[str] = [_changed_by(node)]
-            if isinstance(node, ast.Name):
-                names = (self.changed_by[node.id] if isinstance(node.ctx, ast.Load)
-                         else [prefix + node.id])
+        nodes, entered = [node for each in code for node in ast.walk(each)], set()
+        for node in nodes:
+            names: Iterable[str] = [written_by(node)]
+            if isinstance(node, ast.Name) and not isinstance(node.ctx, ast.Load):
+                names = [prefix + node.id]
+            elif isinstance(node, (ast.ClassDef, *FUNCTIONS)):
+                names = [prefix + node.name] if node not in entered else []
             elif isinstance(node, ast.alias):
-                names = self.variables if node.name == "*" else [node.asname or node.name]
-            self.variables.update(dict.fromkeys(names))
+                names = self._variables if node.name == "*" else [node.asname or node.name]
+            elif isinstance(node, ast.Name):
+                found = self._variables.get(node.id)
+                names = (self._variables if node.id in ("globals", "vars", "exec", "setattr")
+                         else [node.id] if type(found) is _Literal and not found.is_fixed else [])
+                for function in set(self._functions.get(node.id, ())) - entered:
+                    entered.add(function)
+                    nodes += ast.walk(function)
+            self._variables.update(dict.fromkeys(names))
 
-    def _drop_shared(self, nodes: Iterable[ast.AST | None]) -> None:
-        """Another object may hold a container that these nodes name, and would keep the old one."""
-        for name in (node.id for node in nodes if isinstance(node, ast.Name)):
-            if isinstance(found := self.variables.get(name), bytes) and not plain.is_atom(found):
-                self.variables[name] = None
+    def evaluate(self, value: ast.expr) -> Any:
+        """Also accepts `60 * 60`, `dict(a=1)` and `Path("out")`. Returns MISSING for any other."""
+        if all(isinstance(node, _LITERAL)
+               or getattr(node, "id", getattr(node, "attr", "")) in _MAKER_NAMES
+               for node in ast.walk(value)):
+            makers = {name: each for name, each in _MAKERS.items()
+                      if self._variables.get(name, (name, "")) in ((name, ""), ("pathlib", name))}
+            with contextlib.suppress(Exception), warnings.catch_warnings():
+                warnings.simplefilter("ignore")
+                return eval(compile(ast.Expression(value), "", "eval"),
+                            {**makers, "__builtins__": {}})
+        return MISSING
 
-    def _bind(self, path: str, value: bytes | Key | None) -> None:
-        self.variables[path] = None if path in self.variables else value
-
-
-def options_of(module: str) -> Iterator[str]:
-    """Yields the paths of the literal variables that can travel to any code, unlike a cache."""
-    source = _source_of(module)
-    changed = set().union(*source.changed_by.values())
-    for path, first in source.variables.items():
-        if isinstance(first, bytes) and first not in _CLOCKS.values() and path not in source.flags:
-            is_state = path.rpartition(".")[2] in changed and (
-                first == plain.dump(None) or not plain.is_atom(first))
-            if not is_state and plain.dump(value_of((module, path))):
-                yield path
+    def _bind(self, path: str, value: Any) -> None:
+        is_same_import = type(value) is tuple and self._variables.get(path) == value
+        self._variables[path] = value if is_same_import or path not in self._variables else None
 
 
-def _literal_of(key: Key, source_of: Callable[[str], _Source]) -> tuple[Key, bytes] | None:
-    """Follows `from config import LIMIT` to the variable that has the literal."""
+def is_as_imported(key: Key, value: Any, checksum: int | None) -> bool | None:
+    """Returns None if the source does not show the answer."""
     for _ in range(_ALIASES_MAX):
-        found = source_of(key[0]).variables.get(key[1])
-        if not isinstance(found, tuple):
-            return (key, found) if found else None
-        key = found
+        source = source_of(key[0])
+        found = source.variables.get(key[1], MISSING)
+        if value is MISSING:
+            return True if source.tree.body and found is MISSING else None
+        if type(found) is _Literal:
+            return found.checksum == checksum
+        if isinstance(found, ast.AST):
+            return _is_defined_by(found, source, key, value) or None
+        if type(found) is not tuple:
+            return None
+        key, module = found, sys.modules.get(found[0])
+        if isinstance(value, ModuleType) or not is_users(module):
+            is_same = value is (value_of(key) if key[1] else module)
+            return is_same and (is_fixed(value) or bool(home_of(value))) or None
     return None
 
 
-def _source_of(name: str, is_outline: bool = False) -> _Source:
-    if not is_users(sys.modules.get(name)):
-        return _Source()
-    spec: Any = sys.modules[name].__spec__
-    return _parse(spec.origin, spec.parent, stamp_of(spec.origin), is_outline)
+def source_of(name: str) -> Source:
+    if not is_users(module := sys.modules.get(name)):
+        return Source()
+    path = str(vars(module).get("__file__"))
+    return _read(path, vars(module).get("__package__") or "", stamp_of(path))
 
 
-@functools.lru_cache(maxsize=4096)
-def _parse(path: str, package: str, stamp: object, is_outline: bool) -> _Source:
-    with contextlib.suppress(Exception), open(path, "rb") as file:  # an edit may have broken it
-        if len(text := file.read(_SOURCE_BYTES_MAX)) < _SOURCE_BYTES_MAX:
-            return _Source(text, package, is_outline)
-    return _Source()
-
-
-def _tree_of(text: bytes) -> ast.Module:
-    with warnings.catch_warnings():  # the import has already reported an invalid escape
-        warnings.filterwarnings("ignore", module="<literals>")
+def parse(text: bytes | str) -> ast.Module:
+    """Returns an empty tree if an edit has broken the text."""
+    with warnings.catch_warnings(), contextlib.suppress(SyntaxError, ValueError, RecursionError):
+        warnings.filterwarnings("ignore", module="<literals>")  # The import has reported these.
         return ast.parse(text, "<literals>")
+    return ast.Module([], [])
 
 
-def _literal(value: ast.expr) -> bytes | None:
-    """Also accepts `60 * 60`, `dict(a=1)` and `Path("out")`."""
-    if isinstance(value, ast.Call) and (clock := _CLOCK.fullmatch(ast.unparse(value))):
-        return _CLOCKS[clock[1]]
-    if all(isinstance(node, _LITERAL) or getattr(node, "id", getattr(node, "attr", "")) in _MAKERS
-           for node in ast.walk(value)):
-        with contextlib.suppress(Exception):  # the module may have another class named Path
-            made = eval(compile(ast.Expression(value), "", "eval"), dict(_MAKERS))
-            return plain.dump(made, _LITERAL_BYTES_MAX)
-    return None
+def is_main_guard(node: ast.AST) -> bool:
+    return isinstance(node, ast.If) and ast.unparse(node.test) in _MAIN_GUARDS
 
 
-def _only_measures(name: str, tree: ast.Module) -> bool:
-    """A time that serves as a seed or in a file's name has to stay that of each process."""
-    uses, operands = set(), set()
-    for node in ast.walk(tree):
-        match node:
-            case ast.Name(found, ast.Load()) if found == name:
-                uses.add(node)
-            case ast.BinOp(_, ast.Sub(), start):
-                operands.add(start)
-            case ast.Compare(left, _, others):
-                operands.update(getattr(each, "left", each) for each in (left, *others))
-    return bool(uses) and uses <= operands
-
-
-def _flags_of(body: list[ast.stmt], nodes: list[ast.AST]) -> Iterator[str]:
-    """Yields the names that a function sets to True beside other work, always or after a test."""
-    if any(isinstance(node, ast.Call) or _changed_by(node) for node in nodes):
-        tested: set[str] = set()
-        for node in sorted(nodes, key=lambda each: getattr(each, "lineno", 0)):
-            match node:
-                case ast.If(test):
-                    tested.update(getattr(each, "id", "") for each in ast.walk(test))
-                case ast.Assign([ast.Name(name)], ast.Constant(True)) if (
-                        name in tested or node in body):
-                    yield name
-
-
-def _changed_by(node: ast.AST) -> str:
+def written_by(node: ast.AST) -> str:
     """Returns "a.b" for `a.b = 1`, `a.b[0] = 1` and `a.b.append(1)`, and otherwise ""."""
     if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call) and isinstance(
             node.value.func, ast.Attribute):
         node = node.value.func.value
+    elif isinstance(node, ast.Call) and getattr(node.func, "attr", "") == "setdefault":
+        node = node.func.value  # type: ignore[attr-defined]
     elif not isinstance(node, (ast.Attribute, ast.Subscript)) or isinstance(node.ctx, ast.Load):
         return ""
     while isinstance(node, ast.Subscript):
@@ -276,6 +195,48 @@ def _changed_by(node: ast.AST) -> str:
     return ast.unparse(node)
 
 
-def _short(key: Key) -> Key:
-    """Drops the name of a class, because a method may call it `cls`."""
-    return key[0], key[1].rpartition(".")[2]
+def shape_of(code: CodeType) -> object:
+    """Returns the parts of the code that a new comment does not change."""
+    constants = (shape_of(each) if type(each) is CodeType else (type(each), each)
+                 for each in code.co_consts)
+    return code.co_name, code.co_code, code.co_names, *constants
+
+
+@functools.lru_cache(maxsize=8)
+def shapes_in(text: bytes) -> set[object]:
+    """Returns the shape of all code in a source, or none if it does not compile."""
+    with warnings.catch_warnings(), contextlib.suppress(SyntaxError, ValueError):
+        warnings.filterwarnings("ignore", module="<literals>")
+        return set(map(shape_of, _nested(compile(text, "<literals>", "exec", dont_inherit=True))))
+    return set()
+
+
+def _nested(code: CodeType) -> Iterator[CodeType]:
+    yield code
+    for each in code.co_consts:
+        if type(each) is CodeType:
+            yield from _nested(each)
+
+
+def _is_defined_by(node: Any, source: Source, key: Key, value: Any) -> bool:
+    if isinstance(node, ast.ClassDef):
+        return isinstance(value, type) and (value.__module__, value.__qualname__) == key
+    kinds = [ast.unparse(each) for each in node.decorator_list]
+    if kinds == [type(value).__name__]:
+        value = value.fget if type(value) is property else value.__func__
+    if type(value) is not FunctionType or (value.__module__, value.__qualname__) != key or (
+            vars(value) or value.__code__.co_freevars not in ((), ("__class__",))):
+        return False
+    given = [*(value.__defaults__ or ()), *(value.__kwdefaults__ or {}).values()]
+    written = [*node.args.defaults, *filter(None, node.args.kw_defaults)]
+    return shape_of(value.__code__) in source.shapes and (
+        not given and not written
+        or fingerprint(given).checksum == fingerprint([*map(source.evaluate, written)]).checksum)
+
+
+@functools.lru_cache(maxsize=256)
+def _read(path: str, package: str, stamp: object) -> Source:
+    with contextlib.suppress(Exception), open(path, "rb") as file:
+        if len(text := file.read(_SOURCE_BYTES_MAX)) < _SOURCE_BYTES_MAX:
+            return Source(text, package)
+    return Source()

@@ -7,9 +7,9 @@ from typing import Any, NamedTuple
 
 from .._function import with_lf
 from .._identity import Identity
+from .._variables import Parcel
 from .values.generators import Draw
 from .values.modules import Key, Version
-from .values.plain import Assignments
 from .values.settings import Settings
 from .values.snapshots import Snapshot
 from .values.streams import Seeds
@@ -70,11 +70,10 @@ class Surroundings(NamedTuple):
     levels: dict[str, int]  # of the loggers
     kept: set[str]  # the names of the blobs that a process may keep loaded
     files: dict[str, int]  # the checksum of each module of the user
-    fingerprints: dict[tuple[str, str], int | None]  # of the used variables; None: it is absent
-    compiler: str
     settings: Settings
     origins: dict[str, str]  # the file of each module that lies outside of the path
-    assignments: Assignments
+    parcels: dict[Key, Parcel | None]  # of the changed variables that the calls use
+    caches: list[Key]
     argv: list[str] | None  # None: that of the Setup, because it may name thousands of files
 
 
@@ -121,8 +120,9 @@ class Answer(NamedTuple):
     packages: dict[str, Version] = {}  # those that the process has imported since its last answer
     is_broken: bool = False  # the error is that of the initializer
     written: str = ""  # a file that a call has written into the sent project
-    differing: list[Key] = []  # the used variables that have another value in the program
-    old_caches: dict[Key, Key] = {}  # each with a variable that has changed since calls filled it
+    # Only the stored answers of 0.3.0 name variables here, whose values their calls have lacked.
+    differing: list[Key] = []
+    old_caches: dict[Key, Key] = {}
     file_bytes: int = 0  # of the results that a private cluster passes as files
 
 

@@ -2,57 +2,49 @@
 from __future__ import annotations
 
 import contextlib
-import functools
 import importlib.util
-import logging
 from typing import Iterator
 
 from .._cures import python_cure
+from .._errors import Error
 from .._system import cure_key
 from .._warnings import place_of_caller, warn_at
-from .differences import Differences, of_import, of_old_cache
 from .messages import Answer
 from .values import filters, generators
 from .values.modules import is_users_file, version_of
 
 _DRAWS_MAX = 1 << 16
-_log = logging.getLogger("fanmill")
 
 
 class Notices:
     """Gives each warning of the answers of one executor once, or as an error each time."""
 
-    def __init__(self, option: str, differences: Differences) -> None:
-        self._differences = differences
+    def __init__(self, option: str) -> None:
         self._has_software = bool(option)
         self._cure = python_cure(cure_key(option))
         self._given: set[str] = set()
         self._draws: dict[generators.Draw, object] = {}  # the first copy that has made each
         self._of_hosts: dict[str, list[str]] = {}  # a process reports its packages only once
-        self._has_written = False
         self._place = place_of_caller()
 
     def on_answer(self, answer: Answer, host: str, is_repeat: bool) -> None:
-        """Raises the warning if the program's filters turn it into an error."""
+        """Raises Error if the calls have lost a file, and a warning that the filters make one."""
         if answer.packages:
             known = self._of_hosts.setdefault(host, [])
             known += [text for text in self._of_packages(answer, host) if text not in known]
         texts = [*answer.warnings, *self._of_hosts.get(host, ())]
+        texts += (f"{'.'.join(key)} has another value in the calls than in the program, because an "
+                  "older Fanmill ran them. Run them again" for key in answer.differing)
         if answer.draws and not is_repeat and sum(map(self._is_repeated, answer.draws)):
             texts.append(generators.WARNING)
         for text in texts:
             if text not in self._given or filters.is_error(text, RuntimeWarning, *self._place[1:]):
                 warn_at(text, self._place)
                 self._given.add(text)
-        if answer.differing:
-            self._differences.warn(answer.differing, of_import, self._place)
-        if caches := answer.old_caches:
-            self._differences.warn([*caches], functools.partial(of_old_cache, caches), self._place)
-        if answer.written and not self._has_written:
-            self._has_written = True
-            _log.warning("a call has written %r in its copy of the sent files on %s, and such "
-                         "files do not return. Return the data from the call, or write it to a "
-                         "shared folder", answer.written, host)
+        if answer.written:
+            raise Error(f"a call has written {answer.written!r} in its copy of the sent files on "
+                        f"{host}, and such files do not return. Return the data from the call, or "
+                        "write it to a shared folder")
 
     def _is_repeated(self, draw: generators.Draw) -> bool:
         if len(self._draws) >= _DRAWS_MAX:

@@ -37,8 +37,8 @@ def pack_bytes(calls: Calls, retries: int | None = None) -> bytes:
     seeds = calls.seeds or [future.seeds for future in calls.targets]
     first = calls.targets.start if calls.seeds else 0
     return pickle.dumps(tuple(Pack(job.number, job.function, job.is_constant, calls.classes,
-                                   calls.parents, calls.surroundings, int(job.style), calls.items,
-                                   retries, job.found.is_data, seeds, first)), 5)
+                                   calls.parents, bytes(calls.surroundings), int(job.style),
+                                   calls.items, retries, job.found.is_data, seeds, first)), 5)
 
 
 def move_function_to_file(job: Job, folder: BlobFolder) -> None:
@@ -55,7 +55,7 @@ def label_of(calls: Calls) -> bytes:
 
 
 def blobs_of(calls: Calls) -> Iterator[Blob]:
-    snapshots: list[Any] = [calls.job.function or (), calls.classes or (),
+    snapshots: list[Any] = [calls.job.function or (), calls.classes or (), calls.surroundings.blobs,
                             *(calls.parents or {}).values()]
     if tuple in set(map(type, calls.items)):
         snapshots += [item for item in calls.items if type(item) is tuple]

@@ -110,7 +110,7 @@ class Calls:
     items: list[Any]
     targets: Any
     item_bytes: int  # of the largest item
-    surroundings: bytes = b""
+    surroundings: Any = b""  # a Message of surroundings.py
     # These stay alive until the calls end, because their results may name them by their tokens.
     own_classes: dict[int, type] = dataclasses.field(default_factory=dict)
     classes: Snapshot | None = None  # those that the items name by their tokens

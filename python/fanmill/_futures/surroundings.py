@@ -4,7 +4,6 @@ Each call checks all cheap parts of it, so the checks avoid calls that release t
 """
 from __future__ import annotations
 
-import collections
 import contextlib
 import logging
 import os
@@ -12,34 +11,45 @@ import pickle
 import sys
 import threading
 import time
-from types import CodeType, FunctionType
+from types import CodeType, FrameType, FunctionType
 from typing import Any, Callable, Container, Iterable, Iterator
 
+from .._errors import Error
 from .._function import with_lf
 from .._identity import identity_of
 from .._software import Software
 from .._spec import _module_path
 from .._system import cwd_reader
-from .._warnings import place_of_caller, warn_caller
-from .differences import Differences, of_late_change, of_stranded
-from .literals import OwnVariables
+from .baseline import Baseline
+from .changes import Changes, Choice
 from .messages import Surroundings, source_checksum, source_file
 from .reach import Reach
 from .search import Search, Variable
+from .sent_files import SentFiles
+from .sites import Site, Sites
 from .values import blobs, settings
-from .values.blobs import BlobFolder
-from .values.fingerprints import COMPILER
-from .values.modules import Budget, Key, is_users, stamp_of
+from .values.blobs import Blob, BlobFolder
+from .values.fingerprints import Owners
+from .values.modules import Budget, Key, is_users, origins_of
+from .values.module_snapshots import ModuleFreezer
 from .values.streams import generators_in
 
 _REACHES_MAX = 128
-_CUT_REACHES_MAX = 8
+_SLOW_REACHES_MAX = 8
 _QUICK_MODULES = 64
 _LEVEL_PROBE = "fanmill"
 
+_NOWHERE = Site((), [])
 _getcwd = cwd_reader()
 # The checksum of each module of the user, behind the objects that a reload replaces.
 _versions: dict[str, tuple[list[object], int]] = {}
+
+
+class Message(bytes):
+    """The pickle of some Surroundings. It keeps the files and the classes of their variables."""
+
+    blobs: list[Blob]
+    choice: Choice
 
 
 class Observer:
@@ -47,8 +57,10 @@ class Observer:
 
     def __init__(self, folder: BlobFolder, has_own_cwd: bool, is_private: bool,
                  changes: Callable[[], bytes], sent: Iterable[str], software: Software,
-                 differences: Differences) -> None:
-        self._differences = differences
+                 hash_seed: str) -> None:
+        self._changed = Changes(Baseline(hash_seed),
+                                ModuleFreezer(folder, is_private).freeze_variable)
+        self._sites = Sites()
         self._software = software
         self._lock = threading.RLock()
         self._folder = folder
@@ -57,79 +69,77 @@ class Observer:
         self._saved: set[int] = set()  # the checksums of the sources in the cluster's folder
         self._environment = getattr(os.environ, "_data")
         self._changes = changes
-        self._sent = {path: stamp_of(path) for path in sent}
+        self._sent = SentFiles(sent)
         self._reaches: dict[tuple[int, ...], Reach] = {}
-        self._retired: collections.deque[Reach] = collections.deque(maxlen=_REACHES_MAX)
+        # Each has had a call at this site and time, and no later reading.
+        self._unread: dict[Key, tuple[Variable, Site, float]] = {}
         self._large: dict[Key, Variable] = {}
-        self._cut: dict[tuple[int, ...], Reach] = {}  # their searches are too slow to repeat
-        self._of_initializer: OwnVariables | None = None
+        self._slow: dict[tuple[int, ...], Reach] = {}  # their searches are too slow to repeat
         self._first_argv = list(sys.argv)
         self.has_generators = False  # Some code has used a module with a random generator.
         self._budgets = Budget(), Budget()
         self._due = self._pause = self._asked_at = 0.0
         self._read()
 
-    def for_initializer(self, code: dict[int, Any], values: settings.Settings) -> bytes:
+    def for_initializer(self, code: dict[int, Any], values: settings.Settings) -> Message:
         """A process may start after an edit, so these surroundings name no versions."""
-        reach = Reach(Search(code.values(), self._large))
-        self._of_initializer = reach.own
-        return pickle.dumps(tuple(self._state._replace(
-            files={}, settings=values, argv=list(map(str, self._first_argv)),
-            assignments=reach.choice.assignments)))
+        search = Search(code.values(), self._large, has_stores=True)
+        self._changed.initializer = search.functions
+        return _message_of(self._state._replace(
+            files={}, settings=values, argv=list(map(str, self._first_argv))),
+            self._changed.choose(search))
 
-    def for_calls(self, code: dict[int, Any], values: settings.Settings | None = None) -> bytes:
+    def for_calls(self, code: dict[int, Any], values: settings.Settings | None = None,
+                  caller: FrameType | None = None, is_map: bool = False) -> Message:
         """Returns the message for calls that use this code. Equal messages are mostly identical.
 
-        `values` are the settings at the start of a map; None: the present ones.
+        `values` are the settings at the start of a map; None: the present ones. It raises Error if
+        the calls would lack a value of the program.
         """
         reach = self._reaches.get(key := tuple(code))
         now = time.monotonic()
         pause, self._asked_at = now - self._asked_at, now
         is_stale = not self._seems_current() or bool(reach and not reach.seems_current())
-        if is_stale or not reach or now >= self._due or pause > self._pause or (
-                now >= reach.due or pause > reach.pause):
+        if is_stale or is_map or not reach or now >= self._due or pause > self._pause or (
+                now >= reach.due or pause > reach.pause
+                or reach.contents and reach.needs_reading(self._sites.present(caller))):
             with self._lock:
-                reach = self._check(key, code, is_stale, pause)
+                reach = self._check(key, code, is_stale, pause, is_map)
                 self._asked_at = time.monotonic()
         reach.used_at = now
         if values is None and (values := settings.pinned.get()) is None:
             values = settings.of_program()
         state, message = self._state, reach.message
         if message[0] is not state or message[1] != values:
-            message = reach.message = state, values, pickle.dumps(
-                tuple(state._replace(fingerprints=reach.fingerprints, settings=values,
-                                     assignments=reach.choice.assignments)))
+            with self._lock:
+                if not reach.choice or message[1].get(settings.FILTERS) != values.get(
+                        settings.FILTERS):
+                    reach.choice = self._changed.choose(reach.search)
+            message = reach.message = state, values, _message_of(
+                state._replace(settings=values), reach.choice)
+            self._asked_at = time.monotonic()
         return message[2]
 
     def generators_of(self, code: dict[int, Any]) -> list[tuple[str, Any]]:
         """Returns the generators in the modules that this code uses. REQUIRES: for_calls()."""
         if not (reach := self._reaches.get(key := tuple(code))):
             with self._lock:
-                reach = self._check(key, code, False, 0.0)
+                reach = self._check(key, code, False, 0.0, False)
         return [found for each in reach.with_generators for found in generators_in(*each)]
 
-    def before_map(self, code: dict[int, Any], is_detached: bool) -> None:
-        """Checks more contents than the budgets allow, because a map needs only one check."""
-        with self._lock:
-            reach = self._reaches.get(key := tuple(code))
-            reach = self._check(key, code, not self._seems_current() or bool(
-                reach and not reach.seems_current()), 0.0)
-            if not reach.has_same_contents(reads_all=is_detached):
-                reach = self._check(key, code, True, 0.0)
-            if is_detached:  # attach() would be too late
-                stranded = list(reach.own.stranded(reach.choice.withheld))
-                self._differences.warn(stranded, of_stranded, place_of_caller())
-
     def check_last_calls(self) -> None:
-        """Warns of a change that the calls since the last full check may have missed."""
+        """Raises Error if the last calls may have missed a change."""
         with self._lock:
             self._retire()
-            keys = [key for reach in self._retired for key, each in reach.unchecked(reach.used_at)
-                    if each.has_changed()]
-            self._retired.clear()
             self._large.clear()
-            self._cut.clear()
-            self._differences.warn([*dict.fromkeys(keys)], of_late_change, place_of_caller())
+            self._slow.clear()
+            try:
+                owners: Owners = {}
+                for variable, _, _ in self._unread.values():
+                    variable.has_changed(owners)
+                self._check_unread(None)
+            finally:
+                self._unread.clear()
 
     def sources(self, known: Container[int] = ()) -> dict[int, bytes]:
         """Returns the files of the user's modules by their checksum, if the program runs those."""
@@ -142,17 +152,16 @@ class Observer:
                         sources[checksum] = with_lf(source)
         return sources
 
-    def extend(self, message: bytes, code: dict[int, Any]) -> bytes:
+    def extend(self, message: Message, code: dict[int, Any]) -> Message:
         """Adds the variables of further code to the message of a call that has waited."""
         first = Surroundings(*pickle.loads(message))
-        later = Surroundings(*pickle.loads(self.for_calls(code, first.settings)))
-        if later.files != first.files:
+        later = self.for_calls(code, first.settings)
+        if Surroundings(*pickle.loads(later)).files != first.files:
             return message
-        fingerprints = {**later.fingerprints, **first.fingerprints}
-        further = {key: each for key, each in later.assignments.items()
-                   if key not in first.fingerprints}
-        return pickle.dumps(tuple(first._replace(fingerprints=fingerprints,
-                                                 assignments={**further, **first.assignments})))
+        old, new = message.choice, later.choice
+        further = {key: each for key, each in new.parcels.items() if key not in old.used}
+        return _message_of(first, old._replace(parcels={**old.parcels, **further},
+                                               caches=[*old.caches, *new.caches]))
 
     def _seems_current(self) -> bool:
         modules = sys.modules
@@ -164,43 +173,81 @@ class Observer:
                 and self._environment == self._variables and self._folder.kept == self._state.kept
                 and _level_cache().get(_LEVEL_PROBE) is self._probe)
 
-    def _check(self, key: tuple[int, ...], code: dict[int, Any], is_stale: bool,
-               pause: float) -> Reach:
+    def _check(self, key: tuple[int, ...], code: dict[int, Any], is_stale: bool, pause: float,
+               is_map: bool) -> Reach:
         now, reach = time.monotonic(), self._reaches.get(key)
         of_modules, of_files = self._budgets
-        is_stale = is_stale or bool(reach and not reach.is_current(now, pause))
         if not is_stale and (not reach or of_modules.allows(now, pause)):
             with of_modules:
                 is_stale = _checksums_of(self._modules) != self._state.files
         if not (is_stale or reach):  # New code may name further variables.
             is_stale = self._changes() != self._state.variables
         if of_files.allows(now, pause):
-            self._check_sent(of_files)
-        if is_stale:
-            self._reaches.pop(key, None)
-            self._retire()
-            files = self._state.files
-            self._read()
-            if not files.items() <= self._state.files.items():
-                self._large.clear()
-                self._cut.clear()
+            self._due = 0.0  # After an error, the next call fails too.
+            with of_files:
+                self._sent.check()
+                is_stale |= self._changed.baseline.forget_if_outdated()
+        elif is_stale:
+            self._changed.baseline.forget_if_outdated()
         self._due = min(each.due for each in self._budgets)
         self._pause = min(each.pause for each in self._budgets)
-        return self._add_reach(key, code) if is_stale or not reach else reach
+        while True:
+            if is_stale:
+                self._renew()
+            reach = self._reaches.get(key) or self._add_reach(key, code)
+            site = self._sites.present() if reach.contents else _NOWHERE
+            if reach.is_current(site, now, pause, is_map):
+                return reach
+            is_stale = True
+
+    def _renew(self) -> None:
+        self._retire()
+        files = self._state.files
+        self._read()
+        if not files.items() <= self._state.files.items():
+            self._large.clear()
+            self._slow.clear()
+            self._changed.baseline.forget()
+        if self._unread:
+            self._check_unread(self._sites.present())
+
+    def _check_unread(self, present: Site | None) -> None:
+        """A visible write between two sites explains a change. Any other may precede a call."""
+        missed = []
+        for key, (variable, site, used_at) in list(self._unread.items()):
+            if variable.is_outdated or variable.same_at >= used_at:
+                del self._unread[key]
+            if variable.is_outdated and variable.same_at < used_at and (site is present or not any(
+                    each and each.has_write_nearby(key, variable.value)
+                    for each in (site, present))):
+                missed.append(".".join(key))
+        for name in missed:
+            raise Error(f"the program has changed {name} in place, perhaps before the last calls, "
+                        "which then had its earlier value. Assign a new object to the variable, or "
+                        "write to it by its name")
 
     def _add_reach(self, key: tuple[int, ...], code: dict[int, Any]) -> Reach:
         if len(self._reaches) >= _REACHES_MAX:
             self._retire()
-        last = self._cut.pop(key, None)
+        last = self._slow.pop(key, None)
         reach = self._reaches[key] = last and last.renewed() or Reach(
-            Search(code.values(), self._large), self._of_initializer)
+            Search(code.values(), self._large))
         self.has_generators |= bool(reach.with_generators)
-        if reach.search.is_cut():
-            self._cut = {**dict([*self._cut.items()][1 - _CUT_REACHES_MAX:]), key: reach}
+        if reach.search.is_slow():
+            self._slow = {**dict([*self._slow.items()][1 - _SLOW_REACHES_MAX:]), key: reach}
         return reach
 
     def _retire(self) -> None:
-        self._retired += (each for each in self._reaches.values() if each.unchecked(each.used_at))
+        owners: Owners = {}
+        for reach in self._reaches.values():
+            for key, each in reach.contents.items() if reach.site else ():
+                is_unread = each.same_at < reach.used_at
+                if is_unread and not each.budget and not reach.search.is_slow():
+                    each.has_changed(owners)
+                if reach.site and each.is_outdated:
+                    reach.site.restless.add(key)
+                if reach.site and is_unread:
+                    self._unread[key] = each, reach.site, reach.used_at
         self._reaches.clear()
 
     def _read(self) -> None:
@@ -218,8 +265,8 @@ class Observer:
         self._state = Surroundings(
             cwd, identity_of(cwd), _split_path(self._software),
             self._changes(), _levels(),
-            set(self._folder.kept), _checksums_of(self._modules), {}, COMPILER, {},
-            dict(_origins_of(self._modules)), {},
+            set(self._folder.kept), _checksums_of(self._modules), {},
+            dict(origins_of(self._modules)), {}, [],
             None if self._argv == self._first_argv else list(map(str, self._argv)))
         if self._is_private:  # a process may start after the next edit
             for checksum, source in self.sources(self._saved).items():
@@ -229,21 +276,22 @@ class Observer:
                               f"{folder}/{source_file(checksum)}")
                     self._saved.add(checksum)
 
-    def _check_sent(self, budget: Budget) -> None:
-        with budget:
-            changed = [path for path, stamp in self._sent.items() if stamp_of(path) != stamp]
-        if changed:
-            self._due = budget.due = 0.0  # if a filter raises the warning, the next call fails too
-            warn_caller(f"{changed[0]} has changed since the executor sent it, and the calls get "
-                        "its earlier version. Make a new Executor to send it again")
-            self._sent = {}
+
+def reassigned(earlier: Message, later: Message) -> list[Key]:
+    """Returns the variables to which two messages give different values."""
+    old, new = earlier.choice, later.choice
+    return [key for key in {**old.parcels, **new.parcels}
+            if key in old.used and key in new.used and key not in new.own_writes
+            and old.parcels.get(key) != new.parcels.get(key)]
 
 
-def reassigned(earlier: bytes, later: bytes) -> list[Key]:
-    """Returns the variables that two messages use, and to which they assign different values."""
-    old, new = (Surroundings(*pickle.loads(each)) for each in (earlier, later))
-    return [key for key in old.fingerprints
-            if key in new.fingerprints and old.assignments.get(key) != new.assignments.get(key)]
+def _message_of(state: Surroundings, choice: Choice) -> Message:
+    message = Message(pickle.dumps(tuple(state._replace(parcels=choice.parcels,
+                                                        caches=choice.caches))))
+    message.choice = choice
+    message.blobs = [part for parcel in choice.parcels.values() if parcel
+                     for part in parcel[0] if type(part) is Blob]
+    return message
 
 
 def _checksums_of(names: list[str]) -> dict[str, int]:
@@ -261,15 +309,6 @@ def _checksums_of(names: list[str]) -> dict[str, int]:
         if known:
             checksums[name] = known[1]
     return checksums
-
-
-def _origins_of(names: list[str]) -> Iterator[tuple[str, str]]:
-    """A program may import a file by its path, or remove a folder from sys.path after an import."""
-    for name in names:
-        if "." not in name and (path := getattr(sys.modules.get(name), "__file__", None)):
-            folder, stem = os.path.split(str(path).removesuffix(".py").removesuffix("/__init__"))
-            if stem != name or folder not in sys.path:
-                yield name, str(path)
 
 
 def _autoreloads() -> dict[str, float]:

@@ -14,6 +14,7 @@ from ..._cures import CURES, own_option
 from ..values import blobs, classes, generators, snapshots
 from ..values.snapshots import ATOMS, BLOB_BYTES_MIN, Snapshot, collect_globals, thaw
 from ..values.streams import is_generator
+from .assigned import changed_after_initializer
 from .marks import mark_of
 from .own_settings import OwnSettings
 from .seeds import INITIALIZER, Streams
@@ -136,11 +137,9 @@ class Loader:
         value = names.get(name, _MISSING)
         if value is kept.value:
             return
-        if value is not _MISSING and self._mark(value) != kept.first:
-            self.warnings.append(
-                f"the program has changed {name!r} since it made the executor, but the calls keep "
-                "the value that the initializer has set. Make a new Executor, or use another "
-                "variable for the initializer")
+        if value is not _MISSING and (mark := self._mark(value)) != kept.first and (
+                mark != self._mark(kept.value)):
+            raise changed_after_initializer(name)
         if isinstance(owner, type):
             type.__setattr__(owner, name, kept.value)
         else:

@@ -6,6 +6,7 @@ import locale  # noqa: F401  # no import hook would see its built-in part
 import os
 from typing import Iterator
 
+from ..._errors import Error
 from ..values import settings
 from ..values.filters import ToolFilters
 from ..values.settings import Key, Settings
@@ -15,7 +16,7 @@ class OwnSettings:
     """A setting that the program has left alone stays as the calls leave it, as in a plain loop."""
 
     def __init__(self) -> None:
-        self.refusals: dict[Key, str] = {}  # the warnings for the present settings
+        self._refusals: dict[Key, str] = {}  # the errors for the present settings
         self._programs: Settings = {}
         self._wanted: Settings = {}  # the same, without those that the process has set later
         self._own: Settings = {}  # from the initializer, the environment, or a module of the calls
@@ -27,7 +28,7 @@ class OwnSettings:
         new = dict(new)
         self.filters.follow(new.pop(settings.FILTERS, ()))
         for key in settings.differences(self._programs, new):
-            self.refusals.pop(key, None)
+            self._refusals.pop(key, None)
             if key in new:
                 self._wanted[key] = new[key]
             else:
@@ -40,6 +41,10 @@ class OwnSettings:
         for key in list(self._wanted):
             if library in (None, key[0]):
                 self._write(key, self._wanted)
+
+    def check(self) -> None:
+        for text in self._refusals.values():
+            raise Error(text)
 
     def before_calls(self) -> None:
         if self._wanted and not self._wanted.items() <= settings.changed().items():
@@ -97,8 +102,7 @@ class OwnSettings:
             if key in self._wanted:
                 value = self._wanted.pop(key)
                 shown = "" if type(value) is bytes else f"={value!r}"
-                self.refusals[key] = (
+                self._refusals[key] = (
                     f"{os.uname().nodename} refuses the program's setting {key[1]}"
-                    f"{shown} of {key[0].lstrip('_')} ({error}), so results may "
-                    "differ. Install the same libraries and locales there, or change the setting "
-                    "in the initializer instead")
+                    f"{shown} of {key[0].lstrip('_')} ({error}). Install the same "
+                    "libraries and locales there, or change the setting in the initializer instead")

@@ -13,7 +13,7 @@ import types
 from typing import Any, Callable
 
 from ... import __version__
-from ..._errors import Failed
+from ..._errors import Error, Failed
 from ..._tool import Parts, answer_tasks, take_pipes
 from ..messages import (ANSWER_LINE, EARLY_VARIABLE, INLINE_BYTES_MAX, RAISED_CODE, SETUP_FILE,
                         Answer, Frame, Pack, Setup, Style, Surroundings)
@@ -82,6 +82,9 @@ class _Calls:
             answer.errors.update((at, error) for error in again.errors.values())
         return answer
 
+    def forget_function(self) -> None:
+        self._copy = None
+
     def _begin(self, pack: Pack) -> tuple[Copy, Answer]:
         self._loader.parents = pack.parents or {}
         if self._copy is None or not self._copy.serves(pack):
@@ -111,6 +114,11 @@ class _Calls:
                         load, answer, stop, copy.look)
         if is_watched:
             self._stalls.end()
+        try:
+            self._imports.check()
+        except Error as error:  # An import in one of these calls has caused it.
+            frozen = freeze_error(error, self.error_freezer)
+            answer.errors.update(dict.fromkeys(range(first, len(answer.values)), frozen))
         seconds = time.monotonic() - begun
         copy.check(seconds / (len(answer.values) - first))
         return seconds
@@ -150,13 +158,13 @@ class _Runner:
         self.printer = Printer(is_private)
         first = Surroundings(*pickle.loads(setup.surroundings))
         self._process = Process(setup, first)
-        self._assigned, self._streams = Assigned(first.assignments), Streams()
+        self._loader, self._streams = Loader(folder), Streams()
+        self._assigned = Assigned(first.parcels, self._loader.read, self._on_assignment)
         self._surroundings = b""
         self._imports = Imports(os.path.dirname(folder) if is_private else folder,
                                 first.origins, self._process.settings, self._assigned,
                                 self._streams)
         sys.meta_path.insert(0, self._imports)
-        self._loader = Loader(folder)
         self._lost_files = LostFiles()
         self._is_private = is_private
         self._file_bytes = 0
@@ -192,19 +200,22 @@ class _Runner:
             answer = self._run(pack)
             self._streams.locate = None  # It refers to the results.
             self._loader.after_pack(len(message))
-        warnings = [*self._process.settings.refusals.values(), *set(self._loader.warnings)]
+        warnings = list(set(self._loader.warnings))
         self._loader.warnings.clear()
         chunks, large = buffers.dump((
             *answer[:5], self.printer.take(), warnings, generators.take_draws(),
             self._imports.take_packages(), answer.is_broken,
-            self._lost_files.take(pack.job, answer.seconds), self._imports.differing_variables(),
-            self._assigned.old_caches, self._file_bytes))
+            self._lost_files.take(pack.job, answer.seconds), [], {}, self._file_bytes))
         self._file_bytes = 0
         if answer.errors and pack.retries is not None:
             self._fail(answer, b"".join(chunks))
         if self._is_private and sum(map(len, chunks)) > INLINE_BYTES_MAX:
             return pickle.dumps(blobs.write(self._loader.folder, b"".join(chunks)))
         return Parts(buffers.join(chunks, large)) if large or len(chunks) > 1 else chunks[0]
+
+    def _on_assignment(self, module: Any) -> None:
+        self._calls.forget_function()  # It may name a variable.
+        self._streams.add_module(module)
 
     def _store(self, data: blobs.Buffer) -> str:
         self._file_bytes += len(data)
@@ -228,8 +239,10 @@ class _Runner:
             surroundings = Surroundings(*pickle.loads(pack.surroundings))
             self._process.follow(surroundings)
             self._imports.expect(surroundings)
-            self._assigned.follow(surroundings.assignments, surroundings.fingerprints.keys(),
-                                  has_run=not self._is_new)
+            if not self._assigned.follow(surroundings.parcels, surroundings.caches,
+                                         has_run=not self._is_new and pack.retries is None):
+                self.is_over = True
+                return Answer([], [], {})
             self._loader.keep_only(surroundings.kept)
         self._process.settings.before_calls()
         if pack.retries is not None:

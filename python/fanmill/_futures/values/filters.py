@@ -35,14 +35,11 @@ def is_error(text: str, kind: type, line: int, module: str) -> bool:
     return any(each[0] == "error" for each in _matching(text, kind, line, module)[:1])
 
 
-def has_error() -> bool:
-    return any(each[0] == "error" for each in warnings.filters)
-
-
-def is_accepted(text: str, kind: type, line: int, module: str) -> bool:
-    """Returns True if the program has asked to ignore this very warning."""
-    return any(each[0] == "ignore" for each in _matching(text, kind, line, module)[:1]) and (
-        not is_hidden_unasked(text, kind, line, module))
+def is_ignored_by_text(text: str) -> bool:
+    """Returns True if a filter ignores this very RuntimeWarning, and not all of them."""
+    return any(action == "ignore" and hasattr(texts, "match") and texts.match(text)
+               and not texts.match("") and issubclass(RuntimeWarning, kinds)
+               for action, texts, kinds, _, _ in warnings.filters)
 
 
 def is_hidden_unasked(text: str, kind: type, line: int, module: str) -> bool:

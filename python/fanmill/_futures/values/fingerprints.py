@@ -8,21 +8,19 @@ import os
 import pickle
 import sys
 import zlib
-from types import FunctionType, ModuleType
+from types import FunctionType, MethodType, ModuleType
 from typing import Any, NamedTuple
 
+from .modules import is_of_script
 from .parts import (Attributes, Unreadable, arrays_of, attributes_of, has_settings, is_own,
                     parts_of, reduced)
-from .sent_project import with_original_paths
 from .streams import is_generator
 
-# Equal source gives equal code only to equal compilers.
-COMPILER = f"{sys.version_info[:3]} {sys.flags.optimize} {os.name}"
-TOO_LARGE = -2  # the checksum of each value above the limits
-BYTES_MAX = 4 << 30
-
-_PARTS_MAX = 10_000  # a large container of plain data is one part, and so is an array
+# A large container of plain data is one part, and so is an array. A value with more parts counts by
+# its pickle, which is quicker, but may differ for equal values. It then travels without need.
+_PARTS_MAX = 50_000
 _MEMBERS_PER_PART, _BYTES_PER_PART = 16, 4096  # these take as long to read
+_PICKLED_BYTES_PER_PART = 32
 _SINGLY_MAX = 3000  # parts of a value that the reader takes singly, although they are plain
 _DEPTH_MAX = 30  # of the recursion; deeper parts wait in a list
 _MEMBER_BYTES_MAX = 1024  # on average, in a container that counts as one part
@@ -40,27 +38,44 @@ class Fingerprint(NamedTuple):
     is_whole: bool  # False: it has a part that belongs to its process, such as a lock
     code: list[Any]  # its functions, classes and modules
     generators: list[Any]
+    has_script: bool  # it has code of the script, whose globals count as its parts
     parts: int
     work: int  # its parts, and as many more as its arrays and large containers are worth
 
 
-def fingerprint(value: Any, module: ModuleType, bytes_max: int = BYTES_MAX) -> Fingerprint:
-    reader = _Reader(module, bytes_max)
+Owners = dict[int, Fingerprint]  # of the objects of methods, by their ids
+
+
+def fingerprint(value: Any, owners: Owners | None = None,
+                work_max: int | None = None) -> Fingerprint:
+    """The checksum is None if the value needs more work than that.
+
+    A module may export hundreds of methods of one object, so readings at one time share `owners`.
+    """
+    if type(value) is MethodType and is_own(type(value.__self__)):
+        owners, key = {} if owners is None else owners, id(value.__self__)
+        owner = owners.get(key) or owners.setdefault(
+            key, fingerprint(value.__self__, None, work_max))
+        own = fingerprint((value.__func__, owner.checksum), None, work_max)
+        return own._replace(checksum=owner.checksum and own.checksum, code=own.code + owner.code,
+                            generators=owner.generators, has_script=owner.has_script)
+    reader = _Reader(work_max)
     checksum: int | None = None
     try:
         checksum = reader.checksum(value)
     except _TooLarge:
-        checksum = TOO_LARGE
+        if work_max is None:
+            checksum = _WholePickler().run(value, reader)
     except Exception:  # another thread changes it
         pass
-    work = reader.parts + reader.members // _MEMBERS_PER_PART + reader.size // _BYTES_PER_PART
-    return Fingerprint(checksum, reader.is_whole, reader.code, reader.generators, reader.parts,
-                       work)
+    work = reader.parts + reader.size // _BYTES_PER_PART
+    return Fingerprint(checksum, reader.is_whole, reader.code, reader.generators, reader.has_script,
+                       reader.parts, work)
 
 
 def plain_checksum(value: Any) -> int | None:
     """Reads atoms in built-in containers quickly, but only for a comparison in this process."""
-    found = _PlainPickler(BYTES_MAX).run(value)
+    found = _PlainPickler(sys.maxsize).run(value)
     return found and found[0]
 
 
@@ -81,19 +96,19 @@ class _TooLarge(Exception):
 class _Checksum:
     checksum = size = 0
 
-    def __init__(self, bytes_max: int, refused: bytes) -> None:
-        self._bytes_max, self._refused = bytes_max, refused
+    def __init__(self, bytes_max: int) -> None:
+        self._bytes_max = bytes_max
 
-    def write(self, data: bytes) -> None:
-        self.size += len(data)
-        if self.size > self._bytes_max or self._refused and self._refused in data:
+    def write(self, data: Any) -> None:
+        self.size += memoryview(data).nbytes
+        if self.size > self._bytes_max:
             raise ValueError("the value is refused")
         self.checksum = zlib.crc32(data, self.checksum)
 
 
 class _PlainPickler(pickle.Pickler):
-    def __init__(self, bytes_max: int, refused: bytes = b"") -> None:
-        self._target = _Checksum(bytes_max, refused)
+    def __init__(self, bytes_max: int) -> None:
+        self._target = _Checksum(bytes_max)
         super().__init__(self._target, 5)
 
     def run(self, value: Any) -> tuple[int, int] | None:
@@ -106,6 +121,39 @@ class _PlainPickler(pickle.Pickler):
 
     def reducer_override(self, value: Any) -> Any:
         raise ValueError("the value is not plain")
+
+
+class _WholePickler(pickle.Pickler):
+    """Its pickle is never loaded, so it takes any value apart."""
+
+    def __init__(self) -> None:
+        self._target = _Checksum(sys.maxsize)
+        super().__init__(self._target, 5,
+                         buffer_callback=lambda each: self._target.write(each.raw()))
+
+    def run(self, value: Any, reader: _Reader) -> int | None:
+        self._reader = reader
+        try:
+            self.dump(value)
+        except Exception:
+            return None
+        reader.size += self._target.size * _BYTES_PER_PART // _PICKLED_BYTES_PER_PART
+        return self._target.checksum
+
+    def reducer_override(self, value: Any) -> Any:
+        kind = type(value)
+        if value is int:
+            return NotImplemented
+        if issubclass(kind, (type, ModuleType, FunctionType)):
+            self._reader.code.append(value)
+            return int, (value.__name__,), parts_of(value) if kind is FunctionType else None
+        if is_own(kind) and has_settings(kind):
+            return int, (kind,), dict(attributes_of(value))
+        try:
+            parts = reduced(value)
+        except Unreadable:
+            self._reader.is_whole, parts = False, None
+        return int, (kind,), None if is_generator(kind) else parts
 
 
 class _SmallPickler(_PlainPickler):
@@ -133,21 +181,17 @@ class _Reader:
     Only single parts are independent of the order of their inner sets.
     """
 
-    def __init__(self, module: ModuleType, bytes_max: int) -> None:
-        self.is_whole = True
+    def __init__(self, work_max: int | None) -> None:
+        self.is_whole, self.has_script = True, False
         self.code: list[Any] = []
         self.generators: list[Any] = []
-        self.parts = self.members = self.size = 0
-        self._bytes_max = bytes_max
+        self.parts = self.size = 0
+        self._parts_max = min(_PARTS_MAX, work_max or _PARTS_MAX)
+        self._bytes_max = work_max * _BYTES_PER_PART if work_max else sys.maxsize
         self._texts: dict[int, tuple[str, Any]] = {}  # by id; the entry keeps the id in use
         self._deep: list[Any] = []
         self._depth = 0
         self._is_in_library = False
-        # Paths beside the module differ on a host that has received the module as a copy.
-        root = os.path.dirname(vars(module).get("__file__") or "")
-        for _ in range(module.__name__.count(".") + ("__path__" in vars(module))):
-            root = os.path.dirname(root)
-        self._root = root if len(root) > 1 else ""
 
     def checksum(self, value: Any) -> int:
         texts = [self._text(value, _SINGLY_MAX)]
@@ -158,18 +202,17 @@ class _Reader:
     def _text(self, value: Any, singly: int) -> str:
         kind = type(value)
         self.parts += 1
-        if self.parts > _PARTS_MAX:
+        if self.parts > self._parts_max:
             raise _TooLarge
         if kind in _ATOMS:
             return hex(value) if kind is int else repr(value)
         if issubclass(kind, str):
-            text = with_original_paths(str.replace(value, self._root, ""))
-            return self._bytes(text.encode(errors="surrogatepass"))
+            return self._bytes(str.encode(value, errors="surrogatepass"))
         if issubclass(kind, (bytes, bytearray)):
             return "b" + self._bytes(value)
-        if issubclass(kind, (type, ModuleType)):
+        if issubclass(kind, ModuleType) or issubclass(kind, type) and not is_of_script(value):
             self.code.append(value)
-            return str(value.__name__)
+            return _name_of(value)
         if known := self._texts.get(id(value)):
             return known[0]
         if not self._is_in_library and (
@@ -198,17 +241,21 @@ class _Reader:
                     isinstance(value, collections.deque) and value.maxlen,
                     isinstance(value, collections.defaultdict) and value.default_factory)
             return self._members(value, singly), self._text(rest, singly)
+        if issubclass(kind, type):
+            self.has_script = True
+            return value.__name__, self._text((value.__bases__, Attributes(
+                (name, each) for name, each in vars(value).items()
+                if name[:1] != "_" or type(each) is FunctionType)), singly)
         if kind is FunctionType:
             self.code.append(value)
-        elif is_generator(kind):
+            self.has_script |= is_of_script(value)
+        elif is_generator(kind):  # The calls derive their numbers from its state (rounds.py).
             self.generators.append(value)
+            return None
         if arrays := arrays_of(value):
             return [(each.shape, str(each.dtype), self._elements(each)) for each in arrays]
         if (parts := parts_of(value)) is not None:
             return self._text(parts, singly)
-        if is_generator(kind):  # its seed may come from the operating system
-            self.is_whole = False
-            return None
         return self._of_library(value, singly)
 
     def _of_library(self, value: Any, singly: int) -> object:
@@ -244,17 +291,17 @@ class _Reader:
 
     def _plain(self, members: list[Any], is_ordered: bool) -> int | None:
         """The quick way reads plain data, and a list of equal records with plain attributes."""
+        self._spend(len(members) * _BYTES_PER_PART // _MEMBERS_PER_PART)
         kind = type(members[0])
         if len(members) > _SINGLY_MAX and is_own(kind) and has_settings(kind) and (
                 set(map(type, members)) == {kind}):
             self.code.append(kind)
             members = [(kind.__name__, dict(attributes_of(each))) for each in members]
-        pickler = _PlainPickler(len(members) * _MEMBER_BYTES_MAX, os.fsencode(self._root))
+        pickler = _PlainPickler(len(members) * _MEMBER_BYTES_MAX)
         pickler.fast = True  # it refuses a cycle, on which marshal may not end
         if not (found := pickler.run(members)):
             return None
         self._spend(found[1])
-        self.members += len(members)
         slices = ((at, members[at:at + _SLICE_COUNT])
                   for at in range(0, len(members), _SLICE_COUNT))
         return sum(map(zlib.crc32, map(marshal.dumps, slices if is_ordered else members,
@@ -263,8 +310,10 @@ class _Reader:
     def _elements(self, array: Any) -> object:
         """Leaves out the padding of records and of long doubles."""
         if getattr(array, "filename", None) and array.mode != "c":
-            return None  # the values are those of the file
+            return str(array.filename), array.offset  # the values are those of the file
         array = array.__array__()
+        if 0 in array.strides:  # A broadcast repeats its elements.
+            array = array[tuple(slice(None if each else 1) for each in array.strides)]
         if array.dtype.names:
             return [self._elements(array[name]) for name in array.dtype.names]
         self._spend(array.nbytes)
@@ -288,10 +337,13 @@ class _Reader:
             raise _TooLarge
 
 
+def _name_of(value: Any) -> str:
+    """A script has another name in each process."""
+    if isinstance(value, ModuleType):
+        return value.__name__
+    home = "" if value.__module__ in ("__main__", "__fanmill_main__") else value.__module__
+    return f"{home}.{value.__qualname__}"
+
+
 def _checksum_of(texts: list[str]) -> int:
     return zlib.crc32(",".join(texts).encode(errors="replace"))
-
-
-if sys.platform == "win32":
-    from ..._system import reading_as_hosts
-    _Reader = reading_as_hosts(_Reader)

@@ -14,7 +14,7 @@ import sys
 import zlib
 from typing import Any, Iterator, NamedTuple
 
-from .streams import digest_of, import_hidden, is_generator, library_of
+from .streams import digest_of, import_hidden, library_of
 
 WARNING = ("several calls get equal copies of a random generator, in their arguments or from the "
            "initializer, so they draw the same numbers. Use a global generator, or make one in "
@@ -57,16 +57,6 @@ def record_of(generator: Any) -> Record:
     if len(_records) >= _records_max:
         _forget_unused()
     return _records.get(id(generator)) or _records.setdefault(id(generator), Record(generator))
-
-
-def seeded_state_of(value: Any) -> Any:
-    """Returns the state of a generator of NumPy that has a seed from the program, or else None."""
-    if type(value).__name__ != "Generator" or not is_generator(type(value)):
-        return None
-    bits = getattr(value, "bit_generator", None)
-    entropy = getattr(getattr(bits, "_seed_seq", None), "entropy", None)
-    is_drawn = type(entropy) is int and entropy >> 64  # NumPy takes 128 bits from the system
-    return bits.state if bits and entropy is not None and not is_drawn else None
 
 
 def reduce(generator: Any, found: dict[int, Any]) -> tuple[Any, ...]:

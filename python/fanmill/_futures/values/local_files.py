@@ -36,7 +36,7 @@ def place_of(path: str) -> Place | None:
         status = os.stat(path)
     except OSError:
         return None
-    return _machine(), status.st_dev, status.st_ino
+    return this_machine(), status.st_dev, status.st_ino
 
 
 def reduce_array(array: Any, needs_copy: bool) -> Any:
@@ -67,7 +67,7 @@ def reduce_partd(store: Any) -> Any:
 
 
 @functools.cache
-def _machine() -> str:
+def this_machine() -> str:
     with contextlib.suppress(OSError), open("/proc/sys/kernel/random/boot_id") as file:
         return file.read()
     import socket

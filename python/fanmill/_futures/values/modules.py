@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import functools
 import importlib.util
 import os
@@ -11,12 +12,14 @@ import sys
 import sysconfig
 import time
 from types import BuiltinFunctionType, FunctionType, ModuleType
-from typing import Any
+from typing import Any, Iterator
+
+from ... import _variables
 
 Version = tuple[str, str]  # by `__version__`, and by the installer; each may be empty
 Key = tuple[str, str]  # the name of a module, and the path of a variable in it
 
-MISSING = object()
+MISSING, value_of = _variables.MISSING, _variables.read
 NAMED = (FunctionType, BuiltinFunctionType, type, type(functools.cache(int)))
 
 _STDLIB = os.path.normcase(sysconfig.get_path("stdlib") + "/")
@@ -26,6 +29,9 @@ _BUDGET_SHARE = 0.01
 _BUDGET_BURST_S = 1.0
 _PAUSE_PER_CHECK = 20
 _BUDGET_COST_MIN_S = 5e-6  # the caller spends this much to get to a check
+
+# The tool of a cluster's function imports the program's script like any other module.
+script: contextvars.ContextVar[ModuleType | None] = contextvars.ContextVar("script", default=None)
 
 
 class Budget:
@@ -44,7 +50,10 @@ class Budget:
     def __enter__(self) -> None:
         self._begun = time.monotonic()
 
-    def __exit__(self, *exception: object) -> None:
+    def __exit__(self, error: object, *rest: object) -> None:
+        if error:  # The next call gets the same error.
+            self.due = 0.0
+            return
         now = time.monotonic()
         cost = (now - self._begun + _BUDGET_COST_MIN_S) / _BUDGET_SHARE
         self.pause = cost * _BUDGET_SHARE * _PAUSE_PER_CHECK
@@ -73,12 +82,20 @@ def is_users(module: Any) -> bool:
     if not is_loaded(module):
         return False
     spec: Any = vars(module).get("__spec__")
-    return type(origin := getattr(spec, "origin", None)) is str and is_users_file(spec.name, origin)
+    return type(origin := getattr(spec, "origin", None)) is str and is_users_file(
+        spec.name, origin) or module is script.get()
+
+
+def is_of_script(value: Any) -> bool:
+    """Returns True if an Executor sends this function or class with all the values that it uses."""
+    home = value.__globals__.get("__name__") if type(value) is FunctionType else value.__module__
+    return home == "__main__" and script.get() is None
 
 
 def home_of(value: Any) -> ModuleType | None:
     """Returns the module from which a tool imports a function or a class, or None."""
-    if issubclass(type(value), NAMED) and (name := value.__module__) != "__main__":
+    if issubclass(type(value), NAMED) and (
+            (name := value.__module__) != "__main__" or script.get()):
         found = module = sys.modules.get(name)
         if getattr(module, path := getattr(value, "__qualname__", ""), None) is value:
             return module
@@ -89,12 +106,24 @@ def home_of(value: Any) -> ModuleType | None:
     return None
 
 
-def value_of(key: Key) -> Any:
-    """Returns MISSING if the module is not imported, or lacks the variable."""
-    value: Any = sys.modules.get(key[0])
-    for word in key[1].split("."):
-        value = getattr(value, "__dict__", {}).get(word, MISSING)
-    return value
+def variables_of(module: ModuleType) -> Iterator[str]:
+    """Yields the path of each variable, and of each attribute of the module's classes."""
+    for name, value in list(vars(module).items()):
+        if type(name) is str and name[:2] != "__":
+            yield name
+            with contextlib.suppress(Exception):  # A metaclass may refuse any attribute.
+                if issubclass(type(value), type) and value.__module__ == module.__name__:
+                    yield from [f"{name}.{inner}" for inner in vars(value)]
+
+
+def origins_of(names: list[str]) -> Iterator[tuple[str, str]]:
+    """A program may import a file by its path, or remove a folder from sys.path after an import."""
+    for name in names:
+        if "." not in name and is_users(module := sys.modules.get(name)) and (
+                path := getattr(module, "__file__", None)):
+            folder, stem = os.path.split(str(path).removesuffix(".py").removesuffix("/__init__"))
+            if stem != name or folder not in sys.path:
+                yield name, str(path)
 
 
 def stamp_of(path: str) -> object:

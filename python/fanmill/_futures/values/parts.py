@@ -11,10 +11,11 @@ from types import (BuiltinFunctionType, CodeType, FunctionType, MappingProxyType
                    MemberDescriptorType, MethodType, ModuleType)
 from typing import Any
 
-from .generators import seeded_state_of
-from .modules import home_of, is_users
+from .code import captured, read_code
+from .modules import home_of, is_of_script, is_users
 
 _FIXED = frozenset({int, float, bool, type(None), str, bytes, re.Pattern})
+_CACHED = type(functools.cache(int))
 _PRINTABLE = ("pathlib", "datetime", "decimal", "fractions", "uuid")
 # Dataclasses, the models of Pydantic and the estimators of scikit-learn have one of these.
 _MARKS_OF_SETTINGS = ("__dataclass_fields__", "__pydantic_fields__", "get_params")
@@ -37,10 +38,8 @@ def is_code(value: Any) -> bool:
     return type(value) is FunctionType or _inner_of(value) is not None
 
 
-def has_state(value: Any) -> bool:
-    """Returns False for a function that only an assignment can change."""
-    return type(value) is not FunctionType or bool(
-        value.__closure__ or vars(value) or value.__defaults__ or value.__kwdefaults__)
+def is_cached(value: Any) -> bool:
+    return type(value) is _CACHED
 
 
 def is_fixed(value: Any) -> bool:
@@ -49,9 +48,11 @@ def is_fixed(value: Any) -> bool:
     if kind in (tuple, frozenset):
         return _FIXED.issuperset(map(type, value))
     if kind is FunctionType:
-        return not (value.__closure__ or vars(value) or value.__kwdefaults__) and is_fixed(
-            value.__defaults__)
-    return kind in _FIXED or issubclass(kind, (type, ModuleType, logging.Logger)) or (
+        return not (value.__closure__ or vars(value) or value.__kwdefaults__
+                    or is_of_script(value)) and is_fixed(value.__defaults__)
+    if issubclass(kind, type):
+        return not is_of_script(value)
+    return kind in _FIXED or issubclass(kind, (ModuleType, logging.Logger)) or (
         kind.__module__.startswith("pathlib"))
 
 
@@ -102,7 +103,7 @@ def parts_of(value: Any) -> Any:
                                 if name[:2] != "__" or name in _PYDANTIC_STATE)
     if package == "pandas" and kind.__name__ == "DataFrame":  # a mere read may merge its blocks
         return value.columns, value.index, value.attrs, [each.array for _, each in value.items()]
-    return str(value) if package in _PRINTABLE else seeded_state_of(value)
+    return str(value) if package in _PRINTABLE else None
 
 
 def reduced(value: Any) -> Any:
@@ -146,9 +147,12 @@ def _of_function(function: FunctionType) -> Any:
     name = function.__globals__.get("__name__", "")
     if name == "functools" and "registry" in vars(function):  # singledispatch also has a cache
         return vars(function)["registry"]
+    if is_of_script(function):
+        return (function.__code__, Attributes(vars(function)),
+                list(captured(function, read_code(function.__code__)[0])))
     if not is_users(sys.modules.get(name)) and (
             home_of(function) or "__wrapped__" in vars(function)):
-        return function.__module__, function.__qualname__, Attributes(vars(function))
+        return name, function.__qualname__, Attributes(vars(function))
     cells = []
     for cell in function.__closure__ or ():
         with contextlib.suppress(ValueError):  # the variable has no value yet

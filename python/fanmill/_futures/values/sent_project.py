@@ -6,16 +6,7 @@ import os
 # It names the program's folder that $FANMILL_FILES stands for.
 ORIGIN_VARIABLE = "FANMILL_SENT_FROM"
 
-_ORIGIN = os.environ.get(ORIGIN_VARIABLE, "")
 _FILES = os.environ.get("FANMILL_FILES", "")
-_COPIES = [os.path.realpath(_FILES), _FILES] if _ORIGIN and _FILES else []
-
-
-def with_original_paths(text: str) -> str:
-    """Replaces each path in the copy by the one that the program has for it."""
-    for folder in _COPIES:
-        text = text.replace(folder, _ORIGIN)
-    return text
 
 
 def search_path() -> list[str]:

@@ -1,0 +1,97 @@
+"""Finds the values that an import gives to the variables of the user's modules on this machine.
+
+Python keeps no record of them, so a new process imports the modules. A tool cannot decide that:
+`DEVICE = find_gpu()` differs on its host, although the program has not changed it.
+"""
+from __future__ import annotations
+
+import contextlib
+import os
+import pickle
+import subprocess
+import sys
+from typing import Collection
+
+from .._errors import Error
+from .._software import PACKAGE
+from . import fresh_import
+from .fresh_import import Reply, Request
+from .values.modules import Key, origins_of, stamp_of
+
+_IMPORT_MAX_S = 600.0  # An import may wait for a lock that the program holds.
+_START = ("import sys; sys.path.insert(0, sys.argv[1]); "
+          "from fanmill._futures.fresh_import import main; main()")
+
+
+class Baseline:
+    """`hash_seed` is that of the tools, because it decides the order of a set."""
+
+    def __init__(self, hash_seed: str) -> None:
+        self.hash_seed = hash_seed
+        self.failures: dict[str, str] = {}  # the error of each import that has failed
+        self._checksums: dict[frozenset[str], dict[Key, int | None]] = {}  # by the homes
+        self._place: object = None
+        self._specs: dict[str, object] = {}  # of the modules at that time
+        self._stamps: dict[str, object] = {}  # of the files that the imports have read
+        self._variables: dict[str, str | None] = {}  # Likewise for the environment.
+
+    def forget_if_outdated(self) -> bool:
+        """Returns True if a new import might give other values now."""
+        if self._checksums and (
+                self._place != _place()
+                or any(os.environ.get(name) != value for name, value in self._variables.items())
+                or any(stamp_of(path) != stamp for path, stamp in self._stamps.items())
+                or any(_spec_of(name) is not spec for name, spec in self._specs.items())):
+            self.forget()
+            return True
+        return False
+
+    def is_used(self) -> bool:
+        return bool(self._checksums)
+
+    def forget(self) -> None:
+        for table in self.failures, self._checksums, self._specs, self._stamps, self._variables:
+            table.clear()
+
+    def checksums(self, keys: Collection[Key], homes: frozenset[str]) -> dict[Key, int | None]:
+        """`homes` are the modules of the calls' own code. A failed import gives None."""
+        if not keys:
+            return {}
+        known = self._checksums.setdefault(homes, {})
+        if missing := [key for key in keys if key not in known]:
+            known.update({**self._import(missing, homes), **known})
+        return {key: known.setdefault(key, None) for key in keys}
+
+    def _import(self, keys: list[Key], homes: frozenset[str]) -> dict[Key, int | None]:
+        if fresh_import.is_running:
+            raise Error("a module starts calls during its import; put them into a function")
+        wanted, order = {key[0] for key in keys}, list(sys.modules)
+        main = vars(sys.modules["__main__"])
+        request = Request([name for name in order if name in homes],
+                          [name for name in order if name in wanted and name not in homes],
+                          keys, list(map(str, sys.path)), list(map(str, sys.argv)),
+                          dict(origins_of(order)), str(main.get("__file__")),
+                          main.get("__package__"))
+        reply = Reply({}, dict.fromkeys(wanted, "its process has ended or has hung"), {}, {})
+        with contextlib.suppress(OSError, subprocess.TimeoutExpired, EOFError, pickle.PickleError):
+            reply = Reply(*pickle.loads(subprocess.run(
+                [sys.executable, *["-O"] * sys.flags.optimize, "-c", _START,
+                 os.path.dirname(PACKAGE)], input=pickle.dumps(tuple(request)),
+                stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, timeout=_IMPORT_MAX_S,
+                env={**os.environ, "PYTHONHASHSEED": self.hash_seed}).stdout))
+        self._place = _place()
+        self.failures.update(reply.failures)
+        self._stamps.update(reply.stamps)
+        self._variables.update((name, os.environ.get(name)) for name in reply.variables)
+        self._specs.update((name, _spec_of(name)) for name, _ in [*keys, *reply.checksums])
+        return reply.checksums
+
+
+def _place() -> object:
+    with contextlib.suppress(OSError):
+        return os.getcwd(), *sys.argv
+    return None
+
+
+def _spec_of(name: str) -> object:
+    return getattr(sys.modules.get(name), "__spec__", None)
