@@ -159,7 +159,7 @@ absl::Status FileOptions::WriteTo(v1::Spec& spec) const {
       const RemoteFolder* const top = RemoteFolderOfPattern(files.remote(), pattern);
       const bool is_folder = std::filesystem::is_directory(JoinPath(spec.cwd(), pattern), error) ||
                              (top != nullptr && top->path() == CleanPath(pattern).value_or(""));
-      NoteUrlAsFolder("--return", pattern);
+      if (absl::Status local = RefuseUrl("--return", pattern); !local.ok()) return local;
       *list->Add() = is_folder ? pattern + "/" : pattern;
     }
   }
@@ -210,11 +210,11 @@ absl::Status CheckSentProgram(const v1::Spec& spec, const std::string& program) 
       absl::StrCat("cannot run ", PathText(program), ": it is not executable; use chmod +x"));
 }
 
-void NoteUrlAsFolder(const char* option, const std::string& path) {
-  if (!LooksLikeUrl(path)) return;
-  Say(absl::StrCat(option, " takes no URL, so the files go to the local folder ",
-                   PathText(path.substr(0, path.find('/'))),
-                   ". For a bucket, write --remote out=s3://BUCKET/PREFIX --return out/FILE"));
+absl::Status RefuseUrl(const char* option, const std::string& path) {
+  if (!LooksLikeUrl(path)) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      option,
+      " takes no URL; for a bucket, write --remote out=s3://BUCKET/PREFIX --return out/FILE"));
 }
 
 void AddReturnTo(CommandSpec& app, std::string& folder, const char* by_default) {

@@ -45,8 +45,8 @@ std::string ProgramToSend(const std::string& word,
 // Returns an error if the program exists, but no host could run its copy.
 absl::Status CheckSentProgram(const v1::Spec& spec, const std::string& program);
 
-// Prints a notice if the value of the option looks like a URL.
-void NoteUrlAsFolder(const char* option, const std::string& path);
+// Returns an error if the value of the option looks like a URL.
+absl::Status RefuseUrl(const char* option, const std::string& path);
 
 // Adds --return-to.
 void AddReturnTo(CommandSpec& app, std::string& folder, const char* by_default);

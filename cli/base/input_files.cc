@@ -65,22 +65,22 @@ std::string FirstPathText(const std::string& first, size_t count) {
   return PathText(first) + (count > 1 ? absl::StrCat(" (and ", count - 1, " more)") : "");
 }
 
-// A device or a FIFO can never stand for a folder, but a broken link can.
-void PrintSkippedByEach(WalkResult& found, bool wants_folders) {
-  if (!found.unfollowed.empty()) {
-    Say(absl::StrCat("--each skips the contents of the linked folder ",
-                     FirstPathText(*found.unfollowed.begin(), found.unfollowed.size()),
-                     ", because ** follows no link; match the link with * or by its name"));
+// A broken link may stand for a wanted file or folder. A device or a FIFO is neither.
+absl::Status CheckUnusable(const WalkResult& found, const std::string& cwd, bool wants_folders) {
+  for (const auto& [path, facts] : found.unusable) {
+    const std::string whole = path.starts_with('/') ? path : JoinPath(cwd, path);
+    if (access(whole.c_str(), F_OK) == 0) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("--each: cannot read ", PathText(path), ": ",
+                     facts.fault.ok() ? "it is a broken link" : facts.fault.message(),
+                     "; repair or remove it, or narrow the glob"));
   }
-  std::erase_if(found.unusable, [&](const auto& each) {
-    return wants_folders && !each.second.is_link && each.second.fault.ok();
-  });
-  if (found.unusable.empty()) return;
-  const auto& [path, facts] = *found.unusable.begin();
-  Say(absl::StrCat("--each skips ", FirstPathText(path, found.unusable.size()), ": ",
-                   !facts.fault.ok() ? facts.fault.message()
-                   : facts.is_link   ? "it is a link to a missing or special file"
-                                     : "it is a device, a FIFO or a socket"));
+  if (!wants_folders && !found.unusable.empty()) {
+    Say(absl::StrCat("--each skips ",
+                     FirstPathText(found.unusable.begin()->first, found.unusable.size()),
+                     ": it is a device, a FIFO or a socket"));
+  }
+  return absl::OkStatus();
 }
 
 // Names the first match that a stage with the same `exclude` would leave out.
@@ -145,7 +145,7 @@ absl::Status InputLister::Foresee(const Paths& paths, const TransferWatch& watch
 }
 
 absl::StatusOr<Paths> MatchesOfEach(const pb::Spec& spec, const std::string& glob,
-                                    const Paths& excluded) {
+                                    const Paths& excluded, bool follows_links) {
   if (LooksLikeUrl(glob))
     return absl::InvalidArgumentError("--each takes no URL; " +
                                       CureForUrl(spec, glob, "--each 'in/*'"));
@@ -154,14 +154,16 @@ absl::StatusOr<Paths> MatchesOfEach(const pb::Spec& spec, const std::string& glo
     RETURN_IF_ERROR(IndexOfObjects(spec.files().remote())
                         .Foresee({&glob, 1}, ObjectIndex::Reach::kMatches, WatchRemoteWork));
   }
-  const PathPattern pattern(glob, kEachRules);
+  WalkRules rules = kEachRules;
+  rules.spans_links = follows_links;
+  const PathPattern pattern(glob, rules);
   absl::StatusOr<WalkResult> found = WalkPattern(SourceOfInputs(spec), pattern);
   if (!found.ok()) return AboutWalk("--each: cannot read ", found.status());
   const bool wants_folders = glob.ends_with('/');
   std::erase_if(found->matches, [&](const auto& match) {
     return (match.second.kind == PathFacts::Kind::kFolder) != wants_folders;
   });
-  PrintSkippedByEach(*found, wants_folders);
+  if (follows_links) RETURN_IF_ERROR(CheckUnusable(*found, spec.cwd(), wants_folders));
   PrintIfExcluded(pattern, *found, excluded);
   Paths matches;
   // A leading ./ keeps a name such as -x from becoming an option.

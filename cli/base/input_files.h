@@ -40,11 +40,13 @@ inline absl::StatusOr<pb::FileList> ListInputs(const pb::Spec& spec,
 }
 
 // Returns the sorted files that match, or the folders if the glob ends in a slash. Fails if there
-// is none. Prints a notice on the paths that it skips, and on the matches that it takes although
-// they fit a glob of --exclude.
+// is none. Prints a notice on the special files that it skips, and on the matches that it takes
+// although they fit a glob of --exclude. Without `follows_links`, as in the runs of older versions,
+// it skips broken links and those at **.
 absl::StatusOr<std::vector<std::string>> MatchesOfEach(const pb::Spec& spec,
                                                        const std::string& glob,
-                                                       const std::vector<std::string>& excluded);
+                                                       const std::vector<std::string>& excluded,
+                                                       bool follows_links);
 
 // Returns nullopt if the path is no file.
 std::optional<uint64_t> SizeOfInput(const pb::Spec& spec, std::string_view path);

@@ -94,8 +94,9 @@ void PipeOptions::AddTo(CommandSpec& app) {
   Option* const whole = app.AddFlag(
       "--pipe", stream,
       "cut the input into blocks of whole records, and give each task one block as its stdin. -n "
-      "sets the records in a block, --header repeats the first record in each block, and --csv "
-      "does not cut inside quotes");
+      "sets the records in a block, and --header repeats the first record in each block. It does "
+      "not cut inside a sequence of FASTA or FASTQ, nor inside the quotes of a .csv file or with "
+      "--csv");
   Option* const in_place =
       app.AddFlag("--pipe-part", part,
                   "like --pipe, but each task reads its block from -a FILE, without a copy");
@@ -112,7 +113,7 @@ void PipeOptions::AddTo(CommandSpec& app) {
   AddRecordMark(app, "--recend", recend,
                 "with --pipe, a record ends with TEXT instead of \\n; '' cuts anywhere");
   AddRecordMark(app, "--recstart", recstart,
-                "with --pipe, a record starts with TEXT, such as '>' for FASTA or @ for FASTQ");
+                "with --pipe, a record starts with TEXT, such as 'BEGIN:'");
   AddRecordMark(app, "--header-prefix", header_prefix,
                 "with --pipe, repeat the leading lines that start with TEXT in each block, such as "
                 "'#' for VCF or @ for SAM");

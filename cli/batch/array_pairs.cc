@@ -2,9 +2,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
 #include "cli/input/array_range.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/limits.h"
@@ -14,6 +14,15 @@ namespace fanmill::cli {
 namespace {
 
 constexpr size_t kPartnerRangesMax = 200'000;  // They fit into a spec.
+
+bool SharesIndex(const std::vector<ArrayRange>& one, const std::vector<ArrayRange>& other) {
+  ArrayNumbers left(one);
+  ArrayNumbers right(other);
+  std::optional<int64_t> a = left.Next();
+  std::optional<int64_t> b = right.Next();
+  while (a.has_value() && b.has_value() && a != b) a < b ? a = left.Next() : b = right.Next();
+  return a.has_value() && a == b;
+}
 
 }  // namespace
 
@@ -40,9 +49,10 @@ absl::Status PairArrays(client::Cluster& cluster, pb::Spec& spec) {
       ++number;
     } while (found.has_value() && found < index);
     if (found != index) {
-      Say(absl::StrCat("the array of batch ", batch, " has no index ", *index,
-                       ", so --after-each pairs the tasks by position: the first with the first"));
-      return absl::OkStatus();
+      if (!SharesIndex(*own_parts, *its_parts)) return absl::OkStatus();  // They pair by position.
+      return absl::InvalidArgumentError(
+          absl::StrCat("--after-each: the array of batch ", batch, " has no index ", *index,
+                       ", but has others of this array; narrow --array, or use --after"));
     }
     if (partners.range_count() <= kPartnerRangesMax) partners.Add(number);
   }

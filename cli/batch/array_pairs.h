@@ -7,7 +7,7 @@
 
 namespace fanmill::cli {
 
-// Replaces the spec's partners. Prints a notice if two arrays have to pair by position.
+// Replaces the spec's partners. Refuses two arrays that could pair in both ways.
 absl::Status PairArrays(client::Cluster& cluster, pb::Spec& spec);
 
 }  // namespace fanmill::cli

@@ -3,7 +3,6 @@
 // With --nodes, it has such a task for each part.
 #include "cli/batch/exec.h"
 
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -163,12 +162,6 @@ void NoteSbatchLines(const std::string& script) {
       Printable(ShellQuote(script), PATH_MAX));
 }
 
-void NoteUnreadStdin() {
-  int bytes = 0;
-  if (isatty(STDIN_FILENO) != 0 || ioctl(STDIN_FILENO, FIONREAD, &bytes) != 0 || bytes == 0) return;
-  Say("the command did not get your stdin; add --stdin, or </dev/null to hide this notice");
-}
-
 void DescribeDirectoryOfExec(const ExecOptions& options, const std::string& payload,
                              pb::Spec& spec) {
   if (options.batch.terms.contains("--cwd")) return;
@@ -196,9 +189,7 @@ int Exec(const CommandLine& line, const ExecOptions& options) {
   if (options.files.script) payload = ExecPayload(words);
   if (!payload.ok()) return ExecFailed(payload.status());
   DescribeDirectoryOfExec(options, *payload, *spec);
-  const int code = RunExec(line, *std::move(spec), *payload, *std::move(files), options);
-  if (!options.files.sends_stdin) NoteUnreadStdin();  // A producer has had time to write by now.
-  return code;
+  return RunExec(line, *std::move(spec), *payload, *std::move(files), options);
 }
 
 }  // namespace

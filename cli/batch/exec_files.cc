@@ -1,7 +1,12 @@
 #include "cli/batch/exec_files.h"
 
+#include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
@@ -12,6 +17,7 @@
 #include "cli/base/remote.h"
 #include "cli/base/software.h"
 #include "cli/batch/file_sender.h"
+#include "lib/core/status_macros.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
 
@@ -27,6 +33,30 @@ absl::StatusOr<std::string> ReadWholeStdin() {
     return absl::InvalidArgumentError("--stdin: cannot read stdin: " + ErrorText(errno));
   if (all->size() <= kBlockBytesMax) return *std::move(all);
   return absl::InvalidArgumentError("--stdin takes at most 1 GiB; send a larger file with --send");
+}
+
+// An open pipe counts, because its producer may write later. It reads nothing, because the data
+// may belong to a loop of the caller.
+bool MayStdinHaveData() {
+  struct stat status = {};
+  if (fstat(STDIN_FILENO, &status) != 0) return false;
+  if (S_ISREG(status.st_mode)) return lseek(STDIN_FILENO, 0, SEEK_CUR) < status.st_size;
+  if (S_ISCHR(status.st_mode)) return status.st_rdev != makedev(1, 3) && isatty(STDIN_FILENO) == 0;
+  pollfd end{STDIN_FILENO, POLLRDHUP, 0};
+  int bytes = 0;
+  return poll(&end, 1, 0) <= 0 || (ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes > 0);
+}
+
+// A command can open /dev/stdin again, and would find it readable and empty. R290
+absl::Status LeaveStdinBehind(const std::vector<std::string>& words, pb::Spec& spec) {
+  spec.set_has_unread_stdin(MayStdinHaveData());
+  const auto names_stdin = [](const std::string& word) {
+    return word.ends_with("/dev/stdin") && word.find(' ') == word.npos;
+  };
+  if (!spec.has_unread_stdin() || std::ranges::none_of(words, names_stdin)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "COMMAND names /dev/stdin, but does not get your stdin; add --stdin, or </dev/null for an "
+      "empty input");
 }
 
 }  // namespace
@@ -78,7 +108,10 @@ absl::StatusOr<ExecFiles> ReadExecFiles(const ExecFileOptions& options, FileOpti
       HashCommonFiles(common, spec, files.common, options.script ? &script : nullptr);
   if (!hashed.ok()) return hashed;
   if (absl::Status packed = PackWithProgress(spec, files.software); !packed.ok()) return packed;
-  if (!options.sends_stdin) return files;
+  if (!options.sends_stdin) {
+    RETURN_IF_ERROR(LeaveStdinBehind(words, spec));
+    return files;
+  }
   absl::StatusOr<std::string> block = ReadWholeStdin();
   if (!block.ok()) return block.status();
   files.block = *std::move(block);

@@ -14,7 +14,7 @@
 #include "cli/output/follow.h"
 #include "lib/client/await.h"
 #include "lib/files/paths.h"
-#include "lib/os/file.h"
+#include "lib/transfer/part_file.h"
 
 namespace fanmill::cli {
 namespace {
@@ -76,8 +76,7 @@ void RecordPipedFile(const std::string& path, pb::Spec& spec) {
   if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return;
   pb::Files& files = *spec.mutable_files();
   files.set_piped_file(client::RealPath(".", path));
-  files.set_part_file_bytes(static_cast<uint64_t>(status.st_size));
-  files.set_part_modified_ns(ModifiedNs(status));
+  SetPartStamp(status, files);
 }
 
 }  // namespace fanmill::cli

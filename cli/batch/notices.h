@@ -3,9 +3,6 @@
 #ifndef FANMILL_CLI_BATCH_NOTICES_H_
 #define FANMILL_CLI_BATCH_NOTICES_H_
 
-#include <optional>
-#include <string>
-#include <utility>
 #include <vector>
 
 #include "lib/client/problem.h"
@@ -17,11 +14,6 @@ namespace fanmill::cli {
 // REQUIRES: the spec has the user's command (WithOwnCommand).
 std::vector<Problem> NoticesFor(const pb::Spec& spec, client::WorkerFacts& workers,
                                 OptionName name_of);
-
-// Returns both paths of a program of the command, if the two values of PATH give different ones.
-std::optional<std::pair<std::string, std::string>> FindOtherProgram(const pb::Spec& spec,
-                                                                    const std::string& one,
-                                                                    const std::string& other);
 
 }  // namespace fanmill::cli
 

@@ -340,7 +340,8 @@ int SendRetry(const ClusterOptions& cluster_options, const RetryOptions& options
   absl::Status prepared = AddNumbers(numbers, options, spec);
   if (prepared.ok()) prepared = CheckRetryInputs(cluster, earlier, chosen, *stages, spec);
   if (prepared.ok())
-    prepared = PrepareFiles(cluster, earlier, chosen, *stages, options.resend, spec, parcels);
+    prepared = PrepareFiles(cluster, earlier, family, chosen,
+                            {options.resend, options.settings.sharing.allow_stale}, spec, parcels);
   const client::BatchTerms& typed = options.settings.terms;
   if (prepared.ok() && (typed.contains("--software") || typed.contains("--container")))
     prepared = PackWithProgress(spec, parcels.software);
@@ -483,8 +484,11 @@ void AddRetry(CommandSpec& app, CommandLine& line) {
                  "drop the --after, --after-any and --after-each of the old batch");
   retry->option_group = kFileOptions;
   retry->AddFlag("--resend", options->resend,
-                 "send the files and the software as they are now, instead of using those that the "
-                 "old batch sent");
+                 "send the files and the software as they are now. If they have changed, a retry "
+                 "needs this option or --allow-stale");
+  retry->FindOption("--allow-stale")->text =
+      "use the files that the old batch sent, even if they have changed since, or an earlier batch "
+      "returns or writes them";
   options->waiting.AddTo(*retry);
   retry->run = [&line, options] { return Retry(line.cluster, *options); };
 }

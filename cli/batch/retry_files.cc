@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <set>
 #include <string>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "cli/batch/exec_files.h"
 #include "cli/batch/file_sender.h"
 #include "lib/client/input_check.h"
+#include "lib/client/returned_lists.h"
 #include "lib/client/store.h"
 #include "lib/command/template.h"
 #include "lib/core/status_macros.h"
@@ -28,8 +30,9 @@
 namespace fanmill::cli {
 namespace {
 
-// A larger file counts as unchanged if its size and its time are the same.
+// A larger file counts as unchanged if it has its old size, and both its times are the old one.
 constexpr uint64_t kAlwaysComparedBytes = 1 << 20;
+constexpr int64_t kTimesApartNsMax = 1'000'000'000;  // cp -p and touch set only one of them back.
 constexpr size_t kChangesNamedMax = 10;
 
 std::string PathsClause(const char* label, const std::vector<std::string>& paths) {
@@ -60,9 +63,10 @@ class RetryFiles {
                            const std::string& attachment);
   // Call it after the last task, because the tasks wait to share the requests for their lists.
   absl::Status CompareWaiting();
-  // Names the paths that those have found changed, deleted or new.
-  // Returns an error instead if a later retry of an earlier stage may have made the change.
-  absl::Status ReportChanges(uint32_t earlier_retry) const;
+  // Forgets the new files that the batch and its retries have returned themselves.
+  void ForgetReturned(client::Cluster& cluster, const client::Family& family);
+  // Returns an error that names the paths that those have found changed, deleted or new.
+  absl::Status RefuseChanges() const;
 
  private:
   absl::Status Compare(const pb::Content& stored, const std::vector<std::string>& paths);
@@ -84,7 +88,7 @@ absl::Status RetryFiles::Open() {
   const FileDescriptor part(open(files.part_file().c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   if (part.get() < 0) return store_.Connect();  // Only the workers need to see that file.
   const BlockRange whole{0, files.part_file_bytes()};
-  const absl::Status same = CheckPartFile(part.get(), files, {&whole, 1}).status();
+  const absl::Status same = CheckPartFile(part.get(), files, {&whole, 1});
   return same.ok() ? store_.Connect() : absl::InvalidArgumentError(same.message());
 }
 
@@ -144,19 +148,30 @@ absl::Status RetryFiles::CompareTask(const std::string& payload, uint64_t number
                  ExpandPaths(spec_.files().sent(), recipe_, payload, number, ValuesAre::kPaths));
 }
 
-absl::Status RetryFiles::ReportChanges(uint32_t earlier_retry) const {
-  if (changed_.empty() && added_.empty()) return absl::OkStatus();
-  const std::string paths =
-      PathsClause("changed since then", changed_) + PathsClause("new", added_);
-  if (earlier_retry > spec_.retry_of() && !spec_.allow_stale()) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "batch ", spec_.retry_of(), " sent its files before batch ", earlier_retry,
-        " repeated an earlier batch", paths,
-        ". To send them as they are now, add --resend; to use the old ones, add --allow-stale"));
+void RetryFiles::ForgetReturned(client::Cluster& cluster, const client::Family& family) {
+  if (added_.empty() || !ReturnsFiles(spec_)) return;
+  std::set<std::string> returned;
+  const auto take = [&](const client::ResultHead&, const absl::StatusOr<pb::FileList>& list) {
+    if (!list.ok()) return;
+    for (const pb::FileEntry& file : list->files()) returned.insert(file.path());
+  };
+  RangeSet all;
+  all.Add(0, kTasksPerBatchMax);
+  for (const auto& [batch, relative] : family.batches) {
+    client::ResultReader results(cluster, batch);
+    results.OnlyTasks(all);  // They then stay unread for the sink. R161
+    // The files of deleted results count as new.
+    client::ReadReturnedLists(cluster, batch, results, take).IgnoreError();
   }
-  Say(absl::StrCat("the retry uses the files as batch ", spec_.retry_of(), " sent them", paths,
-                   ". To send them as they are now, add --resend"));
-  return absl::OkStatus();
+  std::erase_if(added_, [&returned](const std::string& path) { return returned.contains(path); });
+}
+
+absl::Status RetryFiles::RefuseChanges() const {
+  if (changed_.empty() && added_.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "batch ", spec_.retry_of(), " sent other files than you have now",
+      PathsClause("changed since then", changed_), PathsClause("new", added_),
+      ". To send them as they are now, add --resend; to use the old ones, add --allow-stale"));
 }
 
 absl::Status RetryFiles::Compare(const pb::Content& stored, const std::vector<std::string>& paths) {
@@ -207,12 +222,14 @@ bool RetryFiles::Differs(const pb::FileEntry& stored, const std::string& path) c
   const auto size = static_cast<uint64_t>(status.st_size);
   const bool is_executable = is_script || (status.st_mode & S_IXUSR) != 0;
   if (size != stored.content().size() || is_executable != stored.is_executable()) return true;
-  if (size > kAlwaysComparedBytes && ModifiedNs(status) == stored.modified_ns()) return false;
+  if (size > kAlwaysComparedBytes && ModifiedNs(status) == stored.modified_ns() &&
+      std::abs(ChangedNs(status) - stored.modified_ns()) < kTimesApartNsMax)
+    return false;
   return !HasContent(path, stored.content());
 }
 
 // A retry cannot cut its input again, because the blocks would not fit those of the other tasks.
-absl::Status CheckPipedFile(const pb::Spec& spec, bool wants_new_input) {
+absl::Status CheckPipedFile(const pb::Spec& spec) {
   const pb::Files& files = spec.files();
   struct stat status = {};
   if (stat(files.piped_file().c_str(), &status) != 0) {
@@ -221,18 +238,11 @@ absl::Status CheckPipedFile(const pb::Spec& spec, bool wants_new_input) {
     }
     return absl::OkStatus();
   }
-  if (std::cmp_equal(status.st_size, files.part_file_bytes()) &&
-      ModifiedNs(status) == files.part_modified_ns()) {
-    return absl::OkStatus();
-  }
-  const std::string change = PathText(files.piped_file()) +
-                             " has changed, but a retry gets the old stdin. To use the new file, "
-                             "run the whole command again";
-  if (wants_new_input && !spec.allow_stale()) {
-    return absl::InvalidArgumentError(change + "; to use the old one, add --allow-stale");
-  }
-  Say(change);
-  return absl::OkStatus();
+  if (HasPartStamp(status, files)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      PathText(files.piped_file()) +
+      " has changed, but a retry gets the old stdin. To use the new file, run the whole command "
+      "again; to use the old one, add --allow-stale");
 }
 
 }  // namespace
@@ -264,7 +274,7 @@ absl::Status CheckRetryInputs(client::Cluster& cluster, const EarlierBatch& earl
 }
 
 absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
-                          const RangeSet& chosen, const EarlierStages& stages, bool resends,
+                          const client::Family& family, const RangeSet& chosen, RetryFlags flags,
                           pb::Spec& spec, RetryParcels& parcels) {
   if (!spec.has_files() && !spec.software().has_files()) return absl::OkStatus();
   if (spec.files().has_remote()) {
@@ -275,15 +285,15 @@ absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
   }
   RetryFiles files(cluster, spec);
   if (absl::Status opened = files.Open(); !opened.ok()) return opened;
-  absl::Status piped = CheckPipedFile(spec, resends || stages.newest_retry > earlier.batch);
-  if (!piped.ok()) return piped;
-  if (resends) {
+  if (!flags.allow_stale) RETURN_IF_ERROR(CheckPipedFile(spec));
+  if (flags.resend) {
     const absl::Status read =
         spec.has_files() ? files.ReadCommon(parcels.common) : absl::OkStatus();
     return read.ok() && spec.software().has_files() ? PackWithProgress(spec, parcels.software)
                                                     : read;
   }
   files.CompareSoftware(parcels.software);
+  if (flags.allow_stale) return absl::OkStatus();
   absl::Status compared = files.CompareCommon();
   if (compared.ok() && !spec.files().sent().empty()) {
     client::ValueReader values(cluster, earlier.batch);
@@ -293,7 +303,8 @@ absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
   }
   RETURN_IF_ERROR(compared);
   RETURN_IF_ERROR(files.CompareWaiting());
-  return files.ReportChanges(stages.newest_retry);
+  files.ForgetReturned(cluster, family);
+  return files.RefuseChanges();
 }
 
 }  // namespace fanmill::cli

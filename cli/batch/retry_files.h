@@ -18,10 +18,15 @@ struct RetryParcels {
   Parcel software;  // empty: only the store has it
 };
 
-// Reads the common files and the old batch's software for --resend. Without that option, it names
-// the files that have changed.
+struct RetryFlags {  // as typed for this retry
+  bool resend = false;
+  bool allow_stale = false;
+};
+
+// Reads the common files and the old batch's software for --resend. Without a flag, it refuses
+// files that have changed.
 absl::Status PrepareFiles(client::Cluster& cluster, const EarlierBatch& earlier,
-                          const RangeSet& chosen, const EarlierStages& stages, bool resends,
+                          const client::Family& family, const RangeSet& chosen, RetryFlags flags,
                           pb::Spec& spec, RetryParcels& parcels);
 
 }  // namespace fanmill::cli

@@ -12,11 +12,13 @@
 #include <filesystem>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
 #include "cli/input/text_check.h"
 #include "lib/core/byte_order_mark.h"
 #include "lib/core/size_text.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/block.h"
 #include "lib/journal/crc32c.h"
 #include "lib/os/clock.h"
@@ -35,17 +37,21 @@ constexpr Duration kWaitForInputMax = Seconds(1);
 constexpr Duration kLookForSignalEvery = Millis(1);
 constexpr Duration kLookAtClockEvery = Millis(20);
 
-// Returns true if the text begins with a FASTQ read, and blocks may end after any of its lines.
-bool MayCutReads(const CutRules& rules, std::string_view text) {
-  constexpr uint64_t kLinesOfRead = 4;
-  if (rules.end != "\n" || !rules.start.empty() || !text.starts_with('@') ||
-      (rules.records != 0 && rules.records % kLinesOfRead == 0))
-    return false;
-  const size_t end_of_bases = text.find('\n', text.find('\n') + 1);
-  return end_of_bases != text.npos && text.substr(end_of_bases + 1).starts_with('+');
+constexpr char kCsvSeparators[] = ",;\t|";
+
+bool DescribesRecords(const BatchOptions& options) {
+  return options.csv || options.nul || options.pipe.recend || options.pipe.recstart;
 }
 
 }  // namespace
+
+bool ImpliesCsv(const BatchOptions& options) {
+  if (!options.pipe.any() || DescribesRecords(options)) return false;
+  std::error_code error;
+  const std::string real =
+      std::filesystem::canonical(options.ReadsStdin() ? "/proc/self/fd/0" : options.file, error);
+  return absl::EndsWithIgnoreCase(options.file, ".csv") || absl::EndsWithIgnoreCase(real, ".csv");
+}
 
 BlockSource::BlockSource(int fd, std::string name, const BatchOptions& options,
                          InputRules input_rules, CutRules rules)
@@ -54,17 +60,20 @@ BlockSource::BlockSource(int fd, std::string name, const BatchOptions& options,
       has_header_(options.header),
       header_prefix_(options.pipe.header_prefix.value_or("")),
       input_rules_(input_rules),
-      cutter_(rules) {
+      cutter_(rules),
+      seeks_format_(input_rules >= InputRules::kFifth && !DescribesRecords(options) &&
+                    rules.separators.empty() && !has_header_) {
   CutRules lines;
   lines.records = rules.records = 1;
   if (rules.end.ends_with('\0') || rules.end.ends_with('\r')) lines.end = rules.end.back();
-  if (!header_prefix_.empty() || (has_header_ && options.csv)) leading_.emplace(std::move(lines));
+  if (!header_prefix_.empty() || (has_header_ && !rules.separators.empty()))
+    leading_.emplace(std::move(lines));
   if (!rules.CutsAnywhere()) first_.emplace(std::move(rules));
 }
 
 absl::StatusOr<std::unique_ptr<ValueSource>> BlockSource::Open(const BatchOptions& options, int fd,
                                                                std::string name,
-                                                               std::string separators,
+                                                               std::string separator,
                                                                InputRules input_rules,
                                                                pb::Spec& spec) {
   CutRules rules;
@@ -72,7 +81,8 @@ absl::StatusOr<std::unique_ptr<ValueSource>> BlockSource::Open(const BatchOption
   rules.records = options.pipe.records;
   rules.end = options.pipe.recend.value_or(std::string(1, options.nul ? '\0' : '\n'));
   rules.start = options.pipe.recstart.value_or("");
-  rules.separators = std::move(separators);
+  const bool is_csv = options.csv || (input_rules >= InputRules::kFifth && ImpliesCsv(options));
+  if (is_csv) rules.separators = separator.empty() ? kCsvSeparators : std::move(separator);
   rules.keeps_reads = input_rules >= InputRules::kFourth && rules.start.starts_with('@');
   std::unique_ptr<BlockSource> source(
       new BlockSource(fd, std::move(name), options, input_rules, std::move(rules)));
@@ -94,12 +104,11 @@ absl::Status BlockSource::OpenPart(v1::Files& files) {
         "--pipe-part: ", name_, " is not a regular file with a known size; use --pipe instead"));
   }
   part_bytes_ = status.st_size;
-  files.set_part_file_bytes(*part_bytes_);
-  files.set_part_modified_ns(ModifiedNs(status));
+  SetPartStamp(status, files);
   if (!SumPartFile(fd_, files)) return Unreadable(errno);
   // If the file system has whole seconds, the tasks could not notice a change in this second.
-  while (status.st_mtim.tv_nsec == 0 && std::time(nullptr) == status.st_mtim.tv_sec) {
-    WaitFor(kLookAtClockEvery);
+  for (const timespec& time : {status.st_mtim, status.st_ctim}) {
+    while (time.tv_nsec == 0 && std::time(nullptr) == time.tv_sec) WaitFor(kLookAtClockEvery);
   }
   std::error_code error;
   // A name such as /dev/stdin means another file to each process.
@@ -145,6 +154,10 @@ std::string BlockSource::Where() const { return absl::StrCat("block ", blocks_, 
 // Takes the leading lines as the header, and with --header also the first record.
 absl::StatusOr<Got> BlockSource::ReadHeader(Instant deadline) {
   while (first_.has_value()) {
+    if (seeks_format_ && !leading_.has_value()) {
+      absl::StatusOr<Got> found = FindFormat(deadline);
+      if (!found.ok() || *found == Got::kNothingYet) return found;
+    }
     std::optional<RecordCutter>& cutter = leading_.has_value() ? leading_ : first_;
     size_t size = 0;
     absl::StatusOr<Got> got = CutText(*cutter, deadline, size);
@@ -163,6 +176,18 @@ absl::StatusOr<Got> BlockSource::ReadHeader(Instant deadline) {
     offset_ += size;
   }
   return Got::kOne;
+}
+
+absl::StatusOr<Got> BlockSource::FindFormat(Instant deadline) {
+  while (true) {
+    if (std::optional<CutRules> rules = RulesForFormat(cutter_.rules(), text(), ended_)) {
+      cutter_ = RecordCutter(*std::move(rules));
+      seeks_format_ = false;
+      return Got::kOne;
+    }
+    ASSIGN_OR_RETURN(const bool has_read, Read(deadline));
+    if (!has_read) return Got::kNothingYet;
+  }
 }
 
 bool BlockSource::IsLeadingLine(std::string_view line) const {
@@ -184,8 +209,6 @@ absl::StatusOr<Got> BlockSource::CutText(RecordCutter& cutter, Instant deadline,
     if (absl::Status is = CheckIsText(text(), name_, ends_in_nul); !is.ok()) return is;
   }
   if (!got.ok()) return got;
-  if (offset_ == 0 && !leading_.has_value() && MayCutReads(cutter_.rules(), text()))
-    Say(name_ + " looks like FASTQ, and a block may end inside a read; add --recstart @");
   // The whole input would be one record, or the header.
   if (cutter.rules().end == "\n" && size > 0 && size == text().size() && !text().ends_with('\n') &&
       text().find('\r') < size - 1 && cutter.rules().start.empty()) {

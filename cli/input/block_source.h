@@ -20,12 +20,15 @@
 
 namespace fanmill::cli {
 
+// Returns true if --pipe takes its input for CSV because of the file's name.
+bool ImpliesCsv(const BatchOptions& options);
+
 class BlockSource : public ValueSource {
  public:
-  // `fd` outlives the source. `separators`: see CutRules. With --pipe-part, it writes the file's
-  // path, size, time and checksums, and the size of its header to the spec.
+  // `fd` outlives the source. `separator`: that of --csv, or "". With --pipe-part, it writes the
+  // file's path, stamp and checksums, and the size of its header to the spec.
   static absl::StatusOr<std::unique_ptr<ValueSource>> Open(const BatchOptions& options, int fd,
-                                                           std::string name, std::string separators,
+                                                           std::string name, std::string separator,
                                                            InputRules input_rules, pb::Spec& spec);
 
   absl::StatusOr<Got> Next(Duration timeout, std::vector<std::string_view>& values) override;
@@ -36,8 +39,9 @@ class BlockSource : public ValueSource {
   BlockSource(int fd, std::string name, const BatchOptions& options, InputRules input_rules,
               CutRules rules);
   absl::Status OpenPart(v1::Files& files);
-  // These three return kNothingYet if the input has no bytes to read at the deadline.
+  // These four return kNothingYet if the input has no bytes to read at the deadline.
   absl::StatusOr<Got> ReadHeader(Instant deadline);
+  absl::StatusOr<Got> FindFormat(Instant deadline);
   absl::StatusOr<Got> CutText(RecordCutter& cutter, Instant deadline, size_t& size);
   absl::StatusOr<Got> Cut(RecordCutter& cutter, Instant deadline, size_t& size);
   bool IsLeadingLine(std::string_view line) const;
@@ -53,6 +57,8 @@ class BlockSource : public ValueSource {
   const std::string header_prefix_;
   const InputRules input_rules_;
   RecordCutter cutter_;
+  bool
+      seeks_format_;  // No option describes the records, so the first of them may change `cutter_`.
   // These find the lines above the first record, and that record. Each is reset when it is done.
   std::optional<RecordCutter> leading_;
   std::optional<RecordCutter> first_;

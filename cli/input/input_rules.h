@@ -20,9 +20,12 @@ enum class InputRules {
   // --pipe keeps the reads of FASTQ whole, and finds sep=; behind a byte order mark. A task of
   // continue --failed keeps its number.
   kFourth = 4,
+  // --pipe recognises CSV, FASTA and FASTQ. The ** of --each follows links, and a broken link is
+  // refused. So are lists of :::+ with different lengths.
+  kFifth = 5,
 };
 
-inline constexpr InputRules kNewestRules = InputRules::kFourth;
+inline constexpr InputRules kNewestRules = InputRules::kFifth;
 
 }  // namespace fanmill::cli
 

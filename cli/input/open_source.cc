@@ -295,24 +295,25 @@ absl::StatusOr<std::unique_ptr<ValueSource>> SourceOf(const BatchOptions& option
 absl::StatusOr<std::unique_ptr<ValueSource>> BlocksOf(const BatchOptions& options, int fd,
                                                       const std::string& name, InputRules rules,
                                                       pb::Spec& spec) {
-  absl::StatusOr<std::string> separators = SeparatorOf(options.colsep, options.name_of);
-  if (!separators.ok()) return separators.status();
-  if (separators->size() > 1 || *separators == "\"") return NeedsOneSign(options.name_of);
-  if (options.csv && separators->empty()) *separators = ",;\t|";
-  return BlockSource::Open(options, fd, name, *std::move(separators), rules, spec);
+  absl::StatusOr<std::string> separator = SeparatorOf(options.colsep, options.name_of);
+  if (!separator.ok()) return separator.status();
+  if (separator->size() > 1 || *separator == "\"") return NeedsOneSign(options.name_of);
+  return BlockSource::Open(options, fd, name, *std::move(separator), rules, spec);
 }
 
-absl::StatusOr<OpenedSource> OpenLists(const BatchOptions& options, std::vector<ValueList> lists) {
+absl::StatusOr<OpenedSource> OpenLists(const BatchOptions& options, std::vector<ValueList> lists,
+                                       InputRules rules) {
   OpenedSource opened;
   if (options.header) {
     if (absl::Status named = TakeListNames(lists, options.name_of, opened.names); !named.ok())
       return named;
   }
-  for (size_t i = 1; i < lists.size(); ++i) {
+  for (size_t i = 1; i < lists.size() && rules >= InputRules::kFifth; ++i) {
     const size_t before = lists[i - 1].values.size();
     if (!lists[i].linked || lists[i].values.size() == before) continue;
-    Say(absl::StrCat(":::+ pairs lists of ", before, " and ", lists[i].values.size(),
-                     " values, so the rest of the longer one does not run"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(":::+ cannot pair lists of ", before, " and ", lists[i].values.size(),
+                     " values; give both the same length, or use ::: for all combinations"));
   }
   opened.width = lists.size();
   opened.if_empty = "a " + options.name_of(":::") + " has no values";
@@ -400,7 +401,7 @@ absl::StatusOr<OpenedSource> OpenSource(const BatchOptions& options, pb::Spec& s
   if (!words.ok()) return words.status();
   if (!options.each.empty()) {
     absl::StatusOr<std::vector<std::string>> matches =
-        MatchesOfEach(spec, options.each, options.files.excluded);
+        MatchesOfEach(spec, options.each, options.files.excluded, rules >= InputRules::kFifth);
     if (!matches.ok()) return matches.status();
     words->lists.insert(words->lists.begin(), {*std::move(matches)});
   }
@@ -417,7 +418,7 @@ absl::StatusOr<OpenedSource> OpenSource(const BatchOptions& options, pb::Spec& s
         "value");
   }
   absl::StatusOr<OpenedSource> opened =
-      !words->lists.empty()   ? OpenLists(options, std::move(words->lists))
+      !words->lists.empty()   ? OpenLists(options, std::move(words->lists), rules)
       : options.array.empty() ? OpenInput(options, spec, rules)
                               : OpenArray(options.array, options.name_of);
   if (!opened.ok()) return opened;

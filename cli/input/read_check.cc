@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "lib/journal/crc32c.h"
 #include "lib/os/file.h"
@@ -17,24 +18,19 @@ constexpr int64_t kRereadBytes = 1 << 20;
 }  // namespace
 
 ReadCheck::ReadCheck(int fd) : fd_(fd) {
-  struct stat status = {};
-  if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) return;
-  size_ = status.st_size;
-  modified_ns_ = ModifiedNs(status);
+  if (const Stamp stamp = Stamp::Of(fd); S_ISREG(stamp.mode)) stamp_ = stamp;
   begin_ = end_ = lseek(fd, 0, SEEK_CUR);
 }
 
 void ReadCheck::OnRead(std::string_view bytes) {
-  if (size_ == 0) return;
+  if (stamp_.size == 0) return;
   sum_ = Crc32c(bytes, sum_);
   end_ += static_cast<int64_t>(bytes.size());
 }
 
 bool ReadCheck::IsIntact() const {
-  struct stat status = {};
-  if (size_ == 0 || fstat(fd_, &status) != 0) return true;
-  if (status.st_size == size_ && ModifiedNs(status) == modified_ns_) return true;
-  if (end_ < size_) return false;
+  if (stamp_.size == 0 || Stamp::Of(fd_) == stamp_) return true;
+  if (std::cmp_less(end_, stamp_.size)) return false;
   uint32_t sum = 0;
   std::string bytes;
   for (int64_t at = begin_; at < end_; at += kRereadBytes) {

@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "lib/os/stamp.h"
+
 namespace fanmill::cli {
 
 class ReadCheck {
@@ -15,13 +17,12 @@ class ReadCheck {
 
   void OnRead(std::string_view bytes);
   // Returns true if the file still has the bytes that were read, and has not ended early. It reads
-  // them again only if the size or time has changed. REQUIRES: the reader is at the end.
+  // them again only if its stamp has changed. REQUIRES: the reader is at the end.
   bool IsIntact() const;
 
  private:
   const int fd_;
-  int64_t size_ = 0;  // 0: there is nothing to check
-  int64_t modified_ns_ = 0;
+  Stamp stamp_;  // With the size 0, there is nothing to check.
   int64_t begin_ = 0;
   int64_t end_ = 0;
   uint32_t sum_ = 0;  // of the bytes from `begin_` to `end_`

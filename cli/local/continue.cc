@@ -1,4 +1,5 @@
 // fanmill continue: a run that did not end well, taken up where it was left.
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -18,6 +19,7 @@
 #include "cli/local/failed_tasks.h"
 #include "cli/local/kept_values.h"
 #include "cli/local/run_choice.h"
+#include "cli/local/run_environment.h"
 #include "cli/local/run_order.h"
 #include "cli/local/run_progress.h"
 #include "cli/local/run_state.h"
@@ -34,8 +36,9 @@ constexpr char kAboutContinue[] =
     "Resume a fanmill run that did not finish.\n\n"
     "This works after Ctrl-C, after a kill, and, with --state, after a power failure. The run "
     "resumes with its original command line and directory, and does not repeat finished tasks. "
-    "The values that it has read must be the same as before. If they came from stdin, send all "
-    "input again; otherwise the run ends with these values.";
+    "The values that it has read must be the same as before, and so must the programs and the "
+    "variables that its command names. If the run had read only a part of stdin, send all input "
+    "again, or end it with -a /dev/null.";
 
 constexpr char kContinueExamples[] =
     "  fanmill continue                       # the last run\n"
@@ -56,6 +59,7 @@ struct ContinueOptions {
   bool failed = false;
   bool list = false;
   bool all_output = false;
+  bool new_env = false;
   std::string file;                 // -a; empty: as it was
   uint32_t slots = 0;               // 0: as it was
   std::vector<std::string> offers;  // empty: as they were
@@ -121,6 +125,7 @@ absl::StatusOr<RunOrder> OrderOf(const ContinueOptions& options, const std::stri
         "cannot change to ", facts->directory, ", the directory of the run: ", ErrorText(errno)));
   }
   order.options = *std::move(typed);
+  if (facts->implies_csv) order.options.batch.csv = true;
   if (!facts->list.empty()) order.options.batch.file = facts->list;
   if (!file.empty()) {
     order.options.batch.file = file;
@@ -139,6 +144,18 @@ absl::StatusOr<RunOrder> OrderOf(const ContinueOptions& options, const std::stri
   order.kept = *std::move(kept);
   order.goes_on = true;
   return order;
+}
+
+absl::Status ResumeEnvironment(RunOrder& order, bool is_new) {
+  if (is_new) {
+    NoteEnvironment(order.facts);
+    return absl::OkStatus();
+  }
+  if (order.facts.umask.has_value()) umask(*order.facts.umask);
+  BatchOptions batch = order.options.batch;
+  batch.terms["--env"] = order.facts.env;
+  const absl::StatusOr<pb::Spec> spec = batch.ToSpec();
+  return spec.ok() ? CheckEnvironment(*spec, order.facts) : spec.status();
 }
 
 // Unless what was lost has been put back since.
@@ -163,6 +180,7 @@ int Continue(const CommandLine& line, const ContinueOptions& options) {
   if (!order.ok()) return Complain(order.status());
   absl::Status fits = order->options.CheckStdout();
   if (fits.ok()) fits = order->worker.FitTo(order->options);
+  if (fits.ok()) fits = ResumeEnvironment(*order, options.new_env);
   if (fits.ok()) fits = BeginAnewIfLost(*order);
   if (fits.ok() && options.failed) fits = BeginAgain(*order);
   if (fits.ok()) fits = ResumeOutputs(*order, options.all_output);
@@ -184,6 +202,9 @@ void AddContinue(CommandSpec& app, CommandLine& line) {
   auto* failed =
       command->AddFlag("--failed", options->failed,
                        "run the failed tasks again, once all tasks of the run have ended");
+  command->AddFlag(
+      "--new-env", options->new_env,
+      "accept the current programs, variables and umask, although the run began with others");
   AddSlots(*command, options->slots, "as before");
   AddOffers(*command, options->offers, "as before");
   for (const client::Term& term : client::AllTerms()) {

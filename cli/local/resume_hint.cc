@@ -16,6 +16,7 @@
 #include "lib/core/duration_text.h"
 #include "lib/core/size_text.h"
 #include "lib/files/paths.h"
+#include "lib/transfer/part_file.h"
 
 namespace fanmill::cli {
 namespace {
@@ -43,14 +44,22 @@ std::string HigherLimits(const RunOrder& order, const std::set<std::string>& rea
   return options;
 }
 
-// The process that has run the tasks has stored the facts of the file.
-bool HasChangedPartFile(const RunOrder& order) {
-  if (!order.options.batch.pipe.part) return false;
-  const absl::StatusOr<RunFacts> facts = RunFacts::Read(order.kept_run().path());
-  return facts.ok() && facts->file != FileFacts::Of(order.options.batch.file);
-}
-
 }  // namespace
+
+bool HasChangedPartFile(const BatchOptions& options, const RunFacts& facts) {
+  const std::optional<FileFacts> is = FileFacts::Of(options.file);
+  if (!options.pipe.part || is == facts.file) return false;
+  if (!is || !facts.file || *is != FileFacts{facts.file->size, facts.file->mtime_ns}) return true;
+  pb::Files files;
+  files.set_part_file_bytes(facts.file->size);
+  files.set_part_changed_ns(facts.file->ctime_ns);
+  files.set_part_inode(facts.file->inode);
+  files.mutable_part_sums()->Assign(facts.part_sums.begin(), facts.part_sums.end());
+  files.set_part_may_grow(options.pipe.may_grow);
+  const FileDescriptor file(open(options.file.c_str(), O_RDONLY | O_CLOEXEC));
+  const BlockRange whole{0, facts.file->size};
+  return !CheckPartFile(file.get(), files, {&whole, 1}).ok();
+}
 
 bool IsPassedList(const std::string& file) {
   return absl::StartsWith(file, "/dev/fd/") || absl::StartsWith(file, "/proc/self/fd/");
@@ -73,20 +82,21 @@ std::string ContinueCommand(const RunOrder& order, uint64_t number) {
 
 std::string HowToContinue(const RunOrder& order, const std::string& option) {
   const BatchOptions& batch = order.options.batch;
-  const bool needs_list =
-      IsPassedList(batch.file) && (batch.pipe.stream || !ProgressOf(order).sealed);
+  const bool needs_input = batch.pipe.stream || !ProgressOf(order).sealed;
   const std::string& file = order.stdout_target.name;
   return absl::StrCat(ContinueCommand(order, order.kept_run().number()), option,
-                      needs_list ? " -a <(...)" : "",
-                      batch.pipe.stream && batch.ReadsStdin() ? " < SAME_INPUT" : "",
+                      needs_input && IsPassedList(batch.file) ? " -a <(...)" : "",
+                      needs_input && batch.ReadsStdin() ? " < SAME_INPUT" : "",
                       !order.options.PrintsToStdout() || file.empty() ? ""
                       : option == kAllOutput                          ? " > " + file
                                                                       : " >> " + file);
 }
 
 void SayHowToContinue(const RunOrder& order) {
-  if (HasChangedPartFile(order)) {
-    return Say(absl::StrCat("this run cannot be resumed, because the size or time of ",
+  // The process that has run the tasks has stored the facts of the file.
+  const absl::StatusOr<RunFacts> facts = RunFacts::Read(order.kept_run().path());
+  if (facts.ok() && HasChangedPartFile(order.options.batch, *facts)) {
+    return Say(absl::StrCat("this run cannot be resumed, because ",
                             PathText(order.options.batch.file),
                             " has changed; run the whole command again"));
   }

@@ -14,6 +14,9 @@ bool IsPassedList(const std::string& file);
 // Whether the shell that started this process passed it, too.
 bool HasPassedList(const std::string& file);
 
+// Returns true if the run has --pipe-part, and its file may have other bytes than at the start.
+bool HasChangedPartFile(const BatchOptions& options, const RunFacts& facts);
+
 // "fanmill continue 17", with the options that lead to the state directory of `order`.
 std::string ContinueCommand(const RunOrder& order, uint64_t number);
 

@@ -15,6 +15,8 @@
 #include "cli/base/command.h"
 #include "cli/base/foreign_options.h"
 #include "cli/batch/submit.h"
+#include "cli/input/block_source.h"
+#include "cli/local/run_environment.h"
 #include "cli/local/run_on_hosts.h"
 #include "cli/local/run_order.h"
 #include "cli/local/run_state.h"
@@ -61,6 +63,8 @@ RunFacts FactsOf(const CommandLine& line, const RunOptions& options) {
   facts.durability = line.Names("--state") ? Durability::kFull : Durability::kOs;
   facts.token = client::BatchToken::New();
   if (!options.batch.file.empty()) facts.file = FileFacts::Of(options.batch.file);
+  facts.implies_csv = ImpliesCsv(options.batch);
+  NoteEnvironment(facts);
   return facts;
 }
 

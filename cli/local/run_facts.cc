@@ -12,6 +12,7 @@
 #include "lib/core/printable.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
+#include "lib/transfer/part_file.h"
 
 namespace fanmill::cli {
 namespace {
@@ -110,7 +111,14 @@ void RefuseFloats(const Json& top) {
 std::optional<FileFacts> FileFacts::Of(const std::string& path) {
   struct stat status = {};
   if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return std::nullopt;
-  return FileFacts{static_cast<uint64_t>(status.st_size), ModifiedNs(status)};
+  return FileFacts{static_cast<uint64_t>(status.st_size), ModifiedNs(status), ChangedNs(status),
+                   status.st_ino};
+}
+
+bool FileFacts::operator==(const FileFacts& other) const {
+  return size == other.size && mtime_ns == other.mtime_ns &&
+         (ctime_ns == 0 || other.ctime_ns == 0 ||
+          (ctime_ns == other.ctime_ns && inode == other.inode));
 }
 
 absl::Status RunFacts::Write(const std::string& to) const {
@@ -127,13 +135,19 @@ absl::Status RunFacts::Write(const std::string& to) const {
   json["names"] = ToJson(names);
   json["env"] = ToJson(env);
   json["search_path"] = ToJson(search_path);
-  json["variables"] = ToJson(variables);
+  if (digests.has_value()) json["digests"] = ToJson(*digests);
+  if (umask.has_value()) json["umask"] = *umask;
   json["input_rules"] = static_cast<int>(rules);
   if (!list.empty()) json["list"] = ToJson(list);
   for (const auto& [name, values] : terms) json["terms"][name] = ToJson(values);
   if (file.has_value()) {
-    json["file"] = {{"size", file->size}, {"mtime_ns", file->mtime_ns}};
+    json["file"] = {{"size", file->size},
+                    {"mtime_ns", file->mtime_ns},
+                    {"ctime_ns", file->ctime_ns},
+                    {"inode", file->inode}};
   }
+  if (implies_csv) json["implies_csv"] = true;
+  if (!part_sums.empty()) json["part_sums"] = part_sums;
   json["printed_to"] = Json::array();
   for (const StdoutTarget& target : printed_to) json["printed_to"].push_back(ToJson(target));
   return ReplaceFile(absl::StrCat(to, "/", kRunFactsFile), json.dump(1) + "\n",
@@ -163,15 +177,19 @@ absl::StatusOr<RunFacts> RunFacts::Read(const std::string& from) {
     facts.names = ListFromJson(json.at("names"));
     if (json.contains("env")) facts.env = ListFromJson(json.at("env"));
     if (json.contains("search_path")) facts.search_path = FromJson(json.at("search_path"));
-    if (json.contains("variables")) facts.variables = ListFromJson(json.at("variables"));
+    if (json.contains("digests")) facts.digests = ListFromJson(json.at("digests"));
+    if (json.contains("umask")) facts.umask = json.at("umask").get<uint32_t>();
     facts.rules = json.value("input_rules", InputRules::kFirst);
     if (json.contains("list")) facts.list = FromJson(json.at("list"));
     const Json terms = json.value("terms", Json::object());
     for (const auto& term : terms.items()) facts.terms[term.key()] = ListFromJson(term.value());
     if (json.contains("file")) {
       const Json& kept = json.at("file");
-      facts.file = FileFacts{kept.at("size"), kept.at("mtime_ns")};
+      facts.file = FileFacts{kept.at("size"), kept.at("mtime_ns"),
+                             kept.value("ctime_ns", int64_t{0}), kept.value("inode", uint64_t{0})};
     }
+    facts.implies_csv = json.value("implies_csv", false);
+    facts.part_sums = json.value("part_sums", facts.part_sums);
     if (json.contains("printed_to")) {
       for (const Json& to : json.at("printed_to")) facts.printed_to.push_back(TargetFromJson(to));
     }

@@ -24,10 +24,12 @@ inline constexpr char kRunFactsFile[] = "run.json";
 struct FileFacts {
   uint64_t size = 0;
   int64_t mtime_ns = 0;  // since 1970
+  int64_t ctime_ns = 0;  // likewise; 0: unknown, as is the inode then
+  uint64_t inode = 0;
 
   // Nothing: it is no regular file, which nobody can read again.
   static std::optional<FileFacts> Of(const std::string& path);
-  friend bool operator==(const FileFacts&, const FileFacts&) = default;
+  bool operator==(const FileFacts& other) const;
 };
 
 struct RunFacts {
@@ -39,13 +41,16 @@ struct RunFacts {
   uint32_t round = 1;        // above 1: the tasks that failed in the round before, again
   bool packed = false;       // of its batch's spec, as the input made it
   std::vector<std::string> names;
-  std::vector<std::string> env;        // NAME=VALUE, as they were
-  std::string search_path;             // PATH at its start
-  std::vector<std::string> variables;  // names that were set then, and may matter
-  std::string list;                    // -a of continue; empty: as in `words`
-  client::BatchTerms terms;            // of continue; they replace those in `words`
-  std::optional<FileFacts> file;       // -a
-  InputRules rules = kNewestRules;     // by which its input is read
+  std::vector<std::string> env;                     // NAME=VALUE, as they were
+  std::string search_path;                          // PATH at its start
+  std::optional<std::vector<std::string>> digests;  // NAME=DIGEST then, in order
+  std::optional<uint32_t> umask;
+  std::string list;                 // -a of continue; empty: as in `words`
+  client::BatchTerms terms;         // of continue; they replace those in `words`
+  std::optional<FileFacts> file;    // -a
+  std::vector<uint32_t> part_sums;  // of that file, with --pipe-part
+  bool implies_csv = false;         // by its name, which a pipe to `continue` lacks
+  InputRules rules = kNewestRules;  // by which its input is read
   // Where its parts printed to, the last one last. None: not known, as of older versions.
   std::vector<StdoutTarget> printed_to;
 

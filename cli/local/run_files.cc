@@ -30,9 +30,9 @@ absl::Status RunFiles::Begin(pb::Spec& spec, Place place) {
   supply_.on_notice = [](const std::string& text) { Say(text); };
   supply_.SetPaths(*std::move(paths), folder.value_or(""));
   if (!folder.ok() || folder->empty()) return folder.status();
+  if (absl::Status local = RefuseUrl("--return-to", *folder); !local.ok()) return local;
   if (!spec.has_numbers()) number_of_ = std::move(place.number_of);
   target_.emplace(*folder, place.is_synced, std::bind_front(&RunFiles::OnConflict, this));
-  NoteUrlAsFolder("--return-to", *folder);
   absl::Status opened = target_->Open(spec);
   return opened.ok() && !place.kept.empty() ? OpenLog(place.kept + "/returned") : opened;
 }

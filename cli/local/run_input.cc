@@ -66,6 +66,11 @@ bool MayDiffer(const RunOrder& order) {
   return is.has_value() && *is != *order.facts.file;
 }
 
+// The user gives up the values that the run had not read. Older runs do so without being asked.
+bool MayEndEarly(const RunOrder& order) {
+  return order.facts.rules < InputRules::kFifth || order.options.batch.file == "/dev/null";
+}
+
 std::string NameOfInput(const RunOptions& options) {
   return options.ReadsStdin() ? "stdin" : Printable(options.batch.file, kValueShownBytesMax);
 }
@@ -162,7 +167,8 @@ absl::Status RunInput::ResumeParts(const RunOrder& order, pb::Spec& spec, TaskVa
     return absl::InvalidArgumentError(
         "the tasks of --pipe-part read the file that the run started with: remove -a");
   }
-  if (MayDiffer(order)) return Changed(order, "--pipe-part needs the same size and time");
+  if (MayDiffer(order) && HasChangedPartFile(order.options.batch, order.facts))
+    return Changed(order, "--pipe-part needs the same file");
   if (absl::Status opened = OpenSource(order, spec); !opened.ok()) return opened;
   if (over_ || again_.has_value()) source_.reset();  // Only the spec was needed.
   return Compare(order, spec, values);
@@ -195,6 +201,7 @@ absl::Status RunInput::TakeAddedValues(const RunOrder& order, pb::Spec& spec) {
 
 absl::Status RunInput::OpenSource(const RunOrder& order, pb::Spec& spec) {
   const RunOptions& options = order.options;
+  if (options.batch.file == "/dev/null" && !options.batch.pipe.any()) return absl::OkStatus();
   if (IsPassedList(options.batch.file) && !HasPassedList(options.batch.file)) {
     return absl::InvalidArgumentError(
         "the run had not read all values of its <( ), and needs them again");
@@ -232,11 +239,16 @@ absl::Status RunInput::Compare(const RunOrder& order, const pb::Spec& spec, Task
                      " has changed since this run started. The ", CountText(kept_.tasks, "value"),
                      " already read did not; what follows is read as it is now"));
   }
-  if (options.ReadsStdin() && !source_.has_value() && !again_.has_value() && !over_ &&
-      !kept_.sealed) {
-    Say(absl::StrCat("no input on stdin; the run ends after the ", CountText(kept_.tasks, "value"),
-                     " that it had already read"));
+  if (source_.has_value() || again_.has_value() || over_ || kept_.sealed) return absl::OkStatus();
+  const std::string count = CountText(kept_.tasks, "value");
+  if (!MayEndEarly(order)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the run had read only ", count,
+                     " of its stdin. Send all input again; to end the run without the rest, add "
+                     "-a /dev/null"));
   }
+  Say(absl::StrCat("there is no input; the run ends after the ", count,
+                   " that it had already read"));
   return absl::OkStatus();
 }
 

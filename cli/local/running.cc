@@ -22,7 +22,6 @@
 #include "cli/local/find_program.h"
 #include "cli/local/resume_hint.h"
 #include "cli/local/run_choice.h"
-#include "cli/local/run_environment.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/handlers.h"
@@ -156,11 +155,11 @@ int Running::BeginIn(EmbeddedCluster& cluster) {
     order_.facts.packed = spec_.packed();
     order_.facts.names.assign(spec_.names().begin(), spec_.names().end());
     order_.facts.env.assign(spec_.env().begin(), spec_.env().end());
-    NoteEnvironment(spec_, order_.facts);
+    order_.facts.part_sums.assign(spec_.files().part_sums().begin(),
+                                  spec_.files().part_sums().end());
     absl::Status written = order_.facts.Write(order_.kept->path());
     if (!written.ok()) return Complain(written);
   }
-  if (goes_on()) PrintEnvironmentChanges(spec_, order_.facts);
   return RunIn(cluster, *input_, **output);
 }
 

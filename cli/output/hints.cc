@@ -64,6 +64,15 @@ std::string EmptySearch(const TaskToExplain& task) {
          OptionToAdd(task.name_of, "--ok-exit", "1");
 }
 
+std::string UnreadStdin(const TaskToExplain& task) {  // R290
+  // The last phrase is that of xargs.
+  if (!task.spec.has_unread_stdin() ||
+      !Mentions(ErrorOf(task.result),
+                {"bad file descriptor", "ebadf", "stdin", "standard input", "error closing file"}))
+    return "";
+  return "the command did not get your stdin; add --stdin, or </dev/null for an empty input";
+}
+
 std::string OtherUser(const TaskToExplain& task) {
   const client::Result& result = task.result;
   // These are the words of the C library and of Java.
@@ -186,6 +195,7 @@ struct HintRule {
 
 constexpr HintRule kHintRules[] = {
     {.cause = "empty_search", .text_for = EmptySearch, .option = "--ok-exit"},
+    {.cause = "unread_stdin", .text_for = UnreadStdin, .needs_new_batch = true},
     {.cause = "other_user", .text_for = OtherUser, .needs_new_batch = true},
     {.cause = "missing_module", .text_for = MissingModule, .option = "--software"},
     {.cause = "container", .text_for = LimitOfContainer, .option = "--mount"},

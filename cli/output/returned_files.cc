@@ -58,10 +58,10 @@ ReturnedFiles::~ReturnedFiles() {
 }
 
 absl::Status ReturnedFiles::OpenTarget(const std::string& folder, const pb::Spec& spec) {
+  if (absl::Status local = RefuseUrl("--return-to", folder); !local.ok()) return local;
   folder_ = folder;
   target_.emplace(folder, true, std::bind_front(&ReturnedFiles::OnConflict, this));
   if (spec.files().has_remote()) remotes_ = spec.files().remote();
-  NoteUrlAsFolder("--return-to", folder);
   is_retry_ = spec.retry_of() != 0;
   return target_->Open(spec);
 }

@@ -43,7 +43,7 @@ constexpr WalkRules kExcludeRules = {
 
 }  // namespace
 
-const WalkRules kEachRules = {};
+const WalkRules kEachRules = {.spans_links = true};
 const WalkRules kSendRules = {.leaves_out = IsGitFolderOrPartialFile};
 const WalkRules kSendObjectRules = {.leaves_out = IsGitFolder};
 const WalkRules kStageRules = {.spans_links = true, .leaves_out = IsStateOfTools};

@@ -12,6 +12,10 @@
 namespace fanmill {
 namespace {
 
+constexpr size_t kFormatBytesMax = 64 << 10;  // A first read may be far longer.
+
+bool MayBeInBases(char c) { return absl::ascii_isalpha(c) || c == '.' || c == '\n' || c == '\r'; }
+
 // Two matches of such a mark can overlap, as "\n\n" does in "\n\n\n". Only the first one counts.
 bool OverlapsItself(std::string_view mark) {
   for (size_t size = 1; size < mark.size(); ++size) {
@@ -41,13 +45,34 @@ size_t CountMissingQualities(std::string_view record) {
   const std::string_view bases = record.substr(title_end, bases_end - title_end);
   const size_t needed = CountWithoutLineEnds(bases);
   const size_t present = CountWithoutLineEnds(record.substr(plus_end));
-  const auto may_be_in_bases = [](char c) {
-    return absl::ascii_isalpha(c) || c == '.' || c == '\n' || c == '\r';
-  };
-  return present < needed && std::ranges::all_of(bases, may_be_in_bases) ? needed - present : 0;
+  return present < needed && std::ranges::all_of(bases, MayBeInBases) ? needed - present : 0;
 }
 
 }  // namespace
+
+std::optional<CutRules> RulesForFormat(CutRules lines, std::string_view text, bool is_all) {
+  const bool is_long = text.size() >= kFormatBytesMax;
+  const auto undecided = is_all || is_long ? std::optional(lines) : std::nullopt;
+  text = text.substr(0, kFormatBytesMax);
+  if (kByteOrderMark.starts_with(text)) return undecided;
+  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  text.remove_prefix(std::min(text.find_first_not_of("\r\n"), text.size()));
+  if (text.empty()) return undecided;
+  if (text[0] != '>' && text[0] != '@') return lines;
+  if (text[0] == '@') {
+    const size_t title_end = text.find('\n');
+    if (title_end == text.npos) return undecided;
+    const auto bases_end = std::find_if_not(text.begin() + title_end, text.end(), MayBeInBases);
+    if (bases_end == text.end() && !is_long) return undecided;
+    if (bases_end != text.end() && std::string_view(bases_end - 1, bases_end + 1) != "\n+")
+      return lines;
+    lines.keeps_reads = true;
+    lines.keeps_pairs = lines.records == 0;  // The file may have interleaved pairs.
+  }
+  lines.start = text[0];
+  lines.counts_lines = lines.records != 0;
+  return lines;
+}
 
 RecordCutter::RecordCutter(CutRules rules)
     : rules_(std::move(rules)),
@@ -77,7 +102,7 @@ absl::StatusOr<size_t> RecordCutter::Cut(std::string_view text, bool is_all) {
                              : "set the end of a record with --recend"));
   }
   if (*size == 0) return 0;
-  dropped_ = scanned_ = last_end_ = records_ = 0;
+  dropped_ = scanned_ = last_end_ = records_ = mate_bytes_ = 0;
   is_quoted_ = false;
   may_open_ = true;
   return size;
@@ -108,8 +133,10 @@ absl::StatusOr<size_t> RecordCutter::CutForwards(std::string_view text, bool is_
                                                         : NextRowEnd(text)) {
     const size_t size = dropped_ + end;
     if (by_size && size > rules_.block_bytes) return records_ != 0 ? record_at() : size;
+    records_ +=
+        rules_.counts_lines ? std::count(text.begin() + last_end_, text.begin() + end, '\n') : 1;
     last_end_ = end;
-    if (++records_ == rules_.records) return size;
+    if (!by_size && records_ >= rules_.records) return size;
   }
   const size_t known = dropped_ + text.size();
   const bool is_full = known >= rules_.block_bytes + (is_all ? 1 : lookahead());
@@ -117,7 +144,8 @@ absl::StatusOr<size_t> RecordCutter::CutForwards(std::string_view text, bool is_
   if (!is_all) return 0;
   if (!is_quoted_) return known;
   return absl::InvalidArgumentError(
-      "has a quote that is never closed; close it, or remove --csv to cut at each line end");
+      "has a quote that is never closed; close it, or use --recend '\\n' without --csv to cut at "
+      "each line end");
 }
 
 size_t RecordCutter::NextEnd(std::string_view text) {
@@ -135,9 +163,12 @@ size_t RecordCutter::NextEnd(std::string_view text) {
 
 size_t RecordCutter::NextReadEnd(std::string_view text) {
   while (const size_t end = NextEnd(text)) {
-    const size_t missing = CountMissingQualities(text.substr(last_end_, end - last_end_));
-    if (missing == 0) return end;
+    const size_t begin = last_end_ + mate_bytes_;
+    const size_t missing = CountMissingQualities(text.substr(begin, end - begin));
     scanned_ += missing;
+    if (missing != 0) continue;
+    if (!rules_.keeps_pairs || std::exchange(mate_bytes_, 0) != 0) return end;
+    mate_bytes_ = end - last_end_;
   }
   return 0;
 }

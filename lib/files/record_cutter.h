@@ -7,6 +7,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -26,9 +27,15 @@ struct CutRules {
   std::string separators;
   size_t bytes_max = kBlockBytesMax;  // of any block
   bool keeps_reads = false;           // No record ends inside the qualities of a FASTQ read.
+  bool keeps_pairs = false;           // With `keeps_reads`, a record has two reads.
+  bool counts_lines = false;          // `records` is the least number of lines in a block.
 
   bool CutsAnywhere() const { return end.empty() && start.empty(); }
 };
+
+// Returns the rules for an input that starts with `text`: those of FASTA or FASTQ, or else `lines`.
+// Returns nullopt if that takes more text. `is_all`: the input ends with `text`.
+std::optional<CutRules> RulesForFormat(CutRules lines, std::string_view text, bool is_all);
 
 class RecordCutter {
  public:
@@ -68,6 +75,7 @@ class RecordCutter {
   size_t scanned_ = 0;
   size_t last_end_ = 0;
   uint64_t records_ = 0;
+  size_t mate_bytes_ = 0;  // of the first read of an unfinished pair
   bool is_quoted_ = false;
   bool may_open_ = true;  // a quote at `scanned_` opens a quoted cell, or continues one
 };

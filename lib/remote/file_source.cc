@@ -5,7 +5,9 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <memory>
+#include <system_error>
 
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
@@ -27,6 +29,19 @@ bool FileSource::IsAboveRemote(std::string_view path) const {
   const auto& folders = index_->store().remotes().folders();
   return std::any_of(folders.begin(), folders.end(),
                      [path](const RemoteFolder& folder) { return IsWithin(folder.path(), path); });
+}
+
+bool FileSource::LeadsBack(const std::string& link) const {
+  std::error_code error;
+  const std::string target = std::filesystem::canonical(OnDisk(link), error);
+  std::string_view folder = link;
+  do {
+    folder = FolderOf(folder);
+    const std::string real =
+        std::filesystem::canonical(OnDisk(folder.empty() ? "." : std::string(folder)), error);
+    if (!error && (target == "/" || IsWithin(real, target))) return true;
+  } while (!FolderOf(folder).empty());
+  return false;
 }
 
 absl::StatusOr<PathFacts> FileSource::Stat(const std::string& path, bool is_link) const {

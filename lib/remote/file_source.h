@@ -32,6 +32,9 @@ class FileSource {
   // Returns true for a local path that has a remote folder below it.
   bool IsAboveRemote(std::string_view path) const;
 
+  // Returns true if the local link leads to a folder that contains a folder of its own path.
+  bool LeadsBack(const std::string& link) const;
+
   // Follows links, and fails only if a store does. `is_link` saves a call for a known link.
   absl::StatusOr<PathFacts> Stat(const std::string& path, bool is_link = false) const;
   // Returns no names if the path is no folder. A local folder leaves the remote ones out.

@@ -1,6 +1,7 @@
 #include "lib/remote/pattern_walk.h"
 
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -26,13 +27,6 @@ class PatternWalk {
             absl::StrCat(PathText(place.path), ": ", visited.message()));
       RETURN_IF_ERROR(visited);
     }
-    for (const std::string& link : links_) {
-      const auto match = result_.matches.find(link);
-      ASSIGN_OR_RETURN(const PathFacts facts, match != result_.matches.end()
-                                                  ? match->second
-                                                  : source_.Stat(link, /*is_link=*/true));
-      if (facts.kind == Kind::kFolder) result_.unfollowed.insert(link);
-    }
     return std::move(result_);
   }
 
@@ -45,9 +39,18 @@ class PatternWalk {
     size_t at = 0;  // the position in the pattern
     bool is_link = false;
     bool is_content = false;  // of a matching folder
+    bool is_spanned = false;  // by **
   };
 
   absl::Status Visit(const Place& place) {
+    if (place.is_link && place.is_spanned) {
+      ASSIGN_OR_RETURN(const PathFacts facts, source_.Stat(place.path, true));
+      if (facts.kind != Kind::kFolder || !pattern_.rules().spans_links) return absl::OkStatus();
+      if (source_.LeadsBack(place.path)) {
+        return absl::InvalidArgumentError(
+            "this link leads back to a folder above it; remove it, or narrow the glob");
+      }
+    }
     const Part part = pattern_.PartAt(place.at);
     if (part == Part::kEnd) return Take(place);
     if (part == Part::kName) {
@@ -79,12 +82,8 @@ class PatternWalk {
     for (const ListedName& child : children) {
       const std::optional<size_t> next = pattern_.Advance(place.at, child.name);
       if (!next) continue;
-      std::string path = JoinPath(place.path, child.name);
-      if (child.is_link && part == Part::kAnyFolders && !pattern_.rules().spans_links) {
-        links_.push_back(std::move(path));
-      } else {
-        places_.push_back({std::move(path), *next, child.is_link, part == Part::kEnd});
-      }
+      places_.push_back({JoinPath(place.path, child.name), *next, child.is_link, part == Part::kEnd,
+                         part == Part::kAnyFolders});
     }
     return absl::OkStatus();
   }
@@ -94,7 +93,6 @@ class PatternWalk {
   const WalkOptions& options_;
   std::vector<Place> places_;
   std::set<std::pair<std::string, size_t>> spanned_;  // Several parts ** can reach the same place.
-  std::vector<std::string> links_;                    // at which ** has stopped
   WalkResult result_;
 };
 

@@ -4,7 +4,6 @@
 #define FANMILL_LIB_REMOTE_PATTERN_WALK_H_
 
 #include <map>
-#include <set>
 #include <span>
 #include <string>
 
@@ -17,7 +16,6 @@ namespace fanmill {
 struct WalkResult {
   std::map<std::string, PathFacts> matches;   // files and folders
   std::map<std::string, PathFacts> unusable;  // They match, but their kind is kOther.
-  std::set<std::string> unfollowed;           // links to folders, at which ** has stopped
 };
 
 // With `takes_contents`, it adds all below each matching folder, except for the excluded paths.
@@ -26,7 +24,8 @@ struct WalkOptions {
   std::span<const PathPattern> excluded = {};
 };
 
-// kInvalidArgument starts with the path that it cannot read. Any other error concerns a store.
+// kInvalidArgument starts with the path that it cannot read, or that closes a loop of links. Any
+// other error concerns a store.
 absl::StatusOr<WalkResult> WalkPattern(const FileSource& source, const PathPattern& pattern,
                                        const WalkOptions& options = {});
 

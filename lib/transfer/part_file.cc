@@ -1,9 +1,9 @@
 #include "lib/transfer/part_file.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <optional>
+#include <string>
+#include <utility>
 
 #include "lib/files/paths.h"
 #include "lib/journal/crc32c.h"
@@ -53,6 +53,26 @@ bool IsSameFileTime(int64_t one_ns, int64_t other_ns) {
 
 }  // namespace
 
+int64_t ChangedNs(const struct stat& status) {
+  return status.st_ctim.tv_sec * 1'000'000'000 + status.st_ctim.tv_nsec;
+}
+
+void SetPartStamp(const struct stat& status, v1::Files& files) {
+  files.set_part_file_bytes(static_cast<uint64_t>(status.st_size));
+  files.set_part_modified_ns(ModifiedNs(status));
+  files.set_part_changed_ns(ChangedNs(status));
+  files.set_part_inode(status.st_ino);
+}
+
+bool HasPartStamp(const struct stat& status, const v1::Files& files) {
+  const int64_t modified_ns = files.part_modified_ns();
+  const int64_t changed_ns = files.part_changed_ns();
+  return std::cmp_equal(status.st_size, files.part_file_bytes()) &&
+         (modified_ns == 0 || IsSameFileTime(ModifiedNs(status), modified_ns)) &&
+         (changed_ns == 0 ||
+          (IsSameFileTime(ChangedNs(status), changed_ns) && status.st_ino == files.part_inode()));
+}
+
 bool SumPartFile(int fd, v1::Files& files) {
   files.clear_part_sums();
   for (int i = 0; SectionOf(files, i).size > 0; ++i) {
@@ -63,32 +83,23 @@ bool SumPartFile(int fd, v1::Files& files) {
   return true;
 }
 
-absl::StatusOr<std::string> CheckPartFile(int fd, const v1::Files& files,
-                                          std::span<const BlockRange> ranges) {
+absl::Status CheckPartFile(int fd, const v1::Files& files, std::span<const BlockRange> ranges) {
   struct stat status = {};
-  const uint64_t size = fstat(fd, &status) == 0 ? status.st_size : 0;
-  const bool has_size = size == files.part_file_bytes();
-  const int64_t then_ns = files.part_modified_ns();
-  if (has_size && (then_ns == 0 || IsSameFileTime(ModifiedNs(status), then_ns))) return "";
+  if (fstat(fd, &status) == 0 && HasPartStamp(status, files)) return absl::OkStatus();
   const std::string name = PathText(files.part_file());
-  if (size < files.part_file_bytes() || !HasSums(fd, files, ranges)) {
+  if (std::cmp_less(status.st_size, files.part_file_bytes()) || !HasSums(fd, files, ranges)) {
     return absl::FailedPreconditionError(
         name + " has changed since --pipe-part cut it; run the whole command again");
   }
-  if (files.part_may_grow()) return "";
-  if (!has_size) {
-    return name +
-           " has grown since --pipe-part cut it, and the tasks skip the added bytes. If its old "
-           "bytes were edited, run the whole command again; --may-grow hides this warning";
-  }
-  if (size <= kSectionsMax * kSummedBytesMax) {
-    return name + " has another time than when --pipe-part cut it; --may-grow hides this warning";
-  }
-  // Samples cannot tell a touch from an edit that keeps the size.
+  const bool has_grown = std::cmp_greater(status.st_size, files.part_file_bytes());
+  if (files.part_file_bytes() <= kSectionsMax * kSummedBytesMax || files.part_may_grow() ||
+      (has_grown && files.part_changed_ns() == 0))
+    return absl::OkStatus();
+  // Samples cannot rule out an edit.
   return absl::FailedPreconditionError(
-      name +
-      " has changed since --pipe-part cut it (its time differs); run the whole command again. If "
-      "its bytes never change, add --may-grow");
+      name + " has changed since --pipe-part cut it (" +
+      (has_grown ? "it has grown" : "its times or its inode differ") +
+      "); run the whole command again. If its old bytes never change, add --may-grow");
 }
 
 }  // namespace fanmill

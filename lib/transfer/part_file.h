@@ -3,22 +3,29 @@
 #ifndef FANMILL_LIB_TRANSFER_PART_FILE_H_
 #define FANMILL_LIB_TRANSFER_PART_FILE_H_
 
-#include <span>
-#include <string>
+#include <sys/stat.h>
 
-#include "absl/status/statusor.h"
+#include <cstdint>
+#include <span>
+
+#include "absl/status/status.h"
 #include "lib/files/block.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill {
 
+int64_t ChangedNs(const struct stat& status);  // since 1970
+
+// These write and compare the size, both times and the inode.
+void SetPartStamp(const struct stat& status, v1::Files& files);
+bool HasPartStamp(const struct stat& status, const v1::Files& files);
+
 // Sets `part_sums` for the first `part_file_bytes`. Returns false with errno set.
 bool SumPartFile(int fd, v1::Files& files);
 
-// Returns an error if the file has changed in these ranges or at its old end. Otherwise it returns
-// a warning for the user, or "". It reads the file only if the size or the time differs.
-absl::StatusOr<std::string> CheckPartFile(int fd, const v1::Files& files,
-                                          std::span<const BlockRange> ranges);
+// Returns an error if the file may have changed in these ranges or at its old end. It reads the
+// file only if its stamp differs.
+absl::Status CheckPartFile(int fd, const v1::Files& files, std::span<const BlockRange> ranges);
 
 }  // namespace fanmill
 

@@ -96,6 +96,48 @@ TEST(BlockSource, CutsAtEachAtSignOutsideOfARead) {
               ElementsAre("@@ 1\n-old\n+new\n", "@@ 2\n"));
 }
 
+TEST(BlockSource, KeepsSequencesAndPairsOfReadsWholeWithoutAnOption) {
+  const std::string read = "@r\nAC\n+\n@I\n";
+  const std::string wrapped = "@w\r\nA\r\nC\r\n+w\r\n@\r\n@\r\n";
+  const std::string long_read =
+      "@l\n" + std::string(200'000, 'A') + "\n+\n" + std::string(200'000, '@') + "\n";
+  for (const std::string& first : {read, wrapped, long_read, "\xef\xbb\xbf" + read}) {
+    EXPECT_TRUE(StdinsOf(first + read + wrapped + read + read, {"--block=1"}) ==
+                Words({first + read, wrapped + read, read}));
+  }
+  for (const std::string top : {"", "\xef\xbb\xbf", "\r\n"}) {
+    EXPECT_THAT(StdinsOf(top + ">a\nA\nC\n>b\nG\n", {"--block=10"}),
+                ElementsAre(top + ">a\nA\nC\n", ">b\nG\n"));
+  }
+  EXPECT_THAT(StdinsOf("#c\n>a\nA\n>b", {"--header-prefix=#", "--block=1"}),
+              ElementsAre("#c\n>a\nA\n", "#c\n>b"));
+}
+
+TEST(BlockSource, CountsTheLinesOfSequencesAndFinishesTheLastOne) {
+  const std::string read = "@r\nAC\n+\n@I\n";
+  EXPECT_THAT(StdinsOf(read + read, {"-n4"}), ElementsAre(read, read));
+  EXPECT_THAT(StdinsOf(read + read + read, {"-n5"}), ElementsAre(read + read, read));
+  EXPECT_THAT(StdinsOf(">a\nA\nC\n>b\nG\n", {"-n2"}), ElementsAre(">a\nA\nC\n", ">b\nG\n"));
+}
+
+TEST(BlockSource, CutsOtherTextAtEachLineEnd) {
+  EXPECT_THAT(StdinsOf("@HD\tVN\n@SQ\tSN\nr\t1\n", {"-n1"}),
+              ElementsAre("@HD\tVN\n", "@SQ\tSN\n", "r\t1\n"));
+  EXPECT_THAT(StdinsOf("@ada\nbob\n", {"-n1"}), ElementsAre("@ada\n", "bob\n"));
+  EXPECT_THAT(StdinsOf(">a\nA\n", {"--recend=\\n", "-n1"}), ElementsAre(">a\n", "A\n"));
+  EXPECT_THAT(StdinsOf(">a\nA\nC\n", {"--header", "-n1"}), ElementsAre(">a\nA\n", ">a\nC\n"));
+}
+
+TEST(RecordCutter, FindsTheSameFormatInAnyPortions) {
+  for (const std::string text : {"\xef\xbb\xbf\n@r\nAC\nG\n+\nIII\n", "\r\n>a\n", "@a\nb c\n+\n"}) {
+    const std::string start = RulesForFormat({}, text, true).value().start;
+    for (size_t size = 0; size <= text.size(); ++size) {
+      const auto early = RulesForFormat({}, text.substr(0, size), false);
+      EXPECT_EQ(early ? early->start : start, start) << size;
+    }
+  }
+}
+
 TEST(BlockSource, RepeatsTheLeadingLines) {
   for (const std::string mark : {"", "\xef\xbb\xbf"}) {
     std::string top = mark + "##a,\"\r\n#b\n";
@@ -116,6 +158,8 @@ TEST(BlockSource, RepeatsTheLeadingLines) {
 }
 
 TEST(BlockSource, CutsAStoredRunByItsOldRules) {
+  EXPECT_THAT(MakeOf(">a\nA\n", {"--pipe", "-n1", "cat"}, InputRules::kFourth).blocks,
+              ElementsAre(">a\n", "A\n"));
   EXPECT_THAT(
       MakeOf("@a\nA\n+\n@\n", {"--pipe", "--recstart=@", "-n1", "cat"}, InputRules::kThird).blocks,
       ElementsAre("@a\nA\n+\n", "@\n"));
@@ -128,17 +172,18 @@ TEST(BlockSource, CutsAStoredRunByItsOldRules) {
 TEST(PartFile, ComparesItsTimeAsPreciselyAsBothHostsSeeIt) {  // R197
   const FileDescriptor file(memfd_create("part", MFD_CLOEXEC));
   v1::Files files;
-  const auto warning_at = [&](int64_t time_ns) {
+  const auto is_same_at = [&](int64_t time_ns) {
     SetModified(file.get(), time_ns);
-    return CheckPartFile(file.get(), files, {}).value();
+    struct stat status = {};
+    return fstat(file.get(), &status) == 0 && HasPartStamp(status, files);
   };
-  EXPECT_EQ(warning_at(1), "");
+  EXPECT_TRUE(is_same_at(1));
   files.set_part_modified_ns(7'123'456'789);
   for (const int64_t same : {7'123'456'789, 7'123'456'700, 7'000'000'000}) {
-    EXPECT_EQ(warning_at(same), "") << same;
+    EXPECT_TRUE(is_same_at(same)) << same;
   }
   for (const int64_t other : {7'124'456'789, 8'000'000'000}) {
-    EXPECT_THAT(warning_at(other), HasSubstr("another time")) << other;
+    EXPECT_FALSE(is_same_at(other)) << other;
   }
 }
 

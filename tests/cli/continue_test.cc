@@ -301,9 +301,12 @@ class ContinueStdin : public Continue {
   }
 };
 
-TEST_F(ContinueStdin, EndsWithWhatWasReadWhenItIsNotGivenAgain) {
+TEST_F(ContinueStdin, EndsWithWhatWasReadOnlyOnRequest) {
   RunAndKill();
-  const Finished rest = GoOn();  // with nothing on its stdin
+  const Finished refused = GoOn();  // with nothing on its stdin
+  EXPECT_EQ(refused.exit_code, 2);
+  EXPECT_THAT(refused.err, HasSubstr("the run had read only 3 values of its stdin"));
+  const Finished rest = GoOn({"-a", "/dev/null"});
   EXPECT_EQ(rest.exit_code, 0) << rest.err;
   EXPECT_THAT(rest.err, HasSubstr("the run ends after the 3 values that it had already read"));
   EXPECT_EQ(rest.out, OutOf({"3"}));

@@ -65,9 +65,11 @@ TEST(TaskSource, MakesEveryCombinationTheLastVaryingFastest) {
 }
 
 TEST(TaskSource, LinksListsToTheOneBeforeUntilTheShortestEnds) {
-  EXPECT_THAT(Make({"echo", ":::", "a", "b", ":::+", "1", "2", "3", ":::", "x", "y"}).commands,
+  EXPECT_THAT(Make({"echo", ":::", "a", "b", ":::+", "1", "2", ":::", "x", "y"}).commands,
               ElementsAre("echo a 1 x", "echo a 1 y", "echo b 2 x", "echo b 2 y"));
-  EXPECT_THAT(Make({"echo", ":::", "a", "b", ":::+", "1"}).commands, ElementsAre("echo a 1"));
+  const Words unequal = {"echo", ":::", "a", "b", ":::+", "1"};
+  EXPECT_THAT(Make(unequal).error, HasSubstr("cannot pair lists of 2 and 1 values"));
+  EXPECT_THAT(Make(unequal, InputRules::kFourth).commands, ElementsAre("echo a 1"));
   EXPECT_THAT(Make({"echo", ":::+", "a"}).error, HasSubstr("there is no list before it"));
   EXPECT_THAT(Make({"echo", "::::", "file"}).error, HasSubstr("-a FILE"));
 }

@@ -109,7 +109,7 @@ rm tools.sif
 start_cluster 1
 check "a SIF file travels" exits 1 . fanmill wait "$batch"
 touch late
-check "retry keeps the image" exits 0 '^first' fanmill retry --wait "$batch"
+check "retry keeps the image" exits 0 '^first' fanmill retry --wait --allow-stale "$batch"
 cp "$W/small.sif" tools.sif
 check "exec" exits 0 '^first' fanmill exec --container tools.sif cat /edition
 check "exec keeps the image's PATH" exits 0 '^/usr/local/sbin' fanmill exec --container small:1 sh -c 'echo $PATH'

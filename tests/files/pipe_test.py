@@ -72,6 +72,27 @@ class Pipe(unittest.TestCase):
                                 "--shell", "echo {#}; cat")
             self.assertEqual(done.stdout, b'1\nh\n"a\nb"\n2\nh\n5" c\n')
 
+    def test_the_ending_csv_keeps_quoted_cells_whole(self):
+        table = self.folder / "t.CSV"
+        table.write_bytes(b'sep=;\nh\n"a\nb"\nc\n')
+        words = ("--header", "-n1", "wc", "-l")
+        for option in ("--pipe", "--pipe-part"):
+            self.assertEqual(self.fanmill("run", "-k", option, "-a", table, *words).stdout,
+                             b"4\n3\n")
+        with table.open() as stdin:
+            self.assertEqual(subprocess.check_output([FANMILL, "run", "-k", "--pipe", *words],
+                                                     stdin=stdin, **self.place), b"4\n3\n")
+        done = self.fanmill("run", "--pipe", "--recend=\\n", "-a", table, *words)
+        self.assertEqual(done.stdout, b"2\n" * 4)
+
+    def test_a_csv_file_stays_one_if_continue_gets_it_from_a_pipe(self):
+        rows = b'"a\nb"\n' * 2
+        (self.folder / "t.csv").write_bytes(rows)
+        self.fanmill("run", "--pipe", "-n1", "-a", "t.csv", "--shell", "[ -e go ] && wc -l", code=1)
+        (self.folder / "go").touch()
+        self.assertEqual(self.fanmill("continue", "--failed", "-a", "-", stdin=rows).stdout,
+                         b"2\n2\n")
+
     def test_a_task_need_not_read_its_block(self):
         self.fanmill("run", "--pipe", "true", stdin=b"line\n" * 1000000)
 
@@ -110,12 +131,15 @@ class Pipe(unittest.TestCase):
         time_ns = self.input.stat().st_mtime_ns
         os.utime(self.input, (1, 1))
         self.assertIn(b"input has changed", self.fanmill("continue", code=2).stderr)
-        os.utime(self.input, ns=(time_ns, time_ns))
-        self.assertEqual(printed + self.fanmill("continue").stdout, LINES)
+        for text, code in (LINES.replace(b"48", b"84"), 2), (LINES, 0):
+            self.input.write_bytes(text)
+            os.utime(self.input, ns=(time_ns, time_ns))
+            printed += self.fanmill("continue", code=code).stdout
+        self.assertEqual(printed, LINES)
 
     def test_no_task_succeeds_with_a_part_file_that_changes_during_the_run(self):  # R197
         for change in ("sed 's/^/x/' input > new; cat new > input", "printf x 1<> input",
-                       ": > input"):
+                       ": > input", "tr 1 2 < input > new; touch -r input new; cp -p new input"):
             self.input.write_bytes(LINES)
             os.utime(self.input, (1, 1))
             done = self.fanmill("run", "-j1", "--pipe-part", "-a", "input", "--block=60", "--shell",
@@ -126,26 +150,27 @@ class Pipe(unittest.TestCase):
     def test_a_part_file_may_grow_or_get_another_time(self):  # R197
         words = ("run", "-j1", "--pipe-part", "-a", "input", "--block=60")
         for change in ("echo >> input", "touch input", "cp input new; mv new input"):
-            for options, warnings in ([], 1), (["--may-grow"], 0):
+            for options in [], ["--may-grow"]:
                 self.input.write_bytes(LINES)
                 os.utime(self.input, (1, 1))
                 done = self.fanmill(*words, *options, "--shell", f"cat; {change}")
-                self.assertEqual((done.stdout, done.stderr.count(b"input' has")), (LINES, warnings))
+                self.assertEqual((done.stdout, done.stderr), (LINES, b""))
         done = self.fanmill(*words, "--may-grow", "--shell", "sed -i 1s/^/x/ input", code=1)
         self.assertIn(b"input' has changed", done.stderr)
 
     def test_no_edit_of_a_large_part_file_is_silent(self):  # R197
-        for offset, code in (0, 1), ((1 << 30) - 1, 1), (1 << 30, 0):
+        for offset in 0, (1 << 30) - 1, 1 << 30:
             self.input.write_bytes(b"")
             os.truncate(self.input, 1 << 30)
             os.utime(self.input, (1, 1))
-            edit = f"printf x | dd of=input bs=1 seek={offset} conv=notrunc; seq 99999 >&2"
+            edit = f"printf x | dd of=input bs=1 seek={offset} conv=notrunc; touch -d @1 input"
             done = self.fanmill("run", "--pipe-part", "-a", "input", "--recend", "", "--block=1G",
-                                "--shell", edit, code=code)
+                                "--shell", edit, code=1)
             self.assertIn(b"run the whole command again", done.stderr[-1000:])
 
     def test_a_file_may_grow_while_pipe_reads_it_but_not_change(self):
-        for change, code in ("echo >> input", 0), ("printf x 1<> input", 2), (": > input", 2):
+        for change, code in ("echo >> input", 0), ("printf x 1<> input", 2), (": > input", 2), (
+                "printf x 1<> input; touch -d @1 input", 2):
             self.input.write_bytes(LINES * 200_000)  # The run holds only a part of it in memory.
             os.utime(self.input, (1, 1))
             done = self.fanmill("run", "-j1", "--pipe", "-a", "input", "--shell",

@@ -75,7 +75,7 @@ class PrivateTest(FilesTest):
         self.fanmill("retry", "--wait", "--resend", "1.1")
         self.assertIn("stays", self.fanmill("results", "--return-to", "res", 1).stderr)
         self.assertEqual(self.tree(), {"a": b"2", "res/a": b"2x"})
-        self.fanmill("wait", self.fanmill("retry", "1.1").stdout.strip())
+        self.fanmill("wait", self.fanmill("retry", "--allow-stale", "1.1").stdout.strip())
         (self.work / "res/a").chmod(0o600)
         later = self.fanmill("exec", "--after", "last", "--send", "res", "true", code=125)
         self.assertIn("'res/a' would be out of date", later.stderr)

@@ -162,7 +162,7 @@ class SendTest(FilesTest):
                   'test -n "$GO" && cat common {} > {}.out', ":::", "a", "b", code=1)
         for name in ("common", "a", "b"):
             self.write(name, "later")
-        self.fanmill("retry", "--wait", "--env", "GO=1", "--return-to", "out", 1)
+        self.fanmill("retry", "--wait", "--allow-stale", "--env=GO=1", "--return-to", "out", 1)
         self.assertEqual(self.tree("out"), {"a.out": b"".join(sent), "b.out": sent[0] + b"later"})
 
     def test_exec_sends_its_script_its_stdin_and_its_files(self):

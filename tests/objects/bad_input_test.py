@@ -107,8 +107,9 @@ class RefusalTest(rig.ClusterTest):
         for verb in VERBS:
             self.assert_refused(2, "--remote", *verb, "--send=s3://lab/a", "true", ":::", 1)
             self.assert_refused(2, "--remote", *verb, "--each=s3://lab/*", "true")
-        done = self.fanmill("run", "--return={}", "--return-to=s3://lab/out", "touch", ":::", "a")
-        self.assertIn("--remote", done.stderr)
+            self.assert_refused(2, "--remote", *verb, "--return=s3://lab/out", "true", ":::", 1)
+            self.assert_refused(2, "--remote", *verb, "--return={}", "--return-to=s3://lab/out",
+                                "touch", ":::", "a")
 
 
 class NameTest(rig.ClusterTest):

@@ -169,8 +169,10 @@ class Order(OrderRig):
         self.restart("ventilator")
         self.fanmill("start", first)
         self.assertEqual(self.fanmill("results", "-k", second, code=1).stdout, "1 1\n3 10\n")
-        done = self.fanmill("submit", "--wait", "--array", "3-4", "--after-each", first, "true")
-        self.assertIn("has no index 4", done.stderr)
+        behind = ("--after-each", first, "echo", "{}")
+        self.assert_refused(2, "has no index 4", "submit", "--array", "3-4", *behind)
+        self.assertEqual(self.fanmill("submit", "--wait", "-k", "--array", "5-6", *behind).stdout,
+                         "5\n6\n")
 
     def test_a_halt_on_success_satisfies_after(self):  # R169
         for tasks in ("true", "sleep 600"), ("false", "sleep 0.2"):

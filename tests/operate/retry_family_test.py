@@ -1,4 +1,6 @@
 """A retry knows the other retries of its batch, and keeps its order and its files."""
+import os
+
 from support import harness
 from support.cluster import SERVERS, ClusterTest
 from support.harness import PATIENCE_S
@@ -96,7 +98,7 @@ class RetryFamilyTest(ClusterTest):
         again = self.retry("--hold", 1)
         self.assert_awaits(self.submit("--after-any=1", "true", ":::", 1), again)
 
-    def test_a_changed_file_of_pipe_is_named_or_refused(self):  # R192
+    def test_a_changed_file_of_pipe_is_refused(self):  # R192
         self.ended("--shell", 'echo half$V > {}; test "$V"', ":::", "rows")
         self.ended("--after-each=1", "--pipe", "-a", "rows", "cat")
         self.ended("--pipe", "-a", "rows", "false")
@@ -107,7 +109,7 @@ class RetryFamilyTest(ClusterTest):
         self.fanmill("wait", again)
         self.assert_refused(2, "rows' has changed", "retry", "--cancelled", 2)
         self.assert_refused(2, "rows' has changed", "retry", "--resend", 3)
-        self.assertIn("rows' has changed", self.fanmill("retry", 3).stderr)
+        self.assert_refused(2, "rows' has changed", "retry", 3)
         self.fanmill("retry", "--resend", "--allow-stale", "3.1")
 
     def test_a_retry_shares_the_limit_of_its_batch(self):  # R163
@@ -208,7 +210,7 @@ class RetryFamilyTest(ClusterTest):
         self.assert_refused(2, "are deleted", "retry", "2.1")
         self.assertEqual(self.printed("retry", "--wait", "--after", again, "2.1"), ["2"])
 
-    def test_changed_files_are_named_and_sent_again_on_request(self):  # R192
+    def test_changed_files_need_a_choice_between_old_and_new(self):  # R192
         (self.folder / "lib").mkdir()
         for name, text in (("j.sh", "#!/bin/sh\nexit 1"), ("a", "old\n"), ("b", "same\n")):
             self.write(name, text)
@@ -217,9 +219,30 @@ class RetryFamilyTest(ClusterTest):
         self.assertNotIn("--resend", self.fanmill("retry", "--dry-run", 1).stderr)
         for name, text in (("j.sh", "#!/bin/sh\ncat $1 lib/x"), ("a", "new\n"), ("lib/x", "x\n")):
             self.write(name, text)
-        self.assertIn("changed since then: 'j.sh', 'a'; new: 'lib/x'",
-                      self.fanmill("retry", "--wait", 1, code=1).stderr)
+        self.assert_refused(2, "changed since then: 'j.sh', 'a'; new: 'lib/x'", "retry", 1)
+        self.fanmill("retry", "--wait", "--allow-stale", 1, code=1)
+        self.assert_refused(2, "changed since then", "retry", 2)
         self.assertEqual(self.printed("retry", "--wait", "--resend", 2), ["new", "same", "x", "x"])
+
+    def test_a_retry_notices_a_change_that_keeps_size_and_time(self):  # R192
+        def write(letter):
+            self.write("big", letter * (2 << 20))
+            os.utime(self.folder / "big", (1, 1))
+
+        write("a")
+        self.ended("--send={}", "false", ":::", "big")
+        self.ended("--pipe", "--block=4M", "-a", "big", "false")
+        self.ended("--pipe-part", "--block=4M", "-a", "big", "false")
+        write("b")
+        for batch in 1, 2, 3:
+            self.assert_refused(2, "big'", "retry", batch)
+
+    def test_the_returned_files_of_a_batch_are_no_change(self):  # R192
+        (self.folder / "work").mkdir()
+        self.fanmill("submit", "--wait", "--send=work", "--return=work", "--shell",
+                     'touch work/{}; test {} -le "${V:-1}"', ":::", 1, 2, 3, code=1)
+        self.fanmill("retry", "--wait", "--env=V=2", 1, code=1)
+        self.fanmill("retry", "--wait", "--env=V=3", 2)
 
     def test_a_retry_gets_no_file_from_before_the_retry_of_its_earlier_stage(self):  # R192, R194
         self.write("mid", "old")
@@ -235,7 +258,7 @@ class RetryFamilyTest(ClusterTest):
         self.write("job", "exit 1")
         self.fanmill("exec", "--script", "--stdin", "job", stdin="x" * 300, code=1)
         self.write("job", "wc -c #" + "x" * 300)
-        self.assertIn("/job'", self.fanmill("retry", "--dry-run", 1).stderr)
+        self.assert_refused(2, "/job'", "retry", "--dry-run", 1)
         self.assertEqual(self.printed("retry", "--wait", "--resend", 1), ["300"])
         (self.folder / "job").unlink()
         self.assertEqual(self.printed("retry", "--wait", "--resend", "2.1"), ["300"])

@@ -84,11 +84,12 @@ class CommandsTest(SoftwareTest):
         self.fanmill("submit", "--wait", *ENV, "tool", ":::", ":")
         self.assertEqual(retry(), ("one", False))
         write_environment(self.folder / "env", "two")
-        self.assertEqual(retry(), ("one", True))
+        self.assertIn("--resend", self.fanmill("retry", "1.1", code=2).stderr)
+        self.assertEqual(retry("--allow-stale"), ("one", False))
         self.assertEqual(retry("--resend"), ("two", False))
         shutil.move(self.folder / "env", self.folder / "new")
         self.assertEqual(retry("--software", "new"), ("two", False))
-        self.assertEqual(retry(), ("one", True))
+        self.assertEqual(retry("--allow-stale"), ("one", False))
         self.fanmill("retry", "--resend", "1.1", code=2)
 
     def test_a_missing_module_names_the_option_once(self):

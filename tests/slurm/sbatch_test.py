@@ -95,18 +95,27 @@ class Sbatch(JobTest):
         body = f"sh -c {show}; sbatch -QW -oin --wrap={show}; cat in; fanmill exec sh -c {show}"
         self.assertEqual(self.output(body, "-G1"), "3\nnone\nnone\n")
 
-    def test_a_notice_names_each_ignored_option_that_can_change_a_result(self):
+    def test_an_option_that_can_change_a_result_is_refused(self):
+        for option in ("--get-user-env", "--ntasks-per-core=2", "--ntasks-per-socket=2",
+                       "--nodelist=a,b"):
+            self.assertIn(option.partition("=")[0],
+                          self.slurm("sbatch", option, "--wrap=true", code=1).stderr)
+        (self.folder / "pbs").write_text("#!/bin/sh\n#PBS -t 1-3\ntrue\n")
+        self.assertIn("--ignore-pbs", self.slurm("sbatch", "pbs", code=1).stderr)
+        self.assertEqual(self.slurm("sbatch", "--ignore-pbs", "pbs").stderr, "")
+        self.env.update(SBATCH_CONTAINER="bundle")
+        self.assertIn("SBATCH_CONTAINER", self.slurm("sbatch", "--wrap=true", code=1).stderr)
+
+    def test_a_notice_names_each_ignored_option_that_chooses_a_place_or_a_time(self):
         first = self.sbatch("--wrap=true")
-        for options in (["--licenses=lic:1"], ["--get-user-env"], ["--ntasks-per-core=2"],
-                        ["--ntasks-per-socket=2"], ["--nodelist=a,b"],
-                        ["--kill-on-invalid-dep=no", f"-dafterok:{first}"]):
+        for options in ["--licenses=lic:1"], ["--kill-on-invalid-dep=no", f"-dafterok:{first}"]:
             self.assertIn(options[0].partition("=")[0],
                           self.slurm("sbatch", *options, "--wrap=true").stderr)
         quiet = ("--tmp=1G", "--time-min=1", "--oversubscribe", "-n2", "--ntasks-per-core=1")
         self.assertEqual(self.slurm("sbatch", *quiet, "--wrap=true").stderr, "")
-        self.env.update(SBATCH_CONTAINER="bundle", CUDA_VISIBLE_DEVICES="1")
+        self.env.update(SBATCH_GPU_BIND="closest", CUDA_VISIBLE_DEVICES="1")
         self.assertRegex(self.slurm("sbatch", "--wrap=true").stderr,
-                         "CUDA_VISIBLE_DEVICES is ignored.*\n.*SBATCH_CONTAINER is ignored")
+                         "CUDA_VISIBLE_DEVICES is ignored.*\n.*SBATCH_GPU_BIND is ignored")
         self.assertNotIn("CUDA_VISIBLE_DEVICES", self.variables())
 
     def test_a_job_has_the_umask_and_the_functions_of_its_caller(self):

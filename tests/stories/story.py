@@ -314,7 +314,7 @@ class Submit(OnCluster):
             self.do(f"exits 1 {self.retry()}")
         self.mend_task()
         sent = self.edit_behind()
-        self.do(f"exits 0 {self.retry(self.dice.choice(['last', '$first']))}")
+        self.do(f"exits 0 {self.retry('--allow-stale ' + self.dice.choice(['last', '$first']))}")
         self.expect([task], sent)
         self.do(f"exits 0 {self.retry('$first')}")
         self.expect([])
@@ -323,7 +323,7 @@ class Submit(OnCluster):
         if self.source == "pipe-part":
             self.do(f"refuses in/all {self.retry()}")
         elif self.is_piped or self.is_private:
-            self.do(f"exits 1 {self.retry()}")  # The task gets its stored input again.
+            self.do(f"exits 1 {self.retry('--allow-stale last')}")  # It gets its stored input.
         if self.is_piped:
             return self.expect([])
         option = "--resend " * self.is_private
@@ -363,7 +363,7 @@ class Submit(OnCluster):
         self.do("fanmill cancel $first", "release")
         sent = self.edit_behind()
         self.fetch(code=3)
-        self.do(f"exits 0 {self.retry('--cancelled $first')}")
+        self.do(f"exits 0 {self.retry('--allow-stale --cancelled $first')}")
         self.expect(sent=sent, sieve="sort")
 
     def follower(self):

@@ -172,7 +172,7 @@ class Submit(OnCluster, story.Submit):
                 'refuses "batch ${lost%@*}" fanmill results $lost')
         if self.has_secret:  # The backup lacks the value, so the cluster cancels the batch.
             self.fetch(code=3)
-            self.do(f"exits 0 {self.retry('--cancelled $first')}")
+            self.do(f"exits 0 {self.retry('--allow-stale --cancelled $first')}")
         else:
             self.fetch()
         self.do(f"has_started {self.job.keys[task]} 2")

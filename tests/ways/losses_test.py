@@ -39,10 +39,26 @@ class OnACluster(WaysTest):
                    Case("cp in model; echo done", files={"in": "1"}, options={"send": "in"},
                         stderr="wrote 'model', but"), ways=["run", "submit"])
 
-    def test_exec_names_its_unread_stdin(self) -> None:
-        self.assertIn("add --stdin", self.fanmill("exec", "wc", "-l", stdin="a\n").stderr)
-        self.assertEqual(self.fanmill("exec", "--stdin", "wc", "-l", stdin="a\n").stderr, "")
-        self.assertEqual(self.fanmill("exec", "wc", "-l", stdin="").stderr, "")
+    def test_a_reader_fails_if_the_stdin_of_exec_stays_behind(self) -> None:  # R290
+        for reader, code in ((["wc", "-c"], 1), (["sort"], 2), (["cat", "/dev/stdin"], 125),
+                             ([sys.executable, "-c", "input()"], 1), (["--nodes=1", "cat"], 1)):
+            self.assertIn("add --stdin", self.fanmill("exec", *reader, stdin="a", code=code).stderr)
+        self.assertEqual(self.fanmill("exec", "--stdin", "wc", "-c", stdin="a").stdout, "1\n")
+        (self.folder / "empty").touch()
+        for name in "empty", os.devnull:
+            done = self.fanmill("exec", "wc", "-c", before=["sh", "-c", f'"$@" <{name}', "sh"])
+            self.assertEqual((done.stdout, done.stderr), ("0\n", ""))
+
+    def test_exec_counts_a_pipe_whose_producer_has_yet_to_write(self) -> None:  # R290
+        silent = ["sh", "-c", 'mkfifo slow; "$@" <>slow', "sh"]
+        self.assertIn("add --stdin", self.fanmill("exec", "wc", before=silent, code=1).stderr)
+
+    def test_exec_leaves_the_list_of_a_loop_alone(self) -> None:  # R290
+        (self.folder / "list").write_text("a\nb\n")
+        loop = ["sh", "-ec", 'while read x; do "$@" $x; done <list', "sh"]
+        done = self.fanmill("exec", "echo", before=loop)
+        self.assertEqual((done.stdout, done.stderr), ("a\nb\n", ""))
+        self.assertEqual(self.fanmill("exec", "false", stdin="a", code=1).stderr, "")
 
     def test_a_range_counts_its_missing_batches(self) -> None:
         self.submit("true", ":::", "a")
@@ -99,19 +115,9 @@ class OnThisMachine(SandboxTest):
                             ":::", 1, code=1)
         self.assertIn("more than --memory", done.stderr)
 
-    def test_values_without_a_partner_get_a_notice(self) -> None:
+    def test_values_without_a_partner_are_refused(self) -> None:
         self.assertIn("lists of 2 and 1 values",
-                      self.fanmill("run", "true", ":::", "a", "b", ":::+", "x").stderr)
-        self.assertEqual(self.fanmill("run", "true", ":::", "a", ":::+", "x").stderr, "")
-
-    def test_fastq_gets_a_notice_unless_its_reads_stay_whole(self) -> None:
-        def advice(*options: str) -> str:
-            return self.fanmill("run", "--pipe", *options, "wc", stdin="@r\nAC\n+\nII\n" * 9).stderr
-
-        for options in [], ["-n", "6"]:
-            self.assertIn("looks like FASTQ", advice(*options))
-        for options in ["--recstart", "@"], ["-n", "8"]:
-            self.assertEqual(advice(*options), "")
+                      self.fanmill("run", "true", ":::", "a", "b", ":::+", "x", code=2).stderr)
 
     def test_a_long_run_outlasts_its_reader(self) -> None:
         lister = ["sh", "-c", '"$@" | true', "sh"]
@@ -139,14 +145,34 @@ class OnThisMachine(SandboxTest):
         self.assertIn("--send {}", advice)
         self.assertNotIn("continue", advice)
 
-    def test_continue_names_another_program_and_a_missing_variable(self) -> None:
+    def test_continue_refuses_another_program_unless_it_is_wanted(self) -> None:
         (self.folder / "cat").symlink_to("/bin/false")
-        first = ["env", f"PATH={self.folder}:{self.env['PATH']}", "SCALE=hush"]
-        self.fanmill("run", "--shell", "cat {} ${SCALE}", ":::", os.devnull, before=first, code=1)
+        first = ["env", f"PATH={self.folder}:{self.env['PATH']}"]
+        self.fanmill("run", "cat", ":::", os.devnull, before=first, code=1)
+        self.fanmill("continue", "--failed", before=first, code=1)
+        self.assertRegex(self.fanmill("continue", "--failed", code=2).stderr,
+                         "but your PATH now gives .*/cat.*--new-env")
+        self.fanmill("continue", "--failed", "--new-env")
+
+    def test_continue_refuses_other_values_of_the_variables_of_a_script(self) -> None:
+        (self.folder / "job.sh").write_text('echo "$SCALE $LATER $KEPT $TOKEN"; false')
+        self.env.update(SCALE="hush", UNUSED="1", KEPT="1", TOKEN="1")
+        self.fanmill("run", "--env=KEPT", "--secret=TOKEN", "sh", "job.sh", ":::", 1, code=1)
         self.assertNotIn("hush", (self.folder / "state/run/1/run.json").read_text())
-        self.assertNotIn("began", self.fanmill("continue", "--failed", before=first, code=1).stderr)
-        self.assertRegex(self.fanmill("continue", "--failed").stderr,
-                         "but your PATH now gives .*/cat.*\n.*SCALE, which is unset")
+        self.env.update(UNUSED="2", KEPT="2", TOKEN="2", SHLVL="9")
+        self.assertEqual(self.fanmill("continue", "--failed", code=1).stdout, "hush  1 2\n")
+        for name, change in (("SCALE", "SCALE=2"), ("SCALE", "-uSCALE"), ("LATER", "LATER=1"),
+                             ("TZ", "TZ=Etc/GMT+7")):
+            done = self.fanmill("continue", "--failed", before=["env", change], code=2)
+            self.assertIn(f"another value of {name};", done.stderr)
+        self.env.update(SCALE="2")
+        self.fanmill("continue", "--failed", "--new-env", code=1)
+        self.assertEqual(self.fanmill("continue", "--failed", code=1).stdout, "2  1 2\n")
+
+    def test_continue_keeps_the_umask(self) -> None:
+        private = ["sh", "-c", 'umask 077; exec "$@"', "sh"]
+        self.fanmill("run", "--shell", "umask; false {}", ":::", 1, before=private, code=1)
+        self.assertEqual(self.fanmill("continue", "--failed", code=1).stdout, "0077\n")
 
     def test_a_terminal_shows_which_run_has_the_number_now(self) -> None:
         self.fanmill("run", "false", ":::", 1, code=1)

@@ -27,13 +27,21 @@ def send(path, exclude="c.txt", **expected):
 
 
 class Patterns(WaysTest):
-    def test_each_of_a_command_names_the_inputs_that_it_skips(self):
+    def test_each_of_a_command_follows_links_and_refuses_broken_ones_and_loops(self):
         self.check(
-            each(GLOB, lines=[PLAIN, BYTECODE],
-                 stderr=f"linked folder 'data/run2', .*\n.*skips '{BROKEN}': it is a link to a"),
-            each("data/**/b.txt", ok=False, stderr="'data/run2'.*\n.*matches no file"),
-            each("data/run1/*", setup="mkfifo data/run1/b.txt", lines=[PLAIN],
-                 stderr=r"'data/run1/b.txt' \(and 1 more\): it is a device"),
+            each(GLOB, setup=f"rm {BROKEN}", lines=[PLAIN, LINKED, BYTECODE]),
+            each("data/**/b.txt", setup="ln -s self data/self", lines=[LINKED]),
+            each(GLOB, ok=False, stderr=f"'{BROKEN}': it is a broken link"),
+            each("data/**/a.txt", setup="ln -s .. data/run1/up", ok=False,
+                 stderr="'data/run1/up': this link leads back"),
+            each("data/**/a.txt", setup='ln -s "$PWD/data/run1" data/run2/x; '
+                 "ln -s ../run2 data/run1/y", ok=False, stderr="this link leads back"),
+            ways=BATCHES)
+
+    def test_each_of_a_command_names_special_files_and_excluded_matches(self):
+        self.check(
+            each("data/run1/[ab]*", setup="mkfifo data/run1/b.txt", lines=[PLAIN],
+                 stderr="'data/run1/b.txt': it is a device"),
             each("data/*/[ab].txt", exclude="run2/", lines=[PLAIN, LINKED],
                  stderr=f"--exclude .* still takes '{LINKED}'"),
             ways=BATCHES)

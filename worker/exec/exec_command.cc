@@ -139,6 +139,7 @@ CommandMaker::CommandMaker(uint32_t batch, std::shared_ptr<const pb::Spec> spec,
   command_.cwd = spec_->cwd();
   command_.file_limit = OriginalFileLimit();
   if (spec_->has_umask()) command_.umask = spec_->umask() & ACCESSPERMS;
+  command_.has_unreadable_stdin = spec_->has_unread_stdin();  // R290
   if (spec_error_.empty()) MakeEnvironment(worker_environment);
 }
 

@@ -54,7 +54,7 @@ absl::StatusOr<Feed> Feed::OfPart(const pb::Files& files, std::string_view paylo
   absl::StatusOr<Feed> feed = Open(std::move(file), {{0, files.header_bytes()}, *range});
   if (!feed.ok()) return feed;
   feed->part_of_ = &files;
-  if (absl::Status same = feed->CheckUnchanged().status(); !same.ok()) return same;
+  if (absl::Status same = feed->CheckUnchanged(); !same.ok()) return same;
   return feed;
 }
 
@@ -95,8 +95,8 @@ absl::Status Feed::Run(const std::atomic<bool>& has_ended) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> Feed::CheckUnchanged() const {
-  if (part_of_ == nullptr) return "";
+absl::Status Feed::CheckUnchanged() const {
+  if (part_of_ == nullptr) return absl::OkStatus();
   OpenPartFile(*part_of_);  // NFS refreshes its cached size and time when a file is opened.
   return CheckPartFile(file_->get(), *part_of_, ranges_);
 }

@@ -29,7 +29,7 @@ class Feed {
   absl::Status Run(const std::atomic<bool>& has_ended);
   // Returns as CheckPartFile does. The pipe refers to the file's pages instead of copying them, so
   // the caller checks this after the task has ended. R197
-  absl::StatusOr<std::string> CheckUnchanged() const;
+  absl::Status CheckUnchanged() const;
 
  private:
   static absl::StatusOr<Feed> Open(std::shared_ptr<const FileDescriptor> file,

@@ -253,8 +253,8 @@ TasksRan StagedRun::AwaitEnd(absl::FunctionRef<void(TasksRan)> pass_on) {
 StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
   absl::Status fault = feed_.has_value() ? feed_->Run(has_ended_) : absl::OkStatus();
   End end{AwaitEnd(pass_on)};
-  const absl::StatusOr<std::string> warning = feed_.has_value() ? feed_->CheckUnchanged() : "";
-  if (!warning.ok()) fault = warning.status();  // R197
+  const absl::Status same = feed_.has_value() ? feed_->CheckUnchanged() : absl::OkStatus();
+  if (!same.ok()) fault = same;  // R197
   feed_.reset();
   if (IsTool(work_.spec->handler())) {  // Its process goes on, and so does its folder.
     if (const std::string loss = TakeLossNotice(end.ran); !loss.empty())
@@ -273,9 +273,6 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
     fault.Update(folder_->Clear(patterns_, status == pb::OK && fault.ok(), *returned, umask));
     returned->has_failed = status != pb::OK || !fault.ok();
     if (returned->list.ByteSizeLong() > 0) end.returned = std::move(returned);
-  }
-  if (status == pb::OK && fault.ok() && !warning->empty() && !batch_->has_warned.exchange(true)) {
-    AddNote("fanmill: " + *warning, OnlyOutcome(task, end.ran));
   }
   if (status == pb::OK && !software_notice_.empty())
     AddNote("fanmill: " + software_notice_, OnlyOutcome(task, end.ran));

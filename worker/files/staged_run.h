@@ -30,7 +30,6 @@ struct BatchFiles {
   std::timed_mutex mutex;  // One slot fetches the software and the common files for all.
   std::shared_ptr<const Furnishing> common;  // null: not found yet
   std::shared_ptr<BatchSoftware> software;
-  std::atomic<bool> has_warned{false};      // of a part file with another size or time. R197
   std::atomic<bool> has_named_loss{false};  // of a file that a task has written
   std::atomic<bool> has_upload_room{true};  // No task starts without it. R183
   std::condition_variable_any upload_ended;

@@ -39,6 +39,7 @@ struct Plan {
   char* const* env;
   const char* cwd;
   int stdin_fd;  // -1: /dev/null
+  int null_mode;
   int stdout_fd;
   int stderr_fd;
   pid_t parent;
@@ -114,7 +115,7 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int RunInChild(vo
   if (syscall(SYS_getppid) != plan->parent) syscall(SYS_exit_group, 127);  // it died meanwhile
   syscall(SYS_setpgid, 0, plan->group);
   long stdin_fd = plan->stdin_fd;
-  if (stdin_fd < 0) stdin_fd = syscall(SYS_openat, AT_FDCWD, "/dev/null", O_RDONLY, 0);
+  if (stdin_fd < 0) stdin_fd = syscall(SYS_openat, AT_FDCWD, "/dev/null", plan->null_mode, 0);
   if (stdin_fd < 0) Fail(plan, Step::kStdin);
   if (stdin_fd != 0 && syscall(SYS_dup3, stdin_fd, 0, 0) < 0) Fail(plan, Step::kStdin);
   if (syscall(SYS_dup3, plan->stdout_fd, 1, 0) < 0) Fail(plan, Step::kOutput);
@@ -325,6 +326,7 @@ Spawned Spawn(const Command& command, int stdout_fd, int stderr_fd, uint64_t cha
             .env = env.data(),
             .cwd = command.cwd.c_str(),
             .stdin_fd = command.stdin_fd,
+            .null_mode = command.has_unreadable_stdin ? O_WRONLY : O_RDONLY,
             .stdout_fd = stdout_fd,
             .stderr_fd = stderr_fd,
             .parent = getpid(),

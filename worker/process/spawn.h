@@ -30,6 +30,7 @@ struct Command {
   // The ascending ids of its CPUs. If none of them is usable, it runs on those of the worker.
   std::vector<uint32_t> cpus = {};
   int umask = -1;  // -1: the worker's own
+  bool has_unreadable_stdin = false;  // Its /dev/null is open only for writing, as under nohup.
 };
 
 // Why nothing was started: text for a person, and an errno for the program (EAGAIN: not now;

@@ -1,4 +1,5 @@
-// Names the ignored options of a job that could change what runs, how often, or with which data.
+// Decides on the options of a job that Fanmill cannot obey. It refuses those that could change what
+// runs, how often, or with which data, and names those that choose a place or a time.
 #pragma once
 
 #include "cli/slurm/sbatch/request.h"
@@ -6,6 +7,7 @@
 namespace fanmill::slurm {
 
 // `has_foreign`: the script has lines for another scheduler.
-Words NoticesFor(const Request& job, bool has_foreign);
+absl::Status RefuseUnobeyed(const Request& job, bool has_foreign);
+Words NoticesFor(const Request& job);
 
 }  // namespace fanmill::slurm

@@ -170,7 +170,9 @@ absl::StatusOr<Request> ReadRequest(const Options& typed, const Script& script, 
   if (absl::Status written = client::WriteTerms(terms, job.spec, SlurmNameOf); !written.ok())
     return written;
 
-  job.notices = NoticesFor(job, directives->has_foreign);
+  if (absl::Status obeyed = RefuseUnobeyed(job, directives->has_foreign); !obeyed.ok())
+    return obeyed;
+  job.notices = NoticesFor(job);
   return job;
 }
 
