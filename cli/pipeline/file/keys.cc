@@ -262,7 +262,7 @@ absl::Status Keys::AddVariables(Words& options, Words& of_caller) const {
   }
   for (const std::string& name : in_script) {
     // A shell sets _ for each command.
-    if (name == "_" || add_parameter(name) || !cli::VariableForTask(name + "=")) continue;
+    if (name == "_" || add_parameter(name) || !VariableForTask(name + "=")) continue;
     if (const std::string* const entry = UseVariable(name)) of_caller.push_back(*entry);
   }
   return is_text.ok() ? is_text : Fault("run", std::string(is_text.message()));
