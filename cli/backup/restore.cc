@@ -249,7 +249,9 @@ int Restore(const RestoreOptions& options) {
   PrintValidTickets(options.state, state_words);
   if (RememberedRequest(options.state).IsRemote())
     Say("fanmill up takes over the hosts and jobs of the original cluster, so stop that one first");
-  Say("to start the cluster and continue its batches: fanmill up" + state_words);
+  Say("a backup lacks the submitters' variables, so unfinished batches with any are cancelled; to "
+      "continue one: fanmill retry --cancelled BATCH");
+  Say("to start the cluster: fanmill up" + state_words);
   return kExitOk;
 }
 

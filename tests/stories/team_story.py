@@ -170,13 +170,10 @@ class Submit(OnCluster, story.Submit):
         sent = self.edit_behind()
         self.do('admin restore "$STORY/backup"', "admin up" + self.remote_env,
                 'refuses "batch ${lost%@*}" fanmill results $lost')
-        if self.has_secret:  # The backup lacks the value, so the cluster cancels the batch.
-            self.fetch(code=3)
-            self.do(f"exits 0 {self.retry('--allow-stale --cancelled $first')}")
-        else:
-            self.fetch()
+        self.fetch(code=3)  # The backup lacks the variables, so the cluster cancels the batch.
+        self.do(f"exits 0 {self.retry('--allow-stale --cancelled $first')}")
         self.do(f"has_started {self.job.keys[task]} 2")
-        self.expect(sent=sent, sieve="sort" if self.has_secret else None)
+        self.expect(sent=sent, sieve="sort")
 
 
 def draw(seed):

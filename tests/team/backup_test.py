@@ -86,8 +86,8 @@ class BackupTest(ClusterTest):
         for name in ("bob", "carol"):
             self.fanmill("invite", name)
         self.fanmill("revoke", "carol")
-        self.submit("--shell", "touch began; until [ -e go ]; do sleep 0.1; done; echo {}",
-                    ":::", "continued")
+        self.submit("--clean-env", "--shell",
+                    "touch began; until [ -e go ]; do sleep 0.1; done; echo {}", ":::", "continued")
         self.until((self.folder / "began").exists)
         key = (self.state / "cluster.key").read_bytes()
         (self.state / "ventilator/other").write_text("private")
@@ -199,7 +199,7 @@ class BackupTest(ClusterTest):
 
     def test_a_backup_has_variables_but_no_secrets(self):
         self.env.update(PLAIN="plain-value", TOKEN="secret-value")
-        self.submit("--hold", "--env", "PLAIN", "printenv", ":::", "PLAIN")
+        self.submit("--hold", "--clean-env", "--env", "PLAIN", "printenv", ":::", "PLAIN")
         self.submit("--hold", "--secret", "TOKEN", "true", ":::", 1)
         self.fanmill("backup", "copy")
         self.assertFalse(any(b"secret-value" in data for data in files_in(self.copy).values()))
@@ -209,7 +209,7 @@ class BackupTest(ClusterTest):
         self.fanmill("start", 2)
         self.fanmill("wait", 2)
         self.assertEqual(self.fanmill("results", 2).stdout, "plain-value\n")
-        self.assertIn("secret", self.fanmill("wait", 3, code=None).stderr)
+        self.assertIn("variables", self.fanmill("wait", 3, code=3).stderr)
 
     def test_a_slow_backup_ends_beside_endless_prunes(self):
         load = self.start("load", "sh", "-ec", """until [ -e stop ]; do

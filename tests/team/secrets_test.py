@@ -44,6 +44,9 @@ class Secrets(TeamTest):
                         found.append(path)
         return found
 
+    def files_of_drivers(self):
+        return [path for path in self.holders() if path.name == "secrets"]
+
     def submit_held(self):
         return self.submit("--hold", "--secret", "TOKEN", "--shell", COUNT + "; : {}", ":::", 1)
 
@@ -158,16 +161,17 @@ class Secrets(TeamTest):
 
     def test_a_driver_without_its_file_stops_and_a_cancel_deletes_the_file(self):
         self.submit_pipeline_and_kill_its_driver()
-        self.holders()[0].unlink()
+        self.files_of_drivers()[0].unlink()
         self.assertIn("variables of this run", self.fanmill("pipeline", "wait", code=5).stderr)
         self.fanmill("pipeline", "submit")
-        before = self.holders()
+        before = self.files_of_drivers()
         self.fanmill("pipeline", "cancel")
-        self.assertEqual((len(before), self.holders()), (1, []))
+        self.assertEqual((len(before), self.files_of_drivers()), (1, []))
+        self.until(lambda: not self.holders())
 
     def test_a_driver_keeps_its_file_until_it_has_stored_the_end(self):
         self.submit_pipeline_and_kill_its_driver()
-        secrets, link = self.holders()[0], self.folder / "link"
+        secrets, link = self.files_of_drivers()[0], self.folder / "link"
         os.link(secrets, link)  # Its ctime shows the moment of the deletion.
         (self.folder / "go").touch()
         self.fanmill("pipeline", "wait")
