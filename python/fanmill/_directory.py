@@ -5,6 +5,7 @@ A host with another folder of that path then compares the files that the tasks n
 from __future__ import annotations
 
 import contextlib
+import functools
 import glob
 import itertools
 import json
@@ -72,7 +73,8 @@ class _Files:
         self.has_only_scripts = spec.HasField("order") and not spec.allow_stale
         self._spec = spec
         self._folder = os.path.realpath(os.fsdecode(spec.cwd))
-        self._software = spec.software.folder and os.path.realpath(os.fsdecode(spec.software.folder))
+        software = os.fsdecode(spec.software.folder)
+        self._software = software and os.path.realpath(software)
         self._words: set[str] = set()
         self._paths: set[str] = set()
         self._globs = self._hashed_bytes = 0
@@ -128,8 +130,8 @@ class _Files:
 
     def _add_helpers(self, script: str, text: str) -> None:
         """The other files that a script names may be its outputs."""
-        names = {os.path.join(folder, name) for line in text.split("\n")
-                 for name in _helpers_in(line) for folder in ("", os.path.dirname(script))}
+        names = {os.path.join(folder, name) for name in _helpers_of(text)
+                 for folder in ("", os.path.dirname(script))}
         for path in filter(None, map(self._file_at, sorted(names))):
             if self._is_script(path) or os.access(f"{self._folder}/{path}", os.X_OK):
                 self._add(path)
@@ -142,6 +144,12 @@ class _Files:
     def _read(self, path: str, size: int) -> bytes:
         with open(f"{self._folder}/{path}", "rb") as file:
             return file.read(size)
+
+
+@functools.lru_cache(maxsize=_FILES_MAX)
+def _helpers_of(script: str) -> set[str]:
+    """Each map() of a program reads the same modules."""
+    return {name for line in script.split("\n") for name in _helpers_in(line)}
 
 
 def _helpers_in(line: str) -> Iterator[str]:
