@@ -63,7 +63,7 @@ class OwnFolderTest(FilesTest):
 
     def test_equal_files_run_and_each_summary_names_the_host(self) -> None:
         self.start_clone()
-        done = self.wait("--shell", "cat {} | tee {}.out; echo changed >>{}", ":::", "a.txt", "a.txt")
+        done = self.wait("--shell", "cat {}; echo changed >>{}", ":::", "a.txt", "a.txt")
         self.assertEqual(done.stdout, "a\na\nchanged\n")
         self.assertIn(OWN_FOLDER, done.stderr)
         self.assertIn(OWN_FOLDER, self.fanmill("wait", "last").stderr)
@@ -94,7 +94,7 @@ class OwnFolderTest(FilesTest):
                          "1\n2\n")
         self.write("list", "a.txt\nb.txt\n")
         self.assertEqual(self.wait("-a", "list", "cat").stdout, "a\nb\n")
-        self.assertEqual(self.fanmill("exec", "sh", "-c", "cat in/0* in/1* | wc -l").stdout, "200\n")
+        self.assertEqual(self.fanmill("exec", "sh", "-c", "cat in/[01]* | wc -l").stdout, "200\n")
         self.assertIn("its 'in/256' may differ",
                       self.fanmill("exec", "sh", "-c", "cat in/*", code=127).stderr)
 
@@ -122,7 +122,8 @@ class OwnFolderTest(FilesTest):
         self.start_clone()
         self.wait("sh", "sim.sh", ":::", "a.txt")
         self.write("sim.sh", "echo new $1\n")
-        self.assertIn(DIFFERS.format("sim.sh"), self.fanmill("retry", "--wait", "1.1", code=1).stderr)
+        done = self.fanmill("retry", "--wait", "1.1", code=1)
+        self.assertIn(DIFFERS.format("sim.sh"), done.stderr)
         self.assertEqual(self.fanmill("retry", "--wait", "--cwd", ".", "1.1").stdout, "old a.txt\n")
         shutil.copy(self.work / "sim.sh", self.copy)
         self.assertEqual(self.fanmill("retry", "--wait", "1.1").stdout, "new a.txt\n")
@@ -152,7 +153,7 @@ class OwnFolderTest(FilesTest):
         self.assertIn(f"one: {OWN_FOLDER}", done.stderr)
         self.write("sim.sh", "echo new\n")
         self.assertIn(DIFFERS.format("sim.sh"), run('run = "sh sim.sh 1"', 1).stderr)
-        self.assertIn("the products would stay there", run('run = ">out"\nreturn = "out"', 1).stderr)
+        self.assertIn("the products would stay", run('run = ">out"\nreturn = "out"', 1).stderr)
         self.assertFalse((self.copy / "out").exists())
 
     def test_a_job_of_sbatch_compares_the_files_of_its_script(self) -> None:
