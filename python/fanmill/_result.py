@@ -14,6 +14,7 @@ from ._system import SIGNALS
 
 _STATUS_NAMES = {number: name.lower() for name, number in pb.Status.items()}
 _SIGNAL_NAMES = {number: f" ({name})" for name, number in reversed(SIGNALS.items())}
+_OWN_FOLDER = b"this host has its own folder"
 _LACKS = {"failed": rb"\n(ModuleNotFound|Import)Error: .*\n$",
           "not_started": rb"No module named|ImportError|not found|option: -P|needs this file"}
 _ERROR_BYTES_MAX = 64 << 10
@@ -166,7 +167,7 @@ class ResultDecoder:
             if row.dropped and status == "ok" and not _has_value(row):  # stdout is the value
                 status = "lost"
                 err = b"%bthe worker dropped %d bytes, so the output is cut\n" % (err, row.dropped)
-            if status in _LACKS and self._cure:
+            if status in _LACKS and (self._cure or _OWN_FOLDER in err):
                 err = _with_cure(err, status, self._cure)
             data: bytes | memoryview = row.value or out
             if row.attachment:
@@ -201,7 +202,7 @@ class ResultDecoder:
 
 
 def _with_cure(error: bytes, status: str, cure: bytes) -> bytes:
-    if status == "not_started" and b"has its own folder" in error:
+    if _OWN_FOLDER in error:
         cure = b'In Python, send the files with files=, or accept each host\'s own with cwd="."'
     elif status == "not_started" and b"--cwd" in error:
         cure = b'In Python, pass a directory that the hosts have, such as cwd="/"'

@@ -48,7 +48,7 @@ class Hosts(executor_rig.HostsTest):
     def test_the_hosts_lack_the_files_of_the_program_and_hash_a_text_alike(self):
         self.write("data", "")
         home = self.home
-        found = on_both_hosts(self.executor(), self.signals / "met",
+        found = on_both_hosts(self.executor(cwd="/"), self.signals / "met",
                               lambda: (os.listdir(home), hash("text")))
         self.assertEqual(found, dict.fromkeys(HOSTS, ([], found["h1"][1])))
 

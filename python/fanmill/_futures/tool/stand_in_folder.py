@@ -93,11 +93,11 @@ class StandInFolder:
     def _on_event(self, event: str, arguments: tuple[Any, ...]) -> None:
         if event not in _EVENTS or not self._directory:
             return
-        paths = [arguments[0] or "."]
+        paths = ["." if arguments[0] is None else arguments[0]]
         if event == "subprocess.Popen":
             paths += [*(arguments[1] if isinstance(arguments[1], list) else ()), arguments[2]]
         for path in (os.fsdecode(each) for each in paths
-                     if isinstance(each, (str, bytes, os.PathLike))):
+                     if isinstance(each, (str, bytes, os.PathLike)) and each):
             if self._is_foreign(event, arguments, path) and str(sys._getframe(1).f_globals.get(
                     "__name__")).partition(".")[0] not in _READERS_OF_CODE:
                 raise self._refusal(f"the call cannot use {path}. Pass inputs in send=[...], read "
