@@ -97,7 +97,11 @@ class Versions(ClusterTest):
         words = server_command(role, self.head, self.folder / "state")
         words[words.index("--controller") + 1] = Disguise(self, LOWEST).address
         self.start(role, *words)
-        self.until(lambda: OLD_VERSION in self.fanmill("status", "--json").stdout)
+        self.await_server(role)
+
+    def await_server(self, role: str) -> None:
+        self.until(lambda: self.parts[role].pid in
+                   [each["pid"] for each in self.objects("status", "--json")[0]["members"]])
 
     def assert_names_versions(self, text: str) -> None:
         for words in (f"version {OLD_VERSION} (revision {LOWEST})", f"(revision {REVISION})",
@@ -155,7 +159,7 @@ class OldServerTest(Versions):
         self.assertEqual([each["ended"] for each in self.objects("list", "--json")], [True, False])
 
         self.restart("sink")
-        self.until(lambda: OLD_VERSION not in self.fanmill("status", "--json").stdout)
+        self.await_server("sink")
         self.fanmill("start", held)
         self.fanmill("wait", held)
         self.assertEqual(self.fanmill("exec", "echo", "a").stdout, "a\n")
@@ -180,7 +184,7 @@ class DriverTest(driver_rig.Pipeline, Versions):
         self.make_old("sink")
         self.assert_names_versions(self.pipeline("submit", code=5).stderr)
         waiting = self.start("wait", "fanmill", "pipeline", "wait", "work/pipeline.toml")
-        self.until(lambda: OLD_VERSION in self.pipeline("status").stdout)
+        self.until(lambda: OLD_VERSION in self.log("wait"))
         self.assertEqual(self.status()["state"], "running")
         self.restart("sink")
         self.finish()
