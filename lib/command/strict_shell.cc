@@ -55,7 +55,7 @@ constexpr char kLikeDash[] =
 
 bool Has(std::string_view text, std::string_view part) { return text.find(part) != text.npos; }
 
-// Returns true if the shell may act on one of the signs. "$(" does not match "$((".
+// Returns true if the shell may act on one of the signs. "$((" and "||" are no such signs.
 bool HasSign(std::string_view script, std::initializer_list<std::string_view> signs) {
   return std::ranges::any_of(signs, [script](std::string_view sign) {
     ShellContext context;
@@ -63,7 +63,12 @@ bool HasSign(std::string_view script, std::initializer_list<std::string_view> si
     for (size_t at = script.find(sign); at != script.npos; at = script.find(sign, at + 1)) {
       context.Read(script.substr(read, at - read));
       read = at;
-      if (!context.IsLiteral() && (sign != "$(" || script.substr(at, 3) != "$((")) return true;
+      const std::string_view rest = script.substr(at);
+      if (rest.starts_with("||") || (sign == "$(" && rest.starts_with("$(("))) {
+        ++at;
+      } else if (!context.IsLiteral()) {
+        return true;
+      }
     }
     return false;
   });
@@ -76,8 +81,7 @@ std::string_view Trimmed(std::string_view script) {
 
 // Returns false if `sh -eu` notices all failures.
 bool NeedsBash(std::string_view script) {
-  return HasPipe(script) || HasSign(script, {"$(", "`", "<(", ">(", "wait"}) ||
-         (Has(script, "<<") && Has(script, "|"));
+  return HasSign(script, {"|", "$(", "`", "<(", ">(", "wait"});
 }
 
 }  // namespace

@@ -16,7 +16,7 @@ namespace fanmill {
 
 inline constexpr char kSystemBash[] = "/bin/bash";
 
-// Returns false if the script is one command, or a chain of them with &&.
+// Returns false if the script is one command, or a chain of them with && or ||.
 bool HasSeveralCommands(std::string_view script);
 // Returns false if the strict shell treats the script as /bin/sh does.
 bool MayHideFailure(std::string_view script);

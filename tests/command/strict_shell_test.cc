@@ -57,6 +57,7 @@ TEST(StrictShell, StopsAtEachHiddenFailure) {
                                    "false | while read -r x; do :; done",
                                    "cat <(false)",
                                    "false & true & wait",
+                                   "(case a in a) :;; esac); false | cat",
                                    "trap : EXIT; false | cat",
                                    ": $((1 / 0)) | cat",
                                    ": | cat; : $((1 / 0))",
@@ -114,7 +115,7 @@ TEST(StrictShell, NeedsNoBash) {
 }
 
 TEST(StrictShell, KnowsTheScriptsThatHideNoFailure) {
-  for (const char* script : {"a >b 2>&1 && c\n", "awk '{ print $1; }' 'a|b'"})
+  for (const char* script : {"a >b 2>&1 && c || d\n", "awk '{ print $1; }' 'a|b'"})
     EXPECT_FALSE(MayHideFailure(script)) << script;
   for (const char* script : {"a; b", "a\nb", "a | b", "a \"$b\"", "a `b`", "# it's\na '' | b"})
     EXPECT_TRUE(MayHideFailure(script)) << script;
