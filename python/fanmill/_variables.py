@@ -21,8 +21,10 @@ if TYPE_CHECKING:
     from typing import Any, Callable
 
     Key = tuple[str, str]
-# It has a snapshot, its checksum, and True if a tool may keep its own value instead.
-Parcel = tuple
+    # It has a snapshot, its checksum, and True if a tool may keep its own value instead.
+    Parcel = tuple[Any, ...]
+else:
+    Parcel = tuple
 
 VARIABLES_FILE = "variables"
 WITH_VARIABLES = "+variables"  # It follows the codec, so that an older tool refuses the batch.
@@ -89,7 +91,7 @@ def write(key: Key, value: Any) -> None:
     owner = read((key[0], path))
     if owner is None or owner is MISSING:  # A call may have deleted it.
         return
-    kind = type if isinstance(owner, type) else ModuleType  # A subclass may refuse assignments.
+    kind: Any = type if isinstance(owner, type) else ModuleType  # A subclass may refuse it.
     if value is not MISSING:
         kind.__setattr__(owner, name, value)
     elif name in vars(owner):

@@ -50,8 +50,8 @@ class Baseline:
         return bool(self._checksums)
 
     def forget(self) -> None:
-        for table in self.failures, self._checksums, self._specs, self._stamps, self._variables:
-            table.clear()
+        self.failures, self._checksums, self._specs = {}, {}, {}
+        self._stamps, self._variables = {}, {}
 
     def checksums(self, keys: Collection[Key], homes: frozenset[str]) -> dict[Key, int | None]:
         """`homes` are the modules of the calls' own code. A failed import gives None."""

@@ -27,10 +27,11 @@ _SOURCE_BYTES_MAX = 1 << 20
 _ALIASES_MAX = 8
 _LITERAL = (ast.Constant, ast.Tuple, ast.List, ast.Set, ast.Dict, ast.UnaryOp, ast.BinOp,
             ast.unaryop, ast.operator, ast.Load, ast.Call, ast.keyword)
-_MAKERS = {**{each.__name__: each for each in (dict, list, set, frozenset, tuple, int, float, range,
-                                               pathlib.Path)},
-           "pathlib": SimpleNamespace(Path=pathlib.Path), "re": SimpleNamespace(compile=re.compile),
-           "threading": SimpleNamespace(Lock=threading.Lock)}
+_MAKERS: dict[str, Any] = {
+    "dict": dict, "list": list, "set": set, "frozenset": frozenset, "tuple": tuple, "int": int,
+    "float": float, "range": range, "Path": pathlib.Path,
+    "pathlib": SimpleNamespace(Path=pathlib.Path), "re": SimpleNamespace(compile=re.compile),
+    "threading": SimpleNamespace(Lock=threading.Lock)}
 _MAKER_NAMES = {*_MAKERS, "compile", "Lock"}
 _PLAIN_DECORATORS = {"staticmethod", "classmethod", "property"}
 _MAIN_GUARDS = ("__name__ == '__main__'", "'__main__' == __name__")
@@ -82,7 +83,7 @@ class Source:
                 for target in each.targets if isinstance(each, ast.Assign) else [each.target]:
                     self._add_assignment(target, each.value, prefix)
             else:
-                self._add_effects(each.orelse if is_main_guard(each) else [each], prefix)
+                self._add_effects(vars(each)["orelse"] if is_main_guard(each) else [each], prefix)
 
     def _add_definition(self, node: Any, prefix: str) -> None:
         self._add_effects(node.decorator_list, prefix)
@@ -106,7 +107,8 @@ class Source:
 
     def _add_effects(self, code: Iterable[ast.AST], prefix: str) -> None:
         """Drops the variables that this code may change during the import."""
-        nodes, entered = [node for each in code for node in ast.walk(each)], set()
+        nodes = [node for each in code for node in ast.walk(each)]
+        entered: set[ast.AST] = set()
         for node in nodes:
             names: Iterable[str] = [written_by(node)]
             if isinstance(node, ast.Name) and not isinstance(node.ctx, ast.Load):
@@ -155,7 +157,7 @@ def is_as_imported(key: Key, value: Any, checksum: int | None) -> bool | None:
             return _is_defined_by(found, source, key, value) or None
         if type(found) is not tuple:
             return None
-        key, module = found, sys.modules.get(found[0])
+        key, module = (found[0], found[1]), sys.modules.get(found[0])
         if isinstance(value, ModuleType) or not is_users(module):
             is_same = value is (value_of(key) if key[1] else module)
             return is_same and (is_fixed(value) or bool(home_of(value))) or None

@@ -50,7 +50,7 @@ class SentFiles:
             return False
         # The program keeps its version of an imported module, and the tools compare that.
         return self._checksums.get(path, -1) != _checksum_of(path) and not any(
-            is_users(each) and os.path.realpath(each.__spec__.origin) == os.path.realpath(path)
+            is_users(each) and os.path.realpath(str(each.__file__)) == os.path.realpath(path)
             for each in list(sys.modules.values()))
 
 

@@ -118,7 +118,7 @@ class Observer:
             message = reach.message = state, values, _message_of(
                 state._replace(settings=values), reach.choice)
             self._asked_at = time.monotonic()
-        return message[2]
+        return message[2]  # type: ignore[no-any-return]
 
     def generators_of(self, code: dict[int, Any]) -> list[tuple[str, Any]]:
         """Returns the generators in the modules that this code uses. REQUIRES: for_calls()."""

@@ -69,10 +69,10 @@ class Writers:
                 direct[name] |= used
         return _Closure(direct)
 
-    def _add_function(self, name: str, nodes: list[ast.AST]) -> None:
+    def _add_function(self, name: str, nodes: list[Any]) -> None:
         declared = {each for node in nodes if isinstance(node, ast.Global) for each in node.names}
         tested = _names_in(inner for node in nodes if isinstance(node, (ast.If, ast.IfExp, ast.Try))
-                           for inner in ast.walk(getattr(node, "test", None) or node.body[0]))
+                           for inner in ast.walk(vars(node).get("test") or vars(node)["body"][0]))
         resets = {target for node in nodes if isinstance(node, ast.Assign) and (
             repr(getattr(node.value, "value", 1)) in ("None", "False")) for target in node.targets}
         for node in nodes:
@@ -88,7 +88,7 @@ class Writers:
             self.sets[name].add(short)
             if short in tested or isinstance(node, ast.Call):
                 self.fills[name].add(short)
-            if isinstance(node, ast.Expr) and getattr(node.value.func, "attr", "") in _ADDING:
+            if type(node) is ast.Expr and vars(node)["value"].func.attr in _ADDING:
                 self.adds[name].add(short)
         if "getpid" in _names_in(nodes):
             self.flags[name] = set(self.fills[name])
@@ -116,7 +116,7 @@ class _Closure(dict[str, set[str]]):
         self._direct = direct
 
     def __missing__(self, name: str) -> set[str]:
-        queue, found = [name], set()
+        queue, found = [name], set[str]()
         for each in queue:
             queue += self._direct.get(each, found) - found
             found |= self._direct.get(each, found)

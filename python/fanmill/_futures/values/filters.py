@@ -37,9 +37,10 @@ def is_error(text: str, kind: type, line: int, module: str) -> bool:
 
 def is_ignored_by_text(text: str) -> bool:
     """Returns True if a filter ignores this very RuntimeWarning, and not all of them."""
+    found: list[Filter] = list(warnings.filters)
     return any(action == "ignore" and hasattr(texts, "match") and texts.match(text)
                and not texts.match("") and issubclass(RuntimeWarning, kinds)
-               for action, texts, kinds, _, _ in warnings.filters)
+               for action, texts, kinds, _, _ in found)
 
 
 def is_hidden_unasked(text: str, kind: type, line: int, module: str) -> bool:

@@ -1,7 +1,6 @@
 """Pickles the value of a module's variable, for the loader of _variables.py."""
 from __future__ import annotations
 
-import _thread
 import contextlib
 import functools
 import io
@@ -22,7 +21,7 @@ from .parts import is_cached, is_own
 
 _FUNCTION_STATE = ("__name__", "__qualname__", "__module__", "__doc__", "__defaults__",
                    "__kwdefaults__", "__dict__")
-_LOCKS = {_thread.LockType: threading.Lock, _thread.RLock: _thread.RLock}
+_LOCKS = {type(threading.Lock()): threading.Lock, type(threading.RLock()): threading.RLock}
 
 
 class Refusal(NamedTuple):
