@@ -275,6 +275,10 @@ class Private(executor_rig.PrivateTest):
             own.K = FACTOR // 20
             self.assert_right(pool, own.read)
 
+    def test_a_list_from_a_set_has_the_order_of_the_program(self):
+        own = self.module("own", f"NAMES = list({set('abcdefghijk')})\ndef read(): return NAMES")
+        self.assert_right(self.executor(1), own.read)
+
     def test_a_registry_has_the_entries_of_a_module_that_no_call_imports(self):
         own = self.module("own", "NAMES = list('a')\ndef read(): return NAMES")
         self.module("plugin", "import own\nown.NAMES.append('b')")

@@ -256,6 +256,16 @@ class Assignments(executor_rig.PrivateTest):
         self.assertEqual([each.result(rig.LONG_S) for each in futures], plan)
         self.assertEqual([values(pool, tables.first, [0])[0] for tables.LIST[0] in plan], plan)
 
+    def test_a_loop_may_fill_the_large_cache_of_its_calls(self):
+        own = self.module("own", """
+            MEMO = dict.fromkeys(range(-50_000, 0))
+            class Square:
+                def of(self, n): return MEMO.setdefault(n, n * n)""")
+        pool = self.executor(1)
+        pairs = [(pool.submit(own.Square().of, n), own.Square().of(n)) for n in range(99)]
+        pool.shutdown()
+        self.assertEqual([each.result() for each, _ in pairs], [each for _, each in pairs])
+
     def test_a_change_between_two_loops_or_after_the_last_one_raises_nothing(self):
         tables = self.module("tables", "LIST = [0] * 300_000\ndef first(): return LIST[0]")
         pool = self.executor(1)

@@ -128,9 +128,13 @@ class Source:
 
     def evaluate(self, value: ast.expr) -> Any:
         """Also accepts `60 * 60`, `dict(a=1)` and `Path("out")`. Returns MISSING for any other."""
-        if all(isinstance(node, _LITERAL)
-               or getattr(node, "id", getattr(node, "attr", "")) in _MAKER_NAMES
-               for node in ast.walk(value)):
+        names = {getattr(node, "id", getattr(node, "attr", type(node).__name__))
+                 for node in ast.walk(value)}
+        is_by_chance = names & {"Set", "set", "frozenset"} and names & {"list", "tuple", "dict"}
+        if not is_by_chance and all(  # Each process has its own order of a set.
+                isinstance(node, _LITERAL)
+                or getattr(node, "id", getattr(node, "attr", "")) in _MAKER_NAMES
+                for node in ast.walk(value)):
             makers = {name: each for name, each in _MAKERS.items()
                       if self._variables.get(name, (name, "")) in ((name, ""), ("pathlib", name))}
             with contextlib.suppress(Exception), warnings.catch_warnings():

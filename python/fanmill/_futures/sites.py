@@ -43,12 +43,13 @@ class Site:
         return key in self.restless or short_name(key) in self._names or id(value) in self._ids
 
     def has_write_nearby(self, key: Key, value: Any) -> bool:
-        """Returns True if any code in the files of this site visibly writes to the variable."""
+        """Returns True if any code of the script or of this site's files writes to the variable."""
         whole, seen = Site((), []), set[CodeType]()
         names = {name: each for frame in reversed(_program_frames())
                  for name, each in {**frame.f_globals, **frame.f_locals}.items()}
-        for path in {each.code.co_filename for each in self.places}:
-            whole._add(_tree_of(path), {**vars(sys.modules["__main__"]), **names}, seen)
+        main = vars(sys.modules["__main__"])
+        for path in {str(main.get("__file__")), *(each.code.co_filename for each in self.places)}:
+            whole._add(_tree_of(path), {**main, **names}, seen)
         return whole.may_write(key, value)
 
     def _add(self, code: ast.AST, names: dict[str, Any], seen: set[CodeType]) -> None:
@@ -78,13 +79,14 @@ class Sites:
                            caller.f_back and caller.f_back.f_lasti)
         if mark and mark == self._caller and caller and caller.f_code is self._site.places[0].code:
             return self._site
-        frames = _program_frames()
+        if not (frames := _program_frames()):  # A library continues in a thread of its own.
+            return self._site
         places = tuple(_Place(each.f_code, id(each.f_code), _start_of(each.f_code, each.f_lineno))
                        for each in frames)
         if _loops_of(places) != _loops_of(self._site.places):
             self._site = Site(places, frames)
         self._site.places = places
-        self._caller = mark if frames and frames[0] is caller else None
+        self._caller = mark if frames[0] is caller else None
         return self._site
 
 

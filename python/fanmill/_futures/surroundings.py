@@ -33,6 +33,7 @@ from .values.fingerprints import Owners
 from .values.modules import Budget, Key, is_users, origins_of
 from .values.module_snapshots import ModuleFreezer
 from .values.streams import generators_in
+from .writers import is_cache
 
 _REACHES_MAX = 128
 _SLOW_REACHES_MAX = 8
@@ -217,7 +218,9 @@ class Observer:
         for key, (variable, site, used_at) in list(self._unread.items()):
             if variable.is_outdated or variable.same_at >= used_at:
                 del self._unread[key]
-            if variable.is_outdated and variable.same_at < used_at and (site is present or not any(
+            # The calls fill their own caches, so they miss nothing there.
+            is_missed = variable.is_outdated and variable.same_at < used_at and not is_cache(key)
+            if is_missed and (site is present or not any(
                     each and each.has_write_nearby(key, variable.value)
                     for each in (site, present))):
                 missed.append(".".join(key))

@@ -133,6 +133,10 @@ def is_computed_from(key: Key, names: frozenset[str]) -> bool:
         writers_of(key[0]).inputs[short_name(key)])
 
 
+def is_cache(key: Key) -> bool:
+    return any(short_name(key) in names for names in writers_of(key[0]).fills.values())
+
+
 def short_name(key: Key) -> str:
     return key[1].rpartition(".")[2]
 

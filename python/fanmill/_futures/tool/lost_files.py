@@ -13,7 +13,7 @@ _JOBS_MAX = 32  # the first pack of each gets a check, whatever the budget allow
 class LostFiles:
     def __init__(self) -> None:
         self._folder = ORIGIN_VARIABLE in os.environ and os.environ.get("FANMILL_FILES") or ""
-        self._first = self._stamps()
+        self._first = self._stamps() if self._folder else {}
         self._budget = Budget()
         self._jobs: set[int] = set()
 
