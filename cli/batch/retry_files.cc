@@ -4,7 +4,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -63,7 +65,7 @@ class RetryFiles {
                            const std::string& attachment);
   // Call it after the last task, because the tasks wait to share the requests for their lists.
   absl::Status CompareWaiting();
-  // Forgets the new files that the batch and its retries have returned themselves.
+  // Forgets the changes that the returned files of the batch and of its retries have made.
   void ForgetReturned(client::Cluster& cluster, const client::Family& family);
   // Returns an error that names the paths that those have found changed, deleted or new.
   absl::Status RefuseChanges() const;
@@ -149,11 +151,11 @@ absl::Status RetryFiles::CompareTask(const std::string& payload, uint64_t number
 }
 
 void RetryFiles::ForgetReturned(client::Cluster& cluster, const client::Family& family) {
-  if (added_.empty() || !ReturnsFiles(spec_)) return;
-  std::set<std::string> returned;
+  if ((added_.empty() && changed_.empty()) || !ReturnsFiles(spec_)) return;
+  std::multimap<std::string, pb::Content> returned;
   const auto take = [&](const client::ResultHead&, const absl::StatusOr<pb::FileList>& list) {
     if (!list.ok()) return;
-    for (const pb::FileEntry& file : list->files()) returned.insert(file.path());
+    for (const pb::FileEntry& file : list->files()) returned.emplace(file.path(), file.content());
   };
   RangeSet all;
   all.Add(0, kTasksPerBatchMax);
@@ -164,6 +166,12 @@ void RetryFiles::ForgetReturned(client::Cluster& cluster, const client::Family& 
     client::ReadReturnedLists(cluster, batch, results, take).IgnoreError();
   }
   std::erase_if(added_, [&returned](const std::string& path) { return returned.contains(path); });
+  std::erase_if(changed_, [&](const std::string& path) {
+    const auto [first, end] = returned.equal_range(path);
+    return std::any_of(first, end, [&](const auto& version) {
+      return HasContent(JoinPath(spec_.cwd(), path), version.second);
+    });
+  });
 }
 
 absl::Status RetryFiles::RefuseChanges() const {

@@ -288,6 +288,8 @@ class RetryFamilyTest(ClusterTest):
         self.fanmill("exec", "--send=log", "--return=log", "sh", "-c", "echo $V >> log")
         self.fanmill("retry", "--wait", "--env=V=again", "1.1")
         self.assertEqual(self.files("log*"), {"log": "sent again"})
+        self.write("log", "edited")
+        self.assert_refused(2, "changed since then: 'log'", "retry", "1.1")
 
     def test_a_running_batch_spares_the_file_of_its_retry(self):  # R192
         script = f'echo {{}} > out; test {{}} = 1 && exec test "$V"; cd {self.folder}; {AWAIT_GO}'
