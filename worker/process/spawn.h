@@ -29,7 +29,7 @@ struct Command {
   uint64_t memory_bytes = 0;
   // The ascending ids of its CPUs. If none of them is usable, it runs on those of the worker.
   std::vector<uint32_t> cpus = {};
-  int umask = -1;  // -1: the worker's own
+  int umask = -1;                     // -1: the worker's own
   bool has_unreadable_stdin = false;  // Its /dev/null is open only for writing, as under nohup.
 };
 
