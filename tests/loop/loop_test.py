@@ -24,8 +24,8 @@ from support.ways import LOCAL, PIPELINES, PYTHON, Case, Result, WaysTest
 
 COMMAND_WAYS = ("run", "submit", "exec", *PIPELINES, *PYTHON)
 PROGRAM_WAYS = ("private executor", "executor")
-# These seeds together draw each kind of step, edit and host.
-FIXED_SEEDS = (1, 2, 3, 4, 5, 6)
+# Together these seeds draw each kind of edit and of cluster.
+FIXED_SEEDS = (7, 276, 574, 993, 1074, 1297, 1303)
 NOT_PRODUCTS = {".fanmill", "__pycache__", "pipeline.toml"}
 
 
