@@ -211,7 +211,7 @@ def _draw_command(job: CommandJob, draw: random.Random, lines: list[str], produc
         return
     job.products = [product]
     job.command = draw.choice((f"exec > {product}; {script}", f"({script}) > {product}",
-                               f"work() {{ {script}; }}; work > {product}",
+                               f'work() {{ {script}; }}; work "$@" > {product}',
                                f"({script}) | tee {product}"))
     extra = draw.choice(("", "", "mode", "folder"))
     if extra == "mode":
