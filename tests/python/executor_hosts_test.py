@@ -75,11 +75,10 @@ class Hosts(executor_rig.HostsTest):
             self.assertEqual(len(self.warned("h2", "exact", "2.4.0", "1.24.2")), 1, self.warned())
         self.assertEqual(self.warned("h1", "exact"), [])
 
-    def test_warns_once_of_a_missing_directory(self):
+    def test_a_search_in_a_missing_directory_raises(self):
         os.chdir(self.write("work/data/a", "").parents[1])
         pool = self.executor(on="h1")
-        self.assertEqual([call(pool, glob.glob, "data/*") for _ in range(3)], [[]] * 3)
-        self.assertEqual(len(self.warned(os.getcwd())), 1, self.warned())
+        self.assertRaisesRegex(fanmill.Error, "cannot use 'data'", call, pool, glob.glob, "data/*")
 
     def test_a_mapped_file_arrives_as_a_copy_that_refuses_writes(self):
         table, pool = numpy.memmap("table", int, "w+", shape=1 << 17), self.executor(1)

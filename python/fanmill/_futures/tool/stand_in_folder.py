@@ -16,9 +16,11 @@ from ..values.modules import is_installed, is_users
 
 _LISTING = {"os.listdir", "os.scandir", "pathlib.Path.glob", "pathlib.Path.rglob"}
 _EVENTS = {"open", "sqlite3.connect", "subprocess.Popen", *_LISTING}
-# These modules read source files for an import or a traceback. The imports have their own check.
-_READERS_OF_CODE = {"fanmill", "importlib", "_frozen_importlib_external", "importlib_metadata",
-                    "pkg_resources", "pkgutil", "tokenize", "zipimport"}
+# The starts of the names of modules that read code, or the tool's own files. The imports and the
+# mapped arrays have their own checks.
+_TRUSTED_READERS = ("importlib", "_frozen_importlib", "pkg_resources", "pkgutil", "tokenize",
+                    "zipimport", "fanmill._futures.tool.imports", "fanmill._futures.values.blobs",
+                    "fanmill._futures.values.local_files", "fanmill._futures.values.modules")
 
 
 class StandInFolder:
@@ -98,10 +100,10 @@ class StandInFolder:
             paths += [*(arguments[1] if isinstance(arguments[1], list) else ()), arguments[2]]
         for path in (os.fsdecode(each) for each in paths
                      if isinstance(each, (str, bytes, os.PathLike)) and each):
-            if self._is_foreign(event, arguments, path) and str(sys._getframe(1).f_globals.get(
-                    "__name__")).partition(".")[0] not in _READERS_OF_CODE:
-                raise self._refusal(f"the call cannot use {path}. Pass inputs in send=[...], read "
-                                    "them in $FANMILL_FILES, and return the results")
+            if self._is_foreign(event, arguments, path) and not str(
+                    sys._getframe(1).f_globals.get("__name__")).startswith(_TRUSTED_READERS):
+                raise self._refusal(f"the call cannot use {path!r}. Pass inputs in send=[...], "
+                                    "read them in $FANMILL_FILES, and return the results")
 
     def _is_foreign(self, event: str, arguments: tuple[Any, ...], path: str) -> bool:
         is_relative = not os.path.isabs(path)
