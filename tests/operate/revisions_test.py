@@ -1,4 +1,5 @@
 """Older parts in a real cluster. A proxy lowers the revision in the greetings of a part."""
+import contextlib
 import os
 import pathlib
 import re
@@ -10,6 +11,7 @@ from collections.abc import Callable
 import zmq
 
 import driver_rig
+import fanmill
 import fleet_rig
 from fanmill import fanmill_pb2 as pb
 from fanmill._connection import REVISION
@@ -25,23 +27,26 @@ import fanmill, sys
 with fanmill.connect() as cluster:
     print(*(each.decode() for each in cluster.map(fanmill.Command("echo"), ["a"])), end="")
 """
+Opener = Callable[[int], zmq.Socket]
 
 
-def keyed(socket: zmq.Socket, key_file: pathlib.Path, is_server: bool) -> zmq.Socket:
+def open_socket(context: zmq.Context, key_file: pathlib.Path, kind: int) -> zmq.Socket:
+    socket = context.socket(kind)
+    socket.linger = 0
     socket.curve_publickey, socket.curve_secretkey = key = key_file.read_bytes().split()
-    if is_server:
+    if kind == zmq.ROUTER:
         socket.curve_server = True
     else:
         socket.curve_serverkey = key[0]
     return socket
 
 
-def in_thread(test: ClusterTest, serve: Callable[[zmq.Context, threading.Event], None]) -> None:
+def in_thread(test: ClusterTest, serve: Callable[[Opener, threading.Event], None],
+              key_file: pathlib.Path) -> None:
     """Runs the function until the test ends, which sets the event."""
     def run() -> None:
-        with zmq.Context() as context:
-            serve(context, stop)
-            context.destroy(linger=0)
+        with zmq.Context() as context, contextlib.ExitStack() as sockets:
+            serve(lambda kind: sockets.enter_context(open_socket(context, key_file, kind)), stop)
 
     stop, thread = threading.Event(), threading.Thread(target=run)
     thread.start()
@@ -56,13 +61,13 @@ class Disguise:
         self.revision = revision
         self.reaches_ventilator = True  # The revision is also lowered in LeaseHello.
         self.address = f"{test.head}:22000"
-        self._key = test.folder / "key"
+        self.adopted = 0  # the chunks that the ventilator has left with the worker
         self._fronts = [f"tcp://{self.address}", f"tcp://{test.head}:22001"]
         self._backs = [f"tcp://{test.head}:21000", ""]  # the controller, and the lease port
-        in_thread(test, self._pass_on)
+        in_thread(test, self._pass_on, test.folder / "key")
 
-    def _pass_on(self, context: zmq.Context, stop: threading.Event) -> None:
-        fronts = [keyed(context.socket(zmq.ROUTER), self._key, True) for _ in self._fronts]
+    def _pass_on(self, opener: Opener, stop: threading.Event) -> None:
+        fronts = [opener(zmq.ROUTER) for _ in self._fronts]
         for front, endpoint in zip(fronts, self._fronts):
             front.bind(endpoint)
         backs: dict[tuple[int, bytes, str], zmq.Socket] = {}
@@ -75,7 +80,7 @@ class Disguise:
                 if front in ready:
                     peer, frame = front.recv_multipart()
                     if (route := (channel, peer, self._backs[channel])) not in backs:
-                        backs[route] = keyed(context.socket(zmq.DEALER), self._key, False)
+                        backs[route] = opener(zmq.DEALER)
                         backs[route].connect(self._backs[channel])
                     backs[route].send(self._rewrite(frame))
 
@@ -85,6 +90,7 @@ class Disguise:
             message.hello.version, message.hello.revision = OLD_VERSION, self.revision
         if message.HasField("lease_hello") and self.reaches_ventilator:
             message.lease_hello.revision = self.revision
+        self.adopted += sum(each.kind == pb.ADOPT for each in message.lease_grant.verdicts)
         for state in message.welcome.state, message.heartbeat_reply.state:
             if state.ventilator.lease:
                 self._backs[1], state.ventilator.lease = state.ventilator.lease, self._fronts[1]
@@ -124,7 +130,7 @@ class OldWorkerTest(Versions):
         self.parts["ventilator"].terminate()
         self.parts["ventilator"].wait(PATIENCE_S)
         self.restart("ventilator")
-        self.until(lambda: "too old" in self.fanmill("status", 1).stdout)
+        self.until(lambda: disguise.adopted)
         (self.folder / "go").touch()
         self.until(lambda: self.objects("status", 1, "--json")[0]["ok"] == 1)
         self.until(lambda: OLD_VERSION in self.log("client"))
@@ -192,19 +198,19 @@ class DriverTest(driver_rig.Pipeline, Versions):
 
 
 class RestartTest(fleet_rig.FleetTest):
-    def play_controller(self, context: zmq.Context, stop: threading.Event) -> None:
-        socket = keyed(context.socket(zmq.ROUTER), self.state / "cluster.key", True)
+    def play_controller(self, opener: Opener, stop: threading.Event) -> None:
+        socket = opener(zmq.ROUTER)
         socket.bind("tcp://" + (self.state / "address").read_text().strip())
         while not stop.is_set():
             if not socket.poll(50):
                 continue
             peer, frame = socket.recv_multipart()
             request = pb.Envelope.FromString(frame)
-            reply = pb.Envelope(protocol=1, role=pb.CONTROLLER, epoch=1, cluster=7)
+            reply = pb.Envelope(protocol=1, role=pb.CONTROLLER, epoch=1, cluster=self.cluster)
             if request.role != pb.CLIENT:
                 continue
             if request.HasField("hello"):
-                reply.welcome.cluster, reply.welcome.signal = 7, socket.last_endpoint
+                reply.welcome.cluster, reply.welcome.signal = self.cluster, socket.last_endpoint
             else:
                 reply.command_reply.CopyFrom(self.status)
                 reply.command_reply.request = request.command.request
@@ -220,10 +226,12 @@ class RestartTest(fleet_rig.FleetTest):
             return stat.exists() and ") Z" not in stat.read_text()
 
         self.up("--no-restart")
+        with fanmill.connect(self.head, key=self.state / "cluster.key") as cluster:
+            self.cluster = cluster._connection.cluster
         before = pids()
         os.kill(before["controller"], signal.SIGKILL)
         self.until(lambda: not runs(before["controller"]))
-        in_thread(self, self.play_controller)
+        in_thread(self, self.play_controller, self.state / "cluster.key")
         for old in pb.SINK, pb.WORKER:
             self.status = pb.CommandReply(
                 done=True, revision=LOWEST - (old == pb.SINK), state={"ventilator": {}, "sink": {}},
