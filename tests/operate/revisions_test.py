@@ -1,5 +1,6 @@
 """Older parts in a real cluster. A proxy lowers the revision in the greetings of a part."""
 import contextlib
+import fcntl
 import os
 import pathlib
 import re
@@ -11,7 +12,6 @@ from collections.abc import Callable
 import zmq
 
 import driver_rig
-import fanmill
 import fleet_rig
 from fanmill import fanmill_pb2 as pb
 from fanmill._connection import REVISION
@@ -206,11 +206,11 @@ class RestartTest(fleet_rig.FleetTest):
                 continue
             peer, frame = socket.recv_multipart()
             request = pb.Envelope.FromString(frame)
-            reply = pb.Envelope(protocol=1, role=pb.CONTROLLER, epoch=1, cluster=self.cluster)
+            reply = pb.Envelope(protocol=1, role=pb.CONTROLLER, epoch=1, cluster=7)
             if request.role != pb.CLIENT:
                 continue
             if request.HasField("hello"):
-                reply.welcome.cluster, reply.welcome.signal = self.cluster, socket.last_endpoint
+                reply.welcome.cluster, reply.welcome.signal = 7, socket.last_endpoint
             else:
                 reply.command_reply.CopyFrom(self.status)
                 reply.command_reply.request = request.command.request
@@ -226,11 +226,11 @@ class RestartTest(fleet_rig.FleetTest):
             return stat.exists() and ") Z" not in stat.read_text()
 
         self.up("--no-restart")
-        with fanmill.connect(self.head, key=self.state / "cluster.key") as cluster:
-            self.cluster = cluster._connection.cluster
         before = pids()
         os.kill(before["controller"], signal.SIGKILL)
         self.until(lambda: not runs(before["controller"]))
+        # Like a real controller, the mock holds the lock of its state.
+        fcntl.flock(self.enterContext(open(self.state / "controller/lock", "a")), fcntl.LOCK_EX)
         in_thread(self, self.play_controller, self.state / "cluster.key")
         for old in pb.SINK, pb.WORKER:
             self.status = pb.CommandReply(
