@@ -105,6 +105,7 @@ class Hosts(executor_rig.HostsTest):
                    "DATA = pathlib.Path(__file__).parents[1] / 'data'")
         self.write("lab/lab/__init__.py", "NAME = 'of the package'")
         self.write(self.site / "__editable__lab.py", f"MAPPING = {{'lab': '{self.home}/lab/lab'}}")
+        self.write("lab/lab/tables/rates.csv", "1")
         self.write("data/a.csv", "")
         self.write(self.site / "shadowed/__init__.py", "def name(_=0): return 'old'")
         self.write("shadowed/__init__.py", "def name(_=0): return 'new'")
@@ -161,6 +162,10 @@ class Hosts(executor_rig.HostsTest):
             self.write("installed.py", "NAME = 'newer'")
             call(pool, imported, "installed")
             self.assertTrue(self.warned("h1", "installed copy of installed"))
+            self.write("lab/lab/tables/rates.csv", "2")
+            rig.until(lambda: "rates.csv has changed" in str(
+                pool.submit(abs, 1).exception(rig.LONG_S)))
+            self.write("lab/lab/tables/rates.csv", "1")
             self.write("src/lazy.py", "NAME = 2")
             rig.until(lambda: "lazy.py has changed" in str(
                 pool.submit(imported, "lazy").exception(rig.LONG_S)))
