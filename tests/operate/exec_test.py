@@ -41,7 +41,7 @@ class ExecTest(ClusterTest):
                          [str(number) for number in range(1, 500001)])
 
     def test_the_task_gets_no_stdin(self):
-        self.assertEqual(self.fanmill("exec", "cat", stdin="not for the task").stdout, "")
+        self.assertEqual(self.fanmill("exec", "cat", stdin="not for the task", code=1).stdout, "")
 
     def test_the_exit_code_tells_how_the_task_ended(self):
         for script, code in (("exit 255", 255), ("exit 130", 130), ("kill -INT $$", 130),

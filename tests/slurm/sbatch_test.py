@@ -33,8 +33,8 @@ class Sbatch(JobTest):
     def test_options_become_the_settings_of_the_batch(self):
         done = self.slurm("sbatch", "-n2", "-c3", "--mem-per-cpu=1G", "--gres=gpu:a100:2", "-t1:01",
                           "-a1-9%2", "-w", "n[1-2]", "-xn3", "-C(a|b)&c", "--no-requeue", "-pbig",
-                          "--wrap=true")
-        self.assertRegex(done.stderr, r"GPU type a100 is ignored.*\n.*one host.*\n.*no .*worker")
+                          "-N1", "--wrap=true")
+        self.assertRegex(done.stderr, r"GPU type a100 is ignored.*\n.*no .*worker")
         status = " ".join(self.fanmill("status", 1).stdout.split())
         for setting in ("--timeout 2m", "--expect 2m", "--no-rerun", "--cpus 6", "--memory 6G",
                         "--need gpu=2", "--max-running 2", "--on n1,n2 --on a,b --on c",
