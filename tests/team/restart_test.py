@@ -85,7 +85,8 @@ class RestartTest(FleetTest):
         self.bin = BIN
         self.in_shell("a/third", "restart")
         self.until(lambda: self.are_replaced(workers))
-        self.assertEqual(self.fanmill("submit", "--wait", "printenv", ":::", "FLAVOUR"), "first\n")
+        self.assertEqual(self.fanmill("submit", "--wait", "--clean-env", "printenv", ":::",
+                                      "FLAVOUR"), "first\n")
         for name, pid in self.pids().items():
             shell = "second" if name == "supervisor" else "first"
             variables = pathlib.Path(f"/proc/{pid}/environ").read_text().split("\0")
