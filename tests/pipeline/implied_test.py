@@ -70,7 +70,7 @@ class ImpliedTest(PipelineTest):
         self.assertEqual(self.plan(), "a variable LEVEL")
 
     def test_outputs_and_caches_repeat_nothing(self) -> None:
-        self.begin(stage("a", "echo {} >>$TOP/runs; date +%N | tee -a seen log.{} {}.py", None,
+        self.begin(stage("a", "echo {} >>$TOP/runs; date +%N | tee -a seen {}.py; truncate -s +1 size", None,
                          "{}.py", values=["x", "y"], log="log.{}.txt", **HERE)
                    + stage("b", "ls x.py y.py log.x.txt >t; : late", None, "t", after="a", **HERE)
                    + stage("c", "date +%N >late", None, "late"), "echo >m.py")
@@ -82,7 +82,7 @@ class ImpliedTest(PipelineTest):
         self.assert_runs(0)
 
     def test_a_file_that_changes_during_its_task_is_an_output_only_the_second_time(self) -> None:
-        self.begin(stage("a", "echo | tee -a $TOP/seen >t", None, "t"), "touch ../seen")
+        self.begin(stage("a", "truncate -s +1 $TOP/seen >t", None, "t"), "touch ../seen")
         for count in 1, 1, 0:
             self.assert_runs(count)
 

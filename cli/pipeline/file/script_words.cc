@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -53,6 +54,23 @@ void AddWords(std::string script, int depth, ShellWords& words, WordSet& written
   }
 }
 
+// Adds the files that cp, tee and the like write.
+void AddTargets(const std::string& script, WordSet& written) {
+  for (const absl::string_view part : absl::StrSplit(script, absl::ByAnyChar(";&|()\n"))) {
+    const absl::string_view command = absl::StripAsciiWhitespace(part);
+    const absl::string_view program = command.substr(0, command.find(' '));
+    const bool writes_all = program == "tee" || program == "touch";
+    const bool writes_last = (program == "cp" || program == "mv" || program == "install") &&
+                             !absl::StrContains(command, " -");  // An option may change the order.
+    if (!writes_all && !writes_last) continue;
+    const std::string text(command.substr(0, command.find_first_of("<>")));
+    const std::vector<NamedWord> words = NamedWords({"sh", "-c", text});
+    // The words begin with sh, -c and the program, and a copy needs a source.
+    for (size_t i = writes_all ? 3 : std::max<size_t>(words.size() - 1, 4); i < words.size(); ++i)
+      written.insert(words[i].text);
+  }
+}
+
 }  // namespace
 
 ShellWords WordsOfShellScript(std::string_view script) {
@@ -60,6 +78,7 @@ ShellWords WordsOfShellScript(std::string_view script) {
   ShellWords words;
   WordSet written;
   AddWords(text, 0, words, written);
+  AddTargets(text, written);
   // NamedWords skips the arguments of echo, which may contain a command.
   for (size_t at = 0; (at = text.find("$(", at)) != text.npos; ++at) {
     const size_t end = text.find_first_of("()", at + 2);
