@@ -33,7 +33,7 @@ STORIES = {
         (SOURCES, BOTH_NEW, 3, "1 2"),
         (f"seq 100 >>{RECORD}", "", 0, "1 2"),
         (f"truncate -s 20 {RECORD}", BOTH_NEW, 3, "1 2"),
-        ("rm -r .fanmill in/a", "map:in/b new", 2, "2")]),
+        ("rm -r .fanmill in/a o/a", "map:in/b new", 2, "2")]),
     "groups": (
         stage("split", "split -l 1 in p/", "in", "p/")
         + stage("key", "read k v <{}; mkdir g/$k; echo $v >g/$k/{/}", "{}", "g/*/{/}", each="p/*")
@@ -62,7 +62,7 @@ STORIES = {
         stage("a", "mkdir o/d o/empty; cp in o/d/x; ln -s d o/l", "in", "o/")
         + stage("b", "(ls o; cat o/l/x) >t", "o", "t"), [
             ("echo 1 >in", "a new", 2, "d empty l 1"),
-            ("echo 2 >in; touch o/stray", "a input in", 2, "d empty l 2"),
+            ("echo 2 >in", "a input in", 2, "d empty l 2"),
             ("rmdir o/empty", "a output o/empty/", 1, "d empty l 2"),
             ("rm o/l", "a output o/l", 1, "d empty l 2")]),
     "a returned link to a source": (stage("a", "ln -s ../in o/l", "in", "o/l") + MERGE, [
@@ -133,8 +133,8 @@ class ReuseTest(PipelineTest):
                     self.assertEqual(self.plan(), "", edit)
 
     def test_the_variables_of_the_script_and_of_env_count(self):
-        self.begin(stage("a", "echo $A ${B:-0} $((((1)) + C)) E >t", None, "t", env="D"))
-        self.env["D"] = "1"
+        self.begin(stage("a", "echo $A ${B:-0} $((((1)) + C)) >t", None, "t", env="D"))
+        self.env.update(A="1", C="1", D="1")
         for name in "ABCDE":
             self.assert_runs(1)
             self.env[name] = "2"

@@ -38,6 +38,16 @@ class InputTest(PipelineTest):
             self.assert_runs(0)
             self.assertEqual(self.words("cat t"), "2 1")
 
+    def test_an_unknown_file_in_a_returned_folder_fails_the_run_until_it_is_excluded(self):
+        first = stage("a", ":>o/x", None, "o/")
+        self.begin(first + stage("b", "ls o >t", "o", "t"))
+        self.assert_runs(2)
+        self.shell("touch o/stray")
+        self.pipeline("run", code=1)
+        self.assertIn("left out 'o/stray'", self.stderr)
+        self.rewrite(first + stage("b", "ls o >t", "o", "t", exclude="stray"))
+        self.assert_runs(0)
+
     def test_a_corrected_leftover_is_the_users(self):
         self.begin(CONVERT + SUM, "mkdir d; echo 1 >d/a.tsv; echo 2 >d/b.tsv")
         self.assert_runs(3)
