@@ -256,6 +256,13 @@ class Assignments(executor_rig.PrivateTest):
         self.assertEqual([each.result(rig.LONG_S) for each in futures], plan)
         self.assertEqual([values(pool, tables.first, [0])[0] for tables.LIST[0] in plan], plan)
 
+    def test_a_program_without_a_source_file_has_its_content_of_a_large_value(self):
+        tables = self.module("tables", "LIST = [0] * 100_000\ndef first(): return LIST[0]")
+        names = {"tables": tables, "pool": self.executor(1), "plan": [*[0] * 50, 1, 0]}
+        with unittest.mock.patch.object(modules.Budget, "allows", return_value=False):
+            exec("futures = [pool.submit(tables.first) for tables.LIST[0] in plan]", names)
+        self.assertEqual([each.result(rig.LONG_S) for each in names["futures"]], names["plan"])
+
     def test_a_loop_may_fill_the_large_cache_of_its_calls(self):
         own = self.module("own", """
             MEMO = dict.fromkeys(range(-50_000, 0))

@@ -6,6 +6,7 @@ between them, so a large value needs no new reading unless that code writes to i
 from __future__ import annotations
 
 import ast
+import dis
 import functools
 import linecache
 import sys
@@ -24,7 +25,7 @@ _CALLEES_MAX = 64
 class _Place(NamedTuple):
     code: CodeType
     code_id: int  # A cell of a notebook has equal code in its next run.
-    start: object  # This is the outermost loop around the call, or else the number of its line.
+    start: object  # This is the outermost loop around the call, or else its place in the code.
 
 
 class Site:
@@ -33,6 +34,8 @@ class Site:
         self.restless: set[Key] = set()  # These have changed between two of its calls.
         self._names: set[str] = set()
         self._ids: set[int] = set()  # of the values behind these names
+        # The source of `python -c` or of a prompt is missing, so its loops may write to anything.
+        self._is_blind = any(_has_loop_without_source(each.f_code) for each in frames)
         seen: set[CodeType] = set()
         loops = [at for at, each in enumerate(places) if isinstance(each.start, ast.AST)]
         for at, frame in enumerate(frames[:loops[-1] + 1] if loops else ()):
@@ -40,7 +43,8 @@ class Site:
             self._add(node, {**frame.f_globals, **frame.f_locals}, seen)
 
     def may_write(self, key: Key, value: Any) -> bool:
-        return key in self.restless or short_name(key) in self._names or id(value) in self._ids
+        return (self._is_blind or key in self.restless or short_name(key) in self._names
+                or id(value) in self._ids)
 
     def has_write_nearby(self, key: Key, value: Any) -> bool:
         """Returns True if any code of the script or of this site's files writes to the variable."""
@@ -81,7 +85,8 @@ class Sites:
             return self._site
         if not (frames := _program_frames()):  # A library continues in a thread of its own.
             return self._site
-        places = tuple(_Place(each.f_code, id(each.f_code), _start_of(each.f_code, each.f_lineno))
+        places = tuple(_Place(each.f_code, id(each.f_code),
+                              _loop_at(each.f_code, each.f_lineno) or each.f_lasti)
                        for each in frames)
         if _loops_of(places) != _loops_of(self._site.places):
             self._site = Site(places, frames)
@@ -112,11 +117,18 @@ def _is_programs(path: str) -> bool:
 
 
 @functools.lru_cache(maxsize=1024)
-def _start_of(code: CodeType, line: int) -> object:
+def _loop_at(code: CodeType, line: int) -> ast.AST | None:
     for node in ast.walk(_node_of(code)):
         if isinstance(node, _LOOPS) and node.lineno <= line <= (node.end_lineno or 0):
             return node
-    return line
+    return None
+
+
+@functools.lru_cache(maxsize=1024)
+def _has_loop_without_source(code: CodeType) -> bool:
+    return not linecache.getlines(code.co_filename) and any(
+        step.opcode in (*dis.hasjrel, *dis.hasjabs) and step.argval < step.offset
+        for step in dis.get_instructions(code))
 
 
 @functools.lru_cache(maxsize=1024)
