@@ -39,7 +39,10 @@ class Site:
         seen: set[CodeType] = set()
         loops = [at for at, each in enumerate(places) if isinstance(each.start, ast.AST)]
         for at, frame in enumerate(frames[:loops[-1] + 1] if loops else ()):
-            node: Any = places[at].start if at == loops[-1] else _node_of(frame.f_code)
+            node: Any = places[at].start  # A comprehension has a frame, but no definition.
+            if at != loops[-1] and (at not in loops or isinstance(
+                    _node_of(frame.f_code), FUNCTIONS)):
+                node = _node_of(frame.f_code)
             self._add(node, {**frame.f_globals, **frame.f_locals}, seen)
 
     def may_write(self, key: Key, value: Any) -> bool:
@@ -133,12 +136,12 @@ def _has_loop_without_source(code: CodeType) -> bool:
 
 @functools.lru_cache(maxsize=1024)
 def _node_of(code: CodeType) -> ast.AST:
-    """Returns the definition of a function, and otherwise the whole file."""
+    """Returns the definition of a function or a lambda, and otherwise the whole file."""
     tree = _tree_of(code.co_filename)
-    return next((node for node in ast.walk(tree) if isinstance(node, FUNCTIONS)
-                 and node.name == code.co_name
-                 and node.lineno - len(node.decorator_list) <= code.co_firstlineno <= node.lineno),
-                tree)
+    return next((node for node in ast.walk(tree) if isinstance(node, (*FUNCTIONS, ast.Lambda))
+                 and getattr(node, "name", "<lambda>") == code.co_name
+                 and 0 <= node.lineno - code.co_firstlineno <= len(
+                     getattr(node, "decorator_list", ()))), tree)
 
 
 @functools.lru_cache(maxsize=32)
