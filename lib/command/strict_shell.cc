@@ -39,6 +39,10 @@ constexpr char kRun[] =
     R"sh(set -uET; trap '{ case ${PIPESTATUS[1]-}/$BASH_SUBSHELL:${!:-}/$BASH_COMMAND in )sh"
     R"sh(/$_fm_at/[!es]* | /$_fm_at/?[!xe]*) ;; *) _fm_step "${PIPESTATUS[@]}";; esac; } 2>&-' )sh"
     R"sh(DEBUG; eval "$_fm_script")sh";
+// A script that is only one pipe needs no trap.
+constexpr char kRunOnePipe[] =
+    R"sh(set -u; eval "$_fm_script"$'\n\n''set -- "${PIPESTATUS[@]}"; while (($# > 1)); do )sh"
+    R"sh((($1 == 0 || $1 == 141)) || exit $1; shift; done; exit $1')sh";
 // A script that the shell has aborted must not count as a success.
 constexpr char kCheckEnd[] =
     R"sh(trap '{ [[ $_fm_end || $_fm_ok != *" $? "* ]] || exit $_fm_code; } 2>&-' EXIT; )sh";
@@ -77,6 +81,11 @@ bool HasSign(std::string_view script, std::initializer_list<std::string_view> si
 std::string_view Trimmed(std::string_view script) {
   script = script.substr(0, script.find_last_not_of(" \t\n;") + 1);
   return script.substr(std::min(script.find_first_not_of(" \t\n"), script.size()));
+}
+
+bool IsOnePipe(std::string_view script) {
+  return !Has(script, "||") &&
+         !HasSign(Trimmed(script), {";", "\n", "(", "`", "&&", "& ", "!", "<<", "wait"});
 }
 
 // Returns false if `sh -eu` notices all failures.
@@ -136,6 +145,10 @@ std::vector<std::string> StrictShell::Wrap(std::vector<std::string> argv,
 
 // Each part costs time, so a script gets only those that it may need.
 std::string StrictShell::ForBash(std::string_view text, bool is_sh) const {
+  // The text behind the script lets bash see the last pipe. It must not complete an unfinished one.
+  const bool is_unfinished = Trimmed(text).ends_with('|') && HasPipe(std::string(text) + "x");
+  if (is_sh && ok_codes_.empty() && !is_unfinished && IsOnePipe(text))
+    return std::string("_fm_script=$1; shift; ") + kLikeDash + kRunOnePipe;
   std::string code = "_fm_script=$1 _fm_ok=' 0" + ok_codes_ +
                      " ' _fm_code=" + std::to_string(failure_code_) +
                      " _fm_at=0: _fm_lax= _fm_end= _fm_jobs=; shift; " + kChecks;
@@ -145,8 +158,6 @@ std::string StrictShell::ForBash(std::string_view text, bool is_sh) const {
   for (const std::string name : {"GROUPS", "RANDOM", "SECONDS"}) {
     if (is_sh && Has(text, name + "=")) code += "unset " + name + "; ";  // It loses its magic.
   }
-  // The exit lets the traps see the last pipe. It must not complete an unfinished one.
-  const bool is_unfinished = Trimmed(text).ends_with('|') && HasPipe(std::string(text) + "x");
   return code + kRun + (is_unfinished ? "" : R"($'\n\nexit')");
 }
 

@@ -130,7 +130,7 @@ class SettingTest(PipelineTest):
         self.assertEqual(self.pipeline("clean"), "")
 
     def test_the_first_trial_of_a_new_parameter_makes_no_leftovers(self):
-        text = stage("n", "cp {} out/{}; : $DAY", "{}", "out/{}", each="real/*")
+        text = stage("n", "cp {} out/{}; : ${DAY-}", "{}", "out/{}", each="real/*")
         for params in "[params]\n", DAYS:
             self.begin(params + text, SOURCES)
             self.assert_runs(2)
