@@ -78,7 +78,7 @@ TEST(StrictShell, KeepsRightScripts) {
   for (const char* script :
        {"yes | head -n 1", "if yes | grep -q y; then echo y; fi", "{ false || true; } | echo y",
         "x=$(false) || echo y", "echo $(yes | head -n 1)", "{ yes; yes; } | head -n 1",
-        "set +e; false; false | cat; set -e; echo y", "set -eo pipefail; yes | head -n 1",
+        "set +e; false; false | cat; set -e; echo y", "set -eo pipefail; yes | head -n 1; :",
         "echo $(false && echo n) y", "true | false || echo y", "sleep 9 & kill $!; wait; echo y",
         "false & wait $! || echo y; wait", "cat <<E | cat\ny\nE", "echo y | cat # comment",
         "GROUPS=y; echo $GROUPS | cat", "echo y$# | tr -d 0; exit; false"})

@@ -1,4 +1,5 @@
 """The inputs that count for reuse although no key names them."""
+import shutil
 import sys
 
 from support import harness
@@ -112,6 +113,14 @@ class ImpliedTest(PipelineTest):
         self.assertEqual(self.plan("--accept", "a"), "a:y input $TOP/y")
         self.assert_runs(1, "--accept", "a")
         self.assert_runs(0)
+
+    def test_an_old_record_adopts_the_present_versions(self) -> None:
+        self.begin("", "mkdir ../lib .fanmill; echo 1 >../lib/m.py")
+        shutil.copytree(harness.ROOT / "tests/pipeline/format_1", self.work, dirs_exist_ok=True)
+        self.shell("mv record .fanmill/p.toml.record")
+        self.assert_runs(0, "--until", "copy")
+        self.shell("echo 2 >../lib/m.py")
+        self.assertEqual(self.plan(), "copy:input software PYTHONPATH")
 
     def test_a_moved_project_keeps_its_successes(self) -> None:
         self.begin(stage("a", "sh s.sh >t", None, "t", **HERE),

@@ -6,7 +6,7 @@ from support import harness
 from support.pipeline import PipelineTest, stage
 
 COPY = stage("copy", "cp {} {/}.out", "{}", "{/}.out", each="in/*")
-INPUTS = "mkdir in; echo a > in/a; echo bbb > in/b"
+INPUTS = "mkdir -p in; echo a > in/a; echo bbb > in/b"
 
 
 class Report(PipelineTest):
@@ -30,7 +30,7 @@ class Report(PipelineTest):
         self.assertNotEqual(self.report()["findings"], [])
 
     def test_unknown_values_open_the_range_and_change_the_expected_time(self) -> None:
-        self.begin(stage("split", "mkdir in; cd in; xargs touch < ../list", "list", "in/*",
+        self.begin(stage("split", "mkdir -p in; cd in; xargs touch < ../list", "list", "in/*",
                          expect="1s")
                    + COPY + 'expect = "2s"\n', "seq 1 > list")
         self.assert_runs(2, "-j1")
