@@ -58,6 +58,7 @@ class ImpliedTest(PipelineTest):
                 self.assert_runs(1)
                 self.assertEqual((self.words("cat t"), self.stderr.count("\n")), ("2", 1))
                 self.assert_runs(0)
+                self.assertNotIn("watch", self.stderr)
 
     def test_only_a_named_variable_counts_and_only_its_hash_is_stored(self) -> None:
         self.begin(stage("a", "sh s.sh >t", "s.sh", "t"), "echo 'echo $LEVEL $TERM' >s.sh")

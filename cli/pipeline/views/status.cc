@@ -141,11 +141,7 @@ std::vector<std::string> ClosingLines(const Summary& summary) {
       StateText(summary), ": ", CountText(sum.ok() + sum.failed(), "task"), " run",
       sum.failed() > 0 ? absl::StrCat(" (", sum.failed(), " failed)") : "", ", ", ReusedOnly(sum),
       " reused", sum.accepted() > 0 ? absl::StrCat(", ", sum.accepted(), " accepted") : "", "; ",
-      ElapsedText(summary),
-      sum.reused() == 0 ? ""
-                        : "; reuse cannot see programs outside `software` or files "
-                          "outside `send` (use `watch` or --force STAGE)",
-      ResumeText(summary)));
+      ElapsedText(summary), ResumeText(summary)));
   return lines;
 }
 
