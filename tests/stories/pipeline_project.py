@@ -228,6 +228,8 @@ class Project:
             self.defaults = dict(self.dice.sample(
                 [("shell", "bash -euo pipefail"), ("software", "env"), ("env", "FILE"),
                  ("priority", 1)], self.dice.randint(0, 2)))
+            if "FILE" not in str([self.entries, self.defaults]):
+                self.assignments = []  # It would be a fault.
         self.save()
         return self.params, self.assignments, self.defaults
 
