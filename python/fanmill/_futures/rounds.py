@@ -83,6 +83,11 @@ def _forget_rounds(generator: Any) -> None:
     record_of(streams.core_of(generator)).digest = 0
 
 
+def _count_cells() -> int:
+    """A kept reference to these globals would outlive this package at the exit."""
+    return len(vars(sys.modules["__main__"]).get("_ih", ()))
+
+
 class _Hidden:
     """Finds the hidden generators that the program has seeded. Any other needs no stream."""
 
@@ -91,11 +96,10 @@ class _Hidden:
         self._numpy = self._torch = None  # each is None again once it is seeded
         self._read_modules: set[str] = set()
         self._module_count = self._cell_count = 0
-        self._main = vars(sys.modules["__main__"])
 
     def seeded(self) -> list[tuple[str, Any]]:
         if len(sys.modules) != self._module_count or (
-                "_ih" in self._main and len(self._main["_ih"]) != self._cell_count):
+                _count_cells() != self._cell_count):
             self._read()
         if self._numpy and self._numpy._bit_generator._seed_seq is None:
             self._numpy = self._add("numpy.random")
@@ -105,7 +109,7 @@ class _Hidden:
 
     def _read(self) -> None:
         """The state of `random` does not show a seed, so the program's text decides."""
-        self._module_count, self._cell_count = len(sys.modules), len(self._main.get("_ih", ()))
+        self._module_count, self._cell_count = len(sys.modules), _count_cells()
         self._numpy, self._torch = map(streams.hidden_generator, ("numpy.random", "torch"))
         if "random" not in dict(self._seeded):
             new = sys.modules.copy().keys() - self._read_modules
