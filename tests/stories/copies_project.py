@@ -122,10 +122,14 @@ class Project:
                       "run": f"cat notes/merge {stem['count']}* >@"}}
 
     def script(self, stage, keys):
-        """The task prints its name. It waits if it is the first to find the file hold.STAGE."""
-        hold, held = self.home / f"hold.{stage}", self.home / "held"
+        """The task prints its name. It waits if it is the first to find the file hold.STAGE.
+
+        The script computes these paths, so they are no implied inputs.
+        """
+        hold, held = f"$home/hold.{stage}", "$home/held"
         work = re.sub(r"\$\{(\w+)\}", r"$\1", keys["run"].replace("@", keys["return"]))
         return (f"echo ran {stage} {keys['return'].removeprefix(self.stems[stage])}\n"
+                f"home={self.home}\n"
                 f"if [ -e {hold} ] && mv {hold} {held} 2>/dev/null; then\n"
                 f"  while [ -e {held} ]; do sleep 0.02; done\nfi\n"
                 f"{work}\n# comment {self.comments[stage]}\n")
