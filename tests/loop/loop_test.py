@@ -39,7 +39,10 @@ def ways_of(job: Job) -> list[str]:
         return list(PROGRAM_WAYS)
     # In Python, the script gets its value as "$1", so only a script's own name reveals a clone.
     hides_files = job.clone != NO_CLONE and not job.names_script
-    return [way for way in COMMAND_WAYS if not (way in PYTHON and hides_files)]
+    # The client's tasks have no private folder, and an equal clone keeps their products.
+    loses_products = job.clone == EQUAL_CLONE and bool(job.products)
+    without = PYTHON if hides_files else ("python",) if loses_products else ()
+    return [way for way in COMMAND_WAYS if way not in without]
 
 
 def may_fail(job: Job, now: Round, way: str) -> bool:
