@@ -154,14 +154,16 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   folder.KeepReport();
   if (status.ok()) status = ReplaceFile(folder.File("order"), order.SerializeAsString(), !is_done);
   if (status.ok()) status = folder.WriteSummary(summary);
-  if (status.ok() && !is_done) status = folder.Create("batches");
-  if (status.ok() && !is_done) status = ReplaceFile(folder.File("text"), *text);
+  if (!status.ok()) return status;
+  if (is_done) return summary;  // The project is gone.
+  status = folder.Create("batches");
+  if (status.ok()) status = ReplaceFile(folder.File("text"), *text);
   std::vector<std::string> variables = ProcessVariables();
   std::erase_if(variables, [&](const std::string& entry) {
     return has_remote && IsRemoteSecret(entry) &&
            !(*project)->pipeline.secrets.contains(std::string(VariableName(entry)));
   });
-  if (status.ok() && !is_done) status = folder.SaveVariables(variables);
+  if (status.ok()) status = folder.SaveVariables(variables);
   if (!status.ok()) return status;
   return summary;
 }
