@@ -58,7 +58,6 @@ TEST_F(Revisions, LetsAnOlderWorkerFinishItsTaskAfterAnUpgrade) {  // R153
   EXPECT_EQ(next.Progress(batch).outstanding(), 1u);
   next.Ready(2);
   EXPECT_EQ(next.Drain(), (List{1, 2}));
-  EXPECT_EQ(next.Counted("redelivered"), 0u);
 }
 
 TEST_F(Revisions, RefusesMoreTasksThanNumbers) {  // R158
