@@ -60,7 +60,7 @@ class LateLoop : public ::testing::Test {
     ASSERT_TRUE(rig_->AwaitIdle());
   }
 
-  TempDir folder_;
+  fanmill::TempDir folder_;
   std::atomic<bool> stands_ = false;
   std::promise<void> goes_on_;
   std::optional<Rig> rig_;
