@@ -33,9 +33,9 @@
 #include "cli/input/task_source.h"
 #include "cli/input/task_values.h"
 #include "lib/client/batch_writer.h"
+#include "lib/client/connection.h"
 #include "lib/client/directory_writer.h"
 #include "lib/client/named_variables.h"
-#include "lib/client/own_variables.h"
 #include "lib/command/caller_variables.h"
 #include "lib/core/secrets.h"
 #include "lib/core/status_macros.h"
@@ -210,7 +210,7 @@ int Submit(ClusterOptions options, const SubmitOptions& submit,
   tasks.are_at_hand = HasValuesAtHand(submit.batch) && spec->files().sent().empty();
   tasks.add = [&](client::BatchWriter& writer, FileSender& sender,
                   const std::function<bool()>& interrupted, TaskValues* values) {
-    const bool may_lack = spec->inherits() && client::HasTicket(writer.cluster()) &&
+    const bool may_lack = spec->inherits() && writer.cluster().connection().HasTicket() &&
                           RunsEachValue(ArgumentsOf(*spec), spec->replace());
     if (may_lack || check->ChecksTasks(*spec)) {
       writer.OnAdd([&, may_lack](std::string_view payload) {

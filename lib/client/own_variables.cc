@@ -16,11 +16,6 @@
 
 namespace fanmill::client {
 
-bool HasTicket(Cluster& cluster) {
-  const KeyPair* const key = cluster.connection().key();
-  return key != nullptr && key->ticket.has_value();
-}
-
 std::set<std::string> NamesInCommand(const pb::Spec& spec, const std::string& more) {
   std::vector<std::string> texts(spec.argv().begin(), spec.argv().end());
   const auto values = spec.packed() ? UnpackValues(more) : std::nullopt;
@@ -46,7 +41,7 @@ std::set<std::string> NamesInCommand(const pb::Spec& spec, const std::string& mo
 std::vector<std::string> VariablesToSend(Cluster& cluster, const pb::Spec& spec,
                                          const std::string& more,
                                          std::vector<std::string> variables) {
-  if (!HasTicket(cluster)) return variables;
+  if (!cluster.connection().HasTicket()) return variables;
   std::set<std::string> names = NamesInCommand(spec, more);
   names.erase("PATH");
   std::erase_if(variables, [&names](const std::string& entry) {

@@ -12,8 +12,6 @@
 
 namespace fanmill::client {
 
-bool HasTicket(Cluster& cluster);
-
 // Returns the names in the spec's command and in `more`, and in the scripts that these texts name
 // or that the spec sends. `more` is a text, or the payload of a task that carries its command.
 std::set<std::string> NamesInCommand(const pb::Spec& spec, const std::string& more = "");
