@@ -290,12 +290,12 @@ TEST_F(ToolContract, AWrongSkipIsAFault) {
   Begin("$wishes = ' skip' if $ENV{FANMILL_SLOT} == 1");
   const std::string skips = "print qq(skip $id\\n); next";
   EXPECT_THAT(Of({skips}), ElementsAre("FAILED 1"));
-  EXPECT_THAT(failure_.err, HasSubstr("skipped task '1/1000/1'; it must run a task with the word"));
+  EXPECT_THAT(failure_.err, HasSubstr("skipped task '1/1001/1'; it must run a task with the word"));
   EXPECT_THAT(Of({"1", "$first or print(qq(skip $id\\n)), next; 2", "3"}),
               ElementsAre("1", "2", "3"));
-  EXPECT_THAT(Log(), Contains(HasSubstr("did not skip task '1/1003/1'")));
+  EXPECT_THAT(Log(), Contains(HasSubstr("did not skip task '1/1004/1'")));
   EXPECT_THAT(Of({skips}, 1), ElementsAre("FAILED 1"));
-  EXPECT_THAT(failure_.err, HasSubstr("wrote 'skip 1/1004/1' to stdout"));
+  EXPECT_THAT(failure_.err, HasSubstr("wrote 'skip 1/1005/1' to stdout"));
 }
 
 TEST_F(ToolContract, AWorkerThatLeavesClosesStdinThenSendsTermThenKill) {
