@@ -151,7 +151,7 @@ class Execution {
     if (gang_) result_ = gang_->End();
     if (result_.has_value() && followed->missing == 0) {
       submission_.waits().OnDelivered(cluster(), batch(), followed->backlog);
-      if (spec_.has_directory()) PrintOwnFolders(cluster(), batch());
+      if (client::MayRunInOwnFolders(spec_)) PrintOwnFolders(cluster(), batch());
       gang_ ? gang_->PrintFailures() : ExplainExecEnd(*result_);
       for (const Problem& hint : followed->hints) Say(hint.text);
       return returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;

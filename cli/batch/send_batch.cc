@@ -53,7 +53,8 @@ int ConcludeWait(Submission& submission, Following& follow) {
     follow.cluster().SetPatience(client::kLeavingPatience);  // the results are complete without it
     const absl::StatusOr<client::BatchStatus> status = follow.cluster().StatusOf(batch);
     if (status.ok()) SayIncidents(status->progress);
-    if (status.ok() && submission.spec().has_directory()) PrintOwnFolders(follow.cluster(), batch);
+    if (status.ok() && client::MayRunInOwnFolders(submission.spec()))
+      PrintOwnFolders(follow.cluster(), batch);
     if (status.ok()) submission.waits().OnDelivered(follow.cluster(), batch, followed->backlog);
     return Conclude(batch, *followed);
   }

@@ -266,7 +266,7 @@ int ShowBatch(const ClusterOptions& options, client::Cluster& cluster, client::B
   std::vector<std::string> lines = {OutlookText(inquiry.outlooks().Of(batch.batch()))};
   if (causes.has_value()) AddCauseLines(batch, *causes, lines);
   if (HasCommand(batch.handler()) && !inquiry.outlooks().silent.contains(pb::SINK))
-    lines.push_back(OwnFoldersText(cluster, batch.batch()));
+    lines.push_back(client::OwnFoldersText(cluster, batch.batch()));
   std::ranges::move(SettingsLines(batch, spec), std::back_inserter(lines));
   if (status.ended()) lines.push_back(OptionsLine(batch));
   if (batch.has_job()) {

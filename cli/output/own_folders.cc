@@ -1,29 +1,12 @@
 #include "cli/output/own_folders.h"
 
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "cli/base/command.h"
-#include "lib/client/await.h"
-#include "lib/core/limits.h"
-#include "lib/core/printable.h"
-#include "lib/details/limits.h"
 
 namespace fanmill::cli {
 
-std::string OwnFoldersText(client::Cluster& cluster, uint32_t batch) {
-  const client::BriefPatience patience(cluster);
-  const pb::BatchReport report = cluster.ReportOf(batch).value_or(pb::BatchReport());
-  const auto& hosts = report.summary().own_directory_hosts();
-  if (hosts.empty()) return "";
-  return absl::StrCat(
-      Printable(absl::StrJoin(hosts, ", "), kOwnDirectoryHostsMax * kNameBytesMax),
-      hosts.size() >= kOwnDirectoryHostsMax ? " and perhaps others" : "",
-      hosts.size() == 1 ? " ran tasks in its own folder" : " ran tasks in their own folders",
-      " instead of the submitter's directory, so written files stay there");
-}
-
 void PrintOwnFolders(client::Cluster& cluster, uint32_t batch) {
-  if (const std::string text = OwnFoldersText(cluster, batch); !text.empty()) SayAbout(batch, text);
+  if (const std::string text = client::OwnFoldersText(cluster, batch); !text.empty())
+    SayAbout(batch, text);
 }
 
 }  // namespace fanmill::cli

@@ -3,15 +3,12 @@
 #define FANMILL_CLI_OUTPUT_OWN_FOLDERS_H_
 
 #include <cstdint>
-#include <string>
 
-#include "lib/client/cluster.h"
+#include "lib/client/own_folders.h"
 
 namespace fanmill::cli {
 
-// Returns "" if there is no such host, or if the controller does not reply soon.
-std::string OwnFoldersText(client::Cluster& cluster, uint32_t batch);
-// Prints that text to stderr.
+// Prints client::OwnFoldersText to stderr.
 void PrintOwnFolders(client::Cluster& cluster, uint32_t batch);
 
 }  // namespace fanmill::cli

@@ -12,6 +12,7 @@
 #include "lib/client/await.h"
 #include "lib/client/batch_end.h"
 #include "lib/client/details_reader.h"
+#include "lib/client/own_folders.h"
 #include "lib/command/values.h"
 #include "lib/core/names.h"
 #include "lib/os/clock.h"
@@ -145,6 +146,10 @@ std::optional<api::Result> BatchSession::Next() {
   while (!IsReady()) Read(kReadSlice);
   if (end_.has_value()) {
     files_.OnAllRead();
+    if (MayRunInOwnFolders(spec_) && !std::exchange(has_named_own_folders_, true)) {
+      const std::string text = OwnFoldersText(session_->cluster(), id_);
+      if (!text.empty()) session_->ReportWaiting(id_, text);
+    }
     ThrowIfIncomplete(*end_);
   }
   return std::exchange(next_, std::nullopt);

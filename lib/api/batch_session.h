@@ -93,6 +93,7 @@ class BatchSession {
   uint64_t results_ = 0;  // read so far
   std::optional<BatchEnd> end_;
   bool cancelled_here_ = false;
+  bool has_named_own_folders_ = false;
 };
 
 }  // namespace fanmill::client

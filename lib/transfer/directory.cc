@@ -7,7 +7,6 @@
 #include <climits>
 #include <filesystem>
 #include <iterator>
-#include <span>
 #include <system_error>
 #include <utility>
 
@@ -27,7 +26,7 @@ namespace fanmill {
 namespace {
 
 constexpr size_t kSearchedValueBytesMax = 64 << 10;  // of a tool's task
-constexpr size_t kGlobMatchesMax = 1024;             // more than a Directory lists
+constexpr size_t kGlobMatchesMax = 1024;
 
 // The upper half is equal in all containers of a machine, and the lower half outlasts a reboot.
 uint64_t MachineId() {
@@ -84,6 +83,10 @@ bool IsSameDirectory(const pb::Directory& one, const pb::Directory& other) {
   return static_cast<uint32_t>(difference) == 0;
 }
 
+bool IsOnThisMachine(const pb::Directory& directory) {
+  return (directory.machine() ^ MachineId()) >> 32 == 0;
+}
+
 std::optional<pb::NamedFile> DescribeFile(const std::string& folder, const std::string& name) {
   const std::string path = JoinPath(folder, name);
   std::error_code error;
@@ -95,6 +98,27 @@ std::optional<pb::NamedFile> DescribeFile(const std::string& folder, const std::
   const std::string bytes = SmallFileText(path, kComparedFileBytesMax);
   if (bytes.size() == file.size()) file.set_sha256(Sha256(bytes));
   return file;
+}
+
+bool HasBytesOf(const pb::NamedFile& own, const pb::NamedFile& listed) {
+  return own.size() == listed.size() &&
+         (listed.sha256().empty() || own.sha256() == listed.sha256());
+}
+
+std::string ProgramPath(const std::string& absolute) {
+  const std::filesystem::path path = absolute;
+  return path.parent_path() / "." / path.filename();
+}
+
+bool IsProgramPath(const std::string& path) { return FolderOf(path).ends_with("/."); }
+
+std::vector<std::string> MatchesOfGlob(const std::string& pattern) {
+  glob_t found = {};
+  glob(pattern.c_str(), 0, nullptr, &found);
+  std::vector<std::string> matches(found.gl_pathv,
+                                   found.gl_pathv + std::min(found.gl_pathc, kGlobMatchesMax));
+  globfree(&found);
+  return matches;
 }
 
 NamedPaths::NamedPaths(const pb::Spec& spec)
@@ -125,14 +149,10 @@ std::vector<std::string> NamedPaths::FilesOf(const std::string& word) const {
   if (!IsGlob(word)) return {};
   const std::string start = word.starts_with('/') ? "" : JoinPath(directory_, ".") + "/";
   std::vector<std::string> files;
-  glob_t found = {};
-  if (glob((WithEscapes(start) + word).c_str(), 0, nullptr, &found) == 0) {
-    for (const char* match : std::span(found.gl_pathv, std::min(found.gl_pathc, kGlobMatchesMax))) {
-      if (std::optional<std::string> file = FileAt(match + start.size()))
-        files.push_back(*std::move(file));
-    }
+  for (const std::string& match : MatchesOfGlob(WithEscapes(start) + word)) {
+    if (std::optional<std::string> file = FileAt(match.substr(start.size())))
+      files.push_back(*std::move(file));
   }
-  globfree(&found);
   return files;
 }
 

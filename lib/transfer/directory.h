@@ -2,6 +2,7 @@
 #ifndef FANMILL_LIB_TRANSFER_DIRECTORY_H_
 #define FANMILL_LIB_TRANSFER_DIRECTORY_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -13,6 +14,9 @@
 
 namespace fanmill {
 
+inline constexpr int kListedFilesMax = 256;
+inline constexpr size_t kListedGlobsMax = 16;          // Each one may read a large folder.
+inline constexpr uint64_t kListedBytesMax = 16 << 20;  // The list ends when it has hashed so much.
 inline constexpr uint64_t kComparedFileBytesMax = 16 << 20;
 // A NamedFile with this path demands the submitter's directory itself.
 inline constexpr std::string_view kWholeDirectory = ".";
@@ -20,10 +24,20 @@ inline constexpr std::string_view kWholeDirectory = ".";
 // Returns a Directory without files, or nullopt if the path is no folder.
 std::optional<pb::Directory> IdentifyDirectory(const std::string& path);
 bool IsSameDirectory(const pb::Directory& one, const pb::Directory& other);
+// It is also true in another container of the directory's machine.
+bool IsOnThisMachine(const pb::Directory& directory);
 
 // Returns nullopt unless `name` is a regular file, as seen from the folder. The hash is missing if
 // the file is large or cannot be read.
 std::optional<pb::NamedFile> DescribeFile(const std::string& folder, const std::string& name);
+bool HasBytesOf(const pb::NamedFile& own, const pb::NamedFile& listed);
+
+// A NamedFile of a program that the tasks find through PATH has "/./" before its name.
+std::string ProgramPath(const std::string& absolute);
+bool IsProgramPath(const std::string& path);
+
+// Returns the first matches in their order, and more than a Directory lists.
+std::vector<std::string> MatchesOfGlob(const std::string& pattern);
 
 // Finds the files of this machine that the commands of a batch name. The spec outlives it.
 class NamedPaths {

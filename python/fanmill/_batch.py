@@ -1,6 +1,7 @@
 """A batch in the cluster: its results, its report, and its cancellation."""
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 from typing import Iterator
 
@@ -15,10 +16,12 @@ from ._reader import read_pages
 from ._result import Result, ResultDecoder
 from ._stale import InputCheck
 from ._store import Store
-from ._watch import ENDS, Watch
+from ._watch import ENDS, Watch, log
 
 _ACCOUNTS_WAIT_S = 3.0
 _END_COMMIT_WAIT_S = 10.0
+_OWN_FOLDERS_WAIT_S = 1.0
+_OWN_FOLDER_HOSTS_MAX = 16
 
 
 @dataclasses.dataclass(frozen=True)
@@ -47,6 +50,7 @@ class Batch:
     """A batch that runs independently of this program. `id` is its number in `fanmill list`."""
 
     _check: InputCheck | None = None  # while this program submits the batch
+    _may_leave_files = False  # in a host's own folder
 
     def __init__(self, connection: Connection, number: int, codec: str,
                  open_notice: OpenNotice | None) -> None:
@@ -82,6 +86,8 @@ class Batch:
                         result.input = items.take(result.task)
                     yield result
             store.on_all_read()
+        if self._may_leave_files:
+            warn_of_own_folders(self._connection, self.id)
 
     def put(self, data: Data, *, timeout: float | None = None) -> Reference:
         """Stores bytes, or the file at a path, until the batch ends."""
@@ -150,6 +156,16 @@ class Batch:
         self._connection.claim()
         require_files(self._connection)
         return Store(self._connection, Watch(self._connection, self.id, timeout, self._open_notice))
+
+
+def warn_of_own_folders(connection: Connection, batch: int) -> None:  # R289
+    with contextlib.suppress(Error):  # the results are complete without it
+        reply = connection.command(pb.Command.REPORT, batch, _OWN_FOLDERS_WAIT_S)
+        if hosts := reply.report.summary.own_directory_hosts:
+            log.warning("fanmill: batch %d: %s%s ran tasks in %s instead of the submitter's "
+                        "directory, so written files stay there", batch, printable(", ".join(hosts)),
+                        " and perhaps others" * (len(hosts) >= _OWN_FOLDER_HOSTS_MAX),
+                        "its own folder" if len(hosts) == 1 else "their own folders")
 
 
 def require_files(connection: Connection) -> None:

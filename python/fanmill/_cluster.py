@@ -13,7 +13,7 @@ import weakref
 from typing import Any, Callable, Generator, Iterable, Iterator, Mapping, Union, cast
 
 from . import fanmill_pb2 as pb
-from ._batch import Batch, cancel
+from ._batch import Batch, cancel, warn_of_own_folders
 from ._chunks import Chunks, expect_chunks
 from ._codec import CHUNKS, VALUE_BYTES_MAX, codec_named
 from ._connection import Connection, ask_about
@@ -131,6 +131,8 @@ class Cluster:
                             result.input = decode(kept.pop(result.task))
                         yield result
                         writer.consumed += 1
+            if submission.may_leave_files:
+                warn_of_own_folders(self._connection, submission.batch)
         return _warn_if_unread("stream", with_bar(results(), items) if progress else results())
 
     @contextlib.contextmanager
@@ -188,7 +190,9 @@ class Cluster:
                 if not any(state.phase in (pb.DONE, pb.BATCH_FAILED) for state in status.states):
                     has_reason = any(progress.cancel_reason for progress in status.batches)
                     raise watch.cancellation() if has_reason else Cancelled(writer.refusal)
-        return Batch(self._connection, writer.batch, submission.codec, self._open_notice)
+        batch = Batch(self._connection, writer.batch, submission.codec, self._open_notice)
+        batch._may_leave_files = submission.may_leave_files
+        return batch
 
     def batch(self, number: int, *, codec: str = "bytes") -> Batch:
         """Returns a batch that any client has submitted."""
@@ -259,7 +263,8 @@ class Cluster:
             describe_directory(request.spec, items.source if type(items) is Chunks else items,
                                codec_named(codec)[0], callable(work))
         submission = _Submission(request, source, codec, ahead, common, check, software,
-                                 CURES[software.cure] if callable(work) else "")
+                                 CURES[software.cure] if callable(work) else "",
+                                 request.spec.HasField("directory") and not callable(work))
         return submission
 
     def _values(self, submission: _Submission, timeout: float | None,
@@ -285,6 +290,8 @@ class Cluster:
                     early.update({task: decoder.fetch(row) for task, row in early.items()
                                   if type(row) is large})
                 writer.consumed = turn
+        if submission.may_leave_files:
+            warn_of_own_folders(self._connection, submission.batch)
 
     @contextlib.contextmanager
     def _writing(self, submission: _Submission,
@@ -326,6 +333,7 @@ class _Submission:
     check: InputCheck
     software: Software
     cure: str  # for a function that lacks its interpreter or a module
+    may_leave_files: bool  # in a host's own folder; a function returns its values instead
     is_stopped: Callable[[], bool] = bool  # another thread can end the upload
     batch: int = 0
     pid: int = 0  # the process that has to cancel the batch

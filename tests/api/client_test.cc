@@ -62,6 +62,24 @@ TEST_F(Client, StartsNoTaskWhoseFileDiffersInAnotherFolderOfThatPath) {  // R289
   EXPECT_EQ(ByTask(std::move(accepting))[0].value, "old");
 }
 
+TEST_F(Client, NamesAHostThatHasRunTasksInItsOwnFolder) {  // R289
+  const std::filesystem::path before = std::filesystem::current_path();
+  const std::string folder = servers.folder() + "/project";
+  std::vector<std::string> notices;
+  ClusterOptions keeping = options;
+  keeping.on_waiting = [&notices](uint32_t, const std::string& text) { notices.push_back(text); };
+  Cluster noticing(keeping);
+  std::filesystem::create_directory(folder);
+  std::filesystem::current_path(folder);
+  Batch batch = noticing.Submit({.command = {"touch"}, .hold = true}, {"out"});
+  std::filesystem::current_path(before);
+  std::filesystem::rename(folder, folder + ".moved");
+  std::filesystem::create_directory(folder);
+  batch.Start();
+  ByTask(std::move(batch));
+  EXPECT_THAT(notices, testing::Contains(HasSubstr("ran tasks in its own folder")));
+}
+
 TEST_F(Client, RefusesAFileThatAnEarlierBatchHasYetToWrite) {  // R194
   const std::string path = servers.folder() + "/mid";
   const Batch first = cluster.Submit({.command = {"sh", "-c", "echo > {}"}, .hold = true}, {path});

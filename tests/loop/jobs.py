@@ -17,8 +17,10 @@ TEXTS = (None, None, "old", "2", "res", "", "two words", "it's $HOME", "a=b")  #
 CLUSTERS = ("here", "here and far", "far")
 # That host has nothing at the project's path, a clone with version 0 of each file, or an equal one.
 NO_CLONE, OLDER_CLONE, EQUAL_CLONE = "no clone", "an older clone", "an equal clone"
-# A path with this prefix lies outside the project, on a disk that all hosts see.
+# A path with this prefix lies outside the project. All hosts see that disk, or the far one has its
+# own copies, which are older or equal.
 SHARED = "$SHARED/"
+NO_COPIES, OLDER_COPIES, EQUAL_COPIES = "no copies", "older copies", "equal copies"
 
 
 @dataclasses.dataclass
@@ -39,6 +41,7 @@ class Job:
     files: dict[str, str | None] = dataclasses.field(default_factory=dict)
     rounds: list[Round] = dataclasses.field(default_factory=list)
     keeps_times: bool = False  # An edit keeps the file's time, as `cp -p` can.
+    copies: str = NO_COPIES
 
     def content(self, path: str, version: int, is_damaged: bool = False) -> bytes:
         text = self.files[path]
@@ -76,8 +79,8 @@ class Job:
             self.rounds.append(now)
 
     def describe(self) -> str:
-        lines = [f"workers: {self.cluster}; the far host has {self.clone}; umask {self.umask:03o}; "
-                 f"edits keep the time: {self.keeps_times}"]
+        lines = [f"workers: {self.cluster}; the far host has {self.clone} and {self.copies}; "
+                 f"umask {self.umask:03o}; edits keep the time: {self.keeps_times}"]
         lines += [f"--- {path}\n{text.rstrip()}" for path, text in self.files.items() if text]
         lines += [f"--- {each.edit}: {each.variables}" for each in self.rounds]
         return "\n".join(lines)
@@ -185,6 +188,8 @@ def draw_commands(draw: random.Random) -> CommandJob:
         job.clone = EQUAL_CLONE
     archives = [path for path, text in job.files.items() if text is None]
     job.draw_rounds(draw, steps.variables, archives * ("count" in names))
+    if job.cluster != "here" and any(path.startswith(SHARED) for path in job.files):
+        job.copies = draw.choice((NO_COPIES, OLDER_COPIES, OLDER_COPIES, EQUAL_COPIES))
     return job
 
 

@@ -15,8 +15,8 @@ import shutil
 import subprocess
 import sys
 
-from jobs import (CLUSTERS, EQUAL_CLONE, NO_CLONE, SHARED, VARIABLES_OF_UP, CommandJob, Job, Round,
-                  draw_commands)
+from jobs import (CLUSTERS, EQUAL_CLONE, EQUAL_COPIES, NO_CLONE, NO_COPIES, OLDER_COPIES, SHARED,
+                  VARIABLES_OF_UP, CommandJob, Job, Round, draw_commands)
 from programs import PythonJob, draw_program
 from support import harness, hosts
 from support.harness import BUILD, PATIENCE_S
@@ -25,7 +25,7 @@ from support.ways import LOCAL, PIPELINES, PYTHON, Case, Result, WaysTest
 COMMAND_WAYS = ("run", "submit", "exec", *PIPELINES, *PYTHON)
 PROGRAM_WAYS = ("private executor", "executor")
 # Together these seeds draw each kind of edit and of cluster.
-FIXED_SEEDS = (7, 276, 574, 993, 1074, 1297, 1303)
+FIXED_SEEDS = (7, 276, 574, 993, 1074, 1297, 1303, 1441, 1934)
 NOT_PRODUCTS = {".fanmill", "__pycache__", "pipeline.toml"}
 
 
@@ -42,6 +42,8 @@ def ways_of(job: Job) -> list[str]:
     # The client's tasks have no private folder, and an equal clone keeps their products.
     loses_products = job.clone == EQUAL_CLONE and bool(job.products)
     without = PYTHON if hides_files else ("python",) if loses_products else ()
+    if job.copies == OLDER_COPIES:  # An Executor cannot know the files of a child process.
+        without = (*without, "executor")
     return [way for way in COMMAND_WAYS if way not in without]
 
 
@@ -52,6 +54,8 @@ def may_fail(job: Job, now: Round, way: str) -> bool:
         return job.has_obstacle or (is_far and job.needs_project)
     assert isinstance(job, CommandJob)
     if way in PIPELINES and any(now.variables[name] is None for name in job.needed_variables):
+        return True
+    if way not in LOCAL and job.cluster == "far" and job.copies == OLDER_COPIES:
         return True
     if way in LOCAL or job.cluster == "here" or (job.is_private and way not in PYTHON):
         return False
@@ -107,9 +111,10 @@ def case_of(job: CommandJob, way: str, shared: str) -> Case:
                 options={**options, "each": job.glob} if takes_glob else options)
 
 
-def write_files(job: Job, now: Round, project: pathlib.Path, shared: pathlib.Path | None) -> None:
-    """Brings the files to the state of the round. A clone gets no `shared`."""
-    if not project.exists():
+def write_files(job: Job, now: Round, project: pathlib.Path | None,
+                shared: pathlib.Path | None) -> None:
+    """Brings the files of the given folders to the state of the round."""
+    if project and not project.exists():
         for name in "in", "out", "store":
             (project / name).mkdir(parents=True)
         (project / "in" / "linked").symlink_to("../store")
@@ -170,7 +175,7 @@ class LoopTest(WaysTest, hosts.HostsTest):
 
     def faults_of(self, job: Job, name: str) -> list[str]:
         """Returns the first fault of each way. Each way has a project of its own."""
-        shared = self.folder / "shared" / name
+        shared = (self.folder / "shared" if job.copies == NO_COPIES else self.work) / name / "user"
         host_root = pathlib.Path(f"/proc/{self.parts['h1-host'].pid}/root")
         folders = {way: self.work / name / way.replace(" ", "-") / "project"
                    for way in ("loop", *ways_of(job))}
@@ -182,6 +187,9 @@ class LoopTest(WaysTest, hosts.HostsTest):
                 if job.clone != NO_CLONE:
                     write_files(job, now if job.clone == EQUAL_CLONE else older,
                                 host_root / folder.relative_to("/"), None)
+            if job.copies != NO_COPIES:
+                write_files(job, now if job.copies == EQUAL_COPIES else older, None,
+                            host_root / shared.relative_to("/"))
             with concurrent.futures.ThreadPoolExecutor(4) as pool:
                 futures = {way: pool.submit(self.run_job, job, now, way, folder, shared)
                            for way, folder in folders.items()}

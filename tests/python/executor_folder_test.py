@@ -4,6 +4,7 @@ import os
 import pathlib
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest.mock
 
@@ -72,12 +73,32 @@ class Clone(executor_rig.HostsTest):
         def cat(items: object, **options: str) -> list[bytes]:
             return list(self.cluster.map(fanmill.Command("cat"), items, on="h1",
                                          timeout=rig.LONG_S, **options))
-        self.assertEqual(cat(["data"]), [b"old"])
+        with self.assertLogs("fanmill") as logs:
+            self.assertEqual(cat(["data"]), [b"old"])
+            list(self.cluster.stream(fanmill.Command("true"), ["-"], on="h1"))
+            list(self.cluster.submit(fanmill.Command("true"), ["-"], on="h1").results())
+        self.assertEqual(sum("h1 ran tasks in its own folder" in line for line in logs.output), 3)
         self.assertRaisesRegex(fanmill.TaskFailed, "'data' may differ", cat, iter(["data"]))
         self.write("data", "new")
         for name in "data", str(self.home / "data"):
             self.assertRaisesRegex(fanmill.TaskFailed, "(?s)'data' differs.*cwd=", cat, [name])
         self.assertEqual(cat(["data"], cwd="."), [b"old"])
+
+    def test_a_batch_compares_the_users_files_outside_the_directory(self) -> None:
+        for root, word in (self.folder / "copy", "old"), (self.home, "new"):
+            (root / "project").mkdir()
+            (root / "project/fit.py").write_text("import late")
+            (root / "late.py").write_text(f"VERSION = {word!r}")
+            (root / "data").write_text(word)
+            (root / "tool").write_text(f"#!/bin/sh\necho {word}")
+            (root / "tool").chmod(0o755)
+        self.start_host("h1", home=self.folder / "copy")
+        os.chdir(self.home / "project")
+        env = {"PATH": f"{self.home}:/usr/bin", "PYTHONPATH": str(self.home)}
+        for name, command in (("tool", ["tool"]), ("late.py", [sys.executable, "fit.py"]),
+                              ("data", ["cat", str(self.home / "data")])):
+            with self.assertRaisesRegex(fanmill.TaskFailed, f"{self.home}/{name}' differs"):
+                list(self.cluster.map(fanmill.Command(*command), ["-"], on="h1", env=env))
 
     def test_a_function_compares_its_modules_and_items(self) -> None:
         self.write("data", "new")

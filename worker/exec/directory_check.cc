@@ -57,6 +57,7 @@ SpawnFailure DirectoryCheck::CheckListed() {
   }
   for (const auto& files = spec_.directory().files(); compared_ < files.size(); ++compared_) {
     const pb::NamedFile& file = files[compared_];
+    if (file.path().starts_with('/')) continue;  // OutsideCheck compares it.
     const Stamp stamp = Stamp::Of(JoinPath(spec_.cwd(), file.path()));
     if (stamp != differing_ || differing_.is_young || difference_.empty())
       difference_ = DifferenceOf(file);
@@ -89,8 +90,7 @@ std::string DirectoryCheck::DifferenceOf(const pb::NamedFile& file) const {
   if (file.path() == kWholeDirectory) return "the products would stay there";
   const std::optional<pb::NamedFile> own = DescribeFile(spec_.cwd(), file.path());
   if (!own.has_value()) return absl::StrCat("it lacks ", PathText(file.path()));
-  if (own->size() == file.size() && (file.sha256().empty() || own->sha256() == file.sha256()))
-    return "";
+  if (HasBytesOf(*own, file)) return "";
   return absl::StrCat("its ", PathText(file.path()), " differs from the submitter's");
 }
 

@@ -19,7 +19,8 @@ namespace fanmill {
 class DirectoryCheck {
  public:
   // The spec outlives it.
-  explicit DirectoryCheck(const pb::Spec& spec) : spec_(spec), is_shared_(!spec.has_directory()) {}
+  explicit DirectoryCheck(const pb::Spec& spec)
+      : spec_(spec), is_shared_(!spec.has_directory() || spec.files().scratch()) {}
 
   // These two return no failure if the host lacks the directory, because Resolve reports that.
   SpawnFailure CheckTask(const TaskToRun& task);

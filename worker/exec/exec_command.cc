@@ -204,6 +204,7 @@ SpawnFailure CommandMaker::Make(const TaskToRun& task, uint32_t slot) {
   Expanded expanded = Expand(task, slot);
   if (!expanded.error.empty()) return {EINVAL, "cannot start the task: " + expanded.error};
   if (SpawnFailure failure = directory_.CheckTask(task); failure.error != 0) return failure;
+  if (SpawnFailure failure = outside_.Check(search_path_); failure.error != 0) return failure;
   MoveIntoSoftware(expanded.argv[0]);
   if (spec_->strict()) {  // R288
     static const bool has_bash = access(kSystemBash, X_OK) == 0;
@@ -229,6 +230,7 @@ SpawnFailure CommandMaker::MakeTool(uint32_t slot, const std::string& mark) {
     return {EINVAL, "the command is empty, or contains a NUL byte"};
   }
   if (SpawnFailure failure = directory_.CheckTool(); failure.error != 0) return failure;
+  if (SpawnFailure failure = outside_.Check(search_path_); failure.error != 0) return failure;
   if (spec_->shell()) command_.argv.insert(command_.argv.begin(), {"/bin/sh", "-c"});
   command_.env.resize(task_variables_);
   command_.env.insert(command_.env.end(), {"FANMILL_TOOL=1", "FANMILL_TOOL_OUTPUT=1", mark,

@@ -12,6 +12,7 @@
 #include "lib/command/template.h"
 #include "lib/core/local.h"
 #include "worker/exec/directory_check.h"
+#include "worker/exec/outside_check.h"
 #include "worker/process/activation.h"
 #include "worker/process/spawn.h"
 
@@ -57,6 +58,7 @@ class CommandMaker {
   Template template_;
   const StrictShell strict_{*spec_};
   DirectoryCheck directory_{*spec_};
+  OutsideCheck outside_{*spec_};
   const bool is_remote_;
   Variables environment_;  // without the software and the variables of a task
   std::shared_ptr<const Activation> software_;

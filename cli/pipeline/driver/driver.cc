@@ -284,7 +284,10 @@ void Driver::Send(const Backlog::Entry& entry) {
   flight->ready = graph_.task(id).ready;
   flight->rank = entry.rank;
   flight->sent = OwnFilesOf(project_, id);
-  batches_.Add(flight, EditablesOf(id), [&] { return CommonFilesOf(project_, id); });
+  batches_.Add(flight, EditablesOf(id), [&] {
+    if (site_.IsCluster()) flight->outside_files = project_.reuse.OutsideFilesOf(id);
+    return CommonFilesOf(project_, id);
+  });
 }
 
 // An outdated flight has to end first too, because its task may write to the folder.

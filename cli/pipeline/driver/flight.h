@@ -42,6 +42,7 @@ struct Flight {
   std::shared_ptr<HeadStart> head_start;  // It may be null.
   FileSets sent;                          // without the common files of its batch
   FileSets watched;
+  std::vector<std::string> outside_files;  // of all tasks of the batch that it opens. R289
   std::string log;
   std::unique_ptr<TemporaryFolder> log_copy;  // It has a log for a remote folder until its upload.
   FileSet old_products;                       // that were deleted for a task with scratch = false

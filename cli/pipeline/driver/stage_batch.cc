@@ -9,13 +9,13 @@
 #include "cli/base/command.h"
 #include "cli/batch/steering.h"
 #include "cli/fleet/jobs/jobs_view.h"
-#include "cli/output/own_folders.h"
 #include "cli/pipeline/driver/landings.h"
 #include "cli/pipeline/file/keys.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_terms.h"
 #include "lib/client/connection.h"
 #include "lib/client/directory_writer.h"
+#include "lib/client/own_folders.h"
 #include "lib/core/size_text.h"
 #include "lib/core/status_macros.h"
 #include "lib/os/process.h"
@@ -64,7 +64,7 @@ class StageBatch::Reader {
       if (absl::Status landed = landings_.Continue(facts_); !landed.ok()) return landed;
     }
     if (!landings_.empty()) return absl::CancelledError("");
-    if (spec_.has_directory()) RETURN_IF_ERROR(PrintOwnFolders());
+    if (client::MayRunInOwnFolders(spec_)) RETURN_IF_ERROR(PrintOwnFolders());
     if (results_.end()) batch_.delivery_.objects().Finish(number_);
     return batch_.carrier_->Release(true);
   }
@@ -170,7 +170,7 @@ class StageBatch::Reader {
   }
 
   absl::Status PrintOwnFolders() {
-    const std::string text = cli::OwnFoldersText(cluster_, number_);
+    const std::string text = client::OwnFoldersText(cluster_, number_);
     if (text.empty()) return absl::OkStatus();
     const std::lock_guard lock(batch_.context_.printing);
     return site_.Print(true, absl::StrCat("fanmill: ", batch_.name(), ": ", text, "\n"));
@@ -322,9 +322,10 @@ void StageBatch::DescribeDirectory() {
     flights.push_back(next->second);
   lock.unlock();
   for (const auto& flight : flights) {
-    if (!flight->task->products_in_place.empty()) return directory.RequireShared();
-    directory.AddTask(flight->task->payload, 1);
+    if (!flight->task->products_in_place.empty()) directory.RequireShared();
+    if (!row_.spec().files().scratch()) directory.AddTask(flight->task->payload, 1);
   }
+  for (const auto& flight : flights) directory.AddOutsideFiles(flight->outside_files);
 }
 
 absl::StatusOr<std::unique_ptr<client::BatchWriter>> StageBatch::Open(client::Cluster& cluster) {

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "lib/client/directory_writer.h"
 #include "lib/client/named_variables.h"
 #include "lib/core/status_macros.h"
 #include "lib/os/clock.h"
@@ -180,6 +181,72 @@ Implied ImpliedInputs::OnSuccess(NodeId task, const Implied& last) {
     if (is_output) written_.emplace(graph_.dag()[task].stage, named.path);
   }
   return std::move(start.implied);
+}
+
+Words ImpliedInputs::OutsideFilesOf(NodeId task) {
+  Words paths;
+  if (!graph_.pipeline().is_strict || !graph_.SettingsOf(task).spec.inherits()) return paths;
+  const Dag& dag = graph_.dag();
+  AddOutsideFiles(task, NamesOf(task), paths);
+  for (const NodeId parent : dag[task].parents) {
+    if (dag[parent].type != Vertex::Type::kFiles) continue;
+    for (const std::string& path : graph_.inputs()[parent].paths()) {
+      if (graph_.inputs()[parent].use != Input::Use::kWatch || !path.starts_with('/')) break;
+      paths.push_back(path);
+    }
+  }
+  // The scripts of the other tasks may still be written, so the lasting lookup must not read them.
+  NameLookup lookup(graph_.pipeline(), graph_.SettingsOf(task));
+  const auto& all = dag[EndOf(dag[task].stage)].parents;
+  for (const NodeId other : std::span(all).first(std::min(all.size(), client::kListedTasksMax))) {
+    if (!dag[other].is_task() || !dag[other].is_open() || !dag[other].is_wanted ||
+        graph_.task(other).settings != graph_.task(task).settings)
+      continue;
+    Names names;
+    lookup.AddOfRun(ScriptOf(graph_.pipeline(), graph_.task(other)), names);
+    AddOutsideFiles(other, names, paths);
+  }
+  AddModuleFiles(lookup, paths);
+  return paths;
+}
+
+// A task in the pipeline's folder finds its data there, and the host compares that folder itself.
+void ImpliedInputs::AddOutsideFiles(NodeId task, const Names& names, Words& paths) {
+  std::set<std::string> outputs;
+  if (rows::Success last; record_.successes().FindFor(graph_.task(task), last)) {
+    for (const Implied::Input& input : last.implied().inputs()) {
+      if (input.state() == Implied::IGNORED) outputs.insert(input.name());
+    }
+  }
+  for (const auto& [name, named] : names.paths) {
+    const bool is_inside = !named.path.starts_with('/') && !graph_.SettingsOf(task).has_scratch();
+    if ((is_inside && named.kind != PathKind::kCode) || named.kind == PathKind::kFolder ||
+        outputs.contains(name) || IsIgnored(task, named))
+      continue;
+    if (named.kind != PathKind::kGlob) {
+      const std::string path = PathIn(folder_, named.path);
+      paths.push_back(name.ends_with(kInPath) ? ProgramPath(path) : path);
+    } else if (paths.size() < kListedFilesMax) {
+      for (std::string& path : MatchesOfGlob(PathIn(WithEscapes(folder_), named.path)))
+        paths.push_back(std::move(path));
+    }
+  }
+}
+
+// Each host may have built the compiled modules for itself.
+void ImpliedInputs::AddModuleFiles(const NameLookup& lookup, Words& paths) {
+  for (const char* variable : kModuleVariables) {
+    for (const std::string& folder : lookup.FoldersOf(variable)) {
+      const auto [known, is_new] = module_files_.try_emplace(folder);
+      for (const std::string& name : is_new ? ModulesIn(folder) : Words()) {
+        const std::string path = ShortestPath(folder_, JoinPath(folder, name));
+        if ((client::HasScriptEnding(name) || name.ends_with(".pm")) && !IsProduct(path) &&
+            known->second.size() < kListedFilesMax)
+          known->second.push_back(PathIn(folder_, path));
+      }
+      paths.insert(paths.end(), known->second.begin(), known->second.end());
+    }
+  }
 }
 
 NameLookup& ImpliedInputs::LookupOf(NodeId task) {

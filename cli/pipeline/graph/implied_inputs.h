@@ -47,6 +47,9 @@ class ImpliedInputs {
   void OnRun(NodeId task, const rows::Implied& implied);
   // Returns the inputs for the task's success. `last` has those of its success before.
   rows::Implied OnSuccess(NodeId task, const rows::Implied& last);
+  // Returns the absolute paths of the inputs that a host would take from its own disk, for this
+  // task and for further open ones with its settings. A program has its ProgramPath. R289
+  Words OutsideFilesOf(NodeId task);
 
  private:
   struct Look {
@@ -62,6 +65,8 @@ class ImpliedInputs {
   NameLookup& LookupOf(NodeId task);
   Names NamesOf(NodeId task);
   const Names& NamesOfInput(NodeId input, NameLookup& lookup);
+  void AddOutsideFiles(NodeId task, const Names& names, Words& paths);
+  void AddModuleFiles(const NameLookup& lookup, Words& paths);
   bool IsIgnored(NodeId task, const NamedPath& named);
   bool IsProduct(const std::string& path);
   Look& LookAt(const NamedPath& named);
@@ -77,6 +82,7 @@ class ImpliedInputs {
   ModuleFolders folders_;
   std::map<uint32_t, NameLookup> lookups_;       // by the settings
   std::map<uint32_t, rows::Implied> modules_;    // likewise
+  std::map<std::string, Words> module_files_;    // by their folders
   std::unordered_map<NodeId, Names> scanned_;    // the inputs that several tasks share
   Names own_scanned_;                            // any other input
   std::unordered_map<std::string, Look> looks_;  // since the end of the last task

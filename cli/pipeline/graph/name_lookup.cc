@@ -20,7 +20,6 @@
 namespace fanmill::pipeline {
 namespace {
 
-constexpr char kInPath[] = " (in PATH)";
 // These differ between two logins, or count by the content of their folders.
 constexpr std::string_view kUncountedPrefixes[] = {
     "_=",     "SHLVL=",      "OLDPWD=",    "TERM=",   "TERM_",       "COLORTERM=", "COLUMNS=",

@@ -15,6 +15,8 @@
 namespace fanmill::pipeline {
 
 inline constexpr const char* kEnvironmentVariables[] = {"VIRTUAL_ENV", "CONDA_PREFIX"};
+// The name of a program that PATH finds ends with it.
+inline constexpr char kInPath[] = " (in PATH)";
 
 // A path is clean and relative if it lies in the pipeline's folder, and otherwise absolute.
 struct NamedPath {

@@ -57,6 +57,7 @@ class Reuse {
 
   // REQUIRES: Decide has succeeded for a reader of these files.
   std::shared_ptr<const FileSet> FilesOf(NodeId input);
+  Words OutsideFilesOf(NodeId task) { return implied_.OutsideFilesOf(task); }
   bool RunsAnyway(NodeId task) const {
     return !graph_.task(task).has_returns || wishes_.forced.Has(graph_, task);
   }
