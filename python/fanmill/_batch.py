@@ -163,7 +163,8 @@ def warn_of_own_folders(connection: Connection, batch: int) -> None:  # R289
         reply = connection.command(pb.Command.REPORT, batch, _OWN_FOLDERS_WAIT_S)
         if hosts := reply.report.summary.own_directory_hosts:
             log.warning("fanmill: batch %d: %s%s ran tasks in %s instead of the submitter's "
-                        "directory, so written files stay there", batch, printable(", ".join(hosts)),
+                        "directory, so written files stay there", batch,
+                        printable(", ".join(hosts)),
                         " and perhaps others" * (len(hosts) >= _OWN_FOLDER_HOSTS_MAX),
                         "its own folder" if len(hosts) == 1 else "their own folders")
 

@@ -5,6 +5,7 @@ A host with another folder of that path then compares the files that the tasks n
 from __future__ import annotations
 
 import contextlib
+import functools
 import glob
 import itertools
 import json
@@ -35,13 +36,16 @@ def describe_directory(spec: pb.Spec, items: object, encode: Callable[[Any], byt
     spec.directory.CopyFrom(pb.Directory(**identity._asdict(), is_incomplete=True))
     files = _Files(spec)
     command = [word.text for word in Task(spec, b"", 1).words() if not word.is_written]
-    modules = []
+    modules: list[str] = []
     if is_function and spec.HasField("software"):  # the function's file travels
         command = sys.argv[1:]
     elif is_function:
-        modules = [each.__spec__.origin for each in list(sys.modules.values()) if is_users(each)]
-    files.add_words(map(str, command + modules))
-    files.add_outside(map(str, modules if is_function else command))
+        modules = [str(each.__spec__ and each.__spec__.origin)
+                   for each in list(sys.modules.values()) if is_users(each)]
+    files.add_words(command + modules)
+    inside = os.path.join(os.fsdecode(spec.cwd), "")
+    files.add_outside([path for path in modules if not path.startswith(inside)] if is_function
+                      else command)
     if not isinstance(items, (list, tuple, range, set, frozenset, dict)):
         return
     size = 0
@@ -51,7 +55,8 @@ def describe_directory(spec: pb.Spec, items: object, encode: Callable[[Any], byt
             if size > _VALUES_BYTES_MAX:
                 return
             files.add_words(words := _words_of(spec, value, number))
-            files.add_outside(word for word in words if spec.handler == "exec" or word[:1] == "/")
+            if spec.handler == "exec" or b"/" in value:
+                files.add_outside(words)
         spec.directory.is_incomplete = (files.is_cut or files.has_only_scripts
                                         or len(items) > _TASKS_MAX)
 
@@ -77,7 +82,6 @@ class _Files:
         self._software = software and os.path.realpath(software)
         self._words: set[str] = set()
         self._paths: set[str] = set()
-        self._outside = OutsideFiles(spec) if spec.inherits else None
         self._listed = self._globs = self._hashed_bytes = 0
         self._room_bytes = _SPEC_BYTES_MAX - spec.ByteSize()
 
@@ -94,13 +98,17 @@ class _Files:
                     self._add(path)
 
     def add_outside(self, words: Iterable[str]) -> None:
-        for word in words:
-            for file in self._outside.find(word) if self._outside else ():
+        for word in words if self._spec.inherits else ():
+            for file in self._outside.find(word):
                 size = len(file.path) + _ENTRY_BYTES
                 if size <= self._room_bytes and (not self.has_only_scripts
                                                  or is_script_at(os.fsdecode(file.path))):
                     self._room_bytes -= size
                     self._spec.directory.files.append(file)
+
+    @functools.cached_property
+    def _outside(self) -> OutsideFiles:
+        return OutsideFiles(self._spec)
 
     def _file_at(self, word: str) -> str:
         """Returns the path relative to the directory, or "" for a file that does not count."""
@@ -144,7 +152,7 @@ class _Files:
         names = {os.path.join(folder, name) for name in helpers_of(text)
                  for folder in ("", os.path.dirname(script))}
         for path in filter(None, map(self._file_at, sorted(names))):
-            if is_script_at(f"{self._folder}/{path}") or os.access(f"{self._folder}/{path}", os.X_OK):
+            if is_script_at(whole := f"{self._folder}/{path}") or os.access(whole, os.X_OK):
                 self._add(path)
 
     def _read(self, path: str, size: int) -> bytes:

@@ -58,7 +58,8 @@ class OutsideFiles:
         if not any(map(has, self._users_program_folders)) or (
                 self._software and has(f"{self._software}/bin")):
             return
-        path = f"{next(filter(has, self._folders_of('PATH')), '')}/./{name}"
+        folder = next((each for each in self._folders_of("PATH") if has(each)), "")
+        path = f"{folder}/./{name}"
         if self._is_users(path):
             yield from self._of_file(path, is_code=True)
             yield from self._of_code(path, is_outside=True)
@@ -119,8 +120,8 @@ class OutsideFiles:
 
     def _is_of_each_host(self, real: str) -> bool:
         """The hidden files of a home are settings, keys and the work of installers."""
-        if is_within(real, self._home):
-            if real.startswith(f"{self._home}/.") and not is_within(real, f"{self._home}/.local/bin"):
+        if is_within(real, home := self._home):
+            if real.startswith(f"{home}/.") and not is_within(real, f"{home}/.local/bin"):
                 return True
         elif real.split("/")[1] in _FOLDERS_OF_EACH_HOST:
             return True
@@ -146,7 +147,7 @@ class OutsideFiles:
         return list(filter(os.path.isabs, self._value_of(variable).split(":")))
 
     def _value_of(self, variable: str) -> str:
-        return self._named.get(variable) or os.environ.get(variable, "")
+        return self._named.get(variable) or os.environ.get(variable) or ""
 
 
 def is_script_at(path: str) -> bool:
