@@ -49,7 +49,8 @@ void AddCallerVariables(const std::vector<std::string>& worker,
 
 std::vector<std::string> WorkerVariablesFor(const v1::Spec& spec, std::vector<std::string> worker) {
   const bool is_whole = std::ranges::count(spec.caller_env(), "PATH", VariableName) > 0;
-  NameSet replaced = is_whole ? NamesListedIn(worker, kShellVariables) : NameSet();
+  const bool is_in_image = !VariableValue(worker, "FANMILL_WORKER_IMAGE").empty();
+  NameSet replaced = is_whole && !is_in_image ? NamesListedIn(worker, kShellVariables) : NameSet();
   for (const std::string& name : NamesListedIn(worker, kSetupVariables)) replaced.erase(name);
   std::erase_if(worker, [&replaced](const std::string& entry) {
     const std::string_view name = VariableName(entry);

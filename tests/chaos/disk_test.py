@@ -82,14 +82,15 @@ class DiskTest(unittest.IsolatedAsyncioTestCase):
         self.cluster = parts.Cluster(BIN, self.folder, 2, 2, environs=environs)
         self.assertTrue(await self.cluster.await_ready(2))
 
-    async def submit(self, number, tasks=40, seconds_max=0.05):
+    async def submit(self, number, tasks=40, seconds_max=0.05, options=()):
         """A batch that is taken in, however often that is to be tried."""
         batch = work.Batch("disk", number, tasks, 0, seconds_max)
         give_up = time.monotonic() + PATIENCE_S
         while time.monotonic() < give_up:
             with open(self.folder + "/submits", "a", encoding="utf-8") as err:
+                verb, *words = batch.words(self.folder + "/task.sh")
                 code, out, _ = await self.cluster.fanmill(
-                    *batch.words(self.folder + "/task.sh"), given=batch.lines().encode(), err=err)
+                    verb, *options, *words, given=batch.lines().encode(), err=err)
             if code == 0:
                 batch.id = int(out)
                 return batch
@@ -171,7 +172,7 @@ class Calls(DiskTest):
         batch = await self.submit(1, 100)
         await self.await_ok(batch, 5)
         self.switch(True)
-        other = asyncio.create_task(self.submit(2))
+        other = asyncio.create_task(self.submit(2, options=["--clean-env"]))
         self.assertTrue(await until(lambda: self.ends_of(role)))
         self.assertEqual(self.ends_of(role), [UNABLE])
         said = self.log(role)
@@ -200,16 +201,20 @@ class Calls(DiskTest):
     async def test_a_full_quota_is_like_a_full_disk(self):
         await self.full_disk("sink", "edquot", "disk quota exceeded")
 
-    async def full_disk(self, role, error, words):
+    async def test_the_variables_of_a_batch_wait_for_a_full_disk(self):
+        await self.full_disk("ventilator", "enospc", "No space left on device", "-secrets/2")
+
+    async def full_disk(self, role, error, words, file=""):
         await self.start(**{role: [self.faults(role, error, call="write", count=0,
                                                switched=True)]})
         batch = await self.submit(1, 100)
         await self.await_ok(batch, 5)
         self.switch(True)
-        other = asyncio.create_task(self.submit(2))
+        # The first write for a batch with variables is that of their file.
+        other = asyncio.create_task(self.submit(2, options=[] if file else ["--clean-env"]))
         self.assertTrue(await until(lambda: words in self.log(role)))
         self.assertRegex(self.log(role), r"event=journal text=.*/" + JOURNALS[role] +
-                         rf"\.db: {words}; free some space on that disk")
+                         rf"\.db{file}: {words}; free some space on that disk")
         self.switch(False)
         await self.expect_whole(batch)
         await self.expect_whole(await other)

@@ -17,7 +17,7 @@ std::vector<std::string> Samples() {
            "\"%x\\\"\"\ntrue\n"),
           ("#!/bin/sh\n#SBATCH -a 1-9:2,4%3 --gres=gpu:a100:2 -N1-2 --ntasks-per-node 2 "
            "--mem-per-cpu=9\n"),
-          "#!/bin/sh\n#SBATCH -Hw n[01-03],b -xd -C (a|b)&c --gpus-per-task=1 --open-mode=append\n",
+          "#!/bin/sh\n#SBATCH -Hw b -xn[01-03],d -C (a|b)&c --gpus-per-task=1 --open-mode=append\n",
           "#!/bin/sh\n#SBATCH -t9 --signal=B:USR1@90 -G2 --ntasks-per-gpu=2 -O -L a\n",
           "01/31/26-2:30PM",
           "now-2days",

@@ -132,9 +132,8 @@ TEST(Exec, AProgramThatIsMissingOrMayNotRunIsNamed) {
   EXPECT_EQ(missing.status, pb::NOT_STARTED);
   EXPECT_EQ(missing.code, WithHostError(0, ENOENT));  // R114
   EXPECT_EQ(missing.err,
-            "h3: no-such-program: command not found; install it there or give its path, or send "
-            "your PATH with --env PATH, or use --software or --container; the worker's PATH is "
-            "/usr/bin:/bin");
+            "h3: no-such-program: command not found; install it there, give its path, or use "
+            "--software or --container; the worker's PATH is /usr/bin:/bin");
   const std::string path = TempDir() + "/plain." + std::to_string(getpid());
   std::ofstream(path) << "text";
   const TaskOutcome plain = rig.RunOne(ExecSpec({path}));
@@ -171,9 +170,10 @@ TEST(Exec, ThePathOfAMissingProgramIsNamedAsFarAsItHelps) {
   EXPECT_LT(of_worker.size(), 400u);
   pb::Spec spec = ExecSpec({"tool"});
   spec.add_env("PATH=/mine");
+  spec.set_inherits(true);
   EXPECT_EQ(rig.RunOne(spec).err,
-            "h3: tool: command not found; install it there or give its path; the batch's PATH is "
-            "/mine");
+            "h3: tool: command not found; install it there, give its path, or use --clean-env for "
+            "that host's own PATH, --software or --container; the batch's PATH is /mine");
   EXPECT_EQ(rig.RunOne(ExecSpec({"/no/tool"})).err, "h3: /no/tool: command not found");
 }
 

@@ -13,7 +13,7 @@ using ::testing::Contains;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-constexpr char kClearsSlot[] = "ClearSlot slot=0 stop=1";
+constexpr char kClearsSlot[] = "ClearSlot slot=0 stop=0";
 
 class SessionTakeBack : public ::testing::Test {
  protected:
