@@ -15,13 +15,19 @@ namespace {
 
 constexpr size_t kPartnerRangesMax = 200'000;  // They fit into a spec.
 
-bool SharesIndex(const std::vector<ArrayRange>& one, const std::vector<ArrayRange>& other) {
+// Returns true if both arrays have an index, but at different positions.
+bool ShiftsIndex(const std::vector<ArrayRange>& one, const std::vector<ArrayRange>& other) {
   ArrayNumbers left(one);
   ArrayNumbers right(other);
-  std::optional<int64_t> a = left.Next();
-  std::optional<int64_t> b = right.Next();
-  while (a.has_value() && b.has_value() && a != b) a < b ? a = left.Next() : b = right.Next();
-  return a.has_value() && a == b;
+  int64_t lead = 0;
+  for (auto a = left.Next(), b = right.Next(); a.has_value() && b.has_value();) {
+    const int step = a < b ? 1 : b < a ? -1 : 0;
+    if (step == 0 && lead != 0) return true;
+    lead += step;
+    if (step >= 0) a = left.Next();
+    if (step <= 0) b = right.Next();
+  }
+  return false;
 }
 
 }  // namespace
@@ -49,7 +55,7 @@ absl::Status PairArrays(client::Cluster& cluster, pb::Spec& spec) {
       ++number;
     } while (found.has_value() && found < index);
     if (found != index) {
-      if (!SharesIndex(*own_parts, *its_parts)) return absl::OkStatus();  // They pair by position.
+      if (!ShiftsIndex(*own_parts, *its_parts)) return absl::OkStatus();  // They pair by position.
       return absl::InvalidArgumentError(
           absl::StrCat("--after-each: the array of batch ", batch, " has no index ", *index,
                        ", but has others of this array; narrow --array, or use --after"));

@@ -181,7 +181,7 @@ class DriverTest(driver_rig.Pipeline, ClusterTest):
         self.write({**self.stages[0], "run": f"[ {{}} = a -o -e {self.folder}/mended ] && "
                                              "cp {} first/{}"})
         self.pipeline("submit", "--wait", code=1)
-        (self.folder / "mended").touch()
+        (self.folder / "mended").mkdir()  # A new file would be a changed input of both tasks.
         for _ in ("before a retry", "after its success"):
             for verb in ("results", "wait"):
                 said = self.fanmill(verb, 1, code=1).stderr

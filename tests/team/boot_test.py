@@ -154,13 +154,13 @@ def without_a_door_the_address_and_the_host_are_late(last_command: str, lab: Lab
 
 
 def a_batch_keeps_its_software_through_down_and_a_reboot(lab: Lab) -> None:
-    lab.run("PATH=/env/bin:$PATH SCALE=10 fanmill up --durability os --slots 1; fanmill submit "
-            "--shell 'echo {} >starts; [ -e go ] || sleep 1h; echo $PATH' ::: x")
+    lab.run("fanmill up --durability os --slots 1; PATH=/env/bin:$PATH SCALE=10 fanmill submit "
+            "--shell 'echo {} >starts; [ -e go ] || sleep 1h; echo $SCALE $PATH' ::: x")
     await_text(lab.head.login.home / "starts", "x")
     lab.run("fanmill down --now; touch go")
     lab.reboot()
-    assert "no longer have SCALE;" in lab.run_cron()
-    assert lab.run("fanmill wait 1 >&2; fanmill results 1").startswith("/env/bin:")
+    lab.run_cron()
+    assert lab.run("fanmill wait 1 >&2; fanmill results 1").startswith("10 /env/bin:")
 
 
 OUTAGES: list[Callable[[Lab], None]] = [
