@@ -187,13 +187,17 @@ absl::Status AddRemoteTools(pb::Spec& spec) {
 
 const Parcel& RemoteTools() { return OwnTools().parcel; }
 
+bool IsInRemoteEnv(std::string_view entry) {
+  const auto entries = ReadVariablesFile(FileOfCluster());
+  return entries.ok() && std::ranges::count(*entries, entry) > 0;
+}
+
 // A driver runs in another directory.
 std::vector<std::string> RemoteVariables() {
   std::vector<std::string> entries = {"FANMILL_RCLONE=" + FindRclone()};
   const std::string key = OwnVariable("AWS_ACCESS_KEY_ID");
-  const auto file = ReadVariablesFile(FileOfCluster());
-  const bool uses_file =
-      file.ok() && (key.empty() || std::ranges::count(*file, "AWS_ACCESS_KEY_ID=" + key) > 0);
+  const bool uses_file = key.empty() ? ReadVariablesFile(FileOfCluster()).ok()
+                                     : IsInRemoteEnv("AWS_ACCESS_KEY_ID=" + key);
   // The driver then follows a later change of the file.
   if (uses_file && OwnVariable("AWS_PROFILE").empty())
     entries.insert(entries.end(),

@@ -44,6 +44,8 @@ absl::Status CheckRemotesOf(const pb::Spec& spec, const std::string& each = "");
 absl::Status AddRemoteTools(pb::Spec& spec);
 const Parcel& RemoteTools();
 
+// Returns whether the file of the cluster's --remote-env has this NAME=VALUE.
+bool IsInRemoteEnv(std::string_view entry);
 // Returns NAME=VALUE for the variables that lead to the stores and are no secrets.
 std::vector<std::string> RemoteVariables();
 

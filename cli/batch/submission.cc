@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/own_command.h"
+#include "cli/base/remote.h"
 #include "cli/batch/notices.h"
 #include "cli/doctor/ready_offers.h"
 #include "cli/fleet/outlast_outage.h"
@@ -16,6 +17,7 @@
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
+#include "lib/os/variables_file.h"
 
 namespace fanmill::cli {
 
@@ -46,6 +48,9 @@ absl::Status Submission::Open(NewBatch batch) {
   stops_from_ = Now() + connection.Stretch(client::Options().patience);
   if (!batch_.variables.has_value())
     batch_.variables = client::VariablesToSend(*cluster_, spec(), batch_.payload);
+  std::erase_if(*batch_.variables, [](const std::string& entry) {
+    return IsRemoteSecret(entry) && IsInRemoteEnv(entry);
+  });
   auto opened =
       client::BatchWriter::Open(*cluster_, spec(), AsTyped, batch_.relatives, batch_.variables);
   stops_from_ = {};

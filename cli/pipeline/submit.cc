@@ -160,7 +160,7 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   if (status.ok()) status = ReplaceFile(folder.File("text"), *text);
   std::vector<std::string> variables = ProcessVariables();
   std::erase_if(variables, [&](const std::string& entry) {
-    return has_remote && IsRemoteSecret(entry) &&
+    return IsRemoteSecret(entry) && (has_remote || cli::IsInRemoteEnv(entry)) &&
            !(*project)->pipeline.secrets.contains(std::string(VariableName(entry)));
   });
   if (status.ok()) status = folder.SaveVariables(variables);

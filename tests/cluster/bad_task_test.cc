@@ -128,8 +128,8 @@ TEST_F(BadTask, AProgramThatIsNotThereIsNamedWithWhereItWasSought) {
   EXPECT_THAT(missing.out, IsEmpty());
   EXPECT_THAT(missing.err,
               HasSubstr("task 1: could not start: " + HostName() +
-                        ": no-such-program: command not found; install it there or give its "
-                        "path, or send your PATH with --env PATH"));
+                        ": no-such-program: command not found; install it there, give its "
+                        "path, or use --clean-env"));
   const Finished folder = Run({"submit", "--wait", "--", "/usr"}, "x\n");
   EXPECT_EQ(folder.exit_code, 1);
   EXPECT_THAT(folder.err,

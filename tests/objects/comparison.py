@@ -101,7 +101,9 @@ class Comparison:
     def compare(self, *options):
         self.define(*self.stages())
         self.write("../local/pipeline.toml", "".join(self.stages()))
-        self.fanmill("pipeline", "run", "-j2", "../local/pipeline.toml", *options)
+        done = self.fanmill("pipeline", "run", "-j2", "../local/pipeline.toml", *options, code=None)
+        # A remote file that is left out may be the product of another copy, so it fails no run.
+        self.assertEqual(done.returncode, int("fanmill: left out" in done.stderr), done.stderr)
         expected = self.take_runs()
         self.assertEqual(self.pipeline(*options), expected, self.history)
         self.assert_same_files()

@@ -159,9 +159,10 @@ class RunTest(copy_cases.Cases, rig.LocalTest):
         for key, text, label, time in json.loads((old / "objects.json").read_text()):
             self.store.bucket.put(key, text.encode(), label, time)
         self.assertEqual(self.pipeline("--set", "OUT=trial"), "map:a map:b")
-        self.assertEqual(self.pipeline(), "")
+        # The script has several commands, so its old successes may hide a failure.
+        self.assertEqual(self.pipeline("--accept", "map"), "")
         self.assertEqual(self.fanmill("pipeline", "clean").stdout, "")
-        self.assertEqual(self.pipeline("--set", "DAY=02"), "")
+        self.assertEqual(self.pipeline("--accept", "map", "--set", "DAY=02"), "")
         self.assertEqual(self.pipeline(self.clone()), "")
 
     def test_no_input_has_the_records(self):

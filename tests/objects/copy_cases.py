@@ -39,10 +39,11 @@ class Cases:
         self.assertEqual(self.store.seen(r".*\.fanmill"), [])
 
     def test_a_clone_compares_the_implied_inputs(self):
-        self.write("ref", "1")
-        self.begin(stage("one", f"cat {self.work}/ref > out/one", None, "out/one"))
+        ref = self.folder / "ref"  # The hosts see it too.
+        ref.write_text("1")
+        self.begin(stage("one", f"cat {ref} > out/one", None, "out/one"))
         self.assertEqual(self.pipeline(self.clone()), "")
-        self.write("ref", "2")
+        ref.write_text("2")
         self.assertEqual((self.pipeline(self.clone()), self.pipeline()), ("one", ""))
 
     def test_temporary_products_with_varying_bytes_are_not_made_in_turns(self):

@@ -151,10 +151,10 @@ TEST(PipelineViews, TheReportNamesTheSourcesOfFilesAndTheStagesThatLinksDecided)
   EXPECT_THAT(ReportText(summary), HasSubstr("1 MiB from object storage, and uploaded 2 MiB.\n"));
 }
 
-TEST(PipelineViews, AReusedRunNamesTheLimitsOfReuse) {
+TEST(PipelineViews, AReusedRunHasOneClosingLine) {
   Summary summary = MakePipeline(1, 0);
   summary.mutable_stages(0)->set_reused(3);
-  EXPECT_THAT(ClosingLines(summary), ElementsAre(HasSubstr("`watch` or --force")));
+  EXPECT_THAT(ClosingLines(summary), ElementsAre("done: 0 tasks run, 3 reused; elapsed 0 s"));
   EXPECT_THAT(ReportText(summary), HasSubstr("elapsed 0 s\nAll tasks were reused.\n"));
 }
 

@@ -117,7 +117,8 @@ class Shared(SharedTest):
         self.write("site/installed.py", "NUMBER = 7")
         self.parts.kill("worker")
         self.parts.start("worker", prefix=["env", f"PYTHONPATH={self.home}/site"])
-        self.assertEqual(call(self.executor(), lambda: __import__("installed").NUMBER), 7)
+        pool = self.executor(clean_env=True)
+        self.assertEqual(call(pool, lambda: __import__("installed").NUMBER), 7)
 
     def test_the_shutdown_waits_for_the_exit_handlers(self):
         def finish():
