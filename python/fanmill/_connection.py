@@ -299,7 +299,7 @@ class Connection:
 def _oldest(status: pb.CommandReply) -> str:
     """Names the version of the server that gives the status its revision."""
     oldest = min((each for each in status.members if each.role != pb.WORKER),
-                 key=lambda each: each.revision, default=None)
+                 key=lambda each: int(each.revision), default=None)
     if oldest is None or 0 < status.revision < oldest.revision:  # No status lists the controller.
         return f"the controller has revision {status.revision}"
     return (f"the {pb.Role.Name(oldest.role).lower()} has version {printable(oldest.version)} "

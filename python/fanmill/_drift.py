@@ -1,21 +1,22 @@
 """Keeps a function in a tool from differing from the same function in the client.
 
-A tool imports the function's file again. That file may have changed since the client imported it,
+A tool imports the user's files again. They may have changed since the client imported them,
 and the client may have changed variables since.
 """
 from __future__ import annotations
 
+import contextlib
 import inspect
 import io
 import os
 import pickle
 import sys
 from importlib.machinery import SourceFileLoader
-from types import CodeType, FunctionType, MethodType
-from typing import Any
+from types import CodeType, FunctionType, MethodType, ModuleType
+from typing import Any, Iterable
 
 from ._errors import Error
-from ._function import FILE_VARIABLE, fingerprint
+from ._function import FILE_VARIABLE, MODULES_VARIABLE, fingerprint, with_lf
 from ._futures.baseline import Baseline
 from ._futures.changes import Changes
 from ._futures.literals import shape_of, shapes_in
@@ -26,6 +27,7 @@ from ._futures.values.variables import VariablePickler
 from ._system import is_recent
 
 _ARGUMENT_BYTES_MAX = 512 << 10  # of a spec
+_PINS_BYTES_MAX = 120 << 10  # Linux allows 128 KiB in a variable.
 _seed = os.environ.get("PYTHONHASHSEED", "")
 _baseline = Baseline(_seed if _seed.isdigit() else str(int(os.urandom(3).hex(), 16) + 1))
 
@@ -55,6 +57,7 @@ class Drift:
             parcels = Changes(_baseline, _freeze).choose(search).parcels
         finally:
             modules.script.reset(token)
+        self.variables.update(_pin_modules(home, search.functions))
         if _baseline.is_used():
             self.variables["PYTHONHASHSEED"] = _baseline.hash_seed
         is_long = sum(len(os.fsencode(word)) + 8 for word in self.arguments) > _ARGUMENT_BYTES_MAX
@@ -80,12 +83,32 @@ def _pin_file(function: Any) -> dict[str, str]:
         return {}
     with open(path, "rb") as file:
         text = file.read()
-    # An import hook or a decorator may rewrite code, so only a recent file is compared.
-    if type(module.__loader__) is SourceFileLoader and is_recent(path):
-        if not set(map(shape_of, _reach(function, vars(module)))) <= shapes_in(text):
-            raise Error(f"{path} has changed since this program imported it, so the tasks would "
-                        "run other code: start the program again, or reload the module")
+    _check_code(module, path, text, _reach(function, vars(module)))
     return {FILE_VARIABLE: fingerprint(os.path.abspath(path), text)}
+
+
+def _pin_modules(home: ModuleType, functions: list[FunctionType]) -> dict[str, str]:
+    """Does the same for the user's other modules. The tasks may use these functions."""
+    codes: dict[str, list[CodeType]] = {}
+    for each in functions:
+        codes.setdefault(each.__code__.co_filename, []).append(each.__code__)
+    pins = ""
+    for name, module in list(sys.modules.items()):
+        if module is not home and modules.is_users(module) and (
+                spec := module.__spec__) and spec.name == name and (path := spec.origin):
+            with contextlib.suppress(OSError), open(path, "rb") as file:
+                _check_code(module, path, text := file.read(), codes.get(path, ()))
+                pins += f"{fingerprint(name, with_lf(text))}/"
+    fitting = os.fsencode(pins)[:_PINS_BYTES_MAX].rpartition(b"/")[0]
+    return {MODULES_VARIABLE: os.fsdecode(fitting)} if fitting else {}
+
+
+def _check_code(module: ModuleType, path: str, text: bytes, codes: Iterable[CodeType]) -> None:
+    """An import hook or a decorator may rewrite code, so only a recent file is compared."""
+    if codes and type(module.__loader__) is SourceFileLoader and is_recent(path) and (
+            not set(map(shape_of, codes)) <= shapes_in(text)):
+        raise Error(f"{path} has changed since this program imported it, so the tasks would run "
+                    "other code: start the program again, or reload the module")
 
 
 def _reach(function: Any, variables: dict[str, Any]) -> set[CodeType]:

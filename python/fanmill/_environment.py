@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import os
 import re
 import sys
@@ -78,6 +79,15 @@ def own_umask() -> int | None:
         if found := re.search(rb"\nUmask:\s*(\d+)", file.read()):
             return int(found[1], 8)
     return 0o077
+
+
+def umask_after(last: int | None) -> int | None:
+    """Is far quicker than own_umask(), but sets the last known umask for a moment."""
+    if last is None:
+        return None
+    masks = [last]
+    masks.extend(itertools.islice(map(os.umask, masks), 2))  # No thread gets the GIL in between.
+    return masks[1]
 
 
 def _names_in(texts: Iterable[bytes]) -> set[bytes]:

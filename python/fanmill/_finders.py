@@ -9,12 +9,12 @@ if TYPE_CHECKING:
     from importlib.machinery import ModuleSpec
     from typing import Any
 
-_asking: set[tuple[int, str]] = set()  # each thread, with the name of a module
+_asking: set[tuple[int, int, str]] = set()  # each thread, with a finder and the name of a module
 
 
 def later_spec(finder: Any, name: str, path: Any, target: Any) -> ModuleSpec | None:
     """Returns None if a later finder asks this one in turn."""
-    if (key := (_thread.get_ident(), name)) in _asking or finder not in sys.meta_path:
+    if (key := (_thread.get_ident(), id(finder), name)) in _asking or finder not in sys.meta_path:
         return None
     _asking.add(key)
     try:

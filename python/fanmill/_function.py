@@ -4,6 +4,8 @@ from __future__ import annotations
 import os
 import sys
 
+from ._finders import later_spec
+
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
@@ -11,6 +13,8 @@ if TYPE_CHECKING:
     from ._draws import DrawWatch
 
 FILE_VARIABLE = "FANMILL_FUNCTION_FILE"
+# It has the fingerprints of the other modules by their names, and counts only with that variable.
+MODULES_VARIABLE = "FANMILL_FUNCTION_MODULES"
 HOME = ".fanmill"  # the folder of a tool's own files, below $FANMILL_FILES
 MODULES_FILE = "modules"  # it has the fingerprint of each module of the user, as JSON
 
@@ -46,6 +50,8 @@ def load(source: str, name: str, draws: DrawWatch, sent: str = "") -> Any:
     global _loading
     _loading = source
     expected = os.environ.pop(FILE_VARIABLE, "")  # it does not apply to the batches of a task
+    if (modules := os.environ.pop(MODULES_VARIABLE, "")) and expected:
+        sys.meta_path.insert(0, _EditCheck(modules, sent))
     sys.meta_path.insert(0, draws)
     if sent and expected:
         sys.meta_path.insert(0, _CopyCheck(sent))
@@ -83,6 +89,25 @@ def refuse_while_loading(call: str) -> None:
                  'if __name__ == "__main__":')
 
 
+class _EditCheck:
+    """Fails the import of a module whose file has changed since the submit."""
+
+    def __init__(self, modules: str, sent: str) -> None:
+        self._expected = {each.partition(":")[2]: each for each in modules.split("/")}
+        self._sent = sent
+
+    def find_spec(self, name: str, folders: Any = None, target: Any = None) -> Any:
+        if not (expected := self._expected.get(name)):
+            return None
+        spec = later_spec(self, name, folders, target)
+        path = spec and spec.origin or ""
+        is_sent = self._sent and path.startswith(self._sent)
+        if path.endswith(".py") and os.path.isfile(path) and not is_sent and (
+                fingerprint(name, with_lf(_read(path, ""))) != expected):
+            raise RuntimeError(_changed(path))  # A program may ignore an ImportError.
+        return spec
+
+
 class _CopyCheck:
     """Fails an import if the environment or the image has an old copy of a module of the user."""
 
@@ -112,9 +137,13 @@ def _read(path: str, expected: str) -> bytes:
     except OSError as error:
         sys.exit(f"could not read {path}: {error.strerror}; every worker needs this file")
     if expected and fingerprint(expected.partition(":")[2], text) != expected:
-        sys.exit(f"{path} has changed since the batch was submitted, or differs on this host: "
-                 "restore it, or run the new code with: fanmill retry BATCH")
+        sys.exit(_changed(path))
     return text
+
+
+def _changed(path: str) -> str:
+    return (f"{path} has changed since the batch was submitted, or differs on this host: restore "
+            "it, or run the new code with: fanmill retry BATCH")
 
 
 def _run_file(path: str, text: bytes, draws: DrawWatch) -> object:

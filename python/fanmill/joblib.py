@@ -263,7 +263,9 @@ class _Gate:
                 self.bytes_per_item = self._new_bytes // len(batch.items)
                 context = contextvars.copy_context()
                 context.run(settings.pinned.set, future.settings)
-                context.run(rounds.pinned.set, future.round)
+                if future.round:
+                    context.run(rounds.pinned.set, rounds.Batch(
+                        future.round, future.first, [item[0] for item in batch.items]))
                 may_split = self.may_split and len(batch) <= _QUICK_BATCH_ITEMS
                 sent = context.run(
                     lambda: self.executor.submit(_run, batch, future.first, may_split))

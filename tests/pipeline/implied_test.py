@@ -72,8 +72,9 @@ class ImpliedTest(PipelineTest):
         self.assertEqual(self.plan(), "a variable LEVEL")
 
     def test_outputs_and_caches_repeat_nothing(self) -> None:
-        self.begin(stage("a", "echo {} >>$TOP/runs; date +%N | tee -a seen {}.py; truncate -s +1 size", None,
-                         "{}.py", values=["x", "y"], log="log.{}.txt", **HERE)
+        self.begin(stage("a", "echo {} >>$TOP/runs; date +%N | tee -a seen {}.py; "
+                         "truncate -s +1 size",
+                         None, "{}.py", values=["x", "y"], log="log.{}.txt", **HERE)
                    + stage("b", "ls x.py y.py log.x.txt >t; : late", None, "t", after="a", **HERE)
                    + stage("c", "date +%N >late", None, "late"), "echo >m.py")
         self.env["PYTHONPATH"] = str(self.work)

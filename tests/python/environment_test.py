@@ -43,6 +43,15 @@ class Shared(executor_rig.SharedTest):
         self.assertNotIn("/nowhere", self.seen("HOME"))
         self.assertEqual([*self.cluster.map(SHELL, ["echo $COLOUR; umask"])], [b"red \xff\n0027\n"])
 
+    def test_a_later_umask_reaches_the_later_calls(self) -> None:
+        self.addCleanup(os.umask, os.umask(0o022))
+        pool, futures = self.executor(1), []
+        masks = [0o022] * 500 + [0o077, 0o027, 0o022]
+        for mask in masks:
+            os.umask(mask)
+            futures.append(pool.submit(os.umask, mask))
+        self.assertEqual([each.result(rig.LONG_S) for each in futures], masks)
+
     def test_env_wins_and_clean_env_sends_none(self) -> None:
         os.environ["COLOUR"] = "red"
         self.assertEqual(self.seen("COLOUR", env={"COLOUR": "blue"}), ["blue"] * 3)

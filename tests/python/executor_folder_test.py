@@ -1,4 +1,5 @@
 """Python's batches and calls on hosts that do not share the program's directory (R289)."""
+import concurrent.futures
 import glob
 import os
 import pathlib
@@ -38,9 +39,40 @@ class Clone(executor_rig.HostsTest):
                              lambda: subprocess.run(["cat", home / "data"]),
                              pathlib.Path("out").touch, lambda: os.system("mkdir out; >out/1")):
                 self.assertRaisesRegex(fanmill.Error, f"{host} {UNSHARED}", call, pool, function)
-            self.assertEqual(call(pool, subprocess.getstatusoutput, "cat data")[0], 1)
         accepting = self.executor(on="h1", cwd=".")
         self.assertEqual(call(accepting, pathlib.Path("data").read_text), "old")
+
+    def test_a_call_or_its_child_cannot_look_for_an_entry_of_the_directory(self) -> None:
+        pool, data = self.executor(on="h2"), self.home / "data"
+        for function, argument in (
+                (os.path.exists, "data"), (os.path.isfile, data), (pathlib.Path.exists, data),
+                (os.remove, "data"), (os.path.getsize, "data"), *(
+                    (subprocess.getoutput, command) for command in (
+                        "cat data 2>/dev/null | wc -l", "cat *.py", "find . -type f", "ls -l",
+                        "rm -f data", "echo >data", f"cat '{data}' | wc -l"))):
+            with self.subTest(argument):
+                self.assertRaisesRegex(fanmill.Error, UNSHARED, call, pool, function, argument)
+                self.assertFalse(call(pool, os.path.exists, "absent"))
+        self.assertEqual(call(pool, subprocess.getoutput, "ls"), "data\nlate.py")
+        self.assertEqual(call(pool, pathlib.Path.resolve, data), data)
+        self.assertEqual(call(pool, subprocess.check_output,
+                              [sys.executable, "-c", "import json; print(1)"]), b"1\n")
+
+    def test_the_calls_follow_the_entries_of_the_directory(self) -> None:
+        pool = self.executor(on="h2")
+        for count in 1, 500:  # Many names travel as a file.
+            self.assertFalse(call(pool, os.path.exists, "new"))
+            for name in "new", *(os.urandom(9).hex() for _ in range(count)):
+                (self.home / name).touch()
+            self.assertRaisesRegex(fanmill.Error, UNSHARED, call, pool, os.path.exists, "new")
+            os.remove("new")
+
+    def test_no_import_and_no_initializer_outlasts_a_missed_file(self) -> None:
+        conf = self.module("conf", "import os\nHAS = os.path.exists('data')\ndef f(): return 1")
+        self.assertRaisesRegex(fanmill.Error, UNSHARED, call,
+                               self.executor(on="h2", send=[conf], retries=1), conf.f)
+        pool = self.executor(on="h2", initializer=os.path.exists, initargs=["data"], retries=1)
+        self.assertRaises(concurrent.futures.BrokenExecutor, call, pool, int)
 
     def test_a_call_without_those_files_works_and_gets_no_warning(self) -> None:
         def use_temporary_files() -> str:

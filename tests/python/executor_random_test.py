@@ -11,6 +11,7 @@ import fanmill
 import numpy
 import rig
 from executor_rig import call, needs, values
+from fanmill._futures.values.twister import has_short_seed
 from support import harness
 
 KINDS = {
@@ -39,6 +40,13 @@ SIM = """
             open(mark, "x").close()
             raise OSError
         return numbers"""
+BIG = """
+    import random, numpy
+    ROWS = [[at] for at in range({count})]
+    ROWS += random.Random(1), {{"a": numpy.random.default_rng(1)}}, numpy.random.RandomState(2)
+    ARRAY = numpy.array([random.Random(3)])
+    def draw(_):
+        return [each.random() for each in (ROWS[-3], ROWS[-2]["a"], ROWS[-1], ARRAY[0])]"""
 OWN_KIND = """
     import random
     class Counter(random.Random):
@@ -60,6 +68,7 @@ MAIN = """
                 print([*pool.map(draw, range(50)), *pool.map(draw, range(50)),
                        *(pool.submit(draw, 0).result() for _ in range(3)),
                        *cluster.map(draw, range(50)), draw(0)])"""
+kept: list[Any] = []
 
 
 def normal(generator: Any) -> float:
@@ -166,6 +175,24 @@ class Captured(Test):
         self.assert_distinct(runs[0])
         self.assertEqual(runs, runs[:1] * 3)
 
+    @needs("joblib")
+    def test_methods_and_partials_have_streams_with_joblib(self) -> None:
+        import fanmill.joblib  # noqa: F401
+        import joblib
+        runs = []
+        for size in "auto", 1, 7:
+            shared = random.Random(1), numpy.random.default_rng(1)
+            calls = [joblib.delayed(each)()
+                     for each in (shared[0].random, functools.partial(normal, shared[1]))]
+            with joblib.parallel_backend("fanmill", executor=self.pools[1]):
+                parallel = joblib.Parallel(2, batch_size=size)
+                runs.append([*parallel(calls * 30), *parallel(calls * 3)])
+                self.assertEqual(
+                    parallel(joblib.delayed(random.Random(seed).random)() for seed in range(20)),
+                    [random.Random(seed).random() for seed in range(20)])
+        self.assert_distinct(runs[0])
+        self.assertEqual(runs, runs[:1] * 3)
+
     @needs("scipy")
     def test_a_distribution_of_scipy_uses_the_seed_of_numpy(self) -> None:
         from scipy.stats import norm
@@ -189,6 +216,30 @@ class Captured(Test):
 class Modules(Test):
     def test_the_generators_and_seeds_of_a_module_have_streams(self) -> None:
         self.check(lambda: self.module("sim", SIM).draw)
+
+    def test_a_generator_among_many_objects_has_streams(self) -> None:
+        for count in 3000, 60_000:
+            self.check(lambda: self.module("big", BIG.format(count=count)).draw, 20)
+
+    def test_a_seed_of_an_installed_package_gives_the_same_numbers_again(self) -> None:
+        self.write("site-packages/installed.py", "import random\nfix = lambda: random.seed('a')")
+        for before, after in ("fix()", ""), ("fix(), random.randbytes(9999)", ""), ("", "fix()"):
+            script = self.script(f"""
+                import random, sys, fanmill
+                sys.path.append("{self.home}/site-packages")
+                from installed import fix
+                {before}
+                with fanmill.Executor(1) as pool:
+                    pool.submit(int).result()
+                    {after}
+                    print(pool.submit(random.random).result())""")
+            self.assertEqual(float(rig.run(*script).stdout), float(rig.run(*script).stdout))
+
+    def test_only_a_seed_of_the_program_counts_as_short(self) -> None:
+        for seed in None, 0, 2**200, "text":
+            for count in 0, 1, 4000:
+                (generator := random.Random(seed)).randbytes(8 * count)
+                self.assertEqual(has_short_seed(generator), seed is not None)
 
     def test_a_draw_or_a_seed_of_the_program_changes_the_streams(self) -> None:
         own = self.module("own", "import random\nR = random.Random(1)\ndef f(_): return R.random()")
@@ -246,21 +297,29 @@ class Modules(Test):
         pool = self.executor(2, initializer=sim.draw, max_tasks_per_child=2)
         self.assert_distinct(values(pool, sim.draw, range(6)))
 
+    def test_the_calls_have_streams_of_the_generators_of_the_initializer(self) -> None:
+        def set_up(seed: int, given: Any) -> None:
+            global kept
+            sim.seeded(seed)
+            sim.RNG, kept = numpy.random.default_rng(seed), [random.Random(seed + 1), given]
+        sim, runs = self.module("sim", SIM), []
+        for count, seed in (1, 7), (2, 7), (2, 9):
+            pool = self.executor(count, initializer=set_up, initargs=[seed, random.Random(5)],
+                                 max_tasks_per_child=3)
+            rows = values(pool, lambda _: [sim.rand(), sim.SIM.rng.random(), sim.RNG.random(),
+                                           *(each.random() for each in kept)], range(6))
+            self.assert_distinct(rows)
+            runs += [row[:-1] for row in rows]
+        self.assert_distinct(runs)
 
-class Unchanged(executor_rig.PrivateTest):
-    def test_a_process_continues_the_seed_of_its_initializer(self) -> None:
-        sim = self.module("sim", SIM)
-        draw = lambda _: [random.random(), sim.rand(), sim.SIM.rng.random()]  # noqa: E731
-        pool = self.executor(1, initializer=sim.seeded, initargs=[7], max_tasks_per_child=2)
-        rows = values(pool, draw, range(4))
-        sim.seeded(7)
-        self.assertCountEqual(rows, [draw(0), draw(0)] * 2)
-        self.assertTrue(self.warned("same numbers"))
 
-    def test_calls_with_their_own_seeds_get_no_warning_of_the_initializer(self) -> None:
-        pool = self.executor(2, initializer=lambda: random.seed(1), max_tasks_per_child=1)
-        values(pool, lambda seed: random.seed(seed + 5), range(3))
-        self.assertEqual(self.warned(), [])
+class OwnKinds(executor_rig.PrivateTest):
+    def test_two_processes_cannot_draw_from_one_seed_of_the_initializer(self) -> None:
+        own = self.module("own", OWN_KIND)
+        pool = self.executor(1, initializer=lambda: setattr(own, "COUNTER", own.Counter()),
+                             max_tasks_per_child=2)
+        self.assertEqual([call(pool, own.draw, 1) for _ in range(2)], [1, 2])
+        self.assertRaisesRegex(fanmill.Error, "same numbers.* initializer", call, pool, own.draw, 1)
 
     def test_a_kind_without_streams_fails_the_further_calls_that_draw(self) -> None:
         own, pool = self.module("own", OWN_KIND), self.executor(1)

@@ -81,6 +81,19 @@ class Function(rig.LocalTest):
         self.assertRegex(deleted.error, "could not read .*deleted.py")
         self.assertEqual(self.command("retry", "--wait", str(batches[1].id)).stdout, '"new"\n')
 
+    def test_no_task_runs_another_module_that_has_changed(self):
+        gate = self.folder / "gate"
+        first = self.cluster.submit(act, [("await", str(gate))])
+        self.module("def word(): return 'old'", "words")
+        model = self.module("import words\ndef score(_): return words.word()")
+        batch = self.cluster.submit(model.score, [""], after=first)
+        self.script("def word(): return 'newer'", "words.py")
+        gate.touch()
+        self.assertIn("words.py has changed", next(batch.results()).error)
+        self.assertEqual(self.command("retry", "--wait", str(batch.id)).stdout, '"newer"\n')
+        self.assertRaisesRegex(fanmill.Error, "words.py has changed since .* imported",
+                               self.cluster.map, model.score, [""])
+
     def test_a_call_refuses_code_that_has_changed_since_its_import(self):
         model = self.module(MODEL)
         self.script("\n    # A comment moves the lines." + MODEL, "model.py")

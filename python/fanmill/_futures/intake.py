@@ -5,7 +5,7 @@ import contextvars
 import math
 import sys
 import time
-from types import FunctionType
+from types import FunctionType, MethodType
 from typing import Any, Callable, Iterable, Iterator
 
 from .._errors import Error
@@ -65,8 +65,11 @@ class Intake:
             return future
         job.context = contextvars.copy_context()
         calls = Calls(job, [item], [future], size, message, found.classes if found else {})
-        future.seeds = (rounds.pinned.get() or rounds.Round()).seeds(
+        batch = rounds.pinned.get()
+        future.seeds = (batch.round if batch else rounds.Round()).seeds(
             captured, self._observer.generators_of(code) if self._observer.has_generators else ())
+        if batch and found and found.generators:
+            future.seeds = batch.round.add_own(future.seeds, self._of_functions(batch, found))
         if found and found.futures:
             self.dependents.add(calls, pump.backlog, found.futures.values())
         else:
@@ -81,6 +84,18 @@ class Intake:
             captured.update((key, each) for key, each in self._freezer.captured(found).items()
                             if key not in captured and rounds.is_repeat(each))
         return list(captured.values())
+
+    def _of_functions(self, batch: rounds.Batch, found: Found) -> Iterator[tuple[int, Any]]:
+        """Yields each generator in the object of a method or in a partial, with its call."""
+        known: dict[int, dict[int, Any]] = {}
+        for index, function in enumerate(batch.functions, batch.first):
+            if type(function) is not FunctionType:
+                key = id(function.__self__ if type(function) is MethodType else function)
+                if key not in known:
+                    own = Found()
+                    own.functions, own.generators = [function], found.generators
+                    known[key] = self._freezer.captured(own)
+                yield from ((index, each) for each in known[key].values())
 
     def map(self, pump: Pump, function: Any, iterables: tuple[Iterable[Any], ...],
             timeout: float | None, buffersize: int | None, bar: Progress | None,

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from .._function import with_lf
 from .._identity import Identity
 from .._variables import Parcel
+from .entries import Entries
 from .values.generators import Draw
 from .values.modules import Key, Version
 from .values.settings import Settings
@@ -75,6 +76,8 @@ class Surroundings(NamedTuple):
     parcels: dict[Key, Parcel | None]  # of the changed variables that the calls use
     caches: list[Key]
     argv: list[str] | None  # None: that of the Setup, because it may name thousands of files
+    entries: Entries  # of `cwd`
+    umask: int | None
 
 
 class Style(enum.IntEnum):

@@ -35,7 +35,9 @@ class Notices:
         texts = [*answer.warnings, *self._of_hosts.get(host, ())]
         texts += (f"{'.'.join(key)} has another value in the calls than in the program, because an "
                   "older Fanmill ran them. Run them again" for key in answer.differing)
-        if answer.draws and not is_repeat and sum(map(self._is_repeated, answer.draws)):
+        if repeated := [] if is_repeat else [*filter(self._is_repeated, answer.draws)]:
+            if min(repeated)[0] <= generators.LASTING:
+                raise Error(generators.REFUSAL)
             texts.append(generators.WARNING)
         for text in texts:
             if text not in self._given or filters.is_error(text, RuntimeWarning, *self._place[1:]):

@@ -4,6 +4,7 @@ from __future__ import annotations
 import itertools
 import operator
 import sys
+import time
 from types import FunctionType
 from typing import Any
 
@@ -13,6 +14,7 @@ from .sites import Site
 from .values.fingerprints import Owners, plain_checksum, small_checksum
 from .values.modules import Budget, Key
 from .values.parts import has_settings
+from .values.streams import Finder
 
 _QUICK_COUNT = 32  # functions and objects that each call checks
 _PLAIN_COUNT = 256  # Likewise for small containers of plain data.
@@ -51,6 +53,8 @@ class Reach:
         # The modules and their variables that have a random generator.
         self.with_generators = [(sys.modules[key[0]], key[1].partition(".")[0])
                                 for key, each in search.variables.items() if each.first.generators]
+        self._generators: list[tuple[str, Any]] = []
+        self._walks = Budget()
         self._large = [each for each in self.contents.values() if each.budget]
         smallest = sorted(self.contents.values(), key=lambda each: each.first.work)
         works = itertools.accumulate(each.first.work for each in smallest)
@@ -73,6 +77,15 @@ class Reach:
             if small_checksum(value) != content:
                 return False
         return True
+
+    def generators(self) -> list[tuple[str, Any]]:
+        """A new generator in place of another changes no checksum, so this looks again."""
+        if self.with_generators and (not self._large or self._walks.allows(time.monotonic())):
+            with self._walks:
+                finder = Finder()
+                self._generators = [found for each in self.with_generators
+                                    for found in finder.in_variable(*each)]
+        return self._generators
 
     def needs_reading(self, site: Site) -> bool:
         """Returns True if the program may have written to `contents` since the last call."""

@@ -14,6 +14,7 @@ import time
 from types import CodeType, FrameType, FunctionType
 from typing import Any, Callable, Container, Iterable, Iterator
 
+from .._environment import own_umask, umask_after
 from .._errors import Error
 from .._function import with_lf
 from .._identity import identity_of
@@ -22,6 +23,7 @@ from .._spec import _module_path
 from .._system import cwd_reader
 from .baseline import Baseline
 from .changes import Changes, Choice
+from .entries import Entries, Lister
 from .messages import Surroundings, source_checksum, source_file
 from .reach import Reach
 from .search import Search, Variable
@@ -32,7 +34,6 @@ from .values.blobs import Blob, BlobFolder
 from .values.fingerprints import Owners
 from .values.modules import Budget, Key, is_users, origins_of
 from .values.module_snapshots import ModuleFreezer
-from .values.streams import generators_in
 from .writers import is_cache
 
 _REACHES_MAX = 128
@@ -51,6 +52,7 @@ class Message(bytes):
 
     blobs: list[Blob]
     choice: Choice
+    entries: Entries
 
 
 class Observer:
@@ -79,7 +81,10 @@ class Observer:
         self._first_argv = list(sys.argv)
         self.has_generators = False  # Some code has used a module with a random generator.
         self._budgets = Budget(), Budget()
+        self._lister = Lister(folder)
+        self._umask = own_umask()
         self._due = self._pause = self._asked_at = 0.0
+        self._state: Surroundings
         self._read()
 
     def for_initializer(self, code: dict[int, Any], values: settings.Settings) -> Message:
@@ -126,7 +131,7 @@ class Observer:
         if not (reach := self._reaches.get(key := tuple(code))):
             with self._lock:
                 reach = self._check(key, code, False, 0.0, False)
-        return [found for each in reach.with_generators for found in generators_in(*each)]
+        return reach.generators()
 
     def check_last_calls(self) -> None:
         """Raises Error if the last calls may have missed a change."""
@@ -161,8 +166,8 @@ class Observer:
             return message
         old, new = message.choice, later.choice
         further = {key: each for key, each in new.parcels.items() if key not in old.used}
-        return _message_of(first, old._replace(parcels={**old.parcels, **further},
-                                               caches=[*old.caches, *new.caches]))
+        return _message_of(first._replace(entries=message.entries), old._replace(
+            parcels={**old.parcels, **further}, caches=[*old.caches, *new.caches]))
 
     def _seems_current(self) -> bool:
         modules = sys.modules
@@ -172,7 +177,8 @@ class Observer:
         return (len(modules) == self._module_count and sys.path == self._path
                 and _getcwd() == self._cwd and sys.argv == self._argv
                 and self._environment == self._variables and self._folder.kept == self._state.kept
-                and _level_cache().get(_LEVEL_PROBE) is self._probe)
+                and _level_cache().get(_LEVEL_PROBE) is self._probe
+                and umask_after(self._umask) == self._umask)
 
     def _check(self, key: tuple[int, ...], code: dict[int, Any], is_stale: bool, pause: float,
                is_map: bool) -> Reach:
@@ -187,6 +193,8 @@ class Observer:
             self._due = 0.0  # After an error, the next call fails too.
             with of_files:
                 self._sent.check()
+                if (entries := self._entries_of(self._state.cwd)) != self._state.entries:
+                    self._state = self._state._replace(entries=entries)
                 is_stale |= self._changed.baseline.forget_if_outdated()
         elif is_stale:
             self._changed.baseline.forget_if_outdated()
@@ -253,6 +261,9 @@ class Observer:
                     self._unread[key] = each, reach.site, reach.used_at
         self._reaches.clear()
 
+    def _entries_of(self, cwd: str) -> Entries:
+        return self._lister.entries_of(cwd) if cwd and not self._is_private else b""
+
     def _read(self) -> None:
         self._module_count = len(sys.modules)
         self._modules = [name for name, module in list(sys.modules.items())
@@ -263,14 +274,15 @@ class Observer:
         self._probe = _level_cache().setdefault(_LEVEL_PROBE, object())
         self._path, self._variables = list(sys.path), dict(self._environment)
         self._argv = sys.argv[:]
-        self._cwd = _getcwd()
+        self._cwd, self._umask = _getcwd(), umask_after(self._umask)
         cwd = "" if self._has_own_cwd else os.fsdecode(self._cwd or b"")
         self._state = Surroundings(
             cwd, identity_of(cwd), _split_path(self._software),
             self._changes(), _levels(),
             set(self._folder.kept), _checksums_of(self._modules), {},
             dict(origins_of(self._modules)), {}, [],
-            None if self._argv == self._first_argv else list(map(str, self._argv)))
+            None if self._argv == self._first_argv else list(map(str, self._argv)),
+            self._entries_of(cwd), self._umask)
         if self._is_private:  # a process may start after the next edit
             for checksum, source in self.sources(self._saved).items():
                 with contextlib.suppress(OSError):  # that process then refuses the edited file
@@ -291,9 +303,9 @@ def reassigned(earlier: Message, later: Message) -> list[Key]:
 def _message_of(state: Surroundings, choice: Choice) -> Message:
     message = Message(pickle.dumps(tuple(state._replace(parcels=choice.parcels,
                                                         caches=choice.caches))))
-    message.choice = choice
-    message.blobs = [part for parcel in choice.parcels.values() if parcel
-                     for part in parcel[0] if type(part) is Blob]
+    message.choice, message.entries = choice, state.entries
+    parts = (part for parcel in choice.parcels.values() if parcel for part in parcel[0])
+    message.blobs = [part for part in (*parts, state.entries) if type(part) is Blob]
     return message
 
 

@@ -9,7 +9,7 @@ import os
 import sys
 import time
 from types import ModuleType
-from typing import Any, Iterator, NamedTuple, Sequence
+from typing import Any, Callable, Iterator, NamedTuple, Sequence
 
 from ..._cures import own_option
 from ..._errors import Error
@@ -36,10 +36,12 @@ class Imports:
     """A finder for sys.meta_path, which records each module of the user as it is imported.
 
     `folder` has the client's source of each module on a private cluster, and for detached calls.
+    `check_import` raises if a module has missed a file of the program.
     """
 
     def __init__(self, folder: str, origins: dict[str, str], own_settings: OwnSettings,
-                 assigned: Assigned, streams: Streams) -> None:
+                 assigned: Assigned, streams: Streams, check_import: Callable[[], None]) -> None:
+        self._check_import = check_import
         self._settings, self._assigned, self._streams = own_settings, assigned, streams
         self._is_initializing = False
         self._folder, self._origins = folder, origins
@@ -134,6 +136,7 @@ class Imports:
             loader.exec_module(module)
             self._streams.on_imported(name)
             if type(loader) is _Loader:
+                self._check_import()
                 self._streams.add_module(module)
         self._settings.on_imported(name)
         if is_initializing:

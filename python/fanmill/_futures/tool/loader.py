@@ -13,7 +13,6 @@ from typing import Any, Iterator, NamedTuple
 from ..._cures import CURES, own_option
 from ..values import blobs, classes, generators, snapshots
 from ..values.snapshots import ATOMS, BLOB_BYTES_MIN, Snapshot, collect_globals, thaw
-from ..values.streams import is_generator
 from .assigned import changed_after_initializer
 from .marks import mark_of
 from .own_settings import OwnSettings
@@ -58,15 +57,15 @@ class Loader:
         spaces = list(self._spaces(modules))
         before = [{name: (value, self._mark(value)) for name, value in names.items()}
                   for _, names in spaces]
-        with settings.setting_up(is_repeat=False), streams.initializing():
-            function(*arguments)
-        for (owner, names), old in zip(spaces, before):
-            for name, value in list(names.items()):
-                first, mark = old.get(name) or (_MISSING, _MISSING)
-                if name[-2:] != "__" and (value is not first or self._has_changed(value, mark)):
-                    self._kept.setdefault(owner, {})[name] = _Kept(value, mark)
-                    if is_generator(type(value)):
-                        generators.watch_variable(name, value)
+        with streams.initializing() as values:
+            with settings.setting_up(is_repeat=False):
+                function(*arguments)
+            for (owner, names), old in zip(spaces, before):
+                for name, value in list(names.items()):
+                    first, mark = old.get(name) or (_MISSING, _MISSING)
+                    if name[-2:] != "__" and (value is not first or self._has_changed(value, mark)):
+                        self._kept.setdefault(owner, {})[name] = _Kept(value, mark)
+                        values.append(value)
 
     def load(self, snapshot: Snapshot) -> Any:
         try:

@@ -7,8 +7,9 @@ import logging
 import multiprocessing.resource_tracker
 import os
 import sys
-from typing import Any
+from typing import Any, Callable
 
+from ..entries import names_in
 from ..environment import ToolChanges
 from ..messages import Setup, Surroundings
 from ..values import sent_project
@@ -19,7 +20,8 @@ from .stand_in_folder import StandInFolder
 class Process:
     """It applies only the changes of the client, so that those of a call stay until then."""
 
-    def __init__(self, setup: Setup, first: Surroundings) -> None:
+    def __init__(self, setup: Setup, first: Surroundings, read: Callable[[str], Any]) -> None:
+        self._read = read
         self.stand_in = StandInFolder()
         self.settings = OwnSettings()
         self._first_argv = first.argv or []
@@ -29,14 +31,18 @@ class Process:
             multiprocessing.current_process().authkey = setup.authkey
         _leave_shared_memory()
         self._variables = ToolChanges()
-        self._last = first._replace(cwd="", levels={}, argv=None)
+        self._last = first._replace(cwd="", levels={}, argv=None, umask=None)
         sys.argv[:] = self._first_argv
         self.follow(first._replace(argv=None))
 
     def follow(self, new: Surroundings) -> None:
         old, self._last = self._last, new
-        if (new.cwd, new.cwd_identity) != (old.cwd, old.cwd_identity) and new.cwd:
+        if new.umask != old.umask and new.umask is not None:
+            os.umask(new.umask)
+        if has_moved := (new.cwd, new.cwd_identity) != (old.cwd, old.cwd_identity) and new.cwd:
             self._enter(new)
+        if has_moved or new.entries != old.entries:
+            self.stand_in.offer(lambda: names_in(new.entries, self._read))
         self.stand_in.expect(new.files)
         if new.argv != old.argv:
             sys.argv[:] = self._first_argv if new.argv is None else new.argv

@@ -157,13 +157,13 @@ class _Runner:
         self.is_over = False  # a new process has to take the next task
         self.printer = Printer(is_private)
         first = Surroundings(*pickle.loads(setup.surroundings))
-        self._process = Process(setup, first)
         self._loader, self._streams = Loader(folder), Streams()
+        self._process = Process(setup, first, self._loader.read)
         self._assigned = Assigned(first.parcels, self._loader.read, self._on_assignment)
         self._surroundings = b""
         self._imports = Imports(os.path.dirname(folder) if is_private else folder,
                                 first.origins, self._process.settings, self._assigned,
-                                self._streams)
+                                self._streams, self._process.stand_in.check)
         sys.meta_path.insert(0, self._imports)
         self._lost_files = LostFiles()
         self._is_private = is_private
@@ -183,6 +183,7 @@ class _Runner:
             try:
                 with self._imports.initializing():
                     self._loader.initialize(snapshot, self._process.settings, self._streams)
+                self._process.stand_in.check()
             except BaseException as error:
                 self._breakage = freeze_error(error, Freezer(has_no_client=True))
             self.printer.send(Frame.INITIALIZED)

@@ -2,7 +2,7 @@
 
 A stream depends only on the seeds of the call's round (rounds.py), and on the call's index there.
 A generator without a seed of the client uses its state after its import instead. A generator that
-the initializer seeds belongs to its process.
+the initializer seeds or makes uses its state after that.
 """
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from typing import Any, Callable, Iterable, Iterator
 from ..._errors import Error
 from ..values import generators, streams
 from ..values.modules import is_users
-from ..values.streams import ROUND, Seed, Seeds
+from ..values.streams import OF_CALLS, ROUND, Seed, Seeds
 
 # One call may have a copy of a generator from each of these, and the copies must differ.
 FUNCTION, CLASSES, INITIALIZER = "function", "classes", "initializer"
@@ -36,8 +36,9 @@ class Streams:
         self._hidden: dict[str, Any] = {}  # by library
         self._imported: dict[str, tuple[Any, int]] = {}  # by name, with the digest after the import
         self._seeded: set[str] = set()  # the libraries that the present import seeds
-        self._own: dict[int, Any] = {}  # The initializer has seeded these. All keys are ids.
-        self._origins: dict[int, tuple[str, Any, Any]] | None = None  # during the initializer
+        self._own: dict[int, tuple[Any, int]] = {}  # Likewise for the initializer, by id.
+        self._reseeded: set[int] = set()  # by the initializer
+        self._origins: dict[int, tuple[Any, Any]] | None = None  # during the initializer
         self._unchanged: dict[int, tuple[Any, Any]] = {}  # each state before the first stream
         self._of_call: list[tuple[Any, Any]] = []  # each state during an import
         self._derived: set[int] = set()  # for the present call
@@ -51,7 +52,7 @@ class Streams:
         """Precedes some calls. `has_seeds` is False if their seeds name no generator."""
         self._derived.clear()
         self._inner_index = 0
-        self.is_on = has_seeds or bool(self._imported)
+        self.is_on = has_seeds or bool(self._imported or self._own)
 
     def begin(self) -> None:
         """Precedes a call, after its arguments have loaded."""
@@ -95,7 +96,7 @@ class Streams:
             with contextlib.suppress(KeyError, AttributeError):
                 streams.hook_seed(name, functools.partial(self._on_seed, name))
             self._hidden[name] = generator
-            self._note_origin(name, generator)
+            self._note_origin(generator)
             if not self._is_importing:
                 self._derive()
 
@@ -103,7 +104,7 @@ class Streams:
         """Takes the generators of a module at the end of its import, unless it is installed."""
         with contextlib.suppress(Exception):  # An odd value must not fail the import.
             if not vars(module).get("__spec__") or is_users(module):  # A script has no spec.
-                for name, generator in streams.generators_of(module):
+                for name, generator in streams.Finder().in_module(module):
                     self._add(name, generator)
 
     def wants(self, name: str) -> bool:
@@ -140,49 +141,54 @@ class Streams:
         self._derive()
 
     @contextlib.contextmanager
-    def initializing(self) -> Iterator[None]:
+    def initializing(self) -> Iterator[list[Any]]:
+        """The block adds the values of the script that it has set to the list."""
+        values: list[Any] = []
         self._origins = {}
-        for number, generator in generators.loaded.get(INITIALIZER, {}).items():
-            self._note_origin(str(number), generator)
-        for name, generator in self._hidden.items():
-            self._note_origin(name, generator)
-        for name, (generator, _) in self._imported.items():
-            self._note_origin(name, generator)
+        for generator in (*generators.loaded.get(INITIALIZER, {}).values(), *self._hidden.values(),
+                          *(each for each, _ in self._imported.values())):
+            self._note_origin(generator)
         try:
-            yield
+            yield values
         finally:
             origins, self._origins = self._origins, None
-            for key, (name, generator, origin) in origins.items():
-                if key in self._own or not streams.has_only_drawn(generator, origin):
-                    self._own[key] = generator
-                    generators.watch_variable(name, generator)
+        own = [generator for key, (generator, origin) in origins.items()
+               if key in self._reseeded or not streams.has_only_drawn(generator, origin)]
+        imported = {id(generator) for generator, _ in self._imported.values()}
+        finder = streams.Finder()
+        kept = [each for module in filter(is_users, list(sys.modules.values()))
+                for _, each in finder.in_module(module)] + finder.in_values(values, "__main__")
+        own += (each for each in kept if id(each) not in imported)
+        for count, generator in enumerate(own):
+            self._own[id(generator)] = generator, streams.digest_of(generator)
+            if not streams.is_derivable(generator):  # Each process may have another seed.
+                generators.watch_lasting(count, generator)
 
     def _add(self, name: str, generator: Any) -> None:
         if name not in self._imported or name not in self._hidden:  # A call may reload a module.
             self._imported[name] = generator, streams.digest_of(generator)
-        self._note_origin(name, generator)
+        self._note_origin(generator)
         self.is_on = True
 
-    def _note_origin(self, name: str, generator: Any) -> None:
+    def _note_origin(self, generator: Any) -> None:
         if self._origins is not None:
-            self._origins[id(generator)] = name, generator, streams.origin_of(generator)
+            self._origins[id(generator)] = generator, streams.origin_of(generator)
 
     def _on_seed(self, library: str) -> None:
-        generator = self._hidden[library]
         if self._is_importing:
             self._seeded.add(library)
         elif self._origins is not None:
-            self._own[id(generator)] = generator
-        else:  # The calls no longer draw from the seed of the initializer.
-            generators.unwatch(generator)
+            self._reseeded.add(id(self._hidden[library]))
 
     def _derive(self) -> None:
         """Seeds each generator that has no stream for the present call yet."""
         if self._origins is not None or not (place := self.locate and self.locate()):
             return
         seeds, index = place[0], place[1] + self._inner_index
+        if OF_CALLS in seeds:
+            seeds = {**seeds[OF_CALLS].get(index, {}), **seeds}
         for key, (generator, (digest, rounds), lasts) in self._due(seeds).items():
-            if key in self._derived or id(generator) in self._own:
+            if key in self._derived:
                 continue
             self._derived.add(key)
             generators.unwatch(generator)
@@ -217,4 +223,8 @@ class Streams:
                 if key in due:
                     generators.unwatch(due[key][0])
                 due[key] = generator, (digest ^ _SALTS.get(owner, 0), rounds), False
+        for generator, digest in self._own.values():
+            due.pop(key := id(streams.core_of(generator)), None)
+            if streams.is_derivable(generator):
+                due[key] = generator, (digest, _OF_IMPORT + seeds[ROUND]), True
         return due

@@ -147,13 +147,16 @@ class _WholePickler(pickle.Pickler):
         if issubclass(kind, (type, ModuleType, FunctionType)):
             self._reader.code.append(value)
             return int, (value.__name__,), parts_of(value) if kind is FunctionType else None
+        if is_generator(kind):
+            self._reader.generators.append(value)
+            return int, (kind,)
         if is_own(kind) and has_settings(kind):
             return int, (kind,), dict(attributes_of(value))
         try:
             parts = reduced(value)
         except Unreadable:
             self._reader.is_whole, parts = False, None
-        return int, (kind,), None if is_generator(kind) else parts
+        return int, (kind,), parts
 
 
 class _SmallPickler(_PlainPickler):

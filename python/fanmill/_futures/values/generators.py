@@ -11,14 +11,16 @@ import dataclasses
 import itertools
 import os
 import sys
-import zlib
 from typing import Any, Iterator, NamedTuple
 
 from .streams import digest_of, import_hidden, library_of
 
-WARNING = ("several calls get equal copies of a random generator, in their arguments or from the "
-           "initializer, so they draw the same numbers. Use a global generator, or make one in "
-           "each call")
+WARNING = ("several calls get equal copies of a random generator in their arguments, so they draw "
+           "the same numbers. Use a global generator, or make one in each call")
+REFUSAL = ("several processes draw the same numbers, because the initializer gives them one seed "
+           "for a kind of generator that Fanmill cannot seed. Make the generator in the call, from "
+           "the call's arguments")
+LASTING = -1 << 33  # The numbers of watch_lasting() count down from this one.
 
 # A draw has the number of the generator, the digest of its first state, and the number of its
 # copy. An older detached answer lacks the last one.
@@ -69,9 +71,9 @@ def reduce(generator: Any, found: dict[int, Any]) -> tuple[Any, ...]:
     return make, arguments, state, None, None, _restore
 
 
-def watch_variable(name: str, generator: Any) -> None:
+def watch_lasting(position: int, generator: Any) -> None:
     """The initializer of each process seeds this generator, perhaps with the same seed."""
-    _watch(generator, -zlib.crc32(name.encode()), name)
+    _watch(generator, LASTING - position, LASTING)
 
 
 def unwatch(generator: Any) -> None:

@@ -168,7 +168,7 @@ class ClientFreezer(Freezer):
         inner = Found()
         if found.generators and (code := [*found.functions, *found.classes.values()]):
             ClientFreezer(bool, self._folder, self._is_private).freeze(code, inner)
-        return {key: each for key, each in found.generators.items() if key in inner.generators}
+        return {key: each for key, each in inner.generators.items() if key in found.generators}
 
     def file_of(self, view: memoryview) -> Any:
         if not isinstance(view.obj, _BlobMark):

@@ -7,17 +7,19 @@ from __future__ import annotations
 import functools
 import gc
 import importlib
+import itertools
 import pickle
 import random
 import sys
-from types import CodeType, FunctionType, ModuleType
-from typing import Any, Callable, Iterator, NamedTuple, Union
+from types import CodeType, FrameType, FunctionType, ModuleType
+from typing import Any, Callable, Iterable, Iterator, NamedTuple, Union
 
 Seed = tuple[int, int]  # the digest of a state, and the number of its earlier rounds
-# The keys are ROUND, libraries, and the names and the numbers of generators.
+# The keys are ROUND, OF_CALLS, libraries, and the names and the numbers of generators.
 Seeds = dict[Union[str, int], Any]
 
 ROUND = ""  # This key has the number of the program's earlier rounds.
+OF_CALLS = "calls "  # This key has further seeds for single calls, by their index.
 NAMES = {"Generator", "RandomState", "MT19937", "PCG64", "PCG64DXSM", "Philox", "SFC64"}
 
 _ALGORITHM = ("seed", "random", "getrandbits", "getstate", "setstate")
@@ -26,8 +28,9 @@ _KEY_WORDS = 624  # of a Mersenne Twister
 _TWISTER_BYTES = 4 * (_KEY_WORDS + 1)  # NumPy keeps the position behind the key.
 _TWISTS_MAX = 1000
 _NUMBER_BYTES = 24
-_VISITS_MAX = 2000  # for one variable
-_MEMBERS_MAX = 500  # of a container that the search enters
+_FEW = 2000  # objects at one depth of a variable
+_MANY = 20_000  # A look at all objects of the process takes as long as a walk through these.
+_CODE = (FunctionType, type, ModuleType, CodeType, FrameType)
 
 
 class _Library(NamedTuple):
@@ -170,42 +173,80 @@ def hook_seed(library: str, before: Callable[[], None]) -> None:
     setattr(sys.modules[module], name, seed)
 
 
-def generators_in(module: ModuleType, variable: str) -> Iterator[tuple[str, Any]]:
-    """Yields the generators inside a variable, each with a name that holds in all processes.
+class Finder:
+    """Finds generators at one time. It calls no method of a value, which may change or load it."""
 
-    It calls no method of a value, because even __getstate__ may change or load it.
-    """
-    queue = [vars(module).get(variable)]
-    seen, count = {id(queue[0])}, 0
-    for value in queue:
-        if is_generator(type(value)):
-            if not library_of(value):
-                yield f"{module.__name__}.{variable} {count}", value
-                count += 1
-        elif len(queue) < _VISITS_MAX:
-            new = {id(each): each for each in _parts_of(value, module)
-                   if type(each) not in _ATOMS and id(each) not in seen}
+    def __init__(self) -> None:
+        self._barren: set[int] = set()  # the ids of objects without a generator
+
+    def in_module(self, module: ModuleType) -> Iterator[tuple[str, Any]]:
+        for variable, value in list(vars(module).items()):
+            if type(variable) is str and variable[:2] != "__" and type(value) not in _ATOMS:
+                yield from self.in_variable(module, variable)
+
+    def in_variable(self, module: ModuleType, variable: str) -> Iterator[tuple[str, Any]]:
+        """Yields each generator with a name that holds in all processes."""
+        for count, each in enumerate(self.in_values([vars(module).get(variable)], module.__name__)):
+            yield f"{module.__name__}.{variable} {count}", each
+
+    def in_values(self, level: list[Any], home: str) -> list[Any]:
+        """Also enters the functions and the classes of the module `home`."""
+        found: list[Any] = []
+        seen: set[int] = set()
+        while level:
+            if len(level) > _FEW and "torch" not in sys.modules:  # Python tracks the other kinds.
+                level = [*filter(gc.is_tracked, level)]
+            if len(seen) + len(level) > _MANY and "torch" not in sys.modules and (
+                    len(found) >= len(self._alive)
+                    and self._alive <= {id(core_of(each)) for each in found}):
+                break
+            new = dict(zip(map(id, level), level))
+            for key in {*filter(seen.__contains__, new), *filter(self._barren.__contains__, new)}:
+                del new[key]
             seen.update(new)
-            queue += new.values()
+            parts: list[Any] = []
+            for each in _of_kinds([*new.values()], _is_special):
+                del new[id(each)]
+                if not is_generator(type(each)):
+                    parts += _parts_of(each, home)
+                elif not library_of(each):
+                    found.append(each)
+            level = gc.get_referents(*new.values())
+            level += parts
+        if not found:
+            self._barren |= seen
+        return found
+
+    @functools.cached_property
+    def _alive(self) -> set[int]:
+        """The ids of the cores of all generators that a program may have made."""
+        of_tempfile = getattr(sys.modules.get("tempfile"), "_name_sequence", None)
+        others = *map(hidden_generator, LIBRARIES), getattr(of_tempfile, "_rng", None)
+        return {id(core_of(each)) for each in _of_kinds(gc.get_objects(), is_generator)} - {
+            id(core_of(each)) for each in others}
 
 
-def generators_of(module: ModuleType) -> Iterator[tuple[str, Any]]:
-    for variable in list(vars(module)):
-        if type(variable) is str and variable[:2] != "__":
-            yield from generators_in(module, variable)
+def _of_kinds(values: list[Any], wants: Callable[[type], bool]) -> Iterable[Any]:
+    try:
+        kinds = {*filter(wants, set(map(type, values)))}
+    except TypeError:  # A metaclass refuses a hash.
+        return [each for each in values if wants(type(each))]
+    return itertools.compress(values, map(kinds.__contains__, map(type, values))) if kinds else ()
 
 
-def _parts_of(value: Any, module: ModuleType) -> list[Any]:
+def _is_special(kind: type) -> bool:
+    return issubclass(kind, _CODE) or is_generator(kind) or kind.__name__ == "ndarray"
+
+
+def _parts_of(value: Any, home: str) -> Iterable[Any]:
     kind = type(value)
-    if kind is FunctionType:
-        return [each for each in (value.__defaults__, value.__kwdefaults__, value.__closure__)
-                if each and value.__module__ == module.__name__]
-    if issubclass(kind, type):
-        return [*vars(value).values()] if vars(value).get("__module__") == module.__name__ else []
-    if issubclass(kind, (ModuleType, CodeType)) or (
-            kind in (list, tuple, dict, set) and len(value) > _MEMBERS_MAX):
-        return []
-    return gc.get_referents(value)[:_MEMBERS_MAX]
+    if kind is FunctionType and value.__module__ == home:
+        return value.__defaults__, value.__kwdefaults__, value.__closure__
+    if issubclass(kind, type) and vars(value).get("__module__") == home:
+        return [*vars(value).values()]
+    if kind.__module__ == "numpy" and kind.__name__ == "ndarray" and value.dtype == object:
+        return value.flat  # type: ignore[no-any-return]
+    return ()
 
 
 def _is_torch(generator: Any) -> bool:
