@@ -85,8 +85,12 @@ void Stopping::OnSignal(int number) {
   switch (++count_) {
     case 1:
       if (running > 0) {
+        hooks_.drain();  // No further task may start once the message is there.
         Say(absl::StrCat("finishing ", CountText(running, "task"), "; ", again, "kill ", them));
-      } else if (OwnRclone().HasOutage()) {
+        said_ = Now();
+        return;
+      }
+      if (OwnRclone().HasOutage()) {
         Say(absl::StrCat("no task is running, but finished ones may wait for their store; ", again,
                          "discard their files"));
       } else if (IsStdoutBlocked()) {
