@@ -329,6 +329,24 @@ class OwnKinds(executor_rig.PrivateTest):
             self.assertEqual([next(results), next(results)], [1, 0])
             self.assertRaisesRegex(fanmill.Error, "same numbers .* Counter", next, results)
 
+    def test_only_one_call_spawns_from_a_seed_sequence(self) -> None:
+        own = self.module("own", """
+            import numpy
+            ROOT = numpy.random.SeedSequence(7)
+            def draw(spawns):
+                return numpy.random.default_rng(ROOT.spawn(1)[0] if spawns else ROOT).random()""")
+        pool, root = self.executor(2), numpy.random.SeedSequence(7)
+
+        def draw(spawns):
+            return numpy.random.default_rng(root.spawn(1)[0] if spawns else root).random()
+        for function in own.draw, draw:
+            self.assertEqual(list(pool.map(function, [0] * 3)), [function(0)] * 3)
+            with self.assertRaisesRegex(fanmill.Error, "same numbers .* SeedSequence"):
+                list(pool.map(function, [1] * 3))
+        children = root.spawn(20)
+        self.assertEqual(list(pool.map(lambda seed: seed.spawn(1)[0].spawn_key, children)),
+                         [(number, 0) for number in range(20)])
+
 
 class Batches(executor_rig.SharedTest):
     assert_distinct = Test.assert_distinct

@@ -20,7 +20,9 @@ Seeds = dict[Union[str, int], Any]
 
 ROUND = ""  # This key has the number of the program's earlier rounds.
 OF_CALLS = "calls "  # This key has further seeds for single calls, by their index.
-NAMES = {"Generator", "RandomState", "MT19937", "PCG64", "PCG64DXSM", "Philox", "SFC64"}
+# The copies of a SeedSequence would spawn equal children.
+NAMES = {"Generator", "RandomState", "MT19937", "PCG64", "PCG64DXSM", "Philox", "SFC64",
+         "SeedSequence"}
 
 _ALGORITHM = ("seed", "random", "getrandbits", "getstate", "setstate")
 _ATOMS = {int, float, bool, type(None), str, bytes}
@@ -57,7 +59,8 @@ def is_derivable(generator: Any) -> bool:
         kind = type(generator)
         return kind is random.Random or all(
             getattr(kind, name) is getattr(random.Random, name) for name in _ALGORITHM)
-    return is_generator(type(core_of(generator)))
+    kind = type(core_of(generator))
+    return is_generator(kind) and kind.__name__ != "SeedSequence"
 
 
 def core_of(generator: Any) -> Any:
@@ -222,8 +225,9 @@ class Finder:
         """The ids of the cores of all generators that a program may have made."""
         of_tempfile = getattr(sys.modules.get("tempfile"), "_name_sequence", None)
         others = *map(hidden_generator, LIBRARIES), getattr(of_tempfile, "_rng", None)
-        return {id(core_of(each)) for each in _of_kinds(gc.get_objects(), is_generator)} - {
-            id(core_of(each)) for each in others}
+        cores = [*map(core_of, _of_kinds(gc.get_objects(), is_generator))]
+        inner = (getattr(each, "_seed_seq", None) for each in cores)
+        return {*map(id, cores)} - {id(core_of(each)) for each in (*others, *inner)}
 
 
 def _of_kinds(values: list[Any], wants: Callable[[type], bool]) -> Iterable[Any]:
