@@ -52,7 +52,7 @@ size_t CountMissingQualities(std::string_view record) {
 
 std::optional<CutRules> RulesForFormat(CutRules lines, std::string_view text, bool is_all) {
   const bool is_long = text.size() >= kFormatBytesMax;
-  const auto undecided = is_all || is_long ? std::optional(lines) : std::nullopt;
+  auto undecided = is_all || is_long ? std::optional(lines) : std::nullopt;
   text = text.substr(0, kFormatBytesMax);
   if (kByteOrderMark.starts_with(text)) return undecided;
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());

@@ -58,8 +58,8 @@ TEST_F(Client, StartsNoTaskWhoseFileDiffersInAnotherFolderOfThatPath) {  // R289
   make_folder("old");
   compared.Start();
   accepting.Start();
-  EXPECT_THAT(ByTask(std::move(compared))[0].error, HasSubstr("'data' differs"));
-  EXPECT_EQ(ByTask(std::move(accepting))[0].value, "old");
+  EXPECT_THAT(ByTask(compared)[0].error, HasSubstr("'data' differs"));
+  EXPECT_EQ(ByTask(accepting)[0].value, "old");
 }
 
 TEST_F(Client, NamesAHostThatHasRunTasksInItsOwnFolder) {  // R289
@@ -76,7 +76,7 @@ TEST_F(Client, NamesAHostThatHasRunTasksInItsOwnFolder) {  // R289
   std::filesystem::rename(folder, folder + ".moved");
   std::filesystem::create_directory(folder);
   batch.Start();
-  ByTask(std::move(batch));
+  ByTask(batch);
   EXPECT_THAT(notices, testing::Contains(HasSubstr("ran tasks in its own folder")));
 }
 

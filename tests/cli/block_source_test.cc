@@ -6,6 +6,7 @@
 
 #include <random>
 
+#include "absl/strings/str_cat.h"
 #include "lib/files/block.h"
 #include "lib/transfer/part_file.h"
 #include "lib/transfer/partial_file.h"
@@ -102,7 +103,7 @@ TEST(BlockSource, KeepsSequencesAndPairsOfReadsWholeWithoutAnOption) {
   const std::string long_read =
       "@l\n" + std::string(200'000, 'A') + "\n+\n" + std::string(200'000, '@') + "\n";
   for (const std::string& first : {read, wrapped, long_read, "\xef\xbb\xbf" + read}) {
-    EXPECT_TRUE(StdinsOf(first + read + wrapped + read + read, {"--block=1"}) ==
+    EXPECT_TRUE(StdinsOf(absl::StrCat(first, read, wrapped, read, read), {"--block=1"}) ==
                 Words({first + read, wrapped + read, read}));
   }
   for (const std::string top : {"", "\xef\xbb\xbf", "\r\n"}) {
