@@ -47,7 +47,7 @@ constexpr char kAboutExec[] =
     "Run one command on a cluster, and wait for it.\n\n"
     "COMMAND runs as typed: it has no placeholders, and no stdin without --stdin. It runs in this "
     "directory and "
-    "gets the current variables, except HOME, HOSTNAME, DISPLAY, TMPDIR, PWD, SSH_*, XDG_* and "
+    "gets the current variables, except HOME, HOSTNAME, DISPLAY, PWD, SSH_*, most XDG_* and "
     "FANMILL_*. With --cpus and --need, the worker sets the variables for threads and GPUs. A "
     "worker's own Slurm job and GPUs replace those of the caller. With --software or --container, "
     "it lacks the variables that select other software, and an image keeps its own values. The "

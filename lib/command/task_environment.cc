@@ -48,10 +48,15 @@ void AddCallerVariables(const std::vector<std::string>& worker,
 }
 
 std::vector<std::string> WorkerVariablesFor(const v1::Spec& spec, std::vector<std::string> worker) {
-  const bool is_whole = std::ranges::count(spec.caller_env(), "PATH", VariableName) > 0;
+  const bool is_login_only = std::ranges::count(spec.env(), kLoginOnlyEntry) > 0;
+  const bool is_whole =
+      is_login_only || std::ranges::count(spec.caller_env(), "PATH", VariableName) > 0;
   const bool is_in_image = !VariableValue(worker, "FANMILL_WORKER_IMAGE").empty();
   NameSet replaced = is_whole && !is_in_image ? NamesListedIn(worker, kShellVariables) : NameSet();
   for (const std::string& name : NamesListedIn(worker, kSetupVariables)) replaced.erase(name);
+  for (const char* name : {"PATH", "USER", "LOGNAME", "SHELL", "LANG"}) {
+    if (is_login_only) replaced.erase(name);
+  }
   std::erase_if(worker, [&replaced](const std::string& entry) {
     const std::string_view name = VariableName(entry);
     // A task may start a worker, which these lists would not describe.
@@ -61,6 +66,20 @@ std::vector<std::string> WorkerVariablesFor(const v1::Spec& spec, std::vector<st
            !IsWeakVariable(entry);
   });
   return worker;
+}
+
+std::vector<std::string> CallerFoldersFor(const v1::Spec& spec,
+                                          const std::vector<std::string>& worker, bool is_in_job) {
+  const NameSet of_shell = is_in_job ? NameSet() : NamesListedIn(worker, kShellVariables);
+  const NameSet of_setup = NamesListedIn(worker, kSetupVariables);
+  std::vector<std::string> folders;
+  for (const std::string& entry : spec.caller_env()) {
+    const std::string_view name = VariableName(entry);
+    if (name != "TMPDIR" && !(name.starts_with("XDG_") && name.ends_with("_HOME"))) continue;
+    const bool is_free = VariableValue(worker, name).empty() || of_shell.contains(name);
+    if (is_free && !of_setup.contains(name)) folders.push_back(entry);
+  }
+  return folders;
 }
 
 }  // namespace fanmill

@@ -14,6 +14,8 @@ namespace fanmill {
 // from the shell of `fanmill up`. The host's setup has set or unset the second kind.
 inline constexpr char kShellVariables[] = "FANMILL_SHELL_VARIABLES";
 inline constexpr char kSetupVariables[] = "FANMILL_SETUP_VARIABLES";
+// In Spec.env: `sbatch --export` has left out the caller's variables.
+inline constexpr char kLoginOnlyEntry[] = "FANMILL_SLURM_LOGIN_ONLY=1";
 
 // Puts the entries of Spec.caller_env that count on this worker before those of Spec.env, and
 // marks the weak ones. No task gets an entry of `hidden`.
@@ -23,6 +25,11 @@ void AddCallerVariables(const std::vector<std::string>& worker,
 // Returns the worker's variables that lie below those of the spec. A submitter that has sent all
 // its variables replaces the shell of `fanmill up`, so a variable that it lacks is unset.
 std::vector<std::string> WorkerVariablesFor(const v1::Spec& spec, std::vector<std::string> worker);
+
+// Returns the submitter's TMPDIR and XDG_*_HOME, unless the host has chosen its own. A task gets
+// each one whose folder its host has. A scheduler may have replaced the values of `fanmill up`.
+std::vector<std::string> CallerFoldersFor(const v1::Spec& spec,
+                                          const std::vector<std::string>& worker, bool is_in_job);
 
 }  // namespace fanmill
 

@@ -46,6 +46,21 @@ class Variables(FleetTest):
         self.assertEqual(self.show("--env", "A=named"), "named unset new\n")
         self.assertEqual(self.show("--clean-env"), "old old unset\n")
 
+    def test_a_job_that_exports_none_lacks_those_of_the_shell_of_up(self):
+        self.exported = {"A": "old"}
+        self.up()
+        self.fanmill("as-slurm", "sbatch", "-W", "--export=NONE", "-o", "out", "--wrap",
+                     'echo "${A-unset}"; command -v sh >/dev/null')
+        self.assertEqual((self.work / "out").read_text(), "unset\n")
+
+    def test_temporary_and_cache_folders_apply_where_they_exist(self):
+        self.up()
+        words = "exec", "sh", "-c", 'echo "$TMPDIR ${XDG_CACHE_HOME-unset}"'
+        self.exported = {"TMPDIR": str(self.work), "XDG_CACHE_HOME": str(self.work)}
+        self.assertEqual(self.fanmill(*words), f"{self.work} {self.work}\n")
+        self.exported = {"TMPDIR": "/missing", "XDG_CACHE_HOME": "/missing"}
+        self.assertEqual(self.fanmill(*words), "/tmp unset\n")
+
     def test_a_setup_wins_for_the_variables_that_it_touches(self):  # R200
         self.exported = {"A": "host", "B": "old"}
         (self.work / "activate").write_text("set -eu; unset B\n")

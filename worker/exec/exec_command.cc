@@ -19,6 +19,7 @@
 #include "lib/os/process.h"
 #include "lib/software/environment.h"
 #include "worker/process/descendants.h"
+#include "worker/process/slurm_step.h"
 #include "worker/process/variables.h"
 
 namespace fanmill {
@@ -162,6 +163,16 @@ void CommandMaker::MakeEnvironment(const std::vector<std::string>& worker_enviro
   for (const std::string& entry : WorkerVariablesFor(*spec_, worker_environment)) {
     if (IsEntry(entry))
       entries.insert_or_assign(std::string(NameOf(entry)), Inherited(worker_environment, entry));
+  }
+  for (const std::string& entry :
+       CallerFoldersFor(*spec_, worker_environment, IsInJob(worker_environment))) {
+    const std::string name(NameOf(entry));
+    const std::filesystem::path folder = entry.substr(name.size() + 1);
+    if (access((spec_->cwd() / folder).c_str(), W_OK | X_OK) == 0) {
+      entries.insert_or_assign(name, entry);
+    } else if (name == "TMPDIR") {
+      entries.emplace(name, "TMPDIR=/tmp");  // Otherwise $TMPDIR/a would be /a.
+    }
   }
   for (const std::string& entry : spec_->env()) {
     if (std::ranges::count(spec_->weak_env(), entry) > 0 && YieldsTo(worker_environment, entry))

@@ -15,6 +15,7 @@
 #include "lib/client/own_variables.h"
 #include "lib/command/caller_variables.h"
 #include "lib/command/shell_quote.h"
+#include "lib/command/task_environment.h"
 #include "lib/core/gpu_names.h"
 #include "lib/core/secrets.h"
 #include "lib/os/process.h"
@@ -231,6 +232,7 @@ Variables AddVariables(client::Cluster& cluster, Request& job) {
       job.caller_env.push_back(absl::StrCat(name, "=", value));
     }
   }
+  if (!ExportsAll(job.options)) job.spec.add_env(kLoginOnlyEntry);
   if (!exports.empty()) job.caller_env.push_back("FANMILL_SLURM_EXPORTS=" + exports);
   return own;
 }
