@@ -1,4 +1,7 @@
-"""Gives each call in the tool of a function its own random numbers (_futures/tool/seeds.py)."""
+"""Gives each call in the tool of a function its own random numbers (_futures/tool/seeds.py).
+
+It sees each import, so it also shields the program's files from those of the user's modules.
+"""
 from __future__ import annotations
 
 import _thread
@@ -8,6 +11,8 @@ from importlib.machinery import ModuleSpec, SourceFileLoader
 
 from ._codec import codec_named
 from ._finders import later_spec
+from ._shield import Shield
+from ._shield_paths import is_installed
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -35,6 +40,7 @@ class DrawWatch:
         self._streams: Streams | None = None
         self._modules: list[ModuleType] = []  # of the present import
         self._depth = 0
+        self._shield = Shield()
         self._thread = _thread.get_ident()
 
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
@@ -59,7 +65,11 @@ class DrawWatch:
             self._streams.begin_import()
         self._depth += 1
         try:
-            run()
+            if is_installed(vars(module).get("__file__") or ""):
+                run()
+            else:
+                with self._shield:
+                    run()
             self._modules.append(module)
             if self._streams:
                 self._streams.on_imported(name)

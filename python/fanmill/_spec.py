@@ -21,8 +21,9 @@ from ._futures.rounds import seeds_of_module
 from ._futures.values.modules import is_users
 from ._parcel import Data, Files, Parcel
 from ._secrets import secret_names
+from ._shield import START_VARIABLE
 from ._software import Software, package_files
-from ._system import IS_LINUX, host_path, sent_name, sent_word
+from ._system import IS_LINUX, host_path, sent_name, sent_word, start_time
 from ._terms import OWN_HANDLERS, Paths, Texts, add_terms, mounted_paths
 from ._variables import WITH_VARIABLES
 
@@ -89,7 +90,8 @@ def batch_spec(work: Work, codec: str, drift: Drift | None = None, *, name: str 
         else:
             own = {"PYTHONPATH": _module_path(software)}
             start = [python or sys.executable, *_SAFE_PATH, "-m", "fanmill"]
-        env = {**own, **drift.variables, **_seeds_variable(work, source), **(env or {})}
+        env = {**own, START_VARIABLE: str(start_time()), **drift.variables,
+               **_seeds_variable(work, source), **(env or {})}
         work = Tool(*start, source, function, codec + WITH_VARIABLES * bool(drift.file),
                     *drift.arguments)
         spec.name = name or function[:60]

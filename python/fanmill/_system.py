@@ -131,12 +131,18 @@ def glob_matcher() -> Callable[[bytes, bytes], bool]:
 
 def is_recent(path: str) -> bool:
     """Returns True if the file has changed since this process started, as far as that is known."""
+    return (os.path.getctime if IS_LINUX else os.path.getmtime)(path) > start_time()
+
+
+@functools.cache
+def start_time() -> float:
+    """Returns that of this process. Other systems than Linux give the import of this package."""
     if not IS_LINUX:
-        return os.path.getmtime(path) > _IMPORTED_AT
+        return _IMPORTED_AT
     with open("/proc/self/stat", "rb") as file:
         ticks = int(file.read().rpartition(b")")[2].split()[19])
     age = time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK")
-    return os.path.getctime(path) > time.time() - age
+    return time.time() - age
 
 
 # Users and processes

@@ -70,6 +70,16 @@ class Shared(executor_rig.SharedTest):
         self.assertEqual([name for name in files_with(self.parts.state, "first-7f3a")
                           if ".db" in name], [])
 
+    def test_the_programs_numbers_of_threads_reach_no_journal(self) -> None:
+        os.environ.update(MKL_NUM_THREADS="73519", OMP_NUM_THREADS="3")
+        self.assertEqual(call(self.executor(1), self.read, "MKL_NUM_THREADS"), "73519")
+        self.assertEqual([name for name in files_with(self.parts.state, "THREADS=73519")
+                          if ".db" in name], [])
+        for options, expected in (({}, "3"), ({"cpus": 2}, "3"), ({"clean_env": True}, "3"),
+                                  ({"threads": 5}, "5")):
+            self.assertEqual(call(self.executor(1, **options), self.read, "OMP_NUM_THREADS"),
+                             expected)
+
     def test_too_large_variables_are_refused_by_name(self) -> None:
         os.environ["HUGE"] = "x" * (1 << 20)
         with self.assertRaisesRegex(ValueError, "Unset HUGE .* clean_env=True"):

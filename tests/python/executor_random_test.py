@@ -1,5 +1,6 @@
 """The random numbers of calls: each has its own, whatever process runs it."""
 import functools
+import itertools
 import os
 import random
 import sys
@@ -346,6 +347,53 @@ class OwnKinds(executor_rig.PrivateTest):
         children = root.spawn(20)
         self.assertEqual(list(pool.map(lambda seed: seed.spawn(1)[0].spawn_key, children)),
                          [(number, 0) for number in range(20)])
+
+    @needs("scipy")
+    def test_only_one_call_draws_from_a_sampler(self) -> None:
+        pool, cluster = self.executor(2), self.enterContext(fanmill.local(2))
+        for maker in ("Sobol(1, seed=1)", "Halton(1, scramble=False)", "PoissonDisk(2, seed=1)",
+                      "MultivariateNormalQMC([0], seed=1)", "LatinHypercube(1, seed=1)"):
+            own = self.module("own", f"""
+                from scipy.stats import qmc
+                SAMPLER = qmc.{maker}
+                def draw(draws): return SAMPLER.random(1)[0, 0] if draws else 0""")
+            sampler = eval(maker, vars(own.qmc))
+            for each, function in ((pool, own.draw), (cluster, own.draw),
+                                   (pool, lambda draws: draws and sampler.random(1)[0, 0])):
+                with self.subTest(maker, pool=each, function=function):
+                    self.assertEqual(values(each, function, [0] * 3), [0] * 3)
+                    if maker.startswith("Latin"):
+                        self.assertEqual(len({*values(each, function, [1] * 20)}), 20)
+                    else:
+                        self.assertRaisesRegex(fanmill.Error, "same values .* as arguments",
+                                               values, each, function, [1] * 3)
+
+    @needs("scipy")
+    def test_a_sampler_travels_and_a_call_may_reset_it(self) -> None:
+        own = self.module("own", """
+            from scipy.stats import qmc
+            SAMPLER = qmc.Sobol(1, seed=1)
+            def draw(at): return SAMPLER.reset().fast_forward(at).random(1).tolist()""")
+        own.SAMPLER = own.qmc.Sobol(2, seed=2)
+        self.assertEqual(values(self.executor(2), own.draw, range(1, 9)),
+                         [*map(own.draw, range(1, 9))])
+
+    def test_only_one_call_advances_an_iterator_of_its_function(self) -> None:
+        pool = self.executor(2)
+        for items in (itertools.count(), itertools.cycle("ab"), iter([1, 2, 3]), iter({1: 2, 3: 4}),
+                      enumerate(range(9)), map(abs, (1, 2, 3)), itertools.product("ab", "cd"),
+                      reversed("abc"), iter(numpy.arange(3)), iter({1, 2, 3})):
+            def draw(draws: int) -> Any:
+                return next(items) if draws else 0
+            with self.subTest(items):
+                first = call(pool, draw, 1)
+                self.assertEqual(values(pool, draw, [0] * 3), [0] * 3)
+                self.assertRaisesRegex(fanmill.Error, "same values", call, pool, draw, 1)
+                self.assertRaisesRegex(fanmill.Error, "same values", values, pool, draw, [1, 1])
+                self.assertEqual(first, next(items))
+        self.assertEqual(values(pool, list, [iter("ab"), iter("cd")]), [["a", "b"], ["c", "d"]])
+        self.assertEqual([call(pool, lambda each: [*each], iter("a")) for _ in "ab"], [["a"]] * 2)
+        self.assertEqual(self.warned(), [])
 
 
 class Batches(executor_rig.SharedTest):

@@ -10,6 +10,7 @@ import os
 import pickle
 import subprocess
 import sys
+import tempfile
 from typing import Collection
 
 from .._errors import Error
@@ -67,13 +68,16 @@ class Baseline:
             raise Error("a module starts calls during its import; put them into a function")
         wanted, order = {key[0] for key in keys}, list(sys.modules)
         main = vars(sys.modules["__main__"])
-        request = Request([name for name in order if name in homes],
-                          [name for name in order if name in wanted and name not in homes],
-                          keys, list(map(str, sys.path)), list(map(str, sys.argv)),
-                          dict(origins_of(order)), str(main.get("__file__")),
-                          main.get("__package__"))
+        files = (getattr(sys.modules.get(name), "__file__", None) for name in {*homes, *wanted})
         reply = Reply({}, dict.fromkeys(wanted, "its process has ended or has hung"), {}, {})
-        with contextlib.suppress(OSError, subprocess.TimeoutExpired, EOFError, pickle.PickleError):
+        with (contextlib.suppress(OSError, subprocess.TimeoutExpired, EOFError, pickle.PickleError),
+              tempfile.TemporaryDirectory(prefix="fanmill-import-") as scratch):
+            request = Request([name for name in order if name in homes],
+                              [name for name in order if name in wanted and name not in homes],
+                              keys, list(map(str, sys.path)), list(map(str, sys.argv)),
+                              dict(origins_of(order)), str(main.get("__file__")),
+                              main.get("__package__"), os.path.realpath(scratch),
+                              [".", *(os.path.dirname(each) for each in files if each)])
             reply = Reply(*pickle.loads(subprocess.run(
                 [sys.executable, *["-O"] * sys.flags.optimize, "-c", _START,
                  os.path.dirname(PACKAGE)], input=pickle.dumps(tuple(request)),

@@ -1,14 +1,17 @@
 """Decides which variables of the user's modules travel: those that differ from their import."""
 from __future__ import annotations
 
+import contextlib
 import functools
 import logging
+import os
 import sys
 from importlib.machinery import SourceFileLoader
 from types import FunctionType
 from typing import Any, Callable, Iterable, NamedTuple
 
 from .._errors import Error
+from .._shield import file_handlers
 from .._variables import DELETED, Parcel
 from .baseline import Baseline
 from .literals import is_as_imported
@@ -55,6 +58,7 @@ class Changes:
 
     def choose(self, search: Search) -> Choice:
         """Raises Error if a changed variable cannot travel."""
+        _share_logs()
         variables = search.variables
         assigned = functools.cache(assignments_in_program)
 
@@ -205,6 +209,15 @@ class _Setters:
     def _is_set_elsewhere(self, key: Key) -> bool:
         return any(short_name(key) in names and each not in self._run.get(key[0], ())
                    for each, names in writers_of(key[0]).sets.items())
+
+
+def _share_logs() -> None:
+    """A tool appends to the log of a module, and the program must not write over those records."""
+    for handler in file_handlers():
+        with contextlib.suppress(ImportError, AttributeError, OSError, ValueError):
+            import fcntl
+            flags = fcntl.fcntl(handler.stream.fileno(), fcntl.F_GETFL)
+            fcntl.fcntl(handler.stream.fileno(), fcntl.F_SETFL, flags | os.O_APPEND)
 
 
 def _is_replaced(key: Key, value: Any) -> bool:

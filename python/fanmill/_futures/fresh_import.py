@@ -13,6 +13,8 @@ from typing import Any, NamedTuple
 
 from .. import _function, _variables
 from .._finders import later_spec
+from .._shield import Shield
+from .read_only import forbid_changes
 from .values import modules
 from .values.fingerprints import Owners, fingerprint
 from .values.modules import Key, is_installed, is_users_file, stamp_of, value_of, variables_of
@@ -32,6 +34,8 @@ class Request(NamedTuple):
     origins: dict[str, str]
     script: str  # the file of the module __main__
     package: str | None  # of that module
+    scratch: str  # a folder for the files that the imports write
+    folders: list[str]  # of the program and of its modules
 
 
 class Reply(NamedTuple):
@@ -95,7 +99,8 @@ class _Recorder:
         if event == "open" and self._depth and isinstance(arguments[0], (str, os.PathLike)):
             path, stamps = os.path.abspath(arguments[0]), self.reply.stamps
             if not (arguments[2] & (os.O_WRONLY | os.O_RDWR) or is_installed(path) or
-                    path.endswith((".py", ".pyc")) or path.startswith(("/proc/", "/sys/", "/dev/"))
+                    path.endswith((".py", ".pyc")) or
+                    path.startswith(("/proc/", "/sys/", "/dev/", self._request.scratch))
                     ) and len(stamps) < _FILES_MAX:
                 stamps[path] = stamp_of(path)
 
@@ -131,6 +136,8 @@ def main() -> None:
     request = Request(*pickle.load(sys.stdin.buffer))
     target = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)
+    forbid_changes(request.scratch, request.folders)
+    Shield(request.scratch).__enter__()
     sys.path[:], sys.argv[:] = request.path, request.argv
     recorder = _Recorder(request)
     sys.meta_path.insert(0, recorder)

@@ -20,9 +20,10 @@ from .._environment import Environment
 from .._function import HOME
 from .._parcel import Data, EmptyFolder
 from .._secrets import secret_names
+from .._shield import START_VARIABLE
 from .._software import PACKAGE, Path, Software, package_files
 from .._spec import Tool, _module_path
-from .._system import host_path, relative_name
+from .._system import host_path, relative_name, start_time
 from .._terms import Paths, Texts, mounted_paths
 from .environment import ClientChanges
 from .ignored import IgnoreFile
@@ -89,6 +90,7 @@ class Launch:
         self._variables = {
             "PYTHONPATH" if self.shares_folder or "PYTHONPATH" in (env or ()) else "FANMILL_PATH":
             _module_path(self.software), "FANMILL_TOOL_NAME": "Python", **self.software.variables,
+            START_VARIABLE: str(start_time()),
             "PYTHONHASHSEED": seed if seed.isdigit() else str(int(os.urandom(3).hex(), 16) + 1)}
         if origin := self.software.origin_of(self._sent):
             self._variables[ORIGIN_VARIABLE] = origin
@@ -108,7 +110,8 @@ class Launch:
                          "CUDA_VISIBLE_DEVICES"]
         if self.software.option:
             own_variables += "PATH", "LD_LIBRARY_PATH"
-        self._inherited = Environment(has_ticket, [], self._sent, is_function=True)
+        self._inherited = Environment(has_ticket, map(str.encode, _THREAD_VARIABLES), self._sent,
+                                      is_function=True)
         changes = bytes if self._clean_env else ClientChanges(self._inherited, own_variables).sealed
         if self.shares_folder and self.software.folder:  # it may lack these packages
             os.mkdir(f"{folder}/{HOME}")
@@ -151,8 +154,7 @@ class Launch:
             own = [file for file in _files_of(_path_of(cloudpickle)) if file[0].endswith(".py")]
             files.update((f"{HOME}/{name}", path)
                          for name, path in [*own, *package_files().items(), *self._own.items()])
-        variables = {name: str(threads or os.environ.get(name) or options.get("cpus") or 1)
-                     for name in _THREAD_VARIABLES}
+        variables = dict(self._thread_variables(threads, options.get("cpus"), options.get("pin")))
         if options.get("task_timeout") is not None:
             variables[EARLY_VARIABLE] = "1"
         options.update(cwd=self._first_cwd, software=software, mount=self._mounts,
@@ -161,6 +163,14 @@ class Launch:
         if files:
             options["files"] = files
         return tool, options
+
+    def _thread_variables(self, threads: int | None, cpus: int | None,
+                          pin: bool | None) -> Iterator[tuple[str, str]]:
+        """Leaves out each value of the program that arrives among its other variables (R200)."""
+        for name in _THREAD_VARIABLES:
+            own = os.fsdecode(self._inherited.values.get(name.encode(), b""))
+            if threads or not own or self._clean_env or name == "OMP_NUM_THREADS" and (cpus or pin):
+                yield name, str(threads or own or cpus or 1)
 
 
 def _files_to_send(send: Iterable[Sent], fanmillignore: bool) -> dict[str, Data]:

@@ -14,6 +14,7 @@ from typing import Any, Callable, Iterator, NamedTuple, Sequence
 from ..._cures import own_option
 from ..._errors import Error
 from ..._finders import later_spec
+from ..._shield import Shield
 from ..messages import Surroundings, source_checksum, source_file
 from ..values import blobs, settings
 from ..values.modules import (Budget, Version, is_users, is_users_file, stamp_of, variables_of,
@@ -52,6 +53,7 @@ class Imports:
         self._expected: dict[str, int] = {}
         self._differing: list[str] = []
         self._budget = Budget()
+        self.shield = Shield()
         self._packages = {name.partition(".")[0] for name in sys.modules}
         self._module_count = len(sys.modules)
 
@@ -169,7 +171,7 @@ class _Loader(importlib.machinery.SourceFileLoader):
             lag = os.stat(cache).st_mtime - os.stat(self.path).st_ctime
             if source is found and lag > _CACHE_LAG_S:
                 code = self.get_code(self.name)
-        with self._imports.running(self.name):
+        with self._imports.running(self.name), self._imports.shield:
             exec(code or compile(source, self.path, "exec", dont_inherit=True), vars(module))
 
 

@@ -42,7 +42,7 @@ class Streams:
         self._unchanged: dict[int, tuple[Any, Any]] = {}  # each state before the first stream
         self._of_call: list[tuple[Any, Any]] = []  # each state during an import
         self._derived: set[int] = set()  # for the present call
-        self._refused: list[tuple[Any, int]] = []  # The call must not draw from these.
+        self._refused: list[tuple[Any, int, object]] = []  # The call must not draw from these.
         self._is_importing = False
         self._inner_index = 0
         for name in streams.LIBRARIES:
@@ -61,9 +61,13 @@ class Streams:
         self._derive()
 
     def end(self) -> None:
-        for generator, digest in self._refused:
-            if streams.digest_of(generator) != digest:
+        for generator, digest, mark in self._refused:
+            if streams.digest_of(generator) != digest and streams.restart_mark(generator) is mark:
                 kind = type(streams.core_of(generator)).__name__
+                if streams.is_iterator(type(generator)) or streams.is_sampler(type(generator)):
+                    raise Error("the calls would draw the same values from their copies of a "
+                                f"{kind}. Draw them in the program, and pass them as arguments; or "
+                                "make that object in the call")
                 raise Error(f"the calls would draw the same numbers from their copies of a {kind}, "
                             "because Fanmill cannot seed that kind of generator. Make the "
                             "generator in the call, from the call's arguments")
@@ -194,7 +198,8 @@ class Streams:
             generators.unwatch(generator)
             if not streams.is_derivable(generator):
                 if rounds or index:
-                    self._refused.append((generator, streams.digest_of(generator)))
+                    self._refused.append((generator, streams.digest_of(generator),
+                                          streams.restart_mark(generator)))
                 continue
             if lasts and id(generator) not in self._unchanged:
                 self._unchanged[id(generator)] = generator, streams.get_state(generator)

@@ -14,6 +14,7 @@ import sys
 from typing import Any, Callable, Container, Iterable
 
 from ..._errors import Error
+from ..._shield_paths import SHIELD_MODULE
 from ..values.modules import is_installed, is_users
 
 TYPE_CHECKING = False
@@ -129,7 +130,7 @@ class StandInFolder:
             texts += re.findall(rf"""(?<![\w./]){re.escape(self._directory)}/[^\s;&|<>()`'"]+""",
                                 " ".join(texts))
         for path in texts:
-            if self._is_foreign(event, arguments, path) and not _is_trusted(sys._getframe(1)):
+            if self._is_foreign(event, arguments, path) and not _is_trusted(_caller()):
                 raise self._refusal(f"the call cannot use {path!r}. {_CURE}")
 
     def _hook_stat(self) -> None:
@@ -139,7 +140,7 @@ class StandInFolder:
         @functools.wraps(original)
         def stat(path: Any, **options: Any) -> os.stat_result:
             if self._directory and isinstance(path, (str, bytes, os.PathLike)):
-                self._on_stat(os.fsdecode(path), sys._getframe(1))
+                self._on_stat(os.fsdecode(path), _caller())
             return original(path, **options)
         stat.__module__ = "os"  # for pickle
         for functions in os.supports_fd, os.supports_dir_fd, os.supports_follow_symlinks:
@@ -197,6 +198,14 @@ class StandInFolder:
         if os.getpid() == owner:
             self.end()
             self._decoys.delete()
+
+
+def _caller() -> Any:
+    """Returns the frame that has called the calling hook, perhaps through the shield."""
+    frame = sys._getframe(2)
+    while frame.f_back and frame.f_globals.get("__name__") == SHIELD_MODULE:
+        frame = frame.f_back
+    return frame
 
 
 def _is_trusted(frame: Any) -> bool:

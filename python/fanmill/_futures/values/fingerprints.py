@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from .modules import is_of_script
 from .parts import (Attributes, Unreadable, arrays_of, attributes_of, has_settings, is_own,
                     parts_of, reduced)
-from .streams import is_generator
+from .streams import is_generator, is_sampler
 
 # A large container of plain data is one part, and so is an array. A value with more parts counts by
 # its pickle, which is quicker, but may differ for equal values. It then travels without need.
@@ -149,7 +149,8 @@ class _WholePickler(pickle.Pickler):
             return int, (value.__name__,), parts_of(value) if kind is FunctionType else None
         if is_generator(kind):
             self._reader.generators.append(value)
-            return int, (kind,)
+            if not is_sampler(kind):
+                return int, (kind,)
         if is_own(kind) and has_settings(kind):
             return int, (kind,), dict(attributes_of(value))
         try:
@@ -254,7 +255,8 @@ class _Reader:
             self.has_script |= is_of_script(value)
         elif is_generator(kind):  # The calls derive their numbers from its state (rounds.py).
             self.generators.append(value)
-            return None
+            if not is_sampler(kind):
+                return None
         if arrays := arrays_of(value):
             return [(each.shape, str(each.dtype), self._elements(each)) for each in arrays]
         if (parts := parts_of(value)) is not None:

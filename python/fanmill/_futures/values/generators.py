@@ -13,7 +13,7 @@ import os
 import sys
 from typing import Any, Iterator, NamedTuple
 
-from .streams import digest_of, import_hidden, library_of
+from .streams import digest_of, import_hidden, is_iterator, library_of
 
 WARNING = ("several calls get equal copies of a random generator in their arguments, so they draw "
            "the same numbers. Use a global generator, or make one in each call")
@@ -27,6 +27,7 @@ LASTING = -1 << 33  # The numbers of watch_lasting() count down from this one.
 Draw = tuple[int, ...]
 
 _RECORDS_MIN = 1024
+_FEW = 64
 _numbers = itertools.count()
 
 
@@ -56,7 +57,9 @@ _owners: list[object] = [None]  # the last one owns the copies that are loaded n
 
 
 def record_of(generator: Any) -> Record:
-    if len(_records) >= _records_max:
+    # An iterator may keep a large container alive.
+    if len(_records) >= _records_max or id(generator) not in _records and (
+            is_iterator(type(generator)) and len(_records) < _FEW):
         _forget_unused()
     return _records.get(id(generator)) or _records.setdefault(id(generator), Record(generator))
 
@@ -113,7 +116,7 @@ def release(owner: object) -> None:
 def _restore(generator: Any, numbered: tuple[int, Any]) -> None:
     number, state = numbered
     if state is not None:
-        generator.__setstate__(state)
+        (getattr(generator, "__setstate__", None) or vars(generator).update)(state)
     copies = loaded.setdefault(_owners[-1], {})
     _watch(generator, number, None if number in copies else _owners[-1])
     if _owners[-1] is None or number not in copies:

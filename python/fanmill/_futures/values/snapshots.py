@@ -13,6 +13,7 @@ import functools
 import pickle
 import random
 import sys
+from abc import ABCMeta
 from types import BuiltinFunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, Callable, Iterator
 
@@ -34,7 +35,7 @@ _CachedFunction = type(functools.cache(int))
 _dump = pickle.Pickler.dump  # that of cloudpickle would add a tenth to the time of a small value
 _REDUCERS = cloudpickle.CloudPickler.dispatch_table.maps[0]
 _DOUBLE_NAMES = {"float64", "dtype[float64]", "Float64DType"}
-_SPECIAL_NAMES = {"ndarray", "memmap", "File", *streams.NAMES, *lossy.NAMES}
+_SPECIAL_NAMES = {"ndarray", "memmap", "File", *streams.NAMES, *streams.ITERATORS, *lossy.NAMES}
 # The pickle of each array or number names some of these, and their look-up would double its time.
 _of_numpy: dict[int, Any] = {}
 _new_globals: list[list[dict[str, Any]]] = []  # a list for each collect_globals() that is open
@@ -196,7 +197,8 @@ class ClientFreezer(Freezer):
         elif issubclass(kind, concurrent.futures.Future):
             found.futures[id(value)] = value
             return _load_parent, (id(value),)
-        elif streams.is_generator(kind):
+        elif streams.is_generator(kind) or streams.is_iterator(kind) and (
+                found.functions or found.classes):
             return generators.reduce(value, found.generators)
         return super().reduce_special(value, found)
 
@@ -243,7 +245,8 @@ class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
             self._found.is_data = _is_data(kind)
         if kind.__name__ in _DOUBLE_NAMES and kind.__module__.partition(".")[0] == "numpy":
             return _reduce_double(value)
-        if kind.__name__ in _SPECIAL_NAMES or issubclass(kind, _SPECIAL):
+        if kind.__name__ in _SPECIAL_NAMES or issubclass(kind, _SPECIAL) or (
+                type(kind) is ABCMeta and streams.is_sampler(kind)):
             return self._freezer.reduce_special(value, self._found)
         if kind.__module__ == "dataclasses" and (name := _marker_name(value)):
             return getattr, (sys.modules["dataclasses"], name)

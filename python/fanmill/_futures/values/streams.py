@@ -4,10 +4,12 @@ A *hidden* generator is the one behind the functions of a library, such as rando
 """
 from __future__ import annotations
 
+import abc
 import functools
 import gc
 import importlib
 import itertools
+import operator
 import pickle
 import random
 import sys
@@ -23,9 +25,16 @@ OF_CALLS = "calls "  # This key has further seeds for single calls, by their ind
 # The copies of a SeedSequence would spawn equal children.
 NAMES = {"Generator", "RandomState", "MT19937", "PCG64", "PCG64DXSM", "Philox", "SFC64",
          "SeedSequence"}
+# Their copies would continue with equal values. A pickle names an inner iterator by itself.
+ITERATORS = {"count", "cycle", "product", "permutations", "combinations",
+             "combinations_with_replacement", "reversed", "iterator", "_deque_iterator",
+             "dict_keyiterator", "dict_valueiterator", "dict_itemiterator", "list_reverseiterator",
+             *(f"{kind}_iterator" for kind in ("list", "tuple", "range", "longrange", "str",
+                                               "str_ascii", "bytes", "set", "odict"))}
 
 _ALGORITHM = ("seed", "random", "getrandbits", "getstate", "setstate")
 _ATOMS = {int, float, bool, type(None), str, bytes}
+_SAMPLER_STATE = ("num_generated", "rng_seed", "_shift", "_permutations")
 _KEY_WORDS = 624  # of a Mersenne Twister
 _TWISTER_BYTES = 4 * (_KEY_WORDS + 1)  # NumPy keeps the position behind the key.
 _TWISTS_MAX = 1000
@@ -50,7 +59,19 @@ LIBRARIES = {
 
 def is_generator(kind: type) -> bool:
     return issubclass(kind, random.Random) and not issubclass(kind, random.SystemRandom) or (
-        kind.__name__ in NAMES and kind.__module__.startswith(("numpy.random", "torch")))
+        kind.__name__ in NAMES and kind.__module__.startswith(("numpy.random", "torch"))
+    ) or is_sampler(kind)
+
+
+def is_sampler(kind: type) -> bool:
+    """Returns True for an engine of scipy.stats.qmc whose points depend on the earlier ones."""
+    return type(kind) is abc.ABCMeta and hasattr(kind, "fast_forward") and not any(
+        each.__name__ == "LatinHypercube" for each in kind.__mro__)
+
+
+def is_iterator(kind: type) -> bool:
+    return kind.__name__ in ITERATORS and kind.__module__ in (
+        "builtins", "itertools", "collections", "_collections")
 
 
 def is_derivable(generator: Any) -> bool:
@@ -60,7 +81,7 @@ def is_derivable(generator: Any) -> bool:
         return kind is random.Random or all(
             getattr(kind, name) is getattr(random.Random, name) for name in _ALGORITHM)
     kind = type(core_of(generator))
-    return is_generator(kind) and kind.__name__ != "SeedSequence"
+    return is_generator(kind) and kind.__name__ != "SeedSequence" and not is_sampler(kind)
 
 
 def core_of(generator: Any) -> Any:
@@ -116,7 +137,18 @@ def digest_of(generator: Any) -> int:
     if type(core).__name__ == "MT19937" and is_generator(type(core)):
         import ctypes
         return _digest(ctypes.string_at(core.ctypes.state_address, _TWISTER_BYTES))
+    if is_sampler(type(core)):  # Its inner generator gets a stream, so that does not count.
+        state = {name: vars(core).get(name) for name in _SAMPLER_STATE}
+        return _digest(_bytes_of({name: each for name, each in state.items()
+                                  if type(each) is int or hasattr(each, "tobytes")}))
+    if is_iterator(type(core)):
+        return _digest(repr(_position_of(core)).encode())
     return _digest(_bytes_of(get_state(core)))
+
+
+def restart_mark(generator: Any) -> object:
+    """Returns an object that the method reset() of a sampler replaces."""
+    return vars(generator).get("rng") if is_sampler(type(generator)) else None
 
 
 def origin_of(generator: Any) -> Any:
@@ -251,6 +283,16 @@ def _parts_of(value: Any, home: str) -> Iterable[Any]:
     if kind.__module__ == "numpy" and kind.__name__ == "ndarray" and value.dtype == object:
         return value.flat  # type: ignore[no-any-return]
     return ()
+
+
+def _position_of(value: Any) -> object:
+    """Does not read the items of an iterator."""
+    if type(value).__name__ == "count":
+        return repr(value)
+    if type(value).__name__ == "cycle":
+        return operator.length_hint(value.__reduce__()[1][0])
+    return value.__reduce__()[2:] if type(value).__module__ == "itertools" else (
+        operator.length_hint(value))
 
 
 def _is_torch(generator: Any) -> bool:
