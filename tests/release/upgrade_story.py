@@ -313,10 +313,11 @@ class Upgrade(unittest.TestCase):
 
     def assert_names_both_versions(self):
         """REQUIRES: the servers are new, and an old worker does not drain."""
-        [line] = {line[line.index("no new tasks"):] for line in run("fanmill status").splitlines()
-                  if "no new tasks" in line}
-        for build in OLD, NEW:
-            self.assertIn(version_of(build), line)
+        lines = [line for line in run("fanmill status").splitlines() if "no new tasks" in line]
+        self.assertTrue(lines)
+        for line in lines:
+            for build in OLD, NEW:
+                self.assertIn(version_of(build), line)
 
     def assert_has_squares(self, folder):
         self.assertEqual({file.name: file.read_text() for file in HOME.glob(f"{folder}/out/*")},
