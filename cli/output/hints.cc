@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <initializer_list>
+#include <set>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -12,12 +13,15 @@
 #include "absl/strings/str_join.h"
 #include "cli/base/option_advice.h"
 #include "cli/base/own_command.h"
+#include "lib/client/name_lookup.h"
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
 #include "lib/core/printable.h"
 #include "lib/details/line_pattern.h"
 #include "lib/files/paths.h"
+#include "lib/software/members.h"
+#include "lib/transfer/directory.h"
 
 namespace fanmill::cli {
 namespace {
@@ -49,6 +53,42 @@ std::string SendOptions(const std::vector<std::string>& words, const pb::Spec& s
     options += " --send " + (is_plain ? word : ShellQuote(word));
   }
   return options;
+}
+
+// Returns the words of the command that name files, and the further files that its scripts use.
+std::vector<std::string> WordsToSend(const TaskToExplain& task) {
+  constexpr size_t kUsedFilesMax = 6;
+  const pb::Spec& spec = task.spec;
+  std::vector<std::string> words =
+      WordsForFiles(spec, task.payload, [](const std::string&) { return true; });
+  const NamedPaths paths(spec);
+  const std::vector<std::string> command = paths.WordsOfCommand();
+  std::vector<std::string> named = paths.WordsOfTask(task.payload, 1);
+  named.insert(named.end(), command.begin(), command.end());
+  const std::string folder = RealPath(JoinPath(spec.cwd(), "."));
+  client::NameLookup lookup(spec, {folder});
+  const auto used_files = [&](const std::vector<std::string>& arguments) {
+    std::set<std::string> files;
+    for (const auto& [name, file] : lookup.OfCommand(client::WordsOfArguments(arguments)).paths) {
+      const auto covers = [&path = file.path](const std::string& word) {
+        return PatternCovers(word, path) || word == path;
+      };
+      const std::string whole = JoinPath(WithEscapes(folder), file.path);
+      if (file.is_relative && IsCleanPath(file.path) && std::ranges::none_of(named, covers) &&
+          !MatchesOfGlob(whole).empty() && client::EnvironmentOf(whole).empty())
+        files.insert(file.path);
+    }
+    return files;
+  };
+  const std::set<std::string> used = used_files(named);
+  const size_t words_max = words.size() + kUsedFilesMax;
+  for (const std::string& path : used) {
+    if (words.empty() || !IsWithin(path, words.back())) words.push_back(path);
+  }
+  // The other tasks may use other files.
+  return words.size() > words_max || used.size() > used_files(command).size()
+             ? std::vector<std::string>{"."}
+             : words;
 }
 
 // Each of the following functions returns its hint, or "".
@@ -133,8 +173,7 @@ std::string MissingFolder(const TaskToExplain& task) {
   std::error_code error;
   if (!std::filesystem::exists(JoinPath(spec.cwd(), has_program ? words[0] : "."), error))
     return "";
-  const std::string sends =
-      SendOptions(WordsForFiles(spec, task.payload, [](const std::string&) { return true; }), spec);
+  const std::string sends = SendOptions(WordsToSend(task), spec);
   const bool returns = !IsTool(spec.handler()) && !spec.files().has_blocks();
   if (sends.empty() &&
       (!returns || (spec.has_software() && !has_program) || PodLacksDirectory(task.result)))

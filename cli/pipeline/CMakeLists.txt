@@ -1,6 +1,6 @@
 # `fanmill pipeline`. Each folder uses only those before it: file, graph, costs, views, driver, and the verbs.
 add_library(fanmill_pipeline_file STATIC file/key_rules.cc file/keys.cc file/parameters.cc file/payload.cc
-            file/plain_reader.cc file/program.cc file/script.cc file/script_words.cc
+            file/plain_reader.cc file/program.cc file/script.cc
             file/stage_tasks.cc file/stages.cc file/ties.cc)
 target_link_libraries(fanmill_pipeline_file PUBLIC fanmill_cli_input)
 
@@ -16,7 +16,7 @@ add_library(fanmill_pipeline_graph STATIC graph/dag.cc graph/file_tree.cc graph/
             graph/selection.cc graph/success.cc graph/temporaries.cc graph/tree_walk.cc
             graph/accept_rule.cc graph/claims.cc graph/copies.cc graph/folder_rest.cc graph/goals.cc
             graph/object_labels.cc graph/parked_rows.cc graph/shared_format.cc graph/shared_record.cc
-            graph/successes.cc graph/implied_inputs.cc graph/module_folders.cc graph/name_lookup.cc)
+            graph/successes.cc graph/implied_inputs.cc graph/module_folders.cc graph/task_surroundings.cc)
 target_link_libraries(fanmill_pipeline_graph PUBLIC fanmill_cli_output fanmill_pipeline_toml fanmill_pipeline_proto)
 
 add_subdirectory(costs)

@@ -1,12 +1,10 @@
 #include "lib/client/directory_writer.h"
 
-#include <unistd.h>
-
 #include <algorithm>
+#include <filesystem>
 #include <optional>
 #include <utility>
 
-#include "lib/client/script_helpers.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/files/paths.h"
@@ -16,7 +14,8 @@ namespace fanmill::client {
 namespace {
 
 constexpr size_t kLaterTermsBytes = 1024;  // The owner and the time of the submit need this room.
-constexpr size_t kNamedFileBytes = 64;     // of an entry, besides its path
+constexpr size_t kSearchedScriptBytesMax = 256 << 10;
+constexpr size_t kNamedFileBytes = 64;  // of an entry, besides its path
 
 }  // namespace
 
@@ -31,6 +30,12 @@ DirectoryWriter::DirectoryWriter(pb::Spec& spec)
     directory_->set_is_incomplete(true);
   }
   if (spec.inherits()) outside_.emplace(spec);
+  // A sent script uses what it uses here, so the lookup sees the directory in any case.
+  const std::string folder = fanmill::RealPath(spec.cwd());
+  const auto is_foreign = [folder, outside = OutsideFiles(spec)](const std::string& script) {
+    return !IsWithin(script, folder) && outside.IsOfEachHost(script);
+  };
+  lookup_.emplace(spec, NameLookup::Options{folder, false, is_foreign});
   room_bytes_ = kSpecBytesMax - std::min(kSpecBytesMax, spec.ByteSizeLong() + kLaterTermsBytes);
   if (spec.group() == 0) AddWords(paths_.WordsOfCommand());
 }
@@ -45,7 +50,9 @@ void DirectoryWriter::AddTask(std::string_view payload, uint64_t number) {
 }
 
 void DirectoryWriter::AddScript(std::string_view script) {
-  AddWords(NamedPaths::WordsOfScript(script.substr(0, kSearchedScriptBytesMax)));
+  script = script.substr(0, kSearchedScriptBytesMax);
+  for (const std::string& word : NamedPaths::WordsOfScript(script)) AddWord(word);
+  AddUsedFiles(WordsOfFile("", script));
 }
 
 void DirectoryWriter::AddOutsideFiles(const std::vector<std::string>& paths) {
@@ -66,15 +73,52 @@ void DirectoryWriter::Close() {
 }
 
 void DirectoryWriter::AddWords(const std::vector<std::string>& words) {
-  for (const std::string& word : words) {
-    if (!ListsInside() || !words_.insert(word).second) continue;
-    is_cut_ = paths_.IsGlob(word) && ++globs_ > kListedGlobsMax;
-    for (const std::string& path : paths_.FilesOf(word)) AddFile(path);
+  for (const std::string& word : words) AddWord(word);
+  ScriptWords all = WordsOfArguments(words);
+  all.is_shell = !IsTool(spec_.handler());
+  AddUsedFiles(std::move(all));
+}
+
+// A host finds these files too, and expects them in a complete list.
+void DirectoryWriter::AddWord(const std::string& word) {
+  if (!ListsInside() || !words_.insert(word).second) return;
+  is_cut_ = paths_.IsGlob(word) && ++globs_ > kListedGlobsMax;
+  for (const std::string& path : paths_.FilesOf(word)) AddFile(path);
+}
+
+// The code comes first, so data cannot displace it.
+void DirectoryWriter::AddUsedFiles(ScriptWords words) {
+  if (!ListsInside() && !ListsOutside()) return;
+  const Names names = lookup_->OfCommand(std::move(words));
+  for (const bool is_code : {true, false}) {
+    for (const auto& [name, named] : names.paths) {
+      if (!named.has_modules() && is_code == (named.kind == NamedPath::Kind::kCode))
+        AddUsedFile(name, named);
+    }
   }
-  // The driver of a stage knows its outside files better.
-  if (!outside_.has_value() || spec_.group() != 0) return;
-  for (const std::string& word : words) outside_->AddWord(word);
-  TakeOutsideFiles();
+  if (ListsOutside()) TakeOutsideFiles();
+}
+
+void DirectoryWriter::AddUsedFile(const std::string& name, const NamedPath& named) {
+  const std::filesystem::path folder = lookup_->folder();
+  const std::string path = folder / named.path;
+  const bool is_program = name.ends_with(kInPath);
+  if (named.is_relative ||
+      (!is_program && directory_ != nullptr && IsWithin(path, folder.native()))) {
+    const std::string word = std::filesystem::path(path).lexically_relative(folder);
+    // The command's own globs need room, and each host has its own environment.
+    if (named.kind == NamedPath::Kind::kGlob) {
+      if (globs_ < kListedGlobsMax / 2) AddWord(word);
+    } else if (!HasWildcard(word) &&
+               (named.kind != NamedPath::Kind::kCode || EnvironmentOf(path).empty())) {
+      AddWord(word);
+    }
+  } else if (ListsOutside() && named.kind != NamedPath::Kind::kGlob) {
+    outside_->AddFile(is_program ? ProgramPath(path) : path);
+  } else if (ListsOutside() && outside_globs_.size() < kListedGlobsMax &&
+             outside_globs_.insert(path).second) {
+    for (const std::string& match : MatchesOfGlob(path)) outside_->AddFile(match);
+  }
 }
 
 // Only such a file gives a Directory to a batch with private folders.
@@ -90,8 +134,7 @@ void DirectoryWriter::TakeOutsideFiles() {
 
 void DirectoryWriter::AddFile(const std::string& path) {
   if (is_cut_ || !files_.insert(path).second) return;
-  const bool is_script = IsCodeFile(JoinPath(spec_.cwd(), path));
-  if (lists_only_scripts_ && !is_script) return;
+  if (lists_only_scripts_ && !IsCodeFile(JoinPath(spec_.cwd(), path))) return;
   is_cut_ = listed_ == kListedFilesMax || hashed_bytes_ >= kListedBytesMax ||
             room_bytes_ < path.size() + kNamedFileBytes;
   std::optional<pb::NamedFile> file = is_cut_ ? std::nullopt : DescribeFile(spec_.cwd(), path);
@@ -100,21 +143,6 @@ void DirectoryWriter::AddFile(const std::string& path) {
   room_bytes_ -= path.size() + kNamedFileBytes;
   if (!file->sha256().empty()) hashed_bytes_ += file->size();
   *directory_->add_files() = *std::move(file);
-  if (is_script) AddHelpersOf(path);
-}
-
-// The other files that a script names may be its outputs.
-void DirectoryWriter::AddHelpersOf(const std::string& script) {
-  const std::string text = ReadStart(JoinPath(spec_.cwd(), script), kSearchedScriptBytesMax);
-  std::set<std::string> names;
-  for (const std::string& name : HelpersIn(text))
-    names.insert({name, JoinPath(FolderOf(script), name)});
-  for (const std::string& name : names) {
-    for (const std::string& path : paths_.FilesOf(name)) {
-      const std::string whole = JoinPath(spec_.cwd(), path);
-      if (IsCodeFile(whole) || access(whole.c_str(), X_OK) == 0) AddFile(path);
-    }
-  }
 }
 
 }  // namespace fanmill::client

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/client/name_lookup.h"
 #include "lib/client/outside_files.h"
 #include "lib/transfer/directory.h"
 
@@ -41,10 +42,14 @@ class DirectoryWriter {
   void Close();
 
  private:
+  // The driver of a stage knows its outside files better.
+  bool ListsOutside() const { return outside_.has_value() && spec_.group() == 0; }
   bool ListsInside() const { return directory_ != nullptr && !is_cut_; }
+  void AddWord(const std::string& word);
+  void AddUsedFiles(ScriptWords words);
+  void AddUsedFile(const std::string& name, const NamedPath& named);
   void TakeOutsideFiles();
   void AddFile(const std::string& path);
-  void AddHelpersOf(const std::string& script);
 
   pb::Spec& spec_;
   const NamedPaths paths_;
@@ -53,7 +58,9 @@ class DirectoryWriter {
   std::optional<pb::Directory> identity_;
   pb::Directory* directory_ = nullptr;   // null: the tasks do not run there
   std::optional<OutsideFiles> outside_;  // It has limits of its own.
+  std::optional<NameLookup> lookup_;
   std::set<std::string> words_;
+  std::set<std::string> outside_globs_;
   std::set<std::string> files_;
   int listed_ = 0;
   size_t tasks_ = 0;

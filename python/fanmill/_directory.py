@@ -17,7 +17,7 @@ from typing import Any, Callable, Iterable
 from . import fanmill_pb2 as pb
 from ._futures.values.modules import is_users
 from ._identity import identity_of
-from ._named_words import Task, strings_in
+from ._named_words import Task, strings_in, words_of_script
 from ._outside_files import (FILES_MAX, GLOBS_MAX, HASHED_BYTES_MAX, SCRIPT_BYTES_MAX, OutsideFiles,
                              helpers_of, is_script_at, is_within)
 from ._parcel import Item
@@ -26,6 +26,8 @@ _TASKS_MAX = 256
 _VALUES_BYTES_MAX = 256 << 10
 _SPEC_BYTES_MAX = (1 << 20) - 1024  # the rest is for the time of the submit
 _ENTRY_BYTES = 64  # besides its path
+_PLACES_MAX = 32
+_MAKEFILES = ("GNUmakefile", "makefile", "Makefile")
 
 
 def describe_directory(spec: pb.Spec, items: object, encode: Callable[[Any], bytes],
@@ -43,6 +45,8 @@ def describe_directory(spec: pb.Spec, items: object, encode: Callable[[Any], byt
         modules = [str(each.__spec__ and each.__spec__.origin)
                    for each in list(sys.modules.values()) if is_users(each)]
     files.add_words(command + modules)
+    if not is_function:
+        files.add_used(command)
     inside = os.path.join(os.fsdecode(spec.cwd), "")
     files.add_outside([path for path in modules if not path.startswith(inside)] if is_function
                       else command)
@@ -55,6 +59,8 @@ def describe_directory(spec: pb.Spec, items: object, encode: Callable[[Any], byt
             if size > _VALUES_BYTES_MAX:
                 return
             files.add_words(words := _words_of(spec, value, number))
+            if spec.handler == "exec":
+                files.add_used(words)
             if spec.handler == "exec" or b"/" in value:
                 files.add_outside(words)
         spec.directory.is_incomplete = (files.is_cut or files.has_only_scripts
@@ -71,6 +77,19 @@ def _words_of(spec: pb.Spec, value: bytes, number: int) -> list[str]:
     return words
 
 
+def _words_in(path: str, text: str) -> list[str]:
+    """Returns the words of a script that may name its inputs."""
+    text = re.sub(r"(?m)^\s*#(?!!).*", "", text)
+    if path.endswith((*_MAKEFILES, ".mk")):  # a target with a recipe is an output
+        text = re.sub(r"(?m)^([^\t\n:]+):(?=.*\n\t)", r">\1;", text).replace("\t@", "\t")
+    elif not path.endswith("sh") and not re.match(r"#!.*sh( |\n|$)", text):
+        quoted = r"""(save\w*\(|to_csv\(|to_parquet\()?(['"])(.*?)\2(, *['"][wa]b?['"])?"""
+        return [name for call, _, name, mode in re.findall(quoted, text) if not call + mode]
+    words = list(words_of_script(text))
+    written = {word.text for word in words if word.is_written}
+    return [word.text.rpartition("=")[2] for word in words if word.text not in written]
+
+
 class _Files:
     def __init__(self, spec: pb.Spec) -> None:
         self.is_cut = False  # by a limit
@@ -82,6 +101,7 @@ class _Files:
         self._software = software and os.path.realpath(software)
         self._words: set[str] = set()
         self._paths: set[str] = set()
+        self._followed: set[str] = set()
         self._listed = self._globs = self._hashed_bytes = 0
         self._room_bytes = _SPEC_BYTES_MAX - spec.ByteSize()
 
@@ -96,6 +116,29 @@ class _Files:
             for match in matches:
                 if not self.is_cut and (path := self._file_at(match)):
                     self._add(path)
+
+    def add_used(self, words: list[str], places: tuple[str, ...] = ("",), text: str = "") -> None:
+        """Looks the words up in each named folder too, and follows the scripts among them, as
+        lib/client/name_lookup.cc does."""
+        words = [*words, *(_MAKEFILES if "make" in words else ())]
+        code = [text, *words, *(f"import {name} {name}.__main__"
+                                for option, name in zip(words, words[1:]) if option == "-m")]
+        imports = re.findall(r"(?:from +\S+ +)?import [^;\n]*", "\n".join(code))
+        words = sorted({*words, *helpers_of("\n".join(imports))})
+        words = [word for word in words if "\0" not in word and not os.path.isabs(word)]
+        folders = [path for place in places for word in words
+                   if os.path.isdir(f"{self._folder}/{(path := os.path.join(place, word))}")]
+        places = tuple(dict.fromkeys(map(os.path.normpath, (*places, *folders))))[:_PLACES_MAX]
+        for place, word in itertools.product(places, words):
+            if self.is_cut or not (path := self._file_at(f"{place}/{word}")):
+                continue
+            self._add(path)
+            is_script = path.endswith(_MAKEFILES) or is_script_at(f"{self._folder}/{path}")
+            if is_script and path not in self._followed and len(self._followed) < FILES_MAX:
+                self._followed.add(path)
+                with contextlib.suppress(OSError):
+                    script = os.fsdecode(self._read(path, SCRIPT_BYTES_MAX))
+                    self.add_used(_words_in(path, script), (*places, os.path.dirname(path)), script)
 
     def add_outside(self, words: Iterable[str]) -> None:
         for word in words if self._spec.inherits else ():

@@ -55,9 +55,9 @@ class Task:
             if at != script:
                 yield Word(word)
             elif re.fullmatch(_MARK, word) and not self._spec.shell:  # The value is the script.
-                yield from _words_of_script(" ".join(self._fill(word)))
+                yield from words_of_script(" ".join(self._fill(word)))
             else:
-                yield from _words_of_script(word)
+                yield from words_of_script(word)
 
     def _tool_argv(self) -> list[str]:
         texts = [os.fsdecode(self._payload[:_TOOL_VALUE_BYTES_MAX])]
@@ -113,7 +113,7 @@ def _script_at(argv: list[str]) -> int | None:
     return None
 
 
-def _words_of_script(script: str) -> Iterator[Word]:
+def words_of_script(script: str) -> Iterator[Word]:
     program, is_written = "", False
     for token in re.finditer(_TOKEN, script, re.S):
         if token["word"]:

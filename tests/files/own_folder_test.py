@@ -1,7 +1,9 @@
 """Hosts that have a folder of their own at the path of the submitter's directory (R289)."""
 import os
+import shlex
 import shutil
 import subprocess
+import sys
 
 from support import harness
 from support.files import MIB, FilesTest
@@ -83,6 +85,28 @@ class OwnFolderTest(FilesTest):
         self.write("lab/model.py", "RATE = 1\n")
         self.assert_unfit(DIFFERS.format("bin/low.sh"), "sh", "bin/top.sh", ":::", 1)
         self.assert_unfit(DIFFERS.format("lab/model.py"), "cat", "fit.py", ":::", "-")
+
+    def test_compares_what_a_command_uses_and_advises_what_works(self) -> None:
+        python = sys.executable, "-B"
+        cases = {"pkg/fit.py": (*python, "-m", "pkg.fit"), "m.py": (*python, "-c", "import m"),
+                 "n.py": (*python, "imp.py"), "sc/a.sh": ("sh", "-c", "cd sc && sh a.sh"),
+                 "cfg.txt": ("sh", "show.sh"), "rule.txt": ("make", "-s")}
+        self.write("imp.py", "import n\nopen('log', 'w')\n")
+        self.write("show.sh", "cat cfg.txt\n")
+        self.write("Makefile", "log: rule.txt\n\t@cat $<\n.PHONY: log\n")
+        texts = {"py": "print('%s')\n", "sh": "echo %s\n", "txt": "%s\n"}
+        for path in cases:
+            self.write(path, texts[path.split(".")[1]] % "old")
+        self.start_clone()
+        self.write("log", "an earlier output")
+        for path, command in cases.items():
+            with self.subTest(path):
+                self.assertEqual(self.fanmill("exec", *command).stdout, "old\n")
+                self.write(path, texts[path.split(".")[1]] % "new")
+                errors = self.fanmill("exec", *command, code=127).stderr
+                self.assertIn(DIFFERS.format(path), errors)
+                advice = shlex.split(errors.rpartition("add: ")[2].partition("\n")[0])
+                self.assertEqual(self.fanmill("exec", *advice, *command).stdout, "new\n")
 
     def test_a_file_beyond_the_list_is_refused_unless_the_batch_has_written_it(self) -> None:
         for number in range(257):

@@ -116,6 +116,22 @@ class Clone(executor_rig.HostsTest):
             self.assertRaisesRegex(fanmill.TaskFailed, "(?s)'data' differs.*cwd=", cat, [name])
         self.assertEqual(cat(["data"], cwd="."), [b"old"])
 
+    def test_a_batch_compares_the_files_behind_its_words(self) -> None:
+        self.write("data", "new")
+        self.write("late.py", "VERSION = 'new'")
+        for root in self.folder / "copy", self.home:
+            (root / "sub").mkdir()
+            (root / "sub/a.sh").write_text(f"echo {root.name}")
+            (root / "show.sh").write_text("cat data")
+            (root / "Makefile").write_text("all: data\n\tcat $<")
+        self.start_host("h1", home=self.folder / "copy")
+        for name, command in (("late.py", [sys.executable, "-m", "late"]),
+                              ("late.py", [sys.executable, "-c", "import late"]),
+                              ("sub/a.sh", ["sh", "-c", "cd sub && sh a.sh"]),
+                              ("data", ["sh", "show.sh"]), ("data", ["make"])):
+            with self.assertRaisesRegex(fanmill.TaskFailed, f"'{name}' differs"):
+                list(self.cluster.map(fanmill.Command(*command), ["-"], on="h1"))
+
     def test_a_batch_compares_the_users_files_outside_the_directory(self) -> None:
         for root, word in (self.folder / "copy", "old"), (self.home, "new"):
             (root / "project").mkdir()

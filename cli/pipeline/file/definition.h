@@ -55,8 +55,9 @@ struct Settings {
   std::string counted_terms = {};     // for reuse, such as "--ok-exit 1"
   bool is_temporary = false;
   bool allows_empty = false;
-  Words shell = {};         // the words before -c; empty: /bin/sh
-  size_t script_parts = 0;  // in each payload; 0: the spec has the script
+  bool has_callers_path = false;  // The spec has PATH only because the script names it.
+  Words shell = {};               // the words before -c; empty: /bin/sh
+  size_t script_parts = 0;        // in each payload; 0: the spec has the script
 };
 
 struct Task {

@@ -309,6 +309,7 @@ absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options
         VariableWithSoftware(marked.substr(1), spec.software(), {}).value_or("");
     if (entry.empty() || IsSetByWorker(entry, spec.needs())) continue;
     spec.add_env(entry);
+    settings.has_callers_path |= pipeline_.is_strict && entry.starts_with("PATH=");
     if (IsWeakVariable(entry)) spec.add_weak_env(entry);
   }
   spec.set_name(absl::StrCat(TitleOf(pipeline_), "/", name));

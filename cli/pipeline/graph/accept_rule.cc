@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <string_view>
 
-#include "cli/pipeline/file/script_words.h"
 #include "cli/pipeline/file/ties.h"
 #include "cli/pipeline/graph/implied_inputs.h"
 #include "cli/pipeline/graph/success.h"
+#include "lib/client/script_words.h"
 #include "lib/command/placeholders.h"
 
 namespace fanmill::pipeline {
@@ -74,11 +74,17 @@ std::optional<Reason> AcceptRule::CompareOwnImplied(NodeId id, const rows::Impli
                                                     const rows::Success& now) const {
   const Stage& stage = graph_.pipeline().stages[graph_.dag()[id].stage];
   if (!stage.has_values || !now.has_implied()) return std::nullopt;
-  const WordSet own = WordsOfShellScript(ScriptOf(graph_.pipeline(), graph_.task(id))).all;
+  client::WordSet own =
+      client::WordsOfShellScript(ScriptOf(graph_.pipeline(), graph_.task(id))).all;
+  std::erase_if(own,
+                [&stage](const std::string& word) { return stage.run.find(word) != word.npos; });
   return CompareImplied(last, now.implied(), [&](const rows::Implied::Input& input) {
     const auto is_same = [&input](const auto& other) { return other.name() == input.name(); };
+    const auto names_it = [&name = input.name()](const std::string& word) {
+      return name == word || name.starts_with(word + " (in ") || name.ends_with("/" + word);
+    };
     return input.name() == graph_.task(id).each ||
-           (own.contains(input.name()) && stage.run.find(input.name()) == std::string::npos &&
+           (input.kind() < rows::Implied::MODULES && std::ranges::any_of(own, names_it) &&
             std::ranges::any_of(last.inputs(), is_same));
   });
 }

@@ -8,8 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/pipeline/file/keys.h"
-#include "cli/pipeline/file/script_words.h"
 #include "cli/pipeline/graph/depth_first.h"
+#include "lib/client/path_candidates.h"
 #include "lib/command/template.h"
 #include "lib/remote/temporary_folder.h"
 
@@ -183,10 +183,13 @@ absl::Status Graph::AddTask(NewTask& made, NodeId& id) {
 
 // A task in place may read a product of a stage above without declaring it.
 void Graph::AwaitNamedProducts(NodeId id) {
-  WordSet words = WordsOfShellScript(ScriptOf(pipeline_, task(id))).all;
-  words.insert(task(id).each);
-  std::set<NodeId> producers;
-  for (const std::string& word : words) producers.insert(ProducerOf(CleanPath(word).value_or("")));
+  const client::ScriptWords words = client::WordsOfShellScript(ScriptOf(pipeline_, task(id)));
+  std::set<NodeId> producers = {ProducerOf(CleanPath(task(id).each).value_or(""))};
+  for (const client::PathCandidate& word : client::PathCandidatesOf(words, {})) {
+    producers.insert(ProducerOf(CleanPath(word.text).value_or("")));
+    for (const std::string& folder : words.entered)
+      producers.insert(ProducerOf(CleanPath(JoinPath(folder, word.text)).value_or("")));
+  }
   for (const NodeId producer : producers) {
     if (producer != kNoNode && dag_[producer].stage < dag_[id].stage) dag_.Connect(producer, id);
   }

@@ -3,12 +3,14 @@
 #include <glob.h>
 
 #include <algorithm>
+#include <deque>
 #include <filesystem>
 #include <span>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "cli/pipeline/graph/task_surroundings.h"
 #include "lib/client/directory_writer.h"
 #include "lib/client/named_variables.h"
 #include "lib/core/status_macros.h"
@@ -19,6 +21,8 @@ namespace fanmill::pipeline {
 namespace {
 
 using Implied = rows::Implied;
+using client::NamedPath;
+using client::ShortestPath;
 using PathKind = NamedPath::Kind;
 
 constexpr const char* kModuleVariables[] = {"PYTHONPATH", "PERL5LIB", "R_LIBS", "R_LIBS_USER"};
@@ -46,6 +50,7 @@ bool IsSourceCode(const NamedPath& named) {
 }
 
 Implied::Kind KindOf(const NamedPath& named) {
+  if (named.has_modules()) return Implied::MODULES;
   return named.kind == PathKind::kCode ? Implied::CODE : Implied::DATA;
 }
 
@@ -124,15 +129,19 @@ absl::Status ImpliedInputs::Describe(NodeId task, Implied& implied, std::string&
   implied = ModulesOf(task);
   stamps_.clear();
   for (const std::string& name : names.variables) {
+    if (!CountsIfNamed(name, graph_.pipeline(), graph_.SettingsOf(task))) continue;
     const std::string value = absl::StrReplaceAll(lookup.ValueOf(name), {{folder_, "\n."}});
     AddInput(implied, name, Implied::VARIABLE).set_digest(Digest::Of({name, value}).text());
   }
   absl::Status status;
   for (const auto& [name, named] : names.paths) {
-    if (IsIgnored(task, named)) {
+    if (named.has_modules()) {
+      if (const std::optional<Digest> digest = DigestOfModules(named))
+        AddInput(implied, name, Implied::MODULES).set_digest(digest->text());
+    } else if (IsIgnored(task, named)) {
       AddInput(implied, name, KindOf(named)).set_state(Implied::IGNORED);
     } else if (const Look& look = LookAt(named); !look.files.empty()) {
-      const absl::StatusOr<Digest> digest = DigestOf(named, lookup, awaited);
+      const absl::StatusOr<Digest> digest = DigestOf(named, awaited);
       status.Update(digest.status());
       AddInput(implied, name, KindOf(named)).set_digest(digest.value_or(Digest()).text());
       stamps_[name] = look.stamps.sum;
@@ -151,17 +160,32 @@ void ImpliedInputs::OnRun(NodeId task, const Implied& implied) {
 // user's edit, so the task runs again, and only a second change shows an output.
 Implied ImpliedInputs::OnSuccess(NodeId task, const Implied& last) {
   looks_.clear();
+  folders_.NoticeInstalls();
   auto started = started_.extract(task);
   Start start = started ? std::move(started.mapped()) : Start{ModulesOf(task), {}};
   const Duration ready = graph_.task(task).ready;
-  const auto find = [](auto& inputs, const std::string& name) {
-    return std::ranges::find_if(inputs, [&name](const Implied::Input& input) {
-      return input.name() == name && input.kind() < Implied::MODULES;
-    });
-  };
-  for (const auto& [name, named] : NamesOf(task).paths) {
+  Names names = NamesOf(task);
+  // A new folder is a further place for the words of the scripts.
+  if (std::ranges::any_of(names.paths, [this](const auto& entry) {
+        return entry.second.kind <= PathKind::kCode && LookAt(entry.second).is_folder;
+      })) {
+    LookupOf(task).Forget();
+    scanned_.clear();
+    names = NamesOf(task);
+  }
+  for (const auto& [name, named] : names.paths) {
+    const auto find = [&name = name, &named = named](auto& inputs) {
+      return std::ranges::find_if(inputs, [&](const Implied::Input& input) {
+        return input.name() == name && (input.kind() >= Implied::MODULES) == named.has_modules();
+      });
+    };
     auto& inputs = *start.implied.mutable_inputs();
-    const auto known = find(inputs, name);
+    const auto known = find(inputs);
+    if (named.has_modules()) {
+      if (known == inputs.end() && DigestOfModules(named))  // The task has installed them.
+        AddInput(start.implied, name, Implied::MODULES).set_state(Implied::IGNORED);
+      continue;
+    }
     if (known != inputs.end() && known->state() == Implied::IGNORED) continue;
     const Look& look = LookAt(named);
     // An earlier driver may have started the task before this one took its first look.
@@ -169,7 +193,7 @@ Implied ImpliedInputs::OnSuccess(NodeId task, const Implied& last) {
     if (known == inputs.end() ? look.files.empty()
                               : look.stamps.sum == start.stamps[name] && !is_unseen)
       continue;
-    const auto before = find(last.inputs(), name);
+    const auto before = find(last.inputs());
     const Implied::State state = before == last.inputs().end() ? Implied::KNOWN : before->state();
     const bool is_output = known == inputs.end() || look.files.empty() || IsIgnored(task, named) ||
                            state == Implied::IGNORED ||
@@ -196,17 +220,18 @@ Words ImpliedInputs::OutsideFilesOf(NodeId task) {
     }
   }
   // The scripts of the other tasks may still be written, so the lasting lookup must not read them.
-  NameLookup lookup(graph_.pipeline(), graph_.SettingsOf(task));
+  NameLookup lookup = NewLookup(task);
   const auto& all = dag[EndOf(dag[task].stage)].parents;
   for (const NodeId other : std::span(all).first(std::min(all.size(), client::kListedTasksMax))) {
     if (!dag[other].is_task() || !dag[other].is_open() || !dag[other].is_wanted ||
         graph_.task(other).settings != graph_.task(task).settings)
       continue;
-    Names names;
-    lookup.AddOfRun(ScriptOf(graph_.pipeline(), graph_.task(other)), names);
-    AddOutsideFiles(other, names, paths);
+    const std::string script = ScriptOf(graph_.pipeline(), graph_.task(other));
+    AddOutsideFiles(other, lookup.OfCommand(client::WordsOfShellScript(script)), paths);
   }
-  AddModuleFiles(lookup, paths);
+  for (const char* variable : kModuleVariables) {
+    for (const std::string& folder : lookup.FoldersOf(variable)) AddModuleFiles(folder, paths);
+  }
   return paths;
 }
 
@@ -219,13 +244,14 @@ void ImpliedInputs::AddOutsideFiles(NodeId task, const Names& names, Words& path
     }
   }
   for (const auto& [name, named] : names.paths) {
+    if (named.kind == PathKind::kPackage) AddModuleFiles(PathIn(folder_, named.path), paths);
     const bool is_inside = !named.path.starts_with('/') && !graph_.SettingsOf(task).has_scratch();
-    if ((is_inside && named.kind != PathKind::kCode) || named.kind == PathKind::kFolder ||
+    if ((is_inside && named.kind != PathKind::kCode) || named.kind >= PathKind::kFolder ||
         outputs.contains(name) || IsIgnored(task, named))
       continue;
     if (named.kind != PathKind::kGlob) {
       const std::string path = PathIn(folder_, named.path);
-      paths.push_back(name.ends_with(kInPath) ? ProgramPath(path) : path);
+      paths.push_back(name.ends_with(client::kInPath) ? ProgramPath(path) : path);
     } else if (paths.size() < kListedFilesMax) {
       for (std::string& path : MatchesOfGlob(PathIn(WithEscapes(folder_), named.path)))
         paths.push_back(std::move(path));
@@ -234,45 +260,45 @@ void ImpliedInputs::AddOutsideFiles(NodeId task, const Names& names, Words& path
 }
 
 // Each host may have built the compiled modules for itself.
-void ImpliedInputs::AddModuleFiles(const NameLookup& lookup, Words& paths) {
-  for (const char* variable : kModuleVariables) {
-    for (const std::string& folder : lookup.FoldersOf(variable)) {
-      const auto [known, is_new] = module_files_.try_emplace(folder);
-      for (const std::string& name : is_new ? ModulesIn(folder) : Words()) {
-        const std::string path = ShortestPath(folder_, JoinPath(folder, name));
-        if ((client::HasScriptEnding(name) || name.ends_with(".pm")) && !IsProduct(path) &&
-            known->second.size() < kListedFilesMax)
-          known->second.push_back(PathIn(folder_, path));
-      }
-      paths.insert(paths.end(), known->second.begin(), known->second.end());
-    }
+void ImpliedInputs::AddModuleFiles(const std::string& folder, Words& paths) {
+  const auto [known, is_new] = module_files_.try_emplace(folder);
+  for (const std::string& name : is_new ? ModulesIn(folder) : Words()) {
+    const std::string path = ShortestPath(folder_, JoinPath(folder, name));
+    if ((client::HasScriptEnding(name) || name.ends_with(".pm")) && !IsProduct(path) &&
+        known->second.size() < kListedFilesMax)
+      known->second.push_back(PathIn(folder_, path));
   }
+  paths.insert(paths.end(), known->second.begin(), known->second.end());
 }
 
-NameLookup& ImpliedInputs::LookupOf(NodeId task) {
-  return lookups_
-      .try_emplace(graph_.task(task).settings, graph_.pipeline(), graph_.SettingsOf(task))
-      .first->second;
+client::NameLookup& ImpliedInputs::LookupOf(NodeId task) {
+  const uint32_t number = graph_.task(task).settings;
+  if (const auto known = lookups_.find(number); known != lookups_.end()) return known->second;
+  return lookups_.emplace(number, NewLookup(task)).first->second;
+}
+
+// The digest of a folder covers its modules, except for the products.
+client::NameLookup ImpliedInputs::NewLookup(NodeId task) {
+  const Settings& settings = graph_.SettingsOf(task);
+  return NameLookup(settings.spec,
+                    {.folder = folder_,
+                     .has_scratch = settings.has_scratch(),
+                     .omits_module = [this](const std::string& path) { return !IsProduct(path); }});
 }
 
 // Leaves out the task's own products and its declared files.
-Names ImpliedInputs::NamesOf(NodeId id) {
+client::Names ImpliedInputs::NamesOf(NodeId id) {
   const TaskNode& task = graph_.task(id);
-  NameLookup& lookup = LookupOf(id);
-  Names names;
-  lookup.AddOfRun(ScriptOf(graph_.pipeline(), task), names);
+  Names names = NamesOfScripts(id);
+  AddEnvironments(LookupOf(id), graph_.SettingsOf(id), names);
   if (!task.each.empty()) {
     const bool is_folder = S_ISDIR(Stamp::Of(PathIn(folder_, task.each)).mode);
-    names.paths.try_emplace(task.each,
-                            NamedPath{task.each, is_folder ? PathKind::kFolder : PathKind::kData});
+    names.Add(task.each, {task.each, is_folder ? PathKind::kFolder : PathKind::kData});
   }
   std::set<std::string_view> declared;
   for (const NodeId parent : graph_.dag()[id].parents) {
-    if (graph_.dag()[parent].type != Vertex::Type::kFiles) continue;
-    const Names& found = NamesOfInput(parent, lookup);
-    names.paths.insert(found.paths.begin(), found.paths.end());
-    names.variables.insert(found.variables.begin(), found.variables.end());
-    if (!names.paths.empty()) declared.insert(graph_.inputs()[parent].pattern);
+    if (graph_.dag()[parent].type == Vertex::Type::kFiles && !names.paths.empty())
+      declared.insert(graph_.inputs()[parent].pattern);
   }
   std::erase_if(names.paths, [&](const auto& entry) {
     const std::string& path = entry.second.path;
@@ -283,20 +309,47 @@ Names ImpliedInputs::NamesOf(NodeId id) {
   return names;
 }
 
+client::Names ImpliedInputs::NamesOfScripts(NodeId task) {
+  NameLookup& lookup = LookupOf(task);
+  std::deque<Scan> own;
+  std::vector<const Scan*> scans;
+  for (const NodeId parent : graph_.dag()[task].parents) {
+    if (graph_.dag()[parent].type != Vertex::Type::kFiles) continue;
+    const bool is_shared = graph_.dag()[parent].children.size() > 1;
+    if (is_shared && !scanned_.contains(parent)) scanned_[parent] = ScanOf(parent, lookup);
+    scans.push_back(is_shared ? &scanned_[parent] : &own.emplace_back(ScanOf(parent, lookup)));
+  }
+  const std::string script = ScriptOf(graph_.pipeline(), graph_.task(task));
+  const client::ScriptWords words = client::WordsOfShellScript(script);
+  Names names = lookup.OfCommand(words, [&](const std::string& path) {
+    const auto has = [&path](const Scan* scan) { return scan->files.contains(path); };
+    return std::ranges::any_of(scans, has) &&
+           (words.scripts.contains(path) || words.scripts.contains("./" + path) || IsScript(path));
+  });
+  names.variables.merge(lookup.VariablesIn(script));
+  for (const Scan* const scan : scans) names.Add(scan->names);
+  return names;
+}
+
 // A temporary product may be gone at the next run, so its names must not count.
-const Names& ImpliedInputs::NamesOfInput(NodeId input, NameLookup& lookup) {
-  const bool is_shared = graph_.dag()[input].children.size() > 1;
-  if (is_shared && scanned_.contains(input)) return scanned_[input];
-  Names& names = is_shared ? scanned_[input] : own_scanned_;
-  names = {};
+ImpliedInputs::Scan ImpliedInputs::ScanOf(NodeId input, NameLookup& lookup) {
+  Scan scan;
   const TemporaryNames& temporary = graph_.inputs().TemporariesOf(input);
   for (const std::string& path : graph_.inputs()[input].paths()) {
-    const Record::File* const file = record_.FindFile(path);
-    if (file != nullptr && !path.ends_with('/') && !temporary.contains(path) &&
-        !record_.folder().IsRemote(path))
-      lookup.AddOfInput(path, (file->version.stamp.mode & S_IXUSR) != 0, names);
+    if (record_.FindFile(path) == nullptr || path.ends_with('/') || temporary.contains(path) ||
+        record_.folder().IsRemote(path))
+      continue;
+    scan.files.insert(path);
+    if (IsScript(path)) scan.names.Add(lookup.OfScript(path));
   }
-  return names;
+  return scan;
+}
+
+// REQUIRES: the record has the file.
+bool ImpliedInputs::IsScript(const std::string& path) {
+  return client::HasScriptEnding(path) ||
+         ((record_.FindFile(path)->version.stamp.mode & S_IXUSR) != 0 &&
+          client::IsProgram(PathIn(folder_, path)));
 }
 
 // A product counts only if the task comes behind its producer.
@@ -334,6 +387,7 @@ ImpliedInputs::Look& ImpliedInputs::LookAt(const NamedPath& named) {
   for (std::string& path : paths) {
     if (!is_one_file) path = ShortestPath(folder_, path);
     const Stamp stamp = Stamp::Of(PathIn(folder_, path));
+    look.is_folder = is_one_file && S_ISDIR(stamp.mode);
     if (!S_ISREG(stamp.mode) || (!takes_products && IsProduct(path))) continue;
     versions_.ForgetIfChanged(path, stamp);
     look.stamps.Add(path, stamp);
@@ -342,15 +396,13 @@ ImpliedInputs::Look& ImpliedInputs::LookAt(const NamedPath& named) {
   return look;
 }
 
-absl::StatusOr<Digest> ImpliedInputs::DigestOf(const NamedPath& named, const NameLookup& lookup,
-                                               std::string& awaited) {
+absl::StatusOr<Digest> ImpliedInputs::DigestOf(const NamedPath& named, std::string& awaited) {
   Look& look = LookAt(named);
   if (look.digest) return *look.digest;
   // A program of an environment has the path of that copy in its first line.
-  for (const char* variable : kEnvironmentVariables) {
-    const std::string prefix = lookup.ValueOf(variable);
-    const std::string whole = PathIn(folder_, named.path);
-    if (named.kind != PathKind::kCode || prefix.empty() || !IsWithin(whole, prefix)) continue;
+  const std::string whole = PathIn(folder_, named.path);
+  const std::string prefix = named.kind == PathKind::kCode ? client::EnvironmentOf(whole) : "";
+  if (!prefix.empty()) {
     if (const std::string text = client::TextOfScript(whole); !text.empty())
       return *(look.digest = Digest::Of({absl::StrReplaceAll(text, {{prefix, ""}})}));
   }
@@ -372,19 +424,24 @@ absl::StatusOr<Digest> ImpliedInputs::DigestOf(const NamedPath& named, const Nam
   return *(look.digest = Digest::Of({packed}));
 }
 
+std::optional<Digest> ImpliedInputs::DigestOfModules(const NamedPath& named) {
+  const std::string path = PathIn(folder_, named.path);
+  return named.kind == PathKind::kPackage ? folders_.OfFolders({path})
+                                          : folders_.OfEnvironment(path);
+}
+
+// These count for each task.
 const Implied& ImpliedInputs::ModulesOf(NodeId task) {
   const auto [known, is_new] = modules_.try_emplace(graph_.task(task).settings);
   Implied& implied = known->second;
   if (!is_new) return implied;
   const NameLookup& lookup = LookupOf(task);
-  const auto add = [&implied](const char* name, const std::optional<Digest>& digest) {
-    if (digest) AddInput(implied, name, Implied::MODULES).set_digest(digest->text());
-  };
-  for (const char* name : kModuleVariables) add(name, folders_.OfFolders(lookup.FoldersOf(name)));
-  for (const char* name : kEnvironmentVariables) {
-    for (const std::string& prefix : lookup.FoldersOf(name))
-      add(name, folders_.OfEnvironment(prefix));
+  for (const char* name : kModuleVariables) {
+    if (const std::optional<Digest> digest = folders_.OfFolders(lookup.FoldersOf(name)))
+      AddInput(implied, name, Implied::MODULES).set_digest(digest->text());
   }
+  for (const auto& [name, value] : RegionalSettings(lookup))
+    AddInput(implied, name, Implied::VARIABLE).set_digest(Digest::Of({name, value}).text());
   return implied;
 }
 

@@ -19,8 +19,8 @@
 #include "cli/pipeline/graph/decision.h"
 #include "cli/pipeline/graph/graph.h"
 #include "cli/pipeline/graph/module_folders.h"
-#include "cli/pipeline/graph/name_lookup.h"
 #include "cli/pipeline/graph/versions.h"
+#include "lib/client/name_lookup.h"
 
 namespace fanmill::pipeline {
 
@@ -52,10 +52,18 @@ class ImpliedInputs {
   Words OutsideFilesOf(NodeId task);
 
  private:
+  using NamedPath = client::NamedPath;
+  using NameLookup = client::NameLookup;
+  using Names = client::Names;
+  struct Scan {
+    Names names;
+    std::set<std::string> files;  // They are local, and not temporary.
+  };
   struct Look {
     Words files;  // They exist, and no other task may still write them.
     StampSum stamps;
     std::optional<Digest> digest = {};
+    bool is_folder = false;
   };
   struct Start {
     rows::Implied implied;
@@ -63,15 +71,18 @@ class ImpliedInputs {
   };
 
   NameLookup& LookupOf(NodeId task);
+  NameLookup NewLookup(NodeId task);
   Names NamesOf(NodeId task);
-  const Names& NamesOfInput(NodeId input, NameLookup& lookup);
+  Names NamesOfScripts(NodeId task);
+  Scan ScanOf(NodeId input, NameLookup& lookup);
   void AddOutsideFiles(NodeId task, const Names& names, Words& paths);
-  void AddModuleFiles(const NameLookup& lookup, Words& paths);
+  void AddModuleFiles(const std::string& folder, Words& paths);
+  bool IsScript(const std::string& path);
   bool IsIgnored(NodeId task, const NamedPath& named);
   bool IsProduct(const std::string& path);
   Look& LookAt(const NamedPath& named);
-  absl::StatusOr<Digest> DigestOf(const NamedPath& named, const NameLookup& lookup,
-                                  std::string& awaited);
+  absl::StatusOr<Digest> DigestOf(const NamedPath& named, std::string& awaited);
+  std::optional<Digest> DigestOfModules(const NamedPath& named);
   const rows::Implied& ModulesOf(NodeId task);
 
   Graph& graph_;
@@ -83,8 +94,7 @@ class ImpliedInputs {
   std::map<uint32_t, NameLookup> lookups_;       // by the settings
   std::map<uint32_t, rows::Implied> modules_;    // likewise
   std::map<std::string, Words> module_files_;    // by their folders
-  std::unordered_map<NodeId, Names> scanned_;    // the inputs that several tasks share
-  Names own_scanned_;                            // any other input
+  std::unordered_map<NodeId, Scan> scanned_;     // the inputs that several tasks share
   std::unordered_map<std::string, Look> looks_;  // since the end of the last task
   std::map<std::string, uint64_t> stamps_;       // of the last Describe
   std::unordered_map<NodeId, Start> started_;

@@ -11,16 +11,13 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "cli/pipeline/file/script.h"
+#include "lib/client/names.h"
 #include "lib/files/paths.h"
 #include "lib/software/members.h"
 
 namespace fanmill::pipeline {
 namespace {
 
-constexpr std::string_view kSystemFolders[] = {
-    "/bin",     "/boot",      "/dev",         "/etc",      "/lib",      "/lib64",
-    "/proc",    "/sbin",      "/snap",        "/sys",      "/usr/bin",  "/usr/include",
-    "/usr/lib", "/usr/lib64", "/usr/libexec", "/usr/sbin", "/usr/share"};
 // The names of Python, Perl and R. The METADATA of a Python package has its version.
 constexpr std::string_view kModuleEndings[] = {".py", ".so",  ".zip", ".egg",    ".pm",
                                                ".pl", ".rdb", ".R",   "METADATA"};
@@ -72,11 +69,6 @@ Words EditableFolders(const std::string& packages) {
 
 }  // namespace
 
-bool IsSystemPath(const std::string& path) {
-  return !IsWithin(path, "/dev/shm") &&
-         std::ranges::any_of(kSystemFolders, std::bind_front(IsWithin, std::string_view(path)));
-}
-
 Words ModulesIn(const std::string& folder) {
   Words modules;
   std::set<std::string> above = {RealPath(folder)};
@@ -107,17 +99,25 @@ std::optional<Digest> ModuleFolders::OfEnvironment(const std::string& prefix) {
   }
   folders.erase("");
   for (const std::string& folder : folders) {
+    package_folders_[folder] = Stamp::Of(folder);
     for (const auto& part : {OfFolder(folder, prefix), OfFolders(EditableFolders(folder))})
       all += part.value_or(Digest()).view();
   }
   return known->second = all.empty() ? std::nullopt : std::optional(Digest::Of({all}));
 }
 
+void ModuleFolders::NoticeInstalls() {
+  const auto is_same = [](const auto& entry) { return Stamp::Of(entry.first) == entry.second; };
+  if (std::ranges::all_of(package_folders_, is_same)) return;
+  package_folders_.clear();
+  known_.clear();
+}
+
 // The folder is a real path, and may be a single module or an archive. An environment may have
 // written its `prefix` into its files, and its large ones change only with their package.
 std::optional<Digest> ModuleFolders::OfFolder(const std::string& folder,
                                               const std::string& prefix) {
-  if (folder.empty() || IsSystemPath(folder)) return std::nullopt;
+  if (folder.empty() || client::IsSystemPath(folder)) return std::nullopt;
   const auto [known, is_new] = known_.try_emplace(folder);
   if (!is_new) return known->second;
   Words modules = S_ISREG(Stamp::Of(folder).mode) ? Words{""} : ModulesIn(folder);

@@ -14,9 +14,6 @@
 
 namespace fanmill::pipeline {
 
-// Returns true if the absolute path lies in a folder that only the operating system fills.
-bool IsSystemPath(const std::string& path);
-
 // Returns the sorted paths of the modules below the folder, relative to it.
 Words ModulesIn(const std::string& folder);
 
@@ -32,6 +29,8 @@ class ModuleFolders {
   std::optional<Digest> OfFolders(const Words& folders);
   // It covers the editable packages too.
   std::optional<Digest> OfEnvironment(const std::string& prefix);
+  // Forgets the digests if a package has appeared in an environment, or has left it.
+  void NoticeInstalls();
 
  private:
   std::optional<Digest> OfFolder(const std::string& folder, const std::string& prefix);
@@ -39,6 +38,7 @@ class ModuleFolders {
   Versions& versions_;
   const IsProduct is_product_;
   std::map<std::string, std::optional<Digest>> known_;
+  std::map<std::string, Stamp> package_folders_;
 };
 
 }  // namespace fanmill::pipeline

@@ -342,6 +342,7 @@ absl::Status Reuse::Describe(NodeId id, rows::Success& success) {
   std::map<std::string, std::string_view> variables;  // The last entry of a name counts.
   for (const std::string& entry : graph_.SettingsOf(id).spec.env())
     variables[entry.substr(0, entry.find('='))] = entry;
+  if (graph_.SettingsOf(id).has_callers_path) variables.erase("PATH");  // Its programs count.
   for (const auto& [name, entry] : variables)
     AddHashed(*success.mutable_variables(), name, Digest::Of({entry}));
   if (const Settings& settings = graph_.SettingsOf(id); settings.spec.has_software())
@@ -377,7 +378,9 @@ bool Reuse::HasFirstFormat(NodeId id, const rows::Success& success) {
 // With the first format, a task on a cluster ignored the sent copy of an editable package, so its
 // products may be wrong. Only a cluster syncs the products of a private folder.
 void Reuse::Upgrade(NodeId id, rows::Success& success) {
-  if (success.key().empty() || !HasFirstFormat(id, success)) return;
+  if (success.key().empty()) return;
+  if (graph_.SettingsOf(id).has_callers_path && !success.has_implied()) DropPath(success);
+  if (!HasFirstFormat(id, success)) return;
   const bool was_local = std::ranges::any_of(success.products(), [this](const rows::Hashed& each) {
     const auto file = record_.files().find(each.name());
     return file != record_.files().end() && file->second.is_unsynced;

@@ -50,6 +50,14 @@ void SetKey(rows::Success& success) {
   success.set_key(Digest::Of(parts).text());
 }
 
+void DropPath(rows::Success& success) {
+  HashedList& variables = *success.mutable_variables();
+  const auto path = std::ranges::find(variables, std::string("PATH"), &rows::Hashed::name);
+  if (path == variables.end()) return;
+  variables.erase(path);
+  SetKey(success);
+}
+
 void AddProducts(const FileSet& products, rows::Success& success) {
   for (const FileAt& product : products) {
     AddHashed(*success.mutable_products(), product.path, product.version.digest);

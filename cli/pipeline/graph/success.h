@@ -20,6 +20,8 @@ inline constexpr char kSoftwareInput[] = "";
 void AddHashed(HashedList& list, const std::string& name, const Digest& digest);
 void AddProducts(const FileSet& products, rows::Success& success);
 void SetKey(rows::Success& success);
+// Removes the value of PATH from the key of a success of an earlier release.
+void DropPath(rows::Success& success);
 
 // Returns the old and the new entry of the first name that differs. A missing one has no digest.
 std::optional<std::pair<rows::Hashed, rows::Hashed>> FirstDifference(const HashedList& last,

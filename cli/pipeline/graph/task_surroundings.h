@@ -1,0 +1,26 @@
+// Decides which variables and environments of the user count for the reuse of a task.
+#ifndef FANMILL_CLI_PIPELINE_GRAPH_TASK_SURROUNDINGS_H_
+#define FANMILL_CLI_PIPELINE_GRAPH_TASK_SURROUNDINGS_H_
+
+#include <map>
+#include <string>
+
+#include "cli/pipeline/file/definition.h"
+#include "lib/client/name_lookup.h"
+
+namespace fanmill::pipeline {
+
+// Returns true if the exported variable is an implied input of a script that names it.
+bool CountsIfNamed(const std::string& name, const Definition& pipeline, const Settings& settings);
+
+// Returns the time zone and the locale, which programs read without naming them. It leaves out
+// their defaults, and two spellings of one locale give one value.
+std::map<std::string, std::string> RegionalSettings(const client::NameLookup& lookup);
+
+// Adds Python's user site, and the active environments for a program that does not show its needs.
+void AddEnvironments(const client::NameLookup& lookup, const Settings& settings,
+                     client::Names& names);
+
+}  // namespace fanmill::pipeline
+
+#endif  // FANMILL_CLI_PIPELINE_GRAPH_TASK_SURROUNDINGS_H_
