@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "lib/command/strict_shell.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/outcome_code.h"
@@ -241,6 +242,9 @@ std::string ErrorLineOf(const TaskOutcome& outcome, const pb::Spec& spec, std::s
   if (err.empty()) return "";
   std::vector<OwnValue> values = OwnValuesOf(spec, payload);
   values.push_back({"host", std::string(host)});
+  if (const std::string_view own = WithoutScriptReports(err);
+      own.find_first_not_of("\n\r ") != own.npos)
+    err = own;  // R288
   // The worker quotes only the lines of a tool.
   return MarkErrorLine(IsTool(spec.handler()) ? err : TakeLastLine(err), values);
 }

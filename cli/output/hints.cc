@@ -99,9 +99,12 @@ std::string EmptySearch(const TaskToExplain& task) {
   const auto is_search = [](const std::string& word) {
     return word.ends_with("grep") || ("/" + word).ends_with("/rg");
   };
-  if (std::ranges::none_of(WordsOfLastCommand(task.spec), is_search)) return "";
-  return "grep exits with 1 if it finds nothing; to count that as a success, add " +
-         OptionToAdd(task.name_of, "--ok-exit", "1");
+  const std::vector<std::string> words = WordsOfLastCommand(task.spec);
+  const std::string cure =
+      "; to count that as a success, add " + OptionToAdd(task.name_of, "--ok-exit", "1");
+  if (std::ranges::any_of(words, is_search)) return "grep exits with 1 if it finds nothing" + cure;
+  return std::ranges::count(words, "diff") > 0 ? "diff exits with 1 if the files differ" + cure
+                                               : "";
 }
 
 std::string UnreadStdin(const TaskToExplain& task) {  // R290

@@ -4,58 +4,196 @@
 #include <initializer_list>
 #include <utility>
 
+#include "lib/command/script_marks.h"
 #include "lib/command/shell_context.h"
+#include "lib/command/shell_quote.h"
 #include "lib/core/retry_on.h"
 
 namespace fanmill {
 namespace {
 
 constexpr int kLastExitCode = 255;
+constexpr size_t kArgumentBytesMax = (128 << 10) - 1;  // the limit of Linux
 
-// The texts for bash are one line, so that its messages have the line numbers of the script.
-//
-// The DEBUG trap runs before each command, while PIPESTATUS still describes the last pipe. The code
-// 141 is that of a writer whose reader has seen enough. A subshell inherits no EXIT trap, and its
-// exit code may be ignored, so it reports a failure by a signal that is harmless to others. The
-// closed stderr keeps the traps out of `set -x`.
-constexpr char kChecks[] =
-    R"sh(_fm_fail() { trap - DEBUG ERR RETURN; _fm_end=1; )sh"
-    R"sh([[ $_fm_ok != *" $1 "* ]] || set -- $_fm_code; )sh"
-    R"sh(((BASH_SUBSHELL == 0)) || kill -URG $$; exit $1; }; )sh"
-    R"sh(_fm_pipe() { while (($# > 1)); do )sh"
-    R"sh([[ $_fm_lax || "$_fm_ok 141 " = *" $1 "* ]] || _fm_fail $1; shift; done; }; )sh"
-    R"sh(_fm_step() { _fm_pipe "$@"; case $BASH_COMMAND in )sh"
-    R"sh('set +e'* | 'set +o errexit') _fm_lax=1;; 'set -e'* | 'set -o errexit') _fm_lax=;; )sh"
-    R"sh(exit | 'exit '*) _fm_end=1;; esac; )sh"
-    R"sh([[ $_fm_at = *:"${!:-}" ]] || _fm_jobs+=" $! "; [[ $_fm_at = $BASH_SUBSHELL:* ]] || )sh"
-    R"sh({ _fm_jobs=; trap '{ _fm_pipe "${PIPESTATUS[@]}"; } 2>&-' EXIT; }; )sh"
-    R"sh(_fm_at=$BASH_SUBSHELL:${!:-}; }; )sh"
-    R"sh(trap '_fm_fail $?' URG; trap '{ _fm_pipe "${PIPESTATUS[@]}"; } 2>&-' RETURN; )sh"
-    R"sh(trap '_fm_last=($? "${PIPESTATUS[@]}"); [[ $_fm_lax ]] || { set +e; )sh"
-    R"sh(_fm_pipe "${_fm_last[@]:1}"; [[ $_fm_ok = *" $_fm_last "* ]] || )sh"
-    R"sh(((_fm_last == 141 && (BASH_SUBSHELL || ${_fm_last[@]: -1} == 0))) || )sh"
-    R"sh(_fm_fail $_fm_last; }' ERR; )sh";
+// Bash gets the prelude, the script and kJudge as arguments, so that its messages have the line
+// numbers of the script.
 constexpr char kRun[] =
-    R"sh(set -uET; trap '{ case ${PIPESTATUS[1]-}/$BASH_SUBSHELL:${!:-}/$BASH_COMMAND in )sh"
-    R"sh(/$_fm_at/[!es]* | /$_fm_at/?[!xe]*) ;; *) _fm_step "${PIPESTATUS[@]}";; esac; } 2>&-' )sh"
-    R"sh(DEBUG; eval "$_fm_script")sh";
-// A script that is only one pipe needs no trap.
-constexpr char kRunOnePipe[] =
-    R"sh(set -u; eval "$_fm_script"$'\n\n''set -- "${PIPESTATUS[@]}"; while (($# > 1)); do )sh"
-    R"sh((($1 == 0 || $1 == 141)) || exit $1; shift; done; exit $1')sh";
+    R"sh(_fm_script=$2 _fm_judge=$3; eval "shift 3; $1"; eval "${_fm_main-$_fm_script}")sh";
+
+// The DEBUG trap runs before each command and each other trap, while PIPESTATUS still describes the
+// last pipe. It notes the command. A function call is costly, so it makes one only for a failure on
+// the left of a pipe, for the code 127, and in a new subshell, which inherits no EXIT trap.
+constexpr char kWatch[] = R"sh(
+_fm_level=0 _fm_n=0 _fm_past= _fm_where= _fm_lax= _fm_end=
+_fm() { eval "$_fm_judge"; _fm "$@"; }
+_fm_step() {
+  [[ ${*:1:$#-2} != *[1-9]* && ${*:$#-1:1} != 127 ]] || _fm pipe "${@:1:$#-1}"
+  ((BASH_SUBSHELL != _fm_level)) || return 0
+  _fm_level=$BASH_SUBSHELL _fm_jobs=([${!:-0}]=)
+  _fm_outer=${_fm_past[_fm_n & 63]} _fm_first=$BASH_COMMAND
+  trap '{ case $? in 0) ;; *) _fm leave $?; esac; }'"$_fm_hide" EXIT
+}
+_fm_answer() { "$@" || exit $(($? == 1 ? 0 : $?)); }
+_fm_return() { return "$1"; }
+trap '_fm stop $(($? > 128 ? 0 : $?))' URG
+trap "{ :; }$_fm_hide" RETURN
+trap '{ _fm error $? "${PIPESTATUS[@]}"; }'"$_fm_hide" ERR
+set -uET
+trap '{ case ${FUNCNAME-}/$(('\
+'${PIPESTATUS[@]/#/+} - ${PIPESTATUS[@]: -1} % 127 || BASH_SUBSHELL - _fm_level)) in '\
+'_fm*|echo/*|wait/*) ;; */1) _fm_step "${PIPESTATUS[@]}" "$_";& *) '\
+'_fm_past[++_fm_n & 63]=$BASH_COMMAND _fm_where[_fm_n & 63]=$LINENO:${FUNCNAME-}'\
+"$_fm_more; esac; }$_fm_hide" DEBUG)sh";
+
+// Further parts of the DEBUG trap, for the scripts that need them.
+constexpr char kKeepLastWord[] = R"sh( _fm_word=$_; : "$_fm_word")sh";
+constexpr char kNoteJob[] = R"sh(; case ${_fm_jobs[${!:-0}]=${_fm_where[_fm_n - 1 & 63]-}:)sh"
+                            R"sh(${_fm_past[_fm_n - 1 & 63]-}} in esac)sh";
+constexpr char kNoteSet[] =
+    R"sh(; case $BASH_COMMAND in "set +e"* | "set +o errexit") _fm_lax=1;; )sh"
+    R"sh("set -e"* | "set -o errexit") _fm_lax=;; esac)sh";
+
+// Bash reads this text only when a trap has found something. The code 141 is that of a writer whose
+// reader has seen enough. The code of a subshell may be ignored, so it reports a failure by a
+// signal that is harmless to others.
+constexpr char kJudge[] = R"sh(
+_fm() { "_fm_on_$1" "${@:2}"; }
+_fm_is_ok() { [[ $_fm_lax || $_fm_ok = *" $1 "* ]]; }
+_fm_counts() { [[ $1 = 1 && ($2 = '(('* || $2 = 'let '*) && $2 = *@(++|--)* && $2 != */* ]]; }
+_fm_on_stop() {
+  trap - DEBUG ERR RETURN; _fm_end=stop
+  [[ $_fm_ok != *" $1 "* ]] || set -- "$_fm_code"
+  ((BASH_SUBSHELL == 0)) || kill -URG $$ 2>&-
+  exit "$1"
+}
+_fm_fail() { # CODE NUMBER_OF_COMMAND [NAME [CURE]]
+  trap - DEBUG; set +x; [[ -z $_fm_hide ]] || exec 2>&87
+  local name=${3:-${_fm_past[$2 & 63]}} line=${_fm_where[$2 & 63]%%:*} test='[ $? = '$1' ]'
+  name=${name#_fm_answer }; name=${name//$'\n'/ }; ((${#name} < 200)) || name=${name::200}...
+  local cure=${4-"if that is no failure, write { $name || ${_fm_left-$test}; }"}
+  [[ $1 != 127 ]] || cure='to test whether a program exists, use command -v'
+  [[ -z $_fm_reports || $name = ': _fm_redirect' ]] ||
+    printf 'fanmill: line %s: exit code %s from %s; %s\n' "$line" "$1" "$name" "$cure" >&2 || :
+  _fm_on_stop "$1"
+}
+# Only simple commands of a pipe are among the past ones, so the script must confirm the name.
+_fm_fail_in_pipe() { # CODE INDEX LENGTH NEWEST
+  local text=${_fm_script//[$' \t\n\\']} newest=$4 last=${_fm_past[$4 & 63]} at name _fm_left=true
+  [[ $text != *"${last//[$' \t\n\\']}|"@(while|for|if|\{|\()* ]] || newest=$(($4 + 1))
+  at=$((newest - $3 + $2 + 1)); name=${_fm_past[at & 63]-}; last=${name//[$' \t\n\\']}
+  if (($2 + 1 < $3)); then last+='|'; else last="|$last"; unset _fm_left; fi
+  [[ $at -le $4 && $name && $text = *"$last"* ]] ||
+    _fm_fail "$1" "$4" "part $(($2 + 1)) of the pipe" \
+      'if that is no failure, write { PART || true; }'
+  while [[ ($1 = 12[05] || $1$name = 1*py*) && $((++at)) -le $4 ]]; do
+    last=${_fm_past[at & 63]#_fm_answer }
+    [[ $last != @(head*|grep\ -*[qm]*) ]] || _fm_fail "$1" "$4" "$name" \
+      "if only a broken pipe has caused that, write { $last && cat >/dev/null; }"
+  done
+  _fm_fail "$1" "$4" "$name"
+}
+_fm_on_pipe() { # PIPESTATUS...
+  local _fm_i=0 _fm_each
+  [[ $BASH_COMMAND != *' _fm_allowed' ]] || return 0
+  for _fm_each; do
+    ((++_fm_i < $# ? _fm_each != 141 : _fm_each == _fm_not_found)) || continue
+    ! _fm_is_ok "$_fm_each" || continue
+    (($# > 1)) || _fm_fail "$_fm_each" $_fm_n
+    _fm_fail_in_pipe "$_fm_each" $((_fm_i - 1)) $# $_fm_n
+  done
+}
+# The DEBUG trap has noted the command a second time, and before that those of a function.
+_fm_on_error() { # CODE PIPESTATUS...
+  local _fm_i=$((_fm_n - 1)) _fm_caller=${_fm_where[_fm_n & 63]#*:}
+  [[ $_fm_lax ]] || set +e
+  if _fm_is_ok "$1" || _fm_counts "$1" "$BASH_COMMAND"; then return 0; fi
+  (($1 != 141 || (BASH_SUBSHELL == 0 && ${@: -1} != 0))) || return 0
+  (($# == 2)) || _fm_fail_in_pipe "$1" $(($# - 2)) $(($# - 1)) $_fm_i
+  [[ $BASH_COMMAND != '( '* ]] || _fm_fail "$1" $_fm_n
+  while [[ ${_fm_where[_fm_i & 63]#*:} != "$_fm_caller" ]]; do
+    ((--_fm_i > _fm_n - 64)) ||
+      _fm_fail "$1" $_fm_n 'a function' 'if that is no failure, write { CALL || true; }'
+  done
+  _fm_fail "$1" $_fm_i
+}
+_fm_on_end() {
+  _fm_end=1
+  ! _fm_counts "$1" "${_fm_past[_fm_n - 2 & 63]}" || exit 0
+  _fm_is_ok "$1" || _fm_fail "$1" $((_fm_n - 2)) '' \
+    'the script ends there; if that is no failure, add a last line: true'
+  exit "$1"
+}
+# Nothing else sees an unset variable in a subshell, or an exit from the $( ) of an argument.
+_fm_on_leave() {
+  local _fm_last=${_fm_past[_fm_n - 2 & 63]-} _fm_name
+  [[ $_fm_end != stop && -z $_fm_lax ]] || return 0
+  if [[ $_fm_last = exit?( *) && $_fm_outer = *@(\$\(|\`)*"${_fm_first%% *}"* &&
+    ${_fm_outer%%[ \$\`]*} != *=* ]]; then
+    _fm_is_ok "$1" || _fm_fail "$1" $((_fm_n - 2)) '' 'to test the code of $( ), assign it first'
+  fi
+  _fm_last=${_fm_last//\\?}
+  while [[ $_fm_last = *\'*\'* ]]; do _fm_last=${_fm_last%%\'*}${_fm_last#*\'*\'}; done
+  while [[ $1 = 1 && $_fm_last = *\$* && $_fm_last != *@(\<\<|\$\(|\`)* ]]; do
+    _fm_last=${_fm_last#*\$}; _fm_name=${_fm_last#\{}; _fm_name=${_fm_name%%[!A-Za-z0-9_]*}
+    [[ $_fm_name != [A-Za-z_]* || $_fm_last = \{"$_fm_name"@(?(:)[-+=]|\[)* ]] ||
+      [[ ${!_fm_name+1} ]] || _fm_on_stop 1
+  done
+}
+_fm_on_job() { # CODE LINE:FUNCTION:COMMAND
+  local _fm_name=${2#*:*:}
+  if _fm_is_ok "$1" || (($1 == 141 || $1 == 143)); then return 0; fi
+  [[ ${_fm_script//[$' \t\n\\']} = *"${_fm_name//[$' \t\n\\']}&"* ]] ||
+    _fm_fail "$1" $_fm_n 'a job that wait awaits' 'if that is no failure, write { JOB || true; } &'
+  _fm_where[_fm_n & 63]=$2
+  _fm_fail "$1" $_fm_n "$_fm_name"
+})sh";
+
 // A script that the shell has aborted must not count as a success.
-constexpr char kCheckEnd[] =
-    R"sh(trap '{ [[ $_fm_end || $_fm_ok != *" $? "* ]] || exit $_fm_code; } 2>&-' EXIT; )sh";
+constexpr char kCheckEnd[] = R"sh(
+trap '{ [[ $_fm_ok != *" $? "* || $_fm_end || ${_fm_past[_fm_n - 1 & 63]-} = exit?( *) ]] ||
+  exit $_fm_code; } 2>&-' EXIT)sh";
+
+// This command lets the traps see the last pipe. It must not complete an unfinished one.
+constexpr char kEnd[] = R"sh(
+_fm_script+=$'\n\ncase $? in 0) exit;; *) _fm end $?; esac')sh";
+
 // A plain `wait` would ignore all exit codes. The script itself may have killed a job: code 143.
-constexpr char kWait[] =
-    R"sh(wait() { local _fm_job; for _fm_job; do _fm_jobs=${_fm_jobs/ $_fm_job }; done; )sh"
-    R"sh([[ ${1-} != [-%]* ]] || _fm_jobs=; if (($# == 0)); then for _fm_job in $_fm_jobs; do )sh"
-    R"sh(builtin wait $_fm_job 2>&- || _fm_pipe ${?/143/0} 0; done; _fm_jobs=; fi; )sh"
-    R"sh(builtin wait "$@" || return; }; )sh";
-// In these respects, bash would silently give another result than dash.
-constexpr char kLikeDash[] =
-    R"sh(if [[ /bin/sh -ef /bin/dash ]]; then set +B; alias echo='echo -e'; )sh"
-    R"sh([[ ${LC_ALL+1} ]] || LC_ALL=C; fi; )sh";
+constexpr char kWait[] = R"sh(
+wait() {
+  local _fm_job
+  for _fm_job; do
+    [[ $_fm_job = *[!0-9]* ]] && _fm_jobs=([${!:-0}]=) || _fm_jobs[10#0$_fm_job]=
+  done
+  if (($# == 0)); then
+    for _fm_job in "${!_fm_jobs[@]}"; do
+      [[ $_fm_job = 0 || -z ${_fm_jobs[_fm_job]} ]] || builtin wait "$_fm_job" 2>&- ||
+        _fm job $? "${_fm_jobs[_fm_job]}"
+    done
+    _fm_jobs=([${!:-0}]=)
+  fi
+  builtin wait "$@" || return
+})sh";
+
+// In these respects, bash would silently give another result than dash, which knows no locale.
+constexpr char kLikeDash[] = R"sh(
+export -n _fm_locale ${_fm_locale+LC_ALL}
+if [[ /bin/sh -ef /bin/dash ]]; then
+  set +B
+  echo() {
+    case ${1-}/$* in
+      -e/* | -[en][en]/*) builtin echo "$@";;
+      *\\[1-7eEuUx]*) /bin/sh -c 'echo "$@"' sh "$@";;
+      *) builtin echo -e "$@";;
+    esac || return
+  }
+  if [[ -z ${LC_ALL+1} ]]; then
+    LC_ALL=C
+  elif [[ $LC_ALL != C && $_fm_script != *LC_ALL* ]]; then
+    _fm_main='_in_c() { local +x LC_ALL=C; eval "$_fm_script"; }; _in_c "$@"'
+  fi
+elif [[ ${_fm_locale-} ]]; then
+  unset LC_ALL
+fi)sh";
 
 bool Has(std::string_view text, std::string_view part) { return text.find(part) != text.npos; }
 
@@ -83,24 +221,67 @@ std::string_view Trimmed(std::string_view script) {
   return script.substr(std::min(script.find_first_not_of(" \t\n"), script.size()));
 }
 
-bool IsOnePipe(std::string_view script) {
-  return !Has(script, "||") &&
-         !HasSign(Trimmed(script), {";", "\n", "(", "`", "&&", "& ", "!", "<<", "wait"});
-}
-
-// Returns false if `sh -eu` notices all failures.
-bool NeedsBash(std::string_view script) {
-  return HasSign(script, {"|", "$(", "`", "<(", ">(", "wait"});
-}
-
-}  // namespace
-
+// Returns false if the script is one command, or a chain of them with && or ||.
 bool HasSeveralCommands(std::string_view script) {
   return HasSign(Trimmed(script), {"|", ";", "\n", "$(", "`", "<(", ">(", "wait"});
 }
 
+// Returns true if the exit code of the script tells all.
+bool IsOneCommand(std::string_view script) {
+  return !HasSeveralCommands(script) && !Has(script, "||") &&
+         !HasSign(script, {"&&", "(", "!", "eval", ". ", "source "});
+}
+
+// Returns true if the script starts one program in a way that all shells read alike.
+bool IsPlainCall(std::string_view script) {
+  constexpr std::string_view kBuiltins =
+      " alias bind builtin caller cd command compgen complete compopt coproc declare dirs disown "
+      "echo enable exec exit export fc getopts hash help history jobs kill let local logout "
+      "mapfile "
+      "popd printf pushd read readarray readonly return set shift shopt suspend test time times "
+      "trap type typeset ulimit umask unset ";
+  script = Trimmed(script);
+  const std::string first(script.substr(0, script.find_first_of(" \t")));
+  return IsOneCommand(script) && !HasSign(script, {"$", "<<", "[", "~", "&>", ">& "}) &&
+         first.find_first_of("='\"\\<>{") == first.npos && !Has(kBuiltins, " " + first + " ");
+}
+
+bool MayTrace(std::string_view script) {
+  for (size_t at = script.find("set -"); at != script.npos; at = script.find("set -", at)) {
+    at = script.find_first_of("x;\n", at);
+    if (at != script.npos && script[at] == 'x') return true;
+  }
+  return false;
+}
+
+std::string LikeSh(std::string_view script) {
+  std::string code = kLikeDash;
+  for (const std::string name : {"GROUPS", "RANDOM", "SECONDS"}) {
+    if (Has(script, name + "=")) code += "\nunset " + name;  // It loses its magic.
+  }
+  return code;
+}
+
+}  // namespace
+
+void AddStartVariables(const std::vector<std::string>& argv, std::vector<std::string>& env) {
+  const auto is_locale = [](const std::string& entry) { return entry.starts_with("LC_ALL="); };
+  if (argv.size() > 1 && argv[0] == kSystemBash && argv[1] == "--posix" &&
+      std::ranges::none_of(env, is_locale))
+    env.insert(env.end(), {"LC_ALL=C", "_fm_locale=1"});
+}
+
+std::string_view WithoutScriptReports(std::string_view err) {
+  while (!err.empty()) {
+    const size_t begin = err.substr(0, err.size() - 1).rfind('\n') + 1;  // npos + 1: the first line
+    if (!err.substr(begin).starts_with(kScriptReport)) break;
+    err = err.substr(0, begin);
+  }
+  return err;
+}
+
 bool MayHideFailure(std::string_view script) {
-  return HasSeveralCommands(script) || HasSign(script, {"$"});
+  return HasSeveralCommands(script) || HasSign(script, {"$", "echo -e"});
 }
 
 StrictShell::StrictShell(const v1::Spec& spec) {
@@ -118,14 +299,20 @@ std::vector<std::string> StrictShell::Wrap(std::vector<std::string> argv,
   for (size_t i = 3; i < argv.size(); ++i) text += (i == 3 ? "\n" : "") + argv[i];
   if (argv.size() == 3) argv.push_back(argv[0]);
   const bool is_sh = !argv[0].ends_with("bash");
-  if (is_sh && ok_codes_.empty() && !NeedsBash(text)) {
-    argv[0] = "/bin/sh";
-    argv[1] = "-euc";
+  if (is_sh && ok_codes_.empty() && IsPlainCall(text)) {
+    argv[0] = "/bin/sh";  // It starts faster.
     return argv;
   }
-  // The script becomes $1.
-  std::string script = std::exchange(argv[2], ForBash(text, is_sh));
-  argv.insert(argv.begin() + 4, std::move(script));
+  const std::string script = std::exchange(argv[2], kRun);
+  std::string prelude = is_sh ? LikeSh(text) : "";
+  if (ok_codes_.empty() && IsOneCommand(text)) {
+    argv.insert(argv.begin() + 4, {prelude + "\nset -u", script, ""});
+  } else {
+    const MarkedScript marked = MarkScript(script);
+    if (!marked.is_unfinished) prelude += kEnd;
+    const bool fits = marked.text.size() <= kArgumentBytesMax;
+    argv.insert(argv.begin() + 4, {prelude + Traps(text), fits ? marked.text : script, kJudge});
+  }
   if (!is_sh) return argv;
   // With these options, bash reads no file and no function of the caller, like /bin/sh.
   if (has_system_bash) {
@@ -135,36 +322,33 @@ std::vector<std::string> StrictShell::Wrap(std::vector<std::string> argv,
     return argv;
   }
   argv[0] = "/bin/sh";
-  std::string for_bash =
-      std::exchange(argv[2], R"(_fm_bash=$1; shift; ! command -v bash >/dev/null || )"
-                             R"(exec bash --posix -pc "$_fm_bash" "$0" "$@"; )" +
-                                 WithoutBash(text));
-  argv.insert(argv.begin() + 4, std::move(for_bash));
+  argv[2] = "_fm_script=$1; shift; ! command -v bash >/dev/null || exec bash --posix -pc " +
+            ShellQuote(kRun) + R"( "$0" "$@"; shift 3; )" + WithoutBash(text);
+  argv.insert(argv.begin() + 4, script);
   return argv;
 }
 
 // Each part costs time, so a script gets only those that it may need.
-std::string StrictShell::ForBash(std::string_view text, bool is_sh) const {
-  // The text behind the script lets bash see the last pipe. It must not complete an unfinished one.
-  const bool is_unfinished = Trimmed(text).ends_with('|') && HasPipe(std::string(text) + "x");
-  if (is_sh && ok_codes_.empty() && !is_unfinished && IsOnePipe(text))
-    return std::string("_fm_script=$1; shift; ") + kLikeDash + kRunOnePipe;
-  std::string code = "_fm_script=$1 _fm_ok=' 0" + ok_codes_ +
-                     " ' _fm_code=" + std::to_string(failure_code_) +
-                     " _fm_at=0: _fm_lax= _fm_end= _fm_jobs=; shift; " + kChecks;
+std::string StrictShell::Traps(std::string_view text) const {
+  std::string code = "\n_fm_ok=' 0" + ok_codes_ + " ' _fm_code=" + std::to_string(failure_code_);
+  code += IsOneCommand(text) ? " _fm_reports=" : " _fm_reports=1";
+  // `wait -n` answers with 127. The closed stderr keeps the traps out of `set -x`.
+  code += Has(text, "wait -") ? " _fm_not_found=0" : " _fm_not_found=127";
+  code += MayTrace(text) ? " _fm_hide=' 2>&-'; exec 87>&2" : " _fm_hide=";
   if (!ok_codes_.empty() || Has(text, "<<")) code += kCheckEnd;
-  if (Has(text, "wait")) code += kWait;
-  if (is_sh) code += kLikeDash;
-  for (const std::string name : {"GROUPS", "RANDOM", "SECONDS"}) {
-    if (is_sh && Has(text, name + "=")) code += "unset " + name + "; ";  // It loses its magic.
+  std::string more = Has(text, "$_") || Has(text, "${_") ? kKeepLastWord : "";
+  if (HasSign(text, {"set +", ". ", "source ", "eval "})) more += kNoteSet;
+  if (Has(text, "wait")) {
+    code += kWait;
+    more += kNoteJob;
   }
-  return code + kRun + (is_unfinished ? "" : R"($'\n\nexit')");
+  return code + "\n_fm_more=" + ShellQuote(more) + kWatch;
 }
 
 // `set -e` cannot go on after a code of ok-exit, so only a single command may end with one.
 std::string StrictShell::WithoutBash(std::string_view text) const {
   const std::string fail = "exit " + std::to_string(failure_code_);
-  std::string code = "_fm_script=$1; shift; command set -o pipefail 2>/dev/null";
+  std::string code = "command set -o pipefail 2>/dev/null";
   if (HasPipe(text)) {
     code +=
         " || { echo 'fanmill: cannot check the pipe of this script, because bash is missing and "

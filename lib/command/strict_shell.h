@@ -15,9 +15,14 @@
 namespace fanmill {
 
 inline constexpr char kSystemBash[] = "/bin/bash";
+// The shell names a failed command and its cure in a line of stderr that begins with this text.
+inline constexpr std::string_view kScriptReport = "fanmill: line ";
 
-// Returns false if the script is one command, or a chain of them with && or ||.
-bool HasSeveralCommands(std::string_view script);
+// Bash starts much faster without a locale. `argv` comes from StrictShell::Wrap, and hides these
+// variables from the script's programs.
+void AddStartVariables(const std::vector<std::string>& argv, std::vector<std::string>& env);
+// Returns stderr without the lines of kScriptReport at its end.
+std::string_view WithoutScriptReports(std::string_view err);
 // Returns false if the strict shell treats the script as /bin/sh does.
 bool MayHideFailure(std::string_view script);
 
@@ -31,7 +36,7 @@ class StrictShell {
   std::vector<std::string> Wrap(std::vector<std::string> argv, bool has_system_bash) const;
 
  private:
-  std::string ForBash(std::string_view text, bool is_sh) const;
+  std::string Traps(std::string_view text) const;
   std::string WithoutBash(std::string_view text) const;
 
   std::string ok_codes_;  // of ok-exit, each behind a blank

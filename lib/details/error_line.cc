@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/command/placeholders.h"
+#include "lib/command/strict_shell.h"
 #include "lib/command/values.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
@@ -131,6 +132,9 @@ size_t FindToolLines(std::string_view err) {
 
 std::string_view LastErrorLine(std::string_view err) {
   err = err.substr(0, FindToolLines(err));
+  // The failed command's own message tells more than the shell's.
+  std::string_view own = WithoutScriptReports(err);
+  if (const std::string_view line = TakeLastLine(own); !line.empty()) return line;
   return TakeLastLine(err);
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/command/script_marks.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/range_set.h"
 
@@ -21,7 +22,7 @@ enum class Host { kWithBash, kWithBashInPath, kWithoutBash, kBusybox };
 
 // Returns the script's output, and then its exit code.
 std::string RunStrictly(const std::string& script, Host host = Host::kWithBash, int ok_code = 0,
-                        const char* shell = "sh") {
+                        const char* shell = "sh", const char* streams = " 2>/dev/null") {
   v1::Spec spec;
   RangeSet codes;
   codes.Add(ok_code);
@@ -31,37 +32,73 @@ std::string RunStrictly(const std::string& script, Host host = Host::kWithBash, 
     argv[0] = "sh";
     argv.insert(argv.begin(), "/bin/busybox");
   }
+  Words env;
+  AddStartVariables(argv, env);
+  argv.insert(argv.begin(), env.begin(), env.end());
+  if (!env.empty()) argv.insert(argv.begin(), "env");
   const std::string line =
-      (host >= Host::kWithoutBash ? "PATH=/none " : "") + ShellQuote(argv) + " 2>/dev/null";
+      (host >= Host::kWithoutBash ? "PATH=/none " : "") + ShellQuote(argv) + streams;
   FILE* const pipe = popen(line.c_str(), "r");
   std::string out;
   for (int c = 0; (c = fgetc(pipe)) != EOF;) out += static_cast<char>(c);
   return out + std::to_string(WEXITSTATUS(pclose(pipe)));
 }
 
+std::string ErrorsOf(const std::string& script) {
+  return RunStrictly(script, Host::kWithBash, 0, "sh", " 2>&1 >/dev/null");
+}
+
 TEST(StrictShell, StopsAtEachHiddenFailure) {
-  for (const std::string script : {"false",
-                                   "false | cat",
-                                   ": $unset",
-                                   ": $unset | cat",
-                                   ": $(false)",
-                                   ": $(false | cat)",
-                                   "x=$(false)",
-                                   ": $(: $(false | cat))",
-                                   "(false | cat)",
-                                   "{ false | cat; } >/dev/null",
-                                   "f() { false | cat; }; f",
-                                   "for i in 1; do false | cat; done",
-                                   "(false; :) | cat",
-                                   "if false | cat; then :; fi",
-                                   "false | while read -r x; do :; done",
-                                   "cat <(false)",
-                                   "false & true & wait",
-                                   "(case a in a) :;; esac); false | cat",
-                                   "trap : EXIT; false | cat",
-                                   ": $((1 / 0)) | cat",
-                                   ": | cat; : $((1 / 0))",
-                                   "set +e; : | cat; set -e; false"}) {
+  for (const std::string script :
+       {"false",
+        "false | cat",
+        ": $unset",
+        ": $unset | cat",
+        ": $(false)",
+        ": $(false | cat)",
+        "x=$(false)",
+        ": $(: $(false | cat))",
+        "(false | cat)",
+        "{ false | cat; } >/dev/null",
+        "f() { false | cat; }; f",
+        "for i in 1; do false | cat; done",
+        "(false; :) | cat",
+        "if false | cat; then :; fi",
+        "false | while read -r x; do :; done",
+        "cat <(false)",
+        "false & true & wait",
+        "false | cat; (:)",
+        "false | cat; f() { :; }",
+        "false | cat & wait",
+        "if :; then { false; :; } |\n cat >/dev/null & fi; wait",
+        "cat >/dev/null <<E\nit's\nE\n: \"${x:-\"a\"}\"; false | cat & wait $!",
+        "eval 'false | cat'",
+        ": $(exit 3)",
+        "f() { exit 3; }; : \"$(f)\"",
+        ": $(cat $unset)",
+        ": $(cat ${unset:?})",
+        "x=$(grep $1 /dev/null | cat)",
+        "set -ex; f() { false | cat; }; f",
+        "x=$(grep $unset /dev/null | cat)",
+        "grep x /none | cat",
+        "grep x </none | cat",
+        "set -o pipefail; grep x /dev/null | cat",
+        "grep x /dev/null | cat; false | cat",
+        "false | cat || echo n",
+        "false | cat || true; false | cat",
+        "diff /dev/null /etc/passwd",
+        "for x in 1; do cat /none; done | cat",
+        "if no-such-program; then :; fi",
+        "./none 2>/dev/null || echo n",
+        "! no-such-program",
+        "P=$P/x",
+        "((1 > 2))",
+        "while read -r x; do :; done </none",
+        "(case a in a) :;; esac); false | cat",
+        "trap : EXIT; false | cat",
+        ": $((1 / 0)) | cat",
+        ": | cat; : $((1 / 0))",
+        "set +e; : | cat; set -e; false"}) {
     for (const Host host : {Host::kWithBash, Host::kWithBashInPath}) {
       for (const std::string& whole : {script, script + "\necho late"}) {
         const std::string result = RunStrictly(whole, host);
@@ -70,24 +107,116 @@ TEST(StrictShell, StopsAtEachHiddenFailure) {
     }
   }
   EXPECT_EQ(RunStrictly("(exit 7) | cat"), "7");
+  EXPECT_EQ(RunStrictly("false | cat & wait"), "1");
   EXPECT_EQ(RunStrictly("echo a |"), "2");
   EXPECT_EQ(RunStrictly("echo {1,2}; (exit 7) | cat", Host::kWithBash, 0, "bash"), "1 2\n7");
 }
 
 TEST(StrictShell, KeepsRightScripts) {
-  for (const char* script :
-       {"yes | head -n 1", "if yes | grep -q y; then echo y; fi", "{ false || true; } | echo y",
-        "x=$(false) || echo y", "echo $(yes | head -n 1)", "{ yes; yes; } | head -n 1",
-        "set +e; false; false | cat; set -e; echo y", "set -eo pipefail; yes | head -n 1; :",
-        "echo $(false && echo n) y", "true | false || echo y", "sleep 9 & kill $!; wait; echo y",
-        "false & wait $! || echo y; wait", "cat <<E | cat\ny\nE", "echo y | cat # comment",
-        "GROUPS=y; echo $GROUPS | cat", "echo y$# | tr -d 0; exit; false"})
+  for (const char* script : {"yes | head -n 1",
+                             "if yes | grep -q y; then echo y; fi",
+                             "{ false || true; } | echo y",
+                             "x=$(false) || echo y",
+                             "echo $(yes | head -n 1)",
+                             "{ yes; yes; } | head -n 1",
+                             "set +e; false; false | cat; set -e; echo y",
+                             "set -eo pipefail; yes | head -n 1; :",
+                             "echo $(false && echo n) y",
+                             "true | false || echo y",
+                             "sleep 9 & kill $!; wait; echo y",
+                             "false & wait $! || echo y; wait",
+                             "cat <<E | cat\ny\nE",
+                             "echo y | cat # comment",
+                             "false | cat || true; echo y",
+                             "{ false | false; } || :\necho y",
+                             "no-such-program || true; echo y",
+                             "grep x /dev/null | wc -l | tr 0 y",
+                             "if echo a | diff /dev/null - | grep -q '^>'; then echo y; fi",
+                             "yes | grep y | head -n 1",
+                             "for x in y n; do [ $x = y ] && echo $x; done | sort",
+                             "i=0; ((i++)); echo y; i=0; ((i++))",
+                             "export P=y:$P Q=\"${Q}:y\"; echo ${P%:}",
+                             "case grep in diff|grep) echo y;; done|x) ;; esac | cat",
+                             "set -- y; eval 'echo $1 | cat'",
+                             "eval false || echo y",
+                             "eval 'cat <<E\ny\nE'",
+                             "x=$(exit 3) || echo y",
+                             "(exit 3) || echo y",
+                             ": y; echo $_",
+                             "x=$(awk 'BEGIN { exit 1 + $i }' && :) || echo y",
+                             "yes | cat >/dev/null & kill $!; echo y",
+                             "echo y | cat & wait $!",
+                             "IFS=; false | cat || true; echo y",
+                             "GROUPS=y; echo $GROUPS | cat",
+                             "echo y$# | tr -d 0; exit; false"})
     EXPECT_EQ(RunStrictly(script), "y\n0") << script;
 }
 
 TEST(StrictShell, HasTheLanguageOfSh) {
-  const std::string script = R"(echo 'a\tb' {1,2}; echo -n x)";
-  EXPECT_EQ(RunStrictly(script + " | cat"), RunStrictly(script));
+  const std::string script = R"(echo 'a\tb' {1,2}; echo '\u0041\101'; echo -n x)";
+  EXPECT_EQ(RunStrictly(script), RunStrictly(script, Host::kWithoutBash));
+}
+
+TEST(StrictShell, HidesItsVariablesFromPrograms) {
+  EXPECT_EQ(RunStrictly("printenv LC_ALL _fm_locale || echo y"), "y\n0");
+}
+
+TEST(StrictShell, HasOneLanguageWithAndWithoutAPipe) {
+  for (const std::string script : {R"(echo -e '\0171')", R"(printf '\x79\n')", "cat <<<y",
+                                   "source /dev/null; echo y", "if [[ -d / ]]; then echo y; fi"}) {
+    EXPECT_EQ(RunStrictly(script), "y\n0") << script;
+    EXPECT_EQ(RunStrictly(script + " | cat"), "y\n0") << script;
+  }
+}
+
+TEST(StrictShell, NamesTheFailedCommandAndACureThatWorks) {
+  struct Case {
+    std::string script, report, command, cure;
+  };
+  const std::string python = "sh -c 'exit 120'";
+  for (Case each : std::vector<Case>{
+           {":\nfalse a\n:", "2: exit code 1 from false a;", "false a",
+            "{ false a || [ $? = 1 ]; }"},
+           {": | false a | grep x | cat", "1: exit code 1 from false a;", "false a",
+            "{ false a || true; }"},
+           {"false a | while read -r x; do :; done", "1: exit code 1 from false a;", "false a",
+            "{ false a || true; }"},
+           {": | false a; :", "1: exit code 1 from false a;", "false a",
+            "{ false a || [ $? = 1 ]; }"},
+           {"f() { return 3; }\nf a", "2: exit code 3 from f a;", "f a", "{ f a || [ $? = 3 ]; }"},
+           {"x=$(false a | cat)", "1: exit code 1 from false a;", "false a",
+            "{ false a || true; }"},
+           {"false a &\n: &\nwait", "1: exit code 1 from false a;", "false a",
+            "{ false a || [ $? = 1 ]; }"},
+           {"false a | cat & wait", "1: exit code 1 from false a;", "false a",
+            "{ false a || true; }"},
+           {":; (exit 3) | cat", "1: exit code 3 from part 1 of the pipe;", "",
+            "{ PART || true; }"},
+           {python + " | head -n 1", "1: exit code 120 from " + python, "",
+            "{ head -n 1 && cat >/dev/null; }"},
+           {"[ a = b ] && :", "1: exit code 1 from [ a = b ];", "", "add a last line: true"}}) {
+    const std::string errors = ErrorsOf(each.script);
+    EXPECT_TRUE(errors.starts_with(std::string(kScriptReport) + each.report)) << errors;
+    EXPECT_NE(errors.find(each.cure + "\n"), errors.npos) << errors;
+    if (each.command.empty()) continue;
+    each.script.replace(each.script.find(each.command), each.command.size(), each.cure);
+    EXPECT_EQ(ErrorsOf(each.script), "0") << each.script;
+  }
+  EXPECT_EQ(ErrorsOf("false"), "1");
+  EXPECT_TRUE(ErrorsOf("set -ex; false").starts_with("++ false\nfanmill: line 1: exit code 1"));
+  EXPECT_EQ(ErrorsOf("true; while read -r x; do :; done </none").find(kScriptReport),
+            std::string::npos);
+  EXPECT_EQ(WithoutScriptReports("own\n" + std::string(kScriptReport) + "1\n"), "own\n");
+}
+
+TEST(StrictShell, MarksNoText) {
+  for (const char* script :
+       {"echo 'a | b &' \"grep | x || true\" \\| eval # a | b &", "cat <<-'E'\na | b &\n\tE\n",
+        "case a in grep|diff) ;; esac", "[[ a || true ]]", "a=(eval b)",
+        "for eval in a; do :; done", "f()\n{ a; } >b", ": $((a | b & c)) P='a:$P'", "a | b & ("})
+    EXPECT_EQ(MarkScript(script).text, script);
+  const std::string deep(100'000, '(');
+  EXPECT_EQ(MarkScript(deep).text, deep);
 }
 
 TEST(StrictShell, GoesOnAfterAnOkExitAndNeverAbortsWithOne) {

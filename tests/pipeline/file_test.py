@@ -107,9 +107,21 @@ class ShellTest(PipelineTest):
                 self.begin(text)
                 self.pipeline("run", code=1)
                 self.assertIn("exit code 7", self.stderr)
-                self.assertIn("{ COMMAND || true; }", self.stderr)
+                self.assertRegex(self.stderr, "line [12]: exit code 7 from .*; if that is no failure")
             self.begin(stage("a", run, shell="/bin/sh", **keys))
             self.assert_runs(1)
+
+    def test_a_failure_names_its_command_and_its_cure(self) -> None:
+        for run, texts in (
+                (":\ncat none | wc -l", ["exit code 1: cat: none: No such file",
+                                        "a: line 2: exit code 1 from cat none; if that is no "
+                                        "failure, write { cat none || true; }"]),
+                ("diff /dev/null /etc/passwd >o", ["if the files differ; to count that as"]),
+                (": $OPTIONAL", ["if it is optional, write ${OPTIONAL-}"])):
+            self.begin(stage("a", run))
+            self.pipeline("run", code=1)
+            for text in texts:
+                self.assertIn(text, self.stderr)
 
     def test_only_a_script_that_could_hide_a_failure_repeats_in_the_strict_shell(self) -> None:
         self.begin("[defaults]\nshell = '/bin/sh'\n"
@@ -149,10 +161,9 @@ class ShellTest(PipelineTest):
     def test_the_hints_name_the_line_for_bash(self) -> None:
         if not os.path.realpath("/bin/sh").endswith("/dash"):
             self.skipTest("/bin/sh is not dash")
-        for run, code in (": &>o", 2), ("[[ 1 ]]", 1):
-            self.begin(stage("a", run))
-            self.pipeline("run", code=code)
-            self.assertIn("the line #!/bin/bash", self.stderr)
+        self.begin(stage("a", ": &>o"))
+        self.pipeline("run", code=2)
+        self.assertIn("the line #!/bin/bash", self.stderr)
 
 
 class ParametersTest(PipelineTest):
@@ -206,7 +217,7 @@ class ProgramTest(PipelineTest):
             for returns in "bin/s", "bin/":
                 self.begin(form("a", PROGRAM, returns=returns)
                            + form("b", "set -e; bin/s >o", returns="o")
-                           + form("c", "set -e; ./gone || :>p", returns="p"))
+                           + form("c", "set -e; ./gone || true; :>p", returns="p"))
                 self.assert_runs(3)
                 self.assert_runs(0)
 

@@ -18,7 +18,9 @@ class LogTest(PipelineTest):
             for number, code in (1, 0), (2, 1):
                 self.shell(f"echo {number} >in")
                 self.assertEqual(self.pipeline("run", code=code), "")
-                self.assertEqual(self.words("cat l/a .fanmill/replaced/l/*"), f"{number} why mine")
+                report = " fanmill: line 1: exit code 1 from grep 1 in > o; .*" if code else ""
+                self.assertRegex(self.words("cat l/a .fanmill/replaced/l/*"),
+                                 f"^{number} why{report} mine$")
             self.assertIn("a failed: exit code 1: why; see l/a", self.stderr)
 
     def test_bash_reads_no_start_file_below_an_ssh_login(self):

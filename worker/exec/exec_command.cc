@@ -199,7 +199,6 @@ void CommandMaker::Activate(std::shared_ptr<const Activation> software) {
   search_path_ = FindVariable(command_.env, "PATH").value_or(kDefaultSearchPath);
   found_name_.clear();
   task_variables_ = command_.env.size();
-  command_.env.resize(task_variables_ + 4);
 }
 
 void CommandMaker::MoveTo(const Workplace* workplace) {
@@ -225,6 +224,8 @@ SpawnFailure CommandMaker::Make(const TaskToRun& task, uint32_t slot) {
   const std::string name = spec_->shell() && !spec_->strict() ? "/bin/sh" : expanded.argv[0];
   if (SpawnFailure failure = FindProgram(name); failure.error != 0) return failure;
   command_.argv = std::move(expanded.argv);
+  command_.env.resize(task_variables_ + 4);
+  if (spec_->strict()) AddStartVariables(command_.argv, command_.env);
   command_.env[task_variables_] = TaskEntry(task);
   command_.env[task_variables_ + 1] = AttemptEntry(task);
   command_.env[task_variables_ + 2] = SlotVariable(slot);
@@ -261,8 +262,9 @@ bool CommandMaker::LacksProgram(const TaskToRun& task, uint32_t slot,
   const bool may_lack = outcome.status == pb::FAILED && outcome.out.empty() &&
                         (outcome.code == kNotFoundCode || outcome.code == kMayNotRunCode);
   // One line, and nothing else.
-  if (!may_lack || outcome.err.find('\n') + 1 != outcome.err.size()) return false;
-  return NamesFirstProgram(outcome.err, Expand(task, slot).argv);
+  const std::string_view err = WithoutScriptReports(outcome.err);
+  if (!may_lack || err.find('\n') + 1 != err.size()) return false;
+  return NamesFirstProgram(std::string(err), Expand(task, slot).argv);
 }
 
 // A program in the client's folder, such as .venv/bin/python, becomes its copy on this host.

@@ -13,12 +13,14 @@
 #include "cli/pipeline/views/phrases.h"
 #include "lib/client/outage.h"
 #include "lib/command/strict_shell.h"
+#include "lib/core/printable.h"
 
 namespace fanmill::pipeline {
 namespace {
 
 // The tasks of a stage are alike, so a few stand for all.
 constexpr size_t kAdvisedTasksMax = 10;
+constexpr size_t kReportBytesMax = 1000;
 
 // Returns a spec with the script and the products that the user has written.
 pb::Spec OwnSpecOf(const Definition& pipeline, const Task& task) {
@@ -37,6 +39,22 @@ bool HasPathOrFolder(const FileSets& sets, const std::string& path) {
       return file.path == path || file.path.starts_with(folder);
     });
   });
+}
+
+// Returns the cure for an unset variable, or the shell's report unless it is the task's error line.
+std::string StrictShellHint(const client::Result& result) {
+  const std::string_view err = result.err;
+  if (const size_t end = err.find(": unbound variable\n"); end != err.npos) {
+    const size_t begin = err.rfind(' ', end) + 1;
+    std::string_view name = err.substr(begin, end - begin);
+    if (name.starts_with('$')) name.remove_prefix(1);
+    return "an unset variable fails the script; if it is optional, write ${" +
+           Printable(name, kTypedBytesShown) + "-}";
+  }
+  const size_t begin = err.find(kScriptReport, WithoutScriptReports(err).size());
+  if (begin == 0 || begin == err.npos) return "";
+  const std::string_view report = err.substr(begin, err.find('\n', begin) - begin);
+  return Printable(report.substr(report.find(' ') + 1), kReportBytesMax);
 }
 
 }  // namespace
@@ -87,14 +105,8 @@ void StageHints::OnFailure(Project& project, NodeId id, const client::Result& re
   for (const Problem& hint : cli::HintsFor(
            {spec, task.payload, result, workers ? &*workers : nullptr, KeyName, was_sent}))
     lines_.try_emplace({stage, hint.cause}, project.pipeline.stages[stage].name + ": " + hint.text);
-  // A command that fails in silence leaves no other trace of the reason.
-  if (spec.strict() && result.status == pb::FAILED && result.err.empty() &&
-      result.error_line.empty() && HasSeveralCommands(ScriptOf(project.pipeline, task))) {
-    lines_.try_emplace({stage, "strict"},
-                       project.pipeline.stages[stage].name +
-                           ": each failed command fails the script, also inside a pipe or $( ); to "
-                           "allow a failure, write { COMMAND || true; }");
-  }
+  if (const std::string hint = spec.strict() ? StrictShellHint(result) : ""; !hint.empty())
+    lines_.try_emplace({stage, "strict"}, project.pipeline.stages[stage].name + ": " + hint);
 }
 
 Words StageHints::Lines() const {

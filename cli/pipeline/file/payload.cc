@@ -62,9 +62,7 @@ size_t PackScript(std::string script, bool has_own_shell, bool has_scratch, NewT
 void RunPackedScript(size_t parts, Settings& settings) {
   Words words = settings.shell.empty() ? Words{"/bin/sh"} : settings.shell;
   const bool has_guard = !settings.has_scratch() && !settings.has_own_shell();
-  std::string join = has_guard ? kJoinGuardedParts : kJoinParts;
-  // The strict shell cannot see a pipe at the end of an eval.
-  if (settings.spec.strict()) join.insert(join.size() - 1, "\n\nexit");
+  const std::string join = has_guard ? kJoinGuardedParts : kJoinParts;
   words.insert(words.end(), {"-c", parts == 1 ? "{2}" : join});
   if (has_guard || parts > 1) words.push_back(words[0]);  // $0
   if (has_guard) words.emplace_back(kMoveAside);

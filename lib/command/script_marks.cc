@@ -1,0 +1,283 @@
+#include "lib/command/script_marks.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace fanmill {
+namespace {
+
+using Text = std::string_view;
+using Texts = std::initializer_list<Text>;
+
+constexpr int kDepthMax = 100;  // It protects the stack.
+constexpr Text kNameLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
+
+bool IsIn(Text word, Texts words) { return std::ranges::find(words, word) != words.end(); }
+
+// Returns the token that ends the compound command, or "" for any other word.
+Text EndOf(Text word) {
+  if (IsIn(word, {"for", "while", "until", "select"})) return "done";
+  if (word == "(") return ")";
+  return word == "if" ? "fi" : word == "case" ? "esac" : word == "{" ? "}" : "";
+}
+
+class Marker {
+ public:
+  explicit Marker(Text script) : script_(script) {}
+
+  MarkedScript Run() {
+    ReadList("");
+    if (is_lost_) return {std::string(script_)};
+    MarkedScript marked{"", is_unfinished_};
+    size_t copied = 0;
+    for (const auto& [at, mark] : marks_) {
+      marked.text.append(script_.substr(copied, at - copied)).append(mark);
+      copied = at;
+    }
+    marked.text += script_.substr(copied);
+    return marked;
+  }
+
+ private:
+  struct Command {
+    Text sign;  // before the command
+    Text first;
+    Text last;
+    Text closer;  // of a compound command
+    bool has_redirection = false;
+  };
+
+  bool Mentions(Texts parts) const {
+    return std::ranges::any_of(parts, [&](Text part) { return script_.find(part) != Text::npos; });
+  }
+  size_t Begin(Text token) const { return token.data() - script_.data(); }
+  size_t End(Text token) const { return Begin(token) + token.size(); }
+  bool AtEnd() const { return is_lost_ || at_ >= script_.size(); }
+  void SkipTo(char end) { at_ = std::min(script_.find(end, at_), script_.size()); }
+  bool Take(Text text) {
+    if (AtEnd() || !script_.substr(at_).starts_with(text)) return false;
+    at_ += text.size();
+    return true;
+  }
+
+  // Reads commands, and returns the token that ends them.
+  Text ReadList(Text end) {
+    if (++depth_ > kDepthMax) is_lost_ = true;
+    Command command;
+    Text pipe;  // the first word of the current pipe
+    if (end == "esac") SkipPattern();
+    while (true) {
+      const Text token = Next();
+      const bool takes_keyword = command.first.empty() || command.last == command.closer;
+      const bool is_end = token.empty() || (token == end && (takes_keyword || end == ")"));
+      if (is_end || IsIn(token, {"\n", ";", "&", "|", "|&", "&&", "||", ";;", ";&", ";;&"}) ||
+          (takes_keyword && IsIn(token, {"then", "do", "else", "elif", "!"}))) {
+        if (token == "\n" && command.first.empty()) continue;
+        if (!command.first.empty()) MarkCommand(command, pipe, token);
+        if (is_end) {
+          is_unfinished_ = command.first.empty() && IsIn(command.sign, {"|", "|&", "&&", "||"});
+          if (token != end) is_lost_ = true;
+          --depth_;
+          return token;
+        }
+        if (token != "|" && token != "|&") pipe = {};
+        if (IsIn(token, {";;", ";&", ";;&"})) SkipPattern();
+        command = {token, {}, {}, {}};
+        continue;
+      }
+      if (token == ")" || (takes_keyword && IsIn(token, {"fi", "done", "esac", "}"})))
+        is_lost_ = true;
+      if (pipe.empty()) pipe = token;
+      ReadArgument(token, command);
+    }
+  }
+
+  void ReadArgument(Text token, Command& command) {
+    const bool takes_keyword =
+        command.first.empty() || command.last == ")" || IsIn(command.first, {"function", "time"});
+    if (command.first.empty()) command.first = token;
+    if (takes_keyword && !EndOf(token).empty()) {
+      if (IsIn(token, {"for", "select"})) Next();  // The variable is no command.
+      token = command.closer = ReadList(EndOf(token));
+    } else if (token == "(" || (takes_keyword && token == "[[")) {  // an array, or a test
+      const Text end = token == "(" ? ")" : "]]";
+      while (!token.empty() && token != end) token = Next();
+      command.closer = token;
+    } else if (token == "<<" || token == "<<-") {
+      const Text sign = std::exchange(token, Next());
+      here_documents_.emplace_back(token, sign == "<<-");
+      command.has_redirection = true;
+    } else {
+      if (token.find_first_of("<>") == 0 || token == "&>") command.has_redirection = true;
+      MarkList(token);
+    }
+    command.last = token;
+  }
+
+  // Stops behind the next pattern of a case, or before its end.
+  void SkipPattern() {
+    for (Text token = Next(); !token.empty() && token != ")"; token = Next()) {
+      if (token != "esac") continue;
+      at_ = Begin(token);
+      return;
+    }
+  }
+
+  bool MayBeFunctionBody(const Command& command) const {
+    return command.sign == "\n" && command.first == "{" && has_functions_;
+  }
+
+  // `next` is the token behind the command.
+  void MarkCommand(const Command& command, Text pipe, Text next) {
+    if (next == "&" && command.sign.starts_with('|') && command.sign != "||" && !kills_) {
+      marks_[Begin(pipe)].insert(0, "{ ");
+      marks_[End(command.last)] += "; }";
+    }
+    if (command.first == "eval" && !exports_functions_) {
+      // A blank would spoil the last line of a here-document in the text.
+      const bool is_joined =
+          !command.has_redirection && Text("'\"").find(command.last.back()) != Text::npos;
+      marks_[End(command.last)].insert(
+          0, std::string(is_joined ? "" : " ") + R"($'\n\n_fm_return $? && :')");
+    }
+    if (reads_pipe_codes_) return;
+    if (!IsIn(EndOf(command.first), {"", ")"}) && command.has_redirection && !reads_code_ &&
+        !MayBeFunctionBody(command) && IsIn(command.sign, {"", "\n", ";", "then", "do", "else"}) &&
+        IsIn(next, {"", "\n", ";"}))
+      marks_[Begin(command.first)].insert(0, ": _fm_redirect; ");
+    if (command.sign == "||" && IsIn(command.first, {"true", ":"}) &&
+        command.first.data() == command.last.data() && next != "|" && next != "&") {
+      marks_[Begin(command.sign)] += " && : _fm_allowed ";
+      marks_[End(command.last)] += " _fm_allowed";
+    }
+    if (next != "|" || has_pipefail_) return;
+    if (command.closer == "done") {
+      const char before = script_[script_.find_last_not_of(" \t", Begin(command.closer) - 1)];
+      if (before == ';' || before == '\n') marks_[Begin(command.closer)] += ":; ";
+    }
+    if (IsIn(command.first, {"grep", "egrep", "fgrep", "rg", "diff", "cmp"}) &&
+        !exports_functions_ && !has_aliases_)
+      marks_[Begin(command.first)] += "_fm_answer ";
+  }
+
+  void MarkList(Text word) {
+    const std::string name(word.substr(0, word.find_first_not_of(kNameLetters)));
+    if (name.empty() || !word.substr(name.size()).starts_with('=') ||
+        word.find_first_of("'\\`(") != Text::npos || word.find(':') == Text::npos)
+      return;
+    for (const std::string& use : {"$" + name, "${" + name + "}"}) {
+      const size_t at = word.find(use);
+      if (at == Text::npos) continue;
+      const Text rest = word.substr(at + use.size());
+      const bool is_last = IsIn(rest, {"", "\""}) && word.substr(0, at).find(':') != Text::npos;
+      if (!is_last && !rest.starts_with(':') && !rest.starts_with("\":")) continue;
+      const size_t begin = Begin(word) + at;
+      if (use.ends_with('}')) {
+        marks_[begin + use.size() - 1] += "-";
+      } else {
+        marks_[begin + 1] += "{";
+        marks_[begin + use.size()] += "-}";
+      }
+    }
+  }
+
+  // Returns the next word or sign, or "" at the end.
+  Text Next() {
+    while (Take(" ") || Take("\t") || Take("\\\n")) continue;
+    if (Take("#")) SkipTo('\n');
+    if (AtEnd()) return script_.substr(script_.size());
+    const size_t begin = at_;
+    if (Take("\n")) {
+      SkipHereDocuments();
+      return script_.substr(begin, 1);
+    }
+    if (Take("((")) {
+      SkipInside(')');
+      SkipInside(')');
+    } else if (Take("<(") || Take(">(")) {
+      ReadList(")");
+    } else if (!std::ranges::any_of(
+                   Texts{";;&", ";;",  ";&", ";",  "&&", "&>", "&",  "||", "|&", "|",
+                         "<<<", "<<-", "<<", "<&", "<",  ">&", ">|", ">",  "(",  ")"},
+                   [this](Text sign) { return Take(sign); })) {
+      while (!AtEnd() && Text(" \t\n;&|<>()").find(script_[at_]) == Text::npos) SkipPart(false);
+    }
+    return script_.substr(begin, std::min(at_, script_.size()) - begin);
+  }
+
+  // Skips one character of a word, or one quotation or substitution.
+  void SkipPart(bool is_quoted) {
+    if (Take("$((")) {
+      SkipInside(')');
+      SkipInside(')');
+    } else if (Take("$(")) {
+      ReadList(")");
+    } else if (Take("${")) {
+      SkipInside('}', is_quoted);
+    } else if (Take("\"")) {
+      SkipInside('"', true);
+    } else if (Take("`") || (!is_quoted && Take("$'"))) {
+      const Text end = script_.substr(at_ - 1, 1);
+      while (!AtEnd() && script_[at_] != end[0]) at_ += script_[at_] == '\\' ? 2 : 1;
+      if (!Take(end)) is_lost_ = true;
+    } else if (!is_quoted && Take("'")) {
+      SkipTo('\'');
+      if (!Take("'")) is_lost_ = true;
+    } else if (!Take("$$")) {
+      at_ += script_[at_] == '\\' ? 2 : 1;
+    }
+  }
+
+  void SkipInside(char end, bool is_quoted = false) {
+    if (++depth_ > kDepthMax) is_lost_ = true;
+    while (!AtEnd() && script_[at_] != end) {
+      if (end == ')' && Take("(")) {
+        SkipInside(')');
+      } else {
+        SkipPart(is_quoted);
+      }
+    }
+    if (!Take({&end, 1})) is_lost_ = true;
+    --depth_;
+  }
+
+  void SkipHereDocuments() {
+    for (auto& [end, drops_tabs] : std::exchange(here_documents_, {})) {
+      std::erase_if(end, [](char c) { return c == '\'' || c == '"' || c == '\\'; });
+      while (!AtEnd()) {
+        while (drops_tabs && Take("\t")) continue;
+        const size_t begin = at_;
+        SkipTo('\n');
+        const Text line = script_.substr(begin, at_ - begin);
+        Take("\n");
+        if (line == end) break;
+      }
+    }
+  }
+
+  const Text script_;
+  // A mark would change what these scripts observe.
+  const bool kills_ = Mentions({"kill"});
+  const bool has_functions_ = Mentions({"()", "( )", "function "});
+  const bool reads_code_ = Mentions({"$?"});
+  const bool reads_pipe_codes_ = Mentions({"PIPESTATUS"});
+  const bool has_aliases_ = Mentions({"alias "});
+  const bool has_pipefail_ = Mentions({"pipefail"});
+  const bool exports_functions_ = Mentions({"export -f", "declare -f", "typeset -f"});
+
+  size_t at_ = 0;
+  int depth_ = 0;
+  bool is_lost_ = false;
+  bool is_unfinished_ = false;
+  std::vector<std::pair<std::string, bool>> here_documents_;  // They begin on the next line.
+  std::map<size_t, std::string> marks_;                       // by their place in the script
+};
+
+}  // namespace
+
+MarkedScript MarkScript(std::string_view script) { return Marker(script).Run(); }
+
+}  // namespace fanmill

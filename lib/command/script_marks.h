@@ -1,0 +1,29 @@
+// Prepares a script for the traps of the strict shell, which cannot see how its commands are
+// joined. No line moves. Pure.
+//
+//   a | b &              { a | b; } &                     A subshell checks the pipe.
+//   eval TEXT            eval TEXT + a last command       The traps see a pipe that ends TEXT.
+//   a | b || true        a | b && : MARK || : MARK        The script allows each failure.
+//   grep x | b           _fm_answer grep x | b            The code 1 is an answer.
+//   for ...; done | b    for ...; :; done | b             The last turn counts like the others.
+//   { a; } <f            : MARK; { a; } <f                No command is to blame for a missing f.
+//   P=/x:$P              P=/x:${P-}                       A list may be empty.
+#ifndef FANMILL_LIB_COMMAND_SCRIPT_MARKS_H_
+#define FANMILL_LIB_COMMAND_SCRIPT_MARKS_H_
+
+#include <string>
+#include <string_view>
+
+namespace fanmill {
+
+struct MarkedScript {
+  std::string text;
+  bool is_unfinished = false;  // It ends with |, && or ||.
+};
+
+// The text stays as it is if its quotes, brackets or keywords do not match.
+MarkedScript MarkScript(std::string_view script);
+
+}  // namespace fanmill
+
+#endif  // FANMILL_LIB_COMMAND_SCRIPT_MARKS_H_
