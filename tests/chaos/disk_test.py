@@ -202,19 +202,24 @@ class Calls(DiskTest):
         await self.full_disk("sink", "edquot", "disk quota exceeded")
 
     async def test_the_variables_of_a_batch_wait_for_a_full_disk(self):
-        await self.full_disk("ventilator", "enospc", "No space left on device", "-secrets/2")
+        await self.start(ventilator=[self.faults("ventilator", "enospc", call="write", count=0,
+                                                 switched=True)])
+        self.switch(True)
+        batch = asyncio.create_task(self.submit(1))
+        self.assertTrue(await until(lambda: "-secrets/1: No space left" in self.log("ventilator")))
+        self.switch(False)
+        await self.expect_whole(await batch)
 
-    async def full_disk(self, role, error, words, file=""):
+    async def full_disk(self, role, error, words):
         await self.start(**{role: [self.faults(role, error, call="write", count=0,
                                                switched=True)]})
         batch = await self.submit(1, 100)
         await self.await_ok(batch, 5)
         self.switch(True)
-        # The first write for a batch with variables is that of their file.
-        other = asyncio.create_task(self.submit(2, options=[] if file else ["--clean-env"]))
+        other = asyncio.create_task(self.submit(2, options=["--clean-env"]))
         self.assertTrue(await until(lambda: words in self.log(role)))
         self.assertRegex(self.log(role), r"event=journal text=.*/" + JOURNALS[role] +
-                         rf"\.db{file}: {words}; free some space on that disk")
+                         rf"\.db: {words}; free some space on that disk")
         self.switch(False)
         await self.expect_whole(batch)
         await self.expect_whole(await other)

@@ -61,7 +61,7 @@ class TemporaryTest(Case):
             self.pipeline("submit")
             self.until(lambda: self.runs().count(task) == 2)
             self.kill_driver()
-            (self.folder / f"hold-{task}").unlink()
+            (self.folder / f"hold-{task}").rmdir()
         self.finish("first:a", "second:a")
         self.assertEqual(self.names("first"), [])
 
@@ -111,7 +111,9 @@ class OptionsTest(Case):
             self.await_quiet()
             self.assertIn("why b; see logs/b", self.pipeline("wait", code=1).stderr)
             for name in "ab":
-                self.assertTrue(self.text(f"logs/{name}") == f"{numbers}why {name}\n")
+                own, _, report = self.text(f"logs/{name}").partition("fanmill: line 1: ")
+                self.assertTrue(own == f"{numbers}why {name}\n")
+                self.assertEqual(report.startswith("exit code 1 from [ b = a ]"), name == "b")
                 (self.work / "logs" / name).unlink()
             self.assertEqual([path.name for path in self.work.glob("core*")], ["core-b"])
             self.assertEqual(len(self.text("core-b").split()), 999)
@@ -197,7 +199,8 @@ class HaltTest(Case):
         self.await_quiet()
         self.assertLess(len(self.text("../many").split()), 300)
         for failure in self.status()["failures"]:
-            self.assertRegex(f"{failure['id']} {failure['cause']}", r"^many:\d+ exit code 1$")
+            self.assertRegex(f"{failure['id']} {failure['cause']}",
+                             r"^many:\d+ exit code 1: .* from \[ -e mended \];")
         self.assertEqual((self.runs(), self.names("first")), (["first:a"], products))
 
     def assert_completes(self, *repeated):
@@ -246,7 +249,7 @@ class HaltTest(Case):
         self.pipeline("submit", "--halt", "now,fail=1")
         self.until(lambda: len(self.runs()) == 2)
         self.kill_driver()
-        (self.folder / "hold-first:a").unlink()
+        (self.folder / "hold-first:a").rmdir()
         self.await_quiet()
         self.pipeline("wait", code=3)
         self.assertEqual([failure["id"] for failure in self.status()["failures"]], ["first:a"])

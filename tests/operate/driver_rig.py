@@ -43,11 +43,11 @@ class Pipeline:
 
     def hold(self, *tasks):
         for task in tasks:
-            (self.folder / f"hold-{task}").touch()
+            (self.folder / f"hold-{task}").mkdir(exist_ok=True)  # A file would be an input.
 
     def release(self):
         for hold in self.folder.glob("hold-*"):
-            hold.unlink()
+            hold.rmdir()
 
     def runs(self):
         return sorted((self.folder / "runs").read_text().split())

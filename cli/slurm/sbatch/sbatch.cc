@@ -15,6 +15,7 @@
 #include "cli/doctor/ready_offers.h"
 #include "cli/fleet/jobs/demand.h"
 #include "cli/fleet/jobs/jobs_view.h"
+#include "cli/fleet/jobs/search_path.h"
 #include "cli/output/follow.h"
 #include "cli/slurm/base/notice_detour.h"
 #include "cli/slurm/query/jobs.h"
@@ -199,6 +200,8 @@ void PrintHints(cli::Submission& job) {
 }  // namespace
 
 absl::StatusOr<int> Sbatch(const Call& call) {
+  // A job has its own commands of Slurm, so no host must compare them with those of the caller.
+  if (const char* path = std::getenv("PATH")) SetOwnVariable("PATH=" + fleet::WithoutAsSlurm(path));
   const absl::StatusOr<Script> script = ReadScript(call.options);
   absl::StatusOr<Request> job = script.ok() ? ReadRequest(call.options, *script) : script.status();
   if (!job.ok()) return job.status();

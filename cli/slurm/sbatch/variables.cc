@@ -209,9 +209,7 @@ Variables AddVariables(client::Cluster& cluster, Request& job) {
   sent.emplace("PWD", OwnVariable("PWD"));
   // `scontrol show job` prints it.
   sent["FANMILL_SLURM_SCRIPT"] = job.script.path.empty() ? "(null)" : job.script.path;
-  for (Variables* each : {&unnamed, &sent}) {
-    if (each->contains("PATH")) (*each)["PATH"] = fleet::WithoutAsSlurm((*each)["PATH"]);
-  }
+  if (sent.contains("PATH")) sent["PATH"] = fleet::WithoutAsSlurm(sent["PATH"]);
   if (MayResetPath(job.script.text)) AddCommandFunctions(sent);
 
   // The start of the job unsets all variables of Slurm, so these take another way.
