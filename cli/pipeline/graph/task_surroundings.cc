@@ -33,7 +33,7 @@ std::string LocaleOf(const client::NameLookup& lookup, const char* category) {
 }  // namespace
 
 bool CountsIfNamed(const std::string& name, const Definition& pipeline, const Settings& settings) {
-  const std::string entry = absl::StrCat(name, "=", OwnVariable(name.c_str()));
+  const std::string entry = absl::StrCat(name, "=", OwnVariable(name));
   const auto starts = [&entry](std::string_view prefix) { return entry.starts_with(prefix); };
   const auto is_in_key = [&name](const std::string& own) { return VariableName(own) == name; };
   return std::ranges::none_of(kUncountedPrefixes, starts) && VariableForTask(entry) &&
