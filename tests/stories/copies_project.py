@@ -122,7 +122,7 @@ class Project:
                       "run": f"cat notes/merge {stem['count']}* >@"}}
 
     def script(self, stage, keys):
-        """The task prints its name. It waits if it is the first to find the file hold.STAGE.
+        """The task prints its name. It waits if it is the first to find the folder hold.STAGE.
 
         The script computes these paths, so they are no implied inputs.
         """

@@ -173,12 +173,12 @@ class Story:
         self.transcript += [self.project.write(f"notes/{stage}"), f"hold a task of {stage}"]
         self.save()
         hold, held = self.home / f"hold.{stage}", self.home / "held"
-        hold.touch()
+        hold.mkdir()  # A file would be an input of the tasks.
         first = self.start_run(*runs[0])
         until(lambda: held.exists() or first.poll() is not None)
         assert held.exists(), f"no task of {stage} has run: {self.finish(first)}"
         second = self.finish(self.start_run(*runs[1]))
-        held.unlink()
+        held.rmdir()
         outcome = self.finish(first)
         if outcome.code == 0:  # This run has ended last, so it has seen all writes.
             checks.check_products(self.project.tasks(runs[0][0].name, runs[0][1]), self.files())
