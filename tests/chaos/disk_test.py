@@ -206,7 +206,7 @@ class Calls(DiskTest):
                                                  switched=True)])
         self.switch(True)
         batch = asyncio.create_task(self.submit(1))
-        self.assertTrue(await until(lambda: "-secrets/1: No space left" in self.log("ventilator")))
+        self.assertTrue(await until(lambda: "-secrets/1: no space left" in self.log("ventilator")))
         self.switch(False)
         await self.expect_whole(await batch)
 

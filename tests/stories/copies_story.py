@@ -64,7 +64,7 @@ class Story:
                 self.transcript.append(f"# {event.__name__}")
                 event()
         finally:
-            (self.home / "held").unlink(missing_ok=True)
+            shutil.rmtree(self.home / "held", ignore_errors=True)
             for process in self.processes:
                 process.kill()
                 process.wait()
