@@ -107,15 +107,16 @@ class ShellTest(PipelineTest):
                 self.begin(text)
                 self.pipeline("run", code=1)
                 self.assertIn("exit code 7", self.stderr)
-                self.assertRegex(self.stderr, "line [12]: exit code 7 from .*; if that is no failure")
+                self.assertRegex(self.stderr,
+                                 "line [12]: exit code 7 from .*; if that is no failure")
             self.begin(stage("a", run, shell="/bin/sh", **keys))
             self.assert_runs(1)
 
     def test_a_failure_names_its_command_and_its_cure(self) -> None:
         for run, texts in (
                 (":\ncat none | wc -l", ["exit code 1: cat: none: No such file",
-                                        "a: line 2: exit code 1 from cat none; if that is no "
-                                        "failure, write { cat none || true; }"]),
+                                         "a: line 2: exit code 1 from cat none; if that is no "
+                                         "failure, write { cat none || true; }"]),
                 ("diff /dev/null /etc/passwd >o", ["if the files differ; to count that as"]),
                 (": $OPTIONAL", ["if it is optional, write ${OPTIONAL-}"])):
             self.begin(stage("a", run))

@@ -80,7 +80,8 @@ class Secrets(TeamTest):
         file, = self.holders()
         file.write_bytes(file.read_bytes()[:-1] + b"x")
         self.restart("ventilator")
-        self.assertIn("lost the file with its variables", self.fanmill("wait", batch, code=3).stderr)
+        self.assertIn("lost the file with its variables",
+                      self.fanmill("wait", batch, code=3).stderr)
         self.until(lambda: not self.holders())
         del self.env["TOKEN"]
         self.assert_refused(2, "TOKEN is not set", "retry", "--cancelled", batch)
