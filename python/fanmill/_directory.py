@@ -128,7 +128,8 @@ class _Files:
         words = [word for word in words if "\0" not in word and not os.path.isabs(word)]
         folders = [path for place in places for word in words
                    if os.path.isdir(f"{self._folder}/{(path := os.path.join(place, word))}")]
-        places = tuple(dict.fromkeys(map(os.path.normpath, (*places, *folders))))[:_PLACES_MAX]
+        unique = dict.fromkeys(os.path.normpath(each) for each in (*places, *folders))
+        places = tuple(unique)[:_PLACES_MAX]
         for place, word in itertools.product(places, words):
             if self.is_cut or not (path := self._file_at(f"{place}/{word}")):
                 continue
