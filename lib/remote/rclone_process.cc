@@ -18,6 +18,7 @@
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/os/stop_signals.h"
 #include "lib/remote/replies.h"
 #include "lib/remote/temporary_folder.h"
 #include "lib/transfer/file_fault.h"
@@ -101,7 +102,10 @@ RcloneProcess::~RcloneProcess() {
 }
 
 absl::Status RcloneProcess::Launch(const ProgramCall& call) {
-  std::packaged_task<void()> start([&] { process_ = StartWithAnyLoader(call); });
+  std::packaged_task<void()> start([&] {
+    process_ = StartWithAnyLoader(call);
+    BlockAllSignals();  // This thread would discard a SIGCHLD that another one awaits.
+  });
   const std::future<void> started = start.get_future();
   try {
     parent_ = std::thread([start = std::move(start), released = released_.get_future()]() mutable {
