@@ -100,6 +100,10 @@ END
   { printf 'FILE\tPACKAGE\tSOURCE\tVERSION\n'; sort "$work/sources"; } |
     awk -F '\t' '{printf "%-28s %-22s %-16s %s\n", $1, $2, $3, $4}'
 } >"$licences/README"
+# Packages of one source have the same notice. tar stores the bytes of hard links only once.
+find "$licences" -type f -exec sha256sum {} + | sort | while read -r sum file; do
+  if [ "$sum" = "${last_sum:-}" ]; then ln -f "$first" "$file"; else last_sum=$sum first=$file; fi
+done
 
 loader=$(patchelf --print-interpreter libexec/fanmill)
 chmod 755 "lib/${loader##*/}"
