@@ -62,7 +62,7 @@ fuzz_target(slices 10000 fanmill_core)
 fuzz_target(door 10000 fanmill_address)
 fuzz_target(people 10000 fanmill_address)
 fuzz_target(ticket 10000 fanmill_address)
-fuzz_target(kept_run 3000 fanmill_journal nlohmann_json::nlohmann_json)
+fuzz_target(kept_run 3000 fanmill_journal fanmill_part_file nlohmann_json::nlohmann_json)
 # The library of these files would link all roles, and the engine reads their counters for each input.
 target_sources(kept_run_fuzz PRIVATE ../../cli/local/failed_tasks.cc ../../cli/local/run_facts.cc
                ../../cli/local/run_progress.cc ../../cli/output/text_file.cc)
