@@ -46,10 +46,11 @@ class Private(executor_rig.PrivateTest):
     @executor_rig.needs("joblib")
     def test_joblib_passes_the_option_to_its_own_executor(self):
         joblib, backend = map(importlib.import_module, ["joblib", "fanmill.joblib"])
-        self.addCleanup(backend._idle.clear)
         (make_venv("env") / "joblib").symlink_to(joblib.__path__[0])
         with joblib.parallel_backend("fanmill", n_jobs=2, software="env"):
             names = joblib.Parallel()([joblib.delayed(imported)("installed")])
+        _, (pool, _) = backend._idle.popitem()
+        pool.shutdown()  # A dropped executor would still write to the folder while that is deleted.
         self.assertEqual(names, ["of the venv"])
 
 
