@@ -182,8 +182,15 @@ class QueryTest(SlurmTest):
         job = self.sbatch("-H", "--wrap=true")
         for line in (f"squeue -p gpu -j {job}", "squeue -p fanmill", "sacct -M all"):
             self.ask(line)
-        for line in ("squeue -p gpu", "squeue -M far", "sacct -M far", "scancel -M far --me"):
+        for line in ("squeue -p gpu", "squeue -M far", "sacct -M far"):
             self.assertIn("is ignored", self.slurm("sh", "-c", line).stderr)
+
+    def test_scancel_refuses_to_widen_its_selection(self):
+        job = self.sbatch("-H", "--wrap=true")
+        self.assertIn("would spare none",
+                      self.slurm("sh", "-c", "! scancel -M far --me").stderr)
+        self.assertEqual(self.queue(), {str(job): "PD"})
+        self.ask(f"scancel -M far {job}")
 
     def test_a_cancel_ends_a_row_only_with_its_last_process(self):
         job = self.sbatch("-a", "3,5,7,9", "--wrap", STUBBORN)

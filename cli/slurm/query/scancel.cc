@@ -118,6 +118,11 @@ absl::Status Scancel(const Call& call) {
     return absl::InvalidArgumentError(
         "No job identification provided; pass a job id, --name NAME, --user USER or --me");
   }
+  if (ids->empty() && !name.has_value() && NamesOnlyOthers(call, "clusters")) {
+    return Refusal(
+        "Fanmill has all jobs in one cluster, so --clusters would spare none of them; select jobs "
+        "by their ids or names, or omit that option");
+  }
   const auto cluster = cli::Connect(call.cluster);
   if (!cluster.ok()) return cluster.status();
 
@@ -131,7 +136,6 @@ absl::Status Scancel(const Call& call) {
   absl::StatusOr<std::vector<Job>> jobs = ReadJobs(**cluster, selection);
   if (!jobs.ok()) return jobs.status();
   if (!state.empty()) KeepState(state, *jobs);
-  if (!jobs->empty()) WarnOfIgnoredFilters(call, selection);
   return CancelJobs(**cluster, *std::move(jobs));
 }
 

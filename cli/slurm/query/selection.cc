@@ -97,14 +97,16 @@ std::vector<std::string> OwnersFor(client::Cluster& cluster,
   return owners;
 }
 
+bool NamesOnlyOthers(const Call& call, const char* option) {
+  const Words names = SplitLists(call.options.All(option));
+  const auto is_ours = [](const std::string& name) { return name == kPartition || name == "all"; };
+  return !names.empty() && std::ranges::none_of(names, is_ours);
+}
+
 void WarnOfIgnoredFilters(const Call& call, const Selection& selection) {
   if (call.is_captured || !selection.ids.empty()) return;
   for (const char* option : {"partitions", "clusters"}) {
-    const Words names = SplitLists(call.options.All(option));
-    const auto is_ours = [](const std::string& name) {
-      return name == kPartition || name == "all";
-    };
-    if (names.empty() || std::ranges::any_of(names, is_ours)) continue;
+    if (!NamesOnlyOthers(call, option)) continue;
     cli::Say(absl::StrCat("--", option, " is ignored, so this command includes the jobs of all ",
                           option, "; select jobs by their ids or names"));
   }

@@ -30,6 +30,9 @@ absl::StatusOr<std::vector<JobName>> ParseJobNames(const std::vector<std::string
 // the owner of the caller's jobs, which differs with a ticket.
 std::vector<std::string> OwnersFor(client::Cluster& cluster, const std::vector<std::string>& lists);
 
+// Returns true if this option names partitions or clusters, and Fanmill's is not among them.
+bool NamesOnlyOthers(const Call& call, const char* option);
+
 // Prints a notice if -p or -M would leave jobs out on Slurm. An engine gets none, because it
 // searches the list for its own ids.
 void WarnOfIgnoredFilters(const Call& call, const Selection& selection);
