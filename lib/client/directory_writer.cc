@@ -8,6 +8,7 @@
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/files/paths.h"
+#include "lib/os/variables_file.h"
 #include "lib/software/members.h"
 
 namespace fanmill::client {
@@ -32,9 +33,10 @@ DirectoryWriter::DirectoryWriter(pb::Spec& spec)
   if (spec.inherits()) outside_.emplace(spec);
   // A sent script uses what it uses here, so the lookup sees the directory in any case.
   const std::string folder = fanmill::RealPath(spec.cwd());
-  const auto is_foreign = [folder, outside = OutsideFiles(spec)](const std::string& script) {
-    return !IsWithin(script, folder) && outside.IsOfEachHost(script);
-  };
+  const auto is_foreign =
+      [folder, home = fanmill::RealPath(OwnVariable("HOME"))](const std::string& script) {
+        return !IsWithin(script, folder) && IsOfEachHost(script, home);
+      };
   lookup_.emplace(spec, NameLookup::Options{folder, false, is_foreign});
   room_bytes_ = kSpecBytesMax - std::min(kSpecBytesMax, spec.ByteSizeLong() + kLaterTermsBytes);
   if (spec.group() == 0) AddWords(paths_.WordsOfCommand());
@@ -141,7 +143,7 @@ void DirectoryWriter::AddFile(const std::string& path) {
   if (!file.has_value()) return;
   ++listed_;
   room_bytes_ -= path.size() + kNamedFileBytes;
-  if (!file->sha256().empty()) hashed_bytes_ += file->size();
+  hashed_bytes_ += WhollyHashedBytes(*file);
   *directory_->add_files() = *std::move(file);
 }
 

@@ -170,6 +170,7 @@ void NameLookup::AddSourced(ScriptWords& words, Places& places, int depth) {
 void NameLookup::AddCandidate(const PathCandidate& word, const Places& places, Walk& walk,
                               Places& scripts) {
   walk.names.has_python |= BaseName(word.text).starts_with("python");
+  walk.names.has_r |= BaseName(word.text) == "R" || BaseName(word.text) == "Rscript";
   const std::string function = absl::StrCat(std::string(kFunctionPrefix), word.text, "%%");
   if (values_.contains(function)) {
     walk.names.variables.insert(function);
@@ -178,6 +179,7 @@ void NameLookup::AddCandidate(const PathCandidate& word, const Places& places, W
   // A file in the folder may have the name of a program, so the latter gets a name of its own.
   if (const std::string* const program = FindProgram(word.text)) {
     const Place file = {word.word + kInPath, *program};
+    if (IsVisible(file.path)) walk.names.programs.insert(file.path);
     if (AddFile(file, {.path = "", .kind = PathKind::kCode}, walk)) scripts.push_back(file);
   }
   static const Places root(1);

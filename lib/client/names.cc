@@ -1,7 +1,5 @@
 #include "lib/client/names.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <functional>
@@ -11,6 +9,7 @@
 #include "lib/client/named_variables.h"
 #include "lib/files/paths.h"
 #include "lib/software/members.h"
+#include "lib/transfer/directory.h"
 
 namespace fanmill::client {
 namespace {
@@ -35,7 +34,9 @@ void Names::Add(const std::string& name, const NamedPath& named) {
 void Names::Add(const Names& other) {
   for (const auto& [name, named] : other.paths) Add(name, named);
   variables.insert(other.variables.begin(), other.variables.end());
+  programs.insert(other.programs.begin(), other.programs.end());
   has_python |= other.has_python;
+  has_r |= other.has_r;
   has_compiled_program |= other.has_compiled_program;
 }
 
@@ -54,10 +55,7 @@ std::string EnvironmentOf(const std::string& path) {
   const std::string_view bin =
       BaseName(FolderOf(path)) == "bin" ? FolderOf(path) : std::string_view(path);
   const std::string prefix(BaseName(bin) == "bin" ? FolderOf(bin) : bin);
-  const auto has = [&prefix](const char* name) {
-    return access((prefix + name).c_str(), F_OK) == 0;
-  };
-  return has("/pyvenv.cfg") || has("/conda-meta") ? prefix : "";
+  return IsEnvironment(prefix) ? prefix : "";
 }
 
 bool IsCodeFile(const std::string& path) {

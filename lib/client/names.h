@@ -30,7 +30,9 @@ struct Names {
 
   std::map<std::string, NamedPath> paths;  // by the words that name them
   std::set<std::string> variables;
+  std::set<std::string> programs;  // The user's PATH finds these paths, which may be links.
   bool has_python = false;
+  bool has_r = false;
   bool has_compiled_program = false;  // of the user's, outside of an environment
 };
 

@@ -18,21 +18,8 @@
 namespace fanmill::client {
 namespace {
 
-constexpr std::string_view kFoldersOfEachHost[] = {"/bin",   "/boot", "/dev", "/etc",  "/lib",
-                                                   "/lib64", "/nix",  "/opt", "/proc", "/run",
-                                                   "/sbin",  "/snap", "/sys", "/usr",  "/var"};
-
 bool IsBelow(const std::string& path, const std::string& folder) {
   return folder.size() > 1 && IsWithin(path, folder);
-}
-
-bool IsInEnvironment(std::string_view folder) {
-  for (; folder.size() > 1; folder = FolderOf(folder)) {
-    if (access(JoinPath(folder, "pyvenv.cfg").c_str(), F_OK) == 0 ||
-        access(JoinPath(folder, "conda-meta").c_str(), F_OK) == 0)
-      return true;
-  }
-  return false;
 }
 
 }  // namespace
@@ -47,7 +34,7 @@ void OutsideFiles::AddFile(const std::string& path) {
   std::optional<pb::NamedFile> file = DescribeFile("", path);
   if (!file.has_value()) return;
   ++usage.files;
-  if (!file->sha256().empty()) usage.hashed_bytes += file->size();
+  usage.hashed_bytes += WhollyHashedBytes(*file);
   found_.push_back(*std::move(file));
 }
 
@@ -60,20 +47,12 @@ bool OutsideFiles::IsUsers(const std::string& path) const {
     return false;
   const std::string real = fanmill::RealPath(path);
   const pb::Software& software = spec_.software();
-  if (IsOfEachHost(real) || IsBelow(real, fanmill::RealPath(software.folder()))) return false;
+  if (IsOfEachHost(real, home_) || IsBelow(real, fanmill::RealPath(software.folder())))
+    return false;
   // Installers put their compiled programs beside the user's scripts.
   if (IsBelow(real, home_ + "/.local/bin") && !IsCodeFile(real)) return false;
   return software.image().empty() ||
          std::ranges::any_of(software.mounts(), std::bind_front(IsWithin, std::string_view(path)));
-}
-
-// The hidden files of a home are settings, keys and the work of installers.
-bool OutsideFiles::IsOfEachHost(const std::string& path) const {
-  if (IsInEnvironment(FolderOf(path))) return true;
-  if (!IsBelow(path, home_))
-    return std::ranges::any_of(kFoldersOfEachHost,
-                               std::bind_front(IsWithin, std::string_view(path)));
-  return path.starts_with(home_ + "/.") && !IsWithin(path, home_ + "/.local/bin");
 }
 
 }  // namespace fanmill::client

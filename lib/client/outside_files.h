@@ -22,8 +22,6 @@ class OutsideFiles {
   void AddFile(const std::string& path);
   // Returns the files that were added since the last call.
   std::vector<pb::NamedFile> Take();
-  // The path has no links.
-  bool IsOfEachHost(const std::string& path) const;
 
  private:
   struct Usage {

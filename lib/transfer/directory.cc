@@ -2,10 +2,13 @@
 
 #include <glob.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <climits>
 #include <filesystem>
+#include <fstream>
+#include <functional>
 #include <iterator>
 #include <system_error>
 #include <utility>
@@ -27,6 +30,11 @@ namespace {
 
 constexpr size_t kSearchedValueBytesMax = 64 << 10;  // of a tool's task
 constexpr size_t kGlobMatchesMax = 1024;
+constexpr uint64_t kWhollyHashedBytesMax = 16 << 20;
+constexpr uint64_t kSampleBytes = 4096;
+constexpr std::string_view kFoldersOfEachHost[] = {"/bin",   "/boot", "/dev", "/etc",  "/lib",
+                                                   "/lib64", "/nix",  "/opt", "/proc", "/run",
+                                                   "/sbin",  "/snap", "/sys", "/usr",  "/var"};
 
 // The upper half is equal in all containers of a machine, and the lower half outlasts a reboot.
 uint64_t MachineId() {
@@ -38,6 +46,13 @@ uint64_t MachineId() {
 std::string WithoutLinks(const std::filesystem::path& path) {
   std::error_code error;
   return std::filesystem::canonical(path, error);
+}
+
+std::string HomeOf(const pb::Spec& spec) {
+  for (const std::string& entry : spec.caller_env()) {
+    if (entry.starts_with("HOME=/")) return WithoutLinks(entry.substr(entry.find('/')));
+  }
+  return "";
 }
 
 std::vector<std::string> UnwrittenWords(const std::vector<std::string>& argv) {
@@ -94,15 +109,38 @@ std::optional<pb::NamedFile> DescribeFile(const std::string& folder, const std::
   file.set_path(name);
   file.set_size(std::filesystem::file_size(path, error));
   if (error) return std::nullopt;
-  if (file.size() > kComparedFileBytesMax) return file;
-  const std::string bytes = SmallFileText(path, kComparedFileBytesMax);
-  if (bytes.size() == file.size()) file.set_sha256(Sha256(bytes));
+  const bool is_large = file.size() > kWhollyHashedBytesMax;
+  const uint64_t piece_bytes = is_large ? kSampleBytes : file.size();
+  std::string bytes(is_large ? 3 * piece_bytes : piece_bytes, '\0');
+  std::ifstream stream(path);
+  for (uint64_t i = 0; i * piece_bytes < bytes.size(); ++i)
+    stream.seekg((file.size() - piece_bytes) * i / 2).read(&bytes[i * piece_bytes], piece_bytes);
+  if (stream) file.set_sha256(Sha256(bytes));
   return file;
 }
 
 bool HasBytesOf(const pb::NamedFile& own, const pb::NamedFile& listed) {
   return own.size() == listed.size() &&
          (listed.sha256().empty() || own.sha256() == listed.sha256());
+}
+
+uint64_t WhollyHashedBytes(const pb::NamedFile& file) {
+  return file.size() > kWhollyHashedBytesMax || file.sha256().empty() ? 0 : file.size();
+}
+
+bool IsEnvironment(std::string_view folder) {
+  return access(JoinPath(folder, "pyvenv.cfg").c_str(), F_OK) == 0 ||
+         access(JoinPath(folder, "conda-meta").c_str(), F_OK) == 0;
+}
+
+// The hidden files of a home are settings, keys and the work of installers.
+bool IsOfEachHost(const std::string& path, const std::string& home) {
+  for (std::string_view folder = FolderOf(path); folder.size() > 1; folder = FolderOf(folder)) {
+    if (IsEnvironment(folder)) return true;
+  }
+  if (home.size() > 1 && IsWithin(path, home))
+    return path.starts_with(home + "/.") && !IsWithin(path, home + "/.local/bin");
+  return std::ranges::any_of(kFoldersOfEachHost, std::bind_front(IsWithin, std::string_view(path)));
 }
 
 std::string ProgramPath(const std::string& absolute) {
@@ -122,7 +160,10 @@ std::vector<std::string> MatchesOfGlob(const std::string& pattern) {
 }
 
 NamedPaths::NamedPaths(const pb::Spec& spec)
-    : spec_(spec), template_(RecipeOf(spec)), directory_(WithoutLinks(spec.cwd())) {}
+    : spec_(spec),
+      template_(RecipeOf(spec)),
+      directory_(WithoutLinks(spec.cwd())),
+      home_(HomeOf(spec)) {}
 
 std::vector<std::string> NamedPaths::WordsOfCommand() const {
   std::vector<std::string> argv(spec_.argv().begin(), spec_.argv().end());
@@ -154,6 +195,15 @@ std::vector<std::string> NamedPaths::FilesOf(const std::string& word) const {
       files.push_back(*std::move(file));
   }
   return files;
+}
+
+std::vector<std::string> NamedPaths::FileInHome(const std::string& word) const {
+  const std::string path = word.starts_with('/') && home_.size() > 1 ? WithoutLinks(word) : "";
+  std::error_code error;
+  if (path.empty() || !IsWithin(path, home_) || path.starts_with(home_ + "/.") ||
+      !std::filesystem::is_regular_file(path, error) || IsOfEachHost(path, home_))
+    return {};
+  return {path};
 }
 
 // A lone * is more often a product, or a pattern of `case`.

@@ -12,6 +12,7 @@ REAL_PYTHON = pathlib.Path(sys.executable).resolve()
 VENV = (f"(v=../%s; mkdir -p $v/bin $v/{PACKAGES}; ln -s {REAL_PYTHON} $v/bin/python; "
         f"echo home = {REAL_PYTHON.parent} >$v/pyvenv.cfg)")
 ENVIRONMENT = "a software venv or conda environment"
+SHIM = r"""printf '#!/bin/sh\nexec ~/$(cat ~/version)/bin/python "$@"'"""
 PRINT = "echo 'print(%s)'"
 HERE = {"scratch": False}
 PYTHON = f"{REAL_PYTHON} -B"
@@ -44,6 +45,15 @@ EDITS = {
     "the user site": (
         stage("a", f"{PYTHON} -c 'import m' >t", None, "t"), f"mkdir -p ../.local/{PACKAGES}",
         f"{PRINT} >../.local/{PACKAGES}/m.py", "a software Python's user site"),
+    "the Python behind a shim": (
+        stage("a", "PATH=~/shims:$PATH; python3 -Bc 'import m' >t", None, "t"),
+        f"{VENV % 'v'}; mkdir ../shims; echo v >../version; {SHIM} >../shims/python3; "
+        "chmod +x ../shims/python3", f"{PRINT} >../v/{PACKAGES}/m.py",
+        "a software Python's packages"),
+    "the user library of R": (
+        stage("a", "Rscript() { cat ~/R/*/*/p/R/$1; }; Rscript p.rdb >t", None, "t"),
+        "mkdir -p ../R/x86_64-pc-linux-gnu-library/4.2/p/R",
+        "echo %s >../R/x86_64-pc-linux-gnu-library/4.2/p/R/p.rdb", "a software R's user library"),
     "a folder of sys.path": (
         stage("a", f"{PYTHON} s.py >t", "s.py", "t"),
         "mkdir ../own; echo \"import sys; sys.path.insert(0, '$TOP/own'); import m\" >s.py",

@@ -290,7 +290,7 @@ client::NameLookup ImpliedInputs::NewLookup(NodeId task) {
 client::Names ImpliedInputs::NamesOf(NodeId id) {
   const TaskNode& task = graph_.task(id);
   Names names = NamesOfScripts(id);
-  AddEnvironments(LookupOf(id), graph_.SettingsOf(id), names);
+  AddEnvironments(LookupOf(id), graph_.SettingsOf(id), folders_, names);
   if (!task.each.empty()) {
     const bool is_folder = S_ISDIR(Stamp::Of(PathIn(folder_, task.each)).mode);
     names.Add(task.each, {task.each, is_folder ? PathKind::kFolder : PathKind::kData});

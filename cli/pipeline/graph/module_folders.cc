@@ -13,10 +13,14 @@
 #include "cli/pipeline/file/script.h"
 #include "lib/client/names.h"
 #include "lib/files/paths.h"
+#include "lib/os/subprocess.h"
 #include "lib/software/members.h"
+#include "lib/transfer/directory.h"
 
 namespace fanmill::pipeline {
 namespace {
+
+constexpr Duration kPythonStartMax = std::chrono::minutes(2);
 
 // The names of Python, Perl and R. The METADATA of a Python package has its version.
 constexpr std::string_view kModuleEndings[] = {".py", ".so",  ".zip", ".egg",    ".pm",
@@ -94,6 +98,8 @@ std::optional<Digest> ModuleFolders::OfEnvironment(const std::string& prefix) {
     if (path.ends_with(".json")) PackValue(BaseName(path), all);
   }
   std::set<std::string> folders = {RealPath(prefix + "/lib/R/library")};
+  for (const std::string& path : MatchesOfGlob(WithEscapes(prefix) + "/*-library/*"))  // of ~/R
+    folders.insert(RealPath(path));
   for (const std::string& path : PathsIn(prefix + "/lib")) {
     if (BaseName(path).starts_with("py")) folders.insert(RealPath(path + "/site-packages"));
   }
@@ -104,6 +110,19 @@ std::optional<Digest> ModuleFolders::OfEnvironment(const std::string& prefix) {
       all += part.value_or(Digest()).view();
   }
   return known->second = all.empty() ? std::nullopt : std::optional(Digest::Of({all}));
+}
+
+const std::string& ModuleFolders::PrefixOf(const std::string& python, const std::string& folder) {
+  const auto [known, is_new] = prefixes_.try_emplace({python, folder});
+  if (!is_new) return known->second;
+  const absl::StatusOr<ProgramResult> answer =
+      RunProgram({.argv = {python, "-I", "-c", "import sys; sys.stdout.write(sys.prefix)"},
+                  .directory = folder},
+                 kPythonStartMax);
+  if (answer.ok() && answer->code == 0 && answer->output.starts_with('/') &&
+      !client::IsSystemPath(answer->output + "/lib"))
+    known->second = answer->output;
+  return known->second;
 }
 
 void ModuleFolders::NoticeInstalls() {

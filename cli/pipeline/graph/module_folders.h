@@ -29,6 +29,9 @@ class ModuleFolders {
   std::optional<Digest> OfFolders(const Words& folders);
   // It covers the editable packages too.
   std::optional<Digest> OfEnvironment(const std::string& prefix);
+  // Asks the Python, as it starts in that folder, where it is installed. Returns "" for the
+  // system's, and if it gives no answer.
+  const std::string& PrefixOf(const std::string& python, const std::string& folder);
   // Forgets the digests if a package has appeared in an environment, or has left it.
   void NoticeInstalls();
 
@@ -39,6 +42,7 @@ class ModuleFolders {
   const IsProduct is_product_;
   std::map<std::string, std::optional<Digest>> known_;
   std::map<std::string, Stamp> package_folders_;
+  std::map<std::pair<std::string, std::string>, std::string> prefixes_;
 };
 
 }  // namespace fanmill::pipeline

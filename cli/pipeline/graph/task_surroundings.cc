@@ -1,6 +1,7 @@
 #include "cli/pipeline/graph/task_surroundings.h"
 
 #include <algorithm>
+#include <set>
 #include <string_view>
 
 #include "absl/strings/ascii.h"
@@ -8,8 +9,10 @@
 #include "absl/strings/str_replace.h"
 #include "cli/pipeline/graph/file_version.h"
 #include "lib/command/caller_variables.h"
+#include "lib/files/paths.h"
 #include "lib/os/subprocess.h"
 #include "lib/os/variables_file.h"
+#include "lib/software/members.h"
 
 namespace fanmill::pipeline {
 namespace {
@@ -28,6 +31,25 @@ std::string LocaleOf(const client::NameLookup& lookup, const char* category) {
     if (!name.empty()) return name == "posix" ? "c" : absl::StrReplaceAll(name, {{"-", ""}});
   }
   return "c";
+}
+
+// Returns the user's Pythons outside of an environment. The shims of pyenv, asdf and mise stand for
+// the programs of a Python that they choose themselves.
+std::set<std::string> PythonsOf(const client::Names& names, const std::string& folder) {
+  std::set<std::string> pythons;
+  const auto add = [&](const std::string& path) {
+    const std::string_view name = BaseName(path);
+    if (name.starts_with("python") && name.find_first_not_of("0123456789.", 6) == name.npos) {
+      if (client::EnvironmentOf(path).empty()) pythons.insert(path);
+    } else if (BaseName(FolderOf(path)) == "shims") {
+      pythons.insert(JoinPath(FolderOf(path), "python3"));
+    }
+  };
+  std::ranges::for_each(names.programs, add);
+  for (const auto& [name, named] : names.paths) {
+    if (named.kind == client::NamedPath::Kind::kCode) add(PathIn(folder, named.path));
+  }
+  return pythons;
 }
 
 }  // namespace
@@ -55,7 +77,7 @@ std::map<std::string, std::string> RegionalSettings(const client::NameLookup& lo
 }
 
 void AddEnvironments(const client::NameLookup& lookup, const Settings& settings,
-                     client::Names& names) {
+                     ModuleFolders& folders, client::Names& names) {
   using Kind = client::NamedPath::Kind;
   if (settings.spec.has_software()) return;
   for (const char* variable : {"VIRTUAL_ENV", "CONDA_PREFIX"}) {
@@ -65,6 +87,15 @@ void AddEnvironments(const client::NameLookup& lookup, const Settings& settings,
                 {client::ShortestPath(lookup.folder(), prefix), Kind::kEnvironment});
     }
   }
+  for (const std::string& python : PythonsOf(names, lookup.folder())) {
+    const std::string prefix =
+        folders.PrefixOf(python, settings.has_scratch() ? "/" : lookup.folder());
+    if (!prefix.empty())
+      names.Add("Python's packages",
+                {client::ShortestPath(lookup.folder(), prefix), Kind::kEnvironment});
+  }
+  if (names.has_r)
+    names.Add("R's user library", {lookup.ValueOf("HOME") + "/R", Kind::kEnvironment});
   // A venv hides the user site, unless it was made with --system-site-packages.
   const auto hides_user_site = [&lookup](const auto& entry) {
     return entry.second.kind == Kind::kEnvironment &&

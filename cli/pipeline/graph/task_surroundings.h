@@ -6,6 +6,7 @@
 #include <string>
 
 #include "cli/pipeline/file/definition.h"
+#include "cli/pipeline/graph/module_folders.h"
 #include "lib/client/name_lookup.h"
 
 namespace fanmill::pipeline {
@@ -17,9 +18,10 @@ bool CountsIfNamed(const std::string& name, const Definition& pipeline, const Se
 // their defaults, and two spellings of one locale give one value.
 std::map<std::string, std::string> RegionalSettings(const client::NameLookup& lookup);
 
-// Adds Python's user site, and the active environments for a program that does not show its needs.
+// Adds the packages that Python and R find by themselves, and the active environments for a program
+// that does not show its needs.
 void AddEnvironments(const client::NameLookup& lookup, const Settings& settings,
-                     client::Names& names);
+                     ModuleFolders& folders, client::Names& names);
 
 }  // namespace fanmill::pipeline
 
