@@ -19,7 +19,7 @@ from ._futures.values.modules import is_users
 from ._identity import identity_of
 from ._named_words import Task, strings_in, words_of_script
 from ._outside_files import (FILES_MAX, GLOBS_MAX, HASHED_BYTES_MAX, SCRIPT_BYTES_MAX, OutsideFiles,
-                             helpers_of, is_script_at, is_within)
+                             describe_file, helpers_of, is_script_at, is_within)
 from ._parcel import Item
 
 _TASKS_MAX = 256
@@ -65,6 +65,15 @@ def describe_directory(spec: pb.Spec, items: object, encode: Callable[[Any], byt
                 files.add_outside(words)
         spec.directory.is_incomplete = (files.is_cut or files.has_only_scripts
                                         or len(items) > _TASKS_MAX)
+
+
+def files_of_command(spec: pb.Spec) -> list[str]:
+    """Returns the paths of the files that the command and its scripts use."""
+    folder = os.fsdecode(spec.cwd) or os.getcwd()
+    bare = pb.Spec(handler="exec", argv=spec.argv, shell=spec.shell, env=spec.env,
+                   cwd=os.fsencode(folder), inherits=True)
+    describe_directory(bare, None, bytes, is_function=False)
+    return [os.path.join(folder, os.fsdecode(file.path)) for file in bare.directory.files]
 
 
 def _words_of(spec: pb.Spec, value: bytes, number: int) -> list[str]:
@@ -183,13 +192,11 @@ class _Files:
             return
         self._listed += 1
         with contextlib.suppress(OSError):
-            entry = files.add(path=name, size=os.path.getsize(f"{self._folder}/{path}"))
-            if entry.size <= HASHED_BYTES_MAX:
-                import hashlib  # most batches name no file
-                entry.sha256 = hashlib.sha256(data := self._read(path, entry.size)).digest()
-                self._hashed_bytes += entry.size
-                if is_script:
-                    self._add_helpers(path, os.fsdecode(data[:SCRIPT_BYTES_MAX]))
+            entry, content = describe_file(self._folder, path)
+            files.append(entry)
+            self._hashed_bytes += len(content)
+            if is_script:
+                self._add_helpers(path, os.fsdecode(content[:SCRIPT_BYTES_MAX]))
 
     def _add_helpers(self, script: str, text: str) -> None:
         """The other files that a script names may be its outputs."""

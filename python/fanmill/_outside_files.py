@@ -16,6 +16,7 @@ FILES_MAX = 256
 GLOBS_MAX = 16
 HASHED_BYTES_MAX = 16 << 20  # of one file; a list also ends when it has hashed so much
 SCRIPT_BYTES_MAX = 256 << 10
+_SAMPLE_BYTES = 4096
 _ENDINGS = (".sh", ".bash", ".py", ".r", ".pl", ".rb", ".jl", ".js", ".awk")
 _FOLDERS_OF_EACH_HOST = {"bin", "boot", "dev", "etc", "lib", "lib64", "nix", "opt", "proc", "run",
                          "sbin", "snap", "sys", "usr", "var"}
@@ -77,11 +78,8 @@ class OutsideFiles:
             return
         self._paths.add(path)
         with contextlib.suppress(OSError):
-            file = pb.NamedFile(path=os.fsencode(path), size=os.path.getsize(path))
-            if file.size <= HASHED_BYTES_MAX and os.access(path, os.R_OK):
-                import hashlib  # most batches name no file
-                file.sha256 = hashlib.sha256(_start_of(path, file.size)).digest()
-                self._hashed_bytes[is_code] += file.size
+            file, hashed = describe_file("", path)
+            self._hashed_bytes[is_code] += len(hashed)
             self._files[is_code] += 1
             yield file
 
@@ -148,6 +146,23 @@ class OutsideFiles:
 
     def _value_of(self, variable: str) -> str:
         return self._named.get(variable) or os.environ.get(variable) or ""
+
+
+def describe_file(folder: str, name: str) -> tuple[pb.NamedFile, bytes]:
+    """Also returns the content of a small file. The hash of a large one covers three samples."""
+    import hashlib  # most batches name no file
+    path = os.path.join(folder, name)
+    entry = pb.NamedFile(path=os.fsencode(name), size=os.path.getsize(path))
+    with contextlib.suppress(OSError), open(path, "rb") as file:
+        if entry.size <= HASHED_BYTES_MAX:
+            entry.sha256 = hashlib.sha256(content := file.read(entry.size)).digest()
+            return entry, content
+        samples = hashlib.sha256()
+        for number in range(3):
+            file.seek((entry.size - _SAMPLE_BYTES) * number // 2)
+            samples.update(file.read(_SAMPLE_BYTES))
+        entry.sha256 = samples.digest()
+    return entry, b""
 
 
 def is_script_at(path: str) -> bool:

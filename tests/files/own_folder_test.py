@@ -122,11 +122,26 @@ class OwnFolderTest(FilesTest):
         self.assertIn("its 'in/256' may differ",
                       self.fanmill("exec", "sh", "-c", "cat in/*", code=127).stderr)
 
-    def test_compares_a_large_file_by_its_size(self) -> None:
+    def test_a_file_of_the_home_beyond_the_list_is_refused(self) -> None:
+        home = self.folder / "user"
+        self.env["HOME"] = str(home)
+        for path in home / "ref", home / ".rc", self.folder / "data":
+            self.write(path, "a\n")
+        self.start_clone()
+        self.assert_unfit(f"its '{home}/ref' may differ", "cat", stdin=f"{home}/ref\n")
+        done = self.wait("cat", home / "ref", stdin=f"{home}/.rc\n{self.folder}/data\n")
+        self.assertEqual(done.stdout, "a\n" * 4)
+
+    def test_compares_a_large_file_by_its_size_and_three_samples(self) -> None:
         self.write("large", b"")
         os.truncate(self.work / "large", 16 * MIB + 1)
         self.start_clone()
         self.wait("test", "-s", ":::", "large")
+        for offset in 0, 8 * MIB, 16 * MIB:
+            with open(self.work / "large", "r+b", buffering=0) as file:
+                os.pwrite(file.fileno(), b"x", offset)
+                self.assert_unfit(DIFFERS.format("large"), "test", "-s", ":::", "large")
+                os.pwrite(file.fileno(), b"\0", offset)
         os.truncate(self.work / "large", 17 * MIB)
         self.assert_unfit(DIFFERS.format("large"), "test", "-s", ":::", "large")
 

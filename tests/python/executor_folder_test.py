@@ -116,6 +116,16 @@ class Clone(executor_rig.HostsTest):
             self.assertRaisesRegex(fanmill.TaskFailed, "(?s)'data' differs.*cwd=", cat, [name])
         self.assertEqual(cat(["data"], cwd="."), [b"old"])
 
+    def test_a_batch_compares_samples_of_a_large_file(self) -> None:
+        for root in self.folder / "copy", self.home:
+            (root / "large").write_bytes(bytes(range(251)) * 70_001)
+        self.start_host("h1", home=self.folder / "copy")
+        list(self.cluster.map(fanmill.Command("ls"), ["large"], on="h1"))
+        with open("large", "r+b") as file:
+            os.pwrite(file.fileno(), b"other", 251 * 35_000)
+        with self.assertRaisesRegex(fanmill.TaskFailed, "'large' differs"):
+            list(self.cluster.map(fanmill.Command("ls"), ["large"], on="h1"))
+
     def test_a_batch_compares_the_files_behind_its_words(self) -> None:
         self.write("data", "new")
         self.write("late.py", "VERSION = 'new'")

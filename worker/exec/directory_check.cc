@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <ctime>
+#include <filesystem>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "lib/core/printable.h"
@@ -57,7 +59,10 @@ SpawnFailure DirectoryCheck::CheckListed() {
   }
   for (const auto& files = spec_.directory().files(); compared_ < files.size(); ++compared_) {
     const pb::NamedFile& file = files[compared_];
-    if (file.path().starts_with('/')) continue;  // OutsideCheck compares it.
+    if (file.path().starts_with('/')) {  // OutsideCheck compares it.
+      for (std::string& path : paths_->FileInHome(file.path())) equal_.insert(std::move(path));
+      continue;
+    }
     const Stamp stamp = Stamp::Of(JoinPath(spec_.cwd(), file.path()));
     if (stamp != differing_ || differing_.is_young || difference_.empty())
       difference_ = DifferenceOf(file);
@@ -70,8 +75,12 @@ SpawnFailure DirectoryCheck::CheckListed() {
 
 SpawnFailure DirectoryCheck::CheckUnlisted(const std::vector<std::string>& words) const {
   for (const std::string& word : words) {
-    for (const std::string& path : paths_->FilesOf(word)) {
-      if (equal_.contains(path) || !NeedsComparison(JoinPath(spec_.cwd(), path))) continue;
+    std::vector<std::string> files = paths_->FilesOf(word);
+    // A host with its own directory is likely to have its own home too.
+    if (files.empty()) files = paths_->FileInHome(word);
+    for (const std::string& path : files) {
+      if (equal_.contains(path) || !NeedsComparison(std::filesystem::path(spec_.cwd()) / path))
+        continue;
       return Refusal(absl::StrCat("its ", PathText(path), " may differ from the submitter's"));
     }
   }
