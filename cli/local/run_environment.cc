@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 #include <set>
 #include <string>
@@ -18,8 +17,9 @@
 #include "absl/strings/str_split.h"
 #include "cli/base/own_command.h"
 #include "lib/client/earlier_outputs.h"
+#include "lib/client/name_lookup.h"
 #include "lib/client/named_variables.h"
-#include "lib/command/named_words.h"
+#include "lib/client/own_variables.h"
 #include "lib/core/gpu_names.h"
 #include "lib/files/paths.h"
 #include "lib/os/subprocess.h"
@@ -38,8 +38,6 @@ constexpr std::string_view kSessionPrefixes[] = {
     "_=",       "SHLVL=",    "PWD=",    "OLDPWD=", "PATH=", "TERM=",  "COLUMNS=", "LINES=",
     "DISPLAY=", "HOSTNAME=", "TMPDIR=", "SSH_",    "XDG_",  "SLURM_", "FANMILL_"};
 constexpr size_t kDigestBytes = 8;
-constexpr size_t kWordsLookedUpMax = 64;
-constexpr size_t kScriptStartBytes = 256;
 
 bool IsProgramFile(const std::string& path) {
   std::error_code error;
@@ -56,22 +54,11 @@ std::string FolderOfProgram(const std::string& name, const std::string& search_p
   return "";
 }
 
-// Returns the words of the command, and those at the start of its scripts: "#!/usr/bin/env
-// python3".
-std::vector<std::string> PossiblePrograms(const pb::Spec& spec) {
-  std::vector<std::string> names;
-  for (const NamedWord& word : NamedWords(ArgumentsOf(spec))) {
-    if (names.size() >= kWordsLookedUpMax) break;
-    if (word.text.find('/') == std::string::npos) {
-      names.push_back(word.text);
-    } else if (const auto path = client::RealPath(spec.cwd(), word.text); IsProgramFile(path)) {
-      std::string start(kScriptStartBytes, '\0');
-      start.resize(std::ifstream(path).read(start.data(), kScriptStartBytes).gcount());
-      if (!start.starts_with("#!")) continue;
-      for (const NamedWord& inner : NamedWords({"sh", "-c", start})) names.push_back(inner.text);
-    }
-  }
-  return names;
+// Returns the paths of the user's programs that the command and its scripts find in this PATH.
+std::set<std::string> OwnPrograms(pb::Spec spec, const std::string& search_path) {
+  spec.add_env("PATH=" + search_path);
+  client::NameLookup lookup(spec, {client::RealPath(spec.cwd(), ".")});
+  return lookup.OfCommand(client::WordsOfArguments(ArgumentsOf(spec))).programs;
 }
 
 bool BringsItsPath(const pb::Spec& spec) {
@@ -82,7 +69,10 @@ bool BringsItsPath(const pb::Spec& spec) {
 // Returns "" if both values of PATH give the same programs.
 std::string OtherProgram(const pb::Spec& spec, const std::string& then, const std::string& now) {
   if (then == now || BringsItsPath(spec)) return "";
-  for (const std::string& name : PossiblePrograms(spec)) {
+  std::set<std::string> programs = OwnPrograms(spec, then);
+  programs.merge(OwnPrograms(spec, now));
+  for (const std::string& path : programs) {
+    const std::string name = std::filesystem::path(path).filename();
     const std::string first = FolderOfProgram(name, then);
     const std::string second = FolderOfProgram(name, now);
     if (first == second || first.empty() || second.empty()) continue;
@@ -112,19 +102,8 @@ std::string OtherVariables(const pb::Spec& spec, const RunFacts& facts) {
   std::ranges::set_symmetric_difference(*facts.digests, OwnDigests(facts),
                                         std::back_inserter(changes));
   if (changes.empty()) return "";
-  std::vector<std::string> files;
-  for (const NamedWord& word : NamedWords(ArgumentsOf(spec))) {
-    if (files.size() >= kWordsLookedUpMax) break;
-    const std::string folder = FolderOfProgram(word.text, facts.search_path);
-    const bool is_own = !folder.empty() && folder != "/usr/bin" && folder != "/bin";
-    if (is_own) files.push_back(JoinPath(folder, word.text));
-    std::error_code error;
-    const std::string path = client::RealPath(spec.cwd(), word.text);
-    if (std::filesystem::is_regular_file(path, error)) files.push_back(path);
-  }
-  for (const std::string& path : spec.files().sent())
-    files.push_back(client::RealPath(spec.cwd(), path));
-  std::set<std::string> read = client::NamedVariables(facts.words, files);
+  std::set<std::string> read = client::NamesInCommand(spec);
+  read.merge(client::NamedVariables(facts.words, {}));
   read.insert(std::begin(kInfluentialNames), std::end(kInfluentialNames));
   for (const std::string& entry : spec.env()) read.erase(entry.substr(0, entry.find('=')));
   for (const std::string& name : spec.secrets()) read.erase(name);

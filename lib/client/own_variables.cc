@@ -4,15 +4,16 @@
 #include <filesystem>
 #include <fstream>
 
-#include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "lib/client/connection.h"
+#include "lib/client/name_lookup.h"
 #include "lib/client/named_variables.h"
 #include "lib/command/caller_variables.h"
 #include "lib/command/values.h"
 #include "lib/core/secrets.h"
+#include "lib/files/paths.h"
 #include "lib/os/subprocess.h"
 #include "lib/os/variables_file.h"
+#include "lib/software/members.h"
 
 namespace fanmill::client {
 
@@ -21,21 +22,24 @@ std::set<std::string> NamesInCommand(const pb::Spec& spec, const std::string& mo
   const auto values = spec.packed() ? UnpackValues(more) : std::nullopt;
   for (const std::string_view text : values.value_or(std::vector<std::string_view>{more}))
     texts.emplace_back(text);
-  std::set<std::string> paths =
-      absl::StrSplit(absl::StrJoin(texts, " "), absl::ByAnyChar(" \t\r\n;&|<>()[],=`'\""));
-  paths.insert(texts.begin(), texts.end());
-  const std::filesystem::path folder = spec.cwd();
-  std::error_code error;
-  std::erase_if(paths, [&](const std::string& path) {
-    return !std::filesystem::is_regular_file(folder / path, error);
-  });
-  paths.insert(spec.files().common_paths().begin(), spec.files().common_paths().end());
-  paths.insert(spec.files().script_path());
-  paths.erase("");
   std::vector<std::string> files;
-  files.reserve(paths.size());
-  for (const std::string& path : paths) files.push_back(folder / path);
-  return NamedVariables(texts, files);
+  for (const auto* sent : {&spec.files().common_paths(), &spec.files().sent()})
+    files.insert(files.end(), sent->begin(), sent->end());
+  files.push_back(spec.files().script_path());
+  std::erase(files, "");
+  // A sent script uses what it uses here, so the lookup sees the directory in any case.
+  const std::filesystem::path folder = fanmill::RealPath(JoinPath(spec.cwd(), "."));
+  NameLookup lookup(spec, {folder});
+  Names used = lookup.OfCommand(WordsOfArguments(texts));
+  for (const std::string& path : files) {
+    if (IsCodeFile(folder / path)) used.Add(lookup.OfScript(path));
+  }
+  for (const auto& [name, named] : used.paths) {
+    if (named.kind <= NamedPath::Kind::kCode) files.push_back(named.path);
+  }
+  for (std::string& path : files) path = folder / path;
+  used.variables.merge(NamedVariables(texts, files));
+  return std::move(used.variables);
 }
 
 std::vector<std::string> VariablesToSend(Cluster& cluster, const pb::Spec& spec,

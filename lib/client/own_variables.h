@@ -12,7 +12,7 @@
 
 namespace fanmill::client {
 
-// Returns the names in the spec's command and in `more`, and in the scripts that these texts name
+// Returns the names in the spec's command and in `more`, and in the scripts that these texts use
 // or that the spec sends. `more` is a text, or the payload of a task that carries its command.
 std::set<std::string> NamesInCommand(const pb::Spec& spec, const std::string& more = "");
 

@@ -125,7 +125,8 @@ class Variables(FleetTest):
                          "PATH": f"/bob:{os.environ['PATH']}"}
         self.addCleanup(self.exported.clear)
         self.fanmill("join", ticket)
-        (self.work / "job.sh").write_text("# It names B and PATH.\nenv\n")
+        (self.work / "job.sh").write_text("sh helper.sh\n")
+        (self.work / "helper.sh").write_text("# It names B and PATH.\nenv\n")
         for words in (("exec", "sh", "-c", "sh job.sh $A"),
                       ("submit", "--wait", "--shell", "sh job.sh $A", ":::", "1"),
                       ("as-slurm", "sbatch", "-W", "-o", "out", "--wrap", "sh job.sh $A")):

@@ -148,14 +148,16 @@ class OnThisMachine(SandboxTest):
     def test_continue_refuses_another_program_unless_it_is_wanted(self) -> None:
         (self.folder / "cat").symlink_to("/bin/false")
         first = ["env", f"PATH={self.folder}:{self.env['PATH']}"]
-        self.fanmill("run", "cat", ":::", os.devnull, before=first, code=1)
+        (self.folder / "job.sh").write_text('cat "$1"')
+        self.fanmill("run", "sh", "job.sh", ":::", os.devnull, before=first, code=1)
         self.fanmill("continue", "--failed", before=first, code=1)
         self.assertRegex(self.fanmill("continue", "--failed", code=2).stderr,
                          "but your PATH now gives .*/cat.*--new-env")
         self.fanmill("continue", "--failed", "--new-env")
 
     def test_continue_refuses_other_values_of_the_variables_of_a_script(self) -> None:
-        (self.folder / "job.sh").write_text('echo "$SCALE $LATER $KEPT $TOKEN"; false')
+        (self.folder / "job.sh").write_text("sh helper.sh")
+        (self.folder / "helper.sh").write_text('echo "$SCALE $LATER $KEPT $TOKEN"; false')
         self.env.update(SCALE="hush", UNUSED="1", KEPT="1", TOKEN="1")
         self.fanmill("run", "--env=KEPT", "--secret=TOKEN", "sh", "job.sh", ":::", 1, code=1)
         self.assertNotIn("hush", (self.folder / "state/run/1/run.json").read_text())
