@@ -2,7 +2,8 @@
 
 During the import, stand-ins replace Python's functions for files. A write to a protected file goes
 to a private copy, and a deletion only seems to succeed. An audit hook could only refuse both, and
-would slow the process for ever. The tool of a function imports this file, also under Python 3.8.
+would slow the process for ever. The system calls of child processes get the same answers. The tool
+of a function imports this file, also under Python 3.8.
 """
 from __future__ import annotations
 
@@ -14,14 +15,18 @@ import sys
 import time
 
 from ._errors import Error
-from ._shield_paths import (callers, destroyed_by, is_for_libraries, is_installed, is_made_since,
-                            is_open_as, is_small, lineage, resolve)
+from ._shield_hooks import Hooks
+from ._shield_paths import (callers, destroyed_by, is_for_libraries, is_installed, is_locked,
+                            is_made_since, is_open_as, is_small, lineage, resolve)
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any, Callable, Iterator
+    from typing import Any, Collection
 
-_fork_exec = sys.platform == "win32" or __import__("_posixsubprocess").fork_exec  # of subprocess
+    from ._shield_paths import Callers
+
+if sys.platform != "win32":
+    __import__("_posixsubprocess")  # An import of subprocess then finds its stand-in.
 
 START_VARIABLE = "FANMILL_PROGRAM_START"
 
@@ -30,59 +35,105 @@ _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT
 # Each name of the module os has the method that handles it.
 _CHANGES = {"open": "_open", "mkdir": "_mkdir", "remove": "_remove", "unlink": "_remove",
             "rmdir": "_remove", "rename": "_rename", "replace": "_rename", "link": "_link",
-            "symlink": "_link", "truncate": "_alter", "utime": "_alter", "system": "_run"}
+            "symlink": "_link", "truncate": "_alter", "utime": "_alter",
+            **dict.fromkeys(("system", "posix_spawn", "posix_spawnp"), "_run")}
 _OTHERS = {**dict.fromkeys(("chmod", "chown"), "_alter"),
            **dict.fromkeys(("stat", "lstat", "listdir", "scandir"), "_look")}
+_SQL_DENY, _SQL_DELETE, _SQL_DROP_TABLE, _SQL_UPDATE = 1, 9, 11, 23
 
 
 class Shield:
     """A context for imports. It protects the files that have changed since the program's start.
 
     Any older file is the host's own, or the program has not run that import. With `scratch`, a
-    folder for the copies, it protects all files, and creates none outside of that folder.
+    folder for the copies, it protects all files, and creates none outside of that folder and of
+    `open_folders`.
     """
 
-    def __init__(self, scratch: str = "") -> None:
+    def __init__(self, scratch: str = "", open_folders: Collection[str] = ()) -> None:
         self._start = float(os.environ.pop(START_VARIABLE, "inf")) - _CLOCK_LAG_S
         self._scratch, self._is_total = scratch, bool(scratch)
+        self._open_folders = open_folders
         self._imports: list[None] = []
-        self._busy: set[int] = set()  # These threads are inside this class.
-        self._replaced: list[tuple[Any, str, _StandIn]] = []
-        self._stand_ins: dict[int, _StandIn] = {}
+        self._begun = time.time()
+        self._hooks = Hooks({
+            **{("os", name): getattr(self, method)
+               for name, method in {**_CHANGES, **(_OTHERS if scratch else {})}.items()},
+            ("io", "open"): self._open_file, ("_posixsubprocess", "fork_exec"): self._run,
+            ("_sqlite3", "connect"): self._connect})
+        self._lock = _thread.allocate_lock()  # An import does not end during an answer().
+        self._spawners: dict[int, Callers] = {}  # by the thread that answers their child
+        self._refusal = ""  # The import may have ignored this failure.
         self._made: set[str] = set()  # The import has really created these.
         self._copied: set[str] = set()
         self._gone: set[str] = set()
         self._descriptors: dict[int, tuple[str, os.stat_result]] = {}  # of copies
         self._files: list[tuple[Any, str]] = []  # weak references to the open copies
+        self._lent: set[str] = set()  # Child processes have opened the copies of these.
 
     def __enter__(self) -> None:
         self._imports.append(None)
-        if len(self._imports) > 1:
-            return
-        self._begun = time.time()
-        methods = {id(io.open): "_open_file", id(_fork_exec): "_run"}
-        for name, method in {**_CHANGES, **(_OTHERS if self._is_total else {})}.items():
-            methods[id(getattr(os, name, None) or self)] = method
-        for owner, names in _owners():
-            for name, value in names:
-                if id(value) in methods:
-                    stand_in = self._stand_ins.setdefault(
-                        id(value), _StandIn(self, value, getattr(self, methods[id(value)])))
-                    _assign(owner, name, stand_in)
-                    self._replaced.append((owner, name, stand_in))
+        if len(self._imports) == 1:
+            self._begun, self._refusal = time.time(), ""
+            self._hooks.begin()
 
     def __exit__(self, *error: object) -> None:
-        self._imports.pop()
-        if self._imports:
-            return
-        while self._replaced:
-            owner, name, stand_in = self._replaced.pop()
-            if (owner if type(owner) is dict else vars(owner)).get(name) is stand_in:
-                _assign(owner, name, stand_in.__wrapped__)
+        with self._lock:
+            self._imports.pop()
+        if not self._imports:
+            self._end()
+        if self._refusal:
+            raise Error(f"each process that imports your module would {self._refusal}. Do that in "
+                        "the program's main block")
+
+    def answer(self, spawner: Callers, begun: float | None, name: str,
+               arguments: tuple[Any, ...]) -> int | None:
+        """Answers a system call of another process, as _syscalls.py describes it.
+
+        `begun` is the start of its import. A child that outlives that may be working for the calls.
+        """
+        import fcntl
+
+        from ._syscalls import Unchanged
+
+        def plain(*given: Any, **options: Any) -> Any:
+            if given == arguments:
+                raise Unchanged
+            return getattr(os, name)(*given, **options)
+        thread, path = _thread.get_ident(), arguments[0]
+        with self._lock:
+            if not (self._is_total or self._imports and begun == self._begun):
+                raise Unchanged
+            self._hooks.busy.add(thread)
+            self._spawners[thread] = spawner
+            try:
+                # No copy can replace an open file. SQLite creates its journal for the first write.
+                if name == "ftruncate" and not arguments[1] and self._has_data(path):
+                    self._refuse(f"start a program that empties {path}")
+                if name == "open" and path.endswith("-journal") and arguments[1] & os.O_CREAT and (
+                        self._has_data(database := resolve(path[:-len("-journal")], None))):
+                    self._refuse(f"start a program that changes the database {database}")
+                if name == "ftruncate":
+                    raise Unchanged
+                result: int | None = getattr(self, _CHANGES[name])(plain, *arguments)
+                if result is not None and (known := self._descriptors.pop(result, None)) and (
+                        is_open_as(result, known[1])):
+                    fcntl.flock(result, fcntl.LOCK_SH)  # It lasts until the child closes the file.
+                    self._lent.add(known[0])
+                return result
+            finally:
+                self._hooks.busy.remove(thread)
+                del self._spawners[thread]
+
+    def has_made(self, path: str) -> bool:
+        return any(each in self._made or each == self._scratch for each in lineage(path))
+
+    def _end(self) -> None:
+        self._hooks.end()
         for handler in file_handlers():  # It may open its file at the first record.
             handler.mode = handler.mode.replace("w", "a")
         self._close_copies()
-        for paths in self._made, self._copied, self._gone:
+        for paths in self._made, self._copied, self._gone, self._lent:
             paths.clear()
 
     def _close_copies(self) -> None:
@@ -99,6 +150,9 @@ class Shield:
             if is_open_as(descriptor, status):
                 os.dup2(nothing := os.open(os.devnull, os.O_RDONLY), descriptor, inheritable=False)
                 os.close(nothing)
+        for path in self._lent:
+            if is_locked(self._copy_of(path)):
+                self._refusal = f"start a program that empties {path}, and keeps writing to it"
         if self._scratch:
             import shutil
             shutil.rmtree(self._scratch, ignore_errors=True)
@@ -106,7 +160,7 @@ class Shield:
 
     def _open_file(self, plain: Any, file: Any, mode: Any = "r", *rest: Any, **options: Any) -> Any:
         if mode in ("r", "rb", "rt") and not self._copied or len(rest) > 5 or options.get("opener"):
-            self._busy.discard(_thread.get_ident())  # An opener calls os.open().
+            self._hooks.busy.discard(_thread.get_ident())  # An opener calls os.open().
             return plain(file, mode, *rest, **options)
         options["opener"] = lambda path, flags: self._open(
             getattr(os.open, "__wrapped__", os.open), path, flags, 0o666)
@@ -132,7 +186,8 @@ class Shield:
                 is_lock = "lock" in os.path.basename(whole) and not os.path.getsize(whole)
                 if is_lock or not (is_new or flags & os.O_TRUNC):
                     return plain(whole, flags & ~os.O_TRUNC & ~os.O_EXCL, mode)
-                if flags & os.O_RDWR:  # The calls may write through a mapping.
+                # The calls may write through a mapping.
+                if flags & os.O_RDWR and _thread.get_ident() not in self._spawners:
                     raise Error(f"each process that imports your module would empty {whole}. "
                                 'Create the file in the main block, and open it with "r+"')
             self._add_copy(whole, has_content=not (is_new or flags & (os.O_TRUNC | os.O_APPEND)))
@@ -171,7 +226,7 @@ class Shield:
         if old not in self._copied:
             if not os.path.lexists(old):
                 return plain(src, dst, **folders)  # type: ignore[no-any-return]
-            # A child process of the import may have made the file.
+            # Compiled code of the import may have made the file.
             is_own = not self._protects(old) or not self._is_total and (
                 not os.path.lexists(new) and is_made_since(old, self._begun))
             if not is_own:
@@ -208,19 +263,57 @@ class Shield:
         whole = resolve(path, options.get("dir_fd")) if self._copied else ""
         return plain(self._copy_of(whole) if whole in self._copied else path, **options)
 
-    def _run(self, plain: Any, command: Any, *rest: Any) -> Any:
-        """A child process has no shield. In the client, the kernel refuses its changes."""
-        for path in () if self._is_total else destroyed_by(command, rest[3] if rest else None):
+    def _run(self, plain: Any, *arguments: Any, **options: Any) -> Any:
+        """In the client's import, the whole process has a filter (baseline.py)."""
+        spawner, begun, name = callers(), self._begun, plain.__name__
+        if self._is_total or spawner[2] is None or is_installed(spawner[2]):
+            return plain(*arguments, **options)
+        # The answering thread must not import these, because the tool follows each import.
+        import shutil  # noqa: F401
+        import tempfile  # noqa: F401
+
+        from ._syscalls import start_watched
+        # Such an action would wait for its answer while posix_spawn() holds the GIL.
+        opens = any(each[0] == os.POSIX_SPAWN_OPEN for each in options.get("file_actions") or ())
+        if not opens and (result := start_watched(
+                lambda: plain(*arguments, **options), name != "system",
+                lambda _, *call: self.answer(spawner, begun, *call))) is not None:
+            return result
+        for path in destroyed_by(name, (*arguments, *options.values())):
             if self._protects(path) and not is_made_since(path, self._begun):
-                raise Error("each process that imports your module would run a command that "
-                            f"destroys {path}. Run that command in the program's main block")
-        return plain(command, *rest)
+                self._refuse(f"run a command that destroys {path}")
+        return plain(*arguments, **options)
+
+    def _connect(self, plain: Any, database: Any, *rest: Any, **options: Any) -> Any:
+        """Opens a database of SQLite, whose rows no import can then delete or overwrite."""
+        name = os.fsdecode(database)
+        path = resolve(name[5:].partition("?")[0] if name[:5] == "file:" else name, None, True)
+        self._protects(path)  # It notes a new database.
+
+        def check(action: int, table: str, column: str, schema: str, trigger: str) -> int:
+            if self._imports and action in (_SQL_DELETE, _SQL_DROP_TABLE, _SQL_UPDATE) and (
+                    schema == "main" and not trigger and not table.startswith("sqlite_")):
+                is_upkeep = action == _SQL_UPDATE and callers()[1]  # of a library's own tables
+                if not is_upkeep and any(map(self._has_data, (path, f"{path}-wal"))):
+                    self._refusal = f"delete or overwrite the rows of {table} in {path}"
+                    return _SQL_DENY
+            return 0
+        connection = plain(database, *rest, **options)
+        connection.set_authorizer(check)
+        return connection
+
+    def _refuse(self, deed: str) -> None:
+        self._refusal = deed
+        raise PermissionError(deed)
+
+    def _has_data(self, path: str) -> bool:
+        return os.path.isfile(path) and os.path.getsize(path) > 0 and self._protects(path)
 
     def _protects(self, path: str) -> bool:
         """Notes a missing path that it does not protect, because the caller then creates it."""
-        if not path or any(each in self._made or each == self._scratch for each in lineage(path)):
+        if not path or self.has_made(path):
             return False
-        module, is_library, importer = callers()
+        module, is_library, importer = self._spawners.get(_thread.get_ident()) or callers()
         if importer is None and not self._is_total or importer and is_installed(importer) or (
                 is_library and is_for_libraries(path)):
             return False
@@ -228,7 +321,8 @@ class Shield:
             status = os.lstat(path)
         except OSError:
             is_temporary = module == "tempfile" and (
-                os.path.dirname(path) == os.path.dirname(self._scratch))
+                os.path.dirname(path) == os.path.dirname(self._scratch)) or any(
+                each in self._open_folders for each in lineage(path))
             if is_temporary or not self._is_total:
                 self._made.add(path)
             return path not in self._made
@@ -252,64 +346,12 @@ class Shield:
         self._gone.discard(path)
 
 
-class _StandIn:
-    """A module may keep it, as after `from os import remove`. It then equals the function."""
-
-    def __init__(self, shield: Shield, plain: Any, handle: Callable[..., Any]) -> None:
-        self.__wrapped__, self._shield, self._handle = plain, shield, handle
-
-    def __call__(self, *arguments: Any, **options: Any) -> Any:
-        shield, thread = self._shield, _thread.get_ident()
-        if not shield._imports or thread in shield._busy:
-            return self.__wrapped__(*arguments, **options)
-        shield._busy.add(thread)
-        try:
-            return self._handle(self.__wrapped__, *arguments, **options)
-        finally:
-            shield._busy.discard(thread)
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self.__wrapped__, name)
-
-    def __eq__(self, other: object) -> bool:
-        return other is self or other is self.__wrapped__
-
-    def __hash__(self) -> int:
-        return hash(self.__wrapped__)
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        import operator
-        return operator.getitem, ([self.__wrapped__], 0)
-
-
 def file_handlers() -> list[Any]:
     """Returns the handlers of logging that empty their file."""
     logging = vars(sys.modules["logging"]) if "logging" in sys.modules else {}
     return [handler for each in list(logging.get("_handlerList", ()))
             if isinstance(handler := each(), logging.get("FileHandler", ()))
             and "w" in getattr(handler, "mode", "")]
-
-
-def _owners() -> Iterator[tuple[Any, list[tuple[str, Any]]]]:
-    """Some libraries keep their own references to the functions."""
-    def part(module: str, name: str) -> Any:
-        return getattr(sys.modules.get(module), "__dict__", {}).get(name)
-    yield os, [(name, getattr(os, name)) for name in (*_CHANGES, *_OTHERS) if hasattr(os, name)]
-    for module, name in (("builtins", "open"), ("io", "open"), ("bz2", "_builtin_open"),
-                         ("tarfile", "bltn_open"), ("_posixsubprocess", "fork_exec"),
-                         ("subprocess", "_fork_exec")):
-        yield sys.modules.get(module), [(name, part(module, name))]
-    if accessor := part("pathlib", "_NormalAccessor"):  # Python 3.10
-        yield accessor, list(vars(accessor).items())
-    if openers := getattr(part("numpy.lib._datasource", "_file_openers"), "_file_openers", None):
-        yield openers, list(openers.items())
-
-
-def _assign(owner: Any, name: str, value: Any) -> None:
-    if type(owner) is dict:
-        owner[name] = value
-    else:
-        setattr(owner, name, value)
 
 
 def _refuse_writes(file: Any, path: str) -> None:

@@ -8,7 +8,9 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any, Iterator
 
-SHIELD_MODULE = "fanmill._shield"
+    Callers = tuple[str, bool, str | None]
+
+SHIELD_MODULES = ("fanmill._shield", "fanmill._shield_hooks")
 
 _COPY_BYTES_MAX = 64 << 20
 _STDLIB = os.path.dirname(os.__file__) + os.sep
@@ -18,10 +20,10 @@ _DESTROYED = (r"(?:^|[\s;&|(/])(?:rm|rmdir|mv|truncate) ([^;&|<>()\n]*)"
 _AT_FDCWD, _STATX_BTIME, _STATX_BYTES, _BTIME_OFFSET = -100, 0x800, 256, 80
 
 
-def callers() -> tuple[str, bool, str | None]:
+def callers() -> Callers:
     """Returns the calling module, True if a library uses that, and the file of the import."""
     frame: Any = sys._getframe(1)
-    while frame.f_back and frame.f_globals.get("__name__") == SHIELD_MODULE:
+    while frame.f_back and frame.f_globals.get("__name__") in SHIELD_MODULES:
         frame = frame.f_back
     module, user = str(frame.f_globals.get("__name__")), ""
     while frame:
@@ -82,6 +84,16 @@ def is_open_as(descriptor: int, status: os.stat_result) -> bool:
         return False
 
 
+def is_locked(path: str) -> bool:
+    import fcntl
+    try:
+        with open(path, "rb") as file:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except OSError as error:
+        return isinstance(error, BlockingIOError)
+    return False
+
+
 def is_made_since(path: str, moment: float) -> bool:
     """Takes the last change for the birth on a file system that does not record that."""
     import ctypes
@@ -93,10 +105,15 @@ def is_made_since(path: str, moment: float) -> bool:
     return bool((seconds + nanoseconds / 1e9 or os.lstat(path).st_ctime) > moment - _TICK_S)
 
 
-def destroyed_by(command: Any, directory: Any) -> Iterator[str]:
-    """Yields the existing paths that a command line visibly deletes, moves or empties."""
+def destroyed_by(function: str, arguments: tuple[Any, ...]) -> Iterator[str]:
+    """Yields the existing paths that a command line visibly deletes, moves or empties.
+
+    It serves the systems that refuse the filter of _syscalls.py. `function` starts the command.
+    """
     import glob
     import re
+    command = arguments[function.startswith("posix_spawn")]
+    directory = arguments[4] if function == "fork_exec" else None
     words = [command] if isinstance(command, (str, bytes)) else command
     for found in re.findall(_DESTROYED, " ".join(map(os.fsdecode, words))):
         for word in "".join(found).split():

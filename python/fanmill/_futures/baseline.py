@@ -17,6 +17,8 @@ from .._errors import Error
 from .._software import PACKAGE
 from . import fresh_import
 from .fresh_import import Reply, Request
+from .import_losses import LossWatch, modules_to_check
+from .read_only import open_folders
 from .values.modules import Key, origins_of, stamp_of
 
 _IMPORT_MAX_S = 600.0  # An import may wait for a lock that the program holds.
@@ -31,6 +33,7 @@ class Baseline:
         self.hash_seed = hash_seed
         self.failures: dict[str, str] = {}  # the error of each import that has failed
         self._checksums: dict[frozenset[str], dict[Key, int | None]] = {}  # by the homes
+        self._losses: dict[frozenset[str], str] = {}  # Likewise a file that they would destroy.
         self._place: object = None
         self._specs: dict[str, object] = {}  # of the modules at that time
         self._stamps: dict[str, object] = {}  # of the files that the imports have read
@@ -52,37 +55,54 @@ class Baseline:
 
     def forget(self) -> None:
         self.failures, self._checksums, self._specs = {}, {}, {}
-        self._stamps, self._variables = {}, {}
+        self._stamps, self._variables, self._losses = {}, {}, {}
 
     def checksums(self, keys: Collection[Key], homes: frozenset[str]) -> dict[Key, int | None]:
-        """`homes` are the modules of the calls' own code. A failed import gives None."""
-        if not keys:
+        """`homes` are the modules of the calls' own code. A failed import gives None.
+
+        Raises Error if their import would destroy a file of the program in a tool.
+        """
+        is_new = homes not in self._checksums
+        if is_new and not keys and not modules_to_check(homes):
             return {}
         known = self._checksums.setdefault(homes, {})
-        if missing := [key for key in keys if key not in known]:
+        missing = [key for key in keys if key not in known]
+        if (missing or is_new) and homes not in self._losses:
             known.update({**self._import(missing, homes), **known})
+        if homes in self._losses:
+            raise Error("each process that imports your module would destroy "
+                        f"{self._losses[homes]} through compiled code. Create the file in the "
+                        "program's main block")
         return {key: known.setdefault(key, None) for key in keys}
 
     def _import(self, keys: list[Key], homes: frozenset[str]) -> dict[Key, int | None]:
         if fresh_import.is_running:
             raise Error("a module starts calls during its import; put them into a function")
         wanted, order = {key[0] for key in keys}, list(sys.modules)
+        others = [name for name in order if name in wanted and name not in homes]
+        others += (name for name in modules_to_check(homes) if name not in {*homes, *wanted})
         main = vars(sys.modules["__main__"])
         files = (getattr(sys.modules.get(name), "__file__", None) for name in {*homes, *wanted})
+        own = [".", *(os.path.dirname(each) for each in files if each)]
         reply = Reply({}, dict.fromkeys(wanted, "its process has ended or has hung"), {}, {})
         with (contextlib.suppress(OSError, subprocess.TimeoutExpired, EOFError, pickle.PickleError),
               tempfile.TemporaryDirectory(prefix="fanmill-import-") as scratch):
-            request = Request([name for name in order if name in homes],
-                              [name for name in order if name in wanted and name not in homes],
-                              keys, list(map(str, sys.path)), list(map(str, sys.argv)),
-                              dict(origins_of(order)), str(main.get("__file__")),
-                              main.get("__package__"), os.path.realpath(scratch),
-                              [".", *(os.path.dirname(each) for each in files if each)])
-            reply = Reply(*pickle.loads(subprocess.run(
-                [sys.executable, *["-O"] * sys.flags.optimize, "-c", _START,
-                 os.path.dirname(PACKAGE)], input=pickle.dumps(tuple(request)),
-                stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, timeout=_IMPORT_MAX_S,
-                env={**os.environ, "PYTHONHASHSEED": self.hash_seed}).stdout))
+            scratch = os.path.realpath(scratch)
+            folders = open_folders(scratch, own)
+            with LossWatch(scratch, folders) as watch:
+                request = Request([name for name in order if name in homes], others,
+                                  keys, list(map(str, sys.path)), list(map(str, sys.argv)),
+                                  dict(origins_of(order)), str(main.get("__file__")),
+                                  main.get("__package__"), scratch, folders, watch.channel)
+                output = subprocess.run(
+                    [sys.executable, *["-O"] * sys.flags.optimize, "-c", _START,
+                     os.path.dirname(PACKAGE)], input=pickle.dumps(tuple(request)),
+                    stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, timeout=_IMPORT_MAX_S,
+                    env={**os.environ, "PYTHONHASHSEED": self.hash_seed},
+                    pass_fds=[watch.channel] * (watch.channel >= 0)).stdout
+            if watch.lost:
+                self._losses[homes] = watch.lost
+            reply = Reply(*pickle.loads(output))
         self._place = _place()
         self.failures.update(reply.failures)
         self._stamps.update(reply.stamps)

@@ -1,17 +1,21 @@
 """The process of baseline.py. It imports some modules, and reports their variables."""
 from __future__ import annotations
 
+import builtins
 import contextlib
+import functools
 import importlib.machinery
 import importlib.util
+import mmap
 import os
 import pickle
+import socket
 import sys
 import weakref
 from types import ModuleType
-from typing import Any, NamedTuple
+from typing import Any, Callable, NamedTuple
 
-from .. import _function, _variables
+from .. import _function, _syscalls, _variables
 from .._finders import later_spec
 from .._shield import Shield
 from .read_only import forbid_changes
@@ -21,6 +25,7 @@ from .values.modules import Key, is_installed, is_users_file, stamp_of, value_of
 
 _UNASKED_WORK_MAX = 20_000  # A later call may use these variables, which saves it a process.
 _FILES_MAX = 1000
+MARK_FILE = "mark"  # in the scratch folder; its byte is 1 while the user's own import runs
 
 is_running = False
 
@@ -35,7 +40,8 @@ class Request(NamedTuple):
     script: str  # the file of the module __main__
     package: str | None  # of that module
     scratch: str  # a folder for the files that the imports write
-    folders: list[str]  # of the program and of its modules
+    folders: list[str]  # The imports may create files in these.
+    channel: int  # The client expects the listener of _syscalls.py on this socket; -1: it does not.
 
 
 class Reply(NamedTuple):
@@ -54,6 +60,8 @@ class _Recorder:
         self._work_left = _UNASKED_WORK_MAX
         self._unread: list[str] = []  # the names of imported modules
         self._depth = 0  # of the imports of the user's modules
+        with open(f"{request.scratch}/{MARK_FILE}", "w+b", 0) as file:
+            self._mark = mmap.mmap(file.fileno(), file.write(b"\0"))
 
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> Any:
         spec = later_spec(self, name, path, target)
@@ -114,6 +122,13 @@ class _Recorder:
             return plain(environment, name)
         setattr(type(os.environ), "__getitem__", get)
 
+    def marked(self, mark: int, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+        before, self._mark[0] = self._mark[0], mark
+        try:
+            return function(*args, **kwargs)
+        finally:
+            self._mark[0] = before
+
     def _run(self, name: str, module: ModuleType) -> None:
         """Compiles the source, because Python's cache can miss an edit within a second."""
         path = str(module.__file__)
@@ -124,7 +139,7 @@ class _Recorder:
             code = compile(file.read(), path, "exec", dont_inherit=True)
         self._depth += 1
         try:
-            exec(code, vars(module))
+            self.marked(1, exec, code, vars(module))
         finally:
             self._depth -= 1
         self._unread.append(name)
@@ -136,10 +151,18 @@ def main() -> None:
     request = Request(*pickle.load(sys.stdin.buffer))
     target = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)
-    forbid_changes(request.scratch, request.folders)
+    recorder = _Recorder(request)
+    if os.path.dirname(request.scratch) not in request.folders:
+        os.environ["TMPDIR"] = request.scratch
+    forbid_changes(request.folders)
+    if request.channel >= 0:
+        with socket.socket(fileno=request.channel) as channel:
+            if (listener := _syscalls.listen()) is not None:
+                socket.send_fds(channel, [b"%d" % os.getpid()], [listener])
+                os.close(listener)
     Shield(request.scratch).__enter__()
     sys.path[:], sys.argv[:] = request.path, request.argv
-    recorder = _Recorder(request)
+    builtins.__import__ = functools.partial(recorder.marked, 0, builtins.__import__)
     sys.meta_path.insert(0, recorder)
     sys.addaudithook(recorder.on_event)
     recorder.watch_environment()

@@ -1,4 +1,4 @@
-"""Lets the kernel refuse the writes of compiled code and of children, which _shield.py misses."""
+"""Lets the kernel refuse each write of the client's further import that has passed its shield."""
 from __future__ import annotations
 
 import contextlib
@@ -18,11 +18,21 @@ _CHANGES = 0x1FF2  # write to a file, and remove or make an entry
 _MOVE, _TRUNCATE = 1 << 13, 1 << 14  # since the versions 2 and 3
 
 
-def forbid_changes(scratch: str, own: Iterable[str]) -> None:
-    """Leaves `scratch` and the folders of libraries writable, unless one has a path of `own`.
+def open_folders(scratch: str, own: Iterable[str]) -> list[str]:
+    """Returns `scratch` and the folders of libraries, unless one has a path of `own`."""
+    paths = []
+    for each in own:
+        with contextlib.suppress(OSError):  # The current directory may be deleted.
+            paths.append(f"{os.path.realpath(each)}/")
+    home = glob.escape(os.path.expanduser("~"))
+    folders = [os.path.realpath(each) for each in (
+        scratch, os.path.dirname(scratch), "/dev", "/proc", "/run", *site.getsitepackages(),
+        *glob.glob(f"{home}/.*/"), os.environ.get("XDG_CACHE_HOME") or scratch)]
+    return [each for each in folders if not any(path.startswith(f"{each}/") for path in paths)]
 
-    It does nothing on a system without Landlock.
-    """
+
+def forbid_changes(folders: list[str]) -> None:
+    """Leaves only these folders writable. It does nothing on a system without Landlock."""
     if sys.platform != "linux":
         return
     libc = ctypes.CDLL(None)
@@ -36,17 +46,6 @@ def forbid_changes(scratch: str, own: Iterable[str]) -> None:
     rights = _CHANGES | _MOVE | _TRUNCATE * (version > 2)
     if (rules := call(_CREATE_RULESET, struct.pack("Q", rights), 8, 0)) < 0:
         return
-    temporary, paths = os.path.dirname(scratch), []
-    for each in own:
-        with contextlib.suppress(OSError):  # The current directory may be deleted.
-            paths.append(f"{os.path.realpath(each)}/")
-    home = glob.escape(os.path.expanduser("~"))
-    folders = [os.path.realpath(each) for each in (
-        scratch, temporary, "/dev", "/proc", "/run", *site.getsitepackages(),
-        *glob.glob(f"{home}/.*/"), os.environ.get("XDG_CACHE_HOME") or scratch)]
-    folders = [each for each in folders if not any(path.startswith(f"{each}/") for path in paths)]
-    if temporary not in folders:
-        os.environ["TMPDIR"] = scratch
     for folder in folders:
         with contextlib.suppress(OSError):
             descriptor = os.open(folder, os.O_PATH)

@@ -14,7 +14,7 @@ import sys
 from typing import Any, Callable, Container, Iterable
 
 from ..._errors import Error
-from ..._shield_paths import SHIELD_MODULE
+from ..._shield_paths import SHIELD_MODULES
 from ..values.modules import is_installed, is_users
 
 TYPE_CHECKING = False
@@ -203,7 +203,7 @@ class StandInFolder:
 def _caller() -> Any:
     """Returns the frame that has called the calling hook, perhaps through the shield."""
     frame = sys._getframe(2)
-    while frame.f_back and frame.f_globals.get("__name__") == SHIELD_MODULE:
+    while frame.f_back and frame.f_globals.get("__name__") in SHIELD_MODULES:
         frame = frame.f_back
     return frame
 
