@@ -21,6 +21,7 @@ from .values.snapshots import (BLOB_BYTES_MIN, NUMBERS, ClientFreezer, Found, Re
 NUMBER_BYTES = 9
 
 _BLOCK_AIM_S = 0.005  # the first items of a slow iterator start early
+_JOIN_S = 0.0005  # A small list gets a single check of the surroundings.
 _BLOCK_ITEMS_MAX = 16384
 _BLOCKED_S = 0.05
 _FOUND_MAX = 64
@@ -69,9 +70,10 @@ class ItemReader:
 
     def read_to(self, end: float) -> int:
         """Reads items until `end` of them are sent, or all. Returns the number of all sent ones."""
-        while self._items is not None and self.count < end:
-            most, begun = int(min(self._block, end - self.count)), time.monotonic()
-            goal, self._begun = self.count + most, begun
+        goal, joins_until = self.count, time.monotonic() + _JOIN_S
+        while self._items is not None and goal < end:
+            most, begun = int(min(self._block, end - goal)), time.monotonic()
+            goal, self._begun = goal + most, begun
             before = settings.changed() if self._watches_settings else None
             if most > 1 and not self._is_at_hand:
                 with self._lock:
@@ -82,6 +84,9 @@ class ItemReader:
             fits = int(most * _BLOCK_AIM_S / max(time.monotonic() - begun, 1e-9))
             self._block = max(1, min(fits, 16 * most, _BLOCK_ITEMS_MAX))
             self._begun = math.inf
+            if self._is_at_hand and self.count + len(self._unsent) == goal < end and (
+                    time.monotonic() < joins_until):
+                continue
             self._flush()
             self._message = None
             if self.count < goal:
