@@ -6,6 +6,7 @@ from ._codec import CHUNKS, IMMUTABLE, snapshot
 from ._draws import DrawWatch
 from ._errors import Error
 from ._function import HOME, load
+from ._search_path import take_path
 from ._tool import answer_tasks, take_pipes
 
 TYPE_CHECKING = False
@@ -43,10 +44,16 @@ def _load_with_variables(load: "Callable[[], Any]", draws: DrawWatch) -> "Any":
     return function
 
 
+def main_own() -> None:
+    """Starts the tool from the package of the program or of the host."""
+    take_path(0, exports=True)
+    main()
+
+
 def main_sent() -> None:
     """Starts the tool from the files of its batch, which keeps the PYTHONPATH of an image."""
     sent = os.environ["FANMILL_FILES"]
-    sys.path[1:1] = filter(None, [sent, *os.environ.pop("FANMILL_PATH", "").split(":")])
+    take_path(1, exports=False, first=sent)
     main(sent)
 
 

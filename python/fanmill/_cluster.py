@@ -234,13 +234,18 @@ class Cluster:
                 software.pack("files", files if isinstance(files, Mapping) else {},
                               options.get("env") or ())
         drift = Drift(work) if callable(work) and locate(work) else None
-        request = pb.OpenBatch(spec=batch_spec(work, codec, drift, software=software, **options))
+        unstored: dict[str, str] = options.pop("unstored") if has_variables else {}
+        request = pb.OpenBatch(spec=batch_spec(work, codec, drift, unstored, software=software,
+                                               **options))
         request.spec.owner = self._connection.owner
         request.secret_values.extend(secret_values(request.spec.secrets))
         if request.spec.inherits:  # All batches of an Executor have the same variables.
             (variables or Environment(
                 bool(self._connection.access.ticket), command_texts(request.spec),
                 files if isinstance(files, Mapping) else {}, callable(work))).add_to(request)
+        entries = {os.fsencode(f"{name}={value}") for name, value in unstored.items()}
+        if entries:  # They also travel with clean_env.
+            request.caller_env.extend(sorted(entries.difference(request.caller_env)))
         own = function_files(work, software) if callable(work) and software.is_apart else {}
         if drift and drift.file:
             own[f"{HOME}/{VARIABLES_FILE}"] = drift.file

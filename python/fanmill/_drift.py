@@ -58,8 +58,7 @@ class Drift:
         finally:
             modules.script.reset(token)
         self.variables.update(_pin_modules(home, search.functions))
-        if _baseline.is_used():
-            self.variables["PYTHONHASHSEED"] = _baseline.hash_seed
+        self.hash_seed = _baseline.hash_seed if _baseline.is_used() else ""
         is_long = sum(len(os.fsencode(word)) + 8 for word in self.arguments) > _ARGUMENT_BYTES_MAX
         if parcels or is_long:
             used = {name for name, _ in search.variables.keys() - search.guesses | parcels.keys()}

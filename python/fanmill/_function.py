@@ -77,6 +77,11 @@ def fingerprint(path: str, text: bytes) -> str:
     return f"{binascii.crc32(text):08x}:{path}"
 
 
+def place_of(path: str) -> str:
+    """Stands for a path in a journal, because it may show a folder of the user's PYTHONPATH."""
+    return fingerprint("", os.fsencode(path))[:-1]
+
+
 def with_lf(source: bytes) -> bytes:
     """Python reads both kinds of line ends alike, so they do not make another version."""
     return source.replace(b"\r\n", b"\n")
@@ -122,7 +127,7 @@ class _CopyCheck:
         if not spec or not os.path.isfile(path := spec.origin or "") or path.startswith(self._sent):
             return
         original = self._expected[name].partition(":")[2]
-        if path != original and self._expected[name] != fingerprint(
+        if place_of(path) != original and self._expected[name] != fingerprint(
                 original, with_lf(_read(path, ""))):
             # A program may ignore an ImportError.
             raise RuntimeError(f"{path} is another version of {name} than the program has. Install "

@@ -8,7 +8,7 @@ import os
 import re
 import site
 import sys
-from typing import Any, Callable, Iterator, Mapping, Union
+from typing import Any, Callable, Container, Iterator, Mapping, Union
 
 from . import fanmill_pb2 as pb
 from ._batch import require_files
@@ -16,10 +16,11 @@ from ._connection import Connection
 from ._draws import SEEDS_VARIABLE
 from ._drift import Drift
 from ._environment import own_umask
-from ._function import HOME, MODULES_FILE, fingerprint, locate, with_lf
+from ._function import HOME, MODULES_FILE, fingerprint, locate, place_of, with_lf
 from ._futures.rounds import seeds_of_module
 from ._futures.values.modules import is_users
 from ._parcel import Data, Files, Parcel
+from ._search_path import OWN_VARIABLE, WHOLE_VARIABLE
 from ._secrets import secret_names
 from ._shield import START_VARIABLE
 from ._software import Software, package_files
@@ -29,8 +30,11 @@ from ._variables import WITH_VARIABLES
 
 _SPEC_BYTES_MAX = 1 << 20
 _MODULES_MAX = 10_000
-# Without -P, a file such as types.py in the tasks' directory would replace the standard module.
-_SAFE_PATH = ["-P"] if sys.version_info >= (3, 11) else []
+# A file such as types.py in the tasks' directory must not replace the standard module. The command
+# does not spell the name of the whole path, which `fanmill retry` would then demand.
+_START = (f"import os, sys; e, n = os.environ, '{OWN_VARIABLE}'; sys.path[:] = filter(None, ["
+          "*e.get('_' + n, e[n]).split(':'), *sys.path]); import fanmill.__main__ as m; "
+          "m.main_own()")
 _START_SENT = (f"import os, sys; sys.path.insert(0, os.environ['FANMILL_FILES'] + '/{HOME}'); "
                "sys.path[:] = filter(None, sys.path); import fanmill.__main__ as m; m.main_sent()")
 
@@ -51,15 +55,46 @@ class Command(_Program):
 Work = Union[str, Tool, Command, Callable[[Any], Any]]
 
 
+class Imports:
+    """The variables that let a tool import as the program does. The user's own `env` wins.
+
+    `seed` is the PYTHONHASHSEED that the tool needs, if any. _search_path.py has the tool's side.
+    """
+
+    def __init__(self, software: Software, env: Container[str], seed: str) -> None:
+        self.whole = _module_path(software).split(":")
+        own = list(self.whole)
+        for entry in os.environ.get("PYTHONPATH", "").split(":"):
+            with contextlib.suppress(ValueError):
+                own.remove(entry and os.path.abspath(entry))
+        self.stored = {OWN_VARIABLE: ":".join(own) * ("PYTHONPATH" not in env),
+                       "FANMILL_TOOL_NAME": "Python"}  # for the spec
+        self.unstored: dict[str, str] = {}  # These come from variables of the user.
+        names = []
+        if not any(set(self.whole) - set(own)):
+            self.whole = []
+        elif "PYTHONPATH" not in env:
+            self.unstored[WHOLE_VARIABLE] = ":".join(self.whole)
+            names.append("PYTHONPATH")
+        if seed and "PYTHONHASHSEED" not in env:
+            is_users_seed = seed == os.environ.get("PYTHONHASHSEED")
+            (self.unstored if is_users_seed else self.stored)["PYTHONHASHSEED"] = seed
+            names += ["PYTHONHASHSEED"] * is_users_seed
+        # `fanmill retry` then demands these variables, and also sends them with a ticket.
+        self.comment = " # " + " ".join(names) if names else ""
+
+
 def codec_for(work: Work, codec: str | None) -> str:
     return codec or ("json" if callable(work) else "bytes")
 
 
-def batch_spec(work: Work, codec: str, drift: Drift | None = None, *, name: str = "",
+def batch_spec(work: Work, codec: str, drift: Drift | None = None,
+               unstored: dict[str, str] | None = None, *, name: str = "",
                cwd: str | os.PathLike[str] = ".", env: Mapping[str, str] | None = None,
                python: str | None = None, software: Software = Software(),
                mount: Paths | None = None, secrets: Texts | None = None,
                clean_env: bool = False, **terms: Any) -> pb.Spec:
+    """Adds the variables that the work needs, but that no journal may keep, to `unstored`."""
     for option in terms.keys() - add_terms.__kwdefaults__:
         raise TypeError(f"this call has no option {option!r}; the options of a batch are "
                         + ", ".join([*batch_spec.__kwdefaults__, "container", "files",
@@ -82,15 +117,17 @@ def batch_spec(work: Work, codec: str, drift: Drift | None = None, *, name: str 
     if callable(work):
         drift = drift or Drift(work)
         source, function = locate(work)
+        named = {name for name in env or () if name != "PYTHONPATH" or not software.is_apart}
+        imports = Imports(software, named, drift.hash_seed)
+        if unstored is not None:
+            unstored.update(imports.unstored)
         if software.is_apart:
             if os.path.isabs(source):  # The tool expects a / before a drive too.
                 source = "/" + sent_name(source).removeprefix("/")
-            own = {"FANMILL_PATH": _module_path(software), "FANMILL_TOOL_NAME": "Python"}
-            start = [python or "python3", "-c", _START_SENT]
+            start = [python or "python3", "-c", _START_SENT + imports.comment]
         else:
-            own = {"PYTHONPATH": _module_path(software)}
-            start = [python or sys.executable, *_SAFE_PATH, "-m", "fanmill"]
-        env = {**own, START_VARIABLE: str(start_time()), **drift.variables,
+            start = [python or sys.executable, "-c", _START + imports.comment]
+        env = {**imports.stored, START_VARIABLE: str(start_time()), **drift.variables,
                **_seeds_variable(work, source), **(env or {})}
         work = Tool(*start, source, function, codec + WITH_VARIABLES * bool(drift.file),
                     *drift.arguments)
@@ -126,7 +163,7 @@ def function_files(function: Any, software: Software) -> dict[str, Data]:
     modules = {}
     for name, path in paths.items():
         with contextlib.suppress(OSError), open(path, "rb") as file:
-            modules[name] = fingerprint(path, with_lf(file.read()))
+            modules[name] = fingerprint(place_of(path), with_lf(file.read()))
     files: dict[str, Data] = {MODULES_FILE: json.dumps(modules).encode(), **package_files()}
     if os.path.isabs(source := locate(function)[0]):
         files[f"function/{os.path.basename(source)}"] = source

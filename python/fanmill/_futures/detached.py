@@ -26,6 +26,7 @@ from .._watch import Watch
 from . import guard
 from .answers import AnswerLoader, check_initializer
 from .dependents import Parent
+from .environment import ChangeTable
 from .home import Home
 from .intake import Intake
 from .messages import ANSWER_LINE, RAISED_CODE, source_file
@@ -61,7 +62,8 @@ def detach(home: Home, intake: Intake, options: dict[str, Any], function: Any,
                     blob, reference_to(blob)) for blob in blobs_of(pack) if blob not in common}
                 yield Item(value, files) if files else value
 
-    tool, terms = home.launch.batch(**options)
+    tool, terms = home.launch.batch(
+        ChangeTable(filter(None, (calls.surroundings.change for calls in blocks))), **options)
     terms["files"].update((f"{HOME}/{blob.name}", blob.path) for blob in common)
     terms["files"].update((f"{HOME}/{source_file(checksum)}", source)
                           for checksum, source in home.observer.sources().items())

@@ -165,7 +165,7 @@ class Executor(_Calls):
         self.batch = pump.open(meanwhile=_import_for_calls)
         from .intake import Intake
         self._shapes = Shapes(home, pump, _batch_options(self._options))
-        self._intake = Intake(home, self._progress)
+        self._intake = Intake(home, self._shapes, self._progress)
         weakref.finalize(self, _release, pump, self._pid).atexit = False
         atexit.unregister(_finish_all)  # it has to run before the finalizer of the cluster
         atexit.register(_finish_all)

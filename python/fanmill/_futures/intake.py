@@ -6,7 +6,7 @@ import math
 import sys
 import time
 from types import FunctionType, MethodType
-from typing import Any, Callable, Iterable, Iterator
+from typing import Any, Callable, Collection, Iterable, Iterator
 
 from .._errors import Error
 from .._progress import Progress
@@ -19,6 +19,7 @@ from .messages import Style
 from .pump import Pump
 from .receivers import Future, MapResults
 from .schedule import Calls
+from .shapes import Shapes
 from .values import submodules
 from .values.snapshots import BLOB_BYTES_MIN, NUMBERS, ClientFreezer, Found, Shared, explain
 
@@ -30,7 +31,8 @@ submodules.add_cache()
 class Intake:
     """`progress` is the bar for all calls."""
 
-    def __init__(self, home: Home, progress: Progress | None) -> None:
+    def __init__(self, home: Home, shapes: Shapes, progress: Progress | None) -> None:
+        self._shapes = None if home.launch.shares_folder else shapes
         self._folder, self._observer = home.folder, home.observer
         self._freezer = ClientFreezer(home.folder.add, home.folder, home.launch.shares_folder)
         self._with_tokens = self._freezer.with_tokens(home.folder.add)
@@ -70,11 +72,25 @@ class Intake:
             captured, self._observer.generators_of(code) if self._observer.has_generators else ())
         if batch and found and found.generators:
             future.seeds = batch.round.add_own(future.seeds, self._of_functions(batch, found))
-        if found and found.futures:
-            self.dependents.add(calls, pump.backlog, found.futures.values())
-        else:
-            pump.backlog.add(calls)
+        self._add(pump, calls, found.futures.values() if found else (), future=future)
         return future
+
+    def _add(self, pump: Pump, calls: Calls, parents: Collection[Parent], wakes: bool = True,
+             future: Future | None = None) -> Pump:
+        """Returns the pump that has taken the calls."""
+        if self._shapes and (calls.surroundings.change or pump.successor):
+            with self._shapes.successor(pump, calls.surroundings.change) as pump:
+                if future:
+                    future.pump = pump
+                return self._add_to(pump, calls, parents, wakes)
+        return self._add_to(pump, calls, parents, wakes)
+
+    def _add_to(self, pump: Pump, calls: Calls, parents: Collection[Parent], wakes: bool) -> Pump:
+        if parents:
+            self.dependents.add(calls, pump.backlog, parents)
+        else:
+            pump.backlog.add(calls, wakes=wakes)
+        return pump
 
     def _captured_by(self, function: Any, found: Found) -> list[Any]:
         """The object of a method and the arguments of a partial count from their second call."""
@@ -101,28 +117,25 @@ class Intake:
             timeout: float | None, buffersize: int | None, bar: Progress | None,
             check: Callable[[], None]) -> Iterator[Any]:
         """It calls `check` before it adds calls."""
-        gathers_until = 0.0
+        gathers_until, pumps = 0.0, {pump}
 
         def send(calls: Calls, parents: list[Parent]) -> None:
             check()
-            if parents:
-                self.dependents.add(calls, pump.backlog, parents)
-            else:
-                pump.backlog.add(calls, wakes=time.monotonic() > gathers_until)
+            pumps.add(self._add(pump, calls, parents, time.monotonic() > gathers_until))
 
         def read_to(end: float) -> int:
             """The pump would make small packs of the first items, so it sleeps for a moment."""
             nonlocal gathers_until
             gathers_until, before = time.monotonic() + _GATHER_S, reader.count
             if reader.read_to(end) > before:
-                pump.backlog.wake()
+                (pump.successor or pump).backlog.wake()
             return reader.count
 
         def end(used: int) -> None:
             results.is_cancelled = True
             reader.close()
-            if used < reader.count:
-                pump.backlog.on_cancelled_map()
+            for each in list(pumps) if used < reader.count else ():
+                each.backlog.on_cancelled_map()
 
         deadline = None if timeout is None else time.monotonic() + timeout
         results = MapResults()

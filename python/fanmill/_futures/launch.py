@@ -22,10 +22,10 @@ from .._parcel import Data, EmptyFolder
 from .._secrets import secret_names
 from .._shield import START_VARIABLE
 from .._software import PACKAGE, Path, Software, package_files
-from .._spec import Tool, _module_path
+from .._spec import Imports, Tool
 from .._system import host_path, relative_name, start_time
 from .._terms import Paths, Texts, mounted_paths
-from .environment import ClientChanges
+from .environment import ChangeTable, ClientChanges
 from .ignored import IgnoreFile
 from .messages import EARLY_VARIABLE, SETUP_FILE, Setup
 from .values import settings
@@ -50,8 +50,7 @@ _ONE_SENT = (str, os.PathLike, types.ModuleType)
 _LEFT_OUT = ("__pycache__", ".git", ".hg", ".svn", ".ipynb_checkpoints")
 _MARKS_OF_LEFT_OUT = ("CACHEDIR.TAG", "pyvenv.cfg")
 _FIRST_PYTHON = (
-    'export PYTHONPATH="$FANMILL_PATH${FANMILL_PATH:+${PYTHONPATH:+:}}$PYTHONPATH"; '
-    'unset FANMILL_PATH; cure=$1; shift; '
+    'cure=$1; shift; '
     'for p; do case $p in "~/"*) p=$HOME/${p#"~/"};; esac; command -v "$p" >/dev/null && '
     f'exec "$p" "$FANMILL_FILES/{HOME}/fanmill/{_START}" {_VERSION}; done; '
     'echo "$(uname -n) has none of these interpreters: $*" >&2; echo "$cure" >&2; exit 127')
@@ -87,11 +86,10 @@ class Launch:
         self._settings = settings.of_program()  # some belong to the caller's thread
         # Two processes have to put equal strings into the same group.
         seed = os.environ.get("PYTHONHASHSEED", "")
-        self._variables = {
-            "PYTHONPATH" if self.shares_folder or "PYTHONPATH" in (env or ()) else "FANMILL_PATH":
-            _module_path(self.software), "FANMILL_TOOL_NAME": "Python", **self.software.variables,
-            START_VARIABLE: str(start_time()),
-            "PYTHONHASHSEED": seed if seed.isdigit() else str(int(os.urandom(3).hex(), 16) + 1)}
+        self._seed = seed if seed.isdigit() else str(int(os.urandom(3).hex(), 16) + 1)
+        self._imports = Imports(self.software, env or (), self._seed)
+        self._variables = {**self._imports.stored, **self.software.variables,
+                           START_VARIABLE: str(start_time())}
         if origin := self.software.origin_of(self._sent):
             self._variables[ORIGIN_VARIABLE] = origin
         self._env = env or {}
@@ -107,12 +105,12 @@ class Launch:
         from .surroundings import Observer
         self._folder = folder = blobs.path
         own_variables = [*self._env, *self._secrets, *self._variables, *_THREAD_VARIABLES,
-                         "CUDA_VISIBLE_DEVICES"]
+                         "CUDA_VISIBLE_DEVICES", "PYTHONHASHSEED"]
         if self.software.option:
             own_variables += "PATH", "LD_LIBRARY_PATH"
         self._inherited = Environment(has_ticket, map(str.encode, _THREAD_VARIABLES), self._sent,
                                       is_function=True)
-        changes = bytes if self._clean_env else ClientChanges(self._inherited, own_variables).sealed
+        changes = None if self._clean_env else ClientChanges(self._inherited, own_variables, blobs)
         if self.shares_folder and self.software.folder:  # it may lack these packages
             os.mkdir(f"{folder}/{HOME}")
             for package in PACKAGE, _path_of(cloudpickle):
@@ -120,7 +118,8 @@ class Launch:
         observer = Observer(blobs, bool(self._cwd), self.shares_folder, changes,
                             [*_watched(self._sent), *self.software.editable_modules(),
                              *self.software.editable_data()],
-                            self.software, {**self._variables, **self._env}["PYTHONHASHSEED"])
+                            self.software, self._imports.whole,
+                            self._env.get("PYTHONHASHSEED", self._seed))
         freezer = ClientFreezer(blobs.add_lasting, blobs, self.shares_folder)
         snapshot = freezer.freeze(self._initializer, self._found) if self._initializer else None
         self._initializer = None
@@ -136,7 +135,8 @@ class Launch:
         self._own[SETUP_FILE] = f"{folder}/{SETUP_FILE}"
         return observer
 
-    def batch(self, *, threads: int | None = None, **options: Any) -> tuple[Tool, dict[str, Any]]:
+    def batch(self, changes: ChangeTable, *, threads: int | None = None,
+              **options: Any) -> tuple[Tool, dict[str, Any]]:
         """Returns the tool and the options of a batch. REQUIRES: write_setup()."""
         files, software = dict(self._sent), self.software
         if self.shares_folder and software.folder:
@@ -148,7 +148,7 @@ class Launch:
         else:
             pythons = ([self._python] if self._python
                        else _PYTHONS.get(software.cure, _USUAL_PYTHONS))
-            tool = Tool("/bin/sh", "-c", _FIRST_PYTHON, "fanmill-executor",
+            tool = Tool("/bin/sh", "-c", _FIRST_PYTHON + self._imports.comment, "fanmill-executor",
                         f"The calls need Python {_VERSION}. {python_cure(software.cure)}",
                         *pythons)
             own = [file for file in _files_of(_path_of(cloudpickle)) if file[0].endswith(".py")]
@@ -159,6 +159,7 @@ class Launch:
             variables[EARLY_VARIABLE] = "1"
         options.update(cwd=self._first_cwd, software=software, mount=self._mounts,
                        clean_env=self._clean_env, variables=self._inherited,
+                       unstored={**self._imports.unstored, **changes.close()},
                        secrets=self._secrets, env={**self._variables, **variables, **self._env})
         if files:
             options["files"] = files

@@ -15,6 +15,8 @@ from .values.settings import Settings
 from .values.snapshots import Snapshot
 from .values.streams import Seeds
 
+Folders = list[str | int]  # A number is an index into the whole list of _search_path.py.
+
 SETUP_FILE = "setup"
 # If this is set, the tool runs the initializer before it is ready, outside of a call's timeout.
 EARLY_VARIABLE = "FANMILL_EXECUTOR_TIMEOUT"
@@ -66,8 +68,8 @@ class Surroundings(NamedTuple):
 
     cwd: str  # empty: the calls have a directory of their own
     cwd_identity: Identity | None
-    path: tuple[list[str], list[str]]  # the folders before and behind the interpreter's own
-    variables: bytes  # the changes of the environment, from ClientChanges
+    path: tuple[Folders, Folders]  # the folders before and behind the interpreter's own
+    change: Any  # of the environment: None, a Blob in the client, and its name in a tool
     levels: dict[str, int]  # of the loggers
     kept: set[str]  # the names of the blobs that a process may keep loaded
     files: dict[str, int]  # the checksum of each module of the user

@@ -24,6 +24,7 @@ from .._writer import Writer
 from . import guard
 from .answers import AnswerLoader, AnswerReader, Ends
 from .backlog import Backlog
+from .environment import ChangeTable
 from .home import Home
 from .live import LiveOutput
 from .messages import Answer
@@ -38,14 +39,21 @@ _COUNT_PLACES_S = 1.0
 _COUNT_PLACES_ROUND_TRIPS = 40  # on a long link
 _COUNT_DELAY_S = 4.0  # the flows stand still during a count
 _NUDGE_S = 0.05
+_TURN_S = 0.01
+_GATHER_S = 1.0  # A batch and its processes cost about a tenth of that.
+_SUCCESSORS_MAX = 32  # with open batches
 _KEEP_FUNCTION_S = 5.0
 _TOOLS_EXIT_S = 12.0  # R207
 
 
 class Pump(threading.Thread):
-    """The `first` pump of an executor opens the home, and closes it after all the others."""
+    """The `first` pump of an executor opens the home, and closes it after all the others.
 
-    def __init__(self, home: Home, options: dict[str, Any], first: Pump | None = None) -> None:
+    It opens its batch when the calls of the `earlier` pump have gone to the cluster.
+    """
+
+    def __init__(self, home: Home, options: dict[str, Any], first: Pump | None = None,
+                 changes: ChangeTable | None = None, earlier: Pump | None = None) -> None:
         super().__init__(name="fanmill-executor", daemon=True)  # the Executor joins it at exit
         self._needs = needs_of(options)
         self.backlog = Backlog(home.counts)
@@ -57,7 +65,10 @@ class Pump(threading.Thread):
         self.others: list[Pump] = []
         self.steering: Steering | None = None
         self.home = home
-        self._options = options
+        self.options = options
+        self.changes = changes or ChangeTable()
+        self.successor: Pump | None = None  # It takes the calls after a change of the environment.
+        self._earlier = earlier
         self._pid = os.getpid()
         self._kill_error: BaseException | None = None
         self._watch: Watch | None = None
@@ -116,13 +127,14 @@ class Pump(threading.Thread):
 
     def _run(self, cleanup: contextlib.ExitStack) -> None:
         home = self.home
-        cluster = (home.open(cleanup, self._options) if self.first is self
+        self._await_turn()
+        cluster = (home.open(cleanup, self.options) if self.first is self
                    else cleanup.enter_context(home.connect()))
         connection = self._connection = cluster._connection
         if home.is_private and self.first is self:
             cleanup.callback(self._keep_report, connection)
         cleanup.callback(self._await_others)
-        if home.is_private and self._options.get("min_workers", 1) > 1:
+        if home.is_private and self.options.get("min_workers", 1) > 1:
             raise Error("a private cluster has only one worker; drop min_workers, or pass cluster=")
         self._count_places(connection)
         is_current = connection.revision() >= REVISION_CALLS
@@ -150,12 +162,26 @@ class Pump(threading.Thread):
         if is_current and source.taken:
             self._await_tools(connection, writer.batch)
 
+    def _await_turn(self) -> None:
+        """Further calls gather meanwhile, and then share this batch."""
+        earlier, self._earlier = self._earlier, None
+        gathers_until = time.monotonic() + _GATHER_S
+        while earlier and (
+                not earlier.opened.done() or earlier.backlog.has_waiting()
+                or earlier.backlog.is_busy() and time.monotonic() < gathers_until
+                or sum(each.opened.done() and not each.ended.is_set()
+                       for each in self.first.others if each.options is self.options
+                       ) >= _SUCCESSORS_MAX):
+            if self._kill_error:
+                raise self._kill_error
+            time.sleep(_TURN_S)
+
     def _submission(self, cluster: Cluster, source: Any, is_current: bool) -> Any:
-        home, options = self.home, dict(self._options)
+        home, options = self.home, dict(self.options)
         starts_early = home.launch.has_initializer and options.get("task_timeout") is not None
         self._answers = AnswerReader(AnswerLoader(home.folder.path, home.notices),
                                      options.pop("retries"), starts_early)
-        tool, options = home.launch.batch(**options)
+        tool, options = home.launch.batch(self.changes, **options)
         submission = cluster._prepare(tool, [], sys.maxsize, "bytes", options)
         submission.source, spec = source, submission.request.spec
         submission.is_stopped = lambda: bool(self._kill_error)

@@ -21,6 +21,8 @@ def main(version: str, folder: str = "") -> None:
         del sys.path[0]
     sys.path.insert(0, home)
     gc.disable()
+    from fanmill._search_path import take_path
+    take_path(1, exports=True)
     from fanmill._futures.tool import runner
     gc.freeze()  # No collection reads these modules, not even the one at the exit.
     gc.enable()

@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 from types import CodeType, FrameType, FunctionType
-from typing import Any, Callable, Container, Iterable, Iterator
+from typing import Any, Container, Iterable, Iterator
 
 from .._environment import own_umask, umask_after
 from .._errors import Error
@@ -24,7 +24,8 @@ from .._system import cwd_reader
 from .baseline import Baseline
 from .changes import Changes, Choice
 from .entries import Entries, Lister
-from .messages import Surroundings, source_checksum, source_file
+from .environment import ClientChanges
+from .messages import Folders, Surroundings, source_checksum, source_file
 from .reach import Reach
 from .search import Search, Variable
 from .sent_files import SentFiles
@@ -53,14 +54,15 @@ class Message(bytes):
     blobs: list[Blob]
     choice: Choice
     entries: Entries
+    change: Blob | None  # of the environment
 
 
 class Observer:
-    """`changes` returns the message for the changes of the environment."""
+    """`whole_path` has the folders that a message names only by their index (_search_path.py)."""
 
     def __init__(self, folder: BlobFolder, has_own_cwd: bool, is_private: bool,
-                 changes: Callable[[], bytes], sent: Iterable[str], software: Software,
-                 hash_seed: str) -> None:
+                 changes: ClientChanges | None, sent: Iterable[str], software: Software,
+                 whole_path: list[str], hash_seed: str) -> None:
         self._changed = Changes(Baseline(hash_seed),
                                 ModuleFreezer(folder, is_private).freeze_variable)
         self._sites = Sites()
@@ -71,7 +73,8 @@ class Observer:
         self._is_private = is_private
         self._saved: set[int] = set()  # the checksums of the sources in the cluster's folder
         self._environment = getattr(os.environ, "_data")
-        self._changes = changes
+        self._change = changes.present if changes else lambda: None
+        self._indexes = {folder: at for at, folder in enumerate(whole_path)}
         self._sent = SentFiles(sent)
         self._reaches: dict[tuple[int, ...], Reach] = {}
         # Each has had a call at this site and time, and no later reading.
@@ -92,7 +95,7 @@ class Observer:
         search = Search(code.values(), self._large, has_stores=True)
         self._changed.initializer = search.functions
         return _message_of(self._state._replace(
-            files={}, settings=values, argv=list(map(str, self._first_argv))),
+            files={}, change=None, settings=values, argv=list(map(str, self._first_argv))),
             self._changed.choose(search))
 
     def for_calls(self, code: dict[int, Any], values: settings.Settings | None = None,
@@ -166,7 +169,8 @@ class Observer:
             return message
         old, new = message.choice, later.choice
         further = {key: each for key, each in new.parcels.items() if key not in old.used}
-        return _message_of(first._replace(entries=message.entries), old._replace(
+        first = first._replace(entries=message.entries, change=message.change)
+        return _message_of(first, old._replace(
             parcels={**old.parcels, **further}, caches=[*old.caches, *new.caches]))
 
     def _seems_current(self) -> bool:
@@ -188,7 +192,7 @@ class Observer:
             with of_modules:
                 is_stale = _checksums_of(self._modules) != self._state.files
         if not (is_stale or reach):  # New code may name further variables.
-            is_stale = self._changes() != self._state.variables
+            is_stale = self._change() is not self._state.change
         if of_files.allows(now, pause):
             self._due = 0.0  # After an error, the next call fails too.
             with of_files:
@@ -277,8 +281,8 @@ class Observer:
         self._cwd, self._umask = _getcwd(), umask_after(self._umask)
         cwd = "" if self._has_own_cwd else os.fsdecode(self._cwd or b"")
         self._state = Surroundings(
-            cwd, identity_of(cwd), _split_path(self._software),
-            self._changes(), _levels(),
+            cwd, identity_of(cwd), _split_path(self._software, self._indexes),
+            self._change(), _levels(),
             set(self._folder.kept), _checksums_of(self._modules), {},
             dict(origins_of(self._modules)), {}, [],
             None if self._argv == self._first_argv else list(map(str, self._argv)),
@@ -303,7 +307,7 @@ def reassigned(earlier: Message, later: Message) -> list[Key]:
 def _message_of(state: Surroundings, choice: Choice) -> Message:
     message = Message(pickle.dumps(tuple(state._replace(parcels=choice.parcels,
                                                         caches=choice.caches))))
-    message.choice, message.entries = choice, state.entries
+    message.choice, message.entries, message.change = choice, state.entries, state.change
     parts = (part for parcel in choice.parcels.values() if parcel for part in parcel[0])
     message.blobs = [part for part in (*parts, state.entries) if type(part) is Blob]
     return message
@@ -347,14 +351,15 @@ def _codes_of(names: Any, module: str, depth: int) -> Iterator[CodeType]:
             yield from _codes_of(vars(value), module, depth - 1)
 
 
-def _split_path(software: Software) -> tuple[list[str], list[str]]:
+def _split_path(software: Software, indexes: dict[str, int]) -> tuple[Folders, Folders]:
     try:
         added = set(_module_path(software).split(":"))
         folders = software.search_path()
     except OSError:  # the current directory is deleted
         return [], []
     first = next((at for at, folder in enumerate(folders) if folder not in added), len(folders))
-    return folders[:first], [folder for folder in folders[first:] if folder in added]
+    return ([indexes.get(each, each) for each in folders[:first]],
+            [indexes.get(each, each) for each in folders[first:] if each in added])
 
 
 def _level_cache() -> dict[object, object]:

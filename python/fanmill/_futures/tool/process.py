@@ -9,9 +9,10 @@ import os
 import sys
 from typing import Any, Callable
 
+from ..._search_path import whole
 from ..entries import names_in
 from ..environment import ToolChanges
-from ..messages import Setup, Surroundings
+from ..messages import Folders, Setup, Surroundings
 from ..values import sent_project
 from .own_settings import OwnSettings
 from .stand_in_folder import StandInFolder
@@ -20,7 +21,8 @@ from .stand_in_folder import StandInFolder
 class Process:
     """It applies only the changes of the client, so that those of a call stay until then."""
 
-    def __init__(self, setup: Setup, first: Surroundings, read: Callable[[str], Any]) -> None:
+    def __init__(self, setup: Setup, first: Surroundings, read: Callable[[str], Any],
+                 private_folder: str) -> None:
         self._read = read
         self.stand_in = StandInFolder()
         self.settings = OwnSettings()
@@ -30,7 +32,7 @@ class Process:
         if setup.authkey:
             multiprocessing.current_process().authkey = setup.authkey
         _leave_shared_memory()
-        self._variables = ToolChanges()
+        self._variables = ToolChanges(private_folder)
         self._last = first._replace(cwd="", levels={}, argv=None, umask=None)
         sys.argv[:] = self._first_argv
         self.follow(first._replace(argv=None))
@@ -47,12 +49,13 @@ class Process:
         if new.argv != old.argv:
             sys.argv[:] = self._first_argv if new.argv is None else new.argv
         if new.path != old.path:
-            clients = {*self._sent, *old.path[0], *old.path[1], *new.path[0], *new.path[1]}
+            before, behind, *earlier = map(_folders_of, (*new.path, *old.path))
+            clients = {*self._sent, *before, *behind, *earlier[0], *earlier[1]}
             own = [folder for folder in sys.path if folder not in clients]
-            sys.path[:] = *self._sent, *new.path[0], *own, *new.path[1]
+            sys.path[:] = *self._sent, *before, *own, *behind
         if new.path != old.path or new.files != old.files:
             importlib.invalidate_caches()
-        self._variables.follow(new.variables)
+        self._variables.follow(new.change)
         for logger in {name for name, _ in new.levels.items() ^ old.levels.items()}:
             logging.getLogger(logger).setLevel(new.levels.get(logger, logging.NOTSET))
         self.settings.follow(new.settings)
@@ -63,6 +66,11 @@ class Process:
                 os.chdir(new.cwd)
                 return self.stand_in.end()
         self.stand_in.replace(new.cwd)
+
+
+def _folders_of(folders: Folders) -> list[str]:
+    return [whole[each] if isinstance(each, int) else each
+            for each in folders if whole or isinstance(each, str)]
 
 
 def _leave_shared_memory() -> None:

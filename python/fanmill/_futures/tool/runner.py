@@ -158,7 +158,7 @@ class _Runner:
         self.printer = Printer(is_private)
         first = Surroundings(*pickle.loads(setup.surroundings))
         self._loader, self._streams = Loader(folder), Streams()
-        self._process = Process(setup, first, self._loader.read)
+        self._process = Process(setup, first, self._loader.read, folder * is_private)
         self._assigned = Assigned(first.parcels, self._loader.read, self._on_assignment)
         self._surroundings = b""
         self._imports = Imports(os.path.dirname(folder) if is_private else folder,
