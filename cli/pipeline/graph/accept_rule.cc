@@ -4,7 +4,6 @@
 #include <string_view>
 
 #include "cli/pipeline/file/ties.h"
-#include "cli/pipeline/graph/implied_inputs.h"
 #include "cli/pipeline/graph/success.h"
 #include "lib/client/script_words.h"
 #include "lib/command/placeholders.h"

@@ -4,7 +4,6 @@
 #include <functional>
 
 #include "absl/strings/str_cat.h"
-#include "cli/pipeline/graph/implied_inputs.h"
 #include "cli/pipeline/graph/success.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"

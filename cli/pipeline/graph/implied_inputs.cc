@@ -34,15 +34,6 @@ Implied::Input& AddInput(Implied& implied, const std::string& name, Implied::Kin
   return input;
 }
 
-bool AreSame(const Implied::Input& one, const Implied::Input& other) {
-  return one.name() == other.name() && one.state() == other.state() &&
-         one.digest() == other.digest();
-}
-
-std::string HashedName(const Implied::Input& input) {
-  return absl::StrCat(absl::Hex(MarkOf(Digest::Of({input.name()}))));
-}
-
 // The user is likely to edit it during a run, also twice.
 bool IsSourceCode(const NamedPath& named) {
   return named.kind == PathKind::kCode &&
@@ -75,44 +66,6 @@ Words PathsBelow(const std::string& folder) {
 }
 
 }  // namespace
-
-std::optional<Reason> CompareImplied(const Implied& last, const Implied& now,
-                                     absl::FunctionRef<bool(const Implied::Input&)> counts) {
-  if (std::ranges::equal(last.inputs(), now.inputs(), AreSame)) return std::nullopt;
-  using Both = std::pair<const Implied::Input*, const Implied::Input*>;
-  const auto key_of = [](const Implied::Input& input) {
-    return std::pair<bool, std::string_view>(input.kind() >= Implied::MODULES, input.name());
-  };
-  std::map<std::pair<bool, std::string_view>, Both> all;
-  for (const Implied::Input& input : last.inputs()) all[key_of(input)].first = &input;
-  for (const Implied::Input& input : now.inputs()) all[key_of(input)].second = &input;
-  for (const auto& [key, both] : all) {
-    const Implied::Input& old = both.first != nullptr ? *both.first : *both.second;
-    const Implied::Input& present = both.second != nullptr ? *both.second : old;
-    if (old.state() == Implied::IGNORED || present.state() == Implied::IGNORED || !counts(old) ||
-        (&old != &present && old.state() == Implied::KNOWN && old.digest() == present.digest()))
-      continue;
-    return Reason{old.kind() == Implied::VARIABLE  ? "variable"
-                  : old.kind() == Implied::MODULES ? "software"
-                                                   : "input",
-                  old.name()};
-  }
-  return std::nullopt;
-}
-
-Implied WithHashedNames(Implied implied) {
-  for (Implied::Input& input : *implied.mutable_inputs()) input.set_name(HashedName(input));
-  return implied;
-}
-
-Implied WithNamesOf(const Implied& known, Implied hashed) {
-  std::map<std::string, std::string> names;
-  for (const Implied::Input& input : known.inputs()) names[HashedName(input)] = input.name();
-  for (Implied::Input& input : *hashed.mutable_inputs()) {
-    if (names.contains(input.name())) input.set_name(names[input.name()]);
-  }
-  return hashed;
-}
 
 ImpliedInputs::ImpliedInputs(Graph& graph, Record& record, Versions& versions)
     : graph_(graph),

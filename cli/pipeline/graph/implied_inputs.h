@@ -13,7 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/pipeline/graph/decision.h"
@@ -23,17 +22,6 @@
 #include "lib/client/name_lookup.h"
 
 namespace fanmill::pipeline {
-
-// Returns the reason why a success with the `last` inputs does not hold. `counts` may leave out
-// some inputs.
-std::optional<Reason> CompareImplied(
-    const rows::Implied& last, const rows::Implied& now,
-    absl::FunctionRef<bool(const rows::Implied::Input&)> counts = [](const auto&) { return true; });
-
-// Other copies of the project get only hashes of the names. WithNamesOf restores those that `known`
-// has too.
-rows::Implied WithHashedNames(rows::Implied implied);
-rows::Implied WithNamesOf(const rows::Implied& known, rows::Implied hashed);
 
 class ImpliedInputs {
  public:

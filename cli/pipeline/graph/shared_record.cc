@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/remote.h"
-#include "cli/pipeline/graph/implied_inputs.h"
 #include "cli/pipeline/graph/row_log.h"
+#include "cli/pipeline/graph/success.h"
 #include "lib/core/size_text.h"
 #include "lib/core/status_macros.h"
 #include "lib/os/process.h"

@@ -5,12 +5,24 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "cli/pipeline/graph/software_versions.h"
 
 namespace fanmill::pipeline {
 namespace {
 
+using Implied = rows::Implied;
+
 constexpr char kKeyFormat[] = "1";
+
+bool AreSame(const Implied::Input& one, const Implied::Input& other) {
+  return one.name() == other.name() && one.state() == other.state() &&
+         one.digest() == other.digest();
+}
+
+std::string HashedName(const Implied::Input& input) {
+  return absl::StrCat(absl::Hex(MarkOf(Digest::Of({input.name()}))));
+}
 
 }  // namespace
 
@@ -74,6 +86,44 @@ uint64_t MarkOfValues(const Definition& pipeline, const rows::Success& success) 
 
 uint64_t IdentityOf(const rows::Success& success) {
   return success.identity() != 0 ? success.identity() : success.run() + success.ready_unix_us();
+}
+
+std::optional<Reason> CompareImplied(const Implied& last, const Implied& now,
+                                     absl::FunctionRef<bool(const Implied::Input&)> counts) {
+  if (std::ranges::equal(last.inputs(), now.inputs(), AreSame)) return std::nullopt;
+  using Both = std::pair<const Implied::Input*, const Implied::Input*>;
+  const auto key_of = [](const Implied::Input& input) {
+    return std::pair<bool, std::string_view>(input.kind() >= Implied::MODULES, input.name());
+  };
+  std::map<std::pair<bool, std::string_view>, Both> all;
+  for (const Implied::Input& input : last.inputs()) all[key_of(input)].first = &input;
+  for (const Implied::Input& input : now.inputs()) all[key_of(input)].second = &input;
+  for (const auto& [key, both] : all) {
+    const Implied::Input& old = both.first != nullptr ? *both.first : *both.second;
+    const Implied::Input& present = both.second != nullptr ? *both.second : old;
+    if (old.state() == Implied::IGNORED || present.state() == Implied::IGNORED || !counts(old) ||
+        (&old != &present && old.state() == Implied::KNOWN && old.digest() == present.digest()))
+      continue;
+    return Reason{old.kind() == Implied::VARIABLE  ? "variable"
+                  : old.kind() == Implied::MODULES ? "software"
+                                                   : "input",
+                  old.name()};
+  }
+  return std::nullopt;
+}
+
+Implied WithHashedNames(Implied implied) {
+  for (Implied::Input& input : *implied.mutable_inputs()) input.set_name(HashedName(input));
+  return implied;
+}
+
+Implied WithNamesOf(const Implied& known, Implied hashed) {
+  std::map<std::string, std::string> names;
+  for (const Implied::Input& input : known.inputs()) names[HashedName(input)] = input.name();
+  for (Implied::Input& input : *hashed.mutable_inputs()) {
+    if (names.contains(input.name())) input.set_name(names[input.name()]);
+  }
+  return hashed;
 }
 
 }  // namespace fanmill::pipeline

@@ -8,6 +8,8 @@
 #include <string>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
+#include "cli/pipeline/graph/decision.h"
 #include "cli/pipeline/graph/record.h"
 
 namespace fanmill::pipeline {
@@ -35,6 +37,17 @@ inline std::string ValuesIn(const std::string& id) {
 uint64_t MarkOfValues(const Definition& pipeline, const rows::Success& success);
 // Returns the number by which `after` knows this execution of the task.
 uint64_t IdentityOf(const rows::Success& success);
+
+// Returns the reason why a success with the `last` inputs does not hold. `counts` may leave out
+// some inputs.
+std::optional<Reason> CompareImplied(
+    const rows::Implied& last, const rows::Implied& now,
+    absl::FunctionRef<bool(const rows::Implied::Input&)> counts = [](const auto&) { return true; });
+
+// Other copies of the project get only hashes of the names. WithNamesOf restores those that `known`
+// has too.
+rows::Implied WithHashedNames(rows::Implied implied);
+rows::Implied WithNamesOf(const rows::Implied& known, rows::Implied hashed);
 
 }  // namespace fanmill::pipeline
 
