@@ -14,7 +14,22 @@ namespace {
 
 constexpr size_t kFormatBytesMax = 64 << 10;  // A first read may be far longer.
 
-bool MayBeInBases(char c) { return absl::ascii_isalpha(c) || c == '.' || c == '\n' || c == '\r'; }
+// Returns the position of the first byte that no lines of bases have. Blanks may end a line.
+size_t FindEndOfBases(std::string_view lines) {
+  for (size_t at = 0; at < lines.size(); ++at) {
+    const bool is_base = absl::ascii_isalpha(lines[at]) || lines[at] == '.';
+    if (is_base ? at > 0 && absl::ascii_isblank(lines[at - 1]) : !absl::ascii_isspace(lines[at]))
+      return at;
+  }
+  return lines.npos;
+}
+
+// Returns the text without a byte order mark and blank lines at its start.
+std::string_view FromFirstTitle(std::string_view text) {
+  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  const size_t first = text.find_first_not_of(" \t\r\n");
+  return first == text.npos ? "" : text.substr(text.rfind('\n', first) + 1);  // npos + 1: all
+}
 
 // Two matches of such a mark can overlap, as "\n\n" does in "\n\n\n". Only the first one counts.
 bool OverlapsItself(std::string_view mark) {
@@ -24,11 +39,11 @@ bool OverlapsItself(std::string_view mark) {
   return false;
 }
 
-size_t CountWithoutLineEnds(std::string_view lines) {
+size_t CountLetters(std::string_view lines) {
   size_t count = 0;
   while (!lines.empty()) {
     const std::string_view line = lines.substr(0, lines.find('\n'));
-    count += line.size() - (line.ends_with('\r') ? 1 : 0);
+    count += line.find_last_not_of(" \t\r") + 1;  // npos + 1: a blank line
     lines.remove_prefix(std::min(line.size() + 1, lines.size()));
   }
   return count;
@@ -43,9 +58,9 @@ size_t CountMissingQualities(std::string_view record) {
   const size_t plus_end = record.find('\n', bases_end + 1);
   if (plus_end == record.npos) return 0;
   const std::string_view bases = record.substr(title_end, bases_end - title_end);
-  const size_t needed = CountWithoutLineEnds(bases);
-  const size_t present = CountWithoutLineEnds(record.substr(plus_end));
-  return present < needed && std::ranges::all_of(bases, MayBeInBases) ? needed - present : 0;
+  const size_t needed = CountLetters(bases);
+  const size_t present = CountLetters(record.substr(plus_end));
+  return present < needed && FindEndOfBases(bases) == bases.npos ? needed - present : 0;
 }
 
 }  // namespace
@@ -55,17 +70,15 @@ std::optional<CutRules> RulesForFormat(CutRules lines, std::string_view text, bo
   auto undecided = is_all || is_long ? std::optional(lines) : std::nullopt;
   text = text.substr(0, kFormatBytesMax);
   if (kByteOrderMark.starts_with(text)) return undecided;
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
-  text.remove_prefix(std::min(text.find_first_not_of("\r\n"), text.size()));
+  text = FromFirstTitle(text);
   if (text.empty()) return undecided;
   if (text[0] != '>' && text[0] != '@') return lines;
   if (text[0] == '@') {
     const size_t title_end = text.find('\n');
     if (title_end == text.npos) return undecided;
-    const auto bases_end = std::find_if_not(text.begin() + title_end, text.end(), MayBeInBases);
-    if (bases_end == text.end() && !is_long) return undecided;
-    if (bases_end != text.end() && std::string_view(bases_end - 1, bases_end + 1) != "\n+")
-      return lines;
+    const size_t bases_end = FindEndOfBases(text.substr(title_end));
+    if (bases_end == text.npos && !is_long) return undecided;
+    if (bases_end != text.npos && text.substr(title_end + bases_end - 1, 2) != "\n+") return lines;
     lines.keeps_reads = true;
     lines.keeps_pairs = lines.records == 0;  // The file may have interleaved pairs.
   }
@@ -164,9 +177,10 @@ size_t RecordCutter::NextEnd(std::string_view text) {
 size_t RecordCutter::NextReadEnd(std::string_view text) {
   while (const size_t end = NextEnd(text)) {
     const size_t begin = last_end_ + mate_bytes_;
-    const size_t missing = CountMissingQualities(text.substr(begin, end - begin));
+    const std::string_view read = FromFirstTitle(text.substr(begin, end - begin));
+    const size_t missing = CountMissingQualities(read);
     scanned_ += missing;
-    if (missing != 0) continue;
+    if (missing != 0 || (read.empty() && rules_.keeps_pairs)) continue;
     if (!rules_.keeps_pairs || std::exchange(mate_bytes_, 0) != 0) return end;
     mate_bytes_ = end - last_end_;
   }

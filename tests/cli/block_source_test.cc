@@ -68,9 +68,10 @@ TEST(RecordCutter, KeepsTheReadsOfFastqWhole) {
     const std::string line_end = seed % 2 == 0 ? "\n" : "\r\n";
     const auto wrapped = [&](const std::string& letters) {
       const size_t width = 1 + random() % 12;
+      const std::string blanks = RandomText(random, " \t", random() % 3);
       std::string lines = letters.empty() ? line_end : "";
       for (size_t at = 0; at < letters.size(); at += width)
-        lines += letters.substr(at, width) + line_end;
+        lines += absl::StrCat(letters.substr(at, width), blanks, line_end);
       return lines;
     };
     std::string text;
@@ -100,13 +101,15 @@ TEST(BlockSource, CutsAtEachAtSignOutsideOfARead) {
 TEST(BlockSource, KeepsSequencesAndPairsOfReadsWholeWithoutAnOption) {
   const std::string read = "@r\nAC\n+\n@I\n";
   const std::string wrapped = "@w\r\nA\r\nC\r\n+w\r\n@\r\n@\r\n";
+  const std::string padded = "@p \nA \nC\t \r\n+ \n@  \n@ \n";
   const std::string long_read =
       "@l\n" + std::string(200'000, 'A') + "\n+\n" + std::string(200'000, '@') + "\n";
-  for (const std::string& first : {read, wrapped, long_read, "\xef\xbb\xbf" + read}) {
+  for (const std::string& first : {read, wrapped, long_read, padded, "\xef\xbb\xbf" + read,
+                                   "\n" + read, "\xef\xbb\xbf \r\n\r\n" + padded + "\n"}) {
     EXPECT_TRUE(StdinsOf(absl::StrCat(first, read, wrapped, read, read), {"--block=1"}) ==
                 Words({first + read, wrapped + read, read}));
   }
-  for (const std::string top : {"", "\xef\xbb\xbf", "\r\n"}) {
+  for (const std::string top : {"", "\xef\xbb\xbf", "\r\n", " \n"}) {
     EXPECT_THAT(StdinsOf(top + ">a\nA\nC\n>b\nG\n", {"--block=10"}),
                 ElementsAre(top + ">a\nA\nC\n", ">b\nG\n"));
   }
@@ -125,6 +128,7 @@ TEST(BlockSource, CutsOtherTextAtEachLineEnd) {
   EXPECT_THAT(StdinsOf("@HD\tVN\n@SQ\tSN\nr\t1\n", {"-n1"}),
               ElementsAre("@HD\tVN\n", "@SQ\tSN\n", "r\t1\n"));
   EXPECT_THAT(StdinsOf("@ada\nbob\n", {"-n1"}), ElementsAre("@ada\n", "bob\n"));
+  EXPECT_THAT(StdinsOf("@ada\nme too\n+1\n", {"-n1"}), ElementsAre("@ada\n", "me too\n", "+1\n"));
   EXPECT_THAT(StdinsOf(">a\nA\n", {"--recend=\\n", "-n1"}), ElementsAre(">a\n", "A\n"));
   EXPECT_THAT(StdinsOf(">a\nA\nC\n", {"--header", "-n1"}), ElementsAre(">a\nA\n", ">a\nC\n"));
 }
