@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <numeric>
 
-#include "lib/command/strict_shell.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/outcome_code.h"
@@ -238,15 +237,12 @@ uint64_t ResultPacket::SpoolBytes() const {
 
 std::string ErrorLineOf(const TaskOutcome& outcome, const pb::Spec& spec, std::string_view payload,
                         std::string_view host) {
-  std::string_view err = outcome.err_tail.empty() ? outcome.err : outcome.err_tail;
+  const std::string_view err = outcome.err_tail.empty() ? outcome.err : outcome.err_tail;
   if (err.empty()) return "";
   std::vector<OwnValue> values = OwnValuesOf(spec, payload);
   values.push_back({"host", std::string(host)});
-  if (const std::string_view own = WithoutScriptReports(err);
-      own.find_first_not_of("\n\r ") != own.npos)
-    err = own;  // R288
   // The worker quotes only the lines of a tool.
-  return MarkErrorLine(IsTool(spec.handler()) ? err : TakeLastLine(err), values);
+  return MarkErrorLine(IsTool(spec.handler()) ? err : LastCommandLine(err), values);
 }
 
 std::vector<uint64_t> SpillsOf(const TaskOutcome& outcome) {

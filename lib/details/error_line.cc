@@ -126,16 +126,18 @@ std::string_view TakeLastLine(std::string_view& text) {
   return line;
 }
 
+std::string_view LastCommandLine(std::string_view err) {
+  std::string_view own = WithoutScriptReports(err);
+  const std::string_view line = TakeLastLine(own);
+  return line.empty() ? TakeLastLine(err) : line;
+}
+
 size_t FindToolLines(std::string_view err) {
   return err.find(std::string(kToolLinesHead) + kToolLineMark);
 }
 
 std::string_view LastErrorLine(std::string_view err) {
-  err = err.substr(0, FindToolLines(err));
-  // The failed command's own message tells more than the shell's.
-  std::string_view own = WithoutScriptReports(err);
-  if (const std::string_view line = TakeLastLine(own); !line.empty()) return line;
-  return TakeLastLine(err);
+  return LastCommandLine(err.substr(0, FindToolLines(err)));
 }
 
 }  // namespace fanmill

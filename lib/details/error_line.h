@@ -37,6 +37,9 @@ std::string MarkErrorLine(std::string_view err, const std::vector<OwnValue>& val
 
 // Returns the last line that is not empty, and removes it from the text.
 std::string_view TakeLastLine(std::string_view& text);
+// Returns the last line of a command's stderr. A report of the strict shell counts only if there is
+// no other line, because the failed command's own message tells more. R288
+std::string_view LastCommandLine(std::string_view err);
 // Returns where the worker's quote of a tool's last lines begins, or npos.
 size_t FindToolLines(std::string_view err);
 // Returns the last line of a task's stderr, without such a quote.
