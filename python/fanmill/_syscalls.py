@@ -47,7 +47,7 @@ class Unchanged(Exception):
 
 
 def is_supported() -> bool:
-    return sys.platform == "linux" and os.uname().machine in _MACHINES and (
+    return sys.platform == "linux" and hasattr(os, "uname") and os.uname()[4] in _MACHINES and (
         [*map(int, re.findall(r"\d+", os.uname().release)[:2])] >= [5, 9])
 
 
