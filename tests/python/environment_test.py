@@ -1,6 +1,8 @@
 """The program's variables and umask reach its tasks, and no journal."""
 import os
 import pathlib
+import sys
+import venv
 from typing import Any
 from unittest import mock
 
@@ -70,6 +72,102 @@ class Shared(executor_rig.SharedTest):
         self.assertEqual([name for name in files_with(self.parts.state, "first-7f3a")
                           if ".db" in name], [])
 
+    def test_each_call_of_a_loop_has_its_own_value(self) -> None:
+        pool, futures = self.executor(2), []
+        texts = [f"loop-7f3a-{number}" for number in range(700)] + ["x" * 100_000, "last"]
+        for text in texts:
+            os.environ["COLOUR"] = text
+            futures.append(pool.submit(lambda: os.environ["COLOUR"][::-1]))
+        child = pool.submit(lambda parent: parent, futures[0])
+        self.assertEqual([each.result(rig.LONG_S)[::-1] for each in (*futures, child)],
+                         [*texts, texts[0]])
+        self.assertEqual(files_with(self.parts.state, "loop-7f3a"), set())
+        self.assertEqual(call(pool, lambda: [name for name in os.environ if "CHANGE" in name]), [])
+
+    def test_a_map_follows_the_changes_of_its_iterator(self) -> None:
+        def items() -> Any:
+            for os.environ["COLOUR"] in "red", "green", "red":
+                yield "COLOUR"
+        self.assertEqual(list(self.executor(1).map(self.read, items(), buffersize=1)),
+                         ["red", "green", "red"])
+
+    def test_the_waiting_calls_of_a_loop_end_with_a_kill(self) -> None:
+        pool, futures = self.executor(1), []
+        for os.environ["COLOUR"] in (str(number) * 10_000 for number in range(20)):
+            futures.append(pool.submit(lambda: __import__("threading").Event().wait()))
+        pool.shutdown(kill=True)
+        self.assertTrue(all(each.done() for each in futures))
+
+    def test_a_detached_call_has_a_later_change(self) -> None:
+        pool = self.executor(1)
+        os.environ["COLOUR"] = "later"
+        number = pool.detach(self.read, ["COLOUR"], name="later")
+        self.assertEqual([*pool.attach(number, timeout=rig.LONG_S)], ["later"])
+
+    def test_the_search_path_and_the_hash_seed_reach_no_journal(self) -> None:
+        self.write("../path-7f3a/late.py", "VALUE = 3")
+        lib = self.module("lib", """
+            import os, sys
+            RATE = float("2")
+            def work(_):
+                return [RATE * __import__("la" + "te").VALUE, os.environ["PYTHONHASHSEED"],
+                        [os.path.basename(each)[:4] for each in sys.path
+                         if each.endswith(("/home", "7f3a", "/new"))]]""")
+        sys.path.insert(1, folder := str(self.folder / "path-7f3a"))
+        os.environ.update(PYTHONPATH=f"{folder}:{os.environ['PYTHONPATH']}",
+                          PYTHONHASHSEED="73519")
+        expected = [6, "73519", ["home", "path"]]
+        self.enterContext(mock.patch("fanmill._drift._baseline.hash_seed", "73519"))
+        for options in {}, {"clean_env": True}:
+            pool = self.executor(1, **options)
+            number = pool.detach(lib.work, [0], name="later")
+            self.assertEqual([*self.cluster.map(lib.work, [0], **options), call(pool, lib.work, 0),
+                              *pool.attach(number, timeout=rig.LONG_S)], [expected] * 3)
+        sys.path.insert(1, str(self.folder / "new"))
+        self.assertEqual(call(pool, lib.work, 0)[2], ["home", "new", "path"])
+        for text in "path-7f3a", "SEED=73519":
+            self.assertEqual([name for name in files_with(self.parts.state, text)
+                              if not name.isdigit()], [])
+
+    def test_the_search_path_travels_with_software_and_with_a_ticket(self) -> None:
+        self.write("../path-7f3a/late.py", "VALUE = 3")
+        work = self.module("lib", 'def work(_): return __import__("la" + "te").VALUE').work
+        sys.path.append(folder := str(self.folder / "path-7f3a"))
+        os.environ["PYTHONPATH"] += f":{folder}"
+        venv.create("env", symlinks=True)
+        (ticket := self.folder / "ticket").touch(0o600)
+        self.cluster._connection.revision()  # This waits for all servers.
+        ticket.write_text(rig.run("fanmill", "invite", "bob").stdout)
+        guest = self.enterContext(fanmill.connect(key=ticket, patience=rig.LONG_S))
+        for self.cluster, options in (self.cluster, {"software": "env"}), (guest, {}):
+            self.assertEqual([*self.cluster.map(work, [0], **options),
+                              call(self.executor(1, **options), work, 0)], [3, 3])
+        self.assertEqual([name for name in files_with(self.parts.state, "path-7f3a")
+                          if not name.isdigit()], [])
+
+    def test_a_retry_takes_the_search_path_of_its_command(self) -> None:
+        self.write("../modules/late.py", "VALUE = 3")
+        lib = self.module("lib", """
+            import os
+            def work(path):
+                os.stat(path)
+                return __import__("late").VALUE""")
+        sys.path.append(folder := str(self.folder / "modules"))
+        os.environ["PYTHONPATH"] += f":{folder}"
+        pool, ready = self.executor(1), str(self.signals / "ready")
+        numbers = [pool.detach(lib.work, [ready], name="later"),
+                   self.cluster.submit(lib.work, [ready]).id]
+        for number in numbers:
+            self.assertFalse(any(each.ok for each in self.cluster.batch(number).results()))
+        open(ready, "w").close()
+        for number in numbers:
+            with mock.patch.dict(os.environ), self.assertRaisesRegex(
+                    AssertionError, "had your variable PYTHONPATH"):
+                del os.environ["PYTHONPATH"]
+                self.command("retry", str(number))
+            again = self.cluster.batch(int(self.command("retry", str(number))))
+            self.assertEqual([each.ok for each in again.results()], [True])
+
     def test_the_programs_numbers_of_threads_reach_no_journal(self) -> None:
         os.environ.update(MKL_NUM_THREADS="73519", OMP_NUM_THREADS="3")
         self.assertEqual(call(self.executor(1), self.read, "MKL_NUM_THREADS"), "73519")
@@ -122,12 +220,25 @@ class Private(executor_rig.PrivateTest):
             os.environ["COLOUR"] = "red"
             self.assertEqual([*cluster.map(SHELL, ["echo $COLOUR"])], [b"red\n"])
 
-    def test_a_later_change_reaches_no_file(self) -> None:
+    def test_a_container_has_the_search_path_and_a_later_change(self) -> None:
+        self.write("../modules/late.py", "import os\ndef read(): return os.environ['COLOUR']")
+        sys.path.append(folder := str(self.folder / "modules"))
+        os.environ["PYTHONPATH"] += f":{folder}"
+        os.environ["FANMILL_WORKER_IMAGE"] = "lab:7"  # The worker runs this image directly.
+        pool = self.executor(1, container="lab:7")
+        os.environ["COLOUR"] = "red"
+        self.assertEqual(call(pool, lambda: __import__("late").read()), "red")
+
+    def test_a_later_change_reaches_the_same_process_and_no_journal(self) -> None:
         pool = self.executor(1)
+        pid = call(pool, os.getpid)
         os.environ["COLOUR"] = "second-7f3a"
-        self.assertEqual(call(pool, lambda: os.environ["COLOUR"][::-1]), "a3f7-dnoces")
-        self.assertEqual(files_with(self.tmp, "second-" + "7f3a") - {
-            name for name in files_with(self.tmp, "import") if name.startswith("source-")}, set())
+        self.assertEqual(call(pool, lambda: (os.environ["COLOUR"][::-1], os.getpid())),
+                         ("a3f7-dnoces", pid))
+        self.assertEqual([name for name in files_with(self.tmp, "second-7f3a") if ".db" in name],
+                         [])
+        pool.shutdown()
+        self.assertEqual(files_with(self.tmp, "second-7f3a"), set())
 
 
 if __name__ == "__main__":
