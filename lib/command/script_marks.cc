@@ -14,6 +14,10 @@ using Texts = std::initializer_list<Text>;
 
 constexpr int kDepthMax = 100;  // It protects the stack.
 constexpr Text kNameLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
+// A case can set variables without a change of $?.
+constexpr char kJobBegin[] = " ( case $((_fm_lost[BASH_SUBSHELL]=2)) in *) ";
+constexpr char kKilledJobBegin[] = " ( case $((_fm_lost[BASH_SUBSHELL]=2, _fm_killed=143)) in *) ";
+constexpr char kEvalEnd[] = R"sh($'\n\ncase $? in 0) ;; *) (exit $?) && :; esac')sh";
 
 bool IsIn(Text word, Texts words) { return std::ranges::find(words, word) != words.end(); }
 
@@ -26,11 +30,12 @@ Text EndOf(Text word) {
 
 class Marker {
  public:
-  explicit Marker(Text script) : script_(script) {}
+  Marker(Text script, bool is_sh) : script_(script), is_sh_(is_sh) {}
 
   MarkedScript Run() {
     ReadList("");
     if (is_lost_) return {std::string(script_)};
+    for (const size_t at : job_ends_) marks_[at].insert(0, " :; ");
     MarkedScript marked{"", is_unfinished_};
     size_t copied = 0;
     for (const auto& [at, mark] : marks_) {
@@ -48,6 +53,7 @@ class Marker {
     Text last;
     Text closer;  // of a compound command
     bool has_redirection = false;
+    bool has_substitution = false;
   };
 
   bool Mentions(Texts parts) const {
@@ -67,7 +73,7 @@ class Marker {
   Text ReadList(Text end) {
     if (++depth_ > kDepthMax) is_lost_ = true;
     Command command;
-    Text pipe;  // the first word of the current pipe
+    Text pipe;  // from the start of the current pipe to the end of the command before its last |
     if (end == "esac") SkipPattern();
     while (true) {
       const Text token = Next();
@@ -83,14 +89,15 @@ class Marker {
           --depth_;
           return token;
         }
-        if (token != "|" && token != "|&") pipe = {};
+        const bool goes_on = (token == "|" || token == "|&") && !command.first.empty();
+        const size_t begin = goes_on ? Begin(pipe.empty() ? command.first : pipe) : 0;
+        pipe = goes_on ? script_.substr(begin, End(command.last) - begin) : Text();
         if (IsIn(token, {";;", ";&", ";;&"})) SkipPattern();
         command = {token, {}, {}, {}};
         continue;
       }
       if (token == ")" || (takes_keyword && IsIn(token, {"fi", "done", "esac", "}"})))
         is_lost_ = true;
-      if (pipe.empty()) pipe = token;
       ReadArgument(token, command);
     }
   }
@@ -112,6 +119,7 @@ class Marker {
       command.has_redirection = true;
     } else {
       if (token.find_first_of("<>") == 0 || token == "&>") command.has_redirection = true;
+      if (token.find_first_of("(`") != Text::npos) command.has_substitution = true;
       MarkList(token);
     }
     command.last = token;
@@ -132,21 +140,32 @@ class Marker {
 
   // `next` is the token behind the command.
   void MarkCommand(const Command& command, Text pipe, Text next) {
-    if (next == "&" && command.sign.starts_with('|') && command.sign != "||" && !kills_) {
-      marks_[Begin(pipe)].insert(0, "{ ");
-      marks_[End(command.last)] += "; }";
+    const bool is_block = !IsIn(EndOf(command.first), {"", ")"});
+    if (is_block && (IsIn(next, {"&", "|", "|&"}) || (!pipe.empty() && !has_lastpipe_))) {
+      marks_[Begin(command.first)] += " ( ";  // Other subshells may skip the EXIT trap.
+      marks_[End(command.closer)] += " )";
     }
-    if (command.first == "eval" && !exports_functions_) {
+    if (next == "&" && !pipe.empty()) {  // $! stays the last command, which the script may kill.
+      marks_[Begin(pipe)].insert(0, kills_ ? kKilledJobBegin : kJobBegin);
+      marks_[End(pipe)] += ";; esac )";
+      if (command.closer.empty()) marks_[End(command.last)] += " 86>&-";
+    }
+    if (next == "&" && waits_) job_ends_.push_back(End(next));
+    if (command.first == "in" && command.has_substitution) {
+      marks_[End(command.first)] += " ${_fm_none[_fm_lost[BASH_SUBSHELL+1]=1]-}";
+      marks_[End(command.last)] += " ${_fm_none[_fm_lost[BASH_SUBSHELL+1]=0]-}";
+    }
+    if (command.first == "time" && command.closer.empty() && is_sh_)
+      marks_[Begin(command.first)] += "_fm_";
+    if (command.first == "eval") {
       // A blank would spoil the last line of a here-document in the text.
       const bool is_joined =
           !command.has_redirection && Text("'\"").find(command.last.back()) != Text::npos;
-      marks_[End(command.last)].insert(
-          0, std::string(is_joined ? "" : " ") + R"($'\n\n_fm_return $? && :')");
+      marks_[End(command.last)].insert(0, std::string(is_joined ? "" : " ") + kEvalEnd);
     }
     if (reads_pipe_codes_) return;
-    if (!IsIn(EndOf(command.first), {"", ")"}) && command.has_redirection && !reads_code_ &&
-        !MayBeFunctionBody(command) && IsIn(command.sign, {"", "\n", ";", "then", "do", "else"}) &&
-        IsIn(next, {"", "\n", ";"}))
+    if (is_block && command.has_redirection && !reads_code_ && !MayBeFunctionBody(command) &&
+        IsIn(command.sign, {"", "\n", ";", "then", "do", "else"}) && IsIn(next, {"", "\n", ";"}))
       marks_[Begin(command.first)].insert(0, ": _fm_redirect; ");
     if (command.sign == "||" && IsIn(command.first, {"true", ":"}) &&
         command.first.data() == command.last.data() && next != "|" && next != "&") {
@@ -259,13 +278,16 @@ class Marker {
   }
 
   const Text script_;
-  // A mark would change what these scripts observe.
+  const bool is_sh_;
   const bool kills_ = Mentions({"kill"});
+  const bool waits_ = Mentions({"wait"});
+  // A mark would change what these scripts observe.
   const bool has_functions_ = Mentions({"()", "( )", "function "});
   const bool reads_code_ = Mentions({"$?"});
   const bool reads_pipe_codes_ = Mentions({"PIPESTATUS"});
   const bool has_aliases_ = Mentions({"alias "});
   const bool has_pipefail_ = Mentions({"pipefail"});
+  const bool has_lastpipe_ = Mentions({"lastpipe"});
   const bool exports_functions_ = Mentions({"export -f", "declare -f", "typeset -f"});
 
   size_t at_ = 0;
@@ -273,11 +295,12 @@ class Marker {
   bool is_lost_ = false;
   bool is_unfinished_ = false;
   std::vector<std::pair<std::string, bool>> here_documents_;  // They begin on the next line.
-  std::map<size_t, std::string> marks_;                       // by their place in the script
+  std::vector<size_t> job_ends_;         // Their marks precede those of the next command.
+  std::map<size_t, std::string> marks_;  // by their place in the script
 };
 
 }  // namespace
 
-MarkedScript MarkScript(std::string_view script) { return Marker(script).Run(); }
+MarkedScript MarkScript(std::string_view script, bool is_sh) { return Marker(script, is_sh).Run(); }
 
 }  // namespace fanmill

@@ -1,8 +1,12 @@
 // Prepares a script for the traps of the strict shell, which cannot see how its commands are
 // joined. No line moves. Pure.
 //
-//   a | b &              { a | b; } &                     A subshell checks the pipe.
+//   a | b &              ( MARK a ) | b MARK &            A subshell checks the left of the pipe.
+//   a & (b) &            a & :; (b) & :;                  The traps see each job.
+//   if ...; fi | b       ( if ...; fi ) | b               The traps see a pipe that ends the block.
 //   eval TEXT            eval TEXT + a last command       The traps see a pipe that ends TEXT.
+//   for x in $(a)        for x in MARK $(a) MARK          The traps see that the code is lost.
+//   time a               _fm_time a                       An alias chooses the program or keyword.
 //   a | b || true        a | b && : MARK || : MARK        The script allows each failure.
 //   grep x | b           _fm_answer grep x | b            The code 1 is an answer.
 //   for ...; done | b    for ...; :; done | b             The last turn counts like the others.
@@ -21,8 +25,9 @@ struct MarkedScript {
   bool is_unfinished = false;  // It ends with |, && or ||.
 };
 
-// The text stays as it is if its quotes, brackets or keywords do not match.
-MarkedScript MarkScript(std::string_view script);
+// The text stays as it is if its quotes, brackets or keywords do not match. `is_sh`: the script
+// runs behind LikeDash.
+MarkedScript MarkScript(std::string_view script, bool is_sh);
 
 }  // namespace fanmill
 

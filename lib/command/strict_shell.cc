@@ -2,9 +2,8 @@
 
 #include <algorithm>
 #include <initializer_list>
-#include <utility>
 
-#include "lib/command/script_marks.h"
+#include "lib/command/like_dash.h"
 #include "lib/command/shell_context.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/retry_on.h"
@@ -15,10 +14,9 @@ namespace {
 constexpr int kLastExitCode = 255;
 constexpr size_t kArgumentBytesMax = (128 << 10) - 1;  // the limit of Linux
 
-// Bash gets the prelude, the script and kJudge as arguments, so that its messages have the line
+// Bash gets the script, kJudge and the prelude as arguments, so that its messages have the line
 // numbers of the script.
-constexpr char kRun[] =
-    R"sh(_fm_script=$2 _fm_judge=$3; eval "shift 3; $1"; eval "${_fm_main-$_fm_script}")sh";
+constexpr char kRun[] = R"sh(_fm_judge=$1; eval "shift 2; $2"; eval "${_fm_main-$_fm_script}")sh";
 
 // The DEBUG trap runs before each command and each other trap, while PIPESTATUS still describes the
 // last pipe. It notes the command. A function call is costly, so it makes one only for a failure on
@@ -33,21 +31,23 @@ _fm_step() {
   _fm_outer=${_fm_past[_fm_n & 63]} _fm_first=$BASH_COMMAND
   trap '{ case $? in 0) ;; *) _fm leave $?; esac; }'"$_fm_hide" EXIT
 }
-_fm_answer() { "$@" || exit $(($? == 1 ? 0 : $?)); }
-_fm_return() { return "$1"; }
 trap '_fm stop $(($? > 128 ? 0 : $?))' URG
 trap "{ :; }$_fm_hide" RETURN
 trap '{ _fm error $? "${PIPESTATUS[@]}"; }'"$_fm_hide" ERR
 set -uET
-trap '{ case ${FUNCNAME-}/$(('\
-'${PIPESTATUS[@]/#/+} - ${PIPESTATUS[@]: -1} % 127 || BASH_SUBSHELL - _fm_level)) in '\
-'_fm*|echo/*|wait/*) ;; */1) _fm_step "${PIPESTATUS[@]}" "$_";& *) '\
-'_fm_past[++_fm_n & 63]=$BASH_COMMAND _fm_where[_fm_n & 63]=$LINENO:${FUNCNAME-}'\
+trap '{ case ${FUNCNAME-}/${PIPESTATUS[@]}/$((BASH_SUBSHELL-_fm_level)) in _fm*|echo/*|wait/*);;'\
+'*/*[1-9]?*/0|*[!0]) _fm_step "${PIPESTATUS[@]}" "$_";& *)'\
+'_fm_past[++_fm_n&63]=$BASH_COMMAND _fm_where[_fm_n&63]=${LINENO-0}:${FUNCNAME-}'\
 "$_fm_more; esac; }$_fm_hide" DEBUG)sh";
+
+constexpr char kAnswer[] = R"sh(
+_fm_answer() { "$@" || exit $(($? == 1 ? 0 : $?)); })sh";
 
 // Further parts of the DEBUG trap, for the scripts that need them.
 constexpr char kKeepLastWord[] = R"sh( _fm_word=$_; : "$_fm_word")sh";
-constexpr char kNoteJob[] = R"sh(; case ${_fm_jobs[${!:-0}]=${_fm_where[_fm_n - 1 & 63]-}:)sh"
+// At the marked last command of a background pipe, $! is its left part, which checks itself.
+constexpr char kNoteJob[] = R"sh(; [[ $BASH_COMMAND != *' 86>&-'* ]] || _fm_jobs[${!:-0}]=)sh"
+                            R"sh(; case ${_fm_jobs[${!:-0}]=${_fm_where[_fm_n - 1 & 63]-}:)sh"
                             R"sh(${_fm_past[_fm_n - 1 & 63]-}} in esac)sh";
 constexpr char kNoteSet[] =
     R"sh(; case $BASH_COMMAND in "set +e"* | "set +o errexit") _fm_lax=1;; )sh"
@@ -58,8 +58,10 @@ constexpr char kNoteSet[] =
 // signal that is harmless to others.
 constexpr char kJudge[] = R"sh(
 _fm() { "_fm_on_$1" "${@:2}"; }
-_fm_is_ok() { [[ $_fm_lax || $_fm_ok = *" $1 "* ]]; }
+_fm_is_ok() { [[ $_fm_lax || $_fm_ok = *" $1 "* || $1 = "${_fm_killed-}" ]]; }
 _fm_counts() { [[ $1 = 1 && ($2 = '(('* || $2 = 'let '*) && $2 = *@(++|--)* && $2 != */* ]]; }
+# Bash needs quadratic time for this, so only the start of a long script counts.
+_fm_squeeze() { _fm_text=${_fm_script::131072}; _fm_text=${_fm_text//[$' \t\n\\']}; }
 _fm_on_stop() {
   trap - DEBUG ERR RETURN; _fm_end=stop
   [[ $_fm_ok != *" $1 "* ]] || set -- "$_fm_code"
@@ -69,7 +71,8 @@ _fm_on_stop() {
 _fm_fail() { # CODE NUMBER_OF_COMMAND [NAME [CURE]]
   trap - DEBUG; set +x; [[ -z $_fm_hide ]] || exec 2>&87
   local name=${3:-${_fm_past[$2 & 63]}} line=${_fm_where[$2 & 63]%%:*} test='[ $? = '$1' ]'
-  name=${name#_fm_answer }; name=${name//$'\n'/ }; ((${#name} < 200)) || name=${name::200}...
+  name=${name#_fm_answer }; name=${name/ 86>&-}
+  name=${name//$'\n'/ }; ((${#name} < 200)) || name=${name::200}...
   local cure=${4-"if that is no failure, write { $name || ${_fm_left-$test}; }"}
   [[ $1 != 127 ]] || cure='to test whether a program exists, use command -v'
   [[ -z $_fm_reports || $name = ': _fm_redirect' ]] ||
@@ -78,11 +81,12 @@ _fm_fail() { # CODE NUMBER_OF_COMMAND [NAME [CURE]]
 }
 # Only simple commands of a pipe are among the past ones, so the script must confirm the name.
 _fm_fail_in_pipe() { # CODE INDEX LENGTH NEWEST
-  local text=${_fm_script//[$' \t\n\\']} newest=$4 last=${_fm_past[$4 & 63]} at name _fm_left=true
-  [[ $text != *"${last//[$' \t\n\\']}|"@(while|for|if|\{|\()* ]] || newest=$(($4 + 1))
+  local newest=$4 last=${_fm_past[$4 & 63]} at name _fm_left=true
+  _fm_squeeze
+  [[ $_fm_text != *"${last//[$' \t\n\\']}|"@(while|for|if|\{|\()* ]] || newest=$(($4 + 1))
   at=$((newest - $3 + $2 + 1)); name=${_fm_past[at & 63]-}; last=${name//[$' \t\n\\']}
   if (($2 + 1 < $3)); then last+='|'; else last="|$last"; unset _fm_left; fi
-  [[ $at -le $4 && $name && $text = *"$last"* ]] ||
+  [[ $at -le $4 && $name && $_fm_text = *"$last"* ]] ||
     _fm_fail "$1" "$4" "part $(($2 + 1)) of the pipe" \
       'if that is no failure, write { PART || true; }'
   while [[ ($1 = 12[05] || $1$name = 1*py*) && $((++at)) -le $4 ]]; do
@@ -110,7 +114,8 @@ _fm_on_error() { # CODE PIPESTATUS...
   (($1 != 141 || (BASH_SUBSHELL == 0 && ${@: -1} != 0))) || return 0
   (($# == 2)) || _fm_fail_in_pipe "$1" $(($# - 2)) $(($# - 1)) $_fm_i
   [[ $BASH_COMMAND != '( '* ]] || _fm_fail "$1" $_fm_n
-  while [[ ${_fm_where[_fm_i & 63]#*:} != "$_fm_caller" ]]; do
+  while [[ ${_fm_where[_fm_i & 63]#*:} != "$_fm_caller" ||
+    ${_fm_past[_fm_i & 63]} = 'case $? in ' ]]; do
     ((--_fm_i > _fm_n - 64)) ||
       _fm_fail "$1" $_fm_n 'a function' 'if that is no failure, write { CALL || true; }'
   done
@@ -124,11 +129,15 @@ _fm_on_end() {
   exit "$1"
 }
 # Nothing else sees an unset variable in a subshell, or an exit from the $( ) of an argument.
+# The marks set _fm_lost: 1 for the $( ) of a for list, 2 for the left of a background pipe.
 _fm_on_leave() {
   local _fm_last=${_fm_past[_fm_n - 2 & 63]-} _fm_name
   [[ $_fm_end != stop && -z $_fm_lax ]] || return 0
-  if [[ $_fm_last = exit?( *) && $_fm_outer = *@(\$\(|\`)*"${_fm_first%% *}"* &&
-    ${_fm_outer%%[ \$\`]*} != *=* ]]; then
+  if [[ ${_fm_lost[BASH_SUBSHELL]-} = 2 && $1 != 141 ]]; then
+    _fm_is_ok "$1" || _fm_fail "$1" $_fm_n 'the left part of a background pipe' \
+      'if that is no failure, write { PART || true; }'
+  elif [[ $_fm_last = exit?( *) && (${_fm_lost[BASH_SUBSHELL]-} = 1 ||
+    ($_fm_outer = *@([\$\<]\(|\`)*"${_fm_first%% *}"* && ${_fm_outer%%[ \$\`]*} != *=*)) ]]; then
     _fm_is_ok "$1" || _fm_fail "$1" $((_fm_n - 2)) '' 'to test the code of $( ), assign it first'
   fi
   _fm_last=${_fm_last//\\?}
@@ -142,7 +151,8 @@ _fm_on_leave() {
 _fm_on_job() { # CODE LINE:FUNCTION:COMMAND
   local _fm_name=${2#*:*:}
   if _fm_is_ok "$1" || (($1 == 141 || $1 == 143)); then return 0; fi
-  [[ ${_fm_script//[$' \t\n\\']} = *"${_fm_name//[$' \t\n\\']}&"* ]] ||
+  _fm_squeeze
+  [[ $_fm_text = *"${_fm_name//[$' \t\n\\']}&"* ]] ||
     _fm_fail "$1" $_fm_n 'a job that wait awaits' 'if that is no failure, write { JOB || true; } &'
   _fm_where[_fm_n & 63]=$2
   _fm_fail "$1" $_fm_n "$_fm_name"
@@ -153,9 +163,10 @@ constexpr char kCheckEnd[] = R"sh(
 trap '{ [[ $_fm_ok != *" $? "* || $_fm_end || ${_fm_past[_fm_n - 1 & 63]-} = exit?( *) ]] ||
   exit $_fm_code; } 2>&-' EXIT)sh";
 
-// This command lets the traps see the last pipe. It must not complete an unfinished one.
-constexpr char kEnd[] = R"sh(
-_fm_script+=$'\n\ncase $? in 0) exit;; *) _fm end $?; esac')sh";
+// Returns a last command, which lets the traps see the last pipe.
+std::string EndOfScript(const std::string& on_success) {
+  return "\n_fm_script+=$'\\n\\ncase $? in 0) " + on_success + ";; *) _fm end $?; esac'";
+}
 
 // A plain `wait` would ignore all exit codes. The script itself may have killed a job: code 143.
 constexpr char kWait[] = R"sh(
@@ -173,27 +184,6 @@ wait() {
   fi
   builtin wait "$@" || return
 })sh";
-
-// In these respects, bash would silently give another result than dash, which knows no locale.
-constexpr char kLikeDash[] = R"sh(
-export -n _fm_locale ${_fm_locale+LC_ALL}
-if [[ /bin/sh -ef /bin/dash ]]; then
-  set +B
-  echo() {
-    case ${1-}/$* in
-      -e/* | -[en][en]/*) builtin echo "$@";;
-      *\\[1-7eEuUx]*) /bin/sh -c 'echo "$@"' sh "$@";;
-      *) builtin echo -e "$@";;
-    esac || return
-  }
-  if [[ -z ${LC_ALL+1} ]]; then
-    LC_ALL=C
-  elif [[ $LC_ALL != C && $_fm_script != *LC_ALL* ]]; then
-    _fm_main='_in_c() { local +x LC_ALL=C; eval "$_fm_script"; }; _in_c "$@"'
-  fi
-elif [[ ${_fm_locale-} ]]; then
-  unset LC_ALL
-fi)sh";
 
 bool Has(std::string_view text, std::string_view part) { return text.find(part) != text.npos; }
 
@@ -254,12 +244,25 @@ bool MayTrace(std::string_view script) {
   return false;
 }
 
-std::string LikeSh(std::string_view script) {
-  std::string code = kLikeDash;
-  for (const std::string name : {"GROUPS", "RANDOM", "SECONDS"}) {
-    if (Has(script, name + "=")) code += "\nunset " + name;  // It loses its magic.
+// A script that exceeds one argument arrives in the last nine, which SCRIPT joins and runs.
+void JoinScriptParts(std::vector<std::string>& argv) {
+  constexpr size_t kParts = 9;
+  if (argv.size() < 4 + kParts || !argv[2].ends_with("$1$2$3$4$5$6$7$8$9\"")) return;
+  argv[2].clear();
+  for (size_t i = argv.size() - kParts; i < argv.size(); ++i) argv[2] += argv[i];
+  argv.resize(argv.size() - kParts);
+}
+
+// Inserts the script behind $0, in as many arguments as it needs. Returns the commands that move
+// them into $_fm_script.
+std::string PassScript(std::string_view text, std::vector<std::string>& argv) {
+  std::string code = "_fm_script=";
+  int count = 0;
+  for (; !text.empty(); text.remove_prefix(std::min(text.size(), kArgumentBytesMax))) {
+    argv.emplace(argv.begin() + 4 + count, text.substr(0, kArgumentBytesMax));
+    code += "${" + std::to_string(++count) + "}";
   }
-  return code;
+  return code + "; shift " + std::to_string(count) + "; ";
 }
 
 }  // namespace
@@ -295,47 +298,54 @@ StrictShell::StrictShell(const v1::Spec& spec) {
 std::vector<std::string> StrictShell::Wrap(std::vector<std::string> argv,
                                            bool has_system_bash) const {
   if (argv.size() < 3 || argv[1] != "-c") return argv;
-  std::string text = argv[2];  // A long script lies in the arguments, and joins them.
-  for (size_t i = 3; i < argv.size(); ++i) text += (i == 3 ? "\n" : "") + argv[i];
+  JoinScriptParts(argv);
   if (argv.size() == 3) argv.push_back(argv[0]);
   const bool is_sh = !argv[0].ends_with("bash");
-  if (is_sh && ok_codes_.empty() && IsPlainCall(text)) {
+  const std::string script = argv[2];
+  const size_t given = argv.size();
+  if (is_sh && ok_codes_.empty() && script.size() <= kArgumentBytesMax && IsPlainCall(script)) {
     argv[0] = "/bin/sh";  // It starts faster.
     return argv;
   }
-  const std::string script = std::exchange(argv[2], kRun);
-  std::string prelude = is_sh ? LikeSh(text) : "";
-  if (ok_codes_.empty() && IsOneCommand(text)) {
-    argv.insert(argv.begin() + 4, {prelude + "\nset -u", script, ""});
+  std::string prelude = is_sh ? LikeDash(script) : "";
+  if (ok_codes_.empty() && IsOneCommand(script) && !HasSign(script, {"time "})) {
+    argv.insert(argv.begin() + 4, {"", prelude + "\nset -u"});
+    argv[2] = PassScript(script, argv) + kRun;
   } else {
-    const MarkedScript marked = MarkScript(script);
-    if (!marked.is_unfinished) prelude += kEnd;
-    const bool fits = marked.text.size() <= kArgumentBytesMax;
-    argv.insert(argv.begin() + 4, {prelude + Traps(text), fits ? marked.text : script, kJudge});
+    const MarkedScript marked = MarkScript(script, is_sh);
+    argv.insert(argv.begin() + 4, {kJudge, prelude + Traps(script, marked)});
+    argv[2] = PassScript(marked.text, argv) + kRun;
   }
   if (!is_sh) return argv;
+  const std::string reserved = ReservedVariables(script);
   // With these options, bash reads no file and no function of the caller, like /bin/sh.
-  if (has_system_bash) {
+  if (has_system_bash && reserved.empty()) {
     argv[0] = kSystemBash;
     argv[1] = "-pc";
     argv.insert(argv.begin() + 1, "--posix");
     return argv;
   }
+  const std::string launch = "! command -v bash >/dev/null || exec " +
+                             (reserved.empty() ? "" : "env " + reserved) + "bash --posix -pc " +
+                             ShellQuote(argv[2]) + R"( "$0" "$@"; shift )" +
+                             std::to_string(argv.size() - given) + "; ";
   argv[0] = "/bin/sh";
-  argv[2] = "_fm_script=$1; shift; ! command -v bash >/dev/null || exec bash --posix -pc " +
-            ShellQuote(kRun) + R"( "$0" "$@"; shift 3; )" + WithoutBash(text);
-  argv.insert(argv.begin() + 4, script);
+  argv[2] = PassScript(script, argv) + launch + WithoutBash(script);
   return argv;
 }
 
 // Each part costs time, so a script gets only those that it may need.
-std::string StrictShell::Traps(std::string_view text) const {
+std::string StrictShell::Traps(std::string_view text, const MarkedScript& marked) const {
   std::string code = "\n_fm_ok=' 0" + ok_codes_ + " ' _fm_code=" + std::to_string(failure_code_);
   code += IsOneCommand(text) ? " _fm_reports=" : " _fm_reports=1";
   // `wait -n` answers with 127. The closed stderr keeps the traps out of `set -x`.
   code += Has(text, "wait -") ? " _fm_not_found=0" : " _fm_not_found=127";
   code += MayTrace(text) ? " _fm_hide=' 2>&-'; exec 87>&2" : " _fm_hide=";
-  if (!ok_codes_.empty() || Has(text, "<<")) code += kCheckEnd;
+  const bool checks_end = !ok_codes_.empty() || Has(text, "<<");
+  if (checks_end) code += kCheckEnd;
+  // The last command must not complete an unfinished one.
+  if (!marked.is_unfinished) code += EndOfScript(checks_end ? "exit" : "");
+  if (Has(marked.text, "_fm_answer")) code += kAnswer;
   std::string more = Has(text, "$_") || Has(text, "${_") ? kKeepLastWord : "";
   if (HasSign(text, {"set +", ". ", "source ", "eval "})) more += kNoteSet;
   if (Has(text, "wait")) {

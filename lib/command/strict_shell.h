@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/command/script_marks.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill {
@@ -36,7 +37,7 @@ class StrictShell {
   std::vector<std::string> Wrap(std::vector<std::string> argv, bool has_system_bash) const;
 
  private:
-  std::string Traps(std::string_view text) const;
+  std::string Traps(std::string_view text, const MarkedScript& marked) const;
   std::string WithoutBash(std::string_view text) const;
 
   std::string ok_codes_;  // of ok-exit, each behind a blank

@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <cstdlib>
+#include <filesystem>
 #include <string>
 #include <vector>
 
@@ -35,13 +37,18 @@ std::string RunStrictly(const std::string& script, Host host = Host::kWithBash, 
   Words env;
   AddStartVariables(argv, env);
   argv.insert(argv.begin(), env.begin(), env.end());
-  if (!env.empty()) argv.insert(argv.begin(), "env");
+  argv.insert(argv.begin(), {"/usr/bin/env", "-uHOSTNAME", "-uLC_ALL"});
   const std::string line =
       (host >= Host::kWithoutBash ? "PATH=/none " : "") + ShellQuote(argv) + streams;
   FILE* const pipe = popen(line.c_str(), "r");
   std::string out;
   for (int c = 0; (c = fgetc(pipe)) != EOF;) out += static_cast<char>(c);
   return out + std::to_string(WEXITSTATUS(pclose(pipe)));
+}
+
+bool IsShDash() {
+  std::error_code ignored;
+  return std::filesystem::equivalent("/bin/sh", "/bin/dash", ignored);
 }
 
 std::string ErrorsOf(const std::string& script) {
@@ -72,7 +79,22 @@ TEST(StrictShell, StopsAtEachHiddenFailure) {
         "false | cat & wait",
         "if :; then { false; :; } |\n cat >/dev/null & fi; wait",
         "cat >/dev/null <<E\nit's\nE\n: \"${x:-\"a\"}\"; false | cat & wait $!",
+        "false | cat & wait; kill -0 $$",
+        "false | true | cat & wait",
+        "f() { exit 3; }; f | cat & wait",
+        "grep x /none | cat & wait $!",
+        ": $(false | cat & wait)",
+        "false & (:) & wait",
+        "if :; then false | cat; fi | cat",
+        ": | case a in a) false | cat;; esac",
+        "for x in a; do false | cat; done & wait",
+        ": | { false | cat; } & wait",
+        "false &true | true & wait",
         "eval 'false | cat'",
+        "f() { eval 'false | cat'; }; export -f f; f",
+        "for x in a $(cd /none || exit 1); do :; done",
+        "for x in `for y in $(echo a); do exit 3; done`; do :; done",
+        "cat <(exit 3)",
         ": $(exit 3)",
         "f() { exit 3; }; : \"$(f)\"",
         ": $(cat $unset)",
@@ -96,6 +118,7 @@ TEST(StrictShell, StopsAtEachHiddenFailure) {
         "while read -r x; do :; done </none",
         "(case a in a) :;; esac); false | cat",
         "trap : EXIT; false | cat",
+        "IFS=; false | cat",
         ": $((1 / 0)) | cat",
         ": | cat; : $((1 / 0))",
         "set +e; : | cat; set -e; false"}) {
@@ -146,6 +169,13 @@ TEST(StrictShell, KeepsRightScripts) {
                              "x=$(awk 'BEGIN { exit 1 + $i }' && :) || echo y",
                              "yes | cat >/dev/null & kill $!; echo y",
                              "echo y | cat & wait $!",
+                             "sh -c 'kill $$' | cat & wait; echo y",
+                             "shopt -s lastpipe; echo y | { read -r x; }; echo $x",
+                             "true | false & wait $! || echo y; wait",
+                             "(exit 3) || { echo $? | tr 3 y & wait; }",
+                             "case a in a) echo y &;; esac; wait",
+                             "for x in $(echo y); do z=$(exit 3) || echo $x; done",
+                             "f() { eval 'echo y | cat'; }; export -f f; bash -c f",
                              "IFS=; false | cat || true; echo y",
                              "GROUPS=y; echo $GROUPS | cat",
                              "echo y$# | tr -d 0; exit; false"})
@@ -155,6 +185,40 @@ TEST(StrictShell, KeepsRightScripts) {
 TEST(StrictShell, HasTheLanguageOfSh) {
   const std::string script = R"(echo 'a\tb' {1,2}; echo '\u0041\101'; echo -n x)";
   EXPECT_EQ(RunStrictly(script), RunStrictly(script, Host::kWithoutBash));
+}
+
+TEST(StrictShell, GivesTheResultsOfDash) {
+  if (!IsShDash()) GTEST_SKIP() << "/bin/sh is not dash";
+  for (const char* script :
+       {"UID=y; EUID=$UID; echo $EUID", "echo y z | while read UID x; do echo $UID; done",
+        "EUID=y; printenv EUID UID || echo $EUID", "for RANDOM in y; do echo $RANDOM; done",
+        ": ${SECONDS:=y}; echo $SECONDS", "echo ${HOSTNAME:-y}", "LINENO=y; echo $LINENO",
+        "echo GROUP''S=y | { . /dev/stdin; echo $GROUPS; }", "echo ${LC_ALL:-y}",
+        "x=y; f() { local x; echo $x; }; f", "[ \"$(echo -E)\" = -E ] && echo y"}) {
+    for (const Host host : {Host::kWithBash, Host::kWithBashInPath})
+      EXPECT_EQ(RunStrictly(script, host), "y\n0") << script;
+  }
+}
+
+TEST(StrictShell, KeepsTheVariablesThatAScriptOnlyReads) {
+  setenv("GROUPS", "y", 1);
+  EXPECT_EQ(RunStrictly(". /dev/null; echo $GROUPS"), "y\n0");
+  unsetenv("GROUPS");
+  EXPECT_EQ(RunStrictly("MY_UID=$UID; for x in $RANDOM $((SECONDS)); do :; done; echo y"), "y\n0");
+}
+
+TEST(StrictShell, PrefersTheProgramTimeAsDashDoes) {
+  if (!IsShDash()) GTEST_SKIP() << "/bin/sh is not dash";
+  std::string folder = testing::TempDir() + "time-XXXXXX";
+  ASSERT_NE(mkdtemp(folder.data()), nullptr);
+  const std::string path = getenv("PATH");
+  setenv("PATH", folder.c_str(), 1);
+  EXPECT_EQ(RunStrictly("time echo y"), "y\n0");
+  std::filesystem::create_symlink("/bin/echo", folder + "/time");
+  EXPECT_EQ(RunStrictly("time y"), "y\n0");
+  EXPECT_EQ(RunStrictly("time y | /bin/cat; time { :; }; time (:)"), "y\n0");
+  setenv("PATH", path.c_str(), 1);
+  std::filesystem::remove_all(folder);
 }
 
 TEST(StrictShell, HidesItsVariablesFromPrograms) {
@@ -189,7 +253,11 @@ TEST(StrictShell, NamesTheFailedCommandAndACureThatWorks) {
            {"false a &\n: &\nwait", "1: exit code 1 from false a;", "false a",
             "{ false a || [ $? = 1 ]; }"},
            {"false a | cat & wait", "1: exit code 1 from false a;", "false a",
-            "{ false a || true; }"},
+            "{ false a || [ $? = 1 ]; }"},
+           {": | false a & wait", "1: exit code 1 from false a;", "false a",
+            "{ false a || [ $? = 1 ]; }"},
+           {"eval 'false a && :'; :", "1: exit code 1 from false a;", "",
+            "{ false a || [ $? = 1 ]; }"},
            {":; (exit 3) | cat", "1: exit code 3 from part 1 of the pipe;", "",
             "{ PART || true; }"},
            {python + " | head -n 1", "1: exit code 120 from " + python, "",
@@ -214,9 +282,9 @@ TEST(StrictShell, MarksNoText) {
        {"echo 'a | b &' \"grep | x || true\" \\| eval # a | b &", "cat <<-'E'\na | b &\n\tE\n",
         "case a in grep|diff) ;; esac", "[[ a || true ]]", "a=(eval b)",
         "for eval in a; do :; done", "f()\n{ a; } >b", ": $((a | b & c)) P='a:$P'", "a | b & ("})
-    EXPECT_EQ(MarkScript(script).text, script);
+    EXPECT_EQ(MarkScript(script, true).text, script);
   const std::string deep(100'000, '(');
-  EXPECT_EQ(MarkScript(deep).text, deep);
+  EXPECT_EQ(MarkScript(deep, true).text, deep);
 }
 
 TEST(StrictShell, GoesOnAfterAnOkExitAndNeverAbortsWithOne) {

@@ -112,6 +112,17 @@ class ShellTest(PipelineTest):
             self.begin(stage("a", run, shell="/bin/sh", **keys))
             self.assert_runs(1)
 
+    def test_a_long_script_is_as_strict_as_a_short_one(self) -> None:
+        for scratch in True, False:
+            for size in 2**17 - 1, 2**17, 2**19:
+                keys = {"returns": "o", "scratch": scratch}
+                self.begin(task("a", "false | cat || true; echo $# >o".rjust(size), **keys))
+                self.assert_runs(1)
+                self.assertEqual(self.shell("cat o"), "0\n")
+                self.begin(task("a", ":>o; (exit 7) | cat & wait".rjust(size), **keys))
+                self.pipeline("run", code=1)
+                self.assertIn("exit code 7", self.stderr)
+
     def test_a_failure_names_its_command_and_its_cure(self) -> None:
         for run, texts in (
                 (":\ncat none | wc -l", ["exit code 1: cat: none: No such file",
