@@ -14,6 +14,8 @@ namespace fanmill::client {
 namespace {
 
 constexpr int kQuotedCommandsDepthMax = 2;
+// The name of a package or a variable is used many times, so a limit keeps the time linear.
+constexpr size_t kRepeatedNameBytesMax = 255;
 
 // These programs read files that no word names.
 constexpr std::pair<std::string_view, const char*> kImpliedWords[] = {
@@ -31,6 +33,11 @@ constexpr std::pair<std::string_view, const char*> kImpliedWords[] = {
 std::vector<std::string> SplitAtAny(std::string_view text, const char* separators) {
   return absl::StrSplit(absl::string_view(text.data(), text.size()), absl::ByAnyChar(separators),
                         absl::SkipEmpty());
+}
+
+// Without the blank, a leading - would make the text an option of the shell.
+std::vector<NamedWord> WordsOfCommands(const std::string& text) {
+  return NamedWords({"sh", "-c", " " + text});
 }
 
 // An apostrophe in a comment would open a quotation.
@@ -83,7 +90,7 @@ void AddImports(const std::string& text, WordSet& modules) {
     if (line.find("import (") != line.npos) end = std::min(text.find(')', at), text.size());
     const std::vector<std::string> words = SplitAtAny(text.substr(at, end - at), " \t\r\n,()*");
     const bool has_from = words.size() > 2 && words[0] == "from" && words[2] == "import";
-    if (!has_from && words[0] != "import") continue;
+    if (has_from ? words[1].size() > kRepeatedNameBytesMax : words[0] != "import") continue;
     std::string package = has_from ? PathOfModule(words[1]) : "";
     if (has_from && !package.ends_with('/')) package += '/';
     if (has_from) modules.insert(package + "__init__");
@@ -96,7 +103,7 @@ void AddImports(const std::string& text, WordSet& modules) {
 
 void AddAssignment(const std::string& word, ScriptWords& words) {
   const size_t equals = word.find('=');
-  if (equals == 0 || equals == word.npos || word[0] == '-') return;
+  if (equals == 0 || equals > kRepeatedNameBytesMax || word[0] == '-') return;
   const std::string name = word.substr(0, equals);
   const std::string value = word.substr(equals + 1);
   const auto [known, is_new] = words.assigned.try_emplace(name, value);
@@ -113,7 +120,7 @@ void AddWordList(std::vector<NamedWord> list, int depth, ScriptWords& words, Wor
   for (NamedWord& word : list) {
     if (depth < kQuotedCommandsDepthMax && !word.is_written &&
         word.text.find_first_of(" \n|;(") != std::string::npos)
-      AddWordList(NamedWords({"sh", "-c", word.text}), depth + 1, words, written);
+      AddWordList(WordsOfCommands(word.text), depth + 1, words, written);
     if (!word.text.starts_with('-') && std::exchange(awaits_script, IsInterpreter(word.text)))
       words.scripts.insert(word.text);
     if (last == "." || last == "source") words.sourced.insert(word.text);
@@ -135,7 +142,7 @@ void AddTargets(const std::string& script, WordSet& written) {
                              !absl::StrContains(command, " -");  // An option may change the order.
     if (!writes_all && !writes_last) continue;
     const std::string text(command.substr(0, command.find_first_of("<>")));
-    const std::vector<NamedWord> words = NamedWords({"sh", "-c", text});
+    const std::vector<NamedWord> words = WordsOfCommands(text);
     // The words begin with sh, -c and the program, and a copy needs a source.
     for (size_t i = writes_all ? 3 : std::max<size_t>(words.size() - 1, 4); i < words.size(); ++i)
       written.insert(words[i].text);
@@ -208,7 +215,7 @@ ScriptWords WordsOfShellScript(std::string_view script) {
   const std::string text = WithoutComments(script);
   ScriptWords words;
   WordSet written;
-  AddWordList(NamedWords({"sh", "-c", text}), 0, words, written);
+  AddWordList(WordsOfCommands(text), 0, words, written);
   AddTargets(text, written);
   // Without quotes, $(dirname $0)/name falls into two words.
   for (size_t at = 0; (at = text.find(")/", at)) != text.npos; at += 2) {
@@ -220,7 +227,7 @@ ScriptWords WordsOfShellScript(std::string_view script) {
   // NamedWords skips the arguments of echo, which may contain a command.
   for (size_t at = 0; (at = text.find("$(", at)) != text.npos; ++at) {
     const size_t end = text.find_first_of("()", at + 2);
-    AddWordList(NamedWords({"sh", "-c", text.substr(at + 2, end - at - 2)}), 1, words, written);
+    AddWordList(WordsOfCommands(text.substr(at + 2, end - at - 2)), 1, words, written);
   }
   for (const std::string& word : written) {
     if (!words.entered.contains(word)) words.all.erase(word);

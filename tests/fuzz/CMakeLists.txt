@@ -86,6 +86,10 @@ target_sources(sbatch_fuzz PRIVATE ../../cli/slurm/sbatch/directives.cc ../../cl
 fuzz_target(script_answer 5000 fanmill_core absl::strings)
 target_sources(script_answer_fuzz PRIVATE ../../cli/fleet/jobs/job_report.cc ../../cli/fleet/jobs/job_shape.cc
                ../../cli/fleet/jobs/script_answer.cc)
+fuzz_target(script_marks 5000 fanmill_command absl::strings)
+# The library of this file would link the whole client.
+fuzz_target(script_words 1000 fanmill_command $<1:fanmill_software> absl::strings)
+target_sources(script_words_fuzz PRIVATE ../../lib/client/script_words.cc)
 fuzz_target(template 10000 fanmill_command absl::strings)
 fuzz_target(tool_answers 10000 fanmill_core)
 target_sources(tool_answers_fuzz PRIVATE ../../worker/tool/answer_reader.cc)
