@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/details/causes.h"
+#include "lib/details/limits.h"
 #include "lib/report/timing_report.h"
 #include "tests/sim/checker.h"
 
@@ -26,11 +27,20 @@ void Checker::OnDetails(uint32_t plan_index, const v1::BatchDetails& details) {
     expect(cause.status != v1::FAILED || rest == ": failed" || is_huge, "a cause is " + cause.line);
   }
   expect(failed == summary.failed(), "the causes do not add up to the failed tasks");
+  const auto& own_folders = summary.own_directory_hosts();  // R289
+  for (const std::string& host : own_folders) {
+    expect(plan.HasOwnFolderOn(host), host + " has no folder of its own");
+    coverage_.Count("seen.own_folder");
+  }
   if (dropped_.contains(summary.batch())) return;
   coverage_.Count("seen.details");
   uint64_t ok = 0;
   uint64_t run_us = 0;
   for (const v1::WorkerDetails& worker : details.workers()) {
+    expect(worker.ok() == 0 || !plan.HasOwnFolderOn(worker.host()) ||
+               own_folders.size() == kOwnDirectoryHostsMax ||
+               std::ranges::count(own_folders, worker.host()) == 1,
+           "the own folder of " + worker.host() + " is missing");
     ok += worker.ok();
     run_us += worker.ok_run_us() + worker.failed_run_us();
     const uint64_t film_us =

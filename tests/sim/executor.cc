@@ -206,6 +206,7 @@ void Executor::EndPlainSpan(uint32_t slot_number) {
       ++end;
     }
     TasksRan ran = RanIn(slot_number, slot.began, ended);
+    ran.in_own_directory = PlanOf(*slot.work.spec).HasOwnFolderOn(HostNameOf(seams_.machine));
     ran.idle = end == count;
     ran.chunk = first.chunk;
     ran.ok_first = first.index;
@@ -278,6 +279,7 @@ void Executor::End(uint32_t slot_number) {
   copies_.OnEnd({incarnation_, slot_number});
   grants_.OnEnd({incarnation_, slot_number});
   TasksRan ran = RanIn(slot_number, slot.began, seams_.local_now());
+  ran.in_own_directory = started && plan.HasOwnFolderOn(HostNameOf(seams_.machine));
   ran.outcomes.push_back(slot.is_of_failed_gang ? StoppedPart(task)
                                                 : OutcomeOf(plan, task, slot.work.grant.get()));
   ran.outcomes.back().began = slot.began;

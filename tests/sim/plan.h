@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -89,6 +90,7 @@ struct BatchPlan {
   Duration probes_for{0};  // It stays held for so long, while a Prober tries uploads.
   uint64_t lacking = 0;    // a bit for each machine that cannot start its tasks
   uint64_t full = 0;       // a bit for each machine that cannot store some of its outputs
+  std::set<std::string> own_folders;  // These hosts have a copy of the directory. R289
   bool no_rerun = false;
   bool drops_values = false;
   bool has_files = false;    // Its tasks have attachments, and upload files when they succeed.
@@ -134,6 +136,7 @@ struct BatchPlan {
   static constexpr uint64_t kHugeBytes = 20 << 20;
   uint64_t OutputBytes(uint64_t task) const;
   bool CanStartOn(uint32_t machine) const { return (lacking >> machine & 1) == 0; }
+  bool HasOwnFolderOn(const std::string& host) const { return own_folders.contains(host); }
   bool LosesOutputOn(uint32_t machine, uint64_t task) const;
   uint64_t MemoryUsed(uint64_t task) const;
   bool IsGreedy(uint64_t task) const { return MemoryUsed(task) > needs.memory_bytes(); }
