@@ -67,12 +67,13 @@ def describe_directory(spec: pb.Spec, items: object, encode: Callable[[Any], byt
                                         or len(items) > _TASKS_MAX)
 
 
-def files_of_command(spec: pb.Spec) -> list[str]:
-    """Returns the paths of the files that the command and its scripts use."""
+def files_used_by(words: list[bytes], spec: pb.Spec) -> list[str]:
+    """Returns the paths of the files that the words and their scripts use."""
     folder = os.fsdecode(spec.cwd) or os.getcwd()
-    bare = pb.Spec(handler="exec", argv=spec.argv, shell=spec.shell, env=spec.env,
-                   cwd=os.fsencode(folder), inherits=True)
-    describe_directory(bare, None, bytes, is_function=False)
+    bare = pb.Spec(handler="exec", env=spec.env, cwd=os.fsencode(folder), inherits=True)
+    files, texts = _Files(bare), [*map(os.fsdecode, words)]
+    for add in files.add_words, files.add_used, files.add_outside:
+        add(texts)
     return [os.path.join(folder, os.fsdecode(file.path)) for file in bare.directory.files]
 
 

@@ -9,6 +9,7 @@ import sys
 from typing import Iterable, Iterator, Mapping
 
 from . import fanmill_pb2 as pb
+from ._directory import files_used_by
 from ._errors import printable
 from ._sources import program_texts
 from ._system import IS_LINUX
@@ -64,11 +65,11 @@ class Environment:
 
 
 def command_texts(spec: pb.Spec) -> Iterator[bytes]:
-    """Yields the words of the command, and the scripts that they name."""
+    """Yields the words of the command, and the scripts that they use."""
     yield from spec.argv
-    for word in {*spec.argv, *re.split(rb"""[\s;&|<>()\[\],=`'"]+""", b" ".join(spec.argv))}:
-        folder = os.fsdecode(spec.cwd) if IS_LINUX else ""
-        yield _script_in(name := os.fsdecode(word), os.path.join(folder, name))
+    words = [*spec.argv, *re.split(rb"""[\s;&|<>()\[\],=`'"]+""", b" ".join(spec.argv))]
+    for path in files_used_by(words, spec) if IS_LINUX else map(os.fsdecode, words):
+        yield _script_in(path, path)
 
 
 def own_umask() -> int | None:

@@ -11,6 +11,7 @@ import re
 from typing import Iterator
 
 from . import fanmill_pb2 as pb
+from ._search_path import OWN_VARIABLE
 
 FILES_MAX = 256
 GLOBS_MAX = 16
@@ -99,7 +100,7 @@ class OutsideFiles:
             elif os.path.isfile(beside := f"{os.path.dirname(real)}/{name}"):
                 yield from self._of_path(beside) if is_outside else self._of_code(beside, False)
             elif name.endswith(".py") and not self._software:
-                for folder in self._folders_of("PYTHONPATH"):
+                for folder in *self._folders_of(OWN_VARIABLE), *self._folders_of("PYTHONPATH"):
                     yield from self._of_path(f"{folder}/{name}")
 
     def _is_users(self, path: str) -> bool:

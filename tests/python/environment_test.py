@@ -191,7 +191,8 @@ class Shared(executor_rig.SharedTest):
         self.cluster = self.enterContext(fanmill.connect(key=ticket, patience=rig.LONG_S))
         os.environ.update({"COLOUR": "red", UNNAMED: "blue", LATE: "green"})
         self.assertEqual((self.seen("COLOUR"), self.seen(UNNAMED)), (["red"] * 3, [None] * 3))
-        self.write("show.sh", f"echo ${UNNAMED}")
+        self.write("show.sh", "sh helper.sh")
+        self.write("helper.sh", f"echo ${UNNAMED}")
         self.write("table.csv", LATE)
         for command, files, expected in (
                 (["printenv", UNNAMED], {}, b"blue\n"), (["sh", "-c", "sh show.sh"], {}, b"blue\n"),
