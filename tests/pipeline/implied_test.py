@@ -211,6 +211,14 @@ class ImpliedTest(PipelineTest):
         self.shell("echo 2 >../lib/m.py")
         self.assertEqual(self.plan(), "copy:input software PYTHONPATH")
 
+    def test_an_old_success_with_the_value_of_path_is_reused(self) -> None:
+        self.begin("", "mkdir .fanmill")
+        shutil.copytree(harness.ROOT / "tests/pipeline/with_path", self.work, dirs_exist_ok=True)
+        self.shell("mv record .fanmill/p.toml.record")
+        self.assert_runs(0)
+        self.shell("echo 2 >input")
+        self.assert_runs(1)
+
     def test_a_moved_project_keeps_its_successes(self) -> None:
         self.begin(stage("a", "sh s.sh >t", None, "t", **HERE),
                    "mkdir -p env/bin env/lib/python3/site-packages; touch env/pyvenv.cfg; "
