@@ -72,8 +72,9 @@ def files_used_by(words: list[bytes], spec: pb.Spec) -> list[str]:
     folder = os.fsdecode(spec.cwd) or os.getcwd()
     bare = pb.Spec(handler="exec", env=spec.env, cwd=os.fsencode(folder), inherits=True)
     files, texts = _Files(bare), [*map(os.fsdecode, words)]
-    for add in files.add_words, files.add_used, files.add_outside:
-        add(texts)
+    files.add_words(texts)
+    files.add_used(texts)
+    files.add_outside(texts)
     return [os.path.join(folder, os.fsdecode(file.path)) for file in bare.directory.files]
 
 
