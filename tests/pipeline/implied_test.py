@@ -50,6 +50,11 @@ EDITS = {
         f"{VENV % 'v'}; mkdir ../shims; echo v >../version; {SHIM} >../shims/python3; "
         "chmod +x ../shims/python3", f"{PRINT} >../v/{PACKAGES}/m.py",
         "a software Python's packages"),
+    "a program behind a shim": (
+        stage("a", "PATH=~/shims:$PATH; tool >t", None, "t"),
+        f"{VENV % 'v'}; mkdir ../shims; echo v >../version; {SHIM} >../shims/python3; "
+        "sed s/python/tool/ ../shims/python3 >../shims/tool; chmod +x ../shims/*",
+        TOOL.replace("bin", "v/bin"), "a input tool (behind its shim)"),
     "the user library of R": (
         stage("a", "Rscript() { cat ~/R/*/*/p/R/$1; }; Rscript p.rdb >t", None, "t"),
         "mkdir -p ../R/x86_64-pc-linux-gnu-library/4.2/p/R",

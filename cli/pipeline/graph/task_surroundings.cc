@@ -33,23 +33,32 @@ std::string LocaleOf(const client::NameLookup& lookup, const char* category) {
   return "c";
 }
 
-// Returns the user's Pythons outside of an environment. The shims of pyenv, asdf and mise stand for
-// the programs of a Python that they choose themselves.
-std::set<std::string> PythonsOf(const client::Names& names, const std::string& folder) {
-  std::set<std::string> pythons;
-  const auto add = [&](const std::string& path) {
-    const std::string_view name = BaseName(path);
-    if (name.starts_with("python") && name.find_first_not_of("0123456789.", 6) == name.npos) {
-      if (client::EnvironmentOf(path).empty()) pythons.insert(path);
-    } else if (BaseName(FolderOf(path)) == "shims") {
-      pythons.insert(JoinPath(FolderOf(path), "python3"));
-    }
-  };
-  std::ranges::for_each(names.programs, add);
+// Adds the packages of the user's Pythons outside of an environment. A shim of pyenv, asdf or mise
+// stands for the program of a Python that it chooses itself, also by a file of its directory.
+void AddOwnPythons(const std::string& folder, bool has_scratch, ModuleFolders& folders,
+                   client::Names& names) {
+  using Kind = client::NamedPath::Kind;
+  std::set<std::string> programs = names.programs;
   for (const auto& [name, named] : names.paths) {
-    if (named.kind == client::NamedPath::Kind::kCode) add(PathIn(folder, named.path));
+    if (named.kind == Kind::kCode) programs.insert(PathIn(folder, named.path));
   }
-  return pythons;
+  for (const std::string& path : programs) {
+    const std::string name(BaseName(path));
+    const bool is_python =
+        name.starts_with("python") && name.find_first_not_of("0123456789.", 6) == name.npos;
+    if (is_python ? !client::EnvironmentOf(path).empty() : BaseName(FolderOf(path)) != "shims")
+      continue;
+    const std::string python = is_python ? path : JoinPath(FolderOf(path), "python3");
+    // A private folder may have that file or not.
+    for (const std::string& start : {folder, has_scratch ? "/" : folder}) {
+      const std::string& prefix = folders.PrefixOf(python, start);
+      if (prefix.empty()) continue;
+      names.Add("Python's packages", {client::ShortestPath(folder, prefix), Kind::kEnvironment});
+      if (is_python) continue;
+      names.Add(name + " (behind its shim)",
+                {client::ShortestPath(folder, JoinPath(prefix + "/bin", name)), Kind::kCode});
+    }
+  }
 }
 
 }  // namespace
@@ -87,13 +96,7 @@ void AddEnvironments(const client::NameLookup& lookup, const Settings& settings,
                 {client::ShortestPath(lookup.folder(), prefix), Kind::kEnvironment});
     }
   }
-  for (const std::string& python : PythonsOf(names, lookup.folder())) {
-    const std::string prefix =
-        folders.PrefixOf(python, settings.has_scratch() ? "/" : lookup.folder());
-    if (!prefix.empty())
-      names.Add("Python's packages",
-                {client::ShortestPath(lookup.folder(), prefix), Kind::kEnvironment});
-  }
+  AddOwnPythons(lookup.folder(), settings.has_scratch(), folders, names);
   if (names.has_r)
     names.Add("R's user library", {lookup.ValueOf("HOME") + "/R", Kind::kEnvironment});
   // A venv hides the user site, unless it was made with --system-site-packages.
