@@ -29,6 +29,7 @@ if sys.platform != "win32":
     __import__("_posixsubprocess")  # An import of subprocess then finds its stand-in.
 
 START_VARIABLE = "FANMILL_PROGRAM_START"
+REFUSAL_START = "each process that imports your module would "
 
 _CLOCK_LAG_S = 2.0  # of a file system behind the program's machine
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT
@@ -63,18 +64,18 @@ class Shield:
             ("_sqlite3", "connect"): self._connect})
         self._lock = _thread.allocate_lock()  # An import does not end during an answer().
         self._spawners: dict[int, Callers] = {}  # by the thread that answers their child
-        self._refusal = ""  # The import may have ignored this failure.
+        self.refusal = ""  # The import may have ignored this failure.
         self._made: set[str] = set()  # The import has really created these.
         self._copied: set[str] = set()
         self._gone: set[str] = set()
         self._descriptors: dict[int, tuple[str, os.stat_result]] = {}  # of copies
         self._files: list[tuple[Any, str]] = []  # weak references to the open copies
-        self._lent: set[str] = set()  # Child processes have opened the copies of these.
+        self._locked: dict[str, str] = {}  # the refusal for each copy that may not stay open
 
     def __enter__(self) -> None:
         self._imports.append(None)
         if len(self._imports) == 1:
-            self._begun, self._refusal = time.time(), ""
+            self._begun, self.refusal = time.time(), ""
             self._hooks.begin()
 
     def __exit__(self, *error: object) -> None:
@@ -82,9 +83,8 @@ class Shield:
             self._imports.pop()
         if not self._imports:
             self._end()
-        if self._refusal:
-            raise Error(f"each process that imports your module would {self._refusal}. Do that in "
-                        "the program's main block")
+        if self.refusal:
+            raise Error(self.refusal)
 
     def answer(self, spawner: Callers, begun: float | None, name: str,
                arguments: tuple[Any, ...]) -> int | None:
@@ -92,8 +92,6 @@ class Shield:
 
         `begun` is the start of its import. A child that outlives that may be working for the calls.
         """
-        import fcntl
-
         from ._syscalls import Unchanged
 
         def plain(*given: Any, **options: Any) -> Any:
@@ -118,8 +116,8 @@ class Shield:
                 result: int | None = getattr(self, _CHANGES[name])(plain, *arguments)
                 if result is not None and (known := self._descriptors.pop(result, None)) and (
                         is_open_as(result, known[1])):
-                    fcntl.flock(result, fcntl.LOCK_SH)  # It lasts until the child closes the file.
-                    self._lent.add(known[0])
+                    self._lock_copy(result, known[0], _refusal(
+                        f"start a program that empties {known[0]}, and keeps writing to it"))
                 return result
             finally:
                 self._hooks.busy.remove(thread)
@@ -133,11 +131,14 @@ class Shield:
         for handler in file_handlers():  # It may open its file at the first record.
             handler.mode = handler.mode.replace("w", "a")
         self._close_copies()
-        for paths in self._made, self._copied, self._gone, self._lent:
+        for paths in self._made, self._copied, self._gone, self._locked:
             paths.clear()
 
     def _close_copies(self) -> None:
         """A later write to a copy would get lost, so it fails."""
+        for path, refusal in self._locked.items():
+            if is_locked(self._copy_of(path)):
+                self.refusal = refusal
         while self._files:
             reference, path = self._files.pop()
             try:
@@ -150,9 +151,6 @@ class Shield:
             if is_open_as(descriptor, status):
                 os.dup2(nothing := os.open(os.devnull, os.O_RDONLY), descriptor, inheritable=False)
                 os.close(nothing)
-        for path in self._lent:
-            if is_locked(self._copy_of(path)):
-                self._refusal = f"start a program that empties {path}, and keeps writing to it"
         if self._scratch:
             import shutil
             shutil.rmtree(self._scratch, ignore_errors=True)
@@ -186,16 +184,24 @@ class Shield:
                 is_lock = "lock" in os.path.basename(whole) and not os.path.getsize(whole)
                 if is_lock or not (is_new or flags & os.O_TRUNC):
                     return plain(whole, flags & ~os.O_TRUNC & ~os.O_EXCL, mode)
-                # The calls may write through a mapping.
-                if flags & os.O_RDWR and _thread.get_ident() not in self._spawners:
-                    raise Error(f"each process that imports your module would empty {whole}. "
-                                'Create the file in the main block, and open it with "r+"')
             self._add_copy(whole, has_content=not (is_new or flags & (os.O_TRUNC | os.O_APPEND)))
             flags |= os.O_CREAT
         descriptor = plain(self._copy_of(whole), flags, mode)
         if flags & _WRITING:
             self._descriptors[descriptor] = whole, os.fstat(descriptor)
+        if flags & os.O_RDWR and not self._is_total:  # The calls may write through a mapping.
+            self._lock_copy(descriptor, whole, _refusal(
+                f"empty {whole}", 'Create the file in the main block, and open it with "r+"'))
         return descriptor
+
+    def _lock_copy(self, descriptor: int, path: str, refusal: str) -> None:
+        """The lock lasts as long as the file is open or mapped."""
+        import fcntl
+        self._locked[path] = refusal
+        try:
+            fcntl.flock(descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except BlockingIOError:  # The import has its own lock.
+            pass
 
     def _mkdir(self, plain: Any, path: Any, mode: int = 0o777, *,
                dir_fd: int | None = None) -> None:
@@ -241,6 +247,8 @@ class Shield:
         self._copied.discard(old)
         if self._protects(new):
             self._add_copy(new)
+            if old in self._locked:
+                self._locked[new] = self._locked[old].replace(old, new)
             new = self._copy_of(new)
         shutil.move(source, new)
         return None
@@ -295,7 +303,7 @@ class Shield:
                     schema == "main" and not trigger and not table.startswith("sqlite_")):
                 is_upkeep = action == _SQL_UPDATE and callers()[1]  # of a library's own tables
                 if not is_upkeep and any(map(self._has_data, (path, f"{path}-wal"))):
-                    self._refusal = f"delete or overwrite the rows of {table} in {path}"
+                    self.refusal = _refusal(f"delete or overwrite the rows of {table} in {path}")
                     return _SQL_DENY
             return 0
         connection = plain(database, *rest, **options)
@@ -303,7 +311,7 @@ class Shield:
         return connection
 
     def _refuse(self, deed: str) -> None:
-        self._refusal = deed
+        self.refusal = _refusal(deed)
         raise PermissionError(deed)
 
     def _has_data(self, path: str) -> bool:
@@ -352,6 +360,10 @@ def file_handlers() -> list[Any]:
     return [handler for each in list(logging.get("_handlerList", ()))
             if isinstance(handler := each(), logging.get("FileHandler", ()))
             and "w" in getattr(handler, "mode", "")]
+
+
+def _refusal(deed: str, cure: str = "Do that in the program's main block") -> str:
+    return f"{REFUSAL_START}{deed}. {cure}"
 
 
 def _refuse_writes(file: Any, path: str) -> None:

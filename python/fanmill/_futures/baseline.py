@@ -94,12 +94,7 @@ class Baseline:
                                   keys, list(map(str, sys.path)), list(map(str, sys.argv)),
                                   dict(origins_of(order)), str(main.get("__file__")),
                                   main.get("__package__"), scratch, folders, watch.channel)
-                output = subprocess.run(
-                    [sys.executable, *["-O"] * sys.flags.optimize, "-c", _START,
-                     os.path.dirname(PACKAGE)], input=pickle.dumps(tuple(request)),
-                    stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, timeout=_IMPORT_MAX_S,
-                    env={**os.environ, "PYTHONHASHSEED": self.hash_seed},
-                    pass_fds=[watch.channel] * (watch.channel >= 0)).stdout
+                output = self._run(request)
             if watch.lost:
                 self._losses[homes] = watch.lost
             reply = Reply(*pickle.loads(output))
@@ -109,6 +104,18 @@ class Baseline:
         self._variables.update((name, os.environ.get(name)) for name in reply.variables)
         self._specs.update((name, _spec_of(name)) for name, _ in [*keys, *reply.checksums])
         return reply.checksums
+
+    def _run(self, request: Request) -> bytes:
+        with subprocess.Popen(
+                [sys.executable, *["-O"] * sys.flags.optimize, "-c", _START,
+                 os.path.dirname(PACKAGE)], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL, env={**os.environ, "PYTHONHASHSEED": self.hash_seed},
+                pass_fds=[request.channel] * (request.channel >= 0),
+                start_new_session=True) as process:
+            try:
+                return process.communicate(pickle.dumps(tuple(request)), _IMPORT_MAX_S)[0]
+            finally:
+                process.terminate()  # See supervisor.py.
 
 
 def _place() -> object:

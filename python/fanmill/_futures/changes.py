@@ -11,7 +11,7 @@ from types import FunctionType
 from typing import Any, Callable, Iterable, NamedTuple
 
 from .._errors import Error
-from .._shield import file_handlers
+from .._shield import REFUSAL_START, file_handlers
 from .._variables import DELETED, Parcel
 from .baseline import Baseline
 from .literals import is_as_imported
@@ -260,6 +260,8 @@ def _is_accepted(key: Key) -> bool:
 
 
 def _refusal(key: Key, error: Exception, failure: str | None) -> Error:
+    if failure and failure.startswith(REFUSAL_START):
+        return Error(failure)
     name = ".".join(key)
     finding = (f"may have changed, because a new import of {key[0]} fails ({failure})" if failure
                else f"has changed since the import of {key[0]}")

@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import builtins
-import contextlib
 import functools
 import importlib.machinery
 import importlib.util
@@ -11,7 +10,6 @@ import os
 import pickle
 import socket
 import sys
-import weakref
 from types import ModuleType
 from typing import Any, Callable, NamedTuple
 
@@ -19,6 +17,7 @@ from .. import _function, _syscalls, _variables
 from .._finders import later_spec
 from .._shield import Shield
 from .read_only import forbid_changes
+from .supervisor import exit_importer, fork_importer
 from .values import modules
 from .values.fingerprints import Owners, fingerprint
 from .values.modules import Key, is_installed, is_users_file, stamp_of, value_of, variables_of
@@ -56,6 +55,7 @@ class _Recorder:
 
     def __init__(self, request: Request) -> None:
         self.reply = Reply({}, {}, {}, {})
+        self.shield = Shield(request.scratch)
         self._request = request
         self._work_left = _UNASKED_WORK_MAX
         self._unread: list[str] = []  # the names of imported modules
@@ -73,6 +73,7 @@ class _Recorder:
         return spec
 
     def load(self, name: str) -> None:
+        self.shield.refusal = ""
         try:
             if name != "__main__":
                 importlib.import_module(name)
@@ -83,7 +84,7 @@ class _Recorder:
             _variables.script_name, _function._loading = script.__name__, self._request.script
             self._run(name, script)
         except BaseException as error:
-            self.reply.failures[name] = f"{type(error).__name__}: {error}"
+            self.reply.failures[name] = self.shield.refusal or f"{type(error).__name__}: {error}"
 
     def read_new(self) -> None:
         """Reads the modules that the last imports have loaded.
@@ -149,7 +150,7 @@ def main() -> None:
     global is_running
     is_running = True
     request = Request(*pickle.load(sys.stdin.buffer))
-    target = os.fdopen(os.dup(1), "wb")
+    target = fork_importer(request.scratch)
     os.dup2(2, 1)
     recorder = _Recorder(request)
     if os.path.dirname(request.scratch) not in request.folders:
@@ -160,7 +161,7 @@ def main() -> None:
             if (listener := _syscalls.listen()) is not None:
                 socket.send_fds(channel, [b"%d" % os.getpid()], [listener])
                 os.close(listener)
-    Shield(request.scratch).__enter__()
+    recorder.shield.__enter__()
     sys.path[:], sys.argv[:] = request.path, request.argv
     builtins.__import__ = functools.partial(recorder.marked, 0, builtins.__import__)
     sys.meta_path.insert(0, recorder)
@@ -172,6 +173,4 @@ def main() -> None:
         recorder.read_new()
     with target:
         pickle.dump(tuple(recorder.reply), target)
-    with contextlib.suppress(Exception):  # It deletes temporary folders.
-        getattr(weakref.finalize, "_exitfunc")()
-    os._exit(0)  # A handler of atexit would write the results of a run that has not happened.
+    exit_importer()
