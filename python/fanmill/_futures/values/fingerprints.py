@@ -11,6 +11,7 @@ import zlib
 from types import FunctionType, MethodType, ModuleType
 from typing import Any, NamedTuple
 
+from .handles import settings_of
 from .modules import is_of_script
 from .parts import (Attributes, Unreadable, arrays_of, attributes_of, has_settings, is_own,
                     parts_of, reduced)
@@ -30,7 +31,6 @@ _SMALL_BYTES = 2048
 _SMALL_OBJECTS = 8
 _ATOMS = (int, float, complex, bool, type(None), range, slice)
 _CONTAINERS = (list, tuple, dict, set, frozenset, collections.deque)
-_SETTINGS = (*_ATOMS, str, bytes, *_CONTAINERS)
 
 
 class Fingerprint(NamedTuple):
@@ -275,9 +275,7 @@ class _Reader:
             del self._deep[deep_count:]
         finally:
             self._is_in_library = False
-        return self._text(Attributes((name, each) for name, each in attributes_of(value).items()
-                                     if name[:1] != "_" and issubclass(type(each), _SETTINGS)),
-                          singly)
+        return self._text(Attributes(settings_of(value, attributes_of(value))), singly)
 
     def _members(self, container: Any, singly: int) -> int:
         """A library may fill a dict in the order of a set, so that order does not count."""

@@ -12,6 +12,7 @@ from types import (BuiltinFunctionType, CodeType, FunctionType, MappingProxyType
 from typing import Any
 
 from .code import captured, read_code
+from .handles import is_handle, is_proxy
 from .modules import home_of, is_of_script, is_users
 
 _FIXED = frozenset({int, float, bool, type(None), str, bytes, re.Pattern})
@@ -27,7 +28,7 @@ _RECORD = re.compile(r"_(.*cache|has_|.*_id$)|prog$")
 
 
 class Unreadable(Exception):
-    """pickle refuses the object."""
+    """pickle refuses the object, or it belongs to its process."""
 
 
 class Attributes(dict[Any, Any]):
@@ -109,6 +110,8 @@ def parts_of(value: Any) -> Any:
 def reduced(value: Any) -> Any:
     """Returns the parts that pickle would write, without the caches."""
     kind: Any = type(value)
+    if is_handle(kind) or is_proxy(kind):
+        raise Unreadable
     try:
         if callable(value) and (hasattr(kind, "__wrapped__")
                                 or "__wrapped__" in attributes_of(value)):

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 from ... import _variables
 from ..writers import writers_of
 from . import streams
+from .handles import is_handle
 from .local_files import this_machine
 from .modules import Key, home_of, is_users, value_of
 from .parts import is_cached, is_own
@@ -61,6 +62,8 @@ class VariablePickler:
         kind = type(value)
         if kind in _LOCKS:
             return _LOCKS[kind], ()
+        if is_handle(kind):
+            raise pickle.PicklingError(f"a {kind.__name__} belongs to its process")
         if kind is CellType:
             with contextlib.suppress(ValueError):  # The variable has no value yet.
                 return _with_state(_variables.make_cell, (), {"cell_contents": value.cell_contents})
