@@ -258,6 +258,8 @@ class Cluster:
         is_made = callable(items) and not hasattr(items, "__iter__")
         source = Source(made() if is_made else cast(Iterable[Any], items), codec_named(codec)[0],
                         expect and (lambda item: micros("the result of expect", expect(item))))
+        source.watches_environment = (source.runs_code and request.spec.inherits
+                                      and not has_variables)
         common = add_files(self._connection, request.spec,
                            {**(files or {}), **own} if own else files)
         check = InputCheck(self._connection, request.spec)

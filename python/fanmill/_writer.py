@@ -11,6 +11,7 @@ from typing import Any, Callable, Iterable, Iterator, NamedTuple, Sized
 from . import fanmill_pb2 as pb
 from ._codec import LARGE_VALUE_BYTES_MAX, VALUE_BYTES_MAX
 from ._errors import Error, printable
+from ._iterator_watch import IteratorWatch
 from ._link import REPEAT_S, Link
 from ._parcel import Item, Parcel
 from ._stale import InputCheck
@@ -67,6 +68,7 @@ class Source:
         self._may_block = not isinstance(items, Sized)
         # The program's code may block, or change the files of an earlier item.
         self.runs_code = type(items) not in (list, tuple, range)
+        self.watches_environment = False  # The tasks have the variables of the batch's start.
         self._encode = encode
 
     def take(self, most: int, under_way: int) -> list[bytes]:
@@ -78,7 +80,9 @@ class Source:
         self.costs_us.clear()
         encode, cost_us, now = self._encode, self._cost_us, time.monotonic
         until = now() + _GATHER_S
-        for item in itertools.islice(self._items, most):
+        items = itertools.islice(self._items, most)
+        watch = IteratorWatch() if self.watches_environment else None
+        for item in watch.each(items, self.taken) if watch else items:
             if cost_us is not None:
                 self.costs_us.append(cost_us(item.value if type(item) is Item else item))
             try:
@@ -94,6 +98,8 @@ class Source:
                 break
         else:
             self.is_over = len(values) < most
+        if watch and values:
+            watch.check()
         if self.kept is not None:
             self.kept.update(enumerate(values, self.taken))
         self.taken += len(values)

@@ -30,6 +30,7 @@ import fanmill  # a worker imports this module too, and may lack the packages th
 from fanmill._futures import rounds
 from fanmill._futures.tool import seeds
 from fanmill._futures.values import settings
+from fanmill._iterator_watch import IteratorWatch
 
 _SHARED_BYTES_MIN = 1 << 20
 _BATCH_BYTES_AIM = 4 << 20  # of the arrays that only one batch uses
@@ -92,6 +93,9 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
         self._setup = setup["initializer"], *setup["initargs"]
         return size
 
+    def start_call(self) -> None:
+        self.parallel._fanmill_watch = IteratorWatch()
+
     def submit(self, func: Any, callback: Callable[[Any], None] | None = None) -> _Future:
         gate = self._gate = self._gate or _Gate(self._given or self._take_private(), self._limit)
         future, parallel = _Future(), getattr(callback, "parallel", self.parallel)
@@ -100,6 +104,7 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
             parallel._fanmill_round = rounds.Round()
         future.settings = getattr(parallel, "_fanmill_settings", None)
         future.round = getattr(parallel, "_fanmill_round", None)
+        future.watch = getattr(parallel, "_fanmill_watch", None)
         future.first = max(0, parallel.n_dispatched_tasks - len(func))
         if callback:
             future.add_done_callback(callback)
@@ -195,6 +200,7 @@ class FanmillBackend(AutoBatchingMixin, ParallelBackendBase):  # type: ignore[mi
 class _Future(concurrent.futures.Future[Any]):
     settings: settings.Settings | None = None  # those at the start of its Parallel
     round: rounds.Round | None = None
+    watch: IteratorWatch | None = None
     first = 0  # the index of its first item in its Parallel
 
     def get(self, timeout: float | None = None) -> Any:
@@ -256,6 +262,8 @@ class _Gate:
                 self._under_way += 1
                 batch, future = self._waiting.popleft()
             try:
+                if future.watch:
+                    future.watch.check()
                 self._new_bytes = 0
                 batch.items = [(function, [*map(self._share, args)],
                                 {name: self._share(value) for name, value in kwargs.items()})

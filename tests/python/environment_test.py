@@ -3,7 +3,7 @@ import os
 import pathlib
 import sys
 import venv
-from typing import Any
+from typing import Any, Iterator
 from unittest import mock
 
 import executor_rig
@@ -23,6 +23,13 @@ READ = """
 def files_with(folder: pathlib.Path, text: str) -> set[str]:
     return {path.name for path in folder.rglob("*")
             if path.is_file() and text.encode() in path.read_bytes()}
+
+
+def changing_colour(first: int) -> Iterator[str]:
+    for index in range(first + 10_000):
+        if index >= first:
+            os.environ["COLOUR"] = str(index)
+        yield "COLOUR"
 
 
 class Shared(executor_rig.SharedTest):
@@ -220,6 +227,29 @@ class Private(executor_rig.PrivateTest):
         with fanmill.local(1) as cluster:
             os.environ["COLOUR"] = "red"
             self.assertEqual([*cluster.map(SHELL, ["echo $COLOUR"])], [b"red\n"])
+
+    def test_an_iterator_that_changes_a_variable_raises(self) -> None:
+        read = self.module("reader", READ).read
+        for pool in self.executor(1), self.enterContext(fanmill.local(1)):
+            for first in 0, 1000:
+                with self.assertRaisesRegex(fanmill.Error, "COLOUR has changed while a map read"):
+                    executor_rig.values(pool, read, changing_colour(first))
+
+    @executor_rig.needs("joblib")
+    def test_such_an_iterator_raises_in_joblib(self) -> None:
+        import joblib
+        __import__("fanmill.joblib")
+        read = joblib.delayed(self.module("reader", READ).read)
+        with joblib.parallel_backend("fanmill", executor=self.executor(1)):
+            with self.assertRaisesRegex(fanmill.Error, "COLOUR has changed while a map read"):
+                joblib.Parallel()(map(read, changing_colour(0)))
+
+    def test_an_iterator_may_import_a_library_that_sets_its_own_variable(self) -> None:
+        self.write("../site-packages/library.py", f"import os\nos.environ['{UNNAMED}'] = 'red'")
+        sys.path.append(str(self.folder / "site-packages"))
+        items = (__import__("library") and "none" for _ in range(2))
+        with fanmill.local(1) as cluster:
+            self.assertEqual([*cluster.map(self.module("reader", READ).read, items)], [None] * 2)
 
     def test_a_container_has_the_search_path_and_a_later_change(self) -> None:
         self.write("../modules/late.py", "import os\ndef read(): return os.environ['COLOUR']")

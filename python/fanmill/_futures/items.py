@@ -9,6 +9,7 @@ import time
 from typing import Any, Callable, Iterable, Iterator
 
 from .._errors import Error
+from .._iterator_watch import IteratorWatch
 from .dependents import Parent, check_parents
 from .rounds import Round
 from .schedule import Calls, Job
@@ -75,10 +76,15 @@ class ItemReader:
             most, begun = int(min(self._block, end - goal)), time.monotonic()
             goal, self._begun = goal + most, begun
             before = settings.changed() if self._watches_settings else None
+            block: Iterator[Any] = itertools.islice(self._items, most)
             if most > 1 and not self._is_at_hand:
                 with self._lock:
                     self._message = self._observer.for_calls(self._found.code, self._settings)
-            self._read(itertools.islice(self._items, most))
+                watch = IteratorWatch()
+                self._read(watch.each(block, self.count))
+                watch.check()
+            else:
+                self._read(block)
             if before is not None:
                 self._check_settings(before)
             fits = int(most * _BLOCK_AIM_S / max(time.monotonic() - begun, 1e-9))
