@@ -131,8 +131,9 @@ class Shield:
         for handler in file_handlers():  # It may open its file at the first record.
             handler.mode = handler.mode.replace("w", "a")
         self._close_copies()
-        for paths in self._made, self._copied, self._gone, self._locked:
+        for paths in self._made, self._copied, self._gone:
             paths.clear()
+        self._locked.clear()
 
     def _close_copies(self) -> None:
         """A later write to a copy would get lost, so it fails."""

@@ -99,9 +99,12 @@ def write(key: Key, value: Any) -> None:
 
 
 def failure(key: Key, error: Exception) -> Error:
+    cure = ("Only the calls of a private Executor can use the program's Manager"
+            if type(error).__name__ == "AuthenticationError"
+            else "Give the host the program's modules and packages")
     return error if type(error) is Error else Error(
         f"{os.uname().nodename} cannot load the program's value of {'.'.join(key)} "
-        f"({type(error).__name__}: {error}). Give the host the program's modules and packages")
+        f"({type(error).__name__}: {error}). {cure}")
 
 
 def module_named(name: str) -> Any:

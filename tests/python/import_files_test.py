@@ -20,7 +20,7 @@ from fanmill import _syscalls
 from support import harness
 
 # The source does not show this value, so the client imports the module once more.
-WORK = "\nRATE = float('2')\ndef work(item): return RATE * item\n"
+WORK = "\nRATE = len('ab') / 1\ndef work(item): return RATE * item\n"
 RESULTS = 'out = open("res.txt", "w")\nout.write("title\\n")'
 EFFECTS = """
     import bz2, gzip, json, os, pathlib, shutil, tarfile, tempfile, numpy
@@ -241,6 +241,13 @@ class Files(executor_rig.PrivateTest):
             self.assert_refused(lib.work, r"rows of rows in .*\.db", self.write("other", ""))
             self.assertEqual(lib.db.execute("select a from rows").fetchall(), [(7,)])
 
+    def test_that_error_also_comes_if_the_calls_use_the_connection(self) -> None:
+        lib = self.module("lib", textwrap.dedent(DATABASE.format(
+            name="a.db", mode="delete", statement='db.execute("delete from rows")'))
+            + "\ndef read(_): return db.total_changes")
+        self.addCleanup(lib.db.close)
+        self.assert_refused(lib.read, r"rows of rows in .*/a\.db", self.home / "a.db")
+
     @needs_filter
     def test_no_child_process_changes_a_database(self) -> None:
         self.write("reset.py", DATABASE.format(name="a.db", mode="delete",
@@ -331,6 +338,22 @@ class Files(executor_rig.PrivateTest):
         self.assertRaisesRegex(fanmill.Error, r'would empty .*/a\. .*"r\+"', call, self.executor(1),
                                lib.work, 1)
         self.assertEqual((self.home / "a").read_bytes(), b"\7\7")
+
+    def test_a_file_that_an_import_writes_reads_and_closes_gets_a_copy(self) -> None:
+        lib = self.module("lib", "with open('a', 'w+b') as file: file.write(b'new')" + WORK)
+        path = self.write("a", "of the program")
+        for pool in self.pools():
+            self.assertEqual(values(pool, lib.work, [1]), [2])
+        self.assertEqual(path.read_text(), "of the program")
+
+    def test_a_copy_that_stays_open_or_mapped_raises(self) -> None:
+        for text in ("held = open('a', 'w+')",
+                     "open('a', 'w+').close()\nheld = numpy.memmap('a', mode='r+', shape=2)",
+                     "held = numpy.memmap('b', mode='w+', shape=2)\nos.rename('b', 'a')"):
+            lib = self.module("lib", f"import numpy, os\n{text}{WORK}")
+            self.addCleanup(getattr(lib.held, "close", int))
+            self.write("b", "")
+            self.assert_refused(lib.work, "would empty .*/a", self.write("a", "of the program"))
 
     def test_an_import_changes_the_files_that_are_older_than_the_program(self) -> None:
         self.write("late.py", """

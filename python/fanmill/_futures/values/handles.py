@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import collections
-import contextlib
 import functools
 from typing import Any
 
@@ -10,8 +9,7 @@ _SETTINGS = (int, float, complex, type(None), range, slice, str, bytes, list, tu
              frozenset, collections.deque)
 _OF_PROCESS = ("pid", "returncode")
 # pickle would copy the address or the descriptor of these classes.
-_LIBRARY, _PROXY = "ctypes.CDLL", "multiprocessing.managers.BaseProxy"
-_FOREIGN = "cffi.api.FFILibrary"
+_LIBRARY, _FOREIGN = "ctypes.CDLL", "cffi.api.FFILibrary"
 _COPIED = {_LIBRARY, _FOREIGN, "ctypes.LibraryLoader", "multiprocessing.connection._ConnectionBase"}
 _FUNCTION = "_ctypes.CFuncPtr"
 
@@ -21,22 +19,16 @@ def is_handle(kind: type) -> bool:
     return not _COPIED.isdisjoint(_bases_of(kind))
 
 
-def is_proxy(kind: type) -> bool:
-    return _PROXY in _bases_of(kind)
-
-
 def settings_of(value: Any, attributes: dict[str, Any]) -> dict[str, Any]:
     """Returns the parts that are equal after each import, unless the program has changed them."""
-    bases = _bases_of(type(value))
+    kind: Any = type(value)
+    bases = _bases_of(kind)
     if _FUNCTION in bases:
         return {"name": attributes.get("__name__"), "signature": _signature_of(value)}
     if _LIBRARY in bases:  # It stores each function at its first use.
         return {"_name": value._name, **{
-            name: each for name, each in attributes.items() if _FUNCTION in _bases_of(type(each))
+            name: each for name, each in attributes.items() if isinstance(each, value._FuncPtr)
             and _signature_of(each) != (value._func_restype_, None, None)}}
-    if _PROXY in bases:
-        with contextlib.suppress(Exception):  # The manager cannot send a lock or a queue.
-            return {"content": value._getvalue()}
     return {name: each for name, each in attributes.items() if _FOREIGN not in bases
             and name[:1] != "_" and name not in _OF_PROCESS and issubclass(type(each), _SETTINGS)}
 

@@ -12,7 +12,7 @@ from types import (BuiltinFunctionType, CodeType, FunctionType, MappingProxyType
 from typing import Any
 
 from .code import captured, read_code
-from .handles import is_handle, is_proxy
+from .handles import is_handle
 from .modules import home_of, is_of_script, is_users
 
 _FIXED = frozenset({int, float, bool, type(None), str, bytes, re.Pattern})
@@ -110,7 +110,7 @@ def parts_of(value: Any) -> Any:
 def reduced(value: Any) -> Any:
     """Returns the parts that pickle would write, without the caches."""
     kind: Any = type(value)
-    if is_handle(kind) or is_proxy(kind):
+    if is_handle(kind):
         raise Unreadable
     try:
         if callable(value) and (hasattr(kind, "__wrapped__")
