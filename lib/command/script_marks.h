@@ -11,6 +11,10 @@
 //   grep x | b           _fm_answer grep x | b            The code 1 is an answer.
 //   for ...; done | b    for ...; :; done | b             The last turn counts like the others.
 //   { a; } <f            : MARK; { a; } <f                No command is to blame for a missing f.
+//   a; [ $? = 0 ]        a && :; [ $? = 0 ]               The script tests the command.
+//   a | b; TEST          a | b MARK; TEST                 The same, if TEST reads PIPESTATUS.
+//   a >(b)               a >(b) MARK                      The end of the script waits for b.
+//   ((n[$k]++))          ((n[$k]=${n[$k]:-0}, n[$k]++))   A counter starts at 0.
 //   P=/x:$P              P=/x:${P-}                       A list may be empty.
 #ifndef FANMILL_LIB_COMMAND_SCRIPT_MARKS_H_
 #define FANMILL_LIB_COMMAND_SCRIPT_MARKS_H_

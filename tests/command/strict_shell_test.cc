@@ -114,6 +114,17 @@ TEST(StrictShell, StopsAtEachHiddenFailure) {
         "./none 2>/dev/null || echo n",
         "! no-such-program",
         "P=$P/x",
+        "false; echo \"code $?\" >/dev/null",
+        "false; rc=$?; echo $rc >/dev/null",
+        "false | cat; echo ${PIPESTATUS[0]} >/dev/null",
+        "false | cat; if [ $? = 0 ]; then :; fi",
+        "false; true; if [ $? = 0 ]; then :; fi",
+        "set -e; false; if [ $? = 0 ]; then :; fi",
+        "f() { false; :; }; f; exit $?",
+        "for x in false :; do $x; done; [ $? = 0 ]",
+        "if :; then false; else [ $? = 0 ]; fi",
+        "echo a | gzip | head -c 15 | zgrep x | cat",
+        "echo a | while read -r x; do false && :; done",
         "((1 > 2))",
         "while read -r x; do :; done </none",
         "(case a in a) :;; esac); false | cat",
@@ -133,6 +144,22 @@ TEST(StrictShell, StopsAtEachHiddenFailure) {
   EXPECT_EQ(RunStrictly("false | cat & wait"), "1");
   EXPECT_EQ(RunStrictly("echo a |"), "2");
   EXPECT_EQ(RunStrictly("echo {1,2}; (exit 7) | cat", Host::kWithBash, 0, "bash"), "1 2\n7");
+}
+
+TEST(StrictShell, AwaitsEachProcessSubstitution) {
+  // Each >( ) fails only after its writer has ended.
+  const std::string late = ">(cat >/dev/null; false)";
+  for (const std::string& script :
+       Words{"echo a | tee " + late + " >/dev/null", ": > " + late + "; exit 0",
+             "trap : EXIT; : " + late, "trap : EXIT; : " + late + "; exit 0", "{ :; } > " + late,
+             ": | while read -r x; do :; done > " + late, "f() { : " + late + "; }; (f)",
+             "true > " + late + " & wait", "exec 3> " + late, ": >(: " + late + ")",
+             ": >(: >(:); cat; false)"})
+    EXPECT_EQ(RunStrictly(script), "1") << script;
+  // This job ends only after the shell.
+  const std::string job = "tail --pid=$$ -s 0.1 -f /dev/null";
+  for (const std::string& script : {job + " > >(cat) &", "exec > >(cat); (" + job + " &)"})
+    EXPECT_EQ(RunStrictly(script), "0") << script;
 }
 
 TEST(StrictShell, KeepsRightScripts) {
@@ -178,6 +205,24 @@ TEST(StrictShell, KeepsRightScripts) {
                              "f() { eval 'echo y | cat'; }; export -f f; bash -c f",
                              "IFS=; false | cat || true; echo y",
                              "GROUPS=y; echo $GROUPS | cat",
+                             "false; if [ $? -eq 0 ]; then echo n; else echo y; fi",
+                             "(exit 3)\ncase $? in 3) echo y;; esac",
+                             "f() { false; }; f; rc=$?; :; ((rc != 1)) || echo y",
+                             "x=$(false); if ! [[ $? = 0 ]]; then echo y; fi",
+                             "false | cat; [ ${PIPESTATUS[0]} = 1 ] && echo y",
+                             "false | cat; case ${PIPESTATUS[0]} in 1) echo y;; esac",
+                             "false | false; c=(${PIPESTATUS[@]}); [ ${c[1]} = 1 ] && echo y",
+                             "LC_ALL=C grep x /dev/null | wc -l | tr 0 y",
+                             "env A=b /bin/grep x /dev/null | command grep x | wc -l | tr 0 y",
+                             "echo a | gzip | zgrep x | wc -l | tr 0 y",
+                             "declare -A n; c=k; ((n[$c]++)); (( n[$c] += 2 )); echo ${n[k]/3/y}",
+                             "printf 'y\\nn\\n' | while read -r x; do [ $x = y ] && echo $x; done",
+                             "exec > >(cat); echo y",
+                             "exec 3> >(cat); echo y >&3",
+                             "exec 3> >(cat); trap 'echo y >&3' EXIT",
+                             "{ echo y; exit; } > >(cat)",
+                             "f() { echo y; }; trap : EXIT; f > >(cat); wait",
+                             "set -x; echo y | tee >(cat) >/dev/null",
                              "echo y$# | tr -d 0; exit; false"})
     EXPECT_EQ(RunStrictly(script), "y\n0") << script;
 }
@@ -260,6 +305,9 @@ TEST(StrictShell, NamesTheFailedCommandAndACureThatWorks) {
             "{ false a || [ $? = 1 ]; }"},
            {":; (exit 3) | cat", "1: exit code 3 from part 1 of the pipe;", "",
             "{ PART || true; }"},
+           {"false a; echo $?", "1: exit code 1 from false a;", "false a", "{ false a && true; }"},
+           {"read -rd '' x <<'E'\na\nE\n:", "1: exit code 1 from read -rd '' x <<'E';",
+            "read -rd '' x <<'E'", "{ read -rd '' x <<'E' || [ $? = 1 ]; }"},
            {python + " | head -n 1", "1: exit code 120 from " + python, "",
             "{ head -n 1 && cat >/dev/null; }"},
            {"[ a = b ] && :", "1: exit code 1 from [ a = b ];", "", "add a last line: true"}}) {
@@ -275,6 +323,15 @@ TEST(StrictShell, NamesTheFailedCommandAndACureThatWorks) {
   EXPECT_EQ(ErrorsOf("true; while read -r x; do :; done </none").find(kScriptReport),
             std::string::npos);
   EXPECT_EQ(WithoutScriptReports("own\n" + std::string(kScriptReport) + "1\n"), "own\n");
+}
+
+TEST(StrictShell, NamesTheCureForAnUnsetVariableOfASourcedFile) {
+  const std::string file = testing::TempDir() + "settings-" + std::to_string(getpid());
+  const std::string script = "echo 'a=$unset' >" + file + "; . " + file;
+  EXPECT_NE(ErrorsOf(script).find("write set +u"), std::string::npos) << ErrorsOf(script);
+  EXPECT_EQ(ErrorsOf("set +u; " + script), "0");
+  EXPECT_EQ(ErrorsOf(". /dev/null; a=$unset").find("set +u"), std::string::npos);
+  std::filesystem::remove(file);
 }
 
 TEST(StrictShell, MarksNoText) {

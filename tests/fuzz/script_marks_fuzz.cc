@@ -28,6 +28,7 @@ std::vector<std::string> Samples() {
           "f() { eval 'a | b' \"$1\"; }\nif time f; then P=/x:$P Q=\"${Q}:y\"; fi >o",
           "case $(a) in b|c) diff <(d) e | f;; (*) x=(1 2);; esac # a | b &",
           "while [[ a || b ]]; do : $((1 | (2))) ${x:-\"y\"} $'\\''; done <f\n(a |& b) || :",
+          "a | tee >(b) >c; rc=$?\n{ A=b env grep c | d; } > >(e); ((n[$rc]++)); [ $rc = 0 ]",
           "grep a |\n b &&"};
 }
 
