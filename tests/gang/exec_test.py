@@ -67,7 +67,9 @@ class ExecTest(hosts.HostsTest):
         self.assertTrue(command.stdout.read() == "last\none\n" + "\0" * 40_000_000)
         self.assertEqual(command.wait(PATIENCE_S), 0)
         self.assertRegex(self.log("exec"), r"(?m)^fanmill: the output of part 1 on h.:\nerror\n"
-                         r"fanmill: the output of part 2 on h.:\n.* their own folders .*\n\Z")
+                         r"fanmill: the output of part 2 on h.:\n"
+                         r"(fanmill: .*\b(delivery|link)\b.*\n)*"  # on a slow machine
+                         r".* their own folders .*\n\Z")
         self.assertNotIn("output of", self.gang("true").stderr)
 
     def test_a_failure_stops_all_parts_and_is_the_only_cause(self):
