@@ -1,6 +1,7 @@
 """Refuses a map whose iterator changes the environment, which the calls could not follow."""
 from __future__ import annotations
 
+import itertools
 import os
 import re
 import sys
@@ -9,7 +10,7 @@ from typing import Any, Iterator
 from ._errors import Error
 from ._sources import program_texts
 
-_WATCHED_ITEMS = 256  # A check of each later item would slow a map of quick calls.
+_WATCHED_ITEMS = 32  # A check of each later item would slow a map of quick calls.
 
 
 class IteratorWatch:
@@ -20,11 +21,13 @@ class IteratorWatch:
         self._before, self._module_count = dict(self._present), len(sys.modules)
 
     def each(self, items: Iterator[Any], first: int) -> Iterator[Any]:
-        """Checks after each item, if these are among the first. `first` is the next index."""
+        """Checks after each of the map's first items. `first` is the next index."""
         def check(item: Any) -> Any:
             self.check()
             return item
-        return map(check, items) if first < _WATCHED_ITEMS else items
+        if first >= _WATCHED_ITEMS:
+            return items
+        return itertools.chain(map(check, itertools.islice(items, _WATCHED_ITEMS - first)), items)
 
     def check(self) -> None:
         if self._present == self._before:
