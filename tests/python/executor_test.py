@@ -3,6 +3,7 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import functools
+import gc
 import glob
 import importlib
 import io
@@ -213,6 +214,8 @@ class Calls(rig.Test):
 
     def test_keeps_no_file_after_its_last_call(self):
         folder = self.pool._home.folder.path
+        self.call(abs, 1)
+        gc.collect()  # The tracebacks of earlier tests hold their changes of the variables.
         self.assertEqual(sum(map(len, self.pool.map(bytes, [bytearray(1 << 20)] * 3))), 3 << 20)
         change = self.pool._home.observer._state.change  # of the variables, by the test's setup
         rig.until(lambda: set(os.listdir(folder)) == {"setup", change.name if change else "setup"})
