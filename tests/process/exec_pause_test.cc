@@ -39,11 +39,15 @@ TEST(ExecPause, AllThatStemsFromTasksStandsStillAndGoesOn) {
 TEST(ExecPause, WhoIsBeingForkedMeanwhileStandsStillToo) {
   Rig rig(1);
   const Mark mark;
-  pb::Spec spec = ScriptSpec("while :; do (sleep 0.001 & sleep 0.001) & sleep 0.001; done");
+  // A slow look at /proc misses such brief processes, so a file counts the turns.
+  const std::string turns = testing::TempDir() + "turns-" + std::to_string(getpid());
+  pb::Spec spec = ScriptSpec(
+      "while :; do (sleep 0.001 & sleep 0.001) & sleep 0.001; echo; done >'" + turns + "'");
   spec.add_env(mark.entry());
   rig.Run(0, 1, spec);
   for (int round = 0; round < 20; ++round) {
-    ASSERT_TRUE(WaitUntil([&] { return mark.Bearers().size() > 2; }));
+    const size_t before = ReadProc(turns).size();
+    ASSERT_TRUE(WaitUntil([&] { return ReadProc(turns).size() > before; }));
     PauseHook::PauseAll();
     const std::vector<pid_t> all = mark.Bearers();
     EXPECT_TRUE(std::all_of(all.begin(), all.end(), [](pid_t pid) {
@@ -53,6 +57,7 @@ TEST(ExecPause, WhoIsBeingForkedMeanwhileStandsStillToo) {
   }
   rig.Stop(0, true);
   ASSERT_TRUE(rig.AwaitIdle());
+  unlink(turns.c_str());
 }
 
 TEST(ExecPause, WhoWasStoppedBeforeStaysSo) {
