@@ -105,7 +105,8 @@ endfunction()
 # Applies the heat of each target. REQUIRES: all targets exist.
 function(fanmill_apply_heat)
   set(hot_flags "")
-  set(cold_flags $<IF:$<CONFIG:Debug>,-O0,-O1>)
+  # -Os takes longer to compile than -O1, but the tarball has a limit.
+  set(cold_flags $<IF:$<CONFIG:Debug>,-O0,$<IF:$<BOOL:${FANMILL_SANITIZE}>,-O1,-Os>>)
   set(test_flags -O0)
   fanmill_targets_below(${PROJECT_SOURCE_DIR} targets)
   foreach(target IN LISTS targets)

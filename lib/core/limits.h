@@ -70,6 +70,9 @@ inline constexpr uint64_t kFileListBytesMax = 128 << 20;
 inline constexpr int kRemoteFoldersMax = 64;
 inline constexpr int kStallsMax = 64;  // in one heartbeat
 inline constexpr size_t kStallBytesMax = 600;
+inline constexpr int kSavedPartsMax = 64;              // of one stream in a Snapshot
+inline constexpr size_t kSavedOutputsPerTaskMax = 16;  // those of the newest attempts
+inline constexpr int kSnapshotsPerReplyMax = 128;      // and the further ones of the last task
 
 // The ledger keeps the store's rows under these numbers, which no batch has.
 inline constexpr uint32_t kPieceRows = UINT32_MAX - 2;

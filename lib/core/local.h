@@ -263,6 +263,9 @@ struct TaskOutcome {
   uint64_t upload = 0;     // The result waits for the Uploaded with this handle; 0: it does not.
   std::string attachment{};
   pb::Note note = pb::NO_NOTE;
+  // These two show whether the attempt could finish its last write. R294
+  Instant stopped = kNever;  // when its processes got SIGTERM
+  bool was_killed = false;   // A signal has ended it, or the end of its grace.
 };
 // Executor -> session: the slot's tasks ended, or some of them (`idle` false: the rest goes on).
 // Plain successes without a byte of output are told as a run: `ok_first`, `ok_count` indexes of
@@ -292,6 +295,7 @@ struct TasksRan {
   uint64_t remote_us = 0;
   Duration software_wait{0};      // a part of files_wait. R209
   bool in_own_directory = false;  // as in ResultChunk
+  bool has_kept_files = false;    // likewise
 };
 // Executor -> session: the figures since the last such message for the batch. R271
 struct LoadMeasured {
