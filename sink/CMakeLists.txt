@@ -3,7 +3,7 @@ add_library(sink_core STATIC ack_link.cc acks.cc admission.cc batch_fold.cc batc
   begun_batches.cc checkpoint_writer.cc checkpoints.cc commit.cc facts_replies.cc
   deletions.cc details.cc end_rows.cc facts.cc failed_attempts.cc fold_checkpoint.cc held_pieces.cc
   known.cc ledger.cc output_parts.cc owners.cc reads.cc releases.cc room.cc row_items.cc rows.cc run_totals.cc
-  recovery.cc share.cc sources.cc sparse_bitmap.cc store.cc sweep.cc ventilator_epoch.cc)
+  recovery.cc share.cc snapshots.cc sources.cc sparse_bitmap.cc store.cc sweep.cc ventilator_epoch.cc)
 target_link_libraries(sink_core PUBLIC fanmill_core fanmill_details fanmill_files absl::btree)
 
 add_executable(fanmill-sink main.cc)

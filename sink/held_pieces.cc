@@ -13,11 +13,21 @@ constexpr uint64_t kHoldIndexBytes = 200;
 
 // The names are hashes themselves, so a few of their bytes tell holds apart.
 uint64_t HashOfHold(const pb::Hold& hold) {
-  uint64_t hash = 0;
+  uint64_t hash = hold.snapshot().chunk() ^ hold.snapshot().sequence() ^ hold.first_piece();
   for (size_t i = 0; i < hold.names().size(); i += kPieceNameBytes / 4) {
     hash = hash * 257 + static_cast<uint8_t>(hold.names()[i]);
   }
   return hash;
+}
+
+bool AreSameHolds(const pb::Hold& one, const pb::Hold& other) {
+  const auto facts = [](const pb::Hold& hold) {
+    const pb::Snapshot& snapshot = hold.snapshot();
+    return std::tuple(hold.kind(), hold.is_delivered(), hold.is_task_known(), hold.has_snapshot(),
+                      snapshot.kind(), snapshot.chunk(), snapshot.sequence(), hold.first_piece(),
+                      hold.completes());
+  };
+  return facts(one) == facts(other) && one.names() == other.names();
 }
 
 uint64_t NamesOfHold(const pb::Hold& hold) { return hold.names().size() / kPieceNameBytes; }
@@ -40,8 +50,7 @@ bool HeldPieces::Renew(uint32_t batch, const pb::Hold& hold, const std::string& 
   const auto end = keys_.upper_bound({batch, hold.task(), hash, UINT64_MAX});
   for (auto key = keys_.lower_bound({batch, hold.task(), hash, 0}); key != end; ++key) {
     Held& has = holds_.at(std::get<3>(*key));
-    if (has.hold.kind() == hold.kind() && has.hold.is_delivered() == hold.is_delivered() &&
-        has.hold.is_task_known() == hold.is_task_known() && has.hold.names() == hold.names()) {
+    if (AreSameHolds(has.hold, hold)) {
       has.renewal = ++renewals_;
       if (has.sender != sender) has.sender.clear();
       return true;
@@ -50,10 +59,12 @@ bool HeldPieces::Renew(uint32_t batch, const pb::Hold& hold, const std::string& 
   return false;
 }
 
+// Leaves out the holds of snapshots.
 std::vector<uint64_t> HeldPieces::RowsOf(uint32_t batch, uint64_t task) const {
   std::vector<uint64_t> rows;
   std::for_each(keys_.lower_bound({batch, task, 0, 0}), keys_.lower_bound({batch, task + 1, 0, 0}),
                 [&rows](const Key& key) { rows.push_back(std::get<3>(key)); });
+  std::erase_if(rows, [this](uint64_t row) { return HoldIn(row).has_snapshot(); });
   return rows;
 }
 
@@ -67,14 +78,15 @@ void HeldPieces::AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold,
         delivered_rows_.insert(earlier);
       }
     }
-  } else if (hold.kind() == pb::Hold::RETURNED) {
+  } else if (hold.kind() == pb::Hold::RETURNED && !hold.has_snapshot()) {
     upload_rows_.insert(row);
   }
   holds_.emplace(row, Held{batch, hold, ++renewals_, sender});
   keys_.emplace(batch, hold.task(), HashOfHold(hold), row);
   index_bytes_ += kHoldIndexBytes + hold.names().size();
   const bool is_returned = hold.kind() == pb::Hold::RETURNED;
-  if (Batch* const owner = is_returned ? batches_.Make(batch) : nullptr) owner->has_files = true;
+  if (Batch* const owner = is_returned ? batches_.Make(batch) : nullptr)
+    owner->has_files = owner->has_files || !hold.has_snapshot();
   if (!is_returned) input_rows_.insert(row);
   for (uint64_t i = 0; i < NamesOfHold(hold); ++i) {
     Entry& entry = pieces_[NameOf(PieceName(hold.names(), i))];
@@ -136,6 +148,19 @@ uint64_t HeldPieces::InputBytesOf(uint32_t batch, uint64_t task) const {
     }
   }
   return bytes;
+}
+
+uint64_t HeldPieces::StoredPiecesOf(uint64_t row) const {
+  const pb::Hold& hold = HoldIn(row);
+  uint64_t stored = 0;
+  for (uint64_t i = 0; i < NamesOfHold(hold); ++i)
+    stored += Find(PieceName(hold.names(), i))->row != 0;
+  return stored;
+}
+
+void HeldPieces::DropHolds(const std::vector<uint64_t>& rows, Outbox& outbox) {
+  for (const uint64_t row : rows) DropHold(row);
+  Forget(outbox);
 }
 
 void HeldPieces::DropBatch(uint32_t batch, Outbox& outbox) {

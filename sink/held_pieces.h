@@ -1,6 +1,7 @@
 // HeldPieces: the index of the store. It knows which batches hold which pieces, and which rows of
 // the ledger have them. A piece stays as long as it has a hold. A hold stays until the results of
-// its batch are deleted, or until it is no longer needed and Evict takes it. R178, R180, R187
+// its batch are deleted, or until it is no longer needed and Evict takes it. Snapshots decides on
+// the holds of snapshots. R178, R180, R187
 #ifndef FANMILL_SINK_HELD_PIECES_H_
 #define FANMILL_SINK_HELD_PIECES_H_
 
@@ -55,9 +56,13 @@ class HeldPieces {
   std::map<uint32_t, Inputs> NeededInputs() const;
   // Returns the stored bytes of a task's own inputs.
   uint64_t InputBytesOf(uint32_t batch, uint64_t task) const;
+  // These two take the row of a hold.
+  const pb::Hold& HoldIn(uint64_t row) const { return holds_.at(row).hold; }
+  uint64_t StoredPiecesOf(uint64_t row) const;
 
   // Each of these deletes rows of the ledger.
   void DropBatch(uint32_t batch, Outbox& outbox);
+  void DropHolds(const std::vector<uint64_t>& rows, Outbox& outbox);
   // Drops the oldest holds with this need until `is_enough` returns true. The cache goes before
   // the inputs for a retry.
   void Evict(Need need, Instant now, absl::FunctionRef<bool()> is_enough, Outbox& outbox);

@@ -30,6 +30,8 @@ bool ReportsDelivery(const pb::StoreRequest& request) {
 bool IsAllowed(const Sender& sender, const pb::StoreRequest& request, const Batch* batch) {  // R230
   if (request.has_source()) return !sender.is_person;
   if (request.put().empty() && !request.get().empty()) return true;
+  if (request.has_snapshots()) return !sender.is_person || request.snapshots().lineage().empty();
+  if (std::ranges::any_of(request.holds(), &pb::Hold::has_snapshot)) return !sender.is_person;
   if (ReportsDelivery(request)) {
     if (batch == nullptr) return !sender.has_ticket;
     return sender.MayChange(*batch) && (request.release() || sender.Owns(*batch));
@@ -50,7 +52,7 @@ void Store::Load(uint64_t from, Outbox& outbox) {
 
 bool Store::OnRows(const JournalRows& rows, const Scene& scene) {
   if (!is_loaded() && rows.token == load_token_) {
-    OnIndex(rows, scene.outbox);
+    OnIndex(rows, scene);
     return true;
   }
   const auto read = reads_.extract(rows.token);
@@ -58,13 +60,16 @@ bool Store::OnRows(const JournalRows& rows, const Scene& scene) {
   return !read.empty();
 }
 
-void Store::OnIndex(const JournalRows& rows, Outbox& outbox) {
+void Store::OnIndex(const JournalRows& rows, const Scene& scene) {
+  Outbox& outbox = scene.outbox;
   for (const JournalRow& row : rows.rows) {
     pb::StoreRecord record;
     const std::string_view bytes = row.bytes.bytes;
     if (!record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) record.Clear();
     if (record.has_held()) {
       held_.AddHold(row.sequence, record.batch(), record.held(), "");
+      if (record.held().has_snapshot())
+        loaded_snapshots_.emplace_back(row.sequence, record.batch());
     } else if (record.has_stored()) {
       held_.AddPiece(record.stored());
     } else {
@@ -74,7 +79,19 @@ void Store::OnIndex(const JournalRows& rows, Outbox& outbox) {
   }
   if (!rows.rows.empty()) return Load(rows.rows.back().sequence + 1, outbox);
   load_token_ = 0;
+  for (const auto& [row, number] : std::exchange(loaded_snapshots_, {})) {
+    const pb::Hold hold = held_.HoldIn(row);
+    const Batch* const batch = batches_.Find(number);
+    // A crash may have cut a deletion short.
+    if (batch == nullptr || batch->forgotten() ||
+        (hold.completes() && !snapshots_.CanComplete(number, hold))) {
+      held_.DropHolds({row}, outbox);
+    } else {
+      snapshots_.Add(row, number, hold, scene.now, outbox);
+    }
+  }
   held_.DropLeftovers(outbox);
+  snapshots_.TidyClosed(outbox);
 }
 
 bool Store::Declines(PeerId from, const Wire& wire, const Scene& scene) const {
@@ -92,11 +109,19 @@ bool Store::Declines(PeerId from, const Wire& wire, const Scene& scene) const {
   return true;
 }
 
+// The snapshots of a cancelled batch arrive after its end. R292
+bool Store::TakesNoMore(const Batch* batch, const pb::StoreRequest& request) const {
+  if (batch == nullptr || !batch->fold.closed()) return false;
+  const bool is_of_snapshot = request.holds().empty()
+                                  ? snapshots_.IsUploading(request.batch(), request.unsent().task())
+                                  : request.holds(0).has_snapshot();
+  return batch->forgotten() || !is_of_snapshot;
+}
+
 pb::Unsent Store::WantedBy(const pb::StoreRequest& request) const {
   pb::Unsent wanted;
   wanted.set_kind(pb::Hold::RETURNED);
-  const Batch* const batch = batches_.Find(request.batch());
-  if (batch != nullptr && batch->fold.closed()) return wanted;
+  if (TakesNoMore(batches_.Find(request.batch()), request)) return wanted;
   for (const pb::Piece& piece : request.put()) {
     const HeldPieces::Entry* const entry = held_.Find(piece.name());
     if (!IsWanted(entry)) continue;
@@ -110,6 +135,7 @@ pb::Unsent Store::WantedBy(const pb::StoreRequest& request) const {
 void Store::OnPut(const pb::StoreRequest& request, Instant now) {
   if (!request.has_unsent()) return held_.OnUndescribedPut(request.put().rbegin()->name());
   held_.ProtectUpload(request.batch(), request.unsent(), now + kUploadSilenceMax);
+  snapshots_.OnPut(request.batch(), request.unsent().task(), now);
 }
 
 void Store::Ask(PeerId from, const Sender& sender, const pb::StoreRequest& request,
@@ -123,11 +149,16 @@ void Store::Ask(PeerId from, const Sender& sender, const pb::StoreRequest& reque
                     [&](const auto& each) { return each.second <= scene.now - kReaderAsksWithin; });
     }
     if (batch != nullptr && sender.Owns(*batch)) batch->files_read_at = scene.now;
+    snapshots_.OnGet(scene.now);
     if (waiting_gets_.size() >= kWaitingRequestsMax) return;
     waiting_gets_.push_back({std::move(reply), request.get()});
     return StartGets(scene);
   }
-  if (!request.dropped().empty()) {
+  if (request.has_snapshots()) {
+    scene.Count("R293");
+    snapshots_.Answer(request.batch(), request.snapshots(), scene.now, reply.reply);
+    if (!reply.reply.snapshots().empty()) reply.row = commit_.written();
+  } else if (!request.dropped().empty()) {
     const bool may_drop_all = !sender.is_person || (batch != nullptr && sender.Owns(*batch));
     held_.DropInputs(request, may_drop_all ? nullptr : &sender.name, scene.outbox);
   } else if (request.is_delivered()) {
@@ -141,7 +172,7 @@ void Store::Ask(PeerId from, const Sender& sender, const pb::StoreRequest& reque
       Hold(sender, request, reply, scene);
       if (request.release()) held_.DropDelivered(request, scene.outbox);
     }
-  } else if (batch != nullptr && batch->fold.closed()) {
+  } else if (TakesNoMore(batch, request)) {
     reply.reply.set_has_ended(true);
   } else if (!request.holds().empty()) {
     Hold(sender, request, reply, scene);
@@ -159,6 +190,13 @@ void Store::Hold(const Sender& sender, const pb::StoreRequest& request, Reply& r
                  const Scene& scene) {  // R178
   std::string& missing = *reply.reply.mutable_missing();
   for (const pb::Hold& hold : request.holds()) {
+    if (hold.has_snapshot()) {
+      scene.Count("R292");
+      reply.reply.set_is_outdated(snapshots_.IsOutdated(request.batch(), hold));
+      reply.reply.set_is_incomplete(hold.completes() &&
+                                    !snapshots_.CanComplete(request.batch(), hold));
+      if (reply.reply.is_outdated() || reply.reply.is_incomplete()) break;
+    }
     if (!held_.Renew(request.batch(), hold, sender.name)) {
       pb::StoreRecord record;
       record.set_batch(request.batch());
@@ -166,6 +204,7 @@ void Store::Hold(const Sender& sender, const pb::StoreRequest& request, Reply& r
       const uint64_t row =
           commit_.WriteBytes(kStoreRecordRows, record.SerializeAsString(), scene.outbox);
       held_.AddHold(row, request.batch(), hold, sender.name);
+      if (hold.has_snapshot()) snapshots_.Add(row, request.batch(), hold, scene.now, scene.outbox);
     }
     for (size_t i = 0; i < hold.names().size() / kPieceNameBytes; ++i) {
       const std::string_view name = PieceName(hold.names(), i);
@@ -192,6 +231,7 @@ void Store::Put(const pb::StoreRequest& request, const Scene& scene) {  // R179
 }
 
 void Store::OnDurable(const Scene& scene) {
+  snapshots_.TidyClosed(scene.outbox);
   for (; !undurable_.empty() && undurable_.front().row <= commit_.durable();
        undurable_.pop_front()) {
     Send(std::move(undurable_.front()), scene);
@@ -243,8 +283,9 @@ void Store::Evict(HeldPieces::Need need, absl::FunctionRef<bool(uint64_t)> is_en
                   const Scene& scene) {
   if (!is_loaded() || scene.now < next_search_[need]) return;
   const uint64_t before = held_.bytes();
-  held_.Evict(
-      need, scene.now, [&] { return is_enough(before - held_.bytes()); }, scene.outbox);
+  const auto has_enough = [&] { return is_enough(before - held_.bytes()); };
+  snapshots_.Evict(need, scene.now, has_enough, scene.outbox);
+  held_.Evict(need, scene.now, has_enough, scene.outbox);
   const uint64_t freed = before - held_.bytes();
   if (!is_enough(freed) && held_.holds() > 0 && need != HeldPieces::Need::kDelivered) {
     const auto holds = static_cast<int64_t>(held_.holds());
@@ -253,7 +294,9 @@ void Store::Evict(HeldPieces::Need need, absl::FunctionRef<bool(uint64_t)> is_en
 }
 
 void Store::DropBatch(uint32_t batch, Outbox& outbox) {
-  if (is_loaded()) held_.DropBatch(batch, outbox);  // Otherwise the end of Load drops it.
+  if (!is_loaded()) return;  // The end of Load drops it.
+  snapshots_.DropBatch(batch, outbox);
+  held_.DropBatch(batch, outbox);
 }
 
 uint64_t Store::AskJournal(uint32_t batch, uint64_t from, uint64_t bytes, Outbox& outbox) {

@@ -1,6 +1,6 @@
 // Store: replies to the requests for pieces of files. It keeps the pieces as rows of the ledger, so
 // they share its commits, its checksums and its space. It does not check their hashes: their
-// senders and receivers do. Admission decides whether there is room. R178 to R180
+// senders and receivers do. Admission decides whether there is room. R178 to R180, R292
 #ifndef FANMILL_SINK_STORE_H_
 #define FANMILL_SINK_STORE_H_
 
@@ -15,6 +15,7 @@
 #include "sink/held_pieces.h"
 #include "sink/scene.h"
 #include "sink/sender.h"
+#include "sink/snapshots.h"
 
 namespace fanmill {
 
@@ -69,7 +70,8 @@ class Store {
     uint64_t row;
   };
 
-  void OnIndex(const JournalRows& rows, Outbox& outbox);
+  void OnIndex(const JournalRows& rows, const Scene& scene);
+  bool TakesNoMore(const Batch* batch, const pb::StoreRequest& request) const;
   void Hold(const Sender& sender, const pb::StoreRequest& request, Reply& reply,
             const Scene& scene);
   void Put(const pb::StoreRequest& request, const Scene& scene);
@@ -81,6 +83,9 @@ class Store {
   Batches& batches_;
   Commit& commit_;
   HeldPieces held_;
+  Snapshots snapshots_{batches_, held_};
+  // The rows and the batches of their holds, until all pieces are known.
+  std::vector<std::pair<uint64_t, uint32_t>> loaded_snapshots_;
   std::deque<Reply> undurable_;
   std::deque<Get> waiting_gets_;
   std::map<uint64_t, Get> gets_;             // whose pieces are being read

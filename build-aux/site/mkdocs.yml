@@ -48,6 +48,7 @@ nav:
           - docs/CLUSTER.md
           - docs/BATCHES.md
           - docs/FILES.md
+          - docs/LONG-TASKS.md
           - docs/OBJECTS.md
           - docs/SOFTWARE.md
           - docs/OPERATING.md
@@ -116,6 +117,7 @@ nav:
           - docs/reference/pipeline-costs.md
       - Files and software:
           - docs/reference/files.md
+          - docs/reference/checkpoints.md
           - docs/reference/own-folders.md
           - docs/reference/transfers.md
           - docs/reference/remote.md
@@ -167,6 +169,7 @@ nav:
           - docs/design/batches.md
           - docs/design/workers.md
           - docs/design/files.md
+          - docs/design/snapshots.md
           - docs/design/objects.md
           - docs/design/software.md
           - docs/design/tools.md

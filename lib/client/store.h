@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "lib/client/cluster.h"
 #include "lib/transfer/download.h"
+#include "lib/transfer/snapshots.h"
 #include "lib/transfer/upload.h"
 
 namespace fanmill::client {
@@ -43,6 +44,9 @@ class Store {
     return fanmill::Upload(*link_, batch_, shipments, watch_, on_stored);
   }
   Downloader downloader() { return {*link_, batch_, watch_}; }
+  absl::StatusOr<std::vector<pb::Snapshot>> Snapshots(const RangeSet* tasks, bool fetches) {
+    return ListSnapshots(*link_, batch_, tasks, fetches, watch_);
+  }
   // Records that the caller has the files and the value of a task. The sink keeps their `list`.
   absl::Status NoteDelivered(uint64_t task, const pb::Content& list = {});
   // Reports those tasks, so the sink may delete their files. Like DropReturned and DropInputs, it

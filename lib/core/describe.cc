@@ -279,6 +279,11 @@ void DescribeFacts(const pb::Envelope& e, Line& line) {
       if (const int dropped = e.store_request().dropped_size(); dropped > 0) {
         line.Number("dropped", static_cast<uint64_t>(dropped));
       }
+      for (const pb::Hold& hold : e.store_request().holds()) {
+        if (!hold.has_snapshot()) continue;
+        line.Number("task", hold.task()).Number("chunk", hold.snapshot().chunk());
+        line.Number(hold.completes() ? "completes" : "snapshot", hold.snapshot().sequence());
+      }
       if (e.store_request().has_source()) {
         const pb::SourceRequest& source = e.store_request().source();
         line.Number("have", source.have()).Number("of", source.pieces());

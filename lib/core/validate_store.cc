@@ -35,6 +35,38 @@ const char* WhyDroppedInvalid(const v1::StoreRequest& request) {  // R205
   return nullptr;
 }
 
+const char* WhySnapshotInvalid(const v1::Snapshot& snapshot) {  // R292
+  if (!v1::Snapshot_Kind_IsValid(snapshot.kind())) return "unknown kind of snapshot";
+  if (snapshot.lineage().size() !=
+      (snapshot.kind() == v1::Snapshot::CHECKPOINT ? kPieceNameBytes : 0))
+    return "invalid lineage";
+  if (snapshot.host().size() > kNameBytesMax || snapshot.trouble().size() > kErrorLineBytesMax)
+    return "text too long";
+  const auto is_valid = [](const v1::Content& content) {
+    return content.size() <= kOutputStreamBytesMax &&
+           content.name().size() <= kInlineContentBytesMax;
+  };
+  for (const v1::SavedOutput* stream : {&snapshot.out(), &snapshot.err()}) {
+    if (stream->parts_size() > kSavedPartsMax || !std::ranges::all_of(stream->parts(), is_valid))
+      return "invalid saved output";
+  }
+  return is_valid(snapshot.files()) ? nullptr : "invalid content";
+}
+
+// The sink handles the holds of a request in order, and replies about a single snapshot.
+const char* WhySnapshotHoldInvalid(const v1::StoreRequest& request) {
+  const bool has_snapshot = std::ranges::any_of(request.holds(), &v1::Hold::has_snapshot);
+  if (!has_snapshot) return nullptr;
+  if (request.batch() >= kPieceRows) return "batch number out of range";
+  const v1::Hold& hold = request.holds(0);
+  if (request.holds_size() > 1 || !request.put().empty())
+    return "a snapshot needs a request of its own";
+  if (hold.kind() != v1::Hold::RETURNED || hold.is_delivered() ||
+      hold.completes() != hold.names().empty())
+    return "invalid hold of a snapshot";
+  return WhySnapshotInvalid(hold.snapshot());
+}
+
 const char* WhySourceInvalid(const v1::SourceRequest& request) {  // R210
   if (request.port().endpoint().size() > kNameBytesMax) return "endpoint too long";
   if (!request.name().empty() && request.name().size() != kPieceNameBytes)
@@ -67,6 +99,9 @@ const char* WhyInvalid(const v1::StoreRequest& request) {
   }
   if (names > kPiecesPerRequestMax) return "too many pieces";
   if (const char* why = WhyDroppedInvalid(request)) return why;
+  if (const char* why = WhySnapshotHoldInvalid(request)) return why;
+  if (request.has_snapshots() && !(request.holds().empty() && request.put().empty()))
+    return "a question about snapshots needs a request of its own";
   if (!v1::Hold_Kind_IsValid(request.unsent().kind())) return "unknown kind of hold";
   if (request.unsent().task() >= kTasksPerBatchMax) return "task number out of range";
   if (request.unsent().bytes() > UINT64_MAX / 4) return "upload too large";
@@ -80,6 +115,9 @@ const char* WhyInvalid(const v1::StoreReply& reply) {
   if (reply.source().endpoint().size() > kNameBytesMax) return "endpoint too long";
   if (reply.source().report_us() > kDurationMax || reply.waited_us() > kDurationMax)
     return "duration above 10 years";
+  for (const v1::Snapshot& snapshot : reply.snapshots()) {
+    if (const char* why = WhySnapshotInvalid(snapshot)) return why;
+  }
   return ArePieceNames(reply.missing()) ? WhyPiecesInvalid(reply.pieces()) : "invalid piece names";
 }
 

@@ -62,6 +62,7 @@ std::vector<HoldGroup> GroupsOf(std::span<const Shipment> shipments, uint64_t st
     if (bytes >= step_bytes && shipment.task != shipments[i - 1].task) room = bytes = 0;
     bytes += shipment.parcel->bytes();
     pb::Hold* hold = nullptr;
+    uint64_t pieces = 0;
     const auto take_room = [&] {
       if (room == 0) {
         groups.emplace_back().first_shipment = i;
@@ -74,6 +75,9 @@ std::vector<HoldGroup> GroupsOf(std::span<const Shipment> shipments, uint64_t st
       hold->set_kind(shipment.kind);
       hold->set_task(shipment.task);
       hold->set_is_task_known(shipment.kind == pb::Hold::RETURNED);
+      if (shipment.snapshot == nullptr) return;
+      *hold->mutable_snapshot() = *shipment.snapshot;
+      hold->set_first_piece(pieces);
     };
     // Also without a piece, the sink has to know that there are returned files. R180
     if (shipment.kind == pb::Hold::RETURNED && shipment.parcel->items().empty()) take_room();
@@ -82,6 +86,7 @@ std::vector<HoldGroup> GroupsOf(std::span<const Shipment> shipments, uint64_t st
         take_room();
         hold->mutable_names()->append(PieceName(item.names, piece));
         groups.back().places.push_back({&item, piece});
+        ++pieces;
       }
     }
   }
@@ -308,6 +313,7 @@ class Uploader {
     absl::StatusOr<pb::StoreReply> reply = exchange.Receive();
     if (!reply.ok()) return reply;
     input_bytes_max_ = reply->input_bytes_max();
+    if (reply->is_outdated()) return absl::AlreadyExistsError("the sink has a newer snapshot");
     if (!reply->has_ended()) return reply;
     if (!reply->error().empty()) return absl::FailedPreconditionError(reply->error());  // R230
     return absl::FailedPreconditionError(

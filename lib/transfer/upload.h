@@ -16,8 +16,9 @@ struct Shipment {
   pb::Hold::Kind kind;
   uint64_t task;
   const Parcel* parcel;
-  bool is_held = false;                   // its batch has Spec.hold
-  std::span<const uint32_t> unread = {};  // as in Unsent
+  bool is_held = false;                    // its batch has Spec.hold
+  std::span<const uint32_t> unread = {};   // as in Unsent
+  const pb::Snapshot* snapshot = nullptr;  // as in Hold. It then is the only shipment.
 };
 
 // Learns that the first `stored` shipments are durable. An error ends the upload.
@@ -26,7 +27,7 @@ using OnStored = std::function<absl::Status(size_t stored)>;
 // Waits while the sink is silent or full. Returns the most bytes of inputs that the store takes.
 // Errors: those of the watch and of ReadPiece; kFailedPrecondition, the batch has ended;
 // kResourceExhausted, these files can never fit, or not beside `unread`; kOutOfRange, they cannot
-// fit while the batch is held.
+// fit while the batch is held; kAlreadyExists, the store has a newer snapshot.
 absl::StatusOr<uint64_t> Upload(StoreLink& link, uint32_t batch,
                                 std::span<const Shipment> shipments, const TransferWatch& watch,
                                 const OnStored& on_stored = {});

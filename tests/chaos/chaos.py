@@ -5,8 +5,9 @@ doubled; slow links and slow disks. Then the faults stop, every batch has to end
 and every task must have exactly one result, its own and whole; no copy of a task may outlast its
 batch, and nothing may be left of anything. Batches draw needs, priorities and an order, which their
 tasks have to obey. Other batches send and return files, which have to arrive byte by byte,
-also when the workers pass them to each other. At last, servers return with an older or an empty
-state, and no batch may get anything of another one.
+also when the workers pass them to each other. Others count in a checkpoint, and have to resume.
+At last, servers return with an older or an empty state, and no batch may get anything of another
+one.
 
   tests/chaos/chaos.py --seed 7 --for 60s
 """
@@ -23,6 +24,7 @@ import sys
 import tempfile
 import time
 
+import checkpoint_work
 import door
 import faults
 import file_work
@@ -66,6 +68,7 @@ class Run:
         self.disks = slow_disks.SlowDisks(args.bin, folder)
         self.batches = []
         self.file_batches = []
+        self.counters = []
         self.doing = set()
         self.by_kind = collections.Counter()
         self.wrong = []
@@ -135,6 +138,20 @@ class Run:
             self.figures["file_batches"] += 1
             self.figures["readers_killed"] += batch.readers_killed
 
+    async def see_counter_through(self):
+        batch = checkpoint_work.Batch(len(self.counters) + 1, self.folder)
+        self.counters.append(batch)
+        if error := await batch.submit(self.cluster):
+            self.note(f"submit of {batch.name}: {error}")
+            batch.ended = True
+            return
+        self.start(batch.watch(self.cluster))
+        wrong = await batch.read(self.cluster)
+        self.wrong += wrong
+        self.figures["counters"] += 1
+        self.figures["counters_resumed"] += len(batch.steps_lost)
+        self.figures["steps_lost_max"] = max(self.figures["steps_lost_max"], 0, *batch.steps_lost)
+
     async def cancel_one(self, rng):
         live = [b for b in self.batches if b.id is not None and not b.ended]
         if not live:
@@ -202,6 +219,8 @@ class Run:
                 self.start(self.see_through(self.make_batch()))
             if self.tasks_left() and (not self.file_batches or self.file_batches[-1].ended):
                 self.start(self.see_files_through())
+            if self.tasks_left() and (not self.counters or self.counters[-1].ended):
+                self.start(self.see_counter_through())
             await asyncio.sleep(0.02)
 
     async def settle(self):
@@ -220,7 +239,7 @@ class Run:
             await asyncio.sleep(0.05)
         self.figures["settled_s"] = round(time.monotonic() - begun, 1)
         await self.cancel_unsealed()
-        for batch in self.batches + self.file_batches:
+        for batch in self.batches + self.file_batches + self.counters:
             if batch.id is not None and not batch.ended:
                 self.figures["hung"] += 1
                 self.wrong.append(f"{batch.name} (batch {batch.id}) did not end within "
@@ -237,11 +256,13 @@ class Run:
         deaths = 3 * sum(kind == "parent" for kind, _, _ in left)
         busy = sum((seconds + (1.5 if kind == "hungry" else 0.05)) / (1 if b.is_narrow else slots)
                    for b in self.batches if not b.ended for kind, seconds, _ in b.tasks)
-        return 3 * busy + deaths * 2.0
+        counting = sum(0.05 * checkpoint_work.STEPS for b in self.counters if not b.ended)
+        return 3 * (busy + counting) + deaths * 2.0
 
     async def cancel_unsealed(self):
         """A batch whose submit failed may be there, cancelled or never sealed; but once."""
-        left = {b.name: b for b in self.batches + self.file_batches if b.id is None}
+        left = {b.name: b for b in self.batches + self.file_batches + self.counters
+                if b.id is None}
         _, out, _ = await self.cluster.fanmill("list")
         for words in (line.split() for line in out.splitlines()):
             batch = left.get(words[-1]) if words and words[0].isdigit() else None

@@ -29,6 +29,29 @@ TEST(StoreDecoding, TakesWholeNamesUpToTheLimit) {
                      [](auto& e) { e.mutable_store_reply()->set_missing("short"); }));
 }
 
+TEST(StoreDecoding, TakesOneWellFormedHoldOfASnapshot) {  // R292
+  const auto takes = [](const std::function<void(v1::StoreRequest&, v1::Snapshot&)>& change) {
+    return TakesStoreRequest([&](v1::StoreRequest& request) {
+      request.Clear();
+      request.set_batch(1);
+      v1::Hold& hold = *request.add_holds();
+      hold.set_kind(v1::Hold::RETURNED);
+      hold.set_completes(true);
+      hold.mutable_snapshot()->set_lineage(PieceNames(1));
+      for (int i = 0; i < kSavedPartsMax; ++i) hold.mutable_snapshot()->mutable_out()->add_parts();
+      change(request, *hold.mutable_snapshot());
+    });
+  };
+  EXPECT_TRUE(takes([](auto&, auto&) {}));
+  EXPECT_FALSE(takes([](auto&, auto& snapshot) { snapshot.mutable_out()->add_parts(); }));
+  EXPECT_FALSE(takes([](auto&, auto& snapshot) { snapshot.set_lineage("short"); }));
+  EXPECT_FALSE(takes([](auto&, auto& snapshot) { snapshot.set_kind(v1::Snapshot::OUTPUT); }));
+  EXPECT_FALSE(takes([](auto& request, auto&) { request.add_holds(); }));
+  EXPECT_FALSE(takes([](auto& request, auto&) { request.set_batch(kPieceRows); }));
+  EXPECT_FALSE(takes([](auto& request, auto&) { request.mutable_snapshots(); }));
+  EXPECT_FALSE(takes([](auto& r, auto&) { r.mutable_holds(0)->set_names(PieceNames(1)); }));
+}
+
 TEST(StoreDecoding, TakesOnlySourcesAndCachedPiecesThatCanExist) {  // R210, R211
   const auto takes_source = [](size_t name, uint64_t have, uint64_t pieces, int state = 0) {
     return TakesStoreRequest([&](v1::StoreRequest& request) {

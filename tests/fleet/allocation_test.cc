@@ -225,6 +225,14 @@ TEST_F(AllocationTest, NamesABatchWithoutAnEndInTwoWholeJobs) {
   EXPECT_EQ(LookAtQueue().submit, 1u);
 }
 
+TEST_F(AllocationTest, GoesOnWithATaskThatResumesInEachJob) {  // R294
+  pb::BatchProgress& batch = AddBatch(10, Duration{0});
+  batch.set_outstanding(4);
+  batch.set_retried(4);
+  for (int look = 0; look <= (8 * 60 + 1) * 12; ++look) Look();
+  EXPECT_THAT(Summary(), testing::Not(HasSubstr("gets no jobs")));
+}
+
 TEST_F(AllocationTest, ReplacesAJobThatSlurmHoldsAfterAFailure) {
   AddBatch(1000, kMinute);
   Look();

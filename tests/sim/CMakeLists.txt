@@ -3,7 +3,8 @@ add_library(fanmill_simulator STATIC checker.cc checker_details.cc checker_order
             cluster.cc copy_checker.cc disk.cc doctor.cc executor.cc faults.cc files.cc
             grant_checker.cc lister.cc network.cc plan.cc prober.cc process.cc roles.cc rollbacks.cc
             group_checker.cc meddler.cc operators.cc sharing_plan.cc spread.cc steering.cc
-            bottleneck.cc link_checker.cc link_plan.cc process_watch.cc gang_checker.cc gang_plan.cc)
+            bottleneck.cc link_checker.cc link_plan.cc process_watch.cc gang_checker.cc gang_plan.cc
+            snapshot_client.cc)
 target_link_libraries(fanmill_simulator PUBLIC controller_core ventilator_core worker_core sink_core
                       fanmill_doctor fanmill_health_reporter fanmill_report)
 set_target_properties(fanmill_simulator PROPERTIES FANMILL_HEAT hot)
@@ -20,7 +21,7 @@ if(FANMILL_SANITIZE STREQUAL "thread")
 endif()
 
 add_executable(sim_test gang_test.cc links_test.cc live_output_test.cc old_worker_test.cc own_folder_test.cc
-               seeds_test.cc sharing_test.cc sim_test.cc small_sink_test.cc spread_test.cc stalls_test.cc)
+               seeds_test.cc sharing_test.cc sim_test.cc small_sink_test.cc snapshots_test.cc spread_test.cc stalls_test.cc)
 target_link_libraries(sim_test PRIVATE fanmill_simulator GTest::gtest_main)
 # The tests with the label `long` take minutes under ASan, so only .ci/run --full runs them there.
 set(many_seeds SinkCrashes/SmallSink.*:AllFaults/SmallSink.*:SharedCluster.GivesOnlyGreedyTasksMoreMemory)

@@ -62,6 +62,8 @@ class Cluster {
       StartAfter(plan.opens, clients_.back());
       if (!plan.steps.empty()) StartAfter(plan.opens, Add(SteererSetup(plan, checker_)));
       if (plan.has_files) StartAfter(plan.opens, Add(FileClientSetup(plan, checker_, files_)));
+      if (plan.has_snapshots)
+        StartAfter(plan.opens, Add(SnapshotClientSetup(plan, checker_, files_)));
       if (plan.probes_for > Duration{0}) {
         StartAfter(plan.opens, Add(ProberSetup(plan, run_.plan.sink_disk, checker_)));
       }

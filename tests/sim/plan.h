@@ -56,9 +56,10 @@ struct BatchPlan {
   uint32_t index = 0;
   uint64_t seed = 0;
   uint64_t tasks = 0;
-  bool plain = false;  // no output at all: the fast path
-  bool range = false;  // values from a range, not payloads
-  bool costs = false;  // costs declared
+  bool plain = false;   // no output at all: the fast path
+  bool range = false;   // values from a range, not payloads
+  bool costs = false;   // costs declared
+  bool prunes = false;  // Otherwise its client prunes it only by chance.
   Duration run_min{0};
   Duration run_max{0};
   RangeSet slow;         // These tasks take a second.
@@ -93,10 +94,11 @@ struct BatchPlan {
   std::set<std::string> own_folders;  // These hosts have a copy of the directory. R289
   bool no_rerun = false;
   bool drops_values = false;
-  bool has_files = false;    // Its tasks have attachments, and upload files when they succeed.
-  bool may_be_lost = false;  // journals are forgetful: it may end without all its results
-  bool clumsy = false;       // its client repeats itself, at wrong offsets too
-  Duration opens{0};         // when it is submitted
+  bool has_files = false;      // Its tasks have attachments, and upload files when they succeed.
+  bool has_snapshots = false;  // A SnapshotClient works in it.
+  bool may_be_lost = false;    // journals are forgetful: it may end without all its results
+  bool clumsy = false;         // its client repeats itself, at wrong offsets too
+  Duration opens{0};           // when it is submitted
   std::optional<Duration> cancel_after;
   std::vector<SteerStep> steps;
   v1::Halt halt;  // by a count
@@ -191,7 +193,7 @@ struct ClusterPlan {
   uint64_t sink_memory = 0;       // 0: as shipped
   uint64_t sink_disk = 0;         // bytes that the ledger has room for; 0: no end of them
   bool sink_stays_small = false;  // Otherwise a full disk grows after a while.
-  bool sink_has_limit = false;    // as --disk sets it: unread results make room too
+  bool sink_has_limit = false;    // as --disk sets it
   bool workers_have_tickets = false;
   uint64_t intake_bytes = 0;     // as sink_memory
   uint64_t heartbeat_bytes = 0;  // for the batches in each of the ventilator's; 0: as shipped

@@ -6,6 +6,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/lister.h"
 #include "tests/sim/prober.h"
+#include "tests/sim/snapshot_client.h"
 #include "tests/sim/steering.h"
 #include "ventilator/dispatcher.h"
 #include "worker/session.h"
@@ -191,6 +192,16 @@ Process::Setup FileClientSetup(const BatchPlan& plan, Checker& checker, const Fi
   setup.make = [&plan, &checker, &files](uint64_t epoch, uint64_t, Instant) {
     return std::make_unique<FileClient>(plan, checker, files, epoch,
                                         Process::Endpoint(kSinkHost, Channel::kFacts));
+  };
+  return setup;
+}
+
+Process::Setup SnapshotClientSetup(const BatchPlan& plan, Checker& checker,
+                                   const FileChecker& files) {
+  Process::Setup setup{kSnapshotClientHost, "snapshots", pb::CLIENT};
+  setup.make = [&plan, &checker, &files](uint64_t epoch, uint64_t, Instant) {
+    return std::make_unique<SnapshotClient>(plan, checker, files, epoch,
+                                            Process::Endpoint(kSinkHost, Channel::kFacts));
   };
   return setup;
 }

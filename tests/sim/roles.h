@@ -19,6 +19,7 @@ inline constexpr HostId kDoctorHost = 2001;
 inline constexpr HostId kListerHost = 2002;
 inline constexpr HostId kProberHost = 2003;
 inline constexpr HostId kMeddlerHost = 2004;
+inline constexpr HostId kSnapshotClientHost = 2005;
 inline constexpr HostId kFirstDrainerHost = 3000;  // two for each worker
 inline constexpr HostId kFirstWorkerHost = 10'000;
 
@@ -29,6 +30,8 @@ Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults
 Process::Setup ClientSetup(const BatchPlan& plan, Checker& checker);
 Process::Setup SteererSetup(const BatchPlan& plan, Checker& checker);
 Process::Setup FileClientSetup(const BatchPlan& plan, Checker& checker, const FileChecker& files);
+Process::Setup SnapshotClientSetup(const BatchPlan& plan, Checker& checker,
+                                   const FileChecker& files);
 Process::Setup ProberSetup(const BatchPlan& plan, uint64_t space, Checker& checker);
 Process::Setup ListerSetup(Checker& checker);
 Process::Setup OperatorSetup(bool kill);

@@ -47,6 +47,35 @@ TEST(Blames, QuarantineATaskThatWasBlamedThrice) {  // R54
   EXPECT_EQ(rig.Progress(batch).lost(), 1u);
 }
 
+pb::Spec WithCheckpoints() {
+  pb::Spec spec;
+  spec.set_handler("exec");
+  spec.add_argv("train");
+  spec.set_expected_us(86'400'000'000);
+  spec.mutable_files()->mutable_checkpoints()->add_paths("out");
+  spec.mutable_files()->mutable_checkpoints()->set_every_us(1'000'000);
+  return spec;
+}
+
+TEST(Blames, SpareATaskThatHadTimeToSaveItsProgress) {  // R294
+  Rig rig;
+  rig.Tell();
+  const uint32_t batch = rig.Open(WithCheckpoints());
+  rig.Append(batch, 0, 1);
+  rig.Seal(batch, 1);
+  rig.StartBatch(batch);
+  EXPECT_EQ(rig.Progress(batch).time_wanted_us(), 2'000'000u) << "not the whole day";
+  for (uint64_t worker = 1; worker <= 8; ++worker) {
+    rig.Ready(worker, 1);
+    const auto chunks = rig.Chunks();
+    ASSERT_EQ(chunks.size(), 1u) << worker;
+    if (worker <= 5) rig.Pass(Seconds(3));
+    DieWith(rig, worker, chunks);
+  }
+  rig.Ready(9, 1);
+  EXPECT_TRUE(rig.Chunks().empty()) << "three quick deaths still count";
+}
+
 DispatcherOptions NextEpoch() {
   DispatcherOptions options = RigOptions();
   ++options.epoch;

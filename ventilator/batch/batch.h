@@ -23,6 +23,7 @@
 #include <string>
 #include <utility>
 
+#include "lib/core/checkpoints.h"
 #include "lib/core/limits.h"
 #include "lib/core/task_numbers.h"
 #include "ventilator/batch/copies.h"
@@ -210,7 +211,7 @@ struct Batch {
   Outcomes* outcomes = nullptr;      // receives the ends while another batch follows this one
   FreshTasks fresh;
   WaitingTasks waiting;
-  TaskCosts costs{blocks, fresh};
+  TaskCosts costs{blocks, fresh, ProgressTime(spec)};
 };
 
 }  // namespace fanmill::ventilator

@@ -17,8 +17,9 @@
 
 namespace fanmill::ventilator {
 
-inline constexpr uint32_t kBlamesMax = 3;        // R54: then the task is quarantined
-inline constexpr uint32_t kSilentLossesMax = 3;  // R54: then it runs alone
+inline constexpr uint32_t kBlamesMax = 3;             // R54: then the task is quarantined
+inline constexpr uint32_t kSilentLossesMax = 3;       // R54: then it runs alone
+inline constexpr uint32_t kResumedAttemptsMax = 100;  // R294: then its losses count again
 
 class Troubles {
  public:

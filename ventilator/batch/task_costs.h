@@ -13,8 +13,9 @@ namespace fanmill::ventilator {
 
 class TaskCosts {
  public:
-  TaskCosts(const PayloadBlocks& blocks, const FreshTasks& fresh)
-      : blocks_(blocks), fresh_(fresh) {}
+  // `progress` is the batch's ProgressTime.
+  TaskCosts(const PayloadBlocks& blocks, const FreshTasks& fresh, Duration progress)
+      : blocks_(blocks), fresh_(fresh), progress_(progress) {}
 
   // These ran so long, in sum.
   void Learn(uint64_t tasks, uint64_t run_us) {
@@ -32,12 +33,14 @@ class TaskCosts {
     return declared != 0 ? std::min(declared, kCostUsMax) * 1000 : learned_ns_;
   }
   // Returns the time that a worker must have left for the task. An estimate only lowers the mean,
-  // which comes from the longest tasks. R168, R221
+  // which comes from the longest tasks. A task with checkpoints need not end in time. R168, R221
   uint64_t TimeWantedNs(uint64_t task) const {
     const Estimates::Entry* estimate = blocks_.estimates().Find(task);
     const bool counts = estimate != nullptr && estimate->cost_us != 0 && blocks_.CostUs(task) == 0;
-    return counts ? std::min(learned_ns_, estimate->cost_us * 1000) : CostNs(task);
+    const uint64_t ns = counts ? std::min(learned_ns_, estimate->cost_us * 1000) : CostNs(task);
+    return MayResume() ? std::min<uint64_t>(ns, progress_.count() * 1000) : ns;
   }
+  bool MayResume() const { return progress_ != Duration::max(); }
   // Of `left` tasks: the sum in the look-ahead, and what is not there as if each took so long.
   double LeftNs(uint64_t left, uint64_t cost_ns) const {
     const bool known = blocks_.times_vary() && fresh_.FitsLookAhead();
@@ -60,6 +63,7 @@ class TaskCosts {
 
   const PayloadBlocks& blocks_;
   const FreshTasks& fresh_;
+  const Duration progress_;
   uint64_t learned_ns_ = 0;
   uint64_t chunk_max_ = 1;
   uint64_t short_in_a_row_ = 0;

@@ -278,7 +278,12 @@ void Lanes::LoseIndex(Instant now, Lane& lane, Chunk& chunk, uint64_t index, Los
   // A job reads its number of restarts from its attempt, so that count spans the epochs. R282
   const bool counts = mill_.IsOwnChunk(chunk.id) || batch->spec.has_job();
   const uint32_t attempt = counts ? chunk.attempt(index) : 0;
-  if (lane.is_job) NoteEndOfJob(now, lane, chunk, task, loss);
+  // A task that saves its progress may outlast many workers without being the cause. R294
+  const bool has_progressed = lane.heard - chunk.sent >= ProgressTime(batch->spec) &&
+                              chunk.attempt(index) < kResumedAttemptsMax;
+  if (lane.is_job && (!has_progressed || batch->troubles.MayRaiseMemory()))
+    NoteEndOfJob(now, lane, chunk, task, loss);
+  if (has_progressed && MayLeaveCopy(loss)) loss = Loss::kLost;
   if (batch->IsGang()) EndPart(lane, task, loss, *batch);
   if (!batch->Lose(now, task, attempt, loss, lane.death)) return;
   mill_.feed_all = true;

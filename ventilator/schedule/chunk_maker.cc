@@ -202,7 +202,8 @@ class ChunkFiller {
 
 // Returns the longest declared cost that fits into the lane's time. R168
 uint64_t CostUsMax(Instant now, const Lane& lane, const Batch& batch) {
-  if (lane.ends == kNever || !batch.blocks.times_vary()) return UINT64_MAX;
+  if (lane.ends == kNever || !batch.blocks.times_vary() || batch.costs.MayResume())
+    return UINT64_MAX;
   return static_cast<uint64_t>(std::max(lane.ends - now, Duration{0}).count());
 }
 

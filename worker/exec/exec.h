@@ -40,6 +40,7 @@ class ExecHandler final : public Handler {
     return true;
   }
   void Drain() override { orders_.Put(DrainSlots()); }
+  void Inspect(InspectAttempts order) { orders_.Put(std::move(order)); }  // from any thread
 
  private:
   // A program on a file system that hangs can hold up its start, and so the thread.

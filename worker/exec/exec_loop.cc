@@ -148,6 +148,7 @@ void ExecLoop::OnOrder(Order& order) {
     OnClear(*clear);
   }
   if (auto* peek = std::get_if<PeekOutput>(&order)) OnPeek(*peek);
+  if (auto* inspect = std::get_if<InspectAttempts>(&order)) OnInspect(*inspect);
   if (std::holds_alternative<DrainSlots>(order)) {
     closed_ = true;
     tool_slots_.Drain();

@@ -12,9 +12,9 @@
 // (exec_rest.cc), and then as if all had ended at once; StopTasks makes it kStopped. So is a task
 // that has ended, until it is clear whether it received a SIGTERM together with its worker.
 //
-// A Slurm job stays kTimedOut or kStopping after the end of its script, until its process group is
-// empty or the grace is over. Its steps may still be saving their state. A job that requeues itself
-// is stopped as by StopAttempt (exec_job.cc).
+// A Slurm job or a task with checkpoints stays kTimedOut or kStopping after the end of its script,
+// until its process group is empty or the grace is over. The rest may still be saving its state. A
+// job that requeues itself is stopped as by StopAttempt (exec_job.cc).
 //
 // StopAttempt acts like a timeout, but the task ends as CANCELLED. So does too much memory, without
 // a grace, and the task ends with signal 9. After all three, a slot with a grant is kSweeping until
@@ -25,8 +25,8 @@
 // ClearSlot stops one task as StopTasks does. The slot is then kSweeping until the processes of
 // that attempt are killed, and is answered like one that was kStopped.
 //
-// An ended attempt of `exec -u` is kUnread until that command has fetched its output, because the
-// sink stores none for an attempt that is retried or cancelled.
+// An ended attempt of `exec -u` is kUnread until that command has fetched its output, because that
+// command reads the stored output only of the last attempt.
 //
 // A timeout or a stop first looks whether the task has ended. Such a task keeps its own result.
 //
@@ -82,7 +82,7 @@ class ExecLoop {
   };
   struct Resume {};
   using Order = std::variant<RunTasks, StartPart, StopTasks, StopAttempt, ClearSlot, PeekOutput,
-                             DrainSlots, Quit, Pause, Resume>;
+                             InspectAttempts, DrainSlots, Quit, Pause, Resume>;
 
   ExecLoop(const HandlerTools& tools, Mailbox<Order>& orders);
   ~ExecLoop();
@@ -130,6 +130,7 @@ class ExecLoop {
   void OnRoomForLines();
   OutputPeeked Peek(const PeekOutput& peek) const;
   void OnPeek(const PeekOutput& peek);
+  void OnInspect(const InspectAttempts& order);
   bool AwaitsReader(uint32_t slot_number);
   void EndUnread(uint32_t slot_number);
   // Returns false if the first process of the slot has not ended, or was reaped before.

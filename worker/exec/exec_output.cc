@@ -22,6 +22,13 @@ bool CopyLive(const CapturedStream& stream, uint64_t offset, std::string& bytes)
   return !bytes.empty() && offset + bytes.size() < stream.size();
 }
 
+RunningAttempt::Stream EndOfStream(const CapturedStream* stream, bool copies) {
+  if (stream == nullptr || !copies) return {stream == nullptr ? 0 : stream->size()};
+  const uint64_t parts = (stream->size() + kSavedPartBytes - 1) / kSavedPartBytes;
+  const uint64_t from = (parts - std::min<uint64_t>(parts, kSavedPartsMax)) * kSavedPartBytes;
+  return {stream->size(), stream->Read(from, stream->size() - from).value_or("")};
+}
+
 OutputPeeked PeekedState(const pb::OutputRequest& request, pb::OutputReply::State state) {
   OutputPeeked peeked;
   peeked.reply.set_request(request.request());
@@ -125,6 +132,32 @@ void ExecLoop::OnPeek(const PeekOutput& peek) {
                        reply.stderr_bytes().empty();
   tools_.answers.Put(std::move(peeked));
   if (has_all && slots_[peek.slot].phase == Phase::kUnread) EndUnread(peek.slot);
+}
+
+void ExecLoop::OnInspect(const InspectAttempts& order) {  // R292
+  std::vector<RunningAttempt> attempts;
+  const auto end = order.slot.has_value() ? *order.slot + 1 : static_cast<uint32_t>(slots_.size());
+  for (uint32_t i = order.slot.value_or(0); i < end; ++i) {
+    const Slot& slot = slots_[i];
+    if (order.slot.has_value() && slot.phase == Phase::kRunning) ReapIfEnded(i);
+    const ToolTasks* const tasks = tool_slots_.TasksIn(i);
+    const SlotEntry entry = tools_.table.slot(i).Get();
+    const TaskToRun* const sent =
+        tasks == nullptr ? nullptr : tasks->FindSent(entry.batch, entry.task);
+    if (slot.Runs()) {
+      const Capture* const capture = tools_.lines == nullptr ? slot.capture.get() : nullptr;
+      attempts.push_back({i,
+                          slot.work.batch,
+                          slot.task(),
+                          slot.phase == Phase::kRunning,
+                          {EndOfStream(capture ? &capture->out() : nullptr, order.copies_output),
+                           EndOfStream(capture ? &capture->err() : nullptr, order.copies_output)}});
+    } else if (sent != nullptr) {
+      attempts.push_back(
+          {i, entry.batch, *sent, true, {EndOfStream(tasks->output(), order.copies_output)}});
+    }
+  }
+  order.answer->set_value(std::move(attempts));
 }
 
 // Returns true if the ended attempt now waits for the reader of its live output. R157

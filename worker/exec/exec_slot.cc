@@ -36,7 +36,6 @@ void TakeOutput(const HandlerTools& tools, ExecSlot& slot, TaskOutcome& outcome)
   slot.capture->Finish();
   Capture::Output output = slot.capture->Take();
   slot.wrote_much = output.out.size() > kMuchBytes || output.err.size() > kMuchBytes;
-  if (outcome.status == pb::CANCELLED) return;  // No client reads its output.
   const std::string loss = LossText(tools, output);
   if (!loss.empty() && (outcome.status == pb::OK || outcome.status == pb::FAILED)) {  // R147
     outcome.status = pb::FAILED;
@@ -86,9 +85,10 @@ bool ExecSlot::ReleasePart(uint64_t chunk) {
   return true;
 }
 
-// The steps of a stopped job may still be saving their state.
+// The steps of a stopped job, or the program below a script, may still be saving their state.
 bool ExecSlot::SparesRest() const {
-  return phase == Phase::kRunning ? work.spec->grace_us() > 0 : work.spec->has_job();
+  return phase == Phase::kRunning ? work.spec->grace_us() > 0
+                                  : work.spec->has_job() || work.spec->files().has_checkpoints();
 }
 
 // Slurm kills the background processes of a job when its script ends, however long its grace is.
@@ -138,6 +138,10 @@ TaskOutcome ExecSlot::TakeOutcome(const HandlerTools& tools, Instant ended) {
   TaskOutcome outcome = EndedAs(task(), pb::OK, ending.code, ended - began);
   outcome.cpu = usage.cpu;
   outcome.peak_kib = usage.peak_kib;
+  outcome.stopped = std::exchange(stopped, kNever);
+  // A shell reports the signal that has ended its last command as a code above 128.
+  outcome.was_killed = ending.signaled || used_too_much ||
+                       (ending.code > 128 && outcome.stopped == kNever && !was_stopped);
   if (phase == Phase::kStopping || was_stopped) {
     outcome.status = pb::CANCELLED;
   } else if (part == Part::kStopped) {

@@ -91,6 +91,7 @@ struct ExecSlot {
   AttemptUsage usage;  // of the attempt, once its first process has ended
   HeldProcesses kin;   // what stemmed from the child when it was told to stop
   Instant began;
+  Instant stopped = kNever;    // when it got its first signal
   Instant limits_began;        // `began`, plus the delays of the loop since then
   Duration killed_after{0};    // kTimedOut, kStopping: the end of the grace, from `limits_began`
   int tries = 0;               // how often this task could not be started just now

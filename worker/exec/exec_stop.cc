@@ -125,6 +125,7 @@ void ExecLoop::StopChild(uint32_t slot_number, bool now) {
   Slot& slot = slots_[slot_number];
   const Duration grace = now ? Duration{0} : GraceOf(*slot.work.spec);
   const Instant stopped = CheckedNow();
+  slot.stopped = std::min(slot.stopped, stopped);
   slot.killed_after = stopped - slot.limits_began + grace;
   if (slot.child.pid < 0) return LookAtStoppedRest(slot_number);
   // While their parents live and tell of them. Where all is stopped, every descendant is ended.

@@ -76,6 +76,15 @@ void Executor::AbandonLines() {
   if (lines_ != nullptr) lines_->Abandon();
 }
 
+std::vector<RunningAttempt> Executor::Inspect(InspectAttempts order) {
+  const auto exec = handlers_.find("exec");
+  if (exec == handlers_.end()) return {};
+  order.answer = std::make_shared<std::promise<std::vector<RunningAttempt>>>();
+  std::future<std::vector<RunningAttempt>> answer = order.answer->get_future();
+  static_cast<ExecHandler&>(*exec->second).Inspect(std::move(order));
+  return answer.get();
+}
+
 bool Executor::Deliver(Message message) {
   bool answered = false;
   std::visit(Overloaded{

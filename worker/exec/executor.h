@@ -43,6 +43,10 @@ class Executor final : public LocalPeer {
   // Lines that are not printed yet never will be: nobody waits for whom reads them. From any
   // thread.
   void AbandonLines();
+  // Waits for the answer of the thread that runs the processes. From any other thread.
+  std::vector<RunningAttempt> Inspect(InspectAttempts order);
+  // Returns a path that opens a spilled output until its OutputDone. From any thread.
+  std::string PathOfOutput(uint64_t handle) { return spills_.PathOf(handle); }
 
  private:
   bool OnRun(RunTasks work);  // true: it has ended already

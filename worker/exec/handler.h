@@ -19,6 +19,7 @@
 #include "lib/core/message.h"
 #include "lib/os/mailbox.h"
 #include "worker/exec/load_watch.h"
+#include "worker/exec/running_attempt.h"
 #include "worker/exec/spills.h"
 #include "worker/exec/task_output.h"
 #include "worker/process/leftovers.h"

@@ -28,6 +28,11 @@ SpilledOutput Spills::Keep(CapturedStream stream, std::string& text) {
 
 void Spills::Read(const ReadOutput& read) { orders_.Put(read); }
 
+std::string Spills::PathOf(uint64_t handle) {
+  std::lock_guard lock(mutex_);
+  return "/proc/self/fd/" + std::to_string(kept_.at(handle)->fd());
+}
+
 void Spills::Done(const OutputDone& done) { orders_.Put(done); }
 
 void Spills::Serve() {

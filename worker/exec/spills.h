@@ -30,6 +30,7 @@ class Spills {
   // Answered by an OutputRead. Its bytes are empty past the end, where the disk fails, and for a
   // handle that is not known.
   void Read(const ReadOutput& read);
+  std::string PathOf(uint64_t handle);
   // The file is gone once the reads before it are answered.
   void Done(const OutputDone& done);
 

@@ -17,19 +17,30 @@ constexpr Duration kUploadStall = Seconds(1);
 constexpr size_t kFetchesAheadMax = 4;
 constexpr uint64_t kSmallFetchesWeightMax = 8 << 20;  // of all together
 constexpr size_t kHintsMax = 4096;
+constexpr Duration kStoppedSilenceMax = Seconds(10);
 
 absl::Status NoThreadForFiles() {
   return absl::UnavailableError(
       "cannot create a thread for the task's files; raise the limit of processes (ulimit -u)");
 }
 
+bool RunsProcesses(const pb::Spec& spec) {
+  return spec.handler() == "exec" || IsTool(spec.handler());
+}
+
 }  // namespace
 
 FileStage::FileStage(Executor& executor, FileSupply& supply, WorkRoot& root, std::string host,
                      uint32_t slots)
-    : executor_(executor), tools_{supply, root, std::move(host)}, slots_(slots) {}
+    : executor_(executor),
+      tools_{supply, root, std::move(host), executor,
+             [this](const StopAttempt& stop) {
+               Post([this, stop](auto&) { executor_.Deliver(stop); });
+             }},
+      slots_(slots) {}
 
 FileStage::~FileStage() {
+  outputs_.GiveUp();
   for (const auto& [handle, transfer] : transfers_) *transfer.is_stopped = true;
   for (const Slot& slot : slots_) {
     if (slot.run == nullptr) continue;
@@ -39,8 +50,7 @@ FileStage::~FileStage() {
 }
 
 bool FileStage::Deliver(Message message) {
-  if (auto* work = std::get_if<RunTasks>(&message);
-      work != nullptr && (work->spec->has_files() || work->spec->has_software())) {
+  if (auto* work = std::get_if<RunTasks>(&message); work != nullptr && RunsProcesses(*work->spec)) {
     return OnRun(std::move(*work));
   }
   if (auto* ahead = std::get_if<FetchAhead>(&message)) {
@@ -50,7 +60,7 @@ bool FileStage::Deliver(Message message) {
     }
     return true;  // Collect starts them, unless a slot takes the tasks first.
   }
-  if (!has_seen_files_) return executor_.Deliver(std::move(message));
+  if (!is_in_use_) return executor_.Deliver(std::move(message));
   const auto stop_slot = [this](uint32_t slot) {
     if (slots_[slot].run != nullptr) slots_[slot].run->Stop();
   };
@@ -70,17 +80,19 @@ bool FileStage::Deliver(Message message) {
 }
 
 bool FileStage::OnRun(RunTasks work) {
-  Batch& batch = BatchOf(work.batch, work.spec);
+  is_in_use_ = true;
+  outputs_.OnRun();
   Slot& slot = slots_[work.slot];
-  slot = {work.batch, nullptr};
+  slot = {work.batch, work.spec, work.tasks};
+  if (!work.spec->has_files() && !work.spec->has_software())
+    return executor_.Deliver(std::move(work));
+  Batch& batch = BatchOf(work.batch, work.spec);
   const pb::Files& files = work.spec->files();
-  if (files.large_values()) slot.tasks = work.tasks;
   const std::string_view attachment = work.tasks.front().attachment;
-  const bool has_process = work.spec->handler() == "exec" || IsTool(work.spec->handler());
   const bool needs_work = files.scratch() || files.has_common() || files.has_blocks() ||
                           work.spec->has_software() || !attachment.empty() ||
                           batch.uploads.Room() == 0;
-  if (!has_process || !needs_work) return executor_.Deliver(std::move(work));
+  if (!needs_work) return executor_.Deliver(std::move(work));
   const auto hint = std::ranges::find(hints_, attachment, &Hint::attachment);
   if (hint != hints_.end()) hints_.erase(hint);
   std::shared_ptr<ScratchFolder>& folder = batch.folders[work.slot];
@@ -137,13 +149,14 @@ void FileStage::Post(Step step) {
 }
 
 void FileStage::Collect(std::vector<Message>& messages) {
-  if (!has_seen_files_) return executor_.Collect(messages);
+  if (!is_in_use_) return executor_.Collect(messages);
   std::vector<Message> answers;
   executor_.Collect(answers);
   for (Message& answer : answers) {
     if (auto* ran = std::get_if<TasksRan>(&answer)) {
       StagedRun* const run = slots_[ran->slot].run.get();
-      run != nullptr ? run->OnRan(std::move(*ran)) : PassOn(std::move(*ran), messages);
+      run != nullptr ? run->OnRan(std::move(*ran))
+                     : SaveStoppedAndPassOn({std::move(*ran)}, messages);
     } else if (const auto* stopped = std::get_if<TasksStopped>(&answer)) {
       stopped_.push_back(*stopped);
     } else {
@@ -161,10 +174,42 @@ void FileStage::Collect(std::vector<Message>& messages) {
 
 void FileStage::Finish(StagedRun::End end, std::vector<Message>& messages) {
   Slot& slot = slots_[end.ran.slot];
-  if (end.returned != nullptr)
-    StartUpload(slot.batch, std::move(end.returned), end.ran.outcomes.front());
+  if (end.returned != nullptr && end.ran.outcomes.front().status != pb::CANCELLED)
+    StartUpload(slot.batch, std::exchange(end.returned, nullptr), end.ran.outcomes.front());
   std::exchange(slot.run, nullptr)->AddWait(end.ran);
-  PassOn(std::move(end.ran), messages);
+  SaveStoppedAndPassOn(std::move(end), messages);
+}
+
+// The slot stays taken meanwhile, so the next attempt and the receipt of a cancel come later.
+void FileStage::SaveStoppedAndPassOn(StagedRun::End end, std::vector<Message>& messages) {
+  const auto stopped = std::ranges::find_if(end.ran.outcomes, [&](const TaskOutcome& outcome) {
+    const bool has_output = !outcome.out.empty() || !outcome.err.empty() ||
+                            outcome.out_spill.handle != 0 || outcome.err_spill.handle != 0;
+    return outcome.status == pb::CANCELLED &&
+           (end.returned != nullptr || (has_output && tools_.supply.HasStore()));
+  });
+  Slot& slot = slots_[end.ran.slot];
+  slot.saves_stopped =
+      end.ran.idle && stopped != end.ran.outcomes.end() &&
+      jobs_.Start([this, end, outcome = *stopped, task = slot.TaskOf(*stopped), batch = slot.batch,
+                   spec = slot.spec] {
+        pb::FileBytes bytes;
+        outputs_.SaveStopped({batch, *spec, outputs_.Patience(kStoppedSilenceMax), bytes}, task,
+                             outcome, end.returned.get());
+        Post([this, ran = end.ran](auto& later) {
+          slots_[ran.slot].saves_stopped = false;
+          PassOn(ran, later);
+        });
+      });
+  if (!slot.saves_stopped) PassOn(std::move(end.ran), messages);
+}
+
+const TaskToRun& FileStage::Slot::TaskOf(const TaskOutcome& outcome) const {
+  const auto task = std::ranges::find_if(tasks, [&outcome](const TaskToRun& each) {
+    return each.chunk == outcome.chunk && each.index == outcome.index;
+  });
+  FANMILL_CHECK(task != tasks.end(), "an outcome must belong to a task of its slot");
+  return *task;
 }
 
 // The uploads start only here, because the session drops an Uploaded that precedes its outcome.
@@ -172,15 +217,11 @@ void FileStage::PassOn(TasksRan ran, std::vector<Message>& messages) {
   for (TaskOutcome& outcome : ran.outcomes) {
     if (outcome.value.size() <= kTaskPayloadBytesMax) continue;
     auto returned = std::make_shared<Returned>(tools_.root);
-    const std::vector<TaskToRun>& tasks = slots_[ran.slot].tasks;
-    const auto task = std::ranges::find_if(tasks, [&outcome](const TaskToRun& each) {
-      return each.chunk == outcome.chunk && each.index == outcome.index;
-    });
-    FANMILL_CHECK(task != tasks.end(), "a large value must belong to a task of its slot");
-    returned->task = task->task;
+    returned->task = slots_[ran.slot].TaskOf(outcome).task;
     returned->value = std::exchange(outcome.value, {});
     StartUpload(slots_[ran.slot].batch, std::move(returned), outcome);
   }
+  if (ran.idle) slots_[ran.slot].spec.reset();  // An idle tool ends with the last reference.
   messages.emplace_back(std::move(ran));
 }
 
@@ -204,7 +245,7 @@ void FileStage::StartUpload(uint32_t batch, std::shared_ptr<Returned> returned,
       BytesOf(returned->list) + (returned->value.has_value() ? returned->value->size() : 0);
   const auto upload = [this, report, returned = std::move(returned)](const Errand& errand) mutable {
     const absl::StatusOr<std::string> attachment = tools_.supply.Return(errand, *returned);
-    returned->Clear();
+    attachment.ok() ? returned->Clear() : returned->Keep();
     return report(attachment, errand.bytes);
   };
   if (!StartTransfer(outcome.upload, {batch, false, is_for_sink ? size : 0, Now()}, upload))
@@ -308,7 +349,8 @@ bool FileStage::StartTransfer(uint64_t handle, Transfer transfer,
 void FileStage::ReportStopped(std::vector<Message>& messages) {
   std::erase_if(stopped_, [&](const TasksStopped& stopped) {
     const bool waits = std::ranges::any_of(slots_, [&stopped](const Slot& slot) {
-      return slot.run != nullptr && Concerns({stopped.batch, false}, slot.batch);
+      return (slot.run != nullptr || slot.saves_stopped) &&
+             Concerns({stopped.batch, false}, slot.batch);
     });
     if (!waits) messages.emplace_back(stopped);
     return !waits;
@@ -321,7 +363,10 @@ void FileStage::KeepOnly(absl::FunctionRef<bool(uint32_t)> is_live) {
     if (is_live(entry->first)) continue;
     OnStop(entry->first);
     // A large folder takes long to delete, so a job has the last reference.
-    jobs_.Start([ended = std::move(entry->second)] {});
+    entry->second.spec.reset();  // The batch's tools end with its spec.
+    jobs_.Start([ended = std::move(entry->second)] {
+      for (const auto& [slot, folder] : ended.folders) folder->AwaitTool();
+    });
     batches_.erase(entry);
   }
 }
@@ -360,7 +405,7 @@ SlowUploads FileStage::Uploads(Instant now) {
 }
 
 FileStage::Batch& FileStage::BatchOf(uint32_t number, const std::shared_ptr<const pb::Spec>& spec) {
-  has_seen_files_ = true;
+  is_in_use_ = true;
   const auto slots = static_cast<uint32_t>(slots_.size());
   Batch& batch = batches_.try_emplace(number, tools_.supply.UploadsPerSlot() * slots).first->second;
   batch.spec = spec;

@@ -1,6 +1,6 @@
 // FileStage: stands between the session and the executor. It holds a task back until its files are
-// in place, and takes the returned files after it. All slow work runs in jobs, and the messages of
-// a batch without files pass unchanged. R181, R183
+// in place, and takes the returned files after it. It holds the end of a stopped attempt back until
+// its output is saved. All slow work runs in jobs. R181, R183, R292
 #ifndef FANMILL_WORKER_FILES_FILE_STAGE_H_
 #define FANMILL_WORKER_FILES_FILE_STAGE_H_
 
@@ -19,6 +19,7 @@
 #include "lib/os/local_peer.h"
 #include "worker/exec/executor.h"
 #include "worker/files/jobs.h"
+#include "worker/files/output_saver.h"
 #include "worker/files/staged_run.h"
 #include "worker/files/upload_limit.h"
 
@@ -51,10 +52,14 @@ class FileStage final : public LocalPeer {
     std::map<uint32_t, std::shared_ptr<ScratchFolder>> folders;  // by slot
   };
   struct Slot {
-    uint32_t batch = 0;              // of its last tasks with files
-    std::shared_ptr<StagedRun> run;  // null: its tasks need no preparation
+    const TaskToRun& TaskOf(const TaskOutcome& outcome) const;
+
+    uint32_t batch = 0;  // of its last tasks with a process
+    std::shared_ptr<const pb::Spec> spec;
+    std::vector<TaskToRun> tasks;         // Their payloads and attachments are not valid.
+    std::shared_ptr<StagedRun> run = {};  // null: its tasks need no preparation
     bool is_prepared = false;
-    std::vector<TaskToRun> tasks = {};  // with large_values: to find the task of an outcome
+    bool saves_stopped = false;
   };
   struct Hint {
     uint32_t batch;
@@ -78,6 +83,7 @@ class FileStage final : public LocalPeer {
   void OnStop(uint32_t batch);
   void Forward(StagedRun& run, RunTasks work);
   void Finish(StagedRun::End end, std::vector<Message>& messages);
+  void SaveStoppedAndPassOn(StagedRun::End end, std::vector<Message>& messages);
   void PassOn(TasksRan ran, std::vector<Message>& messages);
   void StartUpload(uint32_t batch, std::shared_ptr<Returned> returned, TaskOutcome& outcome);
   void OnUploadEnded(const Transfer& upload);
@@ -105,7 +111,8 @@ class FileStage final : public LocalPeer {
   uint64_t last_handle_ = uint64_t{1} << 63;  // The handles of outputs count from 1.
   std::atomic<uint64_t> uploaded_bytes_{0};
   std::map<uint32_t, Instant> slow_until_;  // by batch
-  bool has_seen_files_ = false;
+  bool is_in_use_ = false;                  // A task has had files or a process.
+  OutputSaver outputs_{executor_, tools_.supply};
   std::mutex mutex_;  // guards the steps
   std::vector<Step> steps_;
   Jobs jobs_;  // It ends first.

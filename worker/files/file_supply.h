@@ -14,6 +14,8 @@
 #include "lib/files/content.h"
 #include "lib/os/stamp.h"
 #include "lib/transfer/watch.h"
+#include "worker/files/file_set.h"
+#include "worker/files/returned.h"
 #include "worker/files/work_folder.h"
 
 namespace fanmill {
@@ -52,27 +54,6 @@ struct TaskFiles {
   std::shared_ptr<const Furnishing> own = {};        // null: none
   std::shared_ptr<const FileDescriptor> block = {};  // all its bytes are the stdin; null: none
   std::optional<std::string> value = {};             // replaces the payload
-};
-
-// The files that a task has returned. They get no folder, because that costs more than a short
-// task.
-struct Returned {
-  explicit Returned(WorkRoot& within) : root(within) {}
-  Returned(const Returned&) = delete;
-  ~Returned() { Clear(); }
-  std::string PathOf(int file) const { return prefix + "-" + std::to_string(file); }
-  void Clear() {
-    for (int i = 0; i < list.files_size(); ++i) unlink(PathOf(i).c_str());
-    list.Clear();
-  }
-
-  uint64_t task = 0;
-  uint64_t number = 0;  // as users see it
-  bool has_failed = false;
-  WorkRoot& root;
-  const std::string prefix = root.NewName();
-  pb::FileList list;  // Its files are not hashed yet, and its links have no PathOf.
-  std::optional<std::string> value;
 };
 
 // The batch for which a thread works.
@@ -129,6 +110,26 @@ class FileSupply {
   virtual void OnSuccess(const TaskToRun& task) {}
   // Returns when the files are safe, with the attachment for the result.
   virtual absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) = 0;
+
+  // Returns the newest checkpoint of the attempt's lineage, or null. Its links are among its
+  // folders. With `takes_over`, it belongs to the attempt's batch from then on. R294
+  virtual absl::StatusOr<std::shared_ptr<const Furnishing>> LoadCheckpoint(
+      const Errand& errand, const pb::Snapshot& attempt, bool takes_over) = 0;
+  // kAlreadyExists: a later attempt has saved one.
+  virtual absl::Status SaveCheckpoint(const Errand& errand, pb::Snapshot snapshot,
+                                      const FileSet& files) = 0;
+  // `last` is the attempt's last checkpoint, or null after a success.
+  virtual void OnCheckpointsEnd(const std::string& lineage, const FileSet* last) = 0;
+  // The parcel has the output. `returned` has the files of a failure, or is null. R292
+  virtual absl::Status SaveStopped(const Errand& errand, pb::Snapshot snapshot, Parcel parcel,
+                                   Returned* returned) = 0;
+  // Returns false if no command could read a snapshot of an output.
+  virtual bool HasStore() const { return false; }
+  // Saves a snapshot without files.
+  virtual absl::Status SaveReport(uint32_t batch, pb::Snapshot snapshot, const Parcel& parcel,
+                                  const TransferWatch& watch) {
+    return absl::OkStatus();
+  }
 
   // It gets the reason for a long wait.
   std::function<void(const std::string&)> on_notice = [](const std::string&) {};

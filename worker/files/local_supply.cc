@@ -1,47 +1,9 @@
 #include "worker/files/local_supply.h"
 
-#include <cstdlib>
-#include <filesystem>
-#include <system_error>
-
 #include "absl/strings/str_cat.h"
-#include "lib/command/shell_quote.h"
 #include "lib/files/paths.h"
-#include "lib/os/cleaner.h"
 
 namespace fanmill {
-namespace {
-
-// It renames the files, because the disk may have no room for copies.
-bool MoveReturned(const Returned& returned, const std::filesystem::path& folder) {
-  std::error_code error;
-  for (const pb::FileEntry& entry : returned.list.folders()) {
-    std::filesystem::create_directories(folder / entry.path(), error);
-  }
-  for (int i = 0; i < returned.list.files_size() && !error; ++i) {
-    const pb::FileEntry& file = returned.list.files(i);
-    std::filesystem::create_directories(folder / FolderOf(file.path()), error);
-    file.is_link()
-        ? std::filesystem::create_symlink(file.content().name(), folder / file.path(), error)
-        : std::filesystem::rename(returned.PathOf(i), folder / file.path(), error);
-  }
-  return !error;
-}
-
-}  // namespace
-
-std::string KeepUndelivered(const Errand& errand, const Returned& returned,
-                            const std::string& target) {
-  std::string folder =
-      absl::StrCat(returned.root.cache(), "/undelivered-", returned.number, "-XXXXXX");
-  if (mkdtemp(folder.data()) == nullptr || !MoveReturned(returned, folder)) return "";
-  KeepFiles(folder);
-  return absl::StrCat("remove the cause, then fetch them: cp -r --preserve=timestamps ",
-                      ShellQuote(folder + "/."), " ", ShellQuote(target),
-                      errand.spec.files().has_remote()
-                          ? " (then move those of remote folders to their stores)"
-                          : "");
-}
 
 absl::StatusOr<TaskFiles> LocalSupply::FilesOf(const Errand& errand, const TaskToRun& task) {
   if (has_failed_) return absl::CancelledError("the target cannot take files");
@@ -67,7 +29,7 @@ absl::StatusOr<std::string> LocalSupply::Return(const Errand& errand, Returned& 
   if (delivered.ok()) return "";
   if (absl::IsCancelled(delivered)) return delivered;
   has_failed_ = true;
-  const std::string advice = KeepUndelivered(errand, returned, target_);
+  const std::string advice = returned.KeepUndelivered(errand.spec, target_);
   if (advice.empty()) return delivered;
   return absl::Status(delivered.code(),
                       absl::StrCat(delivered.message(), ". The task's files are kept; ", advice));

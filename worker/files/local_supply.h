@@ -12,16 +12,11 @@
 #include <vector>
 
 #include "worker/files/block_shelf.h"
-#include "worker/files/file_supply.h"
+#include "worker/files/storeless_supply.h"
 
 namespace fanmill {
 
-// Moves the files that their target has not taken to a lasting folder in the cache. Returns the
-// advice how to fetch them, or an empty text if they cannot be kept.
-std::string KeepUndelivered(const Errand& errand, const Returned& returned,
-                            const std::string& target);
-
-class LocalSupply final : public FileSupply {
+class LocalSupply final : public StorelessSupply {
  public:
   // Copies the returned files to their target.
   using Deliver = std::function<absl::Status(const Errand& errand, const Returned& returned)>;
@@ -30,7 +25,10 @@ class LocalSupply final : public FileSupply {
 
   // The root and the shelf outlive it.
   LocalSupply(WorkRoot& root, BlockShelf& shelf, List list, Deliver deliver)
-      : root_(root), shelf_(shelf), list_(std::move(list)), deliver_(std::move(deliver)) {}
+      : StorelessSupply(root),
+        shelf_(shelf),
+        list_(std::move(list)),
+        deliver_(std::move(deliver)) {}
   // REQUIRES: no task has started.
   void SetPaths(std::vector<std::string> common, std::string target) {
     common_paths_ = std::move(common);
@@ -51,7 +49,6 @@ class LocalSupply final : public FileSupply {
   absl::StatusOr<std::shared_ptr<const Furnishing>> Locate(const Errand& errand,
                                                            const std::vector<std::string>& paths);
 
-  WorkRoot& root_;
   BlockShelf& shelf_;
   const List list_;
   const Deliver deliver_;

@@ -93,10 +93,24 @@ RemoteSupply::Files RemoteSupply::FetchAhead(const Errand& errand, const std::st
 }
 
 absl::StatusOr<std::string> RemoteSupply::Return(const Errand& errand, Returned& returned) {
+  const absl::Status staged = StageProducts(errand, returned);
+  return staged.ok() ? inner_.Return(errand, returned) : staged;
+}
+
+// The output does not depend on the object store.
+absl::Status RemoteSupply::SaveStopped(const Errand& errand, pb::Snapshot snapshot, Parcel parcel,
+                                       Returned* returned) {
+  absl::Status saved = returned != nullptr ? StageProducts(errand, *returned) : absl::OkStatus();
+  saved.Update(inner_.SaveStopped(errand, std::move(snapshot), std::move(parcel),
+                                  saved.ok() ? returned : nullptr));
+  return saved;
+}
+
+absl::Status RemoteSupply::StageProducts(const Errand& errand, Returned& returned) {
   const pb::Remotes& remotes = errand.spec.files().remote();
   const absl::StatusOr<std::vector<int>> products = ProductsIn(returned.list, remotes);
   if (!products.ok()) return products.status();
-  if (products->empty()) return inner_.Return(errand, returned);
+  if (products->empty()) return absl::OkStatus();
   if (absl::Status connected = Connect(errand).status(); !connected.ok()) return connected;
   const ObjectStore store(rclone_, remotes, ObjectStore::Patience::kKeepsWork);
   RemoteTimer timer(errand);
@@ -111,11 +125,11 @@ absl::StatusOr<std::string> RemoteSupply::Return(const Errand& errand, Returned&
     if (errand.spec.group() != 0) cache_.Keep(path, file.object().content());
     return staged;
   };
-  const absl::Status staged = RunParts(products->size(), timer.Watch(), stage, kObjectsAtOnceMax);
+  absl::Status staged = RunParts(products->size(), timer.Watch(), stage, kObjectsAtOnceMax);
   timer.Stop(bytes);
   errand.bytes.set_to_remote(bytes);
   cache_.limit().Trim();
-  return staged.ok() ? inner_.Return(errand, returned) : staged;
+  return staged;
 }
 
 void RemoteSupply::MakeRoom() {

@@ -30,6 +30,8 @@ class RemoteSupply final : public FileSupply {
   std::shared_ptr<const Furnishing> FetchAhead(const Errand& errand,
                                                const std::string& attachment) override;
   absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) override;
+  absl::Status SaveStopped(const Errand& errand, pb::Snapshot snapshot, Parcel parcel,
+                           Returned* returned) override;
   void MakeRoom() override;
 
   absl::StatusOr<pb::FileList> ListSoftware(const Errand& errand) override {
@@ -46,11 +48,29 @@ class RemoteSupply final : public FileSupply {
   bool TrimCache() override { return inner_.TrimCache(); }
   uint32_t UploadsPerSlot() const override { return inner_.UploadsPerSlot(); }
   void OnSuccess(const TaskToRun& task) override { inner_.OnSuccess(task); }
+  absl::StatusOr<std::shared_ptr<const Furnishing>> LoadCheckpoint(const Errand& errand,
+                                                                   const pb::Snapshot& attempt,
+                                                                   bool takes_over) override {
+    return inner_.LoadCheckpoint(errand, attempt, takes_over);
+  }
+  absl::Status SaveCheckpoint(const Errand& errand, pb::Snapshot snapshot,
+                              const FileSet& files) override {
+    return inner_.SaveCheckpoint(errand, std::move(snapshot), files);
+  }
+  void OnCheckpointsEnd(const std::string& lineage, const FileSet* last) override {
+    inner_.OnCheckpointsEnd(lineage, last);
+  }
+  bool HasStore() const override { return inner_.HasStore(); }
+  absl::Status SaveReport(uint32_t batch, pb::Snapshot snapshot, const Parcel& parcel,
+                          const TransferWatch& watch) override {
+    return inner_.SaveReport(batch, std::move(snapshot), parcel, watch);
+  }
 
  private:
   using Files = std::shared_ptr<const Furnishing>;
 
   absl::StatusOr<Files> WithObjects(const Errand& errand, Files files, ObjectCache::Use use);
+  absl::Status StageProducts(const Errand& errand, Returned& returned);
   absl::Status CheckTargets(const Errand& errand, const TaskToRun& task);
   // Starts the host's own rclone, or else that of the submitter.
   absl::StatusOr<std::shared_ptr<const Rclone::Session>> Connect(const Errand& errand);

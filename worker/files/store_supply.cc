@@ -29,6 +29,25 @@ pb::FileList ListOfBlock(const pb::Content& block) {
   return list;
 }
 
+absl::Status HashInto(Parcel& parcel, const std::string& path, const TransferWatch& watch,
+                      pb::FileEntry& entry) {
+  pb::FileEntry hashed;
+  RETURN_IF_ERROR(parcel.AddFile(path, watch, hashed));
+  *entry.mutable_content() = hashed.content();
+  return absl::OkStatus();
+}
+
+// Returns the content of their list.
+absl::StatusOr<pb::Content> AddReturned(Returned& returned, const TransferWatch& watch,
+                                        Parcel& parcel) {
+  for (int i = 0; i < returned.list.files_size(); ++i) {
+    pb::FileEntry& entry = *returned.list.mutable_files(i);
+    if (!entry.is_link() && !entry.has_object())
+      RETURN_IF_ERROR(HashInto(parcel, returned.PathOf(i), watch, entry));
+  }
+  return parcel.AddBytes(returned.list.SerializeAsString());
+}
+
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<const Furnishing>> StoreSupply::CommonFiles(const Errand& errand) {
@@ -95,16 +114,8 @@ Duration StoreSupply::RoundTrip() const { return std::min(link_.RoundTrip(), kSt
 absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& returned) {
   Parcel parcel;
   pb::Attachment attachment;
-  for (int i = 0; i < returned.list.files_size(); ++i) {
-    pb::FileEntry& entry = *returned.list.mutable_files(i);
-    if (entry.is_link() || entry.has_object()) continue;
-    pb::FileEntry hashed;
-    if (absl::Status read = parcel.AddFile(returned.PathOf(i), errand.watch, hashed); !read.ok())
-      return read;
-    *entry.mutable_content() = hashed.content();
-  }
   if (returned.list.ByteSizeLong() > 0) {
-    *attachment.mutable_files() = parcel.AddBytes(returned.list.SerializeAsString());
+    ASSIGN_OR_RETURN(*attachment.mutable_files(), AddReturned(returned, errand.watch, parcel));
   }
   if (returned.value.has_value())
     *attachment.mutable_value() =
@@ -127,6 +138,85 @@ absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& 
   returned.Clear();
   cache_.Trim();
   return attachment.SerializeAsString();
+}
+
+absl::StatusOr<std::shared_ptr<const Furnishing>> StoreSupply::LoadCheckpoint(
+    const Errand& errand, const pb::Snapshot& attempt, bool takes_over) {
+  absl::Status lost;
+  // An earlier copy of the task may replace the checkpoint during the download.
+  for (std::string tried;;) {
+    ASSIGN_OR_RETURN(const std::optional<pb::Snapshot> found,
+                     FindCheckpoint(link_, errand.batch, attempt.lineage(), errand.watch));
+    if (!found.has_value()) return nullptr;
+    if (!lost.ok() && found->files().name() == tried) return lost;
+    tried = found->files().name();
+    const auto list = Downloader(link_, errand.batch, errand.watch).List(found->files());
+    pb::FileList placed = list.value_or(pb::FileList());
+    placed.clear_files();
+    for (int i = 0; list.ok() && i < list->files_size(); ++i) {
+      *(list->files(i).is_link() ? placed.add_folders() : placed.add_files()) = list->files(i);
+    }
+    auto files = list.ok() ? Locate(errand, placed, "", false) : list.status();
+    lost = files.status();
+    if (absl::IsDataLoss(lost)) continue;
+    // After an error, the set only stays with its old batch.
+    if (files.ok() && takes_over) TakeOver(errand, *found, *list, attempt.task()).IgnoreError();
+    return files;
+  }
+}
+
+// The checkpoint then outlasts the earlier batch, and ends with a success in this one.
+absl::Status StoreSupply::TakeOver(const Errand& errand, pb::Snapshot found,
+                                   const pb::FileList& list, uint64_t task) {
+  RangeSet tasks;
+  tasks.Add(task);
+  ASSIGN_OR_RETURN(const auto own, ListSnapshots(link_, errand.batch, &tasks, false, errand.watch));
+  if (std::ranges::count(own, found.lineage(), &pb::Snapshot::lineage) > 0) return absl::OkStatus();
+  const Downloader store(link_, errand.batch, errand.watch);
+  ASSIGN_OR_RETURN(std::string names, store.Names(found.files(), "the list of files"));
+  for (const pb::FileEntry& file : list.files()) {
+    ASSIGN_OR_RETURN(const std::string more, store.Names(file.content(), file.path()));
+    names += more;
+  }
+  Parcel parcel;
+  parcel.AddNames(std::move(names));
+  found.set_task(task);
+  return SaveSnapshot(link_, errand.batch, std::move(found), parcel, errand.watch);
+}
+
+absl::Status StoreSupply::SaveCheckpoint(const Errand& errand, pb::Snapshot snapshot,
+                                         const FileSet& files) {
+  Parcel parcel;
+  for (const auto& [path, copy] : files) {
+    if (copy->path.empty()) continue;
+    if (Parcel own; !copy->parcel.has_value()) {
+      RETURN_IF_ERROR(HashInto(own, copy->path, errand.watch, copy->entry));
+      copy->parcel = std::move(own);
+    }
+    parcel.AddAll(*copy->parcel);
+  }
+  const pb::FileList list = ListOf(files);
+  snapshot.set_bytes(BytesOf(list));
+  *snapshot.mutable_files() = parcel.AddBytes(list.SerializeAsString());
+  return SaveSnapshot(link_, errand.batch, std::move(snapshot), parcel, errand.watch);
+}
+
+// The next attempt may run on this host.
+void StoreSupply::OnCheckpointsEnd(const std::string& lineage, const FileSet* last) {
+  if (last == nullptr) return;
+  for (const auto& [path, copy] : *last) {
+    if (copy->parcel.has_value()) cache_.Keep(copy->path, copy->entry.content(), peers_);
+  }
+  cache_.Trim();
+}
+
+absl::Status StoreSupply::SaveStopped(const Errand& errand, pb::Snapshot snapshot, Parcel parcel,
+                                      Returned* returned) {
+  if (returned != nullptr) {
+    ASSIGN_OR_RETURN(*snapshot.mutable_files(), AddReturned(*returned, errand.watch, parcel));
+    snapshot.set_bytes(BytesOf(returned->list));
+  }
+  return SaveSnapshot(link_, errand.batch, std::move(snapshot), parcel, errand.watch);
 }
 
 absl::Status StoreSupply::Upload(const Errand& errand, uint64_t task, const Parcel& parcel) {

@@ -10,6 +10,7 @@
 
 #include "lib/transfer/download.h"
 #include "lib/transfer/parcel.h"
+#include "lib/transfer/snapshots.h"
 #include "lib/transfer/store_link.h"
 #include "worker/files/file_supply.h"
 #include "worker/files/host_cache.h"
@@ -42,6 +43,19 @@ class StoreSupply final : public FileSupply {
   }
   void MakeRoom() override { cache_.Trim(true); }
   absl::StatusOr<std::string> Return(const Errand& errand, Returned& returned) override;
+  absl::StatusOr<std::shared_ptr<const Furnishing>> LoadCheckpoint(const Errand& errand,
+                                                                   const pb::Snapshot& attempt,
+                                                                   bool takes_over) override;
+  absl::Status SaveCheckpoint(const Errand& errand, pb::Snapshot snapshot,
+                              const FileSet& files) override;
+  void OnCheckpointsEnd(const std::string& lineage, const FileSet* last) override;
+  absl::Status SaveStopped(const Errand& errand, pb::Snapshot snapshot, Parcel parcel,
+                           Returned* returned) override;
+  bool HasStore() const override { return true; }
+  absl::Status SaveReport(uint32_t batch, pb::Snapshot snapshot, const Parcel& parcel,
+                          const TransferWatch& watch) override {
+    return SaveSnapshot(link_, batch, std::move(snapshot), parcel, watch);
+  }
 
  private:
   absl::StatusOr<std::shared_ptr<const Furnishing>> Locate(const Errand& errand,
@@ -55,6 +69,8 @@ class StoreSupply final : public FileSupply {
   std::optional<std::string> ReadThroughCache(const Errand& errand, const pb::Content& content,
                                               bool is_ahead);
   absl::Status Upload(const Errand& errand, uint64_t task, const Parcel& parcel);
+  absl::Status TakeOver(const Errand& errand, pb::Snapshot found, const pb::FileList& list,
+                        uint64_t task);
   void RemoveIdleFiles(const Furnishing& own);
   absl::StatusOr<FileDescriptor> OpenBlock(const Errand& errand, const pb::Content& block);
 

@@ -27,6 +27,7 @@ class CapturedStream {
   uint64_t size() const { return size_; }        // bytes kept
   uint64_t dropped() const { return dropped_; }  // bytes that were too many: then it is truncated
   bool spilled() const { return file_.get() >= 0; }  // then at least one byte is kept
+  int fd() const { return file_.get(); }             // of the spilled bytes
 
   // All bytes, unless spilled.
   std::string& in_memory() { return head_; }

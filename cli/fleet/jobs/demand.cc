@@ -270,7 +270,8 @@ void DemandCounter::NoteUse(const pb::BatchProgress& batch, const Needs& needs, 
           task);
 }
 
-// Without a known run time, two whole jobs without the end of a task show it.
+// Without a known run time, two whole jobs without the end of a task show it. A task that resumes
+// from its checkpoints has further attempts, but the jobs that end under it do not count. R294
 std::optional<Problem> DemandCounter::WhyTooLong(const pb::BatchProgress& batch, bool has_waiting,
                                                  const Pace& pace) const {
   if (job_time_ == Duration{0}) return std::nullopt;
@@ -281,7 +282,8 @@ std::optional<Problem> DemandCounter::WhyTooLong(const pb::BatchProgress& batch,
   if (has_waiting && cost > job_time_ - kJobOverhead) {
     why = absl::StrCat("a task takes about ", AboutText(cost), end, "; a job must be ",
                        AboutText(kJobOverhead), " longer than a task");
-  } else if (pace.without_end() > 2 * job_time_) {
+  } else if (pace.without_end() > 2 * job_time_ &&
+             (batch.retried() == 0 || batch.ended_jobs() > 0)) {
     why = absl::StrCat("no task has ended for ", AboutText(pace.without_end()), end);
   } else {
     return std::nullopt;

@@ -1,0 +1,121 @@
+#include "worker/files/output_saver.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lib/os/clock.h"
+#include "worker/files/snapshot_watch.h"
+
+namespace fanmill {
+namespace {
+
+// The pause between two snapshots is the attempt's age, within these limits.
+constexpr Duration kSaveOutputMin = Seconds(2);
+constexpr Duration kSaveOutputMax = Seconds(60);
+
+}  // namespace
+
+OutputSaver::~OutputSaver() {
+  const std::lock_guard lock(mutex_);
+  is_over_ = true;
+  ended_.notify_one();
+}
+
+void OutputSaver::OnRun() {
+  has_news_.store(true, std::memory_order_relaxed);
+  if (!has_thread_ && supply_.HasStore()) has_thread_ = thread_.Start([this] { Serve(); });
+}
+
+TransferWatch OutputSaver::Patience(Duration silence_max) const {
+  return SnapshotWatch([this, silence_max] { return is_over_ ? Duration{-1} : silence_max; });
+}
+
+void OutputSaver::Serve() {
+  std::unique_lock lock(mutex_);
+  while (!ended_.wait_for(lock, kSaveOutputMin, [this] { return is_over_.load(); })) {
+    std::erase_if(stopped_, [this](const auto& entry) { return !watched_.contains(entry); });
+    lock.unlock();
+    if (has_news_.exchange(false) || !watched_.empty()) SaveDue();
+    lock.lock();
+  }
+}
+
+void OutputSaver::SaveDue() {
+  const Instant now = Now();
+  std::set<Key> running;
+  for (const RunningAttempt& attempt : executor_.Inspect({})) {
+    const Key key{attempt.batch, attempt.task.task, attempt.task.chunk};
+    running.insert(key);
+    Watched& watched =
+        watched_.try_emplace(key, Watched{attempt.task, now, now + kSaveOutputMin}).first->second;
+    if (now >= watched.due &&
+        attempt.streams[0].size + attempt.streams[1].size > watched.saved_bytes) {
+      watched.due = now + std::min(now - watched.seen, kSaveOutputMax);
+      SaveEnd(attempt.slot, key, watched);
+    }
+  }
+  std::erase_if(watched_, [&](const auto& entry) {
+    const auto& [key, watched] = entry;
+    if (running.contains(key)) return false;
+    if (const std::lock_guard lock(mutex_); watched.sequence == 0 || stopped_.contains(key))
+      return true;
+    // The result has the output, so an empty snapshot deletes the last one.
+    pb::Snapshot empty = SnapshotOf(watched.task, pb::Snapshot::OUTPUT);
+    empty.set_sequence(watched.sequence + 1);
+    supply_.SaveReport(std::get<0>(key), std::move(empty), {}, Patience(Duration::max()))
+        .IgnoreError();
+    return true;
+  });
+}
+
+void OutputSaver::SaveEnd(uint32_t slot, const Key& key, Watched& watched) {
+  for (const RunningAttempt& attempt : executor_.Inspect({slot, /*copies_output=*/true})) {
+    if (Key{attempt.batch, attempt.task.task, attempt.task.chunk} != key) continue;
+    pb::Snapshot snapshot = SnapshotOf(attempt.task, pb::Snapshot::OUTPUT);
+    snapshot.set_sequence(++watched.sequence);
+    Parcel parcel;
+    for (const auto& [stream, saved] : {std::pair(&attempt.streams[0], snapshot.mutable_out()),
+                                        std::pair(&attempt.streams[1], snapshot.mutable_err())}) {
+      saved->set_skipped(stream->size - stream->end.size());
+      for (size_t at = 0; at < stream->end.size(); at += kSavedPartBytes) {
+        *saved->add_parts() = parcel.AddBytes(stream->end.substr(at, kSavedPartBytes));
+      }
+    }
+    if (supply_.SaveReport(attempt.batch, std::move(snapshot), parcel, Patience(Duration::max()))
+            .ok())
+      watched.saved_bytes = attempt.streams[0].size + attempt.streams[1].size;
+  }
+}
+
+void OutputSaver::SaveStopped(const Errand& errand, const TaskToRun& task,
+                              const TaskOutcome& outcome, Returned* returned) {
+  if (const std::lock_guard lock(mutex_); has_thread_)
+    stopped_.emplace(errand.batch, task.task, task.chunk);
+  pb::Snapshot snapshot = SnapshotOf(task, pb::Snapshot::OUTPUT);
+  snapshot.set_sequence(UINT64_MAX);
+  snapshot.set_is_stopped(true);
+  Parcel parcel;
+  absl::Status saved;
+  const auto add = [&](const std::string& text, const SpilledOutput& spill, pb::SavedOutput& to) {
+    pb::FileEntry file;
+    if (spill.handle != 0 && supply_.HasStore()) {
+      saved.Update(parcel.AddFile(executor_.PathOfOutput(spill.handle), errand.watch, file));
+    } else {
+      *file.mutable_content() = parcel.AddBytes(text);
+    }
+    if (file.content().size() > 0) *to.add_parts() = file.content();
+  };
+  add(outcome.out, outcome.out_spill, *snapshot.mutable_out());
+  add(outcome.err, outcome.err_spill, *snapshot.mutable_err());
+  if (saved.ok())
+    saved = supply_.SaveStopped(errand, std::move(snapshot), std::move(parcel), returned);
+  if (returned != nullptr) saved.ok() ? returned->Clear() : void(returned->Keep());
+  if (saved.ok()) return;
+  supply_.on_notice(absl::StrCat("cannot save the output or the files of the stopped task ",
+                                 errand.batch, ".", task.number, ": ", saved.message()));
+}
+
+}  // namespace fanmill
