@@ -154,6 +154,7 @@ class User:
     def failure(self, number: int) -> None:
         failed = self.run("submit", "--retries", "1", "ls", ":::", f"missing-{number}")
         expect(self.run("exec", "--after-any", failed, "echo", "later"), "later")
+        self.run("results", failed, code=1)  # The sink keeps unread results.
         self.run("retry", "--wait", failed, code=1)
 
     def cancel(self, _: int) -> None:

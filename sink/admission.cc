@@ -296,6 +296,12 @@ void Admission::Report(pb::FactsReply& reply, const Scene& scene) const {
   if ((reply.room_bytes() == 0 && !room_.LacksMemoryAlone()) || !reply.lack_room().empty()) {
     reply.set_full(room_.WhyFull());
   }
+  if (scene.batches.all().size() < options_.batches_max) return;
+  for (const pb::KnownFacts& known : reply.batches()) {  // R68
+    if (scene.batches.Find(known.batch()) != nullptr) continue;
+    reply.add_lack_room(known.batch());
+    reply.set_full(room_.WhyNoBatch());
+  }
 }
 
 }  // namespace fanmill

@@ -22,6 +22,12 @@ void Batch::TakeOwner(const std::string& name) {
   if (owner.empty()) owner = Printable(name, kOwnerBytesMax);
 }
 
+void Batch::OnClosed() {
+  const bool is_abandoned = has_only_reader && fold.IsGivenUp();
+  read = read || !may_have_output || is_abandoned;
+  are_files_delivered = are_files_delivered || is_abandoned;
+}
+
 bool Batch::HasReader(Instant now) const {
   return std::max(used_at, files_read_at) > now - kReaderAsksWithin;
 }
@@ -30,6 +36,25 @@ bool Batch::IsBeingUsed(Instant now) const {
   const uint64_t done_below = awaits_below != 0 ? received_below : used_below;
   return used_at.has_value() && done_below <= fold.last_terminal_row() && !fold.closed() &&
          HasReader(now);
+}
+
+std::string ReadErrorText(pb::ReadError kind, uint32_t batch, const std::string& pruned_by) {
+  const std::string number = std::to_string(batch);
+  switch (kind) {
+    case pb::DELETED:
+      return "the results of batch " + number + " were deleted " +
+             (pruned_by.empty() ? "(disk space, --keep, or fanmill prune)"
+                                : "by " + pruned_by + " (fanmill prune)") +
+             "; for its report: fanmill report " + number;
+    case pb::RELEASED:
+      return "the results of batch " + number +
+             " were deleted after their first reader had received them";
+    case pb::CURSOR_LOST:
+      return "the sink has lost results of batch " + number +
+             " that were already read, and their tasks ran again; read the results from the start";
+    default:
+      return NoSuchBatch(batch);
+  }
 }
 
 }  // namespace fanmill

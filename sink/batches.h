@@ -28,6 +28,8 @@ struct Batch {
   // Returns true if the ventilator has named it, with its stamp if there is one. R213
   bool IsNamed() const { return opening || fold.opened() || fold.closed(); }
   void TakeOwner(const std::string& name);  // The first name stands.
+  // Marks the closed batch as read if no client will ever read it. R68
+  void OnClosed();
   bool HasReader(Instant now) const;
   // Returns true if a reader is busy with results that can go afterwards.
   bool IsBeingUsed(Instant now) const;
@@ -45,7 +47,10 @@ struct Batch {
   std::string pruned_by;
   bool was_displaced = false;  // This process has deleted its results for space.
   uint64_t bytes = 0;          // of its durable rows, also the released ones
-  bool read = false;           // its owner has read its results to the end
+  bool read = false;           // Its owner has read its results to the end, or will never need to.
+  bool may_have_output = false;  // A result may have an output, a value or files.
+  bool has_only_reader = false;  // since the start of this process. R105
+  uint64_t kept_snapshots = 0;   // also unfinished ones. R292
   // Its tasks have returned files, which the store counts. R180
   bool has_files = false;
   bool are_files_delivered = false;  // since the start of this process
@@ -67,7 +72,10 @@ struct Batch {
   uint64_t released_bytes = 0;
   uint64_t RowBytes() const { return bytes - std::min(bytes, released_bytes); }
   uint64_t AllBytes() const { return RowBytes() + file_bytes; }
-  bool IsRead() const { return read && (!has_files || are_files_delivered); }  // R180
+  bool IsRead() const {  // R68, R180
+    return read && (!has_files || are_files_delivered) && !HasWantedSnapshots();
+  }
+  bool HasWantedSnapshots() const { return kept_snapshots > 0 && MayBeRetried(); }
   bool MayBeRetried() const { return fold.cancelled() || fold.failed().count() > 0; }
   // R105: of the record that stands for rows that were let go of; 0: there is none.
   uint64_t released_row = 0;
@@ -89,6 +97,8 @@ inline std::string NoSuchBatch(uint32_t number) {
              : "the sink has no results of batch " + std::to_string(number) +
                    "; to see all batches: fanmill list";
 }
+
+std::string ReadErrorText(pb::ReadError kind, uint32_t batch, const std::string& pruned_by);
 
 class Batches {
  public:

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/core/names.h"
 #include "lib/core/range_set.h"
 
 namespace fanmill {
@@ -105,14 +106,17 @@ void Deletions::MakeRoom(uint64_t wanted, const Scene& scene) {
     const uint64_t bytes = room_.Lack(wanted) + kSweptReserves * room_.ReserveBytes();
     if (sweep_.Begin(batch, bytes, scene.outbox)) return;
   }
-  if (reader_frees_enough || evict(Need::kUnfinished)) return;
+  if (reader_frees_enough || evict(Need::kUnfinished) || evict(Need::kRetry) ||
+      DropEnded(wanted, false, scene)) {
+    return;
+  }
+  // These outputs may be unread, but the reader of their batch cannot free them. R295
   for (const auto& [number, batch] : batches_.all()) {
     const bool is_worth_it = !batch.fold.closed() && batch.RowBytes() >= room_.ReserveBytes();
     if (is_worth_it && scene.now >= readers_return_by_ &&
         sweep_.BeginWithFailures(batch, room_.ReserveBytes(), scene))
       return;
   }
-  if (!evict(Need::kRetry)) DropEnded(wanted, false, scene);
 }
 
 void Deletions::Evict(Need need, const Scene& scene, absl::FunctionRef<bool(uint64_t)> is_enough) {
@@ -122,16 +126,22 @@ void Deletions::Evict(Need need, const Scene& scene, absl::FunctionRef<bool(uint
 }
 
 // Returns true if `wanted` bytes are free now. R68
-bool Deletions::DropEnded(uint64_t wanted, bool only_read_successes, const Scene& scene) {
+bool Deletions::DropEnded(uint64_t wanted, bool only_successes, const Scene& scene) {
   if (scene.now < readers_return_by_ || !store_.is_loaded()) return false;
-  const absl::btree_set<uint32_t> being_read = BeingRead(scene);
+  absl::btree_set<uint32_t> spared = BeingRead(scene);
+  // The snapshots of a cancelled batch may still come. R292
+  for (const pb::BatchState& listed : member_.state().batches()) {
+    const Batch* const batch = batches_.Find(listed.batch());
+    if (batch != nullptr && batch->fold.cancelled() && !IsEnd(listed.phase()))
+      spared.insert(listed.batch());
+  }
   std::vector<const Batch*> ended;
   for (const uint32_t number : ended_) {
     const Batch* batch = batches_.Find(number);
-    const bool may_go = !only_read_successes || (batch->IsRead() && !batch->MayBeRetried());
-    if (may_go && !being_read.contains(number)) ended.push_back(batch);
+    const bool may_go = batch->IsRead() && !(only_successes && batch->MayBeRetried());
+    if (may_go && !spared.contains(number)) ended.push_back(batch);
   }
-  for (const uint32_t number : room_.ToDelete(wanted, ended)) {
+  for (const uint32_t number : room_.ToDelete(wanted, std::move(ended))) {
     scene.Count("R68");
     batches_.Find(number)->was_displaced = true;
     Drop(number, "the sink needs space", scene);
@@ -254,13 +264,16 @@ void Deletions::FitEndsToDisk(const BegunBatches& begun, const Scene& scene) {
   EraseOldest(ExcessOf(ended_.size() + forgotten_.size(), most), begun, scene);
 }
 
-// Takes the batches without results first, and only those that the controller no longer lists.
+// Takes the batches without results first, and then those that were read. The controller must no
+// longer list them.
 void Deletions::EraseOldest(uint64_t count, const BegunBatches& begun, const Scene& scene) {
   std::vector<uint32_t> chosen;
   const auto choose = [&](const std::deque<uint32_t>& order,
                           const absl::btree_set<uint32_t>& spared) {
     for (auto at = order.begin(); at != order.end() && chosen.size() < count; ++at) {
-      if (!spared.contains(*at) && begun.IsGone(*batches_.Find(*at))) chosen.push_back(*at);
+      const Batch& batch = *batches_.Find(*at);
+      if ((batch.forgotten() || batch.IsRead()) && !spared.contains(*at) && begun.IsGone(batch))
+        chosen.push_back(*at);
     }
   };
   choose(forgotten_, {});

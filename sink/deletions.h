@@ -79,7 +79,7 @@ class Deletions {
 
  private:
   void EraseOldest(uint64_t count, const BegunBatches& begun, const Scene& scene);
-  bool DropEnded(uint64_t wanted, bool only_read_successes, const Scene& scene);
+  bool DropEnded(uint64_t wanted, bool only_successes, const Scene& scene);
   absl::btree_set<uint32_t> BeingRead(const Scene& scene);
   void Release(SpentRows spent, bool is_for_space, const Scene& scene);
   void Drop(uint32_t number, const std::string& why, const Scene& scene);

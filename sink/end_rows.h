@@ -1,6 +1,7 @@
-// EndRows: a coarse index of the ledger rows in which the tasks of a batch have ended, so that a
-// reader of a few tasks skips most rows. Tasks end roughly in order, so the index keeps only the
-// lowest and the highest task for each span of rows. It may name rows without a wanted end. R161
+// EndRows: a coarse index of the ledger rows in which the tasks of a batch have ended or failed, so
+// that a reader of a few tasks skips most rows. Tasks end roughly in order, so the index keeps only
+// the lowest and the highest task for each span of rows. It may name rows without a wanted end.
+// R161
 #ifndef FANMILL_SINK_END_ROWS_H_
 #define FANMILL_SINK_END_ROWS_H_
 
@@ -27,6 +28,7 @@ class EndRows {
   void Add(uint64_t row, uint64_t batch_bytes, uint64_t first_task, uint64_t last_task);
   // Returns the first row at or after `from` that may contain the end of one of the tasks.
   std::optional<uint64_t> NextRow(uint64_t from, const RangeSet& tasks) const;
+  uint64_t last_row() const { return spans_.empty() ? 0 : spans_.back().last_row; }
   // Returns the size that the batch had before the row, or less.
   uint64_t BytesBefore(uint64_t row) const;
 

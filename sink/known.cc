@@ -18,9 +18,7 @@ Batch* Ledger::BatchFor(uint32_t number, Instant now, Outbox& outbox) {
   }
   Count("stray_batch");
   if (!has_place && !std::exchange(told_of_no_place_, true)) {
-    notices_.push_back("the sink already has " + std::to_string(batches_.all().size()) +
-                       " batches, the maximum, and cannot forget any of them yet; it accepts no "
-                       "results of other batches until more of these have ended");
+    notices_.push_back(room_.WhyNoBatch());
   }
   return nullptr;
 }

@@ -68,16 +68,15 @@ int Main(int argc, char** argv) {
   auto* disk =
       app.AddOption(
              "--disk", flags.journal_bytes,
-             "disk space for results, such as 200G. When it is used up, results of ended "
-             "batches are deleted: first those that a client has read, then the oldest. Without "
-             "--disk, results that no client has read stay")
+             "disk space for results, such as 200G. When it is used up, the sink deletes the "
+             "results that their owners have read, and then tasks wait for fanmill prune")
           ->Check(Bytes(kSinkDiskMin, kSinkDiskMax))
           ->ValueName("SIZE")
           ->Default("the whole disk of --state, up to 1 TiB");
   app.AddOption(
          "--keep", keep_batches,
-         "keep results of the newest N ended batches; fanmill prune deletes those of a single "
-         "batch")
+         "keep results of the newest N ended batches, and delete the others even if they are "
+         "unread")
       ->Range(1, kSinkBatchesMax)
       ->ValueName("N")
       ->Default("all that fit on disk");

@@ -57,7 +57,8 @@ void OutputParts::KeepOnly(uint64_t task, uint64_t chunk) {
   if (outputs_.empty()) return;
   for (auto at = outputs_.lower_bound(Key{task, 0, 0});
        at != outputs_.end() && at->first.task == task;) {
-    at = at->first.chunk == chunk ? std::next(at) : outputs_.erase(at);
+    const bool stays = at->first.chunk == chunk || at->second.claimed_by != 0;  // R295
+    at = stays ? std::next(at) : outputs_.erase(at);
   }
 }
 

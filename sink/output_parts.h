@@ -47,7 +47,7 @@ class OutputParts {
              absl::FunctionRef<bool(uint64_t task)> is_news);
   // The rows of the output's parts, in order; null when nothing is claimed there.
   const std::vector<uint64_t>* Claimed(uint64_t task, uint64_t chunk, uint32_t stream) const;
-  // Forgets what other chunks brought for the task.
+  // Forgets the outputs that other chunks brought for the task, unless a result has claimed them.
   void KeepOnly(uint64_t task, uint64_t chunk);
   // Forgets what the row claimed for the task: it came late.
   void Unclaim(uint64_t sequence, uint64_t task, uint64_t chunk);

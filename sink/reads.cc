@@ -21,25 +21,6 @@ pb::TerminalRow* LastOf(pb::ReadReply& reply) {
   return reply.rows_size() == 0 ? nullptr : reply.mutable_rows(reply.rows_size() - 1);
 }
 
-std::string ReadErrorText(pb::ReadError kind, uint32_t batch, const std::string& pruned_by) {
-  const std::string number = std::to_string(batch);
-  switch (kind) {
-    case pb::DELETED:
-      return "the results of batch " + number + " were deleted " +
-             (pruned_by.empty() ? "(disk space, --keep, or fanmill prune)"
-                                : "by " + pruned_by + " (fanmill prune)") +
-             "; for its report: fanmill report " + number;
-    case pb::RELEASED:
-      return "the results of batch " + number +
-             " were deleted after their first reader had received them";
-    case pb::CURSOR_LOST:
-      return "the sink has lost results of batch " + number +
-             " that were already read, and their tasks ran again; read the results from the start";
-    default:
-      return NoSuchBatch(batch);
-  }
-}
-
 std::optional<RangeSet> ChosenTasks(const pb::ReadRequest& request) {
   if (!request.has_tasks() && !request.only_ends()) return std::nullopt;
   RangeSet tasks;
@@ -108,6 +89,8 @@ void Reads::Ask(PeerId from, const Wire& wire, const Scene& scene) {
   reader.wants_release = !reader.tasks.has_value() && request.release();
   reader.releases = !reader.tasks.has_value() && batch != nullptr && sender.MayChange(*batch) &&
                     Release(from, request, scene);
+  if (reader.releases) batch->has_only_reader = true;
+  reader.all_attempts = request.all_attempts() && request.has_tasks();
   reader.only_ends = request.only_ends();
   reader.only_failed = request.failed();
   reader.asked = scene.now;
@@ -312,16 +295,17 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
 
 Reads::Turn Reads::Render(Reader& reader, const Batch& batch, const Scene& scene) {
   const BatchFold& fold = batch.fold;
+  const uint64_t last = reader.all_attempts ? batch.end_rows.last_row() : fold.last_terminal_row();
   while (reader.bytes < reader.bytes_max && reader.passed < limits_.passed_bytes) {
-    if (reader.at.sequence > fold.last_terminal_row()) return Turn::kWaiting;
+    if (reader.at.sequence > last) return Turn::kWaiting;
     if (reader.page.empty()) {
       if (reader.page_end > reader.at.sequence) reader.at = {reader.page_end, 0};
       if (reader.tasks.has_value()) {
-        const uint64_t next = batch.end_rows.NextRow(reader.at.sequence, *reader.tasks)
-                                  .value_or(fold.last_terminal_row() + 1);
+        const uint64_t next =
+            batch.end_rows.NextRow(reader.at.sequence, *reader.tasks).value_or(last + 1);
         if (next > reader.at.sequence) reader.at = {next, 0};
       }
-      if (reader.at.sequence > fold.last_terminal_row()) return Turn::kWaiting;
+      if (reader.at.sequence > last) return Turn::kWaiting;
       Fetch(reader, reader.at.sequence, 0, scene);
       return Turn::kFetching;
     }
@@ -335,7 +319,7 @@ Reads::Turn Reads::Render(Reader& reader, const Batch& batch, const Scene& scene
     reader.at = {row.row.sequence + 1, 0};
     reader.page.pop_front();
   }
-  return reader.at.sequence > fold.last_terminal_row() ? Turn::kWaiting : Turn::kFull;
+  return reader.at.sequence > last ? Turn::kWaiting : Turn::kFull;
 }
 
 // True when the row is through.
@@ -343,7 +327,8 @@ bool Reads::RenderRow(Reader& reader, const OpenRow& row, const BatchFold& fold,
                       const Scene& scene) {
   // The end of a task that failed is a record, the end of another one is in its results.
   const bool passes = reader.only_failed && row.row.record == nullptr;
-  const std::vector<RowItem> items = passes ? std::vector<RowItem>() : ItemsOf(row.row, fold);
+  const auto items_of = reader.all_attempts ? AttemptsOf : ItemsOf;
+  const std::vector<RowItem> items = passes ? std::vector<RowItem>() : items_of(row.row, fold);
   if (reader.mark != 0) {
     const uint64_t at = reader.at.item;
     if (at >= items.size() || MarkOf(items[at], row.row) != reader.mark) return false;
@@ -383,7 +368,7 @@ bool Reads::RenderRow(Reader& reader, const OpenRow& row, const BatchFold& fold,
     reader.bytes += rendered.ByteSizeLong() + 4;
     *reader.reply.add_rows() = std::move(rendered);
     if (item.stream == 0) {
-      if (reader.tasks.has_value()) reader.tasks->Remove(item.task);
+      if (reader.tasks.has_value() && !reader.all_attempts) reader.tasks->Remove(item.task);
     } else if (Releases* releases = ReleasesOf(reader)) {
       releases->PartUsed(item.source, source == nullptr ? 0 : source->row.bytes);
     }

@@ -102,6 +102,7 @@ class Reads {
     bool wants_release = false;
     bool only_failed = false;
     bool only_ends = false;
+    bool all_attempts = false;      // R295
     std::optional<RangeSet> tasks;  // the chosen ones whose ends the reply lacks; none: all. R161
     Instant asked{};                // last
     uint64_t bytes_max = 0;

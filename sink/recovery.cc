@@ -77,6 +77,7 @@ Batch* Ledger::LoadFold(Instant now, const pb::FoldCheckpoint& saved) {
   Batch* batch = batches_.Make(saved.batch());
   if (batch == nullptr || !batch->fold.Load(now, saved)) return nullptr;
   details_.OnLoaded(saved.details().size());
+  batch->may_have_output = batch->fold.terminal() > 0 || !batch->fold.attempts().empty();
   if (!saved.has_head()) return batch;
   batch->bytes = saved.head().bytes();
   batch->forgotten_row = saved.head().forgotten_row();

@@ -9,7 +9,7 @@
 namespace fanmill {
 namespace {
 
-constexpr size_t kFolderShownMax = 90;  // leaves space for the rest where `status` shows it
+constexpr size_t kFolderShownMax = 80;  // leaves space for the rest where `status` shows it
 constexpr size_t kBatchesNamedMax = 3;
 // Results below this size are not worth a mention: without them, the disk is as full as before.
 constexpr uint64_t kMentionedBytesMin = 1 << 20;
@@ -42,9 +42,8 @@ uint64_t EndedBytes(const Batches& batches) {
   return bytes;
 }
 
-// Returns "Batch 2 uses 228 MiB, batch 1 30 MiB. To free space: fanmill prune 1".
-// `has_limit`: of --disk. The sink then deletes results of a cancelled batch by itself, and
-// deleting other files does not help.
+// Returns "Batch 2 uses 228 MiB, batch 1 30 MiB. To free space: fanmill results 2, or fanmill prune
+// 1". `has_limit`: of --disk, with which deleting other files does not help.
 std::string SpaceText(const Batches& batches, bool has_limit) {
   const std::vector<const Batch*> largest = Largest(batches);
   std::string uses;
@@ -57,16 +56,17 @@ std::string SpaceText(const Batches& batches, bool has_limit) {
   }
   if (!uses.empty()) uses += ". ";
   uses += has_limit ? "To free space: " : "To free space: delete other files, or ";
-  const auto unfetched = std::ranges::find_if(largest, [](const Batch* batch) {
-    return batch->file_bytes > batch->RowBytes() && !batch->are_files_delivered;
-  });
-  if (unfetched != largest.end()) {
-    absl::StrAppend(&uses, "fanmill results --return-to DIR ", (*unfetched)->fold.batch(), ", or ");
+  const auto unread = std::ranges::find_if(
+      largest, [](const Batch* batch) { return !batch->IsRead() && !batch->HasWantedSnapshots(); });
+  if (unread != largest.end()) {
+    const bool has_files = (*unread)->has_files && !(*unread)->are_files_delivered;
+    absl::StrAppend(&uses, "fanmill results ", has_files ? "--return-to DIR " : "",
+                    (*unread)->fold.batch(), ", or ");
   }
   if (!ended.empty()) return uses + "fanmill prune" + ended;
   if (EndedBytes(batches) >= kMentionedBytesMin) return uses + "fanmill prune --keep N";
   if (largest.empty()) return "Other files use the space: delete some of them";
-  return uses + "fanmill cancel " + std::to_string(largest.front()->fold.batch());
+  return absl::StrCat(uses, "fanmill cancel ", largest.front()->fold.batch(), " and prune it");
 }
 
 }  // namespace
@@ -297,16 +297,8 @@ void SinkRoom::CountInputs(Instant now) {
 }
 
 std::vector<uint32_t> SinkRoom::ToDelete(uint64_t wanted,
-                                         const std::vector<const Batch*>& ended) const {  // R68
-  std::vector<const Batch*> order;      // starts with those that were read
-  std::vector<const Batch*> cancelled;  // unread, as the next
-  std::vector<const Batch*> unread;
-  for (const Batch* batch : ended) {
-    (batch->IsRead() ? order : batch->fold.IsGivenUp() ? cancelled : unread).push_back(batch);
-  }
+                                         std::vector<const Batch*> order) const {  // R68
   std::ranges::stable_sort(order, std::ranges::greater(), &Batch::AllBytes);
-  order.insert(order.end(), cancelled.begin(), cancelled.end());
-  if (HasLimit()) order.insert(order.end(), unread.begin(), unread.end());
   uint64_t room = journal_room_;
   size_t count = 0;
   for (; count < order.size() && room < wanted; ++count) room += order[count]->AllBytes();
@@ -351,7 +343,13 @@ std::string SinkRoom::WhyFull() const {
   return "no space left for results in " + FolderText() + " (available: " + AvailableText() +
          (share_.bytes() > 0 && ReportedBytes() > 0 ? ", kept for other owners" : "") + "). " +
          SpaceText(batches_, HasLimit()) +
-         ". Nothing is lost: tasks continue within seconds when there is space";
+         ". Nothing is lost: tasks continue when there is space";
+}
+
+std::string SinkRoom::WhyNoBatch() const {
+  return absl::StrCat("the sink already has ", batches_.all().size(),
+                      " batches, the maximum, and keeps those that are unread. Further batches "
+                      "wait until you delete old results: fanmill prune --keep N");
 }
 
 std::string SinkRoom::FolderText() const { return Printable(options_.folder, kFolderShownMax); }
@@ -368,12 +366,11 @@ void SinkRoom::WarnIfNearlyFull(uint64_t used) {
   if (used < kMentionedBytesMin || used / 4 < journal_room_) return;
   if (std::exchange(warned_of_nearly_full_, true)) return;
   notices_.push_back(
-      "results use " + SizeText(used) + " in " + FolderText() + " (still available: " +
-      AvailableText() + "). When the space is used up, results of ended batches are deleted" +
-      (HasLimit() ? ""
-                  : " if a client has read them or the batch was cancelled; all others stay, and "
-                    "tasks wait until there is space") +
-      ". To free space: fanmill prune --keep N, or start fanmill-sink with --keep N");
+      "results use " + SizeText(used) + " in " + FolderText() +
+      " (still available: " + AvailableText() +
+      "). When the space is used up, the sink deletes the results that their owners have read, and "
+      "then tasks wait. To free space: fanmill prune --keep N, or start fanmill-sink with --keep "
+      "N");
 }
 
 }  // namespace fanmill

@@ -26,9 +26,7 @@ inline constexpr char kSinkWritesText[] = "the sink is waiting for its disk to w
 struct RoomOptions {
   uint64_t memory_bytes = 256 << 20;  // of rows that wait to be durable
   std::string folder;                 // that holds the results, for messages
-  // The operator's limit for results; 0: none. With a limit, results that no client has read make
-  // room too. R68
-  uint64_t disk_bytes = 0;
+  uint64_t disk_bytes = 0;            // the operator's limit for results; 0: none
   // Replaces the message that results fill their disk.
   std::string full_text;
 };
@@ -84,13 +82,14 @@ class SinkRoom {
   // Returns true if the unused rows of the batch have half of the space that it can get. R189
   bool HasMuchUnused(const Batch& batch) const;
 
-  // Returns those of the ended batches whose results have to go until `wanted` bytes are free, or
-  // none if all are too few. REQUIRES: `ended` is in the order of the ends.
-  std::vector<uint32_t> ToDelete(uint64_t wanted, const std::vector<const Batch*>& ended) const;
+  // Returns those of the batches whose results have to go until `wanted` bytes are free, or none if
+  // all are too few. REQUIRES: `order` has ended batches that were read, in the order of the ends.
+  std::vector<uint32_t> ToDelete(uint64_t wanted, std::vector<const Batch*> order) const;
 
   // Returns the reason if the sink can never store an output of this size, or "".
   std::string WhyNoOutputOf(uint64_t bytes) const;
   std::string WhyFull() const;
+  std::string WhyNoBatch() const;
   std::string WhyNoInputs(Instant now, uint32_t batch);
 
  private:

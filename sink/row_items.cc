@@ -112,6 +112,25 @@ std::vector<RowItem> ItemsOf(const LedgerRow& row, const BatchFold& fold) {
   return {};
 }
 
+std::vector<RowItem> AttemptsOf(const LedgerRow& row, const BatchFold& fold) {
+  std::vector<RowItem> items;
+  if (row.envelope == nullptr || !row.envelope->has_results()) return items;
+  const pb::ResultChunk& chunk = row.envelope->results();
+  ForEachTask(chunk.tasks(), [&](uint64_t index, uint64_t task) {
+    if (!fold.IsFirst(row.sequence, index)) return;
+    items.push_back({task, 0, row.sequence, static_cast<uint32_t>(index)});
+    for (const pb::LargeOutput& large : chunk.large()) {
+      if (large.task() != task || large.parts() == 0) continue;
+      const std::vector<uint64_t>* rows = fold.parts().Claimed(task, chunk.chunk(), large.stream());
+      // A checkpoint of 0.3.0 lacks the parts of earlier attempts, so they appear as one lost part.
+      if (rows == nullptr) items.push_back({task, large.stream(), 0, 0});
+      for (size_t i = 0; rows != nullptr && i < rows->size(); ++i)
+        items.push_back({task, large.stream(), (*rows)[i], 0});
+    }
+  });
+  return items;
+}
+
 uint64_t MarkOf(const RowItem& item, const LedgerRow& row) {
   constexpr uint64_t kOddFactor = 0x9e3779b97f4a7c15;
   uint64_t mark =

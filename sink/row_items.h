@@ -43,6 +43,8 @@ struct OpenRow {
 };
 
 std::vector<RowItem> ItemsOf(const LedgerRow& row, const BatchFold& fold);
+// Returns the result of each attempt in the row, and then its parts. R295
+std::vector<RowItem> AttemptsOf(const LedgerRow& row, const BatchFold& fold);
 
 // Returns a number that differs for another row, attempt or part. It is never 0. R110
 uint64_t MarkOf(const RowItem& item, const LedgerRow& row);

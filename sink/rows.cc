@@ -28,6 +28,10 @@ TaskBounds BoundsOf(const LedgerRow& row) {
   return {row.record->final_failed().task(), row.record->final_failed().task()};
 }
 
+bool HasOutput(const pb::ResultChunk& chunk) {
+  return !chunk.bytes().empty() || !chunk.large().empty() || !chunk.attachment().empty();
+}
+
 }  // namespace
 
 // ---- Arriving -----------------------------------------------------------------------------------
@@ -199,7 +203,8 @@ void Ledger::Apply(const LedgerRow& row, Instant now) {
   } else {
     ApplyPart(*batch, row);
   }
-  if (batch->fold.last_terminal_row() == row.sequence) {
+  const bool has_failures = row.record == nullptr && !row.envelope->results().status().empty();
+  if (batch->fold.last_terminal_row() == row.sequence || has_failures) {  // R161, R295
     const TaskBounds tasks = BoundsOf(row);
     batch->end_rows.Add(row.sequence, batch->bytes, tasks.lowest, tasks.highest);
   }
@@ -214,6 +219,7 @@ void Ledger::ApplyReleased(const LedgerRow& row) {
   if (batch->forgotten()) return;
   batch->TakeOwner(row.record->owner());
   batch->released_row = row.sequence;
+  batch->may_have_output = true;
   if (released.bytes() > 0) {  // A checkpoint may have counted the deleted rows.
     batch->released_bytes = batch->bytes - std::min(batch->bytes, released.bytes());
     deletions_.OnReleased(released);
@@ -234,6 +240,7 @@ void Ledger::ApplyPart(Batch& batch, const LedgerRow& row) {
 void Ledger::ApplyResults(Batch& batch, const LedgerRow& row, Instant now) {
   const pb::ResultChunk& chunk = row.envelope->results();
   BatchFold::Applied applied = batch.fold.ApplyResults(row.sequence, chunk, now);
+  batch.may_have_output = batch.may_have_output || HasOutput(chunk);
   if (phase_ == Phase::kRecovering) return;
   if (!applied.counts) return Count("R64");
   batch.stalled_requests = 0;
@@ -264,6 +271,7 @@ void Ledger::ApplyRecord(Batch& batch, const LedgerRow& row, Instant now) {
       batch.closing = false;
       if (!batch.fold.closed()) deletions_.OnEnded(row.batch);
       batch.fold.ApplyClosed(record.closed(), now);
+      batch.OnClosed();
       if (phase_ == Phase::kRecovering && record.has_ended()) {  // R91
         const Instant end = options_.clock.InstantOf(record.ended(), now);
         batch.fold.ClockIs(end - Micros(std::min(record.elapsed_us(), kDurationMax)), end);

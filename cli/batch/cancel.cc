@@ -14,9 +14,11 @@
 #include "cli/base/receipts.h"
 #include "cli/batch/chosen_tasks.h"
 #include "cli/batch/steering.h"
+#include "cli/output/family_words.h"
 #include "cli/output/task_words.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
+#include "lib/client/store.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
@@ -34,6 +36,37 @@ struct CancelOptions {
   bool others = false;
 };
 
+// Names the outputs and the files that the sink has of the stopped tasks, if there are any. R292
+void NoteSaved(client::Cluster& cluster, uint32_t batch, const RangeSet* positions) {
+  const client::BriefPatience patience(cluster);
+  client::Store store(cluster, batch);
+  if (!store.Connect().ok()) return;
+  const auto snapshots = store.Snapshots(positions, /*fetches=*/false);
+  if (!snapshots.ok()) return;
+  RangeSet with_output;
+  bool has_files = false;
+  bool has_checkpoint = false;
+  for (const pb::Snapshot& snapshot : *snapshots) {
+    if (snapshot.out().parts_size() + snapshot.err().parts_size() > 0 && snapshot.is_stopped())
+      with_output.Add(snapshot.number());
+    has_files = has_files || snapshot.bytes() > 0;
+    has_checkpoint = has_checkpoint || snapshot.kind() == pb::Snapshot::CHECKPOINT;
+  }
+  std::vector<std::string> saved;
+  if (!with_output.empty()) {
+    saved.push_back(absl::StrCat("the output of ", TasksText(batch, with_output), " (fanmill logs ",
+                                 batch, ".", with_output.ranges().begin()->first, ")"));
+  }
+  if (has_files || has_checkpoint) {
+    saved.push_back(absl::StrCat(has_checkpoint ? "the checkpoint files" : "the files",
+                                 " (fanmill fetch ", batch, ")"));
+  }
+  if (saved.empty()) return;
+  const char* const retry = positions == nullptr ? "retry --cancelled " : "retry ";
+  Say(absl::StrCat("the sink has saved ", absl::StrJoin(saved, " and "),
+                   has_checkpoint ? absl::StrCat("; to resume: fanmill ", retry, batch) : ""));
+}
+
 // `is_quiet`: it prints nothing for a batch that all workers have stopped.
 int AwaitCancel(client::Cluster& cluster, uint32_t batch, bool is_quiet) {
   const absl::StatusOr<pb::CommandReply> reply =
@@ -50,6 +83,7 @@ int AwaitCancel(client::Cluster& cluster, uint32_t batch, bool is_quiet) {
     Say(name + " is cancelled: all its processes have stopped");
   }
   const int code = Receipts().ShowMissing(reply->members(), name);
+  if (reply->done() && !is_quiet) NoteSaved(cluster, batch, nullptr);
   return reply->done() ? code : kExitNoReceipt;
 }
 
@@ -136,8 +170,10 @@ int AwaitCancellation(client::Cluster& cluster, Cancellation& cancellation, bool
   if (!accepted.ok()) return Complain(accepted);
   Steering& steering = *cancellation.steering;
   const ChosenTasks& tasks = *cancellation.tasks;
-  return steering.Await(
+  const int code = steering.Await(
       [&] { return CancelledText(tasks, steering.tasks()) + CancelledValues(cluster, tasks); });
+  if (code == kExitOk && steering.tasks() > 0) NoteSaved(cluster, tasks.batch(), &tasks.positions);
+  return code;
 }
 
 // The exit code is the first that is not 0.
@@ -182,8 +218,9 @@ void AddCancel(CommandSpec& app, CommandLine& line) {
   CommandSpec* cancel = app.AddSubcommand(
       "cancel",
       "Stop batches, or some of their tasks.\n\n"
-      "Running tasks are stopped, and waiting tasks do not start. Existing results stay available "
-      "until the sink needs their space. The command returns when every worker has confirmed that "
+      "Running tasks are stopped, and waiting tasks do not start. Existing results stay available. "
+      "A stopped task keeps its output so far, its checkpoint and the files of --return-failed. "
+      "The command returns when every worker has saved these, and has confirmed that "
       "it no longer runs any of the tasks.\n\n"
       "With BATCH.TASKS, the rest of the batch continues. The cancelled tasks count as failed, so "
       "fanmill retry runs them again. For a stage of a pipeline, use fanmill pipeline submit.");

@@ -51,6 +51,14 @@ absl::StatusOr<std::optional<pb::OutputReply::State>> LivePrinter::PrintLive() {
   }
 }
 
+absl::StatusOr<pb::OutputReply> LivePrinter::Peek() {
+  const bool skipped = std::exchange(skips_, true);
+  absl::StatusOr<pb::OutputReply> reply = AskWorker();
+  skips_ = skipped;
+  asked_ = 0;
+  return reply;
+}
+
 absl::StatusOr<bool> LivePrinter::PrintStored(client::Result result) {
   const bool has_output = result.status != pb::CANCELLED && result.status != pb::LOST &&
                           result.status != pb::NOT_STARTED;
@@ -102,6 +110,7 @@ absl::Status LivePrinter::PrintReply(const pb::OutputReply& live) {
     out_ = err_ = {};
   }
   chunk_ = live.chunk();
+  attempt_ = live.attempt();
   for (const bool is_stderr : {false, true}) {
     client::Result piece;
     piece.part = true;

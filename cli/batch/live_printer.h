@@ -62,6 +62,8 @@ class LivePrinter {
   // Prints the bytes that the worker has at hand, and returns the state of the task. Returns
   // nothing if the ventilator is silent. After a failed write, later calls skip the output.
   absl::StatusOr<std::optional<pb::OutputReply::State>> PrintLive();
+  // Returns the state of the task and its attempt, without output.
+  absl::StatusOr<pb::OutputReply> Peek();
   // Prints the new bytes of a result or of its part. Returns false if the result is that of another
   // attempt; the caller must then pass it again from its first part.
   absl::StatusOr<bool> PrintStored(client::Result result);
@@ -70,6 +72,9 @@ class LivePrinter {
 
   Duration NextPause() { return pause_.Next(); }  // It grows while the task prints nothing.
   bool has_started() const { return chunk_ != 0; }
+  // These name the attempt whose live output was printed last.
+  uint64_t chunk() const { return chunk_; }
+  uint32_t attempt() const { return attempt_; }
 
  private:
   absl::StatusOr<pb::OutputReply> AskWorker();
@@ -85,6 +90,7 @@ class LivePrinter {
   client::EverLonger pause_;
   uint64_t asked_ = 0;  // the request that has no reply yet; 0: none
   uint64_t chunk_ = 0;  // identifies the attempt whose output was printed; 0: none
+  uint32_t attempt_ = 0;
   PrintedStream out_;
   PrintedStream err_;
   bool skips_ = false;

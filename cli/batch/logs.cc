@@ -19,7 +19,7 @@ namespace {
 
 struct LogsOptions {
   ClusterLog log;
-  bool follow = false;
+  LogChoice choice;
 };
 
 // Returns true for 12.17, last.17 and last, but not for 10.0.0.5, node1.lan or the job 4711.
@@ -71,18 +71,32 @@ absl::Status CheckTaskWords(const CommandLine& line, const std::string& name) {
 
 int Logs(const CommandLine& line, const LogsOptions& options) {
   const std::string& name = options.log.name;
-  const bool is_task = !line.Names("--host") && LooksLikeTask(name) && !IsKnown(options.log);
-  if (!is_task && !options.follow) return PrintClusterLog(options.log);
-  if (!is_task && !ParseBatchName(name, {.tasks = true}).ok()) {
-    return Complain(
-        absl::InvalidArgumentError("-f follows only the output of a task: fanmill logs -f 12.17"));
+  const LogChoice& choice = options.choice;
+  const std::string option = choice.follow         ? "-f"
+                             : choice.all          ? "--all"
+                             : choice.attempt != 0 ? "--attempt N"
+                                                   : "";
+  const bool is_name = ParseBatchName(name, {.tasks = true}).ok();
+  // A plain number is a batch, unless a job has that id.
+  const bool may_be_job = option.empty() && !LooksLikeTask(name);
+  const bool may_be_batch = is_name && !line.Names("--state") && !line.Names("--ssh");
+  if (option.empty() &&
+      (line.Names("--host") || (may_be_job && !may_be_batch) || IsKnown(options.log))) {
+    return PrintClusterLog(options.log);
+  }
+  if (!is_name && !LooksLikeTask(name)) {
+    return Complain(absl::InvalidArgumentError(
+        absl::StrCat(option, choice.follow ? " follows" : " prints",
+                     " only the output of a task: fanmill logs ", option, " 12.17")));
   }
   if (absl::Status fits = CheckTaskWords(line, name); !fits.ok()) return Complain(fits);
   WatchSignals();
   auto cluster = Connect(line.cluster);
-  if (!cluster.ok()) return Complain(cluster.status());
-  const absl::StatusOr<ChosenTasks> task = ChooseLoggedTask(**cluster, name);
-  return task.ok() ? PrintTaskLog(**cluster, *task, options.follow) : Complain(task.status());
+  const absl::StatusOr<ChosenTasks> task =
+      cluster.ok() ? ChooseLoggedTask(**cluster, name) : cluster.status();
+  if (task.ok()) return PrintTaskLog(**cluster, *task, choice);
+  const bool is_no_batch = absl::IsNotFound(task.status()) || absl::IsUnavailable(task.status());
+  return may_be_job && is_no_batch ? PrintClusterLog(options.log) : Complain(task.status());
 }
 
 }  // namespace
@@ -93,7 +107,8 @@ void AddLogs(CommandSpec& app, CommandLine& line) {
       "logs",
       "Print the output of a task, or the log of a host, job or process.\n\n"
       "For BATCH.TASK, the command prints what the task has written so far: its stdout to stdout, "
-      "and its stderr to stderr.\n\n"
+      "and its stderr to stderr. For a task that was stopped or lost, it prints the saved output "
+      "of the last attempt. BATCH is enough for a batch of one task.\n\n"
       "For a host, it reads the last MiB of the log over ssh. The logs of a cluster that fanmill "
       "up started are still there after fanmill down. Without a name, it lists these logs.");
   logs->option_group = kGeneralOptions;
@@ -108,9 +123,22 @@ void AddLogs(CommandSpec& app, CommandLine& line) {
           ->Check(NotEmpty)
           ->Excludes(name)
           ->ValueName("NAME");
-  logs->AddFlag("-f,--follow", options->follow,
-                "wait for the task to start, and print its output until it ends")
-      ->Excludes(host);
+  Option* const follow =
+      logs->AddFlag("-f,--follow", options->choice.follow,
+                    "wait for the task to start, and print its output until it ends")
+          ->Excludes(host);
+  Option* const all =
+      logs->AddFlag("--all", options->choice.all,
+                    "print each attempt of the task under a heading, also those in retries")
+          ->Excludes(host)
+          ->Excludes(follow);
+  logs->AddOption("--attempt", options->choice.attempt, "print this attempt of the task")
+      ->Range(1, UINT32_MAX)
+      ->ValueName("N")
+      ->Default("the last one")
+      ->Excludes(host)
+      ->Excludes(follow)
+      ->Excludes(all);
   logs->AddOption("--ssh", options->log.ssh, "ssh command")
       ->Check(NotEmpty)
       ->Default("that of fanmill up")
@@ -118,6 +146,7 @@ void AddLogs(CommandSpec& app, CommandLine& line) {
   AddStateOption(*logs, options->log.state);
   logs->footer =
       "  fanmill logs -f 12.17                  # task 17 of batch 12\n"
+      "  fanmill logs --all 12.17               # with its earlier attempts\n"
       "  fanmill logs --host node3\n"
       "  fanmill logs 4711_2                    # a Slurm job\n\n"
       "Exit codes: 0 success, 1 the task has failed, 2 wrong usage or no such task or log, 3 the "

@@ -20,6 +20,7 @@
 #include "cli/batch/live_findings.h"
 #include "cli/batch/outlook.h"
 #include "cli/batch/overview.h"
+#include "cli/batch/status_attempts.h"
 #include "cli/batch/status_json.h"
 #include "cli/batch/tables.h"
 #include "cli/dashboard/shares.h"
@@ -195,12 +196,12 @@ class BatchInquiry {
   }
 
   // Returns an empty spec if it cannot be read.
-  pb::Spec ReadSpec() {
+  pb::Spec ReadSpec(bool with_command) {
     if (batch_.only_phase() || outlooks_.silent.contains(pb::VENTILATOR)) return {};
     client::ValueReader reader(cluster_, batch_.batch());
     absl::StatusOr<pb::Spec> spec = reader.ReadSpec();
     if (absl::IsUnavailable(spec.status())) outlooks_.silent.insert(pb::VENTILATOR);
-    if (!spec.ok()) return {};
+    if (!spec.ok() || !with_command) return spec.value_or(pb::Spec());
     if (spec->has_gang()) {  // The user has not given these limits.
       spec->clear_halt();
       spec->clear_no_rerun();
@@ -214,6 +215,12 @@ class BatchInquiry {
       }
     }
     return *std::move(spec);
+  }
+
+  pb::BatchSummary ReadSummary() {
+    if (outlooks_.silent.contains(pb::SINK)) return {};
+    const client::BriefPatience patience(cluster_);
+    return cluster_.ReportOf(batch_.batch()).value_or(pb::BatchReport()).summary();
   }
 
   // The causes list each task by its number minus 1, or no tasks if the numbers cannot be read.
@@ -257,16 +264,21 @@ int ShowBatch(const ClusterOptions& options, client::Cluster& cluster, client::B
   const pb::BatchProgress& batch = status.progress;
   BatchInquiry inquiry(cluster, status);
   inquiry.ReadDeletion(status.progress);
-  const pb::Spec spec = format.json ? pb::Spec() : inquiry.ReadSpec();
+  const pb::Spec spec = inquiry.ReadSpec(!format.json);
   const std::optional<std::vector<FailureCause>> causes = inquiry.ReadNumberedCauses();
+  const bool names_hosts = spec.files().scratch() || (!format.json && HasCommand(batch.handler()));
+  const pb::BatchSummary summary = names_hosts ? inquiry.ReadSummary() : pb::BatchSummary();
+  BatchAttempts attempts = ReadAttempts(cluster, status, spec, inquiry.outlooks());
+  attempts.keeping_hosts.assign(summary.keeping_hosts().begin(), summary.keeping_hosts().end());
   if (format.json) {
     return PrintOut(BatchLines({status}, inquiry.outlooks(),
-                               causes.has_value() ? &*causes : nullptr, IdOfCluster(cluster)));
+                               causes.has_value() ? &*causes : nullptr, IdOfCluster(cluster),
+                               &attempts));
   }
   std::vector<std::string> lines = {OutlookText(inquiry.outlooks().Of(batch.batch()))};
   if (causes.has_value()) AddCauseLines(batch, *causes, lines);
-  if (HasCommand(batch.handler()) && !inquiry.outlooks().silent.contains(pb::SINK))
-    lines.push_back(client::OwnFoldersText(cluster, batch.batch()));
+  std::ranges::move(AttemptLines(batch.batch(), attempts), std::back_inserter(lines));
+  if (HasCommand(batch.handler())) lines.push_back(client::OwnFoldersText(summary));
   std::ranges::move(SettingsLines(batch, spec), std::back_inserter(lines));
   if (status.ended()) lines.push_back(OptionsLine(batch));
   if (batch.has_job()) {
@@ -353,7 +365,7 @@ void AddStatus(CommandSpec& app, CommandLine& line) {
   Option* batch = AddBatchName(*status, options->batch);
   batch->text =
       "show only this batch (a number, or last), with its time left, the causes of its delay "
-      "and of its failures, and its command";
+      "and of its failures, its checkpoints, and its command";
   AddFormatFlags(*status, options->format, "print the status as JSON");
   status
       ->AddFlag("--word", options->word,

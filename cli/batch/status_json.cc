@@ -147,6 +147,22 @@ Json OfCauses(const std::vector<FailureCause>& causes) {
   return list;
 }
 
+void AddAttempts(const BatchAttempts& attempts, Json& json) {
+  for (const auto& [number, task] : attempts.tasks) {
+    const std::optional<Duration>& age = task.checkpoint_age;
+    json["attempts"].push_back(
+        {{"task", number},
+         {"attempt", task.attempt},
+         {"host", task.host},
+         {"state", task.state},
+         {"checkpoint_age_s", age ? Json(InSeconds(static_cast<uint64_t>(age->count()))) : Json()},
+         {"checkpoint_bytes", age ? Json(task.checkpoint_bytes) : Json()},
+         {"trouble", task.trouble}});
+  }
+  if (attempts.ok_after_retry > 0) json["ok_after_retry"] = attempts.ok_after_retry;
+  if (!attempts.keeping_hosts.empty()) json["keeping_hosts"] = attempts.keeping_hosts;
+}
+
 Json OfOffer(const pb::Offer& offer) {
   return {{"memory_bytes", offer.memory_bytes()},
           {"items", OfItems(offer.items())},
@@ -226,11 +242,13 @@ std::string LineOf(const Json& json) {
 }  // namespace
 
 std::string BatchLines(const std::vector<client::BatchStatus>& batches, const Outlooks& outlooks,
-                       const std::vector<FailureCause>* causes, uint64_t cluster_id) {
+                       const std::vector<FailureCause>* causes, uint64_t cluster_id,
+                       const BatchAttempts* attempts) {
   std::string lines;
   for (const client::BatchStatus& batch : batches) {
     Json line = OfBatch(batch, outlooks);
     if (causes != nullptr) line["failures"] = OfCauses(*causes);
+    if (attempts != nullptr) AddAttempts(*attempts, line);
     if (batch.progress.has_job() && cluster_id != 0) {
       line["slurm_job_id"] = slurm::JobIds(cluster_id).IdOf(batch.progress.batch());
     }

@@ -1,24 +1,31 @@
 #include "cli/batch/task_log.h"
 
+#include <algorithm>
 #include <csignal>
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/base/batch_names.h"
 #include "cli/base/command.h"
 #include "cli/batch/live_printer.h"
+#include "cli/batch/saved_attempts.h"
 #include "cli/output/failures.h"
 #include "cli/output/follow.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_end.h"
 #include "lib/client/batch_follower.h"
+#include "lib/client/family.h"
 #include "lib/client/outage.h"
 #include "lib/client/result_reader.h"
 #include "lib/core/handlers.h"
+#include "lib/core/status_macros.h"
+#include "lib/core/task_set.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -42,8 +49,42 @@ class TaskLog {
     ReadStoredFromStart();
   }
 
-  // Returns the exit code.
+  // Prints the last attempt, and returns the exit code.
   absl::StatusOr<int> Print() {
+    absl::StatusOr<int> code = PrintLast();
+    if (code.ok() && (std::max(last_attempt_, printer_.attempt()) > 1 || IsRetry())) {
+      const uint64_t number = task_.numbers.NumberOf(position_);
+      Say(absl::StrCat("to print the earlier attempts too: fanmill logs --all ", task_.batch(), ".",
+                       number));
+    }
+    return code;
+  }
+
+  // Prints the attempts with this number, or with 0 all. Adds the numbers of all to `found`.
+  absl::Status PrintAttempts(uint32_t wanted, RangeSet& found) {
+    pb::OutputReply live;
+    if (!task_.status.ended()) live = printer_.Peek().value_or(live);
+    const bool is_running = live.state() == pb::OutputReply::RUNNING;
+    const AttemptKey running{ChunkEpoch(live.chunk()), live.attempt()};
+    const auto wants = [&](const SavedAttempt& attempt) {
+      found.Add(attempt.key.second);
+      if (wanted != 0 && wanted != attempt.key.second) return false;
+      Say(attempt.heading);
+      return true;
+    };
+    RETURN_IF_ERROR(SavedAttempts(cluster_, task_, printer_).Print([&](const SavedAttempt& each) {
+      return !(is_running && each.key == running) && wants(each);
+    }));
+    const bool prints_live =
+        is_running &&
+        wants({running, AttemptHeading(task_, live.attempt(), live.host(), "running")});
+    return prints_live ? PrintLast().status() : absl::OkStatus();
+  }
+
+ private:
+  bool IsRetry() const { return task_.status.progress.retry_of() != 0; }
+
+  absl::StatusOr<int> PrintLast() {
     if (follow_) cluster_.SetPatience(client::kRetryPatience);
     for (int looks = 0; follow_ || looks < kLooksWithoutFollow;) {
       const auto live = PrintLive();
@@ -62,17 +103,41 @@ class TaskLog {
           ++looks;
           live_at_ = Now();
         } else if (absl::Status goes_on = OnNoLiveOutput(state); !goes_on.ok()) {
+          if (state == pb::OutputReply::BUSY) RETURN_IF_ERROR(PrintLastSaved());
           return goes_on;
         }
       }
       WaitFor(printer_.NextPause());
     }
     if (task_.status.is_cancelled()) return OnBatchEnd(true);
+    RETURN_IF_ERROR(PrintLastSaved());
     Say(absl::StrCat(task_.Text(), " is waiting; to wait for its output, add -f"));
     return kExitOk;
   }
 
- private:
+  // Serves a task that has no live output, and no result with an output. The caller reports the
+  // state of the task in any case, so only a failed write is an error.
+  absl::Status PrintLastSaved() {
+    SavedAttempts saved(cluster_, task_, printer_);
+    std::optional<SavedAttempt> last;
+    absl::Status read = saved.Print([&last](const SavedAttempt& each) {
+      last = each;
+      return false;
+    });
+    if (!last.has_value()) return absl::OkStatus();
+    last_attempt_ = last->key.second;
+    if (printer_.has_started()) {  // It adds only the rest of the live output.
+      const AttemptKey printed{ChunkEpoch(printer_.chunk()), printer_.attempt()};
+      if (last->key != printed || !last->is_whole) return absl::OkStatus();
+    } else {
+      Say(last->heading);
+    }
+    read.Update(saved.Print([&last](const SavedAttempt& each) { return each.key == last->key; }));
+    if (read.ok() || absl::IsAborted(read) || absl::IsCancelled(read)) return read;
+    Complain(read);
+    return absl::OkStatus();
+  }
+
   // Returns nothing if the ventilator is silent.
   absl::StatusOr<std::optional<pb::OutputReply::State>> PrintLive() {
     if (task_.status.ended()) return pb::OutputReply::NOT_RUNNING;
@@ -132,7 +197,12 @@ class TaskLog {
     if (why.empty() ? reasons_.IsNew(text) : reasons_.IsNew(batch)) SayWaiting(0, text);
   }
 
-  int OnTaskEnd(const client::Result& result) {
+  absl::StatusOr<int> OnTaskEnd(const client::Result& result) {
+    if (result.status == pb::CANCELLED || result.status == pb::LOST) {
+      RETURN_IF_ERROR(PrintLastSaved());
+    } else {
+      last_attempt_ = result.attempt;
+    }
     if (result.ok()) return kExitOk;
     Failures failures;
     failures.Add(result, "", task_.numbers.NumberOf(position_), WorkerHosts().Of(result));
@@ -140,9 +210,16 @@ class TaskLog {
     return kExitTaskFailed;
   }
 
-  int OnBatchEnd(bool cancelled) {
-    if (!cancelled) return Complain(DamagedOutput());
-    const absl::StatusOr<client::BatchStatus> status = cluster_.StatusOf(task_.batch());
+  absl::StatusOr<int> OnBatchEnd(bool cancelled) {
+    if (!cancelled) return DamagedOutput();
+    // The batch ends when its workers have saved the outputs. R292
+    const absl::StatusOr<client::BatchStatus> status =
+        follow_ ? client::AwaitEnd(
+                      cluster_, task_.batch(),
+                      {[](const pb::BatchProgress&) {}, std::bind_front(SayOutage, task_.batch())},
+                      [] { return SignalSeen() != 0; })
+                : cluster_.StatusOf(task_.batch());
+    RETURN_IF_ERROR(PrintLastSaved());
     const pb::BatchProgress batch = status.ok() ? status->progress : pb::BatchProgress();
     const std::string& why = batch.cancel_reason();
     SayWaiting(0, absl::StrCat("batch ", task_.batch(), " was cancelled",
@@ -166,13 +243,48 @@ class TaskLog {
   client::WaitingReasons reasons_;
   std::optional<client::BatchFollower> stored_;
   Instant live_at_ = Now();  // the last time at which the ventilator was not BUSY
-  bool explained_ = false;   // a notice has reported that there is no live output
+  uint32_t last_attempt_ = 0;
+  bool explained_ = false;  // a notice has reported that there is no live output
 };
+
+// Returns the task in each batch of its family that has its results, the oldest first. R190
+absl::StatusOr<std::vector<ChosenTasks>> RunsOfTask(client::Cluster& cluster,
+                                                    const ChosenTasks& task) {
+  ASSIGN_OR_RETURN(const auto family, client::ListFamily(cluster, task.batch()));
+  std::vector<ChosenTasks> runs;
+  for (const auto& [batch, status] : family) {
+    if (status.progress.results_dropped()) {
+      Say(absl::StrCat("the results of batch ", batch, " were deleted"));
+      continue;
+    }
+    ASSIGN_OR_RETURN(const TaskNumbers numbers, ReadTaskNumbers(cluster, status.progress));
+    const absl::StatusOr<RangeSet> positions =
+        PositionsOf(task.numbers.NumbersOf(task.positions), status.progress, numbers);
+    if (positions.ok()) runs.push_back({status, numbers, *positions});
+  }
+  return runs;
+}
+
+absl::StatusOr<int> PrintChosenAttempts(client::Cluster& cluster, const ChosenTasks& task,
+                                        const LogChoice& choice) {
+  std::vector<ChosenTasks> runs = {task};
+  if (choice.all) {
+    ASSIGN_OR_RETURN(runs, RunsOfTask(cluster, task));
+  }
+  RangeSet found;
+  for (const ChosenTasks& run : runs)
+    RETURN_IF_ERROR(TaskLog(cluster, run, false).PrintAttempts(choice.attempt, found));
+  if (choice.all && found.empty()) Say(task.Text() + " has no saved output");
+  if (choice.all || found.Contains(choice.attempt)) return kExitOk;
+  return absl::NotFoundError(
+      absl::StrCat(task.Text(), " has no saved output of attempt ", choice.attempt,
+                   found.empty() ? "" : "; the attempts with one are: " + NumbersText(found)));
+}
 
 }  // namespace
 
-int PrintTaskLog(client::Cluster& cluster, const ChosenTasks& task, bool follow) {
-  if (task.status.progress.results_dropped()) {
+int PrintTaskLog(client::Cluster& cluster, const ChosenTasks& task, const LogChoice& choice) {
+  if (task.status.progress.results_dropped() && !choice.all) {
     const pb::ReadReply reply =
         client::AskAboutResults(cluster, task.batch()).value_or(pb::ReadReply());
     const std::string by = client::ByOtherText(reply.pruned_by(), task.status.progress);
@@ -182,7 +294,9 @@ int PrintTaskLog(client::Cluster& cluster, const ChosenTasks& task, bool follow)
                                 : " were pruned" + by)));
   }
   if (absl::Status listens = cluster.Listen(); !listens.ok()) return Complain(listens);
-  const absl::StatusOr<int> code = TaskLog(cluster, task, follow).Print();
+  const absl::StatusOr<int> code = choice.all || choice.attempt != 0
+                                       ? PrintChosenAttempts(cluster, task, choice)
+                                       : TaskLog(cluster, task, choice.follow).Print();
   if (absl::IsAborted(code.status())) return kExitSignalBase + SIGPIPE;  // as `results | head`
   return code.ok() ? *code : Complain(code.status());
 }

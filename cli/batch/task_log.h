@@ -3,14 +3,22 @@
 #ifndef FANMILL_CLI_BATCH_TASK_LOG_H_
 #define FANMILL_CLI_BATCH_TASK_LOG_H_
 
+#include <cstdint>
+
 #include "cli/batch/chosen_tasks.h"
 #include "lib/client/cluster.h"
 
 namespace fanmill::cli {
 
-// With `follow`, it returns only when the task has ended. Returns the exit code.
+struct LogChoice {
+  bool follow = false;   // until the task has ended
+  bool all = false;      // each attempt, also in the retries and the origins of the batch
+  uint32_t attempt = 0;  // 0: the last one
+};
+
+// Returns the exit code.
 // REQUIRES: `task` has one position, and the cluster has kRevisionSteering.
-int PrintTaskLog(client::Cluster& cluster, const ChosenTasks& task, bool follow);
+int PrintTaskLog(client::Cluster& cluster, const ChosenTasks& task, const LogChoice& choice);
 
 }  // namespace fanmill::cli
 

@@ -339,8 +339,8 @@ void AddSinkOptions(CommandSpec& up, fleet::ClusterSettings& settings) {
       ->ValueName("N")
       ->Default(fleet::kNoSinkLimit);
   up.AddOption("--disk", settings.disk,
-               "disk space for results, such as 200G. When it is used up, the results of ended "
-               "batches are deleted, also unread ones; 'all' ends the limit")
+               "disk space for results, such as 200G. When it is used up, the sink deletes the "
+               "results that were read, and then tasks wait; 'all' ends the limit")
       ->Check([](std::string text) {  // The copy keeps the unit in the settings.
         return text == fleet::kNoSinkLimit ? "" : Bytes(kSinkDiskMin, kSinkDiskMax)(text);
       })

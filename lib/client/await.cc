@@ -1,5 +1,6 @@
 #include "lib/client/await.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "lib/client/connection.h"
@@ -29,6 +30,15 @@ bool IsRecordingEnd(const pb::BatchState& state) {
 absl::StatusOr<pb::Spec> AskForSpec(Cluster& cluster, uint32_t batch) {
   const BriefPatience patience(cluster, kRetryPatience);
   return ValueReader(cluster, batch).ReadSpec();
+}
+
+// A worker sends its receipt after the upload, which may take any time. R292
+bool MayBeUploading(const pb::Spec& spec, const pb::CommandReply& reply) {
+  const auto is_awaited = [](const pb::Member& member) {
+    return member.role() == pb::WORKER && !member.confirmed() && !member.gone();
+  };
+  return (spec.files().has_checkpoints() || !spec.files().returned_failed().empty()) &&
+         std::ranges::any_of(reply.members(), is_awaited);
 }
 
 absl::StatusOr<pb::CommandReply> RepeatUntilDone(
@@ -139,17 +149,21 @@ absl::StatusOr<pb::CommandReply> CancelAndAwait(
     std::optional<Duration> grace) {
   const Instant begun = Now();
   bool has_explained = false;
+  bool has_named_upload = false;
+  std::optional<pb::Spec> spec;
   const auto keeps_waiting = [&](const pb::CommandReply& reply) {
     const Duration waited = Now() - begun;
     if (reply.done() || waited < kStillAfter) return true;
     const std::string why = FirstWaiting(reply);
     if (!why.empty() && !std::exchange(has_explained, true)) on_still(why);
     if (waited < kReceiptPatience) return true;
-    if (!grace.has_value()) {
-      grace =
-          Micros(static_cast<int64_t>(AskForSpec(cluster, batch).value_or(pb::Spec()).grace_us()));
-    }
-    return waited - kReceiptPatience < *grace;
+    if (!spec.has_value()) spec = AskForSpec(cluster, batch).value_or(pb::Spec());
+    if (waited - kReceiptPatience < grace.value_or(Micros(static_cast<int64_t>(spec->grace_us()))))
+      return true;
+    if (!MayBeUploading(*spec, reply)) return false;
+    if (!std::exchange(has_named_upload, true))
+      on_still("waiting for the workers to upload the files of the stopped tasks");
+    return true;
   };
   return RepeatUntilDone([&] { return cluster.Cancel(batch); }, keeps_waiting);
 }

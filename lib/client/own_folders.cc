@@ -11,8 +11,11 @@ namespace fanmill::client {
 
 std::string OwnFoldersText(Cluster& cluster, uint32_t batch) {
   const BriefPatience patience(cluster);
-  const pb::BatchReport report = cluster.ReportOf(batch).value_or(pb::BatchReport());
-  const auto& hosts = report.summary().own_directory_hosts();
+  return OwnFoldersText(cluster.ReportOf(batch).value_or(pb::BatchReport()).summary());
+}
+
+std::string OwnFoldersText(const pb::BatchSummary& summary) {
+  const auto& hosts = summary.own_directory_hosts();
   if (hosts.empty()) return "";
   return absl::StrCat(
       Printable(absl::StrJoin(hosts, ", "), kOwnDirectoryHostsMax * kNameBytesMax),

@@ -16,6 +16,7 @@ inline bool MayRunInOwnFolders(const pb::Spec& spec) {
 
 // Returns "" if there is no such host, or if the controller does not reply soon.
 std::string OwnFoldersText(Cluster& cluster, uint32_t batch);
+std::string OwnFoldersText(const pb::BatchSummary& summary);
 
 }  // namespace fanmill::client
 

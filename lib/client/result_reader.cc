@@ -141,6 +141,7 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   read.set_used(is_used && !read.release() ? std::clamp<uint64_t>(next_cursor_, 1, used_) : 0);
   read.set_awaits_below(awaits_below_);
   read.set_failed(only_failed_);
+  read.set_all_attempts(all_attempts_);
   if (tasks_.has_value()) *read.mutable_tasks() = *tasks_;
   const Instant begun = Now();
   absl::StatusOr<v1::Envelope> answer =

@@ -99,6 +99,11 @@ class ResultReader {
   // Next returns only the tasks at these positions. Such a reader does not count either.
   // REQUIRES: the cluster has kRevisionSteering. R161
   void OnlyTasks(const RangeSet& tasks) { tasks_ = tasks.Pack(); }
+  // Likewise, but Next returns the result of each of their attempts, before its parts. R295
+  void AllAttempts(const RangeSet& tasks) {
+    OnlyTasks(tasks);
+    all_attempts_ = true;
+  }
   // Whether Next would return one without asking the sink.
   bool buffered() const { return !fetched_.empty(); }
   // Returns true if the last page had all results so far, and the batch had not ended.
@@ -137,6 +142,7 @@ class ResultReader {
   bool has_gaps_ = false;
   bool has_kept_up_ = true;
   bool only_failed_ = false;
+  bool all_attempts_ = false;
   std::optional<pb::Ranges> tasks_;
   std::deque<Fetched> fetched_;
   std::optional<BatchEnd> end_;

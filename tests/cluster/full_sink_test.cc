@@ -24,7 +24,7 @@ TEST(FullSink, HasALimitWithinLimits) {
 }
 
 // R65, R68
-TEST(FullSink, IsNamedToWhoeverWaitsAndHasRoomAgainAfterACancel) {
+TEST(FullSink, IsNamedToWhoeverWaitsAndHasRoomAgainAfterACancelAndAPrune) {
   LocalCluster cluster;
   cluster.StartController();
   cluster.StartVentilator();
@@ -39,7 +39,26 @@ TEST(FullSink, IsNamedToWhoeverWaitsAndHasRoomAgainAfterACancel) {
   EXPECT_THAT(cluster.Fanmill({"status", "1"}).out, HasSubstr(why));
   EXPECT_EQ(cluster.Fanmill({"cancel", "1"}).exit_code, 0);
   EXPECT_EQ(wait.Wait().exit_code, 3);
+  EXPECT_EQ(cluster.Fanmill({"prune", "1"}).exit_code, 0);
   ExpectWork(cluster);
+}
+
+// R68
+TEST(FullSink, KeepsUnreadResultsAndContinuesWhenTheyAreRead) {
+  LocalCluster cluster;
+  cluster.StartController();
+  cluster.StartVentilator();
+  cluster.StartSink({"--disk", "16M"});
+  cluster.StartWorker();
+  const std::string task = ": {}; head -c 1000000 /dev/zero";
+  ASSERT_EQ(Submit(cluster, {"--array", "1-10", "--shell", "--", task}), "1");
+  ASSERT_EQ(cluster.Fanmill({"wait", "1"}).exit_code, 0);
+  ASSERT_EQ(Submit(cluster, {"--array", "1-9", "--shell", "--", task}), "2");
+  RunningCommand wait = cluster.StartFanmill({"wait", "2"});
+  const std::string cure = "To free space: fanmill results 1, or fanmill prune 1.";
+  ASSERT_TRUE(WaitUntil([&] { return wait.Err().find(cure) != std::string::npos; })) << wait.Err();
+  EXPECT_EQ(cluster.Fanmill({"results", "1"}).out.size(), 10'000'000u);
+  EXPECT_EQ(wait.Wait().exit_code, 0);
 }
 
 // R68: `wait` looks only for failed tasks.

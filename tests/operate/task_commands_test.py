@@ -1,4 +1,5 @@
 """fanmill ps, logs and results, for single tasks."""
+import re
 import subprocess
 
 from support import harness
@@ -96,6 +97,50 @@ class TaskCommandsTest(ClusterTest):
         self.until(lambda: self.text("out") == "one\n")
         self.fanmill("cancel", batch)
         self.assertEqual(logs.wait(PATIENCE_S), 3, self.text("err"))
+
+    def test_logs_prints_the_earlier_attempts_of_a_task_and_of_its_retry(self):  # R295
+        script = f"""echo try $FANMILL_ATTEMPT; [ -e mended ] && exit
+            [ $FANMILL_ATTEMPT = 1 ] && seq 100000 || {WAIT}; exit 7"""
+        batch = self.one_task(script, "--retries", "1")
+        first = "try 1\n" + "".join(f"{number}\n" for number in range(1, 100001))
+        self.until(lambda: self.fanmill("logs", batch).stdout == "try 2\n")
+        self.assertIn(f"fanmill logs --all {batch}.1", self.fanmill("logs", batch).stderr)
+        self.until(lambda: re.search(rf"task {batch}.1: attempt 2 on \S+ is running",
+                                     self.fanmill("status", batch).stdout))
+        self.assertTrue(self.fanmill("logs", "--attempt", "1", batch).stdout == first)
+        self.assertTrue(self.fanmill("logs", "--all", batch).stdout == first + "try 2\n")
+        self.assert_refused(2, "are: 1-2", "logs", "--attempt", "3", batch)
+        self.go()
+        self.fanmill("wait", batch, code=1)
+        (self.folder / "mended").touch()
+        self.fanmill("retry", "--wait", batch)
+        for name in batch, batch + 1:
+            logs = self.fanmill("logs", "--all", name)
+            self.assertTrue(logs.stdout == first + "try 2\ntry 1\n")
+            self.assertEqual(re.findall(r"task (\d+).1, attempt (\d) on \S+: (.*)", logs.stderr),
+                             [(str(batch), "1", "exit code 7"), (str(batch), "2", "exit code 7"),
+                              (str(batch + 1), "1", "ok")])
+
+    def test_status_names_the_attempt_of_a_late_success(self):
+        batch = self.submit("--retries", "1", "sh", "-c", "[ $0$FANMILL_ATTEMPT != b1 ]",
+                            ":::", "a", "b")
+        self.fanmill("wait", batch)
+        self.assertRegex(self.fanmill("status", batch).stdout,
+                         rf"task {batch}.2: attempt 2 on \S+ has succeeded")
+        (task,) = self.objects("status", batch, "--json")[0]["attempts"]
+        self.assertEqual((task["task"], task["attempt"], task["state"]), (2, 2, "ok"))
+
+    def test_logs_prints_the_output_of_a_cancelled_task(self):  # R292
+        script = f"trap 'echo last; exit 1' TERM; echo $0; {WAIT}"
+        batch = self.submit("sh", "-c", script, ":::", "a", "b", "c")
+        for number, value, name, code in (1, "a", f"{batch}.1", 1), (2, "b", batch, 3):
+            task = f"{batch}.{number}"
+            logs = self.follow(task)
+            self.until(lambda: self.text("out") == f"{value}\n")
+            self.assertIn(f"(fanmill logs {batch}.", self.fanmill("cancel", name).stderr)
+            self.assertEqual(logs.wait(PATIENCE_S), code, self.text("err"))
+            self.assertEqual(self.text("out"), f"{value}\nlast\n")
+            self.assertEqual(self.fanmill("logs", task, code=code).stdout, f"{value}\nlast\n")
 
     def test_a_log_of_the_cluster_outranks_a_task_of_the_same_name(self):
         self.env["FANMILL_STATE"] = str(self.folder / "state")

@@ -271,5 +271,29 @@ TEST(OnlyEnds, AreRefusedForAnUnknownOrDeletedBatch) {
   EXPECT_EQ(ReplyTo(rig, Choosing({1})).error_kind(), pb::DELETED);
 }
 
+TEST(ChosenTasks, HaveEachAttemptBeforeItsPartsWhileTheTaskRunsAndLater) {  // R295
+  LedgerOptions options;
+  options.checkpoints.rows = 1;
+  Rig rig(options);
+  rig.Join();
+  pb::Envelope failed = Failed(0);
+  *failed.mutable_results()->mutable_large() = WithLarge(0, 1).results().large();
+  for (const pb::Envelope& each : {Part(0, 0, "first"), failed, Failed(1)})
+    rig.Say(Channel::kResults, each);
+  rig.Sync();
+  pb::Envelope read = Choosing({0});
+  EXPECT_THAT(Jot(ReplyTo(rig, read)), IsEmpty());
+  read.mutable_read_request()->set_all_attempts(true);
+  const auto failure = testing::StartsWith("task 0 failed");
+  EXPECT_THAT(Jot(ReplyTo(rig, read)), ElementsAre(failure, "part 0 first"));
+  for (const pb::Envelope& each : {Part(0, 0, "second", kChunk + 1), WithLarge(0, 1, kChunk + 1)})
+    rig.Say(Channel::kResults, each);
+  rig.Sync();
+  rig.Restart();
+  EXPECT_THAT(Jot(ReplyTo(rig, read)),
+              ElementsAre(failure, "part 0 first", "task 0 ok", "part 0 second"));
+  EXPECT_THAT(Jot(ReplyTo(rig, Choosing({0}))), ElementsAre("part 0 second", "task 0 ok"));
+}
+
 }  // namespace
 }  // namespace fanmill

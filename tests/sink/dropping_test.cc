@@ -103,6 +103,7 @@ TEST(Dropping, SparesASmallBatchIfALargeOneHasToGoAnyway) {  // R68
   GiveRoom(rig, kAll);
   RunBatch(rig, 1);
   RunBatch(rig, 2, 4000);
+  for (const uint32_t batch : {1u, 2u}) ReadBatch(rig, batch);
   GiveRoom(rig, 0);
   EXPECT_THAT(DroppedForAStart(rig), ElementsAre("forget 2"));
 }
@@ -110,6 +111,7 @@ TEST(Dropping, SparesASmallBatchIfALargeOneHasToGoAnyway) {  // R68
 TEST(Dropping, WaitsForTheJournalBeforeItDeletesMore) {  // R68
   Rig rig(WithLimit());
   RunThree(rig);
+  for (const uint32_t batch : {1u, 2u, 3u}) ReadBatch(rig, batch);
   GiveRoom(rig, 100);
   SayOks(rig, kWaiting, 1, 1000);
   EXPECT_THAT(TakeDropped(rig), ElementsAre("forget 1"));
@@ -119,11 +121,11 @@ TEST(Dropping, WaitsForTheJournalBeforeItDeletesMore) {  // R68
   rig.Sync();
   GiveRoom(rig, 100);
   SayOks(rig, kWaiting, 1, 1000);
-  EXPECT_THAT(TakeDropped(rig), ElementsAre("forget 3", "forget 2"));
+  EXPECT_THAT(TakeDropped(rig), ElementsAre("forget 2", "forget 3"));
 }
 
-TEST(Dropping, NeverTakesUnreadResultsUnlessTheOperatorSetALimit) {  // R68
-  Rig rig;
+TEST(Dropping, NeverTakesUnreadResults) {  // R68
+  Rig rig(WithLimit());
   RunThree(rig);
   ReadBatch(rig, 2);
   GiveRoom(rig, 0);
@@ -135,31 +137,59 @@ TEST(Dropping, NeverTakesUnreadResultsUnlessTheOperatorSetALimit) {  // R68
   EXPECT_THAT(DroppedForAStart(rig), ElementsAre("forget 1")) << "now a client has read it";
 }
 
-TEST(Dropping, TakesUnreadResultsOfACancelledBatchUnlessAClientReadsThem) {  // R68
-  constexpr uint64_t kReader = 21;
+TEST(Dropping, TakesACancelledBatchOnlyIfItWasReadAndItsWorkersHaveStopped) {  // R68
   Rig rig;
   rig.Join();
   GiveRoom(rig, kAll);
-  RunBatch(rig, 1, 4000);
   SayOks(rig, 2, 2, 4000);
-  pb::BatchFacts cancelled = About(2);
-  cancelled.set_cancelled(true);
-  rig.Say(Channel::kFacts, Facts(cancelled), 1);
-  rig.Sync();
-  BeginToRead(rig, 2, kReader);
+  CancelBatch(rig, 2);
   GiveRoom(rig, 0);
   EXPECT_THAT(DroppedForAStart(rig), IsEmpty());
-  rig.Give({Channel::kNet}, Undeliverable{{Channel::kFacts, kReader}, true});  // it has gone
+  pb::BatchState& listed = *rig.state().add_batches();
+  listed.set_batch(2);
+  listed.set_phase(pb::DRAINING);
+  rig.SayState();
+  ReadBatch(rig, 2);
+  EXPECT_THAT(DroppedForAStart(rig), IsEmpty());
+  listed.set_phase(pb::BATCH_CANCELLED);
+  rig.SayState();
   EXPECT_THAT(DroppedForAStart(rig), ElementsAre("forget 2"));
-  EXPECT_THAT(ReadBatch(rig, 1).at(0).error(), IsEmpty()) << "it ended by itself";
 }
 
-TEST(Dropping, TakesTheOldestUnreadResultsLastIfThereIsALimit) {  // R68
-  Rig rig(WithLimit());
-  RunThree(rig);
-  ReadBatch(rig, 3);
-  GiveRoom(rig, 0);
-  EXPECT_THAT(DroppedForAStart(rig), ElementsAre("forget 2", "forget 3"));
+TEST(Dropping, TakesACancelledBatchWhoseOnlyReaderHasGone) {  // R68, R105
+  for (const bool is_halted : {false, true}) {
+    Rig rig;
+    rig.Join();
+    GiveRoom(rig, kAll);
+    SayOks(rig, 2, 2, 4000);
+    rig.Sync();
+    pb::Envelope read = Read(0, 0, 1, 2);
+    read.mutable_read_request()->set_release(true);
+    rig.Say(Channel::kFacts, read, 21);
+    rig.Give({Channel::kNet}, Undeliverable{{Channel::kFacts, 21}, true});
+    CancelBatch(rig, 2, is_halted);
+    GiveRoom(rig, 0);
+    EXPECT_THAT(DroppedForAStart(rig), SizeIs(is_halted ? 0 : 1));
+  }
+}
+
+TEST(Dropping, TakesABatchWithoutAnyOutputAsRead) {  // R68
+  LedgerOptions options;
+  options.checkpoints.rows = 1;
+  Rig rig(options);
+  rig.Join();
+  RunBatch(rig, 1, 0);
+  SayOks(rig, 2, 1, 1000);
+  rig.Sync();
+  rig.Restart();
+  RunBatch(rig, 2, 0);
+  for (const uint32_t batch : {1u, 2u}) {
+    pb::Envelope ends = Read(0, 0, 0, batch);
+    ends.mutable_read_request()->set_only_ends(true);
+    rig.Replies();
+    rig.Say(Channel::kFacts, ends, 20);
+    EXPECT_EQ(rig.Replies().at(0).is_read(), batch == 1);
+  }
 }
 
 TEST(Dropping, CountsNoReadOfFailuresAlone) {  // R68
@@ -195,10 +225,10 @@ TEST(Dropping, SparesABatchAsLongAsAClientIsThereThatReadsIt) {  // R68
   constexpr uint64_t kReader = 21;
   Rig rig(WithLimit());
   RunThree(rig);
-  ReadBatch(rig, 1);
+  for (const uint32_t batch : {1u, 2u, 3u}) ReadBatch(rig, batch);
   const pb::ReadReply first = BeginToRead(rig, 1, kReader);
   GiveRoom(rig, 0);
-  EXPECT_THAT(DroppedForAStart(rig), ElementsAre("forget 3", "forget 2"));
+  EXPECT_THAT(DroppedForAStart(rig), ElementsAre("forget 2", "forget 3"));
   rig.Tick(Seconds(3600));  // it shows the first page to a person
   GiveRoom(rig, 0);
   rig.Replies();

@@ -38,6 +38,14 @@ inline void RunBatch(Rig& rig, uint32_t batch, size_t value_bytes = 10) {
   rig.Sync();
 }
 
+inline void CancelBatch(Rig& rig, uint32_t batch, bool is_halted = false) {
+  pb::BatchFacts cancelled = About(batch);
+  cancelled.set_cancelled(true);
+  cancelled.set_halted(is_halted);
+  rig.Say(Channel::kFacts, Facts(cancelled), 1);
+  rig.Sync();
+}
+
 // Three batches end in the order 2, 1, 3. Their results have about 4, 8 and 5 KB. Forgets what was
 // sent.
 inline void RunThree(Rig& rig) {

@@ -27,6 +27,7 @@ TEST(Room, IsMadeWhenAResultFindsNone) {  // R68
   rig.Join();
   GiveRoom(rig, kAll);
   RunBatch(rig, 1, 5000);
+  ReadBatch(rig, 1);
   GiveRoom(rig, 100);
   rig.Sent();
   SayOks(rig, 2, 2);
@@ -51,8 +52,8 @@ TEST(Room, IsNoneWhileALiveBatchFillsTheJournalAndTheNoticeNamesIt) {  // R65
   EXPECT_EQ(rig.Count("R68"), 0u);
   const std::string full =
       "no space left for results in /data/sink (available: 700 bytes). Batch 7 uses 2 MiB. To free "
-      "space: delete other files, or fanmill cancel 7. Nothing is lost: tasks "
-      "continue within seconds when there is space";
+      "space: delete other files, or fanmill results 7, or fanmill cancel 7 and prune it. Nothing "
+      "is lost: tasks continue when there is space";
   EXPECT_THAT(rig.ledger().TakeNotices(),
               ElementsAre(HasSubstr("results use 2 MiB in /data/sink"),
                           AllOf(StartsWith(full), HasSubstr("workers keep their new results"))));
@@ -158,7 +159,7 @@ TEST(Room, IsSaidToBeFreedByPruneIfAnEndedBatchUsesIt) {  // R65
   EXPECT_THAT(
       rig.ledger().TakeNotices(),
       Contains(HasSubstr("Batch 2 uses 4 MiB, batch 1 2 MiB. To free space: delete other files, or "
-                         "fanmill prune 1.")));
+                         "fanmill results 2, or fanmill prune 1.")));
 }
 
 TEST(Room, IsMadeForAStartedBatchThoughNothingIsHandedOutThatCouldAskForIt) {  // R65 R68
@@ -166,6 +167,7 @@ TEST(Room, IsMadeForAStartedBatchThoughNothingIsHandedOutThatCouldAskForIt) {  /
   rig.Join();
   GiveRoom(rig, kAll);
   RunBatch(rig, 1, 5000);
+  ReadBatch(rig, 1);
   GiveRoom(rig, 0);
   rig.Sent();
   rig.Say(Channel::kFacts, Facts(About(2)), 1);
@@ -177,39 +179,20 @@ TEST(Room, IsMadeForAStartedBatchThoughNothingIsHandedOutThatCouldAskForIt) {  /
   EXPECT_THAT(rig.Sent(), ElementsAre("forget 1", HasSubstr("room_bytes: 10")));
 }
 
-TEST(Room, ComesBackWhenThatBatchIsCancelled) {  // R65 R68
-  Rig rig;                                       // without a limit
-  rig.Join();
-  GiveRoom(rig, kAll);
-  SayOks(rig, 7, 2, 10'000);
-  GiveRoom(rig, 0);
-  pb::BatchFacts cancelled = About(7);
-  cancelled.set_cancelled(true);
-  rig.Say(Channel::kFacts, Facts(cancelled), 1);
-  rig.Sync();
-  rig.Sent();
-  SayOks(rig, 8, 2);
-  EXPECT_THAT(rig.Sent(), ElementsAre("forget 7"));
-  EXPECT_EQ(rig.rows().back().batch, 8u);
-  EXPECT_TRUE(rig.Summary(7).cancelled());
-}
-
-TEST(Room, IsNotTakenFromAHaltedBatch) {  // R68
-  Rig rig;
-  rig.Join();
-  GiveRoom(rig, kAll);
-  SayOks(rig, 7, 2, 10'000);
-  GiveRoom(rig, 0);
-  pb::BatchFacts halted = About(7);
-  halted.set_cancelled(true);
-  halted.set_halted(true);
-  rig.Say(Channel::kFacts, Facts(halted), 1);
-  rig.Sync();
-  rig.Sent();
-  SayOks(rig, 8, 2);
-  EXPECT_THAT(rig.Sent(), Not(Contains("forget 7")));
-  EXPECT_TRUE(rig.Summary(7).cancelled());
-  EXPECT_TRUE(rig.Summary(7).halted());
+TEST(Room, IsNotTakenFromACancelledOrHaltedBatch) {  // R68
+  for (const bool is_halted : {false, true}) {
+    Rig rig(Limited());
+    rig.Join();
+    GiveRoom(rig, kAll);
+    SayOks(rig, 7, 2, 10'000);
+    GiveRoom(rig, 0);
+    CancelBatch(rig, 7, is_halted);
+    rig.Sent();
+    SayOks(rig, 8, 2);
+    EXPECT_THAT(rig.Sent(), Not(Contains("forget 7")));
+    EXPECT_TRUE(rig.Summary(7).cancelled());
+    EXPECT_EQ(rig.Summary(7).halted(), is_halted);
+  }
 }
 
 TEST(Room, ForAFurtherBatchIsMadeByLettingGoOfTheOldestEndThatIsNotListed) {  // R68, at the limit
@@ -229,6 +212,11 @@ TEST(Room, ForAFurtherBatchIsMadeByLettingGoOfTheOldestEndThatIsNotListed) {  //
   EXPECT_THAT(rig.ledger().TakeNotices(), ElementsAre(HasSubstr("the sink already has 3 batches")));
   rig.state().mutable_batches()->DeleteSubrange(1, 1);  // batch 2
   rig.SayState();
+  rig.Say(Channel::kFacts, Facts(Sealed(2, 4)), 1);
+  EXPECT_THAT(rig.Sent(), ElementsAre(AllOf(HasSubstr("lack_room: 4"), HasSubstr("fanmill prune"))))
+      << "batch 2 is unread";
+  ReadBatch(rig, 2);
+  rig.Sent();
   SayOks(rig, 4, 2);
   EXPECT_THAT(rig.Sent(), ElementsAre("forget 2", HasSubstr("forget 0 "))) << "its end's row too";
   EXPECT_EQ(rig.Count("ends_let_go"), 1u);
@@ -241,6 +229,7 @@ TEST(Room, ForAFurtherBatchIsMadeByLettingGoOfTheOldestEndThatIsNotListed) {  //
 
 void RunAndUnlist(Rig& rig, uint32_t batch) {
   RunBatch(rig, batch);
+  ReadBatch(rig, batch);
   rig.state().set_batches_through(batch);
   rig.Heartbeat();
   rig.SayState();
@@ -260,6 +249,7 @@ TEST(Room, ARestartAtTheLimitKnowsTheSameBatches) {  // R68, R106
       rig.Restart();
       for (uint32_t batch = 1; batch <= newest; ++batch)
         ASSERT_EQ(rig.Summary(batch).ok(), batch + 3 > newest ? 2u : 0u) << "batch " << batch;
+      for (uint32_t batch = newest - 2; batch <= newest; ++batch) ReadBatch(rig, batch);
       for (int beat = 0; beat < 12; ++beat) rig.Heartbeat();  // Readers have time to return.
     }
     const auto has_no_batch = [](const JournalRow& row) {
@@ -301,6 +291,7 @@ TEST(Room, ComesBackWhenTheControllerHasEndedThatBatchWithoutItsVentilator) {  /
   EXPECT_EQ(rig.Count("R69"), 1u);
   EXPECT_TRUE(rig.Summary(7).cancelled());
   EXPECT_EQ(rig.Summary(7).ok(), 2u);
+  ReadBatch(rig, 7);
   rig.Sent();
   SayOks(rig, 8, 2);
   EXPECT_THAT(rig.Sent(), ElementsAre("forget 7"));

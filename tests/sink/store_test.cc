@@ -247,6 +247,8 @@ TEST_F(LimitedStoreTest, DeletesTheCacheThenTheFilesForARetryThenResults) {  // 
   Keep(1, pb::Hold::OF_TASK, "c", 1);
   Keep(1, pb::Hold::OF_TASK, "d", 0);
   RunWithFailure(1);
+  ReadBatch(rig_, 1);
+  Deliver(1);
   for (const char* left : {"abc", "ab", "a", "a"}) {
     EXPECT_EQ(rig_.Count("R68"), Stored() == "a" ? 1u : 0u);
     NeedRoom();
@@ -306,9 +308,29 @@ TEST_F(LimitedStoreTest, CountsSharedFilesForTheBatchThatIsLeft) {  // R180
     RunBatch(rig_, batch);
   }
   EXPECT_EQ(Prune(2), 1u);
+  ReadBatch(rig_, 1);
+  Deliver(1);
   NeedRoom();
   EXPECT_EQ(Stored(), "");
   EXPECT_EQ(rig_.Count("R65"), 0u);
+}
+
+TEST_F(LimitedStoreTest, KeepsACancelledBatchThatWasReadWhileItHasASnapshot) {  // R68
+  SayOks(rig_, 1, 1, 5000);
+  CancelBatch(rig_, 1);
+  ReadBatch(rig_, 1);
+  pb::StoreRequest request;
+  pb::Hold& hold = *request.add_holds();
+  hold.set_kind(pb::Hold::RETURNED);
+  hold.set_task(1);
+  hold.set_completes(true);
+  hold.mutable_snapshot()->set_kind(pb::Snapshot::OUTPUT);
+  hold.mutable_snapshot()->set_chunk(kChunk);
+  hold.mutable_snapshot()->set_is_stopped(true);
+  hold.mutable_snapshot()->mutable_out()->add_parts();
+  Ask(1, request);
+  NeedRoom();
+  EXPECT_EQ(rig_.Count("forgotten_batches"), 0u);
 }
 
 TEST_F(StoreTest, DeletesDeliveredFilesOfALiveBatchForSpaceButKeepsTheirList) {  // R187

@@ -250,8 +250,9 @@ TEST(VerifyBesideTheCluster, SaysWhatWasForgotten) {
     const std::string batch =
         Submit(cluster, {"--array", "1-200", "--shell", "--", ": {}; head -c 60000 /dev/zero"});
     EXPECT_EQ(cluster.Fanmill({"wait", batch}).exit_code, 0);
+    return batch;
   };
-  fill();
+  EXPECT_EQ(cluster.Fanmill({"results", fill()}).exit_code, 0);
   fill();  // 24 MB where 16 are kept
   const Finished told = Verify(cluster, state, {});
   EXPECT_EQ(told.exit_code, 0) << told.out << told.err;
