@@ -19,8 +19,9 @@
 #include "cli/base/software.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
-#include "lib/files/content.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
+#include "lib/files/remote.h"
 #include "lib/flags/checks.h"
 #include "lib/flags/option_text.h"
 
@@ -76,6 +77,28 @@ absl::Status CheckPath(const char* option, const std::string& word, const v1::Sp
   return clean.ok() ? clean : OfOption(option, std::string(clean.message()));
 }
 
+// A folder that exists here also exists when the task starts.
+absl::Status MarkFolders(const v1::Spec& spec,
+                         google::protobuf::RepeatedPtrField<std::string>& patterns) {
+  for (std::string& pattern : patterns) {
+    RETURN_IF_ERROR(RefuseUrl("--return", pattern));
+    std::error_code error;
+    const RemoteFolder* const top = RemoteFolderOfPattern(spec.files().remote(), pattern);
+    const bool is_folder = std::filesystem::is_directory(JoinPath(spec.cwd(), pattern), error) ||
+                           (top != nullptr && top->path() == CleanPath(pattern).value_or(""));
+    if (is_folder && !pattern.ends_with('/')) pattern += '/';
+  }
+  return absl::OkStatus();
+}
+
+// Fanmill writes to a bucket only on request. R184
+void ReturnAll(v1::Files& files) {
+  files.add_returned(".");
+  files.set_returns_all(true);
+  for (const RemoteFolder& folder : files.remote().folders())
+    files.add_return_excluded(absl::StrCat("./", WithEscapes(folder.path()), "/"));
+}
+
 }  // namespace
 
 void FileOptions::AddTo(CommandSpec& app) {
@@ -90,6 +113,7 @@ void FileOptions::AddTo(CommandSpec& app) {
   app.AddOption("--return", returned,
                 "copy files back after a task has succeeded. PATTERN may have placeholders, *, ?, "
                 "[] and **. A folder, such as '.', stands for its new and changed files")
+      ->Default("with --send, all new and changed files")
       ->Check(NotEmpty)
       ->ValueName("PATTERN");
   app.AddOption("--return-failed", returned_failed,
@@ -102,9 +126,9 @@ void FileOptions::AddTo(CommandSpec& app) {
                 "only if a pattern names it")
       ->Check(NotEmpty)
       ->ValueName("GLOB");
-  app.AddFlag(
-      "--scratch", scratch,
-      "run each task in a private folder, with a private TMPDIR; --send and --return imply it");
+  app.AddFlag("--scratch", scratch,
+              "run each task in a private folder, with a private TMPDIR, and delete the files that "
+              "--return does not name");
   app.AddOption("--exclude", excluded,
                 "leave matching files out of sent folders, as each line of .fanmillignore does")
       ->Check(NotEmpty)
@@ -132,38 +156,50 @@ absl::Status FileOptions::WriteTo(v1::Spec& spec) const {
   }
   const bool returns =
       !returned.empty() || !returned_with_value_.empty() || !returned_failed.empty();
-  if (!returns && !return_excluded.empty()) {
+  const bool has_files = !paths.empty() || !remote.empty() || spec.files().has_checkpoints();
+  if (!return_excluded.empty() && !returns && !spec.files().has_checkpoints() &&
+      (scratch || !has_files)) {
     return OfOption("--return-exclude", "it needs --return or --return-failed");
   }
-  if (paths.empty() && !returns && !scratch && remote.empty()) return absl::OkStatus();
+  if (!has_files && !returns && !scratch) return absl::OkStatus();
   if (!HasCommand(spec.handler())) {
     return absl::InvalidArgumentError("--send, --return and --scratch need COMMAND, not --handler");
   }
   v1::Files& files = *spec.mutable_files();
   files.set_scratch(true);
+  files.set_discards(scratch);
   if (!remote.empty()) {
-    absl::Status opened = AddRemoteOptions(remote, *files.mutable_remote());
-    if (opened.ok()) opened = OpenRemotes(spec.cwd(), *files.mutable_remote());
-    if (!opened.ok()) return opened;
+    RETURN_IF_ERROR(AddRemoteOptions(remote, *files.mutable_remote()));
+    RETURN_IF_ERROR(OpenRemotes(spec.cwd(), *files.mutable_remote()));
   }
   files.mutable_sent()->Assign(paths.begin(), paths.end());
   files.mutable_excluded()->Assign(excluded.begin(), excluded.end());
   ExcludeSoftware(spec);
   files.mutable_return_excluded()->Assign(return_excluded.begin(), return_excluded.end());
-  for (const auto* patterns : {&returned, &returned_with_value_, &returned_failed}) {
-    auto* const list =
-        patterns == &returned_failed ? files.mutable_returned_failed() : files.mutable_returned();
-    for (const std::string& pattern : *patterns) {
-      // A folder that exists here also exists when the task starts.
-      std::error_code error;
-      const RemoteFolder* const top = RemoteFolderOfPattern(files.remote(), pattern);
-      const bool is_folder = std::filesystem::is_directory(JoinPath(spec.cwd(), pattern), error) ||
-                             (top != nullptr && top->path() == CleanPath(pattern).value_or(""));
-      if (absl::Status local = RefuseUrl("--return", pattern); !local.ok()) return local;
-      *list->Add() = is_folder ? pattern + "/" : pattern;
-    }
+  files.mutable_returned()->Assign(returned.begin(), returned.end());
+  files.mutable_returned()->Add(returned_with_value_.begin(), returned_with_value_.end());
+  files.mutable_returned_failed()->Assign(returned_failed.begin(), returned_failed.end());
+  RETURN_IF_ERROR(MarkFolders(spec, *files.mutable_returned()));
+  RETURN_IF_ERROR(MarkFolders(spec, *files.mutable_returned_failed()));
+  if (files.has_checkpoints())
+    RETURN_IF_ERROR(MarkFolders(spec, *files.mutable_checkpoints()->mutable_paths()));
+  for (const std::string& pattern : files.checkpoints().paths()) {
+    const std::string why = WhyCheckpointIsRemote(files.remote(), pattern);
+    if (!why.empty()) return OfOption("--checkpoint", why);
   }
+  if (files.returned().empty() && !scratch) ReturnAll(files);
   return paths.empty() ? absl::OkStatus() : ReadIgnoreFile(spec.cwd(), files);
+}
+
+std::string WhyCheckpointIsRemote(const v1::Remotes& remotes, const std::string& pattern) {
+  for (const RemoteFolder& folder : remotes.folders()) {
+    if (RemoteFolderOfPattern(remotes, pattern) != &folder &&
+        !PatternCovers(pattern, folder.path()))
+      continue;
+    return absl::StrCat(PathText(pattern), " overlaps the remote folder ", PathText(folder.path()),
+                        ", but a bucket cannot hold a checkpoint; name a path outside that folder");
+  }
+  return "";
 }
 
 absl::StatusOr<std::vector<std::string>> TakeCommonPaths(v1::Spec& spec) {
@@ -180,9 +216,8 @@ absl::StatusOr<std::vector<std::string>> TakeCommonPaths(v1::Spec& spec) {
   for (const std::string& pattern : spec.files().returned_failed()) {
     if (absl::Status fits = CheckPath("--return-failed", pattern, spec); !fits.ok()) return fits;
   }
-  if (IsTool(spec.handler()) && (!spec.files().sent().empty() || ReturnsFiles(spec))) {
-    return absl::InvalidArgumentError(
-        "a tool takes neither --return nor a placeholder in --send; pass its data as values");
+  for (const std::string& pattern : spec.files().checkpoints().paths()) {
+    if (absl::Status fits = CheckPath("--checkpoint", pattern, spec); !fits.ok()) return fits;
   }
   const std::vector<std::string> words = WordsOfCommand(spec);
   const std::string program = words.empty() ? "" : ProgramToSend(words[0], spec);

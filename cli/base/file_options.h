@@ -26,13 +26,16 @@ class FileOptions {
   // Adds the names of GNU parallel that need placeholders. REQUIRES: AddTo has been called.
   void AddForeignNamesTo(CommandSpec& app);
 
-  // Writes all paths to the spec, the common ones too. REQUIRES: it has its handler and directory.
+  // Writes all paths to the spec, the common ones too. REQUIRES: it has its handler and its terms.
   absl::Status WriteTo(v1::Spec& spec) const;
 
  private:
   bool sends_value_ = false;                      // --transfer
   std::vector<std::string> returned_with_value_;  // --trc
 };
+
+// Returns an error text if the checkpoint's pattern reaches into a remote folder, or else "".
+std::string WhyCheckpointIsRemote(const v1::Remotes& remotes, const std::string& pattern);
 
 // Checks the paths, takes those without a placeholder out of the spec, and returns them together
 // with the program. REQUIRES: the spec has the names of the values.

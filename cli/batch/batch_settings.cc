@@ -28,20 +28,38 @@ std::string SubmittedText(const pb::BatchProgress& batch) {
 }
 
 // Placeholders stay without quotes, as users type them.
+std::string TypedWord(const std::string& word) {
+  std::string rest = word;
+  std::erase_if(rest, [](char c) { return c == '{' || c == '}' || c == '#' || c == '%'; });
+  const bool is_plain = !word.empty() && word[0] != '#' && word.find(',') == word.npos &&
+                        (rest.empty() || ShellQuote(rest) == rest);
+  return is_plain ? word : ShellQuote(word);
+}
+
 std::string TypedCommand(const pb::Spec& spec) {
   std::vector<std::string> words;
   if (spec.shell()) words.emplace_back("--shell");
-  for (const std::string& word : spec.argv()) {
-    std::string rest = word;
-    std::erase_if(rest, [](char c) { return c == '{' || c == '}' || c == '#' || c == '%'; });
-    const bool is_plain = !word.empty() && word[0] != '#' && word.find(',') == word.npos &&
-                          (rest.empty() || ShellQuote(rest) == rest);
-    words.push_back(is_plain ? word : ShellQuote(word));
-  }
+  for (const std::string& word : spec.argv()) words.push_back(TypedWord(word));
   return absl::StrJoin(words, " ");
 }
 
 bool IsLimit(const client::Term& term) { return term.line == client::Term::Line::kLimits; }
+
+std::string TypedFiles(const pb::Spec& spec) {
+  const pb::Files& files = spec.files();
+  std::vector<std::string> words;
+  for (const auto& [option, paths] : {std::pair("--send", &files.common_paths()),
+                                      {"--send", &files.sent()},
+                                      {"--return", &files.returned()},
+                                      {"--return-failed", &files.returned_failed()}}) {
+    for (const std::string& path : *paths) words.insert(words.end(), {option, TypedWord(path)});
+  }
+  if (files.discards()) words.emplace_back("--scratch");
+  words.push_back(client::TypedTerms(
+      spec, [](const client::Term& term) { return term.line == client::Term::Line::kFiles; }));
+  std::erase(words, "");
+  return absl::StrJoin(words, " ");
+}
 
 }  // namespace
 
@@ -59,6 +77,7 @@ std::vector<std::string> SettingsLines(const pb::BatchProgress& batch, const pb:
   add("software:", spec.software().folder());
   add("container:", spec.software().image());
   for (const std::string& path : spec.software().mounts()) add("mount:", path);
+  if (spec.group() == 0) add("files:", TypedFiles(spec));  // A stage's patterns are internal.
   if (!spec.handler().empty()) add("limits:", client::TypedTerms(spec, IsLimit));
   return lines;
 }

@@ -28,6 +28,7 @@
 #include "cli/batch/fresh_inputs.h"
 #include "cli/batch/send_batch.h"
 #include "cli/fleet/outlast_outage.h"
+#include "cli/input/dry_run.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/directory_writer.h"
 #include "lib/client/own_secrets.h"
@@ -132,6 +133,7 @@ absl::StatusOr<pb::Spec> ExecSpec(const ExecOptions& options,
 absl::Status PrepareExec(const CommandLine& line, const ExecOptions& options,
                          const std::string& payload, pb::Spec& spec) {
   if (!options.batch.sharing.HasOrder()) return absl::OkStatus();
+  const pb::Spec before = spec;
   if (absl::Status written = options.batch.files.WriteTo(spec); !written.ok()) return written;
   std::vector<std::string> paths = options.batch.files.sent;
   if (options.files.script) {
@@ -152,6 +154,7 @@ absl::Status PrepareExec(const CommandLine& line, const ExecOptions& options,
   fresh.Update(check->CheckSoftware(spec));
   if (const std::string notice = check->Notice(spec); fresh.ok() && !notice.empty()) Say(notice);
   spec.clear_files();  // ReadExecFiles writes them.
+  if (before.has_files()) *spec.mutable_files() = before.files();
   return fresh;
 }
 
@@ -177,7 +180,8 @@ int Exec(const CommandLine& line, const ExecOptions& options) {
   absl::StatusOr<pb::Spec> spec = ExecSpec(options, line.command);
   if (!spec.ok()) return ExecFailed(spec.status());
   if (options.batch.dry_run) {
-    return PrintOut(ShellQuote(line.command) + "\n") == kExitOk ? kExitOk : kExitExecFailed;
+    const std::string lines = CheckpointLine(*spec) + ShellQuote(line.command) + "\n";
+    return PrintOut(lines) == kExitOk ? kExitOk : kExitExecFailed;
   }
   const absl::Status prepared = PrepareExec(line, options, *payload, *spec);
   if (!prepared.ok()) return ExecFailed(prepared);
@@ -228,6 +232,9 @@ void AddExec(CommandSpec& app, CommandLine& line) {
       "copy files back after the command has succeeded. PATTERN may have *, ?, [] and **. A "
       "folder, "
       "such as '.', stands for its new and changed files";
+  exec->FindOption("--checkpoint")->text =
+      "save these files while the command runs, and give them to its next attempt on any host. "
+      "PATH is a pattern, as in --return; the files also return";
   exec->FindOption("--dry-run")->text = "print the command, and run nothing";
   exec->FindOption("--timeout")->text = "stop an attempt that takes longer, such as 30s or 10m";
   exec->FindOption("--name")->Default("the command");

@@ -35,6 +35,10 @@ absl::StatusOr<std::string> ReadWholeStdin() {
   return absl::InvalidArgumentError("--stdin takes at most 1 GiB; send a larger file with --send");
 }
 
+void EscapeBraces(std::string& pattern) {
+  absl::StrReplaceAll({{"{", "\\{"}, {"}", "\\}"}}, &pattern);
+}
+
 // An open pipe counts, because its producer may write later. It reads nothing, because the data
 // may belong to a loop of the caller.
 bool MayStdinHaveData() {
@@ -73,10 +77,11 @@ void ExecFileOptions::AddTo(CommandSpec& app) {
 
 absl::StatusOr<ExecFiles> ReadExecFiles(const ExecFileOptions& options, FileOptions paths,
                                         std::vector<std::string>& words, pb::Spec& spec) {
-  for (auto* patterns : {&paths.returned, &paths.returned_failed, &paths.return_excluded}) {
-    for (std::string& pattern : *patterns) {
-      pattern = absl::StrReplaceAll(pattern, {{"{", "\\{"}, {"}", "\\}"}});
-    }
+  for (auto* patterns : {&paths.returned, &paths.returned_failed, &paths.return_excluded})
+    std::ranges::for_each(*patterns, EscapeBraces);
+  if (spec.files().has_checkpoints()) {
+    std::ranges::for_each(*spec.mutable_files()->mutable_checkpoints()->mutable_paths(),
+                          EscapeBraces);
   }
   if (absl::Status written = paths.WriteTo(spec); !written.ok()) return written;
   std::vector<std::string> common;

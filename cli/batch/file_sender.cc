@@ -183,6 +183,7 @@ absl::Status FileSender::AddAgain(Task task, const std::string& attachment, bool
 absl::Status FileSender::AddHashed(Task task, const absl::StatusOr<pb::Content>& list,
                                    Parcel files) {
   Waiting waiting{std::move(task), {}, std::move(files)};
+  waiting.attachment.set_lineage(waiting.task.lineage);
   if (!list.ok()) waiting.Refuse(list.status());
   if (list.ok() && list->size() > 0) *waiting.attachment.mutable_files() = *list;
   return Enqueue(std::move(waiting));

@@ -35,6 +35,7 @@ class FileSender {
     std::optional<Duration> cost = {};
     uint64_t number = 0;  // as users see it
     std::optional<std::string> block = {};
+    std::string lineage = {};  // for AddHashed. R294
   };
 
   // The arguments outlive it. Senders that work at the same time share their `turns`.

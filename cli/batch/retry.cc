@@ -243,6 +243,11 @@ absl::Status ReplaceSettings(BatchOptions settings, pb::Spec& spec) {
   if (!HasCommand(spec.handler())) {
     if (absl::Status fits = CheckHandlerWith(settings, {}); !fits.ok()) return fits;
   }
+  if (settings.terms.contains("--checkpoint")) {
+    return absl::InvalidArgumentError(
+        "--checkpoint: a retry has the checkpoints of the old batch; remove the option, or submit "
+        "the command again");
+  }
   spec.clear_hold();
   if (settings.terms.contains("--name")) spec.clear_name();  // The new one may be empty.
   const pb::Spec before = spec;
@@ -475,6 +480,7 @@ void AddRetry(CommandSpec& app, CommandLine& line) {
     retry->options[i]->default_text.clear();
     retry->options[i]->needed.clear();
   }
+  retry->FindOption("--checkpoint")->Group(kUnlisted);
   retry->option_group = kInputOptions;
   retry->AddFlag("--cancelled", options->cancelled,
                  "repeat the failed tasks, and also those that a cancel or --halt left undone");

@@ -7,6 +7,7 @@
 #include "cli/base/input_files.h"
 #include "cli/base/software.h"
 #include "cli/base/stdout.h"
+#include "lib/client/batch_terms.h"
 #include "lib/client/value_reader.h"
 #include "lib/command/template.h"
 #include "lib/core/count_text.h"
@@ -50,13 +51,13 @@ std::string OwnFileLines(const pb::Spec& spec, std::string_view payload, uint64_
   std::string lines = list.ok()
                           ? FileLines("#   sends ", *list)
                           : absl::StrCat("#   does not start: ", list.status().message(), "\n");
-  for (const std::string& pattern : ExpandPaths(spec.files().returned(), recipe, payload, number,
-                                                ValuesAre::kLiteralInPatterns)) {
-    absl::StrAppend(&lines, "#   returns ", PathText(pattern), "\n");
-  }
-  for (const std::string& pattern : ExpandPaths(spec.files().returned_failed(), recipe, payload,
-                                                number, ValuesAre::kLiteralInPatterns)) {
-    absl::StrAppend(&lines, "#   returns after a failure ", PathText(pattern), "\n");
+  for (const auto& [verb, patterns] : {std::pair("returns", &spec.files().returned()),
+                                       {"returns after a failure", &spec.files().returned_failed()},
+                                       {"resumes from", &spec.files().checkpoints().paths()}}) {
+    for (const std::string& pattern :
+         ExpandPaths(*patterns, recipe, payload, number, ValuesAre::kLiteralInPatterns)) {
+      absl::StrAppend(&lines, "#   ", verb, " ", PathText(pattern), "\n");
+    }
   }
   return lines;
 }
@@ -64,8 +65,8 @@ std::string OwnFileLines(const pb::Spec& spec, std::string_view payload, uint64_
 absl::Status PrintCommands(TaskSource& source, const pb::Spec& spec) {
   const Template command(RecipeOf(spec));
   const auto line_of = [&](std::string_view payload, uint64_t number) {
-    if (IsTool(spec.handler())) return std::string(payload) + "\n";
-    return command.CommandLine(payload, number) + "\n" + OwnFileLines(spec, payload, number);
+    return (IsTool(spec.handler()) ? std::string(payload) : command.CommandLine(payload, number)) +
+           "\n" + OwnFileLines(spec, payload, number);
   };
   TaskSource::Task task;
   for (uint64_t number = 1; SignalSeen() == 0;) {
@@ -89,9 +90,16 @@ int DryRun(TaskSource& source, pb::Spec spec) {
         WriteStdout(absl::StrCat(spec.software().image().empty() ? "# software: " : "# container: ",
                                  PathText(SoftwareOf(spec)), "\n"));
   }
+  if (printed.ok()) printed = WriteStdout(CheckpointLine(spec));
   if (printed.ok()) printed = PrintCommands(source, spec);
   if (absl::IsAborted(printed)) return kExitSignalBase + SIGPIPE;  // as quietly as any filter
   return printed.ok() ? kExitOk : Complain(printed);
+}
+
+std::string CheckpointLine(const pb::Spec& spec) {
+  const std::string options = client::TypedTerms(
+      spec, [](const client::Term& term) { return term.line == client::Term::Line::kFiles; });
+  return options.empty() ? "" : absl::StrCat("# ", options, "\n");
 }
 
 }  // namespace fanmill::cli

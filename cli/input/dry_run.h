@@ -9,6 +9,9 @@ namespace fanmill::cli {
 // Prints the command of each task on a line of stdout, as a shell reads it. Returns the exit code.
 int DryRun(TaskSource& source, pb::Spec spec);
 
+// Returns a comment line with the options of the checkpoint, or "".
+std::string CheckpointLine(const pb::Spec& spec);
+
 }  // namespace fanmill::cli
 
 #endif  // FANMILL_CLI_INPUT_DRY_RUN_H_

@@ -175,7 +175,8 @@ std::vector<std::string> NamesInCommand(const pb::Spec& spec,
                                         const std::vector<std::string>& known) {
   std::vector<std::string> names;
   for (const auto* words : {&spec.argv(), &spec.files().sent(), &spec.files().returned(),
-                            &spec.files().returned_failed(), &spec.files().return_excluded()}) {
+                            &spec.files().returned_failed(), &spec.files().return_excluded(),
+                            &spec.files().checkpoints().paths()}) {
     for (const std::string& word : *words) {
       for (const std::string& name : NamesIn(word, known)) {
         if (std::ranges::find(names, name) == names.end()) names.push_back(name);

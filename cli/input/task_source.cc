@@ -83,6 +83,8 @@ absl::Status MatchNames(const BatchOptions& options, InputRules rules, Recipe& r
        {&files.sent, &files.returned, &files.returned_failed, &files.return_excluded}) {
     words.insert(words.end(), paths->begin(), paths->end());
   }
+  if (const auto saved = options.terms.find("--checkpoint"); saved != options.terms.end())
+    words.insert(words.end(), saved->second.begin(), saved->second.end());
   const std::vector<std::string> written = recipe.names;
   AcceptLookAlikes(words, recipe.names);
   if (rules >= InputRules::kThird && (options.csv || !options.colsep.empty())) {

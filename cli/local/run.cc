@@ -62,6 +62,7 @@ RunFacts FactsOf(const CommandLine& line, const RunOptions& options) {
   facts.began_s = std::time(nullptr);
   facts.durability = line.Names("--state") ? Durability::kFull : Durability::kOs;
   facts.token = client::BatchToken::New();
+  facts.lineage = RandomId();
   if (!options.batch.file.empty()) facts.file = FileFacts::Of(options.batch.file);
   facts.implies_csv = ImpliesCsv(options.batch);
   NoteEnvironment(facts);

@@ -130,6 +130,7 @@ absl::Status RunFacts::Write(const std::string& to) const {
   json["began_s"] = began_s;
   json["durability"] = durability == Durability::kFull ? "full" : "os";
   json["token"] = {absl::StrFormat("%x", token.high), absl::StrFormat("%x", token.low)};
+  json["lineage"] = absl::StrFormat("%x", lineage);
   json["round"] = round;
   json["packed"] = packed;
   json["names"] = ToJson(names);
@@ -172,6 +173,7 @@ absl::StatusOr<RunFacts> RunFacts::Read(const std::string& from) {
     facts.began_s = json.at("began_s");
     facts.durability = json.at("durability") == "full" ? Durability::kFull : Durability::kOs;
     facts.token = {HexFromJson(json.at("token").at(0)), HexFromJson(json.at("token").at(1))};
+    if (json.contains("lineage")) facts.lineage = HexFromJson(json.at("lineage"));
     facts.round = json.at("round");
     facts.packed = json.at("packed");
     facts.names = ListFromJson(json.at("names"));

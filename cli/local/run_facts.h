@@ -38,6 +38,7 @@ struct RunFacts {
   int64_t began_s = 0;             // since 1970
   Durability durability = Durability::kOs;
   client::BatchToken token;  // of its batch
+  uint64_t lineage = 0;      // of its checkpoints, in all rounds. R294
   uint32_t round = 1;        // above 1: the tasks that failed in the round before, again
   bool packed = false;       // of its batch's spec, as the input made it
   std::vector<std::string> names;

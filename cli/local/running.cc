@@ -101,6 +101,8 @@ absl::Status Running::LookAtInput() {
         "one, or choose one with --cwd");
   }
   spec_ = *std::move(spec);
+  if (spec_.files().has_checkpoints())
+    spec_.mutable_files()->mutable_checkpoints()->set_lineage(order_.facts.lineage);
   halt_ = spec_.halt();
   spec_.clear_halt();         // Tally halts the worker instead, so that the batch can be resumed.
   spec_.clear_max_running();  // The worker has no slots for more tasks.

@@ -177,11 +177,11 @@ std::string MissingFolder(const TaskToExplain& task) {
   if (!std::filesystem::exists(JoinPath(spec.cwd(), has_program ? words[0] : "."), error))
     return "";
   const std::string sends = SendOptions(WordsToSend(task), spec);
-  const bool returns = !IsTool(spec.handler()) && !spec.files().has_blocks();
-  if (sends.empty() &&
-      (!returns || (spec.has_software() && !has_program) || PodLacksDirectory(task.result)))
+  if (!sends.empty()) return aim + "add:" + sends;
+  if (IsTool(spec.handler()) || spec.files().has_blocks() ||
+      (spec.has_software() && !has_program) || PodLacksDirectory(task.result))
     return "to run the tasks in a folder that is deleted afterwards, add: --scratch";
-  return aim + "add:" + sends + (returns ? " --return ." : " --scratch");
+  return aim + "add: --return .";
 }
 
 // Both the command and the error name the file, but the batch neither sends nor returns it.

@@ -140,6 +140,11 @@ struct Job {
 
   // The tasks get the variables of their workers instead of those of this program.
   bool clean_env = false;
+
+  // Patterns of the files that a task passes on to its next attempt, on any host. The task then
+  // runs in a private folder, which has `files`. Its host keeps the files that it has written.
+  std::vector<std::string> checkpoint = {};
+  std::chrono::milliseconds checkpoint_every{0};  // between two uploads; 0: a minute
 };
 
 // The end of one task.

@@ -63,6 +63,7 @@ void CheckEnvironment(const Job& job) {
                                 "' in Job::env (expected NAME=VALUE)"));
     }
   }
+  for (const std::string& pattern : job.checkpoint) RefuseNul(pattern);
   RefuseNul(job.cwd);
   RefuseNul(job.software);
   RefuseNul(job.container);
@@ -91,6 +92,8 @@ BatchTerms TermsOf(const Job& job) {
                       {"--retry-on", Typed(job.retry_on)},
                       {"--retry-delay", Typed(job.retry_delay)},
                       {"--no-rerun", Typed(job.no_rerun)},
+                      {"--checkpoint", job.checkpoint},
+                      {"--checkpoint-every", Typed(job.checkpoint_every.count(), "ms")},
                       {"--halt", Typed(job.halt)},
                       {"--hold", Typed(job.hold)},
                       {"--min-workers", Typed(job.min_workers)},
@@ -125,6 +128,9 @@ void SetTerms(const Job& job, pb::Spec& spec) {
     }
   }
   OrThrow(WriteTerms(terms, spec, FieldOfJob));
+  // The library writes no files, so they would only fill the sink.
+  if (spec.files().has_checkpoints())
+    spec.mutable_files()->mutable_checkpoints()->set_stays_behind(true);
   if (job.handler.empty() && spec.cwd().empty()) {
     ThrowInvalid("the current directory no longer exists; set Job::cwd to an absolute path");
   }

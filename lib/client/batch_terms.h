@@ -28,6 +28,7 @@ struct Term {
   // The term's line in `fanmill status`.
   enum class Line {
     kLimits,
+    kFiles,
     kOptions,  // Lists show it too. REQUIRES: SharingOptionsText finds the term in a BatchProgress.
     kOwn,
   };

@@ -121,6 +121,7 @@ class OutputsOfBatch {
   absl::Status AddUnlisted(const RangeSet& tasks) {
     ValueReader values(cluster_, batch_);
     std::set<std::string> patterns;
+    if (spec_.files().returns_all()) return absl::OkStatus();  // It would match every file.
     for (const auto& [begin, end] : tasks.ranges()) {
       for (uint64_t task = begin; task < std::min(end, kTasksExpandedMax); ++task) {
         values.SkipTo(task);
@@ -161,19 +162,24 @@ class OutputsOfBatch {
 
   void AddTask(const std::string& payload, uint64_t number) {
     const pb::Files& files = spec_.files();
-    for (const auto* patterns : {&files.returned(), &files.returned_failed()}) {
+    for (const auto* patterns :
+         {&files.returned(), &files.returned_failed(), &files.checkpoints().paths()}) {
+      if (patterns == &files.returned() && files.returns_all()) continue;
       for (const std::string& pattern :
            ExpandPaths(*patterns, recipe_, payload, number, ValuesAre::kLiteralInPatterns)) {
         AddPattern(pattern);
       }
     }
-    if (files.scratch() && !returns_all_) return;
+    // Many batches without --return only print, so only a visible write justifies a refusal.
+    if (files.returns_all()) outputs_.may_return.insert(batch_);
+    const bool returns_written = returns_all_ || files.returns_all();
+    if (files.scratch() && !returns_written) return;
     if (recipe_.is_tool) return;
     for (const NamedWord& word : NamedWords(command_.Expand(payload, number, 1).argv)) {
       if (word.text.starts_with("--return-to")) outputs_.has_fetch = true;
       if (returns_all_ && words_.insert(word.text).second) AddNamed(word.text);
       if (!word.is_written || word.text.starts_with("/dev/")) continue;
-      Keep(word.text, "", returns_all_ ? OutputKind::kReturned : OutputKind::kWritten);
+      Keep(word.text, "", returns_written ? OutputKind::kReturned : OutputKind::kWritten);
     }
   }
 

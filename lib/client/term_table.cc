@@ -81,10 +81,10 @@ std::string TypedOn(const pb::Spec& spec) {
 
 std::string TypedPath(const std::string& path) { return Printable(ShellQuote(path), PATH_MAX); }
 
-std::string TypedMounts(const pb::Spec& spec) {
+std::string TypedPaths(const google::protobuf::RepeatedPtrField<std::string>& paths,
+                       const char* between) {
   return absl::StrJoin(
-      spec.software().mounts(), " --mount ",
-      [](std::string* text, const std::string& path) { *text += TypedPath(path); });
+      paths, between, [](std::string* text, const std::string& path) { *text += TypedPath(path); });
 }
 
 constexpr Term kTerms[] = {
@@ -176,6 +176,29 @@ constexpr Term kTerms[] = {
            spec.clear_retries();
          },
      .print = [](auto& spec) { return std::to_string(spec.no_rerun()); }},
+    {.name = "--checkpoint",
+     .value_name = "PATH",
+     .group = kFailureOptions,
+     .help = "save these files while a task runs, and give them to its next attempt on any host. "
+             "PATH is a pattern, as in --return; the files also return",
+     .is_list = true,
+     .line = Term::Line::kFiles,
+     .in_stage = Term::InStage::kKeepsResults,
+     .write = [](auto& in, auto& spec) { in.WriteCheckpoints(spec); },
+     .print =
+         [](auto& spec) {
+           return TypedPaths(spec.files().checkpoints().paths(), " --checkpoint ");
+         }},
+    {.name = "--checkpoint-every",
+     .value_name = "DURATION",
+     .group = kFailureOptions,
+     .help = "save a changed checkpoint at most this often, and also when its task stops",
+     .default_text = "1m",
+     .needs = "--checkpoint",
+     .line = Term::Line::kFiles,
+     .in_stage = Term::InStage::kKeepsResults,
+     .write = [](auto& in, auto& spec) { in.WriteCheckpointInterval(spec); },
+     .print = [](auto& spec) { return TypedTime(spec.files().checkpoints().every_us()); }},
     {.name = "--halt",
      .value_name = "WHEN,WHY=N",
      .group = kFailureOptions,
@@ -255,7 +278,7 @@ constexpr Term kTerms[] = {
      .in_stage = Term::InStage::kRepeatsByContent,
      .revision = kRevisionMounts,
      .write = [](auto& in, auto& spec) { in.WriteMounts(spec); },
-     .print = TypedMounts},
+     .print = [](auto& spec) { return TypedPaths(spec.software().mounts(), " --mount "); }},
     {.name = "--hold",
      .group = kExecutionOptions,
      .help = "do not start the batch before: fanmill start BATCH",

@@ -27,6 +27,8 @@
 #include "lib/core/printable.h"
 #include "lib/core/retry_on.h"
 #include "lib/core/size_text.h"
+#include "lib/files/paths.h"
+#include "lib/files/remote.h"
 #include "lib/os/process.h"
 #include "lib/software/environment.h"
 #include "lib/software/members.h"
@@ -156,6 +158,29 @@ void TermWriter::WriteRetryDelay(pb::Spec& spec) {
   if (*most < *first) Fail(Shown(value()), ": the longest delay must come last, as in 100ms,10s");
   spec.set_retry_delay_us(first->count());
   spec.set_retry_delay_max_us(most->count());
+}
+
+// R294
+void TermWriter::WriteCheckpoints(pb::Spec& spec) {
+  RequireCommand(spec);
+  for (const std::string& pattern : values_) {
+    const absl::Status clean = CleanPath(pattern).status();
+    if (!clean.ok()) Fail(name_(term_.name), ": ", clean.message());
+    if (LooksLikeUrl(pattern))
+      Fail(Shown(pattern), " is a URL; name a path in the task's folder, such as out/ckpt");
+  }
+  spec.mutable_files()->set_scratch(true);
+  pb::Checkpoints& checkpoints = *spec.mutable_files()->mutable_checkpoints();
+  checkpoints.mutable_paths()->Assign(values_.begin(), values_.end());
+  checkpoints.set_lineage(RandomId());
+}
+
+void TermWriter::WriteCheckpointInterval(pb::Spec& spec) {
+  if (!spec.files().has_checkpoints())
+    return Fail(name_(term_.name), " requires ", name_("--checkpoint"));
+  const uint64_t every_us = DurationUs();
+  if (every_us == 0) Fail(Shown(value()), " is not possible; give a duration such as 10s");
+  spec.mutable_files()->mutable_checkpoints()->set_every_us(every_us);
 }
 
 void TermWriter::WriteHalt(pb::Spec& spec) {

@@ -29,6 +29,8 @@ class TermWriter {
   void WriteOkExit(pb::Spec& spec);
   void WriteRetryOn(pb::Spec& spec);
   void WriteRetryDelay(pb::Spec& spec);
+  void WriteCheckpoints(pb::Spec& spec);
+  void WriteCheckpointInterval(pb::Spec& spec);
   void WriteHalt(pb::Spec& spec);
   void WriteDirectory(pb::Spec& spec);
   void WriteSecrets(pb::Spec& spec);

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "lib/command/caller_variables.h"
 #include "lib/core/gpu_names.h"
@@ -80,6 +81,18 @@ std::vector<std::string> CallerFoldersFor(const v1::Spec& spec,
     if (is_free && !of_setup.contains(name)) folders.push_back(entry);
   }
   return folders;
+}
+
+bool PrintsLog(const v1::Spec& spec, const std::vector<std::string>& argv) {
+  if (spec.files().has_checkpoints()) return true;
+  const bool is_exec = spec.packed() && spec.argv_size() == 1 && spec.argv(0) == "{}";
+  const bool may_be_long = is_exec || !spec.needs().items().empty() || spec.timeout_us() != 0 ||
+                           spec.timeout_percent() != 0;
+  if (!may_be_long || spec.has_job() || spec.files().has_blocks()) return false;
+  return std::ranges::none_of(argv, [](const std::string& word) {
+    return absl::StrReplaceAll(word, {{"2>", ""}, {">&", ""}, {"||", ""}}).find_first_of(">|") !=
+           std::string::npos;
+  });
 }
 
 }  // namespace fanmill

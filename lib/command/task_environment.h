@@ -31,6 +31,13 @@ std::vector<std::string> WorkerVariablesFor(const v1::Spec& spec, std::vector<st
 std::vector<std::string> CallerFoldersFor(const v1::Spec& spec,
                                           const std::vector<std::string>& worker, bool is_in_job);
 
+// Python buffers its prints, so a long task would have an empty log, and a kill would lose them.
+// Without the buffer, each print costs some system calls, and the appends of tasks to one file mix.
+inline constexpr char kUnbufferedVariable[] = "PYTHONUNBUFFERED";
+
+// Returns true if the output of the command is probably the log of a long task, and not data.
+bool PrintsLog(const v1::Spec& spec, const std::vector<std::string>& argv);
+
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_COMMAND_TASK_ENVIRONMENT_H_

@@ -56,7 +56,9 @@ inline pb::Object& MakeObject(pb::FileEntry& file) {
 }
 
 inline bool ReturnsFiles(const pb::Spec& spec) {
-  return !spec.files().returned().empty() || !spec.files().returned_failed().empty();
+  const pb::Files& files = spec.files();
+  return !files.returned().empty() || !files.returned_failed().empty() ||
+         (files.has_checkpoints() && !files.checkpoints().stays_behind());
 }
 
 // Returns the bytes of all files, without those in remote folders.

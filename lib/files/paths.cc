@@ -26,9 +26,11 @@ bool IsOfAllValues(const Piece& piece) {
 
 bool IsGitFolder(const std::string& name) { return name == std::string_view(".git"); }
 
-// A partial file is a returned file that has not arrived whole.
-bool IsGitFolderOrPartialFile(const std::string& name) {
-  return IsGitFolder(name) || fnmatch(".fanmill-*-[0-9]*", name.c_str(), 0) == 0;
+// A partial file is a returned file that has not arrived whole. Replaced files of the user stay
+// here too.
+bool IsGitFolderOrOwnFile(const std::string& name) {
+  return IsGitFolder(name) || name == ".fanmill" || name.starts_with(".fanmill-replaced") ||
+         fnmatch(".fanmill-*-[0-9]*", name.c_str(), 0) == 0;
 }
 
 // These change while a pipeline runs, so its tasks would never be reused.
@@ -44,7 +46,7 @@ constexpr WalkRules kExcludeRules = {
 }  // namespace
 
 const WalkRules kEachRules = {.spans_links = true};
-const WalkRules kSendRules = {.leaves_out = IsGitFolderOrPartialFile};
+const WalkRules kSendRules = {.leaves_out = IsGitFolderOrOwnFile};
 const WalkRules kSendObjectRules = {.leaves_out = IsGitFolder};
 const WalkRules kStageRules = {.spans_links = true, .leaves_out = IsStateOfTools};
 

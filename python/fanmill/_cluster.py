@@ -62,6 +62,8 @@ class Cluster:
     (True: that of this program), which travels to the hosts; or in the image `container`, which
     also sees the paths `mount`. The tasks get this program's variables, or with `clean_env` those
     of their workers. `secrets` names variables that they get in any case, but no journal keeps.
+    With `checkpoint`, each task runs in a private folder, and its next attempt gets the files that
+    match. They are saved every `checkpoint_every` seconds.
 
     `items` may be a function that takes the new Batch and returns the items, for Batch.put().
     """
@@ -98,6 +100,8 @@ class Cluster:
                 raise ValueError('chunksize must be 1, or higher for a function with codec="json"')
             if options.get("after_each") is not None:
                 raise ValueError("after_each matches single items, so chunksize must be 1")
+            if options.get("checkpoint"):
+                raise ValueError("each item has its own checkpoint, so chunksize must be 1")
             if options.get("expect") is not None:
                 options["expect"] = expect_chunks(options["expect"])
             options["env"] = {CHUNK_VARIABLE: str(chunksize), **(options.get("env") or {})}

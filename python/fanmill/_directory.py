@@ -48,8 +48,8 @@ def describe_directory(spec: pb.Spec, items: object, encode: Callable[[Any], byt
     if not is_function:
         files.add_used(command)
     inside = os.path.join(os.fsdecode(spec.cwd), "")
-    files.add_outside([path for path in modules if not path.startswith(inside)] if is_function
-                      else command)
+    outside = [path for path in modules if spec.files.scratch or not path.startswith(inside)]
+    files.add_outside(outside if is_function else command)
     if not isinstance(items, (list, tuple, range, set, frozenset, dict)):
         return
     size = 0

@@ -67,9 +67,10 @@ class OutsideFiles:
             yield from self._of_code(path, is_outside=True)
 
     def _of_path(self, path: str) -> Iterator[pb.NamedFile]:
-        """The files of the directory have a list of their own."""
+        """The files of the directory have a list of their own, if the tasks run there."""
         if self._is_users(path := str(pathlib.PurePath(path))):
-            if not is_within(os.path.realpath(os.path.dirname(path)), self._directory):
+            if self._spec.files.scratch or not is_within(os.path.realpath(os.path.dirname(path)),
+                                                         self._directory):
                 yield from self._of_file(path, is_script_at(path))
             yield from self._of_code(path, is_outside=True)
 

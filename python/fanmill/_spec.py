@@ -12,6 +12,7 @@ from typing import Any, Callable, Container, Iterator, Mapping, Union
 
 from . import fanmill_pb2 as pb
 from ._batch import require_files
+from ._checkpoints import add_checkpoints
 from ._connection import Connection
 from ._draws import SEEDS_VARIABLE
 from ._drift import Drift
@@ -93,7 +94,8 @@ def batch_spec(work: Work, codec: str, drift: Drift | None = None,
                cwd: str | os.PathLike[str] = ".", env: Mapping[str, str] | None = None,
                python: str | None = None, software: Software = Software(),
                mount: Paths | None = None, secrets: Texts | None = None,
-               clean_env: bool = False, **terms: Any) -> pb.Spec:
+               clean_env: bool = False, checkpoint: Paths | None = None,
+               checkpoint_every: float | None = None, **terms: Any) -> pb.Spec:
     """Adds the variables that the work needs, but that no journal may keep, to `unstored`."""
     for option in terms.keys() - add_terms.__kwdefaults__:
         raise TypeError(f"this call has no option {option!r}; the options of a batch are "
@@ -113,6 +115,7 @@ def batch_spec(work: Work, codec: str, drift: Drift | None = None,
                              "workers; use a function or a fanmill.Tool")
         spec.handler = work
         add_terms(spec, **terms)
+        add_checkpoints(spec, checkpoint, checkpoint_every)
         return spec
     if callable(work):
         drift = drift or Drift(work)
@@ -137,6 +140,7 @@ def batch_spec(work: Work, codec: str, drift: Drift | None = None,
                         f"fanmill.Command, not {type(work).__name__}")
     spec.handler = "tool" if isinstance(work, Tool) else "exec"
     add_terms(spec, **terms)
+    add_checkpoints(spec, checkpoint, checkpoint_every)
     if software.option:
         spec.software.CopyFrom(software.message)
         spec.software.mounts.extend(map(os.fsencode, mounts))

@@ -50,7 +50,7 @@ class InputCheck:
         if may_lack_files:
             log.warning("fanmill: a file that this batch needs may be out of date: %s",
                         self._unfetched)
-        self._checks_words = may_lack_files and not spec.hold and IS_LINUX
+        self._checks_words = may_lack_files and IS_LINUX and not (spec.hold or spec.files.scratch)
 
     def check_files(self, files: Files) -> None:
         for path in files.values():
@@ -107,7 +107,7 @@ class InputCheck:
             page = self._connection.ask("ventilator", "values", pb.ValuesRequest(batch=batch))
             status = self._connection.command(pb.Command.STATUS, batch)
             spec, has_ended = page.spec, any(state.phase in ENDS for state in status.states)
-            returns = bool(spec.files.returned or spec.files.returned_failed)
+            returns = bool(_returned_patterns(spec))
             has_returns |= returns
             is_dropped = any(each.results_dropped for each in status.batches)
             if has_ended and not page.HasField("spec") or returns and is_dropped:
@@ -145,7 +145,7 @@ class InputCheck:
                         self._returned.add(path, why)
                         self._unfetched = why
             if not page.more:
-                if page.has_gaps:
+                if page.has_gaps and not spec.files.returns_all:  # That would match every file.
                     self._note_unlisted(values, ended)
                 return ended
             request.cursor = page.next
@@ -177,7 +177,7 @@ class InputCheck:
     def _read_tasks(self, page: pb.ValuesReply, ended: set[int]) -> None:
         spec, batch = page.spec, page.batch
         folder = os.fsdecode(os.path.realpath(spec.files.return_to or spec.cwd))
-        patterns = [*spec.files.returned, *spec.files.returned_failed]
+        patterns = _returned_patterns(spec)
         why = _why_returned(page) if patterns else _WRITES.format(batch)
         if patterns:
             self._unfetched = why
@@ -279,6 +279,11 @@ def _refuse(folder: str, findings: _Findings) -> None:
         path = path.removeprefix(os.path.realpath(folder) + "/")
         raise Error(f"{path!r} would be out of date: {why} (allow_stale=True uses the file as it "
                     "is)")
+
+
+def _returned_patterns(spec: pb.Spec) -> list[bytes]:
+    files, saved = spec.files, spec.files.checkpoints
+    return [*files.returned, *files.returned_failed, *(() if saved.stays_behind else saved.paths)]
 
 
 def _why_returned(page: pb.ValuesReply) -> str:

@@ -62,6 +62,7 @@ class Source:
         self.is_over = False
         self.kept: dict[int, bytes] | None = None  # if set, receives the value of each task
         self.last: Any = None  # only the last item of an append can be large, or have files
+        self.lineage = b""  # of that item's checkpoints; empty: its number names them (R294)
         self.costs_us: list[int] = []  # of the last take(), if the items have their own costs
         self._cost_us = cost_us
         self._items = iterate(items)
@@ -272,11 +273,13 @@ class Writer:
     def _pack_last(self, values: list[bytes]) -> tuple[Parcel | None, bytes]:
         """Returns the files and the attachment of the last task. It empties a large value. R177"""
         item, self._source.last = self._source.last, None
+        lineage = self._source.lineage
         if len(values[-1]) <= VALUE_BYTES_MAX and type(item) is not Item:
-            return None, b""
+            return None, lineage and bytes(pb.Attachment(lineage=lineage).SerializeToString())
         parcel, attachment = pack(f"task {self._source.taken - 1}", values[-1], item, self._spec,
                                   AHEAD_BYTES_MAX // 2 if self._source.runs_code else 0)
         self._check.check_files(item.files if type(item) is Item else {})
+        attachment.lineage = lineage
         if attachment.HasField("value"):
             values[-1] = b""
         return parcel, bytes(attachment.SerializeToString())

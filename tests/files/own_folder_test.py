@@ -49,7 +49,7 @@ class OwnFolderTest(FilesTest):
         self.write("b.txt", "B\n")
         self.write("c.txt")
         errors = self.assert_unfit(DIFFERS.format("sim.sh"), "sh", "sim.sh", ":::", 1)
-        self.assertIn("add: --send sim.sh --return .", errors)
+        self.assertIn("add: --send sim.sh\n", errors)
         (self.folder / "link").symlink_to(self.work)
         for folder in self.work, self.folder / "link":
             self.assert_unfit(DIFFERS.format("sim.sh"), "sh", folder / "sim.sh", ":::", 1)

@@ -24,7 +24,7 @@ class SendTest(FilesTest):
         self.write("a.txt")
         command = ("./count.sh", "{}", ":::", "a.txt")
         failed = self.wait(*command, code=1).stderr
-        self.assertIn("and copy their files, add: --send {} --return .\n", failed)
+        self.assertIn("and copy their files, add: --send {}\n", failed)
         self.wait(*shlex.split(failed.rpartition("add: ")[2]), *command)
         self.assertEqual(self.tree()["a.out"], b"5\n")
         self.assertNotIn("add: ", self.wait("./typo.sh", ":::", "a.txt", code=1).stderr)

@@ -111,7 +111,8 @@ def _submit(case, folder):
 
 def _submit_then_wait(case, folder):
     """The exit code and stderr are those of `submit` and `wait`. Stdout is that of `results`."""
-    fetch = "--return-to ." if case.options.keys() & {"return", "return-failed"} else ""
+    names = case.options.keys() - ({"send"} if "scratch" in case.options else set())
+    fetch = "--return-to ." if names & {"send", "return", "return-failed", "checkpoint"} else ""
     return ["sh", "-c", 'batch=$(fanmill submit "$@") || exit; fanmill wait $batch >&2; code=$?; '
             f"fanmill results -k {fetch} $batch 2>../results.stderr; exit $code",
             "sh", *_batch_words(case)]

@@ -216,6 +216,7 @@ SpawnFailure CommandMaker::Make(const TaskToRun& task, uint32_t slot) {
   if (SpawnFailure failure = directory_.CheckTask(task); failure.error != 0) return failure;
   if (SpawnFailure failure = outside_.Check(search_path_); failure.error != 0) return failure;
   MoveIntoSoftware(expanded.argv[0]);
+  const bool prints_log = PrintsLog(*spec_, expanded.argv);
   if (spec_->strict()) {  // R288
     static const bool has_bash = access(kSystemBash, X_OK) == 0;
     const bool is_contained = software_ != nullptr && !software_->words.empty();
@@ -226,6 +227,8 @@ SpawnFailure CommandMaker::Make(const TaskToRun& task, uint32_t slot) {
   command_.argv = std::move(expanded.argv);
   command_.env.resize(task_variables_ + 4);
   if (spec_->strict()) AddStartVariables(command_.argv, command_.env);
+  if (prints_log && !FindVariable(command_.env, kUnbufferedVariable).has_value())
+    SetVariable(command_.env, kUnbufferedVariable, "1");
   command_.env[task_variables_] = TaskEntry(task);
   command_.env[task_variables_ + 1] = AttemptEntry(task);
   command_.env[task_variables_ + 2] = SlotVariable(slot);

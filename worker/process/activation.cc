@@ -80,8 +80,9 @@ Command InContainer(Command command, const Activation& software, const Variables
     const std::string name = entry.substr(0, entry.find('='));
     if (DescribesTask(name)) SetVariable(command.env, name, entry.substr(name.size() + 1));
     const bool is_given = FindVariable(software.batch_env, name).has_value();
-    const bool is_default = !is_given && std::count(std::begin(kMpiBindingVariables),
-                                                    std::end(kMpiBindingVariables), name) > 0;
+    const bool is_default = !is_given && (name == "PYTHONUNBUFFERED" ||
+                                          std::count(std::begin(kMpiBindingVariables),
+                                                     std::end(kMpiBindingVariables), name) > 0);
     const bool enters =
         is_given || is_default || DescribesTask(name) || name == "TMPDIR" || name == "HOME";
     if (!enters) continue;

@@ -67,7 +67,9 @@ class StoreCarrier final : public Carrier {
       if (absl::IsCancelled(list.status())) return absl::FailedPreconditionError("");
       absl::Status added = AwaitLeaders(*flight);
       if (added.ok())
-        added = sender_->AddHashed({flight->task->payload, flight->rank}, list, std::move(files));
+        added = sender_->AddHashed(
+            {.payload = flight->task->payload, .cost = flight->rank, .lineage = flight->lineage},
+            list, std::move(files));
       if (added.ok() && flight->leads) {
         added = sender_->Flush();
         flight->head_start->OnLeaderSent(Now());

@@ -281,6 +281,7 @@ void Driver::Send(const Backlog::Entry& entry) {
   NoteSent(*flight);
   flight->has_log = !flight->log.empty();
   flight->ticket = TicketOf(project_, id, entry.key);
+  flight->lineage = LineageOf(project_, id, entry.key);
   flight->ready = graph_.task(id).ready;
   flight->rank = entry.rank;
   flight->sent = OwnFilesOf(project_, id);

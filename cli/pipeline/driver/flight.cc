@@ -1,5 +1,8 @@
 #include "cli/pipeline/driver/flight.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -47,6 +50,20 @@ Digest TicketOf(Project& project, NodeId id, const Digest& key) {
     for (const FileAt& file : *files) sum += file.version.stamp.modified_ns;
   }
   return Digest::Of({key.view(), project.graph.SettingsOf(id).digest.view(), absl::StrCat(sum)});
+}
+
+// The folder of the record stands for the project: it survives a move, and a copy has its own. Only
+// tasks without products can have equal keys.
+std::string LineageOf(const Project& project, NodeId id, const Digest& key) {
+  if (!project.graph.SettingsOf(id).spec.files().has_checkpoints()) return "";
+  struct statx folder = {};
+  statx(AT_FDCWD, JoinPath(project.pipeline.folder, ".fanmill").c_str(), 0, STATX_INO | STATX_BTIME,
+        &folder);
+  const TaskNode& task = project.graph.task(id);
+  return Digest::Of({absl::StrCat(folder.stx_ino, " ", folder.stx_btime.tv_sec, " ",
+                                  folder.stx_btime.tv_nsec),
+                     key.view(), task.has_returns ? "" : task.id})
+      .text();
 }
 
 Duration DriverTime() {

@@ -38,6 +38,7 @@ struct Flight {
   NodeId node = kNoNode;
   const Task* task = nullptr;
   Digest ticket;
+  std::string lineage;  // of its checkpoints, if it has any. R294
   Duration rank{0};
   std::shared_ptr<HeadStart> head_start;  // It may be null.
   FileSets sent;                          // without the common files of its batch
@@ -70,6 +71,8 @@ FileSets OwnFilesOf(Project& project, NodeId id);
 FileSets CommonFilesOf(Project& project, NodeId id);
 // Returns a digest that a flight must have to count as the task with this key.
 Digest TicketOf(Project& project, NodeId id, const Digest& key);
+// Returns the name of the checkpoints of the task with this key, or "" if it has none.
+std::string LineageOf(const Project& project, NodeId id, const Digest& key);
 
 // Returns the time since 1970. It counts while the machine sleeps, and does not jump when the wall
 // clock is set.

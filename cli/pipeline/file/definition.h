@@ -86,6 +86,7 @@ struct Ties {
   Words after;
   std::string log = {};  // a path without escapes; empty: the output is printed
   Words returned_failed = {};
+  Words checkpoints = {};
 };
 
 struct NewTask {

@@ -34,6 +34,7 @@ std::vector<KeyRule> OwnKeyRules() {
       {"shell", kText},
       {"log", kText, kTaskFiles | kNoDefault},
       {"return-failed", kTexts, kTaskFiles},
+      {"checkpoint", kTexts, kTaskFiles | kKeepsResults},  // Each task has its own paths.
       {"temporary", kFlag},
       {"allow-empty", kFlag},
       // These two replace the term's rule, because each task may have a time of its own.

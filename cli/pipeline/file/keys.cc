@@ -95,8 +95,13 @@ void Keys::AddDefaults(const Keys& defaults) {
     }
     if (key.name == "env" || own.TakesDefault(key)) keys_.push_back(std::move(key));
   }
-  if (List("container").empty() && own.Find("mount") == nullptr)
-    std::erase_if(keys_, [](const Key& key) { return key.name == "mount"; });
+  const auto drop_default = [&](std::string_view name) {
+    if (own.Find(name) == nullptr)
+      std::erase_if(keys_, [name](const Key& key) { return key.name == name; });
+  };
+  if (List("container").empty()) drop_default("mount");
+  if (!has_scratch()) drop_default("checkpoint");
+  if (List("checkpoint").empty()) drop_default("checkpoint-every");
 }
 
 // A default also gives way to a key that excludes it.
@@ -136,6 +141,11 @@ absl::Status Keys::Finish() {
     return Fault("name",
                  absl::StrCat("invalid name of a stage ", PathText(stage), " (expected at most ",
                               kStageNameBytesMax, " letters, digits, _ and -)"));
+  }
+  if (!has_scratch() && !List("checkpoint").empty()) {
+    return Fault("checkpoint",
+                 "checkpoint: with scratch = false, a task's files stay in the pipeline's folder, "
+                 "where its next attempt finds them; remove one of these keys");
   }
   if (absl::Status chosen = ChooseShell(); !chosen.ok()) return chosen;
   std::string& run = std::ranges::find(keys_, "run", &Key::name)->words[0];
@@ -194,8 +204,8 @@ absl::Status Keys::Fault(std::string_view name, const std::string& text) const {
 }
 
 Ties Keys::ties() const {
-  Ties ties{List("send"),  List("watch"), List("return"),
-            List("after"), Text("log"),   List("return-failed")};
+  Ties ties{List("send"), List("watch"),         List("return"),    List("after"),
+            Text("log"),  List("return-failed"), List("checkpoint")};
   if (!program_.path.empty() && !program_.is_guess)
     (has_scratch() ? ties.sent : ties.watched).push_back(program_.path);
   return ties;
@@ -220,6 +230,8 @@ absl::StatusOr<Words> Keys::Options() const {
       if (key.type == Key::Type::kFlag && word == "true") options.push_back("--" + key.name);
     }
   }
+  // The readers replace this path, so that the lines of a plain file can share their settings.
+  if (!List("checkpoint").empty()) options.emplace_back("--checkpoint=.");
   std::ranges::stable_sort(options, {},
                            [](std::string_view each) { return each.substr(0, each.find('=')); });
   for (const std::string& entry : of_caller) options.push_back(kScriptVariable + entry);
@@ -302,8 +314,12 @@ absl::StatusOr<Settings> Keys::MakeSettings(uint32_t stage, const Words& options
   settings.counted_terms = client::TypedTerms(spec, RepeatsTasks);
   for (const std::string& glob : spec.files().excluded())
     settings.excluded.push_back(PathPattern::OfExclude(glob));
-  spec.clear_files();
+  const pb::Files files = std::exchange(*spec.mutable_files(), {});
   spec.mutable_files()->set_scratch(has_scratch());
+  if (files.has_checkpoints()) {
+    spec.mutable_files()->mutable_checkpoints()->set_every_us(files.checkpoints().every_us());
+    spec.mutable_files()->mutable_checkpoints()->set_stays_behind(true);
+  }
   for (const std::string& marked : std::ranges::subrange(variables, options.end())) {
     const std::string entry =
         VariableWithSoftware(marked.substr(1), spec.software(), {}).value_or("");

@@ -45,7 +45,7 @@ class Keys {
 
   // Returns the options of `submit` that the keys stand for, and the variables of the script.
   absl::StatusOr<Words> Options() const;
-  // Parses them into `batch`. The spec lacks the command and the returned paths.
+  // Parses them into `batch`. The spec lacks the command and the paths.
   absl::StatusOr<Settings> MakeSettings(uint32_t stage, const Words& options,
                                         cli::BatchOptions& batch) const;
 

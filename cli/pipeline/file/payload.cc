@@ -24,7 +24,8 @@ static_assert(kScriptParts * kArgumentBytesMax >= kTaskPayloadBytesMax);
 // Moves $_old below .fanmill/replaced. A part of the path gets a number if its name is taken, and
 // only real folders serve as parents. The guard gets this text as $1, so no payload repeats it.
 constexpr char kMoveAside[] =
-    R"(IFS=/; set -f; set -- $_old; t=.fanmill/replaced; for p; do shift; mkdir -p "$t"; )"
+    R"(umask 077; IFS=/; set -f; set -- $_old; t=.fanmill/replaced; )"
+    R"(for p; do shift; mkdir -p "$t"; )"
     R"(p=$t/$p; t=$p n=1; while [ -h "$t" ] || ([ $# = 0 ] || [ ! -d "$t" ] && [ -e "$t" ]); )"
     R"(do t=$p.$((n+=1)); done; done; )"
     R"(mv -n "./$_old" "$t" && printf "fanmill: moved '%s' to '%s'\n" "$_old" "$t" >&2)";

@@ -40,6 +40,7 @@ struct Shape {
   size_t script_parts = 0;
   size_t returned = 0;
   size_t returned_failed = 0;
+  size_t checkpoints = 0;
 };
 
 // Returns the number of the added values. The last path fills the list to a power of two, so that a
@@ -135,8 +136,8 @@ class PlainReader {
                      " (expected 50ms, 2m or a number of seconds)");
     }
     Words& returned = made.ties.returned;
-    for (Words* words :
-         {&made.ties.sent, &made.ties.watched, &returned, &made.ties.returned_failed}) {
+    for (Words* words : {&made.ties.sent, &made.ties.watched, &returned, &made.ties.returned_failed,
+                         &made.ties.checkpoints}) {
       for (std::string& word : *words) word = WithEscapes(word);
     }
     made.ties.log = WithEscapes(made.ties.log);
@@ -148,7 +149,10 @@ class PlainReader {
     if (keys.has_scratch()) {
       shape.returned = PackPaths(returned, task.payload);
       shape.returned_failed = PackPaths(made.ties.returned_failed, task.payload);
+      shape.checkpoints = PackPaths(made.ties.checkpoints, task.payload);
     }
+    if (shape.checkpoints > kFailedReturnsMax)
+      return wrong("it names too many files in 'checkpoint'; name their folder");
     if (shape.returned_failed > kFailedReturnsMax)
       return wrong("it names too many files in 'return-failed'; return their folder");
     if (shape.returned > kReturnsMax || task.payload.size() > kTaskPayloadBytesMax)
@@ -187,10 +191,11 @@ class PlainReader {
     if (!settings.ok()) return settings.status();
     RunPackedScript(shape.script_parts, *settings);
     pb::Files& files = *settings->spec.mutable_files();
-    for (size_t i = 0; i < shape.returned + shape.returned_failed; ++i) {
-      *(i < shape.returned ? files.add_returned() : files.add_returned_failed()) =
-          absl::StrCat("{", i + 2 + shape.script_parts, "}");
-    }
+    size_t value = 1 + shape.script_parts;
+    const auto next = [&value] { return absl::StrCat("{", ++value, "}"); };
+    for (size_t i = 0; i < shape.returned; ++i) files.add_returned(next());
+    for (size_t i = 0; i < shape.returned_failed; ++i) files.add_returned_failed(next());
+    for (size_t i = 0; i < shape.checkpoints; ++i) files.mutable_checkpoints()->add_paths(next());
     pipeline_.settings.push_back(*std::move(settings));
     return entry->second;
   }

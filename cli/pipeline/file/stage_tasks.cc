@@ -77,6 +77,9 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(Definition& pipeline, uint32_t ind
   files.mutable_returned()->Assign(stage.ties.returned.begin(), stage.ties.returned.end());
   const Words& failed = stage.ties.returned_failed;
   files.mutable_returned_failed()->Assign(failed.begin(), failed.end());
+  const Words& saved = stage.ties.checkpoints;
+  if (!saved.empty())
+    files.mutable_checkpoints()->mutable_paths()->Assign(saved.begin(), saved.end());
   if (!stage.has_values) {
     PackValue(stage.name, rows.emplace_back().payload);
     PackValue(stage.run, rows.back().payload);
@@ -99,6 +102,7 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(Definition& pipeline, uint32_t ind
   const Words& inputs = options.files.sent = stage.ties.Inputs();
   options.files.returned = stage.ties.returned;
   options.files.returned_failed = failed;
+  options.terms["--checkpoint"] = saved;
   options.files.returned_failed.push_back(stage.ties.log);
   files.add_returned_failed(stage.ties.log);
   files.mutable_sent()->Assign(inputs.begin(), inputs.end());
@@ -126,8 +130,9 @@ absl::StatusOr<std::deque<ValueRow>> ReadRows(Definition& pipeline, uint32_t ind
 absl::Status CheckNamesInLogs(const Definition& pipeline, const Stage& stage,
                               const pb::Spec& spec) {
   const Words names(spec.names().begin(), spec.names().end());
-  for (const auto& [key, words] :
-       {std::pair("log", Words{stage.ties.log}), {"return-failed", stage.ties.returned_failed}}) {
+  for (const auto& [key, words] : {std::pair("log", Words{stage.ties.log}),
+                                   {"return-failed", stage.ties.returned_failed},
+                                   {"checkpoint", stage.ties.checkpoints}}) {
     for (const std::string& name : NamesIn(absl::StrJoin(words, " "), names)) {
       if (std::ranges::count(names, name) > 0) continue;
       return pipeline.Fault(
@@ -197,6 +202,7 @@ class TaskMaker {
     const Ties& written = stage_.ties;
     ties = {expand(written.sent), expand(written.watched), expand(written.returned), {}};
     ties.returned_failed = expand(written.returned_failed);
+    ties.checkpoints = expand(written.checkpoints);
     if (!written.log.empty()) {
       key = "log";
       Words logs = expand({written.log});

@@ -51,7 +51,8 @@ absl::Status CleanTies(const std::string& folder, bool has_scratch, Ties& ties, 
   for (const auto& [name, words] : {std::pair("send", &ties.sent),
                                     {"watch", &ties.watched},
                                     {"return", &ties.returned},
-                                    {"return-failed", &ties.returned_failed}}) {
+                                    {"return-failed", &ties.returned_failed},
+                                    {"checkpoint", &ties.checkpoints}}) {
     if (words->empty()) continue;
     key = name;
     for (std::string& word : *words) {

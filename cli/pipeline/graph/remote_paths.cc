@@ -58,6 +58,14 @@ absl::Status RemotePaths::FetchTable(const std::string& path, const std::string&
 
 absl::Status RemotePaths::Check(uint32_t index, uint32_t line, const Ties& ties) {
   const Settings& settings = pipeline_.settings[index];
+  const auto fault = [&](const std::string& why) {
+    return pipeline_.Fault(
+        line, absl::StrCat("stage '", pipeline_.stages[settings.stage].name, "': ", why));
+  };
+  for (const std::string& word : ties.checkpoints) {
+    const std::string why = cli::WhyCheckpointIsRemote(pipeline_.remotes, word);
+    if (!why.empty()) return fault("checkpoint: " + why);
+  }
   const Words log = {WithEscapes(ties.log)};
   for (const Words* words :
        {&ties.sent, &ties.watched, &ties.returned, &ties.returned_failed, &log}) {
@@ -79,9 +87,7 @@ absl::Status RemotePaths::Check(uint32_t index, uint32_t line, const Ties& ties)
           fits.Update(CheckTakesProducts(pipeline_.remotes, *folder));
         why = std::string(fits.message());
       }
-      if (!why.empty())
-        return pipeline_.Fault(
-            line, absl::StrCat("stage '", pipeline_.stages[settings.stage].name, "': ", why));
+      if (!why.empty()) return fault(why);
     }
   }
   return absl::OkStatus();

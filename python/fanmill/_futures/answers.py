@@ -1,6 +1,7 @@
 """Turns the result of a pack into the ends of its calls, and into calls that run again."""
 from __future__ import annotations
 
+import base64
 import concurrent.futures
 import functools
 import linecache
@@ -11,7 +12,7 @@ from typing import Any, Callable, Iterator, NamedTuple
 from .._errors import Error, RemoteTraceback, TaskFailed, printable
 from .._result import Result
 from .captures import name_of
-from .messages import Answer
+from .messages import ANSWER_LINE, Answer
 from .notices import Notices
 from .output import Output
 from .schedule import Calls
@@ -92,7 +93,7 @@ class AnswerReader:
 
     def read(self, pack: Calls, result: Result, output: Output | None) -> Iterator[Ends | Calls]:
         """Raises BrokenExecutor if the initializer has failed."""
-        if result.ok:
+        if restore_answer(result, output):
             answer = self._loader.answer_of(result)
             if answer.output:
                 Output(pack.job).add(answer.output, is_last=True)
@@ -136,6 +137,15 @@ class AnswerReader:
                 again.failures += 1
                 yield again
             begin = at + 1
+
+
+def restore_answer(result: Result, output: Output | None) -> bool:
+    """Returns True if the task has an answer, and makes that of a failed task its value."""
+    if not result.ok and result.stderr.startswith(ANSWER_LINE.encode()):
+        result.value = base64.b64decode(result.stderr.partition(b"\n")[0][len(ANSWER_LINE):])
+    elif output and output.answer and not result.value:
+        result.value = output.answer
+    return result.ok or bool(result.value)
 
 
 def check_initializer(result: Result, output: Output | None, starts_early: bool) -> None:

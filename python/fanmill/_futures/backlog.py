@@ -25,13 +25,13 @@ _STOPPED = "the call was ended by Executor.stop()"
 class Backlog:
     """Guards a Schedule with a lock. It holds no lock while the callbacks of futures run."""
 
-    def __init__(self, counts: Counts) -> None:
+    def __init__(self, counts: Counts, has_checkpoints: bool = False) -> None:
         self.counts = counts
         self.is_closing = False
         self.wants_recall = False
         self.wake_fd, self._alarm_fd = pipes.pipe()  # it has a byte after a change
         self._lock = threading.RLock()  # a finalizer may close the executor at any moment
-        self._schedule = Schedule()
+        self._schedule = Schedule(has_checkpoints)
         self._held: set[Calls] = set()  # these wait for the futures among their arguments
         self._stopped: weakref.WeakSet[Any] = weakref.WeakSet()  # futures that must not run again
         self._calm_until = 0.0

@@ -1,7 +1,6 @@
 """Runs a map as a sealed batch that needs no client, and reads its results in any later program."""
 from __future__ import annotations
 
-import base64
 import contextlib
 import dataclasses
 import functools
@@ -24,12 +23,12 @@ from .._store import Store
 from .._terms import numbers_in
 from .._watch import Watch
 from . import guard
-from .answers import AnswerLoader, check_initializer
+from .answers import AnswerLoader, check_initializer, restore_answer
 from .dependents import Parent
 from .environment import ChangeTable
 from .home import Home
 from .intake import Intake
-from .messages import ANSWER_LINE, RAISED_CODE, source_file
+from .messages import RAISED_CODE, source_file
 from .output import Output
 from .packs import blobs_of, label_of, move_function_to_file, pack_bytes
 from .receivers import MapResults
@@ -193,10 +192,7 @@ def _read_all(intake: Intake, function: Any, iterables: tuple[Iterable[Any], ...
 def _outcome(result: Result, position: int, loader: AnswerLoader,
              inputs: Inputs) -> tuple[list[Any], dict[int, BaseException]]:
     (output := Output(None)).add(result.stdout, is_last=True)
-    if not result.ok and result.stderr.startswith(ANSWER_LINE.encode()):
-        result.value = base64.b64decode(result.stderr.partition(b"\n")[0][len(ANSWER_LINE):])
-    if value := result.value or output.answer:
-        result.value = value
+    if restore_answer(result, output):
         answer = loader.answer_of(result)
         output.add(answer.output, is_last=True)
         return loader.load(answer, result.host)

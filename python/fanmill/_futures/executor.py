@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _LAUNCH_OPTIONS = ("cwd", "env", "secrets", "python", "software", "container", "mount",
-                   "fanmillignore", "clean_env")
+                   "fanmillignore", "clean_env", "checkpoint", "checkpoint_every")
 _CALL_OPTIONS = ("cpus", "pin", "memory", "gpus", "need", "on", "not_on", "threads", "retries",
                  "task_timeout", "grace", "priority", "min_workers", "start_timeout")
 # The settings of a batch that an executor lacks, each with its substitute.
@@ -104,6 +104,8 @@ class _Calls(concurrent.futures.Executor):
             raise ValueError(f"name must be a line of 1 to 255 bytes for attach(), not {name!r}")
         from . import detached
         executor = self._executor
+        if chunksize > 1 and executor._home.launch.checkpoints:
+            raise ValueError("each call has its own checkpoint, so chunksize must be 1")
         return detached.detach(executor._shared_home("detach"), self._intake,
                                _batch_options({**self._options, "name": name}), fn, iterables,
                                chunksize)
@@ -131,6 +133,9 @@ class Executor(_Calls):
     `threads` threads, and ends after `max_tasks_per_child` calls. `send` lists modules, files and
     folders for workers that lack them, without the files that .fanmillignore names, unless
     `fanmillignore=False`. A call that fails runs again, up to `retries` times.
+
+    With `checkpoint`, each call runs in a private folder, and its next attempt gets the files that
+    match, on any host. They are saved every `checkpoint_every` seconds.
 
     The calls run in `software`, the path of a conda environment or a venv (True: that of this
     program), which travels to the hosts; or in the image `container`, which sees the paths `mount`.

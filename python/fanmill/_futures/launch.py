@@ -8,6 +8,7 @@ from __future__ import annotations
 import importlib.util
 import os
 import pickle
+import re
 import sys
 import types
 from typing import Any, Iterable, Iterator, Union
@@ -15,6 +16,7 @@ from typing import Any, Iterable, Iterator, Union
 import cloudpickle
 
 from .. import __version__
+from .._checkpoints import checkpoint_patterns
 from .._cures import python_cure
 from .._environment import Environment
 from .._function import HOME
@@ -47,7 +49,7 @@ _THREAD_VARIABLES = ["POLARS_MAX_THREADS", "LOKY_MAX_CPU_COUNT", *(
     f"{library}_NUM_THREADS"
     for library in ("OMP", "OPENBLAS", "MKL", "BLIS", "NUMBA", "NUMEXPR", "RAYON"))]
 _ONE_SENT = (str, os.PathLike, types.ModuleType)
-_LEFT_OUT = ("__pycache__", ".git", ".hg", ".svn", ".ipynb_checkpoints")
+_LEFT_OUT = ("__pycache__", ".git", ".hg", ".svn", ".ipynb_checkpoints", ".fanmill")
 _MARKS_OF_LEFT_OUT = ("CACHEDIR.TAG", "pyvenv.cfg")
 _FIRST_PYTHON = (
     'cure=$1; shift; '
@@ -65,7 +67,14 @@ class Launch:
                  cwd: Path | None = None, env: dict[str, str] | None = None,
                  software: bool | Path | None = None, container: Path | None = None,
                  mount: Paths | None = None, secrets: Texts | None = None,
-                 clean_env: bool = False) -> None:
+                 clean_env: bool = False, checkpoint: Paths | None = None,
+                 checkpoint_every: float | None = None) -> None:
+        # The value of a task is a pickle, so the patterns have no placeholders.
+        self.checkpoints = [re.sub("[{}]", r"\\\g<0>", each)
+                            for each in checkpoint_patterns(checkpoint)]
+        self._checkpoint_every = checkpoint_every
+        if self.checkpoints and cwd:
+            raise ValueError("with checkpoint, each call runs in a private folder; drop cwd")
         self._secrets = secret_names(secrets, env or ())
         self.has_initializer = initializer is not None
         # If this is set, the tools read the executor's folder. Otherwise values pass the store.
@@ -115,7 +124,7 @@ class Launch:
             os.mkdir(f"{folder}/{HOME}")
             for package in PACKAGE, _path_of(cloudpickle):
                 os.symlink(package, f"{folder}/{HOME}/{os.path.basename(package)}")
-        observer = Observer(blobs, bool(self._cwd), self.shares_folder, changes,
+        observer = Observer(blobs, bool(self._cwd or self.checkpoints), self.shares_folder, changes,
                             [*_watched(self._sent), *self.software.editable_modules(),
                              *self.software.editable_data()],
                             self.software, self._imports.whole,
@@ -129,7 +138,7 @@ class Launch:
         first = self._first = observer.for_initializer(self._found.code, self._settings)
         with open(f"{folder}/{SETUP_FILE}", "wb") as file:
             pickle.dump(tuple(Setup(snapshot, bytes(first), bool(self._sent), authkey,
-                                    self._calls_max, __version__)), file)
+                                    self._calls_max, __version__, bool(self.checkpoints))), file)
         self._own = {part.name: part.path for part in (*(snapshot or ()), *first.blobs)
                      if type(part) is Blob}
         self._own[SETUP_FILE] = f"{folder}/{SETUP_FILE}"
@@ -158,6 +167,7 @@ class Launch:
         if options.get("task_timeout") is not None:
             variables[EARLY_VARIABLE] = "1"
         options.update(cwd=self._first_cwd, software=software, mount=self._mounts,
+                       checkpoint=self.checkpoints, checkpoint_every=self._checkpoint_every,
                        clean_env=self._clean_env, variables=self._inherited,
                        unstored={**self._imports.unstored, **changes.close()},
                        secrets=self._secrets, env={**self._variables, **variables, **self._env})
@@ -229,5 +239,5 @@ def _files_of(path: str, ignored: IgnoreFile | None = None) -> Iterator[tuple[st
 
 def _is_left_out(folder: str) -> bool:
     name = os.path.basename(folder)
-    return name in _LEFT_OUT or name[0] == "." and any(
+    return name in _LEFT_OUT or name.startswith(".fanmill-replaced") or name[0] == "." and any(
         os.path.exists(f"{folder}/{mark}") for mark in _MARKS_OF_LEFT_OUT)

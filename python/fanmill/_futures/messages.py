@@ -61,6 +61,7 @@ class Setup(NamedTuple):
     authkey: bytes  # of multiprocessing, for the proxies of a Manager; empty: none
     calls_max: int  # of one process; 0: no limit
     version: str = "0.1.0"  # of the package that the program has loaded; 0.1.0 omits it
+    has_checkpoints: bool = False
 
 
 class Surroundings(NamedTuple):

@@ -70,6 +70,7 @@ class Packs:
         self.is_over = False
         self.has_more = self.runs_code = False
         self.last: Item | None = None
+        self.lineage = b""
         self.costs_us: list[int] = []
         self._backlog = backlog
 
@@ -101,7 +102,8 @@ class PrivatePacks(Packs):
                 value = pickle.dumps(self._files[self.taken])
             self.taken += 1
             values.append(label_of(calls) + value)
-            if is_large or sum(map(len, values)) > APPEND_BYTES_AIM:
+            self.lineage = calls.lineage
+            if is_large or self.lineage or sum(map(len, values)) > APPEND_BYTES_AIM:
                 break
         self.has_more = bool(values) and self._backlog.has_waiting()
         self.is_over = not values and self._backlog.is_over()
@@ -143,7 +145,9 @@ class SharedPacks(Packs):
             # A repeated pack overtakes those that wait ahead.
             self.costs_us.append(int(calls.is_claimed and self._backlog.has_ahead()))
             size += len(value)
-            if self.last or calls.is_claimed or size > aim or len(values) >= _APPEND_TASKS_MAX:
+            self.lineage = calls.lineage
+            if (self.last or self.lineage or calls.is_claimed or size > aim
+                    or len(values) >= _APPEND_TASKS_MAX):
                 break
         if not any(self.costs_us):
             self.costs_us.clear()

@@ -56,7 +56,7 @@ class Pump(threading.Thread):
                  changes: ChangeTable | None = None, earlier: Pump | None = None) -> None:
         super().__init__(name="fanmill-executor", daemon=True)  # the Executor joins it at exit
         self._needs = needs_of(options)
-        self.backlog = Backlog(home.counts)
+        self.backlog = Backlog(home.counts, bool(home.launch.checkpoints))
         self.opened = concurrent.futures.Future[int]()  # it receives the number of the batch
         setattr(self.opened, "_condition", Condition())
         self.ended = Event()  # before Python 3.13, join() does not wait after a Ctrl-C

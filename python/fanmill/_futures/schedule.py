@@ -121,11 +121,12 @@ class Calls:
     seeds: Seeds | None = None  # of a map; each future has its own
     is_recalled: bool = False  # the client has asked the cluster to cancel their task
     skipped: int = 0  # the calls of their task before them, which have ended
+    lineage: bytes = b""  # It names the checkpoints of a single call in all its tasks (R294).
 
     def part(self, begin: int, end: int | None, pace: Pace | None) -> Calls:
         return Calls(self.job, self.items[begin:end], self.targets[begin:end], self.item_bytes,
                      self.surroundings, self.own_classes, self.classes, self.parents, pace,
-                     self.failures, self.is_claimed, self.seeds)
+                     self.failures, self.is_claimed, self.seeds, lineage=self.lineage)
 
 
 class Schedule:
@@ -135,7 +136,8 @@ class Schedule:
     client sleeps. Its calls count as waiting until the window reaches them.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, has_checkpoints: bool = False) -> None:
+        self._has_checkpoints = has_checkpoints  # Each call then needs a task of its own.
         self.places = 1  # packs that can run at once
         self.window = 1  # packs of slow calls that may be in the cluster
         self.sent: dict[int, Calls] = {}  # by task; these may have started
@@ -143,6 +145,7 @@ class Schedule:
         self._waiting: collections.deque[Calls] = collections.deque()
         self.waiting_calls = 0
         self._paces: dict[Any, Pace] = {}
+        self._lineages = itertools.count()
 
     def is_empty(self) -> bool:
         return not (self._waiting or self.sent or self.ahead)
@@ -199,7 +202,11 @@ class Schedule:
         if len(self.sent) + len(self.ahead) >= most:
             return None
         count = max(1, min(size, _PACK_BYTES_AIM // first.item_bytes, self._share(pace)))
+        if self._has_checkpoints:
+            count = 1
         pack = first.part(0, count, pace)
+        if self._has_checkpoints and not pack.lineage:
+            pack.lineage = b"%d" % next(self._lineages)
         pace.blind_packs += blind_max is not None and size == 1 and not pace.steady_calls
         del first.items[:count]
         if type(first.targets) is range:
@@ -275,6 +282,7 @@ def join(last: Calls, calls: Calls) -> bool:
 
 def _joins(last: Calls, calls: Calls) -> bool:
     return (last.job is calls.job and not last.pace and not calls.pace
+            and not last.lineage and not calls.lineage
             and len(last.items) < _PACK_CALLS_MAX and last.surroundings == calls.surroundings
             and last.classes is calls.classes and last.parents == calls.parents
             and last.seeds == calls.seeds and len(last.own_classes) < _CLASSES_MAX

@@ -11,8 +11,9 @@ _JOBS_MAX = 32  # the first pack of each gets a check, whatever the budget allow
 
 
 class LostFiles:
-    def __init__(self) -> None:
-        self._folder = ORIGIN_VARIABLE in os.environ and os.environ.get("FANMILL_FILES") or ""
+    def __init__(self, host_keeps_files: bool) -> None:
+        may_lose = ORIGIN_VARIABLE in os.environ and not host_keeps_files
+        self._folder = may_lose and os.environ.get("FANMILL_FILES") or ""
         self._first = self._stamps() if self._folder else {}
         self._budget = Budget()
         self._jobs: set[int] = set()

@@ -165,7 +165,8 @@ class _Runner:
                                 first.origins, self._process.settings, self._assigned,
                                 self._streams, self._process.stand_in.check)
         sys.meta_path.insert(0, self._imports)
-        self._lost_files = LostFiles()
+        self._has_checkpoints = setup.has_checkpoints
+        self._lost_files = LostFiles(setup.has_checkpoints)
         self._is_private = is_private
         self._file_bytes = 0
         self._calls = _Calls(self._loader, self._imports, self.printer,
@@ -208,10 +209,11 @@ class _Runner:
             self._imports.take_packages(), answer.is_broken,
             self._lost_files.take(pack.job, answer.seconds), [], {}, self._file_bytes))
         self._file_bytes = 0
-        if answer.errors and pack.retries is not None:
-            self._fail(answer, b"".join(chunks))
         if self._is_private and sum(map(len, chunks)) > INLINE_BYTES_MAX:
-            return pickle.dumps(blobs.write(self._loader.folder, b"".join(chunks)))
+            chunks, large = [pickle.dumps(blobs.write(self._loader.folder, b"".join(chunks)))], []
+        if answer.errors and pack.retries is not None or (
+                self._has_checkpoints and not large and (answer.errors or not answer.values)):
+            self._fail(answer, b"".join(chunks))
         return Parts(buffers.join(chunks, large)) if large or len(chunks) > 1 else chunks[0]
 
     def _on_assignment(self, module: Any) -> None:
@@ -223,8 +225,9 @@ class _Runner:
         return blobs.write(self._loader.folder, data)
 
     def _fail(self, answer: Answer, data: bytes) -> None:
-        """Without a client, only a failed task shows the exception in `fanmill status`."""
-        traceback = next(iter(answer.errors.values()))[1].rstrip().encode(errors="replace")
+        """Only a failed task shows its exception in `fanmill status`, and keeps a checkpoint."""
+        first = next(iter(answer.errors.values()), (None, "the call needs a new process"))
+        traceback = first[1].rstrip().encode(errors="replace")
         text = traceback[-_TRACEBACK_BYTES_MAX:].decode(errors="ignore")
         if len(data) <= INLINE_BYTES_MAX:
             raise Failed(f"{ANSWER_LINE}{base64.b64encode(data).decode()}\n{text}\n", RAISED_CODE)
