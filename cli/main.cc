@@ -15,6 +15,7 @@
 #include "cli/base/foreign_options.h"
 #include "cli/base/stdout.h"
 #include "cli/batch/exec.h"
+#include "cli/batch/fetch.h"
 #include "cli/batch/pack.h"
 #include "cli/pipeline/verbs.h"
 #include "cli/slurm/as_slurm.h"
@@ -129,6 +130,7 @@ void AddCommands(CommandSpec& app, CommandLine& line) {
   AddLogs(app, line);
   AddWait(app, line);
   AddResults(app, line);
+  AddFetch(app, line);
   AddReport(app, line);
   AddDashboard(app, line);
   AddStart(app, line);

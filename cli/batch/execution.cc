@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -104,9 +105,10 @@ class Execution {
     if (sent.ok()) sent = Submit(payload, std::move(files), wanted.IsLive());
     if (sent.ok() && detach) sent = PrintNumber(wanted.is_stamped);
     const absl::StatusOr<int> code = !sent.ok() ? sent : detach ? absl::StatusOr<int>(0) : Wait();
+    const absl::Cleanup close = [this] { returned_.Close(); };  // No destructor runs.
     if (code.ok()) return *code;
     const int failed = ExecFailed(code.status());
-    if (batch() != 0 && (gang_ || !result_.has_value())) Stop();
+    if (batch() != 0 && (gang_ || !result_.has_value()) && Stop()) WriteUnfinished();
     if (gang_) gang_->PrintOutputs().IgnoreError();  // of the parts that had ended
     return failed;
   }
@@ -251,7 +253,8 @@ class Execution {
   }
 
   // Cancels the batch, and waits until every worker has confirmed. A quick stop prints nothing.
-  void Stop() {
+  // Returns true if the batch has ended.
+  bool Stop() {
     const absl::Status accepted = submission_.Cancel();
     if (SignalSeen() == SIGINT) std::signal(SIGINT, SIG_DFL);  // a second Ctrl-C ends the wait
     const auto explain = [](const std::string&) {
@@ -261,7 +264,7 @@ class Execution {
     if (live_.has_value() && accepted.ok()) live_->PrintUntilStopped(grace);
     const absl::StatusOr<pb::CommandReply> reply =
         accepted.ok() ? client::CancelAndAwait(cluster(), batch(), explain, grace) : accepted;
-    if (absl::IsFailedPrecondition(reply.status())) return;  // the task has ended by itself
+    if (absl::IsFailedPrecondition(reply.status())) return true;  // It has ended by itself.
     if (reply.ok() && reply->done()) {
       Receipts().ShowMissing(reply->members(), absl::StrCat("batch ", batch()));
     } else if (cluster().ShutdownHeard()) {
@@ -269,6 +272,14 @@ class Execution {
     } else {
       Say(absl::StrCat("the command may still be running; to stop it: fanmill cancel ", batch()));
     }
+    return reply.ok() && reply->done();
+  }
+
+  void WriteUnfinished() {
+    returned_.Begin(cluster(), batch());
+    const absl::Status written = returned_.WriteAndReportUnfinished(nullptr, true);
+    if (written.ok()) return;
+    Say(absl::StrCat(written.message(), "; to write the files later: fanmill fetch ", batch()));
   }
 
   client::Cluster& cluster() { return submission_.cluster(); }

@@ -1,6 +1,5 @@
 // fanmill results: prints the outputs of a batch, with the output options of `fanmill run`.
 #include <csignal>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,17 +10,17 @@
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
 #include "cli/batch/chosen_tasks.h"
+#include "cli/batch/latest_results.h"
+#include "cli/batch/stored_payloads.h"
 #include "cli/output/follow.h"
 #include "cli/output/returned_files.h"
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
-#include "lib/client/outage.h"
 #include "lib/client/store.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
-#include "lib/os/clock.h"
 
 namespace fanmill::cli {
 namespace {
@@ -37,81 +36,16 @@ constexpr char kResultsExamples[] =
     "  fanmill results 3.5-9,17\n"
     "  fanmill results 3 --failed --tag\n"
     "  fanmill results 3 --return-to .\n"
+    "  fanmill results 3 --latest -k\n"
     "  fanmill results 3 --results out --joblog jobs.tsv\n"
     "  fanmill results 3 --output jsonl | jq 'select(.status != \"ok\") | .values'";
 
 struct ResultsOptions {
   std::string batch;
   bool failed = false;
+  bool latest = false;
   bool json = false;
   OutputOptions output;
-};
-
-// Reads the payload of each result, and waits through outages of the ventilator.
-class StoredPayloads {
- public:
-  // `for_tags`: a missing payload is an error, because the output would have wrong tags.
-  StoredPayloads(client::Cluster& cluster, uint32_t batch, bool for_tags)
-      : cluster_(cluster),
-        reader_(cluster, batch),
-        outage_("the ventilator", std::bind_front(SayOutage, batch)),
-        for_tags_(for_tags) {}
-
-  // Missing values are reported at the first result: the batch itself may be missing too.
-  absl::StatusOr<TaskWords> Words() {
-    const absl::StatusOr<pb::Spec> spec = reader_.ReadSpec();
-    if (absl::IsUnavailable(spec.status())) {
-      return absl::UnavailableError(
-          absl::StrCat("cannot read the input values, which --tag, --joblog, --results and "
-                       "--output jsonl need: ",
-                       spec.status().message(),
-                       " A ventilator of an older version does not answer this request."));
-    }
-    if (!spec.ok() && !IsMissing(spec.status())) return spec.status();
-    all_missing_ = spec.status();
-    TaskWords words = spec.ok() ? WordsOf(*spec) : WordsOf(Recipe());
-    words.read_payload = [this](uint64_t task) { return Read(task); };
-    return words;
-  }
-
- private:
-  static bool IsMissing(const absl::Status& status) {
-    return absl::IsNotFound(status) || absl::IsDataLoss(status);
-  }
-
-  absl::StatusOr<std::optional<std::string>> Read(uint64_t task) {
-    if (last_.has_value() && *last_ != task) reader_.Forget(*last_);
-    last_ = task;
-    absl::StatusOr<std::string> payload = all_missing_.ok() ? Await(task) : all_missing_;
-    if (payload.ok()) return std::optional(*std::move(payload));
-    const absl::Status& why = payload.status();
-    if (!IsMissing(why)) return why;
-    if (absl::IsNotFound(why)) all_missing_ = why;
-    if (for_tags_)
-      return absl::FailedPreconditionError(
-          absl::StrCat(why.message(), ". To print the outputs, drop --tag"));
-    if (!std::exchange(reported_, true))
-      Say(absl::StrCat(why.message(), ". Continuing without values and commands"));
-    return std::optional<std::string>();
-  }
-
-  absl::StatusOr<std::string> Await(uint64_t task) {
-    while (true) {
-      absl::StatusOr<std::string> payload = reader_.Of(task);
-      if (absl::IsCancelled(payload.status())) return payload;
-      const bool is_silent = absl::IsUnavailable(payload.status());
-      is_silent ? outage_.OnSilence(Now()) : outage_.OnAnswer();
-      if (!is_silent || cluster_.ShutdownHeard()) return payload;
-    }
-  }
-
-  client::Cluster& cluster_;
-  client::ValueReader reader_;
-  client::Outage outage_;
-  const bool for_tags_;
-  absl::Status all_missing_;
-  bool reported_ = false;
-  std::optional<uint64_t> last_;  // the task that was read last
 };
 
 // The results to print.
@@ -120,40 +54,41 @@ struct ResultChoice {
   std::optional<RangeSet> positions;  // none: all tasks
   TaskNumbers numbers;
   bool is_tool = false;
+  bool is_running = false;
 };
 
 bool IsOfTool(const pb::BatchProgress& batch) {
   return !batch.handler().empty() && IsTool(batch.handler());
 }
 
-absl::StatusOr<ResultChoice> ChooseResults(client::Cluster& cluster, const ResultsOptions& wanted) {
-  const absl::StatusOr<NamedBatch> named = FindBatch(cluster, wanted.batch);
-  if (!named.ok()) return named.status();
-  if (named->numbers.has_value()) {
+absl::StatusOr<ResultChoice> ChooseResults(client::Cluster& cluster, const NamedBatch& named,
+                                           const ResultsOptions& wanted) {
+  if (named.numbers.has_value()) {
     const absl::Status able = cluster.Require(kRevisionSteering, "fanmill results BATCH.TASKS");
-    const absl::StatusOr<ChosenTasks> tasks = able.ok() ? ChooseTasks(cluster, *named) : able;
+    const absl::StatusOr<ChosenTasks> tasks = able.ok() ? ChooseTasks(cluster, named) : able;
     if (!tasks.ok()) return tasks.status();
-    return ResultChoice{named->batch, tasks->positions, tasks->numbers,
-                        IsOfTool(tasks->status.progress)};
+    return ResultChoice{named.batch, tasks->positions, tasks->numbers,
+                        IsOfTool(tasks->status.progress), !tasks->status.ended()};
   }
   if (wanted.failed) {
     const absl::Status able = cluster.Require(kRevisionSteering, "fanmill results --failed");
     if (!able.ok()) return able;
   }
   // Follow reports a batch that does not exist, or whose results are deleted.
-  const absl::StatusOr<client::BatchStatus> status = client::StatusOfNew(cluster, named->batch);
+  const absl::StatusOr<client::BatchStatus> status = client::StatusOfNew(cluster, named.batch);
   if (absl::IsUnavailable(status.status())) return status.status();
   if (!status.ok() || status->progress.results_dropped()) {
-    return ResultChoice{named->batch, std::nullopt, {}};
+    return ResultChoice{named.batch, std::nullopt, {}};
   }
   const absl::StatusOr<TaskNumbers> numbers = ReadTaskNumbers(cluster, status->progress);
   if (absl::IsFailedPrecondition(numbers.status()) && status->progress.retry_of() == 0) {
-    Say(absl::StrCat("batch ", named->batch,
+    Say(absl::StrCat("batch ", named.batch,
                      ": the ventilator cannot supply its task numbers, so the tasks count from 1"));
-    return ResultChoice{named->batch, std::nullopt, {}};
+    return ResultChoice{named.batch, std::nullopt, {}};
   }
   if (!numbers.ok()) return numbers.status();
-  return ResultChoice{named->batch, std::nullopt, *numbers, IsOfTool(status->progress)};
+  return ResultChoice{named.batch, std::nullopt, *numbers, IsOfTool(status->progress),
+                      !status->ended()};
 }
 
 // Returns the tasks for which -k has to wait. Returns nothing if that may be any task.
@@ -178,7 +113,19 @@ int Results(const ClusterOptions& options, ResultsOptions wanted) {
   if (!wanted.output.return_to.empty()) {
     if (absl::Status opened = client::OpenStore(**cluster); !opened.ok()) return Complain(opened);
   }
-  const absl::StatusOr<ResultChoice> choice = ChooseResults(**cluster, wanted);
+  const absl::StatusOr<NamedBatch> named = FindBatch(**cluster, wanted.batch);
+  if (!named.ok()) return Complain(named.status());
+  if (wanted.latest) {
+    absl::StatusOr<client::Family> family = client::ReadFamily(**cluster, named->batch);
+    if (!family.ok()) return Complain(family.status());
+    if (family->batches.size() > 1) {
+      const absl::StatusOr<int> code = PrintLatest(**cluster, *std::move(family), *named,
+                                                   {wanted.output, wanted.failed, reads_values});
+      if (absl::IsAborted(code.status())) return kExitSignalBase + SIGPIPE;
+      return code.ok() ? *code : Complain(code.status());
+    }
+  }
+  const absl::StatusOr<ResultChoice> choice = ChooseResults(**cluster, *named, wanted);
   if (!choice.ok()) return Complain(choice.status());
   const uint32_t batch = choice->batch;
   if (wanted.output.keep_order) {
@@ -208,6 +155,12 @@ int Results(const ClusterOptions& options, ResultsOptions wanted) {
     // Without the spec, the files are still written, but through no link.
     const pb::Spec spec = client::ValueReader(**cluster, batch).ReadSpec().value_or(pb::Spec());
     if (absl::Status opened = files.OpenTarget(folder, spec); !opened.ok()) return Complain(opened);
+    if (choice->is_running && !wanted.failed) {
+      files.Begin(**cluster, batch);
+      const RangeSet* const tasks = choice->positions ? &*choice->positions : nullptr;
+      const absl::Status written = files.WriteAndReportUnfinished(tasks, false);
+      if (!written.ok()) return Complain(written);
+    }
   }
   auto followed = Follow(**cluster, batch, **output,
                          {.stop = [] { return SignalSeen() != 0; },
@@ -230,6 +183,9 @@ void AddResults(CommandSpec& app, CommandLine& line) {
   options->output.AddTo(*results);
   results->FindOption("--return-to")->Default("no file is written");
   results->AddFlag("--failed", options->failed, "print only the tasks that failed");
+  results->AddFlag(
+      "--latest", options->latest,
+      "include the retries of the batch, and print only the latest result of each task");
   results
       ->AddFlag("--json", options->json,
                 "print a JSON object for each task; --output jsonl adds its input values. Bytes "

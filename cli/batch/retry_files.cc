@@ -28,6 +28,7 @@
 #include "lib/os/file.h"
 #include "lib/transfer/part_file.h"
 #include "lib/transfer/prefetcher.h"
+#include "lib/transfer/written_marks.h"
 
 namespace fanmill::cli {
 namespace {
@@ -151,7 +152,18 @@ absl::Status RetryFiles::CompareTask(const std::string& payload, uint64_t number
 }
 
 void RetryFiles::ForgetReturned(client::Cluster& cluster, const client::Family& family) {
-  if ((added_.empty() && changed_.empty()) || !ReturnsFiles(spec_)) return;
+  const bool has_checkpoints = spec_.files().has_checkpoints();
+  if ((added_.empty() && changed_.empty()) || !(ReturnsFiles(spec_) || has_checkpoints)) return;
+  // The sink has only the newest checkpoint, so the marks on the files have to show the others.
+  WrittenMarks marks(spec_.cwd());
+  const auto is_unfinished = [&](const std::string& path) {
+    return marks.Find(JoinPath(spec_.cwd(), path), path.substr(path.rfind('/') + 1)) ==
+           Mark::kUnfinished;
+  };
+  if (has_checkpoints || !spec_.files().returned_failed().empty()) {
+    std::erase_if(added_, is_unfinished);
+    std::erase_if(changed_, is_unfinished);
+  }
   std::multimap<std::string, pb::Content> returned;
   const auto take = [&](const client::ResultHead&, const absl::StatusOr<pb::FileList>& list) {
     if (!list.ok()) return;

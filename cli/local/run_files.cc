@@ -118,9 +118,10 @@ void RunFiles::Log(uint64_t number, const std::string& text) {
 
 int RunFiles::End(int code) {
   root_.Remove();
+  if (const std::string kept = root_.kept().Summary(); !kept.empty()) Say(kept);
   if (const std::lock_guard lock(mutex_); publisher_ && code <= kExitTaskFailed)
     publisher_->Finish();
-  if (target_.has_value()) target_->Close();
+  if (const std::string notice = target_ ? target_->Close() : ""; !notice.empty()) Say(notice);
   if (supply_.has_failed() && code == kExitCancelled) return kExitUnable;
   return ExitCodeWithFiles(code, has_conflict_, supply_.has_failed());
 }

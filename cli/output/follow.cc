@@ -1,7 +1,6 @@
 #include "cli/output/follow.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <deque>
 #include <optional>
 #include <string>
@@ -10,21 +9,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/base/command.h"
-#include "cli/base/progress.h"
 #include "cli/output/batch_hints.h"
 #include "cli/output/family_words.h"
-#include "cli/output/hints.h"
 #include "cli/output/reading_pause.h"
 #include "cli/output/returned_files.h"
 #include "lib/client/activity_reader.h"
 #include "lib/client/await.h"
-#include "lib/client/batch_end.h"
 #include "lib/client/batch_follower.h"
 #include "lib/client/connection.h"
 #include "lib/client/details_reader.h"
 #include "lib/client/outage.h"
 #include "lib/client/status.h"
-#include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/range_algebra.h"
 #include "lib/core/status_macros.h"
@@ -124,6 +119,15 @@ class Follower {
     return watch_.on_idle ? watch_.on_idle(results_.caught_up()) : absl::OkStatus();
   }
 
+  absl::Status WriteUnfinished(const client::BatchEnd& end) {
+    const bool was_stopped = has_cancelled_ || end.cancelled || end.cancelled_tasks > 0;
+    if (watch_.files == nullptr || (!was_stopped && end.failed == 0)) return absl::OkStatus();
+    if (end.cancelled) RETURN_IF_ERROR(watch_.files->AwaitSnapshots(batch_));
+    const std::optional<RangeSet> tasks = watch_.only_failed ? failed_ : watch_.only_tasks;
+    if (watch_.in_family != nullptr || (tasks && tasks->empty())) return absl::OkStatus();
+    return watch_.files->WriteAndReportUnfinished(tasks ? &*tasks : nullptr, was_stopped);
+  }
+
   std::vector<Problem> Hints() const {
     return hints_.List(cluster_, batch_, watch_.spec, watch_.name_of);
   }
@@ -141,6 +145,10 @@ class Follower {
     return next;
   }
 
+  uint64_t PlaceOf(uint64_t task) const {
+    return watch_.in_family != nullptr ? watch_.in_family->NumberOf(task) - 1 : task;
+  }
+
   bool HasTransfer(const client::Result& result) const {
     return watch_.files != nullptr && !result.attachment.empty();
   }
@@ -150,7 +158,7 @@ class Follower {
     while (next.has_value()) {
       const client::Result& kept = ahead_.emplace_back(*std::move(next));
       if (HasTransfer(kept))
-        RETURN_IF_ERROR(watch_.files->Foresee(output_.NumberOf(kept.task), kept));
+        RETURN_IF_ERROR(watch_.files->Foresee(output_.NumberOf(PlaceOf(kept.task)), kept));
       if (!results_.reader().buffered() || ahead_.size() == kResultsAheadMax) break;
       ASSIGN_OR_RETURN(next, results_.Next(Duration{0}));
     }
@@ -237,6 +245,9 @@ class Follower {
 
   absl::Status OnResult(client::Result& result, Followed& followed) {
     if (HasTransfer(result)) RETURN_IF_ERROR(watch_.files->Take(result));
+    if (watch_.only_failed) failed_.Add(result.task);
+    has_cancelled_ = has_cancelled_ || result.status == pb::CANCELLED;
+    result.task = PlaceOf(result.task);
     if (is_still_) ReportWait("", pb::WAIT_NONE);
     has_news_ = true;
     highest_ = std::max(highest_, result.task);
@@ -258,14 +269,14 @@ class Follower {
 
   // What waited for tasks that never ended is printed first, step by step.
   absl::Status OnEnd(const client::BatchEnd& end, Followed& followed) {
-    output_.TakeNoMore();
+    if (watch_.in_family == nullptr) output_.TakeNoMore();
     if (output_.Due()) return absl::OkStatus();
     followed.missing = results_.missing();
     if (followed.missing > 0 && end.has_gaps) {
       const RangeSet swept = results_.ReadMissing().value_or(RangeSet());
       for (const auto& [first, after] : swept.ranges()) {
         for (uint64_t task = first; task < after; ++task)
-          followed.swept.Add(output_.NumberOf(task));
+          followed.swept.Add(output_.NumberOf(PlaceOf(task)));
       }
     }
     followed.ended = followed.over = true;
@@ -288,6 +299,8 @@ class Follower {
   std::deque<std::pair<uint64_t, uint64_t>> unprinted_;
   uint64_t printed_ = 0;  // a cursor
   uint64_t highest_ = 0;
+  RangeSet failed_;  // only with Watch::only_failed
+  bool has_cancelled_ = false;
   bool has_news_ = false;
   bool is_stuck_ = false;
   std::string notice_;  // the last one about saved outputs
@@ -309,9 +322,6 @@ void AskAboutEnd(client::Cluster& cluster, uint32_t batch, Followed& followed) {
   }
 }
 
-// A pipeline ignores the retries of its batches.
-bool IsStage(const Followed& followed) { return followed.progress.group() != 0; }
-
 void AskAboutRetries(client::Cluster& cluster, uint32_t batch, Followed& followed) {  // R190
   const auto listed = client::ListFamily(cluster, batch);
   if (!listed.ok() || listed->rbegin()->first == batch) return;
@@ -323,26 +333,6 @@ void AskAboutRetries(client::Cluster& cluster, uint32_t batch, Followed& followe
   followed.can_retry = !family->Unmended(undone).empty();
 }
 
-void SayHowToRetry(uint32_t batch, const BatchCounts& counts, const Followed& followed) {
-  if (followed.progress.has_gang())
-    return Advise(absl::StrCat("to run all parts again: fanmill retry ", batch));
-  const uint32_t earlier = followed.progress.order().after_each();
-  if (followed.has_skipped && earlier != 0) {  // `retry` would refuse before that.
-    Advise(absl::StrCat("to run the cancelled tasks, retry those of batch ", earlier,
-                        " first, then: fanmill retry ", batch));
-    return;
-  }
-  const char* failed = counts.failed == 1 ? "the failed task" : "the failed tasks";
-  if (IsStage(followed)) {
-    Advise(absl::StrCat("this batch is a stage of a pipeline; to run ", failed,
-                        " again: fanmill pipeline submit"));
-    return;
-  }
-  Advise(counts.cancelled == 0
-             ? absl::StrCat("to run ", failed, " again: fanmill retry ", batch)
-             : absl::StrCat("to run ", failed, " and the rest: fanmill retry --cancelled ", batch));
-}
-
 }  // namespace
 
 absl::StatusOr<Followed> FollowResults(client::Cluster& cluster, uint32_t batch, Output& output,
@@ -351,6 +341,8 @@ absl::StatusOr<Followed> FollowResults(client::Cluster& cluster, uint32_t batch,
   Follower follower(cluster, batch, output, watch);
   while (!followed.over && !(watch.stop && watch.stop())) {
     absl::Status step = follower.Step(followed);
+    if (step.ok() && followed.ended) step = follower.WriteUnfinished(followed.end);
+    if (!step.ok()) followed.ended = followed.over = false;
     if (absl::IsAborted(step)) {
       followed.reader_gone = true;
       return followed;
@@ -377,7 +369,7 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
   const bool is_local = cluster.connection().options().inside != nullptr;
   if (!is_local && (end.failed > 0 || end.cancelled || followed->missing > 0))
     AskAboutEnd(cluster, batch, *followed);
-  if (followed->can_retry && !IsStage(*followed)) AskAboutRetries(cluster, batch, *followed);
+  if (followed->can_retry && !followed->is_stage()) AskAboutRetries(cluster, batch, *followed);
   if (const uint32_t earlier = followed->progress.order().after_each(); earlier != 0) {
     // A batch that has succeeded may lack tasks, but it has none to retry.
     const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(earlier);
@@ -401,84 +393,6 @@ void SayOutage(uint32_t batch, const char* server, bool silent) {
   const bool advises = silent && HasLastingCluster();
   SayAbout(batch, client::OutageText(server, silent, advises) +
                       (advises ? ". Ctrl-C stops only this command" : ""));
-}
-
-void SayFailures(const Failures& failures) {
-  for (const FailureGroup& group : failures.Groups()) {
-    Say("  " + group.text);
-    // Nothing before them: whoever copies the line has the command.
-    for (const std::string& command : group.commands) {
-      std::fprintf(stderr, "    %s\n", command.c_str());
-    }
-  }
-}
-
-void SayIncidents(const pb::BatchProgress& batch) {
-  for (const std::string& host : batch.set_aside()) SayWaiting(batch.batch(), host);
-  if (!batch.late_copies().empty()) SayWaiting(batch.batch(), batch.late_copies());
-}
-
-int Conclude(uint32_t batch, const Followed& followed) {
-  const client::BatchStatus status = client::StatusAtEnd(followed.end, followed.progress);
-  const BatchCounts counts = status.counts();
-  const Problem problem =
-      client::ExplainEnd(batch, followed.end, followed.missing, followed.progress);
-  if (problem.cause == "lost") {
-    std::string retry;
-    for (const auto& [first, after] : followed.swept.ranges()) {
-      absl::StrAppend(&retry, retry.empty() ? absl::StrCat(": fanmill retry ", batch, ".") : ",",
-                      first, after - first > 1 ? absl::StrCat("-", after - 1) : "");
-    }
-    SayAbout(0, problem.text,
-             IsStage(followed)
-                 ? "to run the tasks that its pipeline still needs: fanmill pipeline submit"
-                 : problem.advice + retry);
-    return kExitUnable;
-  }
-  const bool is_failed_gang =
-      followed.progress.has_gang() && status.verdict() == client::Verdict::kFailed;
-  if (is_failed_gang) {
-    SayAbout(batch, "a part has failed, which stops all others");
-    SayFailures(followed.failures);
-  } else if (counts.failed > 0 && !followed.progress.has_gang()) {
-    SayAbout(batch,
-             absl::StrCat(counts.failed, " of ", CountText(counts.tasks, "task"), " failed"));
-    SayFailures(followed.failures);
-    const uint64_t more = counts.failed - std::min(counts.failed, followed.failures.shown());
-    if (followed.deleted && more == counts.failed) {
-      Say("  it is not known which ones, because the results of the batch were deleted");
-    } else if (followed.deleted || !HasLastingCluster()) {
-      if (more > 0) Say(absl::StrCat("  and ", more, " more"));
-    } else if (more > 0 || counts.failed > kFailuresShownMax) {
-      Say(absl::StrCat("  ", more > 0 ? absl::StrCat("and ", more, " more; ") : "",
-                       "to see all of them: fanmill results ", batch, " --json"));
-    }
-  }
-  if (const std::string left = followed.failures.LeftText(); !left.empty()) Say(left);
-  for (const Problem& hint : followed.hints) Say(hint.text);
-  // As in `fanmill run`, only a terminal shows a halt that is a success.
-  const bool is_success = status.verdict() == client::Verdict::kSucceeded;
-  if (!problem.cause.empty() && !is_failed_gang && (!is_success || CanRedraw())) Say(problem.text);
-  if (is_success) return kExitOk;
-  if (!followed.retried.empty()) Say(followed.retried);
-  if (counts.failed > 0 && followed.can_retry &&
-      std::ranges::none_of(followed.hints, NeedsNewBatch))
-    SayHowToRetry(batch, counts, followed);
-  return ExitCodeOfBatch(status.verdict());
-}
-
-int ExitCodeOfBatch(client::Verdict verdict) {
-  switch (verdict) {
-    case client::Verdict::kUnfinished:
-      return kExitTimedOut;
-    case client::Verdict::kSucceeded:
-      return kExitOk;
-    case client::Verdict::kFailed:
-      return kExitTaskFailed;
-    case client::Verdict::kStopped:
-      return kExitCancelled;
-  }
-  return kExitUnable;
 }
 
 }  // namespace fanmill::cli

@@ -15,6 +15,7 @@
 #include "lib/client/problem.h"
 #include "lib/client/result_reader.h"
 #include "lib/core/range_set.h"
+#include "lib/core/task_numbers.h"
 #include "lib/transfer/thread_waits.h"
 
 namespace fanmill::cli {
@@ -44,6 +45,9 @@ struct Watch {
   // Only the tasks at these positions are read, with the same effect on the sink. Followed then
   // describes only these tasks, and has ended when they have.
   std::optional<RangeSet> only_tasks = std::nullopt;
+  // With `only_tasks`: the output also takes other batches of the family. Each result then has its
+  // task's place in the first batch. The caller finishes the output and the unfinished files.
+  const TaskNumbers* in_family = nullptr;
   // Reading goes on from here.
   client::ReadPlace from = {};
   // What was taken can be seen. With a place: all that stands before it, and it is let go of when
@@ -75,6 +79,9 @@ struct Backlog {
 };
 
 struct Followed {
+  // A pipeline ignores the retries of its batches.
+  bool is_stage() const { return progress.group() != 0; }
+
   bool ended = false;        // the batch; false: stopped before its end
   bool over = false;         // that, or no more is made
   bool reader_gone = false;  // because nobody reads stdout any more

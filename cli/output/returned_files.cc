@@ -46,11 +46,12 @@ bool ShareAPath(const pb::FileList& few, const pb::FileList& many) {
 absl::StatusOr<std::string> TargetOf(const pb::Spec& spec, const std::string& return_to) {
   if (ReturnsFiles(spec)) return return_to.empty() ? ReturnFolderOf(spec) : return_to;
   if (return_to.empty()) return "";
-  return absl::InvalidArgumentError("--return-to needs --return, which names the files");
+  return absl::InvalidArgumentError(
+      "--return-to needs --send or --return, because no file returns otherwise");
 }
 
 ReturnedFiles::~ReturnedFiles() {
-  if (target_.has_value()) target_->Close();
+  Close();
   if (!has_set_aside() || access(spare_folder_.c_str(), F_OK) != 0) return;
   Say(absl::StrCat("the files that could not be written are kept. Remove the cause, then fetch ",
                    "them: cp -r --preserve=timestamps ", ShellQuote(spare_folder_), "/*/. ",
@@ -63,6 +64,8 @@ absl::Status ReturnedFiles::OpenTarget(const std::string& folder, const pb::Spec
   target_.emplace(folder, true, std::bind_front(&ReturnedFiles::OnConflict, this));
   if (spec.files().has_remote()) remotes_ = spec.files().remote();
   is_retry_ = spec.retry_of() != 0;
+  has_checkpoints_ = spec.files().has_checkpoints();
+  returns_failed_ = !spec.files().returned_failed().empty();
   return target_->Open(spec);
 }
 
@@ -72,16 +75,21 @@ absl::Status ReturnedFiles::WriteTo(const std::string& return_to, pb::Spec& spec
   std::error_code error;
   if (!return_to.empty())
     spec.mutable_files()->set_return_to(std::filesystem::absolute(return_to, error));
+  spec.clear_submitted_unix_us();  // A retry has the time of its origin.
   return OpenTarget(*folder, spec);
 }
 
 void ReturnedFiles::Begin(client::Cluster& cluster, uint32_t batch) {
   cluster_ = &cluster;
-  batch_ = batch;
   ahead_.reset();
   arrivals_.clear();
   fetched_ = 0;
-  if (target_.has_value()) client::PrepareStore(cluster);
+  if (std::exchange(batch_, batch) != batch) {
+    publisher_.reset();
+    store_.reset();
+    is_left_in_store_ = false;
+  }
+  if (target_.has_value() && !store_.has_value()) client::PrepareStore(cluster);
 }
 
 absl::Status ReturnedFiles::Connect(bool has_files) {
@@ -187,11 +195,16 @@ absl::Status ReturnedFiles::StartPublication(Arrival& arrival) {
 // The caller settles the group, and then writes the folders again.
 absl::Status ReturnedFiles::WriteList(Prefetcher& ahead, WriteGroup& group, Arrival& arrival) {
   line_.emplace(TransferLine::Work::kReceiving, BytesOf(arrival.list));
+  if (arrival.is_snapshot) group.Settle();  // The target then shows which files it lacks.
   group.WriteFolders(arrival.list, arrival.number).IgnoreError();  // The second call reports it.
   const auto on_end = [this, &arrival](const absl::Status& named) {
     Note(named, arrival).IgnoreError();
   };
   const auto write = [&](const pb::FileEntry& file, FillFile fill) {
+    if (arrival.is_snapshot && &group.target() == &*target_ && Has(file)) {
+      target_->NoteWritten(file.path(), arrival.number);
+      return absl::OkStatus();
+    }
     const absl::Status written =
         group.Write(file, arrival.number, store_->watch(), fill, {.on_end = on_end});
     if (!absl::IsDataLoss(written)) return Note(written, arrival);
@@ -222,7 +235,8 @@ absl::Status ReturnedFiles::Conclude(Arrival& arrival, client::Result& result) {
   }
   is_left_in_store_ = is_left_in_store_ || arrival.is_unwritten;
   // The store has no piece of inline bytes.
-  if (arrival.is_unwritten || bytes <= kInlineContentBytesMax) return absl::OkStatus();
+  if (arrival.is_unwritten || arrival.is_snapshot || bytes <= kInlineContentBytesMax)
+    return absl::OkStatus();
   const absl::Status noted = store_->NoteDelivered(result.task, arrival.attachment->files());
   unreported_bytes_ += bytes;
   if (unreported_bytes_ >= kUnreportedBytesMax) Report();
@@ -295,6 +309,10 @@ void ReturnedFiles::OnConflict(const std::string& text) {
 absl::Status ReturnedFiles::Note(const absl::Status& status, Arrival& arrival) {
   const std::optional<FileFault> fault = FaultOf(status);
   if (!fault) return status;
+  if (arrival.may_vanish && fault == FileFault::kContent) {
+    arrival.has_vanished = true;
+    return absl::OkStatus();
+  }
   has_failed_ = true;
   arrival.is_unwritten = arrival.is_unwritten || fault != FileFault::kContent;
   if (!is_quiet_) Say(absl::StrCat("task ", arrival.number, ": ", status.message()));
@@ -326,6 +344,10 @@ void ReturnedFiles::End(bool is_whole) {
     if (publisher_) publisher_->Finish();
   }
   store_->AwaitReports().IgnoreError();
+}
+
+void ReturnedFiles::Close() {
+  if (const std::string notice = target_ ? target_->Close() : ""; !notice.empty()) Say(notice);
 }
 
 int ReturnedFiles::ExitCode(int code) const {

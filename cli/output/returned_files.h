@@ -9,6 +9,7 @@
 #include <deque>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "cli/base/exit_code.h"
@@ -25,6 +26,8 @@ namespace fanmill::cli {
 
 class ReturnedFiles {
  public:
+  using Snapshots = std::vector<pb::Snapshot>;
+
   ~ReturnedFiles();  // prints the command that fetches the files of the spare folder
 
   // Creates the folder. Without this call, no file is written, and a notice names the option.
@@ -33,22 +36,37 @@ class ReturnedFiles {
   // It records the folder in the spec, for retries and later stages.
   absl::Status WriteTo(const std::string& return_to, pb::Spec& spec);
 
-  // Call it whenever the reading starts. The arguments are the same in each call.
+  // Call it whenever the reading starts. A later call may name another batch of the family.
   void Begin(client::Cluster& cluster, uint32_t batch);
   // Announces a result with an attachment, so that its transfers overlap with those of others.
   absl::Status Foresee(uint64_t number, const client::Result& result);
   // Writes the files of the oldest announced result, and gives it its value.
   absl::Status Take(client::Result& result);
+  // Writes the checkpoints of the tasks at these positions, or of all for null. `wants_stopped`
+  // adds the files of the last stopped attempt of each task that has no other end than a cancel.
+  // Returns the snapshots that it has written. It sends no request if the spec rules them out.
+  // REQUIRES: Take has had all announced results.
+  absl::StatusOr<Snapshots> WriteUnfinished(const RangeSet* tasks, bool wants_stopped);
+  // Call it for a cancelled batch. The sink closes that before its workers save their snapshots.
+  absl::Status AwaitSnapshots(uint32_t batch);
+  void SayWritten(const Snapshots& written) const;
+  absl::Status WriteAndReportUnfinished(const RangeSet* tasks, bool wants_stopped) {
+    const absl::StatusOr<Snapshots> written = WriteUnfinished(tasks, wants_stopped);
+    if (written.ok()) SayWritten(*written);
+    return written.status();
+  }
   // Syncs the files so far, and reports them to the sink. Returns true if none is left there. R187
   bool Report();
   bool has_set_aside() const { return !spare_folder_.empty(); }
   // `is_whole`: Take has had all results of the batch, which has ended.
   void End(bool is_whole);
+  // Closes the target, and names the files that it has set aside. The destructor calls it too.
+  void Close();
   // Returns the command's exit code, which would be `code` without files.
   int ExitCode(int code) const;
 
  private:
-  // A result between Foresee and Take.
+  // A result between Foresee and Take, or a snapshot.
   struct Arrival {
     uint64_t number;
     std::optional<pb::Attachment> attachment;  // nullopt: invalid
@@ -58,6 +76,9 @@ class ReturnedFiles {
     bool is_unwritten = false;  // A part of it stays in the store.
     pb::FileList objects = {};
     std::unique_ptr<Background> publication = nullptr;
+    bool is_snapshot = false;
+    bool may_vanish = false;  // A loss of its bytes is no error, because the caller asks again.
+    bool has_vanished = false;
   };
 
   absl::Status Connect(bool has_files);
@@ -70,6 +91,8 @@ class ReturnedFiles {
   absl::Status Rescue(Arrival& arrival);
   absl::Status SetAside(Arrival& arrival);
   absl::Status WriteAgain(TargetFolder& target, Arrival& arrival);
+  absl::StatusOr<Snapshots> ChooseSnapshots(const RangeSet* tasks, bool wants_stopped);
+  bool Has(const pb::FileEntry& file) const;
   bool FindWritten(const pb::FileEntry& file, uint64_t number);
   void OnConflict(const std::string& text);
   // Prints an error that concerns only one file, and returns any other one.
@@ -81,6 +104,8 @@ class ReturnedFiles {
   std::optional<TargetFolder> target_;
   std::optional<FamilyFiles> family_;
   bool is_retry_ = false;
+  bool has_checkpoints_ = false;
+  bool returns_failed_ = false;
   bool has_driver_ = false;  // The driver of a pipeline writes the files.
   std::optional<client::Store> store_;
   std::optional<Prefetcher> ahead_;

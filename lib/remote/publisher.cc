@@ -4,6 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
 #include "lib/remote/object_transfer.h"
 #include "lib/transfer/file_fault.h"
@@ -66,19 +67,29 @@ absl::Status Publisher::PublishOne(const pb::FileEntry& file, uint64_t number,
                          !present->HasVersion(file.sent().size(), file.object().sent_time_s());
   const std::string path =
       is_taken || is_edited ? absl::StrCat(file.path(), ".task-", number) : file.path();
+  const bool is_as_sent = file.has_sent() && present.ok() &&
+                          present->HasVersion(file.sent().size(), file.object().sent_time_s());
+  if (present.ok() && writer.content == 0 && !*is_published && !is_edited && !is_as_sent)
+    RETURN_IF_ERROR(SetAside(product, path, watch));
   if (absl::Status moved = *is_published ? absl::OkStatus() : product.MoveTo(path); !moved.ok())
     return moved;
   const std::lock_guard lock(mutex_);
   if (is_taken) on_conflict_(TwoTasksText(file.path(), writer.number, number, PathText(path)));
   if (is_edited) on_conflict_(EditedText(file.path(), number, PathText(path)));
-  if (file.object().is_labelled()) return absl::OkStatus();
-  const bool has_replaced = !is_relative && !*is_published && !file.has_sent();
-  if (has_replaced && !std::exchange(has_warned_, true)) {
-    on_notice_(absl::StrCat("task ", number, " has replaced ", PathText(path),
-                            ". The store keeps no metadata, so check that no other task had "
-                            "returned it"));
+  if (!file.object().is_labelled()) labels_[path] = own;
+  return absl::OkStatus();
+}
+
+// The user's object stays if the product is gone.
+absl::Status Publisher::SetAside(const StagedProduct& product, const std::string& path,
+                                 const TransferWatch& watch) {
+  RETURN_IF_ERROR(product.CheckExists());
+  ASSIGN_OR_RETURN(const std::string url, SetObjectAside(store_, path, watch));
+  const std::lock_guard lock(mutex_);
+  if (!std::exchange(has_set_aside_, true)) {
+    on_notice_(absl::StrCat("a returned file has replaced an object; kept ", PathText(path), " as ",
+                            PathText(url), ". Any further ones move to that folder too"));
   }
-  labels_[path] = own;
   return absl::OkStatus();
 }
 

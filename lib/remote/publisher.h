@@ -1,5 +1,6 @@
 // Publisher: gives the products of a batch their names in the remote folders. Like TargetFolder, it
-// replaces neither another task's product nor the user's edit of a sent object. Thread-safe. R223
+// replaces neither another task's product nor the user's edit of a sent object. It sets an object
+// without a task's label aside. Thread-safe. R223
 #ifndef FANMILL_LIB_REMOTE_PUBLISHER_H_
 #define FANMILL_LIB_REMOTE_PUBLISHER_H_
 
@@ -34,6 +35,8 @@ class Publisher {
 
  private:
   absl::Status PublishOne(const pb::FileEntry& file, uint64_t number, const TransferWatch& watch);
+  absl::Status SetAside(const StagedProduct& product, const std::string& path,
+                        const TransferWatch& watch);
   absl::Status ClaimAsFile(const std::string& path, const TransferWatch& watch);
   ObjectLabel WriterOf(const std::string& path, const ObjectFacts& present);
 
@@ -44,7 +47,7 @@ class Publisher {
   const OnText on_notice_;
   std::mutex mutex_;
   std::map<std::string, ObjectLabel> labels_;  // for a store that keeps none
-  bool has_warned_ = false;
+  bool has_set_aside_ = false;
 };
 
 // Returns the entries that have a staged object.

@@ -92,6 +92,23 @@ absl::Status StagedProduct::IsLost() const {
       PathText(UrlOf(folder, file_.path())), " is missing or was replaced; run the task again"));
 }
 
+// The number hides the ending, by which other programs may select all objects below the prefix.
+absl::StatusOr<std::string> SetObjectAside(const ObjectStore& store, const std::string& path,
+                                           const TransferWatch& watch) {
+  const RemoteFolder& folder = *RemoteFolderOf(store.remotes(), path);
+  const std::string wanted =
+      absl::StrCat(folder.path(), "/", kReplacedFolder, path.substr(folder.path().size()));
+  for (int number = 1;; ++number) {
+    const std::string aside = absl::StrCat(wanted, ".", number);
+    const PathLock lock(aside);
+    absl::Status status = store.Stat(aside, watch).status();
+    if (status.ok()) continue;
+    if (absl::IsNotFound(status)) status = store.Move(path, aside, watch);
+    if (!status.ok() && !absl::IsNotFound(status)) return status;  // The first reply may be lost.
+    return UrlOf(folder, aside);
+  }
+}
+
 void DeleteStaging(const ObjectStore& store, uint32_t batch) {
   const TransferWatch watch = [end = Now() + kDeleteStagingMax](const TransferNews&) {
     return Now() < end ? absl::OkStatus() : absl::CancelledError("");

@@ -48,6 +48,10 @@ class StagedProduct {
   std::string staged_;
 };
 
+// Moves the object below kReplacedFolder, and returns its new URL. REQUIRES: its PathLock.
+absl::StatusOr<std::string> SetObjectAside(const ObjectStore& store, const std::string& path,
+                                           const TransferWatch& watch);
+
 // Deletes the batch's staging folders. After an error, a lifecycle rule has to do that.
 void DeleteStaging(const ObjectStore& store, uint32_t batch);
 

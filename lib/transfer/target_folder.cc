@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstdio>
 #include <ctime>
 #include <filesystem>
@@ -17,9 +18,9 @@
 #include "lib/files/paths.h"
 #include "lib/files/remote.h"
 #include "lib/os/process.h"
+#include "lib/os/stamp.h"
 #include "lib/transfer/listing.h"
 #include "lib/transfer/parallel.h"
-#include "lib/transfer/parcel.h"
 #include "lib/transfer/pieces.h"
 #include "lib/transfer/thread_waits.h"
 
@@ -28,15 +29,6 @@ namespace {
 
 constexpr Duration kAwaitOtherReader = Millis(10);
 constexpr int kFolderFlags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
-// These nanoseconds in its time mark a returned link, because a link cannot have user attributes.
-constexpr int kReturnedLinkNs = 326'400;
-
-// A file system with whole seconds loses the mark.
-bool MayBeReturnedLink(const std::string& path) {
-  struct stat status = {};
-  return lstat(path.c_str(), &status) == 0 &&
-         (status.st_mtim.tv_nsec == kReturnedLinkNs || status.st_mtim.tv_nsec == 0);
-}
 
 // The next reader uses the same name, and so deletes what a killed one has left.
 std::string TemporaryNameOf(const std::string& name, uint64_t number) {
@@ -45,6 +37,8 @@ std::string TemporaryNameOf(const std::string& name, uint64_t number) {
 
 // Returns true if the named file exists and has other bytes than `fd`.
 bool Differs(int fd, int folder, const std::string& name) {
+  const mode_t mode = Stamp::OfName(folder, name.c_str()).mode;
+  if (!S_ISREG(mode)) return mode != 0;
   const FileDescriptor other(openat(folder, name.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   struct stat own = {};
   struct stat others = {};
@@ -73,7 +67,7 @@ std::string TwoTasksText(const std::string& path, uint64_t first, uint64_t later
 }
 
 std::string EditedText(const std::string& path, uint64_t number, const std::string& other) {
-  return absl::StrCat(PathText(path), " has changed here since it was sent, and also in task ",
+  return absl::StrCat(PathText(path), " has changed here since the submit, and also in task ",
                       number, ". Your file stays, and the task's is in ", other);
 }
 
@@ -84,7 +78,7 @@ void DeleteDeadDraft(const std::string& path, uint64_t number) {
   if (access(draft.c_str(), F_OK) == 0) PartialFile::TryCreate(AT_FDCWD, draft, S_IRUSR | S_IWUSR);
 }
 
-absl::Status TargetFolder::Open(const pb::Spec& spec) {
+absl::Status TargetFolder::Open(const pb::Spec& spec, bool has_record) {
   std::error_code error;
   std::filesystem::create_directories(path_, error);
   if (!error) real_path_ = std::filesystem::canonical(path_, error);
@@ -95,9 +89,15 @@ absl::Status TargetFolder::Open(const pb::Spec& spec) {
   }
   is_origin_ = std::filesystem::equivalent(path_, spec.cwd(), error) ||
                !std::filesystem::exists(spec.cwd(), error);  // It may have been renamed.
+  is_here_ = std::filesystem::equivalent(path_, ".", error);
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  submitted_us_ = spec.submitted_unix_us() != 0 ? static_cast<int64_t>(spec.submitted_unix_us())
+                                                : std::chrono::duration_cast<Duration>(now).count();
+  if (!has_record) marks_.emplace(real_path_);
   remotes_ = spec.files().remote();
   const Recipe recipe = RecipeOf(spec);
-  for (const auto* words : {&spec.files().returned(), &spec.files().returned_failed()}) {
+  for (const auto* words : {&spec.files().returned(), &spec.files().returned_failed(),
+                            &spec.files().checkpoints().paths()}) {
     for (const std::string& word : *words) {
       std::string glob;
       for (const Piece& piece : ParseWord(word, recipe)) {
@@ -126,12 +126,10 @@ absl::Status TargetFolder::WriteFolders(const pb::FileList& list, uint64_t numbe
     if (!place.ok()) continue;
     const std::string whole = JoinPath(place->base, place->below);
     const std::lock_guard lock(mutex_);
-    const bool is_new = access(whole.c_str(), F_OK) != 0;
+    const bool is_new = !S_ISDIR(Stamp::Of(whole).mode);
     place->below = JoinPath(place->below, ".");
-    if (const int error = OpenFolderOf(*place); error != 0) {
-      if (error != ELOOP) all.Update(CannotWrite(entry.path(), error));
-      continue;
-    }
+    all.Update(MakeFolderOf(*place, entry.path(), number));
+    if (place->folder.get() < 0) continue;
     struct stat status = {};
     const bool is_read_only = (entry.mode() & S_IWUSR) == 0;
     if ((is_new || is_read_only) && entry.mode() != 0 && fstat(place->folder.get(), &status) == 0) {
@@ -152,58 +150,64 @@ absl::StatusOr<std::unique_ptr<TargetFolder::Draft>> TargetFolder::WriteDraft(
   const std::string& path = file.path();
   absl::StatusOr<Place> place = FollowLinks(file, number);
   if (!place.ok()) return place.status();
-  if (const int error = OpenFolderOf(*place); error != 0) return CannotWrite(path, error);
+  RETURN_IF_ERROR(MakeFolderOf(*place, path, number));
   const int folder = place->folder.get();
   const std::string whole = JoinPath(place->base, place->below);
-  // Only a link that a task could have returned is replaced.
-  const std::string link = LinkTargetAt(whole);
+  // The caller with a record leaves the user's link to a missing file.
+  const std::string link = marks_ ? "" : LinkTargetAt(whole);
   if (!link.empty() &&
       (!PathBehindLink(place->below, link) || !(file.is_link() || MayBeReturnedLink(whole))))
     return CannotWrite(path, ELOOP);
   if (file.is_link()) {
-    RETURN_IF_ERROR(WriteLink(file, number, *place, IsEdited(file, *place)));
+    RETURN_IF_ERROR(WriteLink(file, number, *place));
     return nullptr;
   }
-  if (AreEqual(file.content(), file.sent()) && IsEdited(file, *place)) return nullptr;
+  const bool is_as_sent = file.has_sent() && AreEqual(file.content(), file.sent());
+  if (is_as_sent && is_origin_ && FateOf(file, number, *place) != Fate::kReplaced) return nullptr;
 
-  const mode_t mode = file.mode() != 0 ? 0600 : file.is_executable() ? 0777 : 0666;
+  struct stat old = {};
+  fstatat(folder, place->name.c_str(), &old, 0);
+  const mode_t usual = file.is_executable() ? 0777 : 0666;
+  const mode_t mode = file.mode() != 0 ? 0600 : usual & LimitOfMode(old);
   std::unique_ptr<PartialFile> partial;
   while (!(partial = PartialFile::TryCreate(folder, TemporaryNameOf(place->name, number), mode))) {
     if (errno != EWOULDBLOCK) return CannotWrite(path, errno);
     if (absl::Status goes_on = watch({}); !goes_on.ok()) return goes_on;
     WaitFor(kAwaitOtherReader);
   }
-  if (absl::Status filled = fill(partial->fd()); !filled.ok()) return filled;
+  const mode_t wanted = file.mode() != 0 || old.st_mode == 0
+                            ? file.mode()
+                            : Stamp::Of(partial->fd()).mode & ACCESSPERMS;
+  const mode_t limit = InheritGroup(partial->fd(), whole, old);
   // Some file systems refuse modes and times, and the bytes matter more.
+  if (old.st_mode != 0) fchmod(partial->fd(), S_IRUSR | S_IWUSR);
+  RETURN_IF_ERROR(fill(partial->fd()));
+  if (marks_) marks_->Put(partial->fd(), place->name, file.content(), next_mark_);
   SetModified(partial->fd(), file.modified_ns());
-  if (file.mode() != 0) fchmod(partial->fd(), file.mode());
+  if (wanted != 0) fchmod(partial->fd(), wanted & limit);
   return std::make_unique<Draft>(Draft{file, number, *std::move(place), std::move(partial)});
 }
 
 absl::Status TargetFolder::GiveName(Draft& draft) {
   const Place& place = draft.place;
   return Publish(
-      draft.file.path(), draft.number, place, IsEdited(draft.file, place),
-      [&] { return Differs(draft.partial->fd(), place.folder.get(), place.name); },
+      draft.file, draft.number, place,
+      [&](const std::string& name) {
+        return Differs(draft.partial->fd(), place.folder.get(), name);
+      },
       [&](const std::string& name) { return draft.partial->Rename(name); });
 }
 
-bool TargetFolder::IsEdited(const pb::FileEntry& file, const Place& place) const {
-  if (!is_origin_ || !file.has_sent()) return false;
-  const std::string whole = JoinPath(place.base, place.below);
-  return LinkTargetAt(whole).empty() && access(whole.c_str(), F_OK) == 0 &&
-         !HasContent(whole, file.sent());
-}
-
-absl::Status TargetFolder::WriteLink(const pb::FileEntry& file, uint64_t number, const Place& place,
-                                     bool is_edited) {
+absl::Status TargetFolder::WriteLink(const pb::FileEntry& file, uint64_t number,
+                                     const Place& place) {
   const std::string& target = file.content().name();
   if (!PathBehindLink(place.below, target)) return CannotWrite(file.path(), ELOOP);
-  const auto differs = [&] { return LinkTargetAt(JoinPath(place.base, place.below)) != target; };
-  return Publish(file.path(), number, place, is_edited, differs, [&](const std::string& name) {
+  const auto differs = [&](const std::string& name) {
+    return LinkTargetAt(JoinPath(JoinPath(place.base, FolderOf(place.below)), name)) != target;
+  };
+  return Publish(file, number, place, differs, [&](const std::string& name) {
     const int folder = place.folder.get();
-    if (LinkTargetAt(JoinPath(JoinPath(place.base, FolderOf(place.below)), name)) == target)
-      return true;
+    if (!differs(name)) return true;
     const std::string temporary = TemporaryNameOf(name + "/link", number);
     unlinkat(folder, temporary.c_str(), 0);
     if (symlinkat(target.c_str(), folder, temporary.c_str()) != 0) return false;
@@ -215,21 +219,27 @@ absl::Status TargetFolder::WriteLink(const pb::FileEntry& file, uint64_t number,
   });
 }
 
-absl::Status TargetFolder::Publish(const std::string& path, uint64_t number, const Place& place,
-                                   bool is_edited, absl::FunctionRef<bool()> differs,
+absl::Status TargetFolder::Publish(const pb::FileEntry& file, uint64_t number, const Place& place,
+                                   absl::FunctionRef<bool(const std::string&)> differs,
                                    absl::FunctionRef<bool(const std::string&)> rename) {
+  const std::string& path = file.path();
+  // It may read a large file, so the other threads do not wait for it.
+  Fate fate = IsOfOtherTask(path, number) ? Fate::kStays : FateOf(file, number, place);
   const std::lock_guard lock(mutex_);
-  const auto first = writers_.find(path);
-  const bool has_writer = first != writers_.end();
-  const bool is_conflict = (has_writer ? first->second != number : is_edited) && differs();
+  const bool is_taken = IsOfOtherTask(path, number);
+  if (is_taken) fate = Fate::kStays;
+  const bool is_conflict = fate == Fate::kStays && differs(place.name);
   const std::string suffix = is_conflict ? absl::StrCat(".task-", number) : "";
+  if (is_conflict) fate = FateOf(file, number, place, suffix);
+  if (fate == Fate::kCleared && differs(place.name + suffix))
+    RETURN_IF_ERROR(Clear(place, suffix, number));
   if (!rename(place.name + suffix)) return CannotWrite(path + suffix, errno);
   if (is_conflict) {
     const bool is_beside = place.base == real_path_ && place.below == path;
     const std::string other =
         PathText((is_beside ? path : JoinPath(place.base, place.below)) + suffix);
-    on_conflict_(has_writer ? TwoTasksText(path, first->second, number, other)
-                            : EditedText(path, number, other));
+    on_conflict_(is_taken ? TwoTasksText(path, writers_.at(path), number, other)
+                          : EditedText(path, number, other));
   }
   writers_.emplace(path + suffix, number);
   if (is_synced_) unsynced_.emplace(JoinPath(place.base, FolderOf(place.below)));
@@ -274,9 +284,12 @@ absl::Status TargetFolder::Sync() {
   return absl::OkStatus();
 }
 
-void TargetFolder::Close() {
+std::string TargetFolder::Close() {
   const std::lock_guard lock(mutex_);
   for (const auto& [folder, mode] : std::exchange(read_only_, {})) chmod(folder.c_str(), mode);
+  std::string notice = SetAsideText();
+  set_aside_ = 0;
+  return notice;
 }
 
 // A task can return only a link whose text stays inside the base. Any other link is the user's, and
@@ -321,17 +334,18 @@ absl::StatusOr<TargetFolder::Place> TargetFolder::FollowLinks(const pb::FileEntr
 int TargetFolder::OpenFolderOf(Place& place) {
   if (place.below.empty()) return EISDIR;
   place.name = place.below.substr(place.below.rfind('/') + 1);
-  place.folder = FileDescriptor(open(place.base.c_str(), kFolderFlags));
-  if (place.folder.get() < 0) return errno;
+  FileDescriptor folder(open(place.base.c_str(), kFolderFlags));
+  if (folder.get() < 0) return errno;
   for (const std::filesystem::path& part : std::filesystem::path(FolderOf(place.below))) {
-    if (mkdirat(place.folder.get(), part.c_str(), 0777) != 0 && errno != EEXIST) return errno;
-    FileDescriptor below(openat(place.folder.get(), part.c_str(), kFolderFlags | O_NOFOLLOW));
+    if (mkdirat(folder.get(), part.c_str(), 0777) != 0 && errno != EEXIST) return errno;
+    FileDescriptor below(openat(folder.get(), part.c_str(), kFolderFlags | O_NOFOLLOW));
     if (const int error = errno; below.get() < 0) {
       char first = 0;
-      return readlinkat(place.folder.get(), part.c_str(), &first, 1) > 0 ? ELOOP : error;
+      return readlinkat(folder.get(), part.c_str(), &first, 1) > 0 ? ELOOP : error;
     }
-    place.folder = std::move(below);
+    folder = std::move(below);
   }
+  place.folder = std::move(folder);
   return 0;
 }
 
@@ -343,10 +357,17 @@ bool TargetFolder::IsNamed(const pb::FileEntry& file, std::string_view start) co
   });
 }
 
-bool TargetFolder::IsOfOtherTask(const std::string& path, uint64_t number) {
+std::optional<uint64_t> TargetFolder::WriterOf(const std::string& path) {
   const std::lock_guard lock(mutex_);
   const auto writer = writers_.find(path);
-  return writer != writers_.end() && writer->second != number;
+  return writer == writers_.end() ? std::nullopt : std::optional(writer->second);
+}
+
+// A file system with whole seconds loses the mark.
+bool TargetFolder::MayBeReturnedLink(const std::string& path) {
+  struct stat status = {};
+  return lstat(path.c_str(), &status) == 0 &&
+         (status.st_mtim.tv_nsec == kReturnedLinkNs || status.st_mtim.tv_nsec == 0);
 }
 
 }  // namespace fanmill

@@ -1,6 +1,7 @@
 // TargetFolder: writes the files that tasks have returned. A file appears whole or not at all. It
-// leaves the folder only through a link of the user that a pattern names. It replaces neither
-// another task's file nor the user's edit of a sent one. Thread-safe. R185, R186
+// leaves the folder only through a link of the user that a pattern names. It overwrites only bytes
+// that a task has written or was sent. Another task's file stays, and so does one that has changed
+// after the submit. All else is set aside. Thread-safe. R185, R186
 #ifndef FANMILL_LIB_TRANSFER_TARGET_FOLDER_H_
 #define FANMILL_LIB_TRANSFER_TARGET_FOLDER_H_
 
@@ -9,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -21,8 +23,11 @@
 #include "lib/transfer/file_fault.h"
 #include "lib/transfer/partial_file.h"
 #include "lib/transfer/watch.h"
+#include "lib/transfer/written_marks.h"
 
 namespace fanmill {
+
+struct Stamp;
 
 // These describe the two kinds of conflict. `other` is the quoted path that the file has got.
 std::string TwoTasksText(const std::string& path, uint64_t first, uint64_t later,
@@ -59,8 +64,11 @@ class TargetFolder {
       : path_(std::move(path)), is_synced_(is_synced), on_conflict_(std::move(on_conflict)) {}
 
   // Creates the folder if it is missing. Checks that it is writable, and that the links which the
-  // batch's patterns name can be followed.
-  absl::Status Open(const pb::Spec& spec);
+  // batch's patterns name can be followed. A spec without a time counts as submitted now. With
+  // `has_record`, the caller knows what the tasks have written, and makes room with a Replacer.
+  absl::Status Open(const pb::Spec& spec, bool has_record = false);
+  // Sets the mark of the next files. REQUIRES: no draft exists.
+  void SetMark(Mark mark) { next_mark_ = mark; }
   // Call it before the list's files, to create the folders, and after them, to set their times.
   absl::Status WriteFolders(const pb::FileList& list, uint64_t number);
   // Returns null if nothing is left to do, as for a link. `number` is the task's, as users see it.
@@ -77,23 +85,27 @@ class TargetFolder {
   // Makes the names of all files so far durable.
   absl::Status Sync();
   // Gives read-only folders their modes. They are writable until then, because tasks share them.
-  void Close();
+  // Returns a sentence about the files that were set aside, or "".
+  std::string Close();
   const std::string& path() const { return path_; }
   bool is_synced() const { return is_synced_; }
 
  private:
+  class PlaceReplacer;
+  // Of the file at a returned path, unless it equals the new one.
+  enum class Fate : uint8_t { kReplaced, kCleared, kStays };
+  // These nanoseconds in its time mark a returned link, because a link cannot have user attributes.
+  static constexpr int kReturnedLinkNs = 326'400;
   // The start of a pattern, before its first wildcard or placeholder.
   struct Named {
     std::string path;
     bool has_placeholder;
   };
 
-  bool IsEdited(const pb::FileEntry& file, const Place& place) const;
-  absl::Status WriteLink(const pb::FileEntry& file, uint64_t number, const Place& place,
-                         bool is_edited);
+  absl::Status WriteLink(const pb::FileEntry& file, uint64_t number, const Place& place);
   // Gives the new file its name, or one with a suffix if it differs from a file that has to stay.
-  absl::Status Publish(const std::string& path, uint64_t number, const Place& place, bool is_edited,
-                       absl::FunctionRef<bool()> differs,
+  absl::Status Publish(const pb::FileEntry& file, uint64_t number, const Place& place,
+                       absl::FunctionRef<bool(const std::string&)> differs,
                        absl::FunctionRef<bool(const std::string&)> rename);
   // A link that cannot be followed gives an error with this fault.
   absl::StatusOr<Place> FollowLinks(const pb::FileEntry& file, uint64_t number,
@@ -101,19 +113,43 @@ class TargetFolder {
   // Creates and opens the folder of the place. Returns 0, or an errno.
   static int OpenFolderOf(Place& place);
   bool IsNamed(const pb::FileEntry& file, std::string_view start) const;
-  bool IsOfOtherTask(const std::string& path, uint64_t number);
+  std::optional<uint64_t> WriterOf(const std::string& path);
+  bool IsOfOtherTask(const std::string& path, uint64_t number) {
+    return WriterOf(path).value_or(number) != number;
+  }
+  static bool MayBeReturnedLink(const std::string& path);
+
+  // These are in target_replacement.cc.
+  Fate FateOf(const pb::FileEntry& file, uint64_t number, const Place& place,
+              const std::string& suffix = "");
+  absl::Status Clear(const Place& place, const std::string& suffix, uint64_t number);
+  // Like OpenFolderOf, but it also clears a file that is in the way.
+  absl::Status MakeFolderOf(Place& place, const std::string& path, uint64_t number);
+  Mark MarkAt(const std::string& path, const std::string& name, const Stamp& stamp);
+  bool IsAfterSubmit(const Stamp& stamp) const;
+  // These two return the permissions that the replacement of a file may have.
+  static mode_t LimitOfMode(const struct stat& old);
+  static mode_t InheritGroup(int fd, const std::string& old_path, const struct stat& old);
+  std::string SetAsideText() const;
 
   const std::string path_;
   const bool is_synced_;
   const std::function<void(const std::string&)> on_conflict_;
   std::string real_path_;
   bool is_origin_ = false;  // The batch's files may have been sent from here.
+  bool is_here_ = false;    // It is the current directory.
+  int64_t submitted_us_ = 0;
+  std::optional<WrittenMarks> marks_;  // absent: the caller has a record
+  Mark next_mark_ = Mark::kResult;
   std::vector<Named> named_;
   pb::Remotes remotes_;
-  std::mutex mutex_;
+  std::recursive_mutex mutex_;
   std::map<std::string, uint64_t> writers_;  // the task that has returned each path
   std::set<std::string> unsynced_;           // folders
   std::map<std::string, mode_t> read_only_;  // folders, with their modes for Close
+  uint64_t set_aside_ = 0;
+  std::string first_aside_;
+  std::set<std::string> aside_folders_;
 };
 
 }  // namespace fanmill

@@ -55,7 +55,9 @@ class Overlap(FilesTest):
         inputs = self.write_inputs()
         self.fanmill("submit", "--send", "in", "--return", "out", "cp", "-r", "in", ":::", "out")
         fetch = ["results", "1", "--return-to", "disk"]
-        for limit in (f"nr_blocks={len(inputs) + 3}", f"nr_inodes={len(inputs) + TASKS + 5}"):
+        marks = len(inputs) // 15  # A recent tmpfs charges attributes to its inodes.
+        inodes = len(inputs) + TASKS + marks + 5
+        for limit in (f"nr_blocks={len(inputs) + 3}", f"nr_inodes={inodes}"):
             filled = self.after(f"mkdir -p disk && mount -t tmpfs -o {limit} none disk && "
                                 f"fanmill {' '.join(fetch)}")
             self.fanmill(*fetch, before=filled)

@@ -57,15 +57,15 @@ class PrivateTest(FilesTest):
             self.assertEqual(self.tree("r/a") | {"b": self.tree("r/b")},
                              {"log": b"a\na\n", "b": {"log": b"b\n"}})
 
-    def test_a_touched_stamp_returns_and_the_link_of_the_user_stays(self):
+    def test_a_touched_stamp_returns_and_the_link_of_the_user_moves_aside(self):
         for _ in self.ways():
             self.write("done", "")
             os.utime(self.work / "done", (1, 1))
             self.shell("--send . --return .", "touch done")
             self.assertGreater((self.work / "done").stat().st_mtime, 1)
             (self.work / "link").symlink_to("done")
-            self.shell("--send . --return .", "echo >> link", code=5)
-            self.assertEqual(os.readlink(self.work / "link"), "done")
+            self.shell("--send . --return .", "echo >> link")
+            self.assertEqual(os.readlink(self.work / ".fanmill/replaced/link"), "done")
 
     def test_a_retry_keeps_the_target_and_its_file_outlasts_the_older_one(self):  # R192
         self.start_host("far")
@@ -227,12 +227,15 @@ class PrivateTest(FilesTest):
             self.shell("--return mine", "ln -s out mine")
             self.shell("--return {}/x", ": > {}/x", "mine", code=5)
             self.shell("--return out/up", "ln -s .. out/up", code=5)
+            self.assertEqual(self.tree("../outside/.fanmill/replaced"), {"c": b"text\n"})
+            shutil.rmtree(self.work / "../outside/.fanmill")
             self.assertEqual(self.tree("../outside"), dict.fromkeys("abc", b"1\n"))
 
     def test_run_keeps_the_files_that_it_cannot_write(self):
         target = "a long name " * 15
         self.verb = ("run", "-j1", "--return-to", target)
-        self.write(target + "/d")
+        (self.work / target).mkdir()
+        (self.work / target / "d").symlink_to("missing")
         done = self.shell("--return .", "mkdir d; echo {} | tee d/a", 1, 2, 3, code=5)
         self.assertEqual(done.stdout, "1\n")
         (self.work / target / "d").unlink()

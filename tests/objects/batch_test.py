@@ -39,11 +39,18 @@ class EachTest(rig.ClusterTest):
 
 class CommandTest(rig.ClusterTest):
     @rig.fake_only
-    def test_a_store_without_metadata_gives_a_notice_for_a_replaced_product(self):
+    def test_an_object_of_the_user_moves_aside_but_a_product_does_not(self):
+        self.store.put("out/a", "mine")
+        words = "run", *self.remote, "--return", "out/a", "--shell", "echo {} >out/a", ":::"
+        self.assertIn("out/.fanmill-replaced/a.1'", self.fanmill(*words, "one").stderr)
+        self.assertEqual(self.fanmill(*words, "another").stderr, "")
+        self.assertEqual(self.take_products(), {"a": "another\n", ".fanmill-replaced/a.1": "mine"})
+
+    def test_a_store_without_metadata_also_keeps_a_replaced_product(self):
         self.env["RCLONE_S3_FAKE_NO_LABELS"] = "1"
         words = "run", *self.remote, "--return", "out/a", "--shell", "echo {} >out/a", ":::"
         self.assertEqual(self.fanmill(*words, "one").stderr, "")
-        self.assertIn("has replaced 'out/a'", self.fanmill(*words, "another").stderr)
+        self.assertIn("kept 'out/a' as", self.fanmill(*words, "another").stderr)
 
     def test_objects_keep_their_names_and_reach_no_local_folder(self):
         texts = self.sources("a", "sp ace+%20#?=&*", "é日本／", "-x", "q'\"", "a:b,c") | {"nil": ""}

@@ -54,7 +54,7 @@ class Patterns(WaysTest):
 
     def test_send_of_a_command_follows_links_and_takes_no_glob(self):
         self.check(
-            send(".", lines=[PLAIN, LINKED, HIDDEN, BYTECODE, ".fanmill/f.txt"]),
+            send(".", lines=[PLAIN, LINKED, HIDDEN, BYTECODE]),
             send("data", exclude="other", ok=False, stderr=f"'{BROKEN}': it is a link to a"),
             send(GLOB, ok=False, stderr="takes no wildcards"),
             ways=COMMANDS)

@@ -74,7 +74,7 @@ bool HasLaterProduct(const std::string& folder, const Flight& flight, const std:
 }  // namespace
 
 absl::Status ClearProductsInPlace(ProductBook& book, Flight& flight) {
-  Replacer replacer(book, flight.node);
+  TaskReplacer replacer(book, flight.node);
   for (const std::string& path : flight.task->products_in_place) {
     absl::Status status = replacer.ClearFolders(path);
     if (status.ok()) status = replacer.Clear(path);

@@ -156,22 +156,11 @@ absl::Status ObjectDelivery::ClearRestOfFolders(const Flight& flight, const Tran
   return RunParts(paths.size(), watch, clear, kRequestsAtOnceMax);
 }
 
-// The number hides the ending, by which other programs may select all objects below the prefix.
 absl::Status ObjectDelivery::SetAside(const std::string& path, const ObjectFacts& present,
                                       const TransferWatch& watch) {
-  const RemoteFolder& folder = *RemoteFolderOf(store_.remotes(), path);
-  const std::string wanted =
-      absl::StrCat(folder.path(), "/", kReplacedFolder, path.substr(folder.path().size()));
-  for (int number = 1;; ++number) {
-    const std::string aside = absl::StrCat(wanted, ".", number);
-    const PathLock lock(aside);
-    absl::Status status = store_.Stat(aside, watch).status();
-    if (status.ok()) continue;
-    if (absl::IsNotFound(status)) status = store_.Move(path, aside, watch);
-    if (!status.ok() && !absl::IsNotFound(status)) return status;  // The first reply may be lost.
-    book_.NoteSetAside(UrlOf(folder, aside), present.label.content != 0);
-    return absl::OkStatus();
-  }
+  const absl::StatusOr<std::string> url = SetObjectAside(store_, path, watch);
+  if (url.ok()) book_.NoteSetAside(*url, present.label.content != 0);
+  return url.status();
 }
 
 // The user's edit within the same second has the version of the product, but no label.

@@ -40,7 +40,7 @@ void NoteWriteFault(const absl::Status& fault, Flight& flight) {
 
 Delivery::Delivery(const pb::Spec& spec, bool is_synced, ProductBook& book)
     : target_(spec.cwd(), is_synced, [](const std::string&) {}),
-      opened_(ReturnsFiles(spec) ? target_.Open(spec) : absl::OkStatus()),
+      opened_(ReturnsFiles(spec) ? target_.Open(spec, true) : absl::OkStatus()),
       is_synced_(is_synced),
       book_(book),
       objects_(spec.files().remote(), is_synced, book) {}
@@ -86,7 +86,7 @@ absl::Status Delivery::WriteProducts(const pb::FileList& list, const TransferWat
     products.push_back({file.path(), {}, file.is_link() ? file.content().name() : ""});
   RETURN_IF_ERROR(book_.Admit(flight.node, products));
   for (const FileAt& folder : folders)
-    RETURN_IF_ERROR(Replacer(book_, flight.node).ClearFolders(folder.path));
+    RETURN_IF_ERROR(TaskReplacer(book_, flight.node).ClearFolders(folder.path));
   RETURN_IF_ERROR(group.WriteFolders(list, kAnyTask));
   flight.products = std::move(folders);
   const OnWritten on_written = [&flight](const absl::StatusOr<FileAt>& product) {
@@ -129,9 +129,13 @@ absl::Status Delivery::WriteOne(NodeId task, const pb::FileEntry& file, const Tr
     next.version.digest = FileDigest(file.content(), file.is_executable());
     next.version.stamp.size = file.content().size();
   }
-  Replacer replacer(book_, task);
+  TaskReplacer replacer(book_, task);
   RETURN_IF_ERROR(replacer.ClearFolders(next.path));
-  ASSIGN_OR_RETURN(const std::optional<FileVersion> same, replacer.MakeRoom(next));
+  const auto [is_in_the_way, same] = replacer.Examine(next);
+  // A regular file stays until the new one is whole, and limits its mode.
+  const bool clears_later =
+      is_in_the_way && next.is_file() && S_ISREG(Stamp::OfName(AT_FDCWD, path.c_str()).mode);
+  if (is_in_the_way && !clears_later) RETURN_IF_ERROR(replacer.Clear(next.path));
   if (same && (file.mode() == 0 || file.mode() == (same->stamp.mode & ACCESSPERMS))) {
     next.version = *same;
     next.is_kept = true;
@@ -146,8 +150,8 @@ absl::Status Delivery::WriteOne(NodeId task, const pb::FileEntry& file, const Tr
   }
   // The user may save a file during a long download.
   const auto before_name = [=, this, before = Stamp::Of(path)] {
-    return Stamp::Of(path) == before ? absl::OkStatus()
-                                     : Replacer(book_, task).MakeRoom(next).status();
+    return Stamp::Of(path) == before && !clears_later ? absl::OkStatus()
+                                                      : TaskReplacer(book_, task).MakeRoom(next);
   };
   const auto on_end = [=](const absl::Status& named) {
     if (!named.ok()) return on_written(named);
@@ -157,23 +161,24 @@ absl::Status Delivery::WriteOne(NodeId task, const pb::FileEntry& file, const Tr
 }
 
 absl::Status Delivery::WriteLog(const Flight& flight, FillFile fill) {
-  Replacer replacer(book_, flight.node);
+  TaskReplacer replacer(book_, flight.node);
   absl::Status status = book_.Announce(flight.node, flight.log, rows::File::LOG);
   if (status.ok()) status = replacer.ClearFolders(flight.log);
   if (!status.ok()) return status;
   const std::string path = PathIn(target_.path(), flight.log);
   std::error_code error;
   std::filesystem::create_directories(FolderOf(path), error);
+  const Stamp old = Stamp::Of(path);
   const auto partial = PartialFile::TryCreate(
       AT_FDCWD,
       JoinPath(FolderOf(path), ".fanmill-" + absl::BytesToHexString(Sha256(path).substr(0, 8))),
-      DEFFILEMODE);
+      S_ISREG(old.mode) ? (old.mode & DEFFILEMODE) | S_IRUSR | S_IWUSR : DEFFILEMODE);
   if (partial == nullptr) return DiskError(path, error ? error.value() : errno);
   status = fill(partial->fd());
   const absl::StatusOr<FileVersion> version = status.ok() ? ReadVersion(partial->name()) : status;
   if (!version.ok()) return version.status();
   const FileAt log{flight.log, *version};
-  if (status = replacer.MakeRoom(log).status(); !status.ok()) return status;
+  if (status = replacer.MakeRoom(log); !status.ok()) return status;
   if (!partial->Rename(path)) return DiskError(path, errno);
   book_.NoteWritten(flight.node, {log}, rows::File::LOG, false);
   return absl::OkStatus();

@@ -1,5 +1,4 @@
-// Replacer: makes room for the files of one task. It deletes only what a task has written, and sets
-// all else aside in .fanmill/replaced. Each error has a FileFault.
+// TaskReplacer: the Replacer for the files of one task. The record shows what tasks have written.
 #ifndef FANMILL_CLI_PIPELINE_DRIVER_REPLACER_H_
 #define FANMILL_CLI_PIPELINE_DRIVER_REPLACER_H_
 
@@ -7,31 +6,40 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "cli/pipeline/driver/product_book.h"
+#include "lib/transfer/replacer.h"
 
 namespace fanmill::pipeline {
 
-class Replacer {
+class TaskReplacer final : public Replacer {
  public:
+  struct Old {
+    bool is_in_the_way = false;
+    std::optional<FileVersion> same = {};  // its version, if it has the new bytes
+  };
+
   // The book outlives it.
-  Replacer(ProductBook& book, NodeId task) : book_(book), task_(task) {}
+  TaskReplacer(ProductBook& book, NodeId task)
+      : Replacer(book.folder(), *book.Lock().mutex()), book_(book), task_(task) {}
 
-  // Removes any file or returned link that stands where the path needs a folder.
-  absl::Status ClearFolders(const std::string& path);
-  // Afterwards, `next` may replace whatever is at its path. Returns the version of the old file if
-  // it has the same bytes. Of the stamp of `next`, only the size counts.
-  absl::StatusOr<std::optional<FileVersion>> MakeRoom(const FileAt& next);
-  // Removes the file, link or folder.
-  absl::Status Clear(const std::string& path) { return Remove(path, path); }
-
+  // Describes whatever is at the path of `next`. Of the stamp of `next`, only the size counts.
+  Old Examine(const FileAt& next);
+  // Afterwards, `next` may replace whatever is at its path.
+  absl::Status MakeRoom(const FileAt& next) {
+    return Examine(next).is_in_the_way ? Clear(next.path) : absl::OkStatus();
+  }
   // The regular files that it has deleted.
   const FileSet& deleted() const { return deleted_; }
 
  private:
-  absl::Status Remove(const std::string& top, const std::string& product);
-  absl::Status SetAside(const std::string& path, const std::string& top);
-  std::string Whole(const std::string& path) const { return PathIn(book_.folder(), path); }
+  absl::Status CheckRemoval(const std::string& path, const std::string& product) override {
+    return book_.CheckRemoval(task_, path, product);
+  }
+  bool MayDelete(const std::string& path) override;
+  bool IsLinkOfTask(const std::string& path) override;
+  void OnSetAside(const std::string&, const std::string& new_path) override {
+    book_.NoteSetAside(new_path);
+  }
 
   ProductBook& book_;
   const NodeId task_;
