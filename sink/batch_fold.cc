@@ -78,6 +78,8 @@ BatchFold::Applied BatchFold::ApplyResults(uint64_t sequence, const pb::ResultCh
   if (chunk.in_own_directory() && !closed_ &&
       std::ssize(own_directory_hosts_) < kOwnDirectoryHostsMax)
     own_directory_hosts_.insert(chunk.host());
+  if (chunk.has_kept_files() && !closed_ && std::ssize(keeping_hosts_) < kOwnDirectoryHostsMax)
+    keeping_hosts_.insert(chunk.host());
   if (ApplyPlain(sequence, chunk, now)) return applied;
   std::vector<uint64_t> late;
   const uint64_t terminal_before = terminal();
@@ -321,6 +323,7 @@ pb::BatchSummary BatchFold::Summary(Instant now) const {
   summary.set_cancelled_tasks(cancelled_tasks_);
   summary.set_late(late_);
   for (const std::string& host : own_directory_hosts_) summary.add_own_directory_hosts(host);
+  for (const std::string& host : keeping_hosts_) summary.add_keeping_hosts(host);
   if (clock_runs_) {
     const Instant end = closed_ ? ended_at_ : now;
     summary.set_elapsed_us(static_cast<uint64_t>((end - started_at_).count()));

@@ -157,6 +157,7 @@ class BatchFold {
   DetailsFold details_;
   uint64_t late_ = 0;
   std::set<std::string> own_directory_hosts_;  // R289
+  std::set<std::string> keeping_hosts_;        // R291
   bool clock_runs_ = false;
   Instant started_at_{};
   Instant ended_at_{};  // the last terminal record

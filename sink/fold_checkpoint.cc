@@ -72,6 +72,7 @@ void BatchFold::LoadHead(Instant now, const pb::FoldHead& head) {
   late_ = summary.late();
   own_directory_hosts_ = {summary.own_directory_hosts().begin(),
                           summary.own_directory_hosts().end()};
+  keeping_hosts_ = {summary.keeping_hosts().begin(), summary.keeping_hosts().end()};
   totals_ = RunTotals::Unpack(summary);
   clock_runs_ = head.clock_runs();
   if (clock_runs_) {

@@ -140,7 +140,7 @@ class SessionWithFiles final : public WrappedNode {
   void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override {
     WrappedNode::Handle(now, from, message, outbox);
     const auto* wire = std::get_if<Wire>(&message);
-    if (wire != nullptr && wire->envelope->spec_reply().spec().has_files()) {
+    if (wire != nullptr && wire->envelope->spec_reply().has_spec()) {
       link_.LearnStamp(wire->envelope->spec_reply().batch(), wire->envelope->stamp());
       // The handshake then runs beside the first task.
       if (ReturnsFiles(wire->envelope->spec_reply().spec())) link_.Open();
@@ -208,9 +208,12 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   const FileDescriptor host_hold = HoldUsersFolderOf(flags.common.key_file);
   const FileDescriptor spill_hold =
       flags.spill_dir == TemporaryDirectory() ? FileDescriptor() : HoldFolder(flags.spill_dir);
-  root.RemoveThoseOfTheDead();
   StoreLink link(flags.common.key, flags.common.insecure_network);
   const auto log = [](const auto& text) { spdlog::info("event=notice text={}", Quoted(text)); };
+  root.kept().bytes_max = flags.cache_bytes;
+  root.kept().stamp_of = std::bind_front(&StoreLink::StampOf, &link);
+  root.kept().on_notice = log;
+  root.RemoveThoseOfTheDead();
   std::string port_error;
   Peers peers(link, flags.common.key, *controller, OpenFilePort(flags, *controller, port_error),
               log);

@@ -31,7 +31,7 @@ uint64_t BytesBelow(const std::string& folder) {
 
 uint64_t BytesInCache(const std::string& cache) {
   return BytesBelow(cache + "/files") + BytesBelow(cache + "/software") +
-         BytesBelow(cache + "/work");
+         BytesBelow(cache + "/work") + BytesBelow(cache + "/kept");
 }
 
 }  // namespace
@@ -53,7 +53,8 @@ pb::PrunedCache PruneCache(const std::string& cache) {
   }
   pruned.set_bytes_before(BytesInCache(cache));
   WorkRoot root(cache);
-  root.RemoveThoseOfTheDead();  // They still hold pins.
+  root.RemoveThoseOfTheDead();             // They still hold pins.
+  root.kept().Expire(/*is_forced=*/true);  // The younger ones stay. R291
   HostCache(root, 0).Trim(/*deletes_all=*/true);
   pruned.set_bytes_after(BytesInCache(cache));
   return pruned;

@@ -81,6 +81,7 @@ pb::ResultChunk& Packer::Open() {
   results.mutable_host()->assign(sender_.host);
   if (!sender_.items.empty()) results.mutable_items()->assign(sender_.items);
   results.set_in_own_directory(sender_.in_own_directory);
+  results.set_has_kept_files(sender_.has_kept_files);
   results.set_origin_unix_us(
       static_cast<uint64_t>((sender_.origin.time_since_epoch() + sender_.unix_offset).count()));
   last_start_ = sender_.origin;

@@ -48,6 +48,7 @@ struct ResultSender {
   std::string_view items = {};  // R201
   uint64_t stamp = 0;           // of the batch
   bool in_own_directory = false;
+  bool has_kept_files = false;
 };
 
 // Outcomes of one chunk that are in no packet yet.
@@ -55,6 +56,7 @@ struct PendingResults {
   std::vector<PlainRun> plain;
   std::vector<SlotOutcome> others;
   bool in_own_directory = false;  // R289
+  bool has_kept_files = false;    // R291
   bool empty() const { return plain.empty() && others.empty(); }
 };
 

@@ -67,7 +67,8 @@ void ResultSpool::Flush(Instant now, HeldChunk& chunk, Outbox& outbox) {  // R67
                             unix_offset_,
                             chunk.items,
                             chunk.stamp(),
-                            chunk.pending.in_own_directory};
+                            chunk.pending.in_own_directory,
+                            chunk.pending.has_kept_files};
   std::vector<ResultPacket> packets =
       PackResults(sender, chunk.source->chunk(), chunk.source->tasks,
                   std::exchange(chunk.pending, {}), !chunk.packed);

@@ -120,6 +120,7 @@ void TaskFlow::Hand(Instant now, const SlotSchedule::Start& start, Outbox& outbo
   run.slot = start.slot;
   run.batch = start.bite.batch;
   run.spec = batches_.Hand(run.batch);
+  if (SeparatesTasks(run.spec->files())) schedule_.LimitToOne(run.batch);
   run.tasks.reserve(start.bite.end - start.bite.next);
   for (uint32_t i = start.bite.next; i < start.bite.end; ++i) {
     run.tasks.push_back({start.bite.chunk, i, tasks.task(i), tasks.attempt(i), tasks.payload(i)});
@@ -196,6 +197,7 @@ bool TaskFlow::OnRan(Instant now, const TasksRan& ran, Outbox& outbox) {
   uint32_t failed = 0;
   uint32_t stopped = 0;
   chunk.pending.in_own_directory |= ran.in_own_directory;
+  chunk.pending.has_kept_files |= ran.has_kept_files;
   if (ran.ok_count > 0) TakePlain(chunk, ran);
   for (const TaskOutcome& outcome : ran.outcomes) {
     if (TakeOutcome(chunk, ran.slot, outcome, outbox)) {

@@ -8,6 +8,7 @@
 #include "lib/client/batch_writer.h"
 #include "lib/client/own_variables.h"
 #include "lib/command/caller_variables.h"
+#include "lib/core/limits.h"
 #include "lib/core/printable.h"
 
 namespace fanmill::cli {

@@ -31,14 +31,14 @@
 #include "lib/os/process.h"
 #include "lib/transfer/partial_file.h"
 #include "worker/exec/leftover_text.h"
-#include "worker/files/local_supply.h"
+#include "worker/files/storeless_supply.h"
 #include "worker/process/guardian.h"
 #include "worker/process/usable_cpus.h"
 
 namespace fanmill::pipeline {
 namespace {
 
-class LocalSite final : public Site, public FileSupply {
+class LocalSite final : public Site, public StorelessSupply {
  public:
   // The driver's part of a batch.
   struct Batch {
@@ -47,7 +47,7 @@ class LocalSite final : public Site, public FileSupply {
     std::map<uint64_t, std::weak_ptr<Flight>> flights = {};  // by their positions
   };
 
-  LocalSite() {
+  LocalSite() : StorelessSupply(root) {
     on_notice = [](const std::string& text) { cli::Say(text); };
   }
 
@@ -118,6 +118,7 @@ class LocalSite final : public Site, public FileSupply {
       driver->Stop(written);
       Keep(errand, returned, *flight);
     }
+    if (!written.ok()) returned.Keep();
     flight->local_fault = written;  // A retry of the task would not help.
     if (absl::IsCancelled(written)) return written;
     return "";
@@ -139,8 +140,8 @@ class LocalSite final : public Site, public FileSupply {
   }
 
   // It prints at once, because the closing lines name only the first failures.
-  void Keep(const Errand& errand, const Returned& returned, const Flight& flight) {
-    const std::string advice = KeepUndelivered(errand, returned, errand.spec.cwd());
+  void Keep(const Errand& errand, Returned& returned, const Flight& flight) {
+    const std::string advice = returned.KeepUndelivered(errand.spec, errand.spec.cwd());
     if (advice.empty()) return;
     cli::Say(absl::StrCat("the files of task ", PathText(flight.task->id), " are kept; ", advice));
     if (returned.has_failed) return;
@@ -216,8 +217,11 @@ class LocalCarrier final : public Carrier {
       site_.batches[number_].flights[writer.added() + i] = flights[i];
     lock.unlock();
     for (const auto& flight : flights) {
-      if (absl::Status added = writer.Add(flight->task->payload, flight->rank); !added.ok())
-        return added;
+      pb::Attachment attachment;
+      attachment.set_lineage(flight->lineage);
+      absl::Status added =
+          writer.Add(flight->task->payload, flight->rank, attachment.SerializeAsString());
+      if (!added.ok()) return added;
     }
     return writer.Flush();
   }
@@ -331,6 +335,7 @@ int DriveHere(const LocalRun& run, cli::LocalWorker& worker, SlotTable& table,
   rows::Summary summary = driver.Run();
   progress.reset();
   site.root.Remove();
+  if (const std::string kept = site.root.kept().Summary(); !kept.empty()) cli::Say(kept);
   KeepBatchReports(site, summary);
   if (status = run.folder.WriteSummary(summary); !status.ok()) cli::Complain(status);
   if (absl::IsAborted(driver.why_stopped())) EndGuarded(cli::kExitSignalBase + SIGPIPE);

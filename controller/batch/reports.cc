@@ -130,6 +130,7 @@ pb::BatchSummary Bounded(const pb::BatchSummary& summary) {
   }
   if (kept.peak_kib().bucket_size() > kSketchBucketsMax) kept.clear_peak_kib();
   if (kept.own_directory_hosts_size() > kOwnDirectoryHostsMax) kept.clear_own_directory_hosts();
+  if (kept.keeping_hosts_size() > kOwnDirectoryHostsMax) kept.clear_keeping_hosts();
   if (kept.workers_size() > kSummaryWorkersMax) {
     kept.mutable_workers()->DeleteSubrange(kSummaryWorkersMax,
                                            kept.workers_size() - kSummaryWorkersMax);

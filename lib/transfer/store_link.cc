@@ -108,6 +108,11 @@ void StoreLink::LearnStamp(uint32_t batch, uint64_t stamp) {
   stamps_.Learn(batch, stamp);
 }
 
+uint64_t StoreLink::StampOf(uint32_t batch) {
+  const Lock lock(mutex_);
+  return stamps_.Of(batch);
+}
+
 void StoreLink::Notify(uint32_t batch, pb::StoreRequest request) {
   const Lock lock(mutex_);
   if (waiting_.size() < kWaitingNoticesMax) Enqueue(this, batch, std::move(request), 0);

@@ -68,6 +68,7 @@ class StoreLink {
   void Open();
   // Later requests for the batch carry this stamp. R213
   void LearnStamp(uint32_t batch, uint64_t stamp);
+  uint64_t StampOf(uint32_t batch);
   // Sends a small request whose reply does not matter. It drops the request if many are waiting.
   void Notify(uint32_t batch, pb::StoreRequest request);
   bool IsUnderWay();  // as in Transit

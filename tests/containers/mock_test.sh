@@ -38,7 +38,8 @@ check "the pause process outlives its task and its worker" shows '^[SR]' ps -o s
 check_tasks small:1
 # The mock mounts nothing, so the task has to find its home in the cache.
 writes_home=(env "HOME=$PWD/home" fanmill run -j1 --container small:1 --shell 'echo x >"$(find cache -path "*/homes/1")"/{}' :::)
-check "a lost file of the home is named, but no hidden one" shows "wrote '~/model'" "${writes_home[@]}" .cache model
+check "the files of the home are kept" shows 'kept for a week' "${writes_home[@]}" .cache model
+check "but no hidden one" prints model find cache/kept -path '*/container-home/*' -printf '%f\n'
 check "a limit that hides containers" shows 'ulimit -Hx' bash -c 'ulimit -x 9 && fanmill run --container small:1 true ::: 1'
 check "the image is pulled once" prints small:1 cat pulls
 check "a missing image" exits '[1-9]+' 'container other: podman cannot pull' fanmill run --container other true ::: 1

@@ -61,7 +61,7 @@ class CachesTest(FilesTest):
         self.start_host("a", host=os.uname().nodename)
         self.hold("run")
         spared = [self.cache / name / "mine" for name in (
-            "undelivered-1-x", "cluster-1", "run/1", "files", "software/x", "packed", "work/x")]
+            "kept/1-x/task-1", "cluster-1", "run/1", "files", "software/x", "packed", "work/x")]
         for path in spared:
             self.write(path)
         self.prune()
@@ -75,7 +75,8 @@ class CachesTest(FilesTest):
         self.assert_ends("held")
         self.kill_host("a")
         self.fanmill("prune", "--caches", "--timeout=1s", code=None)
-        self.assertEqual(list(self.cache.glob("*/*")), [])
+        self.assertEqual(list(self.cache.glob("[!k]*/*")), [])
+        self.assertEqual([path.name for path in self.cache.glob("kept/*/task-1/*")], ["out"])
 
     def test_archives_stay_until_their_client_has_sent_them(self) -> None:
         self.write("env/share/large", noise(3 * MIB))

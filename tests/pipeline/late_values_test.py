@@ -97,13 +97,13 @@ class UntilTest(PipelineTest):
 
 
 class EmptyReturnTest(PipelineTest):
-    def test_a_stage_without_any_returned_file_gets_one_notice(self):
-        for script, keys, count in (("mkdir output; :>output/x", {}, 1),
-                                    ("[ {} = 1 ] || :>out/2/x", {}, 0),
-                                    (":", {"allow_empty": True}, 0)):
+    def test_a_task_fails_if_it_returns_none_of_its_files(self):  # R184
+        for script, keys, code in (("mkdir output; echo {} >output/x", {}, 1),
+                                   ("mkdir output; echo {} >output/x", {"allow_empty": True}, 0),
+                                   ("[ {} = 1 ] || :>out/2/x", {}, 0)):
             self.begin(stage("n", script, None, "out/{}/", values=[1, 2], **keys))
-            self.assert_runs(2)
-            self.assertEqual(self.stderr.count("no task of the stage 'n' has returned"), count)
+            self.pipeline("run", code=code)
+            self.assertEqual("wrote 'output/x', but no file" in self.stderr, code == 1)
 
 
 if __name__ == "__main__":

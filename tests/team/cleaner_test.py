@@ -121,7 +121,7 @@ class Cleaner(SandboxTest):
             self.fanmill("run", *way, "--return", "{}/file", "--shell",
                          f"mkdir -p {{}}; echo 1 >{{}}/file; touch {self.folder}/{{}}", ":::", name,
                          code=None)
-        self.assert_survive("cache/undelivered-*/**/file", "fanmill-undelivered-*/**/file")
+        self.assert_survive("cache/kept/*/*.undelivered/**/file", "fanmill-undelivered-*/**/file")
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ class FileFaults(WaysTest):
             result.code, 125 if way == "exec" else code, result)
 
     def fetch_kept_files(self, result):
-        self.assertRegex(result.stderr, "fetch them: cp .*undelivered-")
+        self.assertRegex(result.stderr, "fetch them: cp .*undelivered")
         subprocess.run(re.search("fetch them: (.*)", result.stderr)[1], shell=True, check=True)
 
     def test_an_unusable_store_is_wrong_usage(self):

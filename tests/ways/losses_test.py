@@ -31,13 +31,11 @@ ctypes.CDLL(None).pthread_exit(0)"""
 class OnACluster(WaysTest):
     slots = 1
 
-    def test_a_task_that_returns_none_of_its_files_names_one(self) -> None:
+    def test_a_task_fails_if_no_pattern_matches_its_files(self) -> None:  # R184
         self.check(Case("echo 1 >result", options={"return": "out/*"}, without=[*NO_FILES, "wait"],
-                        stderr="wrote 'result', but returned no file"))
-        self.check(Case("echo 2 >>in", files={"in": "1"}, options={"send": "in"},
-                        stderr="wrote 'in', but"),
-                   Case("cp in model; echo done", files={"in": "1"}, options={"send": "in"},
-                        stderr="wrote 'model', but"), ways=["run", "submit"])
+                        ok=False, stderr="wrote 'result', but no file that"))
+        self.check(Case("echo 2 >>in", files={"in": "1"}, options={"send": "in", "return": "*.x"},
+                        ok=False, stderr="wrote 'in', but"), ways=["run", "submit"])
 
     def test_a_reader_fails_if_the_stdin_of_exec_stays_behind(self) -> None:  # R290
         for reader, code in ((["wc", "-c"], 1), (["sort"], 2), (["cat", "/dev/stdin"], 125),
@@ -70,7 +68,7 @@ class OnACluster(WaysTest):
             self.assertEqual(result.stderr, "")
 
         self.check(Case("echo 1 | tee part", options={"scratch": True}),
-                   Case("echo 1 >part; cp part out", options={"return": "out"}),
+                   Case("echo 1 >$TMPDIR/part; cp $TMPDIR/part out", options={"return": "out"}),
                    Case("echo 1 >log", options={"return-failed": "log", "scratch": True}),
                    Case("touch in; echo 1 >.cache", files={"in": "1"}, options={"send": "in"}),
                    ways=["run"], also=is_quiet)

@@ -6,6 +6,7 @@
 #include "lib/core/handlers.h"
 #include "worker/exec/grant.h"
 #include "worker/exec/handler.h"
+#include "worker/exec/tool_workplace.h"
 
 namespace fanmill {
 namespace {
@@ -86,7 +87,12 @@ Instant ToolSlot::AdvanceTasks(ToolTasks& tasks, Instant now, bool drains) {
   }
   if (busy_ == nullptr) return ChooseProcess(tasks, now);
   ToolProcess& process = *busy_->process;
-  if (process.phase() == ToolPhase::kReady && tasks.IsWaiting()) tasks.SendTo(process, now);
+  if (process.phase() == ToolPhase::kReady && tasks.IsWaiting()) {
+    const auto* place = static_cast<const ToolWorkplace*>(tasks.work().workplace.get());
+    if (place != nullptr && busy_->folder_hold == nullptr)
+      busy_->folder_hold = place->on_ready(!tasks.WasSent());
+    tasks.SendTo(process, now);
+  }
   ReadAnswers(now);
   const bool has_answers = !answers_.empty();
   // R66: a tool may answer early when it receives SIGTERM.

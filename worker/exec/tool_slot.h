@@ -45,7 +45,8 @@ class ToolSlot {
     std::unique_ptr<ToolProcess> process;
     Instant started;
     std::shared_ptr<const Grant> grant;
-    std::unique_ptr<GrantHolder> holder;  // until it is gone, if it has memory or items
+    std::unique_ptr<GrantHolder> holder;     // until it is gone, if it has memory or items
+    std::shared_ptr<void> folder_hold = {};  // from its first task on
     bool was_ready = false;
     Instant gone = kNever;
 

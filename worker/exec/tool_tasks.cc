@@ -151,7 +151,7 @@ void ToolTasks::Refuse(Instant now) {
 }
 
 void ToolTasks::GiveBack(Instant now) {
-  if (sent_ > next_) tally_.Add(TakeNext(pb::CANCELLED, 0, now - since_), now);
+  if (sent_ > next_) AddWithOutput(TakeNext(pb::CANCELLED, 0, now - since_), now);
   tally_.AddCancelled(work_, std::exchange(next_, work_.tasks.size()), now);
 }
 

@@ -46,6 +46,7 @@ class ToolTasks {
 
   bool IsDone() const { return next_ == work_.tasks.size(); }
   bool IsWaiting() const { return !IsDone() && sent_ == next_; }  // no process has any of them
+  bool WasSent() const { return sent_at_ != kNever; }
   bool Runs(const StopAttempt& attempt) const;
   // Returns the task if a process has it and has not answered it, and otherwise null.
   const TaskToRun* FindSent(uint32_t batch, uint64_t task) const;

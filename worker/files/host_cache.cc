@@ -1,7 +1,6 @@
 #include "worker/files/host_cache.h"
 
 #include <fcntl.h>
-#include <sys/statvfs.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -19,14 +18,11 @@
 #include "lib/software/pack_cache.h"
 #include "lib/transfer/parcel.h"
 #include "lib/transfer/pieces.h"
-#include "worker/exec/executor.h"
 #include "worker/files/cached_trees.h"
-#include "worker/process/slurm_step.h"
 
 namespace fanmill {
 namespace {
 
-constexpr uint64_t kDefaultCacheBytesMax = uint64_t{50} << 30;
 constexpr size_t kFetchedAtOnceMax = 32;  // Each has two descriptors.
 constexpr size_t kCheckedMax = 4 * kFilesPerListMax;
 constexpr Duration kAwaitOtherFetch = Millis(5);
@@ -43,17 +39,6 @@ bool IsLarge(const pb::FileEntry& file) { return !IsInline(IndexOf(file.content(
 // A small entry counts as a share of the cache, which limits the number of entries.
 uint64_t WeightOf(uint64_t bytes, uint64_t bytes_max) {
   return std::max(bytes, bytes_max / kEntriesMax);
-}
-
-// A limit that the disk cannot hold would leave no room for the files that tasks write.
-uint64_t LimitWithin(uint64_t space, uint64_t limit) { return limit < space ? limit : space / 2; }
-
-// The file system does not show the limit of a job.
-uint64_t FreeBytesAt(const std::string& path) {
-  static const uint64_t job_bytes = JobDiskBytes(OwnEnvironment());
-  struct statvfs disk = {};
-  if (statvfs(path.c_str(), &disk) != 0) return 0;
-  return std::min(uint64_t{disk.f_bavail} * disk.f_frsize, job_bytes);
 }
 
 }  // namespace
@@ -258,7 +243,9 @@ void HostCache::Remember(const std::string& name, Checked checked) {
 
 // A new or deleted link sets an entry's ctime, which therefore is the time of its last use.
 void HostCache::Trim(bool deletes_all) {
-  const uint64_t limit = deletes_all ? 0 : BytesMax();
+  // The entries make room for the kept files, which exist nowhere else. R291
+  const uint64_t whole = deletes_all ? 0 : BytesMax();
+  const uint64_t limit = whole - std::min(root_.kept().Bytes(), KeptShareOf(whole));
   const uint64_t free = FreeBytesAt(root_.cache());
   {
     // Other workers add entries too, so it looks again after some of its own.
@@ -268,6 +255,7 @@ void HostCache::Trim(bool deletes_all) {
     if (counted_bytes_.has_value() && added_bytes_ < allowed / 16 && known <= allowed) return;
     added_bytes_ = 0;
   }
+  root_.kept().Expire();
   std::vector<std::tuple<int64_t, int64_t, uint64_t, std::string>> unpinned;
   uint64_t bytes = 0;
   std::error_code error;
@@ -275,7 +263,7 @@ void HostCache::Trim(bool deletes_all) {
        next.increment(error)) {
     struct stat status = {};
     if (!IsCacheEntry(next->path()) || lstat(next->path().c_str(), &status) != 0) continue;
-    const uint64_t weight = WeightOf(static_cast<uint64_t>(status.st_size), limit);
+    const uint64_t weight = WeightOf(static_cast<uint64_t>(status.st_size), whole);
     bytes += weight;
     if (status.st_nlink > 1) continue;
     unpinned.emplace_back(status.st_ctim.tv_sec, status.st_ctim.tv_nsec, weight, next->path());
@@ -327,7 +315,8 @@ bool HostCache::HasRoomAhead(uint64_t bytes) {
 
 uint64_t HostCache::BytesMax() {
   const std::lock_guard lock(mutex_);
-  if (bytes_max_ == 0) bytes_max_ = std::min(FreeBytesAt(root_.cache()) / 4, kDefaultCacheBytesMax);
+  if (bytes_max_ == 0)
+    bytes_max_ = DefaultCacheLimit(root_.kept().Bytes() + FreeBytesAt(root_.cache()));
   return bytes_max_;
 }
 

@@ -23,6 +23,14 @@ bool HasPathWithin(const auto& by_path, const std::string& path) {
   return by_path.contains(path) || (below != by_path.end() && IsWithin(below->first, path));
 }
 
+// Returns 0, or -1 with errno.
+int CopyToNewFile(const char* from, const char* to) noexcept {
+  std::error_code error;
+  std::filesystem::copy_file(from, to, error);
+  errno = error.value();
+  return error ? -1 : 0;
+}
+
 class ReturnList {
  public:
   ReturnList(const EndedFolder& folder, Returned& returned)
@@ -50,6 +58,13 @@ class ReturnList {
   }
 
   absl::Status TakeAll() {
+    const auto folders = static_cast<size_t>(std::ranges::count_if(
+        chosen_, [this](const auto& each) { return S_ISDIR(Find(each.first)->stamp.mode); }));
+    if (std::max(folders, chosen_.size() - folders) > kFilesPerListMax) {
+      return CannotReturn(chosen_.rbegin()->first,
+                          absl::StrCat("a task returns at most ", kFilesPerListMax,
+                                       " files; pack them into an archive"));
+    }
     absl::Status all;
     for (const auto& [path, named_bytes] : chosen_) {
       pb::FileEntry entry;
@@ -58,14 +73,9 @@ class ReturnList {
       const FoundFile& file = *Find(path);
       auto& list = *(S_ISDIR(file.stamp.mode) ? returned_.list.mutable_folders()
                                               : returned_.list.mutable_files());
-      if (static_cast<size_t>(list.size()) == kFilesPerListMax) {
-        returned_.Clear();
-        return CannotReturn(path, absl::StrCat("a task returns at most ", kFilesPerListMax,
-                                               " files; pack them into an archive"));
-      }
       const absl::Status taken = Take(file, entry);
       if (taken.ok()) list.Add(std::move(entry));
-      all.Update(taken);
+      if (!folder_.is_lenient || !absl::IsInvalidArgument(taken)) all.Update(taken);
     }
     for (const pb::FileEntry& file : returned_.list.files()) folder_.copies.erase(file.path());
     return all;
@@ -120,12 +130,11 @@ class ReturnList {
     if ((file.stamp.mode & S_IRUSR) == 0) chmod(from.c_str(), file.stamp.mode | S_IRUSR);
     if (IsAsSent(file)) *entry.mutable_content() = entry.sent();
     struct stat status = {};
-    if (stat(from.c_str(), &status) != 0 ||
-        (file.path == entry.path() ? rename : link)(from.c_str(), to.c_str()) != 0) {
+    const auto take = file.is_in_use ? CopyToNewFile : file.path == entry.path() ? rename : link;
+    if (stat(from.c_str(), &status) != 0 || take(from.c_str(), to.c_str()) != 0)
       return returned_.root.Error(errno);
-    }
     DescribeFile(status, entry);
-    entry.mutable_content()->set_size(file.stamp.size);
+    entry.mutable_content()->set_size(file.is_in_use ? Stamp::Of(to).size : file.stamp.size);
     const SentCopy* const copy = CopyOf(file);
     const bool has_sent_mode = copy != nullptr && copy->stamp.mode == status.st_mode;
     entry.set_mode(has_sent_mode ? copy->entry.mode()
@@ -193,6 +202,39 @@ absl::Status TakeReturned(const EndedFolder& folder, const ReturnPatterns& patte
   }
   taken.Update(list.TakeAll());
   return taken;
+}
+
+bool IsUnchangedCopy(SentCopy& copy, const std::string& path, const Stamp& now) {
+  if (copy.entry.is_folder()) return false;
+  if (copy.entry.is_link()) return copy.HasSentBytes(path, now);
+  if (copy.stamp.mode == 0) return true;  // It is a read-only link to the cache.
+  if (now.size != copy.stamp.size) return false;
+  if (now != copy.stamp) copy.HashFromSource();  // Only its time may be new.
+  return copy.HasSentBytes(path, now);
+}
+
+// Skips hidden files, caches, and the files that the user has chosen to leave behind.
+std::string FirstLikelyResult(const EndedFolder& folder, const ReturnPatterns& patterns,
+                              std::span<const PathPattern> checkpoints) {
+  for (const FoundFile& file : folder.found) {
+    if (!S_ISREG(file.stamp.mode) || file.stamp.size == 0 || file.is_in_use) continue;
+    const auto copy = folder.copies.find(file.path);
+    if (copy != folder.copies.end() && file.stamp == copy->second.stamp) continue;
+    if (("/" + file.path).find("/.") != std::string::npos || file.path.ends_with(".pyc") ||
+        AnyMatches(patterns.excluded, file.path) || AnyMatches(patterns.after_failure, file.path) ||
+        AnyMatches(checkpoints, file.path))
+      continue;
+    if (copy == folder.copies.end() ||
+        !IsUnchangedCopy(copy->second, JoinPath(folder.path, file.path), file.stamp))
+      return file.path;
+  }
+  return "";
+}
+
+bool AnyMatches(std::span<const PathPattern> patterns, const std::string& path) {
+  return std::ranges::any_of(patterns, [&path](const PathPattern& pattern) {
+    return pattern.Matches(path) != PathPattern::Match::kNo;
+  });
 }
 
 absl::Status CannotReturn(const std::string& path, const std::string& why) {

@@ -15,6 +15,7 @@ namespace fanmill {
 struct FoundFile {
   std::string path;
   Stamp stamp;
+  bool is_in_use = false;  // A tool needs it, so only a copy returns.
 };
 
 // The folder of a task that has ended.
@@ -24,11 +25,20 @@ struct EndedFolder {
   SentCopies& copies;                // It loses the copies that return.
   mode_t default_mode;               // of a folder that the worker makes
   mode_t task_mode;                  // of a folder that the task makes
+  bool is_lenient;                   // A path that cannot return is no error.
 };
 
 // An error names a path that is missing or cannot return. `returned` may have others nevertheless.
 absl::Status TakeReturned(const EndedFolder& folder, const ReturnPatterns& patterns,
                           bool has_succeeded, Returned& returned);
+
+// Returns true if the task has not changed the bytes of the copy, which lies at `path`.
+bool IsUnchangedCopy(SentCopy& copy, const std::string& path, const Stamp& now);
+// Returns a file that the task has written and that looks like a result, or "".
+std::string FirstLikelyResult(const EndedFolder& folder, const ReturnPatterns& patterns,
+                              std::span<const PathPattern> checkpoints);
+// Returns true if a pattern matches the path, or a folder above it.
+bool AnyMatches(std::span<const PathPattern> patterns, const std::string& path);
 
 absl::Status CannotReturn(const std::string& path, const std::string& why);
 

@@ -14,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/os/process.h"
+#include "worker/files/salvage.h"
 
 namespace fanmill {
 namespace {
@@ -32,11 +33,43 @@ bool IsWithinAny(std::string_view path, const std::set<std::string_view>& folder
   return !path.empty();
 }
 
+absl::Status NoMatch(const std::string& file, const pb::Spec& spec) {
+  return absl::InvalidArgumentError(absl::StrCat(
+      "the task wrote ", PathText(file), ", but no file that ",
+      spec.group() != 0 ? "'return' names; correct that key, or add allow-empty = true"
+                        : "--return names; correct the pattern, or discard such files with "
+                          "--scratch"));
+}
+
+bool IsDeleted(std::string_view path, const std::vector<PathPattern>& globs) {
+  for (bool is_folder = false; !path.empty(); path = FolderOf(path), is_folder = true) {
+    if (AnyExcludes(globs, path, is_folder) || path.substr(path.rfind('/') + 1) == kBytecodeFolder)
+      return true;
+  }
+  return false;
+}
+
 }  // namespace
+
+ScratchFolder::~ScratchFolder() {
+  if (!is_of_tool_ || keeping_.name.empty()) return;
+  keeping_.name = keeping_.tool_name;
+  if (std::vector<FoundFile> found; is_labelled_ && Walk("", found)) {
+    NoteMappedWrites();
+    std::ranges::sort(found, {}, &FoundFile::path);
+    Restore(found, {});
+  } else {
+    Reset();
+  }
+  KeepHome();
+  folder_.root().kept().Settle();
+}
 
 absl::Status ScratchFolder::Furnish(const Furnishing& common, const Furnishing* own,
                                     const ReturnPatterns& patterns, const TransferWatch& watch) {
   if (absl::Status made = MakeRoot(); !made.ok()) return made;
+  if (own != nullptr && !is_of_tool_ && std::exchange(is_labelled_, false))
+    UnlabelSlot(folder_.path());
   DropUsedCopies();
   absl::Status placed = PlaceAll(common, false, watch);
   if (placed.ok() && own != nullptr) placed = PlaceAll(*own, true, watch);
@@ -55,6 +88,27 @@ absl::Status ScratchFolder::Furnish(const Furnishing& common, const Furnishing* 
     }
   }
   return placed;
+}
+
+// A tool's own files are older than its task, so its label keeps its time.
+void ScratchFolder::Begin(Keeping keeping) {
+  if (!keeping_.tool_name.empty()) keeping.tool_name = keeping_.tool_name;
+  keeping_ = std::move(keeping);
+  if (!keeping_.home.empty()) folder_.Make().IgnoreError();  // The label needs a place.
+  if (keeping_.name.empty() || folder_.path().empty() || (is_of_tool_ && is_labelled_)) return;
+  LabelSlot(folder_.path(), is_of_tool_ ? keeping_.tool_name : keeping_.name, keeping_.home);
+  is_labelled_ = true;
+}
+
+std::shared_ptr<void> ScratchFolder::OnToolReady(bool lists_files) {
+  std::vector<FoundFile> found;
+  if (lists_files) Walk("", found);
+  for (const FoundFile& file : found) {
+    if (S_ISDIR(file.stamp.mode) ||
+        (!copies_.contains(file.path) && !AnyMatches(keeping_.checkpoints, file.path)))
+      tool_files_.AddOfStart(file.path);
+  }
+  return tool_files_.NewProcess();
 }
 
 absl::Status ScratchFolder::MakeRoot() {
@@ -81,7 +135,11 @@ void ScratchFolder::DropUsedCopies() {
     if (!copy.is_own && (is_checked || IsIntact(copy))) continue;
     const std::string whole = JoinPath(path(), entry->first);
     is_changed_by_tool_ = is_changed_by_tool_ || !copy.is_own;
-    if (copy.is_own && is_of_tool_) KeepSpare(whole, std::move(copy));
+    if (!IsUnchangedCopy(copy, whole, Stamp::OfName(AT_FDCWD, whole.c_str()))) {
+      KeepOrDelete(entry->first);
+    } else if (copy.is_own && is_of_tool_) {
+      KeepSpare(whole, std::move(copy));
+    }
     unlink(whole.c_str());
     copies_.erase(entry);
   }
@@ -131,7 +189,12 @@ absl::Status ScratchFolder::PlaceAll(const Furnishing& files, bool is_own,
     if (IsWithinAny(source.entry.path(), links)) continue;
     const auto kept = copies_.find(source.entry.path());
     if (!is_own && kept != copies_.end() && !kept->second.IsOutdated(source)) continue;
-    if (kept != copies_.end()) copies_.erase(kept);
+    if (kept != copies_.end()) {
+      copies_.erase(kept);
+    } else if (is_of_tool_ && !source.entry.is_folder()) {
+      KeepOrDelete(source.entry.path());
+      tool_files_.Forget(source.entry.path());
+    }
     if (absl::Status placed = Place(source, is_own, watch); !placed.ok()) return placed;
   }
   for (const pb::FileEntry& folder : files.folders) {
@@ -221,14 +284,13 @@ absl::Status ScratchFolder::MakeFolder(std::string_view folder) {
   return absl::OkStatus();
 }
 
-absl::Status ScratchFolder::Clear(const ReturnPatterns& patterns, bool has_succeeded,
-                                  Returned& returned, std::optional<mode_t> umask) {
+absl::Status ScratchFolder::Clear(const pb::Spec& spec, const ReturnPatterns& patterns,
+                                  bool has_succeeded, Returned& returned) {
   std::error_code error;
   const bool is_as_new = Stamp::OfName(AT_FDCWD, temporary().c_str()).mode == (S_IFDIR | S_IRWXU) &&
                          std::filesystem::is_empty(temporary(), error);
-  if (!is_as_new) RemoveTree(temporary());
+  if (!is_as_new && !is_of_tool_) RemoveTree(temporary());
   NoteMappedWrites();
-  unreturned_.clear();
   std::vector<FoundFile> found;
   if (!Walk("", found)) {
     const std::string why = ErrorText(errno);
@@ -238,34 +300,34 @@ absl::Status ScratchFolder::Clear(const ReturnPatterns& patterns, bool has_succe
                : CannotReturn(".", "the task's folder is unreadable: " + why);
   }
   std::ranges::sort(found, {}, &FoundFile::path);
-  const mode_t task_mode = umask.has_value() ? ACCESSPERMS & ~*umask : default_mode_;
-  absl::Status taken = TakeReturned({path(), found, copies_, default_mode_, task_mode}, patterns,
-                                    has_succeeded, returned);
-  if (has_succeeded && returned.list.files().empty()) unreturned_ = FirstWritten(found, patterns);
-  Restore(found);
+  const pb::Files& files = spec.files();
+  if (is_of_tool_) tool_files_.SetApart(path(), copies_, patterns, files.returns_all(), found);
+  const mode_t task_mode = spec.has_umask() ? ACCESSPERMS & ~spec.umask() : default_mode_;
+  const EndedFolder ended{path(), found, copies_, default_mode_, task_mode, files.returns_all()};
+  absl::Status taken = TakeReturned(ended, patterns, has_succeeded, returned);
+  const bool needs_match = has_succeeded && taken.ok() && !patterns.after_success.empty() &&
+                           !files.returned().empty() && !files.returns_all() && !files.discards();
+  const std::string missed = needs_match && returned.list.files().empty()
+                                 ? FirstLikelyResult(ended, patterns, keeping_.checkpoints)
+                                 : "";
+  if (!missed.empty()) {
+    returned.Clear();
+    taken = NoMatch(missed, spec);
+    taken.Update(TakeReturned(ended, patterns, false, returned));
+  }
+  if (!keeping_.name.empty() && !returned.list.files().empty()) returned.KeepAs(keeping_.name);
+  // The other files of a stage's success are temporary by the stage's definition.
+  const bool is_temporary = spec.group() != 0 && has_succeeded && taken.ok();
+  const std::string name = keeping_.name;
+  if (is_temporary) keeping_.name.clear();
+  Restore(found, returned.list);
+  keeping_.name = name;
   return taken;
 }
 
-// Skips hidden files, caches, and the files that the user has chosen to leave behind.
-std::string ScratchFolder::FirstWritten(const std::vector<FoundFile>& found,
-                                        const ReturnPatterns& patterns) const {
-  for (const FoundFile& file : found) {
-    if (!S_ISREG(file.stamp.mode) || file.stamp.size == 0) continue;
-    const auto copy = copies_.find(file.path);
-    if (copy != copies_.end() && file.stamp == copy->second.stamp) continue;
-    const auto matches = [&file](const PathPattern& pattern) {
-      return pattern.Matches(file.path) != PathPattern::Match::kNo;
-    };
-    if (("/" + file.path).find("/.") != std::string::npos || file.path.ends_with(".pyc") ||
-        std::ranges::any_of(patterns.excluded, matches) ||
-        std::ranges::any_of(patterns.after_failure, matches))
-      continue;
-    if (copy == copies_.end()) return file.path;
-    SentCopy sent = copy->second;
-    if (sent.stamp.size == file.stamp.size) sent.HashFromSource();  // Only its time may be new.
-    if (!sent.HasSentBytes(JoinPath(path(), file.path), file.stamp)) return file.path;
-  }
-  return "";
+void ScratchFolder::KeepHome() {
+  if (!keeping_.name.empty())
+    has_kept_ |= KeepContainerHome(folder_.root().kept(), keeping_.home, keeping_.name);
 }
 
 bool ScratchFolder::Walk(const std::string& folder, std::vector<FoundFile>& found) const {
@@ -287,24 +349,42 @@ bool ScratchFolder::Walk(const std::string& folder, std::vector<FoundFile>& foun
 }
 
 // `found` is sorted, so the files of a folder come after it.
-void ScratchFolder::Restore(const std::vector<FoundFile>& found) {
+void ScratchFolder::Restore(const std::vector<FoundFile>& found, const pb::FileList& returned) {
   SentCopies kept;
   for (const FoundFile& file : found | std::views::reverse) {
     const std::string whole = JoinPath(path(), file.path);
     auto copy = copies_.extract(file.path);
+    if (file.is_in_use) continue;
     if (S_ISDIR(file.stamp.mode)) {
-      rmdir(whole.c_str());  // It stays if it has a common file.
+      if (!tool_files_.IsOfStart(file.path)) rmdir(whole.c_str());  // A common file keeps it too.
     } else if (copy && !copy.mapped().is_own && file.stamp == copy.mapped().stamp &&
                copy.mapped().KeepsData(whole, file.stamp)) {
       kept.insert(kept.begin(), std::move(copy));
-    } else {
+    } else if (keeping_.name.empty() ||
+               (saved_.contains(file.path) && saved_[file.path] == file.stamp) ||
+               std::ranges::binary_search(returned.files(), file.path, {}, &pb::FileEntry::path)) {
       unlink(whole.c_str());
+    } else if (copy && IsUnchangedCopy(copy.mapped(), whole, file.stamp)) {
+      if (copy.mapped().is_own && is_of_tool_) KeepSpare(whole, std::move(copy.mapped()));
+      unlink(whole.c_str());
+    } else {
+      KeepOrDelete(file.path);
     }
   }
   copies_ = std::move(kept);
+  saved_.clear();
+}
+
+void ScratchFolder::KeepOrDelete(const std::string& file) {
+  const std::string whole = JoinPath(path(), file);
+  const bool is_kept = !keeping_.name.empty() && !IsDeleted(file, keeping_.deleted) &&
+                       folder_.root().kept().Move(whole, keeping_.name, file);
+  has_kept_ |= is_kept;
+  if (!is_kept) unlink(whole.c_str());
 }
 
 void ScratchFolder::Reset() {
+  if (std::exchange(is_labelled_, false)) SalvageSlot(folder_.root().kept(), folder_.path());
   folder_.Remove();
   copies_.clear();
   spares_.clear();

@@ -1,11 +1,13 @@
 // ScratchFolder: the private folder of one slot in one batch. It keeps the common files from task
-// to task. After a task, one walk finds the changes, takes the returned files, and deletes the
-// rest.
+// to task. After a task, one walk finds the changes, takes the returned files, and moves the
+// rest to the kept files.
 #ifndef FANMILL_WORKER_FILES_SCRATCH_FOLDER_H_
 #define FANMILL_WORKER_FILES_SCRATCH_FOLDER_H_
 
 #include <cstdint>
 #include <deque>
+#include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -18,18 +20,35 @@
 #include "worker/files/mapped_writes.h"
 #include "worker/files/return_list.h"
 #include "worker/files/sent_copy.h"
+#include "worker/files/tool_files.h"
 
 namespace fanmill {
 
 class ScratchFolder {
  public:
-  // A tool keeps running in its folder, so it gets no Clear, and Furnish checks its copies.
+  // The fate of the files that an attempt writes and does not return. R291
+  struct Keeping {
+    std::string name = {};       // as in KeptFiles; empty: they are deleted
+    std::string tool_name = {};  // for the files that a tool leaves at its end
+    std::vector<PathPattern> deleted = {};
+    std::vector<PathPattern> checkpoints = {};
+    std::string home = {};  // of a container; empty: none
+  };
+
+  // A tool keeps running in its folder. If it gets no Clear, Furnish checks its copies.
   ScratchFolder(WorkRoot& root, bool is_of_tool) : folder_(root), is_of_tool_(is_of_tool) {}
+  ~ScratchFolder();
 
   // Puts the missing files in place, and creates the folders that the patterns need. `own` may be
   // null. kAborted: a source has changed since it was found.
   absl::Status Furnish(const Furnishing& common, const Furnishing* own,
                        const ReturnPatterns& patterns, const TransferWatch& watch);
+  // Call it after Furnish, and before anything else writes into the folder.
+  void Begin(Keeping keeping);
+  // As ToolWorkplace::on_ready.
+  std::shared_ptr<void> OnToolReady(bool lists_files);
+  // A tool may write its last files when it exits. It waits for some seconds at most.
+  void AwaitTool() const { tool_files_.AwaitExit(); }
   std::string path() const { return folder_.path() + "/work"; }
   std::string temporary() const { return folder_.path() + "/tmp"; }
   // Returns true if the tool has never changed a common file. The next Furnish relies on the last
@@ -37,12 +56,16 @@ class ScratchFolder {
   bool CheckCommonCopies();
   bool is_changed_by_tool() const { return is_changed_by_tool_; }
 
-  // Moves the files that the patterns match to `returned`, and deletes all else that a task has
-  // written. An error names a file that cannot be returned.
-  absl::Status Clear(const ReturnPatterns& patterns, bool has_succeeded, Returned& returned,
-                     std::optional<mode_t> umask = std::nullopt);
-  // Returns a file that the last task has written, if it has succeeded and returned none, or "".
-  const std::string& unreturned() const { return unreturned_; }
+  // Moves the files that the patterns match to `returned`, and removes all else that a task has
+  // written. An error fails the task: it names a file that cannot return, or that no pattern
+  // matches.
+  absl::Status Clear(const pb::Spec& spec, const ReturnPatterns& patterns, bool has_succeeded,
+                     Returned& returned);
+  // These files lie in a checkpoint, so the next Clear need not keep them. R294
+  void NoteSaved(std::map<std::string, Stamp> saved) { saved_ = std::move(saved); }
+  void KeepHome();
+  // Returns true if it has kept a file since the last call.
+  bool TakeHasKept() { return std::exchange(has_kept_, false); }
 
  private:
   absl::Status MakeRoot();
@@ -56,9 +79,8 @@ class ScratchFolder {
   std::optional<SentCopy> TakeSpare(const pb::FileEntry& entry, const std::string& to);
   absl::Status MakeFolder(std::string_view folder);
   bool Walk(const std::string& folder, std::vector<FoundFile>& found) const;
-  std::string FirstWritten(const std::vector<FoundFile>& found,
-                           const ReturnPatterns& patterns) const;
-  void Restore(const std::vector<FoundFile>& found);
+  void Restore(const std::vector<FoundFile>& found, const pb::FileList& returned);
+  void KeepOrDelete(const std::string& file);
   void Reset();
   absl::Status Error() const;
 
@@ -68,7 +90,11 @@ class ScratchFolder {
   bool is_checked_ = false;  // The common copies were intact after the last task.
   mode_t default_mode_ = 0;  // of a new folder, by the umask
   SentCopies copies_;
-  std::string unreturned_;
+  Keeping keeping_;
+  std::map<std::string, Stamp> saved_;
+  bool is_labelled_ = false;
+  bool has_kept_ = false;
+  ToolFiles tool_files_;
   std::optional<MappedWrites> mapped_writes_;
   std::set<std::string> seen_contents_;                  // of a tool's large files of single tasks
   std::deque<std::pair<std::string, SentCopy>> spares_;  // with their paths, the oldest first

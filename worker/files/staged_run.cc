@@ -7,13 +7,14 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/handlers.h"
 #include "lib/core/notes.h"
+#include "lib/files/remote.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "lib/transfer/file_fault.h"
 #include "worker/exec/tally.h"
+#include "worker/exec/tool_workplace.h"
 #include "worker/files/batch_software.h"
 #include "worker/software/container.h"
-#include "worker/tool/slot_codes.h"
 
 namespace fanmill {
 namespace {
@@ -55,6 +56,7 @@ void DiscardResults(const TaskToRun& first, TasksRan& ran) {
 }  // namespace
 
 absl::StatusOr<RunTasks> StagedRun::Prepare() {
+  if (ClearsFolder() && work_.tasks.size() > 1) return absl::OutOfRangeError("");
   const Instant began = Now();
   const Errand errand{work_.batch, *work_.spec, watch_, bytes_};
   absl::Status gathered = AwaitUploads();
@@ -73,6 +75,11 @@ absl::StatusOr<RunTasks> StagedRun::Prepare() {
   waited_ += Now() - began;
   if (gathered.ok()) return WorkInPlace();
   files_ = {};
+  if (checkpointer_.has_value()) {  // The next task must not find a restored file.
+    checkpointer_.reset();
+    Returned none(tools_.root);
+    folder_->Clear(*work_.spec, {}, false, none).IgnoreError();
+  }
   return gathered;
 }
 
@@ -148,6 +155,7 @@ absl::Status StagedRun::Gather(const Errand& errand) {
   files_ = *std::move(files);
   if (absl::Status prepared = AwaitSoftware(errand); !prepared.ok()) return prepared;
   if (HasFolder() && !IsWorkersTool(errand.spec.handler())) return Furnish(errand);
+  if (software_ != nullptr) folder_->Begin(KeepingOfWork());
   if (!HasFolder() && files_.own == nullptr && patterns_.after_success.empty())
     return absl::OkStatus();
   return absl::InvalidArgumentError(
@@ -165,7 +173,65 @@ absl::Status StagedRun::Furnish(const Errand& errand) {
   }
   // The folder is repaired only between two RunTasks, so such a tool gets its tasks one by one.
   if (folder_->is_changed_by_tool() && work_.tasks.size() > 1) return absl::OutOfRangeError("");
-  return furnished;
+  if (!furnished.ok()) return furnished;
+  folder_->Begin(KeepingOfWork());
+  return errand.spec.files().has_kept() ? tools_.root.kept().LinkInto(folder_->path(), errand.spec)
+                                        : BeginCheckpoints(errand);
+}
+
+ScratchFolder::Keeping StagedRun::KeepingOfWork() const {  // R291
+  const pb::Files& files = work_.spec->files();
+  const TaskToRun& task = work_.tasks.front();
+  ScratchFolder::Keeping keeping;
+  if (files.has_checkpoints()) {
+    for (const std::string& text :
+         ExpandPaths(files.checkpoints().paths(), RecipeOf(*work_.spec), task.payload, task.number,
+                     ValuesAre::kLiteralInPatterns)) {
+      if (auto pattern = PathPattern::Parse(text); pattern.ok())
+        keeping.checkpoints.push_back(*std::move(pattern));
+    }
+  }
+  if (files.discards()) return keeping;
+  keeping.name = tools_.root.kept().NameOf(work_);
+  keeping.tool_name = KeptFiles::NameOfTool(keeping.name, task.number);
+  // Without a pattern of the user, the exclusion of a remote folder only prevents an upload.
+  for (const PathPattern& glob : patterns_.excluded) {
+    if (!files.returns_all() || RemoteFolderOf(files.remote(), glob.Literal()) == nullptr)
+      keeping.deleted.push_back(glob);
+  }
+  if (software_ != nullptr) keeping.home = ContainerHome(*software_, work_.slot + 1);
+  return keeping;
+}
+
+absl::Status StagedRun::BeginCheckpoints(const Errand& errand) {  // R294
+  if (!errand.spec.files().has_checkpoints()) return absl::OkStatus();
+  const TaskToRun& task = work_.tasks.front();
+  const auto is_whole = [this, &task] {
+    const std::vector<RunningAttempt> seen = tools_.executor.Inspect({work_.slot});
+    return !seen.empty() && seen[0].is_whole && seen[0].task.chunk == task.chunk &&
+           seen[0].task.index == task.index;
+  };
+  if (!checkpointer_.has_value()) {
+    checkpointer_.emplace(tools_.supply, tools_.root, work_,
+                          Checkpointer::Attempt{is_whole, [this] { return is_stopped(); },
+                                                [this, &task] {
+                                                  tools_.stop({work_.slot, task.chunk, task.index});
+                                                }});
+  }
+  return checkpointer_->Begin(errand, folder_->path());
+}
+
+// It has to precede the clearing of the folder.
+void StagedRun::EndCheckpoints(TasksRan& ran) {
+  if (!checkpointer_.has_value()) return;
+  const std::string note = checkpointer_->End(ran.ok_count > 0 ? nullptr : &ran.outcomes.front());
+  if (!note.empty()) AddNote("fanmill: " + note, OnlyOutcome(work_.tasks.front(), ran));
+  if (ran.ok_count == 0 && ran.outcomes.front().status != pb::OK)
+    folder_->NoteSaved(checkpointer_->Saved());
+  for (PathPattern& pattern : checkpointer_->ToReturn()) {
+    patterns_.after_success.push_back(std::move(pattern));
+  }
+  checkpointer_.reset();
 }
 
 absl::StatusOr<std::shared_ptr<const Furnishing>> StagedRun::CommonFiles(const Errand& errand) {
@@ -191,7 +257,11 @@ absl::Status StagedRun::OpenFeed() {
 }
 
 RunTasks StagedRun::WorkInPlace() {
-  auto place = std::make_shared<Workplace>();
+  auto place = std::make_shared<ToolWorkplace>();
+  place->on_ready = [weak = std::weak_ptr(folder_), clears = ClearsFolder()](bool is_clean) {
+    const std::shared_ptr<ScratchFolder> folder = weak.lock();
+    return folder == nullptr ? nullptr : folder->OnToolReady(clears && is_clean);
+  };
   place->software = software_;
   if (HasFolder()) place->env.push_back("FANMILL_FILES=" + folder_->path());
   if (work_.spec->files().scratch()) {
@@ -256,28 +326,28 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
   const absl::Status same = feed_.has_value() ? feed_->CheckUnchanged() : absl::OkStatus();
   if (!same.ok()) fault = same;  // R197
   feed_.reset();
-  if (IsTool(work_.spec->handler())) {  // Its process goes on, and so does its folder.
-    if (const std::string loss = TakeLossNotice(end.ran); !loss.empty())
-      tools_.supply.on_notice(loss);
+  EndCheckpoints(end.ran);
+  if (!ClearsFolder()) {
+    NoteKept(end.ran);
     return end;
   }
   const TaskToRun& task = work_.tasks.front();
   const pb::Status status = end.ran.ok_count > 0 ? pb::OK : end.ran.outcomes.front().status;
-  const bool has_run = status != pb::CANCELLED && status != pb::NOT_STARTED;
+  const bool has_run =
+      status == pb::OK || (status != pb::NOT_STARTED && end.ran.outcomes.front().begun);
   if (HasFolder()) {
-    if (!has_run || !MayReturn()) patterns_ = {};
+    if (!has_run || !MayReturn()) patterns_.after_success = patterns_.after_failure = {};
     auto returned = std::make_shared<Returned>(tools_.root);
     returned->task = task.task;
     returned->number = task.number;
-    const auto umask = work_.spec->has_umask() ? std::optional(work_.spec->umask()) : std::nullopt;
-    fault.Update(folder_->Clear(patterns_, status == pb::OK && fault.ok(), *returned, umask));
+    fault.Update(folder_->Clear(*work_.spec, patterns_, status == pb::OK && fault.ok(), *returned));
     returned->has_failed = status != pb::OK || !fault.ok();
     if (returned->list.ByteSizeLong() > 0) end.returned = std::move(returned);
   }
+  if (!IsTool(work_.spec->handler())) folder_->KeepHome();
+  NoteKept(end.ran);
   if (status == pb::OK && !software_notice_.empty())
     AddNote("fanmill: " + software_notice_, OnlyOutcome(task, end.ran));
-  const std::string loss = status == pb::OK && fault.ok() ? TakeLossNotice(end.ran) : "";
-  if (!loss.empty()) AddNote("fanmill: " + loss, OnlyOutcome(task, end.ran));
   if (fault.ok() && end.returned == nullptr) {
     if (status == pb::OK) tools_.supply.OnSuccess(task);
     return end;
@@ -288,32 +358,23 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
     outcome.status = pb::FAILED;
     outcome.code = kFilesFailedCode;
   }
-  AddNote(absl::StrCat("fanmill: ", fault.message()), outcome);
+  const std::string advice = end.ran.has_kept_files ? AdviceToFetch() : "";
+  AddNote(absl::StrCat("fanmill: ", fault.message(), advice), outcome);
   return end;
 }
 
-// Names a likely result that is deleted, once for the batch. Returns "" otherwise.
-std::string StagedRun::TakeLossNotice(const TasksRan& ran) {
-  if (batch_->has_named_loss || !MayReturn()) return "";
-  // With only --scratch, the files of a task that prints are probably temporary.
-  const bool prints = std::ranges::any_of(ran.outcomes, [](const TaskOutcome& outcome) {
-    return !outcome.out.empty() || outcome.out_spill.handle != 0;
-  });
-  std::string notice;
-  const pb::Files& files = work_.spec->files();
-  const bool moves_files = files.common().size() > 0 || !files.common_paths().empty() ||
-                           !files.sent().empty() || !patterns_.after_success.empty();
-  if (files.scratch() && !folder_->unreturned().empty() && (!prints || moves_files)) {
-    notice = absl::StrCat("this task wrote ", PathText(folder_->unreturned()),
-                          ", but returned no file; to keep it, name it in ",
-                          work_.spec->group() != 0 ? "return" : "--return");
-  } else if (software_ != nullptr) {
-    const std::string file = FileInContainerHome(*software_, work_.slot + 1);
-    if (file.empty()) return "";
-    notice = absl::StrCat("a task wrote ", PathText("~/" + file),
-                          ", but a container's home is deleted; use the task's folder or a mount");
-  }
-  return notice.empty() || batch_->has_named_loss.exchange(true) ? "" : notice;
+void StagedRun::NoteKept(TasksRan& ran) {
+  ran.has_kept_files = folder_->TakeHasKept();
+  if (tools_.root.kept().Settle()) tools_.supply.TrimCache();
+}
+
+// It names no task, so that the errors of many tasks have one cause. A run names its folder itself.
+std::string StagedRun::AdviceToFetch() const {
+  if (tools_.host.empty()) return "";
+  const KeptFiles& kept = tools_.root.kept();
+  return access(kept.PathOf(kept.NameOf(work_)).c_str(), F_OK) == 0
+             ? absl::StrCat(". To get the task's files: fanmill fetch --kept ", work_.batch)
+             : ". The task's files were too large to keep; raise the worker's --cache-size";
 }
 
 TasksRan StagedRun::Refusal(const absl::Status& why) const {

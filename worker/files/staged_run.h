@@ -15,11 +15,15 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "lib/core/handlers.h"
 #include "lib/core/local.h"
+#include "worker/exec/executor.h"
+#include "worker/files/checkpointer.h"
 #include "worker/files/feed.h"
 #include "worker/files/file_supply.h"
 #include "worker/files/scratch_folder.h"
 #include "worker/files/store_outage.h"
+#include "worker/tool/slot_codes.h"
 
 namespace fanmill {
 
@@ -30,7 +34,6 @@ struct BatchFiles {
   std::timed_mutex mutex;  // One slot fetches the software and the common files for all.
   std::shared_ptr<const Furnishing> common;  // null: not found yet
   std::shared_ptr<BatchSoftware> software;
-  std::atomic<bool> has_named_loss{false};  // of a file that a task has written
   std::atomic<bool> has_upload_room{true};  // No task starts without it. R183
   std::condition_variable_any upload_ended;
   std::atomic<Instant> stalled_until{};  // An upload has long been waiting for space. R188
@@ -42,7 +45,9 @@ class StagedRun {
   struct Tools {
     FileSupply& supply;
     WorkRoot& root;
-    std::string host;  // as in ExecutorOptions
+    std::string host;    // as in ExecutorOptions
+    Executor& executor;  // only to inspect attempts
+    std::function<void(const StopAttempt&)> stop;
   };
   struct End {
     TasksRan ran;
@@ -82,11 +87,19 @@ class StagedRun {
   absl::Status Furnish(const Errand& errand);
   absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand);
   absl::Status OpenFeed();
-  std::string TakeLossNotice(const TasksRan& ran);
+  absl::Status BeginCheckpoints(const Errand& errand);
+  void EndCheckpoints(TasksRan& ran);
+  ScratchFolder::Keeping KeepingOfWork() const;
+  void NoteKept(TasksRan& ran);
+  std::string AdviceToFetch() const;
   RunTasks WorkInPlace();
   TasksRan AwaitEnd(absl::FunctionRef<void(TasksRan)> pass_on);
   // Only part 0 of a gang returns files. R283
   bool MayReturn() const { return work_.place == nullptr || work_.tasks.front().task == 0; }
+  // The tasks of a tool that returns nothing share their folder, and travel in groups. R184
+  bool ClearsFolder() const {
+    return !IsTool(work_.spec->handler()) || SeparatesTasks(work_.spec->files());
+  }
   bool HasFolder() const {
     return work_.spec->files().scratch() || work_.spec->files().has_common();
   }
@@ -100,6 +113,7 @@ class StagedRun {
   TaskFiles files_;
   ReturnPatterns patterns_;
   std::optional<Feed> feed_;
+  std::optional<Checkpointer> checkpointer_;
   std::shared_ptr<const Activation> software_;
   std::string software_notice_;
   Duration waited_{0};

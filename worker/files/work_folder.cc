@@ -16,6 +16,7 @@
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
 #include "lib/transfer/pieces.h"
+#include "worker/files/salvage.h"
 
 namespace fanmill {
 namespace {
@@ -39,12 +40,6 @@ bool IsOfThisHost(const std::string& name) {
 }
 
 std::string ShortcutOf(const fs::path& root) { return UsersFolder() / root.filename(); }
-
-void RemoveRoot(const std::string& root) {
-  RemoveTree(root);
-  unlink(ShortcutOf(root).c_str());
-  unlink((root + kLockSuffix).c_str());
-}
 
 void AllowAll(const fs::path& path) {
   std::error_code error;
@@ -119,7 +114,7 @@ absl::Status WorkRoot::Open() {
 }
 
 // A folder exists only after its worker has the lock.
-void WorkRoot::RemoveThoseOfTheDead() const {
+void WorkRoot::RemoveThoseOfTheDead() {
   if (!CheckOwnDirectory(cache_).ok()) return;
   std::error_code error;
   for (fs::directory_iterator next(cache_ + "/work", error), end; !error && next != end;
@@ -131,6 +126,14 @@ void WorkRoot::RemoveThoseOfTheDead() const {
     if (lock.get() < 0 || flock(lock.get(), LOCK_EX | LOCK_NB) != 0) continue;
     RemoveRoot(path);
   }
+  kept_.Expire();
+}
+
+void WorkRoot::RemoveRoot(const std::string& root) {
+  SalvageRoot(kept_, root);
+  RemoveTree(root);
+  unlink(ShortcutOf(root).c_str());
+  unlink((root + kLockSuffix).c_str());
 }
 
 void WorkRoot::Remove() {

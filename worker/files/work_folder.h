@@ -1,6 +1,6 @@
 // The temporary folders of one worker. They lie in the directory of the cache, so that they can
 // have hard links to its files. A lock shows that the worker lives, and the next worker on the host
-// deletes the folders of a dead one.
+// deletes the folders of a dead one. The files that its tasks have written are kept.
 #ifndef FANMILL_WORKER_FILES_WORK_FOLDER_H_
 #define FANMILL_WORKER_FILES_WORK_FOLDER_H_
 
@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/os/file.h"
+#include "worker/files/kept_files.h"
 
 namespace fanmill {
 
@@ -28,17 +29,20 @@ class WorkRoot {
   std::string NewName();
   // Returns a path to the same place that leaves room for the name of a Unix socket, if it can.
   std::string ShortPath(const std::string& path);
-  void RemoveThoseOfTheDead() const;
+  void RemoveThoseOfTheDead();
   void Remove();
 
   const std::string& cache() const { return cache_; }
+  KeptFiles& kept() { return kept_; }
   // Returns the error for an errno in the cache: kResourceExhausted if its disk is full.
   absl::Status Error(int error) const;
 
  private:
   absl::Status Open();
+  void RemoveRoot(const std::string& root);
 
   const std::string cache_;
+  KeptFiles kept_{cache_};
   std::mutex mutex_;
   std::string path_;
   FileDescriptor lock_;

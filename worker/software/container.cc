@@ -197,10 +197,13 @@ absl::StatusOr<Activation> PrepareContainer(const pb::Spec& spec, const std::str
   return activation;
 }
 
-std::string FileInContainerHome(const Activation& software, uint32_t slot) {
+std::string ContainerHome(const Activation& software, uint32_t slot) {
   const std::string homes(FindVariable(software.env, "FANMILL_CONTAINER_HOMES").value_or(""));
-  if (homes.empty()) return "";
-  const std::string home = absl::StrCat(homes, "/", slot, "/");
+  return homes.empty() ? "" : absl::StrCat(homes, "/", slot);
+}
+
+std::vector<std::string> FilesInContainerHome(const std::string& home) {
+  std::vector<std::string> files;
   std::error_code error;
   for (std::filesystem::recursive_directory_iterator next(home, error), end; !error && next != end;
        next.increment(error)) {
@@ -208,10 +211,10 @@ std::string FileInContainerHome(const Activation& software, uint32_t slot) {
       next.disable_recursion_pending();
     } else if (!next->is_symlink(error) && next->is_regular_file(error) &&
                next->file_size(error) > 0) {
-      return next->path().native().substr(home.size());
+      files.push_back(next->path().native().substr(home.size() + 1));
     }
   }
-  return "";
+  return files;
 }
 
 }  // namespace fanmill

@@ -3,6 +3,7 @@
 #define FANMILL_WORKER_SOFTWARE_CONTAINER_H_
 
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
@@ -23,9 +24,10 @@ absl::StatusOr<Activation> PrepareContainer(const pb::Spec& spec, const std::str
                                             const std::string& homes, UseImageTree use_tree,
                                             const TransferWatch& watch);
 
-// Returns a file in the temporary home of the slot, which counts from 1, or "". It skips hidden
-// names, which hold caches, and empty files, which may be mount points.
-std::string FileInContainerHome(const Activation& software, uint32_t slot);
+// Returns the temporary home of the slot, which counts from 1, or "".
+std::string ContainerHome(const Activation& software, uint32_t slot);
+// It skips hidden names, which hold caches, and empty files, which may be mount points.
+std::vector<std::string> FilesInContainerHome(const std::string& home);
 
 }  // namespace fanmill
 

@@ -67,6 +67,8 @@ void Batches::Add(const std::shared_ptr<Flight>& flight, const SentEditables& ed
     row.set_token_low(token.low);
     row.set_settings(settings.digest.text());
     pb::Spec& spec = *row.mutable_spec() = settings.spec;
+    if (settings.allows_empty && !spec.files().returned().empty())
+      spec.mutable_files()->set_returns_all(true);  // R184
     if (!settings.has_scratch()) {
       spec.clear_files();
       spec.add_env(absl::StrCat(kFenceVariable, "=", context_.fence));

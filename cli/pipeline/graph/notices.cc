@@ -36,21 +36,6 @@ void AddAboutLogs(const Graph& graph, Words& notices) {
   }
 }
 
-// A task in place leaves its other files in the folder.
-bool HasReturnedNothing(const Project& project, uint32_t stage) {
-  const Graph& graph = project.graph;
-  if (project.reuse.HasReturnedFile(stage)) return false;
-  bool has_success = false;
-  for (const NodeId id : graph.dag()[EndOf(stage)].parents) {
-    const Vertex& node = graph.dag()[id];
-    if (!node.is_task() || !node.is_wanted || !graph.task(id).has_returns) continue;
-    const Settings& settings = graph.SettingsOf(id);
-    if (node.is_open() || settings.allows_empty || !settings.has_scratch()) return false;
-    has_success |= node.has_succeeded();
-  }
-  return has_success;
-}
-
 void AddAboutStages(const Project& project, Words& notices) {
   const Graph& graph = project.graph;
   for (uint32_t stage = 0; stage < project.pipeline.stages.size(); ++stage) {
@@ -65,12 +50,6 @@ void AddAboutStages(const Project& project, Words& notices) {
       notices.push_back(
           absl::StrCat("the stage '", project.pipeline.stages[stage].name,
                        "' is incomplete, because some of its values depend on a failed task"));
-    }
-    if (HasReturnedNothing(project, stage)) {
-      notices.push_back(
-          absl::StrCat("no task of the stage '", project.pipeline.stages[stage].name,
-                       "' has returned a file, and their private folders are deleted; check that "
-                       "'return' names the files of 'run', or add allow-empty = true"));
     }
   }
 }

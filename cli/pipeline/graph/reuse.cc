@@ -310,7 +310,6 @@ void Reuse::End(NodeId id, const rows::Success& success) {
   for (const rows::Hashed& product : success.products()) {
     remade_.erase(product.name());
     const bool is_folder = product.name().ends_with('/');
-    if (!is_folder) has_returned_.set(graph_.dag()[id].stage);
     has_remote_folder |= is_folder && record_.folder().IsRemote(product.name());
   }
   if (has_remote_folder) with_remote_folders_.emplace_back(id, Digest::From(success.key()));

@@ -2,7 +2,6 @@
 #ifndef FANMILL_CLI_PIPELINE_GRAPH_REUSE_H_
 #define FANMILL_CLI_PIPELINE_GRAPH_REUSE_H_
 
-#include <bitset>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -63,8 +62,6 @@ class Reuse {
   }
   // Returns objects that another copy has added to the returned folders of finished tasks.
   Words FindAddedObjects();
-  // Returns true if a success of the stage has a file among its products.
-  bool HasReturnedFile(uint32_t stage) const { return has_returned_[stage]; }
   // Returns the tasks that --accept has left out, although they have their products.
   const std::map<NodeId, Reason>& not_accepted() const { return accept_rule_.refused(); }
 
@@ -103,7 +100,6 @@ class Reuse {
   std::set<std::string>& remade_;
   AcceptRule accept_rule_{graph_, record_};
   ImpliedInputs implied_{graph_, record_, versions_};
-  std::bitset<kStagesMax> has_returned_;
   std::vector<std::pair<NodeId, Digest>> with_remote_folders_;  // and the keys of these tasks
   std::string awaited_;  // the last file for which VersionOf has returned kUnavailable
   rows::Success now_;    // These two keep their memory from task to task.
