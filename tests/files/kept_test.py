@@ -82,6 +82,7 @@ class KeptTest(FilesTest):
         self.start_host("a")
         self.write("in")
         self.wait("--send={}", "--shell", "mkfifo f; ln -s /etc l; cp {} out", ":::", "in")
+        self.wait("--send={}", "--shell", 'rm -r "$PWD" # {}', ":::", "in")
         self.assertEqual(sorted(os.listdir(self.work)), ["in", "out"])
 
     def test_a_cancel_keeps_the_files(self) -> None:
@@ -136,6 +137,12 @@ class KeptTest(FilesTest):
         done = self.fanmill("run", "--return={}", "--shell", "echo {} | tee {} y", ":::", 1, 2)
         self.assertEqual(done.stderr.count(f"kept for a week in {self.cache}/kept/"), 1)
         self.assertEqual(self.kept(), ["task-1/y", "task-2/y"])
+
+    def test_a_stage_keeps_only_the_files_of_a_failure(self) -> None:
+        self.write("pipeline.toml", '[[stage]]\nname = "a"\narray = "1-2"\nreturn = "{}"\n'
+                   'run = "echo {} | tee {} part; [ {} = 1 ]"\n')
+        self.assertIn("kept for a week", self.fanmill("pipeline", "run", "-j1", code=1).stderr)
+        self.assertEqual([path.read_text() for path in self.cache.glob("kept/*/*/part")], ["2\n"])
 
     def test_a_tool_returns_the_files_of_each_task_and_leaves_its_own(self) -> None:
         self.start_host("a")

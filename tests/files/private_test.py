@@ -87,7 +87,7 @@ class PrivateTest(FilesTest):
         os.utime(self.work / "model", (1, 1))
         add = "import mmap, os; m = mmap.mmap(os.open('model', 2), 0); m[0] += 1; print(chr(m[0]))"
         words = ("--send", "model", "python3", "-c", add, ":::", 1, 2)
-        self.assertEqual(self.wait(*words).stdout, "1\n1\n")
+        self.assertEqual(self.wait("--scratch", *words).stdout, "1\n1\n")
         self.wait("--return", ".", *words)
         self.assertEqual(self.tree(), {"model": b"1"})
 
@@ -99,28 +99,31 @@ class PrivateTest(FilesTest):
         add = "import mmap, os; f = os.open(model, 2); m = mmap.mmap(f, 0); os.close(f); m[0] += 1"
         for change in add, add + "; m.close()":
             self.write("tool", RARE_TOOL.replace('model.write_text("bad")', change), 0o755)
-            done = self.wait("--send=model", "--array=1-120", "--tool", "./tool")
+            done = self.wait("--scratch", "--send=model", "--array=1-120", "--tool", "./tool")
             self.assertEqual(done.stdout.split(), ["one"] * 60)
 
     def test_a_task_changes_only_its_own_regular_copy(self):  # R184
         for _ in self.ways():
             sent = {"d/big": self.write("d/big", noise(2 * MIB), 0o400)}
             os.utime(self.work / "d/big", (1, 1))  # A file of the last 20 ms is copied again.
-            done = self.shell("--send d", "find d -type f -printf '%s %n %m %C@\\n'; eval {}",
+            done = self.shell("--scratch --send d",
+                              "find d -type f -printf '%s %n %m %C@\\n'; eval {}",
                               ":", "echo > d/big", "echo >> d/big", ":").stdout.splitlines()
             self.assertEqual([line.split()[:3] for line in done], [[str(2 * MIB), "1", "600"]] * 4)
             self.assertEqual(done[0], done[1])  # The slot has kept its unchanged copy.
             self.assertEqual(self.tree(), sent)
             model = self.write("model", "one" * MIB)
             self.write("tool", TOOL, 0o755)
-            done = self.fanmill(*self.verb, "--send", "model", "--array", "1-9", "--tool", "./tool")
+            done = self.fanmill(*self.verb, "--scratch", "--send", "model", "--array", "1-9",
+                                "--tool", "./tool")
             self.assertEqual((done.stdout, self.tree()["model"]), ("one\n" * 9, model))
 
     def test_no_task_in_the_group_of_a_tool_sees_the_change_of_another(self):  # R184
         for _ in self.ways():
             self.write("model", "one")
             self.write("tool", RARE_TOOL, 0o755)
-            done = self.fanmill(*self.verb, "--send=model", "--array=1-200", "--tool", "./tool")
+            done = self.fanmill(*self.verb, "--scratch", "--send=model", "--array=1-200",
+                                "--tool", "./tool")
             self.assertEqual(done.stdout.split(), ["one"] * 100)
 
     def test_a_tool_cannot_hide_its_change_by_restoring_the_time(self):  # R184
@@ -129,7 +132,8 @@ class PrivateTest(FilesTest):
             self.write("model", "one")
             os.utime(self.work / "model", (1, 1))
             self.write("tool", hiding, 0o755)
-            done = self.fanmill(*self.verb, "--send=model", "--array=1-60", "--tool", "./tool")
+            done = self.fanmill(*self.verb, "--scratch", "--send=model", "--array=1-60",
+                                "--tool", "./tool")
             self.assertEqual(done.stdout.split(), ["one"] * 30)
 
     def test_a_read_only_folder_gets_its_mode_after_a_kill_too(self):

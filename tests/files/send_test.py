@@ -82,7 +82,11 @@ class SendTest(FilesTest):
         script = f'{LIST}; ls "$TMPDIR"; cat d/* | wc -c; eval {{}}'
         clean = f"./d ./d/large ./d/small {2 * MIB + 5}\n"
         for verb in (("submit", "--wait"), ("run", "-j3")):
-            done = self.fanmill(*verb, "--send", "d", "--shell", script, ":::", *harms * 2)
+            done = self.fanmill(*verb, "--scratch", "--send", "d", "--shell", script, ":::",
+                                *harms * 2)
+            self.assertEqual(done.stdout, clean * len(harms) * 2)
+            done = self.fanmill(*verb, "--send", "d", "--shell", script + "; false", ":::",
+                                *harms * 2, code=1)  # The host keeps their files. R291
             self.assertEqual(done.stdout, clean * len(harms) * 2)
         done = self.wait("--max-running", 1, "--send", "d", "--shell", script, ":::",
                          *["chmod 0 d/large"] * 4)

@@ -331,10 +331,11 @@ class RunTest(FilesTest):
 
     def test_a_run_stops_at_a_file_that_it_cannot_write_and_keeps_the_finished_ones(self):
         for name, verb in ("here", ("run",)), ("there", self.hosts):
-            self.write(f"{name}/out")  # A file stands in the place of the folder.
-            done = self.fanmill(*verb, "-j1", "--array", "1-1000", "--return", "out/{}",
-                                "--return-to", name, "--shell",
-                                f"sleep 0.1; echo {{}} | tee out/{{}} >> {self.folder}/{name}",
+            (self.work / name).mkdir()
+            (self.work / name / "out").symlink_to("../..")  # No file returns through this link.
+            done = self.fanmill(*verb, "-j1", "--array", "1-1000", "--return", "*/{}",
+                                "--return-to", name, "--shell", "mkdir out; sleep 0.1; "
+                                f"echo {{}} | tee out/{{}} >> {self.folder}/{name}",
                                 code=5)
             ran = (self.folder / name).read_text().split()
             self.assertLess(len(ran), 1000)

@@ -118,9 +118,9 @@ class Cleaner(SandboxTest):
     def test_undelivered_results(self) -> None:
         (self.folder / "hosts").write_text(f"node1 cache={self.tmp}/cache\n")
         for name, way in ("here", ()), ("there", (*SSH, "--hosts", "hosts")):
-            self.fanmill("run", *way, "--return", "{}/file", "--shell",
-                         f"mkdir -p {{}}; echo 1 >{{}}/file; touch {self.folder}/{{}}", ":::", name,
-                         code=None)
+            (self.folder / name).symlink_to("..")  # No file returns through this link.
+            self.fanmill("run", *way, "--return", "*/file", "--shell", "mkdir {}; echo 1 >{}/file",
+                         ":::", name, code=None)
         self.assert_survive("cache/kept/*/*.undelivered/**/file", "fanmill-undelivered-*/**/file")
 
 

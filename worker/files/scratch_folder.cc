@@ -293,9 +293,10 @@ absl::Status ScratchFolder::Clear(const pb::Spec& spec, const ReturnPatterns& pa
   NoteMappedWrites();
   std::vector<FoundFile> found;
   if (!Walk("", found)) {
+    const bool is_gone = errno == ENOENT && spec.files().returns_all();
     const std::string why = ErrorText(errno);
     Reset();
-    return !has_succeeded || patterns.after_success.empty()
+    return !has_succeeded || patterns.after_success.empty() || is_gone
                ? absl::OkStatus()
                : CannotReturn(".", "the task's folder is unreadable: " + why);
   }

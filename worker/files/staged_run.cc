@@ -371,10 +371,11 @@ void StagedRun::NoteKept(TasksRan& ran) {
 // It names no task, so that the errors of many tasks have one cause. A run names its folder itself.
 std::string StagedRun::AdviceToFetch() const {
   if (tools_.host.empty()) return "";
-  const KeptFiles& kept = tools_.root.kept();
-  return access(kept.PathOf(kept.NameOf(work_)).c_str(), F_OK) == 0
-             ? absl::StrCat(". To get the task's files: fanmill fetch --kept ", work_.batch)
-             : ". The task's files were too large to keep; raise the worker's --cache-size";
+  const std::string folder = tools_.root.kept().PathOf(tools_.root.kept().NameOf(work_));
+  if (access(folder.c_str(), F_OK) != 0)
+    return ". The task's files were too large to keep; raise the worker's --cache-size";
+  return absl::StrCat(". To get the task's files, run fanmill fetch --kept ", work_.batch,
+                      ", or look in ", tools_.host, ":", std::string(FolderOf(folder)));
 }
 
 TasksRan StagedRun::Refusal(const absl::Status& why) const {
