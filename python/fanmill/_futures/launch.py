@@ -25,7 +25,7 @@ from .._secrets import secret_names
 from .._shield import START_VARIABLE
 from .._software import PACKAGE, Path, Software, package_files
 from .._spec import Imports, Tool
-from .._system import host_path, relative_name, start_time
+from .._system import IS_LINUX, host_path, relative_name, start_time
 from .._terms import Paths, Texts, mounted_paths
 from .environment import ChangeTable, ClientChanges
 from .ignored import IgnoreFile
@@ -84,8 +84,9 @@ class Launch:
         self._python = python
         self._cwd = cwd and host_path("cwd", cwd)
         self._sent = _files_to_send(send, fanmillignore)
-        # A container sees the directory in which it starts.
-        self._first_cwd = self._cwd or (os.getcwd() if is_private and container else "/")
+        # A container sees the batch's directory, and `fanmill fetch` writes checkpoints there.
+        uses_directory = is_private and container or self.checkpoints and IS_LINUX
+        self._first_cwd = self._cwd or (os.getcwd() if uses_directory else "/")
         self.software = Software(software, container)
         self._mounts = mounted_paths(mount, container is not None)
         self.software.check_python(python, _VERSION)
