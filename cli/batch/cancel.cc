@@ -36,7 +36,8 @@ struct CancelOptions {
   bool others = false;
 };
 
-// Names the outputs and the files that the sink has of the stopped tasks, if there are any. R292
+// Names the outputs and the files that the sink has of the stopped tasks, if there are any, and the
+// first checkpoint that a worker could not save. R292
 void NoteSaved(client::Cluster& cluster, uint32_t batch, const RangeSet* positions) {
   const client::BriefPatience patience(cluster);
   client::Store store(cluster, batch);
@@ -46,9 +47,14 @@ void NoteSaved(client::Cluster& cluster, uint32_t batch, const RangeSet* positio
   RangeSet with_output;
   bool has_files = false;
   bool has_checkpoint = false;
+  bool has_trouble = false;
   for (const pb::Snapshot& snapshot : *snapshots) {
     if (snapshot.out().parts_size() + snapshot.err().parts_size() > 0 && snapshot.is_stopped())
       with_output.Add(snapshot.number());
+    if (snapshot.kind() == pb::Snapshot::TROUBLE && !std::exchange(has_trouble, true)) {
+      Say(absl::StrCat("task ", batch, ".", snapshot.number(), ": ",
+                       Printable(snapshot.trouble(), kStallBytesMax)));
+    }
     has_files = has_files || snapshot.bytes() > 0;
     has_checkpoint = has_checkpoint || snapshot.kind() == pb::Snapshot::CHECKPOINT;
   }

@@ -112,7 +112,7 @@ std::string AttemptLine(uint32_t batch, uint64_t number, const TaskAttempt& task
                     ClockText(*task.checkpoint_age), " old");
   }
   if (task.trouble.empty()) return line;
-  return line + "; cannot save its checkpoint: " + Printable(task.trouble, kStallBytesMax);
+  return line + "; " + Printable(task.trouble, kStallBytesMax);
 }
 
 }  // namespace

@@ -103,14 +103,11 @@ void Checker::OnDied(uint64_t incarnation) {
 
 void Checker::OnReadToEnd(uint32_t batch) { read_.insert(batch); }
 
-// R68: unread results go only if the batch was cancelled, the operator has set a limit, or the sink
-// has too many batches. If journals are lost, clients prune what they could not read.
-void Checker::OnDropped(uint32_t batch) {
+// R68: unread outputs never go. If journals are lost, clients prune what they could not read.
+void Checker::OnDropped(uint32_t batch, bool has_output) {
   dropped_.insert(batch);
   coverage_.Count("seen.dropped_results");
-  if (plan_.sink_has_limit || plan_.forgetful || MayBeErased(batch)) return;
-  const auto plan = plan_of_.find(batch);
-  if (plan == plan_of_.end() || !seen_[plan->second].cancel_asked) dropped_unread_.insert(batch);
+  if (has_output && !plan_.forgetful) dropped_unread_.insert(batch);
 }
 
 // ---- Controller and clients --------------------------------------------------------------------

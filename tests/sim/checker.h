@@ -58,7 +58,7 @@ class Checker {
   // ---- what the sink does ---------------------------------------------------------------------
   void OnSinkCloses(uint32_t batch, const v1::BatchClosed& closed);
   void OnReadToEnd(uint32_t batch);
-  void OnDropped(uint32_t batch);  // it deletes the results
+  void OnDropped(uint32_t batch, bool has_output);  // it deletes the results
 
   // ---- what a client asks and is told ---------------------------------------------------------
   void OnBatchIs(uint32_t batch, uint32_t plan_index);

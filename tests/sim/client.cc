@@ -378,7 +378,7 @@ void Client::OnReport(Instant now, const pb::BatchReport& report) {
   checker_.OnReport(plan_.index, report);
   reported_ = true;
   reads_details_ = reads_values_ = !plan_.may_be_lost && !plan_.is_frugal;
-  pruning_ = random_.Uniform(4) == 0;
+  pruning_ = random_.Uniform(4) == 0 || plan_.prunes;
 }
 
 void Client::OnBatchOpened(const pb::BatchOpened& opened, Outbox& outbox) {

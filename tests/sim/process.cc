@@ -414,9 +414,8 @@ void Process::RouteJournal(const Message& message) {
     return;
   }
   const auto* forget = std::get_if<JournalForget>(&message);
-  if (setup_.role == pb::SINK && forget != nullptr && forget->rows.empty()) {
-    world_.checker.OnDropped(forget->batch);
-  }
+  if (setup_.role == pb::SINK && forget != nullptr && forget->rows.empty())
+    WatchDrop(forget->batch);
   if (const auto* write = std::get_if<JournalWrite>(&message)) {
     WatchClose(*write);
     WatchFrontier(*write);

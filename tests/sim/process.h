@@ -111,6 +111,7 @@ class Process {
   void AskForSpace();
   void GrowDisk();
   void WatchReceipts(const Outgoing& outgoing);
+  void WatchDrop(uint32_t batch);
   void WatchClose(const JournalWrite& write);
   void WatchFrontier(const JournalWrite& write);
   void WatchReads(const Outgoing& outgoing);

@@ -1,6 +1,7 @@
 // Shows the checkers what a process writes and sends.
 #include "lib/core/limits.h"
 #include "proto/records.pb.h"
+#include "sink/commit.h"
 #include "tests/sim/process.h"
 
 namespace fanmill::sim {
@@ -23,6 +24,20 @@ void Process::WatchClose(const JournalWrite& write) {
   world_.links.OnSinkCloses();
   world_.copies.OnClosed(write.batch, record.closed().cancelled());
   world_.checker.OnSinkCloses(write.batch, record.closed());
+}
+
+void Process::WatchDrop(uint32_t batch) {
+  bool has_output = false;
+  for (const JournalRow& row : disk_.RowsBehind(0)) {
+    const std::optional<LedgerRow> parsed = row.batch == batch ? ParseRow(row, {}) : std::nullopt;
+    if (!parsed.has_value()) continue;
+    if (parsed->record != nullptr && parsed->record->has_closed()) break;
+    if (parsed->record != nullptr) continue;
+    const pb::ResultChunk& chunk = parsed->envelope->results();
+    has_output = !chunk.bytes().empty() || !chunk.large().empty() || !chunk.attachment().empty();
+    if (has_output) break;
+  }
+  world_.checker.OnDropped(batch, has_output);
 }
 
 void Process::WatchBook(uint64_t before, uint64_t through) {

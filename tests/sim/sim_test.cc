@@ -423,7 +423,7 @@ TEST_F(Checks, FailABatchThatNeverEnds) {
 
 TEST_F(Checks, FailDroppedResultsThatNoClientHasRead) {
   checker_.OnReadToEnd(1);
-  for (const uint32_t batch : {1, 2, 3}) checker_.OnDropped(batch);
+  for (const uint32_t batch : {0, 1, 2, 3}) checker_.OnDropped(batch, batch != 0);
   checker_.OnReadToEnd(2);  // The last reply was on its way.
   checker_.CheckEnd();
   EXPECT_EQ(Failure(), "the results of batch 3 were dropped before any client had read them");

@@ -67,7 +67,11 @@ class SmallSink : public testing::TestWithParam<Harm> {
 
 TEST_P(SmallSink, LosesNoNewBatchWhenItErasesOldOnes) {  // R68
   plan_.sink_batches_max = 4;
-  for (int i = 0; i < 12; ++i) AddBatch(20, 10).opens = Seconds(3) * i;
+  for (int i = 0; i < 12; ++i) {
+    BatchPlan& batch = AddBatch(20, 10);
+    batch.opens = Seconds(3) * i;
+    batch.prunes = i % 6 != 0;  // After a crash, a batch may count as unread and keep its place.
+  }
   EXPECT_GT(RunSeeds(40).Of("node.ends_let_go"), 0u);
 }
 

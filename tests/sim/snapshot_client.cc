@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/limits.h"
 
 namespace fanmill::sim {
 namespace {

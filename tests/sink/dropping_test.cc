@@ -22,12 +22,6 @@ using testing::StartsWith;
 
 constexpr uint32_t kWaiting = 9;  // a batch that needs space
 
-LedgerOptions WithLimit() {
-  LedgerOptions options;
-  options.disk_bytes = kAll;
-  return options;
-}
-
 // Returns the batches that were dropped since the last call, in that order.
 std::vector<std::string> TakeDropped(Rig& rig) {
   std::vector<std::string> dropped = rig.Sent();
@@ -170,25 +164,6 @@ TEST(Dropping, TakesACancelledBatchWhoseOnlyReaderHasGone) {  // R68, R105
     CancelBatch(rig, 2, is_halted);
     GiveRoom(rig, 0);
     EXPECT_THAT(DroppedForAStart(rig), SizeIs(is_halted ? 0 : 1));
-  }
-}
-
-TEST(Dropping, TakesABatchWithoutAnyOutputAsRead) {  // R68
-  LedgerOptions options;
-  options.checkpoints.rows = 1;
-  Rig rig(options);
-  rig.Join();
-  RunBatch(rig, 1, 0);
-  SayOks(rig, 2, 1, 1000);
-  rig.Sync();
-  rig.Restart();
-  RunBatch(rig, 2, 0);
-  for (const uint32_t batch : {1u, 2u}) {
-    pb::Envelope ends = Read(0, 0, 0, batch);
-    ends.mutable_read_request()->set_only_ends(true);
-    rig.Replies();
-    rig.Say(Channel::kFacts, ends, 20);
-    EXPECT_EQ(rig.Replies().at(0).is_read(), batch == 1);
   }
 }
 

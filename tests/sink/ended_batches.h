@@ -14,6 +14,12 @@ namespace fanmill {
 inline constexpr uint64_t kAll = 100'000;
 inline constexpr uint64_t kReserve = kAll / kReserveRoomPart;
 
+inline LedgerOptions WithLimit() {
+  LedgerOptions options;
+  options.disk_bytes = kAll;
+  return options;
+}
+
 inline void GiveRoom(Rig& rig, uint64_t bytes) {
   rig.Give({Channel::kJournal}, JournalRoom{bytes});
 }

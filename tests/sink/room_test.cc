@@ -16,14 +16,8 @@ using testing::Not;
 using testing::SizeIs;
 using testing::StartsWith;
 
-LedgerOptions Limited() {
-  LedgerOptions options;
-  options.disk_bytes = kAll;
-  return options;
-}
-
 TEST(Room, IsMadeWhenAResultFindsNone) {  // R68
-  Rig rig(Limited());
+  Rig rig(WithLimit());
   rig.Join();
   GiveRoom(rig, kAll);
   RunBatch(rig, 1, 5000);
@@ -163,7 +157,7 @@ TEST(Room, IsSaidToBeFreedByPruneIfAnEndedBatchUsesIt) {  // R65
 }
 
 TEST(Room, IsMadeForAStartedBatchThoughNothingIsHandedOutThatCouldAskForIt) {  // R65 R68
-  Rig rig(Limited());
+  Rig rig(WithLimit());
   rig.Join();
   GiveRoom(rig, kAll);
   RunBatch(rig, 1, 5000);
@@ -181,7 +175,7 @@ TEST(Room, IsMadeForAStartedBatchThoughNothingIsHandedOutThatCouldAskForIt) {  /
 
 TEST(Room, IsNotTakenFromACancelledOrHaltedBatch) {  // R68
   for (const bool is_halted : {false, true}) {
-    Rig rig(Limited());
+    Rig rig(WithLimit());
     rig.Join();
     GiveRoom(rig, kAll);
     SayOks(rig, 7, 2, 10'000);
@@ -192,6 +186,25 @@ TEST(Room, IsNotTakenFromACancelledOrHaltedBatch) {  // R68
     EXPECT_THAT(rig.Sent(), Not(Contains("forget 7")));
     EXPECT_TRUE(rig.Summary(7).cancelled());
     EXPECT_EQ(rig.Summary(7).halted(), is_halted);
+  }
+}
+
+TEST(Room, MayComeFromAnUnreadBatchWithoutAnyOutput) {  // R68
+  LedgerOptions options;
+  options.checkpoints.rows = 1;
+  Rig rig(options);
+  rig.Join();
+  RunBatch(rig, 1, 0);
+  SayOks(rig, 2, 1, 1000);
+  rig.Sync();
+  rig.Restart();
+  RunBatch(rig, 2, 0);
+  for (const uint32_t batch : {1u, 2u}) {
+    pb::Envelope ends = Read(0, 0, 0, batch);
+    ends.mutable_read_request()->set_only_ends(true);
+    rig.Replies();
+    rig.Say(Channel::kFacts, ends, 20);
+    EXPECT_EQ(rig.Replies().at(0).is_read(), batch == 1);
   }
 }
 
@@ -273,7 +286,7 @@ TEST(Room, ASmallDiskKeepsFewerEndsOnceItIsFull) {  // R68
 }
 
 TEST(Room, ComesBackWhenTheControllerHasEndedThatBatchWithoutItsVentilator) {  // R69
-  Rig rig(Limited());
+  Rig rig(WithLimit());
   rig.Join();
   GiveRoom(rig, kAll);
   SayOks(rig, 7, 2, 10'000);
