@@ -168,7 +168,8 @@ class InterruptTest(FilesTest):
         self.fanmill("shutdown", "--now")
         for name in ("node1", "node2"):
             self.assert_ends(name)
-        self.assertEqual(list(self.cache.glob("*/*")), [])
+        self.assertEqual(list(self.cache.glob("[!k]*/*")), [])
+        self.assertTrue(list(self.cache.glob("kept/*/task-1/*")))  # R291
 
 
 if __name__ == "__main__":
