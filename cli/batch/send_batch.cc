@@ -174,6 +174,7 @@ class BatchSender {
     reader_->Result().IgnoreError();
     line.reset();
     if (files_.has_set_aside()) output_->Finish().IgnoreError();
+    if (temporary_.has_value() && SignalSeen() != 0) WriteUnfinished();
     return files_.ExitCode(ConcludeWait(submission_, *reader_));
   }
 
@@ -211,6 +212,25 @@ class BatchSender {
     return submission_.Fill([&](client::BatchWriter& writer, FileSender& sender) {
       return tasks_.add(writer, sender, interrupted, values);
     });
+  }
+
+  // The snapshots of a temporary cluster go with it. R292
+  void WriteUnfinished() {
+    const pb::Files& files = submission_.spec().files();
+    if (!files.has_checkpoints() && files.returned_failed().empty()) return;
+    const uint32_t batch = submission_.batch();
+    if (SignalSeen() == SIGINT) std::signal(SIGINT, SIG_DFL);  // A second Ctrl-C ends the wait.
+    const auto explain = [](const std::string&) {
+      Say("waiting for the files of the stopped tasks");
+    };
+    absl::Status written = submission_.Cancel();
+    if (written.ok())
+      written = client::CancelAndAwait(submission_.cluster(), batch, explain).status();
+    if (absl::IsFailedPrecondition(written)) written = absl::OkStatus();  // It has ended by itself.
+    files_.Begin(submission_.cluster(), batch);
+    if (written.ok()) written = files_.WriteAndReportUnfinished(nullptr, true);
+    if (!written.ok())
+      Say(absl::StrCat("cannot write the files of the stopped tasks: ", written.message()));
   }
 
   // A cancel may have ended the batch meanwhile.

@@ -83,8 +83,8 @@ Instant Settling::AwaitsFollowerUntil() const {
   const Instant before = newest->changed - newest->period;
   const bool awaits = std::ranges::any_of(files_, [&](const auto& entry) {
     const File& file = entry.second;
-    return !file.is_log && file.period <= 2 * newest->period && file.changed >= before &&
-           file.changed < before + newest->period / 2;
+    return !file.is_log && file.period <= 2 * newest->period && 2 * file.period >= newest->period &&
+           file.changed >= before && file.changed < before + newest->period / 2;
   });
   return awaits ? newest->changed + kRestMax : Instant{};
 }

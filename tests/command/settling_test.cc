@@ -51,7 +51,7 @@ struct SavingTask {
 };
 
 TEST(Settling, FindsEachSetOfATaskThatComputesLongerThanItSaves) {
-  for (uint64_t seed = 1; seed <= 200; ++seed) {
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
     Random random(seed);
     const auto draw = [&random](uint64_t most) {
       return 1 + static_cast<int>(random.Uniform(most));

@@ -101,6 +101,14 @@ for signal in INT TERM; do
   check "and leaves nothing" is_clean
 done
 
+"${run[@]}" -S n1 --checkpoint step --grace 1h --shell \
+  "trap 'echo {} >step; exit' TERM; touch $PWD/saves; sleep 1000 & wait" ::: 7 >out 2>said &
+pid=$!
+eventually test -e saves
+kill "$pid"
+check "a run with checkpoints stops too" ends_with 143
+check "and writes them" grep -qx 7 step
+
 { yes | "${run[@]}" -S n1 echo 2>said || echo $? >code; } | head -n 1 >out
 check "a closed stdout ends the run" grep -qx 141 code
 check "and leaves nothing" is_clean

@@ -112,6 +112,15 @@ class CheckpointTest(FilesTest):
                            "--checkpoint-every", "10ms")
         self.until(lambda: self.fetched(batch).get("out/train.log", b"").startswith(b"line\n"))
 
+    def test_an_early_log_does_not_use_up_the_interval(self):
+        self.host("one")
+        self.write("train.sh", "echo early > out/train.log; until [ -e $GATES/go ]; do sleep 0.05; "
+                   "done; echo 1 > out/step; " + FOREVER)
+        batch = self.train("", "--checkpoint", "out/", "--checkpoint-every", "1h")
+        self.until(lambda: self.fetched(batch))
+        (self.gates / "go").touch()
+        self.await_step(batch, 1)
+
     def test_a_worker_that_is_told_to_stop_passes_the_task_on(self):
         self.host("one", "--drain-timeout", "1ms")
         batch = self.train("trap 'echo 50 > out/step; exit 0' TERM; touch $GATES/ready; " + FOREVER,
@@ -133,6 +142,17 @@ class CheckpointTest(FilesTest):
         self.host("two")
         self.assertEqual(self.output_of(batch), "")
         self.assertEqual(self.fanmill("logs", "--all", batch).stdout, "first\n")
+
+    def test_the_host_keeps_the_output_of_a_stopped_task_if_the_sink_is_silent(self):
+        self.host("one")
+        batch = self.submit("--scratch", "--shell", "echo {}; touch $GATES/ready; " + FOREVER,
+                            ":::", "so-far")
+        self.until((self.gates / "ready").exists)
+        with self.stalled("sink"):
+            self.start_command("cancel", "cancel", batch)
+            self.until(lambda: list(self.folder.glob("cache-one/kept/*/*/fanmill-stdout")))
+        self.fanmill("fetch", "--kept", batch, "--to", "got")
+        self.assertEqual(self.tree("got"), {"task-1/fanmill-stdout": b"so-far\n"})
 
     def test_a_retry_gets_newly_sent_files_beside_its_checkpoint(self):
         self.host("one")

@@ -60,6 +60,7 @@ pb::Spec WithCheckpoints() {
 TEST(Blames, SpareATaskThatHadTimeToSaveItsProgress) {  // R294
   Rig rig;
   rig.Tell();
+  rig.worker_answers = true;
   const uint32_t batch = rig.Open(WithCheckpoints());
   rig.Append(batch, 0, 1);
   rig.Seal(batch, 1);
@@ -69,7 +70,8 @@ TEST(Blames, SpareATaskThatHadTimeToSaveItsProgress) {  // R294
     rig.Ready(worker, 1);
     const auto chunks = rig.Chunks();
     ASSERT_EQ(chunks.size(), 1u) << worker;
-    if (worker <= 5) rig.Pass(Seconds(3));
+    rig.holds[worker] = {chunks[0].chunk()};
+    if (worker <= 5) rig.Pass(Seconds(4));
     DieWith(rig, worker, chunks);
   }
   rig.Ready(9, 1);

@@ -143,8 +143,13 @@ absl::Status Checkpointer::Capture(const CheckpointFolder::Stamps& listed,
   ASSIGN_OR_RETURN(FileSet set, folder_->Copy(listed, copies_, is_log, watch));
   const CheckpointFolder::Stamps state = StateIn(listed);
   if (!AreSameFiles(state, StateIn(folder_->List()))) return absl::AbortedError("");
+  const bool had_state = !StateIn(captured_).empty();
+  const bool has_files =
+      std::ranges::any_of(set, [](auto& file) { return !file.second->path.empty(); });
   // A task may delete its checkpoint before it writes the next one.
-  if (state.empty() && !StateIn(captured_).empty()) return absl::OkStatus();
+  if (state.empty() && (had_state || !has_files)) return absl::OkStatus();
+  if (!state.empty() && !had_state)
+    save_from_ = Instant{};  // Logs alone do not use the interval up.
   captured_ = listed;
   newest_ = std::move(set);
   snapshot_.set_taken_unix_us(UnixNowUs());
@@ -214,7 +219,8 @@ std::string Checkpointer::End(const TaskOutcome* outcome) {
 bool Checkpointer::IsFinished(const CheckpointFolder::Stamps& listed,
                               const TaskOutcome& outcome) const {
   if (!settled_.empty() && AreSameFiles(StateIn(listed), StateIn(settled_))) return true;
-  if (IsTool(work_.spec->handler())) return false;
+  // The outcome of a tool does not show its signals.
+  if (IsTool(work_.spec->handler()) && outcome.status != pb::FAILED) return false;
   const Duration unix_offset = UnixOffset();
   Instant changed{};
   for (const auto& [path, stamp] : StateIn(listed)) {
@@ -222,6 +228,7 @@ bool Checkpointer::IsFinished(const CheckpointFolder::Stamps& listed,
     if (before != captured_.end() && before->second == stamp) continue;
     // An exception, such as that of a full disk, may have cut the write short.
     if (stamp.size < (before == captured_.end() ? 1 : before->second.size)) return false;
+    if (folder_->IsOpenForWriting(path)) return false;
     changed = std::max(changed, ChangeOf(stamp, unix_offset));
   }
   if (outcome.stopped == kNever) return !outcome.was_killed;

@@ -17,7 +17,6 @@ constexpr Duration kUploadStall = Seconds(1);
 constexpr size_t kFetchesAheadMax = 4;
 constexpr uint64_t kSmallFetchesWeightMax = 8 << 20;  // of all together
 constexpr size_t kHintsMax = 4096;
-constexpr Duration kStoppedSilenceMax = Seconds(10);
 
 absl::Status NoThreadForFiles() {
   return absl::UnavailableError(
@@ -191,11 +190,9 @@ void FileStage::SaveStoppedAndPassOn(StagedRun::End end, std::vector<Message>& m
   Slot& slot = slots_[end.ran.slot];
   slot.saves_stopped =
       end.ran.idle && stopped != end.ran.outcomes.end() &&
-      jobs_.Start([this, end, outcome = *stopped, task = slot.TaskOf(*stopped), batch = slot.batch,
-                   spec = slot.spec] {
-        pb::FileBytes bytes;
-        outputs_.SaveStopped({batch, *spec, outputs_.Patience(kStoppedSilenceMax), bytes}, task,
-                             outcome, end.returned.get());
+      jobs_.Start([this, end, outcome = *stopped,
+                   work = RunTasks{end.ran.slot, slot.batch, slot.spec, {slot.TaskOf(*stopped)}}] {
+        outputs_.SaveStopped(work, outcome, end.returned.get());
         Post([this, ran = end.ran](auto& later) {
           slots_[ran.slot].saves_stopped = false;
           PassOn(ran, later);

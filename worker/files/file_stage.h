@@ -112,7 +112,7 @@ class FileStage final : public LocalPeer {
   std::atomic<uint64_t> uploaded_bytes_{0};
   std::map<uint32_t, Instant> slow_until_;  // by batch
   bool is_in_use_ = false;                  // A task has had files or a process.
-  OutputSaver outputs_{executor_, tools_.supply};
+  OutputSaver outputs_{executor_, tools_.supply, tools_.root};
   std::mutex mutex_;  // guards the steps
   std::vector<Step> steps_;
   Jobs jobs_;  // It ends first.

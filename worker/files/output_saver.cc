@@ -1,11 +1,15 @@
 #include "worker/files/output_saver.h"
 
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 #include <set>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/files/paths.h"
 #include "lib/os/clock.h"
 #include "worker/files/snapshot_watch.h"
 
@@ -15,6 +19,7 @@ namespace {
 // The pause between two snapshots is the attempt's age, within these limits.
 constexpr Duration kSaveOutputMin = Seconds(2);
 constexpr Duration kSaveOutputMax = Seconds(60);
+constexpr Duration kStoppedSilenceMax = Seconds(10);
 
 }  // namespace
 
@@ -90,8 +95,12 @@ void OutputSaver::SaveEnd(uint32_t slot, const Key& key, Watched& watched) {
   }
 }
 
-void OutputSaver::SaveStopped(const Errand& errand, const TaskToRun& task,
-                              const TaskOutcome& outcome, Returned* returned) {
+void OutputSaver::SaveStopped(const RunTasks& work, const TaskOutcome& outcome,
+                              Returned* returned) {
+  const TaskToRun& task = work.tasks.front();
+  const TransferWatch watch = Patience(kStoppedSilenceMax);
+  pb::FileBytes bytes;
+  const Errand errand{work.batch, *work.spec, watch, bytes};
   if (const std::lock_guard lock(mutex_); has_thread_)
     stopped_.emplace(errand.batch, task.task, task.chunk);
   pb::Snapshot snapshot = SnapshotOf(task, pb::Snapshot::OUTPUT);
@@ -113,9 +122,26 @@ void OutputSaver::SaveStopped(const Errand& errand, const TaskToRun& task,
   if (saved.ok())
     saved = supply_.SaveStopped(errand, std::move(snapshot), std::move(parcel), returned);
   if (returned != nullptr) saved.ok() ? returned->Clear() : void(returned->Keep());
-  if (saved.ok()) return;
-  supply_.on_notice(absl::StrCat("cannot save the output or the files of the stopped task ",
-                                 errand.batch, ".", task.number, ": ", saved.message()));
+  if (saved.ok() || !supply_.HasStore()) return;
+  supply_.on_notice(absl::StrCat("keeping the output of the stopped task ", work.batch, ".",
+                                 task.number, " on this host: ", saved.message()));
+  Keep(work, outcome.out, outcome.out_spill, "fanmill-stdout");
+  Keep(work, outcome.err, outcome.err_spill, "fanmill-stderr");
+  root_.kept().Settle();
+}
+
+void OutputSaver::Keep(const RunTasks& work, const std::string& text, const SpilledOutput& spill,
+                       const char* name) {  // R291
+  WorkFolder folder(root_);
+  if ((text.empty() && spill.handle == 0) || !folder.Make().ok()) return;
+  const std::string path = JoinPath(folder.path(), name);
+  std::error_code error;
+  if (spill.handle != 0) {
+    std::filesystem::copy_file(executor_.PathOfOutput(spill.handle), path, error);
+  } else {
+    std::ofstream(path) << text;
+  }
+  root_.kept().Move(path, root_.kept().NameOf(work), name);
 }
 
 }  // namespace fanmill

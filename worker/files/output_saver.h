@@ -9,6 +9,7 @@
 #include <map>
 #include <mutex>
 #include <set>
+#include <string>
 #include <tuple>
 
 #include "worker/exec/executor.h"
@@ -20,17 +21,17 @@ namespace fanmill {
 class OutputSaver {
  public:
   // The references outlive it.
-  OutputSaver(Executor& executor, FileSupply& supply) : executor_(executor), supply_(supply) {}
+  OutputSaver(Executor& executor, FileSupply& supply, WorkRoot& root)
+      : executor_(executor), supply_(supply), root_(root) {}
   ~OutputSaver();
 
   // Call it from one thread, for each RunTasks with a process.
   void OnRun();
-  // Any thread may call it. `returned` may be null.
-  void SaveStopped(const Errand& errand, const TaskToRun& task, const TaskOutcome& outcome,
-                   Returned* returned);
+  // `work` has only the stopped task. `returned` may be null. The host keeps what the sink does not
+  // take. Any thread may call it.
+  void SaveStopped(const RunTasks& work, const TaskOutcome& outcome, Returned* returned);
   // Ends the present uploads and all later ones.
   void GiveUp() { is_over_ = true; }
-  TransferWatch Patience(Duration silence_max) const;
 
  private:
   using Key = std::tuple<uint32_t, uint64_t, uint64_t>;  // the batch, the task and the chunk
@@ -42,12 +43,16 @@ class OutputSaver {
     uint64_t sequence = 0;
   };
 
+  TransferWatch Patience(Duration silence_max) const;
   void Serve();
   void SaveDue();
   void SaveEnd(uint32_t slot, const Key& key, Watched& watched);
+  void Keep(const RunTasks& work, const std::string& text, const SpilledOutput& spill,
+            const char* name);
 
   Executor& executor_;
   FileSupply& supply_;
+  WorkRoot& root_;
   std::atomic<bool> has_thread_{false};
   std::atomic<bool> has_news_{false};
   std::atomic<bool> is_over_{false};
