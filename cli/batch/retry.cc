@@ -243,11 +243,6 @@ absl::Status ReplaceSettings(BatchOptions settings, pb::Spec& spec) {
   if (!HasCommand(spec.handler())) {
     if (absl::Status fits = CheckHandlerWith(settings, {}); !fits.ok()) return fits;
   }
-  if (settings.terms.contains("--checkpoint")) {
-    return absl::InvalidArgumentError(
-        "--checkpoint: a retry has the checkpoints of the old batch; remove the option, or submit "
-        "the command again");
-  }
   spec.clear_hold();
   if (settings.terms.contains("--name")) spec.clear_name();  // The new one may be empty.
   const pb::Spec before = spec;

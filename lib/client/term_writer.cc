@@ -163,6 +163,10 @@ void TermWriter::WriteRetryDelay(pb::Spec& spec) {
 // R294
 void TermWriter::WriteCheckpoints(pb::Spec& spec) {
   RequireCommand(spec);
+  if (spec.retry_of() != 0) {
+    Fail(name_(term_.name), ": a retry has the checkpoints of the old batch; remove the option, ",
+         "or submit the command again");
+  }
   for (const std::string& pattern : values_) {
     const absl::Status clean = CleanPath(pattern).status();
     if (!clean.ok()) Fail(name_(term_.name), ": ", clean.message());

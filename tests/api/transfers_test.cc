@@ -84,6 +84,16 @@ TEST(ClientOfASmallSink, ReadsMoreLargeValuesThanItHolds) {  // R187
   EXPECT_EQ(batch.Next().value().value.size(), 3u << 20);
 }
 
+TEST_F(Client, ResumesEachTaskFromItsOwnCheckpoint) {  // R294
+  Job job{.command = {"sh", "-c", "echo $0 >>ck; cat ck; [ $FANMILL_ATTEMPT = 2 ]"}, .retries = 1};
+  job.checkpoint_every = std::chrono::seconds(30);
+  ExpectError(Error::Kind::kInvalid, "needs Job::checkpoint", [&] { cluster.Open(job); });
+  job.checkpoint = {"ck"};
+  auto results = ByTask(cluster.Submit(job, {"a", "b"}));
+  EXPECT_EQ(results[0].value, "a\na\n");
+  EXPECT_EQ(results[1].value, "b\nb\n");
+}
+
 TEST_F(Client, GivesTasksCommonFilesAndTheirOwn) {  // R175, R176
   const std::string large = Numbers(300'000);
   Job job = kEvaluates;

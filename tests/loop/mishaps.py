@@ -60,8 +60,8 @@ class Mishap:
         if path in STREAMS:
             if is_retried and self.way in LOCAL:
                 return "the output of a retried attempt without a cluster"
-            if self.way == "pipeline run" and self.end == "cancel":
-                return "the output of a cancelled task of `pipeline run`"
+            if self.end == "cancel" and self.way in LOCAL:
+                return "the output of a cancelled task without a cluster"
         elif is_retried and self.options.get("return-failed") in (["."], [path]):
             return "the --return-failed files of a retried attempt"
         elif self.way == "pipeline run" and path == CHECKPOINT and self.end != "success":
