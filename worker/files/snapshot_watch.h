@@ -33,6 +33,8 @@ inline TransferWatch SnapshotWatch(std::function<Duration()> silence_max) {
   return
       [silence_max = std::move(silence_max), refused = kNever](const TransferNews& news) mutable {
         constexpr Duration kFullMax = Seconds(10);
+        // A run takes any other error for a fault of its target.
+        if (silence_max() < Duration{0}) return absl::CancelledError("stopped");
         if (news.moved > 0) refused = kNever;
         if (!news.no_room.empty()) refused = std::min(refused, Now());
         if (!news.no_room.empty() && Now() >= refused + std::min(kFullMax, silence_max()))
