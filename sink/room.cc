@@ -52,7 +52,11 @@ std::string SpaceText(const Batches& batches, bool has_limit) {
     const uint32_t number = batch->fold.batch();
     absl::StrAppend(&uses, uses.empty() ? "Batch " : ", batch ", number,
                     uses.empty() ? " uses " : " ", SizeText(batch->AllBytes()));
-    if (batch->fold.closed()) absl::StrAppend(&ended, " ", number);
+    if (batch->fold.closed() && batch->HasWantedSnapshots()) {
+      uses += " (with the work of unfinished tasks, which fanmill fetch writes)";
+    } else if (batch->fold.closed()) {
+      absl::StrAppend(&ended, " ", number);
+    }
   }
   if (!uses.empty()) uses += ". ";
   uses += has_limit ? "To free space: " : "To free space: delete other files, or ";
@@ -342,8 +346,7 @@ std::string SinkRoom::WhyFull() const {
   if (!options_.full_text.empty()) return options_.full_text;
   return "no space left for results in " + FolderText() + " (available: " + AvailableText() +
          (share_.bytes() > 0 && ReportedBytes() > 0 ? ", kept for other owners" : "") + "). " +
-         SpaceText(batches_, HasLimit()) +
-         ". Nothing is lost: tasks continue when there is space";
+         SpaceText(batches_, HasLimit()) + ". Nothing is lost: tasks continue when there is space";
 }
 
 std::string SinkRoom::WhyNoBatch() const {

@@ -154,6 +154,7 @@ class Execution {
     if (result_.has_value() && followed->missing == 0) {
       submission_.waits().OnDelivered(cluster(), batch(), followed->backlog);
       if (client::MayRunInOwnFolders(spec_)) PrintOwnFolders(cluster(), batch());
+      if (!result_->ok()) PrintKeptFiles(cluster(), batch(), spec_);
       gang_ ? gang_->PrintFailures() : ExplainExecEnd(*result_);
       for (const Problem& hint : followed->hints) Say(hint.text);
       return returned_.ExitCode(kExitOk) == kExitOk ? ExecCodeOf(*result_) : kExitExecFailed;

@@ -117,8 +117,8 @@ absl::StatusOr<int> FetchUnfinished(client::Cluster& cluster, const NamedBatch& 
   ASSIGN_OR_RETURN(const client::Family family, client::ReadFamily(cluster, named.batch));
   ASSIGN_OR_RETURN(const RangeSet numbers, NumbersIn(family, named.numbers));
   ASSIGN_OR_RETURN(const pb::Spec spec, SpecOfFamily(cluster, family));
-  if (folder.empty() &&
-      (!IsOwnBatch(cluster, status.progress) || access(spec.cwd().c_str(), W_OK) != 0)) {
+  if (folder.empty() && (!IsOwnBatch(cluster, status.progress) || ReturnFolderOf(spec) == "/" ||
+                         access(spec.cwd().c_str(), W_OK) != 0)) {
     return absl::InvalidArgumentError(absl::StrCat(
         "the directory of batch ", named.batch,
         " is missing on this machine, or is not yours; name a folder for the files with --to"));

@@ -55,6 +55,8 @@ int ConcludeWait(Submission& submission, Following& follow) {
     if (status.ok()) SayIncidents(status->progress);
     if (status.ok() && client::MayRunInOwnFolders(submission.spec()))
       PrintOwnFolders(follow.cluster(), batch);
+    if (status.ok() && followed->failed > 0)
+      PrintKeptFiles(follow.cluster(), batch, submission.spec());
     if (status.ok()) submission.waits().OnDelivered(follow.cluster(), batch, followed->backlog);
     return Conclude(batch, *followed);
   }

@@ -1,4 +1,4 @@
-// Names the hosts that have run tasks in a folder of their own instead of the submitter's. R289
+// Names the hosts on which files of a batch have stayed. R289, R291
 #ifndef FANMILL_CLI_OUTPUT_OWN_FOLDERS_H_
 #define FANMILL_CLI_OUTPUT_OWN_FOLDERS_H_
 
@@ -10,6 +10,8 @@ namespace fanmill::cli {
 
 // Prints client::OwnFoldersText to stderr.
 void PrintOwnFolders(client::Cluster& cluster, uint32_t batch);
+// Call it after a failure. It names the command that fetches the files which hosts have kept. R291
+void PrintKeptFiles(client::Cluster& cluster, uint32_t batch, const pb::Spec& spec);
 
 }  // namespace fanmill::cli
 

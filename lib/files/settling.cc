@@ -1,6 +1,7 @@
 #include "lib/files/settling.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace fanmill {
@@ -8,11 +9,18 @@ namespace {
 
 // The times of files have steps of up to 10 ms.
 constexpr Duration kRestMin = Millis(10);
+constexpr Duration kOpenTableIsLogAfter = Seconds(1);
 
 bool HasNameOfLog(std::string_view path) {
   const std::string_view name = path.substr(path.rfind('/') + 1);
   return name.ends_with(".log") || name.ends_with(".wandb") ||
          name.find(".tfevents.") != std::string_view::npos;
+}
+
+// A state may have such a name too, but its writer does not keep it open while it writes others.
+bool HasNameOfTable(std::string_view path) {
+  return std::ranges::any_of(std::array{".csv", ".tsv", ".jsonl", ".out", ".err"},
+                             [path](const char* end) { return path.ends_with(end); });
 }
 
 Duration HalfOf(Duration period) { return std::clamp(period / 2, kRestMin, kRestMax); }
@@ -24,6 +32,10 @@ Instant Settling::Look(Instant now, std::span<const Sight> files) {
   Instant newest = last_new_;
   Duration newest_rest = new_rest_;
   bool is_written = false;
+  Instant last_closed{};  // the newest change of a closed file
+  for (const Sight& sight : files) {
+    if (!sight.is_open) last_closed = std::max(last_closed, sight.changed);
+  }
   for (const Sight& sight : files) {
     const auto known = files_.find(sight.path);
     File file = known != files_.end() ? known->second : File{sight.version, sight.changed};
@@ -44,7 +56,11 @@ Instant Settling::Look(Instant now, std::span<const Sight> files) {
       file.changed = sight.changed;
     }
     file.version = sight.version;
-    file.open_since = sight.is_open ? std::min(file.open_since, now) : kNever;
+    file.open_since = sight.is_open ? std::min(file.open_since, sight.changed) : kNever;
+    if (sight.is_open && now >= file.open_since + kOpenTableIsLogAfter &&
+        last_closed >= file.open_since && HasNameOfTable(sight.path)) {
+      file.is_log = true;
+    }
     if (sight.is_open && now >= file.open_since + kOpenAsLogAfter) file.is_log = true;
     is_written = is_written || (sight.is_open && !file.is_log);
     seen.emplace(sight.path, file);

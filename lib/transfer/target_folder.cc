@@ -182,7 +182,9 @@ absl::StatusOr<std::unique_ptr<TargetFolder::Draft>> TargetFolder::WriteDraft(
   // Some file systems refuse modes and times, and the bytes matter more.
   if (old.st_mode != 0) fchmod(partial->fd(), S_IRUSR | S_IWUSR);
   RETURN_IF_ERROR(fill(partial->fd()));
-  if (marks_) marks_->Put(partial->fd(), place->name, file.content(), next_mark_);
+  if (marks_)
+    marks_->Put(partial->fd(), place->name, file.content(),
+                file.has_sent() ? Mark::kOfSent : next_mark_);
   SetModified(partial->fd(), file.modified_ns());
   if (wanted != 0) fchmod(partial->fd(), wanted & limit);
   return std::make_unique<Draft>(Draft{file, number, *std::move(place), std::move(partial)});

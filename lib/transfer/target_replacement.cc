@@ -13,6 +13,11 @@
 #include "lib/transfer/target_folder.h"
 
 namespace fanmill {
+namespace {
+
+bool IsOfTask(Mark mark) { return mark == Mark::kResult || mark == Mark::kUnfinished; }
+
+}  // namespace
 
 class TargetFolder::PlaceReplacer final : public Replacer {
  public:
@@ -29,7 +34,7 @@ class TargetFolder::PlaceReplacer final : public Replacer {
   bool MayDelete(const std::string& path) override {
     const Stamp stamp = Stamp::OfName(AT_FDCWD, Whole(path).c_str());
     return !target_.IsAfterSubmit(stamp) &&
-           target_.MarkAt(Whole(path), path.substr(path.rfind('/') + 1), stamp) != Mark::kNone;
+           IsOfTask(target_.MarkAt(Whole(path), path.substr(path.rfind('/') + 1), stamp));
   }
 
   bool IsLinkOfTask(const std::string&) override { return false; }
@@ -63,13 +68,13 @@ TargetFolder::Fate TargetFolder::FateOf(const pb::FileEntry& file, uint64_t numb
   if (was_sent && HasContent(whole, file.sent())) return Fate::kReplaced;
   const Mark mark = MarkAt(whole, place.name, old);
   if (!suffix.empty()) return mark == Mark::kNone ? Fate::kCleared : Fate::kReplaced;
-  if (mark == Mark::kUnfinished || (mark == Mark::kResult && WriterOf(file.path()) == number))
+  if (mark == Mark::kUnfinished || (mark != Mark::kNone && WriterOf(file.path()) == number))
     return Fate::kReplaced;
   // The result of another batch also counts as an edit of a sent file.
   if (was_sent && is_origin_) return Fate::kStays;
   if (IsAfterSubmit(old) && (mark == Mark::kNone || next_mark_ == Mark::kUnfinished))
     return Fate::kStays;
-  return mark == Mark::kNone ? Fate::kCleared : Fate::kReplaced;
+  return IsOfTask(mark) ? Fate::kReplaced : Fate::kCleared;
 }
 
 absl::Status TargetFolder::Clear(const Place& place, const std::string& suffix, uint64_t number) {

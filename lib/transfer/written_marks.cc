@@ -85,7 +85,7 @@ Mark WrittenMarks::Find(const std::string& path, const std::string& name) {
     const std::optional<pb::Content> bytes = method == kByHash ? HashOf(path) : SumsOf(file.get());
     if (!bytes) break;
     const std::lock_guard lock(mutex_);
-    for (const Mark mark : {Mark::kResult, Mark::kUnfinished}) {
+    for (const Mark mark : {Mark::kResult, Mark::kUnfinished, Mark::kOfSent}) {
       const std::string text = TextOfMark(method, name, *bytes, mark);
       if (has_own ? text == own : listed_.contains(text)) return mark;
     }

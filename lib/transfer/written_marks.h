@@ -19,6 +19,7 @@ enum class Mark : uint8_t {
   kNone,
   kResult,
   kUnfinished,  // a checkpoint, or a file of a stopped attempt
+  kOfSent,      // A task has returned a sent file, so it may still have the user's only copy.
 };
 
 class WrittenMarks {

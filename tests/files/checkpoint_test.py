@@ -112,6 +112,33 @@ class CheckpointTest(FilesTest):
                            "--checkpoint-every", "10ms")
         self.until(lambda: self.fetched(batch).get("out/train.log", b"").startswith(b"line\n"))
 
+    def test_a_failure_passes_on_only_files_that_look_complete(self):
+        self.host("one")
+        first = "seq 9000 > out/a; sleep 0.02; echo 1 > out/b"
+        for last, expected in [("seq 9001 > out/a; echo 2 > out/b; touch out/DONE", "9001 2"),
+                               ("seq 100 > out/a; echo 2 > out/b", "9000 1"),
+                               ("seq 9001 > out/a; : > out/b", "9000 1"),
+                               ("seq 9001 > out/a", "9000 1"),
+                               ("seq 9001 > out/a; echo 2 > out/b; echo >/dev/full", "9000 1")]:
+            with self.subTest(last):
+                # The open file leaves only the end of an attempt for a set.
+                script = (f"exec 3> out/busy; case $FANMILL_ATTEMPT in 1) {first};; 2) {last};; "
+                          "*) echo $(tail -n1 out/a) $(cat out/b); exit;; esac; exit 1")
+                done = self.wait("--checkpoint", "out/", "--retries=2", "--return-to",
+                                 str(self.gates), "bash", "-c", script, ":::", "x")
+                self.assertEqual(done.stdout, expected + "\n")
+
+    def test_an_open_table_beside_the_state_counts_as_a_log(self):
+        self.host("one")
+        batch = self.train("exec 3>> out/loss.csv; echo 2 > out/step; " + FOREVER,
+                           "--checkpoint-every", "10ms")
+        self.await_step(batch, 2)
+
+    def test_a_failure_names_the_files_that_have_not_returned(self):
+        self.host("one")
+        done = self.fanmill("exec", "--return", "out", "sh", "-c", "echo 1 > out; exit 1", code=1)
+        self.assertIn("--return-failed; to get the others: fanmill fetch --kept 1", done.stderr)
+
     def test_an_early_log_does_not_use_up_the_interval(self):
         self.host("one")
         self.write("train.sh", "echo early > out/train.log; until [ -e $GATES/go ]; do sleep 0.05; "

@@ -42,6 +42,13 @@ class ReplaceTest(FilesTest):
                              [0o600, 0o750, 0o700])
             self.task(verb, "test ! -e .fanmill", "--send", ".")
 
+    def test_a_file_stays_that_of_the_user_when_a_task_has_added_to_it(self) -> None:
+        for verb in self.ways():
+            self.write("results.csv", "mine\n")
+            self.task(verb, "echo 1 >> results.csv", "--send", "results.csv")
+            self.task(verb, "echo 2 >> results.csv")
+            self.assertEqual(self.tree(ASIDE), {"results.csv": b"mine\n1\n"})
+
     def test_a_product_is_replaced_without_a_trace_until_the_user_edits_it(self) -> None:
         script = f"head -c {MIB} /dev/urandom > big; echo $$ > small; ln -s $$ link"
         for verb in self.ways():

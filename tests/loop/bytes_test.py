@@ -61,12 +61,8 @@ class BytesTest(WaysTest):
             results.append(self.run_way(job.way, case, folder=folder))
         found = self.find_all(job, results)
         for attempt in filter(pathlib.Path.is_file, ledger.iterdir()):
-            for word, number, turn in re.findall(r"(\S+) (\d+) (\d+)\n", attempt.read_text()):
-                if word in earlier + found or job.may_discard(int(number)):
-                    continue
-                if gap := job.known_gap(int(number), int(turn)):
-                    print(f"known gap: {gap}", file=sys.stderr)
-                else:
+            for word, number in re.findall(r"(\S+) (\d+) \d+\n", attempt.read_text()):
+                if word not in earlier + found and not job.may_discard(int(number)):
                     wanted[word] = [*job.paths, *STREAMS][int(number)]
         if lost := sorted(f"{word} of {path}" for word, path in wanted.items()
                           if word not in found):
@@ -90,6 +86,7 @@ class BytesTest(WaysTest):
         if job.way in LOCAL:
             for paths in re.findall(r"are kept .*? in (/.*)", "".join(texts)):
                 texts += [texts_in(pathlib.Path(each)) for each in paths.split(" and ")]
+            texts += [output.read_text() for output in self.cache.glob("kept/*/*/fanmill-std*")]
             return "".join(texts) + texts_in(folder)
         for batch in (each["batch"] for each in self.objects("list", "--json")):
             if batch <= self.last_batch:

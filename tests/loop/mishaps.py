@@ -6,7 +6,7 @@ outside its folder, so the ledger has only words that existed, wherever the atte
 import dataclasses
 import random
 
-from support.ways import LOCAL, ONE_TASK, PIPELINES, PYTHON, Case
+from support.ways import ONE_TASK, PIPELINES, PYTHON, Case
 
 WAYS = ("run", "submit", "wait", "exec", *PIPELINES, *PYTHON)
 ENDS = ("success", "success", "failure", "second attempt", "timeout", "cancel")
@@ -52,21 +52,6 @@ class Mishap:
             return not (is_named and self.end == "success" and self._names_only_its_files(patterns))
         # A stage declares its products, so its other files are temporary.
         return self.way in PIPELINES and self.end in ("success", "second attempt") and not is_named
-
-    def known_gap(self, number: int, attempt: int) -> str:
-        """Returns why no command finds this text today, although the job has not discarded it."""
-        path = [*self.paths, *STREAMS][number]
-        is_retried = attempt == 1 and "retries" in self.options
-        if path in STREAMS:
-            if is_retried and self.way in LOCAL:
-                return "the output of a retried attempt without a cluster"
-            if self.end == "cancel" and self.way in LOCAL:
-                return "the output of a cancelled task without a cluster"
-        elif is_retried and self.options.get("return-failed") in (["."], [path]):
-            return "the --return-failed files of a retried attempt"
-        elif self.way == "pipeline run" and path == CHECKPOINT and self.end != "success":
-            return "the checkpoint of a failed task of `pipeline run`"
-        return ""
 
     def _names_only_its_files(self, patterns: list[str]) -> bool:
         return set(patterns) <= {*self.paths, ".", "out/"}

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/hash/hash.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/core/checkpoints.h"
 #include "lib/core/handlers.h"
@@ -24,6 +25,8 @@ constexpr Duration kFinalSaveSilenceMax = Seconds(30);
 // SIGTERM ends a process within this time, unless it has a handler.
 constexpr Duration kDiesWithin = Millis(100);
 constexpr Duration kFileClockStep = Millis(10);
+constexpr uint64_t kOneWriteBytes = 4096;  // A smaller file is whole or empty.
+constexpr int64_t kFollowsWithinNs = kRestMax.count() * 1000;
 
 Instant ChangeOf(const Stamp& stamp, Duration unix_offset) {
   return Instant(Seconds(stamp.changed_s) + Micros(stamp.changed_ns / 1000) - unix_offset);
@@ -34,6 +37,46 @@ bool AreSameFiles(const CheckpointFolder::Stamps& one, const CheckpointFolder::S
   return std::ranges::equal(one, other, [](const auto& left, const auto& right) {
     return left.first == right.first && (S_ISDIR(left.second.mode) || left.second == right.second);
   });
+}
+
+// Compares the files at a task's end with those of its last set.
+std::string WhyCutShort(const CheckpointFolder::Stamps& before,
+                        const CheckpointFolder::Stamps& now) {
+  int64_t rewritten_ns = INT64_MIN;  // the latest time that a changed file had in that set
+  std::string empty;
+  bool has_bytes = false;
+  for (const auto& [path, stamp] : now) {
+    const auto old = before.find(path);
+    if (old != before.end() && old->second == stamp) continue;
+    has_bytes = has_bytes || stamp.size > 0;
+    if (stamp.size == 0) empty = path;
+    if (old == before.end()) continue;
+    const uint64_t had = old->second.size;
+    if (had > kOneWriteBytes ? stamp.size < had - had / 100 : had > 0 && stamp.size == 0)
+      return PathText(path) + " has shrunk";
+    rewritten_ns = std::max(rewritten_ns, old->second.modified_ns);
+  }
+  // An empty file beside others marks their end.
+  if (!has_bytes && !empty.empty()) return PathText(empty) + " is empty";
+  for (const auto& [path, stamp] : now) {
+    const auto old = before.find(path);
+    if (old != before.end() && old->second == stamp && rewritten_ns != INT64_MIN &&
+        stamp.modified_ns > rewritten_ns && stamp.modified_ns - rewritten_ns < kFollowsWithinNs)
+      return PathText(path) + " has not followed the other files";
+  }
+  return "";
+}
+
+// An exception closes a half-written file, and ends with an ordinary exit code.
+bool ShowsFailedWrite(const std::string& err) {
+  const auto has = [](absl::string_view text, std::initializer_list<const char*> phrases) {
+    return std::ranges::any_of(phrases,
+                               [text](auto each) { return absl::StrContains(text, each); });
+  };
+  const size_t trace = err.rfind("Traceback (most recent call last)");
+  return has(err, {"No space left on device", "Disk quota exceeded", "File too large"}) ||
+         (trace != std::string::npos &&
+          has(absl::string_view(err).substr(trace), {"dump(", "save", "write("}));
 }
 
 std::string LineageOf(const RunTasks& work) {
@@ -118,6 +161,8 @@ Instant Checkpointer::Look() {
   const Duration pause_min = std::max(kLookAtFilesMin, (Now() - began) * kWorkPerLook);
   const Duration pause = std::min({(began - began_) / kWorkPerLook, every_ / 4, kLookAtFilesMax});
   settled_.clear();
+  open_since_ = settles == kNever ? std::min(open_since_, began) : kNever;
+  if (settles == kNever && began - open_since_ >= std::max(every_, kRestMax)) NoteOpenFile(sights);
   if (settles > began) return std::max(std::min(settles, began + pause), Now() + pause_min);
   if (!AreSameFiles(listed, captured_) && attempt_.is_whole()) {
     settled_ = listed;
@@ -134,6 +179,14 @@ Instant Checkpointer::Look() {
     }
   }
   return Now() + std::max(pause, pause_min);
+}
+
+void Checkpointer::NoteOpenFile(const std::vector<Settling::Sight>& sights) {
+  const auto open = std::ranges::find_if(
+      sights, [this](const auto& sight) { return sight.is_open && !settling_->IsLog(sight.path); });
+  OnTrouble(absl::UnavailableError(absl::StrCat(
+      "the task keeps ", PathText(open->path),
+      " open for writing; if that is a log, name it *.log, or leave it out of --checkpoint")));
 }
 
 // The set is consistent if the task has changed nothing but its logs from the look until now.
@@ -204,37 +257,46 @@ std::string Checkpointer::End(const TaskOutcome* outcome) {
     supply_.OnCheckpointsEnd(snapshot_.lineage(), nullptr);
     return notice_;
   }
-  if (const auto listed = folder_->List();
-      !AreSameFiles(listed, captured_) && IsFinished(listed, *outcome)) {
+  const CheckpointFolder::Stamps listed = folder_->List();
+  const bool has_changed = !AreSameFiles(listed, captured_);
+  if (const std::string why = has_changed ? WhyUnfinished(listed, *outcome) : ""; !why.empty()) {
+    // Stops often meet a write, and cost only one step.
+    if (outcome->status == pb::FAILED || StateIn(captured_).empty())
+      notice_ = "the checkpoint lacks the last changes of its files, because " + why;
+  } else if (has_changed) {
     const absl::Status captured = Capture(listed, [](auto&) { return absl::OkStatus(); });
     if (!absl::IsAborted(captured)) OnTrouble(captured);
   }
   if (!is_saved_) Save();
   supply_.OnCheckpointsEnd(snapshot_.lineage(), &newest_);
-  return trouble_.empty() ? notice_ : trouble_;
+  return trouble_.empty() || (!notice_.empty() && is_saved_) ? notice_ : trouble_;
 }
 
-// Returns true if the attempt has certainly or very probably finished its last write. The kernel
-// closes the files of a process that dies, so they do not show it.
-bool Checkpointer::IsFinished(const CheckpointFolder::Stamps& listed,
-                              const TaskOutcome& outcome) const {
-  if (!settled_.empty() && AreSameFiles(StateIn(listed), StateIn(settled_))) return true;
-  // The outcome of a tool does not show its signals.
-  if (IsTool(work_.spec->handler()) && outcome.status != pb::FAILED) return false;
+// The kernel closes the files of a process that dies, so they do not show a cut write.
+std::string Checkpointer::WhyUnfinished(const CheckpointFolder::Stamps& listed,
+                                        const TaskOutcome& outcome) const {
+  const CheckpointFolder::Stamps state = StateIn(listed);
+  if (!settled_.empty() && AreSameFiles(state, StateIn(settled_))) return "";
   const Duration unix_offset = UnixOffset();
   Instant changed{};
-  for (const auto& [path, stamp] : StateIn(listed)) {
+  for (const auto& [path, stamp] : state) {
     const auto before = captured_.find(path);
     if (before != captured_.end() && before->second == stamp) continue;
-    // An exception, such as that of a full disk, may have cut the write short.
-    if (stamp.size < (before == captured_.end() ? 1 : before->second.size)) return false;
-    if (folder_->IsOpenForWriting(path)) return false;
+    if (folder_->IsOpenForWriting(path)) return PathText(path) + " is still open";
     changed = std::max(changed, ChangeOf(stamp, unix_offset));
   }
-  if (outcome.stopped == kNever) return !outcome.was_killed;
-  const bool was_in_time = outcome.began + outcome.run < outcome.stopped + GraceOf(*work_.spec);
-  return was_in_time &&
-         changed >= outcome.stopped + (outcome.was_killed ? kDiesWithin : -kFileClockStep);
+  if (const std::string why = WhyCutShort(StateIn(captured_), state); !why.empty()) return why;
+  if (outcome.status == pb::FAILED && ShowsFailedWrite(outcome.err_tail + outcome.err))
+    return "the task has failed while it wrote";
+  // The outcome of a tool does not show its signals.
+  bool has_ended_itself =
+      IsTool(work_.spec->handler()) ? outcome.status == pb::FAILED : !outcome.was_killed;
+  if (outcome.stopped != kNever) {
+    has_ended_itself =
+        outcome.began + outcome.run < outcome.stopped + GraceOf(*work_.spec) &&
+        changed >= outcome.stopped + (outcome.was_killed ? kDiesWithin : -kFileClockStep);
+  }
+  return has_ended_itself ? "" : "a signal may have cut them short";
 }
 
 std::vector<PathPattern> Checkpointer::ToReturn() const {

@@ -50,7 +50,10 @@ class Checkpointer {
   // Returns the time of the next look.
   Instant Look();
   absl::Status Capture(const CheckpointFolder::Stamps& listed, const TransferWatch& watch);
-  bool IsFinished(const CheckpointFolder::Stamps& listed, const TaskOutcome& outcome) const;
+  // Returns why the attempt may not have finished its last write, or "".
+  std::string WhyUnfinished(const CheckpointFolder::Stamps& listed,
+                            const TaskOutcome& outcome) const;
+  void NoteOpenFile(const std::vector<Settling::Sight>& sights);
   void Save();
   // Leaves out the logs and the folders.
   CheckpointFolder::Stamps StateIn(CheckpointFolder::Stamps stamps) const;
@@ -67,6 +70,7 @@ class Checkpointer {
   std::optional<Settling> settling_;
   Instant began_{};
   Instant looked_{};
+  Instant open_since_ = kNever;  // Since then, an open file has delayed each set.
   CheckpointFolder::Stamps restored_;
   CheckpointFolder::Stamps settled_;  // at the last look, if the files had rested
   CheckpointFolder::Stamps captured_;

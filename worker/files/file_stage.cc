@@ -27,6 +27,22 @@ bool RunsProcesses(const pb::Spec& spec) {
   return spec.handler() == "exec" || IsTool(spec.handler());
 }
 
+bool HasOutput(const TaskOutcome& outcome) {
+  return !outcome.out.empty() || !outcome.err.empty() || outcome.out_spill.handle != 0 ||
+         outcome.err_spill.handle != 0;
+}
+
+// The files of the next attempt would replace these. R291
+void KeepLinksTo(const Returned& returned) {
+  for (int i = 0; i < returned.list.files_size(); ++i) {
+    const std::string other = returned.root.NewName();
+    if (link(returned.PathOf(i).c_str(), other.c_str()) != 0) continue;
+    if (!returned.root.kept().Move(other, returned.kept_name, returned.list.files(i).path()))
+      unlink(other.c_str());
+  }
+  returned.root.kept().Settle();
+}
+
 }  // namespace
 
 FileStage::FileStage(Executor& executor, FileSupply& supply, WorkRoot& root, std::string host,
@@ -182,10 +198,7 @@ void FileStage::Finish(StagedRun::End end, std::vector<Message>& messages) {
 // The slot stays taken meanwhile, so the next attempt and the receipt of a cancel come later.
 void FileStage::SaveStoppedAndPassOn(StagedRun::End end, std::vector<Message>& messages) {
   const auto stopped = std::ranges::find_if(end.ran.outcomes, [&](const TaskOutcome& outcome) {
-    const bool has_output = !outcome.out.empty() || !outcome.err.empty() ||
-                            outcome.out_spill.handle != 0 || outcome.err_spill.handle != 0;
-    return outcome.status == pb::CANCELLED &&
-           (end.returned != nullptr || (has_output && tools_.supply.HasStore()));
+    return outcome.status == pb::CANCELLED && (end.returned != nullptr || HasOutput(outcome));
   });
   Slot& slot = slots_[end.ran.slot];
   slot.saves_stopped =
@@ -212,6 +225,12 @@ const TaskToRun& FileStage::Slot::TaskOf(const TaskOutcome& outcome) const {
 // The uploads start only here, because the session drops an Uploaded that precedes its outcome.
 void FileStage::PassOn(TasksRan ran, std::vector<Message>& messages) {
   for (TaskOutcome& outcome : ran.outcomes) {
+    const Slot& slot = slots_[ran.slot];
+    // A run prints only the last attempt, and has no command for the others.
+    if (outcome.status != pb::OK && outcome.status != pb::CANCELLED && !tools_.supply.HasStore() &&
+        slot.spec != nullptr && slot.spec->retries() > 0 && HasOutput(outcome)) {
+      outputs_.Keep({ran.slot, slot.batch, slot.spec, {slot.TaskOf(outcome)}}, outcome);
+    }
     if (outcome.value.size() <= kTaskPayloadBytesMax) continue;
     auto returned = std::make_shared<Returned>(tools_.root);
     returned->task = slots_[ran.slot].TaskOf(outcome).task;
@@ -241,6 +260,8 @@ void FileStage::StartUpload(uint32_t batch, std::shared_ptr<Returned> returned,
   const uint64_t size =
       BytesOf(returned->list) + (returned->value.has_value() ? returned->value->size() : 0);
   const auto upload = [this, report, returned = std::move(returned)](const Errand& errand) mutable {
+    if (returned->has_failed && errand.spec.retries() > 0 && !returned->kept_name.empty())
+      KeepLinksTo(*returned);
     const absl::StatusOr<std::string> attachment = tools_.supply.Return(errand, *returned);
     attachment.ok() ? returned->Clear() : returned->Keep();
     return report(attachment, errand.bytes);

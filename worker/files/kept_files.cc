@@ -154,6 +154,7 @@ bool KeptFiles::Move(const std::string& from, const std::string& name, std::stri
   }
   if (name.ends_with(kUndeliveredSuffix)) return true;
   unsettled_bytes_ += weight;
+  if (path.starts_with("fanmill-std")) return true;  // An output alone is not worth a line.
   const std::lock_guard lock(mutex_);
   if (filled_.size() < kFilledMax) filled_.insert(PathOf(name.substr(0, name.find('/'))));
   return true;

@@ -122,26 +122,29 @@ void OutputSaver::SaveStopped(const RunTasks& work, const TaskOutcome& outcome,
   if (saved.ok())
     saved = supply_.SaveStopped(errand, std::move(snapshot), std::move(parcel), returned);
   if (returned != nullptr) saved.ok() ? returned->Clear() : void(returned->Keep());
-  if (saved.ok() || !supply_.HasStore()) return;
+  if (!supply_.HasStore()) return Keep(work, outcome);
+  if (saved.ok()) return;
   supply_.on_notice(absl::StrCat("keeping the output of the stopped task ", work.batch, ".",
                                  task.number, " on this host: ", saved.message()));
-  Keep(work, outcome.out, outcome.out_spill, "fanmill-stdout");
-  Keep(work, outcome.err, outcome.err_spill, "fanmill-stderr");
-  root_.kept().Settle();
+  Keep(work, outcome);
 }
 
-void OutputSaver::Keep(const RunTasks& work, const std::string& text, const SpilledOutput& spill,
-                       const char* name) {  // R291
+void OutputSaver::Keep(const RunTasks& work, const TaskOutcome& outcome) {
   WorkFolder folder(root_);
-  if ((text.empty() && spill.handle == 0) || !folder.Make().ok()) return;
-  const std::string path = JoinPath(folder.path(), name);
-  std::error_code error;
-  if (spill.handle != 0) {
-    std::filesystem::copy_file(executor_.PathOfOutput(spill.handle), path, error);
-  } else {
-    std::ofstream(path) << text;
-  }
-  root_.kept().Move(path, root_.kept().NameOf(work), name);
+  const auto keep = [&](const std::string& text, const SpilledOutput& spill, const char* name) {
+    if ((text.empty() && spill.handle == 0) || !folder.Make().ok()) return;
+    const std::string path = JoinPath(folder.path(), name);
+    std::error_code error;
+    if (spill.handle != 0) {
+      std::filesystem::copy_file(executor_.PathOfOutput(spill.handle), path, error);
+    } else {
+      std::ofstream(path) << text;
+    }
+    root_.kept().Move(path, root_.kept().NameOf(work), name);
+  };
+  keep(outcome.out, outcome.out_spill, "fanmill-stdout");
+  keep(outcome.err, outcome.err_spill, "fanmill-stderr");
+  root_.kept().Settle();
 }
 
 }  // namespace fanmill

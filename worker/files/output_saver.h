@@ -9,7 +9,6 @@
 #include <map>
 #include <mutex>
 #include <set>
-#include <string>
 #include <tuple>
 
 #include "worker/exec/executor.h"
@@ -30,6 +29,8 @@ class OutputSaver {
   // `work` has only the stopped task. `returned` may be null. The host keeps what the sink does not
   // take. Any thread may call it.
   void SaveStopped(const RunTasks& work, const TaskOutcome& outcome, Returned* returned);
+  // Puts the output among the kept files of the attempt. R291
+  void Keep(const RunTasks& work, const TaskOutcome& outcome);
   // Ends the present uploads and all later ones.
   void GiveUp() { is_over_ = true; }
 
@@ -47,8 +48,6 @@ class OutputSaver {
   void Serve();
   void SaveDue();
   void SaveEnd(uint32_t slot, const Key& key, Watched& watched);
-  void Keep(const RunTasks& work, const std::string& text, const SpilledOutput& spill,
-            const char* name);
 
   Executor& executor_;
   FileSupply& supply_;

@@ -226,7 +226,9 @@ void StagedRun::EndCheckpoints(TasksRan& ran) {
   if (!checkpointer_.has_value()) return;
   const std::string note = checkpointer_->End(ran.ok_count > 0 ? nullptr : &ran.outcomes.front());
   if (!note.empty()) AddNote("fanmill: " + note, OnlyOutcome(work_.tasks.front(), ran));
-  if (ran.ok_count == 0 && ran.outcomes.front().status != pb::OK)
+  const bool is_fetchable =
+      tools_.supply.HasStore() || !work_.spec->files().checkpoints().stays_behind();
+  if (is_fetchable && ran.ok_count == 0 && ran.outcomes.front().status != pb::OK)
     folder_->NoteSaved(checkpointer_->Saved());
   for (PathPattern& pattern : checkpointer_->ToReturn()) {
     patterns_.after_success.push_back(std::move(pattern));
