@@ -105,7 +105,6 @@ class BatchFold {
   bool closed() const { return closed_; }
   bool cancelled() const { return cancelled_; }  // when closed
   // A batch that --halt has ended is cancelled too, but its results are still wanted. R68
-  bool IsGivenUp() const { return cancelled_ && !halted_; }
   bool IsComplete() const;         // sealed, and each of its tasks has its end
   pb::BatchClosed Closed() const;  // as it stands; final when closed()
   pb::BatchSummary Summary(Instant now) const;

@@ -10,6 +10,7 @@ pb::FoldHead Batch::Head(Instant now) const {
   head.set_bytes(bytes);
   head.set_forgotten_row(forgotten_row);
   head.set_read(read);
+  head.set_delivered(are_files_delivered);
   head.set_released_bytes(released_bytes);
   head.set_released_row(released_row);
   head.set_owner(owner);
@@ -22,8 +23,7 @@ void Batch::TakeOwner(const std::string& name) {
   if (owner.empty()) owner = Printable(name, kOwnerBytesMax);
 }
 
-void Batch::OnClosed() {
-  const bool is_abandoned = has_only_reader && fold.IsGivenUp();
+void Batch::OnClosed(bool is_abandoned) {
   read = read || !may_have_output || is_abandoned;
   are_files_delivered = are_files_delivered || is_abandoned;
 }

@@ -29,7 +29,7 @@ struct Batch {
   bool IsNamed() const { return opening || fold.opened() || fold.closed(); }
   void TakeOwner(const std::string& name);  // The first name stands.
   // Marks the closed batch as read if no client will ever read it. R68
-  void OnClosed();
+  void OnClosed(bool is_abandoned);
   bool HasReader(Instant now) const;
   // Returns true if a reader is busy with results that can go afterwards.
   bool IsBeingUsed(Instant now) const;
@@ -53,7 +53,7 @@ struct Batch {
   uint64_t kept_snapshots = 0;   // also unfinished ones. R292
   // Its tasks have returned files, which the store counts. R180
   bool has_files = false;
-  bool are_files_delivered = false;  // since the start of this process
+  bool are_files_delivered = false;
   uint64_t file_bytes = 0;
   std::optional<Instant> files_read_at;  // by its owner or a worker
   // An upload of returned files waits until so many bytes are free. R188

@@ -65,7 +65,7 @@ void Ledger::Handle(Instant now, PeerId from, const Message& message, Outbox& ou
       },
       message);
   conversations_.Divert(now, first, outbox);
-  reads_.MarkSent(conversations_, batches_);
+  NoteReads(now, outbox);
 }
 
 void Ledger::OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
@@ -287,7 +287,7 @@ void Ledger::Tick(Instant now, Outbox& outbox) {
   reads_.Advance(SceneNow(now, outbox));
   conversations_.Divert(now, first, outbox);
   conversations_.Tick(now, outbox);
-  reads_.MarkSent(conversations_, batches_);
+  NoteReads(now, outbox);
   result_flows_.Tick(now);
 }
 

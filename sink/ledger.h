@@ -96,12 +96,14 @@ class Ledger final : public Node {
   void Finalise(Batch& batch, const pb::AttemptFailure& failure, Instant now, Outbox& outbox);
   enum class Ending { kComplete, kCancelled, kHalted };
   void Close(Batch& batch, Ending ending, uint64_t tasks, Instant now, Outbox& outbox);
+  void NoteReads(Instant now, Outbox& outbox);
   void OnDurable(Instant now, uint64_t through, Outbox& outbox);
   void Apply(const LedgerRow& row, Instant now);
   void ApplyPart(Batch& batch, const LedgerRow& row);
   void ApplyResults(Batch& batch, const LedgerRow& row, Instant now);
   void ApplyRecord(Batch& batch, const LedgerRow& row, Instant now);
   void ApplyReleased(const LedgerRow& row);
+  void ApplyRead(const LedgerRow& row);
   void CloseComplete(Instant now, Outbox& outbox);
   void CloseIfComplete(Batch& batch, Instant now, Outbox& outbox);
 

@@ -160,7 +160,8 @@ absl::btree_set<uint32_t> Reads::BeingRead(const Scene& scene) {
   return batches;
 }
 
-void Reads::MarkSent(const Conversations& conversations, Batches& batches) {  // R68
+std::vector<uint32_t> Reads::TakeRead(const Conversations& conversations) {  // R68
+  std::vector<uint32_t> numbers;
   absl::erase_if(last_answers_, [&](auto& entry) {
     auto& [answer, has_waited] = entry;
     const Outflow* const flow = conversations.FlowTo({Channel::kFacts, answer.first});
@@ -169,10 +170,10 @@ void Reads::MarkSent(const Conversations& conversations, Batches& batches) {  //
       return false;
     }
     const bool is_cut_off = has_waited && flow == nullptr;
-    if (Batch* const batch = batches.Find(answer.second); batch != nullptr && !is_cut_off)
-      batch->read = true;
+    if (!is_cut_off) numbers.push_back(answer.second);
     return true;
   });
+  return numbers;
 }
 
 void Reads::OnUndeliverable(const Undeliverable& undeliverable) {

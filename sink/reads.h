@@ -71,9 +71,8 @@ class Reads {
   // by a reader that got no answer yet, changes nothing.  R79
   void Ask(PeerId from, const Wire& wire, const Scene& scene);
   void OnRows(const JournalRows& rows, const Scene& scene);
-  // Marks each batch as read whose last answer has wholly left. Call it after
-  // Conversations::Divert.
-  void MarkSent(const Conversations& conversations, Batches& batches);
+  // Returns each batch whose last answer has wholly left. Call it after Conversations::Divert.
+  std::vector<uint32_t> TakeRead(const Conversations& conversations);
   void OnUndeliverable(const Undeliverable& undeliverable);
   // Returns the batches whose results a client has begun to read, and neither finished nor given
   // up: it may not ask for hours, as in `fanmill results 3 | less`. Checks the connections of quiet

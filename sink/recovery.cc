@@ -84,6 +84,7 @@ Batch* Ledger::LoadFold(Instant now, const pb::FoldCheckpoint& saved) {
   batch->owner = saved.head().owner();
   batch->pruned_by = saved.head().pruned_by();
   batch->read = saved.head().read();
+  batch->are_files_delivered = saved.head().delivered();
   batch->released_bytes = saved.head().released_bytes();
   batch->released_row = saved.head().released_row();
   if (saved.head().begun()) begun_.Add(*batch);

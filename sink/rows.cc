@@ -140,6 +140,7 @@ void Ledger::Close(Batch& batch, Ending ending, uint64_t tasks, Instant now, Out
   Count("R77");
   pb::LedgerRecord record;
   record.set_owner(batch.owner);
+  record.set_is_abandoned(ending == Ending::kCancelled && batch.has_only_reader);
   pb::BatchClosed& closed = *record.mutable_closed();
   closed = batch.fold.Closed();
   closed.set_cancelled(cancelled);
@@ -151,6 +152,16 @@ void Ledger::Close(Batch& batch, Ending ending, uint64_t tasks, Instant now, Out
     record.set_elapsed_us(static_cast<uint64_t>(batch.fold.ElapsedAt(end).count()));
   }
   commit_.WriteRecord(batch.fold.batch(), std::move(record), now, outbox);
+}
+
+void Ledger::NoteReads(Instant now, Outbox& outbox) {  // R68
+  for (const uint32_t number : reads_.TakeRead(conversations_)) {
+    Batch* const batch = batches_.Find(number);
+    if (batch == nullptr || std::exchange(batch->read, true) || batch->forgotten()) continue;
+    pb::LedgerRecord record;
+    record.set_read(number);
+    commit_.WriteRecord(number, std::move(record), now, outbox);
+  }
 }
 
 // ---- Durable ------------------------------------------------------------------------------------
@@ -189,6 +200,8 @@ void Ledger::Apply(const LedgerRow& row, Instant now) {
     return epoch_.OnStored(row.record->ventilator_epoch());
   }
   if (row.record != nullptr && row.record->has_released()) return ApplyReleased(row);
+  if (row.record != nullptr && (row.record->has_read() || row.record->has_delivered()))
+    return ApplyRead(row);
   Batch* batch = batches_.Make(row.batch);
   if (batch == nullptr) return Count("stray_batch");
   if (batch->forgotten()) return;  // it came before that was decided
@@ -208,6 +221,15 @@ void Ledger::Apply(const LedgerRow& row, Instant now) {
     const TaskBounds tasks = BoundsOf(row);
     batch->end_rows.Add(row.sequence, batch->bytes, tasks.lowest, tasks.highest);
   }
+}
+
+// R68. The row does not count for a run that `continue` has opened again.
+void Ledger::ApplyRead(const LedgerRow& row) {
+  Batch* const batch = batches_.Find(row.batch);
+  if (batch == nullptr || batch->forgotten()) return;
+  batch->bytes += row.bytes;
+  if (!batch->fold.closed()) return;
+  (row.record->has_read() ? batch->read : batch->are_files_delivered) = true;
 }
 
 // R105. Of a batch that is known from its rows it says nothing new.
@@ -271,7 +293,7 @@ void Ledger::ApplyRecord(Batch& batch, const LedgerRow& row, Instant now) {
       batch.closing = false;
       if (!batch.fold.closed()) deletions_.OnEnded(row.batch);
       batch.fold.ApplyClosed(record.closed(), now);
-      batch.OnClosed();
+      batch.OnClosed(record.is_abandoned());
       if (phase_ == Phase::kRecovering && record.has_ended()) {  // R91
         const Instant end = options_.clock.InstantOf(record.ended(), now);
         batch.fold.ClockIs(end - Micros(std::min(record.elapsed_us(), kDurationMax)), end);

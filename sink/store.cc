@@ -162,8 +162,13 @@ void Store::Ask(PeerId from, const Sender& sender, const pb::StoreRequest& reque
     const bool may_drop_all = !sender.is_person || (batch != nullptr && sender.Owns(*batch));
     held_.DropInputs(request, may_drop_all ? nullptr : &sender.name, scene.outbox);
   } else if (request.is_delivered()) {
-    if (batch != nullptr && batch->fold.closed()) batch->are_files_delivered = true;  // R180
-  } else if (std::ranges::any_of(request.holds(), &pb::Hold::is_delivered)) {         // R187
+    if (batch != nullptr && batch->fold.closed() && !batch->forgotten() &&
+        !std::exchange(batch->are_files_delivered, true)) {  // R180
+      pb::LedgerRecord record;
+      record.set_delivered(request.batch());
+      commit_.WriteRecord(request.batch(), std::move(record), scene.now, scene.outbox);
+    }
+  } else if (std::ranges::any_of(request.holds(), &pb::Hold::is_delivered)) {  // R187
     const auto has_ended = [batch](const pb::Hold& hold) {
       return batch->fold.IsTerminal(hold.task());
     };

@@ -335,11 +335,11 @@ int DriveHere(const LocalRun& run, cli::LocalWorker& worker, SlotTable& table,
   rows::Summary summary = driver.Run();
   progress.reset();
   site.root.Remove();
-  if (const std::string kept = site.root.kept().Summary(); !kept.empty()) cli::Say(kept);
   KeepBatchReports(site, summary);
   if (status = run.folder.WriteSummary(summary); !status.ok()) cli::Complain(status);
   if (absl::IsAborted(driver.why_stopped())) EndGuarded(cli::kExitSignalBase + SIGPIPE);
   const int code = Conclude(summary);
+  if (const std::string kept = site.root.kept().Summary(); !kept.empty()) cli::Say(kept);
   EndGuarded(stopping.signal() != 0 ? cli::kExitSignalBase + stopping.signal() : code);
 }
 

@@ -190,6 +190,7 @@ std::string UnsentFile(const TaskToExplain& task) {
   if (!files.scratch()) return "";
   google::protobuf::RepeatedPtrField<std::string> patterns = files.sent();
   patterns.MergeFrom(files.common_paths());
+  patterns.MergeFrom(files.checkpoints().paths());
   for (const std::string& pattern : files.returned()) {
     if (!CleanPath(pattern).value_or("").empty()) *patterns.Add() = pattern;
   }

@@ -49,6 +49,12 @@ const char* WhyUnreadable(const Row& row, pb::LedgerRecord& record) {
     case pb::LedgerRecord::kClosed:
       batch = record.closed().batch();
       break;
+    case pb::LedgerRecord::kRead:
+      batch = record.read();
+      break;
+    case pb::LedgerRecord::kDelivered:
+      batch = record.delivered();
+      break;
     case pb::LedgerRecord::kFinalFailed:
       if (const char* why = WhyInvalid(record.final_failed())) return why;
       batch = record.final_failed().batch();

@@ -74,8 +74,9 @@ absl::StatusOr<pb::BatchReport> AwaitReport(Cluster& cluster, uint32_t batch, bo
 absl::Status CancelNew(Cluster& cluster, uint32_t batch);
 
 // Cancels the batch, and returns the reply that is `done`. Returns the last reply if that takes
-// much longer than the batch's grace, which it reads from the ventilator unless it is given.
-// `on_still` receives the reason for a long wait, once.
+// much longer than the batch's grace, which it reads from the ventilator unless it is given. It
+// keeps waiting while a live worker may be uploading the files of a stopped task. `on_still`
+// receives each reason for a long wait once.
 absl::StatusOr<pb::CommandReply> CancelAndAwait(
     Cluster& cluster, uint32_t batch, const std::function<void(const std::string&)>& on_still,
     std::optional<Duration> grace = {});

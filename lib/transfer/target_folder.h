@@ -92,7 +92,7 @@ class TargetFolder {
 
  private:
   class PlaceReplacer;
-  // Of the file at a returned path, unless it equals the new one.
+  // The fate applies to the file at a returned path, unless it equals the new one.
   enum class Fate : uint8_t { kReplaced, kCleared, kStays };
   // These nanoseconds in its time mark a returned link, because a link cannot have user attributes.
   static constexpr int kReturnedLinkNs = 326'400;

@@ -71,12 +71,20 @@ class KeptTest(FilesTest):
         done = self.wait("--retries=1", *words, ":::", 1, code=1)
         self.assertRegex(done.stderr, "wrote 'a.pdf', but no file .* fanmill fetch --kept 1")
         self.assertEqual(self.tree(), {"log": b"1\n"})
-        self.assertEqual(set(self.fetch(1)), {"task-1/a.pdf", "task-1.attempt-2/a.pdf"})
+        self.assertEqual(set(self.fetch(1)), {"task-1/a.pdf", "task-1.attempt-2/a.pdf",
+                                              "task-1/log", "task-1.attempt-2/log"})
         self.assertEqual((self.cache / "kept").stat().st_mode & 0o777, 0o700)
         batch = self.fanmill("submit", "--scratch", *words, ":::", 1).stdout.strip()
         self.fanmill("wait", batch)
         self.assertEqual(self.fetch(batch), {})
         self.assertIn("no kept files", self.stderr)
+
+    def test_a_sent_product_matches_if_the_task_writes_the_same_bytes_again(self) -> None:
+        self.start_host("a")
+        self.write("b.png", b"b\n")
+        words = "--send=.", "--return=*.png", "--shell"
+        self.wait(*words, "echo {} | tee a.log {}.png", ":::", "b")
+        self.wait(*words, "echo {} | tee a.log {}.pdf", ":::", "b", code=1)
 
     def test_without_a_pattern_no_task_fails_for_a_fifo_or_a_link(self) -> None:
         self.start_host("a")

@@ -86,7 +86,7 @@ class BytesTest(WaysTest):
         if job.way in LOCAL:
             for paths in re.findall(r"are kept .*? in (/.*)", "".join(texts)):
                 texts += [texts_in(pathlib.Path(each)) for each in paths.split(" and ")]
-            texts += [output.read_text() for output in self.cache.glob("kept/*/*/fanmill-std*")]
+            texts += [each.read_text() for each in self.folder.glob("cache/kept/*/*/fanmill-std*")]
             return "".join(texts) + texts_in(folder)
         for batch in (each["batch"] for each in self.objects("list", "--json")):
             if batch <= self.last_batch:

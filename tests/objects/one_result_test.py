@@ -103,10 +103,11 @@ class PublishingTest(rig.ClusterTest):
             self.kill(name)
             self.until(lambda: len(self.rclones()) == 1)
             request.end(HANG_UP)
+            products = {"a": "new\n", ".fanmill-replaced/a.1": "old\n"}
             if "made" in (self.folder / f"{name}.log").read_text():
-                self.assertEqual(self.store.tree("out"), {"a": "new\n"})
+                self.assertEqual(self.store.tree("out"), products)
             self.assertEqual(self.publish(batch).stdout, "made a\n")
-            self.assertEqual((self.take_products(), self.take_runs()), ({"a": "new\n"}, "a"))
+            self.assertEqual((self.take_products(), self.take_runs()), (products, "a"))
         self.assertGreater(step, 4)
 
     def test_continue_completes_a_run_that_was_killed_while_it_published(self):

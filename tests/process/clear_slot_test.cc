@@ -110,7 +110,7 @@ TEST_F(ClearSlotTest, GivesBackQueuedTasksWhileTheRunningOneGoesOn) {  // R154, 
   EXPECT_EQ(rig_.ended.at(0).status, pb::OK);
 }
 
-TEST_F(ClearSlotTest, SendsOneTermAndDiscardsTheOutput) {  // R154
+TEST_F(ClearSlotTest, SendsOneTermAndKeepsTheOutput) {  // R154, R292
   Run(0, {std::string("trap 'echo >> terms' TERM; echo out; ") + kWaits + "; exit 0"}, mark_);
   ASSERT_TRUE(Appears("waits"));
   rig_.Clear(0, {0});
@@ -121,7 +121,7 @@ TEST_F(ClearSlotTest, SendsOneTermAndDiscardsTheOutput) {  // R154
   ASSERT_TRUE(rig_.AwaitIdle());
   EXPECT_EQ(rig_.ended.at(0).status, pb::CANCELLED);
   EXPECT_EQ(rig_.ended.at(0).code, 0) << "it has used its grace";
-  EXPECT_EQ(rig_.ended.at(0).out, "");
+  EXPECT_EQ(rig_.ended.at(0).out, "out\n");
   EXPECT_EQ(std::filesystem::file_size(folder_ / "terms"), 1u);
 }
 

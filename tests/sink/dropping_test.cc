@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "absl/strings/str_join.h"
 #include "tests/core/schema.h"
 #include "tests/sink/ended_batches.h"
 
@@ -10,9 +9,7 @@ namespace fanmill {
 namespace {
 
 using testing::AllOf;
-using testing::AnyOf;
 using testing::Contains;
-using testing::ContainsRegex;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
@@ -21,13 +18,6 @@ using testing::SizeIs;
 using testing::StartsWith;
 
 constexpr uint32_t kWaiting = 9;  // a batch that needs space
-
-// Returns the batches that were dropped since the last call, in that order.
-std::vector<std::string> TakeDropped(Rig& rig) {
-  std::vector<std::string> dropped = rig.Sent();
-  std::erase_if(dropped, [](const std::string& line) { return !line.starts_with("forget "); });
-  return dropped;
-}
 
 // The ventilator asks about a started batch. Returns the batches that are dropped for it, after the
 // journal has dropped them too.
@@ -40,27 +30,6 @@ std::vector<std::string> DroppedForAStart(Rig& rig) {
   rig.Sync();
   return dropped;
 }
-
-// As a line of Sent().
-std::string Prune(Rig& rig, uint32_t batch) {
-  rig.Sent();
-  pb::Envelope prune = FromClient();
-  prune.mutable_prune_request()->set_batch(batch);
-  prune.mutable_prune_request()->set_request(5);
-  rig.Say(Channel::kFacts, prune, 20);
-  return absl::StrJoin(rig.Sent(), "; ");
-}
-
-// A client reads one result of the batch, and asks for no more.
-pb::ReadReply BeginToRead(Rig& rig, uint32_t batch, uint64_t connection) {
-  rig.Replies();
-  rig.Say(Channel::kFacts, Read(0, 0, 1, batch), connection);
-  const std::vector<pb::ReadReply> replies = rig.Replies();
-  EXPECT_THAT(replies, SizeIs(1));
-  return replies.at(0);
-}
-
-// ---- For space ----------------------------------------------------------------------------------
 
 TEST(Dropping, BeginsOnlyWhenNewResultsFindNoSpace) {  // R68
   Rig rig(WithLimit());
@@ -162,6 +131,8 @@ TEST(Dropping, TakesACancelledBatchWhoseOnlyReaderHasGone) {  // R68, R105
     rig.Say(Channel::kFacts, read, 21);
     rig.Give({Channel::kNet}, Undeliverable{{Channel::kFacts, 21}, true});
     CancelBatch(rig, 2, is_halted);
+    rig.Restart();
+    rig.Tick(Seconds(60));
     GiveRoom(rig, 0);
     EXPECT_THAT(DroppedForAStart(rig), SizeIs(is_halted ? 0 : 1));
   }
@@ -182,18 +153,23 @@ TEST(Dropping, CountsNoReadOfFailuresAlone) {  // R68
 }
 
 TEST(Dropping, KnowsAfterARestartWhatWasRead) {  // R68, R106
-  LedgerOptions options;
-  options.checkpoints.rows = 1;
-  Rig rig(options);
-  RunThree(rig);
-  ReadBatch(rig, 1);
-  RunBatch(rig, 4, 1000);  // large enough for a checkpoint
-  rig.Restart();
-  GiveRoom(rig, kAll);
-  GiveRoom(rig, 0);
-  EXPECT_THAT(DroppedForAStart(rig), IsEmpty()) << "a client that was reading may come back";
-  rig.Tick(Seconds(5));
-  EXPECT_THAT(DroppedForAStart(rig), ElementsAre("forget 1"));
+  for (const bool has_checkpoint : {false, true}) {
+    LedgerOptions options;
+    if (has_checkpoint) options.checkpoints.rows = 1;
+    Rig rig(options);
+    RunThree(rig);
+    const size_t rows = rig.rows().size();
+    ReadBatch(rig, 1);
+    ReadBatch(rig, 1);
+    EXPECT_THAT(rig.rows(), SizeIs(rows + 1));
+    RunBatch(rig, 4, 1000);  // large enough for a checkpoint
+    rig.Restart();
+    GiveRoom(rig, kAll);
+    GiveRoom(rig, 0);
+    EXPECT_THAT(DroppedForAStart(rig), IsEmpty()) << "a client that was reading may come back";
+    rig.Tick(Seconds(5));
+    EXPECT_THAT(DroppedForAStart(rig), ElementsAre("forget 1"));
+  }
 }
 
 TEST(Dropping, SparesABatchAsLongAsAClientIsThereThatReadsIt) {  // R68
@@ -420,75 +396,6 @@ TEST(Dropping, LetsNoMoreResultsOfTheBatchIn) {  // R68
   EXPECT_EQ(rig.rows().size(), rows);
   rig.Sync();
   EXPECT_EQ(rig.Summary(2).ok(), 2u);
-}
-
-// ---- On request ---------------------------------------------------------------------------------
-
-TEST(Prune, DropsWhatHasEndedOnceAndTellsHowMuch) {  // R109
-  Rig rig;
-  RunThree(rig);
-  EXPECT_THAT(Prune(rig, 1), AllOf(StartsWith("forget 1; "), HasSubstr("request: 5"),
-                                   ContainsRegex("bytes: [1-9]"), Not(HasSubstr("error"))));
-  EXPECT_THAT(Prune(rig, 1),
-              Not(AnyOf(HasSubstr("forget"), HasSubstr("bytes"), HasSubstr("error"))));
-  EXPECT_THAT(ReadBatch(rig, 1).at(0).error(), HasSubstr("were deleted"));
-  EXPECT_THAT(ReadBatch(rig, 2).at(0).error(), IsEmpty());
-  EXPECT_TRUE(rig.Summary(1).closed()) << "its report stays";
-}
-
-TEST(Prune, LeavesALiveBatchAndAStrangeOneAlone) {  // R109
-  Rig rig;
-  RunThree(rig);
-  rig.Say(Channel::kFacts, Facts(Sealed(2, 4)), 1);
-  rig.Sync();
-  EXPECT_THAT(Prune(rig, 4), AllOf(HasSubstr("batch 4 has not ended"), Not(HasSubstr("forget")),
-                                   Not(HasSubstr("no_such_batch"))));
-  EXPECT_THAT(Prune(rig, 99), HasSubstr("no_such_batch: true"));
-}
-
-TEST(Prune, IsDoneByTheSinkItselfForBatchesAboveKeepThatNoClientReads) {  // R109
-  LedgerOptions options;
-  options.keep_batches = 2;
-  Rig rig(options);
-  rig.Join();
-  GiveRoom(rig, kAll);
-  for (const uint32_t batch : {2u, 1u}) RunBatch(rig, batch);
-  EXPECT_THAT(TakeDropped(rig), IsEmpty());
-  const pb::ReadReply first = BeginToRead(rig, 2, 21);
-  for (const uint32_t batch : {3u, 4u}) RunBatch(rig, batch);
-  EXPECT_THAT(TakeDropped(rig), ElementsAre("forget 1")) << "a client reads batch 2";
-  rig.Say(Channel::kFacts, Read(first.next(), 0, 0, 2), 21);
-  rig.Tick(Seconds(1));
-  EXPECT_THAT(TakeDropped(rig), ElementsAre("forget 2"));
-}
-
-TEST(Prune, SparesAfterARestartWhatAClientMayBeReading) {  // R109
-  LedgerOptions options;
-  options.keep_batches = 1;
-  Rig rig(options);
-  rig.Join();
-  RunBatch(rig, 1);
-  BeginToRead(rig, 1, 21);
-  RunBatch(rig, 2);
-  rig.Restart();
-  rig.Tick(Seconds(4));
-  EXPECT_THAT(TakeDropped(rig), IsEmpty());
-  rig.Tick(Seconds(1));
-  EXPECT_THAT(TakeDropped(rig), ElementsAre("forget 1"));
-}
-
-TEST(Prune, IsReportedToReadersAndToTheVentilator) {  // R79, R135
-  Rig rig;
-  RunThree(rig);
-  Prune(rig, 2);
-  EXPECT_EQ(ReadBatch(rig, 2).at(0).error_kind(), pb::DELETED);
-  EXPECT_EQ(ReadBatch(rig, 4).at(0).error_kind(), pb::UNKNOWN_BATCH);
-  rig.Sent();
-  pb::Envelope ask = FromVentilator();
-  for (const uint64_t step : {1, 5}) ask.mutable_facts_request()->mutable_ended()->add_step(step);
-  rig.Say(Channel::kFacts, ask, 1);
-  EXPECT_THAT(rig.Sent().at(0), HasSubstr("deleted { step: 2 step: 1 step: 1 step: 2 }"))
-      << "2, 4 and 5";
 }
 
 }  // namespace

@@ -2,11 +2,14 @@
 #ifndef FANMILL_TESTS_SINK_ENDED_BATCHES_H_
 #define FANMILL_TESTS_SINK_ENDED_BATCHES_H_
 
+#include <gtest/gtest.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_join.h"
 #include "tests/sink/rig.h"
 
 namespace fanmill {
@@ -67,6 +70,32 @@ inline std::vector<pb::ReadReply> ReadBatch(Rig& rig, uint32_t batch) {
   rig.Replies();
   rig.Say(Channel::kFacts, Read(0, 0, 0, batch), 20);
   return rig.Replies();
+}
+
+// Returns the batches that were dropped since the last call, in that order.
+inline std::vector<std::string> TakeDropped(Rig& rig) {
+  std::vector<std::string> dropped = rig.Sent();
+  std::erase_if(dropped, [](const std::string& line) { return !line.starts_with("forget "); });
+  return dropped;
+}
+
+// A client reads one result of the batch, and asks for no more.
+inline pb::ReadReply BeginToRead(Rig& rig, uint32_t batch, uint64_t connection) {
+  rig.Replies();
+  rig.Say(Channel::kFacts, Read(0, 0, 1, batch), connection);
+  const std::vector<pb::ReadReply> replies = rig.Replies();
+  EXPECT_EQ(replies.size(), 1u);
+  return replies.at(0);
+}
+
+// Returns the reply as a line of Sent().
+inline std::string Prune(Rig& rig, uint32_t batch) {
+  rig.Sent();
+  pb::Envelope prune = FromClient();
+  prune.mutable_prune_request()->set_batch(batch);
+  prune.mutable_prune_request()->set_request(5);
+  rig.Say(Channel::kFacts, prune, 20);
+  return absl::StrJoin(rig.Sent(), "; ");
 }
 
 }  // namespace fanmill

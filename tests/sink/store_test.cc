@@ -281,10 +281,9 @@ TEST_F(StoreTest, KeepsReturnedFilesUntilAReaderHasWrittenThem) {  // R180
   NeedRoom();
   EXPECT_EQ(Stored(), "a");
   Deliver(1);
-  rig_.Say(Channel::kResults, Opens(50));
-  pb::BatchFacts waiting = About(50);
-  waiting.set_started(true);
-  rig_.Say(Channel::kFacts, Facts(waiting), 1);
+  rig_.Sync();
+  rig_.Restart();
+  NeedRoom();
   EXPECT_EQ(Stored(), "");
 }
 

@@ -35,6 +35,8 @@ class Advice(WaysTest):
                                               options={"send": "in"}), *advice)
         self.check_absent("fanmill retry", case, ways=["submit", "wait"])
         self.check_absent("not sent", dataclasses.replace(case, options={"send": ["{}", "job.sh"]}))
+        self.check_absent("not sent", dataclasses.replace(
+            case, options={"send": "job.sh", "checkpoint": "{}"}))
         self.check_absent("not sent", dataclasses.replace(case, options={"send": ["{}", "*.sh"]}),
                           ways=PIPELINES)
 

@@ -216,19 +216,23 @@ bool IsUnchangedCopy(SentCopy& copy, const std::string& path, const Stamp& now) 
 // Skips hidden files, caches, and the files that the user has chosen to leave behind.
 std::string FirstLikelyResult(const EndedFolder& folder, const ReturnPatterns& patterns,
                               std::span<const PathPattern> checkpoints) {
+  std::string first;
   for (const FoundFile& file : folder.found) {
-    if (!S_ISREG(file.stamp.mode) || file.stamp.size == 0 || file.is_in_use) continue;
+    if (!S_ISREG(file.stamp.mode) || file.is_in_use) continue;
     const auto copy = folder.copies.find(file.path);
     if (copy != folder.copies.end() && file.stamp == copy->second.stamp) continue;
-    if (("/" + file.path).find("/.") != std::string::npos || file.path.ends_with(".pyc") ||
+    // The task has written a sent product again, with the same bytes.
+    if (copy != folder.copies.end() && AnyMatches(patterns.after_success, file.path)) return "";
+    if (!first.empty() || file.stamp.size == 0 ||
+        ("/" + file.path).find("/.") != std::string::npos || file.path.ends_with(".pyc") ||
         AnyMatches(patterns.excluded, file.path) || AnyMatches(patterns.after_failure, file.path) ||
         AnyMatches(checkpoints, file.path))
       continue;
     if (copy == folder.copies.end() ||
         !IsUnchangedCopy(copy->second, JoinPath(folder.path, file.path), file.stamp))
-      return file.path;
+      first = file.path;
   }
-  return "";
+  return first;
 }
 
 bool AnyMatches(std::span<const PathPattern> patterns, const std::string& path) {

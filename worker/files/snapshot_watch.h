@@ -1,4 +1,4 @@
-// What the uploads of all snapshots share: their first fields, and the limits of their patience.
+// The uploads of all snapshots share their first fields, and the limits of their patience.
 #ifndef FANMILL_WORKER_FILES_SNAPSHOT_WATCH_H_
 #define FANMILL_WORKER_FILES_SNAPSHOT_WATCH_H_
 
