@@ -44,11 +44,16 @@ endif()
 
 # FANMILL_HEAT is a property of a target, or of a folder for all targets in and below it:
 #   hot    runs for each task or message (the default)
+#   warm   does a little for each task, or comes first in the link, which keeps the first copy of a template
 #   cold   runs once for a command, or waits for a person
 #   test   takes longer to compile than to run
 define_property(DIRECTORY PROPERTY FANMILL_HEAT INHERITED)
 define_property(TARGET PROPERTY FANMILL_HEAT INHERITED)
 set_property(DIRECTORY PROPERTY FANMILL_HEAT hot)
+
+function(fanmill_warm)
+  set_target_properties(${ARGN} PROPERTIES FANMILL_HEAT warm)
+endfunction()
 
 function(fanmill_cold)
   set_target_properties(${ARGN} PROPERTIES FANMILL_HEAT cold)
@@ -105,8 +110,9 @@ endfunction()
 # Applies the heat of each target. REQUIRES: all targets exist.
 function(fanmill_apply_heat)
   set(hot_flags "")
-  # -Os takes longer to compile than -O1, but the tarball has a limit.
-  set(cold_flags $<IF:$<CONFIG:Debug>,-O0,$<IF:$<BOOL:${FANMILL_SANITIZE}>,-O1,-Os>>)
+  set(warm_flags $<IF:$<CONFIG:Debug>,-O0,-O1>)
+  # -Os compiles longer and runs slower than -O1, but the tarball has a limit.
+  set(cold_flags $<IF:$<CONFIG:Debug>,-O0,-Os>)
   set(test_flags -O0)
   fanmill_targets_below(${PROJECT_SOURCE_DIR} targets)
   foreach(target IN LISTS targets)
@@ -115,6 +121,9 @@ function(fanmill_apply_heat)
       continue()
     endif()
     get_target_property(heat ${target} FANMILL_HEAT)
+    if(FANMILL_SANITIZE AND heat STREQUAL "cold")
+      set(heat warm)
+    endif()
     target_compile_options(${target} PRIVATE ${${heat}_flags})
     if(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
       fanmill_precompile(${target} ${heat} "${${heat}_flags}")

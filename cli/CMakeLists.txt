@@ -27,6 +27,6 @@ add_custom_command(TARGET fanmill POST_BUILD VERBATIM
   COMMAND ${CMAKE_COMMAND} -E create_symlink fanmill $<TARGET_FILE_DIR:fanmill>/fanmill-cancel
   COMMAND fanmill --completion bash > ${PROJECT_BINARY_DIR}/share/completion.bash
   COMMAND fanmill --completion zsh > ${PROJECT_BINARY_DIR}/share/completion.zsh)
-fanmill_cold(fanmill)
+fanmill_warm(fanmill)
 # Similar functions then lie side by side, so the packages compress better.
 target_link_options(fanmill PRIVATE LINKER:--sort-section=name)

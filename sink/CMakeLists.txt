@@ -9,4 +9,4 @@ target_link_libraries(sink_core PUBLIC fanmill_core fanmill_details fanmill_file
 add_executable(fanmill-sink main.cc)
 target_link_libraries(fanmill-sink PRIVATE sink_core fanmill_daemon fanmill_version guarded_accept)
 fanmill_man_pages(fanmill-sink)
-fanmill_cold(fanmill-sink)
+fanmill_warm(fanmill-sink)

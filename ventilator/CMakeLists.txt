@@ -21,4 +21,4 @@ target_link_libraries(ventilator_core PUBLIC fanmill_command fanmill_core absl::
 add_executable(fanmill-ventilator main.cc)
 target_link_libraries(fanmill-ventilator PRIVATE ventilator_core fanmill_daemon fanmill_version guarded_accept)
 fanmill_man_pages(fanmill-ventilator)
-fanmill_cold(fanmill-ventilator)
+fanmill_warm(fanmill-ventilator)

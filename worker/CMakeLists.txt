@@ -16,4 +16,4 @@ add_executable(fanmill-worker main.cc death_report.cc find_controller.cc handler
   prune_cache.cc worker_flags.cc)
 target_link_libraries(fanmill-worker PRIVATE worker_core worker_files worker_gang fanmill_daemon fanmill_version guarded_accept)
 fanmill_man_pages(fanmill-worker)
-fanmill_cold(fanmill-worker)
+fanmill_warm(fanmill-worker)

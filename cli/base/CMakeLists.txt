@@ -5,4 +5,4 @@ add_library(fanmill_cli_base STATIC bash_completion.cc batch_names.cc batch_opti
             progress_line.cc receipts.cc sharing_options.cc shell_script.cc software.cc stdout.cc transfer_line.cc value_lists.cc
             own_command.cc zsh_completion.cc)
 target_link_libraries(fanmill_cli_base PUBLIC fanmill_client fanmill_daemon fanmill_remote absl::str_format)
-fanmill_cold(fanmill_cli_base)
+fanmill_warm(fanmill_cli_base)

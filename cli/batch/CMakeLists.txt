@@ -7,4 +7,4 @@ add_library(fanmill_cli_batch STATIC array_pairs.cc execution.cc fresh_inputs.cc
             saved_attempts.cc status_attempts.cc steering.cc submit.cc tables.cc task_log.cc temporary_batch.cc usage.cc wait.cc)
 target_link_libraries(fanmill_cli_batch PUBLIC fanmill_cli_dashboard fanmill_cli_fleet fanmill_cli_page fanmill_doctor_checks
                       PRIVATE absl::time)
-fanmill_cold(fanmill_cli_batch)
+fanmill_warm(fanmill_cli_batch)

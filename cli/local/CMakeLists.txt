@@ -8,9 +8,9 @@ add_library(fanmill_run STATIC block_feeder.cc
 target_link_libraries(fanmill_run PUBLIC fanmill_cli_batch controller_core ventilator_core sink_core
                       worker_core worker_files
                       PRIVATE nlohmann_json::nlohmann_json absl::time)
-fanmill_cold(fanmill_run)
+fanmill_warm(fanmill_run)
 
 # `fanmill pipeline run` uses the same cluster.
 add_library(fanmill_pipeline_here STATIC pipeline_site.cc)
 target_link_libraries(fanmill_pipeline_here PUBLIC fanmill_run fanmill_pipeline_driver)
-fanmill_cold(fanmill_pipeline_here)
+fanmill_warm(fanmill_pipeline_here)

@@ -31,4 +31,5 @@ target_link_libraries(fanmill_pipeline_driver PUBLIC fanmill_cli_batch fanmill_p
 
 add_library(fanmill_cli_pipeline STATIC clean.cc drive.cc pipeline.cc plan.cc plan_costs.cc report.cc submit.cc watcher.cc)
 target_link_libraries(fanmill_cli_pipeline PUBLIC fanmill_pipeline_here)
-fanmill_cold(fanmill_pipeline_toml fanmill_pipeline_driver fanmill_cli_pipeline)
+fanmill_cold(fanmill_pipeline_toml)
+fanmill_warm(fanmill_pipeline_driver fanmill_cli_pipeline)

@@ -6,4 +6,4 @@ target_link_libraries(fanmill_daemon PUBLIC fanmill_health_reporter fanmill_flag
 # The reply of every node to `fanmill doctor`. Pure.
 add_library(fanmill_health_reporter STATIC health_reporter.cc)
 target_link_libraries(fanmill_health_reporter PUBLIC fanmill_core fanmill_health_proto)
-fanmill_cold(fanmill_daemon fanmill_health_reporter)
+fanmill_warm(fanmill_daemon fanmill_health_reporter)

@@ -107,7 +107,10 @@ class PublishingTest(rig.ClusterTest):
             if "made" in (self.folder / f"{name}.log").read_text():
                 self.assertEqual(self.store.tree("out"), products)
             self.assertEqual(self.publish(batch).stdout, "made a\n")
-            self.assertEqual((self.take_products(), self.take_runs()), (products, "a"))
+            # A move is a copy and a deletion, and a kill between them repeats the copy.
+            self.assertIn(self.take_products(),
+                          (products, {**products, ".fanmill-replaced/a.2": "old\n"}))
+            self.assertEqual(self.take_runs(), "a")
         self.assertGreater(step, 4)
 
     def test_continue_completes_a_run_that_was_killed_while_it_published(self):
