@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/core/range_set.h"
+#include "lib/core/task_set.h"
 
 namespace fanmill {
 namespace {
@@ -31,6 +32,16 @@ bool Snapshots::IsOutdated(uint32_t batch, const pb::Hold& hold) const {
   return std::ranges::any_of(KeysLike(key), [&](const Key& other) {
     return other.chunk == key.chunk && other > key && sets_.at(other).completing_row != 0;
   });
+}
+
+bool Snapshots::IsNeedless(uint32_t batch, const pb::Hold& hold) const {
+  const Batch* const known = batches_.Find(batch);
+  if (known == nullptr || !hold.snapshot().is_stopped()) return false;
+  pb::AttemptFailure failure;
+  failure.set_task(hold.task());
+  failure.set_epoch(ChunkEpoch(hold.snapshot().chunk()));
+  failure.set_attempt(hold.snapshot().attempt());
+  return known->fold.ok().Test(hold.task()) || known->fold.PlaceOf(failure).has_value();
 }
 
 bool Snapshots::CanComplete(uint32_t batch, const pb::Hold& hold) const {

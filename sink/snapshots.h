@@ -22,6 +22,8 @@ class Snapshots {
 
   // Each `hold` has a snapshot.
   bool IsOutdated(uint32_t batch, const pb::Hold& hold) const;
+  // Returns true for a stopped attempt if the ledger has its result, or a success of its task.
+  bool IsNeedless(uint32_t batch, const pb::Hold& hold) const;
   // Returns true if the store has all other holds of the snapshot, and their pieces.
   bool CanComplete(uint32_t batch, const pb::Hold& hold) const;
   // REQUIRES: HeldPieces has the hold in this row.

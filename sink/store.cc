@@ -197,7 +197,8 @@ void Store::Hold(const Sender& sender, const pb::StoreRequest& request, Reply& r
   for (const pb::Hold& hold : request.holds()) {
     if (hold.has_snapshot()) {
       scene.Count("R292");
-      reply.reply.set_is_outdated(snapshots_.IsOutdated(request.batch(), hold));
+      reply.reply.set_is_outdated(snapshots_.IsOutdated(request.batch(), hold) ||
+                                  snapshots_.IsNeedless(request.batch(), hold));
       reply.reply.set_is_incomplete(hold.completes() &&
                                     !snapshots_.CanComplete(request.batch(), hold));
       if (reply.reply.is_outdated() || reply.reply.is_incomplete()) break;

@@ -64,6 +64,7 @@ struct HeldChunk {
   bool forsaken = false;  // only what is in slots is still of interest
   RangeSet unfinished;    // indexes that wait or run
   RangeSet returned;
+  RangeSet cancelled;                         // as the ventilator has named them. R154
   RangeSet stopped;                           // those of returned that were in a slot
   std::map<uint64_t, SlotOutcome> uploading;  // ended, by the handle of the upload. R183
   PendingResults pending;                     // ended, not yet in a packet

@@ -135,7 +135,10 @@ class GuardedSession final : public WrappedNode {
 class SessionWithFiles final : public WrappedNode {
  public:
   SessionWithFiles(Node& node, Session& session, StoreLink& link, Peers& peers, FileStage& stage)
-      : WrappedNode(node), session_(session), link_(link), peers_(peers), stage_(stage) {}
+      : WrappedNode(node), session_(session), link_(link), peers_(peers), stage_(stage) {
+    stage.set_fates({std::bind_front(&Session::Holds, &session),
+                     std::bind_front(&Session::IsCancelled, &session)});
+  }
 
   void Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) override {
     WrappedNode::Handle(now, from, message, outbox);
@@ -156,6 +159,7 @@ class SessionWithFiles final : public WrappedNode {
   }
 
   void Tick(Instant now, Outbox& outbox) override {
+    stage_.SettleEnds();
     session_.SetUploads(stage_.Uploads(now));
     WrappedNode::Tick(now, outbox);
   }

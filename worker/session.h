@@ -61,6 +61,12 @@ class Session final : public Node {
   Instant HoldsTasksUntil() const;
   const Member& member() const { return member_; }
   bool HasSpec(uint32_t batch) const { return batches_.SpecOf(batch) != nullptr; }
+  bool Holds(uint64_t chunk) const { return held_.chunks().contains(chunk); }
+  bool IsCancelled(uint32_t batch, uint64_t chunk, uint32_t index) const {
+    const auto held = held_.chunks().find(chunk);
+    return batches_.IsDead(batch) ||
+           (held != held_.chunks().end() && held->second.cancelled.Contains(index));
+  }
   uint32_t running() const { return tasks_.schedule().running(); }
   Instant oldest_start() const { return tasks_.schedule().OldestStart(); }
 

@@ -354,6 +354,7 @@ bool TaskFlow::Cancel(Instant now, const Cancelled& cancelled, Outbox& outbox) {
     gave_back = chunk->GiveBack(chunk->waiting_end - first) > 0 || gave_back;
     gave_back = StopUploads(*chunk, indexes, outbox) || gave_back;
     Changed(now, *chunk);
+    chunk->cancelled = indexes;
     by_chunk[named.chunk()] = std::move(indexes);
   }
   for (uint32_t slot = 0; slot < schedule_.slots(); ++slot) {

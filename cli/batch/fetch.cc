@@ -112,7 +112,7 @@ void SayWhyNoFiles(const client::Family& family, const pb::Spec& spec, const Ran
 }
 
 absl::StatusOr<int> FetchUnfinished(client::Cluster& cluster, const NamedBatch& named,
-                                    std::string folder) {
+                                    const std::string& folder) {
   ASSIGN_OR_RETURN(const client::BatchStatus status, StatusWithSize(cluster, named.batch));
   ASSIGN_OR_RETURN(const client::Family family, client::ReadFamily(cluster, named.batch));
   ASSIGN_OR_RETURN(const RangeSet numbers, NumbersIn(family, named.numbers));

@@ -143,6 +143,7 @@ std::vector<std::string> AttemptLines(uint32_t batch, const BatchAttempts& attem
   const uint64_t all = std::max<uint64_t>(tasks.size(), open + attempts.ok_after_retry);
   tasks.resize(std::min(tasks.size(), kAttemptLinesMax));
   std::vector<std::string> lines;
+  lines.reserve(tasks.size() + 1);
   for (const auto& [number, task] : tasks) lines.push_back(AttemptLine(batch, number, task));
   if (all > tasks.size()) {
     lines.push_back(absl::StrCat("in all, ", CountText(all, "task"), all == 1 ? " has " : " have ",

@@ -63,6 +63,7 @@ class CountedSession final : public WrappedNode {
   void Tick(Instant now, Outbox& outbox) override {
     WrappedNode::Tick(now, outbox);
     running_.store(session_.running(), std::memory_order_relaxed);
+    if (stage_) stage_->SettleEnds();
     if (now - looked_ < kLookAtSlotsEvery) return;
     looked_ = now;
     oldest_start_.store(session_.oldest_start(), std::memory_order_relaxed);
@@ -287,6 +288,8 @@ void EmbeddedCluster::AddWorker() {
     auto* supply =
         new RemoteSupply(*options_.supply, *options_.root, cli::OwnRclone(), std::nullopt);
     executor = &stage_.emplace(*executor_, *supply, *options_.root, "", table_.slots());
+    stage_->set_fates({std::bind_front(&Session::Holds, session),
+                       std::bind_front(&Session::IsCancelled, session)});
   }
   hub_.Add({*node, {}, {{kExecutor, executor}, {kPerson, &person_}}, left});
 }

@@ -25,6 +25,8 @@ absl::Status SaveSnapshot(StoreLink& link, uint32_t batch, pb::Snapshot snapshot
   name.set_chunk(snapshot.chunk());
   name.set_sequence(snapshot.sequence());
   name.set_lineage(snapshot.lineage());
+  name.set_is_stopped(snapshot.is_stopped());
+  name.set_attempt(snapshot.attempt());
   const Shipment shipment{
       .kind = pb::Hold::RETURNED, .task = snapshot.task(), .parcel = &parcel, .snapshot = &name};
   uint64_t pieces = 0;

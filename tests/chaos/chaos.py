@@ -409,7 +409,8 @@ def summary(run, args):
     for name in ("tasks", "ok", "failed", "attempts", "begun_again", "ended_again", "lost",
                  "doubled", "wrong_values", "given_up", "outputs_lost", "orphans",
                  "receipts_missing", "hung", "submits_failed", "file_batches", "readers_killed",
-                 "bytes_from_peers", "limits_reached", "settled_s"):
+                 "bytes_from_peers", "limits_reached", "settled_s",
+                 "counters", "counters_resumed", "steps_lost_max"):
         figures[name] = run.figures[name]
     figures["batches"] = len(run.batches)
     figures["cancelled_batches"] = sum(b.was_cancelled for b in run.batches)

@@ -93,6 +93,28 @@ class KeptTest(FilesTest):
         self.wait("--send={}", "--shell", 'rm -r "$PWD" # {}', ":::", "in")
         self.assertEqual(sorted(os.listdir(self.work)), ["in", "out"])
 
+    def test_a_cancel_that_overtakes_a_result_keeps_its_output_and_its_files(self) -> None:
+        self.start_host("a")
+        (self.folder / "data").write_bytes(data := noise(4 * MIB).hex().encode())
+        # The gate holds the result's large output, or the upload of its file.
+        for script, out, files in (("cat {}; echo new >out", data.decode(), b"new\n"),
+                                   ("echo new; cp {} out", "new\n", data)):
+            for suffix in "", ".1":
+                with self.subTest(script=script, cancel="task" if suffix else "batch"):
+                    self.gate.shut(UP)
+                    batch = self.fanmill("submit", "--return=out", "--shell", script, ":::",
+                                         self.folder / "data").stdout.strip()
+                    self.until(lambda: self.gate.holds)
+                    self.start_command(f"cancel{batch}", "cancel", batch + suffix)
+                    self.until(lambda: list(self.cache.glob(f"kept/{batch}-*/*/out")))
+                    self.gate.open()
+                    self.assert_ends(f"cancel{batch}")
+                    self.until(lambda: out in (
+                        self.fanmill("logs", "--all", f"{batch}.1").stdout,
+                        self.fetch(batch).get("task-1/fanmill-stdout", b"").decode()))
+                    self.assertEqual(self.fetch(batch)["task-1/out"], files)
+                    self.fanmill("prune", batch)
+
     def test_a_cancel_keeps_the_files(self) -> None:
         self.start_host("a")
         self.hold()

@@ -129,6 +129,26 @@ TEST_F(SnapshotsTest, ARetryTakesTheCheckpointOverAndItsSuccessEndsIt) {  // R29
   EXPECT_EQ(Listed(2) + Stored(), "");
 }
 
+TEST_F(SnapshotsTest, TakesAStoppedAttemptOnlyIfItsResultHasNotCounted) {  // R292
+  const auto takes = [this](uint64_t task) {
+    pb::StoreRequest request = HoldOf({5, UINT64_MAX, pb::Snapshot::OUTPUT, 1, task});
+    request.mutable_holds(0)->set_completes(true);
+    request.mutable_holds(0)->mutable_snapshot()->set_is_stopped(true);
+    request.mutable_holds(0)->mutable_snapshot()->mutable_files()->set_name("x");
+    return !Ask(1, request).is_outdated();
+  };
+  EXPECT_TRUE(takes(0));
+  SayOks(rig_, 1, 2);
+  rig_.Sync();
+  CancelBatch(rig_, 1);
+  SayOks(rig_, 1, 3);  // It is late.
+  rig_.Sync();
+  EXPECT_FALSE(takes(1));
+  EXPECT_TRUE(takes(2));
+  rig_.Restart();
+  EXPECT_EQ(Listed(), "x x ");
+}
+
 TEST_F(SnapshotsTest, KeepsTheSetThatAReaderIsFetching) {  // R293
   Save({5, 1}, "a");
   Listed(1, /*fetches=*/true);

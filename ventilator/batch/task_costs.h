@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "lib/core/instant.h"
 #include "lib/core/limits.h"
 #include "ventilator/batch/fresh_tasks.h"
 

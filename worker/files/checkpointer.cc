@@ -242,7 +242,7 @@ void Checkpointer::OnTrouble(const absl::Status& why) {
   pb::Snapshot report = SnapshotOf(work_.tasks.front(), pb::Snapshot::TROUBLE);
   report.set_sequence(snapshot_.sequence());
   report.set_trouble(text.substr(0, kErrorLineBytesMax));
-  supply_.SaveReport(work_.batch, std::move(report), {}, SnapshotWatch([] { return Seconds(5); }))
+  supply_.SaveReport(work_.batch, report, {}, SnapshotWatch([] { return Seconds(5); }))
       .IgnoreError();
 }
 
@@ -285,7 +285,7 @@ std::string Checkpointer::WhyUnfinished(const CheckpointFolder::Stamps& listed,
     if (folder_->IsOpenForWriting(path)) return PathText(path) + " is still open";
     changed = std::max(changed, ChangeOf(stamp, unix_offset));
   }
-  if (const std::string why = WhyCutShort(StateIn(captured_), state); !why.empty()) return why;
+  if (std::string why = WhyCutShort(StateIn(captured_), state); !why.empty()) return why;
   if (outcome.status == pb::FAILED && ShowsFailedWrite(outcome.err_tail + outcome.err))
     return "the task has failed while it wrote";
   // The outcome of a tool does not show its signals.

@@ -27,11 +27,6 @@ bool RunsProcesses(const pb::Spec& spec) {
   return spec.handler() == "exec" || IsTool(spec.handler());
 }
 
-bool HasOutput(const TaskOutcome& outcome) {
-  return !outcome.out.empty() || !outcome.err.empty() || outcome.out_spill.handle != 0 ||
-         outcome.err_spill.handle != 0;
-}
-
 // The files of the next attempt would replace these. R291
 void KeepLinksTo(const Returned& returned) {
   for (int i = 0; i < returned.list.files_size(); ++i) {
@@ -76,6 +71,8 @@ bool FileStage::Deliver(Message message) {
     return true;  // Collect starts them, unless a slot takes the tasks first.
   }
   if (!is_in_use_) return executor_.Deliver(std::move(message));
+  if (const auto* done = std::get_if<OutputDone>(&message); done != nullptr && ends_.Delays(*done))
+    return false;
   const auto stop_slot = [this](uint32_t slot) {
     if (slots_[slot].run != nullptr) slots_[slot].run->Stop();
   };
@@ -182,6 +179,7 @@ void FileStage::Collect(std::vector<Message>& messages) {
   const std::vector<Step> steps = std::exchange(steps_, {});
   lock.unlock();
   for (const Step& step : steps) step(messages);
+  SettleEnds();
   ReportStopped(messages);
   FetchSmallInputs();
   FetchAheadIfIdle();
@@ -201,16 +199,14 @@ void FileStage::SaveStoppedAndPassOn(StagedRun::End end, std::vector<Message>& m
     return outcome.status == pb::CANCELLED && (end.returned != nullptr || HasOutput(outcome));
   });
   Slot& slot = slots_[end.ran.slot];
-  slot.saves_stopped =
-      end.ran.idle && stopped != end.ran.outcomes.end() &&
-      jobs_.Start([this, end, outcome = *stopped,
-                   work = RunTasks{end.ran.slot, slot.batch, slot.spec, {slot.TaskOf(*stopped)}}] {
-        outputs_.SaveStopped(work, outcome, end.returned.get());
-        Post([this, ran = end.ran](auto& later) {
-          slots_[ran.slot].saves_stopped = false;
-          PassOn(ran, later);
-        });
-      });
+  slot.saves_stopped = end.ran.idle && stopped != end.ran.outcomes.end() &&
+                       jobs_.Start([this, end, outcome = *stopped, work = slot.WorkOf(*stopped)] {
+                         outputs_.SaveStopped(work, outcome, end.returned.get()).IgnoreError();
+                         Post([this, ran = end.ran](auto& later) {
+                           slots_[ran.slot].saves_stopped = false;
+                           PassOn(ran, later);
+                         });
+                       });
   if (!slot.saves_stopped) PassOn(std::move(end.ran), messages);
 }
 
@@ -222,6 +218,10 @@ const TaskToRun& FileStage::Slot::TaskOf(const TaskOutcome& outcome) const {
   return *task;
 }
 
+RunTasks FileStage::Slot::WorkOf(const TaskOutcome& outcome) const {
+  return {0, batch, spec, {TaskOf(outcome)}, nullptr};
+}
+
 // The uploads start only here, because the session drops an Uploaded that precedes its outcome.
 void FileStage::PassOn(TasksRan ran, std::vector<Message>& messages) {
   for (TaskOutcome& outcome : ran.outcomes) {
@@ -229,13 +229,21 @@ void FileStage::PassOn(TasksRan ran, std::vector<Message>& messages) {
     // A run prints only the last attempt, and has no command for the others.
     if (outcome.status != pb::OK && outcome.status != pb::CANCELLED && !tools_.supply.HasStore() &&
         slot.spec != nullptr && slot.spec->retries() > 0 && HasOutput(outcome)) {
-      outputs_.Keep({ran.slot, slot.batch, slot.spec, {slot.TaskOf(outcome)}}, outcome);
+      outputs_.Keep(slot.WorkOf(outcome), outcome);
     }
-    if (outcome.value.size() <= kTaskPayloadBytesMax) continue;
-    auto returned = std::make_shared<Returned>(tools_.root);
-    returned->task = slots_[ran.slot].TaskOf(outcome).task;
-    returned->value = std::exchange(outcome.value, {});
-    StartUpload(slots_[ran.slot].batch, std::move(returned), outcome);
+    std::string value = std::exchange(outcome.value, {});
+    if (value.size() > kTaskPayloadBytesMax) {
+      auto returned = std::make_shared<Returned>(tools_.root);
+      returned->task = slot.TaskOf(outcome).task;
+      returned->value = std::exchange(value, {});
+      StartUpload(slot.batch, std::move(returned), outcome);
+    }
+    // A tool gets several tasks at once only if they are quick.
+    if (outcome.status != pb::CANCELLED && slot.spec != nullptr && slot.tasks.size() == 1 &&
+        (outcome.upload != 0 || HasOutput(outcome))) {
+      ends_.Add(slot.WorkOf(outcome), outcome);
+    }
+    outcome.value = std::move(value);
   }
   if (ran.idle) slots_[ran.slot].spec.reset();  // An idle tool ends with the last reference.
   messages.emplace_back(std::move(ran));
@@ -259,12 +267,16 @@ void FileStage::StartUpload(uint32_t batch, std::shared_ptr<Returned> returned,
   const bool is_for_sink = !batches_.at(batch).spec->files().has_remote();
   const uint64_t size =
       BytesOf(returned->list) + (returned->value.has_value() ? returned->value->size() : 0);
-  const auto upload = [this, report, returned = std::move(returned)](const Errand& errand) mutable {
+  const auto upload = [this, report, returned = std::move(returned), chunk = outcome.chunk,
+                       index = outcome.index](const Errand& errand) mutable -> Step {
     if (returned->has_failed && errand.spec.retries() > 0 && !returned->kept_name.empty())
       KeepLinksTo(*returned);
     const absl::StatusOr<std::string> attachment = tools_.supply.Return(errand, *returned);
-    attachment.ok() ? returned->Clear() : returned->Keep();
-    return report(attachment, errand.bytes);
+    attachment.ok() ? returned->OnArrived(tools_.supply.HasStore()) : returned->Keep();
+    return [=, this, step = report(attachment, errand.bytes)](std::vector<Message>& messages) {
+      if (!returned->kept_name.empty()) ends_.OnUploaded(chunk, index, returned);
+      step(messages);
+    };
   };
   if (!StartTransfer(outcome.upload, {batch, false, is_for_sink ? size : 0, Now()}, upload))
     Post(report(NoThreadForFiles(), {}));
@@ -366,10 +378,11 @@ bool FileStage::StartTransfer(uint64_t handle, Transfer transfer,
 
 void FileStage::ReportStopped(std::vector<Message>& messages) {
   std::erase_if(stopped_, [&](const TasksStopped& stopped) {
-    const bool waits = std::ranges::any_of(slots_, [&stopped](const Slot& slot) {
-      return (slot.run != nullptr || slot.saves_stopped) &&
-             Concerns({stopped.batch, false}, slot.batch);
-    });
+    const bool waits =
+        ends_.IsSaving(stopped.batch) || std::ranges::any_of(slots_, [&stopped](const Slot& slot) {
+          return (slot.run != nullptr || slot.saves_stopped) &&
+                 Concerns({stopped.batch, false}, slot.batch);
+        });
     if (!waits) messages.emplace_back(stopped);
     return !waits;
   });

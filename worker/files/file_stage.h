@@ -21,6 +21,7 @@
 #include "worker/files/jobs.h"
 #include "worker/files/output_saver.h"
 #include "worker/files/staged_run.h"
+#include "worker/files/unconfirmed_ends.h"
 #include "worker/files/upload_limit.h"
 
 namespace fanmill {
@@ -36,6 +37,10 @@ class FileStage final : public LocalPeer {
   int event_fd() const override { return executor_.event_fd(); }
   void Collect(std::vector<Message>& messages) override;
 
+  // Call it before the first task.
+  void set_fates(ResultFates fates) { fates_ = std::move(fates); }
+  // Call it when the session may have dropped a chunk or heard of a cancel.
+  void SettleEnds() { ends_.Settle(fates_); }
   // Deletes the folders of the batches that the session no longer has.
   void KeepOnly(absl::FunctionRef<bool(uint32_t batch)> is_live);
   // Returns the batches that wait for an object store, with the reasons. R224
@@ -53,6 +58,7 @@ class FileStage final : public LocalPeer {
   };
   struct Slot {
     const TaskToRun& TaskOf(const TaskOutcome& outcome) const;
+    RunTasks WorkOf(const TaskOutcome& outcome) const;
 
     uint32_t batch = 0;  // of its last tasks with a process
     std::shared_ptr<const pb::Spec> spec;
@@ -113,6 +119,10 @@ class FileStage final : public LocalPeer {
   std::map<uint32_t, Instant> slow_until_;  // by batch
   bool is_in_use_ = false;                  // A task has had files or a process.
   OutputSaver outputs_{executor_, tools_.supply, tools_.root};
+  ResultFates fates_;
+  UnconfirmedEnds ends_{executor_, outputs_, jobs_, [this](const std::function<void()>& step) {
+                          Post([step](auto&) { step(); });
+                        }};
   std::mutex mutex_;  // guards the steps
   std::vector<Step> steps_;
   Jobs jobs_;  // It ends first.

@@ -126,8 +126,8 @@ class FileSupply {
   // Returns false if no command could read a snapshot of an output.
   virtual bool HasStore() const { return false; }
   // Saves a snapshot without files.
-  virtual absl::Status SaveReport(uint32_t batch, pb::Snapshot snapshot, const Parcel& parcel,
-                                  const TransferWatch& watch) {
+  virtual absl::Status SaveReport(uint32_t batch, const pb::Snapshot& snapshot,
+                                  const Parcel& parcel, const TransferWatch& watch) {
     return absl::OkStatus();
   }
 

@@ -70,8 +70,7 @@ void OutputSaver::SaveDue() {
     // The result has the output, so an empty snapshot deletes the last one.
     pb::Snapshot empty = SnapshotOf(watched.task, pb::Snapshot::OUTPUT);
     empty.set_sequence(watched.sequence + 1);
-    supply_.SaveReport(std::get<0>(key), std::move(empty), {}, Patience(Duration::max()))
-        .IgnoreError();
+    supply_.SaveReport(std::get<0>(key), empty, {}, Patience(Duration::max())).IgnoreError();
     return true;
   });
 }
@@ -89,14 +88,13 @@ void OutputSaver::SaveEnd(uint32_t slot, const Key& key, Watched& watched) {
         *saved->add_parts() = parcel.AddBytes(stream->end.substr(at, kSavedPartBytes));
       }
     }
-    if (supply_.SaveReport(attempt.batch, std::move(snapshot), parcel, Patience(Duration::max()))
-            .ok())
+    if (supply_.SaveReport(attempt.batch, snapshot, parcel, Patience(Duration::max())).ok())
       watched.saved_bytes = attempt.streams[0].size + attempt.streams[1].size;
   }
 }
 
-void OutputSaver::SaveStopped(const RunTasks& work, const TaskOutcome& outcome,
-                              Returned* returned) {
+absl::Status OutputSaver::SaveStopped(const RunTasks& work, const TaskOutcome& outcome,
+                                      Returned* returned) {
   const TaskToRun& task = work.tasks.front();
   const TransferWatch watch = Patience(kStoppedSilenceMax);
   pb::FileBytes bytes;
@@ -122,11 +120,13 @@ void OutputSaver::SaveStopped(const RunTasks& work, const TaskOutcome& outcome,
   if (saved.ok())
     saved = supply_.SaveStopped(errand, std::move(snapshot), std::move(parcel), returned);
   if (returned != nullptr) saved.ok() ? returned->Clear() : void(returned->Keep());
-  if (!supply_.HasStore()) return Keep(work, outcome);
-  if (saved.ok()) return;
-  supply_.on_notice(absl::StrCat("keeping the output of the stopped task ", work.batch, ".",
-                                 task.number, " on this host: ", saved.message()));
+  if (supply_.HasStore()) {
+    if (saved.ok() || absl::IsAlreadyExists(saved)) return saved;
+    supply_.on_notice(absl::StrCat("keeping the output of the stopped task ", work.batch, ".",
+                                   task.number, " on this host: ", saved.message()));
+  }
   Keep(work, outcome);
+  return saved;
 }
 
 void OutputSaver::Keep(const RunTasks& work, const TaskOutcome& outcome) {

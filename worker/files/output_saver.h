@@ -17,6 +17,11 @@
 
 namespace fanmill {
 
+inline bool HasOutput(const TaskOutcome& outcome) {
+  return !outcome.out.empty() || !outcome.err.empty() || outcome.out_spill.handle != 0 ||
+         outcome.err_spill.handle != 0;
+}
+
 class OutputSaver {
  public:
   // The references outlive it.
@@ -27,8 +32,8 @@ class OutputSaver {
   // Call it from one thread, for each RunTasks with a process.
   void OnRun();
   // `work` has only the stopped task. `returned` may be null. The host keeps what the sink does not
-  // take. Any thread may call it.
-  void SaveStopped(const RunTasks& work, const TaskOutcome& outcome, Returned* returned);
+  // take. AlreadyExists: the sink has a result instead. Any thread may call it.
+  absl::Status SaveStopped(const RunTasks& work, const TaskOutcome& outcome, Returned* returned);
   // Puts the output among the kept files of the attempt. R291
   void Keep(const RunTasks& work, const TaskOutcome& outcome);
   // Ends the present uploads and all later ones.

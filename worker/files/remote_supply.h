@@ -61,9 +61,9 @@ class RemoteSupply final : public FileSupply {
     inner_.OnCheckpointsEnd(lineage, last);
   }
   bool HasStore() const override { return inner_.HasStore(); }
-  absl::Status SaveReport(uint32_t batch, pb::Snapshot snapshot, const Parcel& parcel,
+  absl::Status SaveReport(uint32_t batch, const pb::Snapshot& snapshot, const Parcel& parcel,
                           const TransferWatch& watch) override {
-    return inner_.SaveReport(batch, std::move(snapshot), parcel, watch);
+    return inner_.SaveReport(batch, snapshot, parcel, watch);
   }
 
  private:

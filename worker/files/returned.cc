@@ -2,6 +2,8 @@
 
 #include <unistd.h>
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "lib/command/shell_quote.h"
 #include "worker/files/salvage.h"
@@ -13,6 +15,13 @@ void Returned::Clear() {
   for (int i = 0; i < list.files_size(); ++i) unlink(PathOf(i).c_str());
   list.Clear();
   kept_name.clear();
+  if (on_clear) std::exchange(on_clear, nullptr)();
+}
+
+// After a crash, the task runs again unless its result has counted.
+void Returned::OnArrived(bool awaits_result) {
+  value.reset();
+  awaits_result && !kept_name.empty() ? UnlabelReturned(prefix) : Clear();
 }
 
 void Returned::Keep() {

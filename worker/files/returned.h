@@ -4,6 +4,7 @@
 #define FANMILL_WORKER_FILES_RETURNED_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -18,8 +19,10 @@ struct Returned {
   ~Returned() { Keep(); }
 
   std::string PathOf(int file) const { return prefix + "-" + std::to_string(file); }
-  // Deletes the files, which have arrived.
+  // Deletes the files.
   void Clear();
+  // The files have arrived. With `awaits_result`, they stay for a later Clear or Keep.
+  void OnArrived(bool awaits_result);
   // Moves the files to the kept ones, if they have a `kept_name`, and otherwise deletes them.
   void Keep();
   // Like Keep, for a run whose target has refused the files. Returns the advice how to fetch them,
@@ -36,6 +39,7 @@ struct Returned {
   pb::FileList list;  // Its files are not hashed yet, and its links have no PathOf.
   std::optional<std::string> value;
   std::string kept_name;
+  std::function<void()> on_clear;
 };
 
 }  // namespace fanmill

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 
+#include <compare>
 #include <fstream>
 #include <tuple>
 
@@ -34,7 +35,7 @@ std::string ReadLabel(std::ifstream& label) {
 bool IsWrittenSince(const Stamp& file, const Stamp& label) {
   const auto order =
       std::tie(file.changed_s, file.changed_ns) <=> std::tie(label.changed_s, label.changed_ns);
-  return order > 0 || (order == 0 && file.modified_ns >= label.modified_ns);
+  return std::is_gt(order) || (std::is_eq(order) && file.modified_ns >= label.modified_ns);
 }
 
 void SalvageTree(KeptFiles& kept, const std::string& top, const std::string& folder,

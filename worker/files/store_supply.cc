@@ -135,8 +135,7 @@ absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& 
   errand.bytes.set_returned(BytesOf(returned.list) + attachment.value().size());
   for (int i = 0; i < returned.list.files_size(); ++i)
     cache_.Keep(returned.PathOf(i), returned.list.files(i).content(), peers_);
-  returned.Clear();
-  cache_.Trim();
+  returned.on_clear = [this] { cache_.Trim(); };  // Until then, the files pin their copies.
   return attachment.SerializeAsString();
 }
 

@@ -52,9 +52,9 @@ class StoreSupply final : public FileSupply {
   absl::Status SaveStopped(const Errand& errand, pb::Snapshot snapshot, Parcel parcel,
                            Returned* returned) override;
   bool HasStore() const override { return true; }
-  absl::Status SaveReport(uint32_t batch, pb::Snapshot snapshot, const Parcel& parcel,
+  absl::Status SaveReport(uint32_t batch, const pb::Snapshot& snapshot, const Parcel& parcel,
                           const TransferWatch& watch) override {
-    return SaveSnapshot(link_, batch, std::move(snapshot), parcel, watch);
+    return SaveSnapshot(link_, batch, snapshot, parcel, watch);
   }
 
  private:
