@@ -72,7 +72,7 @@ TEST(Seeds, ADrainSparesTheWorkerThatGetsTheNumberAfterARestore) {  // R131
 }
 
 TEST(Seeds, TheResultsOfABatchOutliveItsLostReport) {  // R97
-  const Outcome outcome = PassesSeed(391987355);
+  const Outcome outcome = PassesSeed(391989221);
   EXPECT_GT(outcome.coverage.Of("seen.report_lost"), 0u);
 }
 

@@ -237,7 +237,8 @@ class Facts:
         if fact in ("forgotten", "released"):
             self.forgot["ledger.db"] = True
             return
-        if fact is None or getattr(record, fact).batch != row.batch:
+        told = getattr(record, fact) if fact else None
+        if fact is None or (told if fact in ("read", "delivered") else told.batch) != row.batch:
             self.fault("ledger.db", row.sequence, row.batch, None, "is no fact of its batch")
             return
         batch = self.batch(row.batch)
