@@ -38,7 +38,6 @@ class EachTest(rig.ClusterTest):
 
 
 class CommandTest(rig.ClusterTest):
-    @rig.fake_only
     def test_an_object_of_the_user_moves_aside_but_a_product_does_not(self):
         self.store.put("out/a", "mine")
         words = "run", *self.remote, "--return", "out/a", "--shell", "echo {} >out/a", ":::"
@@ -46,6 +45,7 @@ class CommandTest(rig.ClusterTest):
         self.assertEqual(self.fanmill(*words, "another").stderr, "")
         self.assertEqual(self.take_products(), {"a": "another\n", ".fanmill-replaced/a.1": "mine"})
 
+    @rig.fake_only
     def test_a_store_without_metadata_also_keeps_a_replaced_product(self):
         self.env["RCLONE_S3_FAKE_NO_LABELS"] = "1"
         words = "run", *self.remote, "--return", "out/a", "--shell", "echo {} >out/a", ":::"
