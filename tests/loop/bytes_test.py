@@ -88,17 +88,21 @@ class BytesTest(WaysTest):
                 texts += [texts_in(pathlib.Path(each)) for each in paths.split(" and ")]
             texts += [each.read_text() for each in self.folder.glob("cache/kept/*/*/fanmill-std*")]
             return "".join(texts) + texts_in(folder)
-        for batch in (each["batch"] for each in self.objects("list", "--json")):
-            if batch <= self.last_batch:
-                continue
-            self.last_batch = batch
+        for batch in self.take_new_batches():
             commands = [("fetch", batch), ("fetch", "--kept", batch),
                         *(("logs", "--all", f"{batch}.{task + 1}")
                           for task in range(len(job.values)))]
             for words in commands:
                 done = self.fanmill(*words, code=None, cwd=folder)
                 texts += done.stdout, done.stderr
+        self.take_new_batches()  # Each `fetch --kept` has made one.
         return "".join(texts) + texts_in(folder)
+
+    def take_new_batches(self) -> list[int]:
+        batches = [each["batch"] for each in self.objects("list", "--json")]
+        new = [batch for batch in batches if batch > self.last_batch]
+        self.last_batch = max(new, default=self.last_batch)
+        return new
 
 
 if __name__ == "__main__":
