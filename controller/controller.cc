@@ -112,6 +112,7 @@ void Controller::OnCommand(Instant now, PeerId from, const Wire& wire, Outbox& o
   } else if (!RunCommand(now, from, wire, reply, outbox)) {
     return;
   }
+  control::WithholdReportedTexts(state_, wire, reply);
   reply.set_request(command.request());
   reply.set_wish(state_.wishes.wish());
   reply.set_revision(state_.members.revision());

@@ -38,6 +38,14 @@ bool Batch::IsBeingUsed(Instant now) const {
          HasReader(now);
 }
 
+void Batches::TakeShared(uint64_t ventilator_epoch, const pb::FactsRequest& request) {
+  const std::pair as_of(ventilator_epoch, request.sequence());
+  if (!request.has_shared() || as_of < shared_as_of_) return;
+  shared_as_of_ = as_of;
+  shared_.Clear();
+  if (!RangeSet::Unpack(request.shared(), UINT64_MAX, &shared_)) shared_.Clear();
+}
+
 std::string ReadErrorText(pb::ReadError kind, uint32_t batch, const std::string& pruned_by) {
   const std::string number = std::to_string(batch);
   switch (kind) {

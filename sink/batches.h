@@ -7,10 +7,12 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "lib/core/limits.h"
+#include "lib/core/range_set.h"
 #include "lib/core/stamp.h"
 #include "sink/batch_fold.h"
 #include "sink/end_rows.h"
@@ -126,7 +128,14 @@ class Batches {
   const absl::btree_map<uint32_t, Batch>& all() const { return batches_; }
   absl::btree_map<uint32_t, Batch>& all() { return batches_; }
 
+  // Takes the ventilator's list of the shared batches, unless a later list has arrived. R297
+  void TakeShared(uint64_t ventilator_epoch, const pb::FactsRequest& request);
+  bool KnowsShared() const { return shared_as_of_.first != 0; }
+  bool IsShared(uint32_t number) const { return shared_.Contains(number); }
+
  private:
+  RangeSet shared_;
+  std::pair<uint64_t, uint64_t> shared_as_of_;  // the epoch and the sequence of that request
   absl::btree_map<uint32_t, Batch> batches_;
 };
 

@@ -3,6 +3,8 @@
 #include <ranges>
 #include <utility>
 
+#include "sink/sender.h"
+
 namespace fanmill {
 
 void SendSummary(PeerId from, const pb::SummaryRequest& request, const LedgerScene& scene) {
@@ -18,7 +20,8 @@ void SendSummary(PeerId from, const pb::SummaryRequest& request, const LedgerSce
 }
 
 // R143. The reply needs no row, so a read of the same connection goes on.
-void SendDetails(PeerId from, const pb::ReadRequest& request, const LedgerScene& scene) {
+void SendDetails(PeerId from, const Wire& wire, const LedgerScene& scene) {
+  const pb::ReadRequest& request = wire.envelope->read_request();
   scene.Count("R143");
   const uint32_t number = request.details().batch();
   pb::Envelope envelope = NewEnvelope(scene.self);
@@ -29,6 +32,9 @@ void SendDetails(PeerId from, const pb::ReadRequest& request, const LedgerScene&
     const BatchFold& fold = batch->fold;
     pb::BatchDetails details = fold.details().Read(request.details().extent(), fold.ok().count());
     *details.mutable_summary() = fold.Summary(scene.now);
+    if (!Sender::Of(wire).MayRead(*batch, scene.batches)) {
+      for (pb::FailureGroup& group : *details.mutable_failures()) group.clear_line();
+    }
     reply.set_details(details.SerializeAsString());
   } else {
     reply.set_error(NoSuchBatch(number));

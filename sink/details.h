@@ -10,7 +10,8 @@
 namespace fanmill {
 
 void SendSummary(PeerId from, const pb::SummaryRequest& request, const LedgerScene& scene);
-void SendDetails(PeerId from, const pb::ReadRequest& request, const LedgerScene& scene);
+// The wire has a ReadRequest. The failures have their lines only if the sender may read them. R296
+void SendDetails(PeerId from, const Wire& wire, const LedgerScene& scene);
 
 // Only the batches that have ended last keep all their details. R142
 class DetailsLimit {

@@ -45,18 +45,46 @@ const HeldPieces::Entry* HeldPieces::Find(std::string_view name) const {
   return found == pieces_.end() ? nullptr : &found->second;
 }
 
-bool HeldPieces::Renew(uint32_t batch, const pb::Hold& hold, const std::string& sender) {
+uint64_t HeldPieces::RowOf(uint32_t batch, const pb::Hold& hold, const std::string& sender,
+                           bool is_claim) const {
   const uint64_t hash = HashOfHold(hold);
   const auto end = keys_.upper_bound({batch, hold.task(), hash, UINT64_MAX});
   for (auto key = keys_.lower_bound({batch, hold.task(), hash, 0}); key != end; ++key) {
-    Held& has = holds_.at(std::get<3>(*key));
-    if (AreSameHolds(has.hold, hold)) {
-      has.renewal = ++renewals_;
-      if (has.sender != sender) has.sender.clear();
+    const Held& has = holds_.at(std::get<3>(*key));
+    if (has.is_claim != is_claim || (is_claim && has.sender != sender)) continue;
+    if (AreSameHolds(has.hold, hold)) return std::get<3>(*key);
+  }
+  return 0;
+}
+
+bool HeldPieces::Renew(uint32_t batch, const pb::Hold& hold, const std::string& sender,
+                       bool is_claim) {
+  const uint64_t row = RowOf(batch, hold, sender, is_claim);
+  if (row == 0) return false;
+  Held& has = holds_.at(row);
+  has.renewal = ++renewals_;
+  if (has.sender != sender) has.sender.clear();
+  return true;
+}
+
+// The newest holds come first, because a piece may have thousands, and the reader's is mostly new.
+bool HeldPieces::IsOpenTo(const std::string& person, std::string_view name) const {
+  const Entry* const entry = Find(name);
+  if (entry == nullptr) return false;
+  if (senders_.contains({entry->serial, person})) return true;
+  const auto oldest = holders_.lower_bound({entry->serial, 0});
+  for (auto holder = holders_.lower_bound({entry->serial + 1, 0}); holder != oldest;) {
+    const Held& held = holds_.at((--holder)->second);
+    const Batch* const batch = batches_.Find(held.batch);
+    const bool has_owner = batch != nullptr && !batch->owner.empty();
+    if ((has_owner ? batch->owner : held.sender) == person || batches_.IsShared(held.batch))
       return true;
-    }
   }
   return false;
+}
+
+void HeldPieces::OnSentBy(const std::string& person, std::string_view name) {
+  senders_.emplace(Find(name)->serial, person);
 }
 
 // Leaves out the holds of snapshots.
@@ -69,7 +97,7 @@ std::vector<uint64_t> HeldPieces::RowsOf(uint32_t batch, uint64_t task) const {
 }
 
 void HeldPieces::AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold,
-                         const std::string& sender) {
+                         const std::string& sender, bool is_claim) {
   if (hold.is_delivered()) {  // R187
     for (const uint64_t earlier : RowsOf(batch, hold.task())) {
       const pb::Hold& has = holds_.at(earlier).hold;
@@ -81,7 +109,7 @@ void HeldPieces::AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold,
   } else if (hold.kind() == pb::Hold::RETURNED && !hold.has_snapshot()) {
     upload_rows_.insert(row);
   }
-  holds_.emplace(row, Held{batch, hold, ++renewals_, sender});
+  holds_.emplace(row, Held{batch, hold, ++renewals_, sender, is_claim});
   keys_.emplace(batch, hold.task(), HashOfHold(hold), row);
   index_bytes_ += kHoldIndexBytes + hold.names().size();
   const bool is_returned = hold.kind() == pb::Hold::RETURNED;
@@ -90,6 +118,8 @@ void HeldPieces::AddHold(uint64_t row, uint32_t batch, const pb::Hold& hold,
   if (!is_returned) input_rows_.insert(row);
   for (uint64_t i = 0; i < NamesOfHold(hold); ++i) {
     Entry& entry = pieces_[NameOf(PieceName(hold.names(), i))];
+    if (entry.serial == 0) entry.serial = ++serials_;
+    if (!is_claim) holders_.emplace(entry.serial, row);
     Count(entry, -1);
     ++entry.holds;
     if (hold.kind() == pb::Hold::COMMON) ++entry.common_holds;
@@ -161,6 +191,11 @@ uint64_t HeldPieces::StoredPiecesOf(uint64_t row) const {
 void HeldPieces::DropHolds(const std::vector<uint64_t>& rows, Outbox& outbox) {
   for (const uint64_t row : rows) DropHold(row);
   Forget(outbox);
+}
+
+void HeldPieces::DropClaim(uint32_t batch, const pb::Hold& hold, const std::string& person,
+                           Outbox& outbox) {
+  if (const uint64_t row = RowOf(batch, hold, person, true); row != 0) DropHolds({row}, outbox);
 }
 
 void HeldPieces::DropBatch(uint32_t batch, Outbox& outbox) {
@@ -291,12 +326,15 @@ void HeldPieces::DropHold(uint64_t row) {
   for (uint64_t i = 0; i < NamesOfHold(hold); ++i) {
     const auto piece = pieces_.find(NameOf(PieceName(hold.names(), i)));
     Entry& entry = piece->second;
+    holders_.erase({entry.serial, row});
     Count(entry, -1);
     if (hold.kind() != pb::Hold::RETURNED) --entry.input_holds;
     if (hold.kind() == pb::Hold::COMMON) --entry.common_holds;
     if (--entry.holds == entry.input_holds) entry.returned_by = 0;
     Count(entry, 1);
     if (entry.holds > 0) continue;
+    senders_.erase(senders_.lower_bound({entry.serial, ""}),
+                   senders_.lower_bound({entry.serial + 1, ""}));
     DropBytes(entry);
     pieces_.erase(piece);
   }

@@ -32,6 +32,19 @@ void RefuseOtherStamp(PeerId from, const pb::Envelope& envelope, const LedgerSce
   scene.outbox.Send(from, std::move(reply));
 }
 
+// Returns true if only the ventilator's list can decide on the request. Its sender repeats it. R297
+bool AwaitsSharedList(const Wire& wire, const Batches& batches) {
+  if (batches.KnowsShared() || !IsPerson(wire)) return false;
+  const pb::ReadRequest& read = wire.envelope->read_request();
+  const pb::StoreRequest& store = wire.envelope->store_request();
+  const bool reads_files = !store.get().empty() || store.has_snapshots();
+  const Batch* const batch = batches.Find(reads_files        ? store.batch()
+                                          : read.only_ends() ? 0
+                                                             : read.batch());
+  return batch != nullptr && !batch->owner.empty() && !batch->forgotten() &&
+         !Sender::Of(wire).Owns(*batch);
+}
+
 }  // namespace
 
 Ledger::Ledger(LedgerOptions options)
@@ -106,12 +119,13 @@ void Ledger::OnResultSlice(Instant now, PeerId from, const Wire& wire, Outbox& o
 
 void Ledger::OnWhole(Instant now, PeerId from, const Wire& wire, Outbox& outbox) {
   const pb::Envelope& envelope = *wire.envelope;
-  // Pieces have the names of their bytes, so any batch may read them.
+  // Pieces have the names of their bytes, so a stamp does not matter for them.
   const bool reads_pieces =
       !envelope.store_request().get().empty() || envelope.store_request().has_source();
   if (!reads_pieces && batches_.IsTaken(StampedBatch(envelope), envelope.stamp())) {
     return RefuseOtherStamp(from, envelope, SceneNow(now, outbox));
   }
+  if (AwaitsSharedList(wire, batches_)) return Count("too_early");
   switch (envelope.body_case()) {
     case pb::Envelope::kResults:
     case pb::Envelope::kOutput:
@@ -129,7 +143,7 @@ void Ledger::OnWhole(Instant now, PeerId from, const Wire& wire, Outbox& outbox)
       return SendSummary(from, envelope.summary_request(), SceneNow(now, outbox));
     case pb::Envelope::kReadRequest:
       if (envelope.read_request().has_details()) {
-        return SendDetails(from, envelope.read_request(), SceneNow(now, outbox));
+        return SendDetails(from, wire, SceneNow(now, outbox));
       }
       if (envelope.read_request().wants_stored()) {
         return deletions_.ListStored(from, envelope.read_request(), outbox);
@@ -197,6 +211,7 @@ void Ledger::OnProbe(Instant now, const pb::ProbeEcho& echo, Outbox& outbox) {
 void Ledger::OnFacts(Instant now, PeerId from, const pb::Envelope& envelope, Outbox& outbox) {
   const LedgerScene scene = SceneNow(now, outbox);
   if (!epoch_.Admits(envelope, scene)) return epoch_.RefuseIfCurrent(from, envelope, scene);
+  batches_.TakeShared(envelope.epoch(), envelope.facts_request());
   const uint64_t written_before = commit_.written();
   for (const pb::BatchFacts& facts : envelope.facts_request().batches()) {
     WriteFacts(facts, now, outbox);

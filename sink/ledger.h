@@ -129,7 +129,7 @@ class Ledger final : public Node {
   Inflows result_flows_{options_.inflows};
   Conversations conversations_{member_.identity(), options_.seed};
   Reads reads_;
-  Store store_{batches_, commit_};
+  Store store_{batches_, commit_, options_.has_own_name};
   Sources sources_{options_.endpoints.facts()};
   bool refused_checkpoint_ = false;
   bool begins_again_ = false;          // R111

@@ -5,6 +5,7 @@
 #include "lib/core/sink_limits.h"
 #include "lib/daemon/daemon.h"
 #include "lib/os/clock.h"
+#include "lib/transfer/pieces.h"
 #include "sink/ledger.h"
 
 namespace fanmill {
@@ -45,6 +46,7 @@ absl::StatusOr<int> Serve(const DaemonFlags& flags, uint64_t disk_bytes, uint64_
   options.folder = (*daemon)->state().path();
   options.disk_bytes = disk_bytes;
   options.keep_batches = keep_batches;
+  options.has_own_name = [](const pb::Piece& piece) { return UnpackPiece(piece).has_value(); };
   options.endpoints.set_results(*results);
   options.endpoints.set_facts(*facts);
   options.endpoints.set_has_flows(true);
@@ -80,9 +82,10 @@ int Main(int argc, char** argv) {
       ->Range(1, kSinkBatchesMax)
       ->ValueName("N")
       ->Default("all that fit on disk");
-  return RunDaemon(app, flags.common, argc, argv, [&] {
-    return Serve(flags, disk->is_given ? flags.journal_bytes : 0, keep_batches);
-  });
+  return RunDaemon(
+      app, flags.common, argc, argv,
+      [&] { return Serve(flags, disk->is_given ? flags.journal_bytes : 0, keep_batches); },
+      flags.state);
 }
 
 }  // namespace

@@ -39,6 +39,8 @@ struct LedgerOptions : RoomOptions {
   bool journal_lasts = true;
   uint64_t release_rows = 64;
   bool has_store = true;  // A start reads the store's index.
+  // Returns true if the piece has the bytes that its name stands for; empty: each has. R298
+  std::function<bool(const pb::Piece&)> has_own_name;
   Duration hello_every = Millis(500);
   Duration lease = Seconds(5);
   Duration leave_wait = Seconds(1);

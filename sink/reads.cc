@@ -265,6 +265,11 @@ bool Reads::Continue(Reader& reader, const Scene& scene) {
     AnswerWithEnds(reader, batch->fold, scene);
     return true;
   }
+  if (!reader.sender.MayRead(*batch, scene.batches)) {  // R296
+    if (!batch->owner.empty() || batch->fold.closed()) return Refuse(reader, pb::NOT_SHARED, scene);
+    // The ventilator has yet to name the owner.
+    return scene.now >= reader.deadline && Refuse(reader, pb::UNKNOWN_BATCH, scene);
+  }
   if (reader.is_lost) return Refuse(reader, pb::CURSOR_LOST, scene);  // R110
   // The batch or its owner may have become known since the request.
   reader.releases = reader.releases || (reader.wants_release && reader.sender.MayChange(*batch));
@@ -437,7 +442,9 @@ bool Reads::Refuse(Reader& reader, pb::ReadError kind, const Scene& scene) {
       batch != nullptr &&
       (reader.sender.has_ticket || !reader.sender.Owns(*batch) || batch->pruned_by != batch->owner);
   reader.reply.set_error(
-      ReadErrorText(kind, reader.reply.batch(), is_named ? batch->pruned_by : ""));
+      kind == pb::NOT_SHARED
+          ? NotSharedText(reader.sender.name, reader.reply.batch(), batch->owner)
+          : ReadErrorText(kind, reader.reply.batch(), is_named ? batch->pruned_by : ""));
   if (batch != nullptr) reader.reply.set_pruned_by(batch->pruned_by);
   reader.reply.set_error_kind(kind);
   reader.reply.set_lost(kind == pb::CURSOR_LOST);

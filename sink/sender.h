@@ -12,7 +12,7 @@ namespace fanmill {
 struct Sender {
   static Sender Of(const Wire& wire) {
     const bool is_worker = !IsPerson(wire) && wire.envelope->role() == pb::WORKER;
-    return {is_worker ? "" : SenderOf(wire), IsPerson(wire), wire.bearer != nullptr};
+    return {is_worker ? "" : SenderOf(wire), IsPerson(wire), wire.bearer != nullptr, is_worker};
   }
 
   // Returns true if its reads count as those of the owner.
@@ -21,10 +21,15 @@ struct Sender {
   }
   // Returns true if it may ask for a deletion.
   bool MayChange(const Batch& batch) const { return !has_ticket || (is_person && Owns(batch)); }
+  // Returns true if it may read the outputs and the files. R296
+  bool MayRead(const Batch& batch, const Batches& batches) const {
+    return !is_person || Owns(batch) || batches.IsShared(batch.fold.batch());
+  }
 
   std::string name;        // empty for a worker or an older client
   bool is_person = false;  // It has a person's ticket.
   bool has_ticket = false;
+  bool is_worker = false;
 };
 
 }  // namespace fanmill

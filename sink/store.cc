@@ -27,6 +27,17 @@ bool ReportsDelivery(const pb::StoreRequest& request) {
   return request.is_delivered() || std::ranges::any_of(request.holds(), &pb::Hold::is_delivered);
 }
 
+bool ReadsFiles(const pb::StoreRequest& request) {
+  return !request.get().empty() || request.has_snapshots();
+}
+
+// A worker reads for the owner of its batch, or a task could name the pieces of another owner. The
+// download for an ended batch may still serve other batches on the host. R298
+std::string PersonOfGet(const Sender& sender, const Batch* batch) {
+  if (sender.is_person) return sender.name;
+  return sender.is_worker && batch != nullptr && !batch->fold.closed() ? batch->owner : "";
+}
+
 bool IsAllowed(const Sender& sender, const pb::StoreRequest& request, const Batch* batch) {  // R230
   if (request.has_source()) return !sender.is_person;
   if (request.put().empty() && !request.get().empty()) return true;
@@ -67,7 +78,8 @@ void Store::OnIndex(const JournalRows& rows, const Scene& scene) {
     const std::string_view bytes = row.bytes.bytes;
     if (!record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) record.Clear();
     if (record.has_held()) {
-      held_.AddHold(row.sequence, record.batch(), record.held(), "");
+      held_.AddHold(row.sequence, record.batch(), record.held(), record.person(),
+                    !record.person().empty());
       if (record.held().has_snapshot())
         loaded_snapshots_.emplace_back(row.sequence, record.batch());
     } else if (record.has_stored()) {
@@ -97,11 +109,19 @@ void Store::OnIndex(const JournalRows& rows, const Scene& scene) {
 bool Store::Declines(PeerId from, const Wire& wire, const Scene& scene) const {
   const pb::StoreRequest& request = wire.envelope->store_request();
   const Batch* const batch = batches_.Find(request.batch());
-  if (IsAllowed(Sender::Of(wire), request, batch)) return false;
+  const Sender sender = Sender::Of(wire);
+  // Until the sink knows the owner, a person gets the open pieces, and no snapshots. R296
+  const bool is_private = ReadsFiles(request) && batch != nullptr &&
+                          !sender.MayRead(*batch, batches_) &&
+                          (!batch->owner.empty() || request.has_snapshots());
+  if (!is_private && IsAllowed(sender, request, batch)) return false;
   pb::StoreReply reply;
   reply.set_request(request.request());
-  // Each reader reports its deliveries, so those get no error.
-  if (!ReportsDelivery(request) && !(request.holds().empty() && request.put().empty())) {
+  if (is_private) {
+    if (!batch->owner.empty())
+      reply.set_error(NotSharedText(sender.name, request.batch(), batch->owner));
+  } else if (!ReportsDelivery(request) && !(request.holds().empty() && request.put().empty())) {
+    // Each reader reports its deliveries, so those get no error.
     reply.set_has_ended(true);
     reply.set_error(WhyNotOwner(wire, request.batch(), batch == nullptr ? "" : batch->owner));
   }
@@ -151,7 +171,7 @@ void Store::Ask(PeerId from, const Sender& sender, const pb::StoreRequest& reque
     if (batch != nullptr && sender.Owns(*batch)) batch->files_read_at = scene.now;
     snapshots_.OnGet(scene.now);
     if (waiting_gets_.size() >= kWaitingRequestsMax) return;
-    waiting_gets_.push_back({std::move(reply), request.get()});
+    waiting_gets_.push_back({std::move(reply), request.get(), PersonOfGet(sender, batch)});
     return StartGets(scene);
   }
   if (request.has_snapshots()) {
@@ -182,13 +202,25 @@ void Store::Ask(PeerId from, const Sender& sender, const pb::StoreRequest& reque
   } else if (!request.holds().empty()) {
     Hold(sender, request, reply, scene);
   } else if (reply.reply.no_room().empty()) {
-    Put(request, scene);
+    Put(sender, request, scene);
     if (commit_.held_bytes() > kUndurableBytesMax) reply.row = commit_.written();
   } else if (request.unsent().waited_us() > 0) {
     held_.ProtectUpload(request.batch(), request.unsent(), scene.now);
   }
   if (reply.row <= commit_.durable()) return Send(std::move(reply), scene);
   if (undurable_.size() < kWaitingRequestsMax) undurable_.push_back(std::move(reply));
+}
+
+// For a person, the store seems to lack each piece that is not open to that person. R298
+bool Store::Lacks(const Sender& sender, std::string_view name) const {
+  return IsWanted(held_.Find(name)) || (sender.is_person && !held_.IsOpenTo(sender.name, name));
+}
+
+bool Store::IsClaim(const Sender& sender, const pb::Hold& hold) const {
+  for (size_t i = 0; sender.is_person && i < hold.names().size() / kPieceNameBytes; ++i) {
+    if (!held_.IsOpenTo(sender.name, PieceName(hold.names(), i))) return true;
+  }
+  return false;
 }
 
 void Store::Hold(const Sender& sender, const pb::StoreRequest& request, Reply& reply,
@@ -203,18 +235,23 @@ void Store::Hold(const Sender& sender, const pb::StoreRequest& request, Reply& r
                                     !snapshots_.CanComplete(request.batch(), hold));
       if (reply.reply.is_outdated() || reply.reply.is_incomplete()) break;
     }
-    if (!held_.Renew(request.batch(), hold, sender.name)) {
+    const bool is_claim = IsClaim(sender, hold);
+    if (is_claim) scene.Count("R298");
+    if (!held_.Renew(request.batch(), hold, sender.name, is_claim)) {
       pb::StoreRecord record;
       record.set_batch(request.batch());
       *record.mutable_held() = hold;
+      if (is_claim) record.set_person(sender.name);
       const uint64_t row =
           commit_.WriteBytes(kStoreRecordRows, record.SerializeAsString(), scene.outbox);
-      held_.AddHold(row, request.batch(), hold, sender.name);
+      held_.AddHold(row, request.batch(), hold, sender.name, is_claim);
       if (hold.has_snapshot()) snapshots_.Add(row, request.batch(), hold, scene.now, scene.outbox);
     }
+    if (sender.is_person && !is_claim)
+      held_.DropClaim(request.batch(), hold, sender.name, scene.outbox);
     for (size_t i = 0; i < hold.names().size() / kPieceNameBytes; ++i) {
       const std::string_view name = PieceName(hold.names(), i);
-      if (IsWanted(held_.Find(name))) missing += name;
+      if (Lacks(sender, name)) missing += name;
     }
   }
   if (missing.empty()) reply.row = commit_.written();
@@ -223,8 +260,14 @@ void Store::Hold(const Sender& sender, const pb::StoreRequest& request, Reply& r
   Evict(HeldPieces::Need::kCache, is_enough, scene);
 }
 
-void Store::Put(const pb::StoreRequest& request, const Scene& scene) {  // R179
+void Store::Put(const Sender& sender, const pb::StoreRequest& request,
+                const Scene& scene) {  // R179
   for (const pb::Piece& piece : request.put()) {
+    if (held_.Find(piece.name()) == nullptr || !Lacks(sender, piece.name())) continue;
+    if (sender.is_person) {  // R298
+      if (has_own_name_ && !has_own_name_(piece)) continue;
+      held_.OnSentBy(sender.name, piece.name());
+    }
     if (!IsWanted(held_.Find(piece.name()))) continue;
     pb::StoreRecord record;
     pb::StoredPiece& stored = *record.mutable_stored();
@@ -254,6 +297,7 @@ void Store::StartGets(const Scene& scene) {  // R179
       get.reply.reply.add_pieces()->set_name(std::string(name));
       const HeldPieces::Entry* const entry = held_.Find(name);
       if (entry == nullptr || entry->row == 0) continue;
+      if (!get.person.empty() && !held_.IsOpenTo(get.person, name)) continue;
       reads_.emplace(AskJournal(kPieceRows, entry->row, 1, scene.outbox), Read{id, i, entry->row});
       bytes += entry->bytes;
       ++get.unread;

@@ -1,11 +1,12 @@
 // Store: replies to the requests for pieces of files. It keeps the pieces as rows of the ledger, so
-// they share its commits, its checksums and its space. It does not check their hashes: their
-// senders and receivers do. Admission decides whether there is room. R178 to R180, R292
+// they share its commits, its checksums and its space. It checks the hashes only of the pieces
+// that a person sends. Admission decides whether there is room. R178 to R180, R292, R298
 #ifndef FANMILL_SINK_STORE_H_
 #define FANMILL_SINK_STORE_H_
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -23,7 +24,12 @@ class Store {
  public:
   using Scene = LedgerScene;
 
-  Store(Batches& batches, Commit& commit) : batches_(batches), commit_(commit), held_(batches) {}
+  // `has_own_name` is as in LedgerOptions.
+  Store(Batches& batches, Commit& commit, std::function<bool(const pb::Piece&)> has_own_name)
+      : batches_(batches),
+        commit_(commit),
+        has_own_name_(std::move(has_own_name)),
+        held_(batches) {}
 
   // Reads the index of an earlier start. The store takes no request until it has all of it.
   void Load(uint64_t from, Outbox& outbox);
@@ -62,6 +68,7 @@ class Store {
   struct Get {
     Reply reply;
     std::string names;
+    std::string person;  // Only the pieces that are open to this person count; empty: all do.
     int unread = 0;
   };
   struct Read {
@@ -72,9 +79,11 @@ class Store {
 
   void OnIndex(const JournalRows& rows, const Scene& scene);
   bool TakesNoMore(const Batch* batch, const pb::StoreRequest& request) const;
+  bool Lacks(const Sender& sender, std::string_view name) const;
+  bool IsClaim(const Sender& sender, const pb::Hold& hold) const;
   void Hold(const Sender& sender, const pb::StoreRequest& request, Reply& reply,
             const Scene& scene);
-  void Put(const pb::StoreRequest& request, const Scene& scene);
+  void Put(const Sender& sender, const pb::StoreRequest& request, const Scene& scene);
   void StartGets(const Scene& scene);
   void OnPiece(const Read& read, const JournalRows& rows, const Scene& scene);
   uint64_t AskJournal(uint32_t batch, uint64_t from, uint64_t bytes, Outbox& outbox);
@@ -82,6 +91,7 @@ class Store {
 
   Batches& batches_;
   Commit& commit_;
+  const std::function<bool(const pb::Piece&)> has_own_name_;
   HeldPieces held_;
   Snapshots snapshots_{batches_, held_};
   // The rows and the batches of their holds, until all pieces are known.

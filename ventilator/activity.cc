@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "lib/command/values.h"
+#include "ventilator/intake/owners.h"
 #include "ventilator/progress.h"
 
 namespace fanmill::ventilator {
@@ -146,7 +147,7 @@ void AddFirstValues(const Batch& batch, uint64_t task, pb::ActiveTask& active) {
   }
 }
 
-void AddOldest(Instant now, const Mill& mill, bool describe, std::vector<TaskInSlot> tasks,
+void AddOldest(Instant now, const Mill& mill, const Wire& wire, std::vector<TaskInSlot> tasks,
                pb::ActivityReply& reply) {
   const auto end = tasks.begin() + static_cast<ptrdiff_t>(std::min(tasks.size(), kActiveTasksMax));
   std::partial_sort(tasks.begin(), end, tasks.end(), [](const TaskInSlot& a, const TaskInSlot& b) {
@@ -165,12 +166,13 @@ void AddOldest(Instant now, const Mill& mill, bool describe, std::vector<TaskInS
     const Batch& batch = *mill.Find(task.batch);         // Only live batches have chunks.
     const bool is_known = task.task < batch.accepted();  // R113
     if (is_known) active.set_expected_us(batch.blocks.CostUs(task.task));
-    if (!describe) continue;
+    if (!wire.envelope->activity_request().describe()) continue;
     active.set_attempt(task.attempt);
     active.set_number(batch.numbers.NumberOf(task.task));
     active.set_host(task.lane->host);
     active.set_items(*task.items);
-    if (is_known) AddFirstValues(batch, task.task, active);
+    if (is_known && MayRead(mill, wire, batch.id, batch.spec.owner()))
+      AddFirstValues(batch, task.task, active);
   }
 }
 
@@ -261,8 +263,8 @@ void AddJobs(Instant now, const Mill& mill, const Lanes& lanes, pb::ActivityRepl
 
 }  // namespace
 
-pb::Envelope AnswerActivity(Instant now, const Mill& mill, const Lanes& lanes,
-                            const pb::ActivityRequest& request) {
+pb::Envelope AnswerActivity(Instant now, const Mill& mill, const Lanes& lanes, const Wire& wire) {
+  const pb::ActivityRequest& request = wire.envelope->activity_request();
   pb::Envelope envelope = mill.NewEnvelope();
   pb::ActivityReply& reply = *envelope.mutable_activity_reply();
   reply.set_request(request.request());
@@ -286,7 +288,7 @@ pb::Envelope AnswerActivity(Instant now, const Mill& mill, const Lanes& lanes,
     RangeSet::Unpack(request.tasks(), UINT64_MAX, &wanted);
     std::erase_if(tasks, [&wanted](const TaskInSlot& task) { return !wanted.Contains(task.task); });
   }
-  AddOldest(now, mill, request.describe(), std::move(tasks), reply);
+  AddOldest(now, mill, wire, std::move(tasks), reply);
   return envelope;
 }
 

@@ -16,8 +16,8 @@ inline constexpr size_t kActiveOwnersMax = 64;
 inline constexpr size_t kActiveTasksMax = 4096;
 inline constexpr size_t kActiveValueBytesMax = 200;  // of one task; an empty value counts as 1
 
-pb::Envelope AnswerActivity(Instant now, const Mill& mill, const Lanes& lanes,
-                            const pb::ActivityRequest& request);
+// The wire has an ActivityRequest. A task has its values only if the sender may read them. R296
+pb::Envelope AnswerActivity(Instant now, const Mill& mill, const Lanes& lanes, const Wire& wire);
 
 }  // namespace fanmill::ventilator
 

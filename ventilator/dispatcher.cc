@@ -304,8 +304,7 @@ void Dispatcher::OnIntake(Instant now, PeerId from, const Wire& wire, Outbox& ou
     case pb::Envelope::kSeal:
       return intake_.OnSeal(now, from, envelope.seal(), outbox);
     case pb::Envelope::kActivityRequest:  // R146
-      return outbox.Send(
-          from, ventilator::AnswerActivity(now, mill_, lanes_, envelope.activity_request()));
+      return outbox.Send(from, ventilator::AnswerActivity(now, mill_, lanes_, wire));
     case pb::Envelope::kSteer:
       return steering_.OnRequest(from, wire);
     case pb::Envelope::kEstimates:

@@ -103,9 +103,9 @@ class Dispatcher final : public Node {
   ventilator::EarlierBatches earlier_{mill_};
   ventilator::CopyCheck copy_check_{mill_, lanes_};
   ventilator::Followers followers_{mill_, intake_, earlier_, copy_check_};
-  ventilator::Facts facts_{mill_, lanes_, earlier_};
+  ventilator::Facts facts_{mill_, lanes_, earlier_, stored_};
   ventilator::Feeder feeder_{mill_, lanes_, leases_};
-  ventilator::Steering steering_{mill_, lanes_, leases_, intake_, facts_};
+  ventilator::Steering steering_{mill_, lanes_, leases_, intake_, facts_, stored_};
   ventilator::OutputReads output_reads_{mill_, lanes_};
   ventilator::Refill refill_{mill_};
   ventilator::Heartbeats heartbeats_{mill_, lanes_, facts_};

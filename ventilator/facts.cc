@@ -35,6 +35,8 @@ void Facts::OnState(Instant now, Outbox& outbox) {
   }
   sink_ = state.sink();
   sink_epoch_ = state.sink_epoch();
+  shared_from_ = sequence_ + 1;  // A sink keeps the list only in memory. R297
+  is_shared_urgent_ |= stored_.HasSettled() || !mill_.closed.empty();
   heard_ = now;
   due_ = now;
   Connect(outbox);
@@ -63,7 +65,7 @@ bool Facts::Wants(const Batch& batch) const {
 
 Duration Facts::Every() const {
   const Duration soon = std::min(soon_, mill_.options.facts_every);
-  if (earlier_.IsAsking()) return soon;
+  if (earlier_.IsAsking() || is_shared_urgent_) return soon;
   for (const auto& [id, batch] : mill_.active) {
     const bool ends = batch->life.cancelled() ||
                       (batch->HasAllEnds() && batch->copies.stage() == Copies::Stage::kNone);
@@ -75,6 +77,10 @@ Duration Facts::Every() const {
 }
 
 void Facts::NoteNews(Instant now) {
+  if (std::exchange(mill_.shared_news, false)) {
+    shared_from_ = sequence_ + 1;
+    is_shared_urgent_ = mill_.facts_news = true;
+  }
   if (!std::exchange(mill_.facts_news, false)) return;
   soon_ = mill_.options.facts_soon;
   due_ = std::min(due_, std::max(now, asked_ + news_gap_));
@@ -106,10 +112,11 @@ void Facts::Request(Instant now, Outbox& outbox) {
   news_gap_ = quiet ? kNewsGapMin : std::min(news_gap_ * 2, mill_.options.facts_soon);
   asked_ = now;
   due_ = kNever;
-  if (request.batches_size() == 0) {
+  if (request.batches_size() == 0 && !is_shared_urgent_) {
     heard_ = now;  // who is asked nothing is not silent
     return;
   }
+  if (shared_from_ != 0) *request.mutable_shared() = mill_.shared.Pack();
   request.set_sequence(++sequence_);
   outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
   due_ = now + Every();
@@ -178,6 +185,10 @@ Instant Facts::NextDeadline() const {
 std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& reply,
                                             Outbox& outbox) {
   heard_ = mill_.sink_heard = now;
+  if (shared_from_ != 0 && reply.sequence() >= shared_from_) {
+    shared_from_ = 0;
+    is_shared_urgent_ = false;
+  }
   mill_.SetSinkRoom(now, reply.room_bytes());
   mill_.sink_full = reply.full();
   mill_.sink_durable = reply.ledger_sequence();

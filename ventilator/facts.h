@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 
+#include "ventilator/intake/stored_values.h"
 #include "ventilator/lanes/lanes.h"
 #include "ventilator/mill.h"
 #include "ventilator/order/earlier_batches.h"
@@ -21,8 +22,8 @@ inline constexpr int kUnstartedAskedMax = 1024;
 
 class Facts {
  public:
-  Facts(Mill& mill, Lanes& lanes, EarlierBatches& earlier)
-      : mill_(mill), lanes_(lanes), earlier_(earlier) {}
+  Facts(Mill& mill, Lanes& lanes, EarlierBatches& earlier, const StoredValues& stored)
+      : mill_(mill), lanes_(lanes), earlier_(earlier), stored_(stored) {}
 
   // The manifest was read: these batches must be asked for before a lane is granted.
   void AskAll();
@@ -35,6 +36,8 @@ class Facts {
   void Forget(uint32_t batch) { asking_from_.erase(batch); }  // closed: all is known
   // The sink's endpoints or epoch may have changed.
   void OnState(Instant now, Outbox& outbox);
+  // Returns true once the present sink has confirmed the present list of shared batches. R297
+  bool SinkKnowsShared() const { return shared_from_ == 0 && !mill_.shared_news; }
   // The batches that the sink says are closed are for the caller to close.
   std::vector<pb::BatchClosed> OnReply(Instant now, const pb::FactsReply& reply, Outbox& outbox);
   void OpenBatch(uint32_t batch, Outbox& outbox) const;  // the Guide's first message "0"
@@ -56,6 +59,7 @@ class Facts {
   Mill& mill_;
   Lanes& lanes_;
   EarlierBatches& earlier_;
+  const StoredValues& stored_;
   pb::Endpoints sink_;
   uint64_t sink_epoch_ = 0;
   std::map<uint32_t, uint64_t> asking_from_;  // batch -> where the next page begins; R75
@@ -64,6 +68,9 @@ class Facts {
   uint64_t pages_since_ = 0;                  // later requests are answered by these pages
   uint64_t acked_ = 0;                        // by this sink, at least through this row
   uint64_t sequence_ = 0;
+  // Each request from this one on has the shared batches, until one gets its reply; 0: one has.
+  uint64_t shared_from_ = 1;
+  bool is_shared_urgent_ = false;  // That list does not wait for a request about a batch.
   Instant due_ = kNever;
   Instant asked_{};
   Instant heard_ = kNever;

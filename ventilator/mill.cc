@@ -36,6 +36,17 @@ void Mill::Add(uint32_t batch, const pb::OpenBatch& open, Instant now) {
   batches[batch] = std::make_unique<Batch>(batch, open, options, now, ready_hosts);
   ++unfinished[open.spec().owner()];
   Activate(*batches[batch]);
+  SetShared(batch, open.spec().is_shared());
+}
+
+void Mill::SetShared(uint32_t batch, bool is_shared) {
+  if (shared.Contains(batch) == is_shared) return;
+  if (is_shared) {
+    shared.Add(batch);
+  } else {
+    shared.Remove(batch);
+  }
+  shared_news = true;
 }
 
 void Mill::Erase(uint32_t batch) {

@@ -59,6 +59,8 @@ struct Mill {
   bool has_copies = false;                 // some batch may have copies of its tasks. R148
   bool has_halts = false;                  // some batch may have a condition of --halt. R156
   RangeSet stopped;                        // the batches that are paused or halted. R155
+  RangeSet shared;                         // the stored batches that all persons may read. R297
+  bool shared_news = false;                // Facts has yet to see a change of these
   std::vector<pb::ManifestRecord> losses;  // The Intake has yet to write these. R54, R282
   Instant larger_job_due = kNever;         // No wait for a larger job ends before this. R218
   // Tasks that are still to be done may be without their bytes: nothing is handed out. Refill
@@ -66,6 +68,7 @@ struct Mill {
 
   void Add(uint32_t batch, const pb::OpenBatch& open, Instant now);
   void Erase(uint32_t batch);
+  void SetShared(uint32_t batch, bool is_shared);
   // Call this before a change to a batch that may not be active.
   void Activate(Batch& batch);
   void Quieten(Batch& batch);  // REQUIRES: it is active.

@@ -13,6 +13,7 @@
 #include "cli/base/software.h"
 #include "cli/base/value_lists.h"
 #include "lib/client/batch_writer.h"
+#include "lib/command/template.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
@@ -112,7 +113,8 @@ absl::StatusOr<pb::Spec> BatchOptions::ToSpec() const {
   if (!words.ok()) return words.status();
   if (absl::Status is = CheckHandlerWith(*this, words->command); !is.ok()) return is;
   pb::Spec spec = client::NewSpec(handler);
-  if (!words->command.empty()) spec.set_name(Printable(words->command[0], kTypedBytesShown));
+  if (!words->command.empty())
+    spec.set_name(Printable(ProgramNameOf(words->command[0]), kTypedBytesShown));
   spec.set_costs_only_rank(ExpectsSize());
   const bool expects_by_task = ExpectColumn().has_value() || ExpectsSize();
   const absl::Status settings = WriteSettings(spec, expects_by_task);

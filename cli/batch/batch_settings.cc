@@ -70,6 +70,7 @@ std::vector<std::string> SettingsLines(const pb::BatchProgress& batch, const pb:
     lines.push_back(absl::StrFormat("%-10s %s", label, Printable(text, kSettingBytesMax)));
   };
   add("submitted:", SubmittedText(batch));
+  if (spec.is_shared()) add("shared:", "with all colleagues");
   add("command:", TypedCommand(spec));
   std::string directory = spec.argv().empty() ? "" : spec.cwd();
   if (directory.size() > 1 && directory.back() == '/') directory.pop_back();

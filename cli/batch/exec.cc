@@ -16,7 +16,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "cli/base/batch_names.h"
 #include "cli/base/batch_options.h"
 #include "cli/base/command.h"
@@ -75,13 +74,10 @@ constexpr char kExecFooter[] =
 
 constexpr size_t kExecNameBytesMax = 80;
 
-// Returns the script of a shell, or else the command without the folder of its program.
-std::string ExecBatchName(std::vector<std::string> words) {
-  if (const std::optional<size_t> script = ScriptAt(words))
-    words = {words[*script]};
-  else
-    words[0].erase(0, words[0].rfind('/') + 1);
-  return Printable(absl::StrJoin(words, " "), kExecNameBytesMax);
+// Returns the program without its folder. All colleagues see the name, so it has no arguments. R299
+std::string ExecBatchName(const std::vector<std::string>& words) {
+  const std::string program = ProgramNameOf(words[0]);
+  return Printable(program.substr(program.rfind('/') + 1), kExecNameBytesMax);
 }
 
 absl::StatusOr<std::string> ExecPayload(const std::vector<std::string>& words) {

@@ -114,6 +114,7 @@ void SayWhyNoFiles(const client::Family& family, const pb::Spec& spec, const Ran
 absl::StatusOr<int> FetchUnfinished(client::Cluster& cluster, const NamedBatch& named,
                                     const std::string& folder) {
   ASSIGN_OR_RETURN(const client::BatchStatus status, StatusWithSize(cluster, named.batch));
+  RETURN_IF_ERROR(client::CheckReadable(cluster, status.progress));
   ASSIGN_OR_RETURN(const client::Family family, client::ReadFamily(cluster, named.batch));
   ASSIGN_OR_RETURN(const RangeSet numbers, NumbersIn(family, named.numbers));
   ASSIGN_OR_RETURN(const pb::Spec spec, SpecOfFamily(cluster, family));

@@ -99,6 +99,8 @@ absl::StatusOr<pb::OutputReply> LivePrinter::AskWorker() {
   absl::StatusOr<pb::Envelope> reply = AwaitOutput(cluster_.connection(), envelope);
   if (!reply.ok()) return reply.status();
   if (reply->output_reply().state() != pb::OutputReply::BUSY) asked_ = 0;
+  if (reply->output_reply().state() == pb::OutputReply::NOT_SHARED)
+    return absl::PermissionDeniedError(reply->output_reply().error());
   return std::move(*reply->mutable_output_reply());
 }
 

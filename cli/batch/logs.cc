@@ -11,6 +11,7 @@
 #include "cli/batch/chosen_tasks.h"
 #include "cli/batch/task_log.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
+#include "lib/client/value_reader.h"
 #include "lib/core/limits.h"
 #include "lib/flags/checks.h"
 
@@ -94,7 +95,10 @@ int Logs(const CommandLine& line, const LogsOptions& options) {
   auto cluster = Connect(line.cluster);
   const absl::StatusOr<ChosenTasks> task =
       cluster.ok() ? ChooseLoggedTask(**cluster, name) : cluster.status();
-  if (task.ok()) return PrintTaskLog(**cluster, *task, choice);
+  if (task.ok()) {
+    const absl::Status readable = client::CheckReadable(**cluster, task->status.progress);
+    return readable.ok() ? PrintTaskLog(**cluster, *task, choice) : Complain(readable);
+  }
   const bool is_no_batch = absl::IsNotFound(task.status()) || absl::IsUnavailable(task.status());
   return may_be_job && is_no_batch ? PrintClusterLog(options.log) : Complain(task.status());
 }

@@ -115,6 +115,12 @@ int Results(const ClusterOptions& options, ResultsOptions wanted) {
   }
   const absl::StatusOr<NamedBatch> named = FindBatch(**cluster, wanted.batch);
   if (!named.ok()) return Complain(named.status());
+  if ((*cluster)->connection().HasTicket()) {  // before any output file is opened
+    const absl::StatusOr<client::BatchStatus> status = (*cluster)->StatusOf(named->batch);
+    const absl::Status readable =
+        status.ok() ? client::CheckReadable(**cluster, status->progress) : absl::OkStatus();
+    if (!readable.ok()) return Complain(readable);
+  }
   if (wanted.latest) {
     absl::StatusOr<client::Family> family = client::ReadFamily(**cluster, named->batch);
     if (!family.ok()) return Complain(family.status());

@@ -12,6 +12,7 @@
 #include "lib/client/connection.h"
 #include "lib/client/outage.h"
 #include "lib/core/printable.h"
+#include "lib/core/sharing.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -82,7 +83,8 @@ int Steering::Await(absl::FunctionRef<std::string()> outcome) {
     WaitFor(pause.Next());
     const absl::Status repeated = Request();
     if (absl::IsUnavailable(repeated)) {
-      Say(outcome() + ", but the workers' confirmation is missing; repeat the command to get it");
+      Say(absl::StrCat(outcome(), ", but the ", IsAboutSharing(request_) ? "sink's" : "workers'",
+                       " confirmation is missing; repeat the command to get it"));
       Complain(repeated);
       return kExitNoReceipt;
     }
@@ -99,6 +101,7 @@ bool Steering::IsStuck() const {
 }
 
 std::string Steering::WaitText() const {
+  if (IsAboutSharing(request_)) return "waiting for the sink to confirm";
   if (reply_.holders().empty()) return "waiting for the cluster to confirm";
   return absl::StrCat("waiting for worker ", reply_.holders(0).name(),
                       reply_.holders_size() > 1 ? " and others" : "", " to confirm");

@@ -16,6 +16,7 @@
 #include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
 #include "lib/client/status.h"
+#include "lib/client/value_reader.h"
 #include "lib/core/count_text.h"
 #include "lib/core/handlers.h"
 #include "lib/os/clock.h"
@@ -46,8 +47,9 @@ Followed OutcomeOf(client::Cluster& cluster, const client::BatchStatus& status) 
   words.limits_memory = batch.needs().memory_bytes() > 0;
   const absl::StatusOr<TaskNumbers> numbers = ReadTaskNumbers(cluster, batch);
   if (numbers.ok()) words.number = [&numbers](uint64_t task) { return numbers->NumberOf(task); };
-  // Only the causes leave out the withdrawn tasks.
-  if (outcome.deleted || !numbers.ok() || batch.withdrawn() > 0) {
+  // Only the causes leave out the withdrawn tasks, and only they exist for a private batch. R296
+  if (outcome.deleted || !numbers.ok() || batch.withdrawn() > 0 ||
+      !client::CheckReadable(cluster, batch).ok()) {
     auto causes =
         ReadCauses(cluster, batch.batch(), batch.withdrawn()).value_or(std::vector<FailureCause>());
     for (FailureCause& cause : causes) {

@@ -8,6 +8,7 @@
 #include "lib/core/limits.h"
 #include "lib/core/range_algebra.h"
 #include "lib/core/range_set.h"
+#include "lib/core/sharing.h"
 #include "lib/core/validate.h"
 
 namespace fanmill::verify {
@@ -117,6 +118,7 @@ void ManifestCheck::Append(const Row& row, ManifestBatch& batch, Findings& findi
 
 // R154, R155, R156
 void ManifestCheck::Steer(const Row& row, ManifestBatch& batch, Findings& findings) const {
+  if (IsAboutSharing(record_.steered())) return;  // It may follow the end. R297
   if (batch.closed_row != 0) {
     return findings.Add(
         Rule::kAfterClosed, File::kManifest, row,

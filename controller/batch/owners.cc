@@ -36,6 +36,23 @@ std::optional<std::string> WhyForbidden(const ControllerState& state, const Wire
                       ", because no ventilator has reported yet; try again when one runs");
 }
 
+void WithholdReportedTexts(const ControllerState& state, const Wire& wire,
+                           pb::CommandReply& reply) {
+  if (!IsPerson(wire)) return;
+  for (pb::BatchProgress& batch : *reply.mutable_batches()) {
+    if (batch.owner() == wire.bearer->name) continue;
+    const std::string stall = state.members.StallText(batch.batch());
+    if (const size_t at = batch.waiting().find(stall); !stall.empty() && at != std::string::npos)
+      batch.mutable_waiting()->replace(at, stall.size(), "a host is waiting for an object store");
+    for (std::string& text : *batch.mutable_set_aside()) {  // "HOST: CAUSE; EFFECT"
+      const size_t cause = text.find(": "), effect = text.rfind("; ");
+      const bool is_cut = text.size() > kTextBytesMax && text.ends_with("...");
+      if (cause < effect && (effect != std::string::npos || is_cut))
+        text.replace(cause, effect - cause, ": cannot run the tasks");
+    }
+  }
+}
+
 std::string SenderText(const Wire& wire) {
   const std::string sender = SenderOf(wire);
   return sender.empty() ? "a client without a name" : sender;

@@ -14,6 +14,10 @@ namespace fanmill::control {
 // may give it. Returns nothing while the ventilator is about to report the owner.
 std::optional<std::string> WhyForbidden(const ControllerState& state, const Wire& wire);
 
+// Removes the texts that workers have reported about the batches of other owners from the reply to
+// a person. Such a text may name a file or a value. R299
+void WithholdReportedTexts(const ControllerState& state, const Wire& wire, pb::CommandReply& reply);
+
 // Names the sender of a request in the log.
 std::string SenderText(const Wire& wire);
 

@@ -60,7 +60,7 @@ struct ClusterOptions {
   std::string controller = {};
   // Default: FANMILL_KEY, then the key of `fanmill up` if the controller is that cluster's.
   std::string key_file = {};
-  // Allows a connection to another machine without a key.
+  // Allows a cluster without a key that runs on another machine or belongs to another user.
   bool insecure_network = false;
   // How long a request waits for its reply. Sending tasks and reading results have no limit: they
   // continue when the ventilator or the sink has restarted.
@@ -145,6 +145,8 @@ struct Job {
   // runs in a private folder, which has `files`. Its host keeps the files that it has written.
   std::vector<std::string> checkpoint = {};
   std::chrono::milliseconds checkpoint_every{0};  // between two uploads; 0: a minute
+
+  bool share = false;  // Colleagues with tickets may read the batch's values, outputs and files.
 };
 
 // The end of one task.

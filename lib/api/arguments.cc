@@ -49,7 +49,7 @@ void SetProgram(const Job& job, pb::Spec& spec) {
   spec.mutable_argv()->Assign(argv.begin(), argv.end());
   for (const std::string& word : argv) RefuseNul(word);
   if (argv[0].empty()) ThrowInvalid("the name of the Job's program is empty");
-  spec.set_name(Printable(argv[0], kTypedBytesShown));
+  spec.set_name(Printable(ProgramNameOf(argv[0]), kTypedBytesShown));
   if (job.command.empty()) return;
   const Template command(RecipeOf(spec));
   if (!command.error().empty()) ThrowInvalid("Job::command: " + command.error());
@@ -98,6 +98,7 @@ BatchTerms TermsOf(const Job& job) {
                       {"--hold", Typed(job.hold)},
                       {"--min-workers", Typed(job.min_workers)},
                       {"--name", Typed(job.name)},
+                      {"--share", Typed(job.share)},
                       {"--cpus", Typed(job.cpus)},
                       {"--pin", Typed(job.pin)},
                       {"--memory", Typed(job.memory)},
@@ -156,7 +157,8 @@ Options OptionsOf(const ClusterOptions& given) {
     ThrowInvalid("ClusterOptions::patience must be between 1 ms and 10 years");
   }
   options.patience = given.patience;
-  OrThrow(FindCluster(options.controller, options.key_file));
+  OrThrow(FindCluster(options.controller, options.key_file,
+                      {options.insecure_network, options.patience}));
   return options;
 }
 

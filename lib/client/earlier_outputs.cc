@@ -271,7 +271,8 @@ absl::StatusOr<EarlierOutputs> ReadEarlierOutputs(Cluster& cluster, const pb::Or
     if (!UnlessDeleted(spec.status()).ok()) return spec.status();
     if (!spec.ok() || (status->progress.results_dropped() && ReturnsFiles(*spec)))
       outputs.unchecked = batch;
-    if (!spec.ok()) {
+    // This user can neither see nor fetch the files of another owner's private batch. R296
+    if (!spec.ok() || !values.access().ok()) {
       AddAwaited(status->progress.order(), status->progress.retry_of(), batches);
       continue;
     }

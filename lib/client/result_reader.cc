@@ -162,6 +162,7 @@ absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
     return true;
   }
   is_released_ = reply.error_kind() == v1::RELEASED;
+  if (reply.error_kind() == v1::NOT_SHARED) return absl::PermissionDeniedError(reply.error());
   if (!reply.error().empty()) return absl::NotFoundError(reply.error());
   uint64_t bytes = 0;
   for (v1::TerminalRow& row : *reply.mutable_rows()) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "lib/client/batch_writer.h"
 #include "lib/client/connection.h"
 #include "lib/os/process.h"
 
@@ -42,7 +43,8 @@ ValueReader::~ValueReader() = default;
 
 absl::StatusOr<v1::Spec> ValueReader::ReadSpec() {
   if (cursor_ == 0) {
-    if (absl::Status fetched = Fetch(); !fetched.ok()) return fetched;
+    const absl::Status fetched = Fetch();
+    if (!fetched.ok() && !(absl::IsPermissionDenied(fetched) && spec_.has_value())) return fetched;
   }
   if (spec_.has_value()) return *spec_;
   return absl::DataLossError(absl::StrCat(
@@ -117,11 +119,13 @@ absl::Status ValueReader::Fetch() {
   if (!answer.ok()) return answer.status();
   asked_ = 0;
   v1::ValuesReply& reply = *answer->mutable_values_reply();
-  if (!reply.error().empty()) return absl::NotFoundError(reply.error());
   if (reply.has_spec()) {
     spec_ = reply.spec();
     not_owner_ = reply.not_owner();
   }
+  if (reply.error_kind() == v1::NOT_SHARED)
+    return access_ = absl::PermissionDeniedError(reply.error());
+  if (!reply.error().empty()) return absl::NotFoundError(reply.error());
   for (v1::AppendTasks& append : *reply.mutable_tasks()) {
     read_ = append.first() + append.count();
     if (read_ > skipped_) blocks_[read_] = std::make_unique<Block>(std::move(append));
@@ -134,6 +138,14 @@ absl::Status ValueReader::Fetch() {
 ValueReader::Blocks::iterator ValueReader::Find(uint64_t task) {
   const auto block = blocks_.upper_bound(task);
   return block != blocks_.end() && block->second->tasks.first() <= task ? block : blocks_.end();
+}
+
+absl::Status CheckReadable(Cluster& cluster, const pb::BatchProgress& batch) {
+  if (!cluster.connection().HasTicket() || batch.owner() == OwnName(cluster))
+    return absl::OkStatus();
+  ValueReader reader(cluster, batch.batch());
+  reader.ReadSpec().IgnoreError();
+  return reader.access();
 }
 
 }  // namespace fanmill::client

@@ -18,17 +18,21 @@
 namespace fanmill::client {
 
 // Errors: kNotFound, the values are not stored; kDataLoss, the task's value is damaged or deleted;
-// kUnavailable, the ventilator did not deliver within the patience, and the call may be repeated.
+// kUnavailable, the ventilator did not deliver within the patience, and the call may be repeated;
+// kPermissionDenied, the batch is another owner's, and is not shared (R296).
 class ValueReader {
  public:
   // The cluster outlives the reader.
   ValueReader(Cluster& cluster, uint32_t batch);
   ~ValueReader();
 
-  // Returns the spec with which the batch was opened.
+  // Returns the spec with which the batch was opened. That of another owner's private batch has
+  // only the public settings.
   absl::StatusOr<pb::Spec> ReadSpec();
   // After ReadSpec: why this user may not retry the batch or see its variables, or "". R236
   const std::string& not_owner() const { return not_owner_; }
+  // After ReadSpec: the refusal if this user may not read the values and the outputs.
+  const absl::Status& access() const { return access_; }
   // Returns the payload with which the task was submitted. REQUIRES: the task is not forgotten.
   absl::StatusOr<std::string> Of(uint64_t task);
   // Returns true if the ventilator has stored the task, so that Of does not wait for it.
@@ -55,12 +59,18 @@ class ValueReader {
   uint32_t batch_;
   std::optional<pb::Spec> spec_;
   std::string not_owner_;
+  absl::Status access_;
   uint64_t cursor_ = 0;
   uint64_t asked_ = 0;    // the request that has no reply yet; 0: none
   uint64_t read_ = 0;     // all tasks below it were read
   uint64_t skipped_ = 0;  // all tasks below it are forgotten
   Blocks blocks_;
 };
+
+// Returns kPermissionDenied if the ventilator reports that this user may not read the batch. The
+// sink can refuse a read only after the batch's start, so a command that would wait asks here
+// first.
+absl::Status CheckReadable(Cluster& cluster, const pb::BatchProgress& batch);
 
 }  // namespace fanmill::client
 

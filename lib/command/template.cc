@@ -141,6 +141,12 @@ std::optional<size_t> ScriptAt(const std::vector<std::string>& words) {
   return std::nullopt;
 }
 
+std::string ProgramNameOf(std::string_view word) {
+  word.remove_prefix(std::min(word.find_first_not_of(" \t\n"), word.size()));
+  const std::string_view first = word.substr(0, word.find_first_of(" \t\n;&|<>()`"));
+  return first.empty() || first.find('=') != std::string_view::npos ? "sh" : std::string(first);
+}
+
 Template::Template(const Recipe& recipe, std::string subject)
     : subject_(std::move(subject)),
       shell_(recipe.shell),

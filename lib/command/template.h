@@ -28,6 +28,10 @@ struct Expanded {
 // similar programs.
 std::optional<size_t> ScriptAt(const std::vector<std::string>& words);
 
+// Returns the default name of a batch whose command begins with this word. The name is public, so a
+// script contributes only its first program. R299
+std::string ProgramNameOf(std::string_view word);
+
 class Template {
  public:
   // Errors call the command `subject`.

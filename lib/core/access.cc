@@ -48,6 +48,14 @@ std::string WhyNotOwner(const Wire& wire, uint32_t batch, std::string_view owner
                       owner.empty() ? "" : name + " or ", "the cluster's administrator");
 }
 
+std::string NotSharedText(std::string_view person, uint32_t batch, std::string_view owner) {
+  const std::string name = owner.empty() ? "an unknown owner" : Printable(owner, kNameBytesMax);
+  return absl::StrCat("batch ", batch, " belongs to ", name,
+                      " and is not shared, so the ticket of ", std::string(person),
+                      " cannot read it; ask ", owner.empty() ? "the cluster's administrator" : name,
+                      " to run: fanmill share ", batch);
+}
+
 std::string RevokedText(const Bearer& bearer) {
   return absl::StrCat("the cluster has revoked the ticket of ", bearer.name,
                       ", or does not know it; ask its administrator for a new one");

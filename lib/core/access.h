@@ -18,6 +18,8 @@ std::string SenderOf(const Wire& wire);
 bool IsPerson(const Wire& wire);
 // Returns the refusal if the ticket of another person asks to change the batch, and otherwise "".
 std::string WhyNotOwner(const Wire& wire, uint32_t batch, std::string_view owner);
+// Returns the refusal of a person that asks to read the private batch of another owner. R296
+std::string NotSharedText(std::string_view person, uint32_t batch, std::string_view owner);
 
 std::string RevokedText(const Bearer& bearer);
 // These return the server's reply, or nullopt on a channel that carries no refusals.

@@ -11,6 +11,7 @@ enum class KeyRole { kPerson, kWorker };
 struct Bearer {
   std::string name;
   KeyRole role = KeyRole::kPerson;
+  bool is_trusted = false;  // The tasks of this person are not confined. R300
 };
 
 }  // namespace fanmill

@@ -191,7 +191,8 @@ absl::Status PieceStream::Receive() {
   ASSIGN_OR_RETURN(open_.front().reply, exchange_.Receive());
   answered_.push_back(std::move(open_.front()));
   open_.pop_front();
-  return absl::OkStatus();
+  const std::string& refusal = answered_.back().reply.error();  // R296
+  return refusal.empty() ? absl::OkStatus() : absl::PermissionDeniedError(refusal);
 }
 
 }  // namespace fanmill

@@ -60,6 +60,7 @@ absl::StatusOr<std::vector<pb::Snapshot>> ListSnapshots(StoreLink& link, uint32_
     request.mutable_snapshots()->set_fetches(fetches);
     ASSIGN_OR_RETURN(const pb::StoreReply reply,
                      AskStoreOnce(link, batch, std::move(request), watch));
+    if (!reply.error().empty()) return absl::PermissionDeniedError(reply.error());  // R296
     all.insert(all.end(), reply.snapshots().begin(), reply.snapshots().end());
     if (reply.next_task() == 0) break;
     left.Remove(0, reply.next_task());

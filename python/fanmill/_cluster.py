@@ -51,10 +51,10 @@ Items = Union[Iterable[Any], Callable[[Batch], Iterable[Any]]]
 class Cluster:
     """The connection of one thread to a cluster, from fanmill.connect() or fanmill.local().
 
-    `work` is a function, the name of a handler, a Tool or a Command. `codec` is "json" (the
-    default for a function) or "bytes". The `options` are name, retries, retry_on, retry_delay,
-    ok_exit, no_rerun, halt, task_timeout, grace, min_workers, start_timeout, hold, cwd, env,
-    clean_env and python; cpus, pin, memory, need, on, not_on, priority and max_running; and after,
+    `work` is a function, the name of a handler, a Tool or a Command. `codec` is "json" (the default
+    for a function) or "bytes". The `options` are name, retries, retry_on, retry_delay, ok_exit,
+    no_rerun, halt, task_timeout, grace, min_workers, start_timeout, hold, cwd, env, clean_env,
+    share and python; cpus, pin, memory, need, on, not_on, priority and max_running; and after,
     after_any and after_each, which take a Batch or its number. `expect` has the expected seconds of
     an item, or is a function that returns them for an item. `files` maps names to bytes or paths,
     and every task reads them at $FANMILL_FILES/NAME. `allow_stale` accepts paths that an earlier

@@ -9,6 +9,7 @@ import mmap
 from typing import NamedTuple
 
 from . import fanmill_pb2 as pb
+from ._errors import Error, printable
 from ._parcel import INLINE_BYTES_MAX
 from ._pieces import NAME_BYTES, PIECE_BYTES, matches_name, split_names
 from ._store_link import AHEAD_BYTES_MAX, NAMES_MAX, StoreLink
@@ -115,6 +116,8 @@ class Downloader:
 
     def _on_pieces(self, asked: list[_Piece], reply: pb.StoreReply,
                    views: list[memoryview]) -> None:
+        if reply.error:  # R296
+            raise Error(printable(reply.error))
         if views:  # the reply may have only the first ones
             self._unasked.extendleft(reversed(asked[len(views):]))
         for at, (download, name, offset, size) in enumerate(asked[:len(views) or None]):

@@ -57,7 +57,7 @@ def add_terms(spec: pb.Spec, *, retries: int = 0, no_rerun: bool = False,
               retry_delay: float | tuple[float, float] | None = None, halt: str | None = None,
               task_timeout: float | str | None = None, grace: float = 5.0,
               expect: float | None = None, min_workers: int = 1,
-              start_timeout: float | None = None, hold: bool = False,
+              start_timeout: float | None = None, hold: bool = False, share: bool = False,
               cpus: int | None = None, pin: bool = False, memory: str | None = None,
               need: Texts | Mapping[str, float] | None = None, on: Texts | None = None,
               not_on: Texts | None = None, priority: int = 0, max_running: int | None = None,
@@ -66,6 +66,9 @@ def add_terms(spec: pb.Spec, *, retries: int = 0, no_rerun: bool = False,
               after_each: Earlier | None = None, allow_stale: bool = False) -> None:
     """Writes the terms to a spec that has its handler."""
     spec.MergeFrom(pb.Spec(retries=retries, no_rerun=no_rerun, min_workers=min_workers, hold=hold))
+    if share not in (True, False, None):
+        raise TypeError(f"share must be True or False, not {share!r}")
+    spec.is_shared = bool(share)
     _add_retries(spec, retry_on, retry_delay)
     if ok_exit is not None:
         _add_ok_exit(spec, ok_exit)

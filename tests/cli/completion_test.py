@@ -66,7 +66,8 @@ class BashTest(unittest.TestCase):
     def test_subcommands(self):
         self.assertEqual(self.complete("fanmill ru"), {"run"})
         self.assertEqual(self.complete("fanmill as-"), {"as-slurm"})
-        self.assertEqual(self.complete("fanmill s"), {"submit", "start", "shutdown", "status"})
+        self.assertEqual(self.complete("fanmill s"),
+                         {"submit", "start", "share", "shutdown", "status"})
         self.assertEqual(self.complete("fanmill p"), {"ps", "pause", "people", "pipeline", "prune"})
         self.assertEqual(self.complete("fanmill pipeline r"), {"run", "report"})
         self.assertEqual(self.complete("fanmill res"), {"restart", "restore", "results", "resume"})

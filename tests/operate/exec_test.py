@@ -110,8 +110,9 @@ class ExecTest(ClusterTest):
         self.fanmill("wait", batch)
         self.assertIn("command:   /bin/echo a {}", self.fanmill("status", batch).stdout)
         self.assertEqual(self.fanmill("results", batch).stdout, "a {}\n")
-        self.exec("sh", "-c", ": \x1b")
-        self.assertIn(" : \\x1b\n", self.fanmill("list").stdout)
+        self.exec("sh", "-c", ": an argument")
+        self.exec("--detach", "--name", "a \x1b", "true")
+        self.assertRegex(self.fanmill("list").stdout, r" echo\n.* sh\n.* a \\x1b\n")  # R299
 
     def test_the_command_outlasts_a_restart_of_the_servers(self):
         command = self.start("exec", "fanmill", "exec", "sh", "-c",

@@ -85,7 +85,7 @@ class Team(rig.Test):
             self.assertRaisesRegex(fanmill.Error, "belongs to ann", pool.attach, held.id)
         self.admin.batch(held.id).cancel()
         self.assertRaisesRegex(fanmill.Cancelled, "was cancelled by ", list, held.results())
-        large = ann.submit(bytes, [bytes(2 << 20)], codec="bytes", files={})
+        large = ann.submit(bytes, [bytes(2 << 20)], codec="bytes", files={}, share=True)
         large.report()
         self.assertEqual([len(each.value) for each in bob.batch(large.id).results()], [2 << 20])
         with self.assertRaisesRegex(fanmill.Error, "only for workers"):

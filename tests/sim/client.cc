@@ -125,7 +125,8 @@ void Client::AskIntake(Outbox& outbox) {
   if (plan_.spec_bytes > 0) spec.add_argv(std::string(plan_.spec_bytes, BatchPlan::kFiller));
   spec.set_name(plan_.name());
   if (plan_.has_files) spec.mutable_files()->set_scratch(true);
-  if (plan_.has_files && plan_.retries > 0) spec.mutable_software()->set_image("lab");  // R209
+  if (plan_.has_files && plan_.retries > 0 && !plan_.sender.starts_with("person"))  // R300
+    spec.mutable_software()->set_image("lab");                                      // R209
   spec.set_retries(plan_.retries);
   spec.set_no_rerun(plan_.no_rerun);
   spec.set_drops_values(plan_.drops_values);
@@ -144,6 +145,7 @@ void Client::AskIntake(Outbox& outbox) {
   if (plan_.parts > 0) spec.mutable_gang()->set_parts(plan_.parts);
   if (plan_.caller.has_value()) spec.set_caller(*checker_.BatchOf(*plan_.caller));
   spec.set_owner(plan_.owner);
+  spec.set_is_shared(plan_.is_shared);
   spec.set_group(plan_.group);
   spec.set_costs_only_rank(plan_.group != 0);
   spec.set_priority(plan_.priority);

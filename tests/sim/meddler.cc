@@ -1,5 +1,6 @@
 #include "tests/sim/meddler.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -7,6 +8,7 @@
 #include <variant>
 
 #include "lib/core/wire.h"
+#include "proto/details.pb.h"
 #include "tests/sim/roles.h"
 
 namespace fanmill::sim {
@@ -31,6 +33,9 @@ class Meddler final : public Node {
  private:
   void AskVentilator(uint32_t batch, const BatchPlan& plan, pb::Envelope& request);
   void AskSink(uint32_t batch, const BatchPlan& plan, pb::Envelope& request);
+  void AskForValues(uint32_t batch, const BatchPlan& plan, pb::Envelope& request);
+  void CheckRead(const pb::Envelope& reply);
+  void OnContent(uint32_t batch, const char* what);
 
   const ClusterPlan& plan_;
   Checker& checker_;
@@ -63,7 +68,7 @@ void Meddler::Tick(Instant now, Outbox& outbox) {
       request.mutable_command()->set_verb(OneIn(random_, 2) ? pb::Command::START
                                                             : pb::Command::CANCEL);
     } else if (channel == Channel::kIntake) {
-      AskVentilator(batch, plan, request);
+      OneIn(random_, 3) ? AskForValues(batch, plan, request) : AskVentilator(batch, plan, request);
     } else {
       AskSink(batch, plan, request);
     }
@@ -87,11 +92,27 @@ void Meddler::AskVentilator(uint32_t batch, const BatchPlan& plan, pb::Envelope&
     pb::SteerBatch& steer = *request.mutable_steer();
     steer.set_batch(batch);
     steer.set_action(OneIn(random_, 2) ? pb::SteerBatch::PAUSE : pb::SteerBatch::RESUME);
+    if (OneIn(random_, 3))
+      return steer.set_action(plan.is_shared ? pb::SteerBatch::UNSHARE : pb::SteerBatch::SHARE);
     if (plan.tasks == 0 || OneIn(random_, 2)) return;
     steer.set_action(OneIn(random_, 2) ? pb::SteerBatch::CANCEL_TASKS
                                        : pb::SteerBatch::WITHDRAW_TASKS);
     steer.mutable_tasks()->add_step(0);
     steer.mutable_tasks()->add_step(plan.tasks);
+  }
+}
+
+// The number of each request is its batch, because some replies name none.
+void Meddler::AskForValues(uint32_t batch, const BatchPlan& plan, pb::Envelope& request) {
+  if (OneIn(random_, 3)) {
+    request.mutable_activity_request()->set_describe(true);
+  } else if (OneIn(random_, 2)) {
+    request.mutable_values_request()->set_batch(batch);
+    request.mutable_values_request()->set_cursor(random_.Uniform(4));
+  } else {
+    request.mutable_output_request()->set_request(batch);
+    request.mutable_output_request()->set_batch(batch);
+    request.mutable_output_request()->set_task(random_.Uniform(plan.tasks + 1));
   }
 }
 
@@ -109,6 +130,10 @@ void Meddler::AskSink(uint32_t batch, const BatchPlan& plan, pb::Envelope& reque
   pb::ReadRequest& read = *request.mutable_read_request();
   read.set_batch(batch);
   read.set_request(kStrangersRequest);
+  if (OneIn(random_, 8)) {
+    read.set_batch(UINT32_MAX);
+    return read.mutable_details()->set_batch(batch);
+  }
   read.set_cursor(cursors_[batch]);
   read.set_used(read.cursor());
   read.set_release(true);
@@ -128,8 +153,36 @@ void Meddler::Handle(Instant, PeerId, const Message& message, Outbox&) {
   count("meddler_steer_refused", reply.steered().error());
   count("meddler_prune_refused", reply.prune_reply().error());
   if (reply.prune_reply().bytes() > 0) checker_.Fail("a person has pruned another's batch");
-  if (reply.has_read_reply()) cursors_[reply.read_reply().batch()] = reply.read_reply().next();
+  CheckRead(reply);
+  if (reply.has_read_reply() && reply.read_reply().details().empty())
+    cursors_[reply.read_reply().batch()] = reply.read_reply().next();
   if (reply.read_reply().has_closed()) ++counters_["meddler_read_all"];
+}
+
+void Meddler::CheckRead(const pb::Envelope& reply) {  // R296
+  const pb::ValuesReply& values = reply.values_reply();
+  const pb::ReadReply& read = reply.read_reply();
+  if (values.error_kind() == pb::NOT_SHARED) ++counters_["meddler_values_refused"];
+  if (read.error_kind() == pb::NOT_SHARED) ++counters_["meddler_read_refused"];
+  if (!values.tasks().empty() || !values.spec().argv().empty() || values.spec().has_files())
+    OnContent(values.batch(), "values");
+  if (!read.rows().empty()) OnContent(read.batch(), "results");
+  for (const pb::ActiveTask& task : reply.activity_reply().tasks()) {
+    if (!task.values().empty()) OnContent(task.batch(), "running values");
+  }
+  if (reply.output_reply().state() == pb::OutputReply::RUNNING)
+    OnContent(static_cast<uint32_t>(reply.output_reply().request()), "live output");
+  pb::BatchDetails details;
+  const auto has_line = [](const pb::FailureGroup& group) { return !group.line().empty(); };
+  if (details.ParseFromString(read.details()) && std::ranges::any_of(details.failures(), has_line))
+    OnContent(read.batch(), "error lines");
+}
+
+void Meddler::OnContent(uint32_t batch, const char* what) {
+  for (const BatchPlan& plan : plan_.batches) {
+    if (!plan.is_shared && checker_.BatchOf(plan.index) == batch)
+      checker_.Fail(std::string("a person has read the ") + what + " of another's private batch");
+  }
 }
 
 }  // namespace
@@ -139,6 +192,7 @@ void DrawTeam(ClusterPlan& plan, Random& random) {
   for (BatchPlan& batch : plan.batches) {
     const uint64_t owner = random.Uniform(3);
     batch.sender = batch.owner = owner == 0 ? "admin" : "person-" + std::to_string(owner);
+    batch.is_shared = batch.index % 2 == 1;
   }
 }
 

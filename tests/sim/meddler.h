@@ -1,6 +1,7 @@
-// A Meddler is a person with a ticket who tries to start, cancel, pause, extend, read and prune the
-// batches of the others. The checker knows nothing of these requests, so it reports any effect.
-// R230
+// A Meddler is a person with a ticket who tries to start, cancel, pause, share, extend, read and
+// prune the batches of the others. The checker knows nothing of these requests, so it reports any
+// effect. The meddler itself reports each value or output that it gets of a private batch. R230,
+// R296
 #ifndef FANMILL_TESTS_SIM_MEDDLER_H_
 #define FANMILL_TESTS_SIM_MEDDLER_H_
 

@@ -104,6 +104,7 @@ struct BatchPlan {
   v1::Halt halt;  // by a count
   std::string owner;
   std::string sender;  // of its requests; empty: an older client
+  bool is_shared = false;
   int32_t priority = 0;
   uint64_t group = 0;
   uint64_t rank_base = 0;  // In a group, the rank of a task is this plus its run time.
@@ -125,6 +126,7 @@ struct BatchPlan {
   uint64_t partner_offset = 0;               // Task number n follows the number n + partner_offset.
 
   std::string name() const { return "plan-" + std::to_string(index); }
+  bool IsConfined() const { return sender.starts_with("person") && !plain && !is_tool; }
   const char* handler() const { return plain ? "noop" : is_tool ? "model" : "exec"; }
   std::string Payload(uint64_t task) const;
   std::string Value(uint64_t task) const;
@@ -153,9 +155,10 @@ struct BatchPlan {
 
 struct WorkerPlan {
   uint32_t slots = 1;
-  uint32_t machine = 0;    // others may be on it too
-  bool only_noop = false;  // offers no exec
-  bool is_old = false;     // It names kRevisionMin, so it must run no task. R153
+  uint32_t machine = 0;     // others may be on it too
+  bool only_noop = false;   // offers no exec
+  bool is_old = false;      // It names kRevisionMin, so it must run no task. R153
+  bool can_confine = true;  // Otherwise it is alone on its machine. R301
   Duration arrives{0};
   std::optional<Duration> leaves;  // a person asks it to stop then; a new one comes later
   bool impatient = false;          // ... and asks once more soon after
@@ -209,6 +212,10 @@ struct ClusterPlan {
   uint32_t started_per_owner_max = 0;
   uint32_t page_batches_max = 0;
   uint64_t sink_batches_max = 100'000;
+  bool CanConfine(uint32_t machine) const {
+    return std::ranges::all_of(workers,
+                               [=](auto& it) { return it.machine != machine || it.can_confine; });
+  }
   void Forgetful();  // makes it so
   bool midway() const { return ending == Ending::kDrainMidway || ending == Ending::kKillMidway; }
 

@@ -148,6 +148,7 @@ TEST_P(SmallSink, PassesAllKindsOfOutputsBesideTheShareOfAnotherOwner) {  // R23
   AddBatch(6, 7 << 20).huge.Add(4);
   AddBatch(20, 1 << 10).reports_used = false;
   for (BatchPlan& batch : plan_.batches) batch.sender = batch.owner = "person-" + batch.name();
+  plan_.batches.front().is_shared = true;
   EXPECT_GT(RunSeeds(4).Of("node.R231"), 0u);
   plan_.sink_disk = 512 << 10;
   BatchPlan& failing = plan_.batches.front();

@@ -35,7 +35,9 @@ class Owners : public testing::Test {
     pb::BatchFacts facts = About(batch);
     facts.set_started(true);
     facts.set_owner(owner);
-    rig_.Say(Channel::kFacts, Facts(facts), 1);
+    pb::Envelope request = Facts(facts);
+    *request.mutable_facts_request()->mutable_shared() = shared_.Pack();
+    rig_.Say(Channel::kFacts, request, 1);
     rig_.Sync();
     return rig_.Sent().back();
   }
@@ -89,10 +91,28 @@ class Owners : public testing::Test {
     return AskStore(name, request, batch);
   }
 
-  bool HasPiece() {
+  bool HasPiece(const std::string& name = "ROOT", uint32_t batch = kBatch) {
     pb::StoreRequest request;
     request.set_get(piece_);
-    return AskStore("bob", request).pieces(0).bytes() == "bytes";
+    const pb::StoreReply reply = AskStore(name, request, batch);
+    return !reply.pieces().empty() && reply.pieces(0).bytes() == "bytes";
+  }
+
+  // Returns true if the sink asks for the piece.
+  bool HoldMisses(const std::string& name, uint32_t batch) {
+    pb::StoreRequest request;
+    request.add_holds()->set_names(piece_);
+    request.mutable_holds(0)->set_is_task_known(true);
+    return AskStore(name, request, batch).missing() == piece_;
+  }
+
+  void SendShared(uint64_t sequence) {
+    pb::Envelope request = Facts(About());
+    request.mutable_facts_request()->clear_batches();
+    request.mutable_facts_request()->set_sequence(sequence);
+    *request.mutable_facts_request()->mutable_shared() = shared_.Pack();
+    rig_.Say(Channel::kFacts, request, 1);
+    rig_.Sync();
   }
 
   bool Takes(uint32_t batch, size_t bytes) {
@@ -103,6 +123,7 @@ class Owners : public testing::Test {
   }
 
   Rig rig_;
+  RangeSet shared_;  // as the ventilator reports them
   const std::string piece_ = std::string(kPieceNameBytes, 'p');
 };
 
@@ -167,6 +188,7 @@ TEST_F(Owners, TheSinkListsTheEndedBatchesWithResults) {  // R233
 }
 
 TEST_F(Owners, OnlyTheReadOfTheOwnerOrOfAnOlderClientCounts) {  // R230
+  shared_.Add(kBatch);
   for (const char* reader : {"ann", ""}) {
     rig_.RestartWithoutRows();
     Finish(kBatch, "ann");
@@ -179,6 +201,7 @@ TEST_F(Owners, OnlyTheReadOfTheOwnerOrOfAnOlderClientCounts) {  // R230
 }
 
 TEST_F(Owners, AnotherReaderNeitherFreesNorKeepsUsedOutputs) {  // R230
+  shared_.Add(kBatch);
   Start(kBatch, "ann");
   Takes(kBatch, 50'000);
   GiveRoom(rig_, 100);
@@ -239,6 +262,83 @@ TEST_F(Owners, OnlyTheOwnerMarksFilesAsDelivered) {  // R230
   EXPECT_TRUE(IsRead());
   AskStore("ann", task);
   EXPECT_FALSE(HasPiece());
+}
+
+TEST_F(Owners, AnotherPersonReadsOnlyWhileTheNewestListSharesTheBatch) {  // R296, R297
+  Finish(kBatch, "ann");
+  EXPECT_EQ(Reply("bob").error_kind(), pb::NOT_SHARED);
+  EXPECT_THAT(Reply("bob").error(), HasSubstr("ask ann to run: fanmill share"));
+  EXPECT_EQ(Reply("ROOT").rows_size(), 2);
+  shared_.Add(kBatch);
+  SendShared(100);
+  EXPECT_EQ(Reply("bob").rows_size(), 2);
+  shared_.Clear();
+  SendShared(102);
+  shared_.Add(kBatch);
+  SendShared(101);
+  EXPECT_EQ(Reply("bob").error_kind(), pb::NOT_SHARED);
+
+  rig_.Restart();
+  Send("bob", Read(0));
+  EXPECT_TRUE(rig_.Replies().empty()) << "only the ventilator knows whether the batch is shared";
+  EXPECT_EQ(Reply("ann").rows_size(), 2);
+  SendShared(103);
+  EXPECT_EQ(Reply("bob").rows_size(), 2);
+}
+
+TEST_F(Owners, AWaitingReaderGetsNoRowAfterTheBatchIsPrivateAgain) {  // R297
+  shared_.Add(kBatch);
+  Start(kBatch, "ann");
+  Send("bob", Read(0, 1'000'000));
+  shared_.Clear();
+  SendShared(100);
+  Takes(kBatch, 10);
+  const pb::ReadReply reply = rig_.Replies().at(0);
+  EXPECT_EQ(reply.error_kind(), pb::NOT_SHARED);
+  EXPECT_EQ(reply.rows_size(), 0);
+}
+
+TEST_F(Owners, TheNameOfAPieceGivesAnotherPersonNothing) {  // R298
+  constexpr uint32_t kOfBob = kBatch + 1;
+  Start(kOfBob, "bob");
+  EXPECT_TRUE(HoldMisses("bob", kOfBob));
+  Start(kBatch, "ann");
+  Upload("lab", pb::Hold::RETURNED);
+  for (int start = 0; start < 2; ++start) {
+    EXPECT_TRUE(HasPiece("ann") && HasPiece("lab"));
+    EXPECT_FALSE(HoldMisses("ann", kOfBob + 1));
+    EXPECT_TRUE(HoldMisses("bob", kOfBob));
+    EXPECT_FALSE(HasPiece("bob") || HasPiece("bob", kOfBob) || HasPiece("bob", kOfBob + 1));
+    EXPECT_FALSE(HasPiece("lab", kOfBob)) << "nor does a task of bob get it";
+    rig_.Restart();
+    SendShared(100);
+  }
+  shared_.Add(kBatch);
+  SendShared(101);
+  EXPECT_TRUE(HasPiece("bob"));
+}
+
+TEST_F(Owners, OnlyTheRightBytesProveThatAPersonHasAPiece) {  // R298
+  LedgerOptions options;
+  options.has_own_name = [](const pb::Piece& piece) { return piece.bytes() == "bytes"; };
+  rig_ = Rig(options);
+  rig_.Join();
+  GiveRoom(rig_, kAll);
+  constexpr uint32_t kOfBob = kBatch + 1;
+  Start(kOfBob, "bob");
+  pb::StoreRequest forged;
+  forged.add_put()->set_name(piece_);
+  forged.mutable_put(0)->set_bytes("wrong");
+  for (const bool is_stored : {false, true}) {
+    if (is_stored) Upload("ann", pb::Hold::COMMON);
+    HoldMisses("bob", kOfBob);
+    AskStore("bob", forged, kOfBob);
+    EXPECT_TRUE(HoldMisses("bob", kOfBob));
+  }
+  Upload("bob", pb::Hold::COMMON, kOfBob);
+  EXPECT_FALSE(HoldMisses("bob", kOfBob));
+  rig_.Restart();
+  EXPECT_TRUE(HasPiece("bob", kOfBob) && HasPiece("lab", kOfBob));
 }
 
 TEST_F(Owners, ALargeBatchLeavesTheLastTwentiethToOthers) {  // R231

@@ -46,7 +46,8 @@ class OwnersTest(rig.TeamTest):
             self.assertNotIn("--others", self.fanmill("cancel", "1-4").stderr)
             self.assertNotIn("ben", self.fanmill("wait", 4, code=3).stderr)
             self.assertNotIn("ben", self.fanmill("list").stdout)
-            self.assertEqual(self.fanmill("results", 1).stdout, "ada\n")
+            self.assert_refused(5, "belongs to ada and is not shared", "results", 1)
+        self.assertEqual(self.fanmill("results", 1).stdout, "ada\n")
         self.assertEqual(self.status(2)["phase"], "forming")
         self.assertIn("batch 4 is cancelled by ben", (self.folder / "controller.log").read_text())
 
@@ -108,7 +109,7 @@ class OwnersTest(rig.TeamTest):
 
     def test_fetching_the_files_of_a_colleague_names_the_owner(self):
         self.join("bob")
-        self.submit("--scratch", "--return", "{}", "touch", ":::", "out")
+        self.submit("--share", "--scratch", "--return", "{}", "touch", ":::", "out")
         self.assertNotIn("belongs", self.fanmill("results", 1, "--return-to", ".").stderr)
         with self.acting_as("bob"):
             self.assertNotIn("belongs", self.fanmill("results", 1).stderr)

@@ -22,7 +22,7 @@ class SharedSinkTest(rig.TeamTest):
             return self.fanmill(*words, code=code)
 
     def test_a_ticket_prunes_only_its_batches_and_readers_learn_the_sender(self):
-        self.run_as("ann", "submit", "--wait", "echo", ":::", "one")
+        self.run_as("ann", "submit", "--wait", "--share", "echo", ":::", "one")
         (self.folder / "input").write_bytes(bytes(100_000))
         self.run_as("ann", "submit", "--hold", "--send", "input", "echo", ":::", "two")
         self.run_as("ann", "cancel", 2)
@@ -38,7 +38,7 @@ class SharedSinkTest(rig.TeamTest):
 
     def test_a_colleagues_read_does_not_expose_results_to_deletion(self):
         words = ("--shell", "head -c {} /dev/zero", ":::")
-        self.run_as("ann", "submit", *words, "13M")
+        self.run_as("ann", "submit", "--share", *words, "13M")
         self.run_as("bob", "results", 1)
         for _ in range(2):
             self.run_as("bob", "submit", "--wait", *words, "11M")

@@ -25,7 +25,7 @@ class Tickets(TeamTest):
             self.fanmill("join", "-", stdin=wrapped)
             self.assertEqual(self.fanmill("exec", "echo", "mine").stdout, "mine\n")
         self.assertEqual([path.stat().st_mode & 0o777 for path in (ticket, stored)], [0o600] * 2)
-        self.fanmill("exec", "echo", "other")
+        self.fanmill("exec", "--share", "echo", "other")
         with self.acting_as("guest"):
             self.assertEqual(self.fanmill("results", "last").stdout, "mine\n")
             self.assertEqual(self.checks()["ring"]["result"], "skipped")

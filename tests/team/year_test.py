@@ -298,7 +298,8 @@ class Year(unittest.TestCase):
 
     def start_batch(self, login, name, events):
         self.works[name] = Work(login, name, f"fanmill submit --wait -k --name {name} --cwd / "
-                                f"--max-running 2 {YEAR}/task {name} ::: year {' '.join(events)}")
+                                f"--share --max-running 2 {YEAR}/task {name} ::: year "
+                                + " ".join(events))
 
     def start_client(self, login, name, events):
         self.works[name] = Work(login, name, f"python3 {YEAR}/client.py {name} {' '.join(events)}")

@@ -92,7 +92,10 @@ TEST(BatchOwners, OfEndedBatchesOutlastARestart) {  // R236
 TEST(BatchOwners, HideTheirVariablesFromOtherPeople) {  // R236
   Rig rig;
   UsePersonTicket(rig, "alice");
-  const uint32_t batch = rig.Open(SpecWithVariable());
+  pb::Spec spec = SpecWithVariable();
+  spec.add_argv("program");
+  spec.set_is_shared(true);
+  const uint32_t batch = rig.Open(spec);
   const auto read = [&] {
     rig.Say(rig.client, pb::CLIENT, 1,
             [&](pb::Envelope& e) { e.mutable_values_request()->set_batch(batch); });
@@ -102,8 +105,52 @@ TEST(BatchOwners, HideTheirVariablesFromOtherPeople) {  // R236
   UsePersonTicket(rig, "bob");
   EXPECT_EQ(read().SerializeAsString().find("A=1"), std::string::npos);
   EXPECT_PRED1(NamesAlice, read().not_owner());
+  EXPECT_FALSE(read().spec().argv().empty());
   rig.bearer = nullptr;
   EXPECT_EQ(read().spec().env_size(), 1);
+}
+
+bool BobMayRead(Rig& rig, uint32_t batch) {
+  const auto before = rig.bearer;
+  UsePersonTicket(rig, "bob");
+  rig.Say(rig.client, pb::CLIENT, 1,
+          [&](pb::Envelope& e) { e.mutable_output_request()->set_batch(batch); });
+  rig.bearer = before;
+  return rig.Sent(pb::Envelope::kOutputReply).at(0).output_reply().state() !=
+         pb::OutputReply::NOT_SHARED;
+}
+
+TEST(BatchOwners, ShareAnEndedBatchDurably) {  // R296, R297
+  DispatcherOptions options = RigOptions();
+  options.checkpoint_bytes = 1;
+  Rig first(options);
+  UsePersonTicket(first, "alice");
+  const uint32_t batch = first.Open();
+  first.Close(batch, true, 0);
+  first.Tell();
+  first.Open();  // It keeps each later row out of the checkpoints.
+  const auto is_checkpoint = [](const Outgoing& each) {
+    return std::holds_alternative<JournalCheckpoint>(each.message);
+  };
+  const auto saved = std::ranges::find_if(first.sent, is_checkpoint);
+  ASSERT_NE(saved, first.sent.end());
+  const JournalCheckpoint checkpoint = std::get<JournalCheckpoint>(saved->message);
+  EXPECT_FALSE(BobMayRead(first, batch));
+  for (const bool shares : {true, false}) {
+    first.Say(first.client, pb::CLIENT, 1, [&](pb::Envelope& e) {
+      e.mutable_steer()->set_batch(batch);
+      e.mutable_steer()->set_action(shares ? pb::SteerBatch::SHARE : pb::SteerBatch::UNSHARE);
+    });
+    first.MakeDurable();
+    const pb::Steered reply = first.Sent(pb::Envelope::kSteered).at(0).steered();
+    EXPECT_EQ(reply.error(), "");
+    EXPECT_FALSE(reply.complete()) << "the sink has not confirmed the list";
+    EXPECT_EQ(BobMayRead(first, batch), shares);
+    for (const bool has_checkpoint : {false, true}) {
+      Rig rig(options, first.journal, false, has_checkpoint ? &checkpoint : nullptr);
+      EXPECT_EQ(BobMayRead(rig, batch), shares);
+    }
+  }
 }
 
 TEST(BatchOwners, AreLoggedOnceForEachChange) {  // R236

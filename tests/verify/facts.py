@@ -193,7 +193,8 @@ class Facts:
                 complain("seals %d tasks of %d" % (record.sealed.tasks, batch.appended))
             batch.sealed = record.sealed.tasks
         elif fact in ("steered", "halted"):
-            if batch.closed_there is not None:
+            shares = record.steered.action in (record.steered.SHARE, record.steered.UNSHARE)
+            if batch.closed_there is not None and not shares:
                 complain("steers the batch after its end")
             elif fact == "steered" and record.steered.batch != row.batch:
                 complain("steers another batch")

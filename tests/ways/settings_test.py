@@ -19,7 +19,7 @@ class Settings(WaysTest):
         self.check(
             Case("exit 1", options={"ok-exit": 1}, without=["sbatch", "executor"]),
             Case("exit 2", options={"ok-exit": "1,3-5"}, ok=False, without=["sbatch", "executor"]),
-            Case("true", options={"memory": "0.5 GB"}, without=["sbatch"]),
+            Case("true", options={"memory": "0.5 GB", "share": True}, without=["sbatch"]),
             Case("true", options=times, without=["sbatch", *PYTHON]),
             Case("true", options={"timeout": "30:00"}, ok=False, without=["sbatch", *PYTHON],
                  stderr="timeout '30:00' is not a duration .* 01:30:00"))

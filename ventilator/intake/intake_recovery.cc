@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/core/sharing.h"
 #include "ventilator/intake/intake.h"
 
 namespace fanmill::ventilator {
@@ -26,6 +27,18 @@ bool RecoverSteered(const pb::SteerBatch& steer, Batch& batch) {
   return true;
 }
 
+// Only its sharing can change after the report of a batch. R297
+void RecoverRowOfSettled(const JournalRow& row, Mill& mill) {
+  constexpr size_t kSharingRowBytesMax = 64;  // Larger rows have values, which take long to parse.
+  const std::string_view bytes = row.bytes.bytes;
+  pb::ManifestRecord record;
+  if (bytes.size() <= kSharingRowBytesMax &&
+      record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) &&
+      IsAboutSharing(record.steered())) {
+    mill.SetShared(row.batch, record.steered().action() == pb::SteerBatch::SHARE);
+  }
+}
+
 }  // namespace
 
 void Intake::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outbox) {
@@ -33,7 +46,10 @@ void Intake::OnRecovered(Instant now, const JournalRecovered& page, Outbox& outb
   for (const JournalRow& row : page.rows) {
     sequence_ = durable_ = std::max(sequence_, row.sequence);
     stored_.OnRow(row.batch, row.sequence, row.bytes.bytes.size());
-    if (stored_.IsSettled(row.batch)) continue;
+    if (stored_.IsSettled(row.batch)) {
+      RecoverRowOfSettled(row, mill_);
+      continue;
+    }
     Record record;
     if (row.is_frame ||
         !record.ParseFromArray(row.bytes.bytes.data(), static_cast<int>(row.bytes.bytes.size())) ||
@@ -103,6 +119,8 @@ void Intake::Recover(Instant now, uint64_t row, const Record& record) {
       batch->restart_rows[record.restarted().task()] = row;
       return batch->troubles.Used(record.restarted().task(), record.restarted().attempt());
     case Record::kSteered:
+      if (IsAboutSharing(record.steered()))
+        return mill_.SetShared(id, record.steered().action() == pb::SteerBatch::SHARE);
       if (!RecoverSteered(record.steered(), *batch)) break;
       return;
     case Record::kHalted:

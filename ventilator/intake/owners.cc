@@ -4,6 +4,7 @@
 #include <string>
 
 #include "lib/core/access.h"
+#include "lib/core/sharing.h"
 
 namespace fanmill::ventilator {
 namespace {
@@ -19,6 +20,10 @@ pb::Envelope RefusalOfRequest(const Mill& mill, const pb::Envelope& request, uin
     reply.mutable_steered()->set_batch(batch);
     reply.mutable_steered()->set_request(request.steer().request());
     reply.mutable_steered()->set_error(why);
+  } else if (request.has_output_request()) {
+    reply.mutable_output_reply()->set_request(request.output_request().request());
+    reply.mutable_output_reply()->set_state(pb::OutputReply::NOT_SHARED);
+    reply.mutable_output_reply()->set_error(why);
   } else if (request.has_estimates()) {
     reply.mutable_estimated()->set_request(request.estimates().request());
     reply.mutable_estimated()->set_error(why);
@@ -31,18 +36,30 @@ pb::Envelope RefusalOfRequest(const Mill& mill, const pb::Envelope& request, uin
 
 }  // namespace
 
+bool MayRead(const Mill& mill, const Wire& request, uint32_t batch, const std::string& owner) {
+  return !IsPerson(request) || request.bearer->name == owner || mill.shared.Contains(batch);
+}
+
 // Spec.group needs no check, because only the batches of one owner form a group. Spec.caller does
-// not change the caller, which may wait for a batch of any owner.
+// not change the caller, which may wait for a batch of any owner. The workers look for kept files
+// and checkpoints only under the name of the batch's own owner (R291, R294).
 std::optional<pb::Envelope> RefuseOtherOwner(const Mill& mill, const Intake& intake,
                                              const StoredValues& stored, const Wire& request) {
   if (!IsPerson(request)) return std::nullopt;
   const pb::Envelope& envelope = *request.envelope;
+  if (envelope.has_output_request()) {
+    const uint32_t batch = envelope.output_request().batch();
+    const std::optional<std::string> owner = stored.OwnerOf(batch);
+    if (!owner.has_value() || MayRead(mill, request, batch, *owner)) return std::nullopt;
+    return RefusalOfRequest(mill, envelope, batch, NotSharedText(SenderOf(request), batch, *owner));
+  }
   const pb::OpenBatch& open = envelope.open_batch();
   for (const uint32_t batch :
        {envelope.append().batch(), envelope.seal().batch(), envelope.steer().batch(),
         envelope.estimates().batch(), intake.BatchOfToken(open), open.spec().retry_of(),
         open.spec().limit_of()}) {
-    const std::optional<std::string> owner = stored.OwnerOf(batch);
+    std::optional<std::string> owner = stored.OwnerOf(batch);
+    if (!owner.has_value() && IsAboutSharing(envelope.steer()) && stored.Has(batch)) owner = "";
     if (!owner.has_value()) continue;
     const std::string why = WhyNotOwner(request, batch, *owner);
     if (!why.empty()) return RefusalOfRequest(mill, envelope, batch, why);
@@ -52,7 +69,10 @@ std::optional<pb::Envelope> RefuseOtherOwner(const Mill& mill, const Intake& int
 
 pb::OpenBatch WithTrueOwner(const Wire& request) {
   pb::OpenBatch open = request.envelope->open_batch();
-  if (IsPerson(request)) open.mutable_spec()->set_owner(SenderOf(request));
+  if (IsPerson(request)) {
+    open.mutable_spec()->set_owner(SenderOf(request));
+    open.mutable_spec()->set_is_confined(!request.bearer->is_trusted);  // R300
+  }
   return open;
 }
 

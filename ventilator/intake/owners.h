@@ -1,9 +1,10 @@
-// Decides which requests a person's ticket may make. A person changes only own batches, but may
-// read and follow all of them. The cluster's key may make every request. R236
+// Decides which requests a person's ticket may make. A person changes only own batches, and
+// reads only own and shared ones. The cluster's key may make every request. R236, R296
 #ifndef FANMILL_VENTILATOR_INTAKE_OWNERS_H_
 #define FANMILL_VENTILATOR_INTAKE_OWNERS_H_
 
 #include <optional>
+#include <string>
 
 #include "lib/core/message.h"
 #include "ventilator/intake/intake.h"
@@ -12,7 +13,11 @@
 
 namespace fanmill::ventilator {
 
-// Returns the refusal if the request would change a batch that its sender does not own.
+// Returns true if the sender may read the values and outputs of the batch.
+bool MayRead(const Mill& mill, const Wire& request, uint32_t batch, const std::string& owner);
+
+// Returns the refusal if the request would change a batch that its sender does not own, or read the
+// live output of a private one.
 std::optional<pb::Envelope> RefuseOtherOwner(const Mill& mill, const Intake& intake,
                                              const StoredValues& stored, const Wire& request);
 

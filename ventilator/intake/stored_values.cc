@@ -46,6 +46,7 @@ void StoredValues::Delete(uint32_t batch, Outbox& outbox) {
   const uint64_t bytes = settled.empty() ? 0 : settled.mapped();
   settled_ranges_.Remove(batch);
   owners_.erase(batch);
+  mill_.SetShared(batch, false);
   settled_bytes_ -= bytes;
   unsettled_.erase(batch);
   outbox.Send(PeerId{Channel::kJournal}, JournalForget{batch, {}, bytes});
@@ -109,6 +110,8 @@ void StoredValues::MakeRoom(Outbox& outbox) {
   std::ranges::stable_sort(largest_first, std::greater(), &Entry::second);
   for (const auto& [batch, bytes] : largest_first) {
     if (!is_short()) return;
+    // Without the row of its UNSHARE, a restart would share the batch again. R297
+    if (saved_as_shared_.Contains(batch) && !mill_.shared.Contains(batch)) continue;
     mill_.notices.push_back("the ventilator needs disk space; deleting the input values of batch " +
                             std::to_string(batch) + " (" + SizeText(bytes) + "), which has ended");
     Delete(batch, outbox);
@@ -127,8 +130,10 @@ uint64_t StoredValues::SaveIfDue(uint64_t durable, pb::ManifestCheckpoint& check
     pb::SettledBatch& saved = *checkpoint.add_batches();
     saved.set_batch(batch);
     saved.set_bytes(bytes);
+    saved.set_is_shared(mill_.shared.Contains(batch));
     if (const auto owner = OwnerOf(batch)) saved.set_owner(*owner);
   }
+  saved_as_shared_ = mill_.shared;
   // Rows behind the first one of a live batch stay unsaved. Their bytes are not known.
   unsaved_bytes_ = through == durable ? 0 : unsaved_bytes_ / 2;
   return saved_through_ = through;
@@ -139,7 +144,9 @@ void StoredValues::Load(uint64_t through, const pb::ManifestCheckpoint& checkpoi
   for (const pb::SettledBatch& saved : checkpoint.batches()) {
     AddSettled(saved.batch(), saved.bytes());
     if (saved.has_owner()) owners_[saved.batch()] = saved.owner();
+    mill_.SetShared(saved.batch(), saved.is_shared());
   }
+  saved_as_shared_ = mill_.shared;
 }
 
 std::optional<std::string> StoredValues::OwnerOf(uint32_t batch) const {

@@ -36,6 +36,7 @@ class StoredValues {
 
   bool Has(uint32_t batch) const { return unsettled_.contains(batch) || IsSettled(batch); }
   bool IsSettled(uint32_t batch) const { return settled_.contains(batch); }
+  bool HasSettled() const { return !settled_.empty(); }
   // Returns nullopt for an unknown batch, or if an older version has written its checkpoint. R236
   std::optional<std::string> OwnerOf(uint32_t batch) const;
 
@@ -60,6 +61,7 @@ class StoredValues {
   RangeSet settled_ranges_;                 // the same batches
   std::map<uint32_t, std::string> owners_;  // of the same batches
   uint64_t settled_bytes_ = 0;
+  RangeSet saved_as_shared_;  // by the last checkpoint
   uint64_t saved_through_ = 0;
   uint64_t unsaved_bytes_ = 0;  // of settled batches whose rows a restart may still read
   Instant check_at_{};

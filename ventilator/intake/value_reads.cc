@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/core/access.h"
+#include "ventilator/intake/owners.h"
 
 namespace fanmill::ventilator {
 namespace {
@@ -31,6 +32,56 @@ void WithholdVariables(const Wire& request, pb::ValuesReply& reply) {  // R236
   reply.mutable_spec()->clear_env();
   reply.mutable_spec()->clear_weak_env();
   reply.mutable_spec()->clear_caller_env();
+  reply.mutable_spec()->clear_secrets();
+}
+
+// Returns the settings that explain a batch's place in the queue. A new field stays private until
+// this list has it. R296
+pb::Spec PublicPartOf(const pb::Spec& spec) {
+  pb::Spec shown;
+  shown.set_handler(spec.handler());
+  shown.set_name(spec.name());
+  shown.set_owner(spec.owner());
+  shown.set_submitted_unix_us(spec.submitted_unix_us());
+  shown.set_retry_of(spec.retry_of());
+  shown.set_array(spec.array());
+  shown.set_group(spec.group());
+  shown.set_hold(spec.hold());
+  shown.set_priority(spec.priority());
+  shown.set_max_running(spec.max_running());
+  shown.set_min_workers(spec.min_workers());
+  shown.set_start_timeout_us(spec.start_timeout_us());
+  shown.set_timeout_us(spec.timeout_us());
+  shown.set_timeout_percent(spec.timeout_percent());
+  shown.set_grace_us(spec.grace_us());
+  shown.set_expected_us(spec.expected_us());
+  shown.set_costs_only_rank(spec.costs_only_rank());
+  shown.set_retries(spec.retries());
+  shown.set_retry_delay_us(spec.retry_delay_us());
+  shown.set_retry_delay_max_us(spec.retry_delay_max_us());
+  shown.set_no_rerun(spec.no_rerun());
+  shown.set_follows_no_returns(spec.follows_no_returns());
+  shown.set_is_confined(spec.is_confined());
+  if (spec.has_numbers()) *shown.mutable_numbers() = spec.numbers();
+  if (spec.has_needs()) *shown.mutable_needs() = spec.needs();
+  if (spec.has_order()) *shown.mutable_order() = spec.order();
+  if (spec.has_conditions()) *shown.mutable_conditions() = spec.conditions();
+  if (spec.has_partners()) *shown.mutable_partners() = spec.partners();
+  if (spec.has_unblocked()) *shown.mutable_unblocked() = spec.unblocked();
+  if (spec.has_retry_on()) *shown.mutable_retry_on() = spec.retry_on();
+  if (spec.has_halt()) *shown.mutable_halt() = spec.halt();
+  if (spec.has_job()) *shown.mutable_job() = spec.job();
+  if (spec.has_gang()) *shown.mutable_gang() = spec.gang();
+  return shown;
+}
+
+void WithholdValues(const Wire& request, const std::string& owner, pb::ValuesReply& reply) {
+  if (reply.has_spec()) *reply.mutable_spec() = PublicPartOf(reply.spec());
+  reply.clear_tasks();
+  reply.clear_last();
+  reply.clear_next();
+  reply.set_error_kind(pb::NOT_SHARED);
+  reply.set_error(NotSharedText(SenderOf(request), reply.batch(), owner));
 }
 
 void SetNoValues(const pb::ClusterState& state, pb::ValuesReply& reply) {
@@ -83,8 +134,13 @@ void ValueReads::Reply(const Read& read, const JournalRows& rows, Outbox& outbox
     SetNoValues(mill_.member.state(), reply);
   } else {
     for (const JournalRow& row : rows.rows) AddValues(row, envelope);
-    if (reply.has_spec()) WithholdVariables(read.wire, reply);
+    if (reply.has_spec()) {
+      reply.mutable_spec()->set_is_shared(mill_.shared.Contains(reply.batch()));  // R297
+      WithholdVariables(read.wire, reply);
+    }
     reply.set_next(rows.rows.empty() ? request.cursor() : rows.rows.back().sequence + 1);
+    const std::string owner = stored_.OwnerOf(reply.batch()).value_or(reply.spec().owner());
+    if (!MayRead(mill_, read.wire, reply.batch(), owner)) WithholdValues(read.wire, owner, reply);
   }
   outbox.Send(read.client, std::move(envelope));
 }

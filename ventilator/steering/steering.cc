@@ -6,6 +6,7 @@
 
 #include "lib/core/access.h"
 #include "lib/core/range_algebra.h"
+#include "lib/core/sharing.h"
 #include "ventilator/intake/room.h"
 #include "ventilator/steering/holders.h"
 
@@ -103,9 +104,10 @@ void Steering::OnRequest(PeerId from, const Wire& wire) {
   const bool names_tasks = withdraws || request.action() == pb::SteerBatch::CANCEL_TASKS;
   const bool is_early = !mill_.member.joined() || (names_tasks && !facts_.AllAnswered());
   if (is_early || requests_.size() == kSteersWaitingMax) return mill_.Count("steer_dropped");
-  requests_.push_back({from, request, SenderOf(wire)});
-  requests_.back().steer.set_client(wire.envelope->epoch());
   const Batch* batch = mill_.Find(request.batch());
+  const bool had_batch = batch != nullptr || stored_.Has(request.batch());
+  requests_.push_back({from, request, SenderOf(wire), had_batch});
+  requests_.back().steer.set_client(wire.envelope->epoch());
   if (withdraws && batch != nullptr) requests_.back().tasks = batch->accepted();
 }
 
@@ -127,10 +129,12 @@ bool Steering::AwaitsTasks(const Request& request) const {
 // Sends the reply and returns true, or writes the change that the request needs first.
 bool Steering::Serve(Instant now, const Request& request, bool workers_may_return, Outbox& outbox) {
   const pb::SteerBatch& steer = request.steer;
-  Batch* batch = mill_.Find(steer.batch());
+  Batch* batch = request.had_batch ? mill_.Find(steer.batch()) : nullptr;
+  const bool existed = steer.batch() != 0 && steer.batch() <= intake_.batches_through();
   pb::Steered reply;
-  if (batch == nullptr) {
-    const bool existed = steer.batch() != 0 && steer.batch() <= intake_.batches_through();
+  if (IsAboutSharing(steer) && existed) {
+    reply = JudgeSharing(request);
+  } else if (batch == nullptr) {
     reply = NotFound(existed ? BatchText(steer.batch()) + " has already ended"
                              : "there is no " + BatchText(steer.batch()) +
                                    "; to see all batches: fanmill list");
@@ -150,6 +154,9 @@ bool Steering::Serve(Instant now, const Request& request, bool workers_may_retur
     pb::ManifestRecord record;
     record.set_batch(steer.batch());
     *record.mutable_steered() = change_;
+    // A checkpoint that covers the row must have its effect. R297
+    if (IsAboutSharing(change_))
+      mill_.SetShared(change_.batch(), change_.action() == pb::SteerBatch::SHARE);
     change_row_ = intake_.WriteRow(std::move(record), outbox);
     return false;
   }
@@ -162,7 +169,7 @@ bool Steering::Serve(Instant now, const Request& request, bool workers_may_retur
   return true;
 }
 
-// This function and the next two return the reply, or set `change_`.
+// This function and the next three return the reply, or set `change_`.
 pb::Steered Steering::JudgeCancel(Instant now, const Batch& batch, const pb::SteerBatch& steer) {
   RangeSet tasks;
   if (!RangeSet::Unpack(steer.tasks(), UINT64_MAX, &tasks) || tasks.empty()) {
@@ -263,8 +270,35 @@ pb::Steered Steering::JudgePause(Instant now, const Batch& batch, const pb::Stee
   return reply;
 }
 
+pb::Steered Steering::JudgeSharing(const Request& request) {
+  const uint32_t batch = request.steer.batch();
+  const bool shares = request.steer.action() == pb::SteerBatch::SHARE;
+  const bool is_stored = request.had_batch && stored_.Has(batch);
+  if (mill_.shared.Contains(batch) == shares) {
+    pb::Steered reply;
+    reply.set_complete(facts_.SinkKnowsShared());
+    return reply;
+  }
+  if (!is_stored) {
+    return Refuse(BatchText(batch) +
+                  " cannot be shared, because its values were deleted (disk space, --keep, or "
+                  "fanmill prune); submit it again with --share");
+  }
+  change_.set_batch(batch);
+  change_.set_action(request.steer.action());
+  return {};
+}
+
 void Steering::ApplyChange(Instant now, Outbox& outbox) {
   const pb::SteerBatch change = std::exchange(change_, {});
+  if (IsAboutSharing(change)) {
+    mill_.Count("R297");
+    const std::string& sender = requests_.front().sender;
+    const bool shares = change.action() == pb::SteerBatch::SHARE;
+    return mill_.notices.push_back(BatchText(change.batch()) +
+                                   (shares ? " is shared" : " is made private") +
+                                   (sender.empty() ? "" : " by " + sender));
+  }
   Batch* batch = mill_.Find(change.batch());
   if (batch != nullptr && change.action() == pb::SteerBatch::WITHDRAW_TASKS) {
     mill_.Count("R204");

@@ -1,7 +1,7 @@
-// Steering: cancels tasks (R154), withdraws them (R204), pauses and resumes batches (R155), and
-// halts them (R156). A client's request takes effect once its row is durable. Requests are served
-// one after the other, and each is judged by the state at its turn, so a repeated one writes
-// nothing.
+// Steering: cancels tasks (R154), withdraws them (R204), pauses and resumes batches (R155), halts
+// them (R156), and shares them (R297). A client's request takes effect once its row is durable.
+// Requests are served one after the other, and each is judged by the state at its turn, so a
+// repeated one writes nothing.
 #ifndef FANMILL_VENTILATOR_STEERING_STEERING_H_
 #define FANMILL_VENTILATOR_STEERING_STEERING_H_
 
@@ -28,8 +28,14 @@ inline constexpr size_t kWithdrawalsKnownMax = 256;  // so that a repetition cha
 
 class Steering {
  public:
-  Steering(Mill& mill, Lanes& lanes, Leases& leases, Intake& intake, const Facts& facts)
-      : mill_(mill), lanes_(lanes), leases_(leases), intake_(intake), facts_(facts) {}
+  Steering(Mill& mill, Lanes& lanes, Leases& leases, Intake& intake, const Facts& facts,
+           const StoredValues& stored)
+      : mill_(mill),
+        lanes_(lanes),
+        leases_(leases),
+        intake_(intake),
+        facts_(facts),
+        stored_(stored) {}
 
   void OnRequest(PeerId from, const Wire& wire);  // It has a SteerBatch.
   // Repeats a recall that was lost, or that came before a chunk. Call it after Reports.
@@ -47,7 +53,8 @@ class Steering {
     PeerId client;
     pb::SteerBatch steer;
     std::string sender;
-    uint64_t tasks = 0;  // It waits until so many tasks of its batch can be withdrawn.
+    bool had_batch = false;  // The batch existed when its owner was checked. R236
+    uint64_t tasks = 0;      // It waits until so many tasks of its batch can be withdrawn.
   };
 
   bool AwaitsTasks(const Request& request) const;
@@ -56,6 +63,7 @@ class Steering {
   pb::Steered JudgeWithdrawal(Batch& batch, const pb::SteerBatch& steer);
   pb::Steered JudgePause(Instant now, const Batch& batch, const pb::SteerBatch& steer,
                          bool workers_may_return);
+  pb::Steered JudgeSharing(const Request& request);
   void ApplyChange(Instant now, Outbox& outbox);
   void CheckHalts(Instant now, Outbox& outbox);
   void AskHolders(Instant now, const Batch& batch, Outbox& outbox);
@@ -66,6 +74,7 @@ class Steering {
   Leases& leases_;
   Intake& intake_;
   const Facts& facts_;
+  const StoredValues& stored_;
   std::deque<Request> requests_;
   // The client, the batch and the number of the latest requests that withdraw tasks.
   std::deque<std::tuple<uint64_t, uint32_t, uint64_t>> withdrawals_;

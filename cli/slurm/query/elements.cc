@@ -56,14 +56,16 @@ void SetEnd(Element& element, pb::Status status, int code = 1, pb::Note note = p
   }
 }
 
-// The results may be deleted, which is no error.
+// The results may be deleted, or private to another owner (R296). Neither is an error.
 absl::Status ReadRuns(client::Cluster& cluster, const RangeSet& tasks, Job& job) {
   if (tasks.empty()) return absl::OkStatus();
   client::ResultReader reader(cluster, job.record.batch());
   reader.OnlyTasks(tasks);
   while (true) {
     const absl::StatusOr<std::optional<client::Result>> next = reader.Next(Duration{0});
-    if (!next.ok()) return absl::IsNotFound(next.status()) ? absl::OkStatus() : next.status();
+    if (absl::IsNotFound(next.status()) || absl::IsPermissionDenied(next.status()))
+      return absl::OkStatus();
+    if (!next.ok()) return next.status();
     const std::optional<client::Result>& result = *next;
     if (!result.has_value()) return absl::OkStatus();
     if (result->part) continue;

@@ -23,7 +23,7 @@ namespace {
 absl::StatusOr<Words> PathLines(client::Cluster& cluster, const Job& job) {
   const absl::StatusOr<pb::Spec> spec = client::ValueReader(cluster, job.record.batch()).ReadSpec();
   if (absl::IsUnavailable(spec.status())) return spec.status();
-  if (!spec.ok()) return Words();
+  if (!spec.ok() || spec->cwd().empty()) return Words();  // A private spec has no paths. R296
   std::string script = "(null)";
   for (const std::string& entry : spec->env()) {
     if (entry.starts_with("FANMILL_SLURM_SCRIPT=")) script = entry.substr(entry.find('=') + 1);

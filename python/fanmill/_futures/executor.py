@@ -32,7 +32,7 @@ T = TypeVar("T")
 _LAUNCH_OPTIONS = ("cwd", "env", "secrets", "python", "software", "container", "mount",
                    "fanmillignore", "clean_env", "checkpoint", "checkpoint_every")
 _CALL_OPTIONS = ("cpus", "pin", "memory", "gpus", "need", "on", "not_on", "threads", "retries",
-                 "task_timeout", "grace", "priority", "min_workers", "start_timeout")
+                 "task_timeout", "grace", "priority", "min_workers", "start_timeout", "share")
 # The settings of a batch that an executor lacks, each with its substitute.
 _DECLINED_OPTIONS = {
     "max_running": "use max_workers",
