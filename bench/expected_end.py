@@ -118,7 +118,7 @@ def record(bin_dir: str, tape: pathlib.Path, kind: Kind, scale: float) -> None:
 
         def start_worker(count: int, **variables: str) -> "subprocess.Popen[bytes]":
             return stack.enter_context(process(bin_dir + "/fanmill-worker", "--controller", address,
-                                               "--slots", str(count), **variables))
+                                               "--no-key", "--slots", str(count), **variables))
 
         def ready_slots() -> int:
             status = json.loads(subprocess.check_output(fanmill + ["status", "--json"]))

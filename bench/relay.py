@@ -37,7 +37,9 @@ class Servers:
             self.listen(role, "--controller", self.address, *common)
 
     def start(self, role: str, *words: str) -> int:
-        process = subprocess.Popen([f"{self.bin}/fanmill-{role}", "--log-level", "error", *words])
+        no_key = [] if self.key or os.environ.get("FANMILL_KEY") else ["--no-key"]
+        process = subprocess.Popen(
+            [f"{self.bin}/fanmill-{role}", "--log-level", "error", *no_key, *words])
         self.stack.enter_context(process)
         self.stack.callback(process.terminate)
         return process.pid

@@ -66,7 +66,7 @@ def run(args: argparse.Namespace, change: str) -> Outcome:
             is_slow = number == 1 and change != "no slow worker"
             worker = stack.enter_context(subprocess.Popen(
                 [args.bin + "/fanmill-worker", "--controller", address, "--name", f"node{number}",
-                 "--slots", "8" if change == "twice the slots" else "4"],
+                 "--no-key", "--slots", "8" if change == "twice the slots" else "4"],
                 env={**os.environ, "SLOW": "1" if is_slow else ""}, stderr=subprocess.DEVNULL))
             stack.callback(worker.terminate)
         costs = ["--expect", "{cost}"] if change == "longest tasks first" else []

@@ -2,8 +2,10 @@
 #include <unistd.h>
 
 #include "controller/controller.h"
+#include "lib/core/status_macros.h"
 #include "lib/core/wrapped_node.h"
 #include "lib/daemon/alive_file.h"
+#include "lib/daemon/controller_record.h"
 #include "lib/daemon/daemon.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
@@ -22,8 +24,10 @@ constexpr char kAbout[] =
 constexpr char kExamples[] =
     "It uses two ports: the one of --listen (21000) and the next one.\n\n"
     "  fanmill-controller                     # for this machine alone\n"
-    "  fanmill keygen cluster.key\n"
-    "  fanmill-controller --listen 10.0.0.1 --key cluster.key\n\n"
+    "  fanmill-controller --listen 10.0.0.1   # for other machines too\n\n"
+    "Without --key, it keeps its key in the file cluster.key of its state directory, and its "
+    "address beside it. Your other processes and commands find both there. Other machines need a "
+    "copy of the key.\n\n"
     "Exit codes: 0 stopped on request, 2 wrong usage, 5 Fanmill itself failed (port in use, disk "
     "full).";
 
@@ -48,13 +52,17 @@ class AliveController final : public WrappedNode {
   Instant due_;
 };
 
-absl::StatusOr<int> Serve(const DaemonFlags& flags) {
+absl::StatusOr<int> Serve(DaemonFlags flags) {
+  ControllerRecord record(flags);
+  RETURN_IF_ERROR(record.Prepare());
   absl::StatusOr<std::unique_ptr<Daemon>> daemon = Daemon::Start(flags);
   if (!daemon.ok()) return daemon.status();
+  RETURN_IF_ERROR(record.StoreKey());
   const absl::StatusOr<std::string> control = (*daemon)->Bind(Channel::kControl, 0);
   if (!control.ok()) return control.status();
   const absl::StatusOr<std::string> signal = (*daemon)->Bind(Channel::kSignal, 1);
   if (!signal.ok()) return signal.status();
+  RETURN_IF_ERROR(record.StoreAddress(*control));
 
   ControllerOptions options;
   (*daemon)->Introduce(options);
@@ -71,6 +79,7 @@ absl::StatusOr<int> Serve(const DaemonFlags& flags) {
   unlink(marker.c_str());
   absl::StatusOr<int> code = (*daemon)->Run(node);
   if (controller.HasShutDown()) (void)ReplaceFile(marker, "", false);
+  if (code.value_or(0) != kBeginAgain) record.DeleteAddress();
   return code;
 }
 
@@ -84,7 +93,8 @@ int Main(int argc, char** argv) {
   CommandSpec app(flags.common.program, kAbout);
   app.footer = kExamples;
   AddDaemonFlags(app, flags);
-  return RunDaemon(app, flags.common, argc, argv, [&flags] { return Serve(flags); });
+  return RunDaemon(
+      app, flags.common, argc, argv, [&flags] { return Serve(flags); }, flags.state);
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 #!/bin/sh
 # A cluster on this machine, up and down in one line: `fanmill up` and `fanmill down` with the options
-# of earlier versions, and without a key, as scripts expect that use the address alone.
+# of earlier versions.
 set -eu
 me=deploy/local.sh
 . "$(dirname "$0")/common.sh"
@@ -8,12 +8,12 @@ me=deploy/local.sh
 usage() {
   cat <<USAGE
 Usage: $me up [-w WORKERS] [-n SLOTS] [-l HOST:PORT] [-d DIR]
-                           [--durability full|os]
+                           [--durability full|os] [--no-key]
        $me down [-d DIR] [--now]
 
 up    starts a controller, a ventilator, a sink and workers on this machine, and
-      waits until all are ready. fanmill up does the same with a key, and also
-      restarts the processes that die.
+      waits until all are ready. fanmill up does the same, and also restarts the
+      processes that die.
       -w  number of workers (default: 1)
       -n  slots per worker (default: one per usable CPU)
       -l  address of the controller (default: 127.0.0.1:21000). Port 0 selects a
@@ -24,6 +24,8 @@ up    starts a controller, a ventilator, a sink and workers on this machine, and
       --durability full  sync every commit to the disk (default)
       --durability os    do not wait for the disk; a machine crash may lose
                          tasks and results
+      --no-key           use no key; every user of this machine can then run
+                         commands as you
 down  shuts the cluster down after the running tasks have ended; --now stops
       them at once. Lists the batches that have tasks left; they continue at the
       next up with the same folder.
@@ -61,7 +63,7 @@ while [ "$count" -gt 0 ]; do
         --durability) set -- "$@" --durability "$value" ;;
       esac
       ;;
-    --now) set -- "$@" --now ;;
+    --now | --no-key) set -- "$@" "$option" ;;
     -h | --help) usage; exit 0 ;;
     *) say "unknown option '$option'"; usage >&2; exit 2 ;;
   esac
@@ -71,7 +73,7 @@ case $verb in
   up)
     find_bin
     # shellcheck disable=SC2046  # words
-    exec "$bin/fanmill" up --no-key --state "$state" $(new_cluster_options) "$@"
+    exec "$bin/fanmill" up --state "$state" $(new_cluster_options) "$@"
     ;;
   down)
     find_bin

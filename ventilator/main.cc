@@ -72,7 +72,8 @@ int Main(int argc, char** argv) {
   AddControllerFlag(app, flags.common);
   AddDaemonFlags(app, flags);
   AddLanePortsFlag(app, lane_ports)->Default("21100-21999, or any if --listen has port 0");
-  return RunDaemon(app, flags.common, argc, argv, [&] { return Serve(flags, lane_ports); });
+  return RunDaemon(
+      app, flags.common, argc, argv, [&] { return Serve(flags, lane_ports); }, flags.state);
 }
 
 }  // namespace

@@ -21,14 +21,12 @@
 #include "lib/daemon/flags.h"
 #include "lib/daemon/host_health.h"
 #include "lib/daemon/log_file.h"
-#include "lib/daemon/own_controller.h"
 #include "lib/files/content.h"
 #include "lib/net/address.h"
 #include "lib/net/file_room.h"
 #include "lib/net/free_ports.h"
 #include "lib/net/keys.h"
 #include "lib/net/loop.h"
-#include "lib/net/own_cluster.h"
 #include "lib/net/trace.h"
 #include "lib/os/cleaner.h"
 #include "lib/os/file.h"
@@ -63,7 +61,7 @@ constexpr char kAbout[] =
     "It needs only the address of the controller, and can join and leave at any "
     "time. With a key, it opens one port, on which other workers fetch large files from its cache; "
     "it also works if they cannot reach that port. Tasks run with the rights and the environment "
-    "of this process. They also get the "
+    "of this process, except that those of tickets are confined. They also get the "
     "variables FANMILL_BATCH_ID, FANMILL_TASK_ID (from 1, as {#}), FANMILL_ATTEMPT and "
     "FANMILL_SLOT (from 1, as {%}).\n\n"
     "When the worker ends, even by SIGKILL to its process group, all processes of its tasks end "
@@ -229,8 +227,10 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   };
   Rclone rclone({.variables_file = variables_file, .on_notice = log});
   RemoteSupply with_objects(supply, root, rclone, flags.cache_bytes);
-  FileStage stage(executor, with_objects, root, HostName(), flags.slots);
   SessionOptions options = SessionOptionsOf(flags, *controller);
+  FileStage stage(
+      executor, with_objects, root, HostName(), flags.slots,
+      flags.confinement.Apply(flags.cache, flags.common.key_file, flags.remote_env, options));
   options.file_port = peers.port();
   Session session(options);
   GuardedSession guarded(session, table, options);
@@ -240,8 +240,7 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
   CpuWatch with_cpus(with_files, {flags.slots, flags.offer.pin_part(),
                                   std::bind_front(&Session::SetCpus, &session), log, "--slots"});
   HealthReporter reporter(with_cpus, host);
-  OwnController own(reporter, [&options] { return CheckControllersOwner(options.controller); });
-  WholeMessages node(flags.common.is_guess ? static_cast<Node&>(own) : reporter, session);
+  WholeMessages node(reporter, session);
   spdlog::info(
       "event=started version={} name={} slots={} handlers={} controller={} memory={} items={} "
       "serves={}",
@@ -271,7 +270,6 @@ absl::StatusOr<int> Work(const WorkerFlags& flags, SlotTable& table, int signals
 }
 
 int WorkOrComplain(const WorkerFlags& flags, SlotTable& table, int signals_fd) {
-  StartLogging(flags.common);
   absl::StatusOr<int> code = kBeginAgain;
   while (code.ok() && *code == kBeginAgain) code = Work(flags, table, signals_fd);  // R214
   return code.ok() ? *code : Complain(flags.common, code.status());
@@ -280,7 +278,6 @@ int WorkOrComplain(const WorkerFlags& flags, SlotTable& table, int signals_fd) {
 // A guardian, when the working child died and all that could be killed of it is.
 void OnDeath(const WorkerFlags& flags, SlotTable& table, const Death& death) {
   const ExitWatchdog watchdog(kGuardianDiedCode, 3 * kDeathReportPatience);
-  StartLogging(flags.common);
   const KeyPair* const key = flags.common.key.has_value() ? &*flags.common.key : nullptr;
   const absl::Status ventilator = TellVentilator(table, death.status, key);
   const absl::Status controller = TellController(table, death.status, death.left_over == 0, key);
@@ -327,7 +324,9 @@ int Main(int argc, char** argv) {
   if (status.ok()) status = flags.offer.Fill(OwnEnvironment(), flags.resources);
   if (status.ok()) status = OpenLog(flags.common.log_file);
   // Here, before there are guardians: they need the key as well.
-  if (status.ok()) status = FindCluster(flags.common);
+  StartLogging(flags.common);
+  if (status.ok()) status = FindCluster(flags.common, "", flags.departure.controller_timeout);
+  if (absl::IsCancelled(status)) return 0;
   if (!status.ok()) return Complain(flags.common, status);
   if (flags.remote_env.empty()) flags.remote_env = VariablesPathFileBeside(flags.common.key_file);
   SlotTable table(flags.slots);

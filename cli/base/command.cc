@@ -61,8 +61,8 @@ void AddClusterOptions(CommandSpec& app, ClusterOptions& cluster) {
       ->Check(NotEmpty)
       ->ValueName("FILE");
   app.AddFlag("--insecure-network", cluster.insecure_network,
-              "connect to another machine without a key; any host on that network can then run "
-              "code on the cluster");
+              "use a cluster without a key that runs on another machine or belongs to another "
+              "user; its owner and every host on the way can then read and change your tasks");
 }
 
 Option* AddTimeout(CommandSpec& command, std::string& timeout, const std::string& what) {
@@ -90,13 +90,14 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Connect(const ClusterOptions& o
   client.known = known;
   client.controller = options.controller;
   client.key_file = options.key;
-  if (absl::Status found = FindCluster(client.controller, client.key_file); !found.ok())
-    return found;
   client.insecure_network = options.insecure_network;
   client.is_temporary = !has_lasting_cluster;
   client.interrupted = [stops = on_signal == OnSignal::kStopWaiting, over = std::move(over)] {
     return (stops && SignalSeen() != 0) || (over && over());
   };
+  const ClusterSearch search{client.insecure_network, client.patience, client.interrupted};
+  if (absl::Status found = FindCluster(client.controller, client.key_file, search); !found.ok())
+    return found;
   return client::Cluster::Connect(client);
 }
 

@@ -8,7 +8,6 @@
 #include "cli/doctor/ports.h"
 #include "cli/doctor/team_checks.h"
 #include "lib/net/own_cluster.h"
-#include "lib/net/restored.h"
 
 namespace fanmill::cli {
 namespace {
@@ -22,9 +21,10 @@ constexpr char kCopyKey[] =
 
 std::optional<Address> CheckAddress(ClusterOptions& options, Findings& findings) {
   constexpr char kPassAddress[] = "pass the controller's address with --controller HOST[:PORT]";
-  if (const absl::Status found = FindCluster(options.controller, options.key); !found.ok()) {
-    const char* const advice = IsRestored(OwnState()) ? "fanmill up" : kPassAddress;
-    findings.Add("address", {"no_own_cluster", std::string(found.message()), advice});
+  const absl::Status found =
+      FindCluster(options.controller, options.key, {options.insecure_network});
+  if (!found.ok()) {
+    findings.Add("address", {"no_own_cluster", std::string(found.message()), "fanmill up"});
     return std::nullopt;
   }
   absl::StatusOr<Address> address = ParseAddress(options.controller, kControlPort);
@@ -104,7 +104,8 @@ std::optional<Entrance> CheckEntrance(ClusterOptions options, Duration patience,
     findings.Add("key",
                  {"insecure_network",
                   "the cluster has no key, and commands do not use such a cluster over a network",
-                  "restart the cluster with --key FILE, or pass --insecure-network"});
+                  "restart the cluster without --no-key. If it is your own, you can also pass "
+                  "--insecure-network"});
     return std::nullopt;
   }
   findings.Pass("key", entrance.key.has_value()

@@ -166,6 +166,7 @@ int Down(const DownOptions& options) {
       });
   if (!record.ok()) return Complain(record.status());
   if (absl::Status own = CheckNotOnlyJoined(*record, "down"); !own.ok()) return Complain(own);
+  if (absl::Status own = fleet::CheckNotStartedByHand(*record); !own.ok()) return Complain(own);
   if (IsRestored(options.state)) {  // The hosts and jobs on record are still the original's.
     Say(absl::StrCat("no cluster is running from the restored copy ", options.state));
     return kExitOk;

@@ -21,7 +21,8 @@ void AddKeygen(CommandSpec& app, CommandLine& line) {
   keygen->footer =
       "  fanmill keygen cluster.key\n"
       "  scp cluster.key node1:\n\n"
-      "Start each process of the cluster with --key cluster.key.";
+      "Start each process of the cluster with --key cluster.key. Without that option, the "
+      "controller creates a key by itself.";
   keygen->run = [file] {
     if (absl::Status made = MakeKeyFile(*file); !made.ok()) return Complain(made);
     Say(absl::StrCat("wrote ", *file,

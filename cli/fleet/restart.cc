@@ -111,7 +111,8 @@ class ClusterRestart {
   }
 
   absl::Status ConnectToController() {
-    auto cluster = Connect({plan_.listen, plan_.key_file});
+    // A dead controller is no error, also in a cluster without a key.
+    auto cluster = Connect({plan_.listen, plan_.key_file, plan_.key_file.empty()});
     if (!cluster.ok()) return cluster.status();
     cluster_ = *std::move(cluster);
     cluster_->SetPatience(kRestartReplyPatience);

@@ -93,14 +93,13 @@ int ShutDown(ClusterOptions options, bool now, const std::string& timeout_text,
              const std::function<void()>& repair) {
   const absl::StatusOr<Duration> timeout = DurationOption("--timeout", timeout_text);
   if (!timeout.ok()) return Complain(timeout.status());
-  const absl::Status found = FindCluster(options.controller, options.key);
-  if (!found.ok()) return Complain(found);
   WatchSignals();
   auto cluster = Connect(options, OnSignal::kStopWaiting, [&repair] {
     if (repair) repair();
     return false;
   });
   if (!cluster.ok()) return Complain(cluster.status());
+  options.controller = (*cluster)->connection().options().controller;
   const Instant deadline = After(Now(), *timeout);
   Receipts receipts(now ? "" : command + " --now");
   bool asked = false;

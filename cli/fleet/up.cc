@@ -310,6 +310,7 @@ int Up(const UpOptions& options) {
   }
   const absl::Status ended = fleet::AwaitShutdown(*record, HooksOfCommand(), *patience);
   if (!ended.ok()) return Complain(ended);
+  if (absl::Status own = fleet::CheckNotStartedByHand(*record); !own.ok()) return Complain(own);
   if (fleet::HasShutDown(options.state)) {
     fleet::StopSupervisor(*record);
     fleet::StopPart(record->processes(), fleet::kDoorPart);

@@ -111,11 +111,12 @@ void WriteCluster(const cli::ClusterOptions& typed, const std::string& state, ro
   const bool is_own = fleet::IsRecordedController(state, typed.controller);
   if (is_own && typed.key.empty()) return;
   cli::ClusterOptions found = typed;
-  const bool has_ticket = FindCluster(found.controller, found.key).ok() &&
-                          LoadKeyFile(found.key).value_or(KeyPair()).ticket.has_value();
+  const bool is_found = FindCluster(found.controller, found.key, {typed.insecure_network}).ok();
+  const bool has_ticket = is_found && LoadKeyFile(found.key).value_or(KeyPair()).ticket.has_value();
   if (is_own && !has_ticket) return;
   order.set_controller((has_ticket ? found : typed).controller);
-  order.set_key_file(cli::AbsolutePath((has_ticket ? found : typed).key));
+  order.set_key_file(
+      cli::AbsolutePath((has_ticket || !typed.controller.empty() ? found : typed).key));
 }
 
 int RunVerb(const CommandSpec& command, const cli::CommandLine& line, Typed& typed) {

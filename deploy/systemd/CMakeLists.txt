@@ -2,13 +2,11 @@
 foreach(role controller ventilator sink worker)
   string(TOUPPER ${role} ROLE)
   set(after "network.target fanmill-controller@%i.service")
-  set(prepare [[test -s "$$FANMILL_KEY" || { echo "$$FANMILL_KEY is missing: copy it from the controller" >&2; exit 1; }]])
   set(options "")
   set(role_settings UMask=0077 Environment=FANMILL_CONTROLLER=127.0.0.1:21000)
   if(role STREQUAL controller)
     set(after network.target)
-    set(prepare [[test -e "$$FANMILL_KEY" || { mkdir -p "$${FANMILL_KEY%%/*}" && fanmill keygen "$$FANMILL_KEY"; }]])
-    # Without it, the user's commands look for the next cluster.
+    # After a crash too, the user's commands look for the next cluster.
     list(APPEND role_settings "ExecStopPost=rm -f \${FANMILL_STATE}/address")
     set(options "--listen \${FANMILL_CONTROLLER} --address-file \${FANMILL_STATE}/address ")
   elseif(role STREQUAL worker)

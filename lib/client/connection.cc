@@ -66,8 +66,8 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const Options& give
   Options options = given;
   if (options.known == nullptr) options.known = std::make_shared<KnownBatches>();
   if (options.inside == nullptr && options.controller.empty()) {
-    const absl::Status found = FindCluster(options.controller, options.key_file);
-    if (!found.ok()) return found;
+    RETURN_IF_ERROR(FindCluster(options.controller, options.key_file,
+                                {options.insecure_network, options.patience, options.interrupted}));
   }
   std::unique_ptr<Connection> connection(new Connection(options));
   if (!options.key_file.empty()) {

@@ -77,9 +77,10 @@ std::string Connection::Silent(Channel channel, Duration waited) const {
   absl::StrAppend(&text, OtherOwner(conversation.endpoint));
   if (options_.is_temporary) return text;
   if (channel == Channel::kControl) {
-    absl::StrAppend(&text,
-                    " Start a cluster with: fanmill up; or pass the address of a running one with"
-                    " --controller HOST[:PORT] or FANMILL_CONTROLLER.");
+    absl::StrAppend(
+        &text,
+        " Start a cluster with: fanmill up; or pass the address of your running one with"
+        " --controller HOST[:PORT] or FANMILL_CONTROLLER.");
   } else {
     absl::StrAppend(&text,
                     " If a firewall or a tunnel passes only some ports, let the cluster use a "

@@ -14,7 +14,6 @@
 #include "lib/daemon/host_health.h"
 #include "lib/daemon/listening.h"
 #include "lib/daemon/log_file.h"
-#include "lib/daemon/own_controller.h"
 #include "lib/journal/disk.h"
 #include "lib/net/file_room.h"
 #include "lib/net/free_ports.h"
@@ -61,8 +60,12 @@ SocketsOptions SocketsOf(const DaemonFlags& flags) {
   return options;
 }
 
-absl::Status FindClusterKey(CommonFlags& flags, bool is_controller) {
-  absl::Status found = is_controller ? ReadKey(flags) : FindCluster(flags);
+absl::Status FindClusterKey(const CommandSpec& app, CommonFlags& flags, const std::string& state) {
+  const Option* const named = app.FindOption("--state");
+  const bool is_controller = app.FindOption("--controller") == nullptr;
+  absl::Status found = state.empty() ? absl::OkStatus() : CheckNoBackup(state);
+  if (!found.ok()) return found;
+  found = is_controller ? ReadKey(flags) : FindCluster(flags, named->is_given ? state : "");
   if (!found.ok()) {  // An unfinished restore has another cure than a finished one.
     if (absl::Status whole = CheckNoBackup(OwnState()); !whole.ok()) return whole;
   }
@@ -277,14 +280,13 @@ absl::StatusOr<int> Daemon::Run(Node& node) {
     spdlog::info(
         "event=local_only text={}",
         Quoted("only processes on this machine can connect; to accept workers and commands "
-               "from others, restart with --listen ADDRESS and --key FILE"));
+               "from others, restart with --listen ADDRESS"));
   }
   WarnWithoutKey(flags_.common, addresses_.listen);
   HostHealth host(state().path(), flags_.durability == "full");
   host.read_loss = [this] { return state_->LossText(); };
   HealthReporter reporter(node, host);
-  OwnController guarded(reporter, [this] { return CheckControllersOwner(addresses_.controller); });
-  const int code = loop_.Run(flags_.common.is_guess ? static_cast<Node&>(guarded) : reporter);
+  const int code = loop_.Run(reporter);
   const bool again = code == kBeginAgain;
   watchdog_ = std::make_unique<ExitWatchdog>(again ? kUnableExitCode : code);
   again ? spdlog::warn("event=begins_again") : spdlog::info("event=left code={}", code);
@@ -300,7 +302,7 @@ std::function<void()> HangupOf(const CommonFlags& flags) {
 }
 
 int RunDaemon(CommandSpec& app, CommonFlags& flags, int argc, char** argv,
-              const std::function<absl::StatusOr<int>()>& serve) {
+              const std::function<absl::StatusOr<int>()>& serve, const std::string& state) {
   PrepareLastWords(kUnableExitCode);
   IgnoreHangupWithoutTerminal();
   umask(077);  // a state directory that was copied or opened does not show its files to others
@@ -314,8 +316,8 @@ int RunDaemon(CommandSpec& app, CommonFlags& flags, int argc, char** argv,
     return Complain(flags, log);
   }
   StartLogging(flags);
-  const bool is_controller = app.FindOption("--controller") == nullptr;
-  const absl::Status found = flags.joins ? FindClusterKey(flags, is_controller) : absl::OkStatus();
+  const absl::Status found = flags.joins ? FindClusterKey(app, flags, state) : absl::OkStatus();
+  if (absl::IsCancelled(found)) return 0;
   if (!found.ok()) return Complain(flags, found);
   const FileDescriptor hold = HoldUsersFolderOf(flags.key_file);
   const absl::StatusOr<int> code = serve();

@@ -105,9 +105,9 @@ std::function<void()> HangupOf(const CommonFlags& flags);
 
 // The rest of a daemon's main, once `app` has all options but the common ones: command line,
 // logging, `serve`, errors, exit code. `serve` starts the daemon, binds its sockets and runs its
-// node.
+// node. `state` is the variable that a server's --state fills.
 int RunDaemon(CommandSpec& app, CommonFlags& flags, int argc, char** argv,
-              const std::function<absl::StatusOr<int>()>& serve);
+              const std::function<absl::StatusOr<int>()>& serve, const std::string& state = "");
 
 }  // namespace fanmill
 

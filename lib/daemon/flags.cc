@@ -16,16 +16,22 @@
 namespace fanmill {
 void AddCommonFlags(CommandSpec& app, CommonFlags& flags) {
   app.option_group = kClusterOptions;
-  app.AddOption("--key", flags.key_file,
-                "key file of the cluster, from fanmill keygen: encrypts all connections, and "
-                "rejects processes without the key. A worker also accepts a ticket")
-      ->Variable("FANMILL_KEY")
-      ->Check(NotEmpty)
-      ->ValueName("FILE");
-  app.AddFlag(
-      "--insecure-network", flags.insecure_network,
-      "use addresses that other machines can reach without a key; any of them can then run code "
-      "here");
+  Option* const key =
+      app.AddOption("--key", flags.key_file,
+                    "key file of the cluster: encrypts all connections, and rejects processes "
+                    "without the key. A worker also accepts a ticket")
+          ->Variable("FANMILL_KEY")
+          ->Default("cluster.key in the state directory, which the controller creates")
+          ->Check(NotEmpty)
+          ->ValueName("FILE");
+  Option* const no_key =
+      app.AddFlag("--no-key", flags.no_key,
+                  "use no key; every user of this machine can then run commands as you")
+          ->Excludes(key);
+  app.AddFlag("--insecure-network", flags.insecure_network,
+              "with --no-key: use addresses that other machines can reach; any of them can then "
+              "run code here")
+      ->Needs(no_key);
   app.option_group = kGeneralOptions;
   app.AddOption("--log", flags.log_file,
                 "append all output to FILE instead of stdout and stderr. On SIGHUP, the process "

@@ -22,16 +22,16 @@ struct CommonFlags {
   std::string program;     // "fanmill-sink"
   std::string controller;  // empty: as FindCluster says
   bool joins = true;       // false: the process needs neither the controller nor a key
-  bool is_guess = false;   // the user named no cluster: it may not be another user's
   std::string log_file;    // empty: stdout and stderr stay as they are
   std::string log_level = "info";
   std::string key_file;
   std::optional<KeyPair> key;  // from key_file, by ReadKey
+  bool no_key = false;
   bool insecure_network = false;
   bool trace_messages = false;
 };
 
-// --log, --log-level, --key, --insecure-network, --trace-messages, --version, --man-page.
+// --log, --log-level, --key, --no-key, --insecure-network, --trace-messages, --version, --man-page.
 void AddCommonFlags(CommandSpec& app, CommonFlags& flags);
 void AddControllerFlag(CommandSpec& app, CommonFlags& flags);
 // Adds --controller to the group that `app` is at. Returns the option.

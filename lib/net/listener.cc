@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
 #include <cstdint>
 #include <cstring>
@@ -61,6 +62,8 @@ bool SomebodyListens(const Address& address) {
 }
 
 std::optional<uid_t> ListenerOwner(const Address& address) {
+  if (struct stat file = {}; !address.tcp())
+    return stat(address.path.c_str(), &file) == 0 ? std::optional(file.st_uid) : std::nullopt;
   std::optional<uid_t> owner = OwnerAt(address.host, address.port);
   if (!owner.has_value() && address.host.find(':') == std::string::npos) {
     owner = OwnerAt("0.0.0.0", address.port);

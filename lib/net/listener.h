@@ -15,7 +15,7 @@ namespace fanmill {
 bool SomebodyListens(const Address& address);
 
 // Returns the user whose process listens there on this machine, or nullopt if there is none or the
-// kernel does not show it.
+// kernel does not show it. For a path, returns the owner of the file.
 std::optional<uid_t> ListenerOwner(const Address& address);
 
 }  // namespace fanmill

@@ -276,8 +276,8 @@ absl::Status Sockets::Allow(const Address& address) const {
   return absl::InvalidArgumentError(
       absl::StrCat("refusing to use ", address.Endpoint(),
                    " without a key: any program that can connect to it could run code on the whole "
-                   "cluster. Create a key with fanmill keygen FILE and pass --key FILE to every "
-                   "process, or use --insecure-network"));
+                   "cluster. Pass the cluster's key with --key FILE. If you have started the "
+                   "cluster with --no-key, each process needs --insecure-network"));
 }
 
 absl::StatusOr<Sockets::Bound> Sockets::Bind(Channel channel, const Address& address, uint64_t lane,

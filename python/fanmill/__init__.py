@@ -54,14 +54,15 @@ def connect(controller: "str | None" = None, key: "str | PathLike[str] | None" =
     """Connects to a running cluster.
 
     The address `controller` and the key file `key` default to FANMILL_CONTROLLER and FANMILL_KEY,
-    then to the cluster of `fanmill up` or `fanmill join`. The key file may be a ticket, which
+    then to your own cluster or that of `fanmill join`. The key file may be a ticket, which
     contains the address. A request fails after `patience` seconds without a reply.
     """
     _check_client("connect")
     from ._cluster import Cluster
     from ._connection import Connection
     from ._discovery import find_cluster
-    return Cluster(Connection(find_cluster(controller, key, insecure_network), patience))
+    access = find_cluster(controller, key, insecure_network, patience)
+    return Cluster(Connection(access, patience))
 
 
 def local(slots: "int | None" = None) -> "Cluster":

@@ -4,8 +4,8 @@ Its stdin is a socket to the client. The keeper sends the controller's endpoint 
 there. It stops the cluster and deletes its files when the socket closes, so even a killed client
 leaves nothing.
 
-The command lines are those of `fanmill up`, but every socket is in a private folder. `fanmill up`
-opens TCP ports, which other users could reach in a cluster without a key. A test compares the two.
+The command lines are those of `fanmill up --no-key`, but every socket is in a private folder,
+because other users could reach a TCP port. A test compares the two.
 """
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class _Parts:
         cleanup.callback(os.close, self._log)
 
     def start(self, role: str, *options: str) -> None:
-        part = subprocess.Popen([f"{self._programs}/fanmill-{role}", *options],
+        part = subprocess.Popen([f"{self._programs}/fanmill-{role}", "--no-key", *options],
                                 stdin=subprocess.DEVNULL, stderr=self._log)
         self._cleanup.enter_context(part)
         self._cleanup.callback(part.terminate if role == "worker" else part.kill)

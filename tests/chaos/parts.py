@@ -190,7 +190,10 @@ class Cluster:
              "--listen", f"{self.host}:{CONTROL}", "--state", f"{folder}/state"],
             check=True, stdout=subprocess.PIPE).stdout
         argv = {part["name"]: part["argv"] for part in json.loads(planned)}
+        no_key = [] if os.environ.get("FANMILL_KEY") else ["--no-key"]
         for words in argv.values():
+            words.remove("--no-key")
+            words += no_key
             if "--controller" in words:
                 words[words.index("--controller") + 1] = self.address
             if proxied and "--listen" in words:
@@ -200,7 +203,7 @@ class Cluster:
         self.relay = f"{self.host}:{RELAY}" if relayed else None
         if relayed:
             argv["relay"] = [f"{bin_dir}/fanmill-relay", "--controller", self.address,
-                             "--listen", self.relay]
+                             "--listen", self.relay, *no_key]
         for role, words in argv.items():
             self._add(role, words)
         for _ in range(workers):

@@ -215,7 +215,7 @@ TEST(Connection, GoesBeyondThisMachineOnlyWithAKeyOrWhenToldTo) {
   const absl::Status refused = start();
   EXPECT_EQ(refused.code(), absl::StatusCode::kInvalidArgument);
   EXPECT_THAT(std::string(refused.message()), AllOf(HasSubstr(RefusalOf(options.controller)),
-                                                    HasSubstr("or use --insecure-network")));
+                                                    HasSubstr("needs --insecure-network")));
   options.insecure_network = true;
   EXPECT_EQ(start().code(), absl::StatusCode::kUnavailable);
   options.insecure_network = false;

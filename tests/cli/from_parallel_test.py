@@ -97,7 +97,7 @@ class Bench:
 
     def __init__(self, script):
         self.folder = tempfile.mkdtemp()
-        self.state = os.path.join(self.folder, "state", "cluster")
+        self.state = os.path.join(self.folder, "state", "fanmill")
         self.local = os.path.join(self.folder, "deploy", "local.sh")
         self.tried = 0
         self.environment = {name: value for name, value in os.environ.items()

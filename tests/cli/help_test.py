@@ -43,7 +43,8 @@ ALSO_NEEDED = {"--retry-on": ["--retries", "1"], "--retry-delay": ["--retries", 
                "--return-exclude": ["--return", "."]}
 # These must join the list of the option that they need.
 NEEDS = {("fanmill", "--mount"): (["--container"], "IMAGE"),
-         ("fanmill-relay", "--state"): (["--door"], "PORT")}
+         ("fanmill-relay", "--state"): (["--door"], "PORT"),
+         **{(daemon, "--insecure-network"): (["--no-key"], None) for daemon in DAEMONS}}
 # The test of run and submit passes the first two itself, and the third needs an earlier run.
 NOT_IN_DRY_RUN = {"--wait", "--dry-run", "--expect-from"}
 # These take no COMMAND with a placeholder. block_source_test.cc has them.

@@ -23,9 +23,8 @@ TEST(NoController, IsSaidWithTheAddressAndHowToStartOne) {
   const Finished alone = cluster.Fanmill({"submit", "--", "echo"}, "x\n");
   EXPECT_EQ(alone.exit_code, 5);
   EXPECT_THAT(alone.out, IsEmpty());
-  EXPECT_THAT(alone.err,
-              AllOf(HasSubstr("no controller answered at tcp://" + cluster.address()),
-                    HasSubstr("within 5s (asked every 500ms). Start a cluster with: fanmill up")));
+  EXPECT_THAT(alone.err, AllOf(HasSubstr("no controller answered at tcp://" + cluster.address()),
+                               HasSubstr("within 5s. Start a cluster with: fanmill up")));
 }
 
 TEST(NoVentilator, IsSaidWithHowToStartOne) {

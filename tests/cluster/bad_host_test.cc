@@ -43,7 +43,7 @@ class BadHost : public ::testing::Test {
         {"/usr/bin/unshare", unshare, "/bin/sh", "-c",
          "hostname bad; mount -t tmpfs -o size=256k none \"$1\"; shift; exec \"$@\"", "sh", tools_,
          Executable("fanmill-worker"), "--controller", cluster_.address(), "--slots", "2",
-         "--spill-dir", tools_},
+         "--spill-dir", tools_, "--no-key"},
         cluster_.folder() + "/bad.log");
     EXPECT_TRUE(worker.ok()) << worker.status();
     if (worker.ok()) worker_.emplace(*std::move(worker));

@@ -84,7 +84,8 @@ class RawController {
 TEST_F(BadStart, APortInUseIsNamedByEachDaemon) {
   cluster_.StartController();
   for (const char* daemon : kDaemons) {
-    const Finished refused = Run({daemon, "--listen", cluster_.address(), "--state", state()});
+    const Finished refused =
+        Run({daemon, "--no-key", "--listen", cluster_.address(), "--state", state()});
     EXPECT_EQ(refused.exit_code, 5) << daemon;
     EXPECT_THAT(refused.err, AllOf(HasSubstr("could not listen on tcp://" + cluster_.address() +
                                              ": address already in use"),
@@ -98,8 +99,8 @@ TEST_F(BadStart, AStateDirectoryThatIsHeldIsNamedWithItsHolder) {
   const pid_t holders[] = {cluster_.controller().pid(), cluster_.ventilator().pid(),
                            cluster_.sink().pid()};
   for (size_t i = 0; i < std::size(kDaemons); ++i) {
-    const Finished refused =
-        Run({kDaemons[i], "--listen", "127.0.0.1:0", "--state", cluster_.folder() + "/state"});
+    const Finished refused = Run({kDaemons[i], "--no-key", "--listen", "127.0.0.1:0", "--state",
+                                  cluster_.folder() + "/state"});
     EXPECT_EQ(refused.exit_code, 5) << kDaemons[i];
     EXPECT_THAT(refused.err,
                 HasSubstr(absl::StrCat("process ", holders[i],
@@ -115,14 +116,15 @@ TEST_F(BadStart, AStateThatIsAFileOrMayNotBeWrittenIsNamed) {
   std::filesystem::create_directory(closed);
   ASSERT_EQ(chmod(closed.c_str(), 0500), 0);
   for (const char* daemon : kDaemons) {
-    const Finished file =
-        Run({daemon, "--listen", "127.0.0.1:0", "--state", cluster_.folder() + "/file"});
+    const Finished file = Run(
+        {daemon, "--no-key", "--listen", "127.0.0.1:0", "--state", cluster_.folder() + "/file"});
     EXPECT_EQ(file.exit_code, 5) << daemon;
     EXPECT_THAT(
         file.err,
         AllOf(HasSubstr("could not use the state directory " + cluster_.folder() + "/file/"),
               HasSubstr("not a directory; choose another directory with --state DIR")));
-    Words argv = {Executable(daemon), "--listen", "127.0.0.1:0", "--state", closed + "/in"};
+    Words argv = {Executable(daemon), "--no-key", "--listen",
+                  "127.0.0.1:0",      "--state",  closed + "/in"};
     // Root writes everywhere, but for a root without its powers.
     if (geteuid() == 0) {
       argv.insert(argv.begin(), {"/usr/bin/setpriv", "--bounding-set=-all", "--inh-caps=-all"});
@@ -136,17 +138,17 @@ TEST_F(BadStart, AStateThatIsAFileOrMayNotBeWrittenIsNamed) {
 
 TEST_F(BadStart, WhoFindsNoControllerSaysSoAndGoesOnAsking) {
   const std::string said = "event=no_answer controller=tcp://" + cluster_.address();
-  ExpectSays({"fanmill-worker", "--controller", cluster_.address()}, said);
+  ExpectSays({"fanmill-worker", "--no-key", "--controller", cluster_.address()}, said);
   for (const char* daemon : {"fanmill-ventilator", "fanmill-sink"}) {
-    ExpectSays(
-        {daemon, "--controller", cluster_.address(), "--listen", "127.0.0.1:0", "--state", state()},
-        said);
+    ExpectSays({daemon, "--no-key", "--controller", cluster_.address(), "--listen", "127.0.0.1:0",
+                "--state", state()},
+               said);
   }
 }
 
 TEST_F(BadStart, ADaemonThatOnlyThisMachineCanReachSaysSo) {
   for (const char* daemon : kDaemons) {
-    Words argv = {daemon, "--listen", "127.0.0.1:0", "--state", state()};
+    Words argv = {daemon, "--no-key", "--listen", "127.0.0.1:0", "--state", state()};
     if (daemon != kDaemons[0]) argv.insert(argv.end(), {"--controller", cluster_.address()});
     ExpectSays(argv, "only processes on this machine can connect");
   }
@@ -196,9 +198,9 @@ TEST_F(BadKey, ADaemonWithAnotherKeyOrNoneSaysWhatItMayBe) {
   const std::string other = NewKey("other-key");
   const std::string said = "if the cluster has a key, that this process uses the same one (--key)";
   ExpectSays({"fanmill-worker", "--controller", keyed_.address(), "--key", other}, said);
-  ExpectSays({"fanmill-worker", "--controller", keyed_.address()}, said);
-  ExpectSays({"fanmill-sink", "--controller", keyed_.address(), "--listen", "127.0.0.1:0",
-              "--state", state()},
+  ExpectSays({"fanmill-worker", "--no-key", "--controller", keyed_.address()}, said);
+  ExpectSays({"fanmill-sink", "--no-key", "--controller", keyed_.address(), "--listen",
+              "127.0.0.1:0", "--state", state()},
              said);
   ExpectWork();
 }
@@ -245,7 +247,8 @@ TEST_F(BadStart, AWorkerThatIsRefusedSaysWhyAndEnds) {
   pb::Envelope refused = NewEnvelope({pb::CONTROLLER, 1, 5});
   refused.set_protocol(99);
   refused.mutable_refused()->set_reason("this controller wants none like you: go home");
-  RunningCommand worker = Begin({"fanmill-worker", "--controller", controller.address()});
+  RunningCommand worker =
+      Begin({"fanmill-worker", "--no-key", "--controller", controller.address()});
   for (int i = 0; i < 2; ++i) controller.Answer(refused);  // one may have been meant for another
   const Finished ended = worker.Wait();
   EXPECT_EQ(ended.exit_code, 5);

@@ -41,7 +41,7 @@ TEST(BareHost, RunsTasksWithThePackedWorker) {
   RunningCommand worker = in_root(
       "busybox --install -s /bin && mkdir '/a host' && cd '/a host' && tar x </archive && cd / && "
       "exec '/a host/start' \"$@\"",
-      {"--controller", cluster.address(), "--slots", "2", "--spill-dir", "/tmp"});
+      {"--controller", cluster.address(), "--slots", "2", "--spill-dir", "/tmp", "--no-key"});
   ASSERT_TRUE(cluster.AwaitReadyWorkers(1)) << worker.Err();
   const Finished batch = cluster.Fanmill(
       {"submit", "--wait", "-k", "--cwd", "/", "--", "sh", "-c",

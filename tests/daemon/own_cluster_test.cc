@@ -18,10 +18,8 @@
 #include <string>
 
 #include "lib/daemon/cluster_key.h"
-#include "lib/daemon/own_controller.h"
 #include "lib/net/sockets.h"
 #include "lib/os/user.h"
-#include "tests/net/script_node.h"
 #include "tests/os/own_loopback.h"
 #include "tests/os/temp_dir.h"
 
@@ -62,7 +60,7 @@ TEST_F(OwnCluster, IsFoundWithItsKey) {
   Record("127.0.0.1:2", true);
   EXPECT_EQ(Find("", ""), (Found{"127.0.0.1:2", key_file(), ""}));
   EXPECT_EQ(Find("localhost:2", ""), (Found{"localhost:2", key_file(), ""})) << "the same one";
-  EXPECT_EQ(Find("127.0.0.1:3", ""), (Found{"127.0.0.1:3", "", ""})) << "another one";
+  EXPECT_EQ(Find("127.0.0.1:3", ""), (Found{"127.0.0.1:3", key_file(), ""})) << "it may be a relay";
   EXPECT_EQ(Find("", "/k"), (Found{"127.0.0.1:2", "/k", ""}));
   EXPECT_EQ(Find("127.0.0.1:2", "/k"), (Found{"127.0.0.1:2", "/k", ""}));
 }
@@ -105,7 +103,7 @@ TEST_F(OwnCluster, NeedsNoHomeInTheEnvironment) {
   if (!home.empty()) setenv("HOME", home.c_str(), 1);
 }
 
-TEST_F(OwnCluster, IsNoneOfAnotherUserUnlessTheUserNamesIt) {
+TEST_F(OwnCluster, IsNoneOfAnotherUserUnlessTheUserAllowsIt) {  // R306
   if (geteuid() != 0) GTEST_SKIP() << "only root can become another user";
   Address address{OwnLoopback(), 0, ""};
   int told[2];
@@ -123,41 +121,23 @@ TEST_F(OwnCluster, IsNoneOfAnotherUserUnlessTheUserNamesIt) {
   close(told[0]);
   const std::string text = address.ForPeople();
   Record(text, false);
-  EXPECT_EQ(Find("", "").error, "you have no cluster here, and the one at " + text +
-                                    " belongs to user 12345. To start your own: fanmill up. To use "
-                                    "that one: --controller " +
-                                    text);
-  EXPECT_EQ(Find(text, ""), (Found{text, "", ""}));
+  const std::string refusal = "you have no cluster here, and the one at " + text +
+                              " belongs to user 12345. To start your own: fanmill up";
+  EXPECT_EQ(Find("", "").error, refusal);
+  EXPECT_EQ(Find(text, "").error, refusal);
+  std::string controller = text, key;
+  EXPECT_TRUE(FindCluster(controller, key, {.insecure_network = true}).ok());
   kill(stranger, SIGKILL);
   waitpid(stranger, nullptr, 0);
   EXPECT_EQ(Find("", ""), (Found{text, "", ""})) << "nobody is there";
 }
 
-// A worker may wait at the usual address before another user starts a controller there.
-TEST_F(OwnCluster, IsJoinedOnlyWhileItsControllerIsTheUsersOwn) {
-  ScriptNode node;
-  absl::Status own = absl::FailedPreconditionError("it belongs to alice");
-  OwnController guarded(node, [&own] { return own; });
-  pb::Envelope welcome = NewEnvelope({pb::CONTROLLER, 1, 7});
-  welcome.mutable_welcome()->set_cluster(7);
-  Outbox outbox;
-  const auto receive = [&](const pb::Envelope& envelope) {
-    const Message message = Wire{std::make_shared<const pb::Envelope>(envelope), {}};
-    guarded.Handle(Instant(), {Channel::kControl}, message, outbox);
-    return node.heard.size();
-  };
-  EXPECT_EQ(receive(welcome), 0u);
-  EXPECT_EQ(receive(CommandOf(1)), 1u) << "all else comes through";
-  own = absl::OkStatus();
-  EXPECT_EQ(receive(welcome), 2u);
-}
-
 TEST_F(OwnCluster, KeepsItsKeyInAProcessThatBeginsAgain) {
   Record("127.0.0.1:2", true);
   CommonFlags flags;
+  flags.key_file = key_file();
   ASSERT_TRUE(FindCluster(flags).ok());
   ASSERT_TRUE(flags.key.has_value());
-  EXPECT_FALSE(flags.is_guess);
   KeepKey(flags);
   std::filesystem::remove(key_file());
   const char* const pipe = std::getenv("FANMILL_KEPT_KEY");

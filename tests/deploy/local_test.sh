@@ -59,8 +59,8 @@ sleep 1000 &
 stranger=$!
 
 check "a cluster comes up" code_of 0 "${up[@]}"
-check "it works" test "$("$bin/fanmill" submit --wait --array 1-3 \
-  --controller "$(cat "$state/address")" -- echo | sort | tr '\n' ' ')" = "1 2 3 "
+check "it has a key" test -s "$state/cluster.key"
+check "it works" test "$(FANMILL_STATE=$state "$bin/fanmill" submit --wait --array 1-3 -- echo | sort | tr '\n' ' ')" = "1 2 3 "
 cp "$state/pids" "$work/pids"
 check "typed again, it is fine" code_of 0 "${up[@]}"
 check "and starts nothing twice" cmp "$state/pids" "$work/pids"
@@ -68,10 +68,10 @@ awk '$3 == "sink" || $3 == "worker-2" {print $1}' "$state/pids" | xargs kill -9
 check "typed again, it starts what is missing" code_of 0 "${up[@]}"
 check "which is what was missing" test "$(awk '{print $3}' "$state/pids" | sort | tr '\n' ' ')" = \
   "controller sink ventilator worker-1 worker-2 "
-check "typed without their number, it counts the workers" code_of 0 "$bin/fanmill" up --no-key --state "$state"
+check "typed without their number, it counts the workers" code_of 0 "$bin/fanmill" up --state "$state"
 check "which are still two" grep -q 'with 2 workers here' "$work/said"
 echo "$stranger 1 worker-9" >>"$state/pids"
-"$bin/fanmill" submit --hold --array 1-3 --controller "$(cat "$state/address")" -- echo {} >"$work/batch"
+FANMILL_STATE=$state "$bin/fanmill" submit --hold --array 1-3 -- echo {} >"$work/batch"
 check "it goes down" code_of 0 "${down[@]}"
 check "and names the batch that has tasks left" grep -qF "batch 2 has 3 tasks left" "$work/said"
 check "nothing of it is left" none_left
@@ -81,12 +81,12 @@ check "down can be repeated" code_of 0 "$bin/fanmill" down --state "$state"
 echo "$stranger 1 controller" >"$state/pids"
 check "a stranger with a pid on record hinders nobody" code_of 0 "${up[@]}"
 check "and the batch continues" grep -qF "batch 2 continues (tasks left: 3)" "$work/said"
-"$bin/fanmill" cancel 2 --controller "$(cat "$state/address")"
+FANMILL_STATE=$state "$bin/fanmill" cancel 2
 check "that one goes down too" code_of 0 "${down[@]}"
 
 # A shutdown that waits for a task, and then everything is killed.
 code_of 0 "${up[@]}"
-"$bin/fanmill" submit --controller "$(cat "$state/address")" -- sleep 1000 ::: 1 >"$work/batch"
+FANMILL_STATE=$state "$bin/fanmill" submit -- sleep 1000 ::: 1 >"$work/batch"
 "${down[@]}" 2>"$work/said" &
 ending=$!
 until grep -q 'waiting for 1 running task' "$work/said"; do sleep 0.01; done
@@ -95,8 +95,7 @@ kill "$ending" # it would restart the servers
 wait "$ending" || :
 awk '{print $1}' "$state/pids" | xargs kill -9 2>/dev/null || : # an idle worker may have ended
 check "a shutdown that was cut short is ended by the next start" code_of 0 "${up[@]}"
-check "which is a cluster" code_of 0 "$bin/fanmill" submit --wait \
-  --controller "$(cat "$state/address")" -- true ::: 1
+check "which is a cluster" code_of 0 env FANMILL_STATE="$state" "$bin/fanmill" submit --wait -- true ::: 1
 check "that goes down" code_of 0 "${down[@]}" --now
 
 # This machine is restarted.
@@ -126,7 +125,7 @@ check "nor has one that is killed" test ! -e "$state/log/worker-200.log"
 until none_left; do bearers | xargs -r kill -9 2>/dev/null || :; done
 
 # A start is stopped while its first worker runs a task of a batch that continues. The second worker never joins.
-held_up=("$local_sh" up -n 1 -l 127.0.0.1:0 -d "$work/held")
+held_up=("$local_sh" up --no-key -n 1 -l 127.0.0.1:0 -d "$work/held")
 code_of 0 "$work/tree/build/bin/fanmill" up --no-key --workers 0 --listen 127.0.0.1:0 --state "$work/held"
 "$bin/fanmill" submit --start-timeout 1ms --controller "$(cat "$work/held/address")" \
   --shell "test -e {} || { echo \$\$ >{}; exec sleep 1000; }" ::: "$work/task" >"$work/batch"
@@ -153,7 +152,7 @@ mkdir "$work/elsewhere"
 cp -r "$root/deploy" "$work/elsewhere/deploy"
 own=127.$((64 + ($$ >> 16 & 63))).$(($$ >> 8 & 255)).$(($$ & 255)) # no other process uses this address
 check "a cluster comes up from the PATH" code_of 0 env PATH="$bin:$PATH" \
-  "$work/elsewhere/deploy/local.sh" up -n 1 -l "$own:21200" -d "$work/own"
+  "$work/elsewhere/deploy/local.sh" up --no-key -n 1 -l "$own:21200" -d "$work/own"
 check "and takes none of the usual ports" test "$(grep -l ':2100[0-9]' "$work/own/log/"*.log | wc -l)" = 0
 own_up=("$bin/fanmill" up --no-key --state "$work/own")
 check "a running cluster does not move" code_of 2 "${own_up[@]}" --port 21300

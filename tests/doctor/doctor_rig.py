@@ -28,7 +28,7 @@ class DoctorTest(RelayTest):
             *before,
             program or f"fanmill-{role}",
             *itertools.chain(*options.items()),
-            *self.key,
+            *self.part_key,
         )
 
     def start_cluster(self, but=(), ready=3):

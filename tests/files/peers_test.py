@@ -343,8 +343,8 @@ class PortTest(PeersTest):
         with contextlib.suppress(FileNotFoundError):  # The servers may not have created it yet.
             shutil.rmtree(self.folder / "state")
         for role in SERVERS:
-            self.start_server(role)
-        self.start_peers("a", "b")
+            self.start_server(role, "--no-key")
+        self.start_peers("a", "b", options=["--no-key"])
         for name in "ab":
             self.assert_source(name, "sink")
             self.assertEqual((self.endpoint(name), self.ports(name)), ("no", []))

@@ -68,6 +68,7 @@ TEST(Parts, KeepTheirCpusWhenAnotherWorkerHasLeft) {  // R243
 TEST(Parts, HaveNoKeyNoLogAndNoSlotsUnlessThePlanNamesThem) {
   const Part worker = WorkerOf(PlanAt("127.0.0.1:21000"), "127.0.0.1:21000", 1);
   EXPECT_THAT(worker.argv, Not(Contains("--key")));
+  EXPECT_THAT(worker.argv, Contains("--no-key"));
   EXPECT_THAT(worker.argv, Not(Contains("--log")));
   EXPECT_THAT(worker.argv, Not(Contains("--slots")));
 }

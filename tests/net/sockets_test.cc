@@ -166,8 +166,8 @@ TEST(Sockets, StayOnThisMachineWithoutAKey) {
   elsewhere.host = "0.0.0.0";
   const std::string refused =
       "refusing to use tcp://0.0.0.0:0 without a key: any program that can connect to it could run "
-      "code on the whole cluster. Create a key with fanmill keygen FILE and pass --key FILE to "
-      "every process, or use --insecure-network";
+      "code on the whole cluster. Pass the cluster's key with --key FILE. If you have started the "
+      "cluster with --no-key, each process needs --insecure-network";
   EXPECT_EQ(TextOf(sockets->Bind(Channel::kControl, elsewhere).status()), refused);
   EXPECT_EQ(TextOf(sockets->Connect(Channel::kControl, elsewhere).status()), refused);
   EXPECT_TRUE(sockets->Bind(Channel::kControl, AnyPort()).ok());

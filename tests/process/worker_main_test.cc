@@ -99,7 +99,9 @@ TEST(WorkerMain, WrongUsageIsTwo) {
       {"--no-such-flag"},
       {"stray"},
       {"--controller", "host:notaport"},
-      {"--controller", port.NetworkAddress()},  // beyond this machine, without a key
+      {"--no-key", "--controller", port.NetworkAddress()},  // beyond this machine
+      {"--no-key", "--key", "/k"},
+      {"--insecure-network"},
   };
   for (const auto& arguments : wrong) {
     Worker worker(arguments);
@@ -115,12 +117,12 @@ TEST(WorkerMain, ASizeMayHaveAUnitAndIsRefusedInPlainWords) {
             "fanmill-worker: --spool-bytes: 'much' is not a size: write a number of bytes, or one "
             "with K, M, G or T, such as 64M, from 1 to 1T; see fanmill-worker --help\n");
   // The size is fine, and the next thing is not.
-  Worker fine({"--spool-bytes", "64m", "--spill-dir", "/no/such/place"});
+  Worker fine({"--no-key", "--spool-bytes", "64m", "--spill-dir", "/no/such/place"});
   EXPECT_EQ(fine.ExitCode(), 5);
 }
 
 TEST(WorkerMain, WhatItCannotWorkWithIsFive) {
-  Worker spill({"--spill-dir", "/no/such/place"});
+  Worker spill({"--no-key", "--spill-dir", "/no/such/place"});
   EXPECT_EQ(spill.ExitCode(), 5);
   EXPECT_NE(spill.Output().find("cannot write large outputs to /no/such/place"), std::string::npos);
   EXPECT_NE(spill.Output().find("--spill-dir"), std::string::npos);
@@ -129,7 +131,7 @@ TEST(WorkerMain, WhatItCannotWorkWithIsFive) {
   EXPECT_NE(key.Output().find("/no/such/key"), std::string::npos);
 }
 
-const std::vector<std::string> kAlone = {"--controller", "ipc:///no/such/controller"};
+const std::vector<std::string> kAlone = {"--no-key", "--controller", "ipc:///no/such/controller"};
 
 TEST(WorkerMain, ItWaitsForItsControllerAndLeavesWhenAsked) {
   Worker worker(kAlone);

@@ -78,7 +78,7 @@ class Connect(rig.Test):
             fanmill.connect()
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can become another user")
-    def test_refuses_an_unnamed_controller_of_another_user(self):
+    def test_refuses_a_controller_of_another_user(self):
         os.seteuid(65534)
         try:
             listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
@@ -86,7 +86,9 @@ class Connect(rig.Test):
             os.seteuid(0)
         self.record(f"127.0.0.1:{listener.getsockname()[1]}")
         with self.assertRaisesRegex(fanmill.Error, "you have no cluster here"):
-            fanmill.connect()
+            fanmill.connect(patience=0.1)
+        with self.assertRaisesRegex(fanmill.Error, "you have no cluster here"):  # R306
+            fanmill.connect(f"localhost:{listener.getsockname()[1]}", patience=0.1)
 
     def test_allows_only_local_endpoints_without_a_key(self):
         for endpoint in ("ipc:///a", "tcp://127.0.0.1:1", "tcp://[::1]:1"):

@@ -17,8 +17,11 @@ def command_line_of(pid):
 
 
 def options_by_program(command_lines):
-    return {os.path.basename(program): dict(zip(words[::2], words[1::2], strict=True))
-            for program, *words in command_lines}
+    found = {}
+    for program, *words in command_lines:
+        words.remove("--no-key")  # the only option without a value
+        found[os.path.basename(program)] = dict(zip(words[::2], words[1::2], strict=True))
+    return found
 
 
 class Keeper(rig.Test):

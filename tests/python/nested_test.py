@@ -44,7 +44,8 @@ class Nested(rig.LocalTest):
 
     def test_a_call_fails_if_its_task_holds_the_only_item_that_it_needs(self):
         worker = subprocess.Popen(["fanmill-worker", "--controller", self.cluster.address,
-                                   "--slots", "2", "--offer", "licence=1", "--log-level", "error"])
+                                   "--slots", "2", "--offer", "licence=1", "--log-level", "error",
+                                   "--no-key"])
         with worker:
             try:
                 with self.assertRaisesRegex(fanmill.TaskFailed, "can never run"):

@@ -91,7 +91,7 @@ class Access(RelayTest):
                 ([self.gateway], 5, "already in use")):
             with self.subTest(listen):
                 relay = self.start("wrong", "fanmill-relay", "--controller", self.head,
-                                   "--listen", *listen)
+                                   "--no-key", "--listen", *listen)
                 self.assertEqual(relay.wait(), code)
                 self.assertIn(text, self.log("wrong").splitlines()[-1])
 

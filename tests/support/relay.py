@@ -29,6 +29,11 @@ class RelayTest(SandboxTest):
         super().fanmill("keygen", self.folder / name)
         return ["--key", str(self.folder / name)]
 
+    @property
+    def part_key(self):
+        """The options of `self.key` for a daemon, which goes without a key only on request."""
+        return self.key if "--key" in self.key else ["--no-key", *self.key]
+
     def machine_of(self, name):
         """Returns the words that run a command on the machine of that part."""
         return []
@@ -37,19 +42,19 @@ class RelayTest(SandboxTest):
         return super().start(name, *self.machine_of(name), *argv, **options)
 
     def start_server(self, role):
-        self.start(role, *server_command(role, self.head, self.folder / "state"), *self.key)
+        self.start(role, *server_command(role, self.head, self.folder / "state"), *self.part_key)
 
     def start_relay(self, *more, name="relay", listen=None, to=None, **options):
         listens = self.folder / f"{name}.address"
         listens.unlink(missing_ok=True)
         self.start(name, "fanmill-relay", "--controller", to or self.head, "--name", name,
-                   "--listen", listen or self.gateway, "--address-file", listens, *self.key, *more,
-                   **options)
+                   "--listen", listen or self.gateway, "--address-file", listens, *self.part_key,
+                   *more, **options)
         self.until(listens.exists)
 
     def start_worker(self, name="worker", to=None):
         return self.start(name, "fanmill-worker", "--controller", to or self.gateway,
-                          "--name", name, "--slots", "2", *self.key)
+                          "--name", name, "--slots", "2", *self.part_key)
 
     def start_all(self, *relay_options, workers=1):
         for role in SERVERS:

@@ -45,7 +45,12 @@ Part Make(const Plan& plan, const std::string& role, const std::string& name,
     part.argv.insert(part.argv.end(),
                      {"--log", absl::StrCat(FullPath(plan.log_folder), "/", name, ".log")});
   }
-  if (!plan.key_file.empty()) part.argv.insert(part.argv.end(), {"--key", FullPath(plan.key_file)});
+  if (role == "relay") return part;  // The door only copies bytes.
+  if (plan.key_file.empty()) {
+    part.argv.emplace_back("--no-key");
+  } else {
+    part.argv.insert(part.argv.end(), {"--key", FullPath(plan.key_file)});
+  }
   return part;
 }
 
@@ -132,8 +137,7 @@ Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number) 
   return worker;
 }
 
-Part DoorOf(Plan plan) {
-  plan.key_file.clear();  // It only copies bytes.
+Part DoorOf(const Plan& plan) {
   return Make(plan, "relay", kDoorPart,
               {"--door", absl::StrCat(DoorPort(plan.door)), "--state", JournalsOf(plan)});
 }

@@ -56,7 +56,7 @@ Part WorkerOf(const Plan& plan, const std::string& controller, uint32_t number);
 
 // REQUIRES: the plan has a door.
 inline constexpr char kDoorPart[] = "door";
-Part DoorOf(Plan plan);
+Part DoorOf(const Plan& plan);
 
 // Requests jobs with workers.
 inline constexpr char kAllocate[] = "allocate";

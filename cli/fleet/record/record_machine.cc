@@ -88,6 +88,15 @@ absl::Status CheckMachine(const std::string& state) {
       ". Run fanmill up, add and down there, or use another --state for a second cluster"));
 }
 
+absl::Status CheckNotStartedByHand(const ClusterRecord& record) {
+  const auto is_alive = [](const RecordedProcess& each) { return each.Runs() || each.IsEnding(); };
+  if (std::ranges::any_of(record.processes(), is_alive) || !HasController(record.state()))
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "a controller that fanmill up has not started is using ", record.state(),
+      ". To stop its cluster: fanmill shutdown. A second cluster needs another --state"));
+}
+
 absl::Status CheckNoCopy(const ClusterRecord& record) {
   const std::string& state = record.state();
   absl::StatusOr<KeyPair> key = LoadKeyFile(record.KeyFile());

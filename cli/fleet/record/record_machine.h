@@ -22,6 +22,9 @@ absl::Status CheckMachine(const std::string& state);
 // this directory, but its address or its door accepts its key. It may take a few seconds.
 absl::Status CheckNoCopy(const ClusterRecord& record);
 
+// Returns kFailedPrecondition if a controller that `fanmill up` has not started uses the directory.
+absl::Status CheckNotStartedByHand(const ClusterRecord& record);
+
 // Puts this machine on record. If two machines try that at once, only one succeeds.
 absl::Status ClaimMachine(const std::string& state);
 
