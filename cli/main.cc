@@ -138,6 +138,7 @@ void AddCommands(CommandSpec& app, CommandLine& line) {
   AddPause(app, line);
   AddResume(app, line);
   AddRetry(app, line);
+  AddShare(app, line);
   app.lists_cluster_options = false;
   app.heading = "In a group";
   AddJoin(app, line);
@@ -145,6 +146,7 @@ void AddCommands(CommandSpec& app, CommandLine& line) {
   app.lists_cluster_options = true;
   AddInvite(app, line);
   AddRevoke(app, line);
+  AddTrust(app, line);
   AddPeople(app, line);
   AddUsage(app, line);
   app.lists_cluster_options = false;

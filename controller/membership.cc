@@ -27,6 +27,8 @@ void CopyEndpoints(const pb::Endpoints& from, pb::Endpoints& to) {
 void CopyOffer(const pb::Offer& from, pb::Offer& to) {
   to.set_memory_bytes(from.memory_bytes());
   *to.mutable_tags() = from.tags();
+  to.set_landlock(from.landlock());
+  to.set_why_unconfined(Printable(from.why_unconfined(), kNameBytesMax));
   for (const pb::Amount& each : from.items()) {
     pb::Amount& amount = *to.add_items();
     amount.set_name(each.name());

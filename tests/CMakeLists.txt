@@ -88,7 +88,7 @@ add_parts(sim command controller core daemon details flags fleet fuzz journal ne
 if(NOT FANMILL_SANITIZE)
   add_parts(api chaos containers deploy findings gang loop manual schedulers slurm stories team ways NEEDS ${programs})
   add_dependencies(part-findings diskfault)
-  add_dependencies(part-team diskfault)
+  add_dependencies(part-team diskfault without_calls)
 endif()
 if(real_clusters)
   add_parts(cluster files operate python NEEDS ${programs})

@@ -272,6 +272,7 @@ pb::BatchProgress Progress(Instant now, const Mill& mill, const Lanes& lanes, co
   progress.set_submitted_unix_us(batch.spec.submitted_unix_us());
   progress.set_retry_of(batch.spec.retry_of());
   progress.set_revision(batch.needs.revision);
+  progress.set_is_confined(batch.needs.is_confined);
   progress.set_paused(batch.life.paused() && batch.life.live());
   if (batch.halt.reason.has_value()) *progress.mutable_halted() = *batch.halt.reason;
   progress.set_wants_cancel(batch.halt.wants_cancel && batch.life.live());

@@ -12,7 +12,7 @@ add_library(worker_core STATIC batch_loads.cc batch_table.cc bulk_socket.cc cpu_
   slot_schedule.cc tally.cc task_flow.cc)
 target_link_libraries(worker_core PUBLIC fanmill_core PRIVATE fanmill_command fanmill_details)
 
-add_executable(fanmill-worker main.cc death_report.cc find_controller.cc handler_flags.cc offer_flags.cc
+add_executable(fanmill-worker main.cc confinement_flags.cc death_report.cc find_controller.cc handler_flags.cc offer_flags.cc
   prune_cache.cc worker_flags.cc)
 target_link_libraries(fanmill-worker PRIVATE worker_core worker_files worker_gang fanmill_daemon fanmill_version guarded_accept)
 fanmill_man_pages(fanmill-worker)

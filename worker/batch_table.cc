@@ -48,6 +48,9 @@ bool BatchTable::OnSpec(const pb::SpecReply& reply) {
   Record& record = records_[reply.batch()];
   pb::Spec spec = reply.spec();
   AddCallerVariables(context_.options.environment, context_.options.store_keys, spec);
+  if (spec.is_confined())
+    AddConfinedVariables(context_.options.homes + spec.owner(), context_.options.confined_path,
+                         spec);
   record.spec = std::make_shared<const pb::Spec>(std::move(spec));
   record.numbers = TaskNumbers(reply.spec().numbers());
   return true;

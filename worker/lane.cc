@@ -326,7 +326,7 @@ void Lane::SayHello(Instant now, Outbox& outbox) {  // R20
   if (results_.DescribeChunks(true, hello.mutable_held()) != 0) context_.Count("held_cut");
   hello.set_revision(kRevision);  // R153
   hello.set_spool_bytes(context_.options.spool_bytes);
-  *hello.mutable_offer() = context_.options.resources.ToOffer();  // R164
+  *hello.mutable_offer() = context_.options.ToOffer();  // R164
   hello.set_time_left_us(TimeLeftUs(now, context_.options.stopped_at));
   hello.set_is_job(context_.options.is_job);
   // R283: The other hosts may have no route into the network behind a relay.

@@ -20,7 +20,7 @@ MemberOptions MemberOptionsOf(const SessionOptions& options) {
   member.hello.set_slots(options.slots);
   for (const std::string& handler : options.handlers) member.hello.add_handlers(handler);
   if (!options.file_port.endpoint().empty()) *member.hello.mutable_file_port() = options.file_port;
-  *member.hello.mutable_offer() = options.resources.ToOffer();  // R164
+  *member.hello.mutable_offer() = options.ToOffer();  // R164
   member.signal_patience = options.signal_patience;
   return member;
 }

@@ -14,6 +14,13 @@
 namespace fanmill {
 
 struct SessionOptions {
+  pb::Offer ToOffer() const {
+    pb::Offer offer = resources.ToOffer();
+    offer.set_landlock(landlock);
+    offer.set_why_unconfined(why_unconfined);
+    return offer;
+  }
+
   uint64_t incarnation = 0;  // random, not 0
   uint64_t directory = 0;
   uint64_t seed = 0;
@@ -29,8 +36,12 @@ struct SessionOptions {
   Resources resources;                   // R164
   Instant stopped_at = kNever;           // The worker's tasks are killed at this time. R168
   bool is_job = false;                   // The worker runs in a job of a scheduler. R218
-  uint64_t spool_bytes = 128 << 20;      // above it no room is granted, and no chunk is begun
-  uint32_t chunks_max = 4096;            // held at a time; what comes above is refused
+  uint32_t landlock = 0;                 // This field and the next are as in Offer. R301
+  std::string why_unconfined;
+  std::string homes;                 // as in Confinement. R302
+  std::string confined_path;         // the open folders of its PATH
+  uint64_t spool_bytes = 128 << 20;  // above it no room is granted, and no chunk is begun
+  uint32_t chunks_max = 4096;        // held at a time; what comes above is refused
 
   Duration hello_every = Millis(500);
   Duration lease = Seconds(5);

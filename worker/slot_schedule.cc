@@ -89,7 +89,8 @@ bool SlotSchedule::Enqueue(const HeldChunk& chunk, const pb::Spec& spec) {
   }
   // Each of these tasks needs its own preparation. R181
   const bool is_staged = !chunk.source->chunk().attachment().empty() ||
-                         ((spec.has_files() || spec.has_software()) && !IsTool(spec.handler()));
+                         ((spec.has_files() || spec.has_software()) && !IsTool(spec.handler())) ||
+                         (spec.is_confined() && spec.handler() == "exec");
   // A tool that is stopped may have begun any task that it has. R151
   queue_.emplace(chunk.id(), Queued{std::move(demand), is_staged || spec.no_rerun()});
   return true;

@@ -103,6 +103,7 @@ void AddWorkerFlags(CommandSpec& app, WorkerFlags& flags) {
       ->ValueName("NAME")
       ->Default("HOST:PID");
   flags.handlers.AddTo(app);
+  flags.confinement.AddTo(app);
   app.option_group = kResourceOptions;
   flags.offer.AddTo(app);
   app.option_group = kOutputOptions;

@@ -13,6 +13,7 @@
 #include "lib/net/address.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
+#include "worker/confinement_flags.h"
 #include "worker/departure.h"
 #include "worker/exec/executor.h"
 #include "worker/handler_flags.h"
@@ -30,6 +31,7 @@ struct WorkerFlags {
   HandlerFlags handlers;
   ExecutorOptions executor;  // what `handlers` say
   OfferFlags offer;
+  ConfinementFlags confinement;
   Resources resources;  // from `offer`
   // Large outputs wait in the spill folder, which counts towards a job's disk limit.
   uint64_t spool_bytes = std::min(SessionOptions().spool_bytes, JobDiskBytes(OwnEnvironment()) / 4);

@@ -138,6 +138,7 @@ nav:
           - docs/reference/relay.md
           - docs/reference/doctor.md
           - docs/reference/tickets.md
+          - docs/reference/confinement.md
           - docs/reference/secrets.md
           - docs/reference/usage.md
           - docs/reference/backup.md
@@ -174,6 +175,7 @@ nav:
           - docs/design/software.md
           - docs/design/tools.md
           - docs/design/network.md
+          - docs/design/confinement.md
           - docs/design/links.md
           - docs/design/run.md
           - docs/design/pipelines.md

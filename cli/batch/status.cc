@@ -24,6 +24,7 @@
 #include "cli/batch/status_json.h"
 #include "cli/batch/tables.h"
 #include "cli/dashboard/shares.h"
+#include "cli/doctor/confinement_checks.h"
 #include "cli/fleet/jobs/jobs_view.h"
 #include "cli/fleet/outlast_outage.h"
 #include "cli/output/follow.h"
@@ -37,6 +38,8 @@
 #include "lib/command/values.h"
 #include "lib/core/handlers.h"
 #include "lib/flags/checks.h"
+#include "lib/net/own_cluster.h"
+#include "lib/net/people.h"
 
 namespace fanmill::cli {
 namespace {
@@ -129,6 +132,15 @@ int List(const ClusterOptions& options, const ListFilter& filter, StatusFormat f
                               : BatchTableFor(options, *std::move(batches), outlooks, format));
 }
 
+std::string ConfinementLines(const ClusterOptions& options, client::Cluster& cluster,
+                             const pb::CommandReply& status) {
+  std::string lines;
+  for (const Problem& problem : ConfinementProblems(status))
+    absl::StrAppend(&lines, "Tickets: ", problem.text, "\n");
+  const std::string folder = options.key.empty() ? OwnState() : PeopleFolderOf(options.key);
+  return !lines.empty() && KnowsUntrustedTicket(cluster.connection().key(), folder) ? lines : "";
+}
+
 int Status(const ClusterOptions& options, StatusFormat format) {
   auto cluster = Connect(options);
   if (!cluster.ok()) return Complain(cluster.status());
@@ -158,6 +170,7 @@ int Status(const ClusterOptions& options, StatusFormat format) {
   }
   return PrintOut(absl::StrCat(
       MemberTable(*status, is_for_person), OfferLines(*status),
+      ConfinementLines(options, **cluster, *status),
       is_shared ? ShareLines(*status, outlooks.owners) : "", DurabilityLine(status->durability()),
       JobLines(jobs.kind.Title(), jobs.Lines()), view.has_value() ? FleetLines(*view) : "", "\n",
       BatchTableFor(options, batches, outlooks, format), OtherBatchLines(*status, batches),

@@ -186,6 +186,7 @@ Json OfMember(const pb::CommandReply& status, const pb::Member& member) {
                {"death", member.death()},
                {"busy_slots", BusySlotsOf(member)},
                {"offer", member.has_offer() ? OfOffer(member.offer()) : Json()}};
+  if (member.role() == pb::WORKER) json["landlock"] = member.offer().landlock();
   if (!member.ticket().empty()) json["ticket"] = member.ticket();
   return json;
 }

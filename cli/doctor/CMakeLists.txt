@@ -3,7 +3,7 @@ add_library(fanmill_doctor STATIC examination.cc visit.cc)
 target_link_libraries(fanmill_doctor PUBLIC fanmill_core fanmill_health_proto)
 
 # Judges the evidence.
-add_library(fanmill_doctor_checks STATIC batch_checks.cc findings.cc fleet_checks.cc host_checks.cc
+add_library(fanmill_doctor_checks STATIC batch_checks.cc confinement_checks.cc findings.cc fleet_checks.cc host_checks.cc
             parts.cc peer_checks.cc ports.cc ready_offers.cc ring_checks.cc worker_checks.cc)
 target_link_libraries(fanmill_doctor_checks PUBLIC fanmill_address fanmill_doctor fanmill_fleet
                       absl::str_format nlohmann_json::nlohmann_json)

@@ -12,6 +12,7 @@
 #include "cli/base/stdout.h"
 #include "cli/doctor/bundle.h"
 #include "cli/doctor/checks.h"
+#include "cli/doctor/confinement_checks.h"
 #include "cli/doctor/entrance.h"
 #include "cli/doctor/examination.h"
 #include "cli/doctor/fleet_checks.h"
@@ -22,6 +23,7 @@
 #include "lib/daemon/flags.h"
 #include "lib/net/loop.h"
 #include "lib/net/own_cluster.h"
+#include "lib/net/people.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 
@@ -81,6 +83,9 @@ bool Judge(const doctor::Evidence& evidence, const Entrance& entrance, const Doc
   if (is_found) {
     CheckWorkers(examined, findings);
     CheckPeers(examined, findings);
+    const KeyPair* const key = entrance.key.has_value() ? &*entrance.key : nullptr;
+    if (key != nullptr && KnowsUntrustedTicket(key, PeopleFolderOf(entrance.key_file)))
+      CheckConfinement(evidence.status, findings);
   } else {
     findings.Skip("workers", "there is no worker " + options.worker);
   }

@@ -11,20 +11,6 @@
 #include "lib/os/subprocess.h"
 
 namespace fanmill::cli {
-namespace {
-
-// Only these values are stored, because any other one may be a password.
-constexpr const char* kSearchPaths[] = {
-    "PATH",       "LD_LIBRARY_PATH", "LIBRARY_PATH", "CPATH",         "PKG_CONFIG_PATH",
-    "MODULEPATH", "PYTHONPATH",      "PYTHONHOME",   "VIRTUAL_ENV",   "CONDA_PREFIX",
-    "PERL5LIB",   "R_HOME",          "R_LIBS",       "R_LIBS_USER",   "JAVA_HOME",
-    "CLASSPATH",  "NODE_PATH",       "RUBYLIB",      "JULIA_PROJECT", "MATLABPATH"};
-
-bool IsSearchPath(const std::string& entry) {
-  return std::ranges::count(kSearchPaths, VariableName(entry)) > 0;
-}
-
-}  // namespace
 
 fleet::PartEnvironment ChooseEnvironment(fleet::ClusterState before, const pb::CommandReply& status,
                                          const fleet::Request& typed,
@@ -37,6 +23,7 @@ fleet::PartEnvironment ChooseEnvironment(fleet::ClusterState before, const pb::C
   const bool keeps_paths = resumes && has_batches;
   std::vector<std::string> variables = ProcessVariables();
   if (!keeps_paths) settings.variables = variables;
+  // Only these values are stored, because any other one may be a password.
   std::erase_if(settings.variables, [](const std::string& entry) { return !IsSearchPath(entry); });
   std::erase_if(variables, IsSearchPath);
   variables.insert(variables.end(), settings.variables.begin(), settings.variables.end());

@@ -14,6 +14,7 @@
 #include "cli/base/option_advice.h"
 #include "cli/base/own_command.h"
 #include "lib/client/name_lookup.h"
+#include "lib/command/confined_hint.h"
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
@@ -126,6 +127,8 @@ std::string OtherUser(const TaskToExplain& task) {
   if (!was_denied || task.workers == nullptr) return "";
   const std::string owner =
       task.spec.owner().empty() ? task.workers->Submitter() : task.spec.owner();
+  if ((task.spec.is_confined() || task.workers->HasTicket()) && ShowsRefusedPath(ErrorOf(result)))
+    return ConfinedHint(owner);
   const pb::CommandReply& status = task.workers->Members();
   const auto worker = std::ranges::find(status.members(), result.worker, &pb::Member::number);
   if (worker == status.members().end() || worker->user().empty() || worker->user() == owner)

@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "cli/fleet/record/cluster_record.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
@@ -56,6 +57,24 @@ absl::StatusOr<ClusterOptions> ClusterIn(const std::string& folder, ClusterOptio
         "--key file");
   }
   return options;
+}
+
+void ListUnfinished(const ClusterOptions& options, const std::string& owner) {
+  const auto cluster = Connect(options);
+  const absl::StatusOr<pb::CommandReply> status =
+      cluster.ok() ? (*cluster)->Status() : cluster.status();
+  if (!status.ok()) {
+    return Say(
+        "the cluster does not answer; when it is back, fanmill list shows the unfinished batches");
+  }
+  std::vector<uint32_t> unfinished;
+  for (const client::BatchStatus& batch : client::BatchesOf(*status)) {
+    if (!batch.ended() && batch.progress.owner() == owner)
+      unfinished.push_back(batch.progress.batch());
+  }
+  if (unfinished.empty()) return;
+  Say(absl::StrCat("the unfinished batches of ", owner, " continue; to stop them: fanmill cancel ",
+                   absl::StrJoin(unfinished, " ")));
 }
 
 }  // namespace fanmill::cli

@@ -19,6 +19,9 @@ absl::StatusOr<std::string> FindPeople(const ClusterOptions& options, const std:
 // Fills in the address and the key of the cluster in that folder, which must be running.
 absl::StatusOr<ClusterOptions> ClusterIn(const std::string& folder, ClusterOptions options);
 
+// Prints the owner's unfinished batches, which a change of the ticket does not affect.
+void ListUnfinished(const ClusterOptions& options, const std::string& owner);
+
 }  // namespace fanmill::cli
 
 #endif  // FANMILL_CLI_PEOPLE_ADMINISTRATION_H_

@@ -24,8 +24,7 @@ std::string PeopleTable(const People& people) {
   std::string table = absl::StrFormat("%-*s  ROLE    INVITED     STATE\n", width, "NAME");
   for (const Invitation& each : people.invitations) {
     absl::StrAppendFormat(&table, "%-*s  %s  %s  %s\n", width, each.bearer.name,
-                          KeyRoleName(each.bearer.role), each.date,
-                          each.is_revoked ? "revoked" : "valid");
+                          KeyRoleName(each.bearer.role), each.date, each.State());
   }
   return table;
 }
@@ -36,7 +35,8 @@ std::string PeopleJson(const People& people) {
     list.push_back({{"name", each.bearer.name},
                     {"role", KeyRoleName(each.bearer.role)},
                     {"date", each.date},
-                    {"revoked", each.is_revoked}});
+                    {"revoked", each.is_revoked},
+                    {"trusted", each.bearer.is_trusted && !each.is_revoked}});
   }
   return nlohmann::ordered_json{{"schema", "fanmill.people/1"}, {"people", list}}.dump() + "\n";
 }
@@ -54,11 +54,11 @@ int ListPeople(const ClusterOptions& given, const PeopleOptions& options) {
 
 void AddPeople(CommandSpec& app, CommandLine& line) {
   auto options = std::make_shared<PeopleOptions>();
-  CommandSpec* command =
-      app.AddSubcommand("people",
-                        "List the tickets of your cluster.\n\n"
-                        "The list has the name, the role and the date of each ticket, and shows "
-                        "whether it is revoked. Run this command on the servers' machine.");
+  CommandSpec* command = app.AddSubcommand(
+      "people",
+      "List the tickets of your cluster.\n\n"
+      "The list has the name, the role and the date of each ticket, and shows "
+      "whether it is trusted or revoked. Run this command on the servers' machine.");
   command->AddFlag("--json", options->json, "print the list as JSON")->Group(kOutputOptions);
   AddPeopleState(*command, options->state);
   command->footer =

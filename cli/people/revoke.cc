@@ -1,8 +1,5 @@
 // fanmill revoke: makes a ticket invalid.
-#include <vector>
-
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "cli/fleet/record/door_record.h"
 #include "cli/people/administration.h"
 #include "lib/net/known_tickets.h"
@@ -17,23 +14,6 @@ struct RevokeOptions {
   std::string name;
   std::string state;
 };
-
-absl::Status ListUnfinished(const ClusterOptions& options, const std::string& owner) {
-  const auto cluster = Connect(options);
-  if (!cluster.ok()) return cluster.status();
-  const absl::StatusOr<pb::CommandReply> status = (*cluster)->Status();
-  if (!status.ok()) return status.status();
-  std::vector<uint32_t> unfinished;
-  for (const client::BatchStatus& batch : client::BatchesOf(*status)) {
-    if (!batch.ended() && batch.progress.owner() == owner)
-      unfinished.push_back(batch.progress.batch());
-  }
-  if (!unfinished.empty()) {
-    Say(absl::StrCat("the unfinished batches of ", owner,
-                     " continue; to stop them: fanmill cancel ", absl::StrJoin(unfinished, " ")));
-  }
-  return absl::OkStatus();
-}
 
 int RevokeOne(const ClusterOptions& given, const RevokeOptions& options) {
   const absl::StatusOr<std::string> folder = FindPeople(given, options.state);
@@ -53,9 +33,7 @@ int RevokeOne(const ClusterOptions& given, const RevokeOptions& options) {
   if (is_of_fleet)
     Say("all hosts and jobs had this ticket, and now stop; to start them with a new one: fanmill "
         "up");
-  if (cluster.ok() && !ListUnfinished(*cluster, options.name).ok()) {
-    Say("the cluster does not answer; when it is back, fanmill list shows the unfinished batches");
-  }
+  if (cluster.ok()) ListUnfinished(*cluster, options.name);
   return kExitOk;
 }
 

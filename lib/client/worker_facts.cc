@@ -11,4 +11,9 @@ const pb::CommandReply& WorkerFacts::Members() {
 
 std::string WorkerFacts::Submitter() const { return OwnName(cluster_); }
 
+bool WorkerFacts::HasTicket() const {
+  const KeyPair* const key = cluster_.connection().key();
+  return key != nullptr && key->Is(KeyRole::kPerson);
+}
+
 }  // namespace fanmill::client

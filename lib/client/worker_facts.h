@@ -16,6 +16,7 @@ class WorkerFacts {
 
   const pb::CommandReply& Members();
   std::string Submitter() const;  // the name of this user on the cluster
+  bool HasTicket() const;
 
  private:
   Cluster& cluster_;

@@ -8,12 +8,38 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "lib/command/caller_variables.h"
+#include "lib/command/confined_hint.h"
 #include "lib/core/gpu_names.h"
 
 namespace fanmill {
 namespace {
 
 using NameSet = std::set<std::string, std::less<>>;
+
+constexpr const char* kSearchPaths[] = {
+    "PATH",       "LD_LIBRARY_PATH", "LIBRARY_PATH", "CPATH",         "PKG_CONFIG_PATH",
+    "MODULEPATH", "PYTHONPATH",      "PYTHONHOME",   "VIRTUAL_ENV",   "CONDA_PREFIX",
+    "PERL5LIB",   "R_HOME",          "R_LIBS",       "R_LIBS_USER",   "JAVA_HOME",
+    "CLASSPATH",  "NODE_PATH",       "RUBYLIB",      "JULIA_PROJECT", "MATLABPATH"};
+
+// A confined task also gets these variables of its worker. None of them holds a token.
+constexpr std::string_view kConfinedPrefixes[] = {"USER=",
+                                                  "LOGNAME=",
+                                                  "SHELL=",
+                                                  "HOSTNAME=",
+                                                  "LANG=",
+                                                  "LANGUAGE=",
+                                                  "LC_",
+                                                  "TZ=",
+                                                  "CUDA_HOME=",
+                                                  "CUDA_PATH=",
+                                                  "ROCM_PATH=",
+                                                  "NVIDIA_VISIBLE_",
+                                                  "CUDA_DEVICE_ORDER=",
+                                                  "OMP_NUM_THREADS=",
+                                                  "FANMILL_MARK_",
+                                                  "FANMILL_JOB_",
+                                                  "FANMILL_WORKER_IMAGE="};
 
 NameSet NamesListedIn(const std::vector<std::string>& worker, const char* list) {
   const std::vector<std::string> names =
@@ -22,6 +48,10 @@ NameSet NamesListedIn(const std::vector<std::string>& worker, const char* list) 
 }
 
 }  // namespace
+
+bool IsSearchPath(const std::string& entry) {
+  return std::ranges::count(kSearchPaths, VariableName(entry)) > 0;
+}
 
 void AddCallerVariables(const std::vector<std::string>& worker,
                         const std::vector<std::string>& hidden, v1::Spec& spec) {
@@ -48,7 +78,26 @@ void AddCallerVariables(const std::vector<std::string>& worker,
   spec.mutable_env()->MergeFrom(named);
 }
 
+void AddConfinedVariables(const std::string& home, const std::string& path, v1::Spec& spec) {
+  const auto others = std::exchange(*spec.mutable_env(), {});
+  spec.add_env("HOME=" + home);
+  spec.add_env("PATH=" + path);
+  spec.add_env("FANMILL_CONFINED=" + ConfinedHint(spec.owner()));
+  spec.add_env("FANMILL_CACHE=" + home + "/.cache/fanmill");
+  spec.mutable_env()->MergeFrom(others);
+}
+
 std::vector<std::string> WorkerVariablesFor(const v1::Spec& spec, std::vector<std::string> worker) {
+  if (spec.is_confined()) {
+    const NameSet of_setup = NamesListedIn(worker, kSetupVariables);
+    std::erase_if(worker, [&of_setup](const std::string& entry) {
+      return !of_setup.contains(VariableName(entry)) && !IsGpuVariable(entry) &&
+             !IsSearchPath(entry) && std::ranges::none_of(kConfinedPrefixes, [&entry](auto prefix) {
+               return entry.starts_with(prefix);
+             });
+    });
+    return worker;
+  }
   const bool is_login_only = std::ranges::count(spec.env(), kLoginOnlyEntry) > 0;
   const bool is_whole =
       is_login_only || std::ranges::count(spec.caller_env(), "PATH", VariableName) > 0;
@@ -71,6 +120,7 @@ std::vector<std::string> WorkerVariablesFor(const v1::Spec& spec, std::vector<st
 
 std::vector<std::string> CallerFoldersFor(const v1::Spec& spec,
                                           const std::vector<std::string>& worker, bool is_in_job) {
+  if (spec.is_confined()) return {};
   const NameSet of_shell = is_in_job ? NameSet() : NamesListedIn(worker, kShellVariables);
   const NameSet of_setup = NamesListedIn(worker, kSetupVariables);
   std::vector<std::string> folders;

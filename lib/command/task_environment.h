@@ -17,13 +17,20 @@ inline constexpr char kSetupVariables[] = "FANMILL_SETUP_VARIABLES";
 // In Spec.env: `sbatch --export` has left out the caller's variables.
 inline constexpr char kLoginOnlyEntry[] = "FANMILL_SLURM_LOGIN_ONLY=1";
 
+// Returns true for an entry such as PATH or PYTHONPATH, whose value is no password.
+bool IsSearchPath(const std::string& entry);
+
 // Puts the entries of Spec.caller_env that count on this worker before those of Spec.env, and
 // marks the weak ones. No task gets an entry of `hidden`.
 void AddCallerVariables(const std::vector<std::string>& worker,
                         const std::vector<std::string>& hidden, v1::Spec& spec);
 
+// Gives the tasks of a confined batch their home, and the open part of the worker's PATH. R302
+void AddConfinedVariables(const std::string& home, const std::string& path, v1::Spec& spec);
+
 // Returns the worker's variables that lie below those of the spec. A submitter that has sent all
-// its variables replaces the shell of `fanmill up`, so a variable that it lacks is unset.
+// its variables replaces the shell of `fanmill up`, so a variable that it lacks is unset. A
+// confined task gets only a short list, and those of the setup.
 std::vector<std::string> WorkerVariablesFor(const v1::Spec& spec, std::vector<std::string> worker);
 
 // Returns the submitter's TMPDIR and XDG_*_HOME, unless the host has chosen its own. A task gets

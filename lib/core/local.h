@@ -203,12 +203,14 @@ struct Grant {
   bool operator==(const Grant&) const = default;
 };
 struct Activation;  // of a batch's software; only the executor reads it
+class Ruleset;
 // The place that the worker has prepared for tasks with files. R181
 struct Workplace {
   std::string cwd;                                  // empty: that of the spec
   std::vector<std::string> env;                     // "NAME=value"; these entries win
   int stdin_fd = -1;                                // -1: /dev/null
   std::shared_ptr<const Activation> software = {};  // null: the batch has none. R209
+  std::shared_ptr<const Ruleset> ruleset = {};      // null: the tasks are not confined. R302
 };
 // Session -> executor: run these in this slot, one after the other. `owner` keeps payloads alive.
 struct RunTasks {

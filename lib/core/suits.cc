@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "lib/core/count_text.h"
 #include "lib/core/gang.h"
+#include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/needs.h"
 #include "lib/core/printable.h"
@@ -26,6 +27,7 @@ Offer OfferIn(const Hello& hello, std::vector<std::string> handlers) {
   for (const v1::Amount& each : hello.offer().items()) {
     offer.amounts.items[each.name()] = each.count();
   }
+  offer.can_confine = hello.offer().landlock() != 0;
   // Users often name a host without its domain.
   offer.tags.insert({hello.name(), hello.host(), hello.host().substr(0, hello.host().find('.'))});
   return offer;
@@ -107,13 +109,16 @@ Offer OfferOf(const v1::Member& worker) { return OfferIn(worker, {""}); }
 // Each batch needs the ventilator's revision. Its progress passes that on to the other parts. R153
 Needs NeedsOf(const v1::Spec& spec) {
   Needs needs = NeedsIn(spec.handler(), kRevision, spec.needs());
+  needs.is_confined = spec.is_confined();
   if (spec.has_gang())  // R283
     needs.reach = spec.gang().parts() > 1 ? Reach::kOtherHosts : Reach::kOwnHost;
   return needs;
 }
 
 Needs NeedsOf(const v1::BatchProgress& progress) {
-  return NeedsIn(progress.handler(), progress.revision(), progress.needs());
+  Needs needs = NeedsIn(progress.handler(), progress.revision(), progress.needs());
+  needs.is_confined = progress.is_confined();
+  return needs;
 }
 
 Suitability Suits(const Offer& offer, const Needs& needs) {
@@ -123,6 +128,10 @@ Suitability Suits(const Offer& offer, const Needs& needs) {
   }
   if (!HasTags(offer, needs)) return {Lack::kTags};
   if (offer.revision < needs.revision) return {Lack::kRevision};
+  // A status has no handlers, and asks only about commands. R301
+  if (needs.is_confined && !offer.can_confine &&
+      (needs.handler.empty() || HasCommand(needs.handler)))
+    return {Lack::kConfinement};
   if (offer.reach < needs.reach) return {Lack::kReach};
   return {Scarce(offer.amounts, needs.amounts).empty() ? Lack::kNothing : Lack::kAmounts};
 }
@@ -153,6 +162,7 @@ void Mismatch::Add(const Offer& offer, std::string_view name) {
   has_old_ = has_old_ || lack == Lack::kRevision;
   has_other_tags_ = has_other_tags_ || lack == Lack::kTags;
   has_unreachable_ = has_unreachable_ || lack == Lack::kReach;
+  has_unconfining_ = has_unconfining_ || lack == Lack::kConfinement;
   if (lack != Lack::kAmounts) return;
   const auto part = [](uint64_t has, uint64_t needed) {
     return has >= needed ? 1 : static_cast<double>(has) / static_cast<double>(needed);
@@ -170,12 +180,17 @@ void Mismatch::Add(const Offer& offer, std::string_view name) {
 std::string Mismatch::Text() const {
   if (has_suiting_) return "";
   if (closest_part_ >= 0) {
-    return absl::StrCat("no worker", has_other_tags_ ? " for " + TagsText(needs_) : "", " has ",
+    return absl::StrCat("no worker", has_unconfining_ ? " that can confine a ticket's tasks" : "",
+                        has_other_tags_ ? " for " + TagsText(needs_) : "", " has ",
                         AmountsText(needs_.amounts), "; the closest, ",
                         Printable(closest_name_, 64), ", has ",
                         PartsText(closest_, needs_.amounts));
   }
   if (has_unreachable_) return kNoAddressText;
+  if (has_unconfining_) {
+    return "no worker can confine the tasks of a ticket; fanmill doctor gives the cause. After the "
+           "administrator's fanmill trust NAME, a new batch needs no confinement";
+  }
   if (has_old_) return "the workers are too old";
   return has_other_tags_ ? "no worker matches " + TagsText(needs_) : "";
 }

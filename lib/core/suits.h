@@ -39,6 +39,7 @@ struct Offer {
   Amounts amounts = {};
   std::set<std::string> tags = {};  // They include the worker's name and its host.
   Reach reach = Reach::kNone;       // Only the ventilator knows it.
+  bool can_confine = false;         // R301
 
   auto operator<=>(const Offer&) const = default;
 };
@@ -51,6 +52,7 @@ struct Needs {
   std::vector<std::vector<std::string>> on = {};
   std::vector<std::string> not_on = {};
   Reach reach = Reach::kNone;
+  bool is_confined = false;
 
   auto operator<=>(const Needs&) const = default;
 };
@@ -64,7 +66,8 @@ Needs NeedsOf(const v1::BatchProgress& progress);
 
 // Converts to true if the worker suits the batch. Otherwise `lack` is the reason.
 struct Suitability {
-  enum class Lack { kNothing, kHandler, kRevision, kTags, kReach, kAmounts } lack = Lack::kNothing;
+  enum class Lack { kNothing, kHandler, kRevision, kTags, kConfinement, kReach, kAmounts };
+  Lack lack = Lack::kNothing;
 
   explicit operator bool() const { return lack == Lack::kNothing; }
 };
@@ -96,6 +99,7 @@ class Mismatch {
   bool has_old_ = false;
   bool has_other_tags_ = false;
   bool has_unreachable_ = false;
+  bool has_unconfining_ = false;
   double closest_part_ = -1;  // The closest worker has this part of the needs. Below 0: none has.
   Amounts closest_;
   std::string closest_name_;

@@ -44,16 +44,18 @@ std::string TodayInUtc() {
 }
 
 std::optional<Invitation> ParseInvitation(const std::vector<std::string>& words, size_t line) {
-  if (words.size() != 5 || (words[3] != "valid" && words[3] != "revoked")) return std::nullopt;
-  const std::optional<Bearer> bearer = ParseBearer(words[0], words[1]);
+  if (words.size() != 5 || (words[3] != "valid" && words[3] != "trusted" && words[3] != "revoked"))
+    return std::nullopt;
+  std::optional<Bearer> bearer = ParseBearer(words[0], words[1]);
   const std::string key = KeyOfHex(words[4]);
   if (!bearer.has_value() || !IsInvitationDate(words[2]) || key.empty()) return std::nullopt;
+  bearer->is_trusted = words[3] == "trusted";
   return Invitation{*bearer, words[2], words[3] == "revoked", key, line};
 }
 
 std::string InvitationLine(const Invitation& invitation) {
   return absl::StrCat(invitation.bearer.name, " ", KeyRoleName(invitation.bearer.role), " ",
-                      invitation.date, invitation.is_revoked ? " revoked " : " valid ",
+                      invitation.date, " ", invitation.State(), " ",
                       HexOfKey(invitation.public_key));
 }
 
@@ -169,6 +171,21 @@ absl::StatusOr<KeyPair> Invite(const std::string& folder, const Bearer& bearer) 
   });
   if (!added.ok()) return added;
   return key;
+}
+
+absl::Status SetTrust(const std::string& folder, const std::string& name, bool is_trusted) {
+  return EditPeople(folder, [&](const People& people, PeopleLines& lines) {
+    for (Invitation each : people.invitations) {
+      if (each.bearer.name != name || each.bearer.role != KeyRole::kPerson || each.is_revoked)
+        continue;
+      each.bearer.is_trusted = is_trusted;
+      lines[each.line - 1] = InvitationLine(each);
+      return absl::OkStatus();
+    }
+    return absl::NotFoundError(
+        absl::StrCat("no person '", Printable(name, kTypedBytesShown),
+                     "' has a valid ticket; fanmill people lists the names"));
+  });
 }
 
 absl::Status Revoke(const std::string& folder, const std::string& name) {

@@ -1,5 +1,5 @@
 // The file `people` beside the cluster's key. It has no secret, and a line for each ticket:
-//   NAME person|worker DATE valid|revoked PUBLIC_KEY
+//   NAME person|worker DATE valid|trusted|revoked PUBLIC_KEY
 // The key comes last, so that a cut line admits no key. R227
 #ifndef FANMILL_LIB_NET_PEOPLE_H_
 #define FANMILL_LIB_NET_PEOPLE_H_
@@ -18,6 +18,10 @@ inline constexpr size_t kTicketsMax = 10'000;  // with the revoked ones
 inline constexpr size_t kPeopleBytesMax = 2 << 20;
 
 struct Invitation {
+  const char* State() const {
+    return is_revoked ? "revoked" : bearer.is_trusted ? "trusted" : "valid";
+  }
+
   Bearer bearer;
   std::string date;  // YYYY-MM-DD, in UTC
   bool is_revoked = false;
@@ -44,6 +48,8 @@ absl::Status CheckTicketName(const std::string& name);
 // Adds a new key and returns it; the caller adds its ticket. Returns kInvalidArgument for a bad
 // name, and for a name with a valid ticket.
 absl::StatusOr<KeyPair> Invite(const std::string& folder, const Bearer& bearer);
+// Returns kNotFound if no person with that name has a valid ticket. R300
+absl::Status SetTrust(const std::string& folder, const std::string& name, bool is_trusted);
 // Revokes all tickets of the name. Returns kNotFound if it has never had one.
 absl::Status Revoke(const std::string& folder, const std::string& name);
 

@@ -64,6 +64,11 @@ std::string TemporaryDirectory() {
   const char* const folders[] = {"/var/tmp", std::getenv("TMPDIR"), "/tmp", std::getenv("HOME")};
   for (const char* folder : folders) {
     if (folder == nullptr || access(folder, W_OK | X_OK) != 0) continue;
+    // access(2) ignores the confinement of a task.
+    if (access(folder, R_OK) == 0 && FileDescriptor(open(folder, O_RDONLY | O_CLOEXEC)).get() < 0 &&
+        errno == EACCES) {
+      continue;
+    }
     std::error_code error;
     return std::filesystem::absolute(folder, error);  // Tasks run in other directories.
   }

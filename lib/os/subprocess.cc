@@ -15,6 +15,7 @@
 #include "lib/os/await_events.h"
 #include "lib/os/clock.h"
 #include "lib/os/clone_child.h"
+#include "lib/os/landlock.h"
 #include "lib/os/process.h"
 #include "lib/os/system_calls.h"
 
@@ -30,6 +31,7 @@ struct ExecPlan {
   const char* directory;
   int streams[3];  // become stdin, stdout and stderr
   int orphan_signal;
+  int ruleset = Ruleset::OfThisThread();
   int error = 0;  // set by the child
 };
 
@@ -53,6 +55,7 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int Exec(void* ar
     result = from == fd ? syscall(SYS_fcntl, fd, F_SETFD, 0) : syscall(SYS_dup3, from, fd, 0);
   }
   if (result >= 0 && *plan->directory != '\0') result = syscall(SYS_chdir, plan->directory);
+  if (result >= 0 && plan->ruleset >= 0 && !EnterRuleset(plan->ruleset)) result = -1;
   if (result >= 0) syscall(SYS_execve, plan->argv[0], plan->argv, plan->variables);
   plan->error = errno;
   return 1;

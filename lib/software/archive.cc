@@ -219,7 +219,7 @@ absl::Status ChangedWhilePacking(const std::string& path) {
 
 absl::Status Unpack(const std::vector<std::string>& archives, const std::string& folder,
                     const Relocation& relocation, const TransferWatch& watch) {
-  if (mkdir(folder.c_str(), S_IRWXU) != 0) return CannotUnpack(folder, errno);
+  if (mkdir(folder.c_str(), S_IRWXU) != 0 && errno != EEXIST) return CannotUnpack(folder, errno);
   const int64_t modified_ns = (time(nullptr) - 2) * 1'000'000'000;  // Any later write changes it.
   std::vector<Links> links(archives.size());
   absl::Status status = RunParts(archives.size(), watch, [&](size_t i, const TransferWatch& own) {

@@ -33,6 +33,7 @@ class Cluster(parts.Cluster):
         self.worker_argv[self.worker_argv.index("--controller") + 1] = self.door
         self.worker_argv += ["--key", await self.invite("lab", "--worker")]
         self.ticket = await self.invite("guest")
+        assert (await self.fanmill("trust", "guest"))[0] == 0  # The tasks write beside the key.
         self._add("relay", [f"{self.bin_dir}/fanmill-relay", "--door", str(self.port),
                             "--state", f"{self.folder}/state"])
         for _ in range(workers):
@@ -54,6 +55,6 @@ class Cluster(parts.Cluster):
         return [parts.CONTROL]
 
     def access(self, verb):
-        if verb in ("invite", "shutdown"):
+        if verb in ("invite", "trust", "shutdown"):
             return super().access(verb)
         return {"FANMILL_CONTROLLER": self.door, "FANMILL_KEY": self.ticket}

@@ -64,7 +64,18 @@ class MpiTest(hosts.HostsTest):
                         "--send", "input")
         self.assertEqual(done.stdout, "sent\n" * 3)
         for name in self.hosts:
-            self.assertNotIn("fanmill-mpi", self.run_on(name, "ls /tmp"))
+            self.assertNotIn("fanmill-mpi", self.run_on(name, "ls /dev/shm"))
+
+    def test_the_parts_of_a_ticket_are_confined_and_still_meet(self):  # R302
+        if not self.objects("status", "--json")[0]["members"][-1]["landlock"]:
+            self.skipTest("this kernel has no Landlock")
+        (ticket := self.folder / "bob.ticket").touch(0o600)
+        ticket.write_text(self.fanmill("invite", "bob").stdout)
+        self.env.update(FANMILL_KEY=str(ticket))
+        (self.work / "input").write_text("sent\n")
+        done = self.mpi(f'on 1 "cat $PWD/input; cat {self.folder}/key || echo closed"',
+                        "--send", "input")
+        self.assertEqual(done.stdout, "sent\nclosed\n")
 
     def test_no_rank_outlives_a_success(self):
         self.mpi(f"on 1 'setsid {' '.join(RANK)} &'")

@@ -29,6 +29,21 @@ class HostTest(rig.ClusterTest):
             self.parts[name].terminate()
             self.assert_ends(name)
 
+    def test_a_host_runs_only_its_own_rclone_for_a_ticket(self):  # R302
+        texts = self.sources("a")
+        self.env["FANMILL_RCLONE"] = store.RCLONE
+        with self.variables(FANMILL_RCLONE="no-such-program"):
+            self.start_host("bare")
+        if not self.objects("status", "--json")[0]["members"][-1]["landlock"]:
+            self.skipTest("this kernel has no Landlock")
+        (ticket := self.folder / "bob.ticket").touch(0o600)
+        ticket.write_text(self.fanmill("invite", "bob").stdout)
+        words = ("submit", "--key", ticket, "--wait", *self.remote, "--each=in/*", *COPY)
+        self.assertIn("does not run the rclone of a ticket", self.fanmill(*words, code=1).stderr)
+        self.start_host("node1")
+        self.fanmill(*words)
+        self.assertEqual(self.take_products(), texts)
+
     def test_the_endpoint_of_a_host_wins(self):
         other = self.enterContext(store.Store(self.folder / "other"))
         with self.variables(AWS_ENDPOINT_URL=other.endpoint):

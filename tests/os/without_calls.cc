@@ -30,6 +30,7 @@ constexpr Call kCalls[] = {
     {"clone(CLONE_PIDFD)", SYS_clone, CLONE_PIDFD, CLONE_PIDFD},
     {"prctl(PR_SET_CHILD_SUBREAPER)", SYS_prctl, ~0U, PR_SET_CHILD_SUBREAPER},
     {"getrandom", SYS_getrandom},
+    {"landlock_create_ruleset", SYS_landlock_create_ruleset},
     {"signalfd", SYS_signalfd4},
     {"eventfd", SYS_eventfd2},
     {"epoll_create1", SYS_epoll_create1},

@@ -138,6 +138,7 @@ class Cases:
         """)
 
     def test_the_errors_name_the_system_and_the_way_out(self):
+        rig.run("fanmill", "trust", "bob")  # for the container
         self.run_client(f"""
             cluster = connect()
             for call in [fanmill.local, fanmill.Executor, lambda: executor(software=True),

@@ -25,6 +25,7 @@ class LikeMacOS(portable_cases.Cases, rig.Test):
         cls.python = [*cls.on_linux, pathlib.Path(__file__).with_name("like_macos.py").absolute()]
 
     def test_the_wheel_without_programs_also_serves_linux(self):
+        rig.run("fanmill", "trust", "bob")  # for the container
         self.python = self.on_linux
         self.run_client("""
             with executor() as pool:

@@ -134,6 +134,7 @@ class Together(unittest.TestCase):
         self.ada.run("fanmill up --door server:7000 --listen server:21000 --slurm --time 2h "
                      "--max-workers 3 --shared /run/shared --remote-env /run/shared/store.env")
         self.ben.run("fanmill join -", self.ada.run("fanmill invite ben"))
+        self.ada.run("fanmill trust ben")  # The nodes need his rclone.
         self.ada.run(": </dev/tcp/server/21000")
         for login in self.ben, *self.nodes:  # The firewall drops the same connection.
             login.run("timeout 0.3 bash -c ': </dev/tcp/server/21000'", code=124)

@@ -219,6 +219,7 @@ class Upgrade(unittest.TestCase):
         self.restore("old-backup", NEW)
         self.until(lambda: len(self.gates.starts()["array"]) == len(self.rest_of_backup["array"]))
         self.assert_array_is_complete()
+        run("fanmill trust guest")  # The gates lie in the hosts' home.
         # No backup has a secret, so the guest supplies it again.
         secret = number_of("secret")
         run(f"fanmill wait {secret}", code=3)

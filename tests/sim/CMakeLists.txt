@@ -20,7 +20,7 @@ if(FANMILL_SANITIZE STREQUAL "thread")
   return()
 endif()
 
-add_executable(sim_test gang_test.cc links_test.cc live_output_test.cc old_worker_test.cc own_folder_test.cc
+add_executable(sim_test confinement_test.cc gang_test.cc links_test.cc live_output_test.cc old_worker_test.cc own_folder_test.cc
                seeds_test.cc sharing_test.cc sim_test.cc small_sink_test.cc snapshots_test.cc spread_test.cc stalls_test.cc)
 target_link_libraries(sim_test PRIVATE fanmill_simulator GTest::gtest_main)
 # The tests with the label `long` take minutes under ASan, so only .ci/run --full runs them there.

@@ -75,6 +75,9 @@ void Checker::OnOutOfMemory(uint32_t plan_index, uint64_t task) {
 
 void Checker::OnMachineWorks(uint32_t machine, uint32_t plan_index) {
   seen_[plan_index].works.insert(machine);
+  if (plan_.CanConfine(machine)) return;
+  coverage_.Count("seen.task_without_landlock");
+  if (plan_.batches[plan_index].IsConfined()) Fail("a ticket's command runs unconfined");  // R301
 }
 
 void Checker::OnRuns(uint64_t incarnation, uint32_t batch, int more) {

@@ -153,6 +153,7 @@ Process::Setup WorkerSetup(const ClusterPlan& plan, uint32_t index, const Faults
     options.resources = worker.resources;
     options.slots = worker.slots;
     options.is_job = worker.has_job_id;
+    options.landlock = worker.can_confine ? 2 : 0;
     options.handlers = {"noop", "sleep"};
     if (!worker.only_noop) options.handlers.push_back("exec");
     if (has_tool) options.handlers.push_back("model");

@@ -15,7 +15,7 @@ from team_story import RCLONE
 TOKEN = "story-token"
 URL = "s3://lab/bucket"
 KEYS = {"AWS_ACCESS_KEY_ID": "story-key", "AWS_SECRET_ACCESS_KEY": "story-password"}
-ADMIN_COMMANDS = ("up", "down", "restart", "backup", "restore", "invite")
+ADMIN_COMMANDS = ("up", "down", "restart", "backup", "restore", "invite", "trust")
 # The name, the inputs and the product of each further task. The first product is temporary.
 CHAIN = (("upload", "in/a", "bucket/raw"), ("convert", "bucket/raw in/b", "bucket/kept"),
          ("download", "bucket/kept in/c", "fetched"))
@@ -98,6 +98,7 @@ class Story(pipeline_story.Story):
         super().begin()
         if self.has_ticket:
             (self.home / "ticket").write_text(self.fanmill("invite", "guest"))
+            self.fanmill("trust", "guest")  # The tasks note their runs in the home.
             self.fanmill("join", str(self.home / "ticket"))
 
     def await_stop_of_driver(self):

@@ -15,6 +15,7 @@ admin() {
 join_as_guest() {
   export FANMILL_STATE=$STORY/guest
   admin invite guest >"$STORY/ticket"
+  admin trust guest  # The tasks work in the home.
   fanmill join "$STORY/ticket"
 }
 

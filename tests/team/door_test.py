@@ -41,20 +41,22 @@ class Door(TeamTest):
 
     def test_tasks_and_files_pass_and_outlast_a_kill_of_the_servers(self):
         lab = self.invite("lab", "--worker")
+        (signs := self.folder / "signs").mkdir()
         data = random.Random(1).randbytes(3 << 20)
         (self.folder / "data").write_bytes(data)
         with self.acting_as("guest"):
-            self.start_worker("lab", 1, "--key", lab, "--cache", self.folder / "cache")
+            self.start_worker("lab", 1, "--key", lab, "--cache", self.folder / "cache",
+                              "--open", f"{signs}:rw")
             waiting = self.start(
                 "waiting", "fanmill", "submit", "--wait", "--send", "data", "--return", "copy",
                 "--shell", "echo >>{}/began; until [ -e {}/go ]; do sleep .1; done; cp data copy",
-                ":::", self.folder)
-        self.until((self.folder / "began").exists)
+                ":::", signs)
+        self.until((signs / "began").exists)
         self.restart(*SERVERS)
-        (self.folder / "go").touch()
+        (signs / "go").touch()
         self.assertEqual(waiting.wait(PATIENCE_S), 0, self.logs())
         self.assertEqual((self.folder / "copy").read_bytes(), data)
-        self.assertEqual((self.folder / "began").read_text(), "\n")
+        self.assertEqual((signs / "began").read_text(), "\n")
         direct = subprocess.check_output(["ss", "-Htnp", "dst", self.head], text=True)
         self.assertIn("fanmill-sink", direct)
         self.assertNotIn("fanmill-worker", direct)

@@ -121,7 +121,7 @@ class OwnersTest(rig.TeamTest):
         notify = self.folder / "notify"
         notify.write_text('#!/bin/sh\necho "$1" >>notified\n')
         notify.chmod(0o755)
-        self.join("ada")
+        self.join("ada", is_trusted=True)
         with self.acting_as("ada"):
             for verb, command in ("start", "true"), ("start", "false"), ("cancel", "true"):
                 batch = self.submit("--hold", command, ":::", "a")

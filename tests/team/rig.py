@@ -15,8 +15,11 @@ class TeamTest(ClusterTest):
         ticket.write_text(self.fanmill("invite", name, *options).stdout)
         return ticket
 
-    def join(self, name):
+    def join(self, name, is_trusted=False):
+        """Only a trusted colleague's tasks can use `self.folder`, the worker's home."""
         ticket = self.invite(name)
+        if is_trusted:
+            self.fanmill("trust", name)
         with self.acting_as(name):
             self.fanmill("join", ticket)
         return ticket

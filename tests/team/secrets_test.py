@@ -136,7 +136,7 @@ class Secrets(TeamTest):
 
     def test_the_restarted_driver_of_a_colleague_has_the_value(self):
         self.open_door()
-        self.join("ann")
+        self.join("ann", is_trusted=True)
         # She once had a cluster of her own.
         earlier = next(self.folder.glob("ann/**/ticket")).with_name("controller")
         earlier.mkdir()
@@ -157,7 +157,8 @@ class Secrets(TeamTest):
         (self.folder / "own/address").write_text(f"{self.head}:21000\n")
         (self.folder / "pipeline.toml").write_text(PIPELINE)
         (self.folder / "go").touch()
-        self.fanmill("pipeline", "submit", "--wait", "--state", "own", "--key", self.invite("ann"))
+        ticket = self.join("ann", is_trusted=True)
+        self.fanmill("pipeline", "submit", "--wait", "--state", "own", "--key", ticket)
         self.assertIn("by ann", self.fanmill("status", 1).stdout)
 
     def test_a_driver_without_its_file_stops_and_a_cancel_deletes_the_file(self):

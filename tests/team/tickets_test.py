@@ -38,7 +38,7 @@ class Tickets(TeamTest):
         self.assertIn("forbidden Command of guest", (self.folder / "controller.log").read_text())
 
     def test_a_revocation_ends_a_waiting_command_and_keeps_its_batch(self):  # R227
-        ticket = self.join("guest")
+        ticket = self.join("guest", is_trusted=True)
         with self.acting_as("guest"):
             waiting = self.start("waiting", "fanmill", "submit", "--wait", "--shell",
                                  "touch began; until [ -e go ]; do sleep .1; done; echo {}",

@@ -121,6 +121,7 @@ class Variables(FleetTest):
     def test_a_ticket_sends_only_the_named_ones(self):  # R200
         self.up("--door", self.door)
         ticket = self.invite("bob")
+        self.fanmill("trust", "bob")  # His scripts lie in the worker's home.
         self.exported = {"FANMILL_STATE": str(self.work / "bob's"), "A": "1", "B": "2", "C": "3",
                          "PATH": f"/bob:{os.environ['PATH']}"}
         self.addCleanup(self.exported.clear)

@@ -146,7 +146,7 @@ class Year(unittest.TestCase):
 
     def begin(self):
         self.give_name_to("first")
-        self.ada.run("fanmill up --door mill.test:7000 node1:12 node2:12")
+        self.ada.run(f"fanmill up --door mill.test:7000 --open {YEAR}:rw node1:12 node2:12")
         for login in self.ben, self.dan:
             login.run("fanmill join -", self.ada.run(f"fanmill invite {login.user}"))
         self.ben.run("echo seed >seed; cat >pipeline.toml", pipeline())

@@ -6,6 +6,7 @@
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
 #include "lib/core/gang.h"
+#include "lib/core/handlers.h"
 #include "lib/core/limits.h"
 #include "lib/core/secrets.h"
 #include "ventilator/intake/room.h"
@@ -97,6 +98,20 @@ uint64_t FrontierAhead(const Batch& batch, uint64_t asked) {
   return next + step / 2 <= asked ? asked : next + step;
 }
 
+// The tools of a worker are not confined, so a ticket gives them only its values. R300
+std::string WhyNotConfinable(const pb::Spec& spec) {
+  if (!spec.is_confined()) return "";
+  const std::string cure = "; or ask the administrator for fanmill trust " + spec.owner();
+  if (!spec.software().image().empty()) {
+    return "the tasks of a ticket are confined, and cannot mount the files of a container. Use "
+           "--software" +
+           cure;
+  }
+  if (HasCommand(spec.handler()) || (!spec.has_software() && spec.files().part_file().empty()))
+    return "";
+  return "a ticket cannot choose the software or the stdin of a worker's tool. Use --tool" + cure;
+}
+
 }  // namespace
 
 // ---- clients ------------------------------------------------------------------------------------
@@ -109,6 +124,7 @@ std::string Intake::Refusal(const pb::OpenBatch& open) const {
   if (!spec.empty()) return spec;
   if (std::string why = WhyBadSecrets(open.spec(), open.secret_values()); !why.empty()) return why;
   if (std::string why = WhyBadVariables(open.caller_env()); !why.empty()) return why;
+  if (std::string why = WhyNotConfinable(open.spec()); !why.empty()) return why;
   if (MissedRetry(mill_, open) != 0) return "another retry of its batch has come first";
   for (const pb::KnownBatch& earlier : open.earlier()) {  // R215
     if (StampsDiffer(earlier.stamp(), StampOf(earlier.batch())))

@@ -100,6 +100,8 @@ std::string DirectoryCheck::DifferenceOf(const pb::NamedFile& file) const {
   const std::optional<pb::NamedFile> own = DescribeFile(spec_.cwd(), file.path());
   if (!own.has_value()) return absl::StrCat("it lacks ", PathText(file.path()));
   if (HasBytesOf(*own, file)) return "";
+  if (own->sha256().empty())
+    return absl::StrCat("its ", PathText(file.path()), " is closed (permission denied)");
   return absl::StrCat("its ", PathText(file.path()), " differs from the submitter's");
 }
 

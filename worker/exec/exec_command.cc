@@ -16,6 +16,7 @@
 #include "lib/command/task_environment.h"
 #include "lib/core/gpu_names.h"
 #include "lib/core/printable.h"
+#include "lib/os/landlock.h"
 #include "lib/os/process.h"
 #include "lib/software/environment.h"
 #include "worker/process/descendants.h"
@@ -203,6 +204,7 @@ void CommandMaker::Activate(std::shared_ptr<const Activation> software) {
 
 void CommandMaker::MoveTo(const Workplace* workplace) {
   if (workplace == nullptr) return;
+  ruleset_ = workplace->ruleset;
   if (workplace->software != software_) Activate(workplace->software);
   if (workplace->cwd.empty() || workplace->cwd == command_.cwd) return;
   command_.cwd = workplace->cwd;
@@ -213,8 +215,7 @@ SpawnFailure CommandMaker::Make(const TaskToRun& task, uint32_t slot) {
   if (!spec_error_.empty()) return {EINVAL, spec_error_};
   Expanded expanded = Expand(task, slot);
   if (!expanded.error.empty()) return {EINVAL, "cannot start the task: " + expanded.error};
-  if (SpawnFailure failure = directory_.CheckTask(task); failure.error != 0) return failure;
-  if (SpawnFailure failure = outside_.Check(search_path_); failure.error != 0) return failure;
+  if (SpawnFailure failure = CheckFiles(&task); failure.error != 0) return failure;
   MoveIntoSoftware(expanded.argv[0]);
   const bool prints_log = PrintsLog(*spec_, expanded.argv);
   if (spec_->strict()) {  // R288
@@ -244,8 +245,7 @@ SpawnFailure CommandMaker::MakeTool(uint32_t slot, const std::string& mark) {
   if (command_.argv.empty() || std::ranges::any_of(command_.argv, has_nul)) {
     return {EINVAL, "the command is empty, or contains a NUL byte"};
   }
-  if (SpawnFailure failure = directory_.CheckTool(); failure.error != 0) return failure;
-  if (SpawnFailure failure = outside_.Check(search_path_); failure.error != 0) return failure;
+  if (SpawnFailure failure = CheckFiles(nullptr); failure.error != 0) return failure;
   if (spec_->shell()) command_.argv.insert(command_.argv.begin(), {"/bin/sh", "-c"});
   command_.env.resize(task_variables_);
   command_.env.insert(command_.env.end(), {"FANMILL_TOOL=1", "FANMILL_TOOL_OUTPUT=1", mark,
@@ -253,6 +253,18 @@ SpawnFailure CommandMaker::MakeTool(uint32_t slot, const std::string& mark) {
   command_.tag = TagOf(mark);
   MoveIntoSoftware(command_.argv[0]);
   return FindProgram(command_.argv[0]);
+}
+
+// A comparison with a closed file would confirm a guess of its bytes. R302
+SpawnFailure CommandMaker::CheckFiles(const TaskToRun* task) {
+  if (!spec_->has_directory()) return {};
+  SpawnFailure failure;
+  const absl::Status checked = RunWithin(ruleset_.lock().get(), [&] {
+    failure = task != nullptr ? directory_.CheckTask(*task) : directory_.CheckTool();
+    if (failure.error == 0) failure = outside_.Check(search_path_);
+    return absl::OkStatus();
+  });
+  return checked.ok() ? failure : SpawnFailure{EAGAIN, std::string(checked.message())};
 }
 
 Expanded CommandMaker::Expand(const TaskToRun& task, uint32_t slot) const {
@@ -317,6 +329,11 @@ std::string CommandMaker::HowToFind(const std::string& name) const {
            " lacks it; install it there and start the batch again";
   }
   if (!is_remote_) return "";
+  if (spec_->is_confined()) {
+    return "; give its path, use --software, or ask the administrator to open its folder with "
+           "fanmill up --open DIR; the PATH of this ticket's tasks is " +
+           Shortened(search_path_);
+  }
   const bool is_sent = FindVariable(spec_->env(), "PATH").has_value();
   return absl::StrCat("; install it there, give its path, or use ",
                       is_sent && spec_->inherits() ? "--clean-env for that host's own PATH, " : "",

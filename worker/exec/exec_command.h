@@ -47,6 +47,8 @@ class CommandMaker {
  private:
   std::string CheckSpec() const;
   Expanded Expand(const TaskToRun& task, uint32_t slot) const;
+  // `task` is null for a tool.
+  SpawnFailure CheckFiles(const TaskToRun* task);
   void MoveIntoSoftware(std::string& program) const;
   SpawnFailure FindProgram(const std::string& name);
   std::string HowToFind(const std::string& name) const;
@@ -62,6 +64,7 @@ class CommandMaker {
   const bool is_remote_;
   Variables environment_;  // without the software and the variables of a task
   std::shared_ptr<const Activation> software_;
+  std::weak_ptr<const Ruleset> ruleset_;  // of the workplace
   std::string search_path_;
   std::string spec_error_;
   std::string found_name_;  // whose path is in command_.program; empty: of none

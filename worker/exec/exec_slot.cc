@@ -165,6 +165,7 @@ TaskOutcome ExecSlot::TakeOutcome(const HandlerTools& tools, Instant ended) {
     outcome.err = rest.text;
   }
   if (job.has_value()) FailIfRefused(*job, outcome);
+  if (job.has_value() && outcome.status == pb::FAILED) job->ExplainRefusal(work.spec->owner());
   return outcome;
 }
 

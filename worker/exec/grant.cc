@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "lib/core/handlers.h"
 #include "lib/core/size_text.h"
+#include "lib/os/landlock.h"
 #include "worker/exec/job_attempt.h"
 #include "worker/gang/part_command.h"
 #include "worker/process/activation.h"
@@ -59,6 +60,7 @@ Command WithTaskVariables(Command command, const RunTasks& work,
                           const Variables& worker_environment) {
   if (work.workplace != nullptr) {
     command.stdin_fd = work.workplace->stdin_fd;
+    if (work.workplace->ruleset != nullptr) command.ruleset = work.workplace->ruleset->fd();
     for (const std::string& entry : work.workplace->env) {
       const size_t equals = entry.find('=');
       const std::string name = entry.substr(0, equals), value = entry.substr(equals + 1);

@@ -13,10 +13,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "lib/command/confined_hint.h"
 #include "lib/os/detach.h"
 #include "lib/os/file.h"
 #include "lib/os/held_process.h"
 #include "lib/os/kin.h"
+#include "lib/os/landlock.h"
 #include "lib/os/local_time.h"
 #include "lib/os/process_stat.h"
 #include "worker/process/variables.h"
@@ -40,13 +42,6 @@ void AppendToFile(const std::string& path, const std::string& text) {
   const FileDescriptor file(open(path.c_str(), O_WRONLY | O_APPEND | O_NONBLOCK | O_CLOEXEC));
   struct stat status = {};
   if (fstat(file.get(), &status) == 0 && S_ISREG(status.st_mode)) WriteAll(file.get(), text);
-}
-
-// The file may lie on a server that hangs, which must not stop the worker's other tasks.
-void AppendOrGoOn(const std::string& path, const std::string& text) {
-  const std::future<void> done = Detach([path, text] { AppendToFile(path, text); });
-  // ThreadSanitizer knows timed waits only with the system's clock.
-  if (done.valid()) done.wait_until(std::chrono::system_clock::now() + kLogPatience);
 }
 
 // Scripts search for these words, which are Slurm's.
@@ -74,6 +69,7 @@ std::string MarksOf(const RunTasks& work) {
 
 JobAttempt::JobAttempt(const RunTasks& work)
     : marks_(MarksOf(work)),
+      ruleset_(work.workplace->ruleset),
       signal_(static_cast<int>(work.spec->job().signal())),
       signal_after_(Seconds(work.spec->job().signal_after_s())),
       signals_script_(work.spec->job().signals_script()) {}
@@ -130,18 +126,45 @@ bool JobAttempt::WantsRequeue() const { return HasMark(".requeue"); }
 
 std::optional<std::string> JobAttempt::Refusal() const {
   if (!HasMark(".refused")) return std::nullopt;
-  const std::string errors = SmallFileText(marks_ + ".refused", kTextBytesMax);
+  std::string errors;
+  RunWithin(ruleset_.get(), [&] {
+    errors = SmallFileText(marks_ + ".refused", kTextBytesMax);
+    return absl::OkStatus();
+  }).IgnoreError();
   return errors.substr(0, std::min(errors.find('\n'), kTextBytesMax));
 }
 
 void JobAttempt::LogStop(Stop cause) {
   if (std::exchange(has_logged_, true)) return;
-  const std::pair<std::string, std::string> job_and_path =
-      absl::StrSplit(SmallFileText(marks_ + ".log", kTextBytesMax), absl::MaxSplits('\n', 1));
-  if (job_and_path.second.empty()) return;
-  AppendOrGoOn(job_and_path.second,
-               absl::StrCat("fanmill: error: *** ", job_and_path.first, " CANCELLED AT ",
-                            LocalTimeText(time(nullptr)), CauseText(cause), " ***\n"));
+  Log([cause](const std::string& job, const std::string&) {
+    return absl::StrCat("fanmill: error: *** ", job, " CANCELLED AT ", LocalTimeText(time(nullptr)),
+                        CauseText(cause), " ***\n");
+  });
+}
+
+void JobAttempt::ExplainRefusal(const std::string& owner) const {
+  if (ruleset_ == nullptr) return;
+  Log([owner](const std::string&, const std::string& path) {
+    const FileDescriptor file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+    const off_t size = lseek(file.get(), 0, SEEK_END);
+    std::string end(std::clamp<off_t>(size, 0, kTextBytesMax), '\0');
+    const bool shows = ReadAllAt(file.get(), end, size - end.size()) && ShowsRefusedPath(end);
+    return shows ? "fanmill: " + ConfinedHint(owner) + "\n" : "";
+  });
+}
+
+void JobAttempt::Log(
+    std::function<std::string(const std::string&, const std::string&)> line_for) const {
+  const auto log = [mark = marks_ + ".log", line_for = std::move(line_for)] {
+    const std::pair<std::string, std::string> job_and_path =
+        absl::StrSplit(SmallFileText(mark, kTextBytesMax), absl::MaxSplits('\n', 1));
+    AppendToFile(job_and_path.second, line_for(job_and_path.first, job_and_path.second));
+    return absl::OkStatus();
+  };
+  // The file may lie on a server that hangs, which must not stop the worker's other tasks.
+  const auto done = Detach([log, ruleset = ruleset_] { return RunWithin(ruleset.get(), log); });
+  // ThreadSanitizer knows timed waits only with the system's clock.
+  if (done.valid()) done.wait_until(std::chrono::system_clock::now() + kLogPatience);
 }
 
 // The script stands still meanwhile, so that it neither runs its next command nor loses the

@@ -6,7 +6,9 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -44,6 +46,8 @@ class JobAttempt {
 
   // Appends a line to the job's error file. Only the first call counts.
   void LogStop(Stop cause);
+  // Appends the hint for a closed path, if that file of a confined job shows one. R302
+  void ExplainRefusal(const std::string& owner) const;
   // Kills all descendants of the script, and then sends it SIGTERM. If that signal would keep a
   // trap from running, it returns the time after which the caller has to send it, and otherwise 0.
   Duration StopForMemory(pid_t script);
@@ -55,9 +59,12 @@ class JobAttempt {
   std::map<pid_t, uint64_t> ProcessesOfSteps() const;
   void SignalSteps(int signal) const;
   bool HasMark(const char* name) const;
+  // `line_for` gets the job's name and the path of its error file, on another thread.
+  void Log(std::function<std::string(const std::string&, const std::string&)> line_for) const;
 
   std::string marks_;
-  int signal_;  // 0: none is due any more
+  std::shared_ptr<const Ruleset> ruleset_;  // A mark may be a link, or name any file. R302
+  int signal_;                              // 0: none is due any more
   Duration signal_after_;
   bool signals_script_;
   size_t signal_bytes_read_ = 0;  // of that mark

@@ -27,12 +27,12 @@ SpawnFailure OutsideCheck::Check(const std::string& search_path) {
     if (!file.path().starts_with('/')) continue;
     const std::string path = FileInPlaceOf(file.path(), search_path);
     const Stamp stamp = Stamp::Of(path);
-    // A task that lacks a file fails by itself.
+    // A task that lacks a file, or cannot read it, fails by itself.
     if (!S_ISREG(stamp.mode)) continue;
     if (WithoutDots(path) == WithoutDots(file.path()) && IsShared(path, stamp)) continue;
     if (stamp != differing_ || differing_.is_young) {
       const std::optional<pb::NamedFile> own = DescribeFile("", path);
-      if (!own.has_value() || HasBytesOf(*own, file)) continue;
+      if (!own.has_value() || own->sha256().empty() || HasBytesOf(*own, file)) continue;
     }
     differing_ = stamp;
     return Refusal(WithoutDots(path), WithoutDots(file.path()));

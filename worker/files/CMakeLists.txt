@@ -1,6 +1,6 @@
 # Gives tasks their files and their stdin, and takes the files that they return.
 add_library(worker_files STATIC batch_software.cc block_shelf.cc cached_trees.cc
-            checkpoint_folder.cc checkpointer.cc output_saver.cc storeless_supply.cc
+            checkpoint_folder.cc checkpointer.cc confinement.cc output_saver.cc storeless_supply.cc
             feed.cc file_stage.cc host_cache.cc jobs.cc kept_files.cc local_supply.cc
             returned.cc salvage.cc tool_files.cc unconfirmed_ends.cc
             mapped_writes.cc object_cache.cc remote_supply.cc

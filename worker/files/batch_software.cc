@@ -6,11 +6,13 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "lib/software/archive.h"
 #include "lib/software/environment.h"
+#include "worker/files/confinement.h"
 #include "worker/files/host_cache.h"
 #include "worker/software/container.h"
 #include "worker/software/environment_setup.h"
@@ -60,6 +62,7 @@ absl::StatusOr<std::shared_ptr<const Activation>> BatchSoftware::Get(const Erran
 
 absl::StatusOr<Activation> BatchSoftware::Prepare(const Errand& errand) {
   needed_.clear();
+  trees_.clear();
   if (access(pins_.path().c_str(), F_OK) != 0) pins_.Remove();
   const absl::StatusOr<pb::FileList> files = supply_.ListSoftware(errand);
   if (!files.ok()) return files.status();
@@ -68,7 +71,7 @@ absl::StatusOr<Activation> BatchSoftware::Prepare(const Errand& errand) {
   if (!files->files().empty()) return PrepareEnvironment(errand, *files);
   needed_.push_back(folder);
   const std::string why = WhyNoEnvironment(folder);
-  if (why.empty()) return ActivateEnvironment(errand.spec, folder, {}, errand.watch);
+  if (why.empty()) return Activate(errand, folder, {});
   return absl::UnavailableError(absl::StrCat("--software ", PathText(folder), ": ", why));
 }
 
@@ -87,23 +90,48 @@ absl::StatusOr<Activation> BatchSoftware::PrepareEnvironment(const Errand& erran
       is_cached = false;
       const absl::StatusOr<std::vector<std::string>> archives = Fetch(errand, part.second);
       if (!archives.ok()) return archives.status();
-      if (part.first != kSoftwareVariable) return Unpack(*archives, path, {}, errand.watch);
-      absl::Status installed = InstallEnvironment(paths, *archives, path, errand.watch);
-      if (!installed.ok()) return installed;
+      mkdir(trees_.emplace_back(path).c_str(), S_IRWXU);  // Its rule needs the folder.
+      const bool is_environment = part.first == kSoftwareVariable;
+      absl::Status installed = Confine(errand, *archives, [&] {
+        return is_environment ? InstallEnvironment(paths, *archives, path, errand.watch)
+                              : Unpack(*archives, path, {}, errand.watch);
+      });
+      if (!installed.ok() || !is_environment) return installed;
       // The first activation precedes the seal, because that of R writes into its environment.
-      return activation.emplace(ActivateEnvironment(errand.spec, path, trees, errand.watch))
-          .status();
+      return activation.emplace(Activate(errand, path, trees)).status();
     };
     // Each `uv run --with` has a new folder, but the same other parts.
     const std::string replaced = part.first == kSoftwareVariable ? paths.SerializeAsString() : "";
-    const auto tree = Use(errand, replaced + part.second.SerializeAsString(), fill);
+    // Tasks can change their trees, so a confined owner shares none.
+    const std::string owner = errand.spec.is_confined() ? errand.spec.owner() + "/" : "";
+    const auto tree = Use(errand, owner + replaced + part.second.SerializeAsString(), fill);
     if (!tree.ok()) return tree.status();
+    if (is_cached) trees_.push_back(*tree);
     if (is_cached) errand.bytes.set_cached(errand.bytes.cached() + BytesOf(part.second));
     trees.push_back(part.first + "=" + *tree);
   }
   if (activation.has_value()) return *std::move(activation);
-  return ActivateEnvironment(errand.spec, FindVariable(trees, kSoftwareVariable).value_or(""),
-                             trees, errand.watch);
+  return Activate(errand, FindVariable(trees, kSoftwareVariable).value_or(""), trees);
+}
+
+absl::Status BatchSoftware::Confine(const Errand& errand, const std::vector<std::string>& archives,
+                                    absl::FunctionRef<absl::Status()> work) {
+  const Confinement* const confinement = pins_.root().confinement();
+  if (confinement == nullptr) return work();
+  RETURN_IF_ERROR(pins_.Make());  // The home needs the cache's folder.
+  const std::shared_ptr<Ruleset> ruleset = confinement->RulesetOf(errand.spec.owner(), trees_);
+  for (const std::string& archive : archives) ruleset->Allow(archive, Access::kRead);
+  return ruleset->Run(work);
+}
+
+absl::StatusOr<Activation> BatchSoftware::Activate(const Errand& errand, const std::string& tree,
+                                                   const Variables& editables) {
+  Activation activation;
+  RETURN_IF_ERROR(Confine(errand, {}, [&] {
+    ASSIGN_OR_RETURN(activation, ActivateEnvironment(errand.spec, tree, editables, errand.watch));
+    return absl::OkStatus();
+  }));
+  return activation;
 }
 
 absl::StatusOr<Activation> BatchSoftware::PrepareImage(const Errand& errand,

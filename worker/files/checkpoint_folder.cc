@@ -18,10 +18,15 @@ namespace fanmill {
 
 CheckpointFolder::CheckpointFolder(WorkRoot& root, std::string path, ReturnPatterns patterns)
     : root_(root), path_(std::move(path)), patterns_(std::move(patterns)) {
-  std::error_code error;  // The task reports a folder that it lacks.
-  for (const PathPattern& pattern : patterns_.after_success) {
-    std::filesystem::create_directories(Whole(pattern.Folder()), error);
-  }
+  root_
+      .Guard([this] {
+        std::error_code error;  // The task reports a folder that it lacks.
+        for (const PathPattern& pattern : patterns_.after_success) {
+          std::filesystem::create_directories(Whole(pattern.Folder()), error);
+        }
+        return absl::OkStatus();
+      })
+      .IgnoreError();
   sent_ = List();
 }
 
@@ -52,8 +57,13 @@ absl::Status CheckpointFolder::Restore(const Furnishing* earlier,
 
 CheckpointFolder::Stamps CheckpointFolder::List() const {
   Stamps found;
-  for (const PathPattern& pattern : patterns_.after_success)
-    Walk(pattern, pattern.Literal(), found);
+  root_
+      .Guard([&] {
+        for (const PathPattern& pattern : patterns_.after_success)
+          Walk(pattern, pattern.Literal(), found);
+        return absl::OkStatus();
+      })
+      .IgnoreError();
   std::erase_if(found, [this](const auto& file) {
     const auto sent = sent_.find(file.first);
     return sent != sent_.end() &&

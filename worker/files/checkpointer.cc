@@ -121,7 +121,8 @@ absl::Status Checkpointer::Begin(const Errand& errand, const std::string& folder
   }
   RETURN_IF_ERROR(earlier.status());
   if (!folder_.has_value()) folder_.emplace(root_, folder, std::move(patterns));
-  RETURN_IF_ERROR(folder_->Restore(earlier->get(), errand.watch));
+  RETURN_IF_ERROR(root_.Guard([&] { return folder_->Restore(earlier->get(), errand.watch); },
+                              FoldersOfSources({earlier->get()})));
   if (!saves) return absl::OkStatus();
   captured_ = restored_ = folder_->List();
   began_ = looked_ = Now();
@@ -193,7 +194,11 @@ void Checkpointer::NoteOpenFile(const std::vector<Settling::Sight>& sights) {
 absl::Status Checkpointer::Capture(const CheckpointFolder::Stamps& listed,
                                    const TransferWatch& watch) {
   const auto is_log = [this](const std::string& path) { return settling_->IsLog(path); };
-  ASSIGN_OR_RETURN(FileSet set, folder_->Copy(listed, copies_, is_log, watch));
+  FileSet set;
+  RETURN_IF_ERROR(root_.Guard([&] {
+    ASSIGN_OR_RETURN(set, folder_->Copy(listed, copies_, is_log, watch));
+    return absl::OkStatus();
+  }));
   const CheckpointFolder::Stamps state = StateIn(listed);
   if (!AreSameFiles(state, StateIn(folder_->List()))) return absl::AbortedError("");
   const bool had_state = !StateIn(captured_).empty();
@@ -254,7 +259,7 @@ std::string Checkpointer::End(const TaskOutcome* outcome) {
   if (!has_run) return "";
   if (!settling_.has_value()) return notice_;
   if (is_ok) {
-    supply_.OnCheckpointsEnd(snapshot_.lineage(), nullptr);
+    supply_.OnCheckpointsEnd(*work_.spec, snapshot_.lineage(), nullptr);
     return notice_;
   }
   const CheckpointFolder::Stamps listed = folder_->List();
@@ -268,7 +273,7 @@ std::string Checkpointer::End(const TaskOutcome* outcome) {
     if (!absl::IsAborted(captured)) OnTrouble(captured);
   }
   if (!is_saved_) Save();
-  supply_.OnCheckpointsEnd(snapshot_.lineage(), &newest_);
+  supply_.OnCheckpointsEnd(*work_.spec, snapshot_.lineage(), &newest_);
   return trouble_.empty() || (!notice_.empty() && is_saved_) ? notice_ : trouble_;
 }
 

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/command/confined_hint.h"
 #include "lib/core/check.h"
 #include "lib/core/handlers.h"
+#include "lib/core/notes.h"
 #include "lib/files/content.h"
 #include "lib/os/clock.h"
 #include "worker/exec/handler.h"
@@ -27,6 +29,18 @@ bool RunsProcesses(const pb::Spec& spec) {
   return spec.handler() == "exec" || IsTool(spec.handler());
 }
 
+// The tools of the worker serve all owners, and are the administrator's own programs. R302
+bool IsConfined(const pb::Spec& spec) { return spec.is_confined() && HasCommand(spec.handler()); }
+
+// The libraries print no hints of their own. The task's last line stays its error.
+void ExplainRefusalOfTool(const pb::Spec& spec, TaskOutcome& outcome) {
+  if (!spec.is_confined() || spec.handler() != kToolHandler || outcome.status == pb::OK) return;
+  const std::string errors = outcome.err_tail.empty() ? outcome.err : outcome.err_tail;
+  if (!ShowsRefusedPath(errors)) return;
+  AddNote("fanmill: " + ConfinedHint(spec.owner()), outcome);
+  outcome.err_tail = errors;
+}
+
 // The files of the next attempt would replace these. R291
 void KeepLinksTo(const Returned& returned) {
   for (int i = 0; i < returned.list.files_size(); ++i) {
@@ -41,12 +55,13 @@ void KeepLinksTo(const Returned& returned) {
 }  // namespace
 
 FileStage::FileStage(Executor& executor, FileSupply& supply, WorkRoot& root, std::string host,
-                     uint32_t slots)
+                     uint32_t slots, Confinement confinement)
     : executor_(executor),
       tools_{supply, root, std::move(host), executor,
              [this](const StopAttempt& stop) {
                Post([this, stop](auto&) { executor_.Deliver(stop); });
              }},
+      confinement_(std::move(confinement)),
       slots_(slots) {}
 
 FileStage::~FileStage() {
@@ -96,20 +111,20 @@ bool FileStage::OnRun(RunTasks work) {
   outputs_.OnRun();
   Slot& slot = slots_[work.slot];
   slot = {work.batch, work.spec, work.tasks};
-  if (!work.spec->has_files() && !work.spec->has_software())
+  if (!work.spec->has_files() && !work.spec->has_software() && !IsConfined(*work.spec))
     return executor_.Deliver(std::move(work));
   Batch& batch = BatchOf(work.batch, work.spec);
   const pb::Files& files = work.spec->files();
   const std::string_view attachment = work.tasks.front().attachment;
   const bool needs_work = files.scratch() || files.has_common() || files.has_blocks() ||
                           work.spec->has_software() || !attachment.empty() ||
-                          batch.uploads.Room() == 0;
+                          batch.uploads.Room() == 0 || IsConfined(*work.spec);
   if (!needs_work) return executor_.Deliver(std::move(work));
   const auto hint = std::ranges::find(hints_, attachment, &Hint::attachment);
   if (hint != hints_.end()) hints_.erase(hint);
   std::shared_ptr<ScratchFolder>& folder = batch.folders[work.slot];
   if (folder == nullptr)
-    folder = std::make_shared<ScratchFolder>(tools_.root, IsTool(work.spec->handler()));
+    folder = std::make_shared<ScratchFolder>(RootOf(*work.spec), IsTool(work.spec->handler()));
   const auto run = std::make_shared<StagedRun>(tools_, std::move(work), batch.files, folder);
   slot.run = run;
   if (!jobs_.Start([this, run] { Drive(run); })) {
@@ -226,6 +241,7 @@ RunTasks FileStage::Slot::WorkOf(const TaskOutcome& outcome) const {
 void FileStage::PassOn(TasksRan ran, std::vector<Message>& messages) {
   for (TaskOutcome& outcome : ran.outcomes) {
     const Slot& slot = slots_[ran.slot];
+    if (slot.spec != nullptr) ExplainRefusalOfTool(*slot.spec, outcome);
     // A run prints only the last attempt, and has no command for the others.
     if (outcome.status != pb::OK && outcome.status != pb::CANCELLED && !tools_.supply.HasStore() &&
         slot.spec != nullptr && slot.spec->retries() > 0 && HasOutput(outcome)) {
@@ -433,6 +449,11 @@ SlowUploads FileStage::Uploads(Instant now) {
     }
   }
   return slow;
+}
+
+WorkRoot& FileStage::RootOf(const pb::Spec& spec) {
+  if (!IsConfined(spec)) return tools_.root;
+  return confined_roots_.try_emplace(spec.owner(), tools_.root, confinement_).first->second;
 }
 
 FileStage::Batch& FileStage::BatchOf(uint32_t number, const std::shared_ptr<const pb::Spec>& spec) {

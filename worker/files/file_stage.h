@@ -18,6 +18,7 @@
 #include "lib/files/slow_uploads.h"
 #include "lib/os/local_peer.h"
 #include "worker/exec/executor.h"
+#include "worker/files/confinement.h"
 #include "worker/files/jobs.h"
 #include "worker/files/output_saver.h"
 #include "worker/files/staged_run.h"
@@ -30,7 +31,7 @@ class FileStage final : public LocalPeer {
  public:
   // All references outlive it. `host` is as in ExecutorOptions.
   FileStage(Executor& executor, FileSupply& supply, WorkRoot& root, std::string host,
-            uint32_t slots);
+            uint32_t slots, Confinement confinement = {});
   ~FileStage() override;
 
   bool Deliver(Message message) override;
@@ -102,6 +103,7 @@ class FileStage final : public LocalPeer {
                      const std::function<Step(const Errand&)>& work);
   void ReportStopped(std::vector<Message>& messages);
   Batch& BatchOf(uint32_t number, const std::shared_ptr<const pb::Spec>& spec);
+  WorkRoot& RootOf(const pb::Spec& spec);
 
   // These run in jobs.
   void Drive(const std::shared_ptr<StagedRun>& run);
@@ -109,6 +111,8 @@ class FileStage final : public LocalPeer {
 
   Executor& executor_;
   const StagedRun::Tools tools_;
+  const Confinement confinement_;
+  std::map<std::string, WorkRoot> confined_roots_;  // by owner
   std::map<uint32_t, Batch> batches_;
   std::vector<Slot> slots_;
   std::deque<Hint> hints_;

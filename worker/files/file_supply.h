@@ -3,6 +3,7 @@
 #ifndef FANMILL_WORKER_FILES_FILE_SUPPLY_H_
 #define FANMILL_WORKER_FILES_FILE_SUPPLY_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -12,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "lib/core/local.h"
 #include "lib/files/content.h"
+#include "lib/files/paths.h"
 #include "lib/os/stamp.h"
 #include "lib/transfer/watch.h"
 #include "worker/files/file_set.h"
@@ -49,6 +51,20 @@ struct Furnishing {
   std::vector<Source> sources;
   google::protobuf::RepeatedPtrField<pb::FileEntry> folders;
 };
+
+// Returns the folders that have the bytes of these files. An element may be null.
+inline std::vector<std::string> FoldersOfSources(std::initializer_list<const Furnishing*> all) {
+  std::vector<std::string> folders;
+  for (const Furnishing* files : all) {
+    for (size_t i = 0; files != nullptr && i < files->sources.size(); ++i) {
+      const Source& source = files->sources[i];
+      if (source.kind == Source::Kind::kCached &&
+          std::ranges::count(folders, FolderOf(source.path)) == 0)
+        folders.emplace_back(FolderOf(source.path));
+    }
+  }
+  return folders;
+}
 
 struct TaskFiles {
   std::shared_ptr<const Furnishing> own = {};        // null: none
@@ -119,7 +135,8 @@ class FileSupply {
   virtual absl::Status SaveCheckpoint(const Errand& errand, pb::Snapshot snapshot,
                                       const FileSet& files) = 0;
   // `last` is the attempt's last checkpoint, or null after a success.
-  virtual void OnCheckpointsEnd(const std::string& lineage, const FileSet* last) = 0;
+  virtual void OnCheckpointsEnd(const pb::Spec& spec, const std::string& lineage,
+                                const FileSet* last) = 0;
   // The parcel has the output. `returned` has the files of a failure, or is null. R292
   virtual absl::Status SaveStopped(const Errand& errand, pb::Snapshot snapshot, Parcel parcel,
                                    Returned* returned) = 0;

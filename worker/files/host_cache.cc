@@ -29,8 +29,11 @@ constexpr Duration kAwaitOtherFetch = Millis(5);
 constexpr uint64_t kPackingOfLinkMax = 8;  // Above it, the processors decide a download's time.
 constexpr uint64_t kEntriesMax = 4 * kFilesPerListMax;
 
-std::string KeyOf(const pb::Content& content) {
-  return absl::StrCat(absl::BytesToHexString(Sha256(content.name())), "-", content.size());
+// A confined task may change an entry through a link, so its owner shares none. R302
+std::string KeyOf(const pb::Spec& spec, const pb::Content& content) {
+  const std::string name =
+      spec.is_confined() ? Sha256(spec.owner()) + content.name() : content.name();
+  return absl::StrCat(absl::BytesToHexString(Sha256(name)), "-", content.size());
 }
 
 // Such a file is fetched alone, so that it has the same name in the downloads of all workers.
@@ -78,7 +81,7 @@ absl::Status HostCache::Locate(const pb::FileList& list, const std::string& orig
 
 absl::StatusOr<bool> HostCache::UseOriginal(const Request& request, const std::string& origin,
                                             Source& source) {
-  if (origin.empty()) return false;
+  if (origin.empty() || request.errand.spec.is_confined()) return false;  // R302
   source.path = JoinPath(origin, source.entry.path());
   const Stamp stamp = Stamp::Of(source.path);
   if (stamp.size != source.entry.content().size() ||
@@ -86,14 +89,14 @@ absl::StatusOr<bool> HostCache::UseOriginal(const Request& request, const std::s
     return false;
   }
   source.kind = Source::Kind::kOriginal;
-  absl::StatusOr<bool> is_right = Check(source.path, request.errand.watch, source);
+  absl::StatusOr<bool> is_right = Check(source.path, request.errand, source);
   pb::FileBytes& bytes = request.errand.bytes;
   if (is_right.value_or(false)) bytes.set_in_place(bytes.in_place() + stamp.size);
   return is_right;
 }
 
 absl::StatusOr<bool> HostCache::UseEntry(const Request& request, Source& source) {
-  const std::string key = KeyOf(source.entry.content());
+  const std::string key = KeyOf(request.errand.spec, source.entry.content());
   const std::string entry = JoinPath(folder_, key);
   source.kind = Source::Kind::kCached;
   source.path = JoinPath(request.pins.path(), key);
@@ -103,7 +106,7 @@ absl::StatusOr<bool> HostCache::UseEntry(const Request& request, Source& source)
     if (error == ENOENT && access(request.pins.path().c_str(), F_OK) == 0) return false;
     return root_.Error(error);
   }
-  absl::StatusOr<bool> is_right = Check(key, request.errand.watch, source);
+  absl::StatusOr<bool> is_right = Check(key, request.errand, source);
   if (!is_right.ok()) return is_right;
   if (!*is_right) {
     unlink(entry.c_str());
@@ -138,7 +141,7 @@ absl::Status HostCache::FetchSome(const Request& request, std::vector<Source*>& 
     if (!is_cached.ok()) return is_cached.status();
     if (*is_cached) continue;
     later.push_back(&source);
-    const std::string key = KeyOf(source.entry.content());
+    const std::string key = KeyOf(request.errand.spec, source.entry.content());
     auto partial = PartialFile::TryCreate(folder.get(), key + kPartSuffix, S_IRUSR | S_IWUSR);
     if (partial == nullptr && errno != EWOULDBLOCK) return root_.Error(errno);
     if (partial == nullptr || faccessat(folder.get(), key.c_str(), F_OK, 0) == 0) continue;
@@ -198,9 +201,10 @@ absl::Status HostCache::Download(const Request& request, std::vector<Fetch>& fet
 
 // The entry's first use checks its hash, because a process of the task may still write to it. A
 // file with a further link may belong to the user, and keeps its mode.
-void HostCache::Keep(const std::string& path, const pb::Content& content, Peers& peers) {
+void HostCache::Keep(const pb::Spec& spec, const std::string& path, const pb::Content& content,
+                     Peers& peers) {
   if (IsInline(content) || Stamp::Of(path).links != 1 || !HasRoomAhead(content.size())) return;
-  const std::string entry = JoinPath(folder_, KeyOf(content));
+  const std::string entry = JoinPath(folder_, KeyOf(spec, content));
   mkdir(folder_.c_str(), S_IRWXU);
   if (chmod(path.c_str(), S_IRUSR) != 0 || link(path.c_str(), entry.c_str()) != 0) return;
   CountAdded(content.size());
@@ -213,9 +217,9 @@ void HostCache::CountAdded(uint64_t bytes) {
   added_bytes_ += weight;
 }
 
-absl::StatusOr<bool> HostCache::Check(const std::string& name, const TransferWatch& watch,
+absl::StatusOr<bool> HostCache::Check(const std::string& name, const Errand& errand,
                                       Source& source) {
-  const std::string key = KeyOf(source.entry.content());
+  const std::string key = KeyOf(errand.spec, source.entry.content());
   source.stamp = Stamp::Of(source.path);
   {
     const std::lock_guard lock(mutex_);
@@ -227,9 +231,10 @@ absl::StatusOr<bool> HostCache::Check(const std::string& name, const TransferWat
     }
   }
   pb::FileEntry hashed;
-  const absl::Status read = Parcel().AddFile(source.path, watch, hashed);
+  const absl::Status read = Parcel().AddFile(source.path, errand.watch, hashed);
   if (absl::IsCancelled(read)) return read;
-  if (!read.ok() || KeyOf(hashed.content()) != key || !source.IsUnchanged(Stamp::Of(source.path)))
+  if (!read.ok() || KeyOf(errand.spec, hashed.content()) != key ||
+      !source.IsUnchanged(Stamp::Of(source.path)))
     return false;
   Remember(name, {source.stamp, key});
   return true;
@@ -297,12 +302,12 @@ void HostCache::Recount() {
   Trim();
 }
 
-bool HostCache::HasEntry(const pb::Content& content) const {
-  return access(JoinPath(folder_, KeyOf(content)).c_str(), F_OK) == 0;
+bool HostCache::HasEntry(const pb::Spec& spec, const pb::Content& content) const {
+  return access(JoinPath(folder_, KeyOf(spec, content)).c_str(), F_OK) == 0;
 }
 
-void HostCache::Remove(const pb::Content& content) {
-  const std::string key = KeyOf(content);
+void HostCache::Remove(const pb::Spec& spec, const pb::Content& content) {
+  const std::string key = KeyOf(spec, content);
   if (unlink(JoinPath(folder_, key).c_str()) != 0) return;
   const std::lock_guard lock(mutex_);
   checked_.erase(key);

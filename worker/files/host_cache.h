@@ -30,13 +30,15 @@ class HostCache {
   absl::Status Locate(const pb::FileList& list, const std::string& origin, Peers& peers,
                       const Errand& errand, bool is_ahead, Furnishing& found);
   // Makes an entry of a file of this worker, which has this content, if there is room for it.
-  void Keep(const std::string& path, const pb::Content& content, Peers& peers);
+  void Keep(const pb::Spec& spec, const std::string& path, const pb::Content& content,
+            Peers& peers);
   // Deletes the least recently used entries without a pin, down to the limit or to nothing.
   void Trim(bool deletes_all = false);
   // Trims it after a change of the trees, which also count as entries.
   void Recount();
-  bool HasEntry(const pb::Content& content) const;  // It does not check the bytes.
-  void Remove(const pb::Content& content);
+  bool HasEntry(const pb::Spec& spec,
+                const pb::Content& content) const;  // It does not check the bytes.
+  void Remove(const pb::Spec& spec, const pb::Content& content);
   // Returns true if so many bytes may be fetched before a task needs them.
   bool HasRoomAhead(uint64_t bytes);
   void CountAdded(uint64_t bytes);
@@ -63,7 +65,7 @@ class HostCache {
   absl::Status FetchSome(const Request& request, std::vector<Source*>& missing);
   absl::Status Download(const Request& request, std::vector<Fetch>& fetches);
   // Returns true if the source's path has the bytes of its entry, and sets its stamp.
-  absl::StatusOr<bool> Check(const std::string& name, const TransferWatch& watch, Source& source);
+  absl::StatusOr<bool> Check(const std::string& name, const Errand& errand, Source& source);
   void Remember(const std::string& name, Checked checked);
 
   uint64_t BytesMax();

@@ -65,6 +65,14 @@ bool MakePrivateFolders(const std::string& folder, uint64_t& weight) {
          MakePrivateFolders(folder, weight);
 }
 
+// An attempt may keep a link, and later a file below the link's name.
+bool LeadsThroughLink(const std::string& attempt, std::string_view path) {
+  for (path = FolderOf(path); !path.empty(); path = FolderOf(path)) {
+    if (S_ISLNK(Stamp::OfName(AT_FDCWD, JoinPath(attempt, path).c_str()).mode)) return true;
+  }
+  return false;
+}
+
 // A file may expire meanwhile. Returns 0, or an errno.
 int LinkKeptTree(const std::string& from, const std::string& to) {
   if (!S_ISDIR(Stamp::OfName(AT_FDCWD, from.c_str()).mode))
@@ -138,8 +146,9 @@ bool KeptFiles::Move(const std::string& from, const std::string& name, std::stri
   uint64_t weight = KeptWeightOf(status);
   int error = EEXIST;
   for (int i = 1; i <= kKeptNamesMax && (error == EEXIST || error == ENOTDIR); ++i) {
-    const std::string to = JoinPath(PathOf(i > 1 ? absl::StrCat(name, ".", i) : name), path);
-    if (Stamp::OfName(AT_FDCWD, to.c_str()).mode != 0) continue;
+    const std::string attempt = PathOf(i > 1 ? absl::StrCat(name, ".", i) : name);
+    const std::string to = JoinPath(attempt, path);
+    if (Stamp::OfName(AT_FDCWD, to.c_str()).mode != 0 || LeadsThroughLink(attempt, path)) continue;
     const bool has_moved = MakePrivateFolders(std::string(FolderOf(to)), weight) &&
                            rename(from.c_str(), to.c_str()) == 0;
     error = has_moved ? 0 : errno;
@@ -221,12 +230,17 @@ uint64_t KeptFiles::Recount(uint64_t limit) {
   return bytes;
 }
 
+std::string KeptFiles::FolderFor(const pb::Spec& spec) const {
+  const pb::KeptFiles& wanted = spec.files().kept();
+  return PathOf(NameOfBatch(wanted.batch(), wanted.stamp(), spec.owner()));
+}
+
 absl::Status KeptFiles::LinkInto(const std::string& folder, const pb::Spec& spec) const {
   const pb::KeptFiles& wanted = spec.files().kept();
   RangeSet numbers;
   if (!RangeSet::Unpack(wanted.numbers(), UINT64_MAX, &numbers))
     return absl::InvalidArgumentError("the numbers of the tasks with kept files are invalid");
-  const std::string batch = PathOf(NameOfBatch(wanted.batch(), wanted.stamp(), spec.owner()));
+  const std::string batch = FolderFor(spec);
   for (const std::string& attempt : PathsIn(batch)) {
     const std::string name = attempt.substr(batch.size());
     const uint64_t number = name.starts_with("/task-") ? strtoull(&name[6], nullptr, 10) : 0;

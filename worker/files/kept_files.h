@@ -50,7 +50,9 @@ class KeptFiles {
   void Expire(bool is_forced = false);
   uint64_t Bytes() const;  // an estimate
 
-  // Fills `folder` with links to the files that the spec asks for, if they have the spec's owner.
+  // Returns the folder of the batch that the spec asks for. It exists only for the same owner.
+  std::string FolderFor(const pb::Spec& spec) const;
+  // Fills `folder` with links to the files that the spec asks for.
   absl::Status LinkInto(const std::string& folder, const pb::Spec& spec) const;
   // Returns a sentence that names the folders that this process has filled, or "".
   std::string Summary();

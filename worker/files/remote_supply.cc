@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
@@ -37,6 +38,33 @@ absl::StatusOr<std::vector<int>> ProductsIn(const pb::FileList& list, const pb::
     products.push_back(i);
   }
   return products;
+}
+
+// rclone has the host's keys, and is not confined. So a ticket neither brings its own, nor uses a
+// remote of the configuration in the worker's home. R302
+absl::StatusOr<std::shared_ptr<const Rclone::Session>> ConnectForTicket(Rclone& rclone,
+                                                                        const Errand& errand) {
+  const std::string or_trust = ", or run fanmill trust " + errand.spec.owner();
+  auto session = rclone.Connect(errand.watch);
+  if (FaultOf(session.status()) == FileFault::kStore) {
+    return FileError(FileFault::kStore,
+                     absl::StrCat(session.status().message(),
+                                  ". A host does not run the rclone of a ticket, so the "
+                                  "administrator has to do that there",
+                                  or_trust));
+  }
+  for (const RemoteFolder& folder : errand.spec.files().remote().folders()) {
+    const absl::StatusOr<RemoteUrl> url = RemoteUrl::Parse(folder.url());
+    if (!session.ok() || !url.ok() || url->kind != RemoteUrl::Kind::kRclone) continue;
+    const std::string name = url->root.substr(0, url->root.find(':'));
+    const std::string variable = "RCLONE_CONFIG_" + absl::AsciiStrToUpper(name) + "_TYPE";
+    if ((*session)->variables.contains(variable)) continue;
+    return FileError(FileFault::kStore,
+                     absl::StrCat("a ticket cannot use the remote ", name,
+                                  " of the worker's own configuration; the administrator can put ",
+                                  variable, " and its settings into --remote-env", or_trust));
+  }
+  return session;
 }
 
 // Times one transfer. Small objects and outages do not show the speed of a link. R182
@@ -121,8 +149,9 @@ absl::Status RemoteSupply::StageProducts(const Errand& errand, Returned& returne
     absl::Status staged = StageObject(store, errand.batch, returned.number, path, watch, file);
     if (!staged.ok() || file.object().staged().empty()) return staged;
     bytes += file.object().content().size();
-    // Only a pipeline asks for a product by its content.
-    if (errand.spec.group() != 0) cache_.Keep(path, file.object().content());
+    // Only a pipeline asks for a product by its content. All owners share these entries. R302
+    if (errand.spec.group() != 0 && !errand.spec.is_confined())
+      cache_.Keep(path, file.object().content());
     return staged;
   };
   absl::Status staged = RunParts(products->size(), timer.Watch(), stage, kObjectsAtOnceMax);
@@ -212,6 +241,7 @@ absl::Status RemoteSupply::CheckTargets(const Errand& errand, const TaskToRun& t
 absl::StatusOr<std::shared_ptr<const Rclone::Session>> RemoteSupply::Connect(const Errand& errand) {
   static const bool has_certificates = !FindCertificates().empty();
   is_used_ = true;
+  if (errand.spec.is_confined()) return ConnectForTicket(rclone_, errand);
   absl::Status fetched = has_certificates ? absl::OkStatus() : FetchTool(errand, kCertificatesTool);
   if (!fetched.ok()) return fetched;
   auto session = rclone_.Connect(errand.watch);

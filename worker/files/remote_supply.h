@@ -57,8 +57,9 @@ class RemoteSupply final : public FileSupply {
                               const FileSet& files) override {
     return inner_.SaveCheckpoint(errand, std::move(snapshot), files);
   }
-  void OnCheckpointsEnd(const std::string& lineage, const FileSet* last) override {
-    inner_.OnCheckpointsEnd(lineage, last);
+  void OnCheckpointsEnd(const pb::Spec& spec, const std::string& lineage,
+                        const FileSet* last) override {
+    inner_.OnCheckpointsEnd(spec, lineage, last);
   }
   bool HasStore() const override { return inner_.HasStore(); }
   absl::Status SaveReport(uint32_t batch, const pb::Snapshot& snapshot, const Parcel& parcel,

@@ -1,5 +1,7 @@
 #include "worker/files/return_list.h"
 
+#include <fcntl.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
@@ -133,6 +135,11 @@ class ReturnList {
     const auto take = file.is_in_use ? CopyToNewFile : file.path == entry.path() ? rename : link;
     if (stat(from.c_str(), &status) != 0 || take(from.c_str(), to.c_str()) != 0)
       return returned_.root.Error(errno);
+    // A background process may have replaced it, and the upload would follow a link.
+    if (!S_ISREG(Stamp::OfName(AT_FDCWD, to.c_str()).mode)) {
+      RemoveTree(to);
+      return CannotReturn(file.path, "a process has replaced it after the task's end");
+    }
     DescribeFile(status, entry);
     entry.mutable_content()->set_size(file.is_in_use ? Stamp::Of(to).size : file.stamp.size);
     const SentCopy* const copy = CopyOf(file);

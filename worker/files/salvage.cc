@@ -107,7 +107,6 @@ void SalvageRoot(KeptFiles& kept, const std::string& root) {
     if (pb::FileList list; list.ParseFromIstream(&label))
       KeepReturned(kept, path.substr(0, path.rfind('.')), list, name);
   }
-  kept.Settle();
 }
 
 }  // namespace fanmill

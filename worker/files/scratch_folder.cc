@@ -14,6 +14,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/os/process.h"
+#include "lib/software/members.h"
+#include "worker/files/confinement.h"
 #include "worker/files/salvage.h"
 
 namespace fanmill {
@@ -53,6 +55,16 @@ bool IsDeleted(std::string_view path, const std::vector<PathPattern>& globs) {
 
 ScratchFolder::~ScratchFolder() {
   if (!is_of_tool_ || keeping_.name.empty()) return;
+  root()
+      .Guard([this] {
+        KeepFilesOfTool();
+        return absl::OkStatus();
+      })
+      .IgnoreError();
+  root().kept().Settle();
+}
+
+void ScratchFolder::KeepFilesOfTool() {
   keeping_.name = keeping_.tool_name;
   if (std::vector<FoundFile> found; is_labelled_ && Walk("", found)) {
     NoteMappedWrites();
@@ -62,12 +74,17 @@ ScratchFolder::~ScratchFolder() {
     Reset();
   }
   KeepHome();
-  folder_.root().kept().Settle();
 }
 
 absl::Status ScratchFolder::Furnish(const Furnishing& common, const Furnishing* own,
                                     const ReturnPatterns& patterns, const TransferWatch& watch) {
   if (absl::Status made = MakeRoot(); !made.ok()) return made;
+  return root().Guard([&] { return PlaceFiles(common, own, patterns, watch); },
+                      FoldersOfSources({&common, own}));
+}
+
+absl::Status ScratchFolder::PlaceFiles(const Furnishing& common, const Furnishing* own,
+                                       const ReturnPatterns& patterns, const TransferWatch& watch) {
   if (own != nullptr && !is_of_tool_ && std::exchange(is_labelled_, false))
     UnlabelSlot(folder_.path());
   DropUsedCopies();
@@ -122,7 +139,30 @@ absl::Status ScratchFolder::MakeRoot() {
   } else if (errno != EEXIST) {
     return Error();
   }
-  return mkdir(temporary().c_str(), S_IRWXU) == 0 || errno == EEXIST ? absl::OkStatus() : Error();
+  if (mkdir(temporary().c_str(), S_IRWXU) != 0) return errno == EEXIST ? absl::OkStatus() : Error();
+  ruleset_.reset();
+  return absl::OkStatus();
+}
+
+void ScratchFolder::ClearTemporary() {
+  std::error_code error;
+  const bool is_as_new = Stamp::OfName(AT_FDCWD, temporary().c_str()).mode == (S_IFDIR | S_IRWXU) &&
+                         std::filesystem::is_empty(temporary(), error);
+  if (is_as_new || is_of_tool_) return;
+  if (ruleset_ == nullptr) return RemoveTree(temporary());
+  // A new folder would need a new ruleset, and a confined task cannot have replaced this one.
+  chmod(temporary().c_str(), S_IRWXU);
+  for (const std::string& entry : PathsIn(temporary())) RemoveTree(entry);
+}
+
+std::shared_ptr<const Ruleset> ScratchFolder::RulesetFor(const std::string& owner,
+                                                         std::vector<std::string> trees) {
+  trees.insert(trees.end(), {path(), temporary()});
+  if (ruleset_ == nullptr || !ruleset_->status().ok() || trees != trees_) {
+    trees_ = std::move(trees);
+    ruleset_ = root().confinement()->RulesetOf(owner, trees_);
+  }
+  return ruleset_;
 }
 
 // A tool's last task has had no Clear, and neither has a task that could not start.
@@ -162,10 +202,16 @@ void ScratchFolder::NoteMappedWrites() {
 }
 
 bool ScratchFolder::CheckCommonCopies() {
-  NoteMappedWrites();
-  is_checked_ = !is_changed_by_tool_ && std::ranges::all_of(copies_, [this](auto& entry) {
-    return entry.second.is_own || IsIntact(entry.second);
-  });
+  is_checked_ = false;
+  root()
+      .Guard([this] {
+        NoteMappedWrites();
+        is_checked_ = !is_changed_by_tool_ && std::ranges::all_of(copies_, [this](auto& entry) {
+          return entry.second.is_own || IsIntact(entry.second);
+        });
+        return absl::OkStatus();
+      })
+      .IgnoreError();
   is_changed_by_tool_ = !is_checked_;
   return is_checked_;
 }
@@ -286,10 +332,12 @@ absl::Status ScratchFolder::MakeFolder(std::string_view folder) {
 
 absl::Status ScratchFolder::Clear(const pb::Spec& spec, const ReturnPatterns& patterns,
                                   bool has_succeeded, Returned& returned) {
-  std::error_code error;
-  const bool is_as_new = Stamp::OfName(AT_FDCWD, temporary().c_str()).mode == (S_IFDIR | S_IRWXU) &&
-                         std::filesystem::is_empty(temporary(), error);
-  if (!is_as_new && !is_of_tool_) RemoveTree(temporary());
+  ClearTemporary();
+  return root().Guard([&] { return TakeFiles(spec, patterns, has_succeeded, returned); });
+}
+
+absl::Status ScratchFolder::TakeFiles(const pb::Spec& spec, const ReturnPatterns& patterns,
+                                      bool has_succeeded, Returned& returned) {
   NoteMappedWrites();
   std::vector<FoundFile> found;
   if (!Walk("", found)) {
@@ -385,7 +433,12 @@ void ScratchFolder::KeepOrDelete(const std::string& file) {
 }
 
 void ScratchFolder::Reset() {
-  if (std::exchange(is_labelled_, false)) SalvageSlot(folder_.root().kept(), folder_.path());
+  root()
+      .Guard([this] {
+        if (std::exchange(is_labelled_, false)) SalvageSlot(root().kept(), folder_.path());
+        return absl::OkStatus();
+      })
+      .IgnoreError();
   folder_.Remove();
   copies_.clear();
   spares_.clear();

@@ -51,6 +51,13 @@ class ScratchFolder {
   void AwaitTool() const { tool_files_.AwaitExit(); }
   std::string path() const { return folder_.path() + "/work"; }
   std::string temporary() const { return folder_.path() + "/tmp"; }
+  WorkRoot& root() const { return folder_.root(); }
+  // Creates path() and temporary(), if they are missing.
+  absl::Status MakeRoot();
+  void ClearTemporary();
+  // Returns the ruleset of the tasks, which also have these trees. REQUIRES: root() is confined.
+  std::shared_ptr<const Ruleset> RulesetFor(const std::string& owner,
+                                            std::vector<std::string> trees);
   // Returns true if the tool has never changed a common file. The next Furnish relies on the last
   // call, so that call has to follow the tool's last answer.
   bool CheckCommonCopies();
@@ -68,7 +75,11 @@ class ScratchFolder {
   bool TakeHasKept() { return std::exchange(has_kept_, false); }
 
  private:
-  absl::Status MakeRoot();
+  absl::Status PlaceFiles(const Furnishing& common, const Furnishing* own,
+                          const ReturnPatterns& patterns, const TransferWatch& watch);
+  absl::Status TakeFiles(const pb::Spec& spec, const ReturnPatterns& patterns, bool has_succeeded,
+                         Returned& returned);
+  void KeepFilesOfTool();
   void DropUsedCopies();
   void NoteMappedWrites();
   bool IsIntact(SentCopy& copy) const;
@@ -91,6 +102,8 @@ class ScratchFolder {
   mode_t default_mode_ = 0;  // of a new folder, by the umask
   SentCopies copies_;
   Keeping keeping_;
+  std::shared_ptr<const Ruleset> ruleset_;  // Its rules are those of the present folders.
+  std::vector<std::string> trees_;          // that it covers
   std::map<std::string, Stamp> saved_;
   bool is_labelled_ = false;
   bool has_kept_ = false;

@@ -7,8 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "lib/core/handlers.h"
 #include "lib/core/notes.h"
+#include "lib/core/status_macros.h"
 #include "lib/files/remote.h"
 #include "lib/os/clock.h"
+#include "lib/os/landlock.h"
 #include "lib/os/process.h"
 #include "lib/transfer/file_fault.h"
 #include "worker/exec/tally.h"
@@ -71,13 +73,14 @@ absl::StatusOr<RunTasks> StagedRun::Prepare() {
       gathered = absl::OkStatus();
     }
   }
+  if (gathered.ok()) gathered = Confine();
   if (gathered.ok()) gathered = OpenFeed();
   waited_ += Now() - began;
   if (gathered.ok()) return WorkInPlace();
   files_ = {};
   if (checkpointer_.has_value()) {  // The next task must not find a restored file.
     checkpointer_.reset();
-    Returned none(tools_.root);
+    Returned none(folder_->root());
     folder_->Clear(*work_.spec, {}, false, none).IgnoreError();
   }
   return gathered;
@@ -140,9 +143,10 @@ absl::Status StagedRun::AwaitSoftware(const Errand& errand) {
   const auto lock = LockBatch();
   if (!lock) return watch_({});
   if (batch_->software == nullptr)
-    batch_->software = std::make_shared<BatchSoftware>(tools_.supply, tools_.root);
+    batch_->software = std::make_shared<BatchSoftware>(tools_.supply, folder_->root());
   const auto software = batch_->software->Get(errand);
   software_ = software.value_or(nullptr);
+  trees_ = batch_->software->trees();
   software_notice_ += batch_->software->TakeNotice();
   software_wait_ += Now() - began;
   return software.status();
@@ -175,8 +179,10 @@ absl::Status StagedRun::Furnish(const Errand& errand) {
   if (folder_->is_changed_by_tool() && work_.tasks.size() > 1) return absl::OutOfRangeError("");
   if (!furnished.ok()) return furnished;
   folder_->Begin(KeepingOfWork());
-  return errand.spec.files().has_kept() ? tools_.root.kept().LinkInto(folder_->path(), errand.spec)
-                                        : BeginCheckpoints(errand);
+  if (!errand.spec.files().has_kept()) return BeginCheckpoints(errand);
+  const KeptFiles& kept = tools_.root.kept();
+  return folder_->root().Guard([&] { return kept.LinkInto(folder_->path(), errand.spec); },
+                               {kept.FolderFor(errand.spec)});
 }
 
 ScratchFolder::Keeping StagedRun::KeepingOfWork() const {  // R291
@@ -212,7 +218,7 @@ absl::Status StagedRun::BeginCheckpoints(const Errand& errand) {  // R294
            seen[0].task.index == task.index;
   };
   if (!checkpointer_.has_value()) {
-    checkpointer_.emplace(tools_.supply, tools_.root, work_,
+    checkpointer_.emplace(tools_.supply, folder_->root(), work_,
                           Checkpointer::Attempt{is_whole, [this] { return is_stopped(); },
                                                 [this, &task] {
                                                   tools_.stop({work_.slot, task.chunk, task.index});
@@ -245,14 +251,22 @@ absl::StatusOr<std::shared_ptr<const Furnishing>> StagedRun::CommonFiles(const E
   return common;
 }
 
+absl::Status StagedRun::Confine() {  // R302
+  if (folder_->root().confinement() == nullptr) return absl::OkStatus();
+  if (!HasFolder()) RETURN_IF_ERROR(folder_->MakeRoot());
+  ruleset_ = folder_->RulesetFor(work_.spec->owner(), trees_);
+  return ruleset_->status();
+}
+
 absl::Status StagedRun::OpenFeed() {
   const pb::Files& files = work_.spec->files();
   if (files_.block == nullptr && files.part_file().empty()) return absl::OkStatus();
-  absl::StatusOr<Feed> feed = files_.block != nullptr
-                                  ? Feed::OfWhole(std::move(files_.block))
-                                  : Feed::OfPart(files, work_.tasks.front().payload);
-  if (!feed.ok()) return feed.status();
-  feed_ = *std::move(feed);
+  RETURN_IF_ERROR(RunWithin(ruleset_.get(), [&] {
+    ASSIGN_OR_RETURN(feed_, files_.block != nullptr
+                                ? Feed::OfWhole(std::move(files_.block))
+                                : Feed::OfPart(files, work_.tasks.front().payload));
+    return absl::OkStatus();
+  }));
   const std::lock_guard lock(mutex_);
   stdin_ = feed_->TakeReadEnd();
   return absl::OkStatus();
@@ -269,8 +283,10 @@ RunTasks StagedRun::WorkInPlace() {
   if (work_.spec->files().scratch()) {
     place->cwd = folder_->path();
     place->env.push_back("PWD=" + folder_->path());
-    place->env.push_back("TMPDIR=" + tools_.root.ShortPath(folder_->temporary()));
   }
+  place->ruleset = ruleset_;
+  if (work_.spec->files().scratch() || ruleset_ != nullptr)
+    place->env.push_back("TMPDIR=" + folder_->root().ShortPath(folder_->temporary()));
   RunTasks work = work_;
   if (files_.value.has_value()) {
     auto value = std::make_shared<const std::string>(*std::exchange(files_.value, std::nullopt));
@@ -339,12 +355,14 @@ StagedRun::End StagedRun::Conclude(absl::FunctionRef<void(TasksRan)> pass_on) {
       status == pb::OK || (status != pb::NOT_STARTED && end.ran.outcomes.front().begun);
   if (HasFolder()) {
     if (!has_run || !MayReturn()) patterns_.after_success = patterns_.after_failure = {};
-    auto returned = std::make_shared<Returned>(tools_.root);
+    auto returned = std::make_shared<Returned>(folder_->root());
     returned->task = task.task;
     returned->number = task.number;
     fault.Update(folder_->Clear(*work_.spec, patterns_, status == pb::OK && fault.ok(), *returned));
     returned->has_failed = status != pb::OK || !fault.ok();
     if (returned->list.ByteSizeLong() > 0) end.returned = std::move(returned);
+  } else if (ruleset_ != nullptr) {
+    folder_->ClearTemporary();
   }
   if (!IsTool(work_.spec->handler())) folder_->KeepHome();
   NoteKept(end.ran);

@@ -87,6 +87,7 @@ class StagedRun {
   absl::Status Furnish(const Errand& errand);
   absl::StatusOr<std::shared_ptr<const Furnishing>> CommonFiles(const Errand& errand);
   absl::Status OpenFeed();
+  absl::Status Confine();
   absl::Status BeginCheckpoints(const Errand& errand);
   void EndCheckpoints(TasksRan& ran);
   ScratchFolder::Keeping KeepingOfWork() const;
@@ -115,6 +116,8 @@ class StagedRun {
   std::optional<Feed> feed_;
   std::optional<Checkpointer> checkpointer_;
   std::shared_ptr<const Activation> software_;
+  std::vector<std::string> trees_;          // of the software
+  std::shared_ptr<const Ruleset> ruleset_;  // null: the tasks are not confined
   std::string software_notice_;
   Duration waited_{0};
   Duration software_wait_{0};

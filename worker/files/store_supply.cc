@@ -64,7 +64,7 @@ absl::StatusOr<TaskFiles> StoreSupply::FilesOf(const Errand& errand, const TaskT
     auto own = LocateList(errand, attachment->files());
     if (!own.ok()) return own.status();
     files.own = *std::move(own);
-    if (errand.spec.drops_values()) RemoveIdleFiles(*files.own);
+    if (errand.spec.drops_values()) RemoveIdleFiles(errand.spec, *files.own);
   }
   if (attachment->has_block()) {
     absl::StatusOr<FileDescriptor> block = OpenBlock(errand, attachment->block());
@@ -103,7 +103,7 @@ uint64_t StoreSupply::WeighInputs(const Errand& errand, const std::string& bytes
   uint64_t weight = attachment.block().size() + attachment.value().size();
   for (const pb::FileEntry& file : own.files()) {
     const pb::Content& content = file.has_object() ? file.object().content() : file.content();
-    if (!IsInline(content) && !cache_.HasEntry(content))
+    if (!IsInline(content) && !cache_.HasEntry(errand.spec, content))
       weight += std::max(content.size(), kFetchWeightMin);
   }
   return weight;
@@ -134,7 +134,7 @@ absl::StatusOr<std::string> StoreSupply::Return(const Errand& errand, Returned& 
   if (!sent.ok()) return sent;
   errand.bytes.set_returned(BytesOf(returned.list) + attachment.value().size());
   for (int i = 0; i < returned.list.files_size(); ++i)
-    cache_.Keep(returned.PathOf(i), returned.list.files(i).content(), peers_);
+    cache_.Keep(errand.spec, returned.PathOf(i), returned.list.files(i).content(), peers_);
   returned.on_clear = [this] { cache_.Trim(); };  // Until then, the files pin their copies.
   return attachment.SerializeAsString();
 }
@@ -201,10 +201,11 @@ absl::Status StoreSupply::SaveCheckpoint(const Errand& errand, pb::Snapshot snap
 }
 
 // The next attempt may run on this host.
-void StoreSupply::OnCheckpointsEnd(const std::string& lineage, const FileSet* last) {
+void StoreSupply::OnCheckpointsEnd(const pb::Spec& spec, const std::string& lineage,
+                                   const FileSet* last) {
   if (last == nullptr) return;
   for (const auto& [path, copy] : *last) {
-    if (copy->parcel.has_value()) cache_.Keep(copy->path, copy->entry.content(), peers_);
+    if (copy->parcel.has_value()) cache_.Keep(spec, copy->path, copy->entry.content(), peers_);
   }
   cache_.Trim();
 }
@@ -276,7 +277,7 @@ std::optional<std::string> StoreSupply::ReadThroughCache(const Errand& errand,
   const auto found = Locate({errand.batch, errand.spec, errand.watch, uncounted},
                             ListOfBlock(content), "", is_ahead);
   if (!found.ok()) return std::nullopt;
-  if (!is_ahead) cache_.Remove(content);
+  if (!is_ahead) cache_.Remove(errand.spec, content);
   const FileDescriptor file(open((*found)->sources.front().path.c_str(), O_RDONLY | O_CLOEXEC));
   std::string bytes(content.size(), '\0');
   if (!ReadAllAt(file.get(), bytes, 0)) return std::nullopt;
@@ -284,12 +285,12 @@ std::optional<std::string> StoreSupply::ReadThroughCache(const Errand& errand,
 }
 
 // A batch that drops its values may run for weeks, and would fill the cache with useless files.
-void StoreSupply::RemoveIdleFiles(const Furnishing& own) {
+void StoreSupply::RemoveIdleFiles(const pb::Spec& spec, const Furnishing& own) {
   std::vector<pb::Content> used;
   for (const Source& source : own.sources) {
     if (source.kind == Source::Kind::kCached) used.push_back(source.entry.content());
   }
-  for (const pb::Content& content : idle_files_.OnUse(used)) cache_.Remove(content);
+  for (const pb::Content& content : idle_files_.OnUse(used)) cache_.Remove(spec, content);
 }
 
 // A block leaves the cache at once, because no other task needs it.
@@ -303,7 +304,7 @@ absl::StatusOr<FileDescriptor> StoreSupply::OpenBlock(const Errand& errand,
                           : open((*found)->sources.front().path.c_str(), O_RDONLY | O_CLOEXEC));
   if (file.get() < 0 || (is_inline && !WriteAll(file.get(), block.name())))
     return root_.Error(errno);
-  cache_.Remove(block);
+  cache_.Remove(errand.spec, block);
   return file;
 }
 

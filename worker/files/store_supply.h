@@ -48,7 +48,8 @@ class StoreSupply final : public FileSupply {
                                                                    bool takes_over) override;
   absl::Status SaveCheckpoint(const Errand& errand, pb::Snapshot snapshot,
                               const FileSet& files) override;
-  void OnCheckpointsEnd(const std::string& lineage, const FileSet* last) override;
+  void OnCheckpointsEnd(const pb::Spec& spec, const std::string& lineage,
+                        const FileSet* last) override;
   absl::Status SaveStopped(const Errand& errand, pb::Snapshot snapshot, Parcel parcel,
                            Returned* returned) override;
   bool HasStore() const override { return true; }
@@ -71,7 +72,7 @@ class StoreSupply final : public FileSupply {
   absl::Status Upload(const Errand& errand, uint64_t task, const Parcel& parcel);
   absl::Status TakeOver(const Errand& errand, pb::Snapshot found, const pb::FileList& list,
                         uint64_t task);
-  void RemoveIdleFiles(const Furnishing& own);
+  void RemoveIdleFiles(const pb::Spec& spec, const Furnishing& own);
   absl::StatusOr<FileDescriptor> OpenBlock(const Errand& errand, const pb::Content& block);
 
   WorkRoot& root_;

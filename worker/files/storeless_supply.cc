@@ -108,7 +108,8 @@ absl::Status StorelessSupply::Store(const std::string& folder, const FileSet& fi
   return absl::OkStatus();
 }
 
-void StorelessSupply::OnCheckpointsEnd(const std::string& lineage, const FileSet* last) {
+void StorelessSupply::OnCheckpointsEnd(const pb::Spec&, const std::string& lineage,
+                                       const FileSet* last) {
   const std::string folder = FolderOfLineage(root_, lineage);
   if (last == nullptr && unlink(JoinPath(folder, kCheckpointList).c_str()) == 0) RemoveTree(folder);
 }

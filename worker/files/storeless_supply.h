@@ -24,7 +24,8 @@ class StorelessSupply : public FileSupply {
   // No command could fetch the set, so it also returns at once, unless it stays behind.
   absl::Status SaveCheckpoint(const Errand& errand, pb::Snapshot snapshot,
                               const FileSet& files) override;
-  void OnCheckpointsEnd(const std::string& lineage, const FileSet* last) override;
+  void OnCheckpointsEnd(const pb::Spec& spec, const std::string& lineage,
+                        const FileSet* last) override;
   absl::Status SaveStopped(const Errand& errand, pb::Snapshot snapshot, Parcel parcel,
                            Returned* returned) override {
     return returned == nullptr ? absl::OkStatus() : Return(errand, *returned).status();

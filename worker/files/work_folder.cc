@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/files/paths.h"
 #include "lib/os/cleaner.h"
+#include "lib/os/landlock.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
 #include "lib/transfer/pieces.h"
@@ -24,6 +25,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr char kLockSuffix[] = ".lock";
+constexpr char kConfinedSuffix[] = "+";
 constexpr char kOtherCache[] = "--cache DIR or $FANMILL_CACHE";
 constexpr size_t kShortPathBytesMax = 59;  // The path of a socket has at most 107.
 
@@ -88,6 +90,26 @@ std::string WorkRoot::ShortPath(const std::string& path) {
   return exists ? shortcut + path.substr(path_.size()) : path;
 }
 
+absl::Status WorkRoot::Guard(absl::FunctionRef<absl::Status()> work,
+                             const std::vector<std::string>& sources) {
+  if (confinement_ == nullptr) return work();
+  std::unique_lock lock(mutex_);
+  const std::string root = path_;
+  lock.unlock();
+  return GuardRoot(root, work, sources);
+}
+
+absl::Status WorkRoot::GuardRoot(const std::string& root, absl::FunctionRef<absl::Status()> work,
+                                 const std::vector<std::string>& sources) const {
+  const std::string kept = kept_->PathOf("");
+  mkdir(kept.c_str(), S_IRWXU);
+  Ruleset ruleset;
+  ruleset.Allow(kept, Access::kDeposit);
+  ruleset.Allow(root, Access::kAll);
+  for (const std::string& folder : sources) ruleset.Allow(folder, Access::kAll);
+  return ruleset.Run(work);
+}
+
 absl::Status WorkRoot::Open() {
   std::error_code error;
   const std::string work = fs::absolute(cache_, error).string() + "/work";
@@ -99,7 +121,8 @@ absl::Status WorkRoot::Open() {
   }
   RemoveThoseOfTheDead();
   const std::string path =
-      absl::StrCat(work, "/", OwnPrefix(), ShortHashOf(absl::StrCat(RandomId())));
+      absl::StrCat(work, "/", OwnPrefix(), ShortHashOf(absl::StrCat(RandomId())),
+                   confinement_ != nullptr ? kConfinedSuffix : "");
   const std::string lock_path = path + kLockSuffix;
   lock_ = FileDescriptor(open(lock_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
   if (lock_.get() < 0) return Error(errno);
@@ -126,11 +149,17 @@ void WorkRoot::RemoveThoseOfTheDead() {
     if (lock.get() < 0 || flock(lock.get(), LOCK_EX | LOCK_NB) != 0) continue;
     RemoveRoot(path);
   }
-  kept_.Expire();
+  kept_->Expire();
 }
 
 void WorkRoot::RemoveRoot(const std::string& root) {
-  SalvageRoot(kept_, root);
+  const auto salvage = [&] {
+    SalvageRoot(*kept_, root);
+    return absl::OkStatus();
+  };
+  // A process of a confined task may still run. After an error, the next worker tries again.
+  if (!(root.ends_with(kConfinedSuffix) ? GuardRoot(root, salvage, {}) : salvage()).ok()) return;
+  kept_->Settle();
   RemoveTree(root);
   unlink(ShortcutOf(root).c_str());
   unlink((root + kLockSuffix).c_str());

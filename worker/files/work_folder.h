@@ -5,10 +5,13 @@
 #define FANMILL_WORKER_FILES_WORK_FOLDER_H_
 
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "lib/os/file.h"
 #include "worker/files/kept_files.h"
@@ -18,10 +21,15 @@ namespace fanmill {
 // Deletes the file or folder, also if a task has taken the permissions from its folders.
 void RemoveTree(const std::string& path);
 
+struct Confinement;
+
 // It creates nothing before the first NewFolder. Thread-safe.
 class WorkRoot {
  public:
   explicit WorkRoot(std::string cache) : cache_(std::move(cache)) {}
+  // A further root of the worker, for the confined tasks of one owner. `confinement` outlives it.
+  WorkRoot(const WorkRoot& worker, const Confinement& confinement)
+      : cache_(worker.cache_), kept_(worker.kept_), confinement_(&confinement) {}
   ~WorkRoot() { Remove(); }
 
   absl::StatusOr<std::string> NewFolder();
@@ -29,20 +37,28 @@ class WorkRoot {
   std::string NewName();
   // Returns a path to the same place that leaves room for the name of a Unix socket, if it can.
   std::string ShortPath(const std::string& path);
+  // Runs work on the folders of tasks. A confined task can replace any file there by a link. Such
+  // work therefore reaches only this root and the `sources`, and can add kept files. R302
+  absl::Status Guard(absl::FunctionRef<absl::Status()> work,
+                     const std::vector<std::string>& sources = {});
   void RemoveThoseOfTheDead();
   void Remove();
 
   const std::string& cache() const { return cache_; }
-  KeptFiles& kept() { return kept_; }
+  const Confinement* confinement() const { return confinement_; }  // null: the worker's own root
+  KeptFiles& kept() { return *kept_; }
   // Returns the error for an errno in the cache: kResourceExhausted if its disk is full.
   absl::Status Error(int error) const;
 
  private:
   absl::Status Open();
+  absl::Status GuardRoot(const std::string& root, absl::FunctionRef<absl::Status()> work,
+                         const std::vector<std::string>& sources) const;
   void RemoveRoot(const std::string& root);
 
   const std::string cache_;
-  KeptFiles kept_{cache_};
+  const std::shared_ptr<KeptFiles> kept_ = std::make_shared<KeptFiles>(cache_);
+  const Confinement* const confinement_ = nullptr;
   std::mutex mutex_;
   std::string path_;
   FileDescriptor lock_;

@@ -14,7 +14,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr char kLinkPrefix[] = "/tmp/fanmill-mpi-";
+// A confined task cannot write to /tmp.
+constexpr char kLinkPrefix[] = "/dev/shm/fanmill-mpi-";
 
 bool IsOwnLink(const std::string& path) {
   struct stat seen = {};
@@ -24,7 +25,7 @@ bool IsOwnLink(const std::string& path) {
 // A killed part leaves its link.
 void RemoveDanglingLinks() {
   std::error_code error;
-  for (fs::directory_iterator next("/tmp", error), end; !error && next != end;
+  for (fs::directory_iterator next("/dev/shm", error), end; !error && next != end;
        next.increment(error)) {
     const std::string path = next->path();
     if (path.starts_with(kLinkPrefix) && IsOwnLink(path) && access(path.c_str(), F_OK) != 0)
@@ -49,7 +50,7 @@ absl::Status ScratchLink::Make(GangPart& part) {
       kLinkPrefix + absl::BytesToHexString(Sha256(part.place.key()).substr(0, 8));
   if (symlink(OwnVariable("FANMILL_FILES").c_str(), path.c_str()) == 0) {
     SetVariable(part.command.env, "PWD", path_ = path);
-  } else if (errno == EEXIST && !IsOwnLink(path)) {  // Parts may share /tmp.
+  } else if (errno == EEXIST && !IsOwnLink(path)) {  // Parts may share a host.
     return absl::UnavailableError("another user has created " + path + "; run the command again");
   }
   return absl::OkStatus();

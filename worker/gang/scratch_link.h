@@ -1,4 +1,4 @@
-// ScratchLink: gives the scratch folders of all parts one path, a link in each host's /tmp. MPICH
+// ScratchLink: gives the scratch folders of all parts one path, a link in each /dev/shm. MPICH
 // sends $PWD to the other hosts, and fails where that folder is missing.
 #ifndef FANMILL_WORKER_GANG_SCRATCH_LINK_H_
 #define FANMILL_WORKER_GANG_SCRATCH_LINK_H_

@@ -17,6 +17,7 @@
 #include "lib/core/check.h"
 #include "lib/os/clone_child.h"
 #include "lib/os/file.h"
+#include "lib/os/landlock.h"
 #include "lib/os/subprocess.h"
 #include "lib/os/system_calls.h"
 #include "worker/process/podman.h"
@@ -30,7 +31,7 @@ constexpr size_t kArgumentBytesMax = 128 << 10;  // the kernel's MAX_ARG_STRLEN,
 std::atomic<bool> spawning_stopped{false};
 std::atomic<int> spawns_under_way{0};
 
-enum class Step { kNone, kClone, kStdin, kOutput, kCwd, kPin, kExec };
+enum class Step { kNone, kClone, kConfine, kStdin, kOutput, kCwd, kPin, kExec };
 
 // What the child is told, and what it tells: it runs in the parent's memory until it execs.
 struct Plan {
@@ -51,6 +52,7 @@ struct Plan {
   const cpu_set_t* cpus;
   size_t cpus_bytes;  // 0: it is not pinned
   int umask;
+  int ruleset;
   Step failed_step;
   int error;
 };
@@ -114,6 +116,7 @@ __attribute__((no_sanitize("address", "thread", "undefined"))) int RunInChild(vo
   syscall(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
   if (syscall(SYS_getppid) != plan->parent) syscall(SYS_exit_group, 127);  // it died meanwhile
   syscall(SYS_setpgid, 0, plan->group);
+  if (plan->ruleset >= 0 && !EnterRuleset(plan->ruleset)) Fail(plan, Step::kConfine);
   long stdin_fd = plan->stdin_fd;
   if (stdin_fd < 0) stdin_fd = syscall(SYS_openat, AT_FDCWD, "/dev/null", plan->null_mode, 0);
   if (stdin_fd < 0) Fail(plan, Step::kStdin);
@@ -203,6 +206,8 @@ SpawnFailure Explain(const Command& command, const Plan& plan) {
         return {EMFILE, what + "too many open files; raise ulimit -n or use fewer slots"};
       }
       return {plan.error, what + "cannot create a process: " + reason};
+    case Step::kConfine:
+      return {plan.error, what + "cannot confine it: " + reason};
     case Step::kStdin:
       return {plan.error, what + "cannot open /dev/null as its stdin: " + reason};
     case Step::kOutput:
@@ -338,6 +343,7 @@ Spawned Spawn(const Command& command, int stdout_fd, int stderr_fd, uint64_t cha
             .cpus = cpus.data(),
             .cpus_bytes = cpus.size() * sizeof(cpu_set_t),
             .umask = command.umask,
+            .ruleset = command.ruleset,
             .failed_step = Step::kNone,
             .error = 0};
   Spawned spawned;

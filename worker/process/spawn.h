@@ -31,6 +31,7 @@ struct Command {
   std::vector<uint32_t> cpus = {};
   int umask = -1;                     // -1: the worker's own
   bool has_unreadable_stdin = false;  // Its /dev/null is open only for writing, as under nohup.
+  int ruleset = -1;                   // the descriptor of a Ruleset that confines it; -1: none
 };
 
 // Why nothing was started: text for a person, and an errno for the program (EAGAIN: not now;

@@ -15,7 +15,8 @@ namespace {
 constexpr char kBlanks[] = " \t\r";
 constexpr char kLineForm[] =
     "a line is: HOST [slots=N], and may also have setup=, host-dir=, route=, spill-dir=, "
-    "spool-bytes=, cache=, cache-size=, serve=, serve-ports=, tool=, offer=, memory= and tag=";
+    "spool-bytes=, cache=, cache-size=, open=, close=, serve=, serve-ports=, tool=, offer=, "
+    "memory= and tag=";
 constexpr std::string_view kNewerMark = "#newer:";
 constexpr char kTunnelAt[] = "tunnel:";
 constexpr char kVia[] = "via:";

@@ -100,8 +100,10 @@ void HostStart::Begin(const Host& host) {
 
 void HostStart::Start(Pending& pending, Archive archive) {
   const Host& host = pending.host;
-  const Part worker = WorkerOn(host, plan_.program.name, FolderOn(plan_.cluster, host),
-                               pending.controller.ForPeople(), plan_.is_temporary);
+  Part worker = WorkerOn(host, plan_.program.name, FolderOn(plan_.cluster, host),
+                         pending.controller.ForPeople(), plan_.is_temporary);
+  // A host may share the disk that has the cluster's key. R302
+  if (!plan_.is_temporary) worker.argv.insert(worker.argv.end(), {"--close", plan_.ssh.state});
   HostVariables variables = VariablesOf(pending.controller);
   // A worker at another address of this machine stays: it may have moved there earlier.
   variables["moves"] = host.route.kind == Route::kAny && !pending.is_second_try ? "" : "yes";

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "lib/core/printable.h"
 #include "lib/core/resources.h"
 #include "lib/core/size_text.h"
@@ -35,6 +36,8 @@ constexpr char kNewerOptionKey[] = "newer_option";
 
 // Returns what the option sets, such as "--memory" or "--tool NAME".
 std::string SubjectOf(const OptionValue& option) {
+  if (option.name == "--open" || option.name == "--close")
+    return absl::StrCat("--open ", absl::StripSuffix(option.value, ":rw"));
   if (option.name != "--tool" && option.name != "--offer") return option.name;
   return absl::StrCat(option.name, " ", option.value.substr(0, option.value.find('=')));
 }

@@ -27,6 +27,11 @@ inline constexpr WorkerOption kWorkerOptions[] = {
      false},
     {"--cache-size", "SIZE", "space on each host for files that no task needs at the moment",
      false},
+    {"--open", "DIR[:rw]",
+     "let the tasks of tickets read DIR on each host, such as a conda installation in the home; "
+     "with :rw, they can also change it",
+     true},
+    {"--close", "DIR", "do not let the tasks of tickets open DIR on each host", true},
     {"--serve", "yes|no", "let the hosts fetch large files from each other's caches (default: yes)",
      false},
     {"--serve-ports", "FIRST-LAST", "ports on each host for --serve (default: any)", false},

@@ -18,7 +18,7 @@ fm_explain_lone_rank() {
 # Without ALL in --export, a task gets only the named variables, and those of the job and of MPI.
 fm_unset_unexported() {
   case $fm_kept in *,[aA][lL][lL],*) return ;; esac
-  case $fm_kept in *,TMPDIR,*) ;; *) export TMPDIR=/tmp ;; esac
+  case $fm_kept in *,TMPDIR,*) ;; *) { true </tmp; } 2>/dev/null && export TMPDIR=/tmp ;; esac
   set -f
   for fm_word in $(export -p); do
     case ${fm_word%%=*} in

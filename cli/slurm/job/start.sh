@@ -35,7 +35,8 @@ if [ -n "$SLURM_GPUS_ON_NODE" ]; then
     [ "$fm_value" != "$SLURM_JOB_GPUS" ] || FANMILL_SLURM_GPU_LISTS="$FANMILL_SLURM_GPU_LISTS $fm_name"
   done
 fi
-[ -w "$fm_tmpdir" ] || fm_tmpdir=${TMPDIR:-/tmp}
+# `test` ignores the confinement of a task, so it also opens the folder.
+{ [ -w "$fm_tmpdir" ] && true <"$fm_tmpdir"; } 2>/dev/null || fm_tmpdir=${TMPDIR:-/tmp}
 export TMPDIR="$fm_tmpdir"
 # The mpiexec of MPICH would call srun, and hangs if a new PATH has only that of a real Slurm.
 export HYDRA_LAUNCHER=fork I_MPI_HYDRA_BOOTSTRAP=fork

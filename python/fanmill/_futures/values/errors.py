@@ -36,6 +36,8 @@ def freeze_error(error: BaseException, freezer: Freezer) -> tuple[Snapshot, str]
             type(error) is AttributeError and "module '__main__'" in str(error)):
         explain(error, "A call has only copies of the script's classes and functions, which pickle "
                        "cannot always find by name. Define this one in an imported module.")
+    if isinstance(error, PermissionError) and (hint := os.environ.get("FANMILL_CONFINED")):
+        explain(error, f"fanmill: {hint}")
     frames = error.__traceback__
     while frames and frames.tb_frame.f_globals.get("__package__") == _TOOL:
         frames = frames.tb_next
