@@ -45,9 +45,9 @@ void WithholdReportedTexts(const ControllerState& state, const Wire& wire,
     if (const size_t at = batch.waiting().find(stall); !stall.empty() && at != std::string::npos)
       batch.mutable_waiting()->replace(at, stall.size(), "a host is waiting for an object store");
     for (std::string& text : *batch.mutable_set_aside()) {  // "HOST: CAUSE; EFFECT"
-      const size_t cause = text.find(": "), effect = text.rfind("; ");
-      const bool is_cut = text.size() > kTextBytesMax && text.ends_with("...");
-      if (cause < effect && (effect != std::string::npos || is_cut))
+      const bool is_cut = text.ends_with("...");
+      const size_t cause = text.find(": "), effect = is_cut ? text.size() : text.rfind("; ");
+      if (cause < effect && effect != std::string::npos)
         text.replace(cause, effect - cause, ": cannot run the tasks");
     }
   }

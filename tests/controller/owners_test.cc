@@ -55,6 +55,31 @@ TEST_F(OwnersTest, APersonStartsAndCancelsOnlyOwnBatches) {  // R232
   EXPECT_EQ(PhaseOf(1), "draining") << "it needs no ventilator";
 }
 
+TEST_F(OwnersTest, OnlyTheOwnerReadsWhatWorkersReportAboutABatch) {  // R299
+  RunBatch(1);
+  pb::BatchProgress progress = OfAlice(1);
+  progress.add_set_aside("north: cannot open x; private; its tasks go to other hosts");
+  progress.add_set_aside("south: cannot open x; private" + std::string(300, 'x') + "; 1 task");
+  progress.add_set_aside("east: gpu 1 is set aside, because its last 3 tasks failed");
+  Tell(progress);
+  pb::Envelope beat = Beat(pb::WORKER, 101);
+  pb::Stall& stall = *beat.mutable_heartbeat()->add_stalls();
+  stall.set_batch(1);
+  stall.set_why("s3://private does not answer");
+  Give(101, beat);
+
+  WithTicket("bob", Command(pb::Command::STATUS));
+  const pb::BatchProgress shown = Answer().batches(0);
+  EXPECT_EQ(shown.waiting(), "a host is waiting for an object store");
+  EXPECT_EQ(Lines(shown.set_aside().begin(), shown.set_aside().end()),
+            (Lines{"north: cannot run the tasks; its tasks go to other hosts",
+                   "south: cannot run the tasks", progress.set_aside(2)}));
+
+  WithTicket("alice", Command(pb::Command::STATUS));
+  EXPECT_EQ(Answer().batches(0).waiting(), "on box, s3://private does not answer");
+  EXPECT_EQ(Answer().batches(0).set_aside(0), progress.set_aside(0));
+}
+
 TEST_F(OwnersTest, APersonCannotPruneTheCaches) {  // R277
   pb::Envelope status = Command(pb::Command::STATUS);
   status.mutable_command()->set_doctor(77);
