@@ -9,6 +9,7 @@
 #include "lib/flags/checks.h"
 #include "lib/net/people.h"
 #include "lib/net/trace.h"
+#include "lib/os/known_backups.h"
 #include "lib/os/user.h"
 #include "lib/os/variables_file.h"
 #include "worker/process/spawn.h"
@@ -43,6 +44,12 @@ Confinement ConfinementFlags::Apply(const std::string& cache, const std::string&
     // A missing folder would only keep the tasks from creating files beside it.
     for (const std::string& path : closed) {
       if (access(path.c_str(), F_OK) == 0) all.push_back({path, Access::kNone});
+    }
+    for (const std::vector<std::string>& states : {own, closed}) {
+      for (const std::string& state : states) {
+        for (const std::string& backup : KnownBackups(state))
+          all.push_back({backup, Access::kNone});
+      }
     }
     return OpenPlaces(own, all);
   };

@@ -249,6 +249,8 @@ int BackUp(const BackupOptions& options) {
   const std::string partial = target.string() + kPartialEnding;
   const absl::StatusOr<FileDescriptor> lock = ClaimPartial(partial);
   if (!lock.ok()) return Complain(lock.status());
+  // A backup of a full or read-only disk must still succeed.
+  if (absl::Status known = RememberBackup(options.state, partial); !known.ok()) Complain(known);
   auto work = std::async(std::launch::async, WriteBackup, options.state, partial);
   while (work.wait_for(kSignalCheckEvery) != std::future_status::ready && SignalSeen() == 0) {
   }

@@ -239,6 +239,8 @@ int Restore(const RestoreOptions& options) {
   const uint32_t skipped_through = backup::SkippedThrough(index->last_batch, age_ms);
   if (absl::Status written = WriteState(options, *index, skipped_through); !written.ok())
     return Complain(written);
+  if (absl::Status known = RememberBackup(options.state, options.source); !known.ok())
+    Complain(known);
   Say(absl::StrCat("restored the state of ",
                    absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", absl::FromUnixSeconds(index->time_s),
                                     absl::UTCTimeZone()),

@@ -1,10 +1,14 @@
 #include "cli/fleet/up_notices.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <climits>
 #include <cstdlib>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "cli/base/command.h"
 #include "cli/fleet/hosts/fleet_hosts.h"
 #include "cli/fleet/supervisor/restarts.h"
@@ -71,6 +75,11 @@ void SayUnapplied(const std::string& state, const fleet::ClusterSettings& rememb
   if (SinkHasOtherLimits(earlier, typed))
     Say("the running sink keeps its earlier --keep and --disk; to change them: fanmill restart" +
         where);
+  for (const std::string& opened : typed.worker.ValuesOf("--open")) {
+    const std::string folder(absl::StripSuffix(opened, ":rw"));
+    if (folder.starts_with('/') && access(folder.c_str(), F_OK) != 0)
+      Say("--open has no effect here until " + Printable(folder, PATH_MAX) + " exists");
+  }
   const bool has_other_settings =
       remembered.worker.With(typed.worker).Sorted() != remembered.worker.Sorted();
   const bool has_more_workers = typed.workers > remembered.workers;

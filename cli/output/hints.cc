@@ -127,8 +127,8 @@ std::string OtherUser(const TaskToExplain& task) {
   if (!was_denied || task.workers == nullptr) return "";
   const std::string owner =
       task.spec.owner().empty() ? task.workers->Submitter() : task.spec.owner();
-  if ((task.spec.is_confined() || task.workers->HasTicket()) && ShowsRefusedPath(ErrorOf(result)))
-    return ConfinedHint(owner);
+  const bool is_confined = task.spec.is_confined() || task.workers->HasConfinedTicket();
+  if (is_confined && ShowsRefusedPath(ErrorOf(result))) return ConfinedHint(owner);
   const pb::CommandReply& status = task.workers->Members();
   const auto worker = std::ranges::find(status.members(), result.worker, &pb::Member::number);
   if (worker == status.members().end() || worker->user().empty() || worker->user() == owner)

@@ -25,7 +25,7 @@ int TrustOne(const ClusterOptions& given, const TrustOptions& options) {
   Say(absl::StrCat(
       "the tasks of later batches of ", options.name,
       options.undoes ? " are confined" : " can open all files of the workers' user, also its key"));
-  if (cluster.ok()) ListUnfinished(*cluster, options.name);
+  if (cluster.ok() && options.undoes) ListUnfinished(*cluster, options.name);
   return kExitOk;
 }
 

@@ -11,9 +11,12 @@ const pb::CommandReply& WorkerFacts::Members() {
 
 std::string WorkerFacts::Submitter() const { return OwnName(cluster_); }
 
-bool WorkerFacts::HasTicket() const {
-  const KeyPair* const key = cluster_.connection().key();
-  return key != nullptr && key->Is(KeyRole::kPerson);
+bool WorkerFacts::HasConfinedTicket() {
+  const pb::BatchProgress* last = &pb::BatchProgress::default_instance();
+  for (const pb::BatchProgress& batch : Members().batches()) {
+    if (batch.owner() == Submitter() && batch.batch() > last->batch()) last = &batch;
+  }
+  return last->is_confined();
 }
 
 }  // namespace fanmill::client

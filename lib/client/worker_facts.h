@@ -16,7 +16,7 @@ class WorkerFacts {
 
   const pb::CommandReply& Members();
   std::string Submitter() const;  // the name of this user on the cluster
-  bool HasTicket() const;
+  bool HasConfinedTicket();       // as the last batch of this user shows it. R300
 
  private:
   Cluster& cluster_;

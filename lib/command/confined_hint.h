@@ -18,9 +18,10 @@ inline bool ShowsRefusedPath(std::string_view errors) {
 }
 
 inline std::string ConfinedHint(const std::string& owner) {
-  return "the tasks of a ticket run as the worker's user, but cannot open that user's home or "
-         "write to /tmp; send the files, or use $HOME or $TMPDIR. The administrator can open a "
-         "folder with fanmill up --open DIR, or lift the limits with fanmill trust " +
+  return "the tasks of a ticket run as the worker's user, but cannot open that user's home, write "
+         "to /tmp, or create a file beside a closed folder; send the files, or use $HOME or "
+         "$TMPDIR. The administrator can open a folder with fanmill up --open DIR, or lift the "
+         "limits with fanmill trust " +
          owner;
 }
 

@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/os/file.h"
+#include "lib/os/known_backups.h"
 
 namespace fanmill {
 
@@ -50,10 +51,9 @@ class StateDirectory {
 uint64_t InodeAt(const std::string& path);
 bool IsOpenFileAt(int fd, const std::string& path);
 
-// The first file marks a backup, and the second one a state that `fanmill restore` still writes.
-inline constexpr char kBackupIndexFile[] = "fanmill-backup.txt";
+// This file marks a state that `fanmill restore` still writes.
 inline constexpr char kRestoringFile[] = "fanmill-restoring";
-// Returns an error if a cluster's directory has one of these files. No server starts there. R238
+// Returns an error if a cluster's directory has it or is a backup. No server starts there. R238
 absl::Status CheckNoBackup(const std::string& state);
 
 // Chunk ids keep the epoch in 24 bits: that many starts, one a second, take half a year.

@@ -156,7 +156,7 @@ check "the hosts' files are in the named folder" test ! -e "$MOCK_HOMES/s1/.cach
 settings_of() { tr '\0' ' ' <"/proc/$1/cmdline"; }
 read -r victim _ <"$(ls "$work"/scratch/*/*/s1/worker)"
 before=$(settings_of "$victim")
-check "the worker gets its options" grep -qF -- "--slots 3 --spill-dir $work/spill" <<<"$before"
+check "the worker gets its options" grep -qF -- "--slots 3 --close $work/settings --spill-dir $work/spill" <<<"$before"
 kill -9 "$victim"
 check "a restarted host is added from another directory" code_of 0 fanmill add s1
 read -r victim _ <"$(ls "$work"/scratch/*/*/s1/worker)"

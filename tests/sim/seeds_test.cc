@@ -10,8 +10,7 @@ namespace fanmill::sim {
 namespace {
 
 // The seeds reach their states with servers that have no flows. Returns the outcome of that run.
-Outcome PassesSeed(uint64_t seed) {
-  Scenario run = Scenario::FromSeed(seed);
+Outcome Passes(Scenario run) {
   Outcome outcome;
   for (const Flows flows : {Flows::kAlways, Flows::kAbsent}) {
     run.plan.ventilator_flows = run.plan.sink_flows = flows;
@@ -19,6 +18,15 @@ Outcome PassesSeed(uint64_t seed) {
     EXPECT_EQ(outcome.failures, std::vector<std::string>());
   }
   return outcome;
+}
+
+Outcome PassesSeed(uint64_t seed) { return Passes(Scenario::FromSeed(seed)); }
+
+// If a change of the messages makes a seed miss its state, other events of its plan soon reach it.
+Scenario WithEvents(uint64_t seed, uint64_t events) {
+  Scenario run = Scenario::FromSeed(seed);
+  run.seed = events;
+  return run;
 }
 
 void PassesSeedAsDrawn(uint64_t seed) {
@@ -72,7 +80,7 @@ TEST(Seeds, ADrainSparesTheWorkerThatGetsTheNumberAfterARestore) {  // R131
 }
 
 TEST(Seeds, TheResultsOfABatchOutliveItsLostReport) {  // R97
-  const Outcome outcome = PassesSeed(391989221);
+  const Outcome outcome = Passes(WithEvents(391989221, 3));
   EXPECT_GT(outcome.coverage.Of("seen.report_lost"), 0u);
 }
 

@@ -1,6 +1,7 @@
 """The tasks of a ticket are confined, and the worker opens no file for them. R300, R301, R302"""
 import errno
 import os
+import shutil
 import socket
 import subprocess
 import sys
@@ -147,12 +148,33 @@ class Tasks(ConfinedTest):
         self.fanmill("trust", "bob")
         self.assertRegex(self.fanmill("people").stdout, "bob .* trusted")
         self.assertEqual(self.bob("exec", "cat", self.private).stdout, SECRET)
+        self.assertNotIn(HINT, self.script("echo Permission denied >&2; exit 1", code=1).stderr)
         self.fanmill("trust", "--undo", "bob")
         self.bob("exec", "cat", self.private, code=1)
         self.assertEqual(self.fanmill("exec", "cat", self.private).stdout, SECRET)
         self.invite("lab", "--worker")
         for name in "lab", "nobody":
             self.assert_refused(2, "has a valid ticket", "trust", name)
+
+    def test_backups_on_a_shared_disk_are_closed(self):
+        disk = self.folder / "disk"
+        (disk / "data").mkdir(parents=True)
+        self.fanmill("backup", "--state", self.folder / "state", disk / "new")
+        (disk / "new").rename(disk / "monday")
+        (disk / "monday").chmod(0o755)  # Some disks ignore permissions.
+        self.script(f"echo >{disk}/data/a; ! cat {disk}/monday/fanmill-backup.txt", "--scratch")
+        shutil.rmtree(disk / "monday")
+        self.script(f"mkdir {disk}/more", "--scratch")
+
+    def test_java_gets_the_folders_of_the_task(self):
+        done = self.script('echo "$TMPDIR"; printenv JAVA_TOOL_OPTIONS',
+                           "--env", "JAVA_TOOL_OPTIONS=-Xmx1g")
+        folder, options = done.stdout.splitlines()
+        self.assertEqual(options, f'-Djava.io.tmpdir="{folder}" '
+                                  f'-Duser.home="{self.cache}/home-bob" -Xmx1g')
+
+    def test_up_refuses_an_unknown_mode_of_a_folder(self):
+        self.assert_refused(2, "or DIR:rw", "up", "--state", self.folder / "up", "--open", "/a:ro")
 
     def test_a_worker_without_landlock_takes_no_task_of_a_ticket(self):
         self.kill("node1")

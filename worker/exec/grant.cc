@@ -56,6 +56,14 @@ void DescribeShare(const std::string& resource, const ItemShare& share, Variable
   SetVariable(task, name, absl::StrCat(millionths / 1e6));
 }
 
+// Java ignores $TMPDIR and $HOME, and its own choices are closed. The task's options win. R302
+void DescribeFoldersToJava(Variables& task) {
+  SetVariable(task, "JAVA_TOOL_OPTIONS",
+              absl::StrCat("-Djava.io.tmpdir=\"", FindVariable(task, "TMPDIR").value_or(""),
+                           "\" -Duser.home=\"", FindVariable(task, "HOME").value_or(""), "\" ",
+                           FindVariable(task, "JAVA_TOOL_OPTIONS").value_or("")));
+}
+
 Command WithTaskVariables(Command command, const RunTasks& work,
                           const Variables& worker_environment) {
   if (work.workplace != nullptr) {
@@ -67,6 +75,7 @@ Command WithTaskVariables(Command command, const RunTasks& work,
       name.starts_with("FANMILL_") ? SetVariable(command.env, name, value)
                                    : SetDefault(*work.spec, name, value, command.env);
     }
+    if (command.ruleset >= 0) DescribeFoldersToJava(command.env);
   }
   if (const std::string marks = MarksOf(work); !marks.empty())
     SetVariable(command.env, "FANMILL_JOB_MARKS", marks);

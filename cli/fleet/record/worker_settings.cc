@@ -111,6 +111,12 @@ std::string WorkerSettings::CheckValues() const {
       error = absl::StrCat("invalid value '", Printable(value, kTypedBytesShown),
                            "' for --serve (expected yes or no)");
     }
+    const std::string_view mode = std::string_view(value).substr(value.rfind(':') + 1);
+    if (name == "--open" && mode != value && mode != "rw" &&
+        mode.find_first_not_of("orwx") == mode.npos) {
+      error = absl::StrCat("invalid value '", Printable(value, kTypedBytesShown),
+                           "' for --open (expected DIR, which is read-only, or DIR:rw)");
+    }
     if (name == "--memory" && !ParseSize(value).has_value()) {
       error = absl::StrCat("invalid memory size '", Printable(value, kTypedBytesShown),
                            "' (expected a number and a unit, such as 512M or 60G)");
