@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "tests/sim/cluster.h"
+#include "tests/sim/roles.h"
 
 namespace fanmill::sim {
 namespace {
@@ -94,9 +95,23 @@ TEST(Seeds, AWorkerThatIsCutOffBeforeAPauseArrivesMayStartTasks) {  // R51, R155
   EXPECT_GT(outcome.coverage.Of("seen.start_while_cut_off"), 0u);
 }
 
+// The worker holds slow tasks. About one seed in 100 delays the pause's row until after the cut.
 TEST(Seeds, AWorkerThatIsCutOffBeforeAPauseIsDurableMayStartTasks) {  // R154, R155
-  const Outcome outcome = Simulate(Scenario::FromSeed(3333770622));
-  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  Scenario run;
+  run.plan.workers.resize(1);
+  BatchPlan& batch = run.plan.batches.emplace_back();
+  batch.tasks = 120;
+  batch.run_min = batch.run_max = Millis(1);
+  batch.slow.Add(100, 120);
+  batch.steps = {{Seconds(1), v1::SteerBatch::PAUSE}, {Seconds(5), v1::SteerBatch::RESUME}};
+  run.faults.slow_disk = true;
+  run.faults.Add({Incident::kSever, kFirstWorkerHost, Millis(2500)});
+  run.faults.Add({Incident::kCut, kFirstWorkerHost, Millis(2500), Seconds(5)});
+  Outcome outcome;
+  while (outcome.coverage.Of("seen.start_while_cut_off") == 0 && ++run.seed <= 1000) {
+    outcome = Simulate(run);
+    EXPECT_EQ(outcome.failures, std::vector<std::string>()) << run.seed;
+  }
   EXPECT_GT(outcome.coverage.Of("node.R51"), 0u);
   EXPECT_GT(outcome.coverage.Of("seen.start_while_cut_off"), 0u);
 }
