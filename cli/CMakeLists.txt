@@ -22,7 +22,7 @@ if(absl_archives AND NOT FANMILL_SANITIZE)
   target_link_options(fanmill PRIVATE -static-libstdc++ -static-libgcc)
 endif()
 fanmill_man_pages(fanmill demo run continue pipeline up add drain down submit exec start cancel pause resume retry shutdown ps list status wait results fetch
-  report dashboard doctor logs prune verify keygen invite join leave people revoke usage backup restore restart as-slurm)
+  report dashboard doctor logs prune verify keygen invite join leave people revoke trust share usage backup restore restart as-slurm)
 add_custom_command(TARGET fanmill POST_BUILD VERBATIM
   COMMAND ${CMAKE_COMMAND} -E create_symlink fanmill $<TARGET_FILE_DIR:fanmill>/fanmill-cancel
   COMMAND fanmill --completion bash > ${PROJECT_BINARY_DIR}/share/completion.bash
