@@ -7,6 +7,7 @@
 #include <system_error>
 
 #include "lib/flags/checks.h"
+#include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
 #include "lib/net/trace.h"
 #include "lib/os/known_backups.h"
@@ -36,7 +37,7 @@ Confinement ConfinementFlags::Apply(const std::string& cache, const std::string&
       spdlog::warn("event=notice text={}", Quoted("--open " + path + " does not exist here"));
   }
   for (const std::string& path : {cache, key_file}) chosen.push_back({path, Access::kNone});
-  const std::vector<std::string> own = {UsersFolder(), DefaultState(),
+  const std::vector<std::string> own = {UsersFolder(), DefaultState(), OwnState(),
                                         key_file.empty() ? "" : PeopleFolderOf(key_file)};
   const auto places = [own, chosen, closed = closed_, remote_env] {
     std::vector<PlaceRule> all = chosen;

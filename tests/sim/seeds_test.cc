@@ -11,7 +11,7 @@ namespace fanmill::sim {
 namespace {
 
 // The seeds reach their states with servers that have no flows. Returns the outcome of that run.
-Outcome Passes(Scenario run) {
+Outcome PassesEachWay(Scenario run) {
   Outcome outcome;
   for (const Flows flows : {Flows::kAlways, Flows::kAbsent}) {
     run.plan.ventilator_flows = run.plan.sink_flows = flows;
@@ -21,7 +21,7 @@ Outcome Passes(Scenario run) {
   return outcome;
 }
 
-Outcome PassesSeed(uint64_t seed) { return Passes(Scenario::FromSeed(seed)); }
+Outcome PassesSeed(uint64_t seed) { return PassesEachWay(Scenario::FromSeed(seed)); }
 
 // If a change of the messages makes a seed miss its state, other events of its plan soon reach it.
 Scenario WithEvents(uint64_t seed, uint64_t events) {
@@ -81,7 +81,7 @@ TEST(Seeds, ADrainSparesTheWorkerThatGetsTheNumberAfterARestore) {  // R131
 }
 
 TEST(Seeds, TheResultsOfABatchOutliveItsLostReport) {  // R97
-  const Outcome outcome = Passes(WithEvents(391989221, 3));
+  const Outcome outcome = PassesEachWay(WithEvents(391989221, 3));
   EXPECT_GT(outcome.coverage.Of("seen.report_lost"), 0u);
 }
 
