@@ -4,7 +4,6 @@
 #define FANMILL_LIB_COMMAND_CONFINED_HINT_H_
 
 #include <algorithm>
-#include <initializer_list>
 #include <string>
 #include <string_view>
 
@@ -12,9 +11,10 @@ namespace fanmill {
 
 // These are the words of the C library, Python, Node and Java.
 inline bool ShowsRefusedPath(std::string_view errors) {
+  constexpr const char* kWords[] = {"ermission denied", "PermissionError", "EACCES",
+                                    "AccessDenied"};
   return std::ranges::any_of(
-      std::initializer_list{"ermission denied", "PermissionError", "EACCES", "AccessDenied"},
-      [errors](const char* words) { return errors.find(words) != std::string_view::npos; });
+      kWords, [errors](const char* words) { return errors.find(words) != std::string_view::npos; });
 }
 
 inline std::string ConfinedHint(const std::string& owner) {

@@ -18,6 +18,7 @@
 #include "lib/net/restored.h"
 #include "lib/os/clock.h"
 #include "lib/os/own_directory.h"
+#include "lib/os/process.h"
 #include "lib/os/user.h"
 
 namespace fanmill {

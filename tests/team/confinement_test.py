@@ -210,7 +210,8 @@ class Worker(ConfinedTest):
         self.bob("as-slurm", "sbatch", "-W", "--wrap",
                  f'ln -s {self.private} "$FANMILL_JOB_MARKS.refused"', code=1)
         self.bob("as-slurm", "sbatch", "--wrap",
-                 f'printf "x\\n%s" {self.private} >"$FANMILL_JOB_MARKS.log"; touch began; sleep 600')
+                 f'printf "x\\n%s" {self.private} >"$FANMILL_JOB_MARKS.log"; '
+                 'touch began; sleep 600')
         self.until((self.shared / "began").exists)
         self.bob("cancel", "2")
         self.assert_no_leak(self.bob("results", "1", code=None))
@@ -223,7 +224,8 @@ class Worker(ConfinedTest):
             (path := self.shared / "env" / name).parent.mkdir(parents=True)
             path.write_text(text)
             path.chmod(0o755)
-        self.assertEqual(self.bob("exec", "--scratch", "--software", "env", "show").stdout, "run.\n")
+        self.assertEqual(self.bob("exec", "--scratch", "--software", "env", "show").stdout,
+                         "run.\n")
         self.fanmill("exec", "--scratch", "--software", self.shared / "env", "true")
         self.assertEqual(len([path for path in self.cache.glob("software/*") if path.is_dir()]), 2)
 
