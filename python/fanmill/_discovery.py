@@ -112,7 +112,7 @@ def _choose_key(endpoint: str, is_recorded: bool) -> tuple[str, bool, str]:
     if not is_local(endpoint):
         return "" if is_recorded else _own_key(), True, ""
     owner = _listener_owner(endpoint)  # first: a controller writes its key before it listens
-    if owner not in (None, os.geteuid()):
+    if owner is not None and owner != os.geteuid():
         return "", False, _user(owner)
     key_file = _own_key()
     if is_recorded or (owner is not None and not key_file):
@@ -126,6 +126,7 @@ def _choose_key(endpoint: str, is_recorded: bool) -> tuple[str, bool, str]:
 def _knock(endpoint: str) -> bytes | None:
     """Returns the start of the listener's greeting (RFC 23), or None if nothing listens."""
     greeting = None
+    where: str | tuple[str, int]
     with contextlib.suppress(OSError):
         if endpoint.startswith("ipc://"):
             family, where = socket.AF_UNIX, endpoint.removeprefix("ipc://")
