@@ -10,7 +10,7 @@ cd "$root"
 . build-aux/prepare.sh
 since=f03827e
 # If this script has become slow, move this commit forward to one at which it passes.
-passed=36eadbd4
+passed=5a0879b4
 build="build-lint"
 
 case $* in
