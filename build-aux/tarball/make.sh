@@ -119,5 +119,5 @@ ln -s share/doc/fanmill/docs/INSTALL.md INSTALL.md
 
 tar -cf "$work/all.tar" --sort=name --owner=0 --group=0 --numeric-owner --mode=go=u-w -C "$work" "$name"
 # This program writes smaller files than gzip, in the same format.
-libdeflate-gzip -10 <"$work/all.tar" >"$out/$name.tar.gz"
+libdeflate-gzip -12 <"$work/all.tar" >"$out/$name.tar.gz"
 echo "$out/$name.tar.gz"
