@@ -37,8 +37,7 @@ bool AwaitsSharedList(const Wire& wire, const Batches& batches) {
   if (batches.KnowsShared() || !IsPerson(wire)) return false;
   const pb::ReadRequest& read = wire.envelope->read_request();
   const pb::StoreRequest& store = wire.envelope->store_request();
-  const bool reads_files = !store.get().empty() || store.has_snapshots();
-  const Batch* const batch = batches.Find(reads_files        ? store.batch()
+  const Batch* const batch = batches.Find(ReadsFiles(store)  ? store.batch()
                                           : read.only_ends() ? 0
                                                              : read.batch());
   return batch != nullptr && !batch->owner.empty() && !batch->forgotten() &&

@@ -27,10 +27,6 @@ bool ReportsDelivery(const pb::StoreRequest& request) {
   return request.is_delivered() || std::ranges::any_of(request.holds(), &pb::Hold::is_delivered);
 }
 
-bool ReadsFiles(const pb::StoreRequest& request) {
-  return !request.get().empty() || request.has_snapshots();
-}
-
 // A worker reads for the owner of its batch, or a task could name the pieces of another owner. The
 // download for an ended batch may still serve other batches on the host. R298
 std::string PersonOfGet(const Sender& sender, const Batch* batch) {

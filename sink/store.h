@@ -108,6 +108,10 @@ class Store {
   std::map<uint32_t, Instant> fetched_at_;
 };
 
+inline bool ReadsFiles(const pb::StoreRequest& request) {
+  return !request.get().empty() || request.has_snapshots();
+}
+
 }  // namespace fanmill
 
 #endif  // FANMILL_SINK_STORE_H_

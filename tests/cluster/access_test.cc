@@ -1,4 +1,4 @@
-// Who gets into a cluster: keys that outlive their file, and files that only their owner can read.
+// A cluster keeps its key after the file is gone, and only the owner can read its files.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/stat.h>
