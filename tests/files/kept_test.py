@@ -115,6 +115,20 @@ class KeptTest(FilesTest):
                     self.assertEqual(self.fetch(batch)["task-1/out"], files)
                     self.fanmill("prune", batch)
 
+    def test_a_cancel_does_not_wait_until_large_outputs_have_crossed_a_slow_link(self) -> None:
+        self.start_host("a", slots=2)
+        (self.folder / "data").write_bytes(data := noise(8 * MIB).hex().encode())
+        self.gate.rate = 100_000
+        # The first task ends, and the cancel stops the second one.
+        self.fanmill("submit", "--scratch", "--shell",
+                     f"cat {self.folder}/data; touch {self.folder}/{{}}; exec sleep {{}}",
+                     ":::", 0, 600)
+        self.until(lambda: (self.folder / "600").exists() and self.gate.moved[UP] > 100_000)
+        self.until((self.folder / "0").exists)
+        self.fanmill("cancel", 1)
+        self.gate.rate = None
+        self.assertTrue(self.fetch(1) == {f"task-{n}/fanmill-stdout": data for n in (1, 2)})
+
     def test_a_cancel_keeps_the_files(self) -> None:
         self.start_host("a")
         self.hold()

@@ -214,15 +214,24 @@ void FileStage::SaveStoppedAndPassOn(StagedRun::End end, std::vector<Message>& m
     return outcome.status == pb::CANCELLED && (end.returned != nullptr || HasOutput(outcome));
   });
   Slot& slot = slots_[end.ran.slot];
-  slot.saves_stopped = end.ran.idle && stopped != end.ran.outcomes.end() &&
-                       jobs_.Start([this, end, outcome = *stopped, work = slot.WorkOf(*stopped)] {
-                         outputs_.SaveStopped(work, outcome, end.returned.get()).IgnoreError();
-                         Post([this, ran = end.ran](auto& later) {
-                           slots_[ran.slot].saves_stopped = false;
-                           PassOn(ran, later);
-                         });
-                       });
+  slot.saves_stopped =
+      end.ran.idle && stopped != end.ran.outcomes.end() && StartSavingStopped(end, *stopped);
   if (!slot.saves_stopped) PassOn(std::move(end.ran), messages);
+}
+
+// `cancel` waits for the files of --return-failed, so these have no deadline. R292
+bool FileStage::StartSavingStopped(const StagedRun::End& end, const TaskOutcome& outcome) {
+  const RunTasks work = slots_[end.ran.slot].WorkOf(outcome);
+  const bool has_deadline = end.returned == nullptr && fates_.is_cancelled != nullptr &&
+                            fates_.is_cancelled(work.batch, outcome.chunk, outcome.index);
+  const Instant deadline = has_deadline ? Now() + kUploadAfterCancelMax : kNever;
+  return jobs_.Start([this, end, outcome, work, deadline] {
+    outputs_.SaveStopped(work, outcome, end.returned.get(), deadline).IgnoreError();
+    Post([this, ran = end.ran](auto& later) {
+      slots_[ran.slot].saves_stopped = false;
+      PassOn(ran, later);
+    });
+  });
 }
 
 const TaskToRun& FileStage::Slot::TaskOf(const TaskOutcome& outcome) const {

@@ -91,6 +91,7 @@ class FileStage final : public LocalPeer {
   void Forward(StagedRun& run, RunTasks work);
   void Finish(StagedRun::End end, std::vector<Message>& messages);
   void SaveStoppedAndPassOn(StagedRun::End end, std::vector<Message>& messages);
+  bool StartSavingStopped(const StagedRun::End& end, const TaskOutcome& outcome);
   void PassOn(TasksRan ran, std::vector<Message>& messages);
   void StartUpload(uint32_t batch, std::shared_ptr<Returned> returned, TaskOutcome& outcome);
   void OnUploadEnded(const Transfer& upload);

@@ -94,9 +94,13 @@ void OutputSaver::SaveEnd(uint32_t slot, const Key& key, Watched& watched) {
 }
 
 absl::Status OutputSaver::SaveStopped(const RunTasks& work, const TaskOutcome& outcome,
-                                      Returned* returned) {
+                                      Returned* returned, Instant deadline) {
   const TaskToRun& task = work.tasks.front();
-  const TransferWatch watch = Patience(kStoppedSilenceMax);
+  const TransferWatch patience = Patience(kStoppedSilenceMax);
+  const TransferWatch watch = [&patience, deadline](const TransferNews& news) {
+    return Now() < deadline ? patience(news)
+                            : absl::UnavailableError("its upload would delay the cancel");
+  };
   pb::FileBytes bytes;
   const Errand errand{work.batch, *work.spec, watch, bytes};
   if (const std::lock_guard lock(mutex_); has_thread_)

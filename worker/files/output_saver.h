@@ -17,6 +17,9 @@
 
 namespace fanmill {
 
+// The receipt of a cancel waits for the outputs, which a full link could delay for hours.
+inline constexpr Duration kUploadAfterCancelMax = Seconds(10);
+
 inline bool HasOutput(const TaskOutcome& outcome) {
   return !outcome.out.empty() || !outcome.err.empty() || outcome.out_spill.handle != 0 ||
          outcome.err_spill.handle != 0;
@@ -32,8 +35,9 @@ class OutputSaver {
   // Call it from one thread, for each RunTasks with a process.
   void OnRun();
   // `work` has only the stopped task. `returned` may be null. The host keeps what the sink does not
-  // take. AlreadyExists: the sink has a result instead. Any thread may call it.
-  absl::Status SaveStopped(const RunTasks& work, const TaskOutcome& outcome, Returned* returned);
+  // take by the deadline. AlreadyExists: the sink has a result instead. Any thread may call it.
+  absl::Status SaveStopped(const RunTasks& work, const TaskOutcome& outcome, Returned* returned,
+                           Instant deadline);
   // Puts the output among the kept files of the attempt. R291
   void Keep(const RunTasks& work, const TaskOutcome& outcome);
   // Ends the present uploads and all later ones.

@@ -4,6 +4,8 @@
 #include <ranges>
 #include <utility>
 
+#include "lib/os/clock.h"
+
 namespace fanmill {
 
 UnconfirmedEnds::~UnconfirmedEnds() {
@@ -81,6 +83,7 @@ void UnconfirmedEnds::StartSaving(std::vector<End> ends) {
 void UnconfirmedEnds::Save(const std::vector<End>& ends) {
   bool has_earlier_ones = false;
   bool takes_snapshots = true;
+  const Instant deadline = Now() + kUploadAfterCancelMax;
   for (const End& end : ends | std::views::reverse) {
     const TaskOutcome& outcome = end.outcome;
     const bool is_small =
@@ -89,7 +92,7 @@ void UnconfirmedEnds::Save(const std::vector<End>& ends) {
       continue;
     absl::Status saved = absl::UnavailableError("");
     if (takes_snapshots) {
-      saved = outputs_.SaveStopped(end.work, outcome, nullptr);
+      saved = outputs_.SaveStopped(end.work, outcome, nullptr, deadline);
     } else {
       outputs_.Keep(end.work, outcome);
     }
