@@ -1,5 +1,6 @@
 #include "lib/os/file.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 
@@ -8,6 +9,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "lib/os/cleaner.h"
@@ -138,6 +140,18 @@ absl::Status SyncDirectory(const std::string& path) {
   const FileDescriptor directory(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (directory.get() < 0 || fsync(directory.get()) != 0) return CouldNotWrite(path, errno);
   return absl::OkStatus();
+}
+
+std::vector<std::string> PathsIn(const std::string& folder) {
+  std::vector<std::string> paths;
+  const std::string prefix = folder.ends_with('/') ? folder : folder + "/";
+  const std::unique_ptr<DIR, int (*)(DIR*)> entries(opendir(folder.c_str()), closedir);
+  while (const dirent* entry = entries ? readdir(entries.get()) : nullptr) {
+    const std::string_view name = entry->d_name;
+    if (name != "." && name != "..") paths.push_back(prefix + std::string(name));
+  }
+  std::ranges::sort(paths);
+  return paths;
 }
 
 }  // namespace fanmill

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 
@@ -62,6 +63,8 @@ std::string SmallFileText(const std::string& path, size_t bytes_max = 0);
 absl::Status ReplaceFile(const std::string& path, std::string_view text, bool synced = true);
 // What stands in the directory survives a crash of the machine.
 absl::Status SyncDirectory(const std::string& path);
+// Returns the sorted paths of the folder's entries. A missing folder has none.
+std::vector<std::string> PathsIn(const std::string& folder);
 
 }  // namespace fanmill
 

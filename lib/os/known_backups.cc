@@ -18,16 +18,6 @@ namespace fs = std::filesystem;
 
 constexpr char kBackupLinks[] = "backup-folders";
 
-std::vector<fs::path> EntriesOfFolder(const fs::path& folder) {
-  std::vector<fs::path> entries;
-  std::error_code error;
-  for (fs::directory_iterator next(folder, error), end; !error && next != end;
-       next.increment(error)) {
-    entries.push_back(next->path());
-  }
-  return entries;
-}
-
 }  // namespace
 
 absl::Status RememberBackup(const std::string& state, const std::string& backup) {
@@ -51,9 +41,9 @@ absl::Status RememberBackup(const std::string& state, const std::string& backup)
 std::vector<std::string> KnownBackups(const std::string& state) {
   std::vector<std::string> backups;
   if (state.empty()) return backups;
-  for (const fs::path& link : EntriesOfFolder(fs::path(state) / kBackupLinks)) {
-    for (const fs::path& entry : EntriesOfFolder(link)) {
-      if (access((entry / kBackupIndexFile).c_str(), F_OK) == 0) backups.push_back(entry);
+  for (const std::string& link : PathsIn(fs::path(state) / kBackupLinks)) {
+    for (const std::string& entry : PathsIn(link)) {
+      if (access((entry + "/" + kBackupIndexFile).c_str(), F_OK) == 0) backups.push_back(entry);
     }
   }
   return backups;

@@ -1,11 +1,8 @@
 #include "lib/software/members.h"
 
-#include <dirent.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
-#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -77,17 +74,6 @@ void TarList::ResolveLink(TarMember link) {
 std::string RealPath(const std::string& path) {
   std::error_code error;
   return fs::canonical(path, error);
-}
-
-std::vector<std::string> PathsIn(const std::string& folder) {
-  std::vector<std::string> paths;
-  const std::unique_ptr<DIR, int (*)(DIR*)> entries(opendir(folder.c_str()), closedir);
-  while (const dirent* entry = entries ? readdir(entries.get()) : nullptr) {
-    const std::string_view name = entry->d_name;
-    if (name != "." && name != "..") paths.push_back(JoinPath(folder, name));
-  }
-  std::ranges::sort(paths);
-  return paths;
 }
 
 std::string_view BaseName(std::string_view path) { return path.substr(path.rfind('/') + 1); }

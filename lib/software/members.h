@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "lib/os/file.h"
 #include "lib/os/stamp.h"
 #include "lib/transfer/watch.h"
 
@@ -28,8 +29,6 @@ using TarMembers = std::vector<TarMember>;
 
 // Returns the path without links, or "" if it leads nowhere.
 std::string RealPath(const std::string& path);
-// Returns the sorted paths of the folder's entries. A missing folder has none.
-std::vector<std::string> PathsIn(const std::string& folder);
 std::string_view BaseName(std::string_view path);
 // Returns the start of a regular file, or "".
 std::string ReadStart(const std::string& path, size_t bytes_max = 16 << 20);

@@ -13,8 +13,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/os/file.h"
 #include "lib/os/process.h"
-#include "lib/software/members.h"
 #include "worker/files/confinement.h"
 #include "worker/files/salvage.h"
 
