@@ -10,7 +10,7 @@ cd "$root"
 . build-aux/prepare.sh
 since=f03827e
 # If this script has become slow, move this commit forward to one at which it passes.
-passed=f909d6a1
+passed=71f77dfa
 build="build-lint"
 
 case $* in
