@@ -54,7 +54,7 @@ endif()
 
 # Records the samples of a cluster, and replays them through the forecast, for expected_end.py.
 add_executable(forecast_tape forecast_tape.cc)
-target_link_libraries(forecast_tape PRIVATE fanmill_cli_dashboard fanmill_version)
+target_link_libraries(forecast_tape PRIVATE fanmill_dashboard_server fanmill_version)
 
 # The rule of a pipeline's costs, on the traces of real workflows.
 add_executable(cost_traces cost_traces.cc)

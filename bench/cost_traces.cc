@@ -15,7 +15,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
-#include "cli/pipeline/costs/rule.h"
+#include "pipeline/costs/rule.h"
 
 namespace fanmill::pipeline {
 namespace {

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/dashboard/sampler.h"
+#include "monitor/dashboard/sampler.h"
 
 namespace fanmill {
 namespace {

@@ -22,7 +22,7 @@ import time
 
 import ring
 
-# In the order of the enum Change in cli/page/replay.h.
+# In the order of the enum Change in monitor/page/replay.h.
 CHANGES = ["no change", "twice the slots", "longest tasks first", "failures take no time",
            "no slow worker", "no worker dies"]
 SCRIPT = 'if [ "$SLOW" ]; then sleep {slow}; else sleep {time}; fi; exit {code}'

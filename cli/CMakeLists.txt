@@ -1,22 +1,16 @@
-# The `fanmill` command: a folder for each feature. All but main.cc are libraries, for their tests.
-add_subdirectory(base)
-add_subdirectory(doctor)
-add_subdirectory(dashboard)
-add_subdirectory(input)
-add_subdirectory(output)
-add_subdirectory(page)
-add_subdirectory(pipeline)
-add_subdirectory(fleet)
+# The verbs of the `fanmill` command. All but main.cc are libraries, for their tests.
+add_subdirectory(archive)
 add_subdirectory(batch)
+add_subdirectory(completion)
+add_subdirectory(fleet)
 add_subdirectory(local)
-add_subdirectory(verify)
-add_subdirectory(backup)
+add_subdirectory(monitor)
 add_subdirectory(people)
-add_subdirectory(slurm)
+add_subdirectory(pipeline)
 
 add_executable(fanmill main.cc)
-target_link_libraries(fanmill PRIVATE fanmill_cli_pipeline fanmill_run fanmill_cli_dashboard fanmill_cli_doctor fanmill_cli_verify
-                      fanmill_cli_backup fanmill_cli_people fanmill_slurm fanmill_version libzmq_on_demand)
+target_link_libraries(fanmill PRIVATE fanmill_cli_pipeline fanmill_run fanmill_cli_archive fanmill_cli_completion
+                      fanmill_cli_monitor fanmill_cli_people fanmill_slurm fanmill_version libzmq_on_demand)
 if(absl_archives AND NOT FANMILL_SANITIZE)
   # The loader needs 2 ms to bind the C++ library. libzmq brings one of its own where it is loaded.
   target_link_options(fanmill PRIVATE -static-libstdc++ -static-libgcc)

@@ -9,16 +9,13 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
-#include "cli/base/command.h"
-#include "cli/base/command_words.h"
-#include "cli/base/completion.h"
-#include "cli/base/foreign_options.h"
-#include "cli/base/stdout.h"
+#include "batch/options/foreign_options.h"
 #include "cli/batch/exec.h"
 #include "cli/batch/fetch.h"
 #include "cli/batch/pack.h"
+#include "cli/completion/completion.h"
 #include "cli/pipeline/verbs.h"
-#include "cli/slurm/as_slurm.h"
+#include "cli/verbs.h"
 #include "lib/core/printable.h"
 #include "lib/flags/checks.h"
 #include "lib/flags/help.h"
@@ -29,6 +26,10 @@
 #include "lib/os/kernel_check.h"
 #include "lib/os/last_words.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/command_words.h"
+#include "lib/terminal/stdout.h"
+#include "slurm/as_slurm.h"
 
 namespace fanmill::cli {
 namespace {

@@ -100,7 +100,7 @@ add_parts(cli dashboard doctor objects os page pipeline relay software tools ver
 
 if(NOT real_clusters)
   # Optimised code with ASan takes four times as long to compile. Only the simulator and the fuzzers need it.
-  fanmill_warm(fanmill_cli_input fanmill_cli_output fanmill_client fanmill_net fanmill_transfer fanmill-relay
+  fanmill_warm(fanmill_batch_input fanmill_batch_output fanmill_client fanmill_net fanmill_transfer fanmill-relay
                fanmill_pipeline_costs fanmill_pipeline_file fanmill_pipeline_graph worker_exec worker_files)
   set_target_properties(controller_core PROPERTIES FANMILL_HEAT hot)
 endif()

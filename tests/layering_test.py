@@ -8,19 +8,21 @@ from support import harness
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 ROLES = {"ventilator", "worker", "sink", "controller", "relay"}
+# A folder includes only those after it.
+PRODUCTS = ["cli", "pipeline", "slurm", "monitor", "fleet", "archive", "batch", "lib"]
 PURE_TARGETS = {
     "lib/core": "fanmill_core",
     "lib/command": "fanmill_command",
     "lib/files": "fanmill_files",
-    "cli/page": "fanmill_page",
-    "cli/pipeline/costs": "fanmill_pipeline_rule",
-    "cli/pipeline/views": "fanmill_pipeline_views",
+    "monitor/page": "fanmill_page",
+    "pipeline/costs": "fanmill_pipeline_rule",
+    "pipeline/views": "fanmill_pipeline_views",
     "lib/details": "fanmill_details",
     "lib/daemon": "fanmill_health_reporter",
-    "cli/doctor": "fanmill_doctor",
+    "monitor/doctor": "fanmill_doctor",
     "lib/report": "fanmill_report",
-    "cli/dashboard": "fanmill_dashboard",
-    "cli/verify": "fanmill_verify",
+    "monitor/dashboard": "fanmill_dashboard",
+    "archive/verify": "fanmill_verify",
     "ventilator": "ventilator_core",
     "worker": "worker_core",
     "sink": "sink_core",
@@ -85,11 +87,9 @@ def pure_files():
 
 def folder_of(path):
     """The folder that counts as one layer, or None outside the product."""
-    if path.startswith(("ventilator/", "controller/", "relay/")):
+    if path.startswith(("ventilator/", "controller/", "relay/", "fleet/")):
         return path.split("/")[0]  # their folders are parts of one machine
-    if path.startswith("cli/fleet/"):
-        return "cli/fleet"
-    if path.startswith(("lib/", "cli/", "worker/", "sink/")):
+    if path.split("/")[0] in {*PRODUCTS, "worker", "sink"}:
         return os.path.dirname(path)
     return None
 
@@ -117,7 +117,7 @@ class LayeringTest(unittest.TestCase):
     def test_only_a_main_and_the_local_run_see_several_roles(self):
         for path in tracked(".cc", ".h"):
             top = path.split("/")[0]
-            if top not in ROLES | {"cli"} or path.startswith("cli/local/"):
+            if top not in ROLES | set(PRODUCTS) or path.startswith("cli/local/"):
                 continue
             for name in includes(path):
                 other = name.split("/")[0]
@@ -137,6 +137,14 @@ class LayeringTest(unittest.TestCase):
             self.assertTrue(lowest, "a circle among %s" % sorted(below))
             for folder in lowest:
                 del below[folder]
+
+    def test_a_product_includes_only_those_below_it(self):
+        for path in filter(folder_of, tracked(".cc", ".h")):
+            top = path.split("/")[0]
+            above = PRODUCTS[:PRODUCTS.index(top if top in PRODUCTS else "lib")]
+            for name in includes(path):
+                with self.subTest(path=path, include=name):
+                    self.assertNotIn(name.split("/")[0], above)
 
     def test_the_library_includes_no_role(self):
         for path in tracked(".cc", ".h"):

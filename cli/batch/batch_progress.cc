@@ -11,12 +11,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/progress.h"
+#include "batch/submit/ready_offers.h"
 #include "cli/batch/outlook.h"
-#include "cli/doctor/ready_offers.h"
-#include "cli/fleet/jobs/jobs_view.h"
+#include "fleet/jobs/jobs_view.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
+#include "lib/terminal/progress.h"
 
 namespace fanmill::cli {
 namespace {

@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "cli/base/command.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 

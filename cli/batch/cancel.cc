@@ -9,13 +9,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/command.h"
-#include "cli/base/receipts.h"
+#include "batch/options/batch_names.h"
+#include "batch/output/family_words.h"
+#include "batch/output/task_words.h"
+#include "batch/submit/steering.h"
 #include "cli/batch/chosen_tasks.h"
-#include "cli/batch/steering.h"
-#include "cli/output/family_words.h"
-#include "cli/output/task_words.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
 #include "lib/client/store.h"
@@ -24,6 +22,8 @@
 #include "lib/core/limits.h"
 #include "lib/core/names.h"
 #include "lib/core/printable.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/receipts.h"
 
 namespace fanmill::cli {
 namespace {

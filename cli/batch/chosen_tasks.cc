@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "cli/output/family_words.h"
+#include "batch/output/family_words.h"
 #include "lib/client/await.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"

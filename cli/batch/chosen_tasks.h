@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "cli/base/batch_names.h"
+#include "batch/options/batch_names.h"
 #include "lib/client/cluster.h"
 #include "lib/client/status.h"
 #include "lib/core/range_set.h"

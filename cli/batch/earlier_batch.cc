@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/output/follow.h"
+#include "batch/output/follow.h"
 #include "lib/client/await.h"
 #include "lib/client/directory_writer.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 

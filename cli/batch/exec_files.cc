@@ -14,9 +14,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "cli/base/remote.h"
-#include "cli/base/software.h"
-#include "cli/batch/file_sender.h"
+#include "batch/options/remote.h"
+#include "batch/options/software.h"
+#include "batch/submit/file_sender.h"
 #include "lib/core/status_macros.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cli/base/file_options.h"
+#include "batch/options/file_options.h"
 #include "lib/transfer/parcel.h"
 
 namespace fanmill::cli {

@@ -12,23 +12,20 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/command.h"
-#include "cli/base/own_command.h"
-#include "cli/base/receipts.h"
-#include "cli/base/stdout.h"
+#include "batch/options/batch_names.h"
+#include "batch/options/own_command.h"
+#include "batch/output/follow.h"
+#include "batch/output/output.h"
+#include "batch/output/own_folders.h"
+#include "batch/output/returned_files.h"
+#include "batch/submit/file_sender.h"
+#include "batch/submit/submission.h"
 #include "cli/batch/exec.h"
 #include "cli/batch/exec_files.h"
-#include "cli/batch/file_sender.h"
 #include "cli/batch/gang_parts.h"
 #include "cli/batch/live_printer.h"
-#include "cli/batch/submission.h"
-#include "cli/fleet/jobs/jobs_view.h"
-#include "cli/fleet/outlast_outage.h"
-#include "cli/output/follow.h"
-#include "cli/output/output.h"
-#include "cli/output/own_folders.h"
-#include "cli/output/returned_files.h"
+#include "fleet/jobs/jobs_view.h"
+#include "fleet/outlast_outage.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_end.h"
 #include "lib/client/batch_writer.h"
@@ -39,6 +36,9 @@
 #include "lib/core/status_macros.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/receipts.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {
@@ -115,7 +115,7 @@ class Execution {
 
  private:
   absl::Status Submit(const std::string& payload, ExecFiles files, bool is_live) {
-    RETURN_IF_ERROR(submission_.Connect(options_));
+    RETURN_IF_ERROR(submission_.Connect(options_, OutlastOutages));
     RETURN_IF_ERROR(cluster().ConnectServers());
     if (is_live && !gang_) RETURN_IF_ERROR(cluster().Require(kRevisionSteering, "fanmill exec -u"));
     const auto add = [&](client::BatchWriter&, FileSender& sender) {

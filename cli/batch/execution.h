@@ -6,9 +6,9 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "cli/base/batch_options.h"
-#include "cli/base/command.h"
+#include "batch/options/batch_options.h"
 #include "cli/batch/exec_files.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 

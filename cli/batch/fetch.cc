@@ -10,12 +10,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/file_options.h"
-#include "cli/base/stdout.h"
+#include "batch/options/batch_names.h"
+#include "batch/options/file_options.h"
+#include "batch/output/family_words.h"
 #include "cli/batch/chosen_tasks.h"
 #include "cli/batch/fetch_kept.h"
-#include "cli/output/family_words.h"
 #include "lib/client/store.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/duration_text.h"
@@ -25,6 +24,7 @@
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
 #include "lib/flags/checks.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {

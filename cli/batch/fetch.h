@@ -2,9 +2,9 @@
 #ifndef FANMILL_CLI_BATCH_FETCH_H_
 #define FANMILL_CLI_BATCH_FETCH_H_
 
-#include "cli/base/command.h"
-#include "cli/output/returned_files.h"
+#include "batch/output/returned_files.h"
 #include "lib/client/family.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 

@@ -8,15 +8,15 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/base/command.h"
-#include "cli/output/follow.h"
-#include "cli/output/returned_files.h"
+#include "batch/output/follow.h"
+#include "batch/output/returned_files.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

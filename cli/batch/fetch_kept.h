@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "cli/base/batch_names.h"
+#include "batch/options/batch_names.h"
 #include "lib/client/cluster.h"
 
 namespace fanmill::cli {

@@ -7,11 +7,11 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/software.h"
-#include "cli/batch/array_pairs.h"
+#include "batch/options/software.h"
+#include "batch/output/family_words.h"
+#include "batch/output/follow.h"
+#include "batch/submit/array_pairs.h"
 #include "cli/batch/retry_order.h"
-#include "cli/output/family_words.h"
-#include "cli/output/follow.h"
 #include "lib/client/await.h"
 #include "lib/files/paths.h"
 #include "lib/transfer/part_file.h"

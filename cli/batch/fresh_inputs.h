@@ -7,9 +7,9 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "cli/base/command.h"
-#include "cli/base/sharing_options.h"
+#include "batch/options/sharing_options.h"
 #include "lib/client/input_check.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 

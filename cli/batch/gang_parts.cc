@@ -6,12 +6,12 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/output/failures.h"
-#include "cli/output/worker_hosts.h"
+#include "batch/output/failures.h"
+#include "batch/output/worker_hosts.h"
 #include "lib/core/gang.h"
 #include "lib/core/status_macros.h"
 #include "lib/details/error_line.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "cli/output/in_order.h"
-#include "cli/output/text_printer.h"
+#include "batch/output/in_order.h"
+#include "batch/output/text_printer.h"
 #include "lib/client/result_reader.h"
 #include "lib/os/file.h"
 

@@ -8,15 +8,15 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/stdout.h"
+#include "batch/output/family_words.h"
+#include "batch/output/worker_hosts.h"
 #include "cli/batch/fetch.h"
 #include "cli/batch/stored_payloads.h"
-#include "cli/output/family_words.h"
-#include "cli/output/worker_hosts.h"
 #include "lib/core/count_text.h"
 #include "lib/core/handlers.h"
 #include "lib/core/range_algebra.h"
 #include "lib/core/status_macros.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {

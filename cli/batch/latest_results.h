@@ -2,8 +2,8 @@
 #ifndef FANMILL_CLI_BATCH_LATEST_RESULTS_H_
 #define FANMILL_CLI_BATCH_LATEST_RESULTS_H_
 
-#include "cli/base/batch_names.h"
-#include "cli/output/output_options.h"
+#include "batch/options/batch_names.h"
+#include "batch/output/output_options.h"
 #include "lib/client/family.h"
 
 namespace fanmill::cli {

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
+#include "batch/options/batch_names.h"
 #include "lib/client/await.h"
 #include "lib/client/details_reader.h"
 #include "lib/os/clock.h"

@@ -3,13 +3,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/base/stdout.h"
 #include "lib/client/connection.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "cli/output/text_printer.h"
+#include "batch/output/text_printer.h"
 #include "lib/client/await.h"
 #include "lib/client/cluster.h"
 #include "lib/client/result_reader.h"

@@ -6,14 +6,14 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/command.h"
+#include "batch/options/batch_names.h"
 #include "cli/batch/chosen_tasks.h"
 #include "cli/batch/task_log.h"
-#include "cli/fleet/hosts/fleet_hosts.h"
+#include "fleet/hosts/fleet_hosts.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/limits.h"
 #include "lib/flags/checks.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

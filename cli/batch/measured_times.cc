@@ -5,7 +5,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
+#include "batch/options/batch_names.h"
 #include "lib/client/result_reader.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/limits.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cli/input/run_times.h"
+#include "batch/input/run_times.h"
 #include "lib/client/cluster.h"
 #include "lib/core/instant.h"
 #include "lib/core/range_set.h"

@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "cli/dashboard/sampler.h"
 #include "lib/core/needs.h"
+#include "monitor/dashboard/sampler.h"
 
 namespace fanmill::cli {
 namespace {

@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "cli/dashboard/forecast.h"
-#include "cli/dashboard/shares.h"
-#include "cli/dashboard/watch.h"
 #include "lib/client/cluster.h"
 #include "lib/report/findings.h"
+#include "monitor/dashboard/forecast.h"
+#include "monitor/dashboard/shares.h"
+#include "monitor/dashboard/watch.h"
 
 namespace fanmill::cli {
 

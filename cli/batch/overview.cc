@@ -10,10 +10,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/batch/tables.h"
-#include "cli/dashboard/queues.h"
 #include "lib/core/count_text.h"
 #include "lib/core/names.h"
 #include "lib/core/printable.h"
+#include "monitor/dashboard/queues.h"
 
 namespace fanmill::cli {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/dashboard/shares.h"
 #include "lib/client/status.h"
+#include "monitor/dashboard/shares.h"
 
 namespace fanmill::cli {
 

@@ -9,13 +9,13 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "cli/base/command.h"
-#include "cli/base/software.h"
-#include "cli/base/stdout.h"
+#include "batch/options/software.h"
 #include "lib/client/batch_terms.h"
 #include "lib/client/batch_writer.h"
 #include "lib/flags/checks.h"
 #include "lib/software/pack.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {

@@ -4,14 +4,14 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/command.h"
-#include "cli/batch/steering.h"
+#include "batch/options/batch_names.h"
+#include "batch/submit/steering.h"
 #include "lib/client/await.h"
 #include "lib/core/limits.h"
 #include "lib/core/names.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

@@ -8,9 +8,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/command.h"
-#include "cli/base/old_batches.h"
+#include "batch/options/batch_names.h"
+#include "batch/options/old_batches.h"
 #include "cli/fleet/prune_caches.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/connection.h"
@@ -19,6 +18,7 @@
 #include "lib/core/size_text.h"
 #include "lib/daemon/flags.h"
 #include "lib/flags/checks.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

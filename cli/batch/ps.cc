@@ -8,9 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/command.h"
-#include "cli/base/stdout.h"
+#include "batch/options/batch_names.h"
 #include "cli/batch/chosen_tasks.h"
 #include "cli/batch/ps_table.h"
 #include "lib/client/activity_reader.h"
@@ -18,6 +16,8 @@
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/names.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {

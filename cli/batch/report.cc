@@ -1,16 +1,16 @@
 // fanmill report: shows where the time of a batch went.
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/command.h"
-#include "cli/base/stdout.h"
-#include "cli/fleet/jobs/jobs_view.h"
-#include "cli/output/text_file.h"
-#include "cli/page/html_report.h"
+#include "batch/options/batch_names.h"
+#include "batch/output/text_file.h"
+#include "fleet/jobs/jobs_view.h"
 #include "lib/client/await.h"
 #include "lib/client/outage.h"
 #include "lib/flags/checks.h"
 #include "lib/report/timing_report.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/stdout.h"
+#include "monitor/page/html_report.h"
 
 namespace fanmill::cli {
 namespace {

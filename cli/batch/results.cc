@@ -6,21 +6,21 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/batch_options.h"
-#include "cli/base/command.h"
+#include "batch/options/batch_names.h"
+#include "batch/options/batch_options.h"
+#include "batch/output/follow.h"
+#include "batch/output/returned_files.h"
+#include "batch/output/worker_hosts.h"
 #include "cli/batch/chosen_tasks.h"
 #include "cli/batch/latest_results.h"
 #include "cli/batch/stored_payloads.h"
-#include "cli/output/follow.h"
-#include "cli/output/returned_files.h"
-#include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
 #include "lib/client/store.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

@@ -13,11 +13,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/base/input_files.h"
-#include "cli/base/software.h"
+#include "batch/options/input_files.h"
+#include "batch/options/software.h"
+#include "batch/submit/file_sender.h"
 #include "cli/batch/exec_files.h"
-#include "cli/batch/file_sender.h"
 #include "lib/client/input_check.h"
 #include "lib/client/returned_lists.h"
 #include "lib/client/store.h"
@@ -26,6 +25,7 @@
 #include "lib/files/block.h"
 #include "lib/files/paths.h"
 #include "lib/os/file.h"
+#include "lib/terminal/command.h"
 #include "lib/transfer/part_file.h"
 #include "lib/transfer/prefetcher.h"
 #include "lib/transfer/written_marks.h"

@@ -10,13 +10,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/command.h"
-#include "cli/batch/array_pairs.h"
-#include "cli/output/family_words.h"
+#include "batch/options/batch_names.h"
+#include "batch/output/family_words.h"
+#include "batch/submit/array_pairs.h"
 #include "lib/client/result_reader.h"
 #include "lib/core/range_algebra.h"
 #include "lib/core/task_numbers.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

@@ -6,12 +6,12 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/output/failures.h"
+#include "batch/output/failures.h"
 #include "lib/core/printable.h"
 #include "lib/core/size_text.h"
 #include "lib/core/status_macros.h"
 #include "lib/core/task_set.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

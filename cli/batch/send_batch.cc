@@ -8,17 +8,16 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/stdout.h"
+#include "batch/options/batch_names.h"
+#include "batch/output/following.h"
+#include "batch/output/output.h"
+#include "batch/output/own_folders.h"
+#include "batch/output/returned_files.h"
+#include "batch/output/worker_hosts.h"
 #include "cli/batch/batch_progress.h"
 #include "cli/batch/temporary_batch.h"
-#include "cli/fleet/jobs/jobs_view.h"
-#include "cli/fleet/outlast_outage.h"
-#include "cli/output/following.h"
-#include "cli/output/output.h"
-#include "cli/output/own_folders.h"
-#include "cli/output/returned_files.h"
-#include "cli/output/worker_hosts.h"
+#include "fleet/jobs/jobs_view.h"
+#include "fleet/outlast_outage.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_end.h"
 #include "lib/client/connection.h"
@@ -26,6 +25,7 @@
 #include "lib/core/handlers.h"
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {
@@ -182,7 +182,7 @@ class BatchSender {
 
  private:
   absl::Status ConnectSideBySide(const pb::Spec& spec) {
-    RETURN_IF_ERROR(submission_.Connect(options_, [this] { return IsOver(); }));
+    RETURN_IF_ERROR(submission_.Connect(options_, OutlastOutages, [this] { return IsOver(); }));
     submission_.cluster().connection().Prepare({Channel::kIntake});
     if (!wanted_.wait) return submission_.cluster().Listen();
     ASSIGN_OR_RETURN(for_reader_, ConnectPatiently(options_));

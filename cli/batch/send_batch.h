@@ -7,11 +7,11 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "cli/base/command.h"
-#include "cli/batch/submission.h"
-#include "cli/input/task_values.h"
-#include "cli/output/output_options.h"
+#include "batch/input/task_values.h"
+#include "batch/output/output_options.h"
+#include "batch/submit/submission.h"
 #include "lib/client/batch_writer.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 

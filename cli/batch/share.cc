@@ -4,10 +4,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/command.h"
-#include "cli/batch/steering.h"
+#include "batch/options/batch_names.h"
+#include "batch/submit/steering.h"
 #include "lib/client/await.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

@@ -2,8 +2,8 @@
 #include <memory>
 #include <string>
 
-#include "cli/base/batch_names.h"
-#include "cli/base/command.h"
+#include "batch/options/batch_names.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

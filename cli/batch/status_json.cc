@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "absl/strings/str_format.h"
+#include "batch/submit/job_id.h"
 #include "cli/batch/tables.h"
-#include "cli/dashboard/batch_notes.h"
-#include "cli/dashboard/queues.h"
-#include "cli/slurm/base/job_id.h"
 #include "lib/core/names.h"
 #include "lib/core/needs.h"
 #include "lib/report/timing_report.h"
+#include "monitor/dashboard/batch_notes.h"
+#include "monitor/dashboard/queues.h"
 
 namespace fanmill::cli {
 namespace {

@@ -9,8 +9,8 @@
 
 #include "cli/batch/outlook.h"
 #include "cli/batch/status_attempts.h"
-#include "cli/fleet/fleet_view.h"
-#include "cli/fleet/jobs/job_report.h"
+#include "fleet/fleet_view.h"
+#include "fleet/jobs/job_report.h"
 #include "lib/client/cluster.h"
 #include "lib/details/causes.h"
 

@@ -8,11 +8,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/output/follow.h"
+#include "batch/output/follow.h"
 #include "lib/client/outage.h"
 #include "lib/client/value_reader.h"
 #include "lib/os/clock.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 

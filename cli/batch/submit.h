@@ -5,9 +5,9 @@
 #include <functional>
 
 #include "absl/status/statusor.h"
-#include "cli/base/batch_options.h"
-#include "cli/base/command.h"
-#include "cli/output/output_options.h"
+#include "batch/options/batch_options.h"
+#include "batch/output/output_options.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 

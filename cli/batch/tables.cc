@@ -12,13 +12,13 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "cli/dashboard/batch_notes.h"
 #include "lib/client/batch_end.h"
 #include "lib/client/batch_terms.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
 #include "lib/core/revisions.h"
+#include "monitor/dashboard/batch_notes.h"
 
 namespace fanmill::cli {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "cli/batch/outlook.h"
-#include "cli/fleet/fleet_view.h"
+#include "fleet/fleet_view.h"
 #include "lib/client/cluster.h"
 
 namespace fanmill::cli {

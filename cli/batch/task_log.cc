@@ -10,13 +10,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/command.h"
+#include "batch/options/batch_names.h"
+#include "batch/output/failures.h"
+#include "batch/output/follow.h"
+#include "batch/output/worker_hosts.h"
 #include "cli/batch/live_printer.h"
 #include "cli/batch/saved_attempts.h"
-#include "cli/output/failures.h"
-#include "cli/output/follow.h"
-#include "cli/output/worker_hosts.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_end.h"
 #include "lib/client/batch_follower.h"
@@ -28,6 +27,7 @@
 #include "lib/core/task_set.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

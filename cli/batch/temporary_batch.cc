@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <string>
 
+#include "batch/output/returned_files.h"
+#include "batch/submit/ready_offers.h"
+#include "batch/submit/steering.h"
 #include "cli/batch/batch_progress.h"
-#include "cli/batch/steering.h"
-#include "cli/doctor/ready_offers.h"
-#include "cli/output/returned_files.h"
 #include "lib/os/clock.h"
 
 namespace fanmill::cli {

@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "absl/status/status.h"
-#include "cli/output/follow.h"
+#include "batch/output/follow.h"
 
 namespace fanmill::cli {
 

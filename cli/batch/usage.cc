@@ -9,12 +9,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/civil_time.h"
-#include "cli/base/command.h"
-#include "cli/base/stdout.h"
 #include "lib/client/connection.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/report/timing_report.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {

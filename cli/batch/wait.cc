@@ -5,21 +5,21 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_names.h"
-#include "cli/base/batch_options.h"
-#include "cli/base/command.h"
+#include "batch/options/batch_names.h"
+#include "batch/options/batch_options.h"
+#include "batch/output/follow.h"
+#include "batch/output/own_folders.h"
+#include "batch/output/worker_hosts.h"
 #include "cli/batch/batch_progress.h"
-#include "cli/fleet/jobs/jobs_view.h"
-#include "cli/fleet/outlast_outage.h"
-#include "cli/output/follow.h"
-#include "cli/output/own_folders.h"
-#include "cli/output/worker_hosts.h"
+#include "fleet/jobs/jobs_view.h"
+#include "fleet/outlast_outage.h"
 #include "lib/client/await.h"
 #include "lib/client/status.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/count_text.h"
 #include "lib/core/handlers.h"
 #include "lib/os/clock.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

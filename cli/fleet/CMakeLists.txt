@@ -1,34 +1,5 @@
-# Starts and ends the processes of a cluster. Uses the client library; knows no role from inside.
-add_library(fanmill_fleet STATIC fleet_view.cc hosts/host.cc hosts/host_call.cc
-  hosts/host_list.cc hosts/host_workers.cc hosts/program_folder.cc hosts/relays.cc hosts/remote.cc
-  hosts/ssh_error.cc launch/child_process.cc launch/launch.cc launch/parts.cc launch/ports.cc
-  launch/part_environment.cc launch/start_free.cc launch/start_program.cc record/cluster_record.cc record/cluster_settings.cc
-  record/record_machine.cc record/journal_record.cc record/recorded_process.cc record/worker_settings.cc jobs/allocation.cc
-  jobs/allocation_report.cc jobs/demand.cc jobs/job_request.cc jobs/job_shape.cc jobs/scheduler_kind.cc jobs/script_answer.cc
-  jobs/growth.cc jobs/job_judge.cc jobs/known_jobs.cc
-  jobs/scheduler.cc jobs/job.cc jobs/slurm_options.cc jobs/job_plan.cc jobs/job_report.cc
-  record/door_record.cc supervisor/drivers.cc supervisor/replacement.cc supervisor/restarts.cc supervisor/supervisor_record.cc)
-target_link_libraries(fanmill_fleet PUBLIC fanmill_client PRIVATE fanmill_journal)
-
-# host.sh becomes a part of the executable. Its comments are not for the hosts.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS hosts/host.sh)
-file(READ hosts/host.sh FANMILL_HOST_SCRIPT)
-string(REGEX REPLACE "(^|\n) *#[^\n]*" "" FANMILL_HOST_SCRIPT "${FANMILL_HOST_SCRIPT}")
-configure_file(hosts/host_script.h.in ${PROJECT_BINARY_DIR}/cli/fleet/hosts/host_script.h @ONLY)
-# The scheduler scripts keep their comments, because users print and edit them.
-foreach(name slurm kubernetes htcondor gridengine pbs lsf)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS schedulers/${name}.sh)
-  file(READ schedulers/${name}.sh ${name}_script)
-endforeach()
-configure_file(jobs/scheduler_scripts.h.in ${PROJECT_BINARY_DIR}/cli/fleet/jobs/scheduler_scripts.h @ONLY)
-set_source_files_properties(jobs/scheduler_kind.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-target_include_directories(fanmill_fleet PRIVATE ${PROJECT_BINARY_DIR})
-
-# The commands.
-add_library(fanmill_cli_fleet STATIC add.cc demo.cc down.cc drain.cc hosts/fleet_hosts.cc hosts/host_start.cc
-  keygen.cc logs.cc outlast_outage.cc shutdown.cc jobs/allocate.cc jobs/fleet_jobs.cc jobs/job_options.cc jobs/jobs_view.cc
-  journal_place.cc prune_caches.cc remote_env.cc restart.cc supervisor/supervise.cc
-  supervisor/supervisor.cc temporary_cluster.cc up.cc up_address.cc up_notices.cc up_plan.cc
-  supervisor/restart_hosts.cc up_access.cc up_environment.cc)
-target_link_libraries(fanmill_cli_fleet PUBLIC fanmill_cli_output fanmill_fleet nlohmann_json::nlohmann_json)
-fanmill_cold(fanmill_fleet fanmill_cli_fleet)
+# The commands that start, change and stop a cluster.
+add_library(fanmill_cli_fleet STATIC add.cc allocate.cc demo.cc down.cc drain.cc keygen.cc logs.cc prune_caches.cc
+            restart.cc shutdown.cc supervise.cc up.cc up_access.cc up_address.cc up_environment.cc up_notices.cc)
+target_link_libraries(fanmill_cli_fleet PUBLIC fanmill_batch_output fanmill_fleet_control)
+fanmill_cold(fanmill_cli_fleet)

@@ -6,14 +6,14 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_options.h"
-#include "cli/base/command.h"
-#include "cli/fleet/hosts/fleet_hosts.h"
-#include "cli/fleet/record/door_record.h"
-#include "cli/fleet/remote_env.h"
+#include "batch/options/batch_options.h"
+#include "fleet/hosts/fleet_hosts.h"
+#include "fleet/record/door_record.h"
+#include "fleet/remote_env.h"
 #include "lib/core/limits.h"
 #include "lib/daemon/flags.h"
 #include "lib/os/clock.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

@@ -3,15 +3,16 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/base/stdout.h"
-#include "cli/fleet/launch/launch.h"
-#include "cli/fleet/temporary_cluster.h"
-#include "cli/output/follow.h"
+#include "batch/output/follow.h"
+#include "cli/fleet/shutdown.h"
+#include "fleet/launch/launch.h"
+#include "fleet/temporary_cluster.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
 #include "lib/core/random.h"
 #include "lib/report/timing_report.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {

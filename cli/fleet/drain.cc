@@ -6,10 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/base/command.h"
-#include "cli/base/receipts.h"
-#include "cli/fleet/record/cluster_record.h"
-#include "cli/fleet/up_plan.h"
+#include "fleet/record/cluster_record.h"
+#include "fleet/up_plan.h"
 #include "lib/client/await.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
@@ -17,6 +15,8 @@
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/receipts.h"
 
 namespace fanmill::cli {
 namespace {

@@ -1,8 +1,8 @@
 // fanmill keygen: makes a cluster's key file.
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
 #include "lib/daemon/flags.h"
 #include "lib/net/keys.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 

@@ -14,16 +14,16 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/base/command.h"
-#include "cli/base/stdout.h"
-#include "cli/fleet/hosts/fleet_hosts.h"
-#include "cli/fleet/hosts/host_workers.h"
-#include "cli/fleet/jobs/job_report.h"
-#include "cli/fleet/jobs/scheduler.h"
-#include "cli/fleet/record/cluster_record.h"
+#include "fleet/hosts/fleet_hosts.h"
+#include "fleet/hosts/host_workers.h"
+#include "fleet/jobs/job_report.h"
+#include "fleet/jobs/scheduler.h"
+#include "fleet/record/cluster_record.h"
 #include "lib/core/printable.h"
 #include "lib/net/restored.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {

@@ -12,10 +12,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
-#include "cli/base/stdout.h"
-#include "cli/fleet/hosts/fleet_hosts.h"
-#include "cli/fleet/hosts/host_call.h"
-#include "cli/fleet/record/cluster_settings.h"
+#include "fleet/hosts/fleet_hosts.h"
+#include "fleet/hosts/host_call.h"
+#include "fleet/record/cluster_settings.h"
 #include "lib/client/connection.h"
 #include "lib/core/printable.h"
 #include "lib/core/size_text.h"
@@ -27,6 +26,7 @@
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
 #include "lib/software/pack_cache.h"
+#include "lib/terminal/stdout.h"
 #include "proto/health.pb.h"
 
 namespace fanmill::cli {

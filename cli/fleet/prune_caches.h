@@ -3,7 +3,7 @@
 #ifndef FANMILL_CLI_FLEET_PRUNE_CACHES_H_
 #define FANMILL_CLI_FLEET_PRUNE_CACHES_H_
 
-#include "cli/base/command.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 

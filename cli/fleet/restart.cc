@@ -7,18 +7,17 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_options.h"
-#include "cli/base/command.h"
-#include "cli/fleet/fleet_view.h"
-#include "cli/fleet/hosts/fleet_hosts.h"
-#include "cli/fleet/jobs/fleet_jobs.h"
-#include "cli/fleet/journal_place.h"
-#include "cli/fleet/launch/part_environment.h"
-#include "cli/fleet/launch/ports.h"
-#include "cli/fleet/record/door_record.h"
-#include "cli/fleet/supervisor/replacement.h"
-#include "cli/fleet/supervisor/supervisor_record.h"
-#include "cli/fleet/up_plan.h"
+#include "batch/options/batch_options.h"
+#include "fleet/fleet_view.h"
+#include "fleet/hosts/fleet_hosts.h"
+#include "fleet/jobs/fleet_jobs.h"
+#include "fleet/journal_place.h"
+#include "fleet/launch/part_environment.h"
+#include "fleet/launch/ports.h"
+#include "fleet/record/door_record.h"
+#include "fleet/supervisor/replacement.h"
+#include "fleet/supervisor/supervisor_record.h"
+#include "fleet/up_plan.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/revisions.h"
@@ -26,6 +25,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "lib/os/subprocess.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

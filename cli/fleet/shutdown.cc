@@ -7,9 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/batch_options.h"
-#include "cli/base/command.h"
-#include "cli/base/receipts.h"
+#include "batch/options/batch_options.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/connection.h"
@@ -21,6 +19,8 @@
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/receipts.h"
 
 namespace fanmill::cli {
 namespace {

@@ -8,10 +8,9 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/fleet/hosts/fleet_hosts.h"
-#include "cli/fleet/jobs/fleet_jobs.h"
-#include "cli/fleet/record/door_record.h"
+#include "fleet/hosts/fleet_hosts.h"
+#include "fleet/jobs/fleet_jobs.h"
+#include "fleet/record/door_record.h"
 #include "lib/core/count_text.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
@@ -19,6 +18,7 @@
 #include "lib/net/keys.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "cli/fleet/record/cluster_record.h"
-#include "cli/fleet/record/cluster_settings.h"
+#include "fleet/record/cluster_record.h"
+#include "fleet/record/cluster_settings.h"
 #include "lib/client/status.h"
 #include "lib/flags/command_spec.h"
 

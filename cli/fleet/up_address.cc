@@ -3,19 +3,19 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/fleet/hosts/fleet_hosts.h"
-#include "cli/fleet/hosts/host_workers.h"
-#include "cli/fleet/jobs/scheduler.h"
-#include "cli/fleet/launch/ports.h"
-#include "cli/fleet/record/door_record.h"
-#include "cli/fleet/record/restored_address.h"
+#include "fleet/hosts/fleet_hosts.h"
+#include "fleet/hosts/host_workers.h"
+#include "fleet/jobs/scheduler.h"
+#include "fleet/launch/ports.h"
+#include "fleet/record/door_record.h"
+#include "fleet/record/restored_address.h"
 #include "lib/core/duration_text.h"
 #include "lib/net/address.h"
 #include "lib/net/free_ports.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

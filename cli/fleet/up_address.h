@@ -5,9 +5,9 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "cli/fleet/hosts/remote.h"
-#include "cli/fleet/record/cluster_record.h"
-#include "cli/fleet/record/cluster_settings.h"
+#include "fleet/hosts/remote.h"
+#include "fleet/record/cluster_record.h"
+#include "fleet/record/cluster_settings.h"
 
 namespace fanmill::cli {
 

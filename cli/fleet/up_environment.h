@@ -3,8 +3,8 @@
 #ifndef FANMILL_CLI_FLEET_UP_ENVIRONMENT_H_
 #define FANMILL_CLI_FLEET_UP_ENVIRONMENT_H_
 
-#include "cli/fleet/launch/part_environment.h"
-#include "cli/fleet/record/cluster_settings.h"
+#include "fleet/launch/part_environment.h"
+#include "fleet/record/cluster_settings.h"
 #include "lib/client/cluster.h"
 
 namespace fanmill::cli {

@@ -9,14 +9,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
-#include "cli/base/command.h"
-#include "cli/fleet/hosts/fleet_hosts.h"
-#include "cli/fleet/supervisor/restarts.h"
+#include "fleet/hosts/fleet_hosts.h"
+#include "fleet/supervisor/restarts.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/count_text.h"
 #include "lib/core/gpu_names.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

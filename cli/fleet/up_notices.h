@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "cli/fleet/launch/parts.h"
-#include "cli/fleet/record/cluster_record.h"
-#include "cli/fleet/record/cluster_settings.h"
+#include "fleet/launch/parts.h"
+#include "fleet/record/cluster_record.h"
+#include "fleet/record/cluster_settings.h"
 #include "lib/client/cluster.h"
 
 namespace fanmill::cli {

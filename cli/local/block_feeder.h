@@ -14,7 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/input/task_source.h"
+#include "batch/input/task_source.h"
 #include "cli/local/failed_tasks.h"
 #include "lib/client/batch_writer.h"
 #include "lib/core/range_set.h"

@@ -13,7 +13,6 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
 #include "cli/local/earlier_outputs.h"
 #include "cli/local/embedded_cluster.h"
 #include "cli/local/failed_tasks.h"
@@ -28,6 +27,7 @@
 #include "lib/daemon/flags.h"
 #include "lib/os/process.h"
 #include "lib/os/user.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

@@ -9,14 +9,14 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
+#include "batch/output/result_directory.h"
 #include "cli/local/reopened_batch.h"
 #include "cli/local/resume_hint.h"
 #include "cli/local/run_progress.h"
 #include "cli/local/run_state.h"
-#include "cli/output/result_directory.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

@@ -9,8 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/base/remote.h"
+#include "batch/options/remote.h"
 #include "controller/controller.h"
 #include "lib/core/check.h"
 #include "lib/core/wrapped_node.h"
@@ -19,6 +18,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
 #include "lib/os/variables_file.h"
+#include "lib/terminal/command.h"
 #include "sink/ledger.h"
 #include "ventilator/dispatcher.h"
 #include "worker/files/remote_supply.h"

@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/output/text_file.h"
+#include "batch/output/text_file.h"
 #include "proto/fanmill.pb.h"
 
 namespace fanmill::cli {

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "cli/output/hints.h"
+#include "batch/output/hints.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
 #include "worker/exec/executor.h"

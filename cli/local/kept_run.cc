@@ -11,7 +11,6 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
 #include "cli/local/run_facts.h"
 #include "cli/local/run_progress.h"
 #include "lib/journal/disk.h"
@@ -19,6 +18,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

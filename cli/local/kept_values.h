@@ -10,8 +10,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/input/array_range.h"
-#include "cli/input/task_values.h"
+#include "batch/input/array_range.h"
+#include "batch/input/task_values.h"
 #include "cli/local/run_progress.h"
 #include "lib/client/batch_writer.h"
 #include "lib/journal/row_store.h"

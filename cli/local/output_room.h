@@ -7,10 +7,10 @@
 #include <cstdint>
 
 #include "absl/status/status.h"
-#include "cli/base/progress_line.h"
 #include "cli/local/kept_run.h"
 #include "lib/core/instant.h"
 #include "lib/os/clock.h"
+#include "lib/terminal/progress_line.h"
 
 namespace fanmill::cli {
 

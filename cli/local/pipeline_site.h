@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "cli/pipeline/driver/run_folder.h"
+#include "pipeline/driver/run_folder.h"
 
 namespace fanmill::pipeline {
 

@@ -7,15 +7,15 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
+#include "batch/output/one_line_command.h"
 #include "cli/local/failed_tasks.h"
 #include "cli/local/run_progress.h"
-#include "cli/output/one_line_command.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/size_text.h"
 #include "lib/files/paths.h"
+#include "lib/terminal/command.h"
 #include "lib/transfer/part_file.h"
 
 namespace fanmill::cli {

@@ -12,15 +12,15 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/base/foreign_options.h"
+#include "batch/input/block_source.h"
+#include "batch/options/foreign_options.h"
 #include "cli/batch/submit.h"
-#include "cli/input/block_source.h"
 #include "cli/local/run_environment.h"
 #include "cli/local/run_on_hosts.h"
 #include "cli/local/run_order.h"
 #include "cli/local/run_state.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
-#include "cli/base/stdout.h"
 #include "cli/local/kept_run.h"
 #include "cli/local/run_options.h"
 #include "cli/local/run_progress.h"
@@ -17,6 +16,7 @@
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
 #include "lib/journal/state_directory.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {

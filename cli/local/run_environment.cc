@@ -15,7 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "cli/base/own_command.h"
+#include "batch/options/own_command.h"
 #include "lib/client/earlier_outputs.h"
 #include "lib/client/name_lookup.h"
 #include "lib/client/named_variables.h"

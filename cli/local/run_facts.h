@@ -10,7 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/input/input_rules.h"
+#include "batch/input/input_rules.h"
 #include "cli/local/stdout_target.h"
 #include "lib/client/batch_terms.h"
 #include "lib/client/batch_writer.h"

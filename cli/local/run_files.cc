@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/base/file_options.h"
-#include "cli/base/input_files.h"
-#include "cli/output/returned_files.h"
+#include "batch/options/file_options.h"
+#include "batch/options/input_files.h"
+#include "batch/output/returned_files.h"
 #include "lib/os/cleaner.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
 #include "lib/transfer/partial_file.h"
 #include "lib/transfer/write_group.h"
 

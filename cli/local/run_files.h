@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "cli/base/input_files.h"
+#include "batch/options/input_files.h"
 #include "lib/remote/publisher.h"
 #include "lib/transfer/target_folder.h"
 #include "worker/files/local_supply.h"

@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
-#include "cli/base/command.h"
 #include "cli/local/embedded_cluster.h"
 #include "cli/local/reopened_batch.h"
 #include "cli/local/resume_hint.h"
@@ -20,6 +19,7 @@
 #include "lib/core/printable.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

@@ -14,8 +14,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/input/task_source.h"
-#include "cli/input/task_values.h"
+#include "batch/input/task_source.h"
+#include "batch/input/task_values.h"
 #include "cli/local/block_feeder.h"
 #include "cli/local/failed_tasks.h"
 #include "cli/local/kept_values.h"

@@ -8,9 +8,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "cli/batch/submit.h"
-#include "cli/fleet/hosts/fleet_hosts.h"
-#include "cli/fleet/remote_env.h"
-#include "cli/fleet/temporary_cluster.h"
+#include "fleet/hosts/fleet_hosts.h"
+#include "fleet/remote_env.h"
+#include "fleet/temporary_cluster.h"
 #include "lib/flags/checks.h"
 
 namespace fanmill::cli {

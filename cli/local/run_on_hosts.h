@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/base/command.h"
 #include "cli/local/run_options.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 

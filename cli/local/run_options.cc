@@ -9,10 +9,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/base/command_words.h"
-#include "cli/base/foreign_options.h"
-#include "cli/input/run_times.h"
+#include "batch/input/run_times.h"
+#include "batch/options/foreign_options.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
@@ -20,6 +18,8 @@
 #include "lib/daemon/flags.h"
 #include "lib/journal/state_directory.h"
 #include "lib/os/user.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/command_words.h"
 #include "worker/process/usable_cpus.h"
 
 namespace fanmill::cli {

@@ -9,8 +9,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/base/batch_options.h"
-#include "cli/output/output_options.h"
+#include "batch/options/batch_options.h"
+#include "batch/output/output_options.h"
 #include "lib/flags/command_spec.h"
 
 namespace fanmill::cli {

@@ -7,7 +7,7 @@
 #include <cstring>
 #include <string_view>
 
-#include "cli/output/text_file.h"
+#include "batch/output/text_file.h"
 #include "lib/journal/crc32c.h"
 
 namespace fanmill::cli {

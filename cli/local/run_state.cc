@@ -13,8 +13,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/base/command.h"
-#include "cli/base/progress.h"
 #include "cli/local/earlier_outputs.h"
 #include "cli/local/failed_tasks.h"
 #include "cli/local/printed_outputs.h"
@@ -29,6 +27,8 @@
 #include "lib/os/clock.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/progress.h"
 #include "worker/exec/leftover_text.h"
 #include "worker/process/guardian.h"
 #include "worker/process/slot_table.h"

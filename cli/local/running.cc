@@ -15,10 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/base/command.h"
-#include "cli/base/progress.h"
-#include "cli/base/stdout.h"
-#include "cli/input/dry_run.h"
+#include "batch/input/dry_run.h"
 #include "cli/local/find_program.h"
 #include "cli/local/resume_hint.h"
 #include "cli/local/run_choice.h"
@@ -28,6 +25,9 @@
 #include "lib/core/printable.h"
 #include "lib/os/cleaner.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/stdout.h"
 #include "worker/exec/leftover_text.h"
 #include "worker/process/guardian.h"
 

@@ -11,8 +11,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/base/exit_code.h"
-#include "cli/input/task_values.h"
+#include "batch/input/task_values.h"
+#include "batch/output/following.h"
+#include "batch/output/output.h"
+#include "batch/output/text_file.h"
 #include "cli/local/embedded_cluster.h"
 #include "cli/local/events.h"
 #include "cli/local/failed_tasks.h"
@@ -23,9 +25,7 @@
 #include "cli/local/run_progress.h"
 #include "cli/local/stopping.h"
 #include "cli/local/tally.h"
-#include "cli/output/following.h"
-#include "cli/output/output.h"
-#include "cli/output/text_file.h"
+#include "lib/terminal/exit_code.h"
 
 namespace fanmill::cli {
 

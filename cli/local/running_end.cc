@@ -5,17 +5,17 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/base/progress.h"
-#include "cli/base/stdout.h"
+#include "batch/output/hints.h"
 #include "cli/local/running.h"
-#include "cli/output/hints.h"
-#include "cli/page/html_report.h"
 #include "lib/client/await.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/status_macros.h"
 #include "lib/report/timing_report.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/stdout.h"
+#include "monitor/page/html_report.h"
 
 namespace fanmill::cli {
 namespace {

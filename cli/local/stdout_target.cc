@@ -10,9 +10,9 @@
 #include <filesystem>
 #include <system_error>
 
-#include "cli/base/stdout.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/printable.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {

@@ -9,12 +9,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
-#include "cli/base/progress.h"
-#include "cli/base/remote.h"
+#include "batch/options/remote.h"
 #include "lib/core/check.h"
 #include "lib/core/count_text.h"
 #include "lib/os/clock.h"
+#include "lib/terminal/command.h"
+#include "lib/terminal/progress.h"
 #include "worker/process/guardian.h"
 
 namespace fanmill::cli {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/command.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

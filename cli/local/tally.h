@@ -9,12 +9,12 @@
 #include <string>
 #include <utility>
 
-#include "cli/base/progress.h"
 #include "cli/local/embedded_cluster.h"
 #include "cli/local/halt.h"
 #include "lib/client/result_reader.h"
 #include "lib/os/clock.h"
 #include "lib/os/pause_hook.h"
+#include "lib/terminal/progress.h"
 
 namespace fanmill::cli {
 

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/fleet/record/cluster_record.h"
+#include "fleet/record/cluster_record.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
 #include "lib/net/restored.h"

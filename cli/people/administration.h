@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "cli/base/command.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 

@@ -5,15 +5,15 @@
 #include <csignal>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/stdout.h"
-#include "cli/fleet/record/cluster_settings.h"
-#include "cli/fleet/record/door_record.h"
 #include "cli/people/administration.h"
+#include "fleet/record/cluster_settings.h"
+#include "fleet/record/door_record.h"
 #include "lib/core/limits.h"
 #include "lib/net/knock.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
 #include "lib/net/ticket.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {

@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "cli/base/command.h"
 #include "lib/flags/checks.h"
 #include "lib/net/key_file.h"
 #include "lib/net/knock.h"
@@ -17,6 +16,7 @@
 #include "lib/net/ticket.h"
 #include "lib/os/own_directory.h"
 #include "lib/os/process.h"
+#include "lib/terminal/command.h"
 
 namespace fanmill::cli {
 namespace {

@@ -5,9 +5,9 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_format.h"
-#include "cli/base/stdout.h"
 #include "cli/people/administration.h"
 #include "lib/net/ticket.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::cli {
 namespace {

@@ -1,7 +1,7 @@
 // fanmill revoke: makes a ticket invalid.
 #include "absl/strings/str_cat.h"
-#include "cli/fleet/record/door_record.h"
 #include "cli/people/administration.h"
+#include "fleet/record/door_record.h"
 #include "lib/net/known_tickets.h"
 #include "lib/net/people.h"
 #include "lib/net/restored.h"

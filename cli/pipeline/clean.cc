@@ -4,14 +4,14 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/stdout.h"
-#include "cli/pipeline/driver/deletion.h"
-#include "cli/pipeline/driver/products.h"
-#include "cli/pipeline/graph/leftovers.h"
 #include "cli/pipeline/verbs.h"
 #include "lib/core/count_text.h"
 #include "lib/core/printable.h"
 #include "lib/core/size_text.h"
+#include "lib/terminal/stdout.h"
+#include "pipeline/driver/deletion.h"
+#include "pipeline/driver/products.h"
+#include "pipeline/graph/leftovers.h"
 
 namespace fanmill::pipeline {
 namespace {

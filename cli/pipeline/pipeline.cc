@@ -11,15 +11,13 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/base/remote.h"
-#include "cli/fleet/record/cluster_record.h"
-#include "cli/fleet/supervisor/drivers.h"
+#include "batch/options/remote.h"
 #include "cli/local/pipeline_site.h"
 #include "cli/local/run_options.h"
 #include "cli/local/run_state.h"
-#include "cli/pipeline/driver/flight.h"
-#include "cli/pipeline/graph/project.h"
 #include "cli/pipeline/verbs.h"
+#include "fleet/record/cluster_record.h"
+#include "fleet/supervisor/drivers.h"
 #include "lib/client/outage.h"
 #include "lib/flags/checks.h"
 #include "lib/net/keys.h"
@@ -27,6 +25,8 @@
 #include "lib/os/file.h"
 #include "lib/os/process.h"
 #include "lib/os/subprocess.h"
+#include "pipeline/driver/flight.h"
+#include "pipeline/graph/project.h"
 
 namespace fanmill::pipeline {
 namespace {

@@ -16,17 +16,17 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/base/stdout.h"
 #include "cli/local/local_worker.h"
 #include "cli/local/pipeline_site.h"
-#include "cli/pipeline/graph/notices.h"
-#include "cli/pipeline/graph/project.h"
 #include "cli/pipeline/plan_costs.h"
 #include "cli/pipeline/verbs.h"
-#include "cli/pipeline/views/phrases.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
+#include "lib/terminal/stdout.h"
+#include "pipeline/graph/notices.h"
+#include "pipeline/graph/project.h"
+#include "pipeline/views/phrases.h"
 
 namespace fanmill::pipeline {
 namespace {

@@ -8,12 +8,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "cli/pipeline/costs/forecast.h"
-#include "cli/pipeline/costs/outlook.h"
-#include "cli/pipeline/views/phrases.h"
 #include "lib/core/count_text.h"
 #include "lib/core/duration_text.h"
 #include "lib/core/size_text.h"
+#include "pipeline/costs/forecast.h"
+#include "pipeline/costs/outlook.h"
+#include "pipeline/views/phrases.h"
 
 namespace fanmill::pipeline {
 namespace {

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
-#include "cli/pipeline/costs/capacity.h"
-#include "cli/pipeline/costs/costs.h"
+#include "pipeline/costs/capacity.h"
+#include "pipeline/costs/costs.h"
 
 namespace fanmill::pipeline {
 

@@ -1,5 +1,5 @@
 // The verbs that show the summary of the last run.
-#include "cli/pipeline/views/report.h"
+#include "pipeline/views/report.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -11,13 +11,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/base/stdout.h"
-#include "cli/output/text_file.h"
-#include "cli/pipeline/views/status.h"
+#include "batch/output/text_file.h"
 #include "cli/pipeline/watcher.h"
 #include "lib/client/await.h"
 #include "lib/client/details_reader.h"
 #include "lib/report/time_facts.h"
+#include "lib/terminal/stdout.h"
+#include "pipeline/views/status.h"
 
 namespace fanmill::pipeline {
 namespace {

@@ -9,9 +9,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/base/command.h"
-#include "cli/pipeline/costs/capacity.h"
-#include "cli/pipeline/driver/run_folder.h"
+#include "lib/terminal/command.h"
+#include "pipeline/costs/capacity.h"
+#include "pipeline/driver/run_folder.h"
 
 namespace fanmill::pipeline {
 

@@ -10,13 +10,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/base/progress.h"
-#include "cli/base/stdout.h"
-#include "cli/fleet/record/cluster_record.h"
-#include "cli/fleet/supervisor/drivers.h"
+#include "fleet/record/cluster_record.h"
+#include "fleet/supervisor/drivers.h"
 #include "lib/os/clock.h"
 #include "lib/os/file_lock.h"
 #include "lib/os/process.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/stdout.h"
 
 namespace fanmill::pipeline {
 namespace {

@@ -1,4 +1,4 @@
-#include "cli/input/array_range.h"
+#include "batch/input/array_range.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

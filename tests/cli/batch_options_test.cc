@@ -1,4 +1,4 @@
-#include "cli/base/batch_options.h"
+#include "batch/options/batch_options.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

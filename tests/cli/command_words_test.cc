@@ -1,4 +1,4 @@
-#include "cli/base/command_words.h"
+#include "lib/terminal/command_words.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

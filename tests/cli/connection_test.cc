@@ -11,12 +11,12 @@
 #include <future>
 #include <thread>
 
-#include "cli/base/command.h"
 #include "lib/client/await.h"
 #include "lib/client/batch_writer.h"
 #include "lib/client/cluster.h"
 #include "lib/net/line.h"
 #include "lib/net/sockets.h"
+#include "lib/terminal/command.h"
 #include "tests/os/own_port.h"
 #include "tests/os/temp_dir.h"
 

@@ -1,4 +1,4 @@
-#include "cli/base/foreign_options.h"
+#include "batch/options/foreign_options.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

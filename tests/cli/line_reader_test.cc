@@ -1,4 +1,4 @@
-#include "cli/input/line_reader.h"
+#include "batch/input/line_reader.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

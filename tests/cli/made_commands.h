@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
-#include "cli/base/command_words.h"
-#include "cli/input/task_source.h"
+#include "batch/input/task_source.h"
 #include "lib/client/value_reader.h"
 #include "lib/command/template.h"
 #include "lib/flags/command_spec.h"
 #include "lib/flags/parse.h"
+#include "lib/terminal/command_words.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill::cli {

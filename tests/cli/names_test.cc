@@ -1,5 +1,5 @@
 // Text in braces in COMMAND: a name of a value, plain text, or a mistake.
-#include "cli/input/names.h"
+#include "batch/input/names.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // The line of progress: what it tells, and what it leaves out where there is little room.
-#include "cli/base/progress_line.h"
+#include "lib/terminal/progress_line.h"
 
 #include <gtest/gtest.h>
 

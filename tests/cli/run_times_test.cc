@@ -1,12 +1,12 @@
 // The costs of --expect-from JOBLOG and --expect size.
-#include "cli/input/run_times.h"
+#include "batch/input/run_times.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "cli/input/joblog_reader.h"
+#include "batch/input/joblog_reader.h"
 #include "tests/cli/made_commands.h"
 #include "tests/os/temp_dir.h"
 

@@ -1,4 +1,4 @@
-#include "cli/base/sharing_options.h"
+#include "batch/options/sharing_options.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "cli/base/batch_options.h"
+#include "batch/options/batch_options.h"
 #include "lib/command/caller_variables.h"
 #include "lib/core/limits.h"
 #include "lib/core/needs.h"

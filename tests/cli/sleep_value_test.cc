@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cli/input/task_source.h"
+#include "batch/input/task_source.h"
 
 namespace fanmill::cli {
 namespace {

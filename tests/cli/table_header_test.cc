@@ -1,6 +1,6 @@
 // The names in COMMAND find the header of a table: each file gives the right commands and one
 // notice, or an error that names its two readings.
-#include "cli/input/table_header.h"
+#include "batch/input/table_header.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "absl/strings/str_replace.h"
-#include "cli/input/first_rows.h"
+#include "batch/input/first_rows.h"
 #include "tests/cli/made_commands.h"
 
 namespace fanmill::cli {

@@ -1,5 +1,5 @@
 // From what a person types to the commands of the tasks.
-#include "cli/input/task_source.h"
+#include "batch/input/task_source.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

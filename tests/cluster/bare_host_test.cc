@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <string>
 
-#include "cli/fleet/hosts/program_folder.h"
+#include "fleet/hosts/program_folder.h"
 #include "tests/cluster/local_cluster.h"
 
 namespace fanmill {

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/fleet/launch/child_process.h"
-#include "cli/fleet/launch/parts.h"
+#include "fleet/launch/child_process.h"
+#include "fleet/launch/parts.h"
 #include "tests/process/marked.h"
 
 namespace fanmill {

@@ -1,7 +1,7 @@
 // The expected end of batches whose true end is known. bench/expected_end.py measures real ones.
 #include <gtest/gtest.h>
 
-#include "cli/dashboard/run_times.h"
+#include "monitor/dashboard/run_times.h"
 #include "tests/dashboard/model.h"
 
 namespace fanmill::dashboard {

@@ -7,9 +7,9 @@
 #include <cmath>
 #include <vector>
 
-#include "cli/dashboard/watch.h"
 #include "lib/core/sketch.h"
 #include "lib/details/limits.h"
+#include "monitor/dashboard/watch.h"
 
 namespace fanmill::dashboard {
 

@@ -1,5 +1,5 @@
 // Which HTTP request gets what.
-#include "cli/dashboard/requests.h"
+#include "monitor/dashboard/requests.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

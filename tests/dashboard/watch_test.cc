@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/dashboard/metrics.h"
-#include "cli/dashboard/state_json.h"
+#include "monitor/dashboard/metrics.h"
+#include "monitor/dashboard/state_json.h"
 #include "tests/dashboard/model.h"
 
 namespace fanmill::dashboard {

@@ -1,5 +1,5 @@
 // The doctor's judgements at their limits. faults_test.py makes each fault in a real cluster.
-#include "cli/doctor/checks.h"
+#include "monitor/doctor/checks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

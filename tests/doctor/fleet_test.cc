@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/doctor/fleet_checks.h"
+#include "monitor/doctor/fleet_checks.h"
 
 namespace fanmill::cli {
 namespace {

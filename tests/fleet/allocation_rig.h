@@ -12,7 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/fleet/jobs/allocation.h"
+#include "fleet/jobs/allocation.h"
 #include "lib/core/resources.h"
 
 namespace fanmill::fleet {

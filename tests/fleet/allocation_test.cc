@@ -1,5 +1,5 @@
 // How many Slurm jobs a cluster requests, against a clock and a queue of the test's own.
-#include "cli/fleet/jobs/allocation.h"
+#include "fleet/jobs/allocation.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // What is on record about a cluster's processes, and that a stranger is never taken for one of
 // them.
-#include "cli/fleet/record/cluster_record.h"
+#include "fleet/record/cluster_record.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -12,9 +12,9 @@
 #include <csignal>
 #include <thread>
 
-#include "cli/fleet/launch/launch.h"
-#include "cli/fleet/record/record_machine.h"
-#include "cli/fleet/supervisor/supervisor_record.h"
+#include "fleet/launch/launch.h"
+#include "fleet/record/record_machine.h"
+#include "fleet/supervisor/supervisor_record.h"
 #include "lib/os/process_stat.h"
 #include "tests/os/temp_dir.h"
 

@@ -1,5 +1,5 @@
 // Tests which options `fanmill up` remembers, and which ones a later command replaces.
-#include "cli/fleet/record/cluster_settings.h"
+#include "fleet/record/cluster_settings.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
 // The option --door of `fanmill up`.
-#include "cli/fleet/record/door_record.h"
+#include "fleet/record/door_record.h"
 
 #include <gtest/gtest.h>
 
-#include "cli/fleet/record/cluster_settings.h"
+#include "fleet/record/cluster_settings.h"
 
 namespace fanmill::fleet {
 namespace {

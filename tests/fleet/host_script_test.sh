@@ -1,9 +1,9 @@
 #!/bin/bash
-# cli/fleet/hosts/host.sh in a folder that serves as a home, under each shell that may be a host's /bin/sh.
+# fleet/hosts/host.sh in a folder that serves as a home, under each shell that may be a host's /bin/sh.
 #   host_script_test.sh SOURCE_DIR
 # shellcheck disable=SC2317  # functions that `check` and `trap` call
 set -euo pipefail
-script=$1/cli/fleet/hosts/host.sh
+script=$1/fleet/hosts/host.sh
 work=$(mktemp -d)
 export HOME=$work/home SSH_CLIENT="10.0.0.7 40000 22"
 here=$HOME/.cache/fanmill/c1/n1

@@ -1,12 +1,12 @@
 // Hosts as users write them, and what ssh says when it cannot reach one.
-#include "cli/fleet/hosts/host.h"
+#include "fleet/hosts/host.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cli/fleet/hosts/host_call.h"
-#include "cli/fleet/hosts/host_list.h"
-#include "cli/fleet/hosts/ssh_error.h"
+#include "fleet/hosts/host_call.h"
+#include "fleet/hosts/host_list.h"
+#include "fleet/hosts/ssh_error.h"
 #include "lib/core/check.h"
 
 namespace fanmill::fleet {

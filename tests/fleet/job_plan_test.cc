@@ -1,5 +1,5 @@
 // The request for Slurm jobs as a file, and as what sbatch gets.
-#include "cli/fleet/jobs/job_plan.h"
+#include "fleet/jobs/job_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "cli/fleet/record/record_file.h"
+#include "fleet/record/record_file.h"
 #include "lib/command/shell_quote.h"
 #include "tests/fleet/slurm_rig.h"
 #include "tests/os/temp_dir.h"

@@ -4,8 +4,8 @@
 
 #include <vector>
 
-#include "cli/fleet/jobs/bad_nodes.h"
-#include "cli/fleet/jobs/job_removal.h"
+#include "fleet/jobs/bad_nodes.h"
+#include "fleet/jobs/job_removal.h"
 #include "tests/fleet/allocation_rig.h"
 
 namespace fanmill::fleet {

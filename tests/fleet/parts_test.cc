@@ -1,5 +1,5 @@
 // The command lines of a cluster's parts.
-#include "cli/fleet/launch/parts.h"
+#include "fleet/launch/parts.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

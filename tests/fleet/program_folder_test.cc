@@ -1,5 +1,5 @@
 // The worker as a folder that brings its own libraries.
-#include "cli/fleet/hosts/program_folder.h"
+#include "fleet/hosts/program_folder.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

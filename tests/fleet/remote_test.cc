@@ -1,12 +1,12 @@
 // Scripts on other machines. A shell script stands in for ssh.
-#include "cli/fleet/hosts/remote.h"
+#include "fleet/hosts/remote.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <filesystem>
 
-#include "cli/fleet/launch/ports.h"
+#include "fleet/launch/ports.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill::fleet {

@@ -1,5 +1,5 @@
 // Which workers drain after `fanmill restart`.
-#include "cli/fleet/supervisor/replacement.h"
+#include "fleet/supervisor/replacement.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // Which parts and hosts start again, and when.
-#include "cli/fleet/supervisor/restarts.h"
+#include "fleet/supervisor/restarts.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // Tests the calls of a site's scheduler script, and the script that its jobs run.
-#include "cli/fleet/jobs/scheduler.h"
+#include "fleet/jobs/scheduler.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

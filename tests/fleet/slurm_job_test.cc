@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cli/fleet/jobs/job.h"
-#include "cli/fleet/jobs/job_report.h"
+#include "fleet/jobs/job.h"
+#include "fleet/jobs/job_report.h"
 #include "tests/fleet/slurm_rig.h"
 
 namespace fanmill::fleet {

@@ -1,5 +1,5 @@
 // The user's times, options and variables for Slurm.
-#include "cli/fleet/jobs/slurm_options.h"
+#include "fleet/jobs/slurm_options.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

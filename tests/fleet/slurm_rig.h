@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <string>
 
-#include "cli/fleet/jobs/scheduler.h"
+#include "fleet/jobs/scheduler.h"
 #include "lib/command/shell_quote.h"
 #include "tests/os/temp_dir.h"
 

@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "cli/fleet/jobs/scheduler.h"
+#include "fleet/jobs/scheduler.h"
 #include "tests/fleet/slurm_rig.h"
 
 namespace fanmill::fleet {

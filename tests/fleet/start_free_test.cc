@@ -1,5 +1,5 @@
 // Programs that outlive the one that started them, in sessions of their own.
-#include "cli/fleet/launch/start_free.h"
+#include "fleet/launch/start_free.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 
 #include <csignal>
 
-#include "cli/fleet/launch/launch.h"
+#include "fleet/launch/launch.h"
 #include "lib/os/process.h"
 #include "tests/os/temp_dir.h"
 

@@ -65,7 +65,7 @@ fuzz_target(ticket 10000 fanmill_address)
 fuzz_target(kept_run 3000 fanmill_journal fanmill_part_file nlohmann_json::nlohmann_json)
 # The library of these files would link all roles, and the engine reads their counters for each input.
 target_sources(kept_run_fuzz PRIVATE ../../cli/local/failed_tasks.cc ../../cli/local/run_facts.cc
-               ../../cli/local/run_progress.cc ../../cli/output/text_file.cc)
+               ../../cli/local/run_progress.cc ../../batch/output/text_file.cc)
 fuzz_target(load 10000 worker_process)
 fuzz_target(offer 10000 fanmill_core worker_process)
 fuzz_target(part_message 10000 fanmill_core)
@@ -80,12 +80,12 @@ fuzz_target(remote 10000 fanmill_files absl::time nlohmann_json::nlohmann_json)
 target_sources(remote_fuzz PRIVATE ../../lib/remote/replies.cc)
 # Only the parsers get the engine's counters, because it reads all of them for each input.
 fuzz_target(sbatch 5000 $<1:fanmill_slurm_base> absl::time)
-target_sources(sbatch_fuzz PRIVATE ../../cli/slurm/sbatch/directives.cc ../../cli/slurm/sbatch/request.cc
-               ../../cli/slurm/sbatch/notices.cc ../../cli/slurm/sbatch/resources.cc
-               ../../cli/slurm/query/line_format.cc ../../cli/slurm/query/past_time.cc)
+target_sources(sbatch_fuzz PRIVATE ../../slurm/sbatch/directives.cc ../../slurm/sbatch/request.cc
+               ../../slurm/sbatch/notices.cc ../../slurm/sbatch/resources.cc
+               ../../slurm/query/line_format.cc ../../slurm/query/past_time.cc)
 fuzz_target(script_answer 5000 fanmill_core absl::strings)
-target_sources(script_answer_fuzz PRIVATE ../../cli/fleet/jobs/job_report.cc ../../cli/fleet/jobs/job_shape.cc
-               ../../cli/fleet/jobs/script_answer.cc)
+target_sources(script_answer_fuzz PRIVATE ../../fleet/jobs/job_report.cc ../../fleet/jobs/job_shape.cc
+               ../../fleet/jobs/script_answer.cc)
 fuzz_target(script_marks 5000 fanmill_command absl::strings)
 # The library of this file would link the whole client.
 fuzz_target(script_words 1000 fanmill_command $<1:fanmill_software> absl::strings)

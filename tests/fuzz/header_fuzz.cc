@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_split.h"
-#include "cli/input/table_header.h"
-#include "cli/input/table_source.h"
+#include "batch/input/table_header.h"
+#include "batch/input/table_source.h"
 #include "tests/fuzz/rows.h"
 #include "tests/fuzz/target.h"
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_split.h"
-#include "cli/doctor/checks.h"
 #include "lib/core/check.h"
 #include "lib/core/printable.h"
+#include "monitor/doctor/checks.h"
 #include "tests/fuzz/target.h"
 
 namespace fanmill::fuzz {

@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "cli/input/joblog_reader.h"
+#include "batch/input/joblog_reader.h"
 #include "lib/command/shell_quote.h"
 #include "lib/core/check.h"
 #include "lib/core/duration_text.h"

@@ -4,7 +4,7 @@
 #include <array>
 #include <filesystem>
 
-#include "cli/verify/row_file.h"
+#include "archive/verify/row_file.h"
 #include "lib/core/check.h"
 #include "lib/journal/row_store.h"
 #include "tests/fuzz/target.h"

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_split.h"
-#include "cli/input/jsonl_source.h"
+#include "batch/input/jsonl_source.h"
 #include "tests/fuzz/rows.h"
 #include "tests/fuzz/target.h"
 

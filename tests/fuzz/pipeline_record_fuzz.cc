@@ -1,8 +1,8 @@
 // The record of a pipeline: whatever it contains, a new success survives in it. An input has rows,
 // which get valid checksums, and then a raw end. kRowEnd stands behind each row.
-#include "cli/pipeline/costs/stage_model.h"
-#include "cli/pipeline/graph/record.h"
 #include "lib/core/check.h"
+#include "pipeline/costs/stage_model.h"
+#include "pipeline/graph/record.h"
 #include "tests/fuzz/target.h"
 #include "tests/os/temp_dir.h"
 

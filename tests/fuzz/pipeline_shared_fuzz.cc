@@ -1,9 +1,9 @@
 // The successes in a remote folder: an accepted record has only clean paths and plausible numbers,
 // and reads the same when it is written again. An input has rows, which get valid checksums, and
 // then a raw end. kRowEnd stands behind each row.
-#include "cli/pipeline/graph/row_log.h"
-#include "cli/pipeline/graph/shared_format.h"
 #include "lib/core/check.h"
+#include "pipeline/graph/row_log.h"
+#include "pipeline/graph/shared_format.h"
 #include "tests/fuzz/target.h"
 
 namespace fanmill::fuzz {

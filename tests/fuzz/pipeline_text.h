@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "cli/pipeline/file/payload.h"
-#include "cli/pipeline/graph/graph.h"
 #include "lib/core/check.h"
+#include "pipeline/file/payload.h"
+#include "pipeline/graph/graph.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill::fuzz {

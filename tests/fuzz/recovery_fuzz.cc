@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "cli/verify/proof_text.h"
+#include "archive/verify/proof_text.h"
 #include "controller/controller.h"
 #include "lib/core/check.h"
 #include "lib/core/describe.h"

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/input/line_reader.h"
+#include "batch/input/line_reader.h"
 #include "lib/core/check.h"
 #include "lib/os/file.h"
 

@@ -2,12 +2,12 @@
 // nothing. The times and formats of the queries read the same input.
 #include <algorithm>
 
-#include "cli/slurm/query/line_format.h"
-#include "cli/slurm/query/past_time.h"
-#include "cli/slurm/sbatch/request.h"
 #include "lib/core/check.h"
 #include "lib/core/needs.h"
 #include "lib/core/printable.h"
+#include "slurm/query/line_format.h"
+#include "slurm/query/past_time.h"
+#include "slurm/sbatch/request.h"
 #include "tests/fuzz/target.h"
 
 namespace fanmill::fuzz {

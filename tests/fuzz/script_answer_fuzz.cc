@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/fleet/jobs/job_report.h"
-#include "cli/fleet/jobs/script_answer.h"
+#include "fleet/jobs/job_report.h"
+#include "fleet/jobs/script_answer.h"
 #include "lib/core/check.h"
 #include "tests/fuzz/target.h"
 

@@ -3,7 +3,7 @@
 // text for --colsep. One or two blanks before the quote select the padding.
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "cli/input/table_source.h"
+#include "batch/input/table_source.h"
 #include "tests/fuzz/rows.h"
 #include "tests/fuzz/target.h"
 

@@ -1,5 +1,5 @@
 // The way of user text into a page.
-#include "cli/page/html.h"
+#include "monitor/page/html.h"
 
 #include <gtest/gtest.h>
 

@@ -6,7 +6,7 @@
 #include <functional>
 #include <string>
 
-#include "cli/page/report_page.h"
+#include "monitor/page/report_page.h"
 
 namespace fanmill::page {
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "cli/pipeline/views/status.h"
+#include "pipeline/views/status.h"
 
 namespace fanmill::pipeline {
 

@@ -1,5 +1,5 @@
 // When the reports recommend to start the longest tasks first, and the option that they print.
-#include "cli/page/order_advice.h"
+#include "monitor/page/order_advice.h"
 
 #include <gtest/gtest.h>
 

@@ -4,9 +4,9 @@
 
 #include <cmath>
 
-#include "cli/pipeline/views/cause.h"
-#include "cli/pipeline/views/report.h"
-#include "cli/pipeline/views/requests.h"
+#include "pipeline/views/cause.h"
+#include "pipeline/views/report.h"
+#include "pipeline/views/requests.h"
 #include "tests/page/made_pipeline.h"
 
 namespace fanmill::pipeline::views {

@@ -3,9 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_format.h"
-#include "cli/pipeline/views/cause.h"
-#include "cli/pipeline/views/report.h"
-#include "cli/pipeline/views/run_facts.h"
+#include "pipeline/views/cause.h"
+#include "pipeline/views/report.h"
+#include "pipeline/views/run_facts.h"
 #include "tests/page/made_pipeline.h"
 
 namespace fanmill::pipeline::views {

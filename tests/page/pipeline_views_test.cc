@@ -3,8 +3,8 @@
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "cli/pipeline/views/report.h"
 #include "lib/core/printable.h"
+#include "pipeline/views/report.h"
 #include "tests/page/made_pipeline.h"
 
 namespace fanmill::pipeline {

@@ -1,5 +1,5 @@
 // The replay of a batch, against a second batch in which the change is real.
-#include "cli/page/replay.h"
+#include "monitor/page/replay.h"
 
 #include <gtest/gtest.h>
 

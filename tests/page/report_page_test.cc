@@ -1,5 +1,5 @@
 // The findings of the report page, its size, and what it shows if data is missing.
-#include "cli/page/report_page.h"
+#include "monitor/page/report_page.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/strings/str_replace.h"
-#include "cli/page/words.h"
 #include "lib/details/limits.h"
+#include "monitor/page/words.h"
 #include "tests/page/made_batch.h"
 
 namespace fanmill::page {

@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "cli/pipeline/views/report.h"
+#include "pipeline/views/report.h"
 #include "tests/page/made_batch.h"
 #include "tests/page/made_pipeline.h"
 

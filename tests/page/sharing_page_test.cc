@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "cli/page/batch_view.h"
-#include "cli/page/replay.h"
-#include "cli/page/report_page.h"
+#include "monitor/page/batch_view.h"
+#include "monitor/page/replay.h"
+#include "monitor/page/report_page.h"
 #include "tests/page/made_batch.h"
 
 namespace fanmill::page {

@@ -1,5 +1,5 @@
 // Plays pipelines with made-up run times. Their scripts never run.
-#include "cli/pipeline/costs/costs.h"
+#include "pipeline/costs/costs.h"
 
 #include <gtest/gtest.h>
 
@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "cli/pipeline/costs/forecast.h"
-#include "cli/pipeline/costs/summary.h"
 #include "lib/core/duration_text.h"
+#include "pipeline/costs/forecast.h"
+#include "pipeline/costs/summary.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill::pipeline {

@@ -1,5 +1,5 @@
 // The rules of the driver. Each test chooses the outcomes and their order, and no task runs.
-#include "cli/pipeline/driver/driver.h"
+#include "pipeline/driver/driver.h"
 
 #include <gtest/gtest.h>
 

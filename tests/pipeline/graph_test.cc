@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/pipeline/graph/name_index.h"
-#include "cli/pipeline/graph/project.h"
 #include "lib/core/random.h"
+#include "pipeline/graph/name_index.h"
+#include "pipeline/graph/project.h"
 #include "tests/os/temp_dir.h"
 
 namespace fanmill::pipeline {

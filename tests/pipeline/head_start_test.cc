@@ -1,4 +1,4 @@
-#include "cli/pipeline/driver/head_start.h"
+#include "pipeline/driver/head_start.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The driver turns a result and the status of its files into an outcome.
-#include "cli/pipeline/driver/outcome.h"
+#include "pipeline/driver/outcome.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "cli/pipeline/costs/rule.h"
+#include "pipeline/costs/rule.h"
 
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/pipeline/costs/stage_model.h"
+#include "pipeline/costs/stage_model.h"
 
 namespace fanmill::pipeline {
 namespace {

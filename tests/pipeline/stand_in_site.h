@@ -11,10 +11,10 @@
 #include <string>
 #include <utility>
 
-#include "cli/pipeline/driver/batch_context.h"
 #include "lib/core/check.h"
 #include "lib/core/status_macros.h"
 #include "lib/transfer/parcel.h"
+#include "pipeline/driver/batch_context.h"
 
 namespace fanmill::pipeline {
 

@@ -15,7 +15,7 @@ mkdir "$copy/bin"
 cp "$1"/bin/fanmill{,-controller,-ventilator,-sink,-worker,-relay} "$copy/bin"
 cp "$2" "$copy/image.tar"
 cd "$root"
-cp -r --parents tests/schedulers tests/objects/laptop* docs/LAPTOP.md cli/fleet/schedulers deploy/kubernetes build-aux/image bench/first_result.sh "$copy"
+cp -r --parents tests/schedulers tests/objects/laptop* docs/LAPTOP.md fleet/schedulers deploy/kubernetes build-aux/image bench/first_result.sh "$copy"
 chmod -R a+rX "$copy"
 
 # The scripts start in a directory that also exists in the pods.

@@ -12,7 +12,7 @@ trap 'rm -rf "$copy"' EXIT
 mkdir "$copy/bin"
 cp "$2"/bin/fanmill{,-controller,-ventilator,-sink,-worker,-relay} "$copy/bin"
 cd "$root"
-cp -r --parents tests/schedulers cli/fleet/schedulers "${@:3}" "$copy"
+cp -r --parents tests/schedulers fleet/schedulers "${@:3}" "$copy"
 chmod -R a+rX "$copy"
 
 scripts=("${3:-tests/schedulers/scenario.sh}")

@@ -2,7 +2,7 @@
 # Lets a test call the scheduler script $name as Fanmill does. The folder's name is $HOME/$awkward.
 # shellcheck source=tests/schedulers/checks.sh
 . "$(dirname "${BASH_SOURCE[0]}")/checks.sh"
-scripts=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../cli/fleet/schedulers" && pwd)
+scripts=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../fleet/schedulers" && pwd)
 
 export FANMILL_FLEET=fanmill-0123456789abcdef FANMILL_FLEET_FOLDER=$HOME/${awkward:?}
 export FANMILL_JOB_PROGRAM=$FANMILL_FLEET_FOLDER/program FANMILL_JOB_SCRIPT=$FANMILL_FLEET_FOLDER/job

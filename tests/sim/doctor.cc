@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "cli/doctor/examination.h"
 #include "lib/daemon/health_reporter.h"
+#include "monitor/doctor/examination.h"
 
 namespace fanmill::sim {
 namespace {

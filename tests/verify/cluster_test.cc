@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
-#include "cli/verify/prove.h"
+#include "archive/verify/prove.h"
 #include "lib/client/result_reader.h"
 #include "lib/journal/database.h"
 #include "tests/cluster/batches.h"

@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/verify/proving.h"
+#include "archive/verify/proving.h"
 #include "tests/verify/whole_batch.h"
 
 namespace fanmill::verify {

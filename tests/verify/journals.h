@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/verify/proving.h"
+#include "archive/verify/proving.h"
 #include "lib/core/limits.h"
 #include "lib/core/task_set.h"
 #include "proto/records.pb.h"

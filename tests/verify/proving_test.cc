@@ -1,5 +1,5 @@
 // Every rule, broken once by rows made by hand: exactly that finding, and where it is.
-#include "cli/verify/proving.h"
+#include "archive/verify/proving.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

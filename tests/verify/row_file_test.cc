@@ -1,6 +1,6 @@
 // The durable files as they are found on disk: beside their writer, closed in order, left by a
 // crash, damaged, or none at all.
-#include "cli/verify/row_file.h"
+#include "archive/verify/row_file.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -11,7 +11,7 @@
 #include <fstream>
 
 #include "absl/strings/str_join.h"
-#include "cli/verify/prove.h"
+#include "archive/verify/prove.h"
 #include "lib/journal/crc32c.h"
 #include "lib/journal/row_store.h"
 #include "lib/transfer/crc32.h"

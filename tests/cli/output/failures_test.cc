@@ -1,4 +1,4 @@
-#include "cli/output/failures.h"
+#include "batch/output/failures.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,7 +1,7 @@
-#include "cli/output/in_order.h"
+#include "batch/output/in_order.h"
 
-#include "cli/base/stdout.h"
 #include "lib/os/stamp.h"
+#include "lib/terminal/stdout.h"
 #include "tests/cli/output/results.h"
 #include "tests/os/temp_dir.h"
 

@@ -1,4 +1,4 @@
-#include "cli/output/joblog.h"
+#include "batch/output/joblog.h"
 
 #include <gmock/gmock.h>
 

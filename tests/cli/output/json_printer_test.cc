@@ -1,4 +1,4 @@
-#include "cli/output/json_printer.h"
+#include "batch/output/json_printer.h"
 
 #include <nlohmann/json.hpp>
 

@@ -1,4 +1,4 @@
-#include "cli/output/output.h"
+#include "batch/output/output.h"
 
 #include <gmock/gmock.h>
 

@@ -1,4 +1,4 @@
-#include "cli/output/reading_pause.h"
+#include "batch/output/reading_pause.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "cli/output/result_directory.h"
+#include "batch/output/result_directory.h"
 
 #include <gmock/gmock.h>
 

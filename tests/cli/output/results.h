@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/output/stage.h"
+#include "batch/output/stage.h"
 
 namespace fanmill::cli {
 

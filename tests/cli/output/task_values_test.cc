@@ -1,4 +1,4 @@
-#include "cli/input/task_values.h"
+#include "batch/input/task_values.h"
 
 #include <gtest/gtest.h>
 

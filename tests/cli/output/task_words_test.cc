@@ -1,4 +1,4 @@
-#include "cli/output/task_words.h"
+#include "batch/output/task_words.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "cli/output/text_printer.h"
+#include "batch/output/text_printer.h"
 
 #include <fcntl.h>
 #include <unistd.h>

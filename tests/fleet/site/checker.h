@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "cli/fleet/jobs/job_report.h"
+#include "fleet/jobs/job_report.h"
 #include "tests/fleet/site/cluster.h"
 #include "tests/fleet/site/site.h"
 

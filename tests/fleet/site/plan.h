@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "cli/fleet/jobs/demand.h"
-#include "cli/fleet/jobs/job_shape.h"
+#include "fleet/jobs/demand.h"
+#include "fleet/jobs/job_shape.h"
 #include "lib/core/instant.h"
 
 namespace fanmill::site {

@@ -9,8 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/fleet/jobs/allocation.h"
-#include "cli/fleet/jobs/job_removal.h"
+#include "fleet/jobs/allocation.h"
+#include "fleet/jobs/job_removal.h"
 #include "tests/fleet/site/checker.h"
 #include "tests/fleet/site/cluster.h"
 #include "tests/fleet/site/site.h"

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/fleet/jobs/job.h"
+#include "fleet/jobs/job.h"
 #include "lib/core/random.h"
 #include "tests/fleet/site/plan.h"
 

@@ -1,0 +1,3 @@
+# Proves and copies a stored state.
+add_subdirectory(verify)
+add_subdirectory(backup)
