@@ -103,9 +103,6 @@ class ListedBatches {
       if (batch.owner() == client::OwnName(cluster_)) last = std::max(last, batch.batch());
     }
     if (last != 0) return last;
-    if (absl::Status fits = cluster_.Require(kRevisionSteering, "the name last"); !fits.ok()) {
-      return fits;
-    }
     return absl::NotFoundError(absl::StrCat("the cluster lists no batch of ",
                                             client::OwnName(cluster_),
                                             "; to see all batches: fanmill list"));
@@ -175,7 +172,7 @@ class ListedBatches {
  private:
   std::optional<client::BatchStatus> Find(uint32_t batch) const {
     if (const auto listed = batches_.find(batch); listed != batches_.end()) return listed->second;
-    if (knows_old_ && !old_.Contains(batch)) return std::nullopt;  // A restore skips numbers.
+    if (!old_.Contains(batch)) return std::nullopt;  // A restore skips numbers.
     return old_.StatusOf(batch);
   }
 
@@ -203,7 +200,6 @@ class ListedBatches {
     absl::StatusOr<OldBatches> old = OldBatches::Read(cluster_, *reply);
     if (!old.ok()) return old.status();
     old_ = *std::move(old);
-    knows_old_ = reply->revision() >= kRevisionTeam;
     is_read_ = true;
     return absl::OkStatus();
   }
@@ -212,7 +208,6 @@ class ListedBatches {
   bool is_read_ = false;
   std::map<uint32_t, client::BatchStatus> batches_;
   OldBatches old_;
-  bool knows_old_ = false;  // Otherwise each unlisted number may be an old batch.
 };
 
 }  // namespace
@@ -270,9 +265,7 @@ bool IsStampedName(const std::string& word) {
 std::string NameOfNewBatch(client::Cluster& cluster, uint32_t batch, bool is_stamped) {
   if (!is_stamped) return absl::StrCat(batch);
   const uint64_t stamp = cluster.connection().known().StampOf(batch);
-  if (stamp != 0) return absl::StrCat(batch, "@", absl::Hex(stamp, absl::kZeroPad16));
-  Say("--stamped has no effect, because this cluster is too old; update its servers");
-  return absl::StrCat(batch);
+  return absl::StrCat(batch, "@", absl::Hex(stamp, absl::kZeroPad16));
 }
 
 Option* AddStampedFlag(CommandSpec& command, bool& is_stamped) {

@@ -61,7 +61,7 @@ RangeSet OldBatches::WithResults(client::Cluster& cluster) const {
 absl::StatusOr<RangeSet> OldBatches::ReadJobs(client::Cluster& cluster,
                                               const pb::CommandReply& status) {
   RangeSet batches;
-  if (!status.omits_old_batches() || status.revision() < kRevisionShares) return batches;
+  if (!status.omits_old_batches()) return batches;
   absl::StatusOr<std::vector<pb::JobRecord>> records = client::ReadJobRecords(cluster);
   if (!records.ok()) return records.status();
   for (pb::JobRecord& record : *records) {

@@ -314,7 +314,7 @@ void AskAboutEnd(client::Cluster& cluster, uint32_t batch, Followed& followed) {
   const Instant deadline = Now() + kControllerLagMax;
   for (client::EverLonger pause;; WaitFor(pause.Next())) {
     const absl::StatusOr<pb::CommandReply> reply = cluster.Status(batch);
-    if (!reply.ok() || reply->batches().empty() || reply->revision() < kRevisionSteering) return;
+    if (!reply.ok() || reply->batches().empty()) return;
     followed.can_retry = true;
     const auto [progress, phase] = client::BatchesOf(*reply).front();
     followed.progress = progress;

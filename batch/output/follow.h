@@ -111,8 +111,8 @@ absl::StatusOr<Followed> Follow(client::Cluster& cluster, uint32_t batch, Output
 absl::StatusOr<Followed> FollowResults(client::Cluster& cluster, uint32_t batch, Output& output,
                                        const Watch& watch);
 
-// Returns the causes of the batch's failures. Returns nothing if the sink is of an older version,
-// or does not reply. `withdrawn` is as in CausesOf.
+// Returns the causes of the batch's failures. Returns nothing if the sink does not reply.
+// `withdrawn` is as in CausesOf.
 std::optional<std::vector<FailureCause>> ReadCauses(client::Cluster& cluster, uint32_t batch,
                                                     uint64_t withdrawn);
 

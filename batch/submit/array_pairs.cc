@@ -69,7 +69,7 @@ absl::Status PairArrays(client::Cluster& cluster, pb::Spec& spec) {
   }
   if (partners.size() == number) return absl::OkStatus();  // The positions give the same pairs.
   *spec.mutable_partners() = partners.Pack();
-  return cluster.Require(kRevisionRepeats, "--after-each on a part of an array");
+  return absl::OkStatus();
 }
 
 }  // namespace fanmill::cli

@@ -83,7 +83,7 @@ void OwnWaits::OnDelivered(client::Cluster& cluster, uint32_t batch, const Backl
   if (!may_print) return;
   if (report.ok() && !report->final()) report = client::AwaitReport(cluster, batch, true);
   if (!report.ok()) return;
-  *report->mutable_submitter() = waits_;  // An older controller ignores them.
+  *report->mutable_submitter() = waits_;
   PrintOwnFindings(*report);
 }
 

@@ -29,7 +29,7 @@ Duration SilenceOf(const pb::Holder& holder) {
 }
 
 bool CannotObey(const pb::Holder& holder) {
-  return holder.too_old() || SilenceOf(holder) >= kHolderSilentAfter;
+  return SilenceOf(holder) >= kHolderSilentAfter;
 }
 
 }  // namespace
@@ -109,10 +109,6 @@ std::string Steering::WaitText() const {
 
 std::string Steering::HolderText(const pb::Holder& holder) const {
   const std::string worker = "worker " + Printable(holder.name(), kTypedBytesShown);
-  if (holder.too_old()) {
-    return absl::StrCat(worker, " is too old to stop single tasks, so they still run; update it,",
-                        " or stop the whole batch: fanmill cancel ", batch());
-  }
   const bool cancels = request_.action() == pb::SteerBatch::CANCEL_TASKS;
   return absl::StrFormat("%s did NOT confirm (last message %.1f s ago); %s", worker,
                          static_cast<double>(holder.silent_us()) / 1e6,

@@ -15,7 +15,7 @@ namespace fanmill::cli {
 
 class Steering {
  public:
-  // The cluster outlives this object. REQUIRES: the cluster has kRevisionSteering.
+  // The cluster outlives this object.
   Steering(client::Cluster& cluster, uint32_t batch, pb::SteerBatch::Action action,
            const RangeSet& tasks = {});
 

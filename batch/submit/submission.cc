@@ -72,8 +72,6 @@ absl::Status Submission::Fill(AddTasks add) {
     RETURN_IF_ERROR(batch_.common ? sender.SendCommon(*batch_.common) : sender.HoldCommonAgain());
   RETURN_IF_ERROR(add(*writer_, sender));
   RETURN_IF_ERROR(sender.Flush());
-  if (writer_->has_cut_costs())
-    Say("the expected run times are cut to 71 minutes, the limit of an older cluster; update it");
   RETURN_IF_ERROR(writer_->Seal());
   waits_.OnSealed(*cluster_, batch(), ThreadWaits::Own().Since(before));
   return absl::OkStatus();

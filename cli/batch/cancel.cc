@@ -118,8 +118,7 @@ absl::StatusOr<std::vector<Cancellation>> PlanCancel(client::Cluster& cluster,
     Cancellation& cancellation = plan.emplace_back();
     cancellation.named = named;
     if (!named.numbers.has_value()) continue;
-    const absl::Status able = cluster.Require(kRevisionSteering, "fanmill cancel BATCH.TASKS");
-    absl::StatusOr<ChosenTasks> tasks = able.ok() ? ChooseTasks(cluster, named) : able;
+    absl::StatusOr<ChosenTasks> tasks = ChooseTasks(cluster, named);
     if (!tasks.ok()) return tasks.status();
     if (tasks->status.progress.has_gang()) continue;  // It cannot lose a part, so all of it stops.
     cancellation.steering.emplace(cluster, named.batch, pb::SteerBatch::CANCEL_TASKS,

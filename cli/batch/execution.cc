@@ -117,7 +117,6 @@ class Execution {
   absl::Status Submit(const std::string& payload, ExecFiles files, bool is_live) {
     RETURN_IF_ERROR(submission_.Connect(options_, OutlastOutages));
     RETURN_IF_ERROR(cluster().ConnectServers());
-    if (is_live && !gang_) RETURN_IF_ERROR(cluster().Require(kRevisionSteering, "fanmill exec -u"));
     const auto add = [&](client::BatchWriter&, FileSender& sender) {
       for (uint32_t part = 1; part < spec_.gang().parts(); ++part)
         RETURN_IF_ERROR(sender.Add({.payload = payload}));

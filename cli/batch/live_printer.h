@@ -55,7 +55,7 @@ class PrintedStream {
 
 class LivePrinter {
  public:
-  // Notices call the task `name`. REQUIRES: the cluster has kRevisionSteering.
+  // Notices call the task `name`.
   LivePrinter(client::Cluster& cluster, uint32_t batch, uint64_t position, std::string name,
               bool is_tool = false);
 

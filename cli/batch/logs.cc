@@ -34,10 +34,6 @@ bool LooksLikeTask(std::string_view name) {
 }
 
 absl::StatusOr<ChosenTasks> ChooseLoggedTask(client::Cluster& cluster, const std::string& name) {
-  if (absl::Status able = cluster.Require(kRevisionSteering, "fanmill logs BATCH.TASK");
-      !able.ok()) {
-    return able;
-  }
   absl::StatusOr<NamedBatch> named = FindBatch(cluster, name);
   if (!named.ok()) return named.status();
   if (named->numbers.has_value()) return ChooseTasks(cluster, *named);

@@ -29,8 +29,6 @@ absl::StatusOr<std::vector<MeasuredTime>> ReadMeasuredTimes(client::Cluster& clu
 }
 
 absl::StatusOr<RunTimes> ReadRunTimes(client::Cluster& cluster, const std::string& word) {
-  absl::Status knows = cluster.Require(kRevisionSteering, "the run times of a batch");
-  if (!knows.ok()) return knows;
   const absl::StatusOr<NamedBatch> named = FindBatch(cluster, word);
   if (!named.ok()) return named.status();
   const absl::StatusOr<client::BatchStatus> status = cluster.StatusOf(named->batch);

@@ -22,7 +22,6 @@ struct MeasuredTime {
 };
 
 // Returns the times of the tasks at these positions that have ended, in the order of the tasks.
-// REQUIRES: the cluster has kRevisionSteering.
 absl::StatusOr<std::vector<MeasuredTime>> ReadMeasuredTimes(client::Cluster& cluster,
                                                             uint32_t batch, const RangeSet& tasks);
 

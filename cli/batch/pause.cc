@@ -59,9 +59,6 @@ int PauseOrResume(const ClusterOptions& options, const PauseOptions& wanted) {
   auto connected = Connect(options);
   if (!connected.ok()) return Complain(connected.status());
   client::Cluster& cluster = **connected;
-  const absl::Status able =
-      cluster.Require(kRevisionSteering, absl::StrCat("fanmill ", wanted.verb()));
-  if (!able.ok()) return Complain(able);
   const auto batches =
       FindBatches(cluster, wanted.batches, {.others = wanted.others, .changes = true}, IsPausable);
   if (!batches.ok()) return Complain(batches.status());

@@ -46,7 +46,6 @@ absl::StatusOr<bool> NameUnread(client::Cluster& cluster,
     const uint32_t number = batch.progress.batch();
     const absl::StatusOr<pb::ReadReply> reply = client::AskAboutResults(cluster, number);
     if (!reply.ok()) return reply.status();
-    // An older sink reports no batch as read. R109
     if (reply->error().empty() && !reply->is_read())
       by_owner[OwnerText(batch.progress)].Add(number);
   }

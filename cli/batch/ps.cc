@@ -130,7 +130,6 @@ absl::Status ListBatch(client::Cluster& cluster, uint32_t batch, TaskList& list)
 }
 
 absl::Status ListTasks(client::Cluster& cluster, const std::string& word, TaskList& list) {
-  if (absl::Status able = cluster.Require(kRevisionSteering, "fanmill ps"); !able.ok()) return able;
   cluster.SetPatience(kPsPatience);
   if (word.empty()) return ListRunning(cluster, 0, nullptr, list);
   const absl::StatusOr<NamedBatch> named = FindBatch(cluster, word);

@@ -64,15 +64,10 @@ bool IsOfTool(const pb::BatchProgress& batch) {
 absl::StatusOr<ResultChoice> ChooseResults(client::Cluster& cluster, const NamedBatch& named,
                                            const ResultsOptions& wanted) {
   if (named.numbers.has_value()) {
-    const absl::Status able = cluster.Require(kRevisionSteering, "fanmill results BATCH.TASKS");
-    const absl::StatusOr<ChosenTasks> tasks = able.ok() ? ChooseTasks(cluster, named) : able;
+    const absl::StatusOr<ChosenTasks> tasks = ChooseTasks(cluster, named);
     if (!tasks.ok()) return tasks.status();
     return ResultChoice{named.batch, tasks->positions, tasks->numbers,
                         IsOfTool(tasks->status.progress), !tasks->status.ended()};
-  }
-  if (wanted.failed) {
-    const absl::Status able = cluster.Require(kRevisionSteering, "fanmill results --failed");
-    if (!able.ok()) return able;
   }
   // Follow reports a batch that does not exist, or whose results are deleted.
   const absl::StatusOr<client::BatchStatus> status = client::StatusOfNew(cluster, named.batch);

@@ -444,8 +444,6 @@ int Retry(const ClusterOptions& cluster_options, const RetryOptions& options) {
   const auto connected = ConnectPatiently(cluster_options);
   if (!connected.ok()) return Complain(connected.status());
   client::Cluster& cluster = **connected;
-  const absl::Status knows = cluster.Require(kRevisionSteering, "fanmill retry");
-  if (!knows.ok()) return Complain(knows);
   const absl::StatusOr<NamedBatch> named = FindBatch(cluster, options.batch);
   if (!named.ok()) return Complain(named.status());
   client::Relatives relatives;

@@ -32,8 +32,7 @@ class StoredPayloads {
       return absl::UnavailableError(
           absl::StrCat("cannot read the input values, which --tag, --joblog, --results and "
                        "--output jsonl need: ",
-                       spec.status().message(),
-                       " A ventilator of an older version does not answer this request."));
+                       spec.status().message()));
     }
     if (!spec.ok() && !IsMissing(spec.status())) return spec.status();
     all_missing_ = spec.status();

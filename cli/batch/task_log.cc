@@ -153,7 +153,6 @@ class TaskLog {
     if (std::exchange(explained_, true)) return absl::OkStatus();
     const char* cause = "its handler has no live output";
     if (is_busy) cause = "its worker does not reply, or too many commands read output";
-    if (state == pb::OutputReply::WORKER_TOO_OLD) cause = "its worker is too old for live output";
     const std::string why = absl::StrCat(task_.Text(), " runs, but ", cause);
     if (!follow_) return absl::FailedPreconditionError(why + "; to wait, add -f");
     Say(why + (is_busy ? "; retrying" : "; waiting for its end"));

@@ -17,7 +17,7 @@ struct LogChoice {
 };
 
 // Returns the exit code.
-// REQUIRES: `task` has one position, and the cluster has kRevisionSteering.
+// REQUIRES: `task` has one position.
 int PrintTaskLog(client::Cluster& cluster, const ChosenTasks& task, const LogChoice& choice);
 
 }  // namespace fanmill::cli

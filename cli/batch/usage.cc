@@ -94,10 +94,6 @@ int PrintUsage(const ClusterOptions& options, const UsageOptions& wanted) {
   command.mutable_usage_of()->set_until(until);
   const absl::StatusOr<pb::CommandReply> reply = (*cluster)->connection().Command(command);
   if (!reply.ok()) return Complain(reply.status());
-  if (!reply->has_usage()) {
-    return Complain(absl::FailedPreconditionError(
-        "this cluster is too old for fanmill usage; update its controller"));
-  }
   const pb::History& usage = reply->usage();
   if (since < usage.first_day()) {
     Say("the controller has deleted the usage before " +

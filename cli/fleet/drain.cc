@@ -87,20 +87,6 @@ void ShowStranded(const pb::CommandReply& reply) {
                    Printable(first.handler(), kHandlerBytesShown), "'. Start one to continue"));
 }
 
-// SIGTERM has the same effect on a worker as this command. R103
-int ExplainOldController(const Members& workers) {
-  std::vector<std::string> commands;
-  commands.reserve(workers.size());
-  for (const pb::Member& worker : workers) {
-    commands.push_back(absl::StrCat("kill ", worker.pid(), " on ", worker.host()));
-  }
-  return Complain(absl::FailedPreconditionError(absl::StrCat(
-      "the controller is older than this command and cannot drain single workers. Restart it with "
-      "this version of Fanmill, or stop each worker on its host; it finishes its running tasks "
-      "first: ",
-      absl::StrJoin(commands, ", "))));
-}
-
 // Returns the record of `fanmill up`, or nothing if `controller` belongs to another cluster.
 absl::StatusOr<std::optional<fleet::ClusterRecord>> RecordOf(const std::string& controller) {
   const std::string state = OwnState();
@@ -193,7 +179,6 @@ int Drain(const ClusterOptions& options, const std::vector<std::string>& names, 
   while (SignalSeen() == 0) {
     const absl::StatusOr<pb::CommandReply> reply = (*cluster)->Drain(called, now);
     if (absl::IsCancelled(reply.status())) break;
-    if (absl::IsFailedPrecondition(reply.status())) return ExplainOldController(called);
     if (!reply.ok()) return Complain(reply.status());
     if (std::exchange(is_first, false)) {
       ShowStranded(*reply);

@@ -68,7 +68,7 @@ absl::StatusOr<pb::CommandReply> AskWorkersToPrune(client::Cluster& cluster, Dur
   const Instant began = Now();
   for (bool is_announced = false;; WaitFor(kAskAboutCachesEvery)) {
     absl::StatusOr<pb::CommandReply> reply = cluster.connection().Command(command);
-    if (!reply.ok() || !reply->prunes_caches() || Now() - began >= patience) return reply;
+    if (!reply.ok() || Now() - began >= patience) return reply;
     const auto& members = reply->members();
     const auto slow = std::find_if(members.begin(), members.end(), IsStillPruning);
     if (slow == members.end()) return reply;
@@ -92,7 +92,7 @@ class CachePruning {
 
   void PruneHere(const fleet::WorkerSettings& settings);
   absl::Status PruneWorkers();
-  void OnWorker(const pb::Member& worker, bool was_asked);
+  void OnWorker(const pb::Member& worker);
   absl::Status PruneHosts();
   void OnPrograms(const std::string& host, const std::string& answer);
   void OnCache(const std::string& host, const pb::PrunedCache& cache);
@@ -161,13 +161,13 @@ absl::Status CachePruning::PruneWorkers() {
   for (const bool is_gone : {false, true}) {  // A lost worker may have a successor of its name.
     for (const pb::Member& member : reply.members()) {
       if (member.role() == pb::WORKER && member.gone() == is_gone)
-        OnWorker(member, reply.prunes_caches());
+        OnWorker(member);
     }
   }
   return absl::OkStatus();
 }
 
-void CachePruning::OnWorker(const pb::Member& worker, bool was_asked) {
+void CachePruning::OnWorker(const pb::Member& worker) {
   const std::string& host =
       fleet::FindHost(hosts_, worker.name()) != nullptr ? worker.name() : worker.host();
   if (pb::Health health; health.ParseFromString(worker.health()) && health.has_cache()) {
@@ -176,14 +176,12 @@ void CachePruning::OnWorker(const pb::Member& worker, bool was_asked) {
   } else if (worker.gone()) {
     if (!worker.left() && !answered_.contains(worker.name()))
       missed_[host] = "its worker is not connected; see: fanmill doctor";
-  } else if (!was_asked) {
-    missed_[host] = "the controller is too old; update it, as with: fanmill restart";
   } else if (IsStillPruning(worker)) {
     missed_[host] = "its worker has not finished in time; pass a longer --timeout";
   } else if (worker.reports_health() && worker.health().empty()) {
     missed_[host] = "the controller has no room for its report, but its worker has got the request";
   } else {
-    missed_[host] = "its worker is too old; update it";
+    missed_[host] = "its worker reports no cache";
   }
 }
 

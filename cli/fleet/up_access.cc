@@ -46,19 +46,6 @@ absl::Status CheckDoorPort(uint16_t port) {
   return absl::OkStatus();
 }
 
-// An older server has no socket to which the door could connect.
-absl::Status CheckServersKnowDoors(const fleet::ClusterRecord& record) {
-  if (!fleet::IsRunning(record.processes(), "controller")) return absl::OkStatus();
-  const client::Options own = fleet::RecordedClient(record.state());
-  const auto cluster = Connect({own.controller, own.key_file});
-  if (!cluster.ok()) return cluster.status();
-  if (!absl::IsFailedPrecondition((*cluster)->Require(kRevisionTeam, "--door")))
-    return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the running servers are too old for a door; replace them first: fanmill restart",
-      StateWords(record.state())));
-}
-
 absl::Status CopyKey(const std::string& from, const std::string& to) {
   std::error_code error;
   std::filesystem::copy_file(from, to, std::filesystem::copy_options::overwrite_existing, error);
@@ -116,7 +103,7 @@ absl::Status CheckDoor(const fleet::ClusterRecord& record, const std::string& do
         StateWords(record.state())));
   }
   const absl::Status usable = CheckDoorPort(port);
-  return usable.ok() && last.empty() ? CheckServersKnowDoors(record) : usable;
+  return usable;
 }
 
 // Only `fanmill down` ends a key, because workers that outlive the servers still have it. Parts

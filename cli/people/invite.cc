@@ -30,7 +30,7 @@ struct InviteOptions {
 absl::StatusOr<Ticket> DirectTicket(const ClusterOptions& cluster, const Bearer& bearer) {
   const auto client = Connect(cluster);
   if (!client.ok()) return client.status();
-  if (absl::Status knows = (*client)->Require(kRevisionTeam, "tickets"); !knows.ok()) return knows;
+  if (absl::Status found = (*client)->ConnectServers(); !found.ok()) return found;
   const absl::StatusOr<KeyPair> key = LoadKeyFile(cluster.key);
   if (!key.ok()) return key.status();
   Address address = ParseAddress(cluster.controller, kControlPort).value_or(Address());

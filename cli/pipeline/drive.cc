@@ -281,7 +281,7 @@ absl::StatusOr<std::unique_ptr<client::Cluster>> Reach(const std::string& state,
   if (!cluster.ok()) return cluster;
   if (!patience.has_value()) cli::OutlastOutages(**cluster);
   absl::Status status = (*cluster)->Listen();
-  if (status.ok()) status = (*cluster)->Require(kRevisionRepeats, "pipelines");
+  if (status.ok()) status = (*cluster)->ConnectServers();
   if (absl::IsCancelled(status) || (*cluster)->ShutdownHeard()) return ClusterIsDown(order);
   if (!status.ok()) return status;
   return cluster;

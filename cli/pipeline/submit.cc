@@ -110,7 +110,6 @@ absl::StatusOr<rows::Summary> PrepareRun(const Request& request) {
   const auto cluster = reached.get();
   status = cluster.ok() ? (*cluster)->connection().RequireCurrentServers() : cluster.status();
   const bool has_remote = (*project)->record.folder().has_remote();
-  if (status.ok() && has_remote) status = (*cluster)->Require(kRevisionRemote, "remote folders");
   std::set<std::string> notices;
   for (const Settings& settings : (*project)->pipeline.settings) {
     const std::string notice = PixiNotice(settings.spec, "the key 'env'");

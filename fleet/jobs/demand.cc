@@ -14,14 +14,12 @@ namespace {
 uint64_t Surplus(uint64_t count, uint64_t other) { return count - std::min(count, other); }
 
 // Returns true if further workers cannot cure the reason why a running batch waits. R152
-bool IsBeyondWorkers(const pb::BatchProgress& batch, bool has_counts) {
+bool IsBeyondWorkers(const pb::BatchProgress& batch) {
   constexpr pb::WaitKind kKinds[] = {
       pb::WAIT_SERVER,   pb::WAIT_SINK_DISK, pb::WAIT_SINK_FULL,      pb::WAIT_SILENT_WORKER,
       pb::WAIT_BACK_OFF, pb::WAIT_SUBMITTER, pb::WAIT_SUBMITTER_GONE, pb::WAIT_SHUTDOWN,
       pb::WAIT_ENDING,   pb::WAIT_REMOTE};
-  const pb::WaitKind kind = client::WaitKindOf(batch);
-  // In an older cluster, the workers of all jobs are alike.
-  return std::ranges::count(kKinds, kind) > 0 || (!has_counts && kind == pb::WAIT_NO_WORKER);
+  return std::ranges::count(kKinds, client::WaitKindOf(batch)) > 0;
 }
 
 // Returns the tasks that no worker has, and that wait for no other task.
@@ -29,8 +27,8 @@ uint64_t UnassignedOf(const pb::BatchProgress& batch) {
   return Surplus(batch.tasks(), client::EndedOf(batch) + batch.outstanding() + batch.blocked());
 }
 
-uint64_t StartableOf(const pb::BatchProgress& batch, bool has_counts) {
-  if (has_counts) return batch.startable();
+uint64_t StartableOf(const pb::BatchProgress& batch) {
+  if (batch.started()) return batch.startable();
   const uint64_t tasks = UnassignedOf(batch);
   return batch.max_running() == 0 ? tasks : std::min<uint64_t>(tasks, batch.max_running());
 }
@@ -162,18 +160,18 @@ class DemandSum {
 };
 
 // Returns the most tasks of the batch that the ready workers can run at once.
-uint64_t PlacesMaxOf(const pb::BatchProgress& batch, bool has_counts) {
-  if (has_counts) return batch.places();
+uint64_t PlacesMaxOf(const pb::BatchProgress& batch) {
+  if (batch.started()) return batch.places();
   return client::WaitKindOf(batch) == pb::WAIT_NO_WORKER ? 0 : UINT64_MAX;
 }
 
 // The status does not tell how many tasks wait for more memory, but at most `memory_retries` do.
 // A job with more memory can run the other tasks too. R167
-void AddTasks(const client::BatchStatus& status, Needs needs, bool has_counts, const Pace& pace,
+void AddTasks(const client::BatchStatus& status, Needs needs, const Pace& pace,
               DemandSum& sum) {
   const pb::BatchProgress& batch = status.progress;
-  const uint64_t startable = StartableOf(batch, has_counts);
-  const uint64_t places = PlacesMaxOf(batch, has_counts);
+  const uint64_t startable = StartableOf(batch);
+  const uint64_t places = PlacesMaxOf(batch);
   const uint64_t larger = batch.memory_wanted_bytes() > needs.amounts.memory_bytes
                               ? std::min(startable, std::max<uint64_t>(batch.memory_retries(), 1))
                               : 0;
@@ -225,22 +223,20 @@ Demands DemandCounter::Count(const pb::CommandReply& status,
     const pb::BatchProgress& batch = each.progress;
     Pace& pace = paces[batch.batch()] = paces_[batch.batch()];
     if (!MayStartTasks(each)) continue;
-    // Only a newer ventilator counts the startable tasks and their places.
-    const bool has_counts = batch.started() && status.revision() >= kRevisionSharing;
     Needs needs = NeedsOf(batch);
     needs.handler.clear();
     NoteUse(batch, needs, pace, demands);
-    const bool is_stuck = each.phase == pb::RUNNING && IsBeyondWorkers(batch, has_counts);
+    const bool is_stuck = each.phase == pb::RUNNING && IsBeyondWorkers(batch);
     if (is_stuck && sum.HasWorkers()) continue;
-    const bool has_waiting = StartableOf(batch, has_counts) > 0;
+    const bool has_waiting = StartableOf(batch) > 0;
     const uint64_t running = batch.outstanding() == 0 ? 0 : sum.RunningMax(batch, needs);
     pace.See(batch, running, has_waiting || running < batch.outstanding(), passed);
     std::optional<Problem> problem = WhyNoJobSuits(kind_, batch, tags_);
-    const bool blocks = !problem.has_value() || PlacesMaxOf(batch, has_counts) == 0;
+    const bool blocks = !problem.has_value() || PlacesMaxOf(batch) == 0;
     if (problem.has_value() && !has_waiting) continue;
     if (!problem.has_value()) problem = WhyTooLong(batch, has_waiting, pace);
     if (!problem.has_value()) {
-      AddTasks(each, std::move(needs), has_counts, pace, sum);
+      AddTasks(each, std::move(needs), pace, sum);
     } else if (demands.without_jobs.size() < kBatchesWithoutJobsMax) {
       demands.without_jobs.emplace_back(*std::move(problem), blocks);
     } else {

@@ -13,15 +13,13 @@
 
 namespace fanmill::client {
 
-Parcel PlanFiles(Session& session, const Job& job, pb::Spec& spec) {
+Parcel PlanFiles(const Job& job, pb::Spec& spec) {
   Parcel parcel;
   const bool needs_store = job.use_store || !job.files.empty();
   if (!job.files.empty() && !HasCommand(spec.handler())) {
     ThrowInvalid("Job::files needs a tool or a command; a handler has no folder for files");
   }
-  if (IsTool(spec.handler()) && (needs_store || session.AllPartsKnowFiles())) {
-    spec.mutable_files()->set_large_values(true);
-  }
+  if (IsTool(spec.handler())) spec.mutable_files()->set_large_values(true);
   if (!needs_store || !HasCommand(spec.handler())) return parcel;
   std::map<std::string, Reference> common;
   for (const auto& [name, path, bytes] : job.files) {
@@ -76,7 +74,7 @@ BatchFiles::BatchFiles(Session& session, uint32_t batch, bool is_held, OnWaiting
 
 absl::Status BatchFiles::SendCommon(const Parcel& parcel) {
   if (parcel.items().empty()) return absl::OkStatus();
-  RETURN_IF_ERROR(Connect());
+  RETURN_IF_ERROR(store_.Connect());
   const Shipment shipment{pb::Hold::COMMON, 0, &parcel, false, session_.opened()};
   return store_.Upload({&shipment, 1}).status();
 }
@@ -115,7 +113,7 @@ absl::Status BatchFiles::Poll(BatchWriter& writer) {
 
 absl::Status BatchFiles::SendFirst(size_t count, BatchWriter& writer) {
   session_.RestorePatience();
-  RETURN_IF_ERROR(Connect());
+  RETURN_IF_ERROR(store_.Connect());
   const uint64_t first = writer.added();
   std::vector<Shipment> shipments;
   shipments.reserve(count);
@@ -139,7 +137,7 @@ absl::Status BatchFiles::SendFirst(size_t count, BatchWriter& writer) {
 }
 
 absl::StatusOr<std::string> BatchFiles::Get(const pb::Content& content, std::string_view label) {
-  RETURN_IF_ERROR(Connect());
+  RETURN_IF_ERROR(store_.Connect());
   return store_.downloader().Bytes(content, label);
 }
 
@@ -155,7 +153,7 @@ bool BatchFiles::OnResult(std::string_view attachment) {
 }
 
 absl::StatusOr<std::string> BatchFiles::TakeValue(uint64_t task) {
-  RETURN_IF_ERROR(Connect());
+  RETURN_IF_ERROR(store_.Connect());
   absl::StatusOr<std::string> bytes = values_.Value("the result");
   if (bytes.ok() && !has_returned_files_ && store_.NoteDelivered(task).ok())
     store_.ReportNoted().IgnoreError();  // The next report repeats it.
@@ -167,11 +165,6 @@ absl::StatusOr<std::string> BatchFiles::TakeValue(uint64_t task) {
 void BatchFiles::OnAllRead() {
   if (std::exchange(has_large_results_, false) && !has_returned_files_)
     store_.ReportDelivered().IgnoreError();
-}
-
-absl::Status BatchFiles::Connect() {
-  RETURN_IF_ERROR(session_.cluster().Require(kRevisionFiles, "files"));
-  return store_.Connect();
 }
 
 // The buffered tasks keep moving during a transfer, because their end may free the space for it.

@@ -20,9 +20,8 @@
 
 namespace fanmill::client {
 
-// Sets Spec.files if the job needs it, or if it cannot keep a worker from the batch. Returns the
-// common files. Throws Error.
-Parcel PlanFiles(Session& session, const Job& job, pb::Spec& spec);
+// Sets Spec.files if the job may need it. Returns the common files. Throws Error.
+Parcel PlanFiles(const Job& job, pb::Spec& spec);
 
 // These three throw Error for a wrong argument.
 pb::Content AddFileTo(Parcel& parcel, const std::string& path);
@@ -64,7 +63,6 @@ class BatchFiles {
 
  private:
   absl::Status SendFirst(size_t count, BatchWriter& writer);
-  absl::Status Connect();
   absl::Status OnNews(const TransferNews& news);
 
   Session& session_;

@@ -1,7 +1,5 @@
 #include "lib/api/session.h"
 
-#include <algorithm>
-
 #include "lib/api/arguments.h"
 #include "lib/api/errors.h"
 #include "lib/core/limits.h"
@@ -29,20 +27,6 @@ Session::Session(const ClusterOptions& options)
       on_waiting_(options.on_waiting),
       cluster_(OrThrow(Cluster::Connect(options_))) {
   OrThrow(cluster_->Listen());
-}
-
-bool Session::AllPartsKnowFiles() {  // R175
-  constexpr Duration kAnswerLasts = Seconds(10);
-  if (Now() < ask_for_parts_at_) return all_know_files_;
-  const absl::StatusOr<pb::CommandReply> status = cluster_->LastStatus(OwnName(*cluster_));
-  if (!status.ok()) return all_know_files_;
-  std::set<uint32_t> revisions;
-  for (const pb::Member& member : status->members()) {
-    if (member.role() == pb::WORKER && !member.gone()) revisions.insert(member.revision());
-  }
-  if (revisions.empty()) return all_know_files_ = false;
-  if (status->revision() > 0) ask_for_parts_at_ = Now() + kAnswerLasts;
-  return all_know_files_ = std::min(status->revision(), *revisions.begin()) >= kRevisionFiles;
 }
 
 void Session::ReportWaiting(uint32_t batch, const std::string& reason) const {

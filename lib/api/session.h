@@ -39,9 +39,6 @@ class Session {
   void RestorePatience() { cluster_->SetPatience(options_.patience); }  // A reader shortens it.
   void ReportWaiting(uint32_t batch, const std::string& reason) const;
   bool is_quiet() const { return on_waiting_ == nullptr; }
-  // Returns true if the cluster has a worker, and all its parts know files. The answer may be some
-  // seconds old, so that short batches need no further request.
-  bool AllPartsKnowFiles();
   // The writers of all open batches. A wait for results keeps their tasks moving.
   std::map<BatchWriter*, BatchFiles*>& writers() { return writers_; }
   // Returns the newest batches of the caller, which cannot read them during an upload. R188
@@ -60,8 +57,6 @@ class Session {
   const std::unique_ptr<Cluster> cluster_;
   std::map<BatchWriter*, BatchFiles*> writers_;
   std::vector<uint32_t> opened_;
-  bool all_know_files_ = false;
-  Instant ask_for_parts_at_{};
   std::atomic_flag busy_;
 };
 

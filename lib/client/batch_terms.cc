@@ -17,6 +17,7 @@
 #include "lib/core/needs.h"
 #include "lib/core/printable.h"
 #include "lib/core/secrets.h"
+#include "lib/core/status_macros.h"
 
 namespace fanmill::client {
 namespace {
@@ -94,9 +95,6 @@ std::vector<std::pair<const char*, std::vector<uint32_t>>> OptionsOfOrder(const 
 absl::Status RequireEarlierBatches(Cluster& cluster, const pb::Order& order, OptionName name) {
   std::set<uint32_t> asked;
   for (const auto& [option, batches] : OptionsOfOrder(order)) {
-    if (batches.empty()) continue;
-    absl::Status knows = cluster.Require(kRevisionSharing, name(option));
-    if (!knows.ok()) return knows;
     for (const uint32_t batch : batches) {
       if (batch == 0) {
         return absl::InvalidArgumentError(name(option) + ": the numbers of batches start at 1");
@@ -168,23 +166,7 @@ absl::Status WriteTerms(const BatchTerms& terms, pb::Spec& spec, OptionName name
 }
 
 absl::Status RequireTerms(Cluster& cluster, const pb::Spec& spec, OptionName name) {
-  absl::Status knows = ReadOwnSecrets(spec, name).status();  // A retry inherits the names.
-  const auto require = [&](uint32_t revision, const std::string& what) {
-    if (knows.ok()) knows = cluster.Require(revision, what);
-  };
-  if (spec.has_gang()) require(kRevisionGangs, "--nodes");
-  for (const Term& term : AllTerms()) {
-    if (term.revision != 0 && !TypedTerm(term, spec).empty())
-      require(term.revision, name(term.name));
-  }
-  if (const pb::Amount* share = FindShare(spec.needs()))
-    require(kRevisionShares, absl::StrCat(name("--need"), " ", TypedAmount(*share)));
-  if (spec.costs_only_rank()) require(kRevisionSteering, "--expect size");
-  if (spec.has_files()) require(kRevisionFiles, "sending files, stdin or large values");
-  if (spec.files().has_remote()) require(kRevisionRemote, "--remote");
-  if (!spec.files().returned_failed().empty()) require(kRevisionRepeats, "--return-failed");
-  if (!spec.files().return_excluded().empty()) require(kRevisionRepeats, "--return-exclude");
-  if (!knows.ok()) return knows;
+  RETURN_IF_ERROR(ReadOwnSecrets(spec, name).status());  // A retry inherits the names.
   const pb::Order& order = spec.order();
   const int earlier = order.after_size() + order.after_any_size();
   if (static_cast<size_t>(earlier) > kEarlierBatchesMax) {

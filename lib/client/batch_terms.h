@@ -59,7 +59,6 @@ struct Term {
   Scope scope = Scope::kAnyBatch;
   Line line = Line::kLimits;
   InStage in_stage;       // It has no default, because a wrong choice reuses stale results.
-  uint32_t revision = 0;  // An older cluster would ignore the term. REQUIRES: `print`.
   // Replaces the term's part of the spec. The writer keeps the first error.
   void (*write)(TermWriter& in, pb::Spec& spec) = nullptr;
   // Returns the value as a user types it. It is null if no list of options may show the term.
@@ -79,7 +78,7 @@ std::string SharingOptionsText(const pb::BatchProgress& batch);
 // REQUIRES: the spec has its handler.
 absl::Status WriteTerms(const BatchTerms& terms, pb::Spec& spec, OptionName name = AsTyped);
 
-// Returns an error if the cluster would ignore a term of the spec, or if an earlier batch does not
+// Returns an error if a secret of the spec has no value, or if an earlier batch does not
 // exist (kNotFound). The work does not depend on the number of batches in the cluster.
 absl::Status RequireTerms(Cluster& cluster, const pb::Spec& spec, OptionName name = AsTyped);
 

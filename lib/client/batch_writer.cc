@@ -34,7 +34,6 @@ constexpr Duration kPumpEvery = Millis(100);
 // which does not know yet that there is one.  R112
 constexpr Duration kSpeakAfter = Seconds(6);
 constexpr Duration kFullAfter = Seconds(1);              // without room, until it is told
-constexpr Duration kNarrowCostMax = Micros(UINT32_MAX);  // for a cluster of revision 0
 
 }  // namespace
 
@@ -63,16 +62,6 @@ struct BatchWriter::State {
   std::function<void(const std::string&)> on_full;
   std::function<void(bool)> on_outage;
   std::function<absl::Status(std::string_view)> on_add;
-
-  std::optional<bool> has_wide_costs;  // the cluster; it is asked when a cost needs 33 bits
-
-  Duration Readable(Duration cost) {
-    if (cost <= kNarrowCostMax) return cost;
-    if (!has_wide_costs.has_value()) {
-      has_wide_costs = cluster.Require(kRevisionSteering, "costs above 71 minutes").ok();
-    }
-    return *has_wide_costs ? cost : kNarrowCostMax;
-  }
 
   bool waits() const { return !queue.all_durable() || (sealing && !sealed); }
 
@@ -251,7 +240,6 @@ void BatchWriter::OnFull(std::function<void(const std::string&)> tell) {
 }
 void BatchWriter::OnOutage(std::function<void(bool)> tell) { state_->on_outage = std::move(tell); }
 uint64_t BatchWriter::added() const { return state_->queue.added(); }
-bool BatchWriter::has_cut_costs() const { return !state_->has_wide_costs.value_or(true); }
 
 v1::Spec NewSpec(const std::string& handler) {
   v1::Spec spec;
@@ -320,12 +308,6 @@ absl::StatusOr<std::unique_ptr<BatchWriter>> BatchWriter::Open(
   const v1::BatchOpened& opened = answer->batch_opened();
   if (relatives != nullptr) relatives->missed = opened.newer_retry();
   if (opened.batch() == 0) return absl::FailedPreconditionError(opened.error());
-  if (spec.no_rerun() && !opened.no_rerun()) {  // R151
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the cluster runs an older version of Fanmill, which ignores --no-rerun. Drop the empty "
-        "batch with fanmill cancel ",
-        opened.batch(), ", then run fanmill down and fanmill up"));
-  }
   return std::unique_ptr<BatchWriter>(new BatchWriter(
       std::make_unique<State>(cluster, opened.batch(), opened.room_bytes(), durable)));
 }
@@ -345,7 +327,6 @@ absl::Status BatchWriter::Add(std::string_view payload, std::optional<Duration> 
   if (state_->on_add) {
     if (absl::Status checked = state_->on_add(payload); !checked.ok()) return checked;
   }
-  if (cost.has_value()) cost = state_->Readable(*cost);
   if (queue.all_durable()) state_->OnHeard();  // there was nothing to hear
   if (!queue.filling()) state_->filling_since = Now();
   queue.Add(payload, cost, attachment);

@@ -39,7 +39,7 @@ std::string OwnName(Cluster& cluster);
 class BatchWriter {
  public:
   // Opens a new batch, with OwnName() as its owner and the present time as that of its submit. The
-  // cluster outlives the writer. Refuses a spec of which an older cluster would ignore a part.
+  // cluster outlives the writer. It checks the spec with RequireTerms.
   // The tasks get the umask of this process, and these variables, or else VariablesToSend().
   static absl::StatusOr<std::unique_ptr<BatchWriter>> Open(
       Cluster& cluster, pb::Spec spec, OptionName name = AsTyped, Relatives* relatives = nullptr,
@@ -63,9 +63,6 @@ class BatchWriter {
   // Add calls `check` first, and returns its error.
   void OnAdd(std::function<absl::Status(std::string_view payload)> check);
   uint64_t added() const;  // tasks given to Add so far, and those that were there before
-
-  // Returns true if Add has cut a cost to 71 minutes, the most that an older cluster can read.
-  bool has_cut_costs() const;
 
   // Adds the next task. Blocks while the ventilator has no room. The payload is at most 1 MiB.
   // REQUIRES: the store holds all that the attachment refers to. R177

@@ -21,13 +21,6 @@ absl::Status Cluster::Listen() { return connection_->Listen(); }
 bool Cluster::ShutdownHeard() { return connection_->ShutdownHeard(); }
 void Cluster::SetPatience(Duration patience) { connection_->SetPatience(patience); }
 
-absl::Status Cluster::Require(uint32_t revision, const std::string& what) {
-  const absl::StatusOr<uint32_t> has = connection_->Revision();
-  if (!has.ok() || *has >= revision) return has.status();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "this cluster is too old for ", what, "; update its controller, ventilator and sink"));
-}
-
 absl::StatusOr<v1::CommandReply> Cluster::Status(uint32_t batch, uint32_t ended) {
   if (batch != 0) return connection_->Command(v1::Command::STATUS, batch);
   v1::Command command;

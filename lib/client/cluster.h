@@ -39,10 +39,6 @@ class Cluster {
   // Of calls from now on: Options::patience.
   void SetPatience(Duration patience);
 
-  // Returns kFailedPrecondition if one of the three servers is older than `revision`. `what` names
-  // the request for the user, such as "fanmill pause". R153
-  absl::Status Require(uint32_t revision, const std::string& what);
-
   static constexpr uint32_t kAllEnded = UINT32_MAX;
   // Batch 0 stands for all unfinished batches, and at least the newest `ended` of the others.
   absl::StatusOr<pb::CommandReply> Status(uint32_t batch = 0, uint32_t ended = kAllEnded);

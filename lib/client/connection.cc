@@ -242,14 +242,6 @@ absl::Status Connection::LookUp(std::vector<Channel> channels, Duration patience
                                              options_.controller));
 }
 
-absl::StatusOr<uint32_t> Connection::Revision() {
-  if (!revision_.has_value()) {
-    const absl::Status found = Find({Channel::kIntake, Channel::kFacts});
-    if (!found.ok()) return found;
-  }
-  return revision_.value_or(0);
-}
-
 absl::StatusOr<std::string> Connection::FindSink(bool again) {
   const Conversation& sink = conversations_[Channel::kFacts];
   if (sink.IsFound() && !again) return sink.endpoint;
@@ -430,10 +422,7 @@ absl::StatusOr<v1::CommandReply> Connection::CommandFor(Duration patience, v1::C
   if (reply.no_such_batch()) return absl::NotFoundError(reply.error());
   const bool has_phase = !reply.batches().empty() && reply.batches(0).only_phase();  // R159
   if (!reply.error().empty() && !has_phase) return absl::FailedPreconditionError(reply.error());
-  if (reply.state().has_ventilator() && reply.state().has_sink()) {
-    revision_ = reply.revision();
-    replaced_at_ = kNever;
-  }
+  if (reply.state().has_ventilator() && reply.state().has_sink()) replaced_at_ = kNever;
   return std::move(*answer->mutable_command_reply());
 }
 

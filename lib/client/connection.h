@@ -71,8 +71,6 @@ class Connection {
   // batch to the inbox, so that no reply is lost while the caller waits for another one.
   std::deque<v1::Appended>& OpenInbox(uint32_t batch) { return inboxes_[batch]; }
   void CloseInbox(uint32_t batch) { inboxes_.erase(batch); }
-  // Returns the lowest revision of the three servers. It waits for those that have not joined. R153
-  absl::StatusOr<uint32_t> Revision();
   // Returns kUnimplemented if a server is below kRevision. Send makes this check for each request
   // that opens or changes a batch. R153
   absl::Status RequireCurrentServers();
@@ -154,7 +152,6 @@ class Connection {
   std::function<bool()> keeps_waiting_;
   Channel silent_ = Channel::kControl;
   bool shutdown_heard_ = false;
-  std::optional<uint32_t> revision_;
   std::optional<Instant> current_at_;  // of the controller's last reply, if no server was too old
   Instant replaced_at_ = kNever;  // when another cluster replied, until its servers have joined
   uint64_t request_ = 0;

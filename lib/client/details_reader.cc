@@ -7,19 +7,13 @@ namespace fanmill::client {
 
 absl::StatusOr<v1::BatchDetails> ReadDetails(Cluster& cluster, uint32_t batch,
                                              v1::DetailsRequest::Extent extent) {
-  // An older sink sees a read of a batch that does not exist, and replies at once. R143
-  constexpr uint32_t kUnusedBatch = UINT32_MAX;
+  constexpr uint32_t kUnusedBatch = UINT32_MAX;  // R143
   v1::ReadRequest read;
   read.set_batch(kUnusedBatch);
   read.mutable_details()->set_batch(batch);
   read.mutable_details()->set_extent(extent);
   const absl::StatusOr<v1::ReadReply> reply = cluster.connection().Read(read);
   if (!reply.ok()) return reply.status();
-  if (reply->batch() != batch) {
-    return absl::UnimplementedError(
-        "the sink is of an older version of Fanmill and keeps no details of batches; upgrade "
-        "fanmill-sink");
-  }
   if (!reply->error().empty()) return absl::NotFoundError(reply->error());
   v1::BatchDetails details;
   if (details.ParseFromString(reply->details())) return details;

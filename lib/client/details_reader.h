@@ -13,7 +13,6 @@
 namespace fanmill::client {
 
 // Sends one request and waits for the reply, at most for the cluster's patience. Errors:
-//   kUnimplemented  the sink is of an older version
 //   kNotFound       the sink does not know the batch (yet)
 //   kUnavailable    the sink did not reply
 // The details may cover fewer tasks than their summary: if an older sink received a part of the

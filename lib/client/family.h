@@ -49,7 +49,6 @@ inline bool IsDeleted(const absl::Status& status) {
 
 // Returns the batches of the batch's family, without reading their tasks.
 absl::StatusOr<std::map<uint32_t, BatchStatus>> ListFamily(Cluster& cluster, uint32_t batch);
-// REQUIRES: the cluster has kRevisionSteering.
 absl::StatusOr<Family> ReadFamily(Cluster& cluster, uint32_t batch);
 
 }  // namespace fanmill::client

@@ -64,9 +64,7 @@ absl::StatusOr<InputCheck> InputCheck::Load(Cluster& cluster, pb::Spec& spec, bo
   InputCheck check;
   spec.clear_follows_no_returns();
   if (!spec.has_order() || spec.allow_stale()) return check;
-  const absl::Status knows = cluster.Require(kRevisionFiles, "files");
-  if (absl::IsFailedPrecondition(knows)) return check;
-  auto outputs = knows.ok() ? ReadEarlierOutputs(cluster, spec.order(), sends) : knows;
+  auto outputs = ReadEarlierOutputs(cluster, spec.order(), sends);
   if (!outputs.ok()) return outputs.status();
   spec.set_follows_no_returns(!outputs->has_returns);
   check.outputs_ = *std::move(outputs);

@@ -9,7 +9,6 @@
 namespace fanmill::client {
 
 // Returns all pages. It waits for the expected jobs, at most for the cluster's patience.
-// REQUIRES: the cluster has kRevisionShares.
 absl::StatusOr<std::vector<pb::JobRecord>> ReadJobRecords(Cluster& cluster,
                                                           const pb::JobsRequest& request = {});
 

@@ -192,10 +192,8 @@ absl::StatusOr<TaskEnds> ReadEnds(Cluster& cluster, uint32_t batch, const RangeS
     if (!reply.ok()) return reply.status();
     if (!reply->error().empty()) return absl::NotFoundError(reply->error());
     const v1::KnownFacts& page = reply->ends();
-    if (page.answered_through() <= read.cursor()) {
-      return absl::FailedPreconditionError(
-          "the sink is too old to report the ends of tasks; update it");
-    }
+    if (page.answered_through() <= read.cursor())
+      return absl::DataLossError("the sink sent an invalid page; check the version of fanmill-sink");
     AddRanges(page.ok(), ends.ok);
     AddRanges(page.failed(), ends.failed);
     ends.is_read = reply->is_read();

@@ -96,8 +96,7 @@ class ResultReader {
   // Next returns only tasks that failed. Such a reader does not count as one, so the sink goes on
   // treating the results as unread. R68
   void OnlyFailed() { only_failed_ = true; }
-  // Next returns only the tasks at these positions. Such a reader does not count either.
-  // REQUIRES: the cluster has kRevisionSteering. R161
+  // Next returns only the tasks at these positions. Such a reader does not count either. R161
   void OnlyTasks(const RangeSet& tasks) { tasks_ = tasks.Pack(); }
   // Likewise, but Next returns the result of each of their attempts, before its parts. R295
   void AllAttempts(const RangeSet& tasks) {
@@ -156,8 +155,7 @@ struct TaskEnds {
   bool is_read = false;         // A reader has had all results and files. R109
 };
 
-// Reads the ends of all tasks, or of `only` these. It does not count as reading the results.
-// REQUIRES: the cluster has kRevisionSteering. R161
+// Reads the ends of all tasks, or of `only` these. It does not count as reading the results. R161
 absl::StatusOr<TaskEnds> ReadEnds(Cluster& cluster, uint32_t batch, const RangeSet* only = nullptr);
 // Reads no result. The reply has `is_read`, or else the `error` and perhaps `pruned_by`. R109
 absl::StatusOr<pb::ReadReply> AskAboutResults(Cluster& cluster, uint32_t batch);

@@ -55,29 +55,7 @@ Duration CostOf(const pb::BatchProgress& batch) {
 }
 
 pb::WaitKind WaitKindOf(const pb::BatchProgress& batch) {
-  // These are parts of the sentences of versions without the field. The first match counts.
-  static constexpr std::pair<std::string_view, pb::WaitKind> kOldWords[] = {
-      {"': 0 of ", pb::WAIT_NO_WORKER},
-      {"none is ready", pb::WAIT_NO_WORKER},
-      {"with handler", pb::WAIT_FEW_WORKERS},
-      {"held; ", pb::WAIT_HELD},
-      {"no space left for", pb::WAIT_SINK_FULL},
-      {"the sink is full", pb::WAIT_SINK_FULL},
-      {"waiting for its disk", pb::WAIT_SINK_DISK},
-      {"no contact with the", pb::WAIT_SERVER},
-      {"fanmill-sink", pb::WAIT_SERVER},
-      {"no contact with worker", pb::WAIT_SILENT_WORKER},
-      {"workers to reconnect", pb::WAIT_SILENT_WORKER},
-      {"waiting to retry", pb::WAIT_BACK_OFF},
-      {"which cannot be reached", pb::WAIT_SUBMITTER_GONE},
-      {"from the submitter", pb::WAIT_SUBMITTER},
-      {"shutting down", pb::WAIT_SHUTDOWN}};
-  if (!pb::WaitKind_IsValid(batch.wait_kind())) return pb::WAIT_OTHER;
-  if (batch.wait_kind() != pb::WAIT_NONE || batch.waiting().empty()) return batch.wait_kind();
-  for (const auto& [words, kind] : kOldWords) {
-    if (batch.waiting().find(words) != std::string::npos) return kind;
-  }
-  return pb::WAIT_OTHER;
+  return pb::WaitKind_IsValid(batch.wait_kind()) ? batch.wait_kind() : pb::WAIT_OTHER;
 }
 
 Problem WhyJoining(const pb::CommandReply& status, const pb::Member& member) {

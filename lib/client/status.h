@@ -60,8 +60,8 @@ inline Duration AgeOf(const pb::BatchProgress& batch) {
 }
 // Returns the mean run time of a task: the measured one, else the declared one, else 0.
 Duration CostOf(const pb::BatchProgress& batch);
-// Returns the kind of the reason why the batch waits, also if an older cluster has sent only the
-// sentence. Returns WAIT_OTHER for a kind that this version does not know. R152
+// Returns the kind of the reason why the batch waits.
+// Returns WAIT_OTHER for a kind that this version does not know. R152
 pb::WaitKind WaitKindOf(const pb::BatchProgress& batch);
 inline bool LacksWorkers(pb::WaitKind kind) {
   return kind == pb::WAIT_NO_WORKER || kind == pb::WAIT_FEW_WORKERS;

@@ -11,19 +11,6 @@ namespace fanmill {
 inline constexpr uint32_t kProtocolVersion = 1;
 
 // A revision names additions to the protocol that an older process would ignore. R153
-inline constexpr uint32_t kRevisionSteering = 1;   // R154 to R161
-inline constexpr uint32_t kRevisionSharing = 2;    // R162 to R174
-inline constexpr uint32_t kRevisionFiles = 3;      // R175 to R183
-inline constexpr uint32_t kRevisionRepeats = 4;    // R184 to R202
-inline constexpr uint32_t kRevisionCalls = 5;      // R203 to R207
-inline constexpr uint32_t kRevisionSoftware = 6;   // R209
-inline constexpr uint32_t kRevisionMounts = 7;     // Software.mounts
-inline constexpr uint32_t kRevisionEstimates = 8;  // R221
-inline constexpr uint32_t kRevisionRemote = 9;     // R222 and R223
-inline constexpr uint32_t kRevisionTeam = 10;      // R226 to R239
-inline constexpr uint32_t kRevisionShares = 11;    // R240 to R245
-inline constexpr uint32_t kRevisionFlows = 12;     // R246 to R254
-inline constexpr uint32_t kRevisionGangs = 13;     // R283 to R287
 inline constexpr uint32_t kRevision = 14;
 inline constexpr uint32_t kRevisionMin = 13;  // A part below it cannot join a cluster.
 

@@ -293,13 +293,6 @@ class Uploader {
     if (reply.shortage() == pb::StoreReply::HELD) return absl::OutOfRangeError(reply.no_room());
     if (reply.shortage() != pb::StoreReply::FOR_NOW)
       return absl::ResourceExhaustedError(reply.no_room());
-    // A sink below revision 4 leaves this decision to the sender.
-    if (const uint64_t all = put_bytes_ + unsent_.bytes();
-        unsent_.kind() != pb::Hold::RETURNED && all > input_bytes_max_) {
-      return absl::ResourceExhaustedError(absl::StrCat(
-          "the files need ", SizeText(all), ", but the sink has only ", SizeText(input_bytes_max_),
-          " for inputs (half of its space). Send less, or use a larger disk"));
-    }
     WaitFor(std::clamp((Now() - *refused_at_) / 4, kRoomPauseMin, kRoomPauseMax));
     unsent_.set_waited_us(static_cast<uint64_t>((Now() - *refused_at_).count()));
     return watch_({.no_room = reply.no_room()});

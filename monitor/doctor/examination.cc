@@ -156,7 +156,7 @@ void Examination::AskVentilatorAndSink(Outbox& outbox) {
     envelope.mutable_read_request();  // of batch 0: the reply is an error, and changes nothing
     outbox.Send(PeerId{Channel::kFacts}, std::move(envelope));
   }
-  if (!CanProbe()) return;
+  if (!IsLive(pb::VENTILATOR)) return;
   const auto request = [&](uint64_t incarnation, bool is_large) {
     pb::Envelope envelope = NewEnvelope(self_);
     pb::ProbeRequest& probe = *envelope.mutable_probe_request();
@@ -175,11 +175,6 @@ void Examination::AskVentilatorAndSink(Outbox& outbox) {
 bool Examination::IsLive(pb::Role role) const {
   const pb::Member* const member = evidence_.Find(role);
   return member != nullptr && !member->gone();
-}
-
-// An older ventilator would take the visitor for a worker.
-bool Examination::CanProbe() const {
-  return IsLive(pb::VENTILATOR) && evidence_.Find(pb::VENTILATOR)->reports_health();
 }
 
 bool Examination::IsMeasured(uint64_t incarnation) const {
@@ -204,7 +199,7 @@ bool Examination::IsComplete() const {
     return false;
   }
   if (IsLive(pb::SINK) && !evidence_.sink_replied) return false;
-  if (!CanProbe()) return true;
+  if (!IsLive(pb::VENTILATOR)) return true;
   const bool is_visit_over =
       evidence_.IsVisitOver() || !IsLive(pb::SINK) || evidence_.AreLanesFull();
   return is_visit_over && std::ranges::all_of(probed_, [this](uint64_t each) {

@@ -53,7 +53,6 @@ class Examination final : public Node {
   void AskController(Instant now, Outbox& outbox);
   void AskVentilatorAndSink(Outbox& outbox);
   bool IsLive(pb::Role role) const;
-  bool CanProbe() const;
   bool IsMeasured(uint64_t incarnation) const;
   bool AwaitsLargeProbe(uint64_t incarnation) const;
 

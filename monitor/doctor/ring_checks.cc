@@ -60,8 +60,6 @@ bool CheckServer(const Examined& examined, pb::Role role, const std::string& end
                   SilenceFix(*member, OwnerOf(role).restart)});
   } else if (std::optional<Problem> problem = LoopbackProblem(role, endpoint, controller)) {
     findings.Add(check, *std::move(problem));
-  } else if (!replied && role == pb::VENTILATOR && !member->reports_health()) {
-    findings.Skip(check, "its version does not answer a doctor");
   } else if (!replied) {
     findings.Add(check, WhyNoMessage(examined, role, endpoint));
   } else {

@@ -68,7 +68,7 @@ Problem WithMtuIfItWorked(Problem problem, const Part& worker, const std::string
 std::optional<Problem> BrokenLeg(const doctor::Evidence& evidence, const Part& worker) {
   const std::string controller = worker.DirectController();
   const pb::ProbeReply& probe = evidence.ProbeOf(worker.member.incarnation());
-  // A worker of an older version does not report where it connects to.
+  // A worker without health reports does not report where it connects to.
   const auto link = [&](Channel channel, const std::string& usual) {
     return worker.Link(channel).empty() ? usual : worker.Link(channel);
   };

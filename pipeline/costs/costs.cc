@@ -30,7 +30,7 @@ Duration CostOfSeconds(double seconds) {
   return Micros(std::llround(std::fmin(seconds, InSeconds(kCostMax)) * 1e6));
 }
 
-void Costs::Update(bool keeps_scale) {
+void Costs::Update() {
   const std::vector<NodeId> order = dag_.InOrder();
   sizes_.MeasureAll(order);
   if (!has_begun()) Begin();
@@ -51,13 +51,12 @@ void Costs::Update(bool keeps_scale) {
   for (const NodeId id : open) {
     PriceTask(id);
     const TaskNode& task = graph_.task(id);
-    if (task.is_declared || !task.cost || keeps_scale) continue;
+    if (task.is_declared || !task.cost) continue;
     longest_seconds_ = std::max(longest_seconds_, InSeconds(*task.cost));
     if (sizes_[id].Best() <= 0) continue;
     seconds += InSeconds(*task.cost);
     bytes += static_cast<double>(sizes_[id].Best());
   }
-  keeps_scale_ = keeps_scale;
   seconds_per_byte_ = bytes > 0 ? seconds / bytes : kUnknownSecondsPerByte;
   graph_.Rank(order, [this](NodeId id) { return WeightOf(id); });
 }
@@ -206,7 +205,7 @@ Sizes Costs::SizesOf(NodeId id) const {
 // Among equal or unknown costs, the larger input goes first. An unknown cost counts as a high one,
 // so that its stage is measured early.
 Duration Costs::WeightOf(NodeId id) const {
-  const std::optional<Duration> cost = keeps_scale_ ? CostOf(Expected(id)) : Present(id);
+  const std::optional<Duration> cost = Present(id);
   const double bytes = std::max(static_cast<double>(SizesOf(id).Best()), 0.0);
   const double seconds =
       cost ? InSeconds(*cost)

@@ -30,9 +30,7 @@ class Costs {
   explicit Costs(Project& project) : project_(project) {}
 
   // Learns from the ended tasks, and writes all costs and ranks. It visits the whole graph.
-  // With `keeps_scale`, the ranks ignore the ended tasks, because an older cluster cannot change
-  // those of the sent ones.
-  void Update(bool keeps_scale = false);
+  void Update();
   bool has_begun() const { return !stages_.empty(); }
   bool is_current() const { return graph_.has_ranks() && ok_count_ == graph_.ok_count(); }
 
@@ -88,7 +86,6 @@ class Costs {
   uint64_t ok_count_ = 0;        // at the last Update
   double seconds_per_byte_ = 0;  // for the order of tasks without a cost
   double longest_seconds_ = 0;   // likewise, if they have no size either
-  bool keeps_scale_ = false;
   rows::Success success_;  // It keeps its memory from task to task.
 };
 

@@ -37,7 +37,6 @@ absl::StatusOr<std::shared_ptr<client::Cluster>> BatchContext::Connect(Use use) 
   lock.unlock();
   taken->connection().Prepare({use.channel});
   if (use.has_transfers) client::PrepareStore(*taken);
-  if (revision_ == 0) revision_ = taken->connection().Revision().value_or(0);
   return taken;
 }
 

@@ -29,8 +29,6 @@ class BatchContext {
     bool has_transfers = false;
   };
   absl::StatusOr<std::shared_ptr<client::Cluster>> Connect(Use use);
-  // Returns true if the cluster is known to take no estimates. The first Connect finds that out.
-  bool has_fixed_ranks() const { return revision_ != 0 && revision_ < kRevisionEstimates; }
 
   Site& site;
   ProductBook& book;
@@ -48,7 +46,6 @@ class BatchContext {
   std::map<std::string, uint32_t> limits;  // the first batch with each digest of settings. R163
 
  private:
-  std::atomic<uint32_t> revision_ = 0;
   std::mutex mutex_;
   size_t connections_ = 0;                  // so far
   std::shared_ptr<ClientSockets> sockets_;  // of the last connection

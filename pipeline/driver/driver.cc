@@ -205,7 +205,7 @@ void Driver::AwaitHash(NodeId id, const std::string& path) {
 void Driver::UpdateCosts() {
   if (costs_->is_current()) return;
   const Instant began = Now();
-  costs_->Update(context_.has_fixed_ranks());
+  costs_->Update();
   backlog_.OnNewRanks();
   if (has_sent_) estimates_.OnNewCosts();
   update_costs_at_ = Now() + (Now() - began) * kUpdatePausePerCost;

@@ -27,7 +27,6 @@ void EstimateSender::OnSuccess(NodeId id) {
 }
 
 void EstimateSender::SendIfDue() {
-  if (context_.has_fixed_ranks()) return;
   const Instant now = Now();
   if (is_sending_ || now < pause_ends_ + (has_news_ ? Duration{0} : kRepeatEstimatesAfter)) return;
   has_news_ = false;
@@ -79,7 +78,7 @@ uint64_t EstimateSender::CostUsOf(NodeId id) const {
 // No task depends on the estimates, and the batches themselves report a fault of the cluster.
 void EstimateSender::Send(std::vector<pb::Estimates> all) {
   const auto cluster = context_.Connect({Channel::kIntake});
-  if (!cluster.ok() || context_.has_fixed_ranks()) return;
+  if (!cluster.ok()) return;
   client::Connection& connection = (*cluster)->connection();
   for (pb::Estimates& estimates : all) {
     const uint64_t request = connection.NextRequest();

@@ -334,7 +334,7 @@ absl::StatusOr<std::unique_ptr<client::BatchWriter>> StageBatch::Open(client::Cl
     lock.lock();
     row_.mutable_spec()->set_limit_of(context_.limits[row_.settings()]);
   }
-  absl::Status status = cluster.Require(kRevisionRepeats, "pipelines");
+  absl::Status status = cluster.ConnectServers();
   if (status.ok()) status = client::RequireTerms(cluster, row_.spec(), KeyPhrase);
   row_.set_cluster(cluster.connection().self().cluster);
   if (status.ok()) status = Log(row_, true);

@@ -17,7 +17,7 @@
 namespace fanmill::slurm {
 namespace {
 
-// Returns false outside a job, and on an older worker.
+// Returns false outside a job.
 bool AppendToMark(const char* suffix, const std::string& line) {
   const std::string marks = OwnVariable("FANMILL_JOB_MARKS");
   if (marks.empty()) return false;

@@ -10,12 +10,7 @@ fm_requeue() {
     *) fm_refuse "a job can requeue only itself; use: scontrol requeue \$SLURM_JOB_ID" ;;
   esac
   [ -z "$fm_no_requeue" ] || fm_fail "job $SLURM_JOB_ID was submitted with --no-requeue; submit it with --requeue"
-  if [ -z "$FANMILL_JOB_MARKS" ]; then  # The unfinished job must not count as COMPLETED.
-    (fm_fail "the worker on $SLURMD_NODENAME is too old to requeue a job; upgrade it")
-    kill -s KILL -- ${FANMILL_SLURM_GROUP:+"-$FANMILL_SLURM_GROUP"} 0 # A step has a group of its own.
-  fi
-  [ -z "$fm_has_old_servers" ] || fm_refuse "the cluster is too old to requeue a job; upgrade its servers"
-  true >"$FANMILL_JOB_MARKS.requeue" || fm_refuse "cannot write to ${FANMILL_JOB_MARKS%/*}; free some space there"
+  true >"${FANMILL_JOB_MARKS:?}.requeue" || fm_refuse "cannot write to ${FANMILL_JOB_MARKS%/*}; free some space there"
 }
 
 # fm_broadcast [-f] [-p] SOURCE COPY: the job has only this host.

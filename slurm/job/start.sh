@@ -62,15 +62,9 @@ fi
 
 fm_create_files
 fm_redirect
-if [ "$FANMILL_JOB_MARKS" = "$FANMILL_FILES/mark" ]; then
-  # The worker writes the cause of a stop into the last file that fm_redirect has opened.
-  [ "${fm_path#/}" != "$fm_path" ] || fm_path=$PWD/$fm_path
-  printf 'JOB %s ON %s\n%s' "$SLURM_JOB_ID" "$HOSTNAME" "$fm_path" >"$FANMILL_JOB_MARKS.log"
-  [ -z "$fm_has_trap" ] || true >"$FANMILL_JOB_MARKS.trap"
-else
-  unset FANMILL_JOB_MARKS
-  export FANMILL_SLURM_GROUP=$$
-  [ -z "$fm_has_signal" ] || echo "fanmill: --signal is ignored, because the worker on $HOSTNAME is too old; upgrade it" >&2
-fi
+# The worker writes the cause of a stop into the last file that fm_redirect has opened.
+[ "${fm_path#/}" != "$fm_path" ] || fm_path=$PWD/$fm_path
+printf 'JOB %s ON %s\n%s' "$SLURM_JOB_ID" "$HOSTNAME" "$fm_path" >"$FANMILL_JOB_MARKS.log"
+[ -z "$fm_has_trap" ] || true >"$FANMILL_JOB_MARKS.trap"
 [ -x "$fm_interpreter" ] || fm_fail "$HOSTNAME lacks $fm_interpreter, which the first line of the script names" 2
 fm_exec

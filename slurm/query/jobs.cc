@@ -24,8 +24,6 @@ using Records = std::vector<pb::JobRecord>;
 
 // Only the ventilator is sure to know a job whose sbatch has just returned.
 absl::StatusOr<pb::ActivityReply> AskVentilator(client::Cluster& cluster) {
-  if (absl::Status known = cluster.Require(kRevisionShares, "fanmill as-slurm"); !known.ok())
-    return known;
   pb::ActivityRequest request;
   request.set_only_jobs(true);
   const Instant deadline = Now() + kQueryPatience;

@@ -76,7 +76,6 @@ std::string SrunText(const Request& job) {
 
 std::string StandInText(const Request& job) {
   return absl::StrCat("#!/bin/sh\n", Assignment("fm_no_requeue", job.spec.no_rerun() ? "1" : ""),
-                      Assignment("fm_has_old_servers", job.has_old_servers ? "1" : ""),
                       kRefusalScript, kStandInScript);
 }
 
@@ -114,7 +113,6 @@ std::string SettingsText(const Request& job, const Variables& variables) {
       Assignment("fm_links", LinksFolder()),
       Assignment("fm_has_trap", absl::StrContains(job.script.text, "trap") ? "1" : ""),
       Assignment("fm_is_login_shell", IsLoginShell(job.script.text) ? "1" : ""),
-      Assignment("fm_has_signal", job.spec.job().signal() != 0 ? "1" : ""),
       Assignment("fm_interpreter", InterpreterOf(job.script.text)));
 }
 

@@ -25,7 +25,6 @@ struct Request {
   pb::Spec spec = {};  // It lacks the command, the variables, the files and the order.
   Words notices = {};
   Words caller_env = {};         // the caller's variables that `--export` does not name
-  bool has_old_servers = false;  // They would not delay a job that requeues itself. R282
 };
 
 // The job gets at least `least`.

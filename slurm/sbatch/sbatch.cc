@@ -98,7 +98,6 @@ absl::StatusOr<WorkerSize> SmallestWorker(client::Cluster& cluster, const pb::Sp
 absl::StatusOr<Parcel> Prepare(client::Cluster& cluster, const Call& call, Request& job) {
   absl::Status status = cluster.ConnectServers();
   cluster.SetPatience(kQueryPatience);
-  if (status.ok()) status = cluster.Require(kRevisionShares, "sbatch");
   if (!status.ok()) return status;
   if (IsExclusive(job.options)) {
     const absl::StatusOr<WorkerSize> size = SmallestWorker(cluster, job.spec);
@@ -108,7 +107,6 @@ absl::StatusOr<Parcel> Prepare(client::Cluster& cluster, const Call& call, Reque
     job = *std::move(wider);
   }
   job.spec.mutable_job()->set_has_short_ids(true);
-  job.has_old_servers = !cluster.Require(kRevisionFlows, "scontrol requeue").ok();
   const Variables variables = AddVariables(cluster, job);
   status = AddDependencies(cluster, job);
   if (!status.ok()) return status;
