@@ -241,19 +241,17 @@ void HeldPieces::Evict(Need need, Instant now, absl::FunctionRef<bool()> is_enou
 
 // No result refers to a hold that lacks pieces, and a sender that lives repeats it. R178, R188
 void HeldPieces::EvictUnfinished(Instant now, absl::FunctionRef<bool()> is_enough) {
-  bool is_later = false;  // than the upload of `undescribed_`
   for (uint64_t row = 0; upload_rows_.upper_bound(row) != upload_rows_.end() && !is_enough();) {
     row = *upload_rows_.upper_bound(row);
     const Held& held = holds_.at(row);
     const Batch* const batch = batches_.Find(held.batch);
     if (batch == nullptr) continue;
-    const bool is_spared = held.hold.is_task_known() ? now < held.protected_until : !is_later;
+    const bool is_spared = now < held.protected_until;
     bool is_whole = true;
     bool frees_space = false;
     for (uint64_t i = 0; i < NamesOfHold(held.hold); ++i) {
       const std::string_view name = PieceName(held.hold.names(), i);
       const Entry* const entry = Find(name);
-      is_later = is_later || name == undescribed_;
       is_whole = is_whole && entry->row != 0;
       frees_space = frees_space || (entry->row != 0 && entry->holds == 1);
     }

@@ -59,9 +59,6 @@ class HeldPieces {
   void AddPiece(const pb::StoredPiece& piece);
   // Evict spares the unfinished hold of this upload until then.
   void ProtectUpload(uint32_t batch, const pb::Unsent& upload, Instant until);
-  // An older worker does not describe its upload. Evict may take those of its kind that have begun
-  // after the one with this piece, so the earliest always ends.
-  void OnUndescribedPut(std::string_view name) { undescribed_ = name; }
 
   std::map<uint32_t, Inputs> NeededInputs() const;
   // Returns the stored bytes of a task's own inputs.
@@ -128,7 +125,6 @@ class HeldPieces {
   absl::btree_set<uint64_t> input_rows_;
   absl::btree_set<uint64_t> delivered_rows_;
   absl::btree_set<uint64_t> upload_rows_;  // No result is known to need them.
-  std::string undescribed_;
   uint64_t renewals_ = 0;
   uint64_t bytes_ = 0;
   uint64_t input_bytes_ = 0;

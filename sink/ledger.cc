@@ -291,7 +291,7 @@ void Ledger::Tick(Instant now, Outbox& outbox) {
     heartbeat.set_ledger_through(LastOpened());
     deletions_.Report(heartbeat);
     if (const auto bytes = room_.UsableBytes()) heartbeat.set_free_bytes(*bytes);
-    if (member_.controller_revision() >= kRevisionTeam) owners_.Ask(heartbeat);
+    owners_.Ask(heartbeat);
   });
   if (now >= leave_by_) done_ = true;
   if (phase_ == Phase::kRecovering) return;

@@ -149,7 +149,6 @@ pb::Unsent Store::WantedBy(const pb::StoreRequest& request) const {
 }
 
 void Store::OnPut(const pb::StoreRequest& request, Instant now) {
-  if (!request.has_unsent()) return held_.OnUndescribedPut(request.put().rbegin()->name());
   held_.ProtectUpload(request.batch(), request.unsent(), now + kUploadSilenceMax);
   snapshots_.OnPut(request.batch(), request.unsent().task(), now);
 }

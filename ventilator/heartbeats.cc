@@ -10,7 +10,6 @@ namespace fanmill::ventilator {
 
 void Heartbeats::Fill(Instant now, pb::Heartbeat& heartbeat) {
   constexpr size_t kUnansweredMax = 16;
-  const bool may_omit = mill_.member.controller_revision() >= kRevisionSharing;
   const Room room(mill_);
   const auto stuck = FindStuckCallers(now, mill_, lanes_);
   RangeSet omitted = mill_.quiet;
@@ -19,7 +18,7 @@ void Heartbeats::Fill(Instant now, pb::Heartbeat& heartbeat) {
   for (size_t left = mill_.active.size(); left > 0; --left, ++next) {
     if (next == mill_.active.end()) next = mill_.active.begin();
     const auto& [id, batch] = *next;
-    if (may_omit && bytes >= mill_.options.heartbeat_bytes_max) {
+    if (bytes >= mill_.options.heartbeat_bytes_max) {
       if (next_ == 0) next_ = id;
       omitted.Add(id);
       continue;
@@ -31,7 +30,7 @@ void Heartbeats::Fill(Instant now, pb::Heartbeat& heartbeat) {
       progress.set_wait_kind(pb::WAIT_OTHER);
     }
     bytes += progress.ByteSizeLong();
-    if (!may_omit || !IsCalm(*batch)) continue;
+    if (!IsCalm(*batch)) continue;
     mill_.calming.try_emplace(id, heartbeat.sequence());
     calm_[heartbeat.sequence()].push_back(id);
   }
@@ -42,10 +41,6 @@ void Heartbeats::Fill(Instant now, pb::Heartbeat& heartbeat) {
 }
 
 void Heartbeats::OnControl(Instant now, const pb::Envelope& envelope) {
-  if (envelope.has_welcome() && mill_.member.controller_revision() < kRevisionSharing) {
-    calm_.clear();
-    return Activate(mill_.quiet);
-  }
   const pb::HeartbeatReply& reply = envelope.heartbeat_reply();
   if (const auto answered = calm_.extract(reply.sequence())) {
     for (const uint32_t id : answered.mapped()) {

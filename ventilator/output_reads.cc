@@ -13,26 +13,19 @@ namespace {
 constexpr Duration kPeekPatience = Seconds(1);  // Then another client may take the place.
 constexpr size_t kLastLanesMax = 16384;
 
-struct TaskPlace {
-  const Lane* lane = nullptr;
-  uint64_t chunk = 0;
-  uint64_t index = 0;
-};
-
 // The last report of a worker may lack a task that runs, so this looks for the task's chunk.
-TaskPlace FindTask(const Mill& mill, const Lanes& lanes, const pb::OutputRequest& request) {
+const Lane* FindHolder(const Mill& mill, const Lanes& lanes, const pb::OutputRequest& request) {
   const Batch* batch = mill.Find(request.batch());
-  if (batch == nullptr || !batch->states.IsHeld(request.task())) return {};
+  if (batch == nullptr || !batch->states.IsHeld(request.task())) return nullptr;
   RangeSet task;
   task.Add(request.task());
   for (const auto& [token, lane] : lanes.all()) {
     for (const auto& [id, chunk] : lane.chunks) {
       if (chunk.batch != request.batch() || chunk.finished) continue;
-      const RangeSet index = Subtract(chunk.IndexesOf(task), chunk.gone);
-      if (!index.empty()) return {&lane, id, index.ranges().begin()->first};
+      if (!Subtract(chunk.IndexesOf(task), chunk.gone).empty()) return &lane;
     }
   }
-  return {};
+  return nullptr;
 }
 
 }  // namespace
@@ -45,13 +38,8 @@ void OutputReads::OnRequest(Instant now, PeerId from, const pb::OutputRequest& r
     reply.set_state(state);
     Reply(from, request.request(), std::move(reply), outbox);
   };
-  const auto [holder, chunk, index] = FindTask(mill_, lanes_, request);
-  const Lane* const lane = LaneToAsk(holder, request);
+  const Lane* const lane = LaneToAsk(FindHolder(mill_, lanes_, request), request);
   if (lane == nullptr) return reply_with(pb::OutputReply::NOT_RUNNING);
-  if (lane->offer.revision < kRevisionSteering) {
-    return reply_with(lane->Runs(chunk, index) ? pb::OutputReply::WORKER_TOO_OLD
-                                               : pb::OutputReply::NOT_RUNNING);
-  }
   // Without a reply, the client would take a silent worker for a silent ventilator.
   auto place = std::ranges::find(reads_, from, [](const auto& read) { return read.second.client; });
   const bool moves = place != reads_.end() && now < place->second.moves_until;

@@ -134,11 +134,9 @@ bool Lane::Grant(Instant now, uint64_t epoch, const pb::LeaseGrant& grant, Outbo
   if (grant.lease_us() != 0) {
     lease_ = std::clamp(Micros(static_cast<int64_t>(grant.lease_us())), Millis(100), kLeaseMax);
   }
-  echoes_pauses_ = grant.revision() >= kRevisionSharing;
-  accounts_.set_knows_halts(grant.revision() >= kRevisionSharing);
   paused_ = false;
   // R55: The grant may have waited in a buffer during a pause.
-  if (echoes_pauses_ && answered_pauses_ < pauses_) AwaitAnswer(now);
+  if (answered_pauses_ < pauses_) AwaitAnswer(now);
   hello_wait_ = context_.options.hello_every;
   epoch_ = std::max(epoch_, epoch);
   // Granted again before anything was sent on it: its socket is there already, unless a restarted
@@ -169,7 +167,7 @@ void Lane::OnReply(Instant now, const pb::Envelope& envelope, Outbox& outbox) {
     return Lose(now);
   }
   if (!IsOfLane(envelope.epoch())) return context_.Count("stale_epoch");
-  if (paused_ && !reply.ask() && (!echoes_pauses_ || reply.pause() >= pauses_)) {  // R55
+  if (paused_ && !reply.ask() && reply.pause() >= pauses_) {  // R55
     paused_ = false;
     answered_pauses_ = pauses_;
     old_copies_ = reply.stop();
@@ -262,7 +260,7 @@ void Lane::Pause(Instant now, Duration pause) {
 }
 
 bool Lane::MayRunOldCopies() const {  // R220
-  return paused_ || (echoes_pauses_ && answered_pauses_ < pauses_) ||
+  return paused_ || answered_pauses_ < pauses_ ||
          std::ranges::any_of(old_copies_, [this](const auto& task) { return tasks_.Runs(task); });
 }
 

@@ -89,8 +89,7 @@ class Lane {
   bool granted_ = false;
   bool ready_ = false;
   bool paused_ = false;
-  bool echoes_pauses_ = false;  // the ventilator sets LeaseReply.pause
-  uint64_t pauses_ = 0;         // of this process, so far
+  uint64_t pauses_ = 0;  // of this process, so far
   uint64_t answered_pauses_ = 0;
   google::protobuf::RepeatedPtrField<pb::RunningTask> old_copies_;  // from the last such answer
   uint64_t token_ = 0;

@@ -346,7 +346,7 @@ pb::SlotAccount SlotAccounts::Between(uint32_t number, const Batch& batch, Insta
   account.set_waiting_us(static_cast<uint64_t>(parts[kWaiting] + parts[kPaused] + parts[kLimited] +
                                                parts[kUnfit] + parts[kReserved] + parts[kBlocked]));
   account.set_paused_us(static_cast<uint64_t>(parts[kPaused]));
-  account.set_halt_is_tail(knows_halts_);
+  account.set_halt_is_tail(true);
   account.set_limited_us(static_cast<uint64_t>(parts[kLimited]));
   account.set_unfit_us(static_cast<uint64_t>(parts[kUnfit]));
   account.set_reserved_us(static_cast<uint64_t>(parts[kReserved]));

@@ -32,8 +32,6 @@ class SlotAccounts {
   // Facts about the worker.
   void BecomeReady(Instant now);
   void BecomeDraining(Instant now);
-  // An older ventilator lists a halted batch only as paused. R156
-  void set_knows_halts(bool knows) { knows_halts_ = knows; }
 
   // Facts about a batch. A batch is known from the first of them until it is forgotten.
   void TasksCame(Instant now, uint32_t batch);
@@ -177,7 +175,6 @@ class SlotAccounts {
   Instant arrival_;
   std::optional<Instant> ready_;
   bool draining_ = false;
-  bool knows_halts_ = false;
   RangeSet dry_, backing_off_, paused_, halted_;
   std::map<Cause, RangeSet> stated_;  // the batches of each cause in LeaseReply.idle
   Tally busy_;

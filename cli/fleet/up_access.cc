@@ -102,8 +102,7 @@ absl::Status CheckDoor(const fleet::ClusterRecord& record, const std::string& do
         "the door is open at ", last, ". To change its port, stop the cluster first: fanmill down",
         StateWords(record.state())));
   }
-  const absl::Status usable = CheckDoorPort(port);
-  return usable;
+  return CheckDoorPort(port);
 }
 
 // Only `fanmill down` ends a key, because workers that outlive the servers still have it. Parts

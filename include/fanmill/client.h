@@ -110,9 +110,8 @@ struct Job {
   uint32_t after_each = 0;  // Each task follows the task with its number in this batch; 0: none.
 
   std::vector<CommonFile> files = {};  // for the tool or command. They imply `use_store`.
-  // Allows Batch::Put and files for single tasks.
-  // A tool's values and results may then have 1 GiB instead of 1 MiB. They also may without this
-  // field, if the cluster has a worker when the batch starts, and none of its parts is too old.
+  // Allows Batch::Put and files for single tasks. A tool's values and results may always have 1
+  // GiB.
   bool use_store = false;
 
   // The expected run time of each task that has none of its own, for the report; 0: none.

@@ -53,7 +53,7 @@ std::shared_ptr<BatchSession> OpenFor(const std::shared_ptr<Session>& session, c
       client::InputCheck::Load(session->cluster(), spec, sends, client::FieldOfJob));
   for (const CommonFile& file : job.files) client::OrThrow(check.CheckSent(spec, ".", file.path));
   std::vector<std::string> notices = {check.Notice(spec)};
-  Parcel common = client::PlanFiles(*session, job, spec);
+  Parcel common = client::PlanFiles(job, spec);
   for (size_t task = 0; values != nullptr && task < values->size(); ++task)
     client::CheckValue(task, (*values)[task], spec);
   if (spec.has_software()) {

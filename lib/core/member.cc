@@ -81,7 +81,6 @@ Member::Event Member::OnWelcome(Instant now, const pb::Welcome& welcome, Outbox&
   if (joined_ && welcome.cluster() == identity_.cluster) return Event::kNothing;  // said twice
   joined_ = true;
   refusals_ = 0;
-  controller_revision_ = welcome.revision();
   identity_.cluster = welcome.cluster();
   if (welcome.number() != 0) options_.hello.set_number(welcome.number());  // R15
   BeatEvery(welcome.heartbeat_us());
@@ -108,7 +107,6 @@ Member::Event Member::OnReply(Instant now, const pb::HeartbeatReply& reply, Outb
   if (sequence_ != 0 && reply.sequence() == sequence_)
     round_trip_ = std::min(now - sent_, round_trip_.value_or(Duration::max()));
   answered_ = std::max(answered_, reply.sequence());
-  controller_revision_ = std::max(controller_revision_, reply.revision());
   BeatEvery(reply.heartbeat_us());  // R19
   return reply.has_state() && Take(reply.state()) ? Event::kNewState : Event::kNothing;
 }

@@ -113,9 +113,8 @@ class Member {
   Duration round_trip() const { return round_trip_.value_or(Duration{0}); }
   bool joined() const { return joined_; }
   uint32_t number() const { return options_.hello.number(); }
-  uint32_t controller_revision() const { return controller_revision_; }  // R153
-  const pb::ClusterState& state() const { return state_; }               // version 0: none yet
-  const std::string& refused() const { return refused_; }                // empty: not refused
+  const pb::ClusterState& state() const { return state_; }  // version 0: none yet
+  const std::string& refused() const { return refused_; }   // empty: not refused
 
  private:
   void Connect(Outbox& outbox) const;
@@ -130,7 +129,6 @@ class Member {
   MemberOptions options_;
   Identity identity_{options_.role, options_.epoch, 0};
   bool joined_ = false;
-  uint32_t controller_revision_ = 0;
   pb::ClusterState state_;
   std::string signal_;  // endpoint of the PUB; empty: not known yet
   SignalWatch watch_;

@@ -45,8 +45,6 @@ class HostRecord {
 
   // ---- what happened on a host ----------------------------------------------------------------
   void OnEnded(Instant now, const std::string& host, uint64_t tasks, uint64_t failed);
-  // A task failed that OnEnded took for one that ended well.
-  void OnUncountedFailure() { failed_ = std::min(failed_ + 1, ended_); }
   // A task failed there, and the host lacked nothing for it.
   void OnFailure(const std::string& host, const pb::AttemptFailure& failure);
   // The host could not start the task. Returns true if another host should try it.

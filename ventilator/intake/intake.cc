@@ -14,7 +14,6 @@
 namespace fanmill::ventilator {
 namespace {
 
-constexpr size_t kBatchesOfOlderControllerMax = 1024;
 constexpr uint32_t kSkippedNumbersMax = 1'000'000;  // for OpenBatch.known_through
 constexpr uint64_t kFrontierStepMin = 1024;
 constexpr uint64_t kFrontierStepMax = 262144;
@@ -138,14 +137,11 @@ std::string Intake::Refusal(const pb::OpenBatch& open) const {
     return "it follows batch " + std::to_string(latest) +
            ", which does not exist; to see all batches: fanmill list";
   }
-  const bool has_older_controller =
-      mill_.member.joined() && mill_.member.controller_revision() < kRevisionSharing;
   const size_t live = mill_.batches.size() - mill_.closed.size();
   const auto own = mill_.unfinished.find(open.spec().owner());
   const std::string at_limit =
       " unfinished batches, the maximum; wait until one ends, or cancel one";
-  if (live >= mill_.options.batches_live_max ||
-      (has_older_controller && live >= kBatchesOfOlderControllerMax)) {
+  if (live >= mill_.options.batches_live_max) {
     return "the cluster already has " + std::to_string(live) + at_limit;
   }
   if (own != mill_.unfinished.end() && own->second >= mill_.options.batches_of_owner_max) {

@@ -69,7 +69,6 @@ class TaskEnder {
     Batch& batch = *mill_.Find(chunk.batch);
     if (failure.status() != pb::NOT_STARTED) batch.copies.OnResult(failure.task(), chunk.id);
     batch.troubles.JudgeKill(failure, chunk.memory_bytes, lane.offer.amounts.memory_bytes);
-    if (!lane.counts_failed) batch.hosts.OnUncountedFailure();
     const Loss loss = batch.JudgeFailure(now_, lane.host, failure);
     if (loss == Loss::kElsewhere) mill_.Count("R114");
     if (loss != Loss::kOutgrown && !failure.items().empty() &&

@@ -45,11 +45,6 @@ Instant Lane::LeaseEnd(Duration lease) const {
   return std::max(After(silent_since, lease + grace), After(asked, patience));
 }
 
-bool Lane::Runs(uint64_t chunk, uint64_t index) const {
-  return std::ranges::any_of(
-      running, [&](const Running& at) { return at.chunk == chunk && at.index == index; });
-}
-
 // A task can kill its job, including the guardians, before any report names it. R218
 std::set<std::pair<uint64_t, uint64_t>> Lane::PresumedRunning() const {
   std::set<std::pair<uint64_t, uint64_t>> tasks;

@@ -102,11 +102,10 @@ struct Lane {
   Instant ends = kNever;     // Its tasks are stopped then. R168
   uint64_t spool_bytes = 0;  // 0: the worker did not say
 
-  std::string endpoint;        // empty: the net has not opened it yet
-  pb::LeaseGrant grant;        // what to answer the hello with, once it is
-  bool ready = false;          // R23
-  bool is_counted = false;     // in ReadyHosts
-  bool counts_failed = false;  // by Finished.failed, as older workers do not
+  std::string endpoint;     // empty: the net has not opened it yet
+  pb::LeaseGrant grant;     // what to answer the hello with, once it is
+  bool ready = false;       // R23
+  bool is_counted = false;  // in ReadyHosts
   uint64_t nonce = 0;
   Instant probe_due = kNever;
   Duration probe_wait{0};  // from the next one to that after it
@@ -145,7 +144,7 @@ struct Lane {
     uint32_t index;
     uint32_t slot;
     Instant since;
-    uint32_t batch;  // An older worker reports 0 for this field and the next.
+    uint32_t batch;
     uint64_t task;
     std::string items;
   };
@@ -185,7 +184,6 @@ struct Lane {
   uint64_t TasksAllowed(uint32_t batch) const;
   bool HasUnsent() const { return flow != nullptr && flow->HasUnsent(); }
   bool IsIdle() const { return cpus < slots; }
-  bool Runs(uint64_t chunk, uint64_t index) const;
   // Returns the chunks and indexes of the tasks that count as running if the worker falls silent.
   std::set<std::pair<uint64_t, uint64_t>> PresumedRunning() const;
   // Returns the chunk of a task of the last report, or null if the task is known to have left it.

@@ -291,10 +291,8 @@ void Reports::TakeRunning(Instant now, Lane& lane, const pb::LeaseReport& report
             lane.lost = std::move(lane.lost) + batch->needs.amounts;
           continue;
         }
-        // `cancelled` in the reply reaches neither an older worker nor a chunk that was dropped.
-        const bool is_named =
-            lane.offer.revision >= kRevisionSteering && lane.chunks.contains(task.chunk());
-        if (!is_named) *reply.add_stop() = task;
+        // `cancelled` in the reply does not reach a chunk that was dropped.
+        if (!lane.chunks.contains(task.chunk())) *reply.add_stop() = task;
         continue;
       }
       HandOver(lane, task, later);
@@ -448,7 +446,6 @@ void Reports::OnFinished(Instant now, PeerId from, uint64_t incarnation,
     const auto found = lane->chunks.find(id);
     if (found != lane->chunks.end() && !awaits_ack) lane->Finish(found->second, now);
   }
-  lane->counts_failed = lane->counts_failed || finished.failed() > 0;
   if (const auto* window = lane->windows.Find(finished.batch()); window && finished.tasks() > 0) {
     const uint64_t mean_us = std::min(finished.run_us() / finished.tasks(), kRunUsMax);
     window->shares->owner->OnRan(now, Micros(static_cast<int64_t>(mean_us)));

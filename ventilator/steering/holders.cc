@@ -24,19 +24,6 @@ bool HoldsAny(const Lane& lane, uint32_t batch, const RangeSet& tasks) {
   return std::ranges::any_of(lane.chunks, holds) || std::ranges::any_of(lane.running, runs);
 }
 
-bool HoldsAnyUnstarted(const Lane& lane, uint32_t batch, const RangeSet& tasks) {
-  uint64_t held = 0;
-  for (const auto& [id, chunk] : lane.chunks) {
-    if (!chunk.finished) held += HeldIndexes(chunk, batch, tasks).size();
-  }
-  for (const Lane::Running& running : lane.running) {
-    const Chunk* chunk = lane.ChunkOf(running);
-    if (chunk == nullptr || chunk->batch != batch) continue;
-    if (held > 0 && tasks.Contains(chunk->tasks[running.index])) --held;
-  }
-  return held > 0;
-}
-
 bool MayHaveCopies(const Batch& batch, const RangeSet& tasks) {
   return batch.copies.stage() != Copies::Stage::kNone &&
          !Intersect(tasks, batch.copies.suspects()).empty();
@@ -46,9 +33,6 @@ pb::Holder DescribeHolder(Instant now, const Lane& lane) {
   pb::Holder holder;
   holder.set_name(lane.name);
   holder.set_silent_us(static_cast<uint64_t>(std::max(now - lane.heard, Duration{0}).count()));
-  // The release that added the batch to a RunningTask also added LeaseReply.stop.
-  holder.set_too_old(std::ranges::any_of(
-      lane.running, [](const Lane::Running& running) { return running.batch == 0; }));
   return holder;
 }
 

@@ -11,9 +11,6 @@ namespace fanmill::ventilator {
 // Returns true if one of the tasks waits or runs on the lane, or if its result is on its way.
 bool HoldsAny(const Lane& lane, uint32_t batch, const RangeSet& tasks);
 
-// Returns true if one of the tasks is on the lane and is not known to have started.
-bool HoldsAnyUnstarted(const Lane& lane, uint32_t batch, const RangeSet& tasks);
-
 // Returns true if a worker may hold one of the tasks although no chunk on its lane does. R148
 bool MayHaveCopies(const Batch& batch, const RangeSet& tasks);
 

@@ -397,14 +397,9 @@ void Steering::OnReport(uint64_t incarnation, const pb::LeaseReport& report, Out
   }
 }
 
-// An older worker cannot return single tasks, so it returns all that have not started.
 void Steering::RecallIfNeeded(const Lane& lane, const Batch& batch, Outbox& outbox) const {
-  const Cancels& cancels = batch.states.cancels();
-  const bool is_needed = batch.RecallsTasks()
-                             ? lane.Unstarted(batch.id) > 0 || !batch.copies.suspects().empty()
-                             : lane.offer.revision < kRevisionSteering && !cancels.empty() &&
-                                   HoldsAnyUnstarted(lane, batch.id, cancels.tasks());
-  if (is_needed) leases_.Recall(lane, batch.id, kTasksPerBatchMax, outbox);
+  if (batch.RecallsTasks() && (lane.Unstarted(batch.id) > 0 || !batch.copies.suspects().empty()))
+    leases_.Recall(lane, batch.id, kTasksPerBatchMax, outbox);
 }
 
 }  // namespace fanmill::ventilator

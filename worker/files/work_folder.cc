@@ -36,11 +36,6 @@ std::string ShortHashOf(const std::string& text) {
 // Hosts may share the directory, and their locks may not reach each other.
 std::string OwnPrefix() { return ShortHashOf(HostName()) + "@"; }
 
-// Workers of revision 3 use the whole name of the host.
-bool IsOfThisHost(const std::string& name) {
-  return name.starts_with(OwnPrefix()) || name.starts_with(HostName() + "@");
-}
-
 std::string ShortcutOf(const fs::path& root) { return UsersFolder() / root.filename(); }
 
 void AllowAll(const fs::path& path) {
@@ -143,7 +138,7 @@ void WorkRoot::RemoveThoseOfTheDead() {
   for (fs::directory_iterator next(cache_ + "/work", error), end; !error && next != end;
        next.increment(error)) {
     const std::string path = next->path();
-    if (!IsOfThisHost(next->path().filename())) continue;
+    if (!next->path().filename().string().starts_with(OwnPrefix())) continue;
     const std::string lock_path = path + kLockSuffix;
     const FileDescriptor lock(open(lock_path.c_str(), O_RDWR | O_CLOEXEC));
     if (lock.get() < 0 || flock(lock.get(), LOCK_EX | LOCK_NB) != 0) continue;
